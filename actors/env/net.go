@@ -22,9 +22,10 @@ type Listener interface {
 type Conn interface {
 	// Receive says who hears of the connection. Nothing is read before. Called once, also on a connection that is closed at once.
 	Receive(r Receiver)
-	// Write sends b, which is the connection's until Written is called. Only then may more be written.
-	Write(b []byte)
-	// Close ends the connection: the other side first gets what Written was called for. Closing twice is closing once.
+	// Write sends b, which is the connection's until Written is called. Only then may more be written. If the system takes all of it at once, as it
+	// mostly does with little, Write says so and Written is not called. It never waits.
+	Write(b []byte) (written bool)
+	// Close ends the connection: the other side first gets what was written. Closing twice is closing once.
 	Close()
 	Remote() string // address of the other side
 }

@@ -37,6 +37,7 @@ const (
 	retransmit   = 200 * time.Millisecond // between attempts to bring what a wire holds back
 	firstFree    = 32768                  // of the ports that are picked
 	writtenAfter = 5 * time.Microsecond
+	writtenLater = 0.05 // chance of a write not to be taken at once though there is room, as none is with TLS
 )
 
 // wires are the network between the hosts of a world: env.Net of every process.
@@ -245,9 +246,9 @@ func (s *side) drain() {
 }
 
 // Write implements env.Conn.
-func (s *side) Write(b []byte) {
+func (s *side) Write(b []byte) (written bool) {
 	if s.closed || s.p.dead {
-		return
+		return false
 	}
 	wire := s.wire
 	b = append([]byte(nil), b...)
@@ -255,7 +256,7 @@ func (s *side) Write(b []byte) {
 	case c.Chance(wire.Reset):
 		s.send(b[:c.IntN(len(b)+1)], nil)
 		s.cut(s, s.other)
-		return
+		return false
 	case c.Chance(wire.HalfOpen):
 		s.cut([]*side{s, s.other}[c.IntN(2)])
 	case c.Chance(wire.Hang):
@@ -263,8 +264,12 @@ func (s *side) Write(b []byte) {
 		s.hung, s.other.hung = true, true
 	}
 	s.send(b, nil)
+	if s.flying <= sendBuffer && !s.ws.chance.Chance(writtenLater) {
+		return true
+	}
 	s.waiting = true
 	s.writable()
+	return false
 }
 
 // writable says that the last Write is the host's to deliver, if it has room for it.

@@ -70,7 +70,9 @@ func TestBytesArriveInOrder(t *testing.T) {
 	for i := range 200 {
 		b := bytes.Repeat([]byte{byte(i)}, i)
 		want = append(want, b...)
-		e.from.conn.Write(b)
+		if e.from.conn.Write(b) {
+			e.from.written++
+		}
 		if !e.RunUntil(time.Minute, func() bool { return e.from.written == i+1 }) {
 			t.Fatal("a write never ended")
 		}

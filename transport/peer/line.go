@@ -267,7 +267,11 @@ func (l *line) push(o outgoing) bool {
 func (l *line) pop() outgoing {
 	o := l.queue[0]
 	l.queue[0] = outgoing{}
-	l.queue = l.queue[1:]
+	if len(l.queue) == 1 {
+		l.queue = l.queue[:0] // keeps its memory
+	} else {
+		l.queue = l.queue[1:]
+	}
 	l.weight -= o.weight
 	l.gauge.queued.Store(int64(len(l.queue)))
 	return o
@@ -278,17 +282,23 @@ type encoder func(ctx *actors.Context, dst []byte, o outgoing) []byte
 
 // flush writes what is urgent and, if the nodes have greeted, what the other side has room for. One write is under way at a time.
 func (l *line) flush(ctx *actors.Context, greeted bool, encode encoder) {
-	if l.conn == nil || l.writing {
-		return
+	for l.conn != nil && !l.writing {
+		if l.fill(ctx, greeted, encode); len(l.buf) == 0 {
+			return
+		}
+		l.gauge.out.Add(int64(len(l.buf)))
+		l.said, l.writing = true, !l.conn.Write(l.buf)
 	}
+}
+
+// fill puts into buf what is written next.
+func (l *line) fill(ctx *actors.Context, greeted bool, encode encoder) {
 	if cap(l.buf) > bufferKept {
 		l.buf = nil
 	}
 	b := append(l.buf[:0], l.urgent...)
 	l.urgent = l.urgent[:0]
-	if greeted && l.credit > 0 {
-		b = l.part(b)
-	}
+	b = l.part(b)
 	for greeted && len(l.queue) > 0 && l.credit > 0 && len(b) < batch[l.lane] {
 		at, o := len(b), l.pop()
 		if m, ok := o.msg.(actors.Sized); ok {
@@ -300,16 +310,14 @@ func (l *line) flush(ctx *actors.Context, greeted bool, encode encoder) {
 		}
 		l.credit -= max(0, len(b)-at-headSize)
 	}
-	if l.buf = b; len(b) > 0 {
-		l.writing, l.said = true, true
-		l.gauge.out.Add(int64(len(b)))
-		l.conn.Write(b)
+	if l.buf = b; len(b) == 0 {
+		l.buf = l.part(b) // of a message that has just turned out to be large
 	}
 }
 
-// part appends the next part of a large message.
+// part appends the next part of a large message, if the other side has room.
 func (l *line) part(dst []byte) []byte {
-	if len(l.large) == 0 {
+	if len(l.large) == 0 || l.credit <= 0 {
 		return dst
 	}
 	k, n := kindPart, partMax

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
@@ -14,6 +15,8 @@ import (
 const (
 	readBuffer  = 64 << 10              // bytes of a connection
 	acceptPause = 20 * time.Millisecond // after a failure to accept, such as having no file descriptors left
+	// atOnceMax is how many bytes the caller of Write copies into the socket itself: that is done sooner than another goroutine is woken for it, and the caller again.
+	atOnceMax = 64 << 10
 )
 
 // TCP is env.Net by the sockets of the operating system. The zero value speaks plaintext.
@@ -76,21 +79,34 @@ func (n TCP) Dial(address string, limit time.Duration, done func(env.Conn, error
 // conn is a socket with a goroutine for each direction.
 type conn struct {
 	nc     net.Conn
-	writes chan []byte // holds one, so that Write never waits
+	socket syscall.RawConn // nil with TLS
+	writes chan []byte     // holds one, so that Write never waits
 	ended  chan struct{}
 	once   sync.Once
 	err    error // why it ended; written before ended is closed
 }
 
 func newConn(nc net.Conn) *conn {
-	return &conn{nc: nc, writes: make(chan []byte, 1), ended: make(chan struct{})}
+	c := &conn{nc: nc, writes: make(chan []byte, 1), ended: make(chan struct{})}
+	if plain, ok := nc.(*net.TCPConn); ok {
+		c.socket, _ = plain.SyscallConn()
+	}
+	return c
 }
 
 // Remote implements env.Conn.
 func (c *conn) Remote() string { return c.nc.RemoteAddr().String() }
 
 // Write implements env.Conn.
-func (c *conn) Write(b []byte) { c.writes <- b }
+func (c *conn) Write(b []byte) (written bool) {
+	if c.socket != nil && len(b) <= atOnceMax {
+		if b = b[writeNow(c.socket, b):]; len(b) == 0 {
+			return true
+		}
+	}
+	c.writes <- b // also after an error, which the next attempt meets again
+	return false
+}
 
 // Close implements env.Conn.
 func (c *conn) Close() { c.end(nil) }

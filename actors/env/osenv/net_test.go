@@ -62,10 +62,11 @@ func TestBytesTravelThere(t *testing.T) {
 			c.Receive(here)
 			var want, got []byte
 			for i := range 100 {
-				b := bytes.Repeat([]byte{byte(i)}, i*100)
+				b := bytes.Repeat([]byte{byte(i)}, i*1000)
 				want = append(want, b...)
-				c.Write(b)
-				<-here.written
+				if !c.Write(b) {
+					<-here.written
+				}
 			}
 			c.Close()
 			for b := range there.got {

@@ -8,8 +8,9 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/troupe-broker/troupe/actors/env"
 	"golang.org/x/sys/unix"
+
+	"github.com/troupe-broker/troupe/actors/env"
 )
 
 // flock takes the exclusive lock of an open file, or fails with env.ErrLocked: also that which a JVM takes, as Apache Kafka does.
@@ -40,4 +41,13 @@ func space(dir *os.File) (available, total int64, err error) {
 	}
 	block := int64(st.Bsize)
 	return int64(st.Bavail) * block, int64(st.Blocks) * block, nil
+}
+
+// writeNow gives a socket what it has room for, without waiting, and is how many bytes that were: none after an error.
+func writeNow(socket syscall.RawConn, b []byte) (n int) {
+	_ = socket.Write(func(fd uintptr) bool {
+		n, _ = syscall.Write(int(fd), b)
+		return true
+	})
+	return max(n, 0)
 }
