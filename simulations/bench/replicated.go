@@ -49,6 +49,13 @@ func (r *run) replicatedRow() error {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// replicatedLatencyRow measures the way from producer to consumer through the same clusters.
+func (r *run) replicatedLatencyRow() error {
+	for _, m := range r.clusters() {
 		err := r.withCluster(m, nil, func(brokers []*process.Broker, c *client) error {
 			return r.endToEndRounds("replicated end to end", m.label, c, []int{5_000, 50_000, 100_000}, brokers...)
 		})
