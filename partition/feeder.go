@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// quietPause is how long followers wait for a high watermark that no records follow. It only matters to who reads from them, or when one of them
+	// quietPause is how long followers wait at most for a high watermark that no records follow. It only matters to who reads from them, or when one of them
 	// becomes leader.
 	quietPause = 10 * time.Millisecond
 	// behindBytesMax bounds what one answer has for followers that are behind: what comes for the others meanwhile waits until it was read and sent.
@@ -74,9 +74,11 @@ type feedSession struct {
 	incarnation [16]byte
 	partitions  map[protocol.TopicPartition]*fed
 	parked      *protocol.PullRecords // not answered
+	lateAt      time.Duration         // when the one timer for that comes, on the monotonic clock; 0: none is set. Nearly all are answered before.
 	// Producers wait for those that are near, and nobody for those that are behind: they have what is left of the disks and the network.
 	near, behind feedQueue
 	quiet        bool   // what waits of those near can wait longer
+	pausing      bool   // until quietPause is over
 	room         int    // bytes that the node still takes for those behind
 	throttled    bool   // the node takes nothing for those behind that a topic names
 	held         []*fed // of those behind, until throttlePause is over
@@ -100,9 +102,12 @@ type fed struct {
 }
 
 type (
-	parkedLate struct{ pull *protocol.PullRecords }
-	quietOver  struct{ session *feedSession }
-	heldOver   struct{ session *feedSession }
+	parkedLate struct {
+		session *feedSession
+		at      time.Duration
+	}
+	quietOver struct{ session *feedSession }
+	heldOver  struct{ session *feedSession }
 	// readOut is the result of reading for a session.
 	readOut struct {
 		queue *feedQueue
@@ -123,14 +128,12 @@ func (f *feeder) Receive(ctx *actors.Context, msg any) {
 	case *readOut:
 		m.queue.reading, m.queue.read = false, m
 	case parkedLate:
-		for _, e := range f.sessions {
-			if s := e.of; s.parked == m.pull {
-				f.reply(ctx, s, nil)
-				return
-			}
+		if m.at == m.session.lateAt {
+			m.session.lateAt = 0
+			f.late(ctx, m.session)
 		}
 	case quietOver:
-		m.session.quiet = false
+		m.session.quiet, m.session.pausing = false, false
 	case heldOver:
 		m.session.behind.waiting, m.session.held = append(m.session.behind.waiting, m.session.held...), nil
 	case *alterISR:
@@ -181,7 +184,26 @@ func (f *feeder) pull(ctx *actors.Context, m *protocol.PullRecords) {
 		f.reply(ctx, s, nil)
 	}
 	s.parked, s.room, s.throttled = m, m.MaxBytes, m.Throttled
-	ctx.After(m.Deadline-ctx.Mono(), parkedLate{m})
+	s.remind(ctx)
+}
+
+// remind sees to it that the timer comes when the question is due, or before.
+func (s *feedSession) remind(ctx *actors.Context) {
+	if at := s.parked.Deadline; s.lateAt == 0 || at < s.lateAt {
+		s.lateAt = at
+		ctx.After(at-ctx.Mono(), parkedLate{s, at})
+	}
+}
+
+// late answers with nothing if the question is due.
+func (f *feeder) late(ctx *actors.Context, s *feedSession) {
+	switch {
+	case s.parked == nil:
+	case s.parked.Deadline <= ctx.Mono():
+		f.reply(ctx, s, nil)
+	default:
+		s.remind(ctx)
+	}
 }
 
 // progressed tells the leaders how far their followers are.
@@ -221,8 +243,10 @@ func (f *feeder) grown(ctx *actors.Context, m *grown) {
 		case m.records:
 			s.quiet = false
 		case len(s.near.waiting) == 0:
-			s.quiet = true
-			ctx.After(quietPause, quietOver{s})
+			if s.quiet = true; !s.pausing {
+				s.pausing = true
+				ctx.After(quietPause, quietOver{s})
+			}
 		}
 		s.push(p, m.hw)
 	}
@@ -231,7 +255,7 @@ func (f *feeder) grown(ctx *actors.Context, m *grown) {
 // serve answers with what was read, and reads on: for those behind also while the answer is on its way.
 func (f *feeder) serve(ctx *actors.Context, s *feedSession) {
 	if s.parked != nil && !s.near.reading {
-		if parts := append(s.take(&s.near), s.take(&s.behind)...); len(parts) > 0 {
+		if parts := append(s.take(&s.near, f.table), s.take(&s.behind, f.table)...); len(parts) > 0 {
 			f.reply(ctx, s, parts)
 		}
 	}
@@ -301,7 +325,7 @@ func (f *feeder) piece(p *fed, most int) int {
 }
 
 // take is what is new of what was read for a queue. What there was no room for is the next to be read.
-func (s *feedSession) take(q *feedQueue) (parts []protocol.PulledPartition) {
+func (s *feedSession) take(q *feedQueue, table *Table) (parts []protocol.PulledPartition) {
 	m := q.read
 	if m == nil {
 		return nil
@@ -313,12 +337,13 @@ func (s *feedSession) take(q *feedQueue) (parts []protocol.PulledPartition) {
 	}
 	q.waiting = append(left, q.waiting...)
 	for i, part := range m.parts {
-		p, more := m.of[i], m.of[i].grown || len(part.Batches) > 0
+		p, more := m.of[i], m.of[i].grown
 		if p.reading, p.grown = false, false; s.partitions[p.at.Partition] != p {
 			continue
 		}
 		if len(part.Batches) > 0 {
 			p.at.End, p.at.LastEpoch = endOf(part.Batches, p.at)
+			more = more || p.at.End < table.logEnd(part.Partition)
 		}
 		if p.astray = part.Diverges || part.Code == protocol.OffsetOutOfRange; more {
 			s.push(p, part.HighWatermark)
@@ -335,6 +360,14 @@ func (s *feedSession) take(q *feedQueue) (parts []protocol.PulledPartition) {
 		parts = append(parts, part)
 	}
 	return parts
+}
+
+// logEnd is where the log of a partition ends here, exclusive; 0 if there is none.
+func (t *Table) logEnd(tp protocol.TopicPartition) int64 {
+	if h := t.Get(tp); h != nil {
+		return h.View().LogEndOffset
+	}
+	return 0
 }
 
 func (f *feeder) reply(ctx *actors.Context, s *feedSession, parts []protocol.PulledPartition) {

@@ -336,10 +336,10 @@ func (a *replicaActor) holds(msg any) bool {
 		return false
 	}
 	switch msg.(type) {
-	case *lead, *flushed, *startSaved, housekeep, *beginRound, *replaceSegments, closeLog, dropLog, failLog:
+	case *lead, *flushed, *startSaved, wake, housekeep, *beginRound, *replaceSegments, closeLog, dropLog, failLog:
 		a.held = append(a.held, msg)
 		return true
-	case *pulled, wake:
+	case *pulled:
 		return true // it comes again
 	}
 	return false
@@ -352,12 +352,12 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 	}
 	if a.machine.Agrees() {
 		at := protocol.ReplicaPosition{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), End: a.log.EndOffset(), Flushed: a.log.FlushedOffset(), LogStart: a.log.StartOffset()}
-		if at != a.told {
+		settled, news := at.End, at
+		if a.config.Durability == protocol.DurabilityDisk { // records count when they are flushed, which is under way
+			settled, news.End = at.Flushed, a.told.End
+		}
+		if news != a.told {
 			a.told = at
-			settled := at.End
-			if a.config.Durability == protocol.DurabilityDisk {
-				settled = at.Flushed
-			}
 			ctx.Send(a.replication.Puller, &progress{from: ctx.Self(), at: at, settled: settled})
 		}
 		return

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
@@ -116,5 +117,24 @@ func TestAFollowerIsNotLeftBehindAGap(t *testing.T) {
 		if !slices.Equal(asks, c.asks) {
 			t.Errorf("%s: the leader is told again %v, want %v", name, asks, c.asks)
 		}
+	}
+}
+
+// A replica has one timer, and sets no other while it waits for that. One that came while the log was cut was dropped, and nothing was ever overdue again.
+func TestTheTimerOutlivesACut(t *testing.T) {
+	config := diskConfig()
+	s := newStage(t, config)
+	s.actor.replication.Puller = actors.NewPID("test", "puller")
+	l := leadOf(tp0, config)
+	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
+	s.turn(&lead{HostedPartition: l, config: &config})
+	s.turn(&protocol.AwaitRecords{Head: protocol.Head{ReplyTo: clientPID, ID: 1}, Partition: tp0, Deadline: s.Mono() + time.Second})
+	s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Diverges: true}})
+	s.Advance(time.Second)
+	s.RunOffload()
+	s.EndTurn()
+	s.turn(&protocol.AwaitRecords{Head: protocol.Head{ReplyTo: clientPID, ID: 2}, Partition: tp0, Deadline: s.Mono() + time.Second})
+	if got := actortest.Messages(append(s.Advance(time.Second), s.EndTurn()...)); len(got) != 1 {
+		t.Errorf("a reader whose time is over is told %+v", got)
 	}
 }

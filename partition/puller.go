@@ -150,22 +150,31 @@ func (p *puller) Receive(ctx *actors.Context, msg any) {
 func (p *puller) EndTurn(ctx *actors.Context) {
 	exceeded := p.throttle.exceeded(ctx.Mono())
 	for _, e := range p.streams {
-		node, s := e.node, e.of
-		if to := p.Reach(node, protocol.ReplicasRouter); len(s.progress) > 0 && !to.IsZero() {
-			ctx.Send(to, &protocol.ReplicaProgress{Node: p.Node, Incarnation: p.Incarnation, Positions: s.progress})
-			if s.progress = nil; !s.confirms {
-				s.confirms = true
-				ctx.After(confirmPause, confirm{node})
-			}
-		}
+		s := e.of
 		waits := s.room == 0 && s.unsettled <= behindPulledMax/2 || s.throttled && !exceeded // for what there is room for now
 		if !s.resting && s.unsettled < pulledBytesMax && (s.asking == 0 || len(s.news) > 0 || waits) {
 			p.pull(ctx, s)
+		}
+		if len(s.progress) > 0 {
+			p.tell(ctx, s)
 		}
 	}
 	if exceeded && !p.waits {
 		p.waits = true
 		ctx.After(throttlePause, unthrottle{})
+	}
+}
+
+// tell says how far the followers are, where no question took that along.
+func (p *puller) tell(ctx *actors.Context, s *stream) {
+	to := p.Reach(s.node, protocol.ReplicasRouter)
+	if to.IsZero() {
+		return
+	}
+	ctx.Send(to, &protocol.ReplicaProgress{Node: p.Node, Incarnation: p.Incarnation, Positions: s.progress})
+	if s.progress = nil; !s.confirms {
+		s.confirms = true
+		ctx.After(confirmPause, confirm{s.node})
 	}
 }
 
@@ -242,7 +251,7 @@ func (p *puller) pull(ctx *actors.Context, s *stream) {
 		s.news = nil
 		return // nothing is followed there
 	}
-	s.news, s.unsure, s.full = nil, nil, false
+	s.news, s.progress, s.unsure, s.full = nil, nil, nil, false
 	s.asking = ctx.Request(to, m, pullWait+pullGrace)
 }
 
