@@ -19,14 +19,15 @@ var upstairs = map[string]string{
 // Rule of thumb behind the table: a folder's root owns the mailboxes and imports its sub-packages, never the other way round.
 var rooms = map[string][]string{
 	"actors":            {"actors/env", "actors/invariant", "actors/mutation"},
+	"actors/buffer":     {"actors/invariant"},
 	"actors/env":        {},
 	"actors/invariant":  {},
 	"actors/mutation":   {},
 	"actors/properties": {},
 	"actors/record":     {"actors/invariant", "actors/mutation"},
 	"actors/codec":      {"actors", "actors/invariant"},
-	"actors/protocol":   {"actors", "actors/codec", "actors/invariant"},
-	"actors/client":     {"actors", "actors/invariant", "actors/protocol", "actors/record"},
+	"actors/protocol":   {"actors", "actors/buffer", "actors/codec", "actors/invariant"},
+	"actors/client":     {"actors", "actors/buffer", "actors/invariant", "actors/protocol", "actors/record"},
 	"actors/streams":    {"actors/streams/state"},
 
 	"actors/streams/instance": {"actors/streams", "actors/streams/state"}, // nothing of a broker: it runs with any
@@ -48,7 +49,7 @@ var rooms = map[string][]string{
 	"actors/connect/registry":  {"actors/connect"},
 	"actors/connect/mirror":    {"actors/connect", "actors/record"}, // batches are copied as they are
 
-	"transport/peer": {"actors", "actors/codec", "actors/env", "actors/invariant", "actors/protocol"},
+	"transport/peer": {"actors", "actors/buffer", "actors/codec", "actors/env", "actors/invariant", "actors/protocol"},
 }
 
 // rootFree are the folders whose sub-packages must not import the root: machines and devices do not know their shell.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
 
@@ -73,7 +74,7 @@ func (b *lobby) makeRoom() {
 		b.mu.Lock()
 		out := b.worst(lobbyMax, func(x, than *conn) bool { return x.held.Load() > than.held.Load() })
 		b.mu.Unlock()
-		if out == nil || out.held.Load() <= wire.BufferSizeMin {
+		if out == nil || out.held.Load() <= buffer.SizeMin {
 			return
 		}
 		over -= out.held.Load()

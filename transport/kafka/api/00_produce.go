@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
@@ -339,7 +340,7 @@ func (p *produce) send(j int) {
 type unanswered struct {
 	protocol.Answer
 	conn  *Conn
-	frame *wire.Buffer // nil: the batch has memory of its own
+	frame *buffer.Buffer // nil: the batch has memory of its own
 }
 
 // Release implements protocol.Releaser.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
@@ -101,8 +102,8 @@ type Call struct {
 	Client  string // client.id as sent; never log it but with %q
 	Number  uint64 // of the call on its connection, rising
 	Arrived time.Duration
-	Body    []byte       // a view of Frame, valid until Handle returns
-	Frame   *wire.Buffer // Retain it to keep a part of Body
+	Body    []byte         // a view of Frame, valid until Handle returns
+	Frame   *buffer.Buffer // Retain it to keep a part of Body
 
 	by     acl.Client  // who asks, when the request came in
 	rights *acl.Policy // in force then; nil: there is no authorizer

@@ -3,7 +3,12 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/troupe-broker/troupe/actors/buffer"
 )
+
+// bufferSizeBusy is what one read of a busy connection asks for, in bytes.
+const bufferSizeBusy = 64 << 10
 
 // framePrefix is the size in bytes of a frame's length.
 const framePrefix = 4
@@ -11,7 +16,7 @@ const framePrefix = 4
 // Frame is one request as received, without its length. Data is a view of Buf; whoever is given a Frame releases Buf once.
 type Frame struct {
 	Data []byte
-	Buf  *Buffer
+	Buf  *buffer.Buffer
 }
 
 // FrameSizeError is a length no frame may have. First tells whether it was the first of its connection: then the peer very likely
@@ -35,7 +40,7 @@ type Cutter struct {
 	max    int32
 	modest bool
 
-	buf        *Buffer
+	buf        *buffer.Buffer
 	start, end int // buf[start:end] is received and not handed out
 	last       int // bytes of the last frame with its length: what the next one probably takes
 	cut        bool
@@ -63,20 +68,20 @@ func (c *Cutter) Space() []byte {
 	if need > bufferSizeBusy {
 		return c.spaceForLarge(need)
 	}
-	probable := max(spaceMin, min(c.last, bufferPooledMax))
+	probable := max(spaceMin, min(c.last, buffer.PooledMax))
 	have := c.end - c.start
 	switch {
 	case c.buf == nil:
 		c.buf = c.memory.Buffer(max(probable, bufferSizeBusy))
-	case have == 0 && c.buf.alone():
+	case have == 0 && c.buf.Alone():
 		c.start, c.end = 0, 0
-		if len(c.buf.bytes) < probable {
+		if len(c.buf.Bytes()) < probable {
 			c.move(max(probable, bufferSizeBusy))
 		}
-	case len(c.buf.bytes)-c.start < max(probable, need):
+	case len(c.buf.Bytes())-c.start < max(probable, need):
 		c.move(max(probable, need, bufferSizeBusy))
 	}
-	room := c.buf.bytes[c.end:]
+	room := c.buf.Bytes()[c.end:]
 	// Reading past a large frame would mean copying the start of the next one into its buffer later.
 	if c.last > bufferSizeBusy && have < c.last && len(room) > c.last-have {
 		room = room[:c.last-have]
@@ -89,33 +94,33 @@ func (c *Cutter) spaceModest(need int) []byte {
 	have := c.end - c.start
 	switch {
 	case c.buf == nil:
-		c.buf = c.memory.Buffer(BufferSizeMin)
-	case have == 0 && c.buf.alone():
+		c.buf = c.memory.Buffer(buffer.SizeMin)
+	case have == 0 && c.buf.Alone():
 		c.start, c.end = 0, 0
-	case c.end == len(c.buf.bytes):
-		size := max(2*have, BufferSizeMin)
+	case c.end == len(c.buf.Bytes()):
+		size := max(2*have, buffer.SizeMin)
 		if need > have {
-			size = min(size, max(need, BufferSizeMin))
+			size = min(size, max(need, buffer.SizeMin))
 		}
 		c.move(size)
 	}
-	return c.buf.bytes[c.end:]
+	return c.buf.Bytes()[c.end:]
 }
 
 // spaceForLarge is the rest of one frame of need bytes and nothing after it.
 func (c *Cutter) spaceForLarge(need int) []byte {
 	have := c.end - c.start
-	probable := min(need, c.last, bufferPooledMax)
-	if capacity := len(c.buf.bytes) - c.start; capacity < probable || capacity < need && c.end == len(c.buf.bytes) {
+	probable := min(need, c.last, buffer.PooledMax)
+	if capacity := len(c.buf.Bytes()) - c.start; capacity < probable || capacity < need && c.end == len(c.buf.Bytes()) {
 		c.move(min(need, max(2*have, probable, 2*bufferSizeBusy)))
 	}
-	return c.buf.bytes[c.end:min(len(c.buf.bytes), c.start+need)]
+	return c.buf.Bytes()[c.end:min(len(c.buf.Bytes()), c.start+need)]
 }
 
 // move takes what is received and not handed out to a fresh buffer of at least size bytes.
 func (c *Cutter) move(size int) {
 	next := c.memory.Buffer(size)
-	n := copy(next.bytes, c.buf.bytes[c.start:c.end])
+	n := copy(next.Bytes(), c.buf.Bytes()[c.start:c.end])
 	c.buf.Release()
 	c.buf, c.start, c.end = next, 0, n
 }
@@ -128,7 +133,7 @@ func (c *Cutter) wanted() int {
 	if c.end-c.start < framePrefix {
 		return 0
 	}
-	return framePrefix + int(int32(binary.BigEndian.Uint32(c.buf.bytes[c.start:])))
+	return framePrefix + int(int32(binary.BigEndian.Uint32(c.buf.Bytes()[c.start:])))
 }
 
 // Next hands out the frame at the head, if it is whole. The only error is *FrameSizeError, and it comes before the announced bytes
@@ -137,10 +142,10 @@ func (c *Cutter) Next() (f Frame, ok bool, err error) {
 	if c.end-c.start < framePrefix {
 		return Frame{}, false, nil
 	}
-	size := int32(binary.BigEndian.Uint32(c.buf.bytes[c.start:]))
+	size := int32(binary.BigEndian.Uint32(c.buf.Bytes()[c.start:]))
 	if size < 0 || size > c.max {
 		e := &FrameSizeError{Size: size, Max: c.max, First: !c.cut}
-		copy(e.Prefix[:], c.buf.bytes[c.start:])
+		copy(e.Prefix[:], c.buf.Bytes()[c.start:])
 		return Frame{}, false, e
 	}
 	total := framePrefix + int(size)
@@ -148,7 +153,7 @@ func (c *Cutter) Next() (f Frame, ok bool, err error) {
 		return Frame{}, false, nil
 	}
 	c.buf.Retain()
-	f = Frame{c.buf.bytes[c.start+framePrefix : c.start+total : c.start+total], c.buf}
+	f = Frame{c.buf.Bytes()[c.start+framePrefix : c.start+total : c.start+total], c.buf}
 	c.start += total
 	c.last, c.cut = total, true
 	if c.memory.root.overdraw.Load() == c {
@@ -165,7 +170,7 @@ func (c *Cutter) Held() int {
 	if c.buf == nil {
 		return 0
 	}
-	return len(c.buf.bytes)
+	return len(c.buf.Bytes())
 }
 
 // Declared is the size of the frame that is arriving, 0 while unknown.
@@ -181,7 +186,7 @@ func (c *Cutter) Rest() {
 	switch {
 	case have == 0:
 		c.drop()
-	case len(c.buf.bytes) > BufferSizeMin && have <= len(c.buf.bytes)/4 && (c.modest || c.last == 0 || c.memory.crowded()):
+	case len(c.buf.Bytes()) > buffer.SizeMin && have <= len(c.buf.Bytes())/4 && (c.modest || c.last == 0 || c.memory.crowded()):
 		c.move(have)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/actors/buffer"
 )
 
 func stream(frames ...[]byte) (out []byte) {
@@ -106,7 +108,7 @@ func TestImpossibleSizesEndBeforeAllocation(t *testing.T) {
 		if !errors.As(err, &bad) || bad.Size != size || !bad.First {
 			t.Errorf("size %d: %v", size, err)
 		}
-		if m.InUse() > BufferSizeMin {
+		if m.InUse() > buffer.SizeMin {
 			t.Errorf("size %d: %d bytes allocated", size, m.InUse())
 		}
 		c.Close()
@@ -122,7 +124,7 @@ func TestEqualLargeFramesAreNotCopied(t *testing.T) {
 	first := true
 	moved := 0
 	err := pump(c, in, func() int { return 1 << 20 }, func(f Frame) {
-		if !first && &f.Data[0] != &f.Buf.bytes[framePrefix] {
+		if !first && &f.Data[0] != &f.Buf.Bytes()[framePrefix] {
 			moved++
 		}
 		first = false
@@ -148,18 +150,6 @@ func TestSilentConnectionHoldsNoMemory(t *testing.T) {
 		t.Error("no space after a rest")
 	}
 	c.Close()
-}
-
-func TestSizeClasses(t *testing.T) {
-	for size := 1; size <= bufferPooledMax; size += 4093 {
-		class, capacity := classOf(size)
-		if class < 0 || class >= bufferClasses || capacity < size || size > BufferSizeMin && capacity > size*3/2+1 {
-			t.Fatalf("size %d: class %d of %d bytes", size, class, capacity)
-		}
-		if again, same := classOf(capacity); again != class || same != capacity {
-			t.Fatalf("class %d is not its own: %d, %d", class, again, same)
-		}
-	}
 }
 
 func FuzzFrame(f *testing.F) {

@@ -11,6 +11,5 @@
 //
 // # Invariants
 //
-// A Buffer is returned to its pool exactly once, by the Release that takes its references to zero; under the build tag
-// "invariants" its bytes are overwritten then, so that a view that outlived it is seen. Frames of one Cutter never overlap.
+// Frames of one Cutter never overlap.
 package wire

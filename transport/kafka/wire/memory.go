@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/buffer"
 )
 
 var (
@@ -84,30 +86,9 @@ func (m *Memory) crowded() bool { return m.root.inUse.Load() > m.root.limit/crow
 
 // Buffer returns a buffer of at least size bytes, holding one reference. Its bytes are not zeroed. It never blocks: readers ask
 // Admit first.
-func (m *Memory) Buffer(size int) *Buffer {
-	class, capacity := classOf(size)
-	for x := m; x != nil; x = x.parent {
-		x.inUse.Add(int64(capacity))
-	}
-	if class >= 0 {
-		if b, ok := bufferPools[class].Get().(*Buffer); ok {
-			b.memory = m
-			b.refs.Store(1)
-			return b
-		}
-	}
-	b := &Buffer{bytes: make([]byte, capacity), class: int8(class), memory: m}
-	b.refs.Store(1)
-	return b
-}
+func (m *Memory) Buffer(size int) *buffer.Buffer { return buffer.Get(size, m) }
 
-func (m *Memory) gaveBack(n int) {
-	for ; m != nil; m = m.parent {
-		m.inUse.Add(-int64(n))
-	}
-}
-
-// Take counts n bytes that are no receive buffer, until Give.
+// Take counts n bytes until Give.
 func (m *Memory) Take(n int64) {
 	for ; m != nil; m = m.parent {
 		m.inUse.Add(n)
@@ -115,7 +96,7 @@ func (m *Memory) Take(n int64) {
 }
 
 // Give ends Take.
-func (m *Memory) Give(n int64) { m.gaveBack(int(n)) }
+func (m *Memory) Give(n int64) { m.Take(-n) }
 
 // Admit blocks the reader of c until there is headroom, for limit at most. passed reports that c passed the bound: the frame
 // that is arriving then has OverdrawTime. Errors: ErrCrowded, and ErrStopped when stop is closed.

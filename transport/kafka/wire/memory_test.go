@@ -5,12 +5,14 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/buffer"
 )
 
 // hold takes buffers until there is no headroom, and returns how much m holds then.
 func hold(m *Memory) int64 {
 	for !m.Full() {
-		m.Buffer(BufferSizeMin)
+		m.Buffer(buffer.SizeMin)
 	}
 	return m.InUse()
 }
@@ -51,7 +53,7 @@ func TestWhatIsGivenBackCountsNowhere(t *testing.T) {
 
 // Readers that each hold half a frame cannot wait for each other for ever: one passes the bound, the next when its frame is whole.
 func TestReadersOverTheBoundPassOneByOne(t *testing.T) {
-	m := NewMemory(BufferSizeMin).Share()
+	m := NewMemory(buffer.SizeMin).Share()
 	a, b := NewCutter(m, 1<<20), NewCutter(m, 1<<20)
 	a.Space()
 	if passed, err := m.Admit(a, time.Minute, nil); !passed || err != nil {
@@ -107,7 +109,7 @@ func TestModestCuttersHoldWhatArrived(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Rest()
-		if got := m.InUse(); got > int64(max(BufferSizeMin, 3*len(in))) {
+		if got := m.InUse(); got > int64(max(buffer.SizeMin, 3*len(in))) {
 			t.Errorf("%d bytes hold %d", arrived, got)
 		}
 		c.Close()
@@ -125,7 +127,7 @@ func TestSilentPartialFramesHoldLittleUnderPressure(t *testing.T) {
 	before := m.InUse()
 	c.Filled(copy(c.Space(), []byte{0, 0, 1, 0, 9}))
 	c.Rest()
-	if got := m.InUse() - before; got > BufferSizeMin {
+	if got := m.InUse() - before; got > buffer.SizeMin {
 		t.Errorf("5 bytes hold %d", got)
 	}
 	if f := c.Space(); len(f) == 0 || !c.Partial() || c.Declared() != 260 {
