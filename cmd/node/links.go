@@ -179,6 +179,7 @@ type keeper struct {
 	text    string // the addresses file as it should be
 	written string // as it was written last
 	writing bool
+	dialed  map[protocol.NodeID]*image.Node // as they were registered when they were linked last
 }
 
 type (
@@ -250,9 +251,13 @@ func (k *keeper) follow(ctx *actors.Context) {
 		return
 	}
 	var text strings.Builder
+	dialed := map[protocol.NodeID]*image.Node{}
 	for _, n := range k.image.Nodes() {
 		if n.ID != k.node && n.Peer != "" {
-			k.Connect(n.ID, n.Peer)
+			if k.dialed[n.ID] != n { // every call has a link that is down dial at once
+				k.Connect(n.ID, n.Peer)
+			}
+			dialed[n.ID] = n
 			fmt.Fprintf(&text, "%d %s\n", n.ID, n.Peer)
 		}
 	}
@@ -261,7 +266,7 @@ func (k *keeper) follow(ctx *actors.Context) {
 			k.peer.Disconnect(s.Node)
 		}
 	}
-	k.text = text.String()
+	k.text, k.dialed = text.String(), dialed
 	k.write(ctx)
 }
 
