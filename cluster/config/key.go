@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -171,7 +172,7 @@ func BrokerKey(name string) (*Key, bool) {
 }
 
 func find(table []Key, name string) (*Key, bool) {
-	i, ok := slices.BinarySearchFunc(table, name, func(k Key, name string) int { return cmp.Compare(k.Name, name) })
+	i, ok := sort.Find(len(table), func(i int) int { return strings.Compare(name, table[i].Name) }) // by index: a Key is large
 	if !ok {
 		return nil, false
 	}
