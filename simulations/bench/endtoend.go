@@ -9,6 +9,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sys/unix"
 
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -77,13 +78,24 @@ func latencyOf(hist *hdrhistogram.Histogram) latencyResult {
 	return latencyResult{P50: ms(50), P99: ms(99), P999: ms(99.9)}
 }
 
+// sleep waits until a record is due. Go's timers wake an idle process up to a millisecond late, which would count as the broker's; so the kernel is asked
+// where that much lies between records. Where less does, the records of a millisecond leave together.
+func sleep(d time.Duration) {
+	if d < time.Millisecond/4 {
+		time.Sleep(d)
+		return
+	}
+	for end := time.Now().Add(d); d > 0; d = time.Until(end) {
+		left := unix.NsecToTimeval(int64(d))
+		_, _ = unix.Select(0, nil, nil, nil, &left)
+	}
+}
+
 // paceRecords produces on schedule, never waiting for acknowledgements, and tells how many records fell behind the warm-up.
 func paceRecords(ctx context.Context, cl *kgo.Client, rate int, start time.Time, warm, end time.Duration, failed *atomic.Int64) (sent int64) {
 	interval := time.Second / time.Duration(rate)
 	for due := time.Duration(0); due < end; due += interval {
-		if wait := due - time.Since(start); wait > 0 {
-			time.Sleep(wait)
-		}
+		sleep(due - time.Since(start))
 		value := make([]byte, latencyBytes)
 		binary.BigEndian.PutUint64(value, uint64(due))
 		cl.Produce(ctx, &kgo.Record{Value: value}, func(_ *kgo.Record, err error) {

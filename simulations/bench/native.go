@@ -181,9 +181,7 @@ func nativeEndToEnd(rate int, warm, span time.Duration) (latencyResult, error) {
 	begin, sent := time.Since(h.start), int64(0)
 	h.warm += begin
 	for due := begin; due < begin+warm+span; due += time.Second / time.Duration(rate) {
-		if wait := due - time.Since(h.start); wait > 0 {
-			time.Sleep(wait)
-		}
+		sleep(due - time.Since(h.start))
 		value := make([]byte, latencyBytes)
 		binary.BigEndian.PutUint64(value, uint64(due))
 		c[0].System().Send(producer, &protocol.ProduceRecords{Topic: "latency", Partition: protocol.AnyPartition, Records: []protocol.Record{{Value: value}}})
