@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -418,7 +419,8 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 		if span.FirstOffset < j.at.End { // the log start is within the batch: a follower that lost it begins with it
 			return j.begin(out, v, span.FirstOffset)
 		}
-		out.Batches, err = v.Log.Copy(span)
+		out.Buffer = buffer.Get(int(span.Len), nil)
+		out.Batches, err = v.Log.Copy(span, out.Buffer.Bytes())
 	}
 	if err != nil {
 		out.Batches, out.Code = nil, unread(err)

@@ -176,6 +176,7 @@ func (a *replicaActor) pulled(ctx *actors.Context, m *pulled) {
 		if err := a.copy(ctx, m); err != nil && a.ending == serving {
 			a.copyLater(ctx, err)
 		}
+		m.Release()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 )
@@ -54,9 +55,10 @@ type producer struct {
 	queues   map[protocol.TopicPartition]*queue
 	ready    []*queue // with something to send at the end of the turn
 	requests map[uint64]*queue
-	buffered int     // bytes
-	early    []early // in the order in which they came
-	spread   uint32  // of records without key
+	buffered int            // bytes
+	early    []early        // in the order in which they came
+	builder  record.Builder // of every batch, for its memory
+	spread   uint32         // of records without key
 }
 
 // queue is one partition.
@@ -72,17 +74,17 @@ type queue struct {
 
 // pending is a record whose fate is not known.
 type pending struct {
-	protocol.Record
-	of       *order
-	row      int
-	deadline time.Duration
+	of        *order
+	row, size int32 // in its order; bytes
 }
 
 // order is one ProduceRecords.
 type order struct {
 	*protocol.ProduceRecords
-	answer *protocol.RecordsProduced
-	left   int
+	answer   *protocol.RecordsProduced
+	left     int
+	now      int64 // in milliseconds, for records without a timestamp
+	deadline time.Duration
 }
 
 type (
@@ -172,7 +174,7 @@ func (p *producer) askLater(ctx *actors.Context) {
 	p.waits = true
 	ctx.After(retryWait, askDue{})
 	for _, q := range p.ready {
-		for q.request == 0 && len(q.records) > 0 && q.records[0].deadline <= ctx.Mono() {
+		for q.request == 0 && len(q.records) > 0 && q.records[0].of.deadline <= ctx.Mono() {
 			q.sent = 1
 			p.settle(ctx, q, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "no producer id"}, -1)
 		}
@@ -198,11 +200,11 @@ func (p *producer) place(ctx *actors.Context, m *protocol.ProduceRecords, t Topi
 		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{Code: protocol.UnknownTopicOrPartition}))
 		return
 	}
-	o := &order{m, m.Failed(protocol.Fault{}), len(m.Records)}
-	now, deadline := ctx.Now().UnixMilli(), ctx.Mono()+p.DeliveryTimeout
+	o := &order{m, m.Failed(protocol.Fault{}), len(m.Records), ctx.Now().UnixMilli(), ctx.Mono() + p.DeliveryTimeout}
 	p.spread++
-	for i, r := range m.Records {
-		n := m.Partition
+	var q *queue
+	for i := range m.Records {
+		r, n := &m.Records[i], m.Partition
 		switch {
 		case n != protocol.AnyPartition:
 		case r.Key != nil:
@@ -210,11 +212,13 @@ func (p *producer) place(ctx *actors.Context, m *protocol.ProduceRecords, t Topi
 		default: // all of an order together, orders by turns
 			n = int32(p.spread % uint32(t.Partitions))
 		}
-		r.Timestamp = cmp.Or(r.Timestamp, now)
 		o.answer.Records[i].Partition = n
-		q := p.queue(protocol.TopicPartition{Topic: t.ID, Partition: n})
-		q.records = append(q.records, pending{r, o, i, deadline})
-		p.buffered += r.Size()
+		if q == nil || q.tp.Partition != n {
+			q = p.queue(protocol.TopicPartition{Topic: t.ID, Partition: n})
+		}
+		size := r.Size()
+		q.records = append(q.records, pending{o, int32(i), int32(size)})
+		p.buffered += size
 		p.wake(q)
 	}
 }
@@ -245,18 +249,7 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 		q.use(p.id, p.epoch)
 		q.sent = fill(q.records, p.BatchBytes)
 	}
-	b := record.NewBuilder(record.Options{
-		Idempotent: true, ProducerID: int64(q.id), Epoch: int16(q.epoch), BaseSequence: q.next, Transactional: p.txn != nil,
-	})
-	var headers []record.Header
-	for _, r := range q.records[:q.sent] {
-		headers = headers[:0]
-		for _, h := range r.Headers {
-			headers = append(headers, record.Header{Key: h.Key, Value: h.Value})
-		}
-		b.Append(r.Timestamp, r.Key, r.Value, headers)
-	}
-	batch, err := b.Build()
+	batch, memory, err := p.build(q)
 	if err != nil {
 		p.failed(ctx, q, protocol.Fault{Code: protocol.InvalidRecord, Reason: err.Error()})
 		return
@@ -271,7 +264,7 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 		p.failed(ctx, q, fault)
 		return
 	}
-	m := &protocol.Produce{Partition: q.tp, LeaderEpoch: protocol.NoLeaderEpoch, Acks: -1, Deadline: ctx.Mono() + p.RequestTimeout, Batch: admitted}
+	m := &protocol.Produce{Partition: q.tp, LeaderEpoch: protocol.NoLeaderEpoch, Acks: -1, Deadline: ctx.Mono() + p.RequestTimeout, Batch: admitted, Release: memory}
 	if p.txn != nil {
 		m.TransactionalID, m.TransactionVersion = p.TransactionalID, transactionVersion
 	}
@@ -279,11 +272,30 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 	p.requests[q.request] = q
 }
 
+// build makes the batch that is under way.
+func (p *producer) build(q *queue) (record.Batch, *buffer.Buffer, error) {
+	p.builder.Begin(record.Options{
+		Idempotent: true, ProducerID: int64(q.id), Epoch: int16(q.epoch), BaseSequence: q.next, Transactional: p.txn != nil,
+	})
+	var headers []record.Header
+	for _, at := range q.records[:q.sent] {
+		r := &at.of.Records[at.row]
+		headers = headers[:0]
+		for _, h := range r.Headers {
+			headers = append(headers, record.Header{Key: h.Key, Value: h.Value})
+		}
+		p.builder.Append(cmp.Or(r.Timestamp, at.of.now), r.Key, r.Value, headers)
+	}
+	memory := buffer.Get(p.builder.Size(), nil)
+	batch, err := p.builder.BuildIn(memory.Bytes())
+	return batch, memory, err
+}
+
 // fill is how many records make the next batch: at least one.
 func fill(records []pending, bytesMax int) int {
-	n, bytes := 1, records[0].Size()
-	for n < len(records) && bytes+records[n].Size() <= bytesMax {
-		bytes += records[n].Size()
+	n, bytes := 1, int(records[0].size)
+	for n < len(records) && bytes+int(records[n].size) <= bytesMax {
+		bytes += int(records[n].size)
 		n++
 	}
 	return n
@@ -300,7 +312,7 @@ func (p *producer) produced(ctx *actors.Context, q *queue, m *protocol.Produced)
 
 // failed tries the batch again or gives it up.
 func (p *producer) failed(ctx *actors.Context, q *queue, f protocol.Fault) {
-	switch q.sequence.failed(f.Code, ctx.Mono() >= q.records[0].deadline || p.txn != nil && p.txn.fault.Failed()) {
+	switch q.sequence.failed(f.Code, ctx.Mono() >= q.records[0].of.deadline || p.txn != nil && p.txn.fault.Failed()) {
 	case again:
 		q.waits = true
 		ctx.After(retryWait, againDue{q})
@@ -323,7 +335,11 @@ func (p *producer) settle(ctx *actors.Context, q *queue, f protocol.Fault, base 
 		}
 		p.answer(ctx, r, f, offset)
 	}
-	q.records = q.records[q.sent:]
+	if 4*q.sent >= len(q.records) { // the memory is kept where moving the rest costs little
+		q.records = slices.Delete(q.records, 0, q.sent)
+	} else {
+		q.records = q.records[q.sent:]
+	}
 	if q.sent = 0; len(q.records) == 0 {
 		q.records = nil
 	}
@@ -331,7 +347,7 @@ func (p *producer) settle(ctx *actors.Context, q *queue, f protocol.Fault, base 
 }
 
 func (p *producer) answer(ctx *actors.Context, r pending, f protocol.Fault, offset int64) {
-	p.buffered -= r.Size()
+	p.buffered -= int(r.size)
 	a := r.of.answer
 	a.Records[r.row].Offset, a.Records[r.row].Code = offset, f.Code
 	if !a.Failed() {

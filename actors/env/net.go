@@ -39,3 +39,9 @@ type Receiver interface {
 	// Closed is called once: err is io.EOF if the other side closed, nil if this one did.
 	Closed(err error)
 }
+
+// Placer is a Receiver that may know where the next bytes belong: a connection that reads them to there saves it a copy.
+type Placer interface {
+	// Room is that place, or nil. It is asked between calls of Received, which then brings its beginning.
+	Room() []byte
+}

@@ -169,7 +169,8 @@ type AbortedTransaction struct {
 // AnyPartition leaves the choice to the producer: by the hash of the key, as Kafka's clients do.
 const AnyPartition int32 = -1
 
-// ProduceRecords asks a native producer to append records. Those of one partition are appended in the order in which they were sent.
+// ProduceRecords asks a native producer to append records. Those of one partition are appended in the order in which they were sent. Records
+// and their bytes are the producer's until it answers.
 type ProduceRecords struct {
 	Head
 	Topic     string

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/buffer"
 )
 
 // Produce asks the leader of a partition to append one v2 record batch.
@@ -43,6 +44,15 @@ type Produce struct {
 
 // Releaser returns a buffer to its owner. It is an interface, not a func, so that handing one on allocates nothing.
 type Releaser interface{ Release() }
+
+// Borrower is a message from another process that gives back the buffer which it came in, when its records are in a log.
+type Borrower interface {
+	// Borrow takes over the caller's reference.
+	Borrow(*buffer.Buffer)
+}
+
+// Borrow implements Borrower.
+func (m *Produce) Borrow(b *buffer.Buffer) { m.Release = b }
 
 // Size is what the message weighs in a mailbox.
 func (m *Produce) Size() int { return len(m.Batch) }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/buffer"
 )
 
 // PullRecords is a node asking another for what its replicas of partitions lack that the other leads (Kafka's Fetch by a follower, KIP-227). The leader's
@@ -54,6 +55,22 @@ func (m *RecordsPulled) Size() (bytes int) {
 	return bytes
 }
 
+// Borrow implements Borrower: each partition gets a reference.
+func (m *RecordsPulled) Borrow(b *buffer.Buffer) {
+	for i := range m.Partitions {
+		b.Retain()
+		m.Partitions[i].Buffer = b
+	}
+	b.Release()
+}
+
+// Release implements Releaser, for who has sent it on.
+func (m *RecordsPulled) Release() {
+	for i := range m.Partitions {
+		m.Partitions[i].Release()
+	}
+}
+
 // PulledPartition is news of one partition.
 type PulledPartition struct {
 	Partition     TopicPartition
@@ -71,6 +88,16 @@ type PulledPartition struct {
 	// Producers comes with OffsetOutOfRange: what the leader knows of those whose records are before DivergingEnd (producer.State.Snapshot). Else a late
 	// retry would be taken for new when this follower leads. nil: the leader's node does not say.
 	Producers []byte
+	// Buffer is where Batches lie, and perhaps Producers; nil: they have memory of their own.
+	Buffer *buffer.Buffer `wire:"-"`
+}
+
+// Release gives back the memory of Batches and Producers. Who keeps them, or drops the message, need not call it.
+func (p *PulledPartition) Release() {
+	if p.Buffer != nil {
+		p.Buffer.Release()
+		p.Buffer, p.Batches, p.Producers = nil, nil, nil
+	}
 }
 
 // ReplicaProgress tells a leader's node at once how far followers have come. It is not answered; the next PullRecords says it again.

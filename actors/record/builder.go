@@ -60,11 +60,19 @@ func (b *Builder) Size() int { return HeaderSize + len(b.records) }
 // Reset starts the next batch with the same options but its own first sequence, keeping the memory.
 func (b *Builder) Reset(baseSequence int32) {
 	b.opts.BaseSequence = baseSequence
-	b.records, b.count, b.base, b.max = b.records[:0], 0, b.opts.BaseTimestamp, NoTimestamp
+	b.Begin(b.opts)
+}
+
+// Begin starts the next batch with other options, keeping the memory. The zero Builder can be begun.
+func (b *Builder) Begin(o Options) {
+	*b = Builder{opts: o, records: b.records[:0], base: o.BaseTimestamp, max: NoTimestamp}
 }
 
 // Build returns the batch, in memory of its own: base offset 0, leader epoch -1, CRC sealed. ErrEmpty without records.
-func (b *Builder) Build() (Batch, error) {
+func (b *Builder) Build() (Batch, error) { return b.BuildIn(make([]byte, b.Size())) }
+
+// BuildIn is Build in memory of the caller, of at least Size bytes.
+func (b *Builder) BuildIn(memory []byte) (Batch, error) {
 	if b.count == 0 {
 		return nil, ErrEmpty
 	}
@@ -72,7 +80,8 @@ func (b *Builder) Build() (Batch, error) {
 	if !o.Idempotent && o.ProducerID <= 0 {
 		o.ProducerID, o.Epoch, o.BaseSequence = NoProducerID, NoProducerEpoch, NoSequence
 	}
-	out := make(Batch, HeaderSize, HeaderSize+len(b.records))
+	out := Batch(memory[:HeaderSize])
+	clear(out)
 	out.SetLeaderEpoch(-1)
 	out[MagicAt] = Magic2
 	binary.BigEndian.PutUint16(out[AttributesAt:], o.attributes())

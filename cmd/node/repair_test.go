@@ -197,7 +197,7 @@ func TestWhatRotsUnderARunningNodeIsNotCopied(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err = v.Log.Copy(span); errors.Is(err, storage.ErrCorrupt) {
+			if _, err = v.Log.Copy(span, make([]byte, span.Len)); errors.Is(err, storage.ErrCorrupt) {
 				break
 			}
 			from = span.NextOffset

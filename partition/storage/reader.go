@@ -105,10 +105,10 @@ func (v *View) Read(s Span, dst []byte) (int, error) {
 	return n, v.readError(err)
 }
 
-// Copy reads a span for another replica: checked batch by batch, whatever was checked before, for what has rotted since must not spread. It ends before
+// Copy reads a span for another replica into dst, which has room for it: checked batch by batch, whatever was checked before, for what has rotted since must not spread. It ends before
 // the first batch that fails; a *Corruption if that is its first, ErrStale as for Read.
-func (v *View) Copy(s Span) ([]byte, error) {
-	out := make([]byte, s.Len)
+func (v *View) Copy(s Span, dst []byte) ([]byte, error) {
+	out := dst[:s.Len]
 	if _, err := v.Read(s, out); err != nil || s.f == nil {
 		return nil, err
 	}

@@ -430,7 +430,7 @@ func TestACopyHasNoRottenBatch(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := v.Copy(span)
+			got, err := v.Copy(span, make([]byte, span.Len))
 			span.Release()
 			end := from
 			for b := record.Batch(got); len(b) > 0; b = b[b.Length():] {

@@ -240,6 +240,9 @@ func (s *side) drain() {
 		case p.last:
 			s.shut(p.end)
 		case !s.closed:
+			if r, ok := s.receiver.(env.Placer); ok && len(r.Room()) >= len(p.data) {
+				p.data = append(r.Room()[:0], p.data...)
+			}
 			s.receiver.Received(p.data)
 		}
 	}

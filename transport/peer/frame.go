@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"slices"
 
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/codec"
 )
 
@@ -38,17 +38,18 @@ const (
 
 // cutter cuts the bytes of a connection into frames. A length up to max is believed: that is little until the other side has proved who it is.
 type cutter struct {
-	max   int    // bytes of a frame
-	begun bool   // the preface was there
-	rest  []byte // of the preface or a frame that is not whole
+	max   int            // bytes of a frame
+	begun bool           // the preface was there
+	rest  []byte         // of the preface or a frame that is not whole
+	owned *buffer.Buffer // that rest lies in, if the frame is large
 }
 
 // ownedFrom is the size in bytes from which a frame has a buffer of its own.
 const ownedFrom = 32 << 10
 
-// cut takes b and calls each with every frame that is whole. body is valid during the call, or for ever if it is owned. After an error the
+// cut takes b and calls each with every frame that is whole. body is valid during the call, or as long as each keeps the buffer, if it has one. After an error the
 // connection is useless.
-func (c *cutter) cut(b []byte, each func(k kind, body []byte, owned bool) error) error {
+func (c *cutter) cut(b []byte, each func(k kind, body []byte, owned *buffer.Buffer) error) error {
 	if !c.begun {
 		n := min(len(b), len(preface)-len(c.rest))
 		c.rest = append(c.rest, b[:n]...)
@@ -67,7 +68,7 @@ func (c *cutter) cut(b []byte, each func(k kind, body []byte, owned bool) error)
 				return err
 			}
 			if end <= len(b) {
-				if err := each(kind(b[4]), b[headSize:end], false); err != nil {
+				if err := each(kind(b[4]), b[headSize:end], nil); err != nil {
 					return err
 				}
 				b = b[end:]
@@ -93,7 +94,7 @@ func (c *cutter) end(head []byte) (int, error) {
 }
 
 // collect takes of b what belongs to the frame that is not whole yet, and says how much that was.
-func (c *cutter) collect(b []byte, each func(k kind, body []byte, owned bool) error) (n int, err error) {
+func (c *cutter) collect(b []byte, each func(k kind, body []byte, owned *buffer.Buffer) error) (n int, err error) {
 	if missing := headSize - len(c.rest); missing > 0 {
 		n = min(missing, len(b))
 		if c.rest = append(c.rest, b[:n]...); len(c.rest) < headSize {
@@ -104,17 +105,32 @@ func (c *cutter) collect(b []byte, each func(k kind, body []byte, owned bool) er
 	if err != nil {
 		return n, err
 	}
-	c.rest = slices.Grow(c.rest, end-len(c.rest))
+	if end >= ownedFrom && c.owned == nil {
+		c.owned = buffer.Get(end, nil)
+		c.rest = append(c.owned.Bytes()[:0:end], c.rest...)
+	}
 	more := min(end-len(c.rest), len(b)-n)
-	c.rest = append(c.rest, b[n:n+more]...)
+	if room := c.room(); more > 0 && room != nil && &room[0] == &b[n] { // it was read to where it belongs
+		c.rest = c.rest[:len(c.rest)+more]
+	} else {
+		c.rest = append(c.rest, b[n:n+more]...)
+	}
 	if n += more; len(c.rest) < end {
 		return n, nil
 	}
-	whole, owned := c.rest, end >= ownedFrom
-	if c.rest = c.rest[:0]; owned {
-		c.rest = nil
+	whole, owned := c.rest, c.owned
+	if c.rest = c.rest[:0]; owned != nil {
+		c.rest, c.owned = nil, nil
 	}
 	return n, each(kind(whole[4]), whole[headSize:], owned)
+}
+
+// room is where the rest of a large frame belongs; nil if none has begun.
+func (c *cutter) room() []byte {
+	if c.owned == nil {
+		return nil
+	}
+	return c.rest[len(c.rest):cap(c.rest)]
 }
 
 // foreign says who else connects to this port.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
@@ -48,7 +49,7 @@ func understand(sys *actors.System, b []byte, size int) (out []frame, err error)
 	in := &inlet{sys: sys, table: protocol.NewTable(), cut: cutter{max: greetingFrameMax}}
 	for len(b) > 0 && err == nil {
 		n := min(size, len(b))
-		err = in.cut.cut(b[:n], func(k kind, body []byte, owned bool) error {
+		err = in.cut.cut(b[:n], func(k kind, body []byte, owned *buffer.Buffer) error {
 			f, err := in.decode(k, body, owned)
 			if err == nil {
 				out = append(out, f)

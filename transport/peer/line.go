@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/codec"
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 // Lane is one of the two connections of a link. Messages of one lane stay in order; the lanes overtake one another.
@@ -105,7 +107,7 @@ func (in *inlet) Received(b []byte) {
 	}
 	in.bytes.Add(int64(len(b)))
 	a := &arrived{by: in}
-	in.err = in.cut.cut(b, func(k kind, body []byte, owned bool) error {
+	in.err = in.cut.cut(b, func(k kind, body []byte, owned *buffer.Buffer) error {
 		f, err := in.decode(k, body, owned)
 		if err != nil {
 			return err
@@ -124,6 +126,9 @@ func (in *inlet) Received(b []byte) {
 	}
 }
 
+// Room implements env.Placer.
+func (in *inlet) Room() []byte { return in.cut.room() }
+
 // Written implements env.Receiver.
 func (in *inlet) Written() { in.sys.Send(in.to, written{by: in}) }
 
@@ -140,7 +145,7 @@ func weighs(k kind) bool {
 }
 
 // decode understands one frame. An owned one is the message's.
-func (in *inlet) decode(k kind, body []byte, owned bool) (f frame, err error) {
+func (in *inlet) decode(k kind, body []byte, owned *buffer.Buffer) (f frame, err error) {
 	f.kind = k
 	switch k {
 	case kindGreeting:
@@ -164,10 +169,13 @@ func (in *inlet) decode(k kind, body []byte, owned bool) (f frame, err error) {
 	}
 	if k == kindMessage || k == kindReply {
 		decode := in.table.Decode
-		if owned {
+		if owned != nil {
 			decode = in.table.DecodeOwned
 		}
 		f.msg, err = decode(body, messageMax, in.sys.Clock().Mono())
+		if m, ok := f.msg.(protocol.Borrower); ok && owned != nil {
+			m.Borrow(owned)
+		}
 	}
 	if errors.Is(err, codec.ErrUnknownType) {
 		err = nil // a newer release knows it: its sender hears that there is no answer
@@ -202,7 +210,7 @@ func (in *inlet) part(k kind, body []byte) (frame, error) {
 	if len(whole) == 0 || kind(whole[0]) != kindMessage && kind(whole[0]) != kindReply {
 		return frame{}, fmt.Errorf("%w: parts of nothing", codec.ErrMalformed)
 	}
-	return in.decode(kind(whole[0]), whole[1:], true)
+	return in.decode(kind(whole[0]), whole[1:], nil)
 }
 
 // outgoing is a message that waits to be sent.

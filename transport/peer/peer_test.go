@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/simulations/sim"
@@ -571,7 +572,7 @@ func (f *forger) speak(before []byte) {
 }
 
 func (f *forger) Received(b []byte) {
-	_ = f.cut.cut(b, func(k kind, body []byte, _ bool) error {
+	_ = f.cut.cut(b, func(k kind, body []byte, _ *buffer.Buffer) error {
 		if k != kindGreeting {
 			return nil
 		}
@@ -672,7 +673,7 @@ func TestAGreetingCannotBeSaidAgain(t *testing.T) {
 	dialer := &greeting{self: a, secret: secret, nonce: [32]byte{1}, dialed: true, wanted: 2}
 	hear := func(g *greeting, said []byte) (done bool, err error) {
 		cut := cutter{begun: true, max: greetingFrameMax}
-		if failed := cut.cut(said, func(_ kind, body []byte, _ bool) error {
+		if failed := cut.cut(said, func(_ kind, body []byte, _ *buffer.Buffer) error {
 			msg, _ := greetings.Decode(body, greetingFrameMax, 0)
 			done, err = g.hear(msg, bytes.Clone(body))
 			return nil

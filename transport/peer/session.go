@@ -198,6 +198,9 @@ func (s *session) encode(ctx *actors.Context, dst []byte, o outgoing) []byte {
 	at := len(dst)
 	b := binary.BigEndian.AppendUint64(begin(dst, kindReply), o.number)
 	b, err := s.Table.Encode(b, o.msg, ctx.Mono())
+	if lent, ok := o.msg.(protocol.Releaser); ok {
+		lent.Release()
+	}
 	if err != nil || len(b)-at > messageMax {
 		ctx.Logger().Error("an answer cannot be sent to another node",
 			"node", s.greeting.peer.Node, "answer", fmt.Sprintf("%T", o.msg), "bytes", len(b)-at, "error", err)

@@ -136,8 +136,13 @@ func (c *conn) Receive(r env.Receiver) {
 }
 
 func (c *conn) read(r env.Receiver) {
-	buf := make([]byte, readBuffer)
+	own := make([]byte, readBuffer)
+	placer, _ := r.(env.Placer)
 	for {
+		buf := own
+		if placer != nil && placer.Room() != nil {
+			buf = placer.Room()
+		}
 		n, err := c.nc.Read(buf)
 		if n > 0 {
 			r.Received(buf[:n])
