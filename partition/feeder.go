@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/buffer"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -406,7 +407,7 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 	case j.at.Forgot && first <= v.LogEndOffset:
 		return j.begin(out, v, first)
 	}
-	if epoch, end := v.EpochEnd(j.at.LastEpoch); j.at.End > 0 && j.at.LastEpoch != protocol.NoLeaderEpoch && (epoch != j.at.LastEpoch || end < j.at.End) {
+	if epoch, end := v.EpochEnd(j.at.LastEpoch); j.diverges(v, epoch, end) {
 		out.Diverges, out.DivergingEpoch, out.DivergingEnd = true, epoch, end
 		return out
 	}
@@ -426,6 +427,14 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 		out.Batches, out.Code = nil, unread(err)
 	}
 	return out
+}
+
+// diverges reports whether the follower has records that the leader has not, whose epochs up to the follower's last end with one at an offset.
+func (j *feedJob) diverges(v *View, epoch protocol.LeaderEpoch, end int64) bool {
+	if j.at.End == 0 || j.at.LastEpoch == protocol.NoLeaderEpoch || mutation.Is(mutation.LengthDecides) && j.at.End <= v.LogEndOffset {
+		return false
+	}
+	return epoch != j.at.LastEpoch && !mutation.Is(mutation.StrangeEpochAgrees) || end < j.at.End
 }
 
 // begin has the follower begin anew at an offset, with the producers that there were before.

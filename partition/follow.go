@@ -26,8 +26,9 @@ type Replication struct {
 
 // following is what a replica remembers of being a follower, or having followers.
 type following struct {
-	told protocol.ReplicaPosition // progress as told last
-	fed  replica.Bounds           // what the feeder knows of
+	decided protocol.PartitionEpoch  // of the last decision that it took
+	told    protocol.ReplicaPosition // progress as told last
+	fed     replica.Bounds           // what the feeder knows of
 	// committed is what was known to be when the log was opened. Only the first role begins with it.
 	committed int64
 	cutting   *cut  // the log belongs to offloaded work that cuts it
@@ -81,6 +82,7 @@ func (a *replicaActor) assign(ctx *actors.Context, m *lead) {
 
 // take gives the replica its role.
 func (a *replicaActor) take(p *protocol.HostedPartition) {
+	a.decided = p.PartitionEpoch
 	out := a.out
 	if out == nil {
 		out = new(replica.Out) // nobody waits for an answer yet
@@ -167,6 +169,10 @@ func (a *replicaActor) pulled(ctx *actors.Context, m *pulled) {
 	case a.gap: // it was sent before the leader heard where the log ends, or that passed what was under way: the leader goes on behind a gap
 		a.askLater(ctx)
 	case m.Diverges:
+		if mutation.Is(mutation.WatermarkBeforeCut) {
+			a.machine.Heard(m.LeaderEpoch, m.HighWatermark)
+			a.publish()
+		}
 		a.cut(ctx, &cut{to: a.common(m.DivergingEpoch, m.DivergingEnd)})
 	case m.Code == protocol.OffsetOutOfRange:
 		a.cut(ctx, &cut{to: m.DivergingEnd, anew: true, known: m.Producers})
@@ -232,7 +238,7 @@ func (a *replicaActor) copyLater(ctx *actors.Context, err error) {
 
 // askLater has the leader asked again, after a pause, for what it did not give or this replica did not take.
 func (a *replicaActor) askLater(ctx *actors.Context) {
-	if a.asks {
+	if a.asks || mutation.Is(mutation.NeverAskAgain) {
 		return
 	}
 	a.asks = true
@@ -353,6 +359,9 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 	}
 	if a.machine.Agrees() {
 		at := protocol.ReplicaPosition{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), End: a.log.EndOffset(), Flushed: a.log.FlushedOffset(), LogStart: a.log.StartOffset()}
+		if mutation.Is(mutation.FollowerUnflushed) {
+			at.Flushed = at.End
+		}
 		settled, news := at.End, at
 		if a.config.Durability == protocol.DurabilityDisk { // records count when they are flushed, which is under way
 			settled, news.End = at.Flushed, a.told.End

@@ -31,7 +31,9 @@ type View struct {
 	LogEndOffset     int64 // exclusive
 
 	LeaderEpoch protocol.LeaderEpoch
-	Leader      bool
+	// PartitionEpoch is that of the last decision of the controller that the replica has taken.
+	PartitionEpoch protocol.PartitionEpoch
+	Leader         bool
 	// Replaced says that another node is known to lead since, though the image in force here does not say so yet.
 	Replaced bool
 	// LeaderID is the node that leads in that epoch if this one does not; NoNode: none. The replica is told before the image that says so is in force here.
@@ -196,7 +198,7 @@ func (v *View) MaxTimestamp(u record.Unpacking, committed bool) (Position, proto
 // settled tells whether this leader knows where the readable records end.
 func (v *View) settled() protocol.Code {
 	code := v.Check(protocol.NoLeaderEpoch)
-	if code == protocol.None && v.HighWatermark < v.EpochStartOffset {
+	if code == protocol.None && v.HighWatermark < v.EpochStartOffset && !mutation.Is(mutation.LatestUntrusted) {
 		code = protocol.OffsetNotAvailable
 	}
 	return code

@@ -76,6 +76,31 @@ const (
 	JoinEarly
 	CommitBelowMinISR
 	ElectAnyone
+	LengthDecides
+	StrangeEpochAgrees
+	EpochOutlivesLeader
+	JoinBeforeEpochStart
+	ProgressOfAnyEpoch
+	ProgressBeforeCut
+	WatermarkBeforeCut
+	NeverAskAgain
+	WatermarkBelowStart
+	ProducersNotCut
+	ProducersNotCopied
+	RestartUnnoticed
+	LatestUntrusted
+	FollowerUnflushed
+	ShrinkAtOnce
+	JoinerNotCounted
+	AnyPartitionEpoch
+	AnswerOfAnyQuestion
+	WatermarkAfterShrink
+	AnyIncarnation
+	LostTailStays
+	EligibleForEver
+	FinishEarly
+	EpochOutlivesReplica
+	DeleteAlone
 	count
 )
 
@@ -150,6 +175,31 @@ var Table = []Entry{
 	{JoinEarly, "join-early", "a replica joins the in-sync set before it has what is committed"},
 	{CommitBelowMinISR, "commit-below-min-isr", "min.insync.replicas counts when records are appended, not when they are committed (KAFKA-15583)"},
 	{ElectAnyone, "elect-anyone", "if nobody in sync is live another replica leads"},
+	{LengthDecides, "length-decides", "a follower whose log is no longer than that of its leader is taken to agree with it (A2, KIP-101)"},
+	{StrangeEpochAgrees, "strange-epoch-agrees", "records of an epoch that the leader never had are not cut off (A3, KIP-279)"},
+	{EpochOutlivesLeader, "epoch-outlives-leader", "a leader that starts again, perhaps without its tail, goes on in its epoch (A4)"},
+	{JoinBeforeEpochStart, "join-before-epoch-start", "a replica joins with the high watermark of a leader that does not know the true one yet (A5, KAFKA-7128)"},
+	{ProgressOfAnyEpoch, "progress-of-any-epoch", "what a follower had in an earlier epoch counts in this one (A6, KIP-320)"},
+	{ProgressBeforeCut, "progress-before-cut", "what a follower has counts before the logs are known to agree (A7, KAFKA-13141)"},
+	{WatermarkBeforeCut, "watermark-before-cut", "a follower takes its leader's high watermark for a tail that is to be cut off (A8, KAFKA-14704)"},
+	{NeverAskAgain, "never-ask-again", "a follower that could not take what it was sent waits for ever (H21)"},
+	{WatermarkBelowStart, "watermark-below-start", "a log that begins anew keeps its high watermark (A11, KAFKA-9491)"},
+	{ProducersNotCut, "producers-not-cut", "producers keep the batches that were cut off (A12, KAFKA-12153)"},
+	{ProducersNotCopied, "producers-not-copied", "a follower does not note the producers of what it copies"},
+	{RestartUnnoticed, "restart-unnoticed", "what a follower had before it started again counts still (A15, KAFKA-15221)"},
+	{LatestUntrusted, "latest-untrusted", "a new leader tells the latest offset before it knows the high watermark (A17, KIP-207)"},
+	{FollowerUnflushed, "follower-unflushed", "a follower calls flushed what is only written (H1)"},
+	{ShrinkAtOnce, "shrink-at-once", "who is to leave the in-sync set counts no more from the question on (B1, KIP-497)"},
+	{JoinerNotCounted, "joiner-not-counted", "who is to join the in-sync set counts only from the answer on (KIP-497)"},
+	{AnyPartitionEpoch, "any-partition-epoch", "the controller takes an in-sync set that was asked for before its last decision (B2, KAFKA-12686)"},
+	{AnswerOfAnyQuestion, "answer-of-any-question", "a leader takes the refusal of an earlier question for that of its last"},
+	{WatermarkAfterShrink, "watermark-after-shrink", "the high watermark is not looked at when the in-sync set changes (B4, KAFKA-13091)"},
+	{AnyIncarnation, "any-incarnation", "a replica joins by what it had before it started again (B6, KIP-903)"},
+	{LostTailStays, "lost-tail-stays", "the last replica standing leads again after it lost its tail (B9, KIP-966)"},
+	{EligibleForEver, "eligible-for-ever", "who left the in-sync set stays eligible while records are committed without it (KIP-966)"},
+	{FinishEarly, "finish-early", "a reassignment ends when one of its targets is in sync (B10, KAFKA-15665)"},
+	{EpochOutlivesReplica, "epoch-outlives-replica", "a replica that is removed and added again is taken for what it was (B11)"},
+	{DeleteAlone, "delete-alone", "DeleteRecords is answered before the followers have done it"},
 }
 
 // Named finds a mutation; None if there is none of that name.

@@ -107,11 +107,11 @@ func (b *ballot) close() image.Record {
 	if b.Leader != protocol.NoNode {
 		b.Leader = b.leader()
 	}
-	if b.Leader != b.was.Leader || len(without(b.was.Replicas, b.Replicas...)) > 0 {
+	if b.Leader != b.was.Leader || len(without(b.was.Replicas, b.Replicas...)) > 0 && !mutation.Is(mutation.EpochOutlivesReplica) {
 		b.LeaderEpoch = b.was.LeaderEpoch + 1
 	}
 	b.ELR = nil
-	if len(b.ISR) < b.settings.MinISR(b.Replicas, b.Adding) {
+	if len(b.ISR) < b.settings.MinISR(b.Replicas, b.Adding) || mutation.Is(mutation.EligibleForEver) {
 		b.ELR = b.inOrder(without(b.whole, b.ISR...))
 	}
 	if b.LeaderEpoch == b.was.LeaderEpoch && slices.Equal(b.ISR, b.was.ISR) && slices.Equal(b.ELR, b.was.ELR()) &&

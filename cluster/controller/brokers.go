@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -68,11 +69,11 @@ type returned struct {
 // It is fenced until it is ready, so others who are in sync go on without it.
 func (b *returned) to(t *image.Topic, number int32, p *image.Partition) image.Record {
 	v, node := b.open(t, number, p), b.broker.Node
-	if b.elsewhere || !b.broker.Clean && v.settings.Durability == protocol.DurabilityOS {
+	if b.elsewhere || !b.broker.Clean && v.settings.Durability == protocol.DurabilityOS && !mutation.Is(mutation.LostTailStays) {
 		v.lose(node, b.elsewhere)
 	}
 	v.elect()
-	if v.Leader == node {
+	if v.Leader == node && !mutation.Is(mutation.EpochOutlivesLeader) {
 		v.LeaderEpoch = p.LeaderEpoch + 1
 	}
 	return v.close()

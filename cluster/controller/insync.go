@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
@@ -95,7 +96,7 @@ func (d *decider) checkInSync(p *image.Partition, node protocol.NodeID, c *proto
 		return fault(protocol.FencedLeaderEpoch, fmt.Sprintf("the leader epoch is %d", p.LeaderEpoch))
 	case node != p.Leader:
 		return fault(protocol.NotLeaderOrFollower, fmt.Sprintf("node %d leads", p.Leader))
-	case c.PartitionEpoch < p.PartitionEpoch:
+	case c.PartitionEpoch < p.PartitionEpoch && !mutation.Is(mutation.AnyPartitionEpoch):
 		return fault(protocol.InvalidUpdateVersion, fmt.Sprintf("the partition epoch is %d", p.PartitionEpoch))
 	}
 	leads := false
@@ -141,7 +142,7 @@ func (d *decider) ineligible(p *image.Partition, r protocol.InSyncReplica) strin
 	switch {
 	case !ok:
 		return "is not registered"
-	case n.Incarnation != r.Incarnation:
+	case n.Incarnation != r.Incarnation && !mutation.Is(mutation.AnyIncarnation):
 		return "has registered anew since"
 	case slices.Contains(p.ISR, r.Node):
 		return ""

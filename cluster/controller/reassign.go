@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
@@ -99,7 +100,8 @@ func (b *ballot) cancel() bool {
 // finish ends a reassignment: those that are to leave do so when all others are in sync, and live.
 func (b *ballot) finish() {
 	stay := without(b.Replicas, b.Removing...)
-	if b.Leader == protocol.NoNode || len(b.Adding)+len(b.Removing) == 0 || len(without(stay, b.among(b.ISR)...)) > 0 {
+	missing := len(without(stay, b.among(b.ISR)...))
+	if b.Leader == protocol.NoNode || len(b.Adding)+len(b.Removing) == 0 || missing > 0 && !(mutation.Is(mutation.FinishEarly) && missing < len(stay)) {
 		return
 	}
 	b.Replicas, b.ISR, b.Adding, b.Removing = stay, stay, nil, nil

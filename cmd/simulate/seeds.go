@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
 	"sort"
@@ -61,6 +62,8 @@ func child(o options, out io.Writer) (int, error) {
 		return 2, err
 	}
 	debug.SetGCPercent(childGCPercent)
+	runtime.MemProfileRate = 0
+	useHugePages()
 	w := bufio.NewWriter(out)
 	defer w.Flush()
 	enc := json.NewEncoder(w)

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/producer"
@@ -77,6 +78,9 @@ func (m *Machine) Copy(epoch protocol.LeaderEpoch, from int64, batches []byte, o
 		rest = rest[len(b):]
 	}
 	for _, b := range out.Batches {
+		if mutation.Is(mutation.ProducersNotCopied) {
+			break
+		}
 		if ended, ok := m.producers.Replay(b); ok && ended.Aborted {
 			out.Aborted = append(out.Aborted, ended)
 		}
@@ -117,12 +121,19 @@ func (m *Machine) Heard(epoch protocol.LeaderEpoch, hw int64) {
 }
 
 // Agrees reports whether the log is known to be that of the leader, as far as it goes.
-func (m *Machine) Agrees() bool { return m.role == Following && m.follower.agrees }
+func (m *Machine) Agrees() bool {
+	return m.role == Following && (m.follower.agrees || mutation.Is(mutation.ProgressBeforeCut))
+}
 
 // Truncated says that the log was cut, or began anew at its end, because the leader's is another; producers are those of what is left. Below the high
 // watermark that happens only after an unclean election, which the caller has made sure of or reported.
 func (m *Machine) Truncated(start, end int64, producers *producer.State) {
 	invariant.Check(m.role != Leading, "%v is cut to %d while it leads", m.partition.TopicPartition, end)
-	m.start, m.producers = start, producers
+	if m.start = start; !mutation.Is(mutation.ProducersNotCut) {
+		m.producers = producers
+	}
+	if mutation.Is(mutation.WatermarkBelowStart) {
+		start = 0
+	}
 	m.follower.end, m.follower.hw = end, max(start, min(m.follower.hw, end))
 }

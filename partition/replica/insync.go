@@ -88,7 +88,7 @@ func (l *Leader) Ask(now, lagMax time.Duration) (isr []protocol.InSyncReplica, o
 			continue
 		}
 		m.again = 0
-		if (l.position(m) >= max(l.hw, l.start) || l.position(m) >= 0 && mutation.Is(mutation.JoinEarly)) && m.logStart >= l.deleted {
+		if l.position(m) >= l.joinsAt() && m.logStart >= l.deleted {
 			joining, changed = append(joining, m.node), true
 			isr = append(isr, protocol.InSyncReplica{Node: m.node, Incarnation: m.incarnation})
 		}
@@ -98,10 +98,28 @@ func (l *Leader) Ask(now, lagMax time.Duration) (isr []protocol.InSyncReplica, o
 	}
 	slices.SortFunc(isr, func(a, b protocol.InSyncReplica) int { return int(a.Node) - int(b.Node) })
 	t := l.term
-	t.Joining = joining
+	if !mutation.Is(mutation.JoinerNotCounted) {
+		t.Joining = joining
+	}
+	if mutation.Is(mutation.ShrinkAtOnce) {
+		t.ISR = slices.DeleteFunc(t.ISR, func(n protocol.NodeID) bool {
+			return !slices.ContainsFunc(isr, func(r protocol.InSyncReplica) bool { return r.Node == n })
+		})
+	}
 	l.setTerm(t)
 	l.asked = true
 	return isr, true
+}
+
+// joinsAt is how much of the log a replica must have to join, exclusive.
+func (l *Leader) joinsAt() int64 {
+	switch {
+	case mutation.Is(mutation.JoinEarly):
+		return 0
+	case mutation.Is(mutation.JoinBeforeEpochStart):
+		return l.hw
+	}
+	return max(l.hw, l.start)
 }
 
 // due is when Ask has to look again though nothing happened: a partition without enough replicas in sync may have no records that would have it look. Never if

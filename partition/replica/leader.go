@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -128,8 +129,9 @@ func (l *Leader) Reconfigure(t Term) {
 	} else if l.asked || l.askAt > 0 {
 		t.Joining = l.term.Joining // what was asked for may still be decided
 	}
-	l.setTerm(t)
-	l.advance()
+	if l.setTerm(t); !mutation.Is(mutation.WatermarkAfterShrink) {
+		l.advance()
+	}
 }
 
 // Appended says that the leader's own log now ends at end, exclusive.
@@ -178,7 +180,7 @@ func (l *Leader) lowStart() int64 {
 	}
 	low := int64(math.MaxInt64)
 	for i := range l.members {
-		if i != l.self {
+		if i != l.self && !mutation.Is(mutation.DeleteAlone) {
 			low = min(low, l.members[i].logStart)
 		}
 	}
@@ -199,7 +201,7 @@ func (l *Leader) highStart() int64 {
 // Restarted says that the follower is another incarnation than the one heard of so far (a new broker epoch): it may have lost what
 // that one had, so it is unknown again. What was committed stays committed.
 func (l *Leader) Restarted(node protocol.NodeID) {
-	if m := l.replica(node); m != nil && node != l.term.Self {
+	if m := l.replica(node); m != nil && node != l.term.Self && !mutation.Is(mutation.RestartUnnoticed) {
 		m.end, m.flushed = unknown, unknown
 	}
 }

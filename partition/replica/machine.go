@@ -121,7 +121,7 @@ func (m *Machine) Flushed(end int64) {
 
 // Progressed takes where a follower stands, in the epoch that it follows in.
 func (m *Machine) Progressed(node protocol.NodeID, incarnation [16]byte, at protocol.ReplicaPosition) {
-	if m.role == Leading && at.LeaderEpoch == m.leader.Epoch() {
+	if m.role == Leading && (at.LeaderEpoch == m.leader.Epoch() || mutation.Is(mutation.ProgressOfAnyEpoch)) {
 		m.leader.Met(node, incarnation)
 		m.leader.Followed(node, at.End, at.Flushed)
 		m.leader.Trimmed(node, at.LogStart)
@@ -151,7 +151,7 @@ func (m *Machine) Ask(now Now, lagMax time.Duration) (change protocol.InSyncChan
 // Answered takes the answer to the question that was asked in these epochs. Who asked another one since, as the controller had decided something
 // else, must not take it for the answer to that: a replica would count no more, and join all the same.
 func (m *Machine) Answered(now Now, epoch protocol.LeaderEpoch, asked protocol.PartitionEpoch, code protocol.Code) {
-	if m.role == Leading && epoch == m.leader.Epoch() && asked == m.leader.term.PartitionEpoch {
+	if m.role == Leading && epoch == m.leader.Epoch() && (asked == m.leader.term.PartitionEpoch || mutation.Is(mutation.AnswerOfAnyQuestion)) {
 		m.leader.Answered(now.Mono, code)
 	}
 }

@@ -13,6 +13,7 @@ import "math"
 // question; records acknowledged afterwards may or may not be seen and bind nothing.
 func listOffsets(x *Index, p *Partition) (out []Anomaly) {
 	var marks []mark
+	end := p.end()
 	for _, op := range p.Ops {
 		if op.Outcome != OK {
 			continue
@@ -22,7 +23,7 @@ func listOffsets(x *Index, p *Partition) (out []Anomaly) {
 			marks = append(marks, p.tells(op, op.Offset+int64(len(op.Values))))
 		case op.Func == ListOffsets && op.At == AtLatest:
 			marks = append(marks, p.heldTo(op, op.Offset), p.tells(op, op.Offset))
-			out = append(out, p.beyondTheEnd(x, op)...)
+			out = append(out, p.beyondTheEnd(x, op, end)...)
 		case op.Func == ListOffsets && op.At >= 0 && !p.Topic.LogAppendTime && !p.Topic.Retains && !p.Topic.Compacted:
 			out = append(out, p.checkByTime(x, op)...)
 		}
@@ -34,12 +35,12 @@ func listOffsets(x *Index, p *Partition) (out []Anomaly) {
 }
 
 // beyondTheEnd reports a latest offset that the log never reached, unless a power loss may have cut it afterwards.
-func (p *Partition) beyondTheEnd(x *Index, op *Op) []Anomaly {
+func (p *Partition) beyondTheEnd(x *Index, op *Op, end int64) []Anomaly {
 	cut := p.Topic.cutByPower() && x.lostPowerAfter(op.Server)
-	if !p.Finished || cut || op.Offset <= p.end() {
+	if !p.Finished || cut || op.Offset <= end {
 		return nil
 	}
-	return []Anomaly{p.anomaly(OffsetsListing, "latest was %d (%v), the log ended at %d", op.Offset, op, p.end())}
+	return []Anomaly{p.anomaly(OffsetsListing, "latest was %d (%v), the log ended at %d", op.Offset, op, end)}
 }
 
 // end is the largest end of the log that any answer showed or implied.

@@ -33,7 +33,7 @@ type life struct {
 	highest map[protocol.TopicPartition]int64
 	// What the trace told last.
 	traced map[protocol.TopicPartition]*partition.View
-	image  *image.Image
+	image  *image.Image // in force after the last step
 }
 
 // stopMax bounds a clean stop, in virtual time.

@@ -54,7 +54,10 @@ func (r *run) unleash() *nemesis {
 		m.world.After(m.world.Stream("nemesis/disk").Duration(0, p.Span), r.nodes[p.NewDisk-1].replaceDisk)
 	}
 	if p.Rot > 0 {
-		m.strike("rot", p.Span/time.Duration(p.Rot+1), (*node).rot)
+		m.every("rot", p.Span/time.Duration(p.Rot+1), r.nodes[0].rot)
+	}
+	if p.plot != nil {
+		m.play(m.world.Stream("nemesis/plot"))
 	}
 	return m
 }
@@ -138,6 +141,13 @@ func (m *nemesis) heal() {
 	m.healPrograms()
 	for _, n := range m.nodes {
 		n.heal()
+	}
+	m.mend()
+}
+
+// mend makes the network between the nodes whole.
+func (m *nemesis) mend() {
+	for _, n := range m.nodes {
 		for _, other := range m.nodes {
 			*m.world.Wire(n.host, other.host) = sim.DefaultWire
 		}

@@ -265,7 +265,9 @@ func (n *node) rotBits() {
 		if !ok {
 			return
 		}
-		n.run.count("rotten bits")
+		if n.run.count("rotten bits"); n.run.plan.Clients.Replicas > 1 {
+			continue
+		}
 		key, _ := storage.ParseDirName(path.Base(path.Dir(name)))
 		n.fault(check.Fault{Kind: check.MediaDestroyed, Key: key, Note: name})
 		n.run.damage.add(key)

@@ -28,6 +28,8 @@ type Plan struct {
 	Kills, PowerLosses, CleanStops, CrashPoints, Pauses, ClockJumps, WriteErrors, SyncErrors, ReadErrors, FullDisks, Descriptors, Splits time.Duration
 	// Wires is the mean time between changes of how the network between the nodes is broken.
 	Wires time.Duration
+	// plot, if set, is played again and again, each time on a partition that is drawn.
+	plot plot
 	// Strikes is the mean time between faults of applications.
 	Strikes time.Duration
 	// Blackouts is the mean time between power losses of all nodes at once.
@@ -38,7 +40,7 @@ type Plan struct {
 	NewDisk protocol.NodeID
 	// Late is the node that joins while there is work; 0: all found the cluster.
 	Late protocol.NodeID
-	// Rot is the number of durable bits that rot.
+	// Rot is the number of durable bits that rot: in a cluster on the first node alone, and nothing may be lost by it.
 	Rot int
 	// Downtime is the mean time between a crash and the next start.
 	Downtime time.Duration

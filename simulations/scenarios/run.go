@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/group"
 	"github.com/troupe-broker/troupe/simulations/sim"
 	"github.com/troupe-broker/troupe/simulations/workload"
@@ -39,6 +40,8 @@ type run struct {
 	lives       int // of all nodes
 	leaders     map[leadership]protocol.NodeID
 	committed   map[protocol.TopicPartition]committed
+	epochs      map[position]int32 // of records that were called committed
+	newest      *image.Image       // of any node
 	damage      damage
 	healed      bool
 	seen        map[string]int
@@ -120,6 +123,7 @@ func newRun(seed uint64, plan Plan, trace io.Writer) *run {
 	r := &run{
 		world: w, net: w.NewNetwork(), plan: plan, crypto: w.Stream("crypto"),
 		leaders: map[leadership]protocol.NodeID{}, committed: map[protocol.TopicPartition]committed{}, seen: map[string]int{},
+		epochs: map[position]int32{}, newest: image.Empty(),
 	}
 	r.env = &workload.Simulated{World: w, Network: r.net}
 	for i := range plan.Nodes {
@@ -281,6 +285,10 @@ func (r *run) drain() bool {
 	}
 	r.stage.Halt()
 	r.world.RunFor(settleMax) // what nobody waits for (acks=0, connections that hang) ends too
+	if !r.until(livenessMax, func() bool { return r.straggler() == "" }) {
+		r.world.Fail("drain: after %v without faults %s", livenessMax, r.straggler())
+		return false
+	}
 	final := r.finish("final", workload.StartReader(r.stage, "final", true))
 	if final == nil {
 		return false
@@ -372,9 +380,12 @@ func (r *run) restart() bool {
 	return true
 }
 
-// topic is the one of a partition that was read in the end.
+// topic is the one of a partition; nil if clients do not use it, or no more.
 func (r *run) topic(key protocol.TopicPartition) *workload.Topic {
-	return r.stage.Topics()[slices.IndexFunc(r.stage.Topics(), func(t *workload.Topic) bool { return t.ID == key.Topic })]
+	if i := slices.IndexFunc(r.stage.Topics(), func(t *workload.Topic) bool { return t.ID == key.Topic }); i >= 0 {
+		return r.stage.Topics()[i]
+	}
+	return nil
 }
 
 // mayLose reports whether the power losses there were may have taken acknowledged records of a topic.

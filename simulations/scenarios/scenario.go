@@ -49,7 +49,8 @@ func All() []Scenario {
 		{"raft", "the metadata group, whose members come and go, under every kind of crash, and a network that loses, delays and cuts (I1, I6)", overWorld("raft", RaftLog)},
 		{"links", "three nodes that ask one another over links that break in every way: each command is answered once", Links},
 	}
-	for _, d := range directed {
+	out = append(out, Scenario{"replicated", "the directed scenarios of several nodes, one after the other as the seeds go", Replicated})
+	for _, d := range slices.Concat(directed, replicated) {
 		out = append(out, Scenario{d.name, d.doc, d.run})
 	}
 	return out

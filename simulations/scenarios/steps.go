@@ -14,8 +14,13 @@ type leadership struct {
 
 // checkStep runs after everything that the process does, and looks at the partitions that showed something new meanwhile.
 func (l *life) checkStep() {
-	if l.node.run.world.Trace.On() && l.broker != nil {
-		l.traceImage()
+	if l.broker == nil {
+		return
+	}
+	if img := l.broker.Images().Load(); img != l.image {
+		l.traceImage(l.image, img)
+		l.image = img
+		l.node.run.heard(img)
 	}
 	for _, h := range l.changed {
 		if l.broker.Table().Get(h.Partition) == h { // it may have gone
@@ -51,9 +56,8 @@ func (l *life) traceView(key protocol.TopicPartition, v *partition.View) {
 }
 
 // traceImage tells of what a node learns about who has which partition.
-func (l *life) traceImage() {
-	was, img := l.image, l.broker.Images().Load()
-	if l.image = img; img == was {
+func (l *life) traceImage(was, img *image.Image) {
+	if !l.node.run.world.Trace.On() {
 		return
 	}
 	for t := range img.EachTopic {
@@ -82,7 +86,7 @@ func (l *life) checkView(key protocol.TopicPartition, v *partition.View) {
 		r.world.Fail("step: %v on node %d: log start %d, last stable offset %d, high watermark %d, log end %d", key, n,
 			v.LogStartOffset, v.LastStableOffset, v.HighWatermark, v.LogEndOffset)
 	}
-	if !v.Leader {
+	if r.checkMatch(key, n, v); !v.Leader {
 		return // what a follower knows of the high watermark is hearsay
 	}
 	// A log that is opened again in the middle of a life has to find its high watermark first, and says so (View.EpochStartOffset).
@@ -98,14 +102,17 @@ func (l *life) checkView(key protocol.TopicPartition, v *partition.View) {
 	if r.leaders[at] = n; !led {
 		r.elected(key, n, v)
 	}
-	c := r.committed[key]
-	c.end = max(c.end, v.HighWatermark)
-	r.committed[key] = c
+	if c := r.committed[key]; v.HighWatermark > c.end {
+		c.end, c.under = v.HighWatermark, max(c.under, v.PartitionEpoch)
+		r.committed[key] = c
+		r.checkCandidates(key)
+	}
 }
 
 // committed is what the leaders of a partition have shown to be committed: how much, and who did last.
 type committed struct {
-	end   int64 // exclusive
+	end   int64                   // exclusive
+	under protocol.PartitionEpoch // the latest decision that any of it was committed under
 	by    protocol.NodeID
 	epoch protocol.LeaderEpoch
 }
@@ -116,7 +123,7 @@ func (r *run) elected(key protocol.TopicPartition, n protocol.NodeID, v *partiti
 	if v.LeaderEpoch < c.epoch {
 		return // it was elected before them, and starts or hears of it only now
 	}
-	if v.LogEndOffset < c.end && v.Config.Durability == protocol.DurabilityDisk && !r.damage.of(key) {
+	if v.LogEndOffset < c.end && r.kept(key, v) {
 		r.world.Fail("step: node %d leads %v in epoch %d with a log that ends at %d; node %d had committed up to %d in epoch %d", n, key, v.LeaderEpoch,
 			v.LogEndOffset, c.by, c.end, c.epoch)
 	}

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -202,7 +201,7 @@ func (s *Stage) byID(id protocol.TopicID) *Topic {
 }
 
 func (s *Stage) saw(api string, code int16) {
-	s.Answers[fmt.Sprintf("%s %s", api, protocol.Code(code).Name())]++
+	s.Answers[api+" "+protocol.Code(code).Name()]++
 }
 
 // identity notes a producer id; no id is ever given twice.
