@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
@@ -264,5 +265,11 @@ func TestDamagedSnapshotFallsBackOrRefuses(t *testing.T) {
 	_, _, err = Open(Config{ID: 1, Voters: n.voters, FS: files, Files: storage.NewFiles(files, 4), Dir: "metadata", Logger: slog.New(slog.DiscardHandler)}, n)
 	if err == nil {
 		t.Fatal("a group without an intact snapshot was opened as if it were new")
+	}
+	if err := os.WriteFile(names[0], []byte("TROUPE02...."), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := readSnapshot(files, "metadata", nil); err == nil || !strings.Contains(err.Error(), "later release") {
+		t.Errorf("a snapshot of version 2: %v", err)
 	}
 }

@@ -18,8 +18,8 @@ import (
 
 const (
 	snapshotSuffix = ".checkpoint"
-	snapshotMagic  = "TROUPE01"
-	snapshotsKept  = 2 // the newest and, should it rot, the one before
+	snapshotMagic  = "TROUPE01" // ends with the version, which is also that of the log behind it
+	snapshotsKept  = 2          // the newest and, should it rot, the one before
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -129,6 +129,9 @@ func readSnapshot(files env.FS, dir string, damaged func(name string, err error)
 		raw, err := storage.ReadFile(files, dir+"/"+name)
 		if err != nil {
 			return nil, err
+		}
+		if magic := string(raw[:min(len(raw), len(snapshotMagic))]); magic > snapshotMagic && magic <= "TROUPE99" {
+			return nil, fmt.Errorf("%s/%s was written by a later release (%s): start that release", dir, name, magic)
 		}
 		s, err := decodeSnapshot(raw)
 		if err == nil {

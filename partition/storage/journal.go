@@ -93,6 +93,9 @@ func ReadJournal(files env.FS, clean bool) (*JournalContent, error) {
 		if err != nil {
 			return nil, err
 		}
+		if format.LaterFrame(b) { // taken for torn, it would be lost
+			return nil, fmt.Errorf("%s was written by a later release, and may hold acknowledged records: start that release, and stop it in good order", name)
+		}
 		found[i] = c.read(b)
 	}
 	slices.SortFunc(found[:], func(a, b []format.Frame) int {

@@ -381,3 +381,13 @@ func FuzzJournal(f *testing.F) {
 		}
 	})
 }
+
+func TestAJournalOfALaterReleaseIsNotTakenForTorn(t *testing.T) {
+	x := newFixture(t)
+	if err := ReplaceFile(x.fs, ".", journalNames[0], append([]byte("trj2"), make([]byte, journalPage)...)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ReadJournal(x.fs, false); err == nil || !strings.Contains(err.Error(), "later release") {
+		t.Error(err)
+	}
+}

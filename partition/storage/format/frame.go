@@ -90,6 +90,11 @@ func ParseFrame(b []byte) (f Frame, ok bool) {
 	return f, crc32.Checksum(whole[8:], castagnoli) == binary.BigEndian.Uint32(b[4:])
 }
 
+// LaterFrame reports whether b begins with a frame of a later version than this one reads: the last byte of the magic is the version.
+func LaterFrame(b []byte) bool {
+	return len(b) >= 4 && binary.BigEndian.Uint32(b)>>8 == frameMagic>>8 && binary.BigEndian.Uint32(b) > frameMagic
+}
+
 // FrameEpoch is the epoch that a header names, 0 if it is none. The frame may be torn.
 func FrameEpoch(header []byte) uint64 {
 	if binary.BigEndian.Uint32(header) != frameMagic {
