@@ -184,7 +184,11 @@ func (l *Log) appended(s *segment, b record.Batch) {
 	}
 	l.index.note(s.size, s.rel(last), s.maxTimestamp, s.rel(s.maxOffset), l.indexInterval())
 	l.remember(recentBatch{b.BaseOffset(), uint32(s.size), uint32(b.LastOffsetDelta())})
-	if epoch := b.LeaderEpoch(); epoch > l.epochs.Last() {
+	epoch := b.LeaderEpoch()
+	if epoch >= 0 && epoch < l.epochs.Last() { // this replica led, appended nothing, and now copies what an earlier leader had
+		l.forgetEpochsFrom(l.end)
+	}
+	if epoch > l.epochs.Last() {
 		l.assignEpoch(epoch, b.BaseOffset())
 	}
 	s.size += int64(len(b))
@@ -298,7 +302,7 @@ func (l *Log) refuse(m mark, cause error) error {
 	}
 	l.end, l.bytes, l.active, l.index, l.recent = m.end, m.bytes, m.active, m.index, m.recent
 	l.rolled, l.doomed = l.rolled[:m.rolled], l.doomed[:m.doomed]
-	if l.epochs.Last() != m.epochs.Last() {
+	if !slices.Equal(l.epochs.All(), m.epochs.All()) {
 		l.setEpochs(m.epochs)
 	}
 	if s := m.active; s != nil {

@@ -41,6 +41,13 @@ func (l *Log) assignEpoch(epoch int32, startOffset int64) {
 	}
 }
 
+// forgetEpochsFrom forgets those that begin at or behind an offset.
+func (l *Log) forgetEpochsFrom(offset int64) {
+	if e := l.epochs.Before(offset); e.Last() != l.epochs.Last() {
+		l.setEpochs(e)
+	}
+}
+
 func (l *Log) setEpochs(e format.Epochs) {
 	l.epochs = e
 	l.epochsVersion++

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
@@ -150,4 +151,45 @@ func TestAbortedTransactions(t *testing.T) {
 		t.Fatal(err)
 	}
 	check()
+}
+
+// A replica leads and gets no record; the next leader has more of the epoch before. These were noted as of the empty epoch, and the next start took what
+// followed them for remains of a truncation, and cut it off though it was acknowledged.
+func TestAnEmptyEpochGivesWayToRecordsOfTheOneBefore(t *testing.T) {
+	x := newFixture(t)
+	x.epoch = 4
+	x.mustAppend(100)
+	x.l.AssignEpoch(5, x.l.EndOffset())
+	x.mustAppend(100)
+	x.flush()
+	o := x.options()
+	x.mustAppend(100)
+	x.flush()
+	x.reopen(o)
+	x.check()
+	if epoch, end := x.l.EpochEnd(4); epoch != 4 || end != x.l.EndOffset() {
+		t.Errorf("epoch 4 ends as %d at %d, the log at %d", epoch, end, x.l.EndOffset())
+	}
+}
+
+// No CRC covers the leader epoch of a batch.
+func TestARottenEpochIsNeitherServedNorCopied(t *testing.T) {
+	x := newFixture(t)
+	x.epoch = 4
+	x.mustAppend(100, 100)
+	x.flush()
+	record.Batch(x.last().data).SetLeaderEpoch(68)
+	v := x.l.View()
+	span, err := v.Locate(0, v.EndOffset(), 1000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := v.Copy(span, make([]byte, span.Len)); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("copied: %v", err)
+	}
+	span.Release()
+	x.reopen(x.options())
+	if _, err := x.l.View().Locate(0, v.EndOffset(), 1000); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("served after a start: %v", err)
+	}
 }

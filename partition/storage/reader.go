@@ -112,7 +112,7 @@ func (v *View) Copy(s Span, dst []byte) ([]byte, error) {
 	if _, err := v.Read(s, out); err != nil || s.f == nil {
 		return nil, err
 	}
-	good, err := checkCopy(out, s)
+	good, err := checkCopy(out, s, v.epochs)
 	if good > 0 || err == nil {
 		return out[:good], nil
 	}
@@ -121,7 +121,7 @@ func (v *View) Copy(s Span, dst []byte) ([]byte, error) {
 
 // checkCopy is how many bytes of a span are whole batches in order, and what follows them. Of two batches that overlap either may be the wrong one, as no
 // CRC covers a base offset.
-func checkCopy(b []byte, s Span) (good int, err error) {
+func checkCopy(b []byte, s Span, epochs format.Epochs) (good int, err error) {
 	before, next := 0, s.FirstOffset
 	for good < len(b) {
 		size, err := record.Peek(b[good:])
@@ -134,6 +134,9 @@ func checkCopy(b []byte, s Span) (good int, err error) {
 		h := record.Batch(b[good:])
 		if h.BaseOffset() < next || h.NextOffset() > s.NextOffset {
 			return before, overlap(s.Pos+int64(before), next, h.BaseOffset())
+		}
+		if err := checkEpoch(h, s.Pos+int64(good), epochs); err != nil {
+			return good, err
 		}
 		before, good, next = good, good+size, h.NextOffset()
 	}
@@ -309,7 +312,7 @@ func (v *View) locateIn(p piece, q *query) (Span, error) {
 	}
 	span, err := v.find(p, f, q)
 	if err == nil && span.Len > 0 {
-		err = p.verify(f, &span)
+		err = p.verify(f, &span, v.epochs)
 	}
 	if err != nil || span.Len == 0 {
 		p.file.unpin()

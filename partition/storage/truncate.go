@@ -25,9 +25,7 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset < l.end && (l.segments() == 0 || offset < l.firstBase()) {
 		return l.Restart(offset, nil)
 	}
-	if e := l.epochs.Before(offset); e.Last() != l.epochs.Last() {
-		l.setEpochs(e)
-	}
+	l.forgetEpochsFrom(offset)
 	if offset >= l.end {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
 // extentsKept bounds what a segment remembers of its verified ranges. At the bound the smallest is forgotten and verified again
@@ -88,7 +89,7 @@ func (c *cold) cut(size int64) *cold {
 
 // verify makes sure that every batch of the span passed its CRC since Open. The span is cut before the first one that fails; a
 // *Corruption if that is its first.
-func (p piece) verify(f env.File, span *Span) error {
+func (p piece) verify(f env.File, span *Span, epochs format.Epochs) error {
 	if p.cold == nil {
 		return nil
 	}
@@ -98,7 +99,7 @@ func (p piece) verify(f env.File, span *Span) error {
 			pos = to
 			continue
 		}
-		good, err := p.verifyRun(f, pos, end)
+		good, err := p.verifyRun(f, pos, end, epochs)
 		if err == nil {
 			pos = good
 			continue
@@ -117,7 +118,7 @@ func (p piece) verify(f env.File, span *Span) error {
 
 // verifyRun checks batches from pos on until end or a range that is verified already, and returns how far it came. A base offset is
 // not covered by the CRC: what guards it is that offsets ascend. Of two batches that overlap either may be the wrong one.
-func (p piece) verifyRun(f env.File, pos, end int64) (int64, error) {
+func (p piece) verifyRun(f env.File, pos, end int64, epochs format.Epochs) (int64, error) {
 	w := walkBodies(f, pos, p.size)
 	defer w.close()
 	defer func() { p.cold.add(extent{pos, w.pos}) }()
@@ -131,6 +132,9 @@ func (p piece) verifyRun(f env.File, pos, end int64) (int64, error) {
 		if h.BaseOffset() < next {
 			w.pos = before
 			return before, overlap(before, next, h.BaseOffset())
+		}
+		if err := checkEpoch(h, w.pos, epochs); err != nil {
+			return w.pos, err
 		}
 		before, w.pos, next = w.pos, w.pos+size, h.NextOffset()
 	}
@@ -164,6 +168,15 @@ func (p piece) offsetAt(w *walker) (int64, error) {
 // overlap is the damage of a batch at pos that ends where the next one, or the next segment, has begun already.
 func overlap(pos, next, follows int64) *damage {
 	return &damage{pos, fmt.Sprintf("the batch ends at offset %d, what follows begins at %d", next-1, follows)}
+}
+
+// checkEpoch holds the leader epoch of a batch at pos, which no CRC covers either, to the history of the log. A wrong one would have followers cut their
+// logs in the wrong place, and consumers wait for a leader that there never was.
+func checkEpoch(h record.Batch, pos int64, epochs format.Epochs) error {
+	if want, got := epochs.At(h.BaseOffset()), h.LeaderEpoch(); want != got && want != format.NoEpoch && got != format.NoEpoch {
+		return &damage{pos, fmt.Sprintf("the batch at offset %d says leader epoch %d, %s says %d", h.BaseOffset(), got, epochsName, want)}
+	}
+	return nil
 }
 
 // cutSpan ends the span at pos, a batch boundary within it.
@@ -225,6 +238,9 @@ func (v *View) scrubSegment(p piece, f env.File, next *int64, r *Scrubbed, progr
 	var header [record.HeaderSize]byte
 	for !w.done() {
 		h, size, err := w.checked(max(p.base, *next), &header)
+		if err == nil {
+			err = checkEpoch(h, w.pos, v.epochs)
+		}
 		if err != nil {
 			return false, p.corrupt(err, max(p.base, *next))
 		}
