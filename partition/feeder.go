@@ -48,6 +48,8 @@ type (
 		tp      protocol.TopicPartition
 		hw      int64
 		records bool
+		// asks is the leader if it may not know how far its followers are: it is new, or they are to it. They say it only when it changes.
+		asks actors.PID
 	}
 	// replaced says that a follower left for another leader, of a later epoch if it is one.
 	replaced struct {
@@ -95,8 +97,9 @@ type feedQueue struct {
 
 // fed is one partition that a node follows.
 type fed struct {
-	at        protocol.PullPosition // where it is with everything that was sent
-	hw, start int64                 // as told last; -1: nothing was
+	at        protocol.PullPosition    // where it is with everything that was sent
+	hw, start int64                    // as told last; -1: nothing was
+	has       protocol.ReplicaPosition // the most that it has said since it began to follow; zero: nothing
 	queued    bool
 	reading   bool // until what was read is answered
 	grown     bool // meanwhile
@@ -159,7 +162,6 @@ func (f *feeder) EndTurn(ctx *actors.Context) {
 
 // pull takes what a node says of its followers. It has one question under way: an older one is answered with nothing.
 func (f *feeder) pull(ctx *actors.Context, m *protocol.PullRecords) {
-	f.progressed(ctx, &protocol.ReplicaProgress{Node: m.Node, Incarnation: m.Incarnation, Positions: m.Progress})
 	s := f.sessions.get(m.Node)
 	if s == nil || s.incarnation != m.Incarnation || m.Full {
 		if s != nil && s.parked != nil {
@@ -182,6 +184,7 @@ func (f *feeder) pull(ctx *actors.Context, m *protocol.PullRecords) {
 			s.quiet = false
 		}
 	}
+	f.progressed(ctx, &protocol.ReplicaProgress{Node: m.Node, Incarnation: m.Incarnation, Positions: m.Progress})
 	if s.parked != nil {
 		f.reply(ctx, s, nil)
 	}
@@ -210,8 +213,16 @@ func (f *feeder) late(ctx *actors.Context, s *feedSession) {
 
 // progressed tells the leaders how far their followers are.
 func (f *feeder) progressed(ctx *actors.Context, m *protocol.ReplicaProgress) {
-	for i := range m.Positions {
-		f.tell(ctx, m.Positions[i].Partition, &progressed{node: m.Node, incarnation: m.Incarnation, at: m.Positions[i]})
+	s := f.sessions.get(m.Node)
+	for _, at := range m.Positions {
+		f.tell(ctx, at.Partition, &progressed{node: m.Node, incarnation: m.Incarnation, at: at})
+		if s == nil || s.incarnation != m.Incarnation {
+			continue
+		}
+		if p := s.partitions[at.Partition]; p != nil && p.at.LeaderEpoch == at.LeaderEpoch { // the lanes overtake one another
+			at.End, at.Flushed, at.LogStart = max(at.End, p.has.End), max(at.Flushed, p.has.Flushed), max(at.LogStart, p.has.LogStart)
+			p.has = at
+		}
 	}
 }
 
@@ -251,6 +262,9 @@ func (f *feeder) grown(ctx *actors.Context, m *grown) {
 			}
 		}
 		s.push(p, m.hw)
+		if !m.asks.IsZero() && p.has.Partition == m.tp {
+			ctx.Send(m.asks, &progressed{node: s.node, incarnation: s.incarnation, at: p.has})
+		}
 	}
 }
 

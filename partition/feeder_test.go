@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 )
@@ -139,4 +140,15 @@ func TestFollowerInAnEpochTheLeaderNeverHad(t *testing.T) {
 // feederOf is the feeder of node 1, which sends at a rate what topics name.
 func feederOf(w *world, rate func() int64) actors.Spec {
 	return NewFeeder(FeederConfig{Table: w.table, Controller: func() actors.PID { return actors.PID{} }, Node: 1, Incarnation: [16]byte{1}, Rate: rate})
+}
+
+// A new replica may have caught up before its leader hears that it is one. Where nothing is written it has no more to say, and never came to be in sync.
+func TestALeaderHearsOfFollowersThatWereThereFirst(t *testing.T) {
+	h := actortest.New(t, NewFeeder(FeederConfig{Table: newWorld(t).table, Node: 1}).New())
+	has := protocol.ReplicaPosition{Partition: tp0, LeaderEpoch: 3, End: 5, Flushed: 5}
+	h.Deliver(&protocol.PullRecords{Node: 2, Full: true, Partitions: []protocol.PullPosition{{Partition: tp0, LeaderEpoch: 3, End: 5}}, Progress: []protocol.ReplicaPosition{has}})
+	h.Deliver(&protocol.ReplicaProgress{Node: 2, Positions: []protocol.ReplicaPosition{{Partition: tp0, LeaderEpoch: 3, End: 2}}}) // was overtaken
+	if got := actortest.Take[*progressed](t, h.Deliver(&grown{tp: tp0, records: true, asks: clientPID})); got.node != 2 || got.at != has {
+		t.Errorf("%+v, want %+v", got, has)
+	}
 }

@@ -377,7 +377,11 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 	}
 	now := replica.Bounds{LogStart: a.log.StartOffset(), HighWatermark: a.machine.HighWatermark(), LogEnd: a.log.EndOffset()}
 	if now != a.fed {
-		ctx.Send(a.replication.Feeder, &grown{tp: a.handle.Partition, hw: now.HighWatermark, records: now.LogEnd != a.fed.LogEnd || a.fed == unfed})
+		m := &grown{tp: a.handle.Partition, hw: now.HighWatermark, records: now.LogEnd != a.fed.LogEnd}
+		if a.fed == unfed {
+			m.asks = ctx.Self()
+		}
+		ctx.Send(a.replication.Feeder, m)
 		a.fed = now
 	}
 	if change, ok := a.machine.Ask(a.now(ctx), a.replication.LagMax); ok {
