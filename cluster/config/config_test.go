@@ -410,3 +410,10 @@ func BenchmarkResolve(b *testing.B) {
 		}
 	}
 }
+
+func TestLogRollReachesTheLogs(t *testing.T) {
+	c, err := Resolve(Values{Static: []protocol.ConfigEntry{{Key: "log.roll.hours", Value: "5"}, {Key: "log.roll.ms", Value: "1500"}}}, nil)
+	if err != nil || c.SegmentTime != 1500*time.Millisecond {
+		t.Errorf("%v, %v", c.SegmentTime, err)
+	}
+}

@@ -257,14 +257,14 @@ func (p *Partition) chain(x *Index, eras [][]Entry, marks []map[int64]*Op) {
 
 // unify sorts the observations of one era and folds equal ones; two different values at one offset are an anomaly, the first stays.
 func (p *Partition) unify(raw []Entry) (out []Entry) {
-	slices.SortStableFunc(raw, func(a, b Entry) int { return cmp.Compare(a.Offset, b.Offset) })
+	first := map[int64]int{} // in out, by offset: most were seen many times
 	for _, e := range raw {
-		n := len(out)
-		if n == 0 || out[n-1].Offset != e.Offset {
-			out = append(out, e)
+		i, seen := first[e.Offset]
+		if !seen {
+			first[e.Offset], out = len(out), append(out, e)
 			continue
 		}
-		old := &out[n-1]
+		old := &out[i]
 		if !same(*old, e) {
 			p.Broken = append(p.Broken, p.anomaly(InconsistentOffsets, "offset %d holds value %d (%v) and value %d (%v)",
 				e.Offset, old.Value, old.By, e.Value, e.By))
@@ -272,6 +272,7 @@ func (p *Partition) unify(raw []Entry) (out []Entry) {
 		}
 		old.Sum = max(old.Sum, e.Sum)
 	}
+	slices.SortFunc(out, func(a, b Entry) int { return cmp.Compare(a.Offset, b.Offset) })
 	return out
 }
 

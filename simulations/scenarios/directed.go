@@ -45,7 +45,7 @@ func copying(p *Plan) {
 // directed are the scenarios for bugs that other systems had. The ids are those of the bug catalogue.
 var directed = []scenario{
 	{
-		name: "healthy", doc: "no faults at all: nothing may be lost in a healthy node (J4), and nothing may fail",
+		name: "healthy", doc: "no faults at all: nothing may be lost in a healthy node (J4, S2), and nothing may fail",
 		shape: func(p *Plan, s *sim.Stream) {
 			p.Clients.Deletes, p.Clients.Trims, p.Clients.Reconfigures, p.Clients.NearWrap = true, true, true, s.Chance(0.5)
 			p.Clients.Plain, p.Clients.LogAppendTime, p.Clients.OldVersions = 0.3, 0.3, 0.5
@@ -196,7 +196,7 @@ var directed = []scenario{
 		},
 	},
 	{
-		name: "k1-migration", doc: "groups go from the classic protocol to KIP-848 and back, member by member, while power goes and the node restarts (KIP-848, E8)",
+		name: "k1-migration", doc: "groups go from the classic protocol to KIP-848 and back, member by member, while power goes and the node restarts (KIP-848, E8, S7)",
 		shape: func(p *Plan, s *sim.Stream) {
 			p.Coordinators, p.Span = true, 16*time.Second
 			p.Clients.Migrants, p.Clients.Partitions, p.Clients.Producers, p.Clients.Consumers, p.Clients.Pace = 6, 4, 1, 0, 40*time.Millisecond

@@ -14,14 +14,19 @@ type Killed struct {
 }
 
 // Kill plants m and runs scenarios, a seed of each in turn, until one sees a violation. At most seedsMax seeds of each scenario. What is
-// wrong only between replicas is sought where there are some, and there in replicatedSeeds as many.
+// wrong only between replicas is sought where there are some, and there in replicatedSeeds as many, also by the scenario that is after that very bug.
 func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 	mutation.Set(m)
 	defer mutation.Set(mutation.None)
 	all := All()
 	if m.Replicated() {
-		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "cluster" })
+		id := bugID.FindString(mutation.Table[m-1].Bug)
+		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "replicated" && !s.guards(id) })
 		seedsMax *= replicatedSeeds
+	} else {
+		all = slices.DeleteFunc(all, func(s Scenario) bool {
+			return s.Name == "failover" || slices.ContainsFunc(replicated, func(d scenario) bool { return d.name == s.Name })
+		})
 	}
 	for seed := uint64(1); seed <= uint64(seedsMax); seed++ {
 		for _, s := range all {
@@ -36,7 +41,7 @@ func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 }
 
 // replicatedSeeds: a rule of replication matters only when a certain replica takes over in a certain moment.
-const replicatedSeeds = 12
+const replicatedSeeds = 8
 
 func firstLine(s string) string {
 	for i, c := range s {

@@ -21,6 +21,8 @@ type Plan struct {
 	Timing  sim.Timing
 	// Span is how long the phase with faults lasts.
 	Span time.Duration
+	// Settle is how long what nobody waits for may take to end when the clients have stopped; 0: as long as connections may hang.
+	Settle time.Duration
 	// AdminPace is the mean time between operations of the administrator.
 	AdminPace time.Duration
 
@@ -56,6 +58,8 @@ type Plan struct {
 	LogDirs string
 	// Coordinators is set where there are clients of groups; the settings of the node then suit the span of a run.
 	Coordinators bool
+	// Leisurely has nodes write checkpoints and look for old segments more rarely, so that more is in the page cache alone.
+	Leisurely bool
 	// NoErrors says that nothing is broken, so that an error answered is a violation.
 	NoErrors bool
 }
@@ -196,10 +200,11 @@ func drawFailover(p *Plan, s *sim.Stream) {
 		p.Kills = s.Duration(5*time.Second, 20*time.Second)
 	}
 	p.Link.Reset, p.Link.Hang, p.CrashInRecovery = p.Link.Reset/10, p.Link.Hang/10, p.CrashInRecovery/2
-	p.Span = s.Duration(60*time.Second, 90*time.Second)
+	p.Span, p.Leisurely, p.AdminPace, p.SegmentBytes = time.Minute, true, 8*p.AdminPace, 2*p.SegmentBytes
 	c := &p.Clients
-	c.Producers, c.Pace = max(c.Producers, 2), s.Duration(20*time.Millisecond, 60*time.Millisecond)
-	c.Replicas = max(c.Replicas, min(p.Nodes, 3))
+	c.Producers, c.Volley = max(c.Producers, 2), 4
+	c.Pace = time.Duration(c.Producers) * s.Duration(90*time.Millisecond, 150*time.Millisecond)
+	c.PadMax, c.BatchMax = c.PadMax/4, (c.BatchMax+1)/2
 }
 
 // drawCompaction makes a plan one of compacted topics.

@@ -179,15 +179,16 @@ func slowFollowers(sc *scene) []act {
 }
 
 // heirInDoubt: a follower leaves the in-sync set, and the leader dies right behind the first commit without it: the heir has not heard of that, and does
-// not hear from the others.
+// not hear from the others, and the disk of who comes back is slow.
 func heirInDoubt(sc *scene) []act {
 	away := sc.followers[0]
 	return []act{do(func() { sc.part(sc.leader, away) }), sc.dropped(away), sc.wait(3 * time.Millisecond), do(func() {
 		sc.leader.crash(false)
+		away.host.Timing.Work = 100 * time.Millisecond
 		for _, f := range sc.followers[1:] {
 			sc.part(f, sc.followers[1:]...)
 		}
-	}), sc.succession(), sc.wait(time.Second)}
+	}), sc.wait(2 * time.Second), do(func() { away.host.Timing = sc.plan.Timing })}
 }
 
 // slowDecisions: a follower leaves and joins the in-sync set while questions and answers are long on their way, and falls behind or dies meanwhile.
@@ -210,6 +211,9 @@ func slowDecisions(sc *scene) []act {
 
 // lastStanding: the in-sync set shrinks to the leader, which then loses its power.
 func lastStanding(sc *scene) []act {
+	if sc.nodes[sc.plan.Unplugged-1].powerLosses == 0 { // any one node may be that
+		sc.plan.Unplugged = sc.leader.id
+	}
 	return []act{
 		do(func() { sc.part(sc.leader, sc.followers...) }), sc.dropped(sc.followers...), sc.wait(300 * time.Millisecond),
 		do(func() { sc.leader.crash(true) }), sc.wait(3 * time.Second),

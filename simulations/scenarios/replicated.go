@@ -11,7 +11,7 @@ import (
 // together makes a plan one of a cluster with one topic of so many replicas. Some nodes may have none, so that the controller is not always among them.
 func together(p *Plan, s *sim.Stream, replicas int) {
 	c := &p.Clients
-	p.Nodes, p.Span, p.AdminPace = max(3, replicas+s.IntN(3)), 10*time.Second, time.Second
+	p.Nodes, p.Span, p.AdminPace, p.Settle = max(3, replicas+s.IntN(3)), 10*time.Second, time.Second, 2*time.Second
 	c.Replicas, c.MinISR, c.Racks, c.Topics, c.Consumers, c.Pace = replicas, 1+s.IntN(2), p.Nodes, 1, 1, 50*time.Millisecond
 }
 
@@ -43,7 +43,15 @@ var replicated = []scenario{
 		},
 	},
 	{
-		name: "a17-slow-followers", doc: "leaders change while followers are slow to say how far they are, and offsets are asked for (A17, H16; KIP-207)",
+		name: "a15-follower-forgets", doc: "a follower loses its page cache, and is back before anything was committed without it (A15, KAFKA-15221)",
+		shape: func(p *Plan, s *sim.Stream) {
+			together(p, s, 2)
+			cached(p, s)
+			p.PowerLosses, p.SegmentBytes, p.Leisurely = 1500*time.Millisecond, 600, true
+		},
+	},
+	{
+		name: "a17-slow-followers", doc: "leaders change while followers are slow to say how far they are, and offsets are asked for (A17, H14, H16; KIP-207)",
 		shape: func(p *Plan, s *sim.Stream) {
 			plotted(slowFollowers, 3)(p, s)
 			p.AdminPace, p.Clients.Trims = 30*time.Millisecond, s.Chance(0.5)
@@ -51,7 +59,7 @@ var replicated = []scenario{
 	},
 	{name: "b1-slow-decisions", doc: "the in-sync set changes while the controller is far away (B1, B2, B4, B5, B8; KIP-497)", shape: plotted(slowDecisions, 3, 4)},
 	{
-		name: "b6-back-without-a-tail", doc: "a follower loses its page cache and is back while its leader asks for it (A15, B6, B14; KIP-903)",
+		name: "b6-back-without-a-tail", doc: "a follower loses its page cache and is back while its leader asks for it (B6, B14; KIP-903)",
 		shape: func(p *Plan, s *sim.Stream) {
 			plotted(slowDecisions, 3)(p, s)
 			cached(p, s)
@@ -63,6 +71,7 @@ var replicated = []scenario{
 		shape: func(p *Plan, s *sim.Stream) {
 			plotted(lastStanding, 2, 3)(p, s)
 			cached(p, s)
+			p.Leisurely = true
 		},
 	},
 	{
@@ -94,7 +103,7 @@ var replicated = []scenario{
 		},
 	},
 	{
-		name: "c6-compacted-replicas", doc: "compacted logs, the coordinators' too, are copied with their gaps and taken over (C5, C6, H14; KAFKA-9065)",
+		name: "c6-compacted-replicas", doc: "compacted logs, the coordinators' too, are copied with their gaps and taken over (C5, C6; KAFKA-9065)",
 		shape: func(p *Plan, s *sim.Stream) {
 			together(p, s, 3)
 			p.Coordinators, p.Kills, p.SegmentBytes, p.Span = true, 2*time.Second, s.Between(600, 2500), 6*time.Second

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"io"
@@ -284,7 +285,7 @@ func (r *run) drain() bool {
 		return false
 	}
 	r.stage.Halt()
-	r.world.RunFor(settleMax) // what nobody waits for (acks=0, connections that hang) ends too
+	r.world.RunFor(cmp.Or(r.plan.Settle, settleMax)) // what nobody waits for (acks=0, connections that hang) ends too
 	if !r.until(livenessMax, func() bool { return r.straggler() == "" }) {
 		r.world.Fail("drain: after %v without faults %s", livenessMax, r.straggler())
 		return false

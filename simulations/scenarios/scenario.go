@@ -3,6 +3,7 @@ package scenarios
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"time"
 
@@ -41,12 +42,12 @@ func All() []Scenario {
 		{"transactions", "the swarm with transactional producers: nothing aborted is shown, nothing torn, nothing hangs (D1-D8, G1-G5)", Transactions},
 		{"groups", "the swarm with clients of coordinators: one owner, no stale commit, offsets stay, copies are made once (D3, D7, D12, E1-E8, J1)", Groups},
 		{"compaction", "the swarm with compacted topics: the newest of every key stays, nothing deleted comes back, offsets stay (2.4-i, G7)", Compaction},
-		{"cluster", "three to five nodes under all of that, whose network breaks too: one controller, and no node says what another does not (B12-B18, E7, I1-I8)", Cluster},
+		{"cluster", "three to five nodes under all of that, whose network breaks too: one controller, and no node says what another does not (E7, I1-I8)", Cluster},
 		{"failover", "the cluster with more work and rarer faults, for more than a minute: what one node has done the next one goes on with", Failover},
 		{"applications", "the cluster with programs made of actors as clients, which die, too: nothing is left out, copies are made once (transport/native)", Applications},
 		{"shares", "one node or a cluster with members of share groups: nothing accepted comes again, nothing is left out, no delivery count goes back (KIP-932)", Shares},
 		{"storage", "one log under every kind of crash (D-RECOVER)", overWorld("storage", StorageLog)},
-		{"raft", "the metadata group, whose members come and go, under every kind of crash, and a network that loses, delays and cuts (I1, I6)", overWorld("raft", RaftLog)},
+		{"raft", "the metadata group, whose members come and go, under every kind of crash, and a network that loses, delays and cuts (I1, I6, B21, H15, H20)", overWorld("raft", RaftLog)},
 		{"links", "three nodes that ask one another over links that break in every way: each command is answered once", Links},
 	}
 	out = append(out, Scenario{"replicated", "the directed scenarios of several nodes, one after the other as the seeds go", Replicated})
@@ -56,10 +57,16 @@ func All() []Scenario {
 	return out
 }
 
-// Named finds a scenario.
+// bugID is what a bug of another system is called here: testdata/bugs.txt lists those of logs and replicas.
+var bugID = regexp.MustCompile(`\b[A-Z][0-9]{1,2}\b`)
+
+// guards reports whether the scenario is after a bug.
+func (s Scenario) guards(id string) bool { return slices.Contains(bugID.FindAllString(s.Doc, -1), id) }
+
+// Named finds a scenario by its name, or by the id of a bug that it is after.
 func Named(name string) (Scenario, error) {
 	all := All()
-	i := slices.IndexFunc(all, func(s Scenario) bool { return s.Name == name })
+	i := slices.IndexFunc(all, func(s Scenario) bool { return s.Name == name || s.guards(name) })
 	if i < 0 {
 		var names []string
 		for _, s := range all {

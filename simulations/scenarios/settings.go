@@ -12,12 +12,16 @@ import (
 // settings are those of server.properties.
 func (n *node) settings() []protocol.ConfigEntry {
 	plan := &n.run.plan
+	chores := 1
+	if plan.Leisurely {
+		chores = 8
+	}
 	entries := []protocol.ConfigEntry{
 		{Key: "node.id", Value: strconv.Itoa(int(n.id))},
 		{Key: "log.dirs", Value: plan.LogDirs},
 		{Key: "listeners", Value: "PLAINTEXT://" + n.address.String()},
-		{Key: "log.retention.check.interval.ms", Value: "300"},
-		{Key: "log.flush.offset.checkpoint.interval.ms", Value: "400"},
+		{Key: "log.retention.check.interval.ms", Value: strconv.Itoa(300 * chores)},
+		{Key: "log.flush.offset.checkpoint.interval.ms", Value: strconv.Itoa(400 * chores)},
 		{Key: "transaction.state.log.num.partitions", Value: "2"},
 		{Key: "transaction.abort.timed.out.transaction.cleanup.interval.ms", Value: "1000"},
 	}

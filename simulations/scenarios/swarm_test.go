@@ -4,6 +4,8 @@ import (
 	"io"
 	"os"
 	"testing"
+
+	"github.com/troupe-broker/troupe/simulations/sim"
 )
 
 func TestSwarm(t *testing.T) {
@@ -41,6 +43,22 @@ func TestShares(t *testing.T) {
 func TestDirectedScenarios(t *testing.T) {
 	for _, d := range directed {
 		t.Run(d.name, func(t *testing.T) { each(t, d.name, 2) })
+	}
+}
+
+// TestReplicatedScenarios also holds that the moments come which a plot waits for.
+func TestReplicatedScenarios(t *testing.T) {
+	for _, d := range replicated {
+		t.Run(d.name, func(t *testing.T) {
+			each(t, d.name, 2)
+			var p Plan
+			d.shape(&p, sim.NewStream(1, d.name))
+			for seed := uint64(1); p.plot != nil && d.run(seed, nil).Seen[plotPlayed] == 0; seed++ {
+				if seed == 10 {
+					t.Fatal("the plot never comes to its end")
+				}
+			}
+		})
 	}
 }
 

@@ -129,7 +129,7 @@ func (p *Producer) tick() {
 		return
 	}
 	p.stage.env.After(p.pause(p.stage.Pace), p.tick)
-	if p.identified && p.inFlight < inFlightMax {
+	for sent := 0; sent <= p.stage.Volley && p.identified && p.inFlight < inFlightMax; sent++ {
 		p.produce()
 	}
 }

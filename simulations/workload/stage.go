@@ -43,6 +43,8 @@ type Settings struct {
 	Reconfigures bool
 	// Pace is the mean time between the sends of one producer.
 	Pace time.Duration
+	// Volley is how many more sends may follow one of a producer at once.
+	Volley int
 	// BatchMax is the largest number of records of a batch, PadMax the largest padding of a value in bytes.
 	BatchMax, PadMax int
 	// FetchBytes bounds fetch answers; small ones cut batches off.
