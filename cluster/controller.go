@@ -296,13 +296,19 @@ func (c *Controller) take(m actors.Command) {
 	switch {
 	case c.failure != nil:
 		refuse(c.ctx, m, actors.RefusedStopped)
-	case c.leader != 0 && c.decider == nil:
+	case c.leader != 0 && c.decider == nil, c.blank(m):
 		c.redirect(m)
 	case len(c.waiting) >= commandsMax:
 		refuse(c.ctx, m, actors.RefusedOverload)
 	default:
 		c.waiting = append(c.waiting, m)
 	}
+}
+
+// blank reports a broker that wants to register with one that has not joined the cluster itself: two of them would wait for each other.
+func (c *Controller) blank(m actors.Command) bool {
+	_, registers := m.(*protocol.RegisterBroker)
+	return registers && c.cfg.Join && c.broker.image.ClusterID == ""
 }
 
 // redirect answers a command that came to a node which is not the controller, with the one that is.

@@ -59,4 +59,5 @@ func (m *Member) rewrote(r *rewritten) {
 	index := s.GetMetadata().GetIndex()
 	m.conf, m.applied, m.snapshotAt, m.sinceBytes = s.GetMetadata().GetConfState(), index, index, 0
 	m.fx.Restore(index, s.Data)
+	m.askIndex() // who joins is heard only now
 }
