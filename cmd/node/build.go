@@ -46,6 +46,8 @@ type Config struct {
 	Hints func(changed func()) membership.Hints
 	// OnDeliver hears of every message before an actor gets it. It may be nil and must not block.
 	OnDeliver func(to actors.PID, msg any)
+	// Listen opens the ports for Kafka clients in the place of net.Listen; then nobody tries beforehand whether ports can be had. It may be nil.
+	Listen func(network, address string) (net.Listener, error)
 	// Descriptors is how many files and sockets the process may have open; 0: nobody counts them. Start asks the system.
 	Descriptors int
 	// Cluster is what FindCluster found, for directories that belong to none yet. Start looks for it unless it is given.

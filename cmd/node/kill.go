@@ -9,6 +9,9 @@ import (
 // flushed, and the next start finds a crash. What was written stays in the page cache. It returns when the directories can be used again.
 func (n *Node) Kill() error {
 	n.serving.Store(false)
+	if n.unwatch != nil {
+		n.unwatch()
+	}
 	now, cancel := context.WithCancel(context.Background())
 	cancel()
 	errs := []error{n.closeKafka(now), n.links.close()}

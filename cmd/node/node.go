@@ -49,7 +49,7 @@ func Start(ctx context.Context, e env.Env, c Config) (_ *Node, err error) {
 		return nil, err
 	}
 	e.Net = certificates.between(e.Net)
-	if err := tryPorts(ctx, c.Settings); err != nil {
+	if err := tryPorts(ctx, &c); err != nil {
 		return nil, err
 	}
 	if c.Cluster.ID == "" {
@@ -89,7 +89,11 @@ func awaitCluster(ctx context.Context, e env.Env, c Config) (Cluster, error) {
 
 // tryPorts finds out whether the ports can be had, before anything is done with the data. They are not kept: whoever finds a port open
 // finds a broker that serves.
-func tryPorts(ctx context.Context, b *config.Broker) error {
+func tryPorts(ctx context.Context, c *Config) error {
+	if c.Listen != nil {
+		return nil
+	}
+	b := c.Settings
 	try := func(setting, host string, port int) error {
 		open, err := listen(ctx, setting, host, port)
 		return errors.Join(err, closeAll(open))
@@ -223,7 +227,7 @@ func (n *Node) serveKafka(ctx context.Context, l config.Listener, b bounds) erro
 	session, principal := n.certificates.serve(l)
 	return eachAddress(ctx, "listeners", l.Host, int(l.Port), func(address string) (net.Addr, error) {
 		k, err := kafka.Listen(n.server, kafka.ListenerConfig{
-			Name: l.Name, Address: address, RequestMaxBytes: int32(n.settings.SocketRequestMaxBytes), IdleMax: n.settings.ConnectionsMaxIdle,
+			Name: l.Name, Address: address, Listen: n.config.Listen, RequestMaxBytes: int32(n.settings.SocketRequestMaxBytes), IdleMax: n.settings.ConnectionsMaxIdle,
 			Admission: b.admission, Replies: b.replies, Unpacking: b.unpacking, Backlog: b.backlog, Memory: b.memory, Lobby: b.lobby,
 			SendBuffer: n.settings.SocketSendBufferBytes, ReceiveBuffer: n.settings.SocketReceiveBufferBytes,
 			Protected: n.protects(authentication != nil || demands(session)),

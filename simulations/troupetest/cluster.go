@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -43,6 +44,13 @@ func Racks(names ...string) Option { return func(c *Cluster) { c.racks = names }
 // Set gives a setting to every node, by Kafka's name for it.
 func Set(key, value string) Option { return func(c *Cluster) { c.settings[key] = value } }
 
+// Log has the nodes write what they have to say, from a level on, to the output of the test.
+func Log(level slog.Level) Option {
+	return func(c *Cluster) {
+		c.log = slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: level}))
+	}
+}
+
 // Cluster is the nodes of a test, which are numbered from 1 on, as their node.id is. Its methods fail the test if they cannot do what they are
 // asked; they are for the test's goroutine.
 type Cluster struct {
@@ -51,6 +59,8 @@ type Cluster struct {
 	port     int // the first: node n has port+2(n-1) for clients, and the next one for nodes
 	settings map[string]string
 	racks    []string
+	sockets  osenv.Sockets // nil: those of the system
+	log      *slog.Logger
 	nodes    []*node.Node // nil: down
 
 	mu   sync.Mutex
@@ -60,14 +70,14 @@ type Cluster struct {
 // Start starts a cluster and returns when every node serves clients. It ends with the test.
 func Start(t testing.TB, options ...Option) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, dir: t.TempDir(), settings: map[string]string{}, nodes: make([]*node.Node, 1)}
+	c := &Cluster{t: t, dir: t.TempDir(), settings: map[string]string{}, nodes: make([]*node.Node, 1), log: slog.New(slog.DiscardHandler)}
 	for _, o := range options {
 		o(c)
 	}
 	if n := len(c.nodes); n < 1 || n > nodesMax {
 		t.Fatalf("a cluster has 1 to %d nodes, not %d", nodesMax, n)
 	}
-	first, release, err := claim()
+	first, release, err := c.ports()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,6 +104,14 @@ func Start(t testing.TB, options ...Option) *Cluster {
 	return c
 }
 
+// ports finds some that are free: in memory all are.
+func (c *Cluster) ports() (first int, release func() error, err error) {
+	if c.sockets != nil {
+		return 9092, func() error { return nil }, nil
+	}
+	return claim()
+}
+
 // awaitVoters waits until the metadata outlives any one node. Until then it is the first node's.
 func (c *Cluster) awaitVoters() {
 	c.until("enough nodes vote on the metadata", func() bool {
@@ -111,7 +129,11 @@ func (c *Cluster) start(i int, found node.Cluster) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
-	n, err := node.Start(ctx, osenv.New(), node.Config{Version: "troupetest", Settings: settings, Cluster: found, OnFailure: func(f actors.Failure) { c.failed(i, f) }})
+	how := node.Config{Version: "troupetest", Settings: settings, Cluster: found, Logger: c.log.With("at", i+1), OnFailure: func(f actors.Failure) { c.failed(i, f) }}
+	if c.sockets != nil {
+		how.Listen = c.sockets.Listen
+	}
+	n, err := node.Start(ctx, c.Env(), how)
 	if err != nil {
 		return fmt.Errorf("node %d: %w", i+1, err)
 	}

@@ -21,20 +21,21 @@ import (
 
 // ListenerConfig describes one listener. Zero values mean Kafka's defaults.
 type ListenerConfig struct {
-	Name            string              // as in listeners, such as PLAINTEXT
-	Address         string              // host:port; port 0 picks a free one
-	TLS             *tls.Config         // nil: plaintext
-	Principal       Principal           // who shows a certificate; nil: it says nothing about that
-	Authentication  *api.Authentication // nil: nobody has to say who he is
-	Protected       bool                // nobody has to say who he is, and only clients on this machine are let in: protected.mode
-	TokenMaxBytes   int32               // sasl.server.max.receive.size: of a request before that
-	RequestMaxBytes int32               // socket.request.max.bytes
-	IdleMax         time.Duration       // connections.max.idle.ms; negative: for ever
-	Admission       *Admission          // of the node's connections; nil: one without limits but the default
-	SendBuffer      int                 // socket.send.buffer.bytes; 0 or less leaves it to the system
-	ReceiveBuffer   int                 // socket.receive.buffer.bytes; 0 or less leaves it to the system
-	Memory          *wire.Memory        // of receive buffers of the node; nil: one of memoryDefault bytes
-	Lobby           *wire.Memory        // of receive buffers of the node's clients that must still say who they are; nil: one of lobbyMemory bytes
+	Name            string                                              // as in listeners, such as PLAINTEXT
+	Address         string                                              // host:port; port 0 picks a free one
+	Listen          func(network, address string) (net.Listener, error) // nil: net.Listen
+	TLS             *tls.Config                                         // nil: plaintext
+	Principal       Principal                                           // who shows a certificate; nil: it says nothing about that
+	Authentication  *api.Authentication                                 // nil: nobody has to say who he is
+	Protected       bool                                                // nobody has to say who he is, and only clients on this machine are let in: protected.mode
+	TokenMaxBytes   int32                                               // sasl.server.max.receive.size: of a request before that
+	RequestMaxBytes int32                                               // socket.request.max.bytes
+	IdleMax         time.Duration                                       // connections.max.idle.ms; negative: for ever
+	Admission       *Admission                                          // of the node's connections; nil: one without limits but the default
+	SendBuffer      int                                                 // socket.send.buffer.bytes; 0 or less leaves it to the system
+	ReceiveBuffer   int                                                 // socket.receive.buffer.bytes; 0 or less leaves it to the system
+	Memory          *wire.Memory                                        // of receive buffers of the node; nil: one of memoryDefault bytes
+	Lobby           *wire.Memory                                        // of receive buffers of the node's clients that must still say who they are; nil: one of lobbyMemory bytes
 
 	Replies   *Replies   // the node's large answers; nil: one of its own
 	Unpacking *Unpacking // of the node; nil: one of its own
@@ -90,7 +91,7 @@ type account struct {
 // Listen opens the port and begins to accept. The error says what is wrong with the address and what to do about it.
 func Listen(s *api.Server, config ListenerConfig) (*Listener, error) {
 	config.setDefaults()
-	ln, err := net.Listen("tcp", config.Address)
+	ln, err := config.Listen("tcp", config.Address)
 	if err != nil {
 		return nil, explain(config, err)
 	}
@@ -103,6 +104,9 @@ func Listen(s *api.Server, config ListenerConfig) (*Listener, error) {
 }
 
 func (c *ListenerConfig) setDefaults() {
+	if c.Listen == nil {
+		c.Listen = net.Listen
+	}
 	c.RequestMaxBytes = cmp.Or(c.RequestMaxBytes, requestMaxBytesDefault)
 	c.TokenMaxBytes = min(cmp.Or(c.TokenMaxBytes, tokenMaxBytesDefault), c.RequestMaxBytes)
 	c.LoginTime = cmp.Or(c.LoginTime, loginTime)

@@ -21,13 +21,24 @@ const (
 
 // TCP is env.Net by the sockets of the operating system. The zero value speaks plaintext.
 type TCP struct {
-	Server *tls.Config        // of accepted connections; nil: plaintext
-	Client func() *tls.Config // of the next one that is dialed; nil: plaintext
+	Server  *tls.Config        // of accepted connections; nil: plaintext
+	Client  func() *tls.Config // of the next one that is dialed; nil: plaintext
+	Sockets Sockets            // for plaintext; nil: those of the operating system
+}
+
+// Sockets stand in for those of the operating system, with the functions of package net. Their addresses are *net.TCPAddr.
+type Sockets interface {
+	Listen(network, address string) (net.Listener, error)
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Listen implements env.Net.
 func (n TCP) Listen(address string, accept func(env.Conn)) (env.Listener, error) {
-	ln, err := net.Listen("tcp", address)
+	listen := net.Listen
+	if n.Sockets != nil {
+		listen = n.Sockets.Listen
+	}
+	ln, err := listen("tcp", address)
 	if err != nil {
 		return nil, err
 	}
@@ -63,6 +74,8 @@ func (n TCP) Dial(address string, limit time.Duration, done func(env.Conn, error
 	dial := (&net.Dialer{}).DialContext
 	if n.Client != nil {
 		dial = (&tls.Dialer{Config: n.Client()}).DialContext
+	} else if n.Sockets != nil {
+		dial = n.Sockets.DialContext
 	}
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
