@@ -64,7 +64,7 @@ var brokerClusterKeys = []Key{
 	// Both far below Kafka's 2000 and 9000: a heartbeat is one small message on a connection that is there, and clients wait for the verdict.
 	{Name: "broker.heartbeat.interval.ms", Type: Int, Default: "200", Valid: atLeast(10), Enforced: true,
 		Doc: "Milliseconds between a broker's heartbeats to the controller."},
-	{Name: "broker.session.timeout.ms", Type: Int, Default: "3000", Valid: atLeast(100), Enforced: true,
+	{Name: "broker.session.timeout.ms", Type: Int, Default: "2500", Valid: atLeast(100), Enforced: true,
 		Doc: "Milliseconds without a heartbeat after which a broker is fenced; one whose process is seen to end is fenced at once."},
 	{Name: "initial.broker.registration.timeout.ms", Type: Int, Default: "60000",
 		Doc: "Milliseconds a starting broker tries to register before it gives up."},
