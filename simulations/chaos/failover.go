@@ -44,6 +44,7 @@ type FailOverConfig struct {
 	Settings map[string]string
 	Strike   Strike
 	Times    int           // every third strikes the controller
+	InTurn   bool          // instead, one node after the other is struck
 	Rest     time.Duration // before each strike: franz-go asks who leads at most every five seconds, and most nodes live longer
 	Seed     uint64
 	Progress func(format string, args ...any)
@@ -97,7 +98,9 @@ func FailOver(ctx context.Context, cfg FailOverConfig) ([]Wait, error) {
 			return crowd.waits(), err
 		}
 		victim := ControllerOf(ctx, admin)
-		if n%3 != 0 {
+		if cfg.InTurn {
+			victim = n % 3
+		} else if n%3 != 0 {
 			victim = (victim + 1 + rng.IntN(2)) % 3
 		}
 		crowd.pauses()

@@ -59,3 +59,39 @@ func TestARollingUpgradeLosesNothing(t *testing.T) {
 		t.Errorf("of six records there are\n%s", out)
 	}
 }
+
+// TestClientsDoNotNoticeAnUpgrade has each node go from OLDER to this build, back, which it may as long as nothing is finalised, and forth again, while clients
+// of every kind work. None is shown an error; how long they wait is shown.
+func TestClientsDoNotNoticeAnUpgrade(t *testing.T) {
+	older, starts := os.Getenv("OLDER"), 0
+	if older == "" {
+		t.Skip("NOT CHECKED: OLDER names no binary of an earlier release")
+	}
+	dir, port := t.TempDir(), intEnv("UPGRADE_PORT", 21840)
+	newer, err := process.Build(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	replaced := Strike{"upgrade", Stopped.Strike, func(c *process.Cluster, node int) error {
+		next := process.Members(newer, 3, port)[node].With(map[string]string{"unstable.feature.versions.enable": "true"})
+		if starts/3 == 1 {
+			next = process.Members(older, 3, port)[node]
+		}
+		starts++
+		c.Replace(node, next)
+		return c.Start(node)
+	}}
+	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
+	defer cancel()
+	got, err := FailOver(ctx, FailOverConfig{
+		Subjects: process.Members(older, 3, port), Dir: dir, Settings: map[string]string{"min.insync.replicas": "2"}, Strike: replaced, Times: 9, InTurn: true,
+	})
+	if t.Logf("\n%s", Table(replaced.Name, got)); err != nil {
+		t.Fatal(err)
+	}
+	for _, w := range got {
+		for _, e := range w.Errors {
+			t.Error(w.Who, e)
+		}
+	}
+}

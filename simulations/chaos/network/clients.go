@@ -67,6 +67,11 @@ func (w *world) clients(ctx context.Context) (*clients, error) {
 	} else {
 		w.Progress("NOT CHECKED ON THIS MACHINE: kcat, which is not there")
 	}
+	if w.Jars == "" {
+		w.Progress("NOT CHECKED: Apache Kafka's own clients, whose jars nobody named")
+	} else if err := w.startJava(ctx, reading, c); err != nil {
+		return c, err
+	}
 	return c, w.actorsConsume(c.actors, m)
 }
 

@@ -3,7 +3,7 @@
 //
 // Each broker is a process of the built binary on a host of its own (package wire), all clients are on another. One thing after the other is broken for
 // a few seconds (faults.go); sometimes the next before the cluster has got over the last. Meanwhile clients write, with and without transactions, read, copy
-// exactly once and consume in groups: franz-go, actors (transport/native) and kcat. In the end nothing is broken, everything is read, and package check is given
+// exactly once and consume in groups: franz-go, actors (transport/native), kcat and Apache Kafka's own. In the end nothing is broken, everything is read, and package check is given
 // the whole history: nothing that was acknowledged is lost, changed, there twice or in another order; nothing is read that was not sent, or was aborted.
 //
 // Beyond the promises a run demands that the cluster gets over each fault by itself in wholeWait, and that no client has to be told of an error.
@@ -35,6 +35,7 @@ import (
 // Config of one run.
 type Config struct {
 	Binary   string
+	Jars     string // directory of those of Apache Kafka; empty: its clients are left out
 	Dir      string
 	Nodes    int
 	Span     time.Duration // in which new faults begin

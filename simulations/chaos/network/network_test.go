@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { os.Exit(wire.Main(m.Run)) }
 
 // TestNothingIsLostWhateverBreaks breaks things for NETWORK_SPAN (default 40 s) around NETWORK_NODES nodes (default 3), each for NETWORK_FAULT (default 1 s) to
 // thrice that. NETWORK_SEED has it other things in another order, NETWORK_ONLY="SIGSTOP,two halves" only these, NETWORK_DURABILITY=os has nodes
-// acknowledge what the page cache has, and NETWORK_DIR keeps the logs:
+// acknowledge what the page cache has, KAFKA_JARS adds the clients in Java, and NETWORK_DIR keeps the logs:
 //
 //	NETWORK_SPAN=30m NETWORK_NODES=5 NETWORK_FAULT=4s go test ./simulations/chaos/network -v -count 1 -timeout 1h
 func TestNothingIsLostWhateverBreaks(t *testing.T) {
@@ -34,7 +34,7 @@ func TestNothingIsLostWhateverBreaks(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg := Config{
-		Binary: binary, Dir: dir, Nodes: number("NETWORK_NODES", 3), Span: span("NETWORK_SPAN", 40*time.Second), Fault: span("NETWORK_FAULT", time.Second),
+		Binary: binary, Jars: os.Getenv("KAFKA_JARS"), Dir: dir, Nodes: number("NETWORK_NODES", 3), Span: span("NETWORK_SPAN", 40*time.Second), Fault: span("NETWORK_FAULT", time.Second),
 		Seed: uint64(number("NETWORK_SEED", 1)), Progress: t.Logf,
 		Only: strings.FieldsFunc(os.Getenv("NETWORK_ONLY"), func(r rune) bool { return r == ',' }),
 		Settings: map[string]string{
