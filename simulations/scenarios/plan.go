@@ -202,6 +202,9 @@ func drawFailover(p *Plan, s *sim.Stream) {
 	p.Link.Reset, p.Link.Hang, p.CrashInRecovery = p.Link.Reset/10, p.Link.Hang/10, p.CrashInRecovery/2
 	p.Span, p.Leisurely, p.AdminPace, p.SegmentBytes = time.Minute, true, 8*p.AdminPace, 2*p.SegmentBytes
 	c := &p.Clients
+	if p.Link.Hang+p.Link.Stall == 0 {
+		p.Settle = 3 * time.Second
+	}
 	c.Producers, c.Volley = max(c.Producers, 2), 4
 	c.Pace = time.Duration(c.Producers) * s.Duration(90*time.Millisecond, 150*time.Millisecond)
 	c.PadMax, c.BatchMax = c.PadMax/4, (c.BatchMax+1)/2

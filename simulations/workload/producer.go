@@ -129,12 +129,12 @@ func (p *Producer) tick() {
 		return
 	}
 	p.stage.env.After(p.pause(p.stage.Pace), p.tick)
-	for sent := 0; sent <= p.stage.Volley && p.identified && p.inFlight < inFlightMax; sent++ {
+	if p.identified && p.inFlight < inFlightMax {
 		p.produce()
 	}
 }
 
-// produce sends a new batch, sometimes one to each of two partitions.
+// produce sends a new batch, sometimes one to each of two partitions; and then the rest of a volley to the same.
 func (p *Producer) produce() {
 	var batch []pair
 	for range 1 + p.rng.IntN(2) {
@@ -149,6 +149,15 @@ func (p *Producer) produce() {
 		batch = append(batch, pair{l, p.compose(l)})
 	}
 	p.send(batch)
+	for range p.stage.Volley {
+		var next []pair
+		for _, x := range batch {
+			if p.inFlight < inFlightMax && p.byKey[x.l.key] == x.l && !x.l.draining && len(x.l.batches) < inFlightMax {
+				next = append(next, pair{x.l, p.compose(x.l)})
+			}
+		}
+		p.send(next)
+	}
 }
 
 type pair struct {
