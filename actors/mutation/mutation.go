@@ -101,6 +101,7 @@ const (
 	FinishEarly
 	EpochOutlivesReplica
 	DeleteAlone
+	EpochsCutEarly
 	count
 )
 
@@ -200,6 +201,7 @@ var Table = []Entry{
 	{FinishEarly, "finish-early", "a reassignment ends when one of its targets is in sync (B10, KAFKA-15665)"},
 	{EpochOutlivesReplica, "epoch-outlives-replica", "a replica that is removed and added again is taken for what it was (B11)"},
 	{DeleteAlone, "delete-alone", "DeleteRecords is answered before the followers have done it (H14)"},
+	{EpochsCutEarly, "epochs-cut-early", "a cut that the disk refuses takes the epochs and leaves the records (A13)"},
 }
 
 // Named finds a mutation; None if there is none of that name.

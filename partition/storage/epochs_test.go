@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/record"
@@ -191,5 +192,40 @@ func TestARottenEpochIsNeitherServedNorCopied(t *testing.T) {
 	x.reopen(x.options())
 	if _, err := x.l.View().Locate(0, v.EndOffset(), 1000); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("served after a start: %v", err)
+	}
+}
+
+// A cut that a full disk refused had taken the epochs and left the records: the follower then seemed to agree with its leader.
+func TestARefusedCutLeavesTheEpochs(t *testing.T) {
+	x := newFixture(t)
+	for x.epoch = 1; x.epoch <= 2; x.epoch++ {
+		x.mustAppend(100)
+	}
+	x.flush()
+	x.l.Position()
+	x.fs.fail = func(op, _ string) (int, error) {
+		if op == "create" {
+			return 0, syscall.ENOSPC
+		}
+		return 0, nil
+	}
+	if err := x.l.TruncateTo(2); !errors.Is(err, ErrRefused) || x.l.EndOffset() != 4 || x.l.Epochs().At(3) != 2 {
+		t.Errorf("%v; the log ends at %d with epochs %v", err, x.l.EndOffset(), x.l.Epochs())
+	}
+}
+
+// Recovery reads nothing below a cut, so the epochs there must be in their file by then.
+func TestEpochsBelowACutSurviveACrash(t *testing.T) {
+	x := newJournaled(t, 64<<10)
+	x.epoch = 7
+	for range 4 {
+		x.mustAppend(100)
+		x.write()
+	}
+	if err := x.l.TruncateTo(6); err != nil {
+		t.Fatal(err)
+	}
+	if x.crash(); x.l.Epochs().At(5) != 7 {
+		t.Errorf("%v", x.l.Epochs())
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -25,7 +26,9 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset < l.end && (l.segments() == 0 || offset < l.firstBase()) {
 		return l.Restart(offset, nil)
 	}
-	l.forgetEpochsFrom(offset)
+	if offset >= l.end || mutation.Is(mutation.EpochsCutEarly) {
+		l.forgetEpochsFrom(offset)
+	}
 	if offset >= l.end {
 		return nil
 	}
@@ -76,6 +79,9 @@ func (l *Log) syncUpTo(left []*segment, cut format.Position) error {
 			return fmt.Errorf("syncing %q: %w", s.path(logSuffix), err)
 		}
 	}
+	if _, err := l.writeEpochs(l.epochs, l.epochsVersion); err != nil {
+		return err
+	}
 	return l.syncDir()
 }
 
@@ -113,6 +119,7 @@ func (l *Log) truncate(all []*segment, i int, cut format.Position, offset int64)
 	// The log start may lie within the batch that was removed; the log then ends there and not before.
 	l.start = min(l.start, offset)
 	l.end = max(cut.Offset, l.start)
+	l.forgetEpochsFrom(l.end)
 	l.flushed, l.flushedAt = min(l.flushed, l.end), nowhere
 	l.bytes = s.size
 	for _, s := range l.rolled {

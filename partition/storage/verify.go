@@ -174,7 +174,7 @@ func overlap(pos, next, follows int64) *damage {
 // logs in the wrong place, and consumers wait for a leader that there never was.
 func checkEpoch(h record.Batch, pos int64, epochs format.Epochs) error {
 	if want, got := epochs.At(h.BaseOffset()), h.LeaderEpoch(); want != got && want != format.NoEpoch && got != format.NoEpoch {
-		return &damage{pos, fmt.Sprintf("the batch at offset %d says leader epoch %d, %s says %d", h.BaseOffset(), got, epochsName, want)}
+		return &damage{pos, fmt.Sprintf("the batch at offset %d says leader epoch %d, %s says %d (if the file is wrong, remove it while the node is stopped: it is made anew)", h.BaseOffset(), got, epochsName, want)}
 	}
 	return nil
 }
