@@ -169,6 +169,16 @@ func zombieLeader(sc *scene) []act {
 	return []act{do(func() { sc.part(sc.leader, sc.nodes...) }), sc.succession(), sc.wait(2 * time.Second)}
 }
 
+// cutsOnBadDisks is shortReigns where disks are full just when a tail is to be cut off, or nodes die in the middle of that.
+func cutsOnBadDisks(sc *scene) []act {
+	return append([]act{do(func() {
+		for _, n := range sc.replicas() {
+			effect := []sim.Effect{sim.ENOSPC, sim.ENOSPC, sim.CrashBefore, sim.CrashAfter}[sc.chance.IntN(4)]
+			n.host.Disk.Inject(&sim.Rule{Op: sim.OpWrite, Pattern: "lowered-position*", Times: 2, Effect: effect})
+		}
+	})}, shortReigns(sc)...)
+}
+
 // slowFollowers: what followers say takes long, so that it meets other leaders and epochs than it was meant for.
 func slowFollowers(sc *scene) []act {
 	return []act{do(func() {

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition"
 )
@@ -119,4 +122,36 @@ func (r *run) straggler() string {
 		}
 	}
 	return ""
+}
+
+// compareReplicas holds, when all have caught up, that they have the same batches (I-MATCH): clients read only one of them. Compaction and retention take
+// their own time on each.
+func (r *run) compareReplicas() {
+	for _, t := range r.stage.Topics() {
+		for i := range t.Partitions {
+			key := protocol.TopicPartition{Topic: t.ID, Partition: i}
+			if p := r.decided(key); p != nil && len(p.Replicas) > 1 && p.Leader != protocol.NoNode && !t.Compacted && !r.damage.of(key) {
+				r.compare(key, p.Replicas)
+			}
+		}
+	}
+}
+
+func (r *run) compare(key protocol.TopicPartition, replicas []protocol.NodeID) {
+	from, sums := int64(0), map[uint64][]protocol.NodeID{}
+	for _, id := range replicas {
+		from = max(from, r.nodes[id-1].view(key).LogStartOffset)
+	}
+	for _, id := range replicas {
+		v, sum := r.nodes[id-1].view(key), xxhash.New()
+		switch err := v.Log.EachBatch(from, v.LogEndOffset, nil, func(b record.Batch) error { _, err := sum.Write(b); return err }); {
+		case err == nil:
+			sums[sum.Sum64()] = append(sums[sum.Sum64()], id)
+		case r.plan.Rot == 0 || id != 1: // there it is found now, and repaired
+			r.world.Fail("drain: %v cannot be read on node %d: %v", key, id, err)
+		}
+	}
+	if len(sums) > 1 {
+		r.world.Fail("drain: the replicas of %v differ from offset %d on; by their sums: %v", key, from, sums)
+	}
 }

@@ -31,7 +31,7 @@ func cached(p *Plan, s *sim.Stream) {
 // replicated are the directed scenarios of several nodes.
 var replicated = []scenario{
 	{name: "a1-follower-then-leader", doc: "a follower starts again and its leader dies at once (A1, KIP-101)", shape: plotted(followerThenLeader, 2, 3)},
-	{name: "a2-replicas-in-the-dark", doc: "all replicas lose their power with different tails, and any leads next (A2, A13, H1)", shape: plotted(replicasInTheDark, 2, 3)},
+	{name: "a2-replicas-in-the-dark", doc: "all replicas lose their power with different tails, and any leads next (A2, H1)", shape: plotted(replicasInTheDark, 2, 3)},
 	{name: "a3-short-reigns", doc: "leaders die one after the other, each with records of its own (A3, A4, A7, A8, A10, A12, H11; KIP-279)", shape: plotted(shortReigns, 2, 3, 3)},
 	{name: "a5-heir-in-doubt", doc: "a replica that lacks records meets a leader that does not know the high watermark (A5, KAFKA-7128)", shape: plotted(heirInDoubt, 4)},
 	{name: "a6-zombie-leader", doc: "a leader is cut off and replaced while clients stay with it (A6, B22, H9, H10; KIP-320)", shape: plotted(zombieLeader, 2, 3)},
@@ -42,6 +42,7 @@ var replicated = []scenario{
 			p.Clients.Trims, p.AdminPace, p.Kills = true, 100*time.Millisecond, 4*time.Second
 		},
 	},
+	{name: "a13-cuts-on-bad-disks", doc: "cuts are refused or broken off while leaders change (A13, KAFKA-16541)", shape: plotted(cutsOnBadDisks, 3)},
 	{
 		name: "a15-follower-forgets", doc: "a follower loses its page cache, and is back before anything was committed without it (A15, KAFKA-15221)",
 		shape: func(p *Plan, s *sim.Stream) {

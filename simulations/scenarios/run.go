@@ -290,6 +290,7 @@ func (r *run) drain() bool {
 		r.world.Fail("drain: after %v without faults %s", livenessMax, r.straggler())
 		return false
 	}
+	r.compareReplicas()
 	final := r.finish("final", workload.StartReader(r.stage, "final", true))
 	if final == nil {
 		return false
@@ -416,6 +417,9 @@ func (r *run) result() *Result {
 		}
 	}
 	out.Violations = append(out.Violations, r.unwelcome()...)
+	if r.seen["log: a batch on the disk is damaged"] > 0 && r.plan.Rot == 0 { // a repair would hide it
+		out.Violations = append(out.Violations, "a node called a batch damaged though nothing has rotted")
+	}
 	for _, a := range r.stage.Rec.History().Check() {
 		out.Violations = append(out.Violations, a.String())
 	}
