@@ -193,6 +193,8 @@ func (p *puller) follow(m *follow) {
 	if was := p.followed[tp]; was != nil {
 		s := p.streams.get(was.leader)
 		s.settle(was, math.MaxInt64)
+		outdated := func(at protocol.ReplicaPosition) bool { return at.Partition == tp }
+		s.progress, s.unsure = slices.DeleteFunc(s.progress, outdated), slices.DeleteFunc(s.unsure, outdated)
 		if delete(p.followed, tp); was.leader != m.leader {
 			s.news = append(s.news, protocol.PullPosition{Partition: tp, LeaderEpoch: m.at.LeaderEpoch, Gone: true})
 		}

@@ -261,6 +261,7 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 		admitted, fault = p.Routes.Admit(q.tp, batch, ctx.Now())
 	}
 	if fault.Failed() {
+		memory.Release()
 		p.failed(ctx, q, fault)
 		return
 	}

@@ -1,7 +1,7 @@
-// Package wire holds what the Kafka edge does with bytes: pooled receive buffers that several owners share, the cutting of a byte
+// Package wire holds what the Kafka edge does with bytes: the bound on its receive buffers (actors/buffer), the cutting of a byte
 // stream into frames, and the collecting of replies into few writes.
 //
-// It decides when a received buffer is reused (the last Release) and how much a peer may make us allocate (no more than it sent,
+// It decides how much a peer may make us allocate (no more than it sent,
 // plus one step). It does not know what a frame means.
 //
 // A frame of the Kafka protocol:
