@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/storage"
 )
 
 const (
@@ -414,8 +415,10 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 	}
 	out.HighWatermark, out.LogStart = v.HighWatermark, v.LogStartOffset
 	switch first := j.at.End; {
+	case j.beyondComparison(v) || j.endsInAGap(v):
+		return j.begin(out, v, beginning(v.Log))
 	case first < v.LogStartOffset:
-		if first = beginning(v); first != j.at.End {
+		if first = beginning(v.Log); first != j.at.End || j.at.Forgot {
 			return j.begin(out, v, first)
 		}
 	case j.at.Forgot && first <= v.LogEndOffset:
@@ -441,6 +444,29 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 		out.Batches, out.Code = nil, unread(err)
 	}
 	return out
+}
+
+// beyondComparison reports whether the follower's last record is of an epoch that the leader has deleted all of. Nobody knows any more how much of it was
+// committed; what was not would stay in the follower's memory of producers, whose retries would be duplicates to it.
+func (j *feedJob) beyondComparison(v *View) bool {
+	if j.at.LastEpoch == protocol.NoLeaderEpoch {
+		return j.at.End > v.LogEndOffset // it has deleted all, more than a leader has after an unclean election
+	}
+	return v.LogStartOffset > 0 && int32(j.at.LastEpoch) < v.Log.Epochs().At(v.LogStartOffset)
+}
+
+// endsInAGap is the same of a follower that is behind, and ends where compaction left nothing up to a later epoch: a leader that has copied that gap does
+// not know where in it the follower's epoch ended.
+func (j *feedJob) endsInAGap(v *View) bool {
+	if j.at.End >= v.HighWatermark || j.at.LastEpoch == protocol.NoLeaderEpoch || j.at.LastEpoch == v.LeaderEpoch {
+		return false
+	}
+	span, err := v.Log.Locate(max(j.at.End-1, v.LogStartOffset), v.LogEndOffset, 1)
+	if err != nil || span.Len == 0 {
+		return false
+	}
+	defer span.Release()
+	return span.FirstOffset >= j.at.End && int32(j.at.LastEpoch) < v.Log.Epochs().At(span.FirstOffset)
 }
 
 // diverges reports whether the follower has records that the leader has not, whose epochs up to the follower's last end with one at an offset.
@@ -470,12 +496,12 @@ func unread(err error) protocol.Code {
 	return protocol.NotLeaderOrFollower
 }
 
-// beginning is the base offset of the first batch, which the log start may lie within.
-func beginning(v *View) int64 {
-	span, err := v.Log.Locate(v.LogStartOffset, v.LogEndOffset, 1)
+// beginning is the log start, or the base offset of the batch that it lies within.
+func beginning(log *storage.View) int64 {
+	span, err := log.Locate(log.StartOffset(), log.EndOffset(), 1)
 	if err != nil || span.Len == 0 {
-		return v.LogStartOffset
+		return log.StartOffset()
 	}
 	defer span.Release()
-	return span.FirstOffset
+	return min(span.FirstOffset, log.StartOffset())
 }

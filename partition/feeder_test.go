@@ -25,6 +25,14 @@ func TestFollowerOfALogThatStartsWithinABatch(t *testing.T) {
 	if anew.Code != protocol.OffsetOutOfRange || anew.DivergingEnd != 1 {
 		t.Fatalf("from 0 on: %+v, want to begin anew at 1", anew)
 	}
+	job.at.End, job.at.Forgot = anew.DivergingEnd, true
+	if out := job.read(1000); out.Code != protocol.OffsetOutOfRange || out.DivergingEnd != 1 { // else it would be told so behind the next records, and lose them
+		t.Errorf("without its producers: %+v", out)
+	}
+	job.at.End, job.at.Forgot = 9, false
+	if out := job.read(1000); out.Code != protocol.OffsetOutOfRange || out.DivergingEnd != 1 {
+		t.Errorf("empty, and beyond the leader's end: %+v", out)
+	}
 	job.at.End = anew.DivergingEnd
 	if out := job.read(1000); out.Code != protocol.None || record.Batch(out.Batches).NextOffset() != 4 {
 		t.Errorf("from %d on: %+v", job.at.End, out)
@@ -150,5 +158,23 @@ func TestALeaderHearsOfFollowersThatWereThereFirst(t *testing.T) {
 	h.Deliver(&protocol.ReplicaProgress{Node: 2, Positions: []protocol.ReplicaPosition{{Partition: tp0, LeaderEpoch: 3, End: 2}}}) // was overtaken
 	if got := actortest.Take[*progressed](t, h.Deliver(&grown{tp: tp0, records: true, asks: clientPID})); got.node != 2 || got.at != has {
 		t.Errorf("%+v, want %+v", got, has)
+	}
+}
+
+// The leader had two records of epoch 3 and one of epoch 5, and has deleted them. A follower with three of epoch 3 was taken to agree.
+func TestFollowerInAnEpochTheLeaderHasDeleted(t *testing.T) {
+	w := newWorld(t)
+	h := w.led(tp0, diskConfig())
+	w.appended(h, producing{value: "a", records: 2}, 0)
+	next := leadOf(tp0, diskConfig())
+	next.LeaderEpoch, next.New = 5, false
+	w.hosts(next)
+	w.appended(h, producing{value: "b"}, 2)
+	ask[*protocol.RecordsDeleted](w, h.PID, &protocol.DeleteRecords{Partition: tp0, Before: 3})
+	for epoch, want := range map[protocol.LeaderEpoch]protocol.Code{3: protocol.OffsetOutOfRange, 5: protocol.None, protocol.NoLeaderEpoch: protocol.None} {
+		job := feedJob{h, protocol.PullPosition{Partition: tp0, LeaderEpoch: 5, End: 3, LastEpoch: epoch}, slog.New(slog.DiscardHandler), 0}
+		if out := job.read(1000); out.Code != want || out.Diverges {
+			t.Errorf("with a last record of epoch %d: %+v", epoch, out)
+		}
 	}
 }

@@ -290,7 +290,7 @@ func (a *replicaActor) startCut(ctx *actors.Context) {
 	ctx.Offload(func() any {
 		if c.anew {
 			c.err = log.Restart(c.to, c.known)
-		} else {
+		} else if c.err = keepProducers(log, c.to, logger); c.err == nil {
 			c.err = log.TruncateTo(c.to)
 		}
 		if c.done = c.err == nil; c.done {
@@ -298,6 +298,24 @@ func (a *replicaActor) startCut(ctx *actors.Context) {
 		}
 		return c
 	})
+}
+
+// keepProducers writes down the producers of deleted records again, if the only snapshots that know them go with a cut.
+func keepProducers(log *storage.Log, to int64, logger *slog.Logger) error {
+	start := log.StartOffset()
+	if start == 0 || to < start {
+		return nil
+	}
+	offsets, err := log.Snapshots()
+	begin := beginning(log.View())
+	if err != nil || len(offsets) == 0 || slices.ContainsFunc(offsets, func(at int64) bool { return begin <= at && at <= to }) {
+		return err
+	}
+	known, err := producersBefore(log.View(), begin, logger)
+	if err != nil {
+		return err
+	}
+	return log.WriteSnapshot(begin, known)
 }
 
 // reviveProducers is what the producers are after a log was cut.

@@ -138,3 +138,46 @@ func TestTheTimerOutlivesACut(t *testing.T) {
 		t.Errorf("a reader whose time is over is told %+v", got)
 	}
 }
+
+// A leader has copied records 0 and 1 of epoch 3 and, behind a gap of compaction, record 9 of epoch 4. Where in the gap epoch 4 began it does not know.
+func TestAFollowerThatEndsInAGapBeginsAnew(t *testing.T) {
+	config := diskConfig()
+	s := newStage(t, config)
+	l := leadOf(tp0, config)
+	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
+	s.turn(&lead{HostedPartition: l, config: &config})
+	before, behind := batchOf(producing{records: 2}), batchOf(producing{records: 1})
+	before.SetLeaderEpoch(3)
+	behind.SetLeaderEpoch(4)
+	behind.SetBaseOffset(9)
+	s.flush(s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, HighWatermark: 10, Batches: slices.Concat(before, behind)}}))
+	l.Leader, l.LeaderEpoch = 1, 5
+	s.turn(&lead{HostedPartition: l, config: &config})
+	for end, want := range map[int64]protocol.Code{2: protocol.None, 5: protocol.OffsetOutOfRange, 9: protocol.OffsetOutOfRange} {
+		job := feedJob{s.actor.handle, protocol.PullPosition{Partition: tp0, LeaderEpoch: 5, End: end, LastEpoch: 3}, slog.New(slog.DiscardHandler), 0}
+		if out := job.read(1000); out.Code != want || out.DivergingEnd != 0 {
+			t.Errorf("epoch 3 up to %d: %+v", end, out)
+		}
+	}
+}
+
+// Records are deleted when a snapshot knows their producers, which is one of the log end. A cut took it along.
+func TestACutKeepsTheProducersOfDeletedRecords(t *testing.T) {
+	config := diskConfig()
+	s := newStage(t, config)
+	for i, p := range []producing{{pid: 4, records: 2}, {pid: 5, records: 1}, {pid: 6, records: 1}} {
+		m, _ := s.message(uint64(i+1), p)
+		s.flush(s.turn(m))
+	}
+	s.turn(&protocol.DeleteRecords{Head: protocol.Head{ReplyTo: clientPID, ID: 9}, Partition: tp0, Before: 2})
+	s.RunOffload()
+	s.turn(&startSaved{start: actortest.Take[*saveStart](t, s.EndTurn()).start})
+	l := leadOf(tp0, config)
+	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{2}
+	s.turn(&lead{HostedPartition: l, config: &config})
+	s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, From: 4, Diverges: true, DivergingEpoch: 3, DivergingEnd: 3}})
+	s.RunOffload()
+	if known := s.actor.producers.Describe(); s.actor.log.EndOffset() != 3 || len(known) != 2 {
+		t.Errorf("the log ends at %d, and knows %+v", s.actor.log.EndOffset(), known)
+	}
+}

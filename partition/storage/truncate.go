@@ -245,7 +245,7 @@ func (l *Log) Restart(offset int64, producers []byte) error {
 	}
 	err := l.installNow()
 	if err == nil && producers != nil {
-		err = l.WriteSnapshot(offset, producers) // beyond the end of the log as it is now it is nothing to recovery
+		err = l.WriteSnapshot(offset, producers) // should the log stay as it is: beyond its end that is nothing to recovery, within it it is true
 	}
 	if errors.Is(err, ErrRefused) {
 		return err
