@@ -128,7 +128,11 @@ func (c *Consumer) later(d time.Duration) {
 
 func (c *Consumer) again() {
 	c.busy = false
-	c.stage.env.After(c.pause(5*time.Millisecond), c.step)
+	pause := 5 * time.Millisecond
+	if c.stage.Volley > 0 && !c.stage.stopped { // between two of them there is nothing new
+		pause = c.stage.Pace / 4
+	}
+	c.stage.env.After(c.pause(pause), c.step)
 }
 
 func (c *Consumer) dropGone() {
