@@ -34,7 +34,7 @@
 // leader where it is, on its disk and in all, and that moves the high watermark. Before the first batch of a leader epoch, and whenever an answer does not
 // continue the log, both find the last epoch that they share, and what the follower has beyond is cut (follow.go), outside the turn. One whose log ends
 // before that of its leader begins has it begin anew there, with what the leader knows of the producers before: their records are gone, and a late retry would be
-// new to it when it leads. (Apache Kafka has that only for tiered logs, KIP-405.)
+// new to it when it leads. (Apache Kafka has that only for tiered logs, KIP-405.) So does one whose last records the leader has nothing left to compare with.
 //
 // For all leaders of a node together the feeder asks the controller for other in-sync sets (insync.go).
 //

@@ -93,6 +93,9 @@ func (r *run) checkMatch(key protocol.TopicPartition, n protocol.NodeID, v *part
 	if v.HighWatermark == v.LogStartOffset || v.Log == nil {
 		return
 	}
+	if r.plan.Rot > 0 && n == 1 && !v.InSync && !v.Leader {
+		return // it may have taken a rotten epoch from the tail of its log; it serves nobody until its leader has had that cut off
+	}
 	at, epoch := position{key, v.HighWatermark}, v.Log.Epochs().At(v.HighWatermark-1)
 	if other, known := r.epochs[at]; !known {
 		r.epochs[at] = epoch

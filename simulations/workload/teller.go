@@ -110,7 +110,7 @@ func (t *Teller) count() {
 func (t *Teller) aim(account int) {
 	at := t.place(account)
 	t.list(at.topic, at.key, check.AtLatest, t.process, func(end int64, code protocol.Code, err error) {
-		if err == nil && code == protocol.None {
+		if err == nil && code == protocol.None && !t.stage.Replaced(at.key, t.server.Node) { // who was cut off and replaced tells what was
 			t.goals[at.key] = end
 			t.read(account)
 			return
