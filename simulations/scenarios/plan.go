@@ -183,6 +183,9 @@ func drawCluster(p *Plan, s *sim.Stream) {
 
 // drawLate has the last node of some clusters join when there is something to take over from the others.
 func drawLate(p *Plan, s *sim.Stream) {
+	if p.Clients.Replicas == 1 && p.Clients.OS > 0 {
+		return // the checkers tell the tails of such a log apart by the power losses of its node, so it has to stay on one
+	}
 	if node := protocol.NodeID(p.Nodes); p.Nodes > 3 && p.NewDisk != node && s.Chance(0.6) {
 		p.Late, p.Clients.Replicas = node, min(p.Clients.Replicas, p.Nodes-1)
 	}
