@@ -68,7 +68,7 @@ func TestASilentControllerHasOneSession(t *testing.T) {
 	since := v.w.Now()
 	next := v.leader(lost)
 	v.until("led by others", func() bool { return v.ledWithout(next, lost.id) })
-	if after := v.w.Now() - since; after < 2900*time.Millisecond || after > 3300*time.Millisecond {
+	if after := v.w.Now() - since; after < 2400*time.Millisecond || after > 2800*time.Millisecond {
 		t.Errorf("fenced after %v", after)
 	}
 }

@@ -80,6 +80,12 @@ func (c *copies) leader(number int) *ship {
 	return c.ships[p.Leader-1]
 }
 
+// roles are the node that leads a partition, and the two others.
+func (c *copies) roles(number int) (leader, one, another *ship) {
+	i := slices.Index(c.ships, c.leader(number))
+	return c.ships[i], c.ships[(i+1)%3], c.ships[(i+2)%3]
+}
+
 // produce has some batches acknowledged in every partition.
 func (c *copies) produce(batches int) {
 	c.t.Helper()
@@ -217,7 +223,7 @@ func TestWhatRotsUnderARunningNodeIsNotCopied(t *testing.T) {
 func TestDamageOnOneDiskIsRepairedFromAnother(t *testing.T) {
 	c := newCopies(t, "logs")
 	led, followed := 0, 0
-	for round := range 12 {
+	for round := 0; round < 12 || led == 0 && round < 60; round++ { // where a bit rots is chance
 		c.produce(10)
 		victim := c.ships[round%3]
 		c.stop(victim)
@@ -391,7 +397,7 @@ func TestAFullDiskHoldsNobodyUp(t *testing.T) {
 func TestAFullDiskHoldsNobodyUpOnceAnotherNodeIsBack(t *testing.T) {
 	c := newCopies(t, "logs")
 	c.produce(5)
-	leader, away, full := c.ships[0], c.ships[1], c.ships[2]
+	leader, away, full := c.roles(0)
 	cut := func(cut bool) {
 		for _, s := range []*ship{leader, full} {
 			c.world.Wire(away.Host, s.Host).Cut, c.world.Wire(s.Host, away.Host).Cut = cut, cut

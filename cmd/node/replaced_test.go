@@ -13,8 +13,8 @@ func TestAReplacedLeaderDoesNotSayWhereTheNextOnesEpochEnds(t *testing.T) {
 	c := newCopies(t, "logs")
 	c.produce(5)
 	c.world.RunFor(3 * time.Second) // until all three vote
-	old, next := c.ships[0], c.ships[1]
-	for _, s := range c.ships[1:] {
+	old, next, third := c.roles(0)
+	for _, s := range []*ship{next, third} {
 		c.world.Wire(old.Host, s.Host).Cut, c.world.Wire(s.Host, old.Host).Cut = true, true
 	}
 	epoch := func(s *ship) protocol.LeaderEpoch {
