@@ -79,7 +79,7 @@ func (e *entry) checkSequence(h Header) Verdict {
 		next = record.AddSequence(newest.lastSequence, 1)
 	}
 	switch {
-	case h.BaseSequence == record.NoSequence || h.BaseSequence == next:
+	case h.BaseSequence == record.NoSequence || h.BaseSequence == next || e.overtook(h):
 		return Verdict{}
 	case h.Epoch != e.epoch:
 		return refuse(protocol.OutOfOrderSequence, "producer %d begins its epoch %d with sequence %d, not 0", h.ProducerID, h.Epoch, h.BaseSequence)
@@ -87,6 +87,11 @@ func (e *entry) checkSequence(h Header) Verdict {
 		return refuse(protocol.DuplicateSequence, "sequences %d to %d of producer %d were appended before the last %d batches", h.BaseSequence, h.LastSequence, h.ProducerID, e.count)
 	}
 	return refuse(protocol.OutOfOrderSequence, "producer %d sent sequence %d where %d comes next", h.ProducerID, h.BaseSequence, next)
+}
+
+// overtook reports whether all that is known of a producer is a refused batch that comes after h: h was refused before, where nothing noted it.
+func (e *entry) overtook(h Header) bool {
+	return e.count == 0 && e.coordinatorEpoch == noCoordinatorEpoch && h.Epoch == e.epoch && 0 <= h.BaseSequence && h.BaseSequence < e.next
 }
 
 // before reports whether sequence a is behind b by less than half the range.

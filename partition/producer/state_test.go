@@ -537,3 +537,18 @@ func TestDistrustedTransactionIsAskedAboutOnce(t *testing.T) {
 		t.Error("the transaction after it is distrusted")
 	}
 }
+
+// A node refuses a batch because it does not lead yet, and the next one because too few are in sync. It knew only of the second, and ended the producer
+// when the first came again. Failover seed 2369 of the simulator.
+func TestTheEarliestRefusedBatchIsExpected(t *testing.T) {
+	l, first, second := newLog(), Header{7, 0, 40, 44, false}, Header{7, 0, 45, 49, false}
+	l.Expect(second, 1000)
+	if v := l.Check(first); !v.Append() {
+		t.Errorf("the first batch again: %+v", v)
+	}
+	l.Expect(first, 1000)
+	l.Expect(second, 1000)
+	if v := l.Check(second); v.Code != protocol.OutOfOrderSequence {
+		t.Errorf("the second batch without the first: %+v", v)
+	}
+}

@@ -61,6 +61,9 @@ func (s *State) CheckFirst(h Header, begins bool) Verdict {
 // already on their way behind it would be appended without it, and it could never follow (KAFKA-14359, and
 // VerificationStateEntry.lowestSequence). At the bound of producers nothing is noted.
 func (s *State) Expect(h Header, now int64) {
+	if e := s.entries[h.ProducerID]; e != nil && e.overtook(h) {
+		e.next = h.BaseSequence
+	}
 	if h.ProducerID >= 0 && h.BaseSequence >= 0 && s.entries[h.ProducerID] == nil && len(s.entries) < s.cfg.MaxProducers {
 		s.entries[h.ProducerID] = &entry{
 			id: h.ProducerID, epoch: h.Epoch, coordinatorEpoch: noCoordinatorEpoch, timestamp: now, txnFirst: noOffset, used: true,

@@ -14,7 +14,7 @@ import (
 func (m *Machine) produce(now Now, p *protocol.Produce, out *Out) {
 	b := record.Batch(p.Batch)
 	if fault := m.admit(p, b); fault.Failed() {
-		if fault.Code == protocol.NotEnoughReplicas { // there may be enough when what was sent behind it comes
+		if fault.Code == protocol.NotEnoughReplicas && !p.Behind { // there may be enough when what was sent behind it comes
 			m.producers.Expect(producer.HeaderOf(b), now.Wall.UnixMilli())
 		}
 		out.refuse(p, fault)
