@@ -79,6 +79,9 @@ func (m *Migrant) rng() interface {
 
 // change ends the life and begins one of the other kind.
 func (m *Migrant) change() {
+	if m.instance != "" && (m.modern != nil && m.modern.who.generation <= 0 || m.classic != nil && m.classic.who.generation < 0) {
+		return // its join may be under way. Arriving late it would fence the next life, as who comes last with an instance id does
+	}
 	polite := m.rng().IntN(3) > 0
 	if m.modern != nil {
 		m.stage.sometimes("migrant goes to the classic protocol", true)
