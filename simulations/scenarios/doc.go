@@ -1,5 +1,5 @@
 // Package scenarios puts worlds together and runs them: one log under every kind of crash, one node or a cluster under a swarm of clients
-// and faults, and directed scenarios for the bugs that other systems had.
+// and faults, and directed scenarios for the bugs that other systems had (testdata/bugs.txt), some with faults that follow a plot.
 //
 // A run has a list of nodes, each a machine with a disk, clocks and lives of its own, and a fault hits one of them, or the network between them.
 //
