@@ -267,7 +267,7 @@ func (t *Transactor) send(topic *Topic, key protocol.TopicPartition) {
 			s.unsure = true
 			return false
 		default:
-			s.op.Err = code.Error()
+			s.op.Err, s.unsure = code.Error(), s.unsure || again(code)
 			end(check.Fail)
 			t.giveUp()
 		}
