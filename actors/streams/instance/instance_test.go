@@ -183,24 +183,30 @@ func TestTablesCanBeAsked(t *testing.T) {
 	latest := streams.TableFrom(b, words, "latest")
 	i := start(t, b, Config{Brokers: brokers, Workers: 2})
 	say(t, brokers, "a", "b", "c", "d", "e", "f")
-	for key, want := range map[string]string{"0": "a", "3": "d", "5": "f"} {
-		for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	for key, want := range map[string]string{"0": "a", "3": "d", "5": "f", "nobody": ""} {
+		eventually(t, func() (bool, any) {
 			got, ok, err := Get(t.Context(), i, latest, key)
-			if ok && got == want && err == nil {
-				break
-			}
-			if time.Now().After(end) {
-				t.Fatalf("%s is %q, %v, %v", key, got, ok, err)
-			}
+			return ok == (want != "") && got == want && err == nil, []any{key, got, ok, err}
+		})
+	}
+	eventually(t, func() (bool, any) {
+		r := httptest.NewRecorder()
+		i.Handler().ServeHTTP(r, httptest.NewRequest("GET", "/metrics", nil))
+		return strings.Contains(r.Body.String(), `streams_tasks{application="latest"} 3`), r.Body
+	})
+}
+
+// eventually asks until the answer is right: while a worker joins, a task is nobody's for a moment.
+func eventually(t *testing.T, ask func() (right bool, answer any)) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		right, answer := ask()
+		if right {
+			return
 		}
-	}
-	if _, ok, err := Get(t.Context(), i, latest, "nobody"); ok || err != nil {
-		t.Errorf("a key that is not there is %v, %v", ok, err)
-	}
-	r := httptest.NewRecorder()
-	i.Handler().ServeHTTP(r, httptest.NewRequest("GET", "/metrics", nil))
-	if !strings.Contains(r.Body.String(), `streams_tasks{application="latest"} 3`) {
-		t.Errorf("the metrics are %s", r.Body)
+		if time.Now().After(end) {
+			t.Fatalf("the answer is still %v", answer)
+		}
 	}
 }
 
