@@ -280,6 +280,10 @@ func (a *replicaActor) cut(ctx *actors.Context, c *cut) {
 	invariant.Sometimes("partition: a follower's log is cut below the high watermark", !c.anew && c.to < a.machine.HighWatermark())
 	a.refuseCleaner(ctx, protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the log is being cut"})
 	c.epoch, a.cutting = a.machine.Epoch(), c
+	if a.snapshot != nil && !a.snapshot.writing { // it waits for a flush, whose end would wait for the cut. Who needs one takes another
+		a.snapshot = nil
+		a.snapshotBytes += snapshotEvery
+	}
 	if a.snapshot == nil {
 		a.startCut(ctx)
 	}

@@ -181,3 +181,21 @@ func TestACutKeepsTheProducersOfDeletedRecords(t *testing.T) {
 		t.Errorf("the log ends at %d, and knows %+v", s.actor.log.EndOffset(), known)
 	}
 }
+
+// A cut waited for a snapshot, that for a flush, and the end of the flush for the cut: the replica never did anything again.
+func TestACutDoesNotWaitForASnapshotThatWaits(t *testing.T) {
+	config := diskConfig()
+	s := newStage(t, config)
+	m, _ := s.message(1, producing{pid: 4, records: 2})
+	flushing := s.turn(m)
+	s.actor.takeSnapshot()
+	l := leadOf(tp0, config)
+	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{2}
+	s.turn(&lead{HostedPartition: l, config: &config})
+	s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, From: 2, Diverges: true, DivergingEpoch: 3}})
+	s.flush(flushing)
+	s.RunOffload()
+	if s.actor.cutting != nil || s.actor.log.EndOffset() != 0 {
+		t.Errorf("the log ends at %d, and is being cut: %v", s.actor.log.EndOffset(), s.actor.cutting != nil)
+	}
+}
