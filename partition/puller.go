@@ -95,6 +95,8 @@ type brought struct {
 type stream struct {
 	node      protocol.NodeID
 	news      []protocol.PullPosition    // that the leader does not know
+	left      []protocol.PullPosition    // that are followed there no more, until it is known to have heard so: it may hear from nobody else that it was replaced
+	leftTold  int                        // how many of them the last question or one before it named
 	progress  []protocol.ReplicaPosition // to be said at once
 	unsure    []protocol.ReplicaPosition // said since the last question
 	confirms  bool                       // a question is due that says it again
@@ -196,7 +198,8 @@ func (p *puller) follow(m *follow) {
 		outdated := func(at protocol.ReplicaPosition) bool { return at.Partition == tp }
 		s.progress, s.unsure = slices.DeleteFunc(s.progress, outdated), slices.DeleteFunc(s.unsure, outdated)
 		if delete(p.followed, tp); was.leader != m.leader {
-			s.news = append(s.news, protocol.PullPosition{Partition: tp, LeaderEpoch: m.at.LeaderEpoch, Gone: true})
+			gone := protocol.PullPosition{Partition: tp, LeaderEpoch: m.at.LeaderEpoch, Gone: true}
+			s.news, s.left = append(s.news, gone), append(s.left, gone)
 		}
 	}
 	if m.leader != protocol.NoNode {
@@ -248,12 +251,13 @@ func (p *puller) pull(ctx *actors.Context, s *stream) {
 	}
 	if s.full {
 		m.Partitions, m.Progress = p.all(s.node)
+		m.Partitions = slices.Concat(s.left, m.Partitions) // first: one may be followed there again
 	}
 	if s.full && len(m.Partitions) == 0 {
 		s.news = nil
 		return // nothing is followed there
 	}
-	s.news, s.progress, s.unsure, s.full = nil, nil, nil, false
+	s.news, s.progress, s.unsure, s.full, s.leftTold = nil, nil, nil, false, len(s.left)
 	s.asking = ctx.Request(to, m, pullWait+pullGrace)
 }
 
@@ -298,6 +302,7 @@ func (p *puller) answered(ctx *actors.Context, m *protocol.RecordsPulled) {
 			p.rest(ctx, s)
 			return
 		}
+		s.left, s.leftTold = slices.Delete(s.left, 0, s.leftTold), 0
 	}
 	p.throttle.count(ctx.Mono(), m.Partitions, followerThrottled, p.Node)
 	for i := range m.Partitions {

@@ -35,3 +35,24 @@ func TestFollowersBehindWaitForTheDisk(t *testing.T) {
 		t.Errorf("when it is on the disk there is room for %d", m.MaxBytes)
 	}
 }
+
+// A leader that is cut off from the controller hears from its followers that it was replaced. When that was lost with a link it went on coordinating groups.
+func TestAReplacedLeaderIsToldUntilItHasHeard(t *testing.T) {
+	leader, replica := actors.NewPID("2", "feeder"), actors.NewPID("1", "replica")
+	h := actortest.New(t, NewPuller(PullerConfig{Node: 1, Reach: func(protocol.NodeID, string) actors.PID { return leader }}).New())
+	asked := func(msg any) *protocol.PullRecords {
+		t.Helper()
+		return actortest.Take[*protocol.PullRecords](t, append(h.Deliver(msg), h.EndTurn()...))
+	}
+	asked(&follow{from: replica, leader: 2, at: protocol.PullPosition{Partition: tp0, LeaderEpoch: 3}})
+	m := asked(&follow{from: replica, leader: protocol.NoNode, at: protocol.PullPosition{Partition: tp0, LeaderEpoch: 4}})
+	h.Deliver(actors.RequestTimedOut{ID: m.ID})
+	if m = asked(repull{2}); len(m.Partitions) != 1 || !m.Partitions[0].Gone || m.Partitions[0].LeaderEpoch != 4 {
+		t.Fatalf("after silence it is told %+v", m.Partitions)
+	}
+	m = asked(&protocol.RecordsPulled{Answer: protocol.Answer{ID: m.ID}})
+	h.Deliver(actors.RequestTimedOut{ID: m.ID})
+	if sent := actortest.Messages(append(h.Deliver(repull{2}), h.EndTurn()...)); len(sent) > 0 {
+		t.Errorf("when it has answered it is told %+v", sent[0])
+	}
+}
