@@ -296,8 +296,8 @@ func (g *Group) fromClassic(c *ClassicMember, generation int32, protocolName str
 	return m, true
 }
 
-// keepClaims lets members of which the classic group has no assignment keep what they said, when they joined last, that they own. A
-// rebalance that is broken off forgets the assignments, and cooperative members go on with their partitions until they are told
+// keepClaims lets members keep what they said, when they joined last, that they own. A rebalance that is broken off forgets the assignments,
+// one that is not assigns to nobody what is to be given up, and cooperative members go on with their partitions until they have heard
 // otherwise; given to others they would be owned twice (Kafka takes them for free). What another has is not kept, nor what a member of
 // a later generation claims.
 func (g *Group) keepClaims(order []*member, from []ClassicMember, generation int32, protocolName string) {
@@ -316,7 +316,7 @@ func (g *Group) keepClaims(order []*member, from []ClassicMember, generation int
 	}
 	var claims []claim
 	for i, m := range order {
-		if len(from[i].Assignment) > 0 || mutation.Is(mutation.OwnersForgotten) {
+		if mutation.Is(mutation.OwnersForgotten) {
 			continue
 		}
 		chosen := slices.IndexFunc(from[i].Protocols, func(p protocol.GroupProtocol) bool { return p.Name == protocolName })
@@ -335,12 +335,14 @@ func (g *Group) keepClaims(order []*member, from []ClassicMember, generation int
 		slices.SortFunc(parts, func(a, b protocol.TopicPartition) int {
 			return cmp.Or(compareTopics(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 		})
+		var kept holding
 		for _, at := range parts {
 			if !taken[at] {
 				taken[at] = true
-				c.of.assigned.add(at.Topic, at.Partition, generation)
+				kept.add(at.Topic, at.Partition, generation)
 			}
 		}
+		c.of.assigned = c.of.assigned.union(kept)
 	}
 }
 

@@ -175,8 +175,10 @@ func (s *stage) classicMembers(arg map[string]string) (out []ClassicMember) {
 			has.Topics = append(has.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: t.Name, Partitions: row.Partitions})
 		}
 		protocols, assignment := s.protocols(arg), has.AppendTo(nil)
-		if claimed, ok := arg[id+"-claims"]; ok { // a rebalance is broken off
-			protocols, assignment = s.protocols(map[string]string{"topics": arg["topics"], "owned": claimed}), nil
+		if claimed, ok := arg[id+"-claims"]; ok {
+			if protocols = s.protocols(map[string]string{"topics": arg["topics"], "owned": claimed}); arg[id] == "" {
+				assignment = nil // a rebalance is broken off
+			}
 		}
 		out = append(out, ClassicMember{MemberID: id, ClientID: "c", ClientHost: "/127.0.0.1", RebalanceTimeout: 10 * time.Second, SessionTimeout: 20 * time.Second, Protocols: protocols, Assignment: assignment})
 	}
