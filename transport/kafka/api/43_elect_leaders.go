@@ -45,7 +45,7 @@ func handleElectLeaders(c *Call) {
 	}
 	topics := req.Topics
 	if topics == nil {
-		topics = c.electable(req.ElectionType == electUnclean)
+		topics = c.everyPartition()
 	}
 	m := &protocol.ElectLeaders{Unclean: req.ElectionType == electUnclean, By: c.requester()}
 	for _, t := range topics {
@@ -54,7 +54,7 @@ func handleElectLeaders(c *Call) {
 		}
 	}
 	answer := func(rows []protocol.PartitionResult) {
-		out.Topics = c.elections(topics, rows)
+		out.Topics = c.elections(topics, rows, req.Topics == nil)
 		c.reply(out)
 	}
 	if len(m.Partitions) == 0 {
@@ -71,12 +71,15 @@ func handleElectLeaders(c *Call) {
 	})
 }
 
-// elections are the rows of an answer, for topics in the order asked.
-func (c *Call) elections(topics []kmsg.ElectLeadersRequestTopic, rows []protocol.PartitionResult) []kmsg.ElectLeadersResponseTopic {
+// elections are the rows of an answer, for topics in the order asked. Who named none hears only of partitions that needed an election.
+func (c *Call) elections(topics []kmsg.ElectLeadersRequestTopic, rows []protocol.PartitionResult, unnamed bool) []kmsg.ElectLeadersResponseTopic {
 	out := make([]kmsg.ElectLeadersResponseTopic, 0, len(topics))
 	for _, t := range topics {
 		row := kmsg.ElectLeadersResponseTopic{Topic: t.Topic}
 		for _, r := range rows[:len(t.Partitions)] {
+			if unnamed && (r.Code == protocol.ElectionNotNeeded || r.Code == protocol.UnknownTopicOrPartition) {
+				continue
+			}
 			row.Partitions = append(row.Partitions, kmsg.ElectLeadersResponseTopicPartition{Partition: r.Partition, ErrorCode: c.failed(r.Code), ErrorMessage: messageOf(r.Fault)})
 		}
 		out, rows = append(out, row), rows[len(t.Partitions):]
@@ -84,15 +87,12 @@ func (c *Call) elections(topics []kmsg.ElectLeadersRequestTopic, rows []protocol
 	return out
 }
 
-// electable are all topics, with their partitions that have no leader or, unless the election is unclean, another than the preferred one.
-func (c *Call) electable(unclean bool) (out []kmsg.ElectLeadersRequestTopic) {
-	img := c.Conn.Images.Load()
-	for t := range img.EachTopic {
+// everyPartition names all there are. Which of them need an election the controller knows: this node may not have heard yet.
+func (c *Call) everyPartition() (out []kmsg.ElectLeadersRequestTopic) {
+	for t := range c.Conn.Images.Load().EachTopic {
 		ask := kmsg.ElectLeadersRequestTopic{Topic: t.Name}
-		for number, p := range t.EachPartition {
-			if leader := img.Leader(p); leader == protocol.NoNode || !unclean && leader != p.Replicas[0] {
-				ask.Partitions = append(ask.Partitions, number)
-			}
+		for number := range t.EachPartition {
+			ask.Partitions = append(ask.Partitions, number)
 		}
 		out = append(out, ask)
 	}
