@@ -485,11 +485,12 @@ func (a *Admin) trim(t *Topic, key protocol.TopicPartition) {
 	rp.Partition, rp.Offset = key.Partition, before
 	rt.Topic, rt.Partitions = t.Name, append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
-	op := s.Rec.Invoke(check.Op{Process: a.process, Func: check.DeleteRecords, Key: key, Before: before, Offset: -1})
-	s.trimmed[key] = max(s.trimmed[key], before)
-	if before < 0 {
-		s.trimmed[key] = math.MaxInt64
+	for _, former := range s.all { // the request says a name
+		if s.mistakes(t) && former != t && former.Name == t.Name && key.Partition < former.Partitions {
+			s.Rec.Complete(a.trimming(protocol.TopicPartition{Topic: former.ID, Partition: key.Partition}, before), check.Info)
+		}
 	}
+	op := a.trimming(key, before)
 	a.busy = true
 	a.call(req, func(r kmsg.Response, err error) {
 		a.busy = false
@@ -501,6 +502,15 @@ func (a *Admin) trim(t *Topic, key protocol.TopicPartition) {
 		a.saw("DeleteRecords", part.ErrorCode)
 		a.trimmed(op, part, beyond)
 	})
+}
+
+// trimming notes that records may go from now on.
+func (a *Admin) trimming(key protocol.TopicPartition, before int64) *check.Op {
+	s := a.stage
+	if s.trimmed[key] = max(s.trimmed[key], before); before < 0 {
+		s.trimmed[key] = math.MaxInt64
+	}
+	return s.Rec.Invoke(check.Op{Process: a.process, Func: check.DeleteRecords, Key: key, Before: before, Offset: -1})
 }
 
 func (a *Admin) trimmed(op *check.Op, part *kmsg.DeleteRecordsResponseTopicPartition, beyond bool) {
