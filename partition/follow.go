@@ -272,6 +272,12 @@ type followAgain struct {
 
 // cut makes the log end or begin elsewhere, beside the actor. Until that is done it touches nothing of the log.
 func (a *replicaActor) cut(ctx *actors.Context, c *cut) {
+	// A log start that is being written down counts on records and a snapshot that may go: it comes first. The others the leader says again.
+	if a.starts = slices.DeleteFunc(a.starts, func(s startMove) bool { return !s.saving }); len(a.starts) > 0 {
+		a.gap = true
+		a.askLater(ctx)
+		return
+	}
 	if hw := a.machine.HighWatermark(); c.to < hw && !c.anew {
 		ctx.Logger().Error("the leader lacks records that were committed: they are cut off here too", "partition", a.handle.Partition.String(), "from", c.to, "committed", hw)
 	}

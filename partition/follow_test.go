@@ -161,7 +161,7 @@ func TestAFollowerThatEndsInAGapBeginsAnew(t *testing.T) {
 	}
 }
 
-// Records are deleted when a snapshot knows their producers, which is one of the log end. A cut took it along.
+// Records are deleted when a snapshot knows their producers, which is one of the log end. A cut took it along, also one that came while they were deleted.
 func TestACutKeepsTheProducersOfDeletedRecords(t *testing.T) {
 	config := diskConfig()
 	s := newStage(t, config)
@@ -171,11 +171,18 @@ func TestACutKeepsTheProducersOfDeletedRecords(t *testing.T) {
 	}
 	s.turn(&protocol.DeleteRecords{Head: protocol.Head{ReplyTo: clientPID, ID: 9}, Partition: tp0, Before: 2})
 	s.RunOffload()
-	s.turn(&startSaved{start: actortest.Take[*saveStart](t, s.EndTurn()).start})
+	saved := &startSaved{start: actortest.Take[*saveStart](t, s.EndTurn()).start}
 	l := leadOf(tp0, config)
 	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{2}
 	s.turn(&lead{HostedPartition: l, config: &config})
-	s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, From: 4, Diverges: true, DivergingEpoch: 3, DivergingEnd: 3}})
+	diverges := &pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, From: 4, Diverges: true, DivergingEpoch: 3, DivergingEnd: 3}}
+	if s.turn(diverges); s.actor.cutting != nil {
+		t.Fatal("the log is cut while its start is written down")
+	}
+	s.turn(saved)
+	s.actor.replication.Puller = actors.NewPID("test", "puller")
+	actortest.Take[*follow](t, s.Advance(copyRetry))
+	s.turn(diverges)
 	s.RunOffload()
 	if known := s.actor.producers.Describe(); s.actor.log.EndOffset() != 3 || len(known) != 2 {
 		t.Errorf("the log ends at %d, and knows %+v", s.actor.log.EndOffset(), known)
