@@ -25,7 +25,7 @@ const (
 func NewFeeder(c FeederConfig) actors.Spec {
 	return actors.Spec{Name: "feeder", New: func() actors.Actor {
 		return &feeder{
-			table: c.Table, throttle: throttle{table: c.Table, rate: c.Rate},
+			table: c.Table, throttle: throttle{table: c.Table, rate: c.Rate}, moveRate: c.MoveRate,
 			insync: insync{controller: c.Controller, node: c.Node, incarnation: c.Incarnation},
 		}
 	}}
@@ -39,6 +39,8 @@ type FeederConfig struct {
 	Incarnation [16]byte
 	// Rate is leader.replication.throttled.rate as of now; nil: there is none.
 	Rate func() int64
+	// MoveRate is replica.move.rate as of now, in bytes a second, above 0.
+	MoveRate func() int64
 }
 
 // Between a leader and the feeder.
@@ -70,6 +72,7 @@ type feeder struct {
 	table    *Table
 	sessions byNode[feedSession]
 	throttle throttle
+	moveRate func() int64
 	insync
 }
 
@@ -82,11 +85,13 @@ type feedSession struct {
 	lateAt      time.Duration         // when the one timer for that comes, on the monotonic clock; 0: none is set. Nearly all are answered before.
 	// Producers wait for those that are near, and nobody for those that are behind: they have what is left of the disks and the network.
 	near, behind feedQueue
-	quiet        bool   // what waits of those near can wait longer
-	pausing      bool   // until quietPause is over
-	room         int    // bytes that the node still takes for those behind
-	throttled    bool   // the node takes nothing for those behind that a topic names
-	held         []*fed // of those behind, until throttlePause is over
+	quiet        bool      // what waits of those near can wait longer
+	pausing      bool      // until quietPause is over
+	room         int       // bytes that the node still takes for those behind
+	throttled    bool      // the node takes nothing for those behind that a topic names
+	held         []*fed    // of those behind, until throttlePause is over
+	moving       feedQueue // of those behind, who need not hurry
+	moveRests    bool      // until moveDue
 }
 
 // feedQueue are partitions that there may be something for, each in one queue and once.
@@ -101,6 +106,7 @@ type fed struct {
 	at        protocol.PullPosition    // where it is with everything that was sent
 	hw, start int64                    // as told last; -1: nothing was
 	has       protocol.ReplicaPosition // the most that it has said since it began to follow; zero: nothing
+	written   int64                    // of the leader's BytesIn, what a move has made up for
 	queued    bool
 	reading   bool // until what was read is answered
 	grown     bool // meanwhile
@@ -116,9 +122,10 @@ type (
 	heldOver  struct{ session *feedSession }
 	// readOut is the result of reading for a session.
 	readOut struct {
-		queue *feedQueue
-		of    []*fed
-		parts []protocol.PulledPartition // of the first of them; there was no room for the others
+		session *feedSession
+		queue   *feedQueue
+		of      []*fed
+		parts   []protocol.PulledPartition // of the first of them; there was no room for the others
 	}
 )
 
@@ -132,7 +139,11 @@ func (f *feeder) Receive(ctx *actors.Context, msg any) {
 	case *grown:
 		f.grown(ctx, m)
 	case *readOut:
-		m.queue.reading, m.queue.read = false, m
+		if m.queue.reading, m.queue.read = false, m; m.queue != &m.session.near {
+			f.paceMoves(ctx, m)
+		}
+	case moveDue:
+		m.session.resumeMoves()
 	case parkedLate:
 		if m.at == m.session.lateAt {
 			m.session.lateAt = 0
@@ -178,7 +189,7 @@ func (f *feeder) pull(ctx *actors.Context, m *protocol.PullRecords) {
 		} else {
 			p, hw := &fed{at: at, hw: -1, start: -1}, int64(0)
 			if h := f.table.Get(at.Partition); h != nil {
-				hw = h.View().HighWatermark
+				hw, p.written = h.View().HighWatermark, h.Traffic().BytesIn.Load()
 			}
 			s.partitions[at.Partition] = p
 			s.push(p, hw)
@@ -272,7 +283,8 @@ func (f *feeder) grown(ctx *actors.Context, m *grown) {
 // serve answers with what was read, and reads on: for those behind also while the answer is on its way.
 func (f *feeder) serve(ctx *actors.Context, s *feedSession) {
 	if s.parked != nil && !s.near.reading {
-		if parts := append(s.take(&s.near, f.table), s.take(&s.behind, f.table)...); len(parts) > 0 {
+		parts := append(s.take(&s.near, f.table), s.take(&s.behind, f.table)...)
+		if parts = append(parts, s.take(&s.moving, f.table)...); len(parts) > 0 {
 			f.reply(ctx, s, parts)
 		}
 	}
@@ -280,6 +292,7 @@ func (f *feeder) serve(ctx *actors.Context, s *feedSession) {
 		f.read(ctx, s, &s.near, pullBytesMax)
 	}
 	f.read(ctx, s, &s.behind, min(s.room, behindBytesMax))
+	f.readMoves(ctx, s)
 }
 
 // read reads for the partitions of a queue up to a number of bytes, beside the actors: what a follower lacks may lie on the disk.
@@ -290,9 +303,10 @@ func (f *feeder) read(ctx *actors.Context, s *feedSession, q *feedQueue, most in
 	piece := func(*fed) int { return most }
 	if q == &s.behind {
 		f.hold(ctx, s)
+		f.setMovesAside(s)
 		piece = func(p *fed) int { return f.piece(p, most) }
 	}
-	out, jobs := &readOut{queue: q, of: make([]*fed, 0, len(q.waiting))}, make([]feedJob, 0, len(q.waiting))
+	out, jobs := &readOut{session: s, queue: q, of: make([]*fed, 0, len(q.waiting))}, make([]feedJob, 0, len(q.waiting))
 	for _, p := range q.waiting {
 		if s.partitions[p.at.Partition] == p {
 			p.queued, p.reading = false, true
@@ -365,7 +379,7 @@ func (s *feedSession) take(q *feedQueue, table *Table) (parts []protocol.PulledP
 		if p.astray = part.Diverges || part.Code == protocol.OffsetOutOfRange; more {
 			s.push(p, part.HighWatermark)
 		}
-		if q == &s.behind {
+		if q != &s.near {
 			s.room -= len(part.Batches) + len(part.Producers)
 		}
 		if part.Code == protocol.None && !part.Diverges && len(part.Batches) == 0 && part.HighWatermark == p.hw && part.LogStart == p.start {

@@ -26,9 +26,10 @@ type Replication struct {
 
 // following is what a replica remembers of being a follower, or having followers.
 type following struct {
-	decided protocol.PartitionEpoch  // of the last decision that it took
-	told    protocol.ReplicaPosition // progress as told last
-	fed     replica.Bounds           // what the feeder knows of
+	decided   protocol.PartitionEpoch  // of the last decision that it took
+	unhurried []protocol.NodeID        // by that decision
+	told      protocol.ReplicaPosition // progress as told last
+	fed       replica.Bounds           // what the feeder knows of
 	// committed is what was known to be when the log was opened. Only the first role begins with it.
 	committed int64
 	cutting   *cut  // the log belongs to offloaded work that cuts it
@@ -82,7 +83,7 @@ func (a *replicaActor) assign(ctx *actors.Context, m *lead) {
 
 // take gives the replica its role.
 func (a *replicaActor) take(p *protocol.HostedPartition) {
-	a.decided = p.PartitionEpoch
+	a.decided, a.unhurried = p.PartitionEpoch, unhurried(p)
 	out := a.out
 	if out == nil {
 		out = new(replica.Out) // nobody waits for an answer yet

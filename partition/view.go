@@ -40,6 +40,8 @@ type View struct {
 	LeaderID protocol.NodeID
 	// InSync says that the replica follows and is in the in-sync set: consumers may read here (CheckReader).
 	InSync bool
+	// Unhurried are the followers that are fed at replica.move.rate. Shared.
+	Unhurried []protocol.NodeID
 	// CommonStart is from where on the other replicas in sync have the log, as far as this leader was told.
 	CommonStart int64
 	// Backed says that another replica has what is committed, and will lead if this one cannot read it.

@@ -26,8 +26,9 @@ type HostedPartition struct {
 	// partition known to the checkpoints is a storage error, not an empty log.
 	New bool
 	// Leader is the node that leads, perhaps this one; NoNode if none does. The others follow it.
-	Leader NodeID
-	Adding []NodeID // those of Replicas that a reassignment is adding; see LogConfig.MinISR
+	Leader   NodeID
+	Adding   []NodeID // those of Replicas that a reassignment is adding; see LogConfig.MinISR
+	Removing []NodeID // those that go when it is done
 }
 
 // Refused answers for a host that is gone.

@@ -86,6 +86,8 @@ var brokerClusterKeys = []Key{
 		Doc: "Whether a node that joins with nothing gets its share of the replicas and leaders by itself (not in Kafka)."},
 	{Name: "replica.rebalance.pending", Type: Boolean, Default: "false", Update: PerBroker, Enforced: true,
 		Doc: "Whether a running broker is being given its share of the replicas: the controller sets it when a node joins with nothing, and takes it away when that is done or somebody moves replicas (not in Kafka)."},
+	{Name: "replica.move.rate", Type: Long, Default: "8388608", Valid: atLeast(64 << 10), Update: ClusterWide, Enforced: true,
+		Doc: "Bytes a second, on top of what producers write, that a broker sends to each other one for replicas that move there; not while the partition lacks replicas in sync, or leader.replication.throttled.rate applies (not in Kafka)."},
 	{Name: "num.replica.fetchers", Type: Int, Default: "1", Update: ClusterWide,
 		Doc: "Threads that copy from each other broker."},
 	{Name: "num.replica.alter.log.dirs.threads", Type: Int, Null: true,

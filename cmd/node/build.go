@@ -121,6 +121,7 @@ type resolved struct {
 	producerExpiry time.Duration
 	// leaderRate and followerRate are how much replicas are sent, and copy, that topics name: leader.replication.throttled.rate and the other.
 	leaderRate, followerRate int64
+	moveRate                 int64 // replica.move.rate
 }
 
 // Build opens and locks the directories and spawns the actors. It does not wait for them: Config.Ready says when they are ready, and
@@ -396,7 +397,7 @@ func (n *Node) inForce() *resolved {
 		Disabled: !b.Bool("log.cleaner.enable") || b.Int("log.cleaner.threads") == 0, Backoff: b.Duration("log.cleaner.backoff.ms"),
 		MapBytes: b.Int("log.cleaner.dedupe.buffer.size"), MapFactor: b.Float("log.cleaner.io.buffer.load.factor"),
 		BytesPerSecond: b.Float("log.cleaner.io.max.bytes.per.second"),
-	}, b.Duration("producer.id.expiration.ms"), b.Int("leader.replication.throttled.rate"), b.Int("follower.replication.throttled.rate")}
+	}, b.Duration("producer.id.expiration.ms"), b.Int("leader.replication.throttled.rate"), b.Int("follower.replication.throttled.rate"), b.Int("replica.move.rate")}
 	n.current.Store(r)
 	return r
 }

@@ -80,6 +80,7 @@ func newLinks(n *Node) (l *links, err error) {
 	}
 	l.replication.Feeder, err = n.system.Spawn(partition.NewFeeder(partition.FeederConfig{
 		Table: n.table, Controller: n.controller, Node: l.node, Incarnation: n.self.Incarnation, Rate: func() int64 { return n.inForce().leaderRate },
+		MoveRate: func() int64 { return n.inForce().moveRate },
 	}))
 	return l, err
 }
