@@ -80,6 +80,16 @@ type loaded struct {
 	*loader
 }
 
+// awaited looks again if a request has ended by which the shard waited for its log, and reports whether it was that.
+func (s *shard) awaited(ctx *actors.Context, request uint64) bool {
+	if request != s.awaits {
+		return false
+	}
+	s.awaits = 0
+	s.queueToLoad(ctx)
+	return true
+}
+
 // queueToLoad looks whether the partition can be loaded, and asks for a turn. An empty log is loaded on the spot.
 func (s *shard) queueToLoad(ctx *actors.Context) {
 	h := s.place.Table.Get(s.tp)
@@ -91,6 +101,10 @@ func (s *shard) queueToLoad(ctx *actors.Context) {
 		s.retryLater(ctx)
 		return
 	}
+	if !h.View().Certain() { // what is answered without a record of its own must not be overturned by the next leader
+		s.awaits = ctx.Request(h.PID, &protocol.AwaitRecords{Partition: s.tp, Offset: protocol.UntilCertain, Deadline: ctx.Mono() + reloadWaitMax}, 2*reloadWaitMax)
+		return
+	}
 	if v := h.View(); v.LogStartOffset == v.LogEndOffset {
 		s.handle = h
 		s.activate(ctx, &loader{to: v.LogEndOffset})
@@ -99,13 +113,13 @@ func (s *shard) queueToLoad(ctx *actors.Context) {
 	ctx.Send(s.place.host, &loadWanted{from: ctx.Self()})
 }
 
-// load starts reading. What is in the log above the high watermark may yet be committed: it is waited for.
+// load starts reading, unless the log has changed while the shard waited for its turn.
 func (s *shard) load(ctx *actors.Context) {
 	if s.phase != waiting {
 		return
 	}
 	h := s.place.Table.Get(s.tp)
-	if h == nil || !h.View().Coordinates(s.epoch) || h.View().HighWatermark < h.View().LogEndOffset {
+	if h == nil || !h.View().Coordinates(s.epoch) || !h.View().Certain() {
 		s.retryLater(ctx)
 		return
 	}

@@ -50,6 +50,7 @@ type shard struct {
 	phase   phase
 	life    int               // counts loads: what was started in an earlier one no longer matters
 	retries int               // of loading, in a row
+	awaits  uint64            // the request that ends when the log is certain; 0: none
 	handle  *partition.Handle // of the log that was loaded
 	waiting []step.Command    // at most waitingMax
 
@@ -93,7 +94,11 @@ func (s *shard) Receive(ctx *actors.Context, msg any) {
 	case *protocol.Produced:
 		s.produced(ctx, m)
 	case actors.RequestTimedOut:
-		s.timedOut(ctx, m)
+		if !s.awaited(ctx, m.ID) {
+			s.timedOut(ctx, m)
+		}
+	case *protocol.RecordsReady:
+		s.awaited(ctx, m.ID)
 	case *described:
 		s.described(m)
 	case *retire:

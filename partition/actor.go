@@ -216,7 +216,7 @@ func (a *replicaActor) publish() {
 	v := &View{
 		Err: was.Err, Reason: was.Reason,
 		Log: a.log.View(), Config: a.config, Leader: a.machine.Leads(), Replaced: a.machine.IsReplaced(), LeaderID: a.machine.Leader(), Backed: a.machine.Backed(),
-		InSync: a.machine.InSync(), CommonStart: a.machine.CommonStart(), PartitionEpoch: a.decided, Unhurried: a.unhurried,
+		InSync: a.machine.InSync(), CommonStart: a.machine.CommonStart(), PartitionEpoch: a.decided, Unhurried: a.unhurried, Contested: a.machine.Contested(),
 		LogStartOffset: shown.LogStart, LastStableOffset: shown.LastStable, HighWatermark: shown.HighWatermark, LogEndOffset: shown.LogEnd,
 		LeaderEpoch: a.machine.Epoch(), EpochStartOffset: a.machine.EpochStart(), FlushedOffset: a.log.FlushedOffset(), inTouch: a.inTouch,
 	}

@@ -40,6 +40,8 @@ type View struct {
 	LeaderID protocol.NodeID
 	// InSync says that the replica follows and is in the in-sync set: consumers may read here (CheckReader).
 	InSync bool
+	// Contested says that a replica in sync may have records behind LogEndOffset, which would count if it led next.
+	Contested bool
 	// Unhurried are the followers that are fed at replica.move.rate. Shared.
 	Unhurried []protocol.NodeID
 	// CommonStart is from where on the other replicas in sync have the log, as far as this leader was told.
@@ -54,6 +56,9 @@ type View struct {
 
 	inTouch func() bool // of HostConfig
 }
+
+// Certain reports whether the log is all committed and all there is: see protocol.UntilCertain.
+func (v *View) Certain() bool { return !v.Contested && v.HighWatermark == v.LogEndOffset }
 
 // Coordinates reports whether what the log of the epoch decides may be told to others: not by a leader that another one has replaced.
 func (v *View) Coordinates(epoch protocol.LeaderEpoch) bool {

@@ -94,6 +94,9 @@ type AwaitRecords struct {
 	Deadline  time.Duration `wire:"left"`
 }
 
+// UntilCertain as the Offset of AwaitRecords waits until all of a leader's log is committed, and no replica in sync can have more.
+const UntilCertain int64 = -2
+
 // Refused answers for a partition that cannot: look again.
 func (m *AwaitRecords) Refused(actors.Refusal) (actors.PID, any) {
 	return m.ReplyTo, &RecordsReady{Answer: Answer{m.ID}}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/producer"
 )
@@ -199,5 +200,33 @@ func TestWhoIsToLeaveStillCounts(t *testing.T) {
 	term.ISR, term.PartitionEpoch = []protocol.NodeID{1}, 1
 	if l.Reconfigure(term); l.HighWatermark() != 10 {
 		t.Errorf("when it is decided the high watermark is %d", l.HighWatermark())
+	}
+}
+
+// A coordinator answered from a log that was all committed, and died. The next leader still had an assignment of the one before, which overturned the answer.
+func TestALogIsCertainWhenAllInSyncHaveCutTheirs(t *testing.T) {
+	m, now, out := NewMachine(Partition{TopicName: "t"}, 0, producer.NewState(producer.Config{})), Now{Mono: time.Second}, &Out{}
+	all := []protocol.NodeID{1, 2, 3}
+	m.Lead(Term{Self: 1, Epoch: 1, ISR: all, Replicas: all, MinISR: 2}, &protocol.LogConfig{Durability: protocol.DurabilityOS}, Log{End: 5, HighWatermark: 5}, out)
+	woken := func() bool {
+		m.Show()
+		m.Settle(now, out)
+		_, ok := out.Next()
+		return ok
+	}
+	await := &protocol.AwaitRecords{Head: protocol.Head{ReplyTo: actors.NewPID("1", "shard"), ID: 1}, Offset: protocol.UntilCertain, Deadline: time.Hour}
+	m.Show()
+	m.Step(now, await, out)
+	for _, follower := range all[1:] {
+		if woken() {
+			t.Fatalf("it is certain before node %d was heard of", follower)
+		}
+		m.Progressed(follower, [16]byte{1}, protocol.ReplicaPosition{LeaderEpoch: 1, End: 5})
+	}
+	if !woken() {
+		t.Error("who waits is not told")
+	}
+	if m.Step(now, await, out); !woken() {
+		t.Error("who comes later waits")
 	}
 }

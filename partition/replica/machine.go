@@ -48,12 +48,14 @@ type Machine struct {
 	config    *protocol.LogConfig // shared with others
 	producers *producer.State     // as of the log's end and what is to be appended to it
 
-	role     Role
-	fault    protocol.Fault // why it does not lead; none while it does
-	leader   *Leader        // of the term it leads, or led last; nil: it followed last
-	follower Follower
-	start    int64 // LogStartOffset
-	shown    Bounds
+	role      Role
+	fault     protocol.Fault // why it does not lead; none while it does
+	leader    *Leader        // of the term it leads, or led last; nil: it followed last
+	follower  Follower
+	start     int64 // LogStartOffset
+	shown     Bounds
+	contested bool // as shown
+	doubted   bool // one of awaits waits for protocol.UntilCertain
 
 	awaits    Awaits
 	questions verification.Questions[*protocol.Produce]
@@ -163,6 +165,7 @@ type Bounds struct{ LogStart, LastStable, HighWatermark, LogEnd int64 }
 // Show decides what readers see from now on. When they can see it, Settle answers those who waited for it.
 func (m *Machine) Show() Bounds {
 	hw := m.HighWatermark()
+	m.contested = m.Contested()
 	// Retention and DeleteRecords stop at the high watermark, but an open transaction may begin below the log start.
 	m.shown = Bounds{LogStart: m.start, LastStable: max(m.producers.LSO(hw), m.start), HighWatermark: hw, LogEnd: m.LogEnd()}
 	if mutation.Is(mutation.StableAtWatermark) {
@@ -177,8 +180,18 @@ func (m *Machine) Settle(now Now, out *Out) {
 		m.leader.Release(now.Mono, out.acknowledge)
 		m.answerDeletions(out)
 	}
+	if m.doubted && m.certain() {
+		m.doubted = false
+		m.awaits.WakeAll(out.wake)
+	}
 	m.awaits.Wake(m.shown.HighWatermark, m.shown.LastStable, now.Mono, out.wake)
 }
+
+// Contested is Leader.Contested of one that leads.
+func (m *Machine) Contested() bool { return m.role == Leading && m.leader.Contested() }
+
+// certain is what protocol.UntilCertain waits for, by what was shown.
+func (m *Machine) certain() bool { return !m.contested && m.shown.HighWatermark == m.shown.LogEnd }
 
 // Deadline is when Settle is due at the latest, on the monotonic clock; late, never early. Never if nothing waits.
 func (m *Machine) Deadline() time.Duration {
@@ -300,6 +313,9 @@ func (m *Machine) await(now Now, c *protocol.AwaitRecords, out *Out) {
 	bound := m.shown.HighWatermark
 	if w.Committed {
 		bound = m.shown.LastStable
+	}
+	if w.Offset == protocol.UntilCertain && !m.certain() {
+		w.Offset, m.doubted = m.shown.LogEnd, true
 	}
 	again := m.role == Offline || c.Partition != m.partition.TopicPartition ||
 		w.Offset < bound || w.Offset > m.shown.LogEnd || w.Deadline <= now.Mono

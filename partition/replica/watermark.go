@@ -9,6 +9,17 @@ import (
 // HighWatermark is the exclusive end of the committed records.
 func (l *Leader) HighWatermark() int64 { return l.hw }
 
+// Contested reports whether a member may still have records of an earlier term behind the leader's log end. They are not committed, but would be if it led
+// next: until it has cut them off, that something is not in the log proves nothing. Source: Raft's rule for entries of earlier terms (Ongaro 2014, 3.6.2).
+func (l *Leader) Contested() bool {
+	for i := range l.members {
+		if l.members[i].end == unknown {
+			return true
+		}
+	}
+	return false
+}
+
 // advance moves the high watermark to what every member of the maximal in-sync set has. It is the only place that moves it.
 // Source: Partition.maybeIncrementLeaderHW.
 func (l *Leader) advance() {
