@@ -86,7 +86,11 @@ func (s *shard) awaited(ctx *actors.Context, request uint64) bool {
 		return false
 	}
 	s.awaits = 0
-	s.queueToLoad(ctx)
+	if h := s.place.Table.Get(s.tp); h != nil && h.View().Certain() {
+		s.queueToLoad(ctx)
+	} else { // a partition that refuses would do so again at once
+		ctx.After(reloadWait, retryLoad{s.life})
+	}
 	return true
 }
 

@@ -63,6 +63,9 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 	case *startSaved:
 		a.write(ctx)
 		a.trimmed(ctx, m.start, m.err)
+		if a.gap && len(a.starts) == 0 && a.ending == serving && !a.machine.Leads() { // a cut waited for that
+			a.follow(ctx)
+		}
 	case *snapshotSaved:
 		a.snapshotSaved(ctx, m)
 		if a.cutting != nil { // it waited for that

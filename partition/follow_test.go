@@ -179,9 +179,8 @@ func TestACutKeepsTheProducersOfDeletedRecords(t *testing.T) {
 	if s.turn(diverges); s.actor.cutting != nil {
 		t.Fatal("the log is cut while its start is written down")
 	}
-	s.turn(saved)
 	s.actor.replication.Puller = actors.NewPID("test", "puller")
-	actortest.Take[*follow](t, s.Advance(copyRetry))
+	actortest.Take[*follow](t, s.turn(saved))
 	s.turn(diverges)
 	s.RunOffload()
 	if known := s.actor.producers.Describe(); s.actor.log.EndOffset() != 3 || len(known) != 2 {

@@ -229,4 +229,10 @@ func TestALogIsCertainWhenAllInSyncHaveCutTheirs(t *testing.T) {
 	if m.Step(now, await, out); !woken() {
 		t.Error("who comes later waits")
 	}
+	m.Lead(Term{Self: 1, Epoch: 2, ISR: all, Replicas: all, MinISR: 2}, m.config, Log{End: 5}, out)
+	m.Show()
+	m.Step(now, await, out)
+	if m.Replaced(3); !woken() {
+		t.Error("one waits at a leader that was replaced")
+	}
 }

@@ -180,7 +180,7 @@ func (m *Machine) Settle(now Now, out *Out) {
 		m.leader.Release(now.Mono, out.acknowledge)
 		m.answerDeletions(out)
 	}
-	if m.doubted && m.certain() {
+	if m.doubted && !m.inDoubt() {
 		m.doubted = false
 		m.awaits.WakeAll(out.wake)
 	}
@@ -190,8 +190,10 @@ func (m *Machine) Settle(now Now, out *Out) {
 // Contested is Leader.Contested of one that leads.
 func (m *Machine) Contested() bool { return m.role == Leading && m.leader.Contested() }
 
-// certain is what protocol.UntilCertain waits for, by what was shown.
-func (m *Machine) certain() bool { return !m.contested && m.shown.HighWatermark == m.shown.LogEnd }
+// inDoubt reports whether protocol.UntilCertain waits, by what was shown. Where another node leads there is nothing to wait for.
+func (m *Machine) inDoubt() bool {
+	return (m.contested || m.shown.HighWatermark < m.shown.LogEnd) && !m.IsReplaced()
+}
 
 // Deadline is when Settle is due at the latest, on the monotonic clock; late, never early. Never if nothing waits.
 func (m *Machine) Deadline() time.Duration {
@@ -314,7 +316,7 @@ func (m *Machine) await(now Now, c *protocol.AwaitRecords, out *Out) {
 	if w.Committed {
 		bound = m.shown.LastStable
 	}
-	if w.Offset == protocol.UntilCertain && !m.certain() {
+	if w.Offset == protocol.UntilCertain && m.inDoubt() {
 		w.Offset, m.doubted = m.shown.LogEnd, true
 	}
 	again := m.role == Offline || c.Partition != m.partition.TopicPartition ||
