@@ -343,6 +343,7 @@ func FuzzJournal(f *testing.F) {
 	x.write()
 	f.Add(x.fs.node("flush-journal-0").data[:2*journalPage])
 	f.Add([]byte("trj1"))
+	f.Add(append([]byte("trj2"), make([]byte, journalPage)...))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		files := newMemFS()
 		w, err := files.Create(journalNames[0])
@@ -361,7 +362,7 @@ func FuzzJournal(f *testing.F) {
 			}
 		}
 		found, err := ReadJournal(files, false)
-		if err != nil && !errors.Is(err, ErrCorrupt) {
+		if err != nil && !errors.Is(err, ErrCorrupt) && !format.LaterFrame(b) {
 			t.Fatal(err)
 		}
 		if err != nil {
