@@ -49,7 +49,7 @@ func OpenOffsets(ctx context.Context, worker connect.Config, client []kgo.Opt, l
 
 func openOffsets(ctx context.Context, topic string, worker connect.Config, client []kgo.Opt, log *slog.Logger) (*Offsets, error) {
 	cl, err := kgo.NewClient(append(client[:len(client):len(client)], kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
-		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.ProducerLinger(0), kgo.MetadataMinAge(lookAgain))...)
+		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.ProducerLinger(0), kgo.MetadataMinAge(lookAgain), kgo.FetchMaxWait(fetchWait))...)
 	if err != nil {
 		return nil, err
 	}

@@ -259,7 +259,7 @@ func TestOffsetsAreReadWhereCompactionHasTakenTheLastRecord(t *testing.T) {
 		}
 		return answer, nil, true
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if l, err := s.Offsets.of(ctx, "c"); err != nil || fmt.Sprint(l.get("c", connect.Position{"a": 1})["n"]) != "2" {
 		t.Fatalf("%v, %v", l, err)

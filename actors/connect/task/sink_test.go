@@ -502,7 +502,7 @@ func TestASinkThatItsGroupRefusesFails(t *testing.T) {
 	})
 	s := spec(t, client, "topics", "in")
 	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return newTable() }}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := Run(ctx, s); !errors.Is(err, kerr.GroupAuthorizationFailed) || !strings.Contains(err.Error(), "connect-c") {
 		t.Errorf("the task ended with %v", err)

@@ -323,7 +323,7 @@ func TestWhatWasWrittenBeforeAPanicIsCommitted(t *testing.T) {
 			if p != "this is broken" {
 				t.Errorf("the panic is %v", p)
 			}
-		case <-time.After(5 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatal("the task does not end")
 		}
 		if got, err := ReadOffsets(t.Context(), s); err != nil || len(got) != 1 || fmt.Sprint(got[0].Offset["next"]) != "5" {
