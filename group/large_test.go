@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
@@ -186,4 +187,30 @@ func TestACommitBeyondEveryBoundIsRefusedAsSuch(t *testing.T) {
 	w.commit(id, few...)
 	w.kill()
 	w.expectAll(id, few)
+}
+
+// Actors as clients do not come through Kafka's protocol, which bounds strings. A record with a longer one could not be read again, nor its shard be loaded.
+func TestNamesThatNoRecordCanHoldAreRefused(t *testing.T) {
+	w := newWorld(t)
+	long := strings.Repeat("x", protocol.StringMax+1)
+	for what, change := range map[string]func(*protocol.HeartbeatConsumer){
+		"group":    func(m *protocol.HeartbeatConsumer) { m.GroupID = long },
+		"member":   func(m *protocol.HeartbeatConsumer) { m.MemberID = long },
+		"instance": func(m *protocol.HeartbeatConsumer) { m.InstanceID = long },
+		"client":   func(m *protocol.HeartbeatConsumer) { m.ClientID = long },
+		"host":     func(m *protocol.HeartbeatConsumer) { m.ClientHost = long },
+		"rack":     func(m *protocol.HeartbeatConsumer) { m.Rack = long },
+		"topic":    func(m *protocol.HeartbeatConsumer) { m.Topics = []string{long} },
+		"regex":    func(m *protocol.HeartbeatConsumer) { m.Regex, m.RegexSet = long, true },
+	} {
+		m := &protocol.HeartbeatConsumer{Member: protocol.Member{GroupID: "g", MemberID: "m"}, RebalanceTimeout: time.Minute, TopicsSet: true, OwnedSet: true}
+		change(m)
+		if got := ask[*protocol.ConsumerHeartbeat](w, w.coordinator(m.GroupID), m); got.Code != protocol.InvalidRequest {
+			t.Errorf("%s: %s", what, got.Code.Name())
+		}
+	}
+	init := &protocol.InitTransactions{TransactionalID: long, Timeout: time.Minute, ProducerID: protocol.NoProducerID, ProducerEpoch: -1}
+	if got := ask[*protocol.TransactionsInitialized](w, w.transactions(long), init); got.Code != protocol.InvalidRequest {
+		t.Errorf("transactional id: %s", got.Code.Name())
+	}
 }

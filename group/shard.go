@@ -260,6 +260,10 @@ func (s *shard) pass(ctx *actors.Context, m step.Command) {
 	}
 	c := s.children[id]
 	if c == nil {
+		if len(id) > protocol.StringMax { // no record could name it
+			fail(ctx, m, protocol.InvalidRequest)
+			return
+		}
 		if len(s.children) >= childrenMax {
 			fail(ctx, m, protocol.CoordinatorNotAvailable)
 			return

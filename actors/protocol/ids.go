@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// StringMax is the length in bytes of the longest string that Kafka's requests, answers and the records of its coordinators can hold, in compact form too.
+const StringMax = 1<<15 - 1
+
 // TopicID is the identity of one incarnation of a topic (KIP-516). The zero value means "none".
 type TopicID [16]byte
 

@@ -103,11 +103,11 @@ func TestWhatDoesNotFitIsRefused(t *testing.T) {
 	w := newWorld(testConfig)
 	var got protocol.Code
 	w.answered = func(_ step.Command, msg any) { got = msg.(*protocol.GroupJoined).Code }
-	long := strings.Repeat("x", stringMax+1)
+	long := strings.Repeat("x", protocol.StringMax+1)
 	for name, m := range map[string]protocol.JoinGroup{
 		"group":    {Member: protocol.Member{GroupID: long}},
-		"client":   {Member: protocol.Member{GroupID: testGroup, ClientID: long[:stringMax-uuidLength]}},
-		"instance": {Member: protocol.Member{GroupID: testGroup, InstanceID: long[:stringMax-uuidLength]}},
+		"client":   {Member: protocol.Member{GroupID: testGroup, ClientID: long[:protocol.StringMax-uuidLength]}},
+		"instance": {Member: protocol.Member{GroupID: testGroup, InstanceID: long[:protocol.StringMax-uuidLength]}},
 		"type":     {Member: protocol.Member{GroupID: testGroup}, ProtocolType: long},
 		"protocol": {Member: protocol.Member{GroupID: testGroup}, Protocols: []protocol.GroupProtocol{{Name: long}}},
 	} {

@@ -17,8 +17,6 @@ const (
 	// pendingMax bounds the ids given out to members that have not come back. At the bound the oldest is forgotten; should its member
 	// come back after all, it is an unknown one and is given another. Kafka has no bound.
 	pendingMax = 10_000
-	// stringMax is the longest string a record or an old response can hold.
-	stringMax = math.MaxInt16
 )
 
 // join decides a JoinGroup. Source: GroupCoordinatorService.joinGroup, GroupMetadataManager.classicGroupJoinToClassicGroup.
@@ -44,12 +42,12 @@ func (g *Group) join(now step.Now, in *protocol.JoinGroup, out *step.Out) {
 // fits reports whether everything that goes into records and responses fits there.
 func fits(in *protocol.JoinGroup) bool {
 	for _, p := range in.Protocols {
-		if len(p.Name) > stringMax {
+		if len(p.Name) > protocol.StringMax {
 			return false
 		}
 	}
-	return len(in.GroupID) <= stringMax && len(in.ProtocolType) <= stringMax && len(in.ClientHost) <= stringMax &&
-		len(in.ClientID)+1+uuidLength <= stringMax && len(in.InstanceID)+1+uuidLength <= stringMax
+	return len(in.GroupID) <= protocol.StringMax && len(in.ProtocolType) <= protocol.StringMax && len(in.ClientHost) <= protocol.StringMax &&
+		len(in.ClientID)+1+uuidLength <= protocol.StringMax && len(in.InstanceID)+1+uuidLength <= protocol.StringMax
 }
 
 // hasRoom reports whether group.max.size lets the member join. While members join again those that came first are let in, so that a

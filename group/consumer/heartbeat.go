@@ -79,6 +79,8 @@ func (g *Group) validate(c *protocol.HeartbeatConsumer) protocol.Fault {
 	switch {
 	case c.GroupID == "":
 		return invalid("the group id is empty")
+	case longestName(c) > protocol.StringMax:
+		return fault(protocol.InvalidRequest, "ids, names and expressions have at most %d bytes", protocol.StringMax)
 	case c.MemberEpoch < staticLeaveEpoch:
 		return fault(protocol.InvalidRequest, "member epoch %d has no meaning", c.MemberEpoch)
 	case c.MemberID == "" && c.MemberEpoch != joinEpoch:
@@ -99,6 +101,15 @@ func (g *Group) validate(c *protocol.HeartbeatConsumer) protocol.Fault {
 		return fault(protocol.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", c.Assignor, strings.Join(g.cfg.Assignors, ", "))
 	}
 	return protocol.Fault{}
+}
+
+// longestName is the length of the longest string in a heartbeat that would go into a record. Those of actors have not come through Kafka's protocol, which bounds them.
+func longestName(c *protocol.HeartbeatConsumer) int {
+	n := max(len(c.MemberID), len(c.InstanceID), len(c.ClientID), len(c.ClientHost), len(c.Rack), len(c.Regex))
+	for _, name := range c.Topics {
+		n = max(n, len(name))
+	}
+	return n
 }
 
 // beat is one heartbeat under way.

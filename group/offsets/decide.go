@@ -24,7 +24,7 @@ func (s *State) Commit(now step.Now, m *protocol.CommitOffsets, cfg Config, out 
 	size := 0
 	for i := range m.Offsets {
 		row := &m.Offsets[i]
-		if done.Codes[i] = s.check(row, cfg, value.Expires); done.Codes[i] == protocol.None {
+		if done.Codes[i] = s.check(row, cfg); done.Codes[i] == protocol.None {
 			value.Metadata = row.Metadata
 			size += keySize(Key{s.group, row.Topic, row.Partition}) + valueSize(&value)
 		}
@@ -89,15 +89,15 @@ func answerFor(m *protocol.CommitOffsets) *answer {
 }
 
 // check says whether a row can be committed. Source: OffsetMetadataManager.isMetadataInvalid; the rest is what the format can hold.
-func (s *State) check(row *protocol.CommitOffset, cfg Config, expires int64) protocol.Code {
+func (s *State) check(row *protocol.CommitOffset, cfg Config) protocol.Code {
 	switch {
 	case row.Code != protocol.None:
 		return row.Code
-	case len(s.group) > stringMax:
+	case len(s.group) > protocol.StringMax:
 		return protocol.InvalidGroupID
-	case len(row.Topic) > stringMax || row.Partition < 0:
+	case len(row.Topic) > protocol.StringMax || row.Partition < 0:
 		return protocol.UnknownTopicOrPartition
-	case len(row.Metadata) > cfg.MetadataMax && characters(row.Metadata) > cfg.MetadataMax, expires != noExpiry && len(row.Metadata) > stringMax:
+	case len(row.Metadata) > cfg.MetadataMax && characters(row.Metadata) > cfg.MetadataMax, len(row.Metadata) > protocol.StringMax:
 		return protocol.OffsetMetadataTooLarge
 	}
 	return protocol.None

@@ -21,8 +21,7 @@ const (
 	flexibleSince = 4
 	topicIDTag    = 0
 
-	stringMax = 1<<15 - 1 // bytes of a string with an int16 length
-	noExpiry  = -1
+	noExpiry = -1
 )
 
 // Key is the key of an offset commit.
@@ -41,7 +40,7 @@ type Value struct {
 	TopicID     protocol.TopicID
 }
 
-// AppendKey appends the key of an offset commit. Group and Topic must not be longer than stringMax.
+// AppendKey appends the key of an offset commit. Group and Topic must not be longer than protocol.StringMax.
 func AppendKey(b []byte, k Key) []byte {
 	b = kbin.AppendInt16(b, keyVersion)
 	b = kbin.AppendString(b, k.Group)

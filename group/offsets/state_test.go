@@ -162,7 +162,7 @@ func TestMetadataIsMeasuredInCharactersAsKafkaDoes(t *testing.T) {
 
 // What the format cannot hold is refused, never cut.
 func TestWhatTheFormatCannotHoldIsRefused(t *testing.T) {
-	long := strings.Repeat("x", stringMax+1)
+	long := strings.Repeat("x", protocol.StringMax+1)
 	for name, c := range map[string]struct {
 		group string
 		row   protocol.CommitOffset
@@ -173,7 +173,8 @@ func TestWhatTheFormatCannotHoldIsRefused(t *testing.T) {
 		"topic":     {"g", row(long, 0, 1), -1, protocol.UnknownTopicOrPartition},
 		"partition": {"g", row("t", -1, 1), -1, protocol.UnknownTopicOrPartition},
 		"metadata":  {"g", protocol.CommitOffset{Topic: "t", Metadata: long}, time.Hour, protocol.OffsetMetadataTooLarge},
-		"none":      {"g", protocol.CommitOffset{Topic: "t", Metadata: long}, -1, protocol.None},
+		"compact":   {"g", protocol.CommitOffset{Topic: "t", Metadata: long}, -1, protocol.OffsetMetadataTooLarge},
+		"none":      {"g", protocol.CommitOffset{Topic: "t", Metadata: long[1:]}, -1, protocol.None},
 	} {
 		var out step.Out
 		New(c.group).Commit(at0, &protocol.CommitOffsets{ProducerID: -1, Retention: c.keep, Offsets: []protocol.CommitOffset{c.row}}, Config{MetadataMax: 1 << 20}, &out)

@@ -54,7 +54,7 @@ func TestNobodyIsServedWithoutTheRight(t *testing.T) {
 		for version := row.Min; version <= row.Max; version++ {
 			req := kmsg.RequestForKey(key)
 			req.SetVersion(version)
-			name(reflect.ValueOf(req).Elem())
+			name(reflect.ValueOf(req).Elem(), "secret")
 			c := w.connect()
 			trail = nil
 			codes := errorCodes(reflect.ValueOf(ask[kmsg.Response](c, version, req)))
@@ -88,7 +88,7 @@ func isRefusal(code protocol.Code) bool {
 }
 
 // name fills a request: one element in every list, and the same name for everything.
-func name(v reflect.Value) {
+func name(v reflect.Value, text string) {
 	if d := v.Addr().MethodByName("Default"); d.IsValid() {
 		d.Call(nil)
 	}
@@ -99,20 +99,20 @@ func name(v reflect.Value) {
 		case v.Type().Field(i).Name == "Acks":
 			f.SetInt(-1) // who asks for no answer gets none
 		case f.Kind() == reflect.String:
-			f.SetString("secret")
+			f.SetString(text)
 		case f.Type() == reflect.TypeFor[*string]():
 			f.Set(reflect.ValueOf(new(string)))
-			f.Elem().SetString("secret")
+			f.Elem().SetString(text)
 		case f.Type() == reflect.TypeFor[[16]byte]() && v.FieldByName("Topic").Kind() == reflect.Pointer: // either, not both
 		case f.Type() == reflect.TypeFor[[16]byte]():
-			f.Set(reflect.ValueOf([16]byte(topicID("secret"))))
+			f.Set(reflect.ValueOf([16]byte(topicID(text))))
 		case f.Kind() == reflect.Slice && f.Type().Elem().Kind() != reflect.Uint8:
 			f.Set(reflect.MakeSlice(f.Type(), 1, 1))
 			switch e := f.Index(0); e.Kind() {
 			case reflect.Struct:
-				name(e)
+				name(e, text)
 			case reflect.String:
-				e.SetString("secret")
+				e.SetString(text)
 			}
 		}
 	}

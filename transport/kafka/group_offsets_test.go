@@ -118,10 +118,6 @@ func TestCommitToACoordinatorThatIsNotHere(t *testing.T) {
 	if got := commitCodes(c.reply().(*kmsg.OffsetCommitResponse)); !slices.Equal(got, []int16{15, 15}) {
 		t.Errorf("mute: %v", got)
 	}
-	req.Group = strings.Repeat("g", 1<<15)
-	if got := commitCodes(ask[*kmsg.OffsetCommitResponse](c, 9, req)); !slices.Equal(got, []int16{24, 24}) {
-		t.Errorf("a group id too long for the log: %v", got)
-	}
 }
 
 // fetched flattens an answer.

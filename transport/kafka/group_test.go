@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -195,7 +194,6 @@ func TestFindCoordinatorFailures(t *testing.T) {
 	nobody(find(5, 2, "g:AAAAAAAAAAAAAAAAAAAAAA:0"), 42)
 	nobody(find(6, 2, "g:AAAAAAAAAAAAAAAAAAAAAA:0"), 15)
 	nobody(find(6, 3, "g"), 42)
-	nobody(find(6, 0, strings.Repeat("g", 1<<15)), 42)
 }
 
 // The answer may come on any thread, after the connection has gone on, or when it is closed.

@@ -110,7 +110,7 @@ func (c *Call) checkCoordinatorKey(kind int8, key string) protocol.Code {
 		return protocol.ClusterAuthorizationFailed
 	case kind == coordinatorShare && c.Version >= findCoordinatorSinceShare && sharePartition(key):
 		return protocol.CoordinatorNotAvailable
-	case kind != coordinatorGroup && kind != coordinatorTransaction || len(key) > groupIDMax:
+	case kind != coordinatorGroup && kind != coordinatorTransaction:
 		return protocol.InvalidRequest
 	case kind == coordinatorGroup:
 		return c.denied(protocol.ACLDescribe, protocol.ACLGroup, key)

@@ -62,7 +62,7 @@ func (c *Call) alterShares(cmd *protocol.AlterShares, right protocol.ACLOperatio
 	if !fault.Failed() {
 		fault = c.Conn.Images.Load().Lacks(image.LevelShares, "share groups")
 	}
-	if blank(cmd.GroupID) || len(cmd.GroupID) > groupIDMax {
+	if blank(cmd.GroupID) {
 		fault = protocol.Fault{Code: protocol.InvalidGroupID}
 	}
 	shard, code := c.Conn.Coordinators.Group(cmd.GroupID)

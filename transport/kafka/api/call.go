@@ -3,6 +3,8 @@ package api
 import (
 	"log/slog"
 	"net/netip"
+	"reflect"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -226,7 +228,43 @@ func (r kmsgResponse) Encode(o *wire.Out) {
 	if t, ok := r.Response.(kmsg.SetThrottleResponse); ok {
 		t.SetThrottle(r.conn.throttle())
 	}
-	o.Buf = r.AppendTo(o.Buf)
+	whole := r.AppendTo(o.Buf)
+	if whole == nil { // kmsg refuses a string beyond protocol.StringMax, like a message that quotes a long name
+		cutStrings(reflect.ValueOf(r.Response))
+		whole = r.AppendTo(o.Buf)
+	}
+	o.Buf = whole
+}
+
+// cutStrings cuts all strings of a response to protocol.StringMax. What it points to, and lists of strings, may belong to the image: these are replaced, not changed.
+func cutStrings(v reflect.Value) {
+	cut := func(s string) string { return s[:min(len(s), protocol.StringMax)] }
+	switch x := v.Interface().(type) {
+	case string:
+		v.SetString(cut(x))
+	case *string:
+		if x != nil {
+			v.Set(reflect.ValueOf(new(cut(*x))))
+		}
+	case []string:
+		x = slices.Clone(x)
+		for i := range x {
+			x[i] = cut(x[i])
+		}
+		v.Set(reflect.ValueOf(x))
+	case kmsg.Tags, []byte:
+	default:
+		switch v = reflect.Indirect(v); v.Kind() {
+		case reflect.Struct:
+			for i := range v.NumField() {
+				cutStrings(v.Field(i))
+			}
+		case reflect.Slice:
+			for i := range v.Len() {
+				cutStrings(v.Index(i))
+			}
+		}
+	}
 }
 
 func (r kmsgResponse) Discard() {}

@@ -20,8 +20,6 @@ const (
 	// rebalanceWait is the least that a member may wait for the others. The coordinator ends the wait itself, by its longest rebalance
 	// timeout, which only it knows; this is for the case that it is gone.
 	rebalanceWait = 10 * time.Minute
-	// groupIDMax is what the records of a group can hold, in bytes.
-	groupIDMax = 1<<15 - 1
 )
 
 // groupCommand is a command to a group coordinator that knows its answer for a failure.
@@ -33,10 +31,6 @@ type groupCommand interface {
 // askGroup sends a command to the coordinator of a group, if the client may, and calls done once, now or later: with its answer, or with that which the
 // command has for a failure.
 func askGroup[R any](c *Call, id string, cmd groupCommand, wait time.Duration, done func(R)) {
-	if len(id) > groupIDMax {
-		done(cmd.Failed(protocol.InvalidGroupID).(R))
-		return
-	}
 	if code := c.denied(groupRight(cmd), protocol.ACLGroup, id); code != protocol.None {
 		done(cmd.Failed(code).(R))
 		return

@@ -48,7 +48,7 @@ func (s *sharing) ask(group, member *string, done func(*protocol.ShareFetched)) 
 	code, shares := c.denied(protocol.ACLRead, protocol.ACLGroup, s.cmd.GroupID), c.Conn.Coordinators.Shares()
 	switch {
 	case code != protocol.None:
-	case blank(s.cmd.GroupID) || blank(s.cmd.MemberID) || len(s.cmd.MemberID) > memberIDMax || len(s.cmd.GroupID) > groupIDMax:
+	case blank(s.cmd.GroupID) || blank(s.cmd.MemberID) || len(s.cmd.MemberID) > memberIDMax:
 		code = protocol.InvalidRequest
 	case shares.IsZero():
 		code = protocol.CoordinatorNotAvailable

@@ -3,6 +3,8 @@ package wire
 import (
 	"encoding/binary"
 	"errors"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 // ErrMalformed is returned for bytes that are not what the protocol says they are.
@@ -104,7 +106,7 @@ func (r *Reader) Uvarint() uint32 {
 	return 0
 }
 
-// length reads a length: -1 is null, anything below is malformed.
+// length reads a length, of a string if short: -1 is null, anything below is malformed, and so is a string that no answer or record could hold.
 func (r *Reader) length(short bool) int {
 	var n int
 	switch {
@@ -115,7 +117,7 @@ func (r *Reader) length(short bool) int {
 	default:
 		n = int(r.Int32())
 	}
-	if n < -1 {
+	if n < -1 || short && n > protocol.StringMax {
 		r.Fail()
 	}
 	if r.bad {

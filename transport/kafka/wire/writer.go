@@ -1,6 +1,10 @@
 package wire
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
 
 // Writer appends the primitives of the Kafka protocol to Buf.
 type Writer struct {
@@ -34,11 +38,9 @@ func (w *Writer) Array(n int) { w.length(n, false) }
 // BytesLen begins a byte field of n bytes, which the caller puts there; -1 is null.
 func (w *Writer) BytesLen(n int) { w.length(n, false) }
 
-// String appends s; one longer than an int16 can say is cut.
+// String appends s; one longer than protocol.StringMax is cut.
 func (w *Writer) String(s string) {
-	if !w.Flexible && len(s) > 1<<15-1 {
-		s = s[:1<<15-1]
-	}
+	s = s[:min(len(s), protocol.StringMax)]
 	w.length(len(s), true)
 	w.Buf = append(w.Buf, s...)
 }
