@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -13,8 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// quiet is for how long nothing may come before a topic counts as read although its end was not seen: compaction may leave a batch without records there.
-const quiet = 3 * time.Second
+const (
+	// quiet is for how long nothing may come before a topic counts as read although its end was not seen: compaction may leave a batch without records there.
+	quiet = 3 * time.Second
+	// fetchWait is well below that: a partition whose start the client learns late is read only when the fetch for the others has come back.
+	fetchWait = quiet / 6
+)
 
 // notes are the topics by which workers know of each other, read into a ledger as they are written.
 type notes struct {
@@ -22,6 +27,7 @@ type notes struct {
 	client            *kgo.Client
 	log               *slog.Logger
 	wished            func(wish) // hears of wishes that came while somebody listened
+	following         sync.WaitGroup
 
 	mu      sync.RWMutex
 	ledger  ledger
@@ -47,20 +53,26 @@ func openNotes(ctx context.Context, c *Config, wished func(wish)) (*notes, error
 	var err error
 	n.client, err = kgo.NewClient(c.client(
 		kgo.ConsumeTopics(n.configs, n.statuses), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.KeepControlRecords(), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)),
+		kgo.FetchMaxWait(fetchWait), kgo.KeepControlRecords(), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)),
 	)...)
 	if err != nil {
 		return nil, err
 	}
-	go n.follow()
+	n.following.Go(n.follow)
 	if err := errors.Join(n.catchUp(ctx, n.configs), n.catchUp(ctx, n.statuses)); err != nil {
-		n.client.Close()
+		n.close()
 		return nil, err
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.live = true
 	return n, nil
+}
+
+// close returns when nothing is read any more.
+func (n *notes) close() {
+	n.client.Close()
+	n.following.Wait()
 }
 
 // follow ends when the client is closed.
@@ -109,6 +121,15 @@ func (n *notes) take(fetches kgo.Fetches) (wishes []wish) {
 // catchUp returns when everything is in the ledger that was in a topic when it was called. A transaction that was committed may be readable only a moment later,
 // and that is waited for too.
 func (n *notes) catchUp(ctx context.Context, topic string) error {
+	return n.readToEnd(ctx, topic, quiet)
+}
+
+// readBack is catchUp for who has just written configurations. The last record is there for certain, so silence means a slow broker and never the end.
+func (n *notes) readBack(ctx context.Context) error {
+	return n.readToEnd(ctx, n.configs, math.MaxInt64)
+}
+
+func (n *notes) readToEnd(ctx context.Context, topic string, silence time.Duration) error {
 	adm := kadm.NewClient(n.client)
 	starts, err := listed(ctx, topic, adm.ListStartOffsets)
 	if err != nil {
@@ -118,7 +139,7 @@ func (n *notes) catchUp(ctx context.Context, topic string) error {
 	if err != nil {
 		return fmt.Errorf("asking where topic %s ends: %w", topic, err)
 	}
-	return n.until(ctx, func() bool {
+	return n.until(ctx, silence, func() bool {
 		all := true
 		ends.Each(func(end kadm.ListedOffset) {
 			start, _ := starts.Lookup(topic, end.Partition)
@@ -141,8 +162,8 @@ func listed(ctx context.Context, topic string, ask func(context.Context, ...stri
 	}
 }
 
-// until waits for something to be read. It gives up when nothing comes any more, which is no error.
-func (n *notes) until(ctx context.Context, seen func() bool) error {
+// until waits for something to be read. It gives up when nothing has come for silence, which is no error.
+func (n *notes) until(ctx context.Context, silence time.Duration, seen func() bool) error {
 	for {
 		n.mu.RLock()
 		done, changed := seen(), n.changed
@@ -152,7 +173,7 @@ func (n *notes) until(ctx context.Context, seen func() bool) error {
 		}
 		select {
 		case <-changed:
-		case <-time.After(quiet):
+		case <-time.After(silence):
 			return nil
 		case <-ctx.Done():
 			return fmt.Errorf("reading what workers share: %w", context.Cause(ctx))

@@ -58,7 +58,7 @@ func (w *Worker) decide(ctx context.Context, records func(*ledger) ([]record, er
 		w.group.rejoin() // which tells who leads
 		return refuse(http.StatusInternalServerError, "Failed to write to config topic; this may be due to a transient error and the request can be safely retried: %v", err)
 	}
-	return w.notes.catchUp(ctx, w.notes.configs)
+	return w.notes.readBack(ctx)
 }
 
 // alone waits until nobody else decides. Whoever it lets in takes one from w.deciding at the end.

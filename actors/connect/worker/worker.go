@@ -87,7 +87,7 @@ func Start(ctx context.Context, c Config) (*Worker, error) {
 		return nil, err
 	}
 	if w.offsets, err = task.OpenOffsets(ctx, c.Settings, w.client(), c.Log); err != nil {
-		w.notes.client.Close()
+		w.notes.close()
 		return nil, err
 	}
 	if found, err := kadm.NewClient(w.notes.client).BrokerMetadata(ctx); err == nil {
@@ -152,7 +152,7 @@ func (w *Worker) Stop(ctx context.Context) error {
 		w.office.leave()
 	}
 	_ = w.notes.client.Flush(ctx)
-	w.notes.client.Close()
+	w.notes.close()
 	w.offsets.Close()
 	if len(late) > 0 {
 		slices.Sort(late)

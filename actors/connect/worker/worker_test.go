@@ -212,7 +212,7 @@ func (i *inmate) kill() {
 		time.Sleep(time.Millisecond)
 	}
 	i.shut()
-	i.notes.client.Close()
+	i.notes.close()
 }
 
 func eventually(t *testing.T, what string, is func() bool) {
@@ -557,6 +557,23 @@ func TestAWorkerThatHearsNothingStopsBeforeOthersCouldBegin(t *testing.T) {
 	}
 	silent.Store(false)
 	eventually(t, "they run again", func() bool { return h.count(all) == 3 })
+}
+
+func TestWhatWasWrittenIsWaitedForHoweverSlowTheBroker(t *testing.T) {
+	h := open(t)
+	var slow atomic.Bool
+	h.cluster.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		h.cluster.KeepControl()
+		if slow.CompareAndSwap(true, false) {
+			h.cluster.SleepControl(func() { time.Sleep(quiet + time.Second) })
+		}
+		return nil, nil, false
+	})
+	w := h.start()
+	defer w.stop(t)
+	slow.Store(true)
+	eventually(t, "a fetch is held", func() bool { return !slow.Load() })
+	create(t, "a", 1, w)
 }
 
 // TestAConnectorThatCouldNotBeDeletedKeepsItsStatus since it goes on.
