@@ -83,6 +83,8 @@ type EndTransaction struct {
 	Commit          bool
 	// Bump: the client speaks TV2, in which every transaction has its own epoch (EndTxn v5+, KIP-890).
 	Bump bool
+	// Connection is the number of the one that the request came by: later ones of a node have higher numbers. 0: none.
+	Connection uint64 `wire:"-"`
 }
 
 // Failed is the answer with code.

@@ -13,7 +13,8 @@
 //
 // # Two protocols
 //
-// TV1: the epoch is the producer's, for all its transactions; clients add partitions themselves (AddPartitionsToTxn up to v3).
+// TV1: the epoch is the producer's, for all its transactions; clients add partitions themselves (AddPartitionsToTxn up to v3). An end that comes
+// late is told from that of the next transaction by its connection.
 // TV2 (KIP-890): every end of a transaction takes the next epoch, so a late request of one transaction cannot be taken for one of the
 // next; partition leaders add on behalf of clients. The end is answered with the epoch, or when 32766 was reached with the new producer
 // id, that the client goes on with. An end that is asked for again at the epoch before gets the same answer.

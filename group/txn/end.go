@@ -58,6 +58,9 @@ func (t *Transaction) endTV1(now step.Now, c *protocol.EndTransaction, out *step
 	if code, wait := cur.admits(c.ProducerID, c.ProducerEpoch); code != protocol.None || wait && c.ProducerID != cur.producer {
 		return code, !wait
 	}
+	if !t.lastEnd.admit(c) {
+		return protocol.NetworkException, true
+	}
 	switch {
 	case cur.status == Ongoing:
 		return t.decideEnd(now, c, out)
@@ -66,6 +69,28 @@ func (t *Transaction) endTV1(now step.Now, c *protocol.EndTransaction, out *step
 	}
 	t.answerEnd(c, out)
 	return protocol.None, true
+}
+
+// ender is who has asked to end a transaction, and by which connection.
+type ender struct {
+	producer   protocol.ProducerID
+	epoch      protocol.ProducerEpoch
+	connection uint64
+}
+
+// admit notes a request, unless the same producer has sent one by a later connection. In TV1 nothing else tells to which transaction it belongs:
+//
+//  1. The producer asks to commit, hears nothing, and gives the connection up.
+//  2. It asks again by a new one, is answered, and begins its next transaction.
+//  3. The first request arrives. Apache Kafka commits half of that next transaction (KAFKA-17754).
+//
+// Who does still wait at the older connection loses it, and asks again by a new one.
+func (e *ender) admit(c *protocol.EndTransaction) bool {
+	if e.producer == c.ProducerID && e.epoch == c.ProducerEpoch && c.Connection != 0 && c.Connection < e.connection {
+		return false
+	}
+	*e = ender{c.ProducerID, c.ProducerEpoch, c.Connection}
+	return true
 }
 
 // committed reports whether the last end was, or is to be, a commit.

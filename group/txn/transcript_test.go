@@ -80,7 +80,7 @@ func (s *stage) do(words []string) string {
 	case "verify":
 		s.m.Step(s.now, &protocol.AddPartitions{Head: head, TransactionalID: "tx", ProducerID: pid, ProducerEpoch: epoch, VerifyOnly: true, Partitions: named(arg["p"])}, &s.out)
 	case "commit", "abort":
-		s.m.Step(s.now, &protocol.EndTransaction{Head: head, TransactionalID: "tx", ProducerID: pid, ProducerEpoch: epoch, Commit: words[0] == "commit", Bump: arg["tv"] != "1"}, &s.out)
+		s.m.Step(s.now, &protocol.EndTransaction{Head: head, TransactionalID: "tx", ProducerID: pid, ProducerEpoch: epoch, Commit: words[0] == "commit", Bump: arg["tv"] != "1", Connection: uint64(num("connection", 0))}, &s.out)
 	case "describe":
 		s.m.Step(s.now, &protocol.DescribeTransaction{Head: head, TransactionalID: "tx"}, &s.out)
 	case "producer":

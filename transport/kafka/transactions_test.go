@@ -278,7 +278,7 @@ func TestEndTxnInEveryVersion(t *testing.T) {
 			t.Errorf("v%d: %+v", version, resp)
 		}
 		m := co.got[len(co.got)-1].(*protocol.EndTransaction)
-		if want := (protocol.EndTransaction{Head: m.Head, TransactionalID: "tx", ProducerID: 70, ProducerEpoch: 7, Commit: true, Bump: version == 5}); *m != want {
+		if want := (protocol.EndTransaction{Head: m.Head, TransactionalID: "tx", ProducerID: 70, ProducerEpoch: 7, Commit: true, Bump: version == 5, Connection: 1}); *m != want {
 			t.Errorf("v%d: %+v", version, m)
 		}
 		code = protocol.ProducerFenced
@@ -506,5 +506,28 @@ func TestFinalisedFeaturesAreAnnounced(t *testing.T) {
 		if got != want {
 			t.Errorf("v%d: %s", version, got)
 		}
+	}
+}
+
+func TestAnEndTxnThatWasOvertakenEndsItsConnection(t *testing.T) {
+	w := newWorld(t)
+	f := w.shards(1)
+	older, newer := w.connect(), w.connect()
+	var last uint64
+	f.answers(func(m any) any {
+		end := m.(*protocol.EndTransaction)
+		if end.Connection < last {
+			return end.Failed(protocol.NetworkException)
+		}
+		last = end.Connection
+		return &protocol.TransactionEnded{}
+	})
+	req := kmsg.NewPtrEndTxnRequest()
+	req.TransactionalID = "tx"
+	if resp := ask[*kmsg.EndTxnResponse](newer, 3, req); resp.ErrorCode != 0 {
+		t.Fatalf("by the newer connection: %+v", resp)
+	}
+	if older.send(3, req); older.reply() != nil || older.err == nil {
+		t.Errorf("the older connection is answered, or goes on: %v", older.err)
 	}
 }

@@ -64,6 +64,7 @@ type Conn struct {
 	Software        string // of the client, as ApiVersions v3+ told; checked
 	SoftwareVersion string
 
+	number   uint64 // of the connections of its server, from 1 on
 	auth     authenticator
 	denials  rarely     // told of to the log
 	host     string     // of the client, as members of groups are shown; empty until it is needed
@@ -77,7 +78,7 @@ type Conn struct {
 
 // NewConn makes the state of a new connection.
 func NewConn(s *Server, h Host, p Peer, edge actors.PID) *Conn {
-	return &Conn{Server: s, Host: h, Edge: edge, Peer: p, Log: s.Logger, Unpacking: record.Unpacking{Large: s.LargeBatches}}
+	return &Conn{Server: s, Host: h, Edge: edge, Peer: p, Log: s.Logger, number: s.conns.Add(1), Unpacking: record.Unpacking{Large: s.LargeBatches}}
 }
 
 // Close forgets what the connection waits for. No call is answered after it.

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -124,6 +125,7 @@ type Server struct {
 	Config
 	Metrics Metrics
 	table   table
+	conns   atomic.Uint64 // that there ever were
 }
 
 // NewServer makes a server.
