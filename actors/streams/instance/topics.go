@@ -52,6 +52,7 @@ func arrange(t *streams.Topology, existing map[string]int32) (layout, error) {
 	if len(missing) > 0 {
 		return nil, fmt.Errorf("there are no topics %v, which application %s reads or writes: create them, with as many partitions as you want tasks", missing, t.Name)
 	}
+	sets := copartitioned(t)
 	for range len(t.Parts) + 1 { // each round takes widths one part further
 		for _, p := range t.Parts {
 			for _, topic := range p.Sinks {
@@ -59,14 +60,32 @@ func arrange(t *streams.Topology, existing map[string]int32) (layout, error) {
 					l[topic] = max(l[topic], l.width(p))
 				}
 			}
-			for _, joined := range p.Joined {
-				if err := l.align(joined, internal); err != nil {
-					return nil, err
-				}
+		}
+		for _, joined := range sets { // last, since it is what must hold
+			if err := l.align(joined, internal); err != nil {
+				return nil, err
 			}
 		}
 	}
 	return l, nil
+}
+
+// copartitioned are the sets of topics that are joined, by one step or through several. No topic is in two.
+func copartitioned(t *streams.Topology) (sets [][]string) {
+	for _, p := range t.Parts {
+		for _, joined := range p.Joined {
+			all := slices.Clone(joined)
+			sets = slices.DeleteFunc(sets, func(set []string) bool {
+				overlaps := slices.ContainsFunc(set, func(topic string) bool { return slices.Contains(joined, topic) })
+				if overlaps {
+					all = append(all, set...)
+				}
+				return overlaps
+			})
+			sets = append(sets, slices.Compact(slices.Sorted(slices.Values(all))))
+		}
+	}
+	return sets
 }
 
 // align gives topics that are joined the same number of partitions.
