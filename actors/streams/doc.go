@@ -37,8 +37,9 @@
 //   - A record that finds no partner in a left or outer join is told alone when nothing can come for it any more, the grace included, and then is in no pair.
 //   - Windows whose end belongs to them (sliding, session) are told by UntilWindowCloses when the time is past that end, and so once.
 //   - Records without a value are in no windowed aggregate, as in none without windows.
+//   - A join by a foreign key tells that a row is gone only if it was there, and with the timestamp of what deleted it.
 //
-// Not done: joins by foreign keys, global tables, versioned tables, regular expressions as sources.
+// Not done: global tables, versioned tables, regular expressions as sources.
 //
 // # Non-obvious
 //
@@ -46,5 +47,5 @@
 //   - Package streams is pure: no clock, no goroutine, nothing to wait for.
 //   - Within a part nodes are started children first, so that each has whom to give its records to.
 //
-// Source: Kafka Streams 4.4, by class where a function follows one; KIP-450 (sliding windows), KIP-633 (grace), KIP-962 (null keys in left joins).
+// Source: Kafka Streams 4.4, by class where a function follows one; KIP-213 (foreign keys), KIP-450 (sliding windows), KIP-633 (grace), KIP-962 (null keys in left joins).
 package streams

@@ -113,7 +113,7 @@ func aggregate[K, V, R, A any](g Grouped[K, V, R], does, store string, value Ser
 		}
 	}, s.at)
 	s.b.store(at, spec)
-	return &Table[R, A]{b: s.b, at: at, key: g.key, value: value, store: store, windows: g.windows, view: look(g, store, value)}
+	return &Table[R, A]{b: s.b, at: at, key: g.key, value: value, windows: g.windows, view: look(g, store, value)}
 }
 
 // aggregator is a step that aggregates, in a task.

@@ -78,5 +78,5 @@ func AggregateTable[K, V, A any](g Regrouped[K, V], store string, add, subtract 
 		}
 	}, s.at)
 	s.b.store(at, state.Spec{Name: store})
-	return &Table[K, A]{b: s.b, at: at, key: s.key, value: value, store: store, view: storeView(store, s.key, value)}
+	return &Table[K, A]{b: s.b, at: at, key: s.key, value: value, view: storeView(store, s.key, value)}
 }

@@ -8,7 +8,6 @@ type Table[K, V any] struct {
 	at      *node // gives Record[K, change[V]]
 	key     Serde[K]
 	value   Serde[V]
-	store   string  // that has the rows; what is made of a table has none of its own
 	windows Windows // of its keys, if they are windowed
 	// view looks into the table within a task.
 	view func(t *Task) getter[K, V]
@@ -51,7 +50,7 @@ func ToTable[K, V any](s *Stream[K, V], store string) *Table[K, V] {
 // stored is a table whose rows a node keeps in a store.
 func stored[K, V any](s *Stream[K, V], at *node, store string) *Table[K, V] {
 	s.b.store(at, state.Spec{Name: store})
-	return &Table[K, V]{b: s.b, at: at, key: s.key, value: s.value, store: store, view: storeView(store, s.key, s.value)}
+	return &Table[K, V]{b: s.b, at: at, key: s.key, value: s.value, view: storeView(store, s.key, s.value)}
 }
 
 // storeView looks into a store that has the rows of a table.

@@ -23,7 +23,8 @@
 //
 // Group, internal topics and what is in them have the names and formats of Kafka Streams. So an application in Java can be taken over: written again with the same
 // name, and the same names of its stores, it goes on with the counts, windows and sessions where the other stopped. All of the old instances stop before the
-// first new one starts. What suppression holds back then, and what waits for a partner in left and outer joins of streams, is not taken over.
+// first new one starts. What suppression holds back then, and what waits for a partner in left and outer joins of streams, is not taken over, nor are joins by
+// foreign keys.
 //
 // # What goes wrong
 //

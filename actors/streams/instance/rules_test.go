@@ -1,6 +1,7 @@
 package instance
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -40,6 +41,42 @@ func TestInternalTopicsAreAsWideAsTheirInput(t *testing.T) {
 	}
 	if _, err := arrange(topology, map[string]int32{"words": 6, "users": 4}); err == nil || !strings.Contains(err.Error(), "have 4 and 6 partitions") && !strings.Contains(err.Error(), "have 6 and 4 partitions") {
 		t.Errorf("joined topics of different widths are %v", err)
+	}
+}
+
+// TestWhatIsJoinedIsEquallyWide in whichever order the application names its topics, and through how many joins.
+func TestWhatIsJoinedIsEquallyWide(t *testing.T) {
+	join := func(a, b string) string { return a + b }
+	by := func(_, v string) string { return v }
+	for name, c := range map[string]struct {
+		build func(b *streams.Builder, users *streams.Table[string, string])
+		want  layout
+	}{
+		"the table comes first": {func(b *streams.Builder, users *streams.Table[string, string]) {
+			streams.JoinTable(streams.SelectKey(streams.From(b, words), by), users, "j", join)
+		}, layout{"app-j-repartition": 4}},
+		"joined with what is joined": {func(b *streams.Builder, users *streams.Table[string, string]) {
+			first := streams.Repartition(streams.From(b, words), "first")
+			streams.JoinTable(first, users, "j", join)
+			streams.JoinTable(first, streams.ToTable(streams.SelectKey(streams.From(b, words), by), "second"), "k", join)
+		}, layout{"app-first-repartition": 4, "app-second-repartition": 4}},
+		"by a foreign key": {func(b *streams.Builder, users *streams.Table[string, string]) {
+			streams.JoinForeign(users, streams.TableFrom(b, words, "words"), "j", func(_, v string) (string, bool) { return v, true }, join)
+		}, layout{"app-j-subscriptions-repartition": 6, "app-j-answers-repartition": 4}},
+		"by a foreign key of what is narrower": {func(b *streams.Builder, users *streams.Table[string, string]) {
+			streams.JoinForeign(streams.TableFrom(b, words, "words"), users, "j", func(_, v string) (string, bool) { return v, true }, join)
+		}, layout{"app-j-subscriptions-repartition": 4, "app-j-answers-repartition": 6}},
+	} {
+		b := streams.New("app")
+		c.build(b, streams.TableFrom(b, streams.Topic[string, string]{Name: "users"}, "users"))
+		topology, err := b.Build()
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.want["words"], c.want["users"] = 6, 4
+		if l, err := arrange(topology, map[string]int32{"words": 6, "users": 4}); err != nil || !maps.Equal(l, c.want) {
+			t.Errorf("%s: %v, %v", name, l, err)
+		}
 	}
 }
 

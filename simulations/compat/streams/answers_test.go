@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,6 +37,7 @@ var cases = []string{
 	"hopping-final 10 10 0", "hopping-final 12 5 9", "sliding-final 7 0", "sliding-final 10 15", "session-final 5 0", "session-final 4 10",
 	"join-inner 5 5 0", "join-inner 0 10 10", "join-left 5 5 0", "join-left 3 8 10", "join-outer 5 5 0", "join-outer 8 2 10", "join-outer 5 5 200",
 	"lookup-inner", "lookup-left", "tables-inner", "tables-left", "tables-outer", "table-filter", "table-map", "table-group",
+	"tables-foreign-inner", "tables-foreign-left",
 }
 
 var (
@@ -121,7 +123,12 @@ func operateTables(b *streams.Builder, name string) *streams.Stream[string, stri
 		return streams.Updates(streams.MapTable(l, func(v string) string { return v + "'" }))
 	}
 	r := streams.TableFrom(b, right, "r")
+	refers := func(_, v string) (string, bool) { n, _ := strconv.Atoi(v); return string('a' + rune(n%4)), n%4 < 3 } // there is never a c
 	switch name {
+	case "tables-foreign-inner":
+		return streams.Updates(streams.JoinForeign(l, r, "j", refers, func(a, b string) string { return pair(&a, &b) }))
+	case "tables-foreign-left":
+		return streams.Updates(streams.LeftJoinForeign(l, r, "j", refers, func(a string, b *string) string { return pair(&a, b) }))
 	case "tables-inner":
 		return streams.Updates(streams.JoinTables(l, r, func(a, b string) string { return pair(&a, &b) }))
 	case "tables-left":
@@ -192,6 +199,7 @@ var differences = []struct {
 	{"session-final", "likewise", atLast},
 	{"join-left", "Kafka Streams may tell a record alone and then, when somebody comes late, in a pair. Here it is either.", inCompany},
 	{"join-outer", "likewise", inCompany},
+	{"tables-foreign-inner", "Kafka Streams keeps no result, and so tells that rows are gone which were not there. Here it is told of those that were, at the time of the record that deletes them.", goneOnce},
 }
 
 // exactly compares record by record, but for the order: that of different windows of one record means nothing.
@@ -205,6 +213,23 @@ func exactly(got, want []string) error {
 		}
 	}
 	return nil
+}
+
+// goneOnce compares exactly, but for the time of deletions, and for those by Kafka Streams of what was not there.
+func goneOnce(got, want []string) error {
+	there, needed := map[string]bool{}, make([]string, len(want))
+	when := regexp.MustCompile(`=-@\d+`)
+	for i, answers := range want {
+		got[i] = when.ReplaceAllString(got[i], "=-")
+		for _, a := range strings.Fields(when.ReplaceAllString(answers, "=-")) {
+			key, value, _ := strings.Cut(a, "=")
+			if there[key] || value != "-" {
+				needed[i] += " " + a
+			}
+			there[key] = value != "-"
+		}
+	}
+	return exactly(got, needed)
 }
 
 // atLast compares what was told last of each key.

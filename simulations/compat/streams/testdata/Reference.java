@@ -37,7 +37,10 @@ public class Reference {
         if (last) operator = operator.substring(0, operator.length() - "-final".length());
         if (operator.startsWith("tables")) {
             KTable<String, String> l = b.table("left", Materialized.as("l")), r = b.table("right", Materialized.as("r"));
+            java.util.function.Function<String, String> refers = v -> Integer.parseInt(v) % 4 < 3 ? "" + (char) ('a' + Integer.parseInt(v) % 4) : null;
             switch (operator) {
+                case "tables-foreign-inner": return l.join(r, refers, pair).toStream();
+                case "tables-foreign-left": return l.leftJoin(r, refers, pair).toStream();
                 case "tables-inner": return l.join(r, pair).toStream();
                 case "tables-left": return l.leftJoin(r, pair).toStream();
                 default: return l.outerJoin(r, pair).toStream();
