@@ -12,19 +12,20 @@ import (
 // The result has the keys of the first table, without those that refer to nothing, and follows the changes of both. Their topics may have different numbers
 // of partitions.
 //
-// name is that of the result's store, and begins those of another store and of two repartition topics.
-func JoinForeign[K, A, F, B, R any](a *Table[K, A], b *Table[F, B], name string, by func(K, A) (F, bool), join func(A, B) R) *Table[K, R] {
+// name is that of the result's store, and begins those of another store and of two repartition topics. serde says how the store has the result, its Default unless
+// given; rows of b travel as b has them. Tables of windows forget their rows while these are asked about, and are refused: ToTable(Updates(t), ...) keeps them.
+func JoinForeign[K, A, F, B, R any](a *Table[K, A], b *Table[F, B], name string, by func(K, A) (F, bool), join func(A, B) R, serde ...Serde[R]) *Table[K, R] {
 	return foreignJoin[K, A, F, B, R]{a, b, name, by, func(x A, y *B) (r R, ok bool) {
 		if y == nil {
 			return r, false
 		}
 		return join(x, *y), true
-	}}.build()
+	}}.build(serde)
 }
 
 // LeftJoinForeign is JoinForeign for all rows of the first table: the other row is nil where they refer to nothing.
-func LeftJoinForeign[K, A, F, B, R any](a *Table[K, A], b *Table[F, B], name string, by func(K, A) (F, bool), join func(A, *B) R) *Table[K, R] {
-	return foreignJoin[K, A, F, B, R]{a, b, name, by, func(x A, y *B) (R, bool) { return join(x, y), true }}.build()
+func LeftJoinForeign[K, A, F, B, R any](a *Table[K, A], b *Table[F, B], name string, by func(K, A) (F, bool), join func(A, *B) R, serde ...Serde[R]) *Table[K, R] {
+	return foreignJoin[K, A, F, B, R]{a, b, name, by, func(x A, y *B) (R, bool) { return join(x, y), true }}.build(serde)
 }
 
 // foreignJoin joins rows that are in different tasks. Source: KIP-213.
@@ -53,8 +54,11 @@ type reference[V any] struct {
 
 type subscription = reference[struct{}]
 
-func (j foreignJoin[K, A, F, B, R]) build() *Table[K, R] {
-	b, value := j.a.b, Default[R]()
+func (j foreignJoin[K, A, F, B, R]) build(serde []Serde[R]) *Table[K, R] {
+	b, value := j.a.b, givenOrDefault(serde)
+	if j.a.windows.kind != noWindows || j.b.windows.kind != noWindows {
+		b.fail("join %q by a foreign key has a table of windows, which forgets its rows: join ToTable(Updates(table), ...) in its place", j.name)
+	}
 	nothing := Serde[struct{}]{
 		Append: func(b []byte, _ struct{}) ([]byte, error) { return b, nil },
 		Parse:  func([]byte) (struct{}, error) { return struct{}{}, nil },
@@ -75,7 +79,6 @@ func (j foreignJoin[K, A, F, B, R]) build() *Table[K, R] {
 	b.together(answered, j.a.at)
 	result := func(at *node) *Stream[K, R] { return &Stream[K, R]{b: b, at: at, key: j.a.key, value: value} }
 	rows := ToTable(Merge(result(answered), result(alone)), j.name)
-	rows.windows = j.a.windows
 	return FilterTable(rows, func(K, R) bool { return true }) // which does not tell that what was not there is gone
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -120,6 +121,31 @@ func TestForeignJoinsAreWhatTheTablesSay(t *testing.T) {
 			t.Fatalf("got  %v\nwant %v\nand %d subscriptions too few", s.told, want, subscribers)
 		}
 	})
+}
+
+func TestWindowsAreJoinedByForeignKeysOnceTheyAreKept(t *testing.T) {
+	app := func(keep bool) (*Builder, *Table[Windowed[string], string]) {
+		b := New("app")
+		counts := UntilWindowCloses(Count(In(GroupByKey(From(b, lefts)), Tumbling(time.Second)), "n"), "final")
+		if keep {
+			counts = ToTable(Updates(counts), "kept")
+		}
+		user := func(w Windowed[string], _ int64) (string, bool) { return w.Key, true }
+		return b, JoinForeign(counts, TableFrom(b, rights, "users"), "j", user, func(n int64, name string) string { return fmt.Sprint(name, n) })
+	}
+	b, _ := app(false)
+	if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), "ToTable") {
+		t.Errorf("a table of windows: %v", err)
+	}
+	b, joined := app(true)
+	d := NewDriver(b)
+	Pipe(d, rights, "a", "alice")
+	for _, at := range []int64{0, 1, 5000} {
+		PipeRecord(d, lefts, Record[string, string]{Key: "a", Timestamp: at})
+	}
+	if got, _ := Get(d, joined, Windowed[string]{Key: "a", End: 1000}); got != "alice2" {
+		t.Errorf("the first window has %q", got)
+	}
 }
 
 func ExampleJoinForeign() {

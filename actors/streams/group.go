@@ -72,11 +72,7 @@ func Aggregate[K, V, R, A any](g Grouped[K, V, R], store string, add func(A, V) 
 
 // AggregateSessions is Aggregate for session windows: a record between two sessions makes one of them, and merge one result of theirs.
 func AggregateSessions[K, V, R, A any](g Grouped[K, V, R], store string, add func(A, V) A, merge func(A, A) A, serde ...Serde[A]) *Table[R, A] {
-	s := Default[A]()
-	if len(serde) > 0 {
-		s = serde[0].or(s)
-	}
-	return aggregate(g, "aggregate", store, s, fold[V, A]{add: func(a A, _ bool, v V) A { return add(a, v) }, merge: merge})
+	return aggregate(g, "aggregate", store, givenOrDefault(serde), fold[V, A]{add: func(a A, _ bool, v V) A { return add(a, v) }, merge: merge})
 }
 
 // fold is how a result comes about. Without a result so far add has false.

@@ -51,10 +51,7 @@ func CountTable[K, V any](g Regrouped[K, V], store string) *Table[K, int64] {
 // of its type.
 // Source: KTableRepartitionMap, KTableAggregate.
 func AggregateTable[K, V, A any](g Regrouped[K, V], store string, add, subtract func(A, V) A, serde ...Serde[A]) *Table[K, A] {
-	value := Default[A]()
-	if len(serde) > 0 {
-		value = serde[0].or(value)
-	}
+	value := givenOrDefault(serde)
 	s := g.stream.gathered(store)
 	at := step(s.b, "aggregate "+store, func(t *Task, next receiver[K, change[A]]) receiver[K, change[V]] {
 		rows := openRows(t, store, s.key, value)

@@ -24,6 +24,14 @@ func (s Serde[T]) or(other Serde[T]) Serde[T] {
 	return s
 }
 
+// givenOrDefault is the serde of an argument that may be left out.
+func givenOrDefault[T any](given []Serde[T]) Serde[T] {
+	if len(given) == 0 {
+		return Default[T]()
+	}
+	return given[0].or(Default[T]())
+}
+
 // String has the bytes of the string, as Kafka's StringSerializer.
 var String = Serde[string]{
 	Append: func(b []byte, v string) ([]byte, error) { return append(b, v...), nil },
