@@ -26,8 +26,8 @@ type notes struct {
 	configs, statuses string
 	client            *kgo.Client
 	log               *slog.Logger
-	wished            func(wish) // hears of wishes that came while somebody listened
-	following         sync.WaitGroup
+	wished            func(wish)    // hears of wishes that came while somebody listened
+	ended             chan struct{} // closed when nothing is read any more
 
 	mu      sync.RWMutex
 	ledger  ledger
@@ -45,7 +45,7 @@ type place struct {
 func openNotes(ctx context.Context, c *Config, wished func(wish)) (*notes, error) {
 	n := &notes{
 		configs: c.Settings["config.storage.topic"], statuses: c.Settings["status.storage.topic"], log: c.Log, wished: wished,
-		next: map[place]int64{}, changed: make(chan struct{}),
+		next: map[place]int64{}, changed: make(chan struct{}), ended: make(chan struct{}),
 	}
 	if err := prepare(ctx, c); err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func openNotes(ctx context.Context, c *Config, wished func(wish)) (*notes, error
 	if err != nil {
 		return nil, err
 	}
-	n.following.Go(n.follow)
+	go n.follow()
 	if err := errors.Join(n.catchUp(ctx, n.configs), n.catchUp(ctx, n.statuses)); err != nil {
 		n.close()
 		return nil, err
@@ -72,11 +72,12 @@ func openNotes(ctx context.Context, c *Config, wished func(wish)) (*notes, error
 // close returns when nothing is read any more.
 func (n *notes) close() {
 	n.client.Close()
-	n.following.Wait()
+	<-n.ended
 }
 
 // follow ends when the client is closed.
 func (n *notes) follow() {
+	defer close(n.ended)
 	for {
 		fetches := n.client.PollFetches(context.Background())
 		if fetches.IsClientClosed() {
@@ -175,6 +176,8 @@ func (n *notes) until(ctx context.Context, silence time.Duration, seen func() bo
 		case <-changed:
 		case <-time.After(silence):
 			return nil
+		case <-n.ended:
+			return errors.New("reading what workers share: this worker has stopped")
 		case <-ctx.Done():
 			return fmt.Errorf("reading what workers share: %w", context.Cause(ctx))
 		}
