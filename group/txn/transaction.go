@@ -43,7 +43,7 @@ type Transaction struct {
 	hard hard
 	// lastEpoch is the epoch before the last InitTransactions or TV2 end, of a producer that may repeat that; noEpoch if there is none.
 	lastEpoch protocol.ProducerEpoch
-	lastEnd   ender // of TV1; not in the log, since connections end with their node
+	lastEnd   ender // of TV1; not in the log, so a load forgets it
 
 	// drafted: records are decided and not committed. draft is hard, and draftLast lastEpoch, as they will be.
 	drafted   bool
