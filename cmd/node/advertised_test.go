@@ -14,7 +14,7 @@ import (
 
 // What advertised.listeners is given while the node runs, clients are told from then on, and after a restart.
 func TestTheAdvertisedAddressChangesWhileRunning(t *testing.T) {
-	const address, name = "127.0.0.1:20663", "localhost"
+	const address, name = "127.0.0.1:24763", "localhost"
 	c := onPorts(t, t.TempDir(), address, "")
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -38,7 +38,7 @@ func TestTheAdvertisedAddressChangesWhileRunning(t *testing.T) {
 			if got := host(); got != "127.0.0.1" {
 				t.Errorf("%s before", got)
 			}
-			value := "PLAINTEXT://" + name + ":20663"
+			value := "PLAINTEXT://" + name + ":24763"
 			altered, err := kadm.NewClient(cl).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "advertised.listeners", Value: &value}}, 1)
 			if err != nil || altered[0].Err != nil {
 				t.Fatal(altered, err)

@@ -19,10 +19,10 @@ import (
 
 // TestAClientConsumesInAGroupAndCopiesExactlyOnce drives groups and transactions over a real socket, by a client that others wrote.
 func TestAClientConsumesInAGroupAndCopiesExactlyOnce(t *testing.T) {
-	const address, records = "127.0.0.1:20640", 300
+	const address, records = "127.0.0.1:24740", 300
 	b, err := config.NewBroker(config.Values{Static: config.Sort([]protocol.ConfigEntry{
 		{Key: "log.dirs", Value: t.TempDir()}, {Key: "listeners", Value: "PLAINTEXT://" + address}, {Key: "group.initial.rebalance.delay.ms", Value: "0"},
-		{Key: "num.partitions", Value: "4"}, {Key: "http.listener", Value: "127.0.0.1:20641"},
+		{Key: "num.partitions", Value: "4"}, {Key: "http.listener", Value: "127.0.0.1:24741"},
 	})})
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +103,7 @@ func TestAClientConsumesInAGroupAndCopiesExactlyOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Close()
-	resp, err := http.Get("http://127.0.0.1:20641/metrics")
+	resp, err := http.Get("http://127.0.0.1:24741/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ import (
 
 // TestUsersMadeOverPlaintextLogInByTheSaslListener: over real sockets, by a client that others wrote, before and after a restart.
 func TestUsersMadeOverPlaintextLogInByTheSaslListener(t *testing.T) {
-	const plain, guarded = "127.0.0.1:20650", "127.0.0.1:20651"
+	const plain, guarded = "127.0.0.1:24750", "127.0.0.1:24751"
 	c := Config{Version: "test", Settings: settings(t,
 		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()}, protocol.ConfigEntry{Key: "http.listener"},
 		protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + plain + ",SASL_PLAINTEXT://" + guarded},

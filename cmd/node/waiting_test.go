@@ -50,8 +50,8 @@ func TestATakenDefaultPortDoesNotStopANodeOfACluster(t *testing.T) {
 	defer taken.Close()
 	of := func(more ...protocol.ConfigEntry) (*Node, string, error) {
 		var out strings.Builder
-		b := settings(t, append(more, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:22291"}, protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()},
-			protocol.ConfigEntry{Key: "peer.listeners", Value: "127.0.0.1:22292"})...)
+		b := settings(t, append(more, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:24791"}, protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()},
+			protocol.ConfigEntry{Key: "peer.listeners", Value: "127.0.0.1:24792"})...)
 		b.HTTPListener = taken.Addr().String() // as if it were the default
 		n, err := Start(t.Context(), osenv.New(), Config{Settings: b, Logger: slog.New(slog.NewTextHandler(&out, nil))})
 		if err == nil {

@@ -54,7 +54,7 @@ func TestStrangersStopNobody(t *testing.T) {
 	if os.Getenv("STRANGERS") != "" {
 		scale, span = 10, 15*time.Second
 	}
-	const open, guarded, web = "127.0.0.1:20641", "127.0.0.1:20642", "127.0.0.1:20643"
+	const open, guarded, web = "127.0.0.1:24841", "127.0.0.1:24842", "127.0.0.1:24843"
 	dir := filepath.Join(t.TempDir(), "data")
 	b, err := process.Start(process.Troupe(binary, open, web), dir, map[string]string{
 		"listeners": "PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + guarded, "log.segment.bytes": strconv.Itoa(1 << 20),
@@ -290,7 +290,7 @@ func TestWhoDoesNotReadStopsNobody(t *testing.T) {
 	if os.Getenv("STRANGERS") != "" {
 		conns, topics, span = 2000, 80, 20*time.Second
 	}
-	const open, guarded, web = "127.0.0.1:20644", "127.0.0.1:20645", "127.0.0.1:20646"
+	const open, guarded, web = "127.0.0.1:24844", "127.0.0.1:24845", "127.0.0.1:24846"
 	b, err := process.Start(process.Troupe(binary, open, web), filepath.Join(t.TempDir(), "data"), map[string]string{
 		"listeners": "PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + guarded,
 	})

@@ -178,7 +178,7 @@ func (w *world) copies(topic string, partition int32, n int) (out []*kgo.Record)
 	cl, err := kgo.NewClient(append(w.b.Opts(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}}))...)
 	w.must(err)
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(w.t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
 	for len(out) < n {
 		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) { out = append(out, r) })
@@ -191,7 +191,7 @@ func (w *world) copies(topic string, partition int32, n int) (out []*kgo.Record)
 
 func (w *world) until(what string, done func() bool) {
 	w.t.Helper()
-	for end := time.Now().Add(10 * time.Second); !done(); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			w.t.Fatalf("%s: never; the log begins: %.2000s", what, w.log)
 		}

@@ -240,7 +240,7 @@ func TestWhoReadsOffsetsHasWhatWasWrittenBefore(t *testing.T) {
 func TestOffsetsAreReadWhereCompactionHasTakenTheLastRecord(t *testing.T) {
 	kafka, client := cluster(t)
 	s := spec(t, client)
-	s.Offsets.silence = 100 * time.Millisecond
+	s.Offsets.silence = 2 * fetchWait // the first fetch may be for the empty partition alone
 	raw(t, append(client, kgo.RecordPartitioner(kgo.ManualPartitioner())), &kgo.Record{Topic: "offsets", Key: []byte(`["c",{"a":1}]`), Value: []byte(`{"n":2}`)})
 	kafka.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		kafka.KeepControl()

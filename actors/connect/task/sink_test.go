@@ -444,11 +444,12 @@ func TestOffsetsDoNotPassRecordsOfAPartitionThatWentAndCameBack(t *testing.T) {
 func TestATaskThatIsStoppedDoesNotCommitWhatItCouldNotPut(t *testing.T) {
 	client := fake(t, "in")
 	fill(t, client, "in", 0, 5)
-	to := newTable()
-	to.fail = func(call int, _ []connect.Record) error {
+	to, first := newTable(), 0
+	to.fail = func(call int, records []connect.Record) error {
 		if call > 1 {
 			return connect.Retriable(errors.New("never again"))
 		}
+		first = len(records) // six, or five if the first fetch was for one partition alone
 		return nil
 	}
 	s := spec(t, client, "topics", "in", "consumer.override.max.poll.records", "6")
@@ -463,7 +464,7 @@ func TestATaskThatIsStoppedDoesNotCommitWhatItCouldNotPut(t *testing.T) {
 	for _, o := range committed {
 		sum += o.Offset["kafka_offset"].(int64)
 	}
-	if err != nil || sum != 6 || to.count() != 6 {
+	if err != nil || first < 5 || sum != int64(first) || to.count() != first {
 		t.Errorf("%d rows, and committed is %v, %v", to.count(), committed, err)
 	}
 }

@@ -199,7 +199,8 @@ func TestAPartOfAPollIsNotCommitted(t *testing.T) {
 // TestOffsetsDoNotPassARecordThatTheBrokersRefuse unless that is tolerated, and then only that record is missing: brokers refuse whole batches.
 func TestOffsetsDoNotPassARecordThatTheBrokersRefuse(t *testing.T) {
 	for tolerance, want := range map[string]string{"none": "[]", "all": "[0 1 2 4 5]"} {
-		s := spec(t, fake(t), "errors.tolerance", tolerance, "topic.creation.default.partitions", "1", "topic.creation.default.max.message.bytes", "2000")
+		s := spec(t, fake(t), "errors.tolerance", tolerance, "topic.creation.default.partitions", "1", "topic.creation.default.max.message.bytes", "2000",
+			"producer.override.linger.ms", "300") // so that all are in one batch
 		var all []connect.Record
 		for i := range 6 {
 			value := strconv.Itoa(i)

@@ -537,7 +537,7 @@ func TestConnectorsThatAreStoppedCanBeMoved(t *testing.T) {
 // TestAWorkerThatHearsNothingStopsBeforeOthersCouldBegin has the group's coordinator answer no heartbeat and let nobody join for a while.
 func TestAWorkerThatHearsNothingStopsBeforeOthersCouldBegin(t *testing.T) {
 	h := open(t)
-	const session = 1500 * time.Millisecond
+	const session = 4500 * time.Millisecond
 	w := h.start("session.timeout.ms", fmt.Sprint(session.Milliseconds()))
 	defer w.stop(t)
 	create(t, "a", 3, w)

@@ -120,10 +120,10 @@ func TestExactlyOnceThroughKillsOfProcesses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const addr = "127.0.0.1:21500"
-	subject, dir := process.Troupe(binary, addr, "127.0.0.1:21501"), filepath.Join(t.TempDir(), "data")
+	const addr = "127.0.0.1:24700"
+	subject, dir := process.Troupe(binary, addr, "127.0.0.1:24701"), filepath.Join(t.TempDir(), "data")
 	if jars := os.Getenv("KAFKA_JARS"); jars != "" { // the same with Apache Kafka
-		subject = process.Kafka(jars, addr, "127.0.0.1:21501", "-Xmx512m")
+		subject = process.Kafka(jars, addr, "127.0.0.1:24701", "-Xmx512m")
 	}
 	broker, err := process.Start(subject, dir, nil)
 	if err != nil {

@@ -3,6 +3,7 @@ package connect_test
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -69,13 +70,13 @@ func TestTasksOfAKilledWorkerRunWithinThreeSeconds(t *testing.T) {
 		}
 		start(round % 3)
 		for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-			has := 0
-			for _, at := range whereTasksRun(t, on.Addr) {
+			has, where := 0, whereTasksRun(t, on.Addr)
+			for _, at := range where {
 				if at == gone.Addr {
 					has++
 				}
 			}
-			if has >= tasks/3 {
+			if next := workers[(round+2)%3]; has >= tasks/3 && len(where) == tasks && maps.Equal(where, whereTasksRun(t, next.Addr)) { // which is asked in the next round
 				break
 			} else if time.Since(began) > 20*time.Second {
 				t.Fatalf("the worker that came back has %d tasks", has)
