@@ -7,7 +7,7 @@ import (
 	"math"
 )
 
-// Serde turns values into the bytes of Kafka's records and back.
+// Serde turns values into the bytes of Kafka's records and back. Package serde has more of them.
 type Serde[T any] struct {
 	// Append adds the bytes of a value to b.
 	Append func(b []byte, v T) ([]byte, error)

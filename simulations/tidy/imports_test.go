@@ -31,6 +31,7 @@ var rooms = map[string][]string{
 	"actors/streams":    {"actors/streams/state"},
 
 	"actors/streams/instance": {"actors/streams", "actors/streams/state"}, // nothing of a broker: it runs with any
+	"actors/streams/serde":    {"actors/streams"},
 	"actors/streams/disk":     {"actors/streams", "actors/streams/instance", "actors/streams/state"},
 
 	// Connectors know the interfaces, not who runs them; none of it knows a broker.
@@ -55,13 +56,13 @@ var rooms = map[string][]string{
 // rootFree are the folders whose sub-packages must not import the root: machines and devices do not know their shell.
 var rootFree = []string{"partition", "cluster", "group"}
 
-// only says which package alone may import a module of others, with the replacement.
-var only = []struct{ module, importer, instead string }{
+// only says which packages alone may import a module of others, with the replacement.
+var only = []struct{ module, importers, instead string }{
 	{"github.com/asynkron/protoactor-go", "actors", "use package actors"},
 	{"github.com/orcaman/concurrent-map", "actors", "it is there for one setting of protoactor-go"},
 	{"go.etcd.io/raft", "cluster/raft", "use package cluster/raft"},
 	{"github.com/hashicorp/memberlist", "cluster/membership", "use package cluster/membership"},
-	{"github.com/vmihailenco/msgpack", "actors/codec", "use package actors/codec"},
+	{"github.com/vmihailenco/msgpack", "actors/codec actors/streams/serde", "use package actors/codec; the other one is for the records of applications"},
 	{"github.com/cockroachdb/pebble", "actors/streams/disk", "it keeps the stores of applications; a broker has no part in it"},
 }
 
@@ -160,8 +161,8 @@ func TestSeamsAreImportedInOnePlace(t *testing.T) {
 		}
 		for imp, pos := range f.imports() {
 			for _, o := range only {
-				if within(imp, o.module) && f.pkg != o.importer {
-					t.Errorf("%s: only %s imports %s: %s", tr.at(pos), o.importer, o.module, o.instead)
+				if within(imp, o.module) && !slices.Contains(strings.Fields(o.importers), f.pkg) {
+					t.Errorf("%s: only %s imports %s: %s", tr.at(pos), o.importers, o.module, o.instead)
 				}
 			}
 		}

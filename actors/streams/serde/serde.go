@@ -1,0 +1,89 @@
+// Package serde has the serdes of package streams that need a library: Protobuf, Avro and MessagePack. Programs that do not import it have none of these.
+//
+//	orders := streams.Topic[string, *shop.Order]{Name: "orders", Value: serde.Protobuf[shop.Order]()}
+//
+// The bytes are the value's alone, without the schema id that the serializers of a schema registry put before them.
+//
+// As keys, equal values must have equal bytes. With Protobuf that holds within one build of a program; with Avro and MessagePack for values without maps.
+package serde
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/twmb/avro"
+	"github.com/vmihailenco/msgpack/v5"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/troupe-broker/troupe/actors/streams"
+)
+
+// Protobuf writes messages of a generated type M in the binary format of Protocol Buffers. Fields that M does not know are kept.
+func Protobuf[M any, P interface {
+	*M
+	proto.Message
+}]() streams.Serde[P] {
+	return streams.Serde[P]{
+		Append: func(b []byte, v P) ([]byte, error) {
+			return proto.MarshalOptions{Deterministic: true}.MarshalAppend(b, v)
+		},
+		Parse: func(b []byte) (P, error) {
+			v := P(new(M))
+			return v, proto.Unmarshal(b, v)
+		},
+	}
+}
+
+// Avro writes values in Avro's binary encoding, by a schema in JSON. Fields of a record are those of T with their name, or with that tag `avro`. The error is that of a
+// schema that is none.
+func Avro[T any](schema string) (streams.Serde[T], error) {
+	parsed, err := avro.Parse(schema)
+	if err != nil {
+		return streams.Serde[T]{}, fmt.Errorf("reading an Avro schema: %w", err)
+	}
+	return streams.Serde[T]{
+		Append: func(b []byte, v T) ([]byte, error) { return parsed.AppendEncode(b, &v) },
+		Parse: func(b []byte) (v T, err error) {
+			rest, err := parsed.Decode(b, &v)
+			if err != nil {
+				return v, err
+			}
+			return v, nothingLeft(len(rest))
+		},
+	}, nil
+}
+
+// MessagePack writes structures as maps from the names of their fields, or from their tags `msgpack`.
+func MessagePack[T any]() streams.Serde[T] {
+	return streams.Serde[T]{
+		Append: func(b []byte, v T) ([]byte, error) {
+			out, e := bytes.NewBuffer(b), msgpack.GetEncoder()
+			defer msgpack.PutEncoder(e)
+			e.Reset(out)
+			err := e.Encode(v)
+			return out.Bytes(), err
+		},
+		Parse: func(b []byte) (v T, err error) {
+			in, d := bytes.NewReader(b), msgpack.GetDecoder()
+			defer msgpack.PutDecoder(d)
+			d.Reset(in)
+			if err := d.Skip(); err != nil { // first, since Decode allocates for as many elements as a header announces
+				return v, err
+			}
+			if err := nothingLeft(in.Len()); err != nil {
+				return v, err
+			}
+			in.Reset(b)
+			err = d.Decode(&v)
+			return v, err
+		},
+	}
+}
+
+// nothingLeft refuses bytes behind a value: the record was written in another format, or by another schema.
+func nothingLeft(n int) error {
+	if n > 0 {
+		return fmt.Errorf("%d bytes are left behind the value", n)
+	}
+	return nil
+}

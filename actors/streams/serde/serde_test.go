@@ -1,0 +1,79 @@
+package serde
+
+import (
+	"bytes"
+	"reflect"
+	"runtime"
+	"testing"
+
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/troupe-broker/troupe/actors/streams"
+)
+
+type order struct {
+	User  string  `avro:"user" msgpack:"user"`
+	Items []int64 `avro:"items" msgpack:"items"`
+	Note  []byte  `avro:"note" msgpack:"note"`
+}
+
+const orderSchema = `{"type":"record","name":"Order","fields":[{"name":"user","type":"string"},{"name":"items","type":{"type":"array","items":"long"}},{"name":"note","type":"bytes"}]}`
+
+// holds checks that a value has the bytes that its format specifies, behind what was there; that what is parsed does not keep them; and that nonsense costs little.
+func holds[T any](t *testing.T, s streams.Serde[T], v T, want string, equal func(a, b T) bool, nonsense ...string) {
+	t.Helper()
+	b, err := s.Append([]byte("before"), v)
+	if err != nil || string(b) != "before"+want {
+		t.Errorf("written as %q, %v", b, err)
+	}
+	b = []byte(want)
+	got, err := s.Parse(b)
+	copy(b, bytes.Repeat([]byte{0xff}, len(b)))
+	if err != nil || !equal(got, v) {
+		t.Errorf("read as %v, %v", got, err)
+	}
+	for _, bad := range append(nonsense, want[:len(want)-1], want+"\x00") {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := s.Parse([]byte(bad))
+		runtime.ReadMemStats(&after)
+		if took := after.TotalAlloc - before.TotalAlloc; err == nil || took > 8<<20 {
+			t.Errorf("%q: %v, with %d bytes of memory", bad, err, took)
+		}
+	}
+}
+
+func same(a, b order) bool { return reflect.DeepEqual(a, b) }
+
+func TestProtobuf(t *testing.T) {
+	equal := func(a, b *wrapperspb.BytesValue) bool { return bytes.Equal(a.Value, b.Value) }
+	holds(t, Protobuf[wrapperspb.BytesValue](), wrapperspb.Bytes([]byte("tea")), "\x0a\x03tea", equal, "\x0a\xff\xff\xff\xff\x07")
+}
+
+func TestAvro(t *testing.T) {
+	s, err := Avro[order](orderSchema)
+	if err != nil {
+		t.Fatal(err)
+	}
+	holds(t, s, order{"al", []int64{3, 27}, []byte("x")}, "\x04al\x04\x06\x36\x00\x02x", same, "\x04al\xfe\xff\xff\xff\x0f", "\xfe\xff\xff\xff\x0f")
+	if _, err := Avro[order](`{"type":"recrod"}`); err == nil {
+		t.Error("a schema that is none is taken")
+	}
+}
+
+func TestMessagePack(t *testing.T) {
+	holds(t, MessagePack[order](), order{"al", []int64{3}, []byte("x")}, "\x83\xa4user\xa2al\xa5items\x91\xd3\x00\x00\x00\x00\x00\x00\x00\x03\xa4note\xc4\x01x", same,
+		"\x81\xa5items\xdd\xff\xff\xff\xff", "\x81\xa4note\xc6\x7f\xff\xff\xff")
+}
+
+// A message whose fields all have their defaults has no bytes, which must not be taken for the null that deletes.
+func TestAnEmptyMessageIsAValue(t *testing.T) {
+	in := streams.Topic[string, *wrapperspb.Int64Value]{Name: "in", Value: Protobuf[wrapperspb.Int64Value]()}
+	b := streams.New("app")
+	table := streams.TableFrom(b, in, "rows")
+	d := streams.NewDriver(b)
+	streams.Pipe(d, in, "k", wrapperspb.Int64(0))
+	if v, ok := streams.Get(d, table, "k"); !ok || v.GetValue() != 0 {
+		t.Errorf("the table has %v, %v", v, ok)
+	}
+}
