@@ -216,3 +216,24 @@ func classes(found []Anomaly) (out []Class) {
 	}
 	return out
 }
+
+func TestAFailedLogCountsBesideAPowerLoss(t *testing.T) {
+	topic := &Topic{ID: protocol.TopicID{1}, Durability: protocol.DurabilityOS, Replicated: true, MinISR: 2}
+	unplugged := Fault{Kind: PowerLoss, Node: 1}
+	failed := func(node protocol.NodeID, of byte) Fault {
+		return Fault{Kind: LogFailed, Node: node, Key: protocol.TopicPartition{Topic: protocol.TopicID{of}}}
+	}
+	for name, c := range map[string]struct {
+		faults []Fault
+		unkept bool
+	}{
+		"of another node":   {[]Fault{failed(2, 1), unplugged}, true},
+		"of the same node":  {[]Fault{failed(1, 1), unplugged, unplugged}, false},
+		"of another topic":  {[]Fault{failed(2, 2), unplugged}, false},
+		"and no power loss": {[]Fault{failed(1, 1), failed(2, 1)}, false},
+	} {
+		if got := (&History{Faults: c.faults}).Unkept(topic); got != c.unkept {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}

@@ -19,7 +19,7 @@ import (
 // topic, the records below an offset (DeleteRecords), or old segments (retention).
 //
 // Where it has several, durability=os promises nothing once min.insync.replicas nodes lost their power, and until then as much as durability=disk
-// (Topic.Unkept). Which of them had synced what, and which led when, is not for clients to see: runs in which fewer do are there for that.
+// (History.Unkept). Which of them had synced what, and which led when, is not for clients to see: runs in which fewer do are there for that.
 
 // lossExcused reports whether the records of send at offset (-1 unknown) may be missing at the end.
 func (x *Index) lossExcused(p *Partition, send *Op, offset int64) bool {
@@ -43,20 +43,20 @@ func (x *Index) lossExcused(p *Partition, send *Op, offset int64) bool {
 // cutByPower reports whether every power loss of the node may take the tail of the log.
 func (t *Topic) cutByPower() bool { return t.Durability == protocol.DurabilityOS && !t.Replicated }
 
-// Unkept reports whether so many nodes lost their power that the topic's records are promised nothing any more.
-func (t *Topic) Unkept(unplugged int) bool {
-	return t.Durability == protocol.DurabilityOS && t.Replicated && unplugged >= t.MinISR
-}
-
-// unplugged counts the nodes that ever lost their power.
-func (h *History) unplugged() int {
-	nodes := map[protocol.NodeID]bool{}
+// Unkept reports whether a topic's records are promised nothing any more: a node lost its power, and min.insync.replicas nodes lost that, or a log of the topic to their disk.
+func (h *History) Unkept(t *Topic) bool {
+	if t.Durability != protocol.DurabilityOS || !t.Replicated {
+		return false
+	}
+	var struck []protocol.NodeID
+	unplugged := false
 	for _, f := range h.Faults {
-		if f.Kind == PowerLoss {
-			nodes[f.Node] = true
+		unplugged = unplugged || f.Kind == PowerLoss
+		if (f.Kind == PowerLoss || f.Kind == LogFailed && f.Key.Topic == t.ID) && !slices.Contains(struck, f.Node) {
+			struck = append(struck, f.Node)
 		}
 	}
-	return len(nodes)
+	return unplugged && len(struck) >= t.MinISR
 }
 
 // lostPowerAfter reports whether the node lost its power after that life of it began; any node, where none answered.
@@ -76,7 +76,7 @@ func (x *Index) diskWasFull() bool {
 
 // unpromised reports whether all records of a partition may be gone, and others in their place.
 func (x *Index) unpromised(key protocol.TopicPartition) bool {
-	if t := x.topics[key.Topic]; t != nil && t.Unkept(x.unplugged) {
+	if t := x.topics[key.Topic]; t != nil && x.H.Unkept(t) {
 		return true
 	}
 	for _, f := range x.H.Faults {

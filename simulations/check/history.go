@@ -124,6 +124,8 @@ const (
 	MediaDestroyed
 	// DiskFull: for a while there was no space.
 	DiskFull
+	// LogFailed: an error of its disk took the log of Key offline.
+	LogFailed
 )
 
 // Fault is one entry of the fault log.
@@ -131,7 +133,7 @@ type Fault struct {
 	At   Instant
 	Kind FaultKind
 	Node protocol.NodeID         // that was struck
-	Key  protocol.TopicPartition // MediaDestroyed; the zero Topic means every partition
+	Key  protocol.TopicPartition // MediaDestroyed and LogFailed; the zero Topic means every partition
 	Note string
 }
 

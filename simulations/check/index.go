@@ -18,8 +18,6 @@ type Index struct {
 	Deleted map[protocol.TopicID]*Op
 	Created map[protocol.TopicID]*Op
 	txns    map[int]*txn
-	// unplugged counts the nodes that ever lost their power.
-	unplugged int
 }
 
 // Partition is one partition of one incarnation of a topic.
@@ -97,7 +95,7 @@ func newLog(entries []Entry) *Log {
 func NewIndex(h *History) *Index {
 	x := &Index{
 		H: h, Writer: map[int64]*Op{}, topics: map[protocol.TopicID]*Topic{},
-		Deleted: map[protocol.TopicID]*Op{}, Created: map[protocol.TopicID]*Op{}, txns: map[int]*txn{}, unplugged: h.unplugged(),
+		Deleted: map[protocol.TopicID]*Op{}, Created: map[protocol.TopicID]*Op{}, txns: map[int]*txn{},
 	}
 	for i := range h.Topics {
 		x.topics[h.Topics[i].ID] = &h.Topics[i]

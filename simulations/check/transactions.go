@@ -66,7 +66,7 @@ func (p *Partition) committedBetween(x *Index, log *Log, after, before int64) bo
 // markersMayBeGone reports whether a power loss may have taken the marker of a send's transaction and left the records: with
 // durability=os they are a tail like any other. The next marker of the producer then ends both transactions, whatever it says.
 func (p *Partition) markersMayBeGone(x *Index, send *Op) bool {
-	return p.Topic.cutByPower() && x.lostPowerAfter(send.Server) || p.Topic.Unkept(x.unplugged)
+	return p.Topic.cutByPower() && x.lostPowerAfter(send.Server) || x.H.Unkept(p.Topic)
 }
 
 // abortedReads: a poll with isolation level read_committed returned a record of a transaction that was aborted (anomaly 5, G1a;

@@ -31,6 +31,7 @@ type life struct {
 	// What the step checks look at next, and the highest watermark of each partition that they saw.
 	changed []*partition.Handle
 	highest map[protocol.TopicPartition]int64
+	offline []protocol.TopicPartition // logs that they saw an error of the disk take offline
 	// What the trace told last.
 	traced map[protocol.TopicPartition]*partition.View
 	image  *image.Image // in force after the last step

@@ -392,11 +392,8 @@ func (r *run) topic(key protocol.TopicPartition) *workload.Topic {
 
 // mayLose reports whether the power losses there were may have taken acknowledged records of a topic.
 func (r *run) mayLose(t *workload.Topic) bool {
-	unplugged := 0
-	for _, n := range r.nodes {
-		unplugged += min(n.powerLosses, 1)
-	}
-	return t.Durability == protocol.DurabilityOS && !t.Replicated && unplugged > 0 || t.Unkept(unplugged)
+	unplugged := slices.ContainsFunc(r.nodes, func(n *node) bool { return n.powerLosses > 0 })
+	return t.Durability == protocol.DurabilityOS && !t.Replicated && unplugged || r.stage.Rec.History().Unkept(&t.Topic)
 }
 
 // result closes the books.

@@ -1,9 +1,12 @@
 package scenarios
 
 import (
+	"slices"
+
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/simulations/check"
 )
 
 // leadership is one epoch of one partition: it has one leader (I-LEADER1).
@@ -78,6 +81,10 @@ func (l *life) traceImage(was, img *image.Image) {
 
 // checkView holds a view to itself, to those before it in this life, and to what other nodes lead.
 func (l *life) checkView(key protocol.TopicPartition, v *partition.View) {
+	if v.Err == protocol.KafkaStorageError && l.node.host.Disk.Injected > l.injected && !slices.Contains(l.offline, key) {
+		l.offline = append(l.offline, key)
+		l.node.fault(check.Fault{Kind: check.LogFailed, Key: key})
+	}
 	if v.Err != protocol.None {
 		return // what it says of offsets is from before the error
 	}
