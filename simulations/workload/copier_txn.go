@@ -127,7 +127,7 @@ func (c *Copier) end() {
 	}, func(r kmsg.Response) bool {
 		resp := r.(*kmsg.EndTxnResponse)
 		code := protocol.Code(resp.ErrorCode)
-		x.endLost = x.endLost || code == protocol.RequestTimedOut || code == protocol.UnknownServerError || code == protocol.KafkaStorageError
+		x.endLost = x.endLost || mayHaveEnded(code)
 		if code == protocol.None {
 			c.stage.Rec.Complete(x.end, check.OK)
 			c.ended(x, resp)

@@ -328,7 +328,7 @@ func (t *Teller) end() {
 	}, func(r kmsg.Response) bool {
 		resp := r.(*kmsg.EndTxnResponse)
 		code := protocol.Code(resp.ErrorCode)
-		x.endLost = x.endLost || code == protocol.RequestTimedOut || code == protocol.UnknownServerError || code == protocol.KafkaStorageError
+		x.endLost = x.endLost || mayHaveEnded(code)
 		return t.decide("EndTxn", code, func() {
 			t.stage.Rec.Complete(x.end, check.OK)
 			if id := (producerState{resp.ProducerID, resp.ProducerEpoch}); resp.Version >= 5 && id != t.id {

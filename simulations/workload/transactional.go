@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/simulations/check"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -50,6 +51,16 @@ func (c *client) endOf(transactionalID string, id producerState, commit bool) *k
 	req.Version = c.version(req, 0)
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = transactionalID, id.id, id.epoch, commit
 	return req
+}
+
+// mayHaveEnded reports the errors of EndTxn behind which the decision may be in the log all the same. A coordinator that is unloaded says NOT_COORDINATOR also to those
+// whose records are on their way, as Apache Kafka's does.
+func mayHaveEnded(code protocol.Code) bool {
+	switch code {
+	case protocol.RequestTimedOut, protocol.UnknownServerError, protocol.KafkaStorageError, protocol.NotCoordinator:
+		return true
+	}
+	return false
 }
 
 // identityRequest asks for a new epoch.

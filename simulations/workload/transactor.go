@@ -301,7 +301,7 @@ func (t *Transactor) end() {
 		code := protocol.Code(resp.ErrorCode)
 		t.saw("EndTxn", resp.ErrorCode)
 		if again(code) {
-			x.unsure = x.unsure || code == protocol.RequestTimedOut || code == protocol.UnknownServerError || code == protocol.KafkaStorageError
+			x.unsure = x.unsure || mayHaveEnded(code)
 			return false
 		}
 		if code == protocol.None {
