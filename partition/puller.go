@@ -101,6 +101,7 @@ type stream struct {
 	unsure    []protocol.ReplicaPosition // said since the last question
 	confirms  bool                       // a question is due that says it again
 	asking    uint64                     // the last question that is not answered; 0 is none
+	overtaken []uint64                   // questions before it that are not answered, since the last that named everything; each ends within pullWait and pullGrace
 	full      bool                       // the leader knows nothing: there was no answer, or it never was asked
 	resting   bool
 	unsettled int  // bytes
@@ -133,6 +134,8 @@ func (p *puller) Receive(ctx *actors.Context, msg any) {
 		for _, e := range p.streams {
 			if s := e.of; s.asking == m.ID {
 				p.rest(ctx, s)
+			} else {
+				s.ended(m.ID, true)
 			}
 		}
 	case repull:
@@ -257,8 +260,21 @@ func (p *puller) pull(ctx *actors.Context, s *stream) {
 		s.news = nil
 		return // nothing is followed there
 	}
+	if s.full {
+		s.overtaken = s.overtaken[:0]
+	} else if s.asking != 0 {
+		s.overtaken = append(s.overtaken, s.asking)
+	}
 	s.news, s.progress, s.unsure, s.full, s.leftTold = nil, nil, nil, false, len(s.left)
 	s.asking = ctx.Request(to, m, pullWait+pullGrace)
+}
+
+// ended takes the end of a question that a later one has overtaken. If it failed, the leader has not heard of the followers that it named, and would never be told
+// again: the later one may get through by the next connection. So the next question names everything.
+func (s *stream) ended(id uint64, failed bool) {
+	if i := slices.Index(s.overtaken, id); i >= 0 {
+		s.overtaken, s.full = slices.Delete(s.overtaken, i, i+1), s.full || failed
+	}
 }
 
 // all are the positions of everything that is followed at a node, and what of it the logs are known to agree in.
@@ -296,6 +312,7 @@ func (p *puller) answered(ctx *actors.Context, m *protocol.RecordsPulled) {
 	for _, e := range p.streams {
 		s := e.of
 		if s.asking != m.ID {
+			s.ended(m.ID, m.Failed())
 			continue
 		}
 		if s.asking = 0; m.Failed() {
