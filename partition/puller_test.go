@@ -56,3 +56,26 @@ func TestAReplacedLeaderIsToldUntilItHasHeard(t *testing.T) {
 		t.Errorf("when it has answered it is told %+v", sent[0])
 	}
 }
+
+// A question that fails takes along the followers that it named, also when the one behind it gets through. Seed 29832 of failover.
+func TestFollowersOfALostQuestionAreNamedAgain(t *testing.T) {
+	for name, fate := range map[string]func(*protocol.PullRecords) any{
+		"lost":       func(m *protocol.PullRecords) any { _, answer := m.Refused(actors.RefusedLost); return answer },
+		"unanswered": func(m *protocol.PullRecords) any { return actors.RequestTimedOut{ID: m.ID} },
+		"answered":   func(m *protocol.PullRecords) any { return &protocol.RecordsPulled{Answer: protocol.Answer{ID: m.ID}} },
+	} {
+		leader, replica := actors.NewPID("2", "feeder"), actors.NewPID("1", "replica")
+		h := actortest.New(t, NewPuller(PullerConfig{Node: 1, Reach: func(protocol.NodeID, string) actors.PID { return leader }}).New())
+		asked := func(msg any) *protocol.PullRecords {
+			t.Helper()
+			return actortest.Take[*protocol.PullRecords](t, append(h.Deliver(msg), h.EndTurn()...))
+		}
+		first := asked(&follow{from: replica, leader: 2, at: protocol.PullPosition{Partition: tp0}})
+		second := asked(&follow{from: replica, leader: 2, at: protocol.PullPosition{Partition: protocol.TopicPartition{Topic: tp0.Topic, Partition: 1}}})
+		h.Deliver(fate(first))
+		next := asked(&protocol.RecordsPulled{Answer: protocol.Answer{ID: second.ID}})
+		if again := next.Full && len(next.Partitions) == 2; again != (name != "answered") {
+			t.Errorf("after a question that is %s the next one is %+v", name, next)
+		}
+	}
+}
