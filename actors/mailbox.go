@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"reflect"
 	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -27,16 +28,17 @@ type cell struct {
 	next      *cell // in the pool's ready list
 
 	// Below: touched only by the cell's own turn, or before it started.
-	sys     *System
-	proto   protoContext
-	self    PID // written under mu when started is set
-	limits  *limits
-	actor   Actor
-	context Context
-	current *chunk // being read
-	unended int    // messages delivered since EndTurn
-	halt    halt
-	more    *extras
+	sys      *System
+	proto    protoContext
+	self     PID // written under mu when started is set
+	limits   *limits
+	actor    Actor
+	context  Context
+	current  *chunk       // being read
+	lastKind reflect.Type // of the message that the flight recorder has last
+	unended  int          // messages delivered since EndTurn
+	halt     halt
+	more     *extras
 }
 
 // halt says why a cell delivers no further messages.
@@ -270,6 +272,9 @@ func (c *cell) deliver(msg any) {
 }
 
 func (c *cell) receive(msg any) {
+	if c.sys.recorder.max > 0 {
+		c.record(msg)
+	}
 	c.unended++
 	if c.sys.config.Trace != nil {
 		c.sys.config.Trace(c.self, msg)

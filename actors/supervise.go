@@ -199,10 +199,13 @@ func (c *cell) fail(p any, stack []byte) {
 	c.PostSystemMessage(&actor.Stop{})
 }
 
+// lastShown is how many of its last deliveries the log has of an actor that failed.
+const lastShown = 16
+
 // report counts, logs and announces a failure.
 func (s *System) report(f Failure) {
 	s.stats.failures.Add(1)
-	s.log.Error("actor failed", "actor", f.Actor.ID(), "panic", fmt.Sprint(f.Panic), "stack", string(f.Stack))
+	s.log.Error("actor failed", "actor", f.Actor.ID(), "panic", fmt.Sprint(f.Panic), "last", s.recorder.last(f.Actor, lastShown), "stack", string(f.Stack))
 	if s.config.OnFailure != nil {
 		s.config.OnFailure(f)
 	}

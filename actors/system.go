@@ -38,6 +38,8 @@ type Config struct {
 	OnDeadLetter func(to PID, msg any)
 	// Trace is called before every delivery to an actor: the simulator's view.
 	Trace func(to PID, msg any)
+	// Recorded is how many deliveries the flight recorder keeps, at 40 bytes each; 0: there is none. See System.Recording.
+	Recorded int
 }
 
 // System is a set of actors on one node. Several live side by side in one process and share nothing.
@@ -55,6 +57,7 @@ type System struct {
 	ids          atomic.Uint64
 	edges        atomic.Uint64
 	asks         asks
+	recorder     recorder
 
 	spawning sync.Mutex // held while protoactor builds its side of newborn
 	newborn  *cell      // guarded by spawning
@@ -82,6 +85,7 @@ func NewSystem(config Config) *System {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
+	s.recorder.max = config.Recorded
 	s.defaults = &limits{MailboxMessages, MailboxBytes}
 	s.proto = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
 	// A fresh event stream drops protoactor's own dead-letter handler, which starts a goroutine and a real timer per burst.
