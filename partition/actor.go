@@ -84,7 +84,7 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 		a.replaceSegments(ctx, m)
 	case closeLog:
 		a.nameAtClose = m.name
-		a.retire(ctx, closing, stopping)
+		a.retire(ctx, closing, m.why)
 	case dropLog:
 		a.retire(ctx, dropped, m.why)
 	case failLog:
@@ -383,7 +383,7 @@ func (a *replicaActor) retireWhenQuiet(ctx *actors.Context) {
 		ctx.Send(a.host, &logClosed{positioned: a.position(ctx)})
 		ctx.StopSelf()
 	case closing:
-		a.abandon(ctx, stopping)
+		a.abandon(ctx, a.fault())
 		a.ending = closed
 		a.close(ctx)
 	}

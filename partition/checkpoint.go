@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -75,6 +76,14 @@ func (p *hosted) committed() int64 {
 	return max(p.hw, p.handle.View().HighWatermark)
 }
 
+// doubt is what the log's last actor has asked the controller; nil if nothing.
+func (p *hosted) doubt() *replica.Doubt {
+	if p.handle == nil {
+		return nil
+	}
+	return p.handle.doubt.Load()
+}
+
 func (p *hosted) moveTo(m *positioned) (moved bool) {
 	if p.known != nil && *p.known == m.position && p.start >= m.start && p.hw == m.hw {
 		return false
@@ -115,6 +124,7 @@ type checkpointed struct {
 	err   error
 	// suspected is logDir.suspected when the writing began.
 	suspected bool
+	move      *move // that waits for it; nil mostly
 }
 
 // startCheckpoint writes the checkpoints of a directory if they are due, one write at a time; log starts that somebody waits for are
@@ -132,7 +142,7 @@ func (h *Host) startCheckpoint(ctx *actors.Context, d *logDir) {
 	var watermarks []format.PartitionOffset
 	if all {
 		positions, watermarks = h.positions(d), h.watermarks(d)
-		d.changed, d.due = false, false
+		d.changed, d.due, out.move = false, false, h.move.awaits(d)
 	}
 	d.saves, d.writing, d.suspected = nil, true, false
 	fsys := d.fs
@@ -207,6 +217,7 @@ func (h *Host) checkpointed(ctx *actors.Context, m *checkpointed) {
 			h.forsake(ctx, m.dir, m.err)
 		}
 	}
+	h.checkpointedFor(ctx, m.move, m.err)
 	for _, s := range m.saves {
 		if p := h.find(s.tp, s.from); p != nil && m.err == nil {
 			p.start = max(p.start, s.start)

@@ -268,7 +268,7 @@ func TestReplacementIsRefused(t *testing.T) {
 	t.Run("closing", func(t *testing.T) {
 		s, m := stagedRound(t)
 		s.turn(m)
-		refused(t, s.turn(closeLog{}), false)
+		refused(t, s.turn(closeLog{why: stopping}), false)
 	})
 	t.Run("dropped when taken", func(t *testing.T) {
 		s, m := stagedRound(t)

@@ -89,10 +89,12 @@ func (a *replicaActor) take(p *protocol.HostedPartition) {
 		out = new(replica.Out) // nobody waits for an answer yet
 	}
 	if p.Leader == a.node {
+		t := termOf(a.node, p, a.config)
 		if !a.machine.Leads() || p.LeaderEpoch != a.machine.Epoch() {
+			t = a.handle.doubt.Load().Inherit(t)
 			a.log.AssignEpoch(int32(p.LeaderEpoch), a.log.EndOffset())
 		}
-		a.machine.Lead(termOf(a.node, p, a.config), a.config, a.stands(), out)
+		a.machine.Lead(t, a.config, a.stands(), out)
 		return
 	}
 	a.machine.Follow(replica.Follower{
@@ -414,6 +416,7 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 		a.fed = now
 	}
 	if change, ok := a.machine.Ask(a.now(ctx), a.replication.LagMax); ok {
+		a.handle.doubt.Store(a.machine.Doubt())
 		ctx.Send(a.replication.Feeder, &alterISR{from: ctx.Self(), change: change})
 	}
 }

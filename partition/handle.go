@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/replica"
 )
 
 // Handle is one incarnation of a partition replica on this node: where to send to and what to read. Look it up in the Table for
@@ -19,6 +20,8 @@ type Handle struct {
 	PID actors.PID
 
 	view    atomic.Pointer[View]
+	future  atomic.Pointer[Future]        // the host's
+	doubt   atomic.Pointer[replica.Doubt] // of the last question about who is in sync; it passes to the next Handle of the partition
 	traffic *Traffic
 	watch   func(*Handle) // of the Table; nil mostly
 }
@@ -32,6 +35,9 @@ func NewHandle(tp protocol.TopicPartition, topicName string, pid actors.PID, v *
 
 // View is what can be read now: immutable, never nil, good on any goroutine for as long as it is held.
 func (h *Handle) View() *View { return h.view.Load() }
+
+// Future is the copy in the log directory that the replica moves to; nil if it stays.
+func (h *Handle) Future() *Future { return h.future.Load() }
 
 // Publish replaces the view. Only the partition's actor calls it (and, once that has stopped, the host).
 func (h *Handle) Publish(v *View) {

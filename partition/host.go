@@ -58,6 +58,9 @@ type HostConfig struct {
 	// Cleaner tells the settings of compaction in force, whenever the cleaner looks for work; nil means the defaults. Any goroutine.
 	Cleaner func() CleanerConfig
 
+	// FutureRate is replica.alter.log.dirs.io.max.bytes.per.second as of now, asked on any goroutine; nil means no bound.
+	FutureRate func() int64
+
 	// AdjustLog changes the configuration of every log; nil in a broker. The simulator makes segments smaller than a topic may.
 	AdjustLog func(*protocol.LogConfig)
 
@@ -120,6 +123,10 @@ type hosted struct {
 	moved bool    // dropping: on other nodes now
 	again *hosted // dropping: takes its place, as this node has a replica again
 
+	wanted      *logDir // where it shall move; nil: nobody said
+	queued      bool    // in Host.wanting
+	closedClean bool    // since it was opened last, to move
+
 	incarnation int
 	restarts    int
 	failedAt    time.Duration // monotonic
@@ -154,6 +161,10 @@ type Host struct {
 	touchedFrom, retainedFrom protocol.TopicPartition // where the two walks go on
 	leaving                   *leaving                // a clean stop is going on
 	cleaner                   actors.PID              // zero when it has ended
+
+	move    *move     // to another log directory; nil: none is under way
+	wanting []*hosted // come next; each is there once
+	pace    throttle  // of all moves
 }
 
 // NewHost is the Spec of the partition host. It has one child for every partition it hosts and one flusher for every log directory.
@@ -177,6 +188,7 @@ func orDefault[T int | time.Duration](v *T, value T) {
 func newHost(config HostConfig) *Host {
 	h := &Host{
 		config: config, configs: map[protocol.LogConfig]*protocol.LogConfig{}, offset: -1, former: map[protocol.TopicPartition]uint32{},
+		pace:       throttle{rate: config.FutureRate},
 		partitions: btree.NewBTreeGOptions(func(a, b *hosted) bool { return a.tp.Less(b.tp) }, btree.Options{NoLocks: true}),
 	}
 	for _, d := range config.Dirs {
@@ -228,6 +240,8 @@ func (h *Host) Receive(ctx *actors.Context, msg any) {
 		h.quiesced(ctx, m)
 	case *flusherLost:
 		h.flusherLost(ctx, m)
+	case *AlterLogDirs, futureExtended, futureWorked, futureDue, futuresSettled, settleAgain:
+		h.moving(ctx, m)
 	case walkStep:
 		h.walk(ctx, m)
 	case checkpointTick:
@@ -255,6 +269,7 @@ func (h *Host) EndTurn(ctx *actors.Context) {
 		h.fresh = h.fresh[:0]
 	}
 	h.reportOffline(ctx)
+	h.moveOn(ctx)
 	for _, d := range h.dirs {
 		h.startOpening(ctx, d)
 		h.startDeleting(ctx, d)
@@ -460,13 +475,15 @@ func (h *Host) place(ctx *actors.Context, p *hosted) {
 			best = d
 		}
 	}
-	for _, d := range h.dirs {
-		switch {
-		case d.err != nil && !p.lead.New:
+	for _, d := range h.dirs { // it may have moved there from where a checkpoint has it
+		if d.err != nil && !p.lead.New {
 			d.take(p)
 			h.giveUp(ctx, p, fmt.Errorf("log directory %q: %w", d.name, d.err))
 			return
-		case d.found[p.tp] != nil:
+		}
+	}
+	for _, d := range h.dirs {
+		if d.found[p.tp] != nil {
 			d.take(p)
 			h.giveUp(ctx, p, fmt.Errorf("%w: its directory is missing from %q, where the checkpoint says it was", storage.ErrCorrupt, d.name))
 			return
@@ -519,6 +536,8 @@ func (h *Host) spawn(ctx *actors.Context, p *hosted, o *opened) {
 		name += "." + strconv.Itoa(p.incarnation)
 	}
 	p.handle, p.state, p.leads = a.handle, serves, 0
+	p.closedClean = false
+	p.showFuture(nil)
 	h.repaired(p, a)
 	p.moveTo(&positioned{position: a.log.Position(), start: a.log.StartOffset(), hw: p.hw})
 	h.change(ctx, p.dir)

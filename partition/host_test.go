@@ -356,3 +356,34 @@ func TestUnreadableJournalIsTheFailureOfItsDirectory(t *testing.T) {
 		t.Errorf("error %v, %d logs are to be opened", s.err, len(s.found))
 	}
 }
+
+// After a crash the journal may hold records that no log has taken yet. A marker would have the next start pass them over.
+func TestAStopDuringTheScanAfterACrashIsNotClean(t *testing.T) {
+	w := newWorld(t)
+	w.appended(w.led(tp0, diskConfig()), producing{}, 0)
+	w.crash()
+	if err := os.Mkdir(filepath.Join(w.path, "x-delete"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	held := make(chan struct{})
+	w.faults.holdRemoval.Store(&held)
+	w.start()
+	answers := w.edge("answers")
+	for _, m := range []actors.Command{&protocol.HostPartitions{MetadataOffset: 1, Host: []protocol.HostedPartition{leadOf(tp0, diskConfig())}}, &CloseLogs{}} {
+		m.SetHead(answers.pid, 1)
+		w.system.Send(w.host, m)
+	}
+	if ask[*LogsClosed](w, w.host, &CloseLogs{}).Err == nil {
+		t.Fatal("the first stop is not going on")
+	}
+	close(held)
+	until(t, "the end of the stop", func() bool { return answers.len() == 2 })
+	fsys, err := w.env.OpenFS(w.path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fsys.Close()
+	if _, clean, err := storage.TakeCleanShutdown(fsys); clean || err != nil {
+		t.Errorf("clean %v, %v", clean, err)
+	}
+}

@@ -60,7 +60,11 @@ func (q *insync) send(ctx *actors.Context) {
 	if len(q.asked) > 0 || len(q.waiting) == 0 || q.resting {
 		return
 	}
-	n := min(len(q.waiting), askedMax)
+	// A second question about a partition, of its next actor or its host, waits: refused for that alone, it would seem to say that the first was not decided.
+	n, named := 0, map[protocol.TopicPartition]bool{}
+	for ; n < min(len(q.waiting), askedMax) && !named[q.waiting[n].change.Partition]; n++ {
+		named[q.waiting[n].change.Partition] = true
+	}
 	q.asked, q.waiting = q.waiting[:n:n], q.waiting[n:]
 	m := &protocol.AlterPartitions{Node: q.node, Incarnation: q.incarnation}
 	for _, a := range q.asked {

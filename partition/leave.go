@@ -76,7 +76,7 @@ func (h *Host) closeLogs(ctx *actors.Context, m *CloseLogs) {
 // leave goes on with a clean stop as far as it can.
 func (h *Host) leave(ctx *actors.Context) {
 	l := h.leaving
-	if l == nil || l.finishing || h.scanning > 0 || h.drops > 0 {
+	if l == nil || l.finishing || h.scanning > 0 || h.drops > 0 || h.move != nil {
 		return // the directory of a deleted topic goes first: the stop would not be clean with it
 	}
 	for _, d := range h.dirs {
@@ -92,7 +92,7 @@ func (h *Host) leave(ctx *actors.Context) {
 		if p.state == serves {
 			p.state = leaves
 			l.running++
-			ctx.Send(p.handle.PID, closeLog{name: l.named < namesAtStop})
+			ctx.Send(p.handle.PID, closeLog{name: l.named < namesAtStop, why: stopping})
 			l.named++
 		}
 		return true
@@ -120,6 +120,8 @@ func (h *Host) logClosed(ctx *actors.Context, m *logClosed) {
 	p.moveTo(&m.positioned)
 	if p.state == leaves {
 		h.left(ctx, p, m.err)
+	} else if h.move != nil && h.move.p == p && h.move.stage == closingActor {
+		h.move.closed = m
 	}
 }
 
@@ -143,6 +145,7 @@ func (h *Host) finish(ctx *actors.Context, d *logDir) {
 	h.leaving.dirs++
 	starts, positions := h.logStarts(d, nil), h.positions(d)
 	unclean, fsys, unread := h.unclean(d), d.fs, d.err
+	unrecovered := !d.clean && !h.strays // the stop came before any log was opened: the journal may be all there is of some records
 	marker := storage.CleanShutdown{BrokerEpoch: int64(h.leaving.by.BrokerEpoch), DirectoryID: d.id}
 	ctx.Offload(func() any {
 		err := unread // then the checkpoints stay as they are: what they hold may be all there is
@@ -153,7 +156,7 @@ func (h *Host) finish(ctx *actors.Context, d *logDir) {
 		case err != nil:
 		case unclean > 0:
 			err = fmt.Errorf("%d logs could not be closed clean", unclean)
-		default:
+		case !unrecovered:
 			err = storage.WriteCleanShutdown(fsys, marker)
 		}
 		return &dirClosed{d, err}
@@ -167,7 +170,7 @@ func (h *Host) unclean(d *logDir) int {
 		n++
 	}
 	h.partitions.Scan(func(p *hosted) bool {
-		if p.dir == d && !(p.state == gone && !p.unclean) && !(p.state == opens && p.incarnation == 0 && (d.clean || p.create)) {
+		if p.dir == d && !(p.state == gone && !p.unclean) && !(p.state == opens && (p.incarnation == 0 && (d.clean || p.create) || p.closedClean)) {
 			n++
 		}
 		return true

@@ -61,6 +61,7 @@ type logDir struct {
 type foundLog struct {
 	tp       protocol.TopicPartition
 	dir      bool             // there is a directory
+	whole    bool             // there is a copy that was taking over: see storage.Future
 	position *format.Position // checkpointed; nil if unknown
 	start    int64            // checkpointed log start
 	hw       int64            // checkpointed high watermark
@@ -131,10 +132,12 @@ func (s *scanned) read(fsys env.FS, logger *slog.Logger) error {
 		}
 		if storage.IsDeletedDir(e.Name) {
 			if err := fsys.RemoveAll(e.Name); err != nil {
-				return fmt.Errorf("removing %q, left over from an unfinished deletion: %w", e.Name, err)
+				return fmt.Errorf("removing %q, left over from an unfinished deletion or move: %w", e.Name, err)
 			}
 		} else if tp, ok := storage.ParseDirName(e.Name); ok {
 			s.at(tp).dir = true
+		} else if tp, ok := storage.ParseWholeDirName(e.Name); ok {
+			s.at(tp).whole = true
 		}
 	}
 	return nil
@@ -180,14 +183,11 @@ func (h *Host) scanned(ctx *actors.Context, m *scanned) {
 		return
 	}
 	d.found, d.clean, d.err, d.journal = m.found, m.clean, m.err, m.journal
-	if h.scanning--; h.scanning > 0 {
+	if h.scanning > 1 {
+		h.scanning--
 		return
 	}
-	queued := h.queued
-	h.queued = nil
-	for _, q := range queued {
-		h.hostPartitions(ctx, q)
-	}
+	h.settleFutures(ctx)
 }
 
 // sound reports whether new partitions can be expected to work here.
@@ -270,8 +270,8 @@ func (h *Host) startOpening(ctx *actors.Context, d *logDir) {
 			}
 			jobs = append(jobs, opening{
 				tp: p.tp, lead: p.lead, config: p.config, create: p.create,
-				clean: d.clean && p.incarnation == 0, checkpoint: p.known, start: p.start, hw: p.committed(), journal: p.journal, lowered: p.lowered,
-				incarnation: p.incarnation + 1,
+				clean: d.clean && p.incarnation == 0 || p.closedClean, checkpoint: p.known, start: p.start, hw: p.committed(), journal: p.journal, lowered: p.lowered,
+				incarnation: p.incarnation + 1, doubt: p.doubt(),
 			})
 			if p.reopens {
 				jobs[len(jobs)-1].damage = p.damage
@@ -456,10 +456,7 @@ func deleteLog(fsys env.FS, log *storage.Log, name string) error {
 	if err := storage.CondemnDir(fsys, name); err != nil {
 		return err
 	}
-	if err := fsys.SyncDir("."); err != nil {
-		return err
-	}
-	return fsys.RemoveAll(name + "-delete") // see storage.IsDeletedDir
+	return storage.DeleteCondemned(fsys, name)
 }
 
 func (h *Host) deleted(ctx *actors.Context, m *deletedLogs) {

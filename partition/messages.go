@@ -34,10 +34,11 @@ type (
 		start int64
 		err   error
 	}
-	// closeLog ends a partition for a clean stop; answered by logClosed.
+	// closeLog ends a partition for a clean stop or a move; answered by logClosed.
 	closeLog struct {
 		control
 		name bool // the directory gets the name of the topic, if it has none
+		why  protocol.Fault
 	}
 	// dropLog ends a partition that this node shall not have any more; answered by logClosed, after which the log is the host's.
 	dropLog struct {

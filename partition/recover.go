@@ -32,8 +32,9 @@ type opening struct {
 	hw         int64 // what is known to be committed
 	journal    []format.JournalEntry
 
-	incarnation int   // that it will be
-	damage      error // the log is cut before this, for nobody relies on the replica; nil: it is not
+	incarnation int            // that it will be
+	doubt       *replica.Doubt // of the one before; may be nil
+	damage      error          // the log is cut before this, for nobody relies on the replica; nil: it is not
 }
 
 // opened is its result: an actor that nobody has met, or why there is none.
@@ -126,7 +127,7 @@ type revived struct {
 func openOne(p *place, logger *slog.Logger, o *opening) (l openLog, err error) {
 	options := storage.Options{
 		Dir: storage.DirName(o.tp), Config: *o.config, FS: p.fs, Files: p.files, Checkpoint: o.checkpoint, StartOffset: o.start,
-		Clean: o.clean, DeferSync: true, Journal: o.journal, Logger: logger, Lowered: o.lowered,
+		Clean: o.clean, Unsaved: o.incarnation > 1, DeferSync: true, Journal: o.journal, Logger: logger, Lowered: o.lowered,
 		Damaged: func(err error) { p.system.Send(p.host, &damaged{err, o.tp, o.incarnation}) },
 	}
 	if o.create {
@@ -159,6 +160,7 @@ func openOne(p *place, logger *slog.Logger, o *opening) (l openLog, err error) {
 func newReplicaActor(p *place, o *opening, l *openLog) *replicaActor {
 	handle := NewHandle(o.tp, o.lead.TopicName, actors.PID{}, &View{LeaderEpoch: protocol.NoLeaderEpoch})
 	handle.Dir = p.dir
+	handle.doubt.Store(o.doubt)
 	a := &replicaActor{
 		following: following{committed: o.hw, begunIn: protocol.NoLeaderEpoch},
 		keeper:    keeper{place: p, handle: handle, config: o.config, log: l.log, producers: l.producers, snapshotBytes: l.replayed, snapshotAt: l.snapshotAt, unnamed: !l.recovered.Named},

@@ -50,6 +50,7 @@ func (h *Host) terminated(ctx *actors.Context, m actors.Terminated) {
 		ctx.Send(puller, &follow{from: m.Who, leader: protocol.NoNode, at: protocol.PullPosition{Partition: tp}})
 	}
 	switch {
+	case h.closedToMove(ctx, p):
 	case p.state == leaves:
 		h.left(ctx, p, fmt.Errorf("its actor ended: %v", m.Cause))
 	case p.state == dropping:
@@ -172,8 +173,10 @@ func (h *Host) takeOffline(ctx *actors.Context, p *hosted, err error) {
 	p.state = offline
 	p.hw = p.committed() // the next actor may lead in the same epoch, and must not know less than the last one
 	v := &View{Err: fault.Code, Reason: fault.Reason, Config: p.config, LeaderEpoch: p.lead.LeaderEpoch}
+	doubt := p.doubt()
 	p.handle = NewHandle(p.tp, p.lead.TopicName, actors.PID{}, v)
 	p.handle.Dir = p.dir.name
+	p.handle.doubt.Store(doubt)
 	h.fresh = append(h.fresh, p.handle)
 	h.lost = append(h.lost, p.handle)
 	if h.config.OnOffline != nil {

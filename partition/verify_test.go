@@ -250,7 +250,7 @@ func TestHeldBatchesEndWithTheLeadership(t *testing.T) {
 		code protocol.Code
 	}{
 		{&lead{HostedPartition: newer, config: &config}, protocol.NotLeaderOrFollower},
-		{closeLog{}, protocol.NotLeaderOrFollower},
+		{closeLog{why: stopping}, protocol.NotLeaderOrFollower},
 		{dropLog{why: topicDeleted}, protocol.UnknownTopicOrPartition},
 		{failLog{err: errAny}, protocol.KafkaStorageError},
 		{actors.Stopping{}, protocol.NotLeaderOrFollower},

@@ -17,6 +17,7 @@ const (
 	NotLeaderOrFollower                Code = 6
 	RequestTimedOut                    Code = 7
 	BrokerNotAvailable                 Code = 8
+	ReplicaNotAvailable                Code = 9
 	MessageTooLarge                    Code = 10
 	OffsetMetadataTooLarge             Code = 12
 	NetworkException                   Code = 13
@@ -62,6 +63,7 @@ const (
 	SecurityDisabled                   Code = 54
 	OperationNotAttempted              Code = 55 // of a row that only failed because another one did
 	KafkaStorageError                  Code = 56
+	LogDirNotFound                     Code = 57
 	SaslAuthenticationFailed           Code = 58
 	UnknownProducerID                  Code = 59
 	DelegationTokenAuthDisabled        Code = 61

@@ -92,7 +92,7 @@ var brokerClusterKeys = []Key{
 		Doc: "Threads that copy from each other broker."},
 	{Name: "num.replica.alter.log.dirs.threads", Type: Int, Null: true,
 		Doc: "Threads that move partitions between log directories."},
-	{Name: "replica.alter.log.dirs.io.max.bytes.per.second", Type: Long, Default: maxLong, Valid: atLeast(0), Update: ClusterWide,
+	{Name: "replica.alter.log.dirs.io.max.bytes.per.second", Type: Long, Default: maxLong, Valid: atLeast(0), Update: ClusterWide, Enforced: true,
 		Doc: "Bytes a second of moves between log directories."},
 	{Name: "leader.replication.throttled.rate", Type: Long, Default: maxLong, Valid: atLeast(0), Update: ClusterWide, Enforced: true,
 		Doc: "Bytes a second that a broker sends of what leader.replication.throttled.replicas names; replicas in sync do not wait for it."},

@@ -122,6 +122,7 @@ type resolved struct {
 	// leaderRate and followerRate are how much replicas are sent, and copy, that topics name: leader.replication.throttled.rate and the other.
 	leaderRate, followerRate int64
 	moveRate                 int64 // replica.move.rate
+	futureRate               int64 // replica.alter.log.dirs.io.max.bytes.per.second
 }
 
 // Build opens and locks the directories and spawns the actors. It does not wait for them: Config.Ready says when they are ready, and
@@ -217,6 +218,7 @@ func (n *Node) spawn() (err error) {
 	if n.host, err = n.system.Spawn(partition.NewHost(hosts)); err != nil {
 		return err
 	}
+	n.server.Partitions = n.host
 	if n.reader, err = n.system.Spawn(partition.NewReader(n.table)); err != nil {
 		return err
 	}
@@ -264,6 +266,7 @@ func (n *Node) hostConfig() partition.HostConfig {
 		OpenFiles:      n.descriptors.openFiles, AdjustLog: n.config.AdjustLog, JournalSize: n.config.JournalSize, Coordinator: n.groups.ReachTransaction,
 		VerifyTransactions:      func() bool { return n.images.Broker().Bool("transaction.partition.verification.enable") },
 		InTouch:                 n.images.InTouch,
+		FutureRate:              func() int64 { return n.inForce().futureRate },
 		AddPartitionsBackoff:    n.settings.Duration("add.partitions.to.txn.retry.backoff.ms"),
 		AddPartitionsBackoffMax: n.settings.Duration("add.partitions.to.txn.retry.backoff.max.ms"),
 		OnFlush:                 n.metrics.Flushed, OnRecovered: n.recovered, OnCleaned: n.metrics.Cleaned, OnDamage: n.metrics.Damage, OnInSync: n.metrics.InSync, Cleaner: n.cleaner,
@@ -335,6 +338,7 @@ func (n *Node) System() *actors.System   { return n.system }
 func (n *Node) Table() *partition.Table  { return n.table }
 func (n *Node) Images() *cluster.Images  { return n.images }
 func (n *Node) Groups() *group.Directory { return n.groups }
+func (n *Node) Partitions() actors.PID   { return n.host }
 
 // HandOver begins a clean stop: other nodes take over what they can (cluster.Leave), while this one still serves. done is called on any thread, when clients
 // can be turned away; what follows is CloseLogs.
@@ -397,7 +401,8 @@ func (n *Node) inForce() *resolved {
 		Disabled: !b.Bool("log.cleaner.enable") || b.Int("log.cleaner.threads") == 0, Backoff: b.Duration("log.cleaner.backoff.ms"),
 		MapBytes: b.Int("log.cleaner.dedupe.buffer.size"), MapFactor: b.Float("log.cleaner.io.buffer.load.factor"),
 		BytesPerSecond: b.Float("log.cleaner.io.max.bytes.per.second"),
-	}, b.Duration("producer.id.expiration.ms"), b.Int("leader.replication.throttled.rate"), b.Int("follower.replication.throttled.rate"), b.Int("replica.move.rate")}
+	}, b.Duration("producer.id.expiration.ms"), b.Int("leader.replication.throttled.rate"), b.Int("follower.replication.throttled.rate"), b.Int("replica.move.rate"),
+		b.Int("replica.alter.log.dirs.io.max.bytes.per.second")}
 	n.current.Store(r)
 	return r
 }

@@ -16,7 +16,7 @@ import (
 // asking is what each command that speaks to a broker is to be asked, so that nothing is wrong but the broker.
 var asking = map[string]string{
 	"acl allow": "a read topic:t", "acl check": "a read topic:t", "acl deny": "a read topic:t", "acl list": "", "acl remove": "a read topic:t",
-	"bench consume": "t", "bench e2e": "", "bench produce": "", "cluster delete-strays": "--yes", "cluster info": "", "cluster logdirs": "", "cluster nodes": "", "cluster quorum": "", "cluster remove-node": "3 --yes",
+	"bench consume": "t", "bench e2e": "", "bench produce": "", "cluster delete-strays": "--yes", "cluster info": "", "cluster logdirs": "", "cluster move-logs": "t --broker 1 --to /x", "cluster nodes": "", "cluster quorum": "", "cluster remove-node": "3 --yes",
 	"config alter": "cluster --set log.retention.ms=1", "config describe": "broker/0",
 	"cluster decommission": "1", "cluster drain": "1", "cluster health": "", "cluster rebalance": "", "cluster upgrade": "", "topic elect": "t", "topic reassign": "t --replication 1",
 	"consume": "t", "doctor": "", "group alter": "g --set consumer.session.timeout.ms=45000", "group delete": "g --yes", "group describe": "g", "group export": "g", "group import": "-",

@@ -10,9 +10,31 @@ import (
 
 // insync is how a leader comes to other in-sync sets: it asks the controller, one set at a time.
 type insync struct {
-	asked  bool          // the controller was, and has not answered
-	askAt  time.Duration // it is asked then, not before: what it decided may be on its way; 0: whenever there is a reason
-	lookAt time.Duration // when lags are due to be looked at, on the monotonic clock; 0: nobody is behind
+	asked bool          // the controller was, and has not answered
+	askAt time.Duration // it is asked then, not before: what it decided may be on its way; 0: whenever there is a reason
+	// inherited says that Term.Joining is what a leader before this one asked for, in these very epochs: see Doubt.
+	inherited bool
+	lookAt    time.Duration // when lags are due to be looked at, on the monotonic clock; 0: nobody is behind
+}
+
+// Doubt is what a leader has asked for that the controller may still decide. It outlives the leader: when a log is opened again its node goes on to lead in the
+// same epoch, and
+//
+//	leader asks that 4 join; its log is opened again; the next one commits without 4; the controller decides the question; 4 is elected
+//
+// would lose what was committed. So the next one counts them as well, until its own question, which comes behind, is answered.
+type Doubt struct {
+	Epoch          protocol.LeaderEpoch
+	PartitionEpoch protocol.PartitionEpoch
+	Joining        []protocol.NodeID // never changed
+}
+
+// Inherit is a term that counts those of a doubt, unless the controller has decided anything since. d may be nil.
+func (d *Doubt) Inherit(t Term) Term {
+	if d != nil && d.Epoch == t.Epoch && d.PartitionEpoch == t.PartitionEpoch {
+		t.Joining = d.Joining
+	}
+	return t
 }
 
 // lag tells a replica that is behind for long from one that is always a little behind: it lags while it has not come to where the leader's log ended when

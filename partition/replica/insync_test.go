@@ -236,3 +236,20 @@ func TestALogIsCertainWhenAllInSyncHaveCutTheirs(t *testing.T) {
 		t.Error("one waits at a leader that was replaced")
 	}
 }
+
+// Seed 307 of log-dirs.
+func TestTheNextLeaderOfAnEpochCountsWhomTheLastOneAskedFor(t *testing.T) {
+	term := Term{Self: 1, Epoch: 5, PartitionEpoch: 7, ISR: []protocol.NodeID{1}, Replicas: []protocol.NodeID{1, 4}, MinISR: 1}
+	for decided, hw := range map[protocol.PartitionEpoch]int64{7: 3, 6: 9} {
+		m, next := NewMachine(Partition{}, 0, producer.NewState(producer.Config{})), (&Doubt{5, decided, []protocol.NodeID{4}}).Inherit(term)
+		for _, t := range []Term{next, term} { // a change of settings is no decision about the set
+			m.Lead(t, &protocol.LogConfig{}, Log{End: 9, Flushed: 9, HighWatermark: 3}, new(Out))
+		}
+		if m.HighWatermark() != hw {
+			t.Errorf("asked in partition epoch %d: high watermark %d, want %d", decided, m.HighWatermark(), hw)
+		}
+		if change, asks := m.Ask(Now{}, time.Second); asks != (decided == 7) {
+			t.Errorf("asked in partition epoch %d: asks for %+v", decided, change)
+		}
+	}
+}

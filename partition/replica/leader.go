@@ -125,8 +125,8 @@ func (l *Leader) Reconfigure(t Term) {
 	invariant.Check(t.Epoch == l.term.Epoch && t.Self == l.term.Self, "reconfiguring epoch %d of node %d as epoch %d of node %d",
 		l.term.Epoch, l.term.Self, t.Epoch, t.Self)
 	if t.PartitionEpoch > l.term.PartitionEpoch {
-		l.asked, l.askAt = false, 0
-	} else if l.asked || l.askAt > 0 {
+		l.asked, l.askAt, l.inherited = false, 0, false
+	} else if l.asked || l.askAt > 0 || l.inherited {
 		t.Joining = l.term.Joining // what was asked for may still be decided
 	}
 	if l.setTerm(t); !mutation.Is(mutation.WatermarkAfterShrink) {

@@ -86,7 +86,7 @@ func (m *Machine) Lead(t Term, config *protocol.LogConfig, log Log, out *Out) {
 		m.leader.Resign(protocol.NotLeaderOrFollower, out.acknowledge)
 	}
 	m.role, m.fault, m.leader = Leading, protocol.Fault{}, NewLeader(t, log)
-	m.leader.deleted = m.start
+	m.leader.deleted, m.leader.inherited = m.start, len(t.Joining) > 0
 }
 
 // Step decides about one message that is for the partition. Every command is answered, now or later.
@@ -148,6 +148,12 @@ func (m *Machine) Ask(now Now, lagMax time.Duration) (change protocol.InSyncChan
 	}
 	isr, ok := m.leader.Ask(now.Mono, lagMax)
 	return protocol.InSyncChange{Partition: m.partition.TopicPartition, LeaderEpoch: m.leader.term.Epoch, PartitionEpoch: m.leader.term.PartitionEpoch, ISR: isr}, ok
+}
+
+// Doubt is that of a leader that has just asked.
+func (m *Machine) Doubt() *Doubt {
+	t := &m.leader.term
+	return &Doubt{t.Epoch, t.PartitionEpoch, t.Joining}
 }
 
 // Answered takes the answer to the question that was asked in these epochs. Who asked another one since, as the controller had decided something

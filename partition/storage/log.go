@@ -29,6 +29,8 @@ type Options struct {
 
 	// Checkpoint is the last durable position known of this log; nil if none is known, and then everything is scanned.
 	Checkpoint *format.Position
+	// Unsaved says that Checkpoint comes from memory: a start may find an older one.
+	Unsaved bool
 	// StartOffset is the checkpointed log start; 0 if none is known.
 	StartOffset int64
 	// Clean says that the marker of a clean shutdown was there: Checkpoint is then the end of the log and nothing is scanned.

@@ -27,6 +27,9 @@ const (
 	partitionMetadataName = "partition.metadata"
 )
 
+// segmentSuffixes are the files of a segment.
+var segmentSuffixes = []string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix}
+
 const offsetDigits = 20
 
 // offsetName is a file name as Kafka builds it: the offset in 20 digits and a suffix.
@@ -60,6 +63,10 @@ func ParseDirName(name string) (tp protocol.TopicPartition, ok bool) {
 	return protocol.ParseTopicPartition(name)
 }
 
-// IsDeletedDir reports whether name is the directory of a log whose deletion did not finish. Whoever starts the log directory
+// IsDeletedDir reports whether name is the directory of a log whose deletion did not finish, or of a Future that was not complete. Whoever starts the log directory
 // removes it.
-func IsDeletedDir(name string) bool { return strings.HasSuffix(name, deletedDirSuffix) }
+func IsDeletedDir(name string) bool {
+	copied, future := strings.CutSuffix(name, futureDirSuffix)
+	_, ours := ParseDirName(copied)
+	return future && ours || strings.HasSuffix(name, deletedDirSuffix)
+}

@@ -234,7 +234,7 @@ func (r *recovery) finishSwaps() error {
 			kept = append(kept, s)
 			continue
 		}
-		for _, suffix := range []string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {
+		for _, suffix := range segmentSuffixes {
 			if err := r.discard(offsetName(s.base, suffix)); err != nil {
 				return err
 			}
@@ -346,6 +346,9 @@ func (r *recovery) findPosition() (done bool, err error) {
 		return false, nil
 	}
 	if r.position != nil && r.position.Lowered >= lowered.Lowered {
+		if r.o.Unsaved { // it still voids the checkpoint on the disk
+			return false, nil
+		}
 		r.removed = true
 		return false, r.remove(loweredName)
 	}

@@ -128,7 +128,7 @@ func (sh *shared) install(r *Replacement) error {
 // removeReplaced removes the files of the old segments, durably, but for the .log whose name the new one takes.
 func (sh *shared) removeReplaced(r *Replacement) error {
 	for _, s := range r.old {
-		for _, suffix := range []string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {
+		for _, suffix := range segmentSuffixes {
 			if s.base == r.s.base && suffix == logSuffix {
 				continue
 			}

@@ -218,7 +218,7 @@ func (w *Rewrite) Discard() {
 }
 
 func discardCleaned(files env.FS, s *segment) {
-	for _, suffix := range []string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {
+	for _, suffix := range segmentSuffixes {
 		_ = files.Remove(s.path(suffix) + cleanedSuffix)
 	}
 }

@@ -26,11 +26,13 @@ func (r *run) audit(t *workload.Topic, op *check.Op) {
 	}
 	disk := r.nodes[op.Node-1].host.Disk
 	for _, dir := range strings.Split(r.plan.LogDirs, ",") {
-		dir = path.Join(strings.Trim(dir, "/"), storage.DirName(op.Key))
-		if segment := segmentOf(disk.DurableNames(dir), op.Offset); segment != "" {
-			content, ok := disk.Durable(path.Join(dir, segment))
-			if ok && holds(content, op.Offset, len(op.Values)) {
-				return
+		for _, name := range []string{storage.DirName(op.Key), storage.WholeDirName(op.Key)} {
+			log := path.Join(strings.Trim(dir, "/"), name)
+			if segment := segmentOf(disk.DurableNames(log), op.Offset); segment != "" {
+				content, ok := disk.Durable(path.Join(log, segment))
+				if ok && holds(content, op.Offset, len(op.Values)) {
+					return
+				}
 			}
 		}
 	}
@@ -46,7 +48,7 @@ func (r *run) letGo(op *check.Op) bool {
 	return op.Replaced || op.Life <= r.nodes[op.Node-1].livesBefore || r.left(op.Key, op.Node)
 }
 
-// left reports whether any node knows that the partition has no replica on one any more.
+// left reports whether any node knows that the partition has no replica on one any more, or is getting a new one there.
 func (r *run) left(key protocol.TopicPartition, id protocol.NodeID) bool {
 	return r.any(func(n *node) bool {
 		if n.life == nil || n.life.broker == nil {
@@ -57,7 +59,7 @@ func (r *run) left(key protocol.TopicPartition, id protocol.NodeID) bool {
 			return false
 		}
 		p, ok := t.Partition(key.Partition)
-		return ok && !slices.Contains(p.Replicas, id)
+		return ok && (!slices.Contains(p.Replicas, id) || slices.Contains(p.Adding(), id) && !slices.Contains(p.ISR, id))
 	})
 }
 

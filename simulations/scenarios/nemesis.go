@@ -37,6 +37,7 @@ func (r *run) unleash() *nemesis {
 	m.strike("full", p.FullDisks, (*node).fillDisk)
 	m.strike("descriptors", p.Descriptors, (*node).descriptors)
 	m.strike("split", p.Splits, (*node).split)
+	m.strike("log-dirs", p.LogMoves, (*node).moveLog)
 	m.every("wires", p.Wires, m.rewire)
 	m.every("strikes", p.Strikes, m.strikeProgram)
 	m.every("blackout", p.Blackouts, func(*sim.Stream) {

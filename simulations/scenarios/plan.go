@@ -56,6 +56,8 @@ type Plan struct {
 	IndexBytes   int32
 	// LogDirs is log.dirs.
 	LogDirs string
+	// LogMoves is the mean time between requests that replicas of a node be in others of them.
+	LogMoves time.Duration
 	// Coordinators is set where there are clients of groups; the settings of the node then suit the span of a run.
 	Coordinators bool
 	// Leisurely has nodes write checkpoints and look for old segments more rarely, so that more is in the page cache alone.
@@ -281,6 +283,7 @@ func (p Plan) String() string {
 		{"kills", p.Kills}, {"power losses", p.PowerLosses}, {"clean stops", p.CleanStops}, {"crash points", p.CrashPoints}, {"pauses", p.Pauses},
 		{"clock jumps", p.ClockJumps}, {"write errors", p.WriteErrors}, {"sync errors", p.SyncErrors}, {"read errors", p.ReadErrors},
 		{"full disks", p.FullDisks}, {"shortages of descriptors", p.Descriptors}, {"splits", p.Splits}, {"wires", p.Wires}, {"blackouts", p.Blackouts}, {"strikes", p.Strikes},
+		{"moves of logs", p.LogMoves},
 	} {
 		if c.mean > 0 {
 			on = append(on, fmt.Sprintf("%s/%v", c.name, c.mean.Round(time.Millisecond)))

@@ -40,6 +40,17 @@ func TestShares(t *testing.T) {
 	each(t, "shares", 5)
 }
 
+func TestLogDirs(t *testing.T) {
+	each(t, "log-dirs", 10)
+	moved := 0
+	for seed := range uint64(3) {
+		moved += LogDirs(seed, nil).Seen["log: a replica has moved to another log directory"]
+	}
+	if moved < 10 {
+		t.Errorf("only %d replicas moved", moved)
+	}
+}
+
 func TestDirectedScenarios(t *testing.T) {
 	for _, d := range directed {
 		t.Run(d.name, func(t *testing.T) { each(t, d.name, 2) })

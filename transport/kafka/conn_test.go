@@ -245,13 +245,13 @@ func TestRefusedRequestIsLoggedAndTheConnectionClosed(t *testing.T) {
 	w := newLiveWorld(t, slog.New(slog.NewTextHandler(&log, nil)))
 	l := listen(t, w, ListenerConfig{})
 	nc := dial(t, l)
-	frame := frameOf(34, 2, 0, 0)
+	frame := frameOf(80, 0, 0, 0)
 	if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...)); err != nil {
 		t.Fatal(err)
 	}
 	gone(t, nc)
 	shut(l)
-	for _, want := range []string{"AlterReplicaLogDirs version 2", `bad`, "replicas do not move"} {
+	for _, want := range []string{"AddRaftVoter version 0", `bad`, "chooses its voters"} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log does not say %q: %s", want, log.String())
 		}

@@ -168,7 +168,7 @@ func TestHostileFramesEndTheConnection(t *testing.T) {
 		"negative key":                 frameOf(-1, 0),
 		"a key of other brokers":       frameOf(52, 0),
 		"a removed key":                frameOf(4, 0),
-		"AlterReplicaLogDirs":          frameOf(34, 2, 0, 2, 'g'),
+		"AddRaftVoter":                 frameOf(80, 0, 0, 2, 'g'),
 		"version above":                frameOf(3, 14, 0),
 		"version below":                frameOf(1, 3, 0),
 		"negative version":             frameOf(3, -1),
@@ -204,8 +204,8 @@ func TestHostileFramesEndTheConnection(t *testing.T) {
 
 func TestRefusedRequestNamesClientKeyAndVersion(t *testing.T) {
 	w := newWorld(t)
-	err := w.connect().frame(frameOf(34, 2, 0, 0))
-	for _, want := range []string{`"bad"`, "AlterReplicaLogDirs", "version 2", "replicas do not move"} {
+	err := w.connect().frame(frameOf(80, 0, 0, 0))
+	for _, want := range []string{`"bad"`, "AddRaftVoter", "version 0", "chooses its voters"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v does not say %s", err, want)
 		}
@@ -248,11 +248,11 @@ func TestApiVersionsGolden(t *testing.T) {
 		"000a00000006" + "000b00000009" + "000c00000004" + "000d00000005" + "000e00000005" + "000f00000006" +
 		"001000000005" + "001100000001" + "001200000005" + "001300020007" + "001400010006" + "001500000002" + "001600000005" +
 		"001700020004" + "001800000005" + "001900000004" + "001a00000005" + "001b00010002" + "001c00000006" +
-		"001d00010003" + "001e00010003" + "001f00010003" + "002000010004" + "002100000002" + "002300010005" + "002400000002" + "002500000003" + "002600010003" + "002700010002" + "002800010002" + "002900010003" + "002a00000003" + "002b00000002" + "002c00000001" + "002d00000001" + "002e00000000" +
+		"001d00010003" + "001e00010003" + "001f00010003" + "002000010004" + "002100000002" + "002200010002" + "002300010005" + "002400000002" + "002500000003" + "002600010003" + "002700010002" + "002800010002" + "002900010003" + "002a00000003" + "002b00000002" + "002c00000001" + "002d00000001" + "002e00000000" +
 		"002f00000000" + "003000000001" + "003100000001" + "003200000000" + "003300000000" + "003700000002" + "003900000002" + "003c00000002" + "003d00000000" + "004000000000" + "004100000000" + "004200000002" + "004400000001" +
 		"004500000001" + "004a00000001" + "004b00000000" +
 		"004c00010001" + "004d00010001" + "004e00010002" + "004f00010002" + "005800000001" + "005900000001" + "005a00000001" + "005b00000000" + "005c00000000"
-	want = "0000019c" + "00000001" + "0000" + "00000043" + rows
+	want = "000001a2" + "00000001" + "0000" + "00000044" + rows
 	if got := hex.EncodeToString(c.stream); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -267,7 +267,7 @@ func TestApiVersionsChecksTheSoftware(t *testing.T) {
 		if resp.ErrorCode != want {
 			t.Errorf("%q: error %d, want %d", name, resp.ErrorCode, want)
 		}
-		if want == 0 && (len(resp.ApiKeys) != 67 || len(resp.SupportedFeatures)+len(resp.FinalizedFeatures) > 0) {
+		if want == 0 && (len(resp.ApiKeys) != 68 || len(resp.SupportedFeatures)+len(resp.FinalizedFeatures) > 0) {
 			t.Errorf("%+v", resp)
 		}
 	}
@@ -299,7 +299,7 @@ func FuzzSession(f *testing.F) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	format := kmsg.NewRequestFormatter()
 	server := api.NewServer(api.Config{})
-	for key := int16(0); key < 80; key++ {
+	for key := int16(0); key < 100; key++ {
 		if r := server.Row(key); r != nil {
 			req := kmsg.RequestForKey(key)
 			req.SetVersion(r.Min + int16(rng.IntN(int(r.Max-r.Min+1))))

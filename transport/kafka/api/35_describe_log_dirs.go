@@ -12,6 +12,7 @@ import (
 //
 // Behaviour:
 //   - No topics means all. A partition that is not here is left out, as in Kafka.
+//   - A replica that moves to another directory is there, too, as a future one; its lag counts from the first segment that it lacks anything of.
 //   - Strays, which are directories whose topic the metadata does not know, are no partitions and stand under no topic, as in Kafka, which
 //     does not tell of them at all. Here a request with an empty list of topics, which asks for directories alone, is told of them in a
 //     tagged field (from v2) that Kafka's clients skip: see Strays.
@@ -19,7 +20,7 @@ import (
 // Version history:
 //   - v2: flexible; v3: an error of the whole request; v4: total and usable bytes (KIP-827); v5: cordoned directories (KIP-1066)
 //
-// Skipped: moving replicas between directories (no future replicas, no lag), cordoning one of several.
+// Skipped: the lag of replicas that do not move, cordoning one directory of several.
 //
 // Source: ReplicaManager.describeLogDirs.
 
@@ -77,7 +78,13 @@ func (c *Call) logsIn(dir int, wanted map[protocol.TopicPartition]bool) (out []k
 	var last protocol.TopicID
 	c.Conn.Table.Each(func(h *partition.Handle) bool {
 		view := h.View()
-		if wanted != nil && !wanted[h.Partition] || view.Log == nil || c.Conn.dirOf(h) != dir {
+		if wanted != nil && !wanted[h.Partition] || view.Log == nil {
+			return true
+		}
+		row := kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: h.Partition.Partition, Size: view.Size()}
+		if f := h.Future(); f != nil && f.Dir == c.Conn.LogDirs[dir].Path {
+			row.Size, row.OffsetLag, row.IsFuture = f.Size, f.Lag, true
+		} else if c.Conn.dirOf(h) != dir {
 			return true
 		}
 		if len(out) == 0 || last != h.Partition.Topic {
@@ -85,7 +92,7 @@ func (c *Call) logsIn(dir int, wanted map[protocol.TopicPartition]bool) (out []k
 			out = append(out, kmsg.DescribeLogDirsResponseDirTopic{Topic: h.TopicName})
 		}
 		t := &out[len(out)-1]
-		t.Partitions = append(t.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: h.Partition.Partition, Size: view.Size()})
+		t.Partitions = append(t.Partitions, row)
 		return true
 	})
 	return out

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	keyMax         = 93  // no key we know of is above
+	keyMax         = 95  // every key that we know of is below
 	codesMax       = 140 // error codes -1..138
 	latencyBuckets = 28  // bucket i counts requests that took less than 2^i microseconds; the last one all that took longer
 )

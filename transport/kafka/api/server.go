@@ -53,6 +53,8 @@ type Config struct {
 	Usage Usage
 	// Incidents remember what went wrong for clients; nil: nobody does.
 	Incidents Incidents
+	// Partitions is the host of this node's.
+	Partitions actors.PID
 	// ProducerIDs is the allocator made by cluster.NewProducerIDs.
 	ProducerIDs actors.PID
 	// Coordinators finds those of groups and transactions; without it every group and transaction is COORDINATOR_NOT_AVAILABLE.

@@ -3,10 +3,11 @@ package api
 // skipped says of every request that Apache Kafka 4.4.0 knows and we do not serve why that is so. Keys 4-7 have no valid version
 // since 4.0. A key is either here or in the table: TestEveryKeyIsServedOrSkipped.
 var skipped = map[int16]string{
-	34: "replicas do not move between the log directories of a broker yet", // AlterReplicaLogDirs
-
 	80: ownVoters, // AddRaftVoter
 	81: ownVoters, // RemoveRaftVoter
+	94: ownVoters, // UnregisterController
+
+	93: "brokers keep no descriptions of topologies, like an Apache Kafka without a plugin for them, and ask no client for one", // StreamsGroupTopologyDescriptionUpdate
 
 	52: kraftInternal, // Vote
 	53: kraftInternal, // BeginQuorumEpoch

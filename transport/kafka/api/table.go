@@ -188,6 +188,8 @@ func streamsRows() []Row {
 // toolRows are what tools ask first, mostly about what is not there yet.
 func toolRows() []Row {
 	return []Row{
+		{Key: 34, Name: "AlterReplicaLogDirs", Min: 1, Max: 2, handle: handleAlterReplicaLogDirs, layout: mustLayout(
+			`dirs []{ path str; topics []{ name str; partitions []i32 } }`)},
 		{Key: 43, Name: "ElectLeaders", Min: 0, Max: 2, Large: true, handle: handleElectLeaders, layout: mustLayout(
 			`type i8 1+; topics []{ name str; partitions []i32 }; timeout i32`)},
 		{Key: keyReassign, Name: "AlterPartitionReassignments", Min: 0, Max: 1, Large: true, handle: handleAlterPartitionReassignments, layout: mustLayout(
