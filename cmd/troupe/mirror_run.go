@@ -92,6 +92,6 @@ func configureMirror(ctx context.Context, w *worker.Worker, f mirror.Flow, resum
 
 // stopped reports whether somebody has stopped what copies.
 func stopped(w *worker.Worker, f mirror.Flow) bool {
-	s, err := w.Status(f.Connectors[0]["name"])
-	return err == nil && s.Connector.State == worker.StateStopped
+	wanted, err := w.Wanted(f.Connectors[0]["name"])
+	return err == nil && wanted == worker.StateStopped
 }

@@ -89,6 +89,12 @@ func (w *Worker) Status(name string) (Status, error) {
 	}), nil
 }
 
+// Wanted is the state that a connector shall be in; Status tells the one that it was last seen in.
+func (w *Worker) Wanted(name string) (State, error) {
+	e, err := w.known(name)
+	return e.target, err
+}
+
 // Tasks implements Herder.
 func (w *Worker) Tasks(name string) ([]TaskInfo, error) {
 	e, err := w.known(name)
