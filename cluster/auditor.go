@@ -66,8 +66,14 @@ func NewAuditor(trail *audit.Trail) actors.Spec {
 	return actors.Spec{Name: "auditor", New: func() actors.Actor { return newAuditor(trail) }}
 }
 
+// FollowTrail has the auditor tell somebody TrailGrew, now and after every write.
+type FollowTrail struct{ By actors.PID }
+
+// CorrelationID lets it pass a full mailbox; it is sent once.
+func (FollowTrail) CorrelationID() uint64 { return 0 }
+
 func newAuditor(trail *audit.Trail) *auditor {
-	return &auditor{trail: trail, refusals: map[string]tally{}}
+	return &auditor{trail: trail, durable: trail.Head().Number, refusals: map[string]tally{}}
 }
 
 // AuditSink has the auditor take entries.
@@ -89,6 +95,8 @@ type auditor struct {
 	refusals map[string]tally // by client, in this refusalsEvery
 	spelled  int64            // of all of them
 	closing  *CloseAudit
+	durable  uint64     // the last entry that is
+	follower actors.PID // zero: nobody follows
 }
 
 // Receive implements actors.Actor.
@@ -96,6 +104,9 @@ func (a *auditor) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case *noted:
 		a.note(ctx, m.Entry)
+	case FollowTrail:
+		a.follower = m.By
+		ctx.Send(a.follower, TrailGrew{a.durable})
 	case missed:
 		a.lost++
 	case refusalsOver:
@@ -197,7 +208,10 @@ func (a *auditor) written(ctx *actors.Context, err error) {
 		if a.failing {
 			ctx.Logger().Info("the audit trail is written again")
 		}
-		a.writing, a.busy, a.failing = nil, false, false
+		a.writing, a.busy, a.failing, a.durable = nil, false, false, a.trail.Head().Number
+		if !a.follower.IsZero() {
+			ctx.Send(a.follower, TrailGrew{a.durable})
+		}
 		return
 	}
 	if !a.failing {

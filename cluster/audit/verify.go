@@ -60,10 +60,22 @@ func Verify(fsys env.FS, noted Head) (r Report, err error) {
 	if r.First > max(r.kept, 1) {
 		return r, &Tampered{files[0].name, 1, fmt.Sprintf("entry %d is the first one, and the trail dropped only what was before %d", r.First, max(r.kept, 1))}
 	}
+	return r, r.witness(noted)
+}
+
+// witness is ErrCut if a noted entry should have come and has not.
+func (r *Report) witness(noted Head) error {
 	if noted.Number >= r.First && noted.Number > 0 && !r.Witnessed {
-		return r, ErrCut
+		return ErrCut
 	}
-	return r, nil
+	return nil
+}
+
+const wrongHash = "its hash is not that of its content and the entry before it"
+
+// continues reports whether an entry hangs on the one before, as far as that is known.
+func (r *Report) continues(l line) bool {
+	return r.First == 0 && l.head.Number != 1 || r.Head.next(l.content) == l.head
 }
 
 // file goes on with the next one.
@@ -94,8 +106,8 @@ func (r *Report) file(fsys env.FS, p part, noted Head) error {
 		if want := r.Last + 1; r.Last > 0 && l.head.Number != want || n == 1 && l.head.Number != first {
 			return bad("entry %d stands where %d belongs", l.head.Number, max(want, first))
 		}
-		if (r.First > 0 || l.head.Number == 1) && r.Head.next(l.content) != l.head {
-			return bad("its hash is not that of its content and the entry before it")
+		if !r.continues(l) {
+			return bad(wrongHash)
 		}
 		r.take(l, noted)
 	}

@@ -45,3 +45,12 @@ func (b *Broker) peer() error {
 	}
 	return nil
 }
+
+// ProtectPeers refuses, as protected.mode wants it, a node to which anybody on the network could say to be another one. Unlike a client that is turned away he would
+// need no login and no right.
+func (b *Broker) ProtectPeers() error {
+	if b.Peer.Listener == "" || b.Peer.Secret != "" || !elsewhere(b.Peer.Listener) || !b.Bool("protected.mode") {
+		return nil
+	}
+	return unhonoured("protected.mode", "Whoever reaches peer.listeners may say to be a node, and do everything: add peer.secret=SECRET, the same on all nodes, or, in a network that you trust, --open")
+}

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"math"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,6 +109,10 @@ var (
 	principal = Valid{Rule: "type:name", ok: func(v value) bool {
 		names, err := parsePrincipals(v.text)
 		return err == nil && len(names) == 1
+	}}
+	webAddress = Valid{Rule: "a URL that begins with http:// or https://", ok: func(v value) bool {
+		u, err := url.Parse(v.text)
+		return v.text == "" || err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 	}}
 	cordon    = Valid{Rule: "*, or nothing", ok: func(v value) bool { return len(v.list) == 0 || len(v.list) == 1 && v.list[0] == "*" }}
 	throttled = Valid{Rule: "* or a list of partition:broker", ok: func(v value) bool {

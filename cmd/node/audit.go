@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,8 +9,11 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/audit"
+	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/controller"
 )
 
 // ErrAudit is why a node does not start that could not say what happens there.
@@ -20,12 +24,20 @@ type auditing struct {
 	fs      env.FS
 	trail   *audit.Trail // the auditor's, while there is one
 	auditor actors.PID
-	sink    audit.Sink // nil: there is no trail
+	sink    audit.Sink    // nil: there is no trail
+	cursor  *audit.Cursor // nil: there is no audit.topic
 }
 
 // startAudit goes on with the trail in audit.dir, if there is to be one. A node that cannot keep its trail does not start.
 func (n *Node) startAudit() error {
-	dir := n.settings.String("audit.dir")
+	dir, topic := n.settings.String("audit.dir"), n.settings.String("audit.topic")
+	switch fault := controller.CheckTopicName(topic); {
+	case topic == "":
+	case dir == "":
+		return &config.Invalid{Key: "audit.topic", Value: topic, Reason: "It gets a copy of the trail in audit.dir, which is not set"}
+	case fault.Failed() || protocol.IsInternal(topic):
+		return &config.Invalid{Key: "audit.topic", Value: topic, Reason: cmp.Or(fault.Reason, "Only coordinators write there")}
+	}
 	if dir == "" {
 		return nil
 	}
@@ -38,12 +50,26 @@ func (n *Node) startAudit() error {
 	if err != nil {
 		return fmt.Errorf("%w in %s: %w", ErrAudit, dir, err)
 	}
+	if topic != "" {
+		a.cursor = audit.OpenCursor(a.fs, a.trail.Head().Number)
+	}
 	if a.auditor, err = n.system.Spawn(cluster.NewAuditor(a.trail)); err != nil {
 		return err
 	}
 	a.sink = cluster.AuditSink(n.system, a.auditor)
 	n.tellAudit(audit.EventStart, slog.String("version", n.config.Version), slog.Int64("torn", torn))
 	return nil
+}
+
+// copyAudit begins to copy the trail to audit.topic, once clients could write to one.
+func (n *Node) copyAudit() {
+	if n.audit.cursor == nil {
+		return
+	}
+	c := cluster.AuditCopy{Node: n.id.node, Topic: n.settings.String("audit.topic"), Cursor: n.audit.cursor, Routes: n.Client(), Controller: n.controller}
+	if copier, err := n.system.Spawn(cluster.NewAuditCopier(c)); err == nil { // else the node is stopping
+		n.system.Send(n.audit.auditor, cluster.FollowTrail{By: copier})
+	}
 }
 
 func (n *Node) tellAudit(event string, attrs ...slog.Attr) {

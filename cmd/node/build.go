@@ -25,6 +25,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/oauth"
+	"github.com/troupe-broker/troupe/transport/otlp"
 	"github.com/troupe-broker/troupe/transport/peer"
 )
 
@@ -91,6 +92,8 @@ type Node struct {
 	incidents   kafka.Incidents
 	told        *kafka.Telemetry
 	audit       auditing
+	flight      flight
+	traces      *otlp.Exporter         // nil: there is no tracing.endpoint
 	passwords   sync.Mutex             // one is salted at a time
 	signers     map[string]*oauth.Keys // of tokens, by where they are found
 	server      *api.Server
@@ -140,7 +143,8 @@ func Build(e env.Env, c Config) (*Node, error) {
 		Cluster: n.id.cluster, Node: n.id.node, Directory: n.metadata.meta.DirectoryID, Incarnation: newIncarnation(e.Rand), Reached: n.settings.Peer.Reached,
 	}
 	n.system = actors.NewSystem(actors.Config{
-		Address: n.self.Address(), Env: e, Dispatcher: c.Dispatcher, Logger: n.log, OnFailure: c.OnFailure, OnDeadLetter: c.OnDeadLetter, Trace: c.OnDeliver,
+		Address: n.self.Address(), Env: e, Dispatcher: c.Dispatcher, Logger: n.log, OnFailure: n.actorFailed, OnDeadLetter: c.OnDeadLetter, Trace: c.OnDeliver,
+		Recorded: int(n.settings.Int("flight.recorder.deliveries")),
 	})
 	if err := n.spawn(); err != nil {
 		n.system.StopAll()
@@ -308,6 +312,7 @@ func (n *Node) recovered(tp protocol.TopicPartition, r storage.Recovered) {
 func (n *Node) becameReady() {
 	n.ready.Store(true)
 	n.env.Offload.Run(n.noteBoot)
+	n.copyAudit()
 	img := n.images.Load()
 	for _, w := range config.Unhonoured(slices.Concat(img.DefaultBrokerConfig(), img.BrokerConfig(n.settings.NodeID))) {
 		n.log.Warn(w.Text, slog.String("key", w.Key))
@@ -322,6 +327,7 @@ func (n *Node) fail(err error) {
 	if !n.failed.CompareAndSwap(nil, &err) {
 		return
 	}
+	n.saveFlight("the node cannot go on: " + err.Error())
 	n.broken <- err
 	if n.config.Failed != nil {
 		n.config.Failed(err)
@@ -362,7 +368,10 @@ func (n *Node) CloseLogs(timeout time.Duration, done func(error)) {
 }
 
 // Release gives up the directories. The actors have ended.
-func (n *Node) Release() error { return closeDirectories(n.dirs) }
+func (n *Node) Release() error {
+	n.flight.land()
+	return closeDirectories(n.dirs)
+}
 
 // advertised are the addresses that clients are told, by listener.
 func advertised(b *config.Broker) map[string]api.Address {
@@ -397,6 +406,7 @@ func (n *Node) inForce() *resolved {
 	r := &resolved{b, api.Settings{
 		AutoCreateTopicsEnable: b.AutoCreateTopics, FetchMaxBytes: int32(b.FetchMaxBytes), RackAware: b.String("replica.selector.class") == config.RackAwareSelector, Rights: b.Rights,
 		MaxRequestPartitionSizeLimit: int32(b.Int("max.request.partition.size.limit")), Advertised: advertised(b),
+		Tracing: api.Tracing{Clients: b.List("tracing.client.ids"), Ratio: b.Float("tracing.sample.ratio")},
 	}, partition.CleanerConfig{
 		Disabled: !b.Bool("log.cleaner.enable") || b.Int("log.cleaner.threads") == 0, Backoff: b.Duration("log.cleaner.backoff.ms"),
 		MapBytes: b.Int("log.cleaner.dedupe.buffer.size"), MapFactor: b.Float("log.cleaner.io.buffer.load.factor"),

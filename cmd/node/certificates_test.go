@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -81,17 +82,62 @@ func TestClientsComeByTLS(t *testing.T) {
 	}
 
 	next := ca.Sign(t, "broker")
+	busy := keepWriting(t, kgo.SeedBrokers(secure), kgo.DialTLSConfig(showing(ca.Sign(t, "Alice"))))
 	ssltest.Replace(t, store, next.Chain()+next.Private(t))
+	for !shows(t, login, trusting, next) { // by the change of the file alone
+		if ctx.Err() != nil {
+			t.Fatal("the old certificate is shown")
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
 	if renewed, err := n.RenewCertificates(); len(renewed) != 2 || err != nil {
 		t.Errorf("%v, %v", renewed, err)
 	}
-	nc, err := tls.Dial("tcp", login, trusting)
+	busy()
+}
+
+// shows reports whether a listener has a certificate.
+func shows(t *testing.T, address string, trusting *tls.Config, c *ssltest.Certificate) bool {
+	nc, err := tls.Dial("tcp", address, trusting)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer nc.Close()
-	if shown := nc.ConnectionState().PeerCertificates[0]; !shown.Equal(next.Leaf) {
-		t.Error("the old certificate is shown")
+	return nc.ConnectionState().PeerCertificates[0].Equal(c.Leaf)
+}
+
+// broken counts what could not be read from a connection.
+type broken struct{ atomic.Int64 }
+
+func (b *broken) OnBrokerE2E(_ kgo.BrokerMetadata, _ int16, e kgo.BrokerE2E) {
+	if e.Err() != nil {
+		b.Add(1)
+	}
+}
+
+// keepWriting has a client write without a pause until end is called. None of its requests may meet a connection that has ended.
+func keepWriting(t *testing.T, options ...kgo.Opt) (end func()) {
+	var failures broken
+	var over atomic.Bool
+	var writer sync.WaitGroup
+	c := kafkaClient(t, append(options, kgo.DefaultProduceTopic("orders"), kgo.WithHooks(&failures), kgo.ProducerLinger(0))...)
+	write := func() {
+		if err := c.ProduceSync(t.Context(), kgo.StringRecord("x")).FirstErr(); err != nil && !over.Swap(true) {
+			t.Error(err)
+		}
+	}
+	write()
+	writer.Go(func() {
+		for !over.Load() {
+			write()
+		}
+	})
+	return func() {
+		over.Store(true)
+		writer.Wait()
+		if write(); failures.Load() > 0 {
+			t.Errorf("%d requests met a connection that had ended", failures.Load())
+		}
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/httpd"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
+	"github.com/troupe-broker/troupe/transport/otlp"
 )
 
 const (
@@ -32,7 +33,7 @@ const (
 )
 
 // Start runs a node: it builds it, serves health and metrics, waits until clients can be served, and then listens for them. It returns
-// when they can connect. Errors: *ListenError, *ssl.Invalid, ErrLocked, ErrForeign, those of the file system and of recovery. On an error everything
+// when they can connect. Errors: *ListenError, *config.Invalid, *ssl.Invalid, ErrLocked, ErrForeign, those of the file system and of recovery. On an error everything
 // is stopped again.
 func Start(ctx context.Context, e env.Env, c Config) (_ *Node, err error) {
 	ready := make(chan struct{})
@@ -44,6 +45,9 @@ func Start(ctx context.Context, e env.Env, c Config) (_ *Node, err error) {
 		}
 	}
 	c.Descriptors = cmp.Or(c.Descriptors, descriptorLimit())
+	if err := c.Settings.ProtectPeers(); err != nil {
+		return nil, err
+	}
 	certificates, err := openCertificates(c.Settings)
 	if err != nil {
 		return nil, err
@@ -128,6 +132,10 @@ func (n *Node) serve(ctx context.Context, ready <-chan struct{}) error {
 	}
 	if err := n.awaitReady(ctx, ready); err != nil {
 		return err
+	}
+	if to := n.settings.String("tracing.endpoint"); to != "" {
+		n.traces = otlp.Start(otlp.Config{Endpoint: to, Cluster: n.id.cluster, Version: n.config.Version, Node: int32(n.id.node), Logger: n.log})
+		n.server.Traces = n.traces.Take
 	}
 	bounds := n.bounds()
 	for _, l := range n.settings.Listeners {
@@ -292,6 +300,10 @@ func (n *Node) closeKafka(ctx context.Context) error {
 	var err error
 	for range n.kafka {
 		err = errors.Join(err, <-done)
+	}
+	if n.traces != nil {
+		n.traces.Close(ctx)
+		n.traces = nil
 	}
 	return err
 }

@@ -14,6 +14,7 @@ func (n *Node) pages() map[string]func() any {
 	out := map[string]func() any{
 		"settings": func() any { return n.shownSettings() }, "mailboxes": func() any { return n.system.Mailboxes() },
 		"partitions": func() any { return n.shownPartitions() }, "metadata": func() any { return n.shownMetadata() },
+		"flight": func() any { return n.system.Recording().String() }, "last-failure": func() any { return n.savedFlight() },
 	}
 	if n.config.Loggers != nil {
 		out["log"] = func() any { return n.config.Loggers.recent.String() }

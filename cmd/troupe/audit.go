@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/cluster/audit"
@@ -22,7 +24,7 @@ func (a *app) audit() *cobra.Command {
 
 // trailReport is what was found in a trail.
 type trailReport struct {
-	Dir   string    `json:"dir"`
+	Dir   string    `json:"dir" doc:"or topic"`
 	Files int       `json:"files"`
 	First uint64    `json:"first" doc:"number of the first entry; those before it were dropped for want of room"`
 	Last  uint64    `json:"last" doc:"number of the last entry"`
@@ -33,12 +35,16 @@ type trailReport struct {
 }
 
 func (r trailReport) table() [][]string {
+	where, setting := count(r.Files, "file"), "audit.retention.bytes"
+	if r.Files == 0 {
+		where, setting = "the topic "+r.Dir, "the retention of the topic"
+	}
 	out := [][]string{
-		{"entries", fmt.Sprintf("%d to %d, in %s", r.First, r.Last, count(r.Files, "file"))},
+		{"entries", fmt.Sprintf("%d to %d, in %s", r.First, r.Last, where)},
 		{"times", r.From.Format(time.RFC3339) + " to " + r.To.Format(time.RFC3339)},
 	}
 	if r.First > 1 {
-		out = append(out, []string{"dropped", fmt.Sprintf("%d before them, for want of room (audit.retention.bytes)", r.First-1)})
+		out = append(out, []string{"dropped", fmt.Sprintf("%d before them, for want of room (%s)", r.First-1, setting)})
 	}
 	if r.Lost > 0 {
 		out = append(out, []string{"lost", fmt.Sprintf("%d that could not be written", r.Lost)})
@@ -48,27 +54,25 @@ func (r trailReport) table() [][]string {
 
 func (a *app) auditVerify() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "verify DIR", Short: "Prove that no entry of an audit trail is missing or changed", Args: argCount(1, 1, "the audit.dir of a broker, or a copy of it"),
+		Use: "verify DIR|TOPIC", Short: "Prove that no entry of an audit trail is missing or changed", Args: argCount(1, 1, "the audit.dir of a broker, or with --node its audit.topic"),
 		Long: "Read the audit trail of a broker and prove that no entry is missing or changed: each one carries the hash of itself and of all before it.\n" +
 			"Who can write to the directory could make the whole trail anew, or cut off its end. To see that, keep the head that this command prints somewhere\n" +
 			"else, and name it the next time.",
-		Example: "  troupe audit verify /var/lib/troupe/audit\n  troupe audit verify /var/lib/troupe/audit --head 1204:5f0c...",
+		Example: "  troupe audit verify /var/lib/troupe/audit\n  troupe audit verify /var/lib/troupe/audit --head 1204:5f0c...\n  troupe audit verify audit --node 2",
 	}
 	noted := cmd.Flags().String("head", "", "a head that was printed earlier: NUMBER:HASH")
-	return prints(a, cmd, func(_ context.Context, args []string) (r trailReport, err error) {
+	node := cmd.Flags().String("node", "", "read what the node with this `ID` has copied to a topic")
+	return prints(a, cmd, func(ctx context.Context, args []string) (r trailReport, err error) {
 		head, err := parseHead(*noted)
 		if err != nil {
 			return r, usage("name a head as this command printed it", "--head %q: %v", *noted, err)
 		}
-		fsys, err := osenv.New().LookFS(args[0])
-		if errors.Is(err, fs.ErrNotExist) {
-			return r, &problem{what: "no audit trail", why: args[0] + " does not exist", next: "name the audit.dir of a broker", exit: exitNotFound, cause: err}
+		var found audit.Report
+		if *node == "" {
+			found, err = verifyFiles(args[0], head)
+		} else {
+			found, err = a.verifyTopic(ctx, args[0], *node, head)
 		}
-		if err != nil {
-			return r, err
-		}
-		defer fsys.Close()
-		found, err := audit.Verify(fsys, head)
 		if err != nil {
 			return r, distrust(args[0], err)
 		}
@@ -81,6 +85,37 @@ func (a *app) auditVerify() *cobra.Command {
 		}, nil
 	})
 }
+
+func verifyFiles(dir string, noted audit.Head) (audit.Report, error) {
+	fsys, err := osenv.New().LookFS(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return audit.Report{}, &problem{what: "no audit trail", why: dir + " does not exist", next: "name the audit.dir of a broker, or its audit.topic and --node", exit: exitNotFound, cause: err}
+	}
+	if err != nil {
+		return audit.Report{}, err
+	}
+	defer fsys.Close()
+	return audit.Verify(fsys, noted)
+}
+
+// verifyTopic reads all that a topic has now.
+func (a *app) verifyTopic(ctx context.Context, topic, node string, noted audit.Head) (audit.Report, error) {
+	trail := copiedTrail{&audit.Copy{Name: "the records of node " + node, Noted: noted}}
+	out := &sink{print: trail, keep: func(r *kgo.Record) bool { return string(r.Key) == node }}
+	err := a.consumeDirect(ctx, &consumeFlags{}, []string{topic}, offsetRange{from: bound{kind: boundStart}, atEnd: true}, out)
+	found, cut := trail.Report()
+	if err == nil && found.Last == 0 {
+		err = &problem{what: "no audit trail", why: topic + " has no record of node " + node, next: "name the audit.topic of that node", exit: exitNotFound}
+	}
+	return found, cmp.Or(err, cut)
+}
+
+// copiedTrail verifies records in the place of printing them.
+type copiedTrail struct{ *audit.Copy }
+
+func (c copiedTrail) print(r *kgo.Record) error { return c.Add(r.Value) }
+func (copiedTrail) flush() error                { return nil }
+func (copiedTrail) end() error                  { return nil }
 
 // distrust explains why a trail is not what a broker wrote.
 func distrust(dir string, err error) error {

@@ -7,8 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/cluster/audit"
+	"github.com/troupe-broker/troupe/cluster/config"
 )
 
 func TestAuditVerify(t *testing.T) {
@@ -62,4 +65,40 @@ func TestAuditVerify(t *testing.T) {
 			t.Errorf("%s: exit %d, %q, %q", c.args, code, out, said)
 		}
 	}
+}
+
+// Every node copies its trail to the topic, whoever leads that and whatever the ACLs say; what somebody else writes there is found out.
+func TestTheTrailsOfAllNodesAreInATopic(t *testing.T) {
+	addrs, _ := threeNodes(t, 24900, func() []string {
+		return []string{"--set", "audit.dir=" + t.TempDir(), "--set", "audit.topic=audit", "--set", "super.users=User:ANONYMOUS", "--set", "authorizer.class.name=" + config.StandardAuthorizer}
+	})
+	for _, node := range []string{"1", "2", "3"} {
+		for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+			out, errs, code := execute(t, addrs[0], "audit verify audit --node "+node)
+			if code == 0 && strings.Contains(out, "in the topic audit") {
+				break
+			}
+			if code == exitUnhealthy || time.Now().After(end) {
+				t.Fatalf("node %s: exit %d: %s%s", node, code, out, errs)
+			}
+		}
+	}
+	if _, errs, code := execute(t, addrs[0], "audit verify audit --node 4"); code != exitNotFound {
+		t.Errorf("a node that is not there: exit %d: %s", code, errs)
+	}
+	if err := kafkaAt(t, addrs[0]).ProduceSync(t.Context(), &kgo.Record{Topic: "audit", Key: []byte("2"), Value: []byte(`{"event":"nothing happened"}`)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	if _, errs, code := execute(t, addrs[0], "audit verify audit --node 2"); code != exitUnhealthy {
+		t.Errorf("a forged entry: exit %d: %s", code, errs)
+	}
+}
+
+func kafkaAt(t *testing.T, addr string) *kgo.Client {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(addr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cl.Close)
+	return cl
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // threeNodes are nodes that founded a cluster by the flags of start; node i listens for clients at port+i, and stops[i-1] ends it.
-func threeNodes(t *testing.T, port int) (addrs []string, stops []func() int) {
+func threeNodes(t *testing.T, port int, more ...func() []string) (addrs []string, stops []func() int) {
 	t.Helper()
 	var join []string
 	for i := range 3 {
@@ -18,8 +18,12 @@ func threeNodes(t *testing.T, port int) (addrs []string, stops []func() int) {
 	var servers []*screen
 	for i := range 3 {
 		addrs = append(addrs, fmt.Sprintf("127.0.0.1:%d", port+i))
-		s, stop := startServer(t, "start", "--set", fmt.Sprintf("node.id=%d", i+1), "--set", "listeners=PLAINTEXT://"+addrs[i], "--set", "peer.listeners="+join[i],
-			"--set", "log.dirs="+t.TempDir(), "--set", "http.listener=", "--join", strings.Join(join, ","), "--bootstrap-expect", "3")
+		args := []string{"start", "--set", fmt.Sprintf("node.id=%d", i+1), "--set", "listeners=PLAINTEXT://" + addrs[i], "--set", "peer.listeners=" + join[i],
+			"--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=", "--join", strings.Join(join, ","), "--bootstrap-expect", "3"}
+		for _, own := range more {
+			args = append(args, own()...)
+		}
+		s, stop := startServer(t, args...)
 		servers, stops = append(servers, s), append(stops, stop)
 	}
 	for _, s := range servers {

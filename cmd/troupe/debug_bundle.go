@@ -40,6 +40,7 @@ func (b bundle) table() [][]string {
 var bundled = []struct{ name, path string }{
 	{"node.json", "/debug/node"}, {"ready.txt", "/readyz?verbose"}, {"settings.json", "/debug/settings"}, {"metadata.json", "/debug/metadata"}, {"partitions.json", "/debug/partitions"},
 	{"metrics.txt", "/metrics"}, {"mailboxes.json", "/debug/mailboxes"}, {"log.jsonl", "/debug/log"}, {"log-levels.txt", "/debug/log-level"},
+	{"flight.txt", "/debug/flight"}, {"last-failure.txt", "/debug/last-failure"},
 	{"goroutines.txt", "/debug/pprof/goroutine?debug=2"}, {"heap.pprof", "/debug/pprof/heap"}, {"cpu.pprof", "/debug/pprof/profile?seconds=%d"},
 }
 
@@ -47,7 +48,7 @@ func (a *app) debugBundle() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "bundle [FILE]", Short: "Write what a maintainer needs to look into a running broker", Args: argCount(0, 1, "the name of the archive"),
 		Long: "Ask a broker on this machine, by its http.listener, for what a maintainer needs: versions, settings, metadata, partitions, metrics, mailboxes, the last lines of its\n" +
-			"log, goroutines, heap and processor time. No password, key or record is in it; names of topics, groups, clients and hosts are.",
+			"log, what its actors did last and before the last failure, goroutines, heap and processor time. No password, key or record is in it; names of topics, groups, clients and hosts are.",
 		Example: "  troupe debug bundle\n  troupe debug bundle broker1.zip --http localhost:9645",
 	}
 	address := cmd.Flags().String("http", "localhost:9644", "http.listener of the broker, `HOST:PORT`")

@@ -4,21 +4,29 @@ import (
 	"archive/zip"
 	"bytes"
 	"compress/gzip"
+	"encoding/base64"
+	"encoding/hex"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
-// TestNoSecretIsInABundle plants secrets wherever a broker can be told one, and looks for them in all that a bundle has.
+// TestNoSecretIsInABundle plants secrets wherever a broker can be told one, and looks for them in all that it writes and that a bundle has (CVE-2026-33558).
 func TestNoSecretIsInABundle(t *testing.T) {
 	const addr, web = "127.0.0.1:22010", "127.0.0.1:22011"
 	planted := func(name string) string { return "planted-" + strings.ReplaceAll(name, ".", "-") }
 	args := []string{"start", "--set", "listeners=PLAINTEXT://" + addr + ",SASL_PLAINTEXT://127.0.0.1:22012", "--set", "http.listener=" + web, "--set", "log.dirs=" + t.TempDir(), "--set", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
 		"--set", "sasl.secrets.without.tls=true", "--log-level", "debug"}
-	secrets := 0
+	audit, secrets := t.TempDir(), 0
+	args = append(args, "--set", "audit.dir="+audit)
 	for _, k := range config.BrokerKeys() {
 		if !k.Sensitive() {
 			continue
@@ -26,6 +34,10 @@ func TestNoSecretIsInABundle(t *testing.T) {
 		value := planted(k.Name)
 		if k.Name == "sasl.jaas.config" {
 			value = `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="planted-1" user_alice="planted-2";`
+		}
+		if k.Name == "tracing.endpoint" {
+			args = append(args, "--set", k.Name+"=http://troupe:planted-4@127.0.0.1:1/v1/traces?token=planted-6", "--set", "tracing.sample.ratio=1")
+			continue
 		}
 		args = append(args, "--set", k.Name+"="+value, "--set", "listener.name.sasl_plaintext."+k.Name+"="+value)
 		secrets++
@@ -46,6 +58,8 @@ func TestNoSecretIsInABundle(t *testing.T) {
 	if _, errs, code := (&session{addr: addr}).run("planted-record\n", splitWords("produce t -q")); code != 0 {
 		t.Fatal(errs)
 	}
+	issued := tellSecrets(t, addr, "127.0.0.1:22012")
+	s.waitFor(t, "traces cannot be sent")
 	file := filepath.Join(t.TempDir(), "b.zip")
 	out, errs, code := execute(t, addr, "debug bundle "+file+" --seconds 1 --http "+web)
 	if code != 0 {
@@ -56,7 +70,21 @@ func TestNoSecretIsInABundle(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer archive.Close()
-	told := map[string]string{"settings.json": `"name": "ssl.key.password"`, "log.jsonl": `"login failed"`, "partitions.json": `"topic": "t"`, "metrics.txt": "troupe_build_info"}
+	told := map[string]string{"settings.json": `"name": "ssl.key.password"`, "log.jsonl": `"login failed"`, "partitions.json": `"topic": "t"`, "metrics.txt": "troupe_build_info",
+		"flight.txt": "*protocol.Produce"}
+	hidden := func(where string, content []byte) {
+		for _, secret := range append(issued, "planted-") {
+			if at := bytes.Index(content, []byte(secret)); at >= 0 {
+				t.Errorf("%s has a secret: %s", where, content[max(0, at-100):min(len(content), at+50)])
+			}
+		}
+	}
+	hidden("what the broker prints", []byte(s.String()))
+	if trail, err := os.ReadFile(filepath.Join(audit, "00000000000000000001.jsonl")); err != nil {
+		t.Error(err)
+	} else {
+		hidden("the audit trail", trail)
+	}
 	for _, f := range archive.File {
 		r, err := f.Open()
 		if err != nil {
@@ -72,9 +100,7 @@ func TestNoSecretIsInABundle(t *testing.T) {
 		if want := told[f.Name]; !bytes.Contains(content, []byte(want)) {
 			t.Errorf("%s does not tell %s: %s", f.Name, want, content)
 		}
-		if at := bytes.Index(content, []byte("planted-")); at >= 0 {
-			t.Errorf("%s has a secret: %s", f.Name, content[max(0, at-100):min(len(content), at+50)])
-		}
+		hidden(f.Name, content)
 	}
 	if len(archive.File) != len(bundled)+1 {
 		t.Errorf("%d parts", len(archive.File))
@@ -82,4 +108,35 @@ func TestNoSecretIsInABundle(t *testing.T) {
 	if _, errs, code := execute(t, addr, "debug bundle "+file+" --http "+web); code != exitFailed || !strings.Contains(errs, "another FILE") {
 		t.Errorf("a file that was there: exit %d, %s", code, errs)
 	}
+}
+
+// tellSecrets gives a broker those that the command line does not, and returns what it then has that is not planted: a salt, a salted password, a token's proof.
+func tellSecrets(t *testing.T, open, guarded string) (out []string) {
+	dial := func(options ...kgo.Opt) *kadm.Client {
+		cl, err := kgo.NewClient(options...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cl.Close)
+		return kadm.NewClient(cl)
+	}
+	admin, salt, salted := dial(kgo.SeedBrokers(open)), []byte("planted-salt"), []byte("planted-salted-password-32-bytes")
+	if made, err := admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: "carol", Mechanism: kadm.ScramSha256, Iterations: 4096, Salt: salt, SaltedPassword: salted}}); err != nil || made.Error() != nil {
+		t.Fatal(err, made)
+	}
+	if _, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "listener.name.sasl_plaintext.ssl.key.password", Value: new("planted-5")}}, 1); err != nil {
+		t.Fatal(err)
+	}
+	token, err := dial(kgo.SeedBrokers(guarded), kgo.SASL(scram.Auth{User: "bob", Pass: "planted-3"}.AsSha256Mechanism())).CreateDelegationToken(t.Context(), kadm.CreateDelegationToken{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	holder := scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}
+	if _, err := dial(kgo.SeedBrokers(guarded), kgo.SASL(holder.AsSha256Mechanism())).ListTopics(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for _, secret := range [][]byte{salt, salted, token.HMAC} {
+		out = append(out, string(secret), base64.RawStdEncoding.EncodeToString(secret), hex.EncodeToString(secret))
+	}
+	return out
 }

@@ -28,7 +28,7 @@ var asking = map[string]string{
 // otherWays are lines of commands that go another way to the broker than the one above.
 var otherWays = []string{
 	"consume t -e", "consume t -g g", "consume t -g g -e --protocol consumer", "consume t --share g -e", "share offsets g --to start -t t", "produce t --transaction", "produce t --echo", "topic create x --dry-run", "group seek g --to start --dry-run",
-	"topic delete t --dry-run", "bench e2e t", "group lag", "topic offsets", "cluster logdirs t",
+	"topic delete t --dry-run", "bench e2e t", "group lag", "topic offsets", "cluster logdirs t", "audit verify t --node 1",
 }
 
 // speaking are command lines for every command that speaks to a broker. One that is neither among those above nor offline fails the test.

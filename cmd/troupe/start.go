@@ -53,7 +53,7 @@ func (a *app) start() *cobra.Command {
 			"TROUPE_LOG_DIRS or KAFKA_LOG_DIRS is log.dirs (__ is _, ___ is -); --set is stronger than it, the file weaker. Directories need no formatting. Logs go to standard error, as JSON unless\n" +
 			"that is a terminal.",
 		Example: "  troupe start --config server.properties\n  troupe start --set log.dirs=/var/lib/troupe --set num.partitions=6\n" +
-			"  troupe start --set node.id=1 --set peer.listeners=10.0.0.1:9095 --join 10.0.0.1:9095,10.0.0.2:9095,10.0.0.3:9095 --bootstrap-expect 3",
+			"  troupe start --set node.id=1 --set peer.listeners=10.0.0.1:9095 --join 10.0.0.1:9095,10.0.0.2:9095,10.0.0.3:9095 --bootstrap-expect 3 --open",
 	}
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "config", "c", "", "read settings from this properties `FILE`")
@@ -189,6 +189,7 @@ func warnOfReaders(log *slog.Logger, settings *config.Broker) {
 func startFailure(err error, settings *config.Broker) error {
 	var listen *node.ListenError
 	var secure *ssl.Invalid
+	var setting *config.Invalid
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
@@ -196,6 +197,8 @@ func startFailure(err error, settings *config.Broker) error {
 		return listenFailure(listen)
 	case errors.As(err, &secure):
 		return &problem{what: "cannot use " + secure.Key, why: secure.What, next: secure.Next, exit: exitUsage, cause: err}
+	case errors.As(err, &setting):
+		return badSetting(setting)
 	case errors.Is(err, node.ErrLocked):
 		return &problem{what: "the data directory is in use", why: err.Error(), next: "stop the other broker, or give this one its own --set log.dirs=DIR", cause: err}
 	case errors.Is(err, node.ErrForeign):

@@ -22,6 +22,7 @@ func (n *node) settings() []protocol.ConfigEntry {
 		{Key: "listeners", Value: "PLAINTEXT://" + n.address.String()},
 		{Key: "log.retention.check.interval.ms", Value: strconv.Itoa(300 * chores)},
 		{Key: "log.flush.offset.checkpoint.interval.ms", Value: strconv.Itoa(400 * chores)},
+		{Key: "flight.recorder.deliveries", Value: "0"}, // a seed tells everything again
 		{Key: "transaction.state.log.num.partitions", Value: "2"},
 		{Key: "transaction.abort.timed.out.transaction.cleanup.interval.ms", Value: "1000"},
 	}

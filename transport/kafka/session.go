@@ -221,6 +221,7 @@ func (s *Session) Drain(o *wire.Out) error {
 		}
 		x.encode(o)
 		s.server.Metrics.Answered(x.Row.Key, now-x.Arrived)
+		x.Left()
 		s.pipeline.free(x)
 	}
 	work.End()

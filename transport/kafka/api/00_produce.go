@@ -213,6 +213,7 @@ func (p *produce) route(j int, s *Server, topic *image.Topic, now time.Time) pro
 	batch, fault := p.check(part, view.Config, now)
 	if !fault.Failed() {
 		p.routes[j], p.batches[j] = h, batch
+		p.call.trace.produced(topic.Name, batch)
 	}
 	return fault
 }
@@ -467,7 +468,7 @@ func (p *produce) remember() {
 		t := &p.topics[i]
 		for j := t.first; j < t.past; j++ {
 			part := &p.parts[j]
-			if !telling(part.code) {
+			if p.call.trace.coded(part.code); !telling(part.code) {
 				continue
 			}
 			name := string(p.names[t.nameStart:t.nameEnd])

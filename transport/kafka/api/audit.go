@@ -58,8 +58,11 @@ func (c *Call) note(what protocol.ACLOperation, of protocol.ACLResource, name st
 	a.names, a.bytes = append(a.names, name), a.bytes+len(name)
 }
 
-// Answered tells the audit trail, if the request belongs there; the answer is complete.
+// Answered says that the answer is complete, and tells the audit trail if the request belongs there.
 func (c *Call) Answered() {
+	if c.trace != nil {
+		c.trace.Answered = c.since()
+	}
 	if len(c.asked) == 0 {
 		return
 	}

@@ -114,6 +114,7 @@ type Call struct {
 
 	asked []asked         // for the audit trail
 	codes []protocol.Code // of the answer to that
+	trace *Trace          // nil mostly
 
 	of   protocol.ACLResource // what a coordinator is asked about, for incidents; 0: none is
 	name string
@@ -139,6 +140,9 @@ type prepared interface {
 func (c *Call) Prepare() {
 	if p, ok := c.task.(prepared); ok {
 		p.prepare(c)
+		if c.trace != nil {
+			c.trace.Prepared = c.since()
+		}
 	}
 }
 
@@ -153,8 +157,9 @@ func (c *Call) Large() bool { return c.Row.Large && (c.Row.small == nil || !c.Ro
 
 // Begin reserves what the call needs of its connection.
 func (c *Call) Begin() {
-	c.rights = c.Conn.Settings().Rights
-	c.by = acl.Client{Principal: c.Conn.Principal(), Address: c.Conn.Peer.Remote.Addr()}
+	settings := c.Conn.Settings()
+	c.rights, c.by = settings.Rights, acl.Client{Principal: c.Conn.Principal(), Address: c.Conn.Peer.Remote.Addr()}
+	c.beginTrace(&settings.Tracing)
 	switch c.Row.Key {
 	case keyProduce:
 		c.Conn.use(protocol.QuotaProduce, c.Client, float64(len(c.Body)))
@@ -165,7 +170,12 @@ func (c *Call) Begin() {
 }
 
 // Handle answers the request, now or by what it starts.
-func (c *Call) Handle() { c.Row.handle(c) }
+func (c *Call) Handle() {
+	c.Row.handle(c)
+	if c.trace != nil {
+		c.trace.Handled = c.since()
+	}
+}
 
 // Deliver takes the answer to a message of this call.
 func (c *Call) Deliver(index int, msg any) {
@@ -188,6 +198,8 @@ func (c *Call) Abandon() {
 		c.task = nil
 	}
 	c.Answered() // what it asked for may be done all the same
+	c.trace.coded(protocol.NetworkException)
+	c.Left()
 }
 
 // id is the correlation id of the message with this index.
@@ -274,6 +286,7 @@ func (r kmsgResponse) Discard() {}
 func (c *Call) failed(code protocol.Code) int16 {
 	c.Conn.Metrics.failed(c.Row.Key, int16(code))
 	c.coded(code)
+	c.trace.coded(code)
 	c.refused(code, c.of, c.name, "")
 	return int16(code)
 }

@@ -66,6 +66,8 @@ type Config struct {
 	Logger  *slog.Logger
 	// Audit takes what clients ask to change, what they are refused, and their logins; nil: there is no trail.
 	Audit audit.Sink
+	// Traces takes those of the requests that Settings.Tracing names, on any thread, and does not block; nil: none is traced.
+	Traces func(*Trace)
 }
 
 // Images holds the newest metadata image.
@@ -95,6 +97,7 @@ type Settings struct {
 	// Advertised is what clients are told to reach this node by, per listener name. A listener that is not named here answers with
 	// the address the client itself used, and one with port 0 with its port.
 	Advertised map[string]Address
+	Tracing    Tracing
 }
 
 // FetchSlots bounds the incremental fetch sessions of a node (max.incremental.fetch.session.cache.slots). Safe on any goroutine.

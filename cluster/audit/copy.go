@@ -1,0 +1,150 @@
+package audit
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/troupe-broker/troupe/actors/env"
+)
+
+// copiedName is the file with the number of the last entry that was copied. It is not synced: a crash costs entries that are copied twice.
+const copiedName = "copied"
+
+// Cursor reads a trail for who copies it elsewhere, beside the Trail that appends to it. Its methods block.
+type Cursor struct {
+	fs     env.FS
+	copied uint64 // the last entry that is elsewhere
+
+	file string // empty: to be looked for
+	pos  int64  // in it, of a line
+	at   uint64 // that line's entry
+}
+
+// OpenCursor goes on where the last one of the directory was done; last is the newest entry of the trail. If nobody knows where that was it begins at the beginning.
+func OpenCursor(fsys env.FS, last uint64) *Cursor {
+	c := &Cursor{fs: fsys}
+	if f, err := fsys.Open(copiedName, false); err == nil {
+		defer f.Close()
+		text := make([]byte, digits)
+		_, _ = f.ReadAt(text, 0) // what is not read is no number
+		if n, err := strconv.ParseUint(string(text), 10, 64); err == nil && n <= last {
+			c.copied = n
+		}
+	}
+	return c
+}
+
+// Copied is the number of the last entry that is elsewhere.
+func (c *Cursor) Copied() uint64 { return c.copied }
+
+// Read returns entries behind those that were copied, without their line ends: about so many bytes, and none behind upTo, which must be durable. Those that the trail
+// has dropped meanwhile are left out. last is for Done. The lines are the caller's.
+func (c *Cursor) Read(upTo uint64, size int) (lines [][]byte, last uint64, err error) {
+	if c.file == "" || c.at != c.copied+1 {
+		if err := c.find(); err != nil {
+			return nil, 0, err
+		}
+	}
+	f, err := c.fs.Open(c.file, false)
+	if err != nil {
+		c.file = ""
+		return nil, 0, err
+	}
+	defer f.Close()
+	for in := bufio.NewReader(io.NewSectionReader(f, c.pos, math.MaxInt64-c.pos)); c.at <= upTo && size > 0; c.at++ {
+		line, err := in.ReadBytes('\n')
+		if err != nil { // the next file has the next entry
+			if c.file = ""; !errors.Is(err, io.EOF) {
+				return nil, 0, err
+			}
+			break
+		}
+		if c.pos += int64(len(line)); c.at > c.copied {
+			lines, size = append(lines, line[:len(line)-1]), size-len(line)
+		}
+	}
+	return lines, max(c.at-1, c.copied), nil
+}
+
+// find goes to the beginning of the file that has the next entry, or of the oldest one.
+func (c *Cursor) find() error {
+	files, err := list(c.fs)
+	if err != nil {
+		return err
+	}
+	if len(files) == 0 {
+		return fs.ErrNotExist
+	}
+	behind := slices.IndexFunc(files, func(p part) bool { return p.name > fileName(c.copied+1) })
+	if behind < 0 {
+		behind = len(files)
+	}
+	c.file, c.pos = files[max(0, behind-1)].name, 0
+	c.at, _ = numberOf(c.file)
+	return nil
+}
+
+// Done says that all entries up to last are elsewhere. After an error only the next start does not know that.
+func (c *Cursor) Done(last uint64) error {
+	c.copied = last
+	f, err := c.fs.Open(copiedName, true)
+	if errors.Is(err, fs.ErrNotExist) {
+		f, err = c.fs.Create(copiedName)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(fmt.Appendf(nil, "%0*d\n", digits, last), 0)
+	return errors.Join(err, f.Close())
+}
+
+// Copy verifies the copy of one node's trail, in which entries may come again. It may begin anywhere: who has the copy decides how long it is kept.
+type Copy struct {
+	// Name says where the copy is; Noted is as for Verify.
+	Name  string
+	Noted Head
+
+	report Report
+	lines  int
+	hashes [][sha256.Size]byte // of each whole line, from report.First on
+}
+
+// Add takes the next entry, without its line end. An error is a *Tampered.
+func (c *Copy) Add(entry []byte) error {
+	c.lines++
+	r := &c.report
+	bad := func(why string, args ...any) error { return &Tampered{c.Name, c.lines, fmt.Sprintf(why, args...)} }
+	l, err := parse(append(bytes.Clone(entry), '\n'))
+	if err != nil {
+		return bad("%v", err)
+	}
+	hash := sha256.Sum256(entry)
+	switch n := l.head.Number; {
+	case n == 0:
+		return bad("it has no number")
+	case n < r.First:
+		return nil
+	case n <= r.Last && c.hashes[n-r.First] != hash:
+		return bad("entry %d comes again and is another one: the trail was begun anew, or somebody else writes here", n)
+	case n <= r.Last:
+		return nil
+	case r.Last > 0 && n != r.Last+1:
+		return bad("entry %d stands where %d belongs", n, r.Last+1)
+	case !r.continues(l):
+		return bad(wrongHash)
+	}
+	r.take(l, c.Noted)
+	c.hashes = append(c.hashes, hash)
+	return nil
+}
+
+// Report is what was found so far; ErrCut if the noted entry is missing from it.
+func (c *Copy) Report() (Report, error) { return c.report, c.report.witness(c.Noted) }

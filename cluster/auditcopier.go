@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"errors"
+	"log/slog"
+	"strconv"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/client"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/audit"
+)
+
+const (
+	// auditCopyPiece is about how many bytes of entries are under way to the topic, and how many a batch has.
+	auditCopyPiece = 256 << 10
+	// auditCopyWait bounds the making of the topic, and one attempt to write to it.
+	auditCopyWait = 30 * time.Second
+)
+
+// AuditCopy says where the trail of a node is copied to: audit.topic.
+type AuditCopy struct {
+	Node       protocol.NodeID
+	Topic      string
+	Cursor     *audit.Cursor // belongs to the actor
+	Routes     client.Routes
+	Controller func() actors.PID
+}
+
+// TrailGrew tells the copier the last entry that is durable. It begins with the first one of these.
+type TrailGrew struct{ Last uint64 }
+
+// CorrelationID lets it pass a full mailbox: there is one for each write of the auditor.
+func (TrailGrew) CorrelationID() uint64 { return 0 }
+
+type (
+	// trailRead is the next piece.
+	trailRead struct {
+		lines [][]byte
+		last  uint64
+		err   error
+	}
+	trailCopied struct{ err error }
+)
+
+// NewAuditCopier is the actor that copies a trail to a topic, one record an entry, with the id of the node as its key; it makes the topic if there is none. It reads
+// the files, so nothing is lost while the topic cannot be written or the node is down, and nobody waits for it. After a crash some entries come again.
+func NewAuditCopier(c AuditCopy) actors.Spec {
+	return actors.Spec{Name: "audit-copier", New: func() actors.Actor { return &auditCopier{AuditCopy: c} }}
+}
+
+type auditCopier struct {
+	AuditCopy
+	producer actors.PID
+	durable  uint64 // the last entry that is
+	sending  uint64 // the last one under way
+	busy     bool   // the cursor is somebody else's, or an answer or a timer is to come
+	failing  bool
+}
+
+// Receive implements actors.Actor.
+func (a *auditCopier) Receive(ctx *actors.Context, msg any) {
+	switch m := msg.(type) {
+	case actors.Started:
+		a.producer = ctx.Spawn(client.Produce(client.Production{Routes: a.Routes, BatchBytes: auditCopyPiece, DeliveryTimeout: auditCopyWait}))
+	case TrailGrew:
+		a.durable = max(a.durable, m.Last)
+	case *protocol.TopicsCreated:
+		if row := m.Topics[0]; row.Failed() && row.Code != protocol.TopicAlreadyExists {
+			a.later(ctx, faulty(row.Fault))
+		} else {
+			ctx.After(auditAgain/10, auditRetry{}) // this node hears of it in a moment
+		}
+	case trailRead:
+		a.send(ctx, m)
+	case *protocol.RecordsProduced:
+		if m.Failed() {
+			a.later(ctx, faulty(m.Fault))
+			break
+		}
+		cursor, last := a.Cursor, a.sending
+		ctx.Offload(func() any { return trailCopied{cursor.Done(last)} })
+	case trailCopied:
+		if m.err != nil {
+			a.later(ctx, m.err)
+			break
+		}
+		if a.failing {
+			ctx.Logger().Info("the audit trail is copied to its topic again", slog.String("topic", a.Topic))
+		}
+		a.busy, a.failing = false, false
+	case actors.RequestTimedOut:
+		a.later(ctx, protocol.RequestTimedOut)
+	case auditRetry:
+		a.busy = false
+	}
+}
+
+func faulty(f protocol.Fault) error { return errors.New(f.Code.Name() + ": " + f.Reason) }
+
+// EndTurn begins with the next piece.
+func (a *auditCopier) EndTurn(ctx *actors.Context) {
+	if a.busy || a.Cursor.Copied() >= a.durable {
+		return
+	}
+	a.busy = true
+	if _, ok := a.Routes.Topic(a.Topic); !ok {
+		ctx.Request(a.Controller(), &protocol.CreateTopics{Topics: []protocol.NewTopic{{Name: a.Topic, Partitions: 1, ReplicationFactor: -1}}}, auditCopyWait)
+		return
+	}
+	cursor, upTo := a.Cursor, a.durable
+	ctx.Offload(func() any {
+		lines, last, err := cursor.Read(upTo, auditCopyPiece)
+		return trailRead{lines, last, err}
+	})
+}
+
+func (a *auditCopier) send(ctx *actors.Context, m trailRead) {
+	switch {
+	case m.err != nil:
+		a.later(ctx, m.err)
+	case len(m.lines) == 0: // the end of a file
+		ctx.After(auditAgain/10, auditRetry{})
+	default:
+		key, out := strconv.AppendInt(nil, int64(a.Node), 10), &protocol.ProduceRecords{Topic: a.Topic, Partition: protocol.AnyPartition}
+		for _, line := range m.lines {
+			out.Records = append(out.Records, protocol.Record{Key: key, Value: line})
+		}
+		a.sending = m.last
+		ctx.Request(a.producer, out, 2*auditCopyWait)
+	}
+}
+
+func (a *auditCopier) later(ctx *actors.Context, err error) {
+	if !a.failing {
+		ctx.Logger().Warn("the audit trail is not copied to its topic; it waits in its files", slog.String("topic", a.Topic), slog.Any("error", err))
+	}
+	a.failing = true
+	ctx.After(auditAgain, auditRetry{})
+}

@@ -1,0 +1,154 @@
+// Package otlp sends the traces of requests to a collector of OpenTelemetry: OTLP over HTTP, in Protobuf.
+//
+// What it decides: which spans a request is, and what happens while the collector is slow or away: traces are dropped and counted, no request waits. What it
+// does not decide: which requests are traced, and when each of their phases ends (transport/kafka/api/trace.go).
+//
+// It uses OpenTelemetry's message types and not its SDK: a request is measured before anybody makes spans of it, so there is no context to carry, and the SDK's exporter
+// would bring gRPC into the binary.
+package otlp
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	common "go.opentelemetry.io/proto/otlp/common/v1"
+	resource "go.opentelemetry.io/proto/otlp/resource/v1"
+	traces "go.opentelemetry.io/proto/otlp/trace/v1"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/troupe-broker/troupe/transport/kafka/api"
+)
+
+const (
+	// So many traces wait to be sent, and so many go at a time, after waiting for one another for batchWait at most.
+	waitingMax, batchMax = 8192, 512
+	batchWait            = 500 * time.Millisecond
+	// sendTimeout bounds one request to the collector.
+	sendTimeout = 10 * time.Second
+)
+
+// Config says who sends traces where.
+type Config struct {
+	// Endpoint is the whole URL, such as http://localhost:4318/v1/traces. A user and a password in it are sent as basic authentication.
+	Endpoint         string
+	Cluster, Version string
+	Node             int32
+	Logger           *slog.Logger
+}
+
+// Exporter has a goroutine, until Close.
+type Exporter struct {
+	config  Config
+	web     *http.Client
+	waiting chan *api.Trace
+	closing chan struct{}
+	closed  chan struct{}
+	abort   context.CancelFunc
+	dropped atomic.Int64 // since the log said so
+	failing bool
+}
+
+// Start makes an exporter.
+func Start(c Config) *Exporter {
+	ctx, abort := context.WithCancel(context.Background())
+	e := &Exporter{
+		config: c, waiting: make(chan *api.Trace, waitingMax), closing: make(chan struct{}), closed: make(chan struct{}), abort: abort,
+		web: &http.Client{Timeout: sendTimeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment}},
+	}
+	go e.run(ctx)
+	return e
+}
+
+// Take owns a trace from now on. On any goroutine; it does not block.
+func (e *Exporter) Take(t *api.Trace) {
+	select {
+	case e.waiting <- t:
+	default:
+		e.dropped.Add(1)
+	}
+}
+
+// Close sends what waits, until ctx ends. It is called once.
+func (e *Exporter) Close(ctx context.Context) {
+	close(e.closing)
+	defer context.AfterFunc(ctx, e.abort)()
+	<-e.closed
+	e.abort()
+	e.web.CloseIdleConnections()
+}
+
+func (e *Exporter) run(ctx context.Context) {
+	defer close(e.closed)
+	for closing := false; !closing || len(e.waiting) > 0 && !e.failing; {
+		var batch []*api.Trace
+		var due <-chan time.Time // nothing wakes an idle exporter
+		for full := false; !full; {
+			select {
+			case t := <-e.waiting:
+				if batch = append(batch, t); due == nil {
+					due = time.After(batchWait)
+				}
+				full = len(batch) == batchMax
+			case <-due:
+				full = true
+			case <-e.closing:
+				closing, full = true, len(e.waiting) == 0
+			}
+		}
+		if len(batch) > 0 {
+			e.sent(len(batch), e.send(ctx, batch))
+		}
+	}
+}
+
+// sent tells the log when sending begins to fail, and what was lost when it works again.
+func (e *Exporter) sent(n int, err error) {
+	if err != nil {
+		e.dropped.Add(int64(n))
+		if !e.failing {
+			e.config.Logger.Warn("traces cannot be sent to tracing.endpoint, and are dropped until they can", slog.Any("error", err))
+		}
+	} else if e.failing || e.dropped.Load() >= waitingMax {
+		e.config.Logger.Warn("traces were dropped: tracing.endpoint was away or too slow", slog.Int64("traces", e.dropped.Swap(0)))
+	}
+	e.failing = err != nil
+}
+
+func (e *Exporter) send(ctx context.Context, batch []*api.Trace) error {
+	scope := &traces.ScopeSpans{Scope: &common.InstrumentationScope{Name: "troupe", Version: e.config.Version}}
+	for _, t := range batch {
+		scope.Spans = append(scope.Spans, spansOf(t)...)
+	}
+	// TracesData has the fields of ExportTraceServiceRequest.
+	body, err := proto.Marshal(&traces.TracesData{ResourceSpans: []*traces.ResourceSpans{{
+		ScopeSpans: []*traces.ScopeSpans{scope},
+		Resource: &resource.Resource{Attributes: []*common.KeyValue{
+			text("service.name", "troupe"), text("service.version", e.config.Version), text("service.namespace", e.config.Cluster), text("service.instance.id", fmt.Sprint(e.config.Node)),
+		}},
+	}}})
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.config.Endpoint, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/x-protobuf")
+	resp, err := e.web.Do(req)
+	if err != nil {
+		return errors.Unwrap(err) // without the URL, which is a secret
+	}
+	defer resp.Body.Close()
+	_, _ = io.CopyN(io.Discard, resp.Body, 4<<10) // so that the connection is used again
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("the collector answers %s", resp.Status)
+	}
+	return nil
+}
