@@ -15,6 +15,8 @@ NFPM    ?= $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 SEEDS     ?= 2000
 FUZZTIME  ?= 500x
 TESTSEEDS ?= 200
+# where fuzz targets are looked for. `make test` has those of cmd run their seeds alone: to instrument the whole binary takes longer than all others together
+FUZZED    ?= actors partition cluster group transport $(if $(filter test,$(MAKECMDGOALS)),,cmd)
 # what the race detector watches: the packages with goroutines. Under it pebble is built with C, which takes longer than all else
 RACE      ?= $(filter-out %/actors/streams/disk,$(shell $(GO) list ./actors/... ./partition/... ./cluster/... ./group/... ./transport/... ./cmd/...))
 
@@ -25,7 +27,7 @@ HOSTILE   ?= 1000000
 SUITES    ?= java,java-apps,franz-go,franz-go-chaos,kcat,librdkafka,librdkafka-idempotent,librdkafka-consumer,librdkafka-noautocreate,librdkafka-sockem,readers,answers
 OUT       ?= bin/suites
 
-.PHONY: help dist-one build run test unit race fuzz tidy sim bench hostile suites monitoring quick dist clean bin/troupe
+.PHONY: help dist-one build run test unit race fuzz tidy sim bench side-by-side hostile suites monitoring quick dist clean bin/troupe
 
 help:  ## list the verbs
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-6s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -65,9 +67,12 @@ race:  ## unit tests under the race detector
 	$(GO) test -race $(RACE)
 
 fuzz:  ## every fuzz target for FUZZTIME
-	@grep -rEo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]+' actors partition cluster group transport cmd | sed 's|/[^/]*_test.go:func | |' | sort -u | \
-	while read -r dir target; do \
-		$(GO) test ./$$dir -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) || exit 1; \
+	@mkdir -p bin && for dir in $$(grep -rl --include='*_test.go' '^func Fuzz' $(FUZZED) | xargs -n1 dirname | sort -u); do \
+		$(GO) test -c -fuzz . -o bin/fuzz.test ./$$dir || exit 1; \
+		for target in $$(grep -hoP '^func \KFuzz\w+' $$dir/*_test.go); do \
+			echo "$$dir $$target"; \
+			(cd $$dir && $(CURDIR)/bin/fuzz.test -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir $(CURDIR)/bin/corpus/$$dir) || exit 1; \
+		done; \
 	done
 
 tidy:  ## the rules of the house

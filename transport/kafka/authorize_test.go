@@ -38,12 +38,13 @@ func silent(name string, version int16) bool {
 // right: refused in its answer with the code for that, in the audit trail, and nothing gets to anybody who could do something.
 func TestNobodyIsServedWithoutTheRight(t *testing.T) {
 	w := newWorld(t)
-	w.topic("secret", 1)
+	secret := w.topic("secret", 1)[0]
 	w.settings.Rights = &acl.Policy{SuperUsers: map[string]bool{"User:admin": true}}
-	asked, trail := 0, []string(nil)
+	asked, trail, due := 0, []string(nil), []protocol.Code(nil)
 	w.server.Audit = func(e audit.Entry) {
 		if e.Refused == "User:ANONYMOUS from 127.0.0.1" && e.Event == audit.EventRequest && !e.Attrs[5].Value.Bool() {
-			trail = append(trail, e.Attrs[0].Value.String())
+			_, of := rightOf(e)
+			trail, due = append(trail, e.Attrs[0].Value.String()), append(due, acl.Denied(of))
 		}
 	}
 	for key := range int16(100) {
@@ -56,7 +57,7 @@ func TestNobodyIsServedWithoutTheRight(t *testing.T) {
 			req.SetVersion(version)
 			name(reflect.ValueOf(req).Elem(), "secret")
 			c := w.connect()
-			trail = nil
+			trail, due = nil, nil
 			codes := errorCodes(reflect.ValueOf(ask[kmsg.Response](c, version, req)))
 			refused := slices.ContainsFunc(codes, isRefusal)
 			if len(w.ctl.got) > 0 {
@@ -67,6 +68,12 @@ func TestNobodyIsServedWithoutTheRight(t *testing.T) {
 			}
 			if refused && !slices.Contains(trail, row.Name) {
 				t.Errorf("%s v%d is not in the audit trail: %v", row.Name, version, trail)
+			}
+			if slices.ContainsFunc(codes, func(code protocol.Code) bool { return isRefusal(code) && !slices.Contains(due, code) }) {
+				t.Errorf("%s v%d: %v, for want of what is %v", row.Name, version, codes, due)
+			}
+			if len(secret.got) > 0 {
+				t.Fatalf("%s v%d got to the partition: %+v", row.Name, version, secret.got[0])
 			}
 			asked++
 		}
@@ -98,6 +105,8 @@ func name(v reflect.Value, text string) {
 		case !f.CanSet() || f.Type() == reflect.TypeFor[kmsg.Tags]():
 		case v.Type().Field(i).Name == "Acks":
 			f.SetInt(-1) // who asks for no answer gets none
+		case f.Type() == reflect.TypeFor[kmsg.ConfigResourceType]():
+			f.SetInt(int64(kmsg.ConfigResourceTypeTopic))
 		case f.Kind() == reflect.String:
 			f.SetString(text)
 		case f.Type() == reflect.TypeFor[*string]():

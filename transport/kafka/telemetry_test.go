@@ -10,10 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
 
 // gauges is what a client tells that measures these for several things each.
-func gauges(t *testing.T, values map[string][]float64) []byte {
+func gauges(t testing.TB, values map[string][]float64) []byte {
 	t.Helper()
 	scope := &metrics.ScopeMetrics{}
 	for name, all := range values {
@@ -86,4 +91,33 @@ func TestMetricsThatNobodySeesAreNotRead(t *testing.T) {
 			t.Errorf("terminating %v: error %d, %d bytes read", push.Terminating, code, *read)
 		}
 	}
+}
+
+// CVE-2026-111073: only the compressed size of metrics was bounded.
+func TestMetricsThatUnpackToTooMuchAreRefused(t *testing.T) {
+	w := newWorld(t)
+	w.server.Telemetry = NewTelemetry(w.server.Clock)
+	w.apply(&image.ConfigChanged{Resource: protocol.ResourceMetrics, Name: "all", Key: "metrics", Value: "*"})
+	for _, codec := range []record.Codec{record.Gzip, record.Snappy, record.LZ4, record.Zstd} {
+		c := w.connect()
+		wanted := ask[*kmsg.GetTelemetrySubscriptionsResponse](c, 0, kmsg.NewPtrGetTelemetrySubscriptionsRequest())
+		bomb, err := record.Compress(codec, 0, nil, make([]byte, 16*api.TelemetryMax))
+		if err != nil || len(bomb) > api.TelemetryMax {
+			t.Fatalf("%v: %d bytes, %v", codec, len(bomb), err)
+		}
+		push := &kmsg.PushTelemetryRequest{ClientInstanceID: wanted.ClientInstanceID, SubscriptionID: wanted.SubscriptionID, CompressionType: int8(codec), Metrics: bomb}
+		if code := protocol.Code(ask[*kmsg.PushTelemetryResponse](c, 0, push).ErrorCode); code != protocol.TelemetryTooLarge {
+			t.Errorf("%v: %v", codec, code)
+		}
+	}
+}
+
+func FuzzTelemetry(f *testing.F) {
+	f.Add(gauges(f, map[string][]float64{"latency": {math.NaN(), 3}, "size": {1}}))
+	told := NewTelemetry(&handClock{})
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if told.Push([16]byte{1}, "c", data, false); len(told.Metrics()) > toldMetricsMax {
+			t.Errorf("%d metrics of one client", len(told.Metrics()))
+		}
+	})
 }

@@ -33,7 +33,7 @@ func signer(t *testing.T) *ecdsa.PrivateKey {
 	return key
 }
 
-func keySet(t *testing.T, keys map[string]crypto.Signer) []byte {
+func keySet(t testing.TB, keys map[string]crypto.Signer) []byte {
 	var set jose.JSONWebKeySet
 	for id, key := range keys {
 		set.Keys = append(set.Keys, jose.JSONWebKey{Key: key.Public(), KeyID: id, Use: "sig"})
@@ -45,7 +45,7 @@ func keySet(t *testing.T, keys map[string]crypto.Signer) []byte {
 	return text
 }
 
-func sign(t *testing.T, algorithm jose.SignatureAlgorithm, key any, id string, claims map[string]any) string {
+func sign(t testing.TB, algorithm jose.SignatureAlgorithm, key any, id string, claims map[string]any) string {
 	s, err := jose.NewSigner(jose.SigningKey{Algorithm: algorithm, Key: jose.JSONWebKey{Key: key, KeyID: id}}, nil)
 	if err != nil {
 		t.Fatal(err)

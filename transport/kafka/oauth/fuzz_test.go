@@ -1,0 +1,34 @@
+package oauth
+
+import (
+	"crypto"
+	"crypto/ed25519"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+)
+
+// Whatever is made of a good message, nobody but its user gets in.
+func FuzzBearer(f *testing.F) {
+	key, file := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), filepath.Join(f.TempDir(), "keys.json")
+	if err := os.WriteFile(file, keySet(f, map[string]crypto.Signer{"one": key}), 0o600); err != nil {
+		f.Fatal(err)
+	}
+	keys, err := OpenKeys(Source{URL: "file://" + file, Refresh: time.Hour, Backoff: time.Second, MaxPause: time.Second, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Cleanup(keys.Close)
+	rules := &Rules{Keys: keys, Audience: []string{"kafka"}, Subject: "sub", Now: func() time.Time { return now }}
+	f.Add([]byte("n,a=alice,\x01host=x\x01auth=Bearer " + sign(f, jose.EdDSA, key, "one", good()) + "\x01\x01"))
+	f.Fuzz(func(t *testing.T, message []byte) {
+		x := rules.Mechanism()(nil, "")
+		if _, err := x.Step(message); x.Done() != (err == nil) || x.Done() && x.User() != "alice" {
+			t.Errorf("%q gets in: %v, %v", x.User(), x.Done(), err)
+		}
+	})
+}
