@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -60,17 +61,26 @@ func (q *insync) send(ctx *actors.Context) {
 	if len(q.asked) > 0 || len(q.waiting) == 0 || q.resting {
 		return
 	}
-	// A second question about a partition, of its next actor or its host, waits: refused for that alone, it would seem to say that the first was not decided.
-	n, named := 0, map[protocol.TopicPartition]bool{}
-	for ; n < min(len(q.waiting), askedMax) && !named[q.waiting[n].change.Partition]; n++ {
-		named[q.waiting[n].change.Partition] = true
-	}
+	q.waiting = latest(q.waiting)
+	n := min(len(q.waiting), askedMax)
 	q.asked, q.waiting = q.waiting[:n:n], q.waiting[n:]
 	m := &protocol.AlterPartitions{Node: q.node, Incarnation: q.incarnation}
 	for _, a := range q.asked {
 		m.Partitions = append(m.Partitions, a.change)
 	}
 	q.request = ctx.Request(q.controller(), m, decidedWait)
+}
+
+// latest leaves out the questions of leaders that have asked another one since, or whose next actor has: nobody waits for their answers. The controller would
+// refuse the later one for being the second, which seems to say that neither was decided.
+func latest(all []*alterISR) []*alterISR {
+	last := map[protocol.TopicPartition]*alterISR{}
+	for _, a := range all {
+		if !a.change.Unfit {
+			last[a.change.Partition] = a
+		}
+	}
+	return slices.DeleteFunc(all, func(a *alterISR) bool { return !a.change.Unfit && last[a.change.Partition] != a })
 }
 
 func (q *insync) answered(ctx *actors.Context, m *protocol.PartitionsAltered) {
