@@ -48,6 +48,8 @@ type AddPartitions struct {
 	// ByLeader: a partition leader adds on behalf of its producer (TV2).
 	ByLeader   bool
 	Partitions []NamedPartition
+	// Topic is that of the first partition, where its leader asks; zero if nobody says.
+	Topic TopicID
 }
 
 // NamedPartition names a partition by its topic's name, as transaction logs do.

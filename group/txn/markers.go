@@ -82,7 +82,7 @@ func (t *Transaction) Marked(now step.Now, p protocol.NamedPartition, code proto
 	t.proceed(now, out)
 }
 
-// exists reports whether the cluster has the partition. One that was deleted has nothing to end.
+// exists reports whether the cluster has the partition. One that was deleted has nothing to end; one that is too new for this node was not let in (behind).
 func exists(m *image.Image, p protocol.NamedPartition) bool {
 	topic, ok := m.Topic(p.Topic)
 	if !ok {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/group/step"
 )
 
@@ -105,6 +106,8 @@ func (t *Transaction) addPartitions(now step.Now, c *protocol.AddPartitions, out
 	cur := t.current()
 	code, wait := cur.admits(c.ProducerID, c.ProducerEpoch)
 	switch {
+	case code == protocol.None && behind(now.Image, c):
+		return protocol.ConcurrentTransactions, true // after which leaders ask again
 	case c.VerifyOnly:
 		if code == protocol.None && wait {
 			code = protocol.ConcurrentTransactions // a late batch: the transaction it was for is over
@@ -131,6 +134,16 @@ func (t *Transaction) addPartitions(now step.Now, c *protocol.AddPartitions, out
 	}
 	out.Answer(c, &protocol.PartitionsAdded{Answer: protocol.Answer{ID: c.ID}})
 	return protocol.None, true
+}
+
+// behind reports that a leader asks about a partition of which this node has not heard yet. It may not be written to before: at the end of the transaction it would be
+// taken for a deleted one, and get no marker. Whoever coordinates next has heard of it, as that is decided later.
+func behind(m *image.Image, c *protocol.AddPartitions) bool {
+	if !c.ByLeader && !c.VerifyOnly || len(c.Partitions) == 0 {
+		return false
+	}
+	_, known := m.TopicByID(c.Topic)
+	return !exists(m, c.Partitions[0]) || !known && c.Topic != protocol.TopicID{}
 }
 
 // admits checks that a producer is the current one; wait, that its next transaction begins when this one has completed.

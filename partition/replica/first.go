@@ -79,7 +79,7 @@ func (m *Machine) request(now Now, q *question, out *Out) bool {
 		m.deny(now, q, fault, out)
 		return false
 	}
-	out.Request = request
+	request.Message.Topic, out.Request = m.partition.Topic, request
 	return true
 }
 
