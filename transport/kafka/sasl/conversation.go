@@ -141,7 +141,8 @@ func (c *Conversation) challenge() string {
 
 func (c *Conversation) finish(text string) (string, error) {
 	last, ok := parseFinal(text)
-	if !ok || last.nonce != c.first.nonce+c.own || last.binding != c.first.head && last.binding != plainHead {
+	both := c.first.nonce + c.own
+	if !ok || last.nonce != both && last.nonce != c.first.nonce+both || last.binding != c.first.head && last.binding != plainHead {
 		return "", ErrCredentials
 	}
 	signed := []byte(c.first.bare + "," + c.reply + "," + last.bare)

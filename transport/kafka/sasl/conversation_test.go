@@ -168,6 +168,8 @@ func TestBentConversationsFail(t *testing.T) {
 		{"nul", "n,,n=alice,r=abc,x=\x00", good, false},
 		{"another nonce", "n,,n=alice,r=abc", func(h, b, r, _ string) string { return good(h, b, r, "abcSomeOtherNonce") }, false},
 		{"the client's nonce only", "n,,n=alice,r=abc", func(h, b, r, _ string) string { return good(h, b, r, "abc") }, false},
+		{"the client's nonce twice, as from librdkafka", "n,,n=alice,r=abc", func(h, b, r, n string) string { return good(h, b, r, "abc"+n) }, true},
+		{"something else before the nonces", "n,,n=alice,r=abc", func(h, b, r, n string) string { return good(h, b, r, "x"+n) }, false},
 		{"another head", "n,,n=alice,r=abc", func(_, b, r, n string) string { return good("y,,", b, r, n) }, false},
 		{"proof twice", "n,,n=alice,r=abc", func(h, b, r, n string) string { m := good(h, b, r, n); return m + m[strings.LastIndex(m, ",p="):] }, false},
 		{"no proof", "n,,n=alice,r=abc", func(h, b, r, n string) string { m := good(h, b, r, n); return m[:strings.LastIndex(m, ",p=")] }, false},

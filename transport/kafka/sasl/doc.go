@@ -11,7 +11,8 @@
 // # Invariants
 //
 //   - Done is true only after a proof under the stored key over both sides' nonces. The nonce of the last message is compared with our
-//     own (CVE-2024-56128); who logs in is who is authorised (CVE-2017-12610).
+//     own (CVE-2024-56128); who logs in is who is authorised (CVE-2017-12610). The client's nonce may come twice before ours: so it does from librdkafka
+//     before 2.6.1, which is the kcat of many systems and which Kafka 4 refuses.
 //   - A user that is not there is answered like a wrong password, after the same work: with a salt that is always the same for this
 //     name and cannot be told from a real one, and with the iterations that others have. Kafka refuses such a user at its first message.
 //   - What a message may say stands in the grammar of RFC 5802. An attribute that comes twice, a mandatory extension: all are failed
