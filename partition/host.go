@@ -192,7 +192,7 @@ func newHost(config HostConfig) *Host {
 		partitions: btree.NewBTreeGOptions(func(a, b *hosted) bool { return a.tp.Less(b.tp) }, btree.Options{NoLocks: true}),
 	}
 	for _, d := range config.Dirs {
-		h.dirs = append(h.dirs, &logDir{name: d.Name, id: d.ID, fs: d.FS})
+		h.dirs = append(h.dirs, &logDir{name: d.Name, id: d.ID, fs: d.FS, left: map[protocol.TopicPartition]bool{}})
 	}
 	return h
 }

@@ -44,6 +44,9 @@ type logDir struct {
 	// found are the partitions that the scan found in the directory or in its checkpoints, until they are hosted.
 	found map[protocol.TopicPartition]*foundLog
 
+	// left are those that could not be deleted.
+	left map[protocol.TopicPartition]bool
+
 	queue     []*hosted // to be opened
 	opening   int       // jobs running
 	doomed    []*hosted // to be condemned
@@ -190,6 +193,11 @@ func (h *Host) scanned(ctx *actors.Context, m *scanned) {
 	h.settleFutures(ctx)
 }
 
+// mayHide reports whether a directory other than d may have a log of a partition that the host knows nothing of.
+func (h *Host) mayHide(d *logDir, tp protocol.TopicPartition) bool {
+	return slices.ContainsFunc(h.dirs, func(o *logDir) bool { return o != d && (o.err != nil || o.left[tp]) })
+}
+
 // sound reports whether new partitions can be expected to work here.
 func (d *logDir) sound() bool { return d.err == nil && !d.forsaken }
 
@@ -269,7 +277,7 @@ func (h *Host) startOpening(ctx *actors.Context, d *logDir) {
 				continue
 			}
 			jobs = append(jobs, opening{
-				tp: p.tp, lead: p.lead, config: p.config, create: p.create,
+				tp: p.tp, lead: p.lead, config: p.config, create: p.create, newer: p.create && h.mayHide(d, p.tp),
 				clean: d.clean && p.incarnation == 0 || p.closedClean, checkpoint: p.known, start: p.start, hw: p.committed(), journal: p.journal, lowered: p.lowered,
 				incarnation: p.incarnation + 1, doubt: p.doubt(),
 			})
@@ -472,7 +480,7 @@ func (h *Host) deleted(ctx *actors.Context, m *deletedLogs) {
 	for i, p := range m.logs {
 		fault := protocol.Fault{}
 		if err := m.errs[i]; err != nil {
-			fault = protocol.Fault{Code: protocol.KafkaStorageError, Reason: err.Error()}
+			fault, m.dir.left[p.tp] = protocol.Fault{Code: protocol.KafkaStorageError, Reason: err.Error()}, true
 			ctx.Logger().Error("deleted partition leaves its directory behind", slog.String("partition", p.tp.String()), slog.Any("error", err))
 		}
 		h.allReady(ctx, p, fault)

@@ -25,6 +25,7 @@ type opening struct {
 	config *protocol.LogConfig
 
 	create     bool   // there is no directory yet
+	newer      bool   // but another log directory may have one: storage.MarkNewer
 	lowered    uint32 // for storage.Options, if one is made
 	clean      bool   // the log directory was left by a clean stop
 	checkpoint *format.Position
@@ -50,8 +51,12 @@ type opened struct {
 func openAll(p *place, logger *slog.Logger, jobs []opening) []opened {
 	out, logs := make([]opened, len(jobs)), make([]openLog, len(jobs))
 	var created []*storage.Log
+	unmarked := markNewer(p, jobs)
 	for i := range jobs {
-		out[i].tp, out[i].lead = jobs[i].tp, jobs[i].lead
+		if out[i].tp, out[i].lead = jobs[i].tp, jobs[i].lead; jobs[i].newer && unmarked != nil {
+			out[i].err = unmarked
+			continue
+		}
 		out[i].err = guarded(logger, &jobs[i], func() (err error) {
 			logs[i], err = openOne(p, logger, &jobs[i])
 			return err
@@ -78,6 +83,19 @@ func openAll(p *place, logger *slog.Logger, jobs []opening) []opened {
 		}
 	}
 	return out
+}
+
+func markNewer(p *place, jobs []opening) error {
+	var logs []protocol.TopicPartition
+	for i := range jobs {
+		if jobs[i].newer {
+			logs = append(logs, jobs[i].tp)
+		}
+	}
+	if len(logs) == 0 {
+		return nil
+	}
+	return storage.MarkNewer(p.fs, logs)
 }
 
 // flushJournaled makes durable in the files what logs took from the journal, which is to be emptied.

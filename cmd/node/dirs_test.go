@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/storage"
 )
 
 // opened opens directories, closes them again at the end of the test, and returns the cluster id.
@@ -106,5 +107,38 @@ func TestADamagedIdentityIsRefused(t *testing.T) {
 	}
 	if _, err := opened(t, 1, dir); err == nil || !strings.Contains(err.Error(), dir) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// Seeds 71038 and 71394 of cluster.
+func TestOfTwoLogsOfAPartitionTheNewerOneStays(t *testing.T) {
+	tp, paths := protocol.TopicPartition{Topic: protocol.TopicID{1}}, []string{t.TempDir(), t.TempDir()}
+	for marked, refused := range []bool{true, false, true} { // none says to be newer, the first, both
+		dirs, _, err := openDirectories(osenv.New(), paths, 1, Cluster{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, d := range dirs {
+			if err = d.fs.Mkdir(storage.DirName(tp)); err == nil && i < marked {
+				err = storage.MarkNewer(d.fs, []protocol.TopicPartition{tp})
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		_ = closeDirectories(dirs)
+		dirs, _, err = openDirectories(osenv.New(), paths, 1, Cluster{})
+		if _ = closeDirectories(dirs); errors.Is(err, ErrTwice) != refused {
+			t.Fatalf("%d marked: %v", marked, err)
+		}
+		for i, path := range paths {
+			left, _ := filepath.Glob(filepath.Join(path, storage.DirName(tp)+"*"))
+			if want := filepath.Join(path, storage.DirName(tp)+[]string{"", "-delete"}[i]); !refused && (len(left) != 1 || left[0] != want) {
+				t.Errorf("%v is left, want %s", left, want)
+			}
+			for _, name := range left {
+				_ = os.RemoveAll(name)
+			}
+		}
 	}
 }

@@ -45,7 +45,8 @@
 //	partition.metadata text: version, topic id and, not Kafka's, the quoted topic name. For people and tools only: the directory's name decides.
 //	                   Written once there has been data for a while, without a sync: a crash may leave it empty.
 //
-// A log that moves in from another log directory is <topic id>-<partition>-future, and then -whole; see Future.
+// A log that moves in from another log directory is <topic id>-<partition>-future, and then -whole; see Future. An empty
+// <topic id>-<partition>.newer says that another log directory may have an older log of the partition; see MarkNewer.
 //
 // Beside the logs a log directory holds recovery-point-offset-checkpoint, replication-offset-checkpoint and
 // log-start-offset-checkpoint and cleaner-offset-checkpoint (text, Kafka's), meta.properties, .kafka_cleanshutdown, and our own
