@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,7 +18,7 @@ type logMove struct {
 	Bytes     int64  `json:"bytes"`
 	From      string `json:"from"`
 	To        string `json:"to"`
-	Done      string `json:"done" doc:"moved; empty if it failed"`
+	Done      string `json:"done" doc:"moved; empty if it failed, or nobody knows"`
 	Error     string `json:"error,omitempty"`
 	DryRun    bool   `json:"dry_run,omitempty"`
 }
@@ -27,7 +28,7 @@ type logMoves []logMove
 func (all logMoves) table() [][]string {
 	out := [][]string{{"TOPIC", "PARTITION", "SIZE", "FROM", "TO", "RESULT"}}
 	for _, m := range all {
-		out = append(out, []string{m.Topic, decimal(m.Partition), bytesText(m.Bytes), m.From, m.To, outcome(m.Done, m.Error, m.DryRun)})
+		out = append(out, []string{m.Topic, decimal(m.Partition), bytesText(m.Bytes), m.From, m.To, cmp.Or(m.Error, wouldBe(m.Done, m.DryRun))})
 	}
 	return out
 }
@@ -53,8 +54,8 @@ func (a *app) clusterMoveLogs() *cobra.Command {
 		}
 		defer c.Close()
 		planned, err := planLogMoves(ctx, c, *broker, topics, *from, *to)
-		for i := range planned {
-			planned[i].Done, planned[i].DryRun = "moved", *dry
+		for i := 0; *dry && i < len(planned); i++ {
+			planned[i].Done, planned[i].DryRun = "moved", true
 		}
 		if err == nil && len(planned) == 0 {
 			a.say("nothing has to move")
@@ -104,18 +105,17 @@ func (a *app) moveLogs(ctx context.Context, c *client, broker int32, all logMove
 	}
 	there, err := a.awaitLogMoves(ctx, c, broker, set, all[0].To)
 	if err != nil {
-		a.say("what is moving goes on; 'troupe cluster logdirs --by partition' shows it")
+		a.say("what is moving goes on while the broker runs; 'troupe cluster logdirs --by partition' shows it")
 		return err
 	}
 	failures := 0
 	for i, m := range all {
 		if _, moved := there.Topics[m.Topic][m.Partition]; moved {
+			all[i].Done = "moved"
 			continue
 		}
 		failures++
-		if all[i].Done, all[i].Error = "", text(answers[m.Topic][m.Partition].Err); all[i].Error == "" {
-			all[i].Error = "the broker gave up, or was started again"
-		}
+		all[i].Error = cmp.Or(text(answers[m.Topic][m.Partition].Err), "the broker gave up, or was started again")
 	}
 	if failures > 0 {
 		return &problem{what: count(failures, "replica") + " did not move", next: "the log of the broker says why", exit: exitFailed}
