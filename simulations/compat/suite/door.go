@@ -53,7 +53,7 @@ func (d door) open(brokers []process.Subject) {
 
 // admit makes a user that may come in by the door.
 func (d door) admit(ctx context.Context, t *target, user, password string) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(t.seeds()...))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(t.plain...))
 	if err != nil {
 		return err
 	}

@@ -130,7 +130,10 @@ func (j *tools) run(class string, args ...string) (string, error) {
 
 // broker is run with the flag that names the broker.
 func (j *tools) broker(class string, args ...string) (string, error) {
-	return j.run(class, append([]string{bootstrap, j.target.addr}, args...)...)
+	if class == "ClientCompatibilityTest" { // takes no settings
+		return j.run(class, append([]string{bootstrap, strings.Join(j.target.plain, ",")}, args...)...)
+	}
+	return j.run(class, slices.Concat([]string{bootstrap, j.target.addr}, j.target.with("--command-config", "java.properties"), args)...)
 }
 
 // see runs a tool that must print every one of wants.

@@ -55,7 +55,7 @@ func (j *tools) findFiles() error {
 	if j.dirs != nil {
 		return nil
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(j.target.seeds()...))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(j.target.plain...))
 	if err != nil {
 		return err
 	}

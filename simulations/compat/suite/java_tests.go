@@ -24,6 +24,8 @@ var javaTests = []javaTest{
 	{"ConfigCommand", configCommand, nil},
 	{"ConfigCommand/quotas", configQuotas, nil},
 	{"ConfigCommand/users", configUsers, nil},
+	{"ConfigCommand/addresses", configAddresses, nil},
+	{"AclCommand", aclCommand, nil},
 	{"ReassignPartitionsCommand", reassign, nil},
 	{"MetadataQuorumCommand", metadataQuorum, nil},
 	{"ClientMetricsCommand", func(j *tools) error { return j.see(nil, "ClientMetricsCommand", "--list") }, nil},
@@ -159,6 +161,37 @@ func configQuotas(j *tools) error {
 }
 
 // configUsers: a user of SCRAM is shown after the quotas.
+func configAddresses(j *tools) error {
+	address := []string{"--entity-type", "ips", "--entity-name", "192.0.2.1"}
+	if err := j.see([]string{"Completed updating config for ip 192.0.2.1."}, "ConfigCommand", append([]string{"--alter", "--add-config", "connection_creation_rate=5"}, address...)...); err != nil {
+		return err
+	}
+	return j.see([]string{"Quota configs for ip '192.0.2.1' are connection_creation_rate=5.0"}, "ConfigCommand", append([]string{"--describe"}, address...)...)
+}
+
+// aclCommand adds, lists and removes rules; without an authorizer it is told that there is none.
+func aclCommand(j *tools) error {
+	const class, rule = "AclCommand", "(principal=User:ann, host=*, operation=WRITE, permissionType=ALLOW)"
+	about := []string{"--allow-principal", "User:ann", "--producer", "--topic", "orders-", "--resource-pattern-type", "prefixed"}
+	out, err := j.broker(class, append([]string{"--add"}, about...)...)
+	if j.target.secure == nil {
+		return contains(fmt.Sprint(out, err), "SecurityDisabledException")
+	}
+	if err == nil {
+		err = j.see([]string{"name=orders-, patternType=PREFIXED", rule}, class, "--list", "--topic", "orders-eu", "--resource-pattern-type", "match")
+	}
+	if err == nil {
+		_, err = j.broker(class, append([]string{"--remove", "--force"}, about...)...)
+	}
+	if err != nil {
+		return err
+	}
+	if out, err = j.broker(class, "--list"); strings.Contains(out, rule) {
+		err = fmt.Errorf("the rule is still there: %s", quote(out))
+	}
+	return err
+}
+
 func configUsers(j *tools) error {
 	const class = "ConfigCommand"
 	ann := []string{"--entity-type", "users", "--entity-name", "ann"}
@@ -525,7 +558,7 @@ func copier(j *tools, topic string, more ...string) error {
 	if err := j.produce(topic+"-in", numbered(1000)...); err != nil {
 		return err
 	}
-	out, err := j.run("TransactionalMessageCopier", append([]string{"--broker-list", j.target.addr, "--input-topic", topic + "-in", "--input-partition", "0",
+	out, err := j.run("TransactionalMessageCopier", append([]string{"--broker-list", strings.Join(j.target.plain, ","), "--input-topic", topic + "-in", "--input-partition", "0",
 		"--output-topic", topic + "-out", "--consumer-group", topic, "--transactional-id", topic, "--transaction-size", "100", "--enable-random-aborts"}, more...)...)
 	if err != nil {
 		return err

@@ -40,7 +40,7 @@ func (s *kcatSuite) settings() map[string]string {
 }
 
 func (s *kcatSuite) run(ctx context.Context, t *target, only *regexp.Regexp) (results []result, err error) {
-	k := &kcat{ctx: ctx, addr: t.addr}
+	k := &kcat{ctx: ctx, addr: t.addr, reach: slices.Concat([]string{"-b", t.addr, "-m", "30"}, t.with("-F", "librdkafka.conf"))}
 	for _, test := range kcatTests {
 		if err := ctx.Err(); err != nil {
 			return results, err
@@ -54,8 +54,9 @@ func (s *kcatSuite) run(ctx context.Context, t *target, only *regexp.Regexp) (re
 
 // kcat runs the program against one broker.
 type kcat struct {
-	ctx  context.Context
-	addr string
+	ctx   context.Context
+	addr  string
+	reach []string // the arguments by which it does
 }
 
 // kcatMax is how long one run may take: they move a few thousand records.
@@ -65,7 +66,7 @@ const kcatMax = 60 * time.Second
 func (k *kcat) run(input string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(k.ctx, kcatMax)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "kcat", append([]string{"-b", k.addr, "-m", "30"}, args...)...)
+	cmd := exec.CommandContext(ctx, "kcat", slices.Concat(k.reach, args)...)
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &errs
 	err := cmd.Run()
@@ -387,7 +388,7 @@ type kcatRun struct {
 }
 
 func (k *kcat) start(args ...string) (*kcatRun, error) {
-	r := &kcatRun{cmd: exec.CommandContext(k.ctx, "kcat", append([]string{"-b", k.addr, "-m", "30"}, args...)...)}
+	r := &kcatRun{cmd: exec.CommandContext(k.ctx, "kcat", slices.Concat(k.reach, args)...)}
 	r.cmd.Stdout, r.cmd.Stderr = &r.out, &r.errs
 	in, err := r.cmd.StdinPipe()
 	if err != nil {

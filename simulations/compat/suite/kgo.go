@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -123,17 +124,32 @@ func (s *kgoSuite) quick() *regexp.Regexp {
 	return regexp.MustCompile("^(?:" + strings.Join(quick, "|") + ")$")
 }
 
-// run runs what fails among others once more without them, as the librdkafka suites do.
 func (s *kgoSuite) run(ctx context.Context, t *target, only *regexp.Regexp) ([]result, error) {
 	if err := s.door.admit(ctx, t, kgoUser, kgoPassword); err != nil {
 		return nil, err
 	}
 	env := []string{"KGO_TEST_SCRAM_SEEDS=" + strings.Join(s.door.addrs, ","), "KGO_TEST_SCRAM=" + kgoUser + ":" + kgoPassword}
-	results, err := s.test(ctx, t, kgoTests, only, 1, env...)
+	if t.secure == nil {
+		return s.patiently(ctx, t, kgoTests, only, env)
+	}
+	// Only its tests of SCRAM can log in, so the others show a certificate.
+	plain := append(env, "KGO_SEEDS="+strings.Join(t.plain, ","), "KGO_TEST_SCRAM_SEEDS="+t.secure.unencrypted)
+	results, err := s.patiently(ctx, t, kgoWithoutTLS, only, plain)
+	secure := []string{"KGO_SEEDS=" + t.secure.certified, fmt.Sprintf("KGO_TEST_TLS=ca:%s,cert:%s,key:%[2]s", t.secure.file("ca.pem"), t.secure.file(secureUser+".pem"))}
+	more, failed := s.patiently(ctx, t, slices.DeleteFunc(slices.Clone(kgoTests), func(name string) bool { return slices.Contains(kgoWithoutTLS, name) }), only, secure)
+	return append(results, more...), errors.Join(err, failed)
+}
+
+// kgoWithoutTLS are the tests that dial by themselves.
+var kgoWithoutTLS = strings.Fields(`TestSCRAMAuth TestSCRAMAuthBadCredentials TestIssue769`)
+
+// patiently runs what fails among others once more without them, as the librdkafka suites do.
+func (s *kgoSuite) patiently(ctx context.Context, t *target, tests []string, only *regexp.Regexp, env []string) ([]result, error) {
+	results, err := s.test(ctx, t, tests, only, 1, env...)
 	for i, r := range results {
 		if err == nil && !r.Passed && !r.Skipped {
 			var second []result
-			second, err = s.test(ctx, t, kgoTests, regexp.MustCompile("^"+r.Test+"$"), 1, env...)
+			second, err = s.test(ctx, t, tests, regexp.MustCompile("^"+r.Test+"$"), 1, env...)
 			results[i] = again(r, second)
 		}
 	}

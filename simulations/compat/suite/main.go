@@ -21,7 +21,7 @@ import (
 type options struct {
 	suites, against, binary, jars, cache, out string
 	only                                      *regexp.Regexp
-	accept, keep, quick                       bool
+	accept, keep, quick, secure               bool
 	jobs, count, port, nodes                  int
 }
 
@@ -62,6 +62,7 @@ func parse(args []string) (*options, error) {
 	f.IntVar(&o.nodes, "nodes", 1, "how many brokers of troupe are the cluster that is tested; several listen on ports after those four")
 	only := f.String("only", "", "only tests whose whole name matches this expression")
 	f.BoolVar(&o.quick, "quick", false, "the quick tests of "+quickSuites+" instead; what the machine lacks is named, and fails nothing")
+	f.BoolVar(&o.secure, "secure", false, "clients of java, kcat, franz-go and librdkafka come by TLS, say who they are, and are held to ACLs")
 	f.BoolVar(&o.accept, "accept", false, "write the expected lists of this tree anew; run in the root of the tree")
 	f.BoolVar(&o.keep, "keep", false, "keep the data directories and say where")
 	if err := f.Parse(args); err != nil {
@@ -82,6 +83,9 @@ func parse(args []string) (*options, error) {
 	}
 	if err == nil && o.against == "kafka" && o.nodes > 1 {
 		err = fmt.Errorf("-nodes %d: of Apache Kafka one broker is started", o.nodes)
+	}
+	if err == nil && o.secure && (o.against == "kafka" || o.nodes > 1 || o.accept) {
+		err = errors.New("-secure is for one node of troupe, and for the lists as they are")
 	}
 	if err == nil && o.cache == "" {
 		var home string
@@ -190,7 +194,12 @@ func (o *options) measure(ctx context.Context, s suite, dir string, only *regexp
 	if err != nil {
 		return nil, err
 	}
-	if d, ok := s.(doorSuite); ok {
+	secure := &secured{login: o.loopback(2), certified: o.loopback(3), unencrypted: o.loopback(loopbackCluster), dir: filepath.Join(dir, "secure")}
+	if d, ok := s.(doorSuite); o.secure {
+		if subjects[0], err = secure.close(subjects[0]); err != nil {
+			return nil, err
+		}
+	} else if ok {
 		d.entry().open(subjects)
 	}
 	t, err := fresh(subjects, dir, s.settings())
@@ -199,6 +208,11 @@ func (o *options) measure(ctx context.Context, s suite, dir string, only *regexp
 	}
 	logs := slices.Clone(t.brokers.Brokers) // all lives of a broker write to one
 	defer t.stop()
+	if o.secure {
+		if err := secure.admit(ctx, t); err != nil {
+			return nil, err
+		}
+	}
 	results, err := s.run(ctx, t, only)
 	if slices.ContainsFunc(results, func(r result) bool { return !r.Passed }) {
 		for _, b := range logs {

@@ -161,7 +161,11 @@ func (s *rdSuite) together(ctx context.Context, env []string, dir string, works 
 // environment is what every process of the tests gets.
 func (s *rdSuite) environment(t *target) ([]string, error) {
 	conf := filepath.Join(t.work, "test.conf")
-	if err := os.WriteFile(conf, []byte("bootstrap.servers="+t.addr+"\n"), 0o644); err != nil {
+	var login []byte
+	if t.secure != nil {
+		login, _ = os.ReadFile(t.secure.file("librdkafka.conf")) // without it every test fails
+	}
+	if err := os.WriteFile(conf, append([]byte("bootstrap.servers="+t.addr+"\n"), login...), 0o644); err != nil {
 		return nil, err
 	}
 	kafka, err := kafkaCommands(t.work, s.jars)
@@ -170,7 +174,7 @@ func (s *rdSuite) environment(t *target) ([]string, error) {
 	}
 	env := slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "CI=") || strings.HasPrefix(kv, "TEST") })
 	env = append(env, "RDKAFKA_TEST_CONF="+conf, "LD_LIBRARY_PATH=../src:../src-cpp", "TEST_KAFKA_VERSION="+rdKafkaVersion,
-		"KAFKA_PATH="+kafka, "BROKERS="+t.addr)
+		"KAFKA_PATH="+kafka, "BROKERS="+strings.Join(t.plain, ","))
 	return append(env, s.mode.env...), nil
 }
 

@@ -74,9 +74,11 @@ func missing(s suite) (out []string) {
 
 // target is what is tested: a broker, or several that are one cluster.
 type target struct {
-	addr    string // as clients take it: that of each broker, separated by commas
-	data    string // the directory that has those of the brokers
-	work    string // an empty directory for the suite's files
+	addr    string   // as clients take it: that of each broker, separated by commas
+	plain   []string // those where nobody has to say who he is
+	secure  *secured // nil without -secure
+	data    string   // the directory that has those of the brokers
+	work    string   // an empty directory for the suite's files
 	brokers *process.Cluster
 }
 
@@ -115,7 +117,7 @@ func fresh(subjects []process.Subject, dir string, settings map[string]string) (
 		free.Close()
 		addrs = append(addrs, s.Addr)
 	}
-	t := &target{addr: strings.Join(addrs, ","), data: filepath.Join(dir, "data"), work: filepath.Join(dir, "work")}
+	t := &target{addr: strings.Join(addrs, ","), plain: addrs, data: filepath.Join(dir, "data"), work: filepath.Join(dir, "work")}
 	err := os.MkdirAll(t.work, 0o755)
 	if err == nil {
 		t.brokers, err = process.StartAll(subjects, t.data, settings)
