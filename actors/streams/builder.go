@@ -10,10 +10,11 @@ import (
 
 // Builder takes down what an application does. Its functions do not fail: Build says what is wrong.
 type Builder struct {
-	name  string
-	nodes []*node
-	specs map[string]state.Spec
-	errs  []error
+	name    string
+	nodes   []*node
+	specs   map[string]state.Spec
+	globals []string // topics
+	errs    []error
 }
 
 // New begins an application. Its name is that of its consumer group, and what the names of its internal topics begin with (Kafka's application.id).
@@ -38,6 +39,7 @@ type node struct {
 	stores   []string
 	source   string  // the topic it reads
 	sink     string  // the topic it writes
+	global   string  // the topic of the global table it looks into
 	internal bool    // that topic is a repartition topic
 	beside   []*node // nodes whose records it needs those of the same keys of
 	start    func(t *Task)

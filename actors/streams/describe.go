@@ -11,6 +11,9 @@ func join(names []string) string { return strings.Join(names, ", ") }
 func (t *Topology) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "application %s\n", t.Name)
+	for _, name := range t.Globals {
+		fmt.Fprintf(&b, "  global table %s\n", name)
+	}
 	for _, p := range t.Parts {
 		fmt.Fprintf(&b, "  part %d\n", p.Number)
 		for _, n := range p.nodes {
@@ -23,6 +26,9 @@ func (t *Topology) String() string {
 			}
 			if len(n.stores) > 0 {
 				fmt.Fprintf(&b, " (stores: %s)", join(n.stores))
+			}
+			if n.global != "" {
+				fmt.Fprintf(&b, " (global table: %s)", n.global)
 			}
 			b.WriteString("\n")
 		}
@@ -42,6 +48,9 @@ func (t *Topology) Mermaid() string {
 			fmt.Fprintf(&b, "  %s[/%q/]\n", id, name)
 		}
 		return id
+	}
+	for _, name := range t.Globals {
+		fmt.Fprintf(&b, "  %s --> global_%s[(%q)]\n", topic(name), strings.Map(letter, name), "global "+name)
 	}
 	for _, p := range t.Parts {
 		for _, n := range p.nodes {
@@ -66,6 +75,9 @@ func (t *Topology) Mermaid() string {
 			}
 			if n.sink != "" {
 				fmt.Fprintf(&b, "  n%d --> %s\n", n.id, topic(n.sink))
+			}
+			if n.global != "" {
+				fmt.Fprintf(&b, "  global_%s -.- n%d\n", strings.Map(letter, n.global), n.id)
 			}
 			for _, c := range n.children {
 				fmt.Fprintf(&b, "  n%d --> n%d\n", n.id, c.id)

@@ -20,6 +20,8 @@
 // Stores have names, and so have joins that may need such a topic: internal topics are called APPLICATION-NAME-changelog and APPLICATION-NAME-repartition,
 // as with Kafka Streams, whatever else changes in the program.
 //
+// A GlobalTable is in no part: every instance has all of it, so that JoinGlobal finds a row by any key without such a topic.
+//
 // # Time
 //
 // The time of a record is its timestamp. A window is closed when a record came by whose timestamp is its end and the grace; what comes later for it
@@ -38,14 +40,16 @@
 //   - Windows whose end belongs to them (sliding, session) are told by UntilWindowCloses when the time is past that end, and so once.
 //   - Records without a value are in no windowed aggregate, as in none without windows.
 //   - A join by a foreign key tells that a row is gone only if it was there, and with the timestamp of what deleted it.
+//   - A row of a global table that cannot be read ends the tasks that ask for it, when they do; the table goes on.
 //
-// Not done: global tables, versioned tables, regular expressions as sources.
+// Not done: versioned tables, regular expressions as sources.
 //
 // # Non-obvious
 //
 //   - Everything that a task remembers is in its stores (package state), or can be made of them. A variable in a function of the application is not.
+//   - Global tables are outside of that: a record that is processed again after a failure may meet a newer row.
 //   - Package streams is pure: no clock, no goroutine, nothing to wait for.
 //   - Within a part nodes are started children first, so that each has whom to give its records to.
 //
-// Source: Kafka Streams 4.4, by class where a function follows one; KIP-213 (foreign keys), KIP-450 (sliding windows), KIP-633 (grace), KIP-962 (null keys in left joins).
+// Source: Kafka Streams 4.4, by class where a function follows one; KIP-99 (global tables), KIP-213 (foreign keys), KIP-450 (sliding windows), KIP-633 (grace), KIP-962 (null keys in left joins).
 package streams

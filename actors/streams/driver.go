@@ -10,19 +10,23 @@ import (
 // Driver runs an application in a test: without a broker, on a clock that only the test moves, every topic with one partition. What is wrong it says by a
 // panic, but for Step. It is for one goroutine.
 type Driver struct {
-	topics map[string]*driverTopic
-	tasks  []*Task
-	queue  []Input
-	now    time.Time
-	steps  int
+	topics  map[string]*driverTopic
+	tasks   []*Task
+	globals GlobalRows
+	queue   []Input
+	now     time.Time
+	steps   int
 }
 
 // driverTopic is a topic that exists because the application reads or writes it.
 type driverTopic struct {
 	readers []*Task
+	global  bool  // it is that of a global table
 	next    int64 // offset
 	written []Output
 }
+
+func (t *driverTopic) isRead() bool { return t.global || len(t.readers) > 0 }
 
 // driverStart is when a driver's clock begins.
 var driverStart = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -36,9 +40,12 @@ func NewDriver(b *Builder) *Driver {
 	if err != nil {
 		panic(err)
 	}
-	d := &Driver{topics: map[string]*driverTopic{}, now: driverStart}
+	d := &Driver{topics: map[string]*driverTopic{}, globals: GlobalRows{}, now: driverStart}
+	for _, name := range topology.Globals {
+		d.topic(name).global = true
+	}
 	for _, p := range topology.Parts {
-		t, err := p.NewTask(state.NewMemory())
+		t, err := p.NewTask(state.NewMemory(), d.globals)
 		if err != nil {
 			panic(err)
 		}
@@ -97,7 +104,7 @@ func PipeRecord[K, V any](d *Driver, topic Topic[K, V], r Record[K, V]) {
 
 // Step puts a record as it is into a topic, and returns what a task says about it. The offset is the driver's.
 func (d *Driver) Step(in Input) error {
-	if len(d.topic(in.Topic).readers) == 0 {
+	if !d.topic(in.Topic).isRead() {
 		panic("the application does not read topic " + in.Topic)
 	}
 	d.queue = append(d.queue, in)
@@ -111,6 +118,9 @@ func (d *Driver) run() error {
 		topic := d.topic(in.Topic)
 		in.Offset = topic.next
 		topic.next++
+		if topic.global {
+			d.globals.Take(in)
+		}
 		for _, t := range topic.readers {
 			out, err := t.Step(d.now.UnixMilli(), in)
 			if err != nil {
@@ -131,7 +141,7 @@ func (d *Driver) took(out []Output) {
 	for _, o := range out {
 		topic := d.topic(o.Topic)
 		topic.written = append(topic.written, o)
-		if len(topic.readers) > 0 {
+		if topic.isRead() {
 			d.queue = append(d.queue, Input{Topic: o.Topic, Timestamp: o.Timestamp, Key: o.Key, Value: o.Value, Headers: o.Headers})
 		}
 	}
@@ -167,6 +177,15 @@ func Get[K, V any](d *Driver, table *Table[K, V], key K) (value V, ok bool) {
 		if slices.Contains(t.Part.nodes, table.at) {
 			value, _, ok = table.view(t)(key)
 		}
+	}
+	return value, ok
+}
+
+// GetGlobal looks into a global table.
+func GetGlobal[K, V any](d *Driver, table *GlobalTable[K, V], key K) (value V, ok bool) {
+	value, ok, err := table.get(d.globals, key)
+	if err != nil {
+		panic(err)
 	}
 	return value, ok
 }

@@ -48,7 +48,7 @@ func (s *spread) step() {
 	}
 	id := [2]int{slices.IndexFunc(s.parts, func(p *Part) bool { return slices.Contains(p.Sources, in.Topic) }), int(in.Partition)}
 	if s.tasks[id] == nil {
-		s.tasks[id], _ = s.parts[id[0]].NewTask(state.NewMemory())
+		s.tasks[id], _ = s.parts[id[0]].NewTask(state.NewMemory(), nil)
 	}
 	out, err := s.tasks[id].Step(0, &in)
 	if err == nil && rapid.Bool().Draw(s.t, "commit") {

@@ -31,3 +31,11 @@ func Look[K, V any](p *Part, b state.Backend, table *Table[K, V], key K) (value 
 	value, _, ok = table.view(t)(key)
 	return value, ok, nil
 }
+
+// LookGlobal returns what a global table of a topology has under a key.
+func LookGlobal[K, V any](t *Topology, from Globals, table *GlobalTable[K, V], key K) (value V, ok bool, err error) {
+	if !slices.Contains(t.Globals, table.topic.Name) {
+		return value, false, fmt.Errorf("global table %s is not one of application %s", table.topic.Name, t.Name)
+	}
+	return table.get(from, key)
+}

@@ -40,7 +40,7 @@ type life struct {
 
 func (l *life) begin() {
 	backend := state.NewMemory()
-	restored, err := l.part.NewTask(backend)
+	restored, err := l.part.NewTask(backend, nil)
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func (l *life) begin() {
 	if err := restored.Commit(nil); err != nil {
 		l.t.Fatal(err)
 	}
-	if l.task, err = l.part.NewTask(backend); err != nil {
+	if l.task, err = l.part.NewTask(backend, nil); err != nil {
 		l.t.Fatal(err)
 	}
 	l.pending = nil

@@ -39,6 +39,7 @@ type Task struct {
 	sources   map[string][]func(in *Input, pass bool) error
 	stores    map[string]*state.Store
 	backend   state.Backend
+	globals   Globals
 	timers    []*timer
 	shared    map[string]any // what nodes have in common
 	time      int64          // the highest timestamp of any record
@@ -49,9 +50,9 @@ type Task struct {
 	dropped   int64
 }
 
-// NewTask makes a task of what backend has.
-func (p *Part) NewTask(backend state.Backend) (*Task, error) {
-	t := &Task{Part: p, backend: backend, sources: map[string][]func(*Input, bool) error{}, stores: map[string]*state.Store{}, shared: map[string]any{}, time: state.None}
+// NewTask makes a task of what backend has. globals may be nil if the topology has none.
+func (p *Part) NewTask(backend state.Backend, globals Globals) (*Task, error) {
+	t := &Task{Part: p, backend: backend, globals: globals, sources: map[string][]func(*Input, bool) error{}, stores: map[string]*state.Store{}, shared: map[string]any{}, time: state.None}
 	for _, spec := range p.Stores {
 		s, err := state.Open(spec, backend)
 		if err != nil {

@@ -11,6 +11,8 @@ import (
 type Topology struct {
 	Name  string
 	Parts []*Part
+	// Globals are the topics of the global tables, sorted. They belong to no part.
+	Globals []string
 }
 
 // Part is what hangs together without a topic in between (Kafka's sub-topology). A task is a part for one partition of each of its Sources.
@@ -31,7 +33,7 @@ type Part struct {
 func (p *Part) Changelog(store string) string { return p.app + "-" + store + "-changelog" }
 
 func newTopology(b *Builder) *Topology {
-	t := &Topology{Name: b.name}
+	t := &Topology{Name: b.name, Globals: slices.Sorted(slices.Values(b.globals))}
 	parts := map[int]*Part{}
 	of := b.components()
 	for _, n := range b.nodes {

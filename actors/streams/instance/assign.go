@@ -70,7 +70,7 @@ func (w *worker) tend(t *work) (err error) {
 		w.begin(t)
 	case w.RetryAfter > 0 && time.Since(t.failed) >= w.RetryAfter:
 		t.failed, t.dropped = time.Time{}, 0
-		t.task, err = t.part.NewTask(t.backend)
+		t.task, err = t.part.NewTask(t.backend, t.globals)
 	}
 	return err
 }
@@ -85,7 +85,7 @@ func (w *worker) add(at partition) {
 			id := taskID{p.Number, at.number}
 			t := w.tasks[id]
 			if t == nil {
-				t = &work{taskID: id, part: p, queue: queue{lanes: map[partition]*lane{}}, logged: map[string]int64{}}
+				t = &work{taskID: id, part: p, globals: w.globals, queue: queue{lanes: map[partition]*lane{}}, logged: map[string]int64{}}
 				w.tasks[id] = t
 			}
 			t.lanes[at], w.of[at] = &lane{from: -1}, t

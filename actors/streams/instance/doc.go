@@ -19,6 +19,12 @@
 //
 // With AtLeastOnce records may count twice after a failure, and none is lost.
 //
+// # Global tables
+//
+// An instance reads what is committed in all partitions of their topics into memory, once for all of its workers, and joins the group when it has come to where they
+// ended at its start; a transaction that is open there is waited for. Start does not wait for that, GetGlobal does. From then on the tables follow their topics, each
+// instance at its own pace.
+//
 // # Applications of Kafka Streams
 //
 // Group, internal topics and what is in them have the names and formats of Kafka Streams. So an application in Java can be taken over: written again with the same
@@ -31,6 +37,8 @@
 //   - A record that cannot be read ends its task, unless Config.Poison leaves it out (Skip) or puts it elsewhere (DeadLetter).
 //   - An error or a panic in a function of the application ends the task: its partitions wait, the others go on, and the log says which record it was. With
 //     Config.RetryAfter it is tried again: the cause may pass. Nothing that the task did since the last commit remains. So it is with a record that the brokers refuse, since it is too large, say.
+//   - Config.Poison is not asked about global tables: a row that cannot be read ends the tasks that need it, until a later record replaces it and they are tried again.
+//   - After an error the topics of global tables are read anew. Meanwhile tasks go on with the rows that were there.
 //   - Topics that are missing, and joined topics with different numbers of partitions, are errors of Start.
 //   - An instance that dies is replaced when the group misses it: after 45 s, or what kgo.SessionTimeout in Config.Client says. One that stops is at once.
 //   - Without brokers an instance waits, and begins again where it was.

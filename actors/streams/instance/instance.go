@@ -26,6 +26,7 @@ type Instance struct {
 	Stats    Stats
 	Topology *streams.Topology
 	layout   layout
+	globals  *globals
 	doors    []*door // by worker
 	cancel   context.CancelFunc
 	done     chan struct{}
@@ -77,12 +78,22 @@ func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error)
 	i.cancel = stop
 	errs := make([]error, c.Workers)
 	var working sync.WaitGroup
+	i.globals = &globals{topics: topology.Globals, stats: &i.Stats, whole: make(chan struct{})}
+	if len(topology.Globals) == 0 {
+		i.globals.use(streams.GlobalRows{})
+	} else {
+		working.Go(func() { // which has nothing to commit, and so no error for Stop
+			_ = persist(running, func() error { return i.globals.run(running, options) }, func(err error, rest time.Duration) {
+				c.Log.Warn("reading the global tables anew", "application", topology.Name, "after", rest, "err", err)
+			})
+		})
+	}
 	for n := range c.Workers {
 		at := &door{questions: make(chan question, doorSize)}
 		i.doors = append(i.doors, at)
 		working.Go(func() {
 			errs[n] = i.run(running, func() *worker {
-				return &worker{Config: c, topology: topology, stats: &i.Stats, options: options, stores: stores, door: at}
+				return &worker{Config: c, topology: topology, stats: &i.Stats, options: options, stores: stores, globals: i.globals, door: at}
 			})
 		})
 	}
@@ -98,18 +109,25 @@ func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error)
 
 // run has a worker work until ctx is done. After an error another one takes its place.
 func (i *Instance) run(ctx context.Context, begin func() *worker) error {
+	var w *worker
+	return persist(ctx, func() error { w = begin(); return w.run(ctx) }, func(err error, rest time.Duration) {
+		i.Stats.Renewed.Add(1)
+		w.Log.Warn("joining the group again", "application", i.Topology.Name, "after", rest, "err", err)
+	})
+}
+
+// persist calls do again and again until ctx is done, with a rest in between that failed is told of. Its error is that of the call during which ctx ended.
+func persist(ctx context.Context, do func() error, failed func(err error, rest time.Duration)) error {
 	for rest := restMin; ; rest = min(2*rest, restMax) {
 		began := time.Now()
-		w := begin()
-		err := w.run(ctx)
+		err := do()
 		if ctx.Err() != nil {
 			return err
 		}
 		if time.Since(began) > restMax {
 			rest = restMin
 		}
-		i.Stats.Renewed.Add(1)
-		w.Log.Warn("joining the group again", "application", i.Topology.Name, "after", rest, "err", err)
+		failed(err, rest)
 		select {
 		case <-ctx.Done():
 			return nil

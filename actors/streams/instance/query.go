@@ -14,6 +14,8 @@ import (
 // ErrElsewhere says that another instance has the key, or that its task has not begun here yet.
 var ErrElsewhere = errors.New("another instance has this key")
 
+var errEnded = errors.New("the application has ended")
+
 // Get returns what a table has under a key, as it was committed last. It knows the keys of the tasks of this instance, and returns ErrElsewhere for others.
 func Get[K, V any](ctx context.Context, i *Instance, table *streams.Table[K, V], key K) (value V, ok bool, err error) {
 	p, by, err := streams.Where(i.Topology, table, key)
@@ -35,6 +37,22 @@ func Get[K, V any](ctx context.Context, i *Instance, table *streams.Table[K, V],
 		return value, false, err
 	}
 	return found, has, nil
+}
+
+// GetGlobal returns what a global table has under a key; every instance knows them all. It waits until the table has been read to its end.
+func GetGlobal[K, V any](ctx context.Context, i *Instance, table *streams.GlobalTable[K, V], key K) (value V, ok bool, err error) {
+	select {
+	case <-i.globals.whole:
+	case <-i.done:
+	case <-ctx.Done():
+		return value, false, fmt.Errorf("waiting for the global tables to be read: %w", ctx.Err())
+	}
+	select {
+	case <-i.done:
+		return value, false, errEnded
+	default:
+		return streams.LookGlobal(i.Topology, i.globals, table, key)
+	}
 }
 
 // door is where questions wait for a worker, and for whoever takes its place.
@@ -62,7 +80,7 @@ func (i *Instance) ask(ctx context.Context, do func(*worker) error) error {
 				(*wake)()
 			}
 		case <-i.done:
-			return errors.New("the application has ended")
+			return errEnded
 		case <-ctx.Done():
 			return fmt.Errorf("waiting for worker %d: %w", n, ctx.Err())
 		}
@@ -74,7 +92,7 @@ func (i *Instance) ask(ctx context.Context, do func(*worker) error) error {
 		case <-ctx.Done():
 			return fmt.Errorf("waiting for worker %d: %w", n, ctx.Err())
 		case <-i.done:
-			return errors.New("the application has ended")
+			return errEnded
 		}
 	}
 	return ErrElsewhere

@@ -52,6 +52,11 @@ func arrange(t *streams.Topology, existing map[string]int32) (layout, error) {
 	if len(missing) > 0 {
 		return nil, fmt.Errorf("there are no topics %v, which application %s reads or writes: create them, with as many partitions as you want tasks", missing, t.Name)
 	}
+	for _, topic := range t.Globals {
+		if existing[topic] == 0 {
+			return nil, fmt.Errorf("there is no topic %s, which application %s reads as a global table: create it, compacted, with any number of partitions", topic, t.Name)
+		}
+	}
 	sets := copartitioned(t)
 	for range len(t.Parts) + 1 { // each round takes widths one part further
 		for _, p := range t.Parts {

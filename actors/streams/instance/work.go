@@ -28,6 +28,7 @@ type work struct {
 	taskID
 	queue
 	part    *streams.Part
+	globals streams.Globals
 	task    *streams.Task // nil until it is restored, and once it has failed
 	backend state.Backend
 	logged  map[string]int64 // by store: the offset after its last record in the changelog
@@ -83,7 +84,7 @@ func (w *work) restore(ctx context.Context, from Stores, options []kgo.Opt) (err
 	if err := w.open(ctx, from); err != nil {
 		return err
 	}
-	cl, err := kgo.NewClient(append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())...)
+	cl, err := reader(options)
 	if err != nil {
 		return err
 	}
@@ -91,13 +92,13 @@ func (w *work) restore(ctx context.Context, from Stores, options []kgo.Opt) (err
 	if err := w.measure(ctx, kadm.NewClient(cl)); err != nil {
 		return err
 	}
-	if w.task, err = w.part.NewTask(w.backend); err != nil || len(w.part.Stores) == 0 {
+	if w.task, err = w.part.NewTask(w.backend, w.globals); err != nil || len(w.part.Stores) == 0 {
 		return err
 	}
 	if err := w.replay(ctx, cl); err != nil {
 		return fmt.Errorf("restoring the stores of task %s: %w", w.taskID, err)
 	}
-	w.task, err = w.part.NewTask(w.backend)
+	w.task, err = w.part.NewTask(w.backend, w.globals)
 	return err
 }
 
@@ -123,7 +124,7 @@ func (w *work) measure(ctx context.Context, adm *kadm.Client) error {
 // replay reads the changelogs to where they end now. Whoever had the task before has flushed what he committed by the time that the group gave it away, so that
 // all of it is below that end, decided or about to be.
 func (w *work) replay(ctx context.Context, cl *kgo.Client) error {
-	logs, from, left := w.logs(), map[string]map[int32]kgo.Offset{}, map[string]int64{}
+	logs, from, left := w.logs(), map[string]map[int32]kgo.Offset{}, map[partition]int64{}
 	topics := make([]string, 0, len(logs))
 	for topic := range logs {
 		topics = append(topics, topic)
@@ -145,7 +146,7 @@ func (w *work) replay(ctx context.Context, cl *kgo.Client) error {
 			return fmt.Errorf("topic %s ends at %d, and the store has what was there up to %d: the topic was made anew; remove the store, or reset the application", topic, end.Offset, offset)
 		}
 		if offset < end.Offset {
-			from[topic], left[topic] = map[int32]kgo.Offset{w.partition: at}, end.Offset
+			from[topic], left[partition{topic, w.partition}] = map[int32]kgo.Offset{w.partition: at}, end.Offset
 		}
 	}
 	cl.AddConsumePartitions(from)
@@ -153,36 +154,23 @@ func (w *work) replay(ctx context.Context, cl *kgo.Client) error {
 }
 
 // follow takes changes until there are none left before the ends.
-func (w *work) follow(ctx context.Context, cl *kgo.Client, logs map[string]string, left map[string]int64) error {
-	stores := w.task.Stores()
-	for n := 0; len(left) > 0; {
-		fetches := cl.PollFetches(ctx)
-		if err := fetches.Err0(); err != nil {
-			return err
-		}
-		var err error
+func (w *work) follow(ctx context.Context, cl *kgo.Client, logs map[string]string, left map[partition]int64) error {
+	stores, n := w.task.Stores(), 0
+	return catchUp(ctx, cl, left, func(fetches kgo.Fetches) (err error) {
 		fetches.EachRecord(func(r *kgo.Record) {
 			store := logs[r.Topic]
 			w.logged[store] = r.Offset + 1
-			if r.Offset+1 >= left[r.Topic] {
-				delete(left, r.Topic)
-			}
 			if !r.Attrs.IsControl() && err == nil {
 				err = stores[store].Restore(r.Key, r.Value, r.Timestamp.UnixMilli())
 			}
 			n++
 		})
-		if err != nil {
+		if err != nil || n < restoreCommits && len(left) > 0 {
 			return err
 		}
-		if n >= restoreCommits || len(left) == 0 {
-			n = 0
-			if err := w.task.Commit(w.logged); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+		n = 0
+		return w.task.Commit(w.logged)
+	})
 }
 
 // again has the task be what it was at the last commit.
@@ -194,7 +182,7 @@ func (w *work) again() (err error) {
 	}
 	w.dropped = 0
 	if w.waiting = (time.Time{}); w.task != nil {
-		w.task, err = w.part.NewTask(w.backend)
+		w.task, err = w.part.NewTask(w.backend, w.globals)
 	}
 	return err
 }

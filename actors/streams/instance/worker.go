@@ -32,6 +32,7 @@ type worker struct {
 	stats    *Stats
 	options  []kgo.Opt // for connections
 	stores   Stores    // nil: in memory
+	globals  *globals
 	client   *kgo.Client
 	session  *kgo.GroupTransactSession // nil: at least once
 	tasks    map[taskID]*work
@@ -83,6 +84,11 @@ func (w *worker) moved(came bool) func(context.Context, *kgo.Client, map[string]
 
 // run works until ctx is done, and then leaves the group in good order. An error is one of the connection to the brokers: whoever begins again loses nothing.
 func (w *worker) run(ctx context.Context) (err error) {
+	select { // outside of the group, so that other instances do the work meanwhile
+	case <-w.globals.whole:
+	case <-ctx.Done():
+		return nil
+	}
 	if err := w.connect(); err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ var cases = []string{
 	"hopping-final 10 10 0", "hopping-final 12 5 9", "sliding-final 7 0", "sliding-final 10 15", "session-final 5 0", "session-final 4 10",
 	"join-inner 5 5 0", "join-inner 0 10 10", "join-left 5 5 0", "join-left 3 8 10", "join-outer 5 5 0", "join-outer 8 2 10", "join-outer 5 5 200",
 	"lookup-inner", "lookup-left", "tables-inner", "tables-left", "tables-outer", "table-filter", "table-map", "table-group",
-	"tables-foreign-inner", "tables-foreign-left",
+	"tables-foreign-inner", "tables-foreign-left", "global-table-inner", "global-table-left",
 }
 
 var (
@@ -56,6 +56,12 @@ func pair(a, b *string) string {
 	return name(a) + "+" + name(b)
 }
 
+// refers is the key in another table that a value stands for. There is never a c.
+func refers(_, v string) (string, bool) {
+	n, _ := strconv.Atoi(v)
+	return string('a' + rune(n%4)), n%4 < 3
+}
+
 // operate is the operator of a case.
 func operate(b *streams.Builder, words []string) *streams.Stream[string, string] {
 	name, final := strings.CutSuffix(words[0], "-final")
@@ -71,6 +77,10 @@ func operate(b *streams.Builder, words []string) *streams.Stream[string, string]
 	}
 	l := streams.From(b, left)
 	switch name {
+	case "global-table-inner":
+		return streams.JoinGlobal(l, streams.GlobalTableFrom(b, right), refers, both)
+	case "global-table-left":
+		return streams.LeftJoinGlobal(l, streams.GlobalTableFrom(b, right), refers, leftAlone)
 	case "lookup-inner":
 		return streams.JoinTable(l, streams.TableFrom(b, right, "r"), "j", both)
 	case "lookup-left":
@@ -123,7 +133,6 @@ func operateTables(b *streams.Builder, name string) *streams.Stream[string, stri
 		return streams.Updates(streams.MapTable(l, func(v string) string { return v + "'" }))
 	}
 	r := streams.TableFrom(b, right, "r")
-	refers := func(_, v string) (string, bool) { n, _ := strconv.Atoi(v); return string('a' + rune(n%4)), n%4 < 3 } // there is never a c
 	switch name {
 	case "tables-foreign-inner":
 		return streams.Updates(streams.JoinForeign(l, r, "j", refers, func(a, b string) string { return pair(&a, &b) }))

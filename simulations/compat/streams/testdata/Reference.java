@@ -32,12 +32,12 @@ public class Reference {
         Initializer<String> none = () -> "";
         Materialized<String, String, org.apache.kafka.streams.state.KeyValueStore<org.apache.kafka.common.utils.Bytes, byte[]>> text = Materialized.with(Serdes.String(), Serdes.String());
         ValueJoiner<String, String, String> pair = (l, r) -> (l == null ? "-" : l) + "+" + (r == null ? "-" : r);
+        java.util.function.Function<String, String> refers = v -> v != null && Integer.parseInt(v) % 4 < 3 ? "" + (char) ('a' + Integer.parseInt(v) % 4) : null;
         String operator = a[1];
         boolean last = operator.endsWith("-final");
         if (last) operator = operator.substring(0, operator.length() - "-final".length());
         if (operator.startsWith("tables")) {
             KTable<String, String> l = b.table("left", Materialized.as("l")), r = b.table("right", Materialized.as("r"));
-            java.util.function.Function<String, String> refers = v -> Integer.parseInt(v) % 4 < 3 ? "" + (char) ('a' + Integer.parseInt(v) % 4) : null;
             switch (operator) {
                 case "tables-foreign-inner": return l.join(r, refers, pair).toStream();
                 case "tables-foreign-left": return l.leftJoin(r, refers, pair).toStream();
@@ -57,6 +57,10 @@ public class Reference {
             }
         }
         left = b.stream("left");
+        if (operator.startsWith("global")) {
+            GlobalKTable<String, String> r = b.globalTable("right", Materialized.as("r"));
+            return operator.equals("global-table-inner") ? left.join(r, (k, v) -> refers.apply(v), pair) : left.leftJoin(r, (k, v) -> refers.apply(v), pair);
+        }
         if (operator.startsWith("lookup")) {
             KTable<String, String> r = b.table("right", Materialized.as("r"));
             return operator.equals("lookup-inner") ? left.join(r, pair) : left.leftJoin(r, pair);
