@@ -27,6 +27,8 @@
 // The time of a record is its timestamp. A window is closed when a record came by whose timestamp is its end and the grace; what comes later for it
 // is dropped, and counted (Task.Dropped). Nothing waits for the time of the day but timers by WallClock.
 //
+// A table has what came last. A versioned one (ToVersionedTable) has what is newest, and remembers for a while what was before: a record of a stream meets the row of its own time.
+//
 // # Null
 //
 // Functions of the application are only asked about values that there are. A record without a value deletes in a table; on the way there it passes whatever keeps its
@@ -41,8 +43,9 @@
 //   - Records without a value are in no windowed aggregate, as in none without windows.
 //   - A join by a foreign key tells that a row is gone only if it was there, and with the timestamp of what deleted it.
 //   - A row of a global table that cannot be read ends the tasks that ask for it, when they do; the table goes on.
+//   - After a version that came out of order the changelog gets the newest one again, so that compaction leaves that.
 //
-// Not done: versioned tables, regular expressions as sources.
+// Not done: a grace for the stream in a join with a versioned table (KIP-923), versioned aggregates and global tables, regular expressions as sources.
 //
 // # Non-obvious
 //
@@ -51,5 +54,6 @@
 //   - Package streams is pure: no clock, no goroutine, nothing to wait for.
 //   - Within a part nodes are started children first, so that each has whom to give its records to.
 //
-// Source: Kafka Streams 4.4, by class where a function follows one; KIP-99 (global tables), KIP-213 (foreign keys), KIP-450 (sliding windows), KIP-633 (grace), KIP-962 (null keys in left joins).
+// Source: Kafka Streams 4.4, by class where a function follows one; KIP-99 (global tables), KIP-213 (foreign keys), KIP-450 (sliding windows), KIP-633 (grace),
+// KIP-889 and KIP-914 (versioned tables), KIP-962 (null keys in left joins).
 package streams

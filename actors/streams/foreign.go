@@ -55,6 +55,7 @@ type reference[V any] struct {
 type subscription = reference[struct{}]
 
 func (j foreignJoin[K, A, F, B, R]) build(serde []Serde[R]) *Table[K, R] {
+	j.a, j.b = j.a.newest(), j.b.newest()
 	b, value := j.a.b, givenOrDefault(serde)
 	if j.a.windows.kind != noWindows || j.b.windows.kind != noWindows {
 		b.fail("join %q by a foreign key has a table of windows, which forgets its rows: join ToTable(Updates(table), ...) in its place", j.name)

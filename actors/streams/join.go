@@ -1,6 +1,6 @@
 package streams
 
-// JoinTable gives each record what the table has under its key at that moment. Records for which it has nothing end there.
+// JoinTable gives each record what the table has under its key at that moment, or had at its timestamp if it is versioned. Records for which it has nothing end there.
 func JoinTable[K, V, T, R any](s *Stream[K, V], t *Table[K, T], name string, join func(V, T) R) *Stream[K, R] {
 	return joinTable(s, t, name, false, func(v V, row *T) R { return join(v, *row) })
 }
@@ -14,7 +14,7 @@ func LeftJoinTable[K, V, T, R any](s *Stream[K, V], t *Table[K, T], name string,
 func joinTable[K, V, T, R any](s *Stream[K, V], table *Table[K, T], name string, all bool, join func(V, *T) R) *Stream[K, R] {
 	s = s.gathered(name)
 	at := step(s.b, "join "+name, func(t *Task, next receiver[K, R]) receiver[K, V] {
-		get := table.view(t)
+		get := table.asOf(t)
 		return func(r Record[K, V]) {
 			if r.NoValue || r.NoKey && !all {
 				t.drop()
@@ -22,7 +22,7 @@ func joinTable[K, V, T, R any](s *Stream[K, V], table *Table[K, T], name string,
 			}
 			var row *T
 			if !r.NoKey {
-				if v, _, ok := get(r.Key); ok {
+				if v, ok := get(r.Key, r.Timestamp); ok {
 					row = &v
 				}
 			}
@@ -89,7 +89,7 @@ func joinSide[K, A, B, R any](a *Table[K, A], b *Table[K, B], needed bool, join 
 			out.Timestamp = max(r.Timestamp, timestamp)
 			next(out)
 		}
-	}, a.at)
+	}, a.newest().at)
 	a.b.together(at, b.at)
 	return at
 }

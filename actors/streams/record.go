@@ -30,6 +30,8 @@ func with[K, V, K2, V2 any](r Record[K, V], key K2, value V2) Record[K2, V2] {
 type change[V any] struct {
 	new, old V
 	has, had bool
+	// outdated says that new is an older version in a versioned table: the key has what it had.
+	outdated bool
 }
 
 // Topic is a topic of Kafka, and how its records are written. Keys and values without a serde have their Default.

@@ -38,7 +38,7 @@ func GroupTable[K, V, K2, V2 any](t *Table[K, V], by func(K, V) (K2, V2)) Regrou
 				next(with(r, to, now))
 			}
 		}
-	}, t.at)
+	}, t.newest().at)
 	return Regrouped[K2, V2]{&Stream[K2, change[V2]]{b: t.b, at: at, key: key, value: changes(Default[V2]()), moved: true}}
 }
 

@@ -25,8 +25,11 @@ func UntilWindowCloses[K, V any](t *Table[Windowed[K], V], name string) *Table[W
 	return suppress(t, suppression[Windowed[K], V]{store: name + suppressed, wait: wait, final: true, due: func(r *Record[Windowed[K], change[V]]) int64 { return r.Key.End }})
 }
 
-// UntilTimeLimit holds back what a table says about a key for so long after the first change that was not told yet, and then tells the last.
+// UntilTimeLimit holds back what a table says about a key for so long after the first change that was not told yet, and then tells the last. Versioned tables are refused.
 func UntilTimeLimit[K, V any](t *Table[K, V], name string, wait time.Duration) *Table[K, V] {
+	if t.past != nil {
+		t.b.fail("suppressing %q would lose versions of a versioned table: suppress a table without them", name)
+	}
 	return suppress(t, suppression[K, V]{store: name + suppressed, wait: wait.Milliseconds(), due: func(r *Record[K, change[V]]) int64 { return r.Timestamp }})
 }
 

@@ -11,6 +11,8 @@ type Table[K, V any] struct {
 	windows Windows // of its keys, if they are windowed
 	// view looks into the table within a task.
 	view func(t *Task) getter[K, V]
+	// past looks into its history; nil unless it is versioned.
+	past func(t *Task) pastGetter[K, V]
 }
 
 // getter returns the value of a key and its timestamp.
@@ -129,19 +131,19 @@ func MapTable[K, V, V2 any](t *Table[K, V], to func(V) V2) *Table[K, V2] {
 func derive[K, V, V2 any](from *Table[K, V], does string, value Serde[V2], to func(K, V) (V2, bool), quiet bool) *Table[K, V2] {
 	at := step(from.b, does, func(_ *Task, next receiver[K, change[V2]]) receiver[K, change[V]] {
 		return func(r Record[K, change[V]]) {
-			var c change[V2]
+			c := change[V2]{outdated: r.Value.outdated}
 			if r.Value.has {
 				c.new, c.has = to(r.Key, r.Value.new)
 			}
 			if r.Value.had {
 				c.old, c.had = to(r.Key, r.Value.old)
 			}
-			if c.has || c.had || !quiet {
+			if c.has || c.had || !quiet || from.past != nil { // among versions each deletion says something: its time
 				next(with(r, r.Key, c))
 			}
 		}
 	}, from.at)
-	return &Table[K, V2]{b: from.b, at: at, key: from.key, value: value, windows: from.windows, view: func(t *Task) getter[K, V2] {
+	derived := &Table[K, V2]{b: from.b, at: at, key: from.key, value: value, windows: from.windows, view: func(t *Task) getter[K, V2] {
 		get := from.view(t)
 		return func(key K) (out V2, timestamp int64, ok bool) {
 			v, timestamp, ok := get(key)
@@ -151,4 +153,16 @@ func derive[K, V, V2 any](from *Table[K, V], does string, value Serde[V2], to fu
 			return out, timestamp, ok
 		}
 	}}
+	if from.past != nil {
+		derived.past = func(t *Task) pastGetter[K, V2] {
+			get := from.past(t)
+			return func(key K, timestamp int64) (out V2, ok bool) {
+				if v, had := get(key, timestamp); had {
+					out, ok = to(key, v)
+				}
+				return out, ok
+			}
+		}
+	}
+	return derived
 }

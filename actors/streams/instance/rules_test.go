@@ -137,3 +137,19 @@ func TestRecordsAreTakenByTimeAndWaitedFor(t *testing.T) {
 		t.Error("it waits for ever")
 	}
 }
+
+func TestChangelogsKeepTheHistoryOfVersionedTables(t *testing.T) {
+	b := streams.New("app")
+	streams.VersionedTableFrom(b, words, "rows", time.Hour)
+	topology, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := map[string]string{}
+	for name, value := range owned(topology, layout{})["app-rows-changelog"].configs {
+		got[name] = *value
+	}
+	if want := map[string]string{"cleanup.policy": "compact", "min.compaction.lag.ms": "90000000", "message.timestamp.type": "CreateTime"}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

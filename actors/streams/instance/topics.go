@@ -17,7 +17,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/streams/state"
 )
 
-// changelogSlack is for how much longer than its windows are open a changelog keeps them: windowstore.changelog.additional.retention.ms.
+// changelogSlack is for how much longer than its windows are open a changelog keeps them: windowstore.changelog.additional.retention.ms. Versions stay uncompacted for as much longer
+// than their history.
 const changelogSlack = 24 * time.Hour
 
 // layout says how many partitions each topic has, internal ones included.
@@ -122,7 +123,7 @@ type own struct {
 }
 
 // owned are the internal topics as Kafka Streams makes them.
-// Source: RepartitionTopicConfig, UnwindowedUnversionedChangelogTopicConfig, WindowedChangelogTopicConfig.
+// Source: RepartitionTopicConfig, UnwindowedUnversionedChangelogTopicConfig, WindowedChangelogTopicConfig, VersionedChangelogTopicConfig.
 func owned(t *streams.Topology, l layout) map[string]own {
 	out := map[string]own{}
 	for _, p := range t.Parts {
@@ -130,9 +131,12 @@ func owned(t *streams.Topology, l layout) map[string]own {
 			out[topic] = own{l[topic], configs("cleanup.policy", "delete", "segment.bytes", "52428800", "retention.ms", "-1")}
 		}
 		for _, s := range p.Stores {
-			c := configs("cleanup.policy", "compact")
-			if s.Kind != state.KeyValue {
-				c = configs("cleanup.policy", "compact,delete", "retention.ms", strconv.FormatInt(s.Retention+changelogSlack.Milliseconds(), 10))
+			c, kept := configs("cleanup.policy", "compact"), strconv.FormatInt(s.Retention+changelogSlack.Milliseconds(), 10)
+			switch s.Kind {
+			case state.Window, state.Session:
+				c = configs("cleanup.policy", "compact,delete", "retention.ms", kept)
+			case state.Versioned:
+				c = configs("cleanup.policy", "compact", "min.compaction.lag.ms", kept)
 			}
 			out[p.Changelog(s.Name)] = own{l.width(p), c}
 		}

@@ -15,7 +15,10 @@
 //
 //	segment (8 bytes), length of the key (varint), key, time (8 bytes), number or start (8 bytes)
 //
+// The changelog of a Versioned store gets every version, under the plain key. In a Base a version lies as a session does, by its end and its start, and so goes
+// when its end is past the retention; a deletion ends when it starts. The newest value of a key has no end, and lies in the last segment there is, with 0 for both times.
+//
 // A store knows the Latest timestamp it was given, also after a restart. Operators tell by it what is late, so that a crash changes no answer.
 //
-// Source: WindowKeySchema, SessionKeySchema, AbstractRocksDBSegmentedBytesStore; KIP-892 for the two layers.
+// Source: WindowKeySchema, SessionKeySchema, AbstractRocksDBSegmentedBytesStore, RocksDBVersionedStore; KIP-892 for the two layers.
 package state

@@ -3,6 +3,7 @@ package state
 import (
 	"iter"
 	"math"
+	"slices"
 )
 
 // Kind says what the keys of a store are made of.
@@ -15,13 +16,15 @@ const (
 	Window
 	// Session rows have a key, the end and the start of a session.
 	Session
+	// Versioned rows have a key, and the times between which it had them.
+	Versioned
 )
 
 // Spec says what a store is.
 type Spec struct {
 	Name string
 	Kind Kind
-	// Retention is for how many milliseconds of stream time rows of windows and sessions are there.
+	// Retention is for how many milliseconds of stream time rows of windows and sessions are there, and versions after their end.
 	Retention int64
 }
 
@@ -38,10 +41,11 @@ type Row struct {
 // Store is one store of a task. It belongs to whoever steps the task.
 type Store struct {
 	Spec
-	base    Base
-	changes rows
-	latest  int64
-	key     []byte // scratch
+	base     Base
+	changes  rows
+	versions []Change // those put since the last commit, in their order
+	latest   int64
+	key      []byte // scratch
 }
 
 // Open returns the store as it was committed last.
@@ -158,8 +162,11 @@ type Change struct {
 	Timestamp  int64
 }
 
-// Changes are the rows that changed since the last commit, the last change of each. They are good until the next Set.
+// Changes are the rows that changed since the last commit, the last change of each; of a Versioned store all versions, in their order. They are good until the next Set.
 func (s *Store) Changes() iter.Seq[Change] {
+	if s.Kind == Versioned {
+		return slices.Values(s.versions)
+	}
 	return func(yield func(Change) bool) {
 		for key, r := range s.changes.byKey {
 			c := Change{Key: s.logged([]byte(key)), Timestamp: r.Timestamp}
@@ -178,6 +185,10 @@ func (s *Store) Pending() int { return len(s.changes.byKey) }
 
 // Restore takes a record of the changelog, which nobody shall find in Changes again after the next commit. A nil value deletes.
 func (s *Store) Restore(key, value []byte, timestamp int64) error {
+	if s.Kind == Versioned {
+		s.insert(key, value, timestamp)
+		return nil
+	}
 	local, err := s.local(key)
 	if err != nil {
 		return err
@@ -200,7 +211,7 @@ func Commit(b Backend, stores []*Store, offsets map[string]int64) error {
 		return err
 	}
 	for _, s := range stores {
-		s.changes = rows{}
+		s.changes, s.versions = rows{}, nil
 	}
 	return nil
 }

@@ -31,13 +31,14 @@ const (
 	over = 10_000
 )
 
-// cases are operators with their arguments, in milliseconds: windows end with their grace, joins have before, after and grace.
+// cases are operators with their arguments, in milliseconds: windows end with their grace, joins have before, after and grace, versioned tables their history.
 var cases = []string{
 	"aggregate", "reduce", "hopping 10 10 0", "hopping 10 5 0", "hopping 12 5 9", "hopping 10 10 200", "sliding 7 0", "sliding 10 15", "sliding 5 200", "session 5 0", "session 4 10", "session 8 200",
 	"hopping-final 10 10 0", "hopping-final 12 5 9", "sliding-final 7 0", "sliding-final 10 15", "session-final 5 0", "session-final 4 10",
 	"join-inner 5 5 0", "join-inner 0 10 10", "join-left 5 5 0", "join-left 3 8 10", "join-outer 5 5 0", "join-outer 8 2 10", "join-outer 5 5 200",
 	"lookup-inner", "lookup-left", "tables-inner", "tables-left", "tables-outer", "table-filter", "table-map", "table-group",
 	"tables-foreign-inner", "tables-foreign-left", "global-table-inner", "global-table-left",
+	"versioned-table-inner 200", "versioned-table-left 10", "versioned-table-filter 10", "versioned-table-outer 10",
 }
 
 var (
@@ -74,6 +75,9 @@ func operate(b *streams.Builder, words []string) *streams.Stream[string, string]
 	leftAlone := func(a string, b *string) string { return pair(&a, b) }
 	if strings.HasPrefix(name, "table") {
 		return operateTables(b, name)
+	}
+	if kind, ok := strings.CutPrefix(name, "versioned-table-"); ok {
+		return operateVersions(b, kind, args[0])
 	}
 	l := streams.From(b, left)
 	switch name {
@@ -144,6 +148,21 @@ func operateTables(b *streams.Builder, name string) *streams.Stream[string, stri
 		return streams.Updates(streams.LeftJoinTables(l, r, func(a string, b *string) string { return pair(&a, b) }))
 	}
 	return streams.Updates(streams.OuterJoinTables(l, r, pair))
+}
+
+func operateVersions(b *streams.Builder, kind string, history time.Duration) *streams.Stream[string, string] {
+	r := streams.VersionedTableFrom(b, right, "r", history)
+	kept := streams.FilterTable(r, func(_, v string) bool { n, _ := strconv.Atoi(v); return n%3 != 0 })
+	switch kind {
+	case "inner":
+		return streams.JoinTable(streams.From(b, left), kept, "j", func(a, b string) string { return pair(&a, &b) })
+	case "left":
+		return streams.LeftJoinTable(streams.From(b, left), r, "j", func(a string, b *string) string { return pair(&a, b) })
+	case "filter":
+		streams.From(b, left)
+		return streams.Updates(kept)
+	}
+	return streams.Updates(streams.OuterJoinTables(streams.VersionedTableFrom(b, left, "l", history), r, pair))
 }
 
 // answer is what the driver makes of the records of a case, a line for each.

@@ -11,6 +11,7 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.TestInputTopic;
 import org.apache.kafka.streams.TopologyTestDriver;
 import org.apache.kafka.streams.kstream.*;
+import org.apache.kafka.streams.state.Stores;
 import org.apache.kafka.streams.test.TestRecord;
 
 /**
@@ -25,6 +26,10 @@ public class Reference {
     static KStream<String, String> windowed(KTable<Windowed<String>, String> table, boolean last) {
         if (last) table = table.suppress(Suppressed.untilWindowCloses(Suppressed.BufferConfig.unbounded()));
         return table.toStream((k, v) -> k.key() + "[" + k.window().start() + "," + k.window().end() + "]");
+    }
+
+    static KTable<String, String> versioned(StreamsBuilder b, String topic, String history) {
+        return b.table(topic, Materialized.<String, String>as(Stores.persistentVersionedKeyValueStore(topic + "-versions", ms(history))));
     }
 
     static KStream<String, String> build(StreamsBuilder b, String[] a) {
@@ -56,7 +61,14 @@ public class Reference {
                 default: return l.mapValues(v -> v + "'").toStream();
             }
         }
+        if (operator.equals("versioned-table-outer")) return versioned(b, "left", a[2]).outerJoin(versioned(b, "right", a[2]), pair).toStream();
         left = b.stream("left");
+        if (operator.startsWith("versioned")) {
+            KTable<String, String> r = versioned(b, "right", a[2]);
+            if (operator.endsWith("left")) return left.leftJoin(r, pair);
+            KTable<String, String> kept = r.filter((k, v) -> Integer.parseInt(v) % 3 != 0);
+            return operator.endsWith("inner") ? left.join(kept, pair) : kept.toStream();
+        }
         if (operator.startsWith("global")) {
             GlobalKTable<String, String> r = b.globalTable("right", Materialized.as("r"));
             return operator.equals("global-table-inner") ? left.join(r, (k, v) -> refers.apply(v), pair) : left.leftJoin(r, (k, v) -> refers.apply(v), pair);
