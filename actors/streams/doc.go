@@ -15,7 +15,7 @@
 //
 // A Stream is records one after the other, a Table the latest value of each key; Updates and ToTable go from one to the other. Where keys have changed, grouping
 // and joins send records through a topic of the application's own first, so that those of one key meet. That cuts the Topology into Parts; a Task
-// is one of them at work on one partition.
+// is one of them at work on one partition. String, Mermaid and SVG show it.
 //
 // Stores have names, and so have joins that may need such a topic: internal topics are called APPLICATION-NAME-changelog and APPLICATION-NAME-repartition,
 // as with Kafka Streams, whatever else changes in the program.

@@ -13,7 +13,7 @@
 // topics. An instance that the group has given up cannot commit: its transaction names the generation of the group (KIP-447).
 //
 // With Config.Stores the stores stay on disk, and only what is new is read from the changelogs. With Config.Workers an instance works on several tasks at a time.
-// Get asks a table, and Handler serves the topology and metrics.
+// Get asks a table, and Handler serves the topology (as text, mermaid or SVG) and metrics.
 //
 // Reset has an application begin anew.
 //

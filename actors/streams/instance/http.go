@@ -7,15 +7,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Handler serves /topology, as text or with ?format=mermaid as a flowchart, and /metrics for Prometheus.
+// Handler serves /topology, as text, with ?format=mermaid as a flowchart or with ?format=svg as a picture, and /metrics for Prometheus.
 func (i *Instance) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /topology", func(w http.ResponseWriter, r *http.Request) {
-		text := i.Topology.String()
-		if r.FormValue("format") == "mermaid" {
+		text, kind := i.Topology.String(), "text/plain; charset=utf-8"
+		switch r.FormValue("format") {
+		case "mermaid":
 			text = i.Topology.Mermaid()
+		case "svg":
+			text, kind = i.Topology.SVG(), "image/svg+xml"
 		}
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		w.Header().Set("Content-Type", kind)
 		_, _ = w.Write([]byte(text))
 	})
 	mux.Handle("GET /metrics", promhttp.HandlerFor(i.metrics(), promhttp.HandlerOpts{}))
