@@ -10,8 +10,11 @@ import (
 // ErrMalformed is returned for bytes that are not what the protocol says they are.
 var ErrMalformed = errors.New("malformed request")
 
-// tagsMax is the number of tagged fields one structure may have. Source: Kafka 4.3 RawTaggedFieldReader.
-const tagsMax = 10_000
+// How many elements an array, and how many tagged fields a structure may have. Source: the generated readers of Kafka 4.4.
+const (
+	elementsMax = 1_000_000
+	tagsMax     = 10_000
+)
 
 // Reader decodes the primitives of the Kafka protocol from a frame. Every length is checked against what remains before it is
 // used. After the first error it yields zeros and Err reports ErrMalformed, so that decoders check once, at the end. What it
@@ -152,10 +155,10 @@ func (r *Reader) NullableBytes() []byte {
 }
 
 // Array is the number of elements that follow, -1 for null. min is the size of the smallest element in bytes: more elements than
-// what remains could hold are malformed, whatever is announced.
+// what remains could hold, or than elementsMax, are malformed.
 func (r *Reader) Array(min int) int {
 	n := r.length(false)
-	if n > 0 && n > len(r.rest)/min {
+	if n > 0 && (n > len(r.rest)/min || n > elementsMax) {
 		r.Fail()
 		return -1
 	}
