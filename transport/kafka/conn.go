@@ -23,7 +23,7 @@ const (
 	rangeBuffer = 64 << 10
 )
 
-// conn is one socket with its session. The receiver and the sender are one goroutine each.
+// conn is one socket with its session. The receiver and the sender are one goroutine each; the sender none while it rests.
 type conn struct {
 	listener *Listener
 	nc       net.Conn
@@ -47,6 +47,7 @@ type conn struct {
 	stop     chan struct{} // closed by end
 	once     sync.Once
 	draining atomic.Bool
+	resting  atomic.Bool  // the sender has no goroutine; who takes that back gives it one
 	sending  atomic.Bool  // replies were taken from the session and may not be written yet
 	lastSent atomic.Int64 // UnixNano
 	progress atomic.Int64 // UnixNano: when the client took some of what is sent to it
@@ -57,6 +58,7 @@ func newConn(l *Listener, nc net.Conn) *conn {
 		listener: l, nc: nc, tcp: nc, accepted: time.Now(), unknown: true,
 		wakes: make(chan struct{}, 1), room: make(chan struct{}, 1), stop: make(chan struct{}),
 	}
+	c.resting.Store(true)
 	if l.config.TLS != nil {
 		c.nc = tls.Server(&tlsSocket{Conn: nc, conn: c}, l.config.TLS)
 	} else {
@@ -64,7 +66,7 @@ func newConn(l *Listener, nc net.Conn) *conn {
 	}
 	peer := api.Peer{Listener: l.config.Name, Local: addrPort(nc.LocalAddr()), Remote: addrPort(nc.RemoteAddr()), Authentication: l.config.Authentication}
 	c.peer = peer.Remote.Addr().Unmap()
-	c.session = NewSession(l.server, peer, func() { poke(c.wakes) })
+	c.session = NewSession(l.server, peer, c.wake)
 	c.session.gate = &replyGate{all: l.config.Replies, conn: c}
 	c.session.Meter(newMeter(c))
 	c.session.pipeline.backlog = l.config.Backlog
@@ -281,24 +283,6 @@ func (c *conn) finish() {
 		select {
 		case <-c.room:
 		case <-c.stop:
-			return
-		}
-	}
-}
-
-// send runs the sender.
-func (c *conn) send() {
-	defer c.recovered()
-	var o wire.Out
-	defer o.Reset(0)
-	for {
-		select {
-		case <-c.wakes:
-		case <-c.stop:
-			return
-		}
-		if err := c.sendReady(&o); err != nil {
-			c.end(err)
 			return
 		}
 	}

@@ -9,7 +9,7 @@
 // A Session is the protocol without the socket: it is handed frames and yields replies, on whatever threads, under one lock. It starts
 // no goroutine and reads no clock but the node's, so the simulator drives it directly. A conn wraps it for a socket with two
 // goroutines: the receiver reads many frames with one system call and hands them to the session; the sender is woken once for any
-// number of answers, takes them in, and writes all replies that are ready with one system call, records by sendfile.
+// number of answers, takes them in, and writes all replies that are ready with one system call, records by sendfile. A silent connection has neither buffers nor a sender.
 //
 // # Order
 //

@@ -73,6 +73,7 @@ func (c *conn) endOf(why error) api.End {
 func (c *conn) end(why error) {
 	c.once.Do(func() {
 		close(c.stop)
+		c.wake() // for the sender to end
 		c.session.Close()
 		end := c.endOf(why)
 		c.listener.server.Metrics.Ended(end)

@@ -199,13 +199,13 @@ func (l *Listener) serve(nc net.Conn) {
 	if c := l.add(nc); c != nil {
 		l.lobby.enter(c)
 		l.open.Go(c.receive)
-		l.open.Go(c.send)
 	}
 }
 
 // add makes a connection one of the listener's; nil if that has closed meanwhile.
 func (l *Listener) add(nc net.Conn) *conn {
 	c := newConn(l, nc)
+	l.open.Add(1) // until its sender ends
 	l.server.Metrics.Connections.Add(1)
 	l.mu.Lock()
 	closed := l.closed.Load()

@@ -1,0 +1,37 @@
+package kafka
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestASenderThatRestsAnswersAgainAndEndsWithItsListener(t *testing.T) {
+	l := listen(t, newLiveWorld(t, quiet()), ListenerConfig{})
+	rests := func() (yes bool) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		for c := range l.conns {
+			yes = c.resting.Load()
+		}
+		return yes
+	}
+	nc := dial(t, l)
+	for _, requests := range []int{1, 100, 1} {
+		for range requests {
+			exchange(t, nc, 0, kmsg.NewPtrApiVersionsRequest())
+		}
+		for began := time.Now(); !rests(); time.Sleep(10 * time.Millisecond) {
+			if time.Since(began) > time.Minute {
+				t.Fatal("a silent connection keeps its sender")
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if err := l.Close(ctx); err != nil {
+		t.Fatal(err)
+	}
+}
