@@ -30,7 +30,7 @@ OUT       ?= bin/suites
 .PHONY: help dist-one build run test unit race fuzz tidy sim bench side-by-side hostile suites monitoring quick dist clean bin/troupe
 
 help:  ## list the verbs
-	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-6s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "make %-6s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: bin/troupe  ## bin/troupe and bin/simulate
 	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o bin/simulate ./cmd/simulate  # without a version: the same bytes from the same code
@@ -83,6 +83,9 @@ sim: build  ## SEEDS simulated nodes with power failures, torn writes and I/O er
 
 bench: build  ## the machine's limit, Apache Kafka and troupe side by side
 	$(GO) run ./simulations/bench -troupe bin/troupe
+
+side-by-side: bin/troupe  ## the same into docs/side-by-side, in about an hour
+	$(GO) run ./simulations/bench -troupe bin/troupe -seconds 2 -out docs/side-by-side
 
 hostile:  ## damaged requests of every kind to both kinds of listeners (HOSTILE=1000000)
 	HOSTILE=$(HOSTILE) $(GO) test -count=1 -timeout 90m -run TestHostilePeers -v ./simulations/compat

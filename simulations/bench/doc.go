@@ -9,7 +9,7 @@
 //	go run ./simulations/bench -rows produce,small -rounds 3 -seconds 5 -kafka DIR
 //
 // DIR is a directory of Apache Kafka's jars; without -kafka the jars are fetched with Maven into the working directory, and
-// `-kafka none` leaves the peer out, which the report then says. With -out, results are written as JSON and SVG as well.
+// `-kafka none` leaves the peer out, which the report then says. With -out, results are written as a page with pictures and as JSON (page.go): that is docs/side-by-side.
 //
 // Only loopback addresses are used; every process is started by this one and ended by it.
 package main

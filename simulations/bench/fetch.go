@@ -2,14 +2,20 @@ package main
 
 import (
 	"bufio"
+	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
+	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sys/unix"
 
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -24,6 +30,7 @@ type fetchLoad struct {
 	MaxBytes       int32
 	Conns          int
 	Warm, For      time.Duration
+	TLS            *tls.Config // nil: plaintext
 }
 
 func (l fetchLoad) run(b *process.Broker) (throughput, error) {
@@ -32,7 +39,7 @@ func (l fetchLoad) run(b *process.Broker) (throughput, error) {
 	errs := make(chan error, l.Conns)
 	var wg sync.WaitGroup
 	for i := range l.Conns {
-		c, err := net.Dial("tcp", b.Addr)
+		c, err := connect(b.Addr, l.TLS)
 		if err != nil {
 			return throughput{}, err
 		}
@@ -119,4 +126,49 @@ func (l fetchLoad) readAnswer(r *bufio.Reader) (int, error) {
 		return 0, err
 	}
 	return size - fixed, nil
+}
+
+// tailRate is what is written and read, in records a second, while others catch up.
+const tailRate = 5_000
+
+// catchUpRounds times records from producer to consumer while others read as fast as they can what the page cache does not have.
+func (r *run) catchUpRounds(label string, b *process.Broker, c *client, load fetchLoad) error {
+	if err := c.ready("latency", 8); err != nil {
+		return err
+	}
+	if _, err := endToEnd(b, "latency", 20_000, r.warmUp(label)/2, time.Second); err != nil {
+		return err
+	}
+	for round := range r.rounds {
+		if err := evict(r.data()); err != nil {
+			return err
+		}
+		var read throughput
+		var failed error
+		var reading sync.WaitGroup
+		load.Warm, load.For = 0, r.span
+		reading.Go(func() { time.Sleep(r.span / 2); read, failed = load.run(b) })
+		tail, err := endToEnd(b, "latency", tailRate, r.span/2, r.span)
+		if reading.Wait(); err != nil || failed != nil {
+			return errors.Join(err, failed)
+		}
+		r.report.add("a live tail beside catch-up reads", label, sample{"MB/s": read.MBps, "p50 ms": tail.P50, "p99 ms": tail.P99})
+		r.progress("catch-up %s round %d/%d: %.0f MB/s; the tail p50 %.2f p99 %.2f ms", label, round+1, r.rounds, read.MBps, tail.P50, tail.P99)
+	}
+	return nil
+}
+
+// evict takes all segments under a directory out of the page cache.
+func evict(dir string) error {
+	return filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(name) != ".log" {
+			return err
+		}
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		return errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
+	})
 }

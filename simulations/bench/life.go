@@ -3,61 +3,94 @@ package main
 import (
 	"fmt"
 	"os"
+	"strconv"
+	"strings"
+	"syscall"
 	"time"
 
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-// lifeResult is what it costs to have the broker around.
-type lifeResult struct {
-	StartMS     float64 // process start to the first acknowledged record on an empty directory
-	IdleRSS     int64   // bytes, 10 s after that
-	IdleCPU     float64 // share of one core over 10 s
-	LedMS       float64 // creating 10,000 partitions until all are led
-	ManyRSS     int64
-	ManyCPU     float64
-	ManyFiles   int
-	RecoveredMS float64 // kill -9 with 10,000 partitions, process start to the first acknowledged record
+// lifeRow measures what it costs to have a broker around, from its first start to its recovery.
+func (r *run) lifeRow() error {
+	for _, v := range r.plain() {
+		b, took, err := startToFirstAck(v.Subject, r.fresh(), "first", 0)
+		if err != nil {
+			return err
+		}
+		time.Sleep(10 * time.Second)
+		r.report.add("an empty broker", v.label, sample{"start ms": took, "idle CPU %": 100 * idleCPU(b), "RSS MB": float64(b.RSS()) / 1e6})
+		if err := r.crowd("10,000 partitions", v, b, 10_000); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-const manyPartitions = 10_000
-
-// life measures one broker from its first start to its recovery, on a directory that it removes.
-func life(s process.Subject, dir string) (out lifeResult, err error) {
-	defer os.RemoveAll(dir)
-	b, took, err := startToFirstAck(s, dir, "first", 0)
-	if err != nil {
-		return out, err
+// hugeRow has Apache Kafka only where the machine lets it: it holds a file and two mappings for each partition.
+func (r *run) hugeRow() error {
+	const row, partitions = "100,000 partitions", 100_000
+	var files syscall.Rlimit
+	text, _ := os.ReadFile("/proc/sys/vm/max_map_count")
+	mappings, _ := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		return err
 	}
+	for _, v := range r.plain() {
+		if v.Name == "kafka" && (files.Max <= partitions || mappings <= 2*partitions) {
+			r.report.Notes[row] = fmt.Sprintf("Apache Kafka needs an open file and two mappings for each, and a process has %d and %d on this machine.", files.Max, mappings)
+			continue
+		}
+		b, _, err := startToFirstAck(v.Subject, r.fresh(), "first", 0)
+		if err == nil {
+			err = r.crowd(row, v, b, partitions)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// topicPartitions is the most that Apache Kafka makes by one request.
+const topicPartitions = 10_000
+
+// crowd gives a broker so many partitions, each with a record, lets it idle, kills it and starts it again. It ends the broker, and removes its directory.
+func (r *run) crowd(row string, v variant, b *process.Broker, partitions int) error {
+	defer os.RemoveAll(r.data())
 	defer func() { b.Kill() }()
-	out.StartMS = took
-	time.Sleep(10 * time.Second)
-	out.IdleCPU, out.IdleRSS = idleCPU(b), b.RSS()
 	c, err := dial(b.Addr)
 	if err != nil {
-		return out, err
+		return err
 	}
 	defer c.Close()
-	begin := time.Now()
-	if err := c.createTopic("many", manyPartitions, nil); err != nil {
-		return out, err
-	}
-	if _, err := c.waitLed("many", manyPartitions, 2*time.Minute); err != nil {
-		return out, err
-	}
-	out.LedMS = float64(time.Since(begin).Milliseconds())
-	if err := touchAll(b, "many", manyPartitions); err != nil {
-		return out, err
+	var topic string
+	var making time.Duration
+	for i := range partitions / topicPartitions {
+		began := time.Now()
+		topic = fmt.Sprint("many-", i)
+		if err := c.createTopic(topic, topicPartitions, nil); err != nil {
+			return err
+		}
+		if _, err := c.waitLed(topic, topicPartitions, 2*time.Minute); err != nil {
+			return err
+		}
+		making += time.Since(began)
+		if err := touchAll(b, topic, topicPartitions); err != nil {
+			return err
+		}
 	}
 	time.Sleep(15 * time.Second)
-	out.ManyCPU, out.ManyRSS, out.ManyFiles = idleCPU(b), b.RSS(), b.OpenFiles()
+	s := sample{"made ms": float64(making.Milliseconds()), "idle CPU %": 100 * idleCPU(b), "RSS MB": float64(b.RSS()) / 1e6, "open files": float64(b.OpenFiles())}
 	b.Kill()
-	again, took, err := startToFirstAck(s, dir, "many", manyPartitions-1)
+	again, took, err := startToFirstAck(v.Subject, r.data(), topic, topicPartitions-1)
 	if err != nil {
-		return out, err
+		return err
 	}
-	b, out.RecoveredMS = again, took
-	return out, nil
+	b, s["after kill -9 ms"] = again, took
+	r.report.add(row, v.label, s)
+	r.progress("%s %s: %v", row, v.label, s)
+	return nil
 }
 
 func idleCPU(b *process.Broker) float64 {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -51,7 +52,7 @@ func measure() error {
 	rounds := flag.Int("rounds", 3, "measurements of each row and subject; medians are reported")
 	seconds := flag.Float64("seconds", 5, "length of one measurement")
 	work := flag.String("work", "", "working `directory` for data (default a temporary one, removed at the end)")
-	out := flag.String("out", "", "`directory` for bench.json and the SVG plots; empty prints only")
+	out := flag.String("out", "", "`directory` for the page, its pictures and bench.json, whose other rows stay; empty prints only")
 	flag.Parse()
 	dir := *work
 	if dir == "" {
@@ -76,7 +77,7 @@ func measure() error {
 		}
 		s := process.Kafka(jars, kafkaAddr, kafkaVotes, kafkaJVM...)
 		r.kafkas = process.KafkaMembers(jars, replicas, kafkaPorts, kafkaJVM...)
-		r.kafka, peer = &s, "Apache Kafka "+process.KafkaVersion+", KRaft combined, G1, 1 GB heap"
+		r.kafka, r.jars, peer = &s, jars, "Apache Kafka "+process.KafkaVersion+", KRaft combined, G1, 1 GB heap"
 	}
 	r.report = newReport(peer)
 	var err error
@@ -91,15 +92,16 @@ func measure() error {
 			continue
 		}
 		r.progress("== %s: %s", row.name, row.about)
-		if err := row.measure(r); err != nil {
-			return fmt.Errorf("row %s: %w", row.name, err)
+		if failed := row.measure(r); failed != nil { // what the others take so long for is not lost
+			r.progress("row %s: %v", row.name, failed)
+			err = errors.Join(err, fmt.Errorf("row %s: %w", row.name, failed))
 		}
 	}
 	r.report.print(os.Stdout)
 	if *out != "" {
-		return r.report.write(*out)
+		err = errors.Join(err, r.report.write(*out))
 	}
-	return nil
+	return err
 }
 
 func rowNames() []string {

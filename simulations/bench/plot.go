@@ -10,7 +10,7 @@ import (
 func (r *report) svg(row string) string {
 	metric := metricsOf(r.Rows[row])[0]
 	subjects := subjectsOf(r.Rows[row])
-	top := 0.0
+	top := 1e-9
 	for _, s := range subjects {
 		_, _, high, _ := median(r.Rows[row][s], metric)
 		top = max(top, high)
@@ -31,9 +31,9 @@ func (r *report) svg(row string) string {
 		fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="end">%s</text>`, left-8, y+16, html.EscapeString(s))
 		fmt.Fprintf(&b, `<rect x="%d" y="%d" width="%.1f" height="20" fill="%s"/>`, left, y+2, mid/top*wide, colour(s))
 		fmt.Fprintf(&b, `<line x1="%.1f" x2="%.1f" y1="%d" y2="%d" stroke="black"/>`, x(low), x(high), y+12, y+12)
-		fmt.Fprintf(&b, `<text x="%.1f" y="%d">%.3g</text>`+"\n", x(high)+8, y+17, mid)
+		fmt.Fprintf(&b, `<text x="%.1f" y="%d">%s</text>`+"\n", x(high)+8, y+17, figure(mid))
 	}
-	fmt.Fprintf(&b, `<text x="12" y="%d" font-size="10" fill="#555">commit %s · %s</text></svg>`+"\n", height-8, html.EscapeString(r.Commit), html.EscapeString(r.Machine))
+	fmt.Fprintf(&b, `<text x="12" y="%d" font-size="10" fill="#555">commit %s · %s</text></svg>`+"\n", height-8, html.EscapeString(r.Commits[row]), html.EscapeString(r.Machine))
 	return b.String()
 }
 

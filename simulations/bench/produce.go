@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type produceLoad struct {
 	// Led are the partitions that each broker leads, where there are several.
 	Led       [][]int32
 	Warm, For time.Duration
+	TLS       *tls.Config // nil: plaintext
 }
 
 // throughput is what moved in one run of a load after its warm-up: encoded batches, or bytes of the limits.
@@ -57,7 +59,7 @@ func (l produceLoad) run(brokers ...*process.Broker) (produceResult, error) {
 	for i, b := range brokers {
 		frames := l.frames(i, batch)
 		for n := range l.Conns {
-			c, err := net.Dial("tcp", b.Addr)
+			c, err := connect(b.Addr, l.TLS)
 			if err != nil {
 				return produceResult{}, err
 			}
@@ -153,7 +155,7 @@ type produceConn struct {
 // correlation id) is copied; the frames are shared between connections.
 func (c *produceConn) send(stop *atomic.Bool) error {
 	defer close(c.issued)
-	w := bufio.NewWriterSize(c.conn, 256<<10)
+	w := bufio.NewWriterSize(c.conn, min(256<<10, c.depth*len(c.frames[0])))
 	for corr := uint32(0); !stop.Load(); corr++ {
 		select {
 		case c.credit <- struct{}{}:

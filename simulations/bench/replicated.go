@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/simulations/chaos"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -57,13 +59,39 @@ func (r *run) replicatedRow() error {
 func (r *run) replicatedLatencyRow() error {
 	for _, m := range r.clusters() {
 		err := r.withCluster(m, nil, func(brokers []*process.Broker, c *client) error {
-			return r.endToEndRounds("replicated end to end", m.label, c, []int{5_000, 50_000, 100_000}, brokers...)
+			if err := r.warmEndToEnd(m.label, c, brokers[0]); err != nil {
+				return err
+			}
+			return r.endToEndRounds(m.label, paces("replicated end to end", 5_000, 50_000, 100_000), brokers...)
 		})
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// failOverRow kills a broker in every round, in the first the controller. Both have their default timeouts; clients try again after a tenth of a second.
+func (r *run) failOverRow() error {
+	for _, m := range r.clusters() {
+		if m.label == "troupe os" {
+			continue
+		}
+		waits, err := chaos.FailOver(context.Background(), chaos.FailOverConfig{
+			Subjects: m.subjects, Dir: r.fresh(), Settings: map[string]string{"min.insync.replicas": "2"}, Strike: chaos.Killed, Times: r.rounds, Seed: 1, Progress: r.progress,
+		})
+		if err != nil {
+			return err
+		}
+		for round := range r.rounds {
+			s := sample{}
+			for _, w := range waits {
+				s[w.Who+" ms"] = float64(w.Struck[round].Milliseconds())
+			}
+			r.report.add("kill -9 of one of three", m.label, s)
+		}
+	}
+	return os.RemoveAll(r.data())
 }
 
 // withCluster is with for a cluster whose topics have a replica on each broker.

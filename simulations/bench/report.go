@@ -2,9 +2,11 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 )
 
 // sample is one measurement: metric → value.
@@ -20,25 +21,30 @@ type sample map[string]float64
 
 // report collects samples by row and subject and writes them as data and as pictures.
 type report struct {
-	Commit  string    `json:"commit"`
-	Machine string    `json:"machine"`
-	Taken   time.Time `json:"taken"`
-	Peer    string    `json:"peer"`
+	Commit  string `json:"-"`
+	Machine string `json:"machine"`
+	Peer    string `json:"peer"`
 	// Sync and SyncBusy are those of syncLatency.
 	Sync     [2]float64                     `json:"fdatasync_4k_p50_p99_ms"`
 	SyncBusy [2]float64                     `json:"fdatasync_4k_busy_core_p50_p99_ms"`
 	Rows     map[string]map[string][]sample `json:"rows"`
-	order    []string
+	Order    []string                       `json:"order"`
+	// Commits say by row what was measured, Notes what else there is to know.
+	Commits map[string]string `json:"commits"`
+	Notes   map[string]string `json:"notes"`
 }
 
 func newReport(peer string) *report {
-	return &report{Commit: commit(), Machine: machine(), Taken: time.Now().UTC().Truncate(time.Second), Peer: peer, Rows: map[string]map[string][]sample{}}
+	return &report{Commit: commit(), Machine: machine(), Peer: peer, Rows: map[string]map[string][]sample{}, Commits: map[string]string{}, Notes: map[string]string{}}
 }
 
 func (r *report) add(row, subject string, s sample) {
 	if r.Rows[row] == nil {
 		r.Rows[row] = map[string][]sample{}
-		r.order = append(r.order, row)
+		r.Order, r.Commits[row] = append(r.Order, row), r.Commit
+	}
+	for metric, v := range s {
+		s[metric] = math.Round(v*1000) / 1000
 	}
 	r.Rows[row][subject] = append(r.Rows[row][subject], s)
 }
@@ -65,8 +71,8 @@ func quantile(values []float64, q float64) float64 {
 }
 
 // metrics come first in a row, in this order; whatever else a row has follows by name.
-var metrics = []string{"MB/s", "of limit", "M records/s", "M records/CPU s", "per s", "CPU s/GB", "CPU us each", "p50 ms", "p99 ms", "p999 ms", "RSS MB", "start ms",
-	"idle RSS MB", "idle CPU %", "10k led ms", "10k RSS MB", "10k CPU %", "10k files", "10k recovered ms"}
+var metrics = []string{"MB/s", "of limit", "M records/s", "M records/CPU s", "per s", "CPU s/GB", "CPU us each", "p50 ms", "p99 ms", "p999 ms", "writes ms", "start ms",
+	"made ms", "after kill -9 ms", "RSS MB", "more RSS MB", "idle CPU %"}
 
 // metricsOf are the metrics of a row as they are shown.
 func metricsOf(row map[string][]sample) (out []string) {
@@ -91,7 +97,7 @@ func metricsOf(row map[string][]sample) (out []string) {
 func (r *report) print(w io.Writer) {
 	fmt.Fprintf(w, "commit %s on %s, peer %s; medians (lowest–highest round)\n", r.Commit, r.Machine, r.Peer)
 	fmt.Fprintf(w, "one writer that syncs 4 KiB at a time: p50 %.2f p99 %.2f ms; beside a busy core: p50 %.2f p99 %.2f ms\n", r.Sync[0], r.Sync[1], r.SyncBusy[0], r.SyncBusy[1])
-	for _, row := range r.order {
+	for _, row := range r.Order {
 		fmt.Fprintf(w, "\n%s\n", row)
 		t := tabwriter.NewWriter(w, 2, 0, 2, ' ', 0)
 		for _, subject := range subjectsOf(r.Rows[row]) {
@@ -116,30 +122,38 @@ func subjectsOf(row map[string][]sample) []string {
 	return out
 }
 
-// write stores bench.json and one SVG per row in dir.
+// write stores bench.json, a picture of every row and the page in dir. Rows that an earlier run on this machine left there stay, unless they were measured again.
 func (r *report) write(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
+	all := newReport("")
+	if raw, err := os.ReadFile(filepath.Join(dir, "bench.json")); err != nil || json.Unmarshal(raw, all) != nil || all.Machine != r.Machine {
+		all = newReport(r.Peer)
 	}
-	raw, err := json.MarshalIndent(r, "", "  ")
+	for _, row := range r.Order {
+		if all.Rows[row] == nil {
+			all.Order = append(all.Order, row)
+		}
+		all.Rows[row], all.Commits[row], all.Sync, all.SyncBusy = r.Rows[row], r.Commit, r.Sync, r.SyncBusy
+	}
+	maps.Copy(all.Notes, r.Notes)
+	raw, err := json.Marshal(all)
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "bench.json"), raw, 0o644); err != nil {
-		return err
+	files := map[string]string{"bench.json": string(raw) + "\n", "README.md": all.page(), "summary.svg": all.summary()}
+	for _, row := range all.Order {
+		files[fileOf(row)] = all.svg(row)
 	}
-	for _, row := range r.order {
-		name := strings.Map(func(c rune) rune {
-			if c >= 'a' && c <= 'z' || c >= '0' && c <= '9' {
-				return c
-			}
-			return '-'
-		}, strings.ToLower(row))
-		if err := os.WriteFile(filepath.Join(dir, name+".svg"), []byte(r.svg(row)), 0o644); err != nil {
-			return err
-		}
+	err = os.MkdirAll(dir, 0o755)
+	for name, text := range files {
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}
-	return nil
+	return err
+}
+
+// fileOf is the name of a row's picture.
+func fileOf(row string) string {
+	words := strings.FieldsFunc(strings.ToLower(strings.ReplaceAll(row, ",000", "000")), func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })
+	return strings.Join(words, "-") + ".svg"
 }
 
 func commit() string {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +19,7 @@ type run struct {
 	kafka    *process.Subject  // nil without a peer
 	troupes  []process.Subject // three that are a cluster
 	kafkas   []process.Subject // likewise; nil without a peer
+	jars     string            // of the peer; empty without one
 	only     string            // prefix of the subjects' labels to measure; empty means all
 	rounds   int
 	span     time.Duration // of one measurement; the warm-up before it is half of that
@@ -33,17 +35,22 @@ var rows = []struct {
 	{"produce", "256 KiB batches, 8 partitions: socket→file limit, kafka, troupe os and disk", (*run).produceRow},
 	{"small", "16 KiB and 4 KiB batches, 8 partitions", (*run).smallRow},
 	{"many", "1,000 partitions written in turn, 16 KiB batches", (*run).manyRow},
-	{"fetch", "raw fetch of 256 KiB batches: file→socket limit, kafka, troupe", (*run).fetchRow},
+	{"fetch", "raw fetch of 256 KiB batches: file→socket limit, kafka, troupe; and from the disk, beside a live tail", (*run).fetchRow},
+	{"tls", "256 KiB batches produced and fetched by TLS and in plaintext", (*run).tlsRow},
+	{"authorizer", "4 KiB batches with 10,000 ACLs and without an authorizer", (*run).authorizerRow},
+	{"connections", "10,000 idle ones, 20,000 above the limit, 1,000 busy ones", (*run).connectionsRow},
 	{"replicated", "three brokers, three replicas: 256, 16 and 4 KiB batches", (*run).replicatedRow},
 	{"replicated-latency", "the same, end to end: 1 KB records at 5,000, 50,000 and 100,000 a second", (*run).replicatedLatencyRow},
-	{"latency", "end to end, 1 KB records at 1,000, 20,000, 50,000 and 100,000 a second: the tail", (*run).latencyRow},
-	{"client", "franz-go against a broker that discards everything, and troupe", (*run).clientRow},
+	{"failover", "the same brokers: how long clients wait after kill -9 of one", (*run).failOverRow},
+	{"latency", "end to end, 1 KB records at 1,000, 20,000, 50,000 and 100,000 a second, and at parts of Kafka's maximum: the tail", (*run).latencyRow},
+	{"client", "producers of franz-go, also against a broker that discards everything, of librdkafka and of Apache Kafka", (*run).clientRow},
 	{"native", "actors of another process and franz-go: producing 100 B records, and end to end at 1,000 a second", (*run).nativeRow},
 	{"transactions", "transactions of 100 records over 4 partitions; offset commits, 256 in flight", (*run).transactionsRow},
 	{"members", "100 members of a group over 300 partitions join, ten leave (classic members heartbeat twice a second)", (*run).membersRow},
 	{"coordinators", "10,000 groups and 10,000 transactional ids; 1,000,000 committed offsets after kill -9", (*run).coordinatorsRow},
 	{"compaction", "10,000,000 records of 100,000 keys, with the cleaner off and at work", (*run).compactionRow},
 	{"life", "start, idle, 10,000 partitions, recovery", (*run).lifeRow},
+	{"huge", "100,000 partitions: making, idle, recovery", (*run).hugeRow},
 }
 
 // rolling keeps the logs of a load small: segments of the sink's size, removed promptly, so that pages stay warm for everybody.
@@ -97,10 +104,11 @@ func (r *run) wants(label string) bool { return strings.HasPrefix(label, r.only)
 
 // fresh is a data directory that is not there yet.
 func (r *run) fresh() string {
-	dir := filepath.Join(r.work, "data")
-	os.RemoveAll(dir)
-	return dir
+	os.RemoveAll(r.data())
+	return r.data()
 }
+
+func (r *run) data() string { return filepath.Join(r.work, "data") }
 
 // with starts the variant on a fresh directory for as long as measure takes. One broker at a time: two would share the cores.
 func (r *run) with(v variant, settings map[string]string, measure func(b *process.Broker, c *client) error) error {
@@ -214,18 +222,20 @@ func (r *run) manyRow() error {
 }
 
 func (r *run) fetchRow() error {
-	load := fetchLoad{Topic: "stored", Partitions: 8, PartitionBatch: 512, MaxBytes: 8 << 20, Conns: 2}
 	settings := map[string]string{"fetch.max.bytes": fmt.Sprint(64 << 20)}
-	return r.each(r.plain(), settings, func(v variant, b *process.Broker, c *client) error { return r.fetchRounds(v.label, b, c, load) })
+	return r.each(r.plain(), settings, func(v variant, b *process.Broker, c *client) error {
+		load, err := store(c, "stored")
+		if err == nil {
+			err = r.fetchRounds(v.label, b, load)
+		}
+		if err != nil {
+			return err
+		}
+		return r.catchUpRounds(v.label, b, c, load)
+	})
 }
 
-func (r *run) fetchRounds(label string, b *process.Broker, c *client, load fetchLoad) error {
-	var batch []byte
-	batch, load.BatchRecords = encodeBatch(256 << 10)
-	load.BatchBytes = len(batch)
-	if err := store(c, load, batch); err != nil {
-		return err
-	}
+func (r *run) fetchRounds(label string, b *process.Broker, load fetchLoad) error {
 	warm := load
 	warm.Warm, warm.For = r.warmUp(label)/2, time.Second
 	if _, err := warm.run(b); err != nil {
@@ -250,8 +260,14 @@ func (r *run) fetchRounds(label string, b *process.Broker, c *client, load fetch
 	return nil
 }
 
-// store fills the load's topic with whole batches.
-func store(c *client, load fetchLoad, batch []byte) error {
+// store fills a topic with a GiB of whole batches, and returns the load that reads them.
+func store(c *client, topic string) (fetchLoad, error) {
+	batch, records := encodeBatch(256 << 10)
+	load := fetchLoad{Topic: topic, Partitions: 8, PartitionBatch: 512, MaxBytes: 8 << 20, Conns: 2, BatchBytes: len(batch), BatchRecords: records}
+	return load, fill(c, load, batch)
+}
+
+func fill(c *client, load fetchLoad, batch []byte) error {
 	if err := c.ready(load.Topic, load.Partitions); err != nil {
 		return err
 	}
@@ -274,31 +290,59 @@ func store(c *client, load fetchLoad, batch []byte) error {
 	return nil
 }
 
+// pace is a rate of records a second, under the name of its row.
+type pace struct {
+	row  string
+	rate int
+}
+
+func paces(row string, rates ...int) (out []pace) {
+	for _, rate := range rates {
+		out = append(out, pace{fmt.Sprintf("%s %d/s", row, rate), rate})
+	}
+	return out
+}
+
+// latencyRow begins with Apache Kafka, whose maximum says how fast the last three are.
 func (r *run) latencyRow() error {
-	return r.each(r.variants(false), nil, func(v variant, b *process.Broker, c *client) error { return r.latencyRounds(v.label, b, c) })
+	all, variants := paces("end to end", 1_000, 20_000, 50_000, 100_000), r.variants(false)
+	slices.Reverse(variants)
+	return r.each(variants, nil, func(v variant, b *process.Broker, c *client) error {
+		if err := r.warmEndToEnd(v.label, c, b); err != nil {
+			return err
+		}
+		if v.Name == "kafka" {
+			most, err := saturate(b, "latency", r.warmUp(v.label)/4, r.span)
+			if err != nil {
+				return err
+			}
+			for _, percent := range []int{25, 50, 75} {
+				all = append(all, pace{fmt.Sprintf("end to end at %d %% of Kafka's maximum", percent), most * percent / 100})
+			}
+			r.report.Notes[all[len(all)-1].row] = fmt.Sprintf("the maximum is %d records of 1 KB a second, which one producer has acknowledged and one consumer reads.", most)
+		}
+		return r.endToEndRounds(v.label, all, b)
+	})
 }
 
-func (r *run) latencyRounds(label string, b *process.Broker, c *client) error {
-	return r.endToEndRounds("end to end", label, c, []int{1_000, 20_000, 50_000, 100_000}, b)
-}
-
-func (r *run) endToEndRounds(row, label string, c *client, rates []int, brokers ...*process.Broker) error {
+func (r *run) warmEndToEnd(label string, c *client, b *process.Broker) error {
 	if err := c.ready("latency", 8); err != nil {
 		return err
 	}
-	b := brokers[0]
-	if _, err := endToEnd(b, "latency", 20_000, r.warmUp(label), time.Second); err != nil {
-		return err
-	}
+	_, err := endToEnd(b, "latency", 20_000, r.warmUp(label), time.Second)
+	return err
+}
+
+func (r *run) endToEndRounds(label string, all []pace, brokers ...*process.Broker) error {
 	for round := range r.rounds {
-		for _, rate := range rates {
-			got, err := endToEnd(b, "latency", rate, r.span/2, r.span)
+		for _, p := range all {
+			got, err := endToEnd(brokers[0], "latency", p.rate, r.span/2, r.span)
 			if err != nil {
 				return err
 			}
 			rss := float64(rssOf(brokers)) / 1e6
-			r.report.add(fmt.Sprintf("%s %d/s", row, rate), label, sample{"p50 ms": got.P50, "p99 ms": got.P99, "p999 ms": got.P999, "RSS MB": rss})
-			r.progress(row+" %d/s %s round %d/%d: p50 %.2f p99 %.2f p99.9 %.2f ms, RSS %.0f MB", rate, label, round+1, r.rounds, got.P50, got.P99, got.P999, rss)
+			r.report.add(p.row, label, sample{"p50 ms": got.P50, "p99 ms": got.P99, "p999 ms": got.P999, "RSS MB": rss})
+			r.progress("%s %s round %d/%d: p50 %.2f p99 %.2f p99.9 %.2f ms, RSS %.0f MB", p.row, label, round+1, r.rounds, got.P50, got.P99, got.P999, rss)
 		}
 	}
 	return nil
@@ -333,20 +377,5 @@ func (r *run) clientRounds(label string, b, discard *process.Broker, c *client) 
 		r.report.add("franz-go producer", label, sample{"MB/s": got.PerSecond * valueBytes / 1e6, "of limit": got.PerSecond / top.PerSecond})
 		r.progress("franz-go %s round %d/%d: %.2f M records/s of %.2f", label, round+1, r.rounds, got.PerSecond/1e6, top.PerSecond/1e6)
 	}
-	return nil
-}
-
-func (r *run) lifeRow() error {
-	for _, v := range r.plain() {
-		s := v.Subject
-		got, err := life(s, r.fresh())
-		if err != nil {
-			return err
-		}
-		r.report.add("life", s.Name, sample{"start ms": got.StartMS, "idle RSS MB": float64(got.IdleRSS) / 1e6, "idle CPU %": 100 * got.IdleCPU,
-			"10k led ms": got.LedMS, "10k RSS MB": float64(got.ManyRSS) / 1e6, "10k CPU %": 100 * got.ManyCPU, "10k files": float64(got.ManyFiles),
-			"10k recovered ms": got.RecoveredMS})
-		r.progress("life %s: %+v", s.Name, got)
-	}
-	return nil
+	return r.librariesRounds(label, b, "client")
 }

@@ -1,0 +1,171 @@
+package main
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/simulations/process"
+	"github.com/troupe-broker/troupe/transport/ssl/authority"
+)
+
+// connect opens a connection of a load; with TLS unless secure is nil.
+func connect(addr string, secure *tls.Config) (net.Conn, error) {
+	if secure == nil {
+		return net.Dial("tcp", addr)
+	}
+	return tls.Dial("tcp", addr, secure)
+}
+
+// certify makes the key store of a broker, and what a client needs to believe it.
+func (r *run) certify() (keystore string, trust *tls.Config, err error) {
+	ca, err := authority.New("bench", time.Now())
+	if err != nil {
+		return "", nil, err
+	}
+	broker, err := ca.Issue("broker", []string{"127.0.0.1"}, time.Now())
+	if err != nil {
+		return "", nil, err
+	}
+	key, err := broker.Private()
+	if err != nil {
+		return "", nil, err
+	}
+	keystore, trust = filepath.Join(r.work, "broker.pem"), &tls.Config{RootCAs: x509.NewCertPool()}
+	trust.RootCAs.AddCert(ca.Leaf)
+	return keystore, trust, os.WriteFile(keystore, append(key, broker.Chain()...), 0o600)
+}
+
+// tlsRow produces and fetches by two listeners of one broker in turn. The client, on the same cores, has as much to encrypt as the broker.
+func (r *run) tlsRow() error {
+	keystore, trust, err := r.certify()
+	if err != nil {
+		return err
+	}
+	for _, v := range r.variants(false) {
+		listeners := "PLAINTEXT://" + v.Addr + ",SSL://" + secureAddr
+		settings := map[string]string{
+			"listeners": listeners, "advertised.listeners": listeners, "ssl.keystore.type": "PEM", "ssl.keystore.location": keystore, "fetch.max.bytes": fmt.Sprint(64 << 20),
+			"log.retention.check.interval.ms": "500", "log.segment.delete.delay.ms": "0",
+		}
+		if v.Name == "kafka" {
+			settings["listeners"], settings["listener.security.protocol.map"] = listeners+",CONTROLLER://"+kafkaVotes, "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL"
+		}
+		if err := r.with(v, settings, func(b *process.Broker, c *client) error { return r.tlsRounds(v.label, b, c, trust) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) tlsRounds(label string, b *process.Broker, c *client, trust *tls.Config) error {
+	writes := produceLoad{Topic: "load", Partitions: 8, BatchBytes: 256 << 10, Conns: 2, Depth: 8}
+	reads, err := store(c, "stored")
+	if err == nil {
+		err = c.createTopic(writes.Topic, writes.Partitions, map[string]string{"segment.bytes": rolling["log.segment.bytes"], "retention.bytes": rolling["log.retention.bytes"]})
+	}
+	if err != nil {
+		return err
+	}
+	time.Sleep(2 * time.Second) // see ready
+	secure := *b
+	secure.Addr = secureAddr
+	for _, load := range []struct {
+		row string
+		run func(b *process.Broker, trust *tls.Config, warm, span time.Duration) (throughput, error)
+	}{
+		{"TLS produce 256 KiB", func(b *process.Broker, trust *tls.Config, warm, span time.Duration) (throughput, error) {
+			writes.TLS, writes.Warm, writes.For = trust, warm, span
+			got, err := writes.run(b)
+			return got.throughput, err
+		}},
+		{"TLS fetch 256 KiB", func(b *process.Broker, trust *tls.Config, warm, span time.Duration) (throughput, error) {
+			reads.TLS, reads.Warm, reads.For = trust, warm, span
+			return reads.run(b)
+		}},
+	} {
+		if _, err := load.run(&secure, trust, r.warmUp(label)/2, time.Second); err != nil {
+			return err
+		}
+		for round := range r.rounds {
+			plain, err := load.run(b, nil, r.span/2, r.span)
+			if err != nil {
+				return err
+			}
+			got, err := load.run(&secure, trust, r.span/2, r.span)
+			if err != nil {
+				return err
+			}
+			shown := got.sample()
+			shown["of plaintext"] = got.MBps / plain.MBps
+			r.report.add(load.row, label, shown)
+			r.progress("%s %s round %d/%d: %.0f MB/s of %.0f in plaintext, %.2f CPU s/GB", load.row, label, round+1, r.rounds, got.MBps, plain.MBps, got.CPUPerGB)
+		}
+	}
+	return nil
+}
+
+// manyACLs is how many rules a producer's right is among.
+const manyACLs = 10_000
+
+// authorizerRow starts a broker with and one without an authorizer in turn, round after round: the difference is smaller than what the machine does in a minute.
+func (r *run) authorizerRow() error {
+	load := produceLoad{Topic: "load", Partitions: 8, BatchBytes: 4 << 10, Conns: 2, Depth: 64, Warm: r.span / 2, For: r.span}
+	for range r.rounds {
+		for _, label := range []string{"no authorizer", "10,000 ACLs"} {
+			v := variant{label, r.troupe, map[string]string{"log.durability": "os"}}
+			if label != "no authorizer" { // nobody has a rule about the cluster, so anybody may make rules
+				v.settings["authorizer.class.name"], v.settings["allow.everyone.if.no.acl.found"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "true"
+			}
+			err := r.with(v, rolling, func(b *process.Broker, c *client) error {
+				err := c.createTopic(load.Topic, load.Partitions, nil)
+				if err == nil && len(v.settings) > 1 {
+					err = c.allowAmongMany(load.Topic)
+				}
+				if err != nil {
+					return err
+				}
+				got, err := load.run(b)
+				r.report.add("authorizer, produce 4 KiB", label, got.sample())
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// allowAmongMany lets clients write to a topic by one of manyACLs rules, half of which are about prefixes.
+func (c *client) allowAmongMany(topic string) error {
+	req := kmsg.NewPtrCreateACLsRequest()
+	req.Version = 3
+	for i := range manyACLs {
+		rule := kmsg.CreateACLsRequestCreation{
+			ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: fmt.Sprint(topic, "-", i), ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral + kmsg.ACLResourcePatternType(i%2),
+			Principal: fmt.Sprint("User:", i%100), Host: "*", Operation: kmsg.ACLOperationWrite, PermissionType: kmsg.ACLPermissionTypeAllow,
+		}
+		if i == 0 {
+			rule.ResourceName, rule.Principal = topic, "User:ANONYMOUS"
+		}
+		req.Creations = append(req.Creations, rule)
+	}
+	resp, err := c.do(req)
+	if err != nil {
+		return err
+	}
+	for _, made := range resp.(*kmsg.CreateACLsResponse).Results {
+		if err := kerr.ErrorForCode(made.ErrorCode); err != nil {
+			return err
+		}
+	}
+	return nil
+}
