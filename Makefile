@@ -23,11 +23,14 @@ RACE      ?= $(filter-out %/actors/streams/disk,$(shell $(GO) list ./actors/... 
 # requests of `make hostile`
 HOSTILE   ?= 1000000
 
+# where `make vulnerabilities` looks them up
+VULNDB    ?= https://vuln.go.dev
+
 # what `make suites` runs, and where it writes score.md and score.json
 SUITES    ?= java,java-apps,franz-go,franz-go-chaos,kcat,librdkafka,librdkafka-idempotent,librdkafka-consumer,librdkafka-noautocreate,librdkafka-sockem,readers,answers
 OUT       ?= bin/suites
 
-.PHONY: help dist-one build run test unit race fuzz tidy sim bench side-by-side hostile suites monitoring quick dist clean bin/troupe
+.PHONY: help dist-one build run test unit race fuzz tidy sim bench side-by-side hostile suites monitoring vulnerabilities quick dist clean bin/troupe
 
 help:  ## list the verbs
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "make %-6s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -95,6 +98,9 @@ suites: build  ## test suites of other projects, compared with the lists of what
 
 monitoring:  ## what is in docs/monitoring, read by Prometheus' own parsers
 	cd .ci/monitoring && $(GO) run . ../../docs/monitoring
+
+vulnerabilities: bin/troupe  ## what is known against the libraries and the Go in bin/troupe (VULNDB=url)
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db $(VULNDB) -mode binary bin/troupe
 
 quick: build  ## the quick tests of those suites: kcat and franz-go
 	$(GO) run ./simulations/compat/suite -quick -troupe bin/troupe
