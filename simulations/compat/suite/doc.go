@@ -8,7 +8,7 @@
 //	go run ./simulations/compat/suite -suite readers                                 # six libraries, every shape of answer
 //	go run ./simulations/compat/suite -suite answers -kafka DIR                       # the same questions to Apache Kafka beside it
 //	go run ./simulations/compat/suite -suite kcat,franz-go -nodes 3                  # the same against a cluster
-//	go run ./simulations/compat/suite -suite java,kcat,franz-go -secure              # the same by TLS, with a login and an authorizer
+//	go run ./simulations/compat/suite -suite java,kcat,franz-go,librdkafka -secure   # the same by TLS, with a login and an authorizer
 //	go run ./simulations/compat/suite -quick                                         # what `make test` runs
 //
 // A suite names what it needs of the machine, gets it ready, runs its own command and tells the result of each of its tests by name

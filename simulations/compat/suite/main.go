@@ -149,6 +149,9 @@ func (o *options) run(ctx context.Context) (scores []score, err error) {
 // one runs a suite. Its error is about this command; what is wrong with the suite or the broker is in the score.
 func (o *options) one(ctx context.Context, s suite, dir string) (score, error) {
 	list, err := readExpected(s.name())
+	if err == nil && o.secure {
+		list, err = securely(s.name(), list)
+	}
 	if err != nil {
 		return score{}, fmt.Errorf("expected/%s.txt: %w", s.name(), err)
 	}
@@ -209,7 +212,7 @@ func (o *options) measure(ctx context.Context, s suite, dir string, only *regexp
 	logs := slices.Clone(t.brokers.Brokers) // all lives of a broker write to one
 	defer t.stop()
 	if o.secure {
-		if err := secure.admit(ctx, t); err != nil {
+		if err := secure.admit(ctx, t, s.settings()[everyoneMay] == "true"); err != nil {
 			return nil, err
 		}
 	}

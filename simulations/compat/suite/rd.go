@@ -56,7 +56,7 @@ func (s *rdSuite) about() string {
 func (s *rdSuite) settings() map[string]string {
 	out := map[string]string{
 		"num.partitions": "4", "group.initial.rebalance.delay.ms": "3000",
-		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true",
+		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", everyoneMay: "true",
 	}
 	for k, v := range s.mode.settings {
 		out[k] = v

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -53,9 +54,14 @@ func (s *secured) close(broker process.Subject) (process.Subject, error) {
 	}), errors.Join(err, os.WriteFile(s.file("java.properties"), []byte(java), 0o600), os.WriteFile(s.file("librdkafka.conf"), []byte(rd), 0o600))
 }
 
-// admit makes the user, gives it a rule for every kind of resource, and has the tests go to the listener with the login.
-func (s *secured) admit(ctx context.Context, t *target) error {
-	if err := (door{}).admit(ctx, t, secureUser, securePassword); err != nil {
+// everyoneMay is set by a suite whose tests make rules, and count them.
+const everyoneMay = "allow.everyone.if.no.acl.found"
+
+// admit makes the user and has the tests go to the listener with the login. Unless they make their own rules it gets one for every kind of resource.
+func (s *secured) admit(ctx context.Context, t *target, ownRules bool) error {
+	err := (door{}).admit(ctx, t, secureUser, securePassword)
+	t.addr, t.secure = s.login, s
+	if err != nil || ownRules {
 		return err
 	}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(t.plain...))
@@ -68,8 +74,16 @@ func (s *secured) admit(ctx context.Context, t *target) error {
 	for _, rule := range made {
 		err = errors.Join(err, rule.Err)
 	}
-	t.addr, t.secure = s.login, s
 	return err
+}
+
+// securely is the list of a suite with what NAME-secure.txt says otherwise.
+func securely(name string, list []expectation) ([]expectation, error) {
+	otherwise, err := readExpected(name + "-secure")
+	for _, e := range otherwise {
+		list = append(slices.DeleteFunc(list, func(plain expectation) bool { return plain.test == e.test }), e)
+	}
+	return list, err
 }
 
 // with is a flag and the file of settings that a client needs; nothing if the broker is not secured.
