@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 )
 
@@ -187,7 +188,7 @@ func (s *server) info(i worker.Info) Info {
 }
 
 func activity(a worker.Activity) Activity {
-	a.Trace = masked(a.Trace)
+	a.Trace = secret.Masked(a.Trace)
 	return Activity(a)
 }
 

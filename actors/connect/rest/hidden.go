@@ -10,28 +10,11 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 )
 
-// hidden stands for a secret, as in Kafka.
-const hidden = "[hidden]"
+const hidden = secret.Hidden
 
 // telling are the names of settings that are secrets whatever the plugin says: those of Kafka's clients, which every connector can have, and of connectors that
 // are not known here.
 var telling = regexp.MustCompile(`(?i)(password|passwd|secret|token|jaas\.config|keystore\.key|access\.key|api\.key|credentials?)$`)
-
-// within are passwords inside of other values, between what stands before and behind them: of who logs in by a URL, and in its parameters.
-var within = []*regexp.Regexp{regexp.MustCompile(`(://[^/?#@:\s]*:)([^/?#@\s]+)(@)`), regexp.MustCompile(`(?i)([?&;]password=)([^&;\s]+)()`)}
-
-// masked is a text without the passwords that are in URLs: errors quote them.
-func masked(text string) string {
-	for _, places := range within {
-		text = places.ReplaceAllStringFunc(text, func(part string) string {
-			if secret.Refers(part) {
-				return part
-			}
-			return places.ReplaceAllString(part, "${1}"+hidden+"${3}")
-		})
-	}
-	return text
-}
 
 // hide is a configuration for people: without what they must not see. References say nothing, and stay.
 func (s *server) hide(config connect.Config) connect.Config {
@@ -40,7 +23,7 @@ func (s *server) hide(config connect.Config) connect.Config {
 		if value != "" && !secret.Refers(value) && s.isSecret(config, name) {
 			value = hidden
 		}
-		out[name] = masked(value)
+		out[name] = secret.Masked(value)
 	}
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
 )
 
 func (s *server) plugins(r *http.Request) (answer, error) {
@@ -95,7 +96,7 @@ func (s *server) validate(r *http.Request) (answer, error) {
 			value.Value = &sent
 		}
 		for _, text := range got.Errors {
-			value.Errors = append(value.Errors, masked(text))
+			value.Errors = append(value.Errors, secret.Masked(text))
 		}
 		out.Configs = append(out.Configs, Validated{definition, value})
 	}

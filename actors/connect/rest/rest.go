@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 )
 
@@ -185,9 +186,9 @@ func (s *server) refuse(w http.ResponseWriter, r *http.Request, err error) {
 		e.Message = fmt.Sprintf("Request timed out after %v: %v", requestMax, err)
 	}
 	if e.Code == http.StatusInternalServerError {
-		s.Log.Warn("a request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+		s.Log.Warn("a request failed", "method", r.Method, "path", r.URL.Path, "error", secret.Masked(err.Error()))
 	}
-	write(w, failed(e.Code, masked(e.Message)))
+	write(w, failed(e.Code, secret.Masked(e.Message)))
 }
 
 func failed(status int, message string) answer {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/task"
 )
 
@@ -53,6 +54,7 @@ func (w *Worker) direct(name string, u *connectorUnit, e entry) {
 		w.mu.Lock()
 		u.failed = true
 		w.mu.Unlock()
+		trace = secret.Masked(trace)
 		w.Log.Error("a connector has failed", "connector", name, "again", again.String(), "err", trace)
 		say(StateFailed, trace+promise(again))
 	}

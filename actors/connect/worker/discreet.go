@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+
+	"github.com/troupe-broker/troupe/actors/connect/secret"
 )
 
 // discreet logs what a connector says with references in the place of its secrets: errors quote addresses, and those may have one.
@@ -12,16 +14,19 @@ type discreet struct {
 	hide *strings.Replacer
 }
 
+// text is one that anybody may read. A password that was written into a URL has no reference, and is left out.
+func (d discreet) text(s string) string { return secret.Masked(d.hide.Replace(s)) }
+
 // Handle implements slog.Handler.
 func (d discreet) Handle(ctx context.Context, r slog.Record) error {
-	out := slog.NewRecord(r.Time, r.Level, d.hide.Replace(r.Message), r.PC)
+	out := slog.NewRecord(r.Time, r.Level, d.text(r.Message), r.PC)
 	r.Attrs(func(a slog.Attr) bool {
 		text := a.Value.Resolve()
 		if err, ok := text.Any().(error); ok {
 			text = slog.StringValue(err.Error())
 		}
 		if text.Kind() == slog.KindString {
-			a.Value = slog.StringValue(d.hide.Replace(text.String()))
+			a.Value = slog.StringValue(d.text(text.String()))
 		}
 		out.AddAttrs(a)
 		return true

@@ -31,3 +31,12 @@ func TestTheLogHasNoSecrets(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAPasswordInAnAddressIsNotLogged(t *testing.T) {
+	var out strings.Builder
+	log := slog.New(discreet{slog.NewTextHandler(&out, nil), strings.NewReplacer()})
+	log.Warn("reading", "err", errors.New(`dialing "postgres://me:sesame@db/shop"`))
+	if got := out.String(); !strings.Contains(got, "postgres://me:[hidden]@db/shop") {
+		t.Error(got)
+	}
+}

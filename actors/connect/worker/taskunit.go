@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/task"
 )
 
@@ -59,7 +60,7 @@ func (w *Worker) begin(l lease) {
 	}
 	u.fail = func(trace string, again time.Duration) {
 		u.failed.Store(true)
-		trace = hide.Replace(trace)
+		trace = secret.Masked(hide.Replace(trace))
 		w.Log.Error("a task has failed", "connector", l.Connector, "task", l.Task, "again", again.String(), "err", trace)
 		w.say(taskStatusKey+l.String(), Activity{State: StateFailed, Version: plugin.Version, Trace: trace + promise(again)})
 	}
