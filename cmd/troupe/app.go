@@ -79,7 +79,7 @@ func (a *app) command() *cobra.Command {
 // secureFlags work on every command and are shown by `troupe help security` alone.
 const secureFlags = "--tls --tls-ca --tls-cert --tls-key --tls-skip-verify --user --password --password-file --sasl-mechanism "
 
-const secureHelp = `Flags of every command that talks to a broker:
+const secureHelp = `Flags of every command that talks to a broker, or to a worker of Connect:
 
   --tls                  speak TLS; the following imply it:
   --tls-ca FILE          trust the authorities in this file, PEM or PKCS12

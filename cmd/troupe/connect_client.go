@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
 )
 
 const (
@@ -48,6 +49,9 @@ func (w *workerClient) base() string {
 
 // ask sends a request whose body is sent as JSON, unless it is nil, and takes its answer into got, unless that is nil. Parts of the path are escaped.
 func (w *workerClient) ask(ctx context.Context, method string, path []string, query string, sent, got any) error {
+	if err := w.app.askPassword(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, w.app.timeout)
 	defer cancel()
 	at := w.base()
@@ -64,16 +68,19 @@ func (w *workerClient) ask(ctx context.Context, method string, path []string, qu
 	}
 	request, err := http.NewRequestWithContext(ctx, method, at+query, body)
 	if err != nil {
-		return usage("--worker HOST:PORT", "bad address of a worker: %v", err)
+		return usage("--worker HOST:PORT", "bad address of a worker: %s", innermost(err))
 	}
 	request.Header.Set("Content-Type", "application/json")
+	if err := w.logIn(request); err != nil {
+		return err
+	}
 	client := http.DefaultClient
 	if request.URL.Scheme == "https" {
 		secure, err := w.app.tls.config()
 		if err != nil {
 			return err
 		}
-		client = &http.Client{Transport: &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}}
+		client = &http.Client{Transport: &http.Transport{TLSClientConfig: secure(), DisableKeepAlives: true}}
 	}
 	response, err := client.Do(request)
 	if err != nil {
@@ -94,6 +101,19 @@ func (w *workerClient) ask(ctx context.Context, method string, path []string, qu
 	return nil
 }
 
+// logIn says who asks, unless the address does.
+func (w *workerClient) logIn(request *http.Request) error {
+	if w.app.sasl.user == "" {
+		return nil
+	}
+	password, err := w.app.sasl.secret(w.app.getenv)
+	request.SetBasicAuth(w.app.sasl.user, password)
+	return err
+}
+
+// shown is the address for people.
+func (w *workerClient) shown() string { return secret.Masked(w.base()) }
+
 // unmarshal leaves numbers as they are written, so that none loses digits.
 func unmarshal(text []byte, into any) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
@@ -103,7 +123,7 @@ func unmarshal(text []byte, into any) error {
 
 // unreachable says why there was no answer.
 func (w *workerClient) unreachable(err error) error {
-	at := w.base()
+	at := w.shown()
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
@@ -122,11 +142,15 @@ func (w *workerClient) unreachable(err error) error {
 }
 
 func (w *workerClient) noWorker() error {
-	return &problem{what: "no worker of Kafka Connect at " + w.base(), why: "something else answers", next: "--worker HOST:PORT with the port of its REST interface, usually 8083"}
+	return &problem{what: "no worker of Kafka Connect at " + w.shown(), why: "something else answers", next: "--worker HOST:PORT with the port of its REST interface, usually 8083"}
 }
 
 // refusal is why a worker did not do something.
 func (w *workerClient) refusal(status int, answer []byte) error {
+	if status == http.StatusUnauthorized { // Kafka Connect says so without JSON
+		return &problem{what: "the worker at " + w.shown() + " wants a user and a password that it knows", exit: exitAuth,
+			next: "--user NAME with --password-file FILE or $TROUPE_PASSWORD; or both in $TROUPE_CONNECT, https://NAME:PASSWORD@HOST:PORT"}
+	}
 	var e rest.Error
 	if json.Unmarshal(answer, &e) != nil || e.Message == "" {
 		return w.noWorker()
@@ -191,7 +215,7 @@ func (w *workerClient) complete(cmd *cobra.Command, path string, names func([]by
 	if ctx == nil {
 		ctx = context.Background()
 	}
-	w.app.timeout = completionBudget
+	w.app.timeout, w.app.completing = completionBudget, true
 	var list json.RawMessage
 	if err := w.ask(ctx, http.MethodGet, []string{path}, "", nil, &list); err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp

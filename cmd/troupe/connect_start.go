@@ -3,16 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
-	"net"
-	"net/http"
-	"net/url"
 	"os"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,9 +19,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/properties"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
-	"github.com/troupe-broker/troupe/transport/ssl"
 )
 
 const (
@@ -43,10 +35,10 @@ Without a command it runs a worker until SIGTERM or SIGINT. FILE has its setting
 connect-distributed.properties does. None is needed: it works with the Kafka of --brokers, keeps everything in topics there, and is
 reached at port 8083. Several workers with the same group.id share the work.
 
-Nobody has to log in to a worker. So only clients on this machine are served; --open opens that to whoever reaches the port, which workers
-on several machines need.
+With rest.basic.auth.file=FILE, which has NAME: PASSWORD in each line, people log in, from any machine. Where nobody has to, by a password or
+a certificate, only clients on this machine are served; --open opens that to whoever reaches the port. Workers on several machines need one of these.
 
-The other commands talk to a worker, also to one of Kafka Connect.`
+The other commands talk to a worker, also to one of Kafka Connect; they log in with --user, as 'troupe help security' says.`
 
 // connectOptions are the flags of a worker.
 type connectOptions struct {
@@ -127,6 +119,9 @@ func (a *app) runWorker(ctx context.Context, file string, o *connectOptions) err
 	if err != nil {
 		return err
 	}
+	if err := checkLogin(config); err != nil {
+		return err
+	}
 	a.connection.worker.entries = clientOf(config)
 	a.connection.worker.where = cmp.Or(file, "--set")
 	if err := a.settle(); err != nil {
@@ -139,7 +134,7 @@ func (a *app) runWorker(ctx context.Context, file string, o *connectOptions) err
 		return err
 	}
 	config["bootstrap.servers"] = strings.Join(dial.seeds, ",")
-	door, err := openDoor(config, dial.seeds[0])
+	door, err := openDoor(config, dial.seeds[0], log)
 	if err != nil {
 		return err
 	}
@@ -151,7 +146,7 @@ func (a *app) runWorker(ctx context.Context, file string, o *connectOptions) err
 	if err != nil {
 		return &problem{what: "this worker cannot run", why: err.Error(), cause: err}
 	}
-	interfaces := rest.Options{Herder: w, Levels: levels, Client: door.others, Log: log}
+	interfaces := rest.Options{Herder: w, Levels: levels, Users: door.users, Client: door.others, Log: log}
 	if door.protected {
 		interfaces.Admit = wire.SameMachine
 	}
@@ -189,85 +184,4 @@ func (a *app) awaitBrokers(ctx context.Context, log *slog.Logger) (*dialer, []kg
 		case <-time.After(2 * time.Second):
 		}
 	}
-}
-
-// door is where a worker is asked.
-type door struct {
-	url       string // for other workers and for people
-	protected bool
-	server    *http.Server
-	others    *http.Client // asks other workers, as this one is asked
-	handler   atomic.Pointer[http.Handler]
-	failed    chan error
-}
-
-// openDoor listens as the settings say; who asks hears that the worker is starting, until serve. broker is an address that other workers reach too.
-func openDoor(config connect.Config, broker string) (*door, error) {
-	d := &door{protected: config["protected.mode"] != "false", failed: make(chan error, 1)}
-	d.serve(http.HandlerFunc(rest.Starting))
-	d.server = &http.Server{
-		Handler:           http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*d.handler.Load()).ServeHTTP(w, r) }),
-		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0),
-	}
-	addresses := config.List("listeners")
-	if len(addresses) == 0 {
-		addresses = []string{"http://:8083"}
-	}
-	for i, address := range addresses {
-		at, err := url.Parse(strings.ToLower(address))
-		if err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Host == "" {
-			return nil, usage("--set listeners=http://:8083", "bad setting listeners: %q is not http://HOST:PORT", address)
-		}
-		host := net.JoinHostPort(at.Hostname(), cmp.Or(at.Port(), "8083"))
-		l, err := net.Listen("tcp", host)
-		if err != nil {
-			d.server.Close()
-			err = listenFailure(&node.ListenError{Setting: "listeners", Address: host, Err: err})
-			if p, ok := err.(*problem); ok {
-				p.next = strings.Replace(p.next, "another broker", "another worker", 1)
-			}
-			return nil, err
-		}
-		if at.Scheme == "https" {
-			stores, err := ssl.Open(httpsSettings(config), true)
-			if err != nil {
-				l.Close()
-				d.server.Close()
-				return nil, &problem{what: "bad setting", why: err.Error(), exit: exitUsage, cause: err}
-			}
-			l = tls.NewListener(l, stores.Server())
-			d.others = &http.Client{Transport: &http.Transport{TLSClientConfig: stores.Client()}}
-		}
-		if i == 0 {
-			d.url = d.advertised(config, at, l.Addr(), broker)
-		}
-		go func() { d.failed <- d.server.Serve(l) }()
-	}
-	return d, nil
-}
-
-func (d *door) serve(h http.Handler) { d.handler.Store(&h) }
-
-// httpsSettings are those of ssl. for listeners, which can have their own. Source: RestServerConfig, SSLUtils.
-func httpsSettings(config connect.Config) ssl.Settings {
-	return func(name string) (key, value string) {
-		if value, own := config["listeners.https."+name]; own {
-			return "listeners.https." + name, value
-		}
-		return name, config[name]
-	}
-}
-
-// advertised is how others reach this listener. One on every address of the machine is reached at the one that reaches the brokers.
-func (d *door) advertised(config connect.Config, at *url.URL, listens net.Addr, broker string) string {
-	host := cmp.Or(config["rest.advertised.host.name"], at.Hostname())
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		host = "127.0.0.1"
-		if c, err := net.Dial("udp", broker); err == nil && !d.protected { // which sends nothing
-			host = c.LocalAddr().(*net.UDPAddr).IP.String()
-			c.Close()
-		}
-	}
-	_, port, _ := net.SplitHostPort(listens.String())
-	return fmt.Sprintf("%s://%s", at.Scheme, net.JoinHostPort(host, cmp.Or(config["rest.advertised.port"], port)))
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
@@ -50,8 +51,11 @@ func TestWorkersThatCannotStartSayWhy(t *testing.T) {
 		"connect --set x":                                         `"x" is not KEY=VALUE`,
 		"connect --set a=${env:X}":                                "config.providers=env",
 		"connect --set security.protocol=SASL_SSL -b 127.0.0.1:1": "nothing says who",
-		"connect surprise":                                        `unknown command "troupe connect surprise"`,
-		"connect delet x":                                         "try: troupe connect delete",
+		"connect --set rest.extension.classes=org.apache.kafka.connect.rest.basic.auth.extension." + basicAuthClass: "rest.basic.auth.file=FILE",
+		"connect --set rest.extension.classes=com.example.Guard":                                                    "com.example.Guard cannot be honoured",
+		"connect --set rest.basic.auth.file=" + os.DevNull:                                                          "has no line NAME: PASSWORD",
+		"connect surprise": `unknown command "troupe connect surprise"`,
+		"connect delet x":  "try: troupe connect delete",
 	} {
 		if _, stderr, code := command(t, "", line); code != exitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %s", line, code, stderr)
@@ -59,27 +63,52 @@ func TestWorkersThatCannotStartSayWhy(t *testing.T) {
 	}
 }
 
-// TestWorkersSpeakTLS, also to each other: one of the two has to ask the other who decides. The brokers' listener has nothing to do with it.
+// TestWorkersSpeakTLS, also to each other: one of the two has to ask the other who decides, as the user who asked. The brokers' listener has nothing to do with it. The second time all
+// certificates are others, of another authority.
 func TestWorkersSpeakTLS(t *testing.T) {
 	brokers, ca := troupeAt(t, 22_120), ssltest.Authority(t, "ca")
 	own := ca.Sign(t, "worker").Keystore(t)
-	trust := ca.Truststore(t)
+	trust, users := ca.Truststore(t), ssltest.File(t, "alice: sesame")
 	for _, port := range []string{"22131", "22132"} {
 		log, stop := startServer(t, "connect", "-b", brokers, "--set", "listeners=https://127.0.0.1:"+port, "--set", "ssl.client.auth=required", "--set", "ssl.keystore.type=PEM", "--set", "ssl.keystore.location="+own,
-			"--set", "ssl.truststore.type=PEM", "--set", "ssl.truststore.location="+trust)
+			"--set", "ssl.truststore.type=PEM", "--set", "ssl.truststore.location="+trust, "--set", "rest.basic.auth.file="+users)
 		defer stop()
 		log.waitFor(t, `"msg":"ready"`)
 	}
 	for _, port := range []string{"22131", "22132"} {
-		at := " --worker https://127.0.0.1:" + port
-		if stdout, stderr, code := command(t, "", "connect create c"+port+" connector.class=generator topic=t value=x rate=1 --tls-cert "+own+" --tls-ca "+trust+at); code != 0 {
-			t.Errorf("exit %d, %s%s", code, stdout, stderr)
+		at, shown := " --worker https://127.0.0.1:"+port, " --tls-cert "+own+" --tls-ca "+trust
+		for _, c := range []struct {
+			line, says string
+			code       int
+		}{
+			{"connect create c" + port + " connector.class=generator topic=t value=x rate=1 --user alice --password-file " + ssltest.File(t, "sesame") + shown + at, "RUNNING", 0},
+			{"connect list" + at, "--tls-ca FILE", exitFailed},
+			{"connect list --tls-ca " + trust + at, "--tls-cert FILE", exitFailed},
+			{"connect list" + shown + at, "--user NAME", exitAuth},
+			{"connect list --worker https://alice:sesame@127.0.0.1:" + port + shown, "c22131", 0},
+			{"connect list --worker https://alice:barley@127.0.0.1:" + port + shown, "alice:[hidden]@", exitAuth},
+		} {
+			if stdout, stderr, code := command(t, "", c.line); code != c.code || !strings.Contains(stdout+stderr, c.says) {
+				t.Errorf("%s: exit %d, %s%s", c.line, code, stdout, stderr)
+			}
 		}
-		if _, stderr, code := command(t, "", "connect list"+at); code != exitFailed || !strings.Contains(stderr, "--tls-ca FILE") {
-			t.Errorf("exit %d, %s", code, stderr)
-		}
-		if _, stderr, code := command(t, "", "connect list --tls-ca "+trust+at); code != exitFailed || !strings.Contains(stderr, "--tls-cert FILE") {
-			t.Errorf("exit %d, %s", code, stderr)
+		ca = ssltest.Authority(t, "next")
+		next := ca.Sign(t, "worker")
+		ssltest.Replace(t, own, next.Chain()+next.Private(t))
+		ssltest.Replace(t, trust, ca.Chain())
+	}
+}
+
+// TestAWorkerServesOtherMachinesIfItAsksWhoTheyAre, on all of its listeners.
+func TestAWorkerServesOtherMachinesIfItAsksWhoTheyAre(t *testing.T) {
+	for want, all := range map[bool][]connect.Config{
+		true:  {{usersSetting: "users"}, {"listeners": "HTTPS://:1", "listeners.https.ssl.client.auth": "required"}},
+		false: {{}, {"ssl.client.auth": "required"}, {"listeners": "https://:1,http://:2", "ssl.client.auth": "required"}, {"listeners": "https://:1", "ssl.client.auth": "requested"}},
+	} {
+		for _, config := range all {
+			if asksWho(config) != want {
+				t.Errorf("%v: %v", config, !want)
+			}
 		}
 	}
 }

@@ -57,13 +57,12 @@ func (t *tlsFlags) dialer(timeout time.Duration) (func(ctx context.Context, netw
 	if !t.wanted() {
 		return d.DialContext, nil
 	}
-	cfg, err := t.config()
+	current, err := t.config()
 	if err != nil {
 		return nil, err
 	}
-	secure := &tls.Dialer{NetDialer: d, Config: cfg}
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := secure.DialContext(ctx, network, addr)
+		conn, err := (&tls.Dialer{NetDialer: d, Config: current()}).DialContext(ctx, network, addr)
 		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
 			err = fmt.Errorf("%w: %w", errNoTLS, err)
 		}
@@ -74,7 +73,8 @@ func (t *tlsFlags) dialer(timeout time.Duration) (func(ctx context.Context, netw
 // errNoTLS is in the error of a TLS handshake that the other side ended without a word.
 var errNoTLS = errors.New("the other side hung up on a TLS handshake")
 
-func (t *tlsFlags) config() (*tls.Config, error) {
+// config has the configuration of each connection, with the certificates that are in their files then: a worker runs for longer than they are valid.
+func (t *tlsFlags) config() (func() *tls.Config, error) {
 	settings, err := t.given()
 	if err != nil {
 		return nil, err
@@ -86,12 +86,16 @@ func (t *tlsFlags) config() (*tls.Config, error) {
 		return nil, usage(invalid.Next, "%s: %s", invalid.Key, invalid.What)
 	case err != nil:
 		return nil, err
-	case !t.insecure:
-		return stores.Client(), nil
 	}
-	c := stores.Client().Clone()
-	c.InsecureSkipVerify, c.VerifyConnection = true, nil
-	return c, nil
+	return func() *tls.Config {
+		_, _ = stores.Renew(false) // what cannot be used changes nothing
+		if !t.insecure {
+			return stores.Client()
+		}
+		c := stores.Client().Clone()
+		c.InsecureSkipVerify, c.VerifyConnection = true, nil
+		return c
+	}, nil
 }
 
 // given are the flags as the settings of Kafka's clients that they stand for, over those. Stores need no type here: what a file is shows.
@@ -159,15 +163,9 @@ func (s *saslFlags) mechanism(getenv func(string) string) (sasl.Mechanism, error
 	if s.user == "" {
 		return nil, nil
 	}
-	password := s.password
-	if password == "" && s.file != "" {
-		var err error
-		if password, err = passwordFile(s.file); err != nil {
-			return nil, err
-		}
-	}
-	if password == "" {
-		password = getenv("TROUPE_PASSWORD")
+	password, err := s.secret(getenv)
+	if err != nil {
+		return nil, err
 	}
 	switch strings.ToUpper(s.name) {
 	case "PLAIN":
@@ -178,4 +176,12 @@ func (s *saslFlags) mechanism(getenv func(string) string) (sasl.Mechanism, error
 		return scram.Auth{User: s.user, Pass: password}.AsSha512Mechanism(), nil
 	}
 	return nil, usage("--sasl-mechanism PLAIN|SCRAM-SHA-256|SCRAM-SHA-512", "no SASL mechanism %q", s.name)
+}
+
+// secret is the password of the user.
+func (s *saslFlags) secret(getenv func(string) string) (string, error) {
+	if s.password == "" && s.file != "" {
+		return passwordFile(s.file)
+	}
+	return cmp.Or(s.password, getenv("TROUPE_PASSWORD")), nil
 }

@@ -39,7 +39,7 @@ var rooms = map[string][]string{
 	"actors/connect/convert":   {"actors/connect"},
 	"actors/connect/transform": {"actors/connect", "actors/connect/convert"},
 	"actors/connect/secret":    {"actors/connect", "actors/properties"},
-	"actors/connect/rest":      {"actors/connect", "actors/connect/secret", "actors/connect/task", "actors/connect/worker"},
+	"actors/connect/rest":      {"actors/connect", "actors/connect/secret", "actors/connect/task", "actors/connect/worker", "actors/properties"},
 	"actors/connect/postgres":  {"actors/connect"},
 	"actors/connect/mysql":     {"actors/connect"},
 	"actors/connect/sql":       {"actors/connect"},

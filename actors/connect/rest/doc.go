@@ -29,7 +29,8 @@
 //
 // # Who is served
 //
-// There is no login. Unless Options.Admit says otherwise everybody is served who reaches the port, but no page of another site in a browser.
+// With Options.Users those who log in by HTTP's basic authentication, on every path, as with Kafka's BasicAuthSecurityRestExtension; each of them may do everything. What is passed on to
+// another worker takes the login along. Otherwise, unless Options.Admit says so, everybody who reaches the port. Never a page of another site in a browser.
 //
 // # What is unlike Kafka Connect
 //

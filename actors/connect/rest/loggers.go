@@ -76,7 +76,7 @@ func (s *server) tellOthers(r *http.Request, wanted Level) error {
 	delete(workers, "")
 	body, err := json.Marshal(wanted)
 	for id := range workers {
-		a, failed := s.ask(r.Context(), http.MethodPut, scheme(r)+id+r.URL.EscapedPath(), body)
+		a, failed := s.ask(r, http.MethodPut, scheme(r)+id+r.URL.EscapedPath(), body)
 		if failed == nil && a.status != http.StatusOK {
 			failed = fmt.Errorf("the worker %s answers %d: %s", id, a.status, a.body)
 		}

@@ -31,6 +31,8 @@ type Options struct {
 	Levels *Levels
 	// Admit says whether who has this address at the other end of a connection is served. nil: everybody is.
 	Admit func(local, remote net.Addr) bool
+	// Users are those who are served, by HTTP's basic authentication. "": nobody is asked who he is.
+	Users Users
 	// Client asks other workers; nil: http.DefaultClient.
 	Client *http.Client
 	Log    *slog.Logger
@@ -107,6 +109,11 @@ func (s *server) route(w http.ResponseWriter, r *http.Request) {
 		write(w, failed(http.StatusForbidden, why))
 		return
 	}
+	if !s.loggedIn(r) {
+		w.Header().Set("WWW-Authenticate", `Basic realm="KafkaConnect", charset="UTF-8"`)
+		write(w, failed(http.StatusUnauthorized, "User cannot access the resource."))
+		return
+	}
 	if len(r.URL.Path) > 1 {
 		r.URL.Path, r.URL.RawPath = strings.TrimSuffix(r.URL.Path, "/"), strings.TrimSuffix(r.URL.RawPath, "/")
 	}
@@ -139,14 +146,14 @@ func (s *server) stranger(r *http.Request) string {
 	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || !s.Admit(local, net.TCPAddrFromAddrPort(remote)) {
-		return "This worker serves its own machine alone, since it asks nobody for a password: start it with --open if whoever reaches its port may use it"
+		return "This worker serves its own machine alone, since it asks nobody for a password: give it users (rest.basic.auth.file), or start it with --open if whoever reaches its port may use it"
 	}
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
 	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err != nil && !strings.EqualFold(host, "localhost") {
-		return "This worker serves its own machine alone, by the name localhost or an address: start it with --open if whoever reaches its port may use it"
+		return "This worker serves its own machine alone, by the name localhost or an address: give it users (rest.basic.auth.file), or start it with --open if whoever reaches its port may use it"
 	}
 	return ""
 }
@@ -238,24 +245,28 @@ func (s *server) forward(r *http.Request, leader string, body []byte) (answer, e
 	query := r.URL.Query()
 	if query.Get("forward") == "false" {
 		return answer{}, refuse(http.StatusConflict, "The workers do not agree yet on who of them decides this; try again in a moment. If it stays so the leader's address leads elsewhere: "+
-			"workers on several machines need --open, or rest.advertised.host.name")
+			"workers on several machines need --open or a login, and maybe rest.advertised.host.name")
 	}
 	query.Set("forward", "false")
-	return s.ask(r.Context(), r.Method, strings.TrimSuffix(leader, "/")+r.URL.EscapedPath()+"?"+query.Encode(), body)
+	return s.ask(r, r.Method, strings.TrimSuffix(leader, "/")+r.URL.EscapedPath()+"?"+query.Encode(), body)
 }
 
-// ask has the answer of another worker.
-func (s *server) ask(ctx context.Context, method, url string, body []byte) (answer, error) {
-	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+// ask has the answer of another worker, to whoever sent r: workers have no login of their own. Source: RestClient.addHeadersToRequest.
+func (s *server) ask(r *http.Request, method, url string, body []byte) (answer, error) {
+	request, err := http.NewRequestWithContext(r.Context(), method, url, bytes.NewReader(body))
 	if err != nil {
 		return answer{}, err
 	}
 	request.Header.Set("Content-Type", "application/json")
+	request.Header["Authorization"] = r.Header["Authorization"]
 	response, err := s.Client.Do(request)
 	if err != nil {
 		return answer{}, fmt.Errorf("the worker that decides this cannot be asked: %w", err)
 	}
 	defer response.Body.Close()
+	if response.StatusCode == http.StatusUnauthorized {
+		return answer{}, refuse(http.StatusForbidden, "The worker at %s does not let this user in: all workers of a group need the same users", request.URL.Host)
+	}
 	a := answer{status: response.StatusCode, location: response.Header.Get("Location")}
 	var raw json.RawMessage
 	if err := json.NewDecoder(response.Body).Decode(&raw); err == nil {
