@@ -340,6 +340,10 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 	switch {
 	case k == nil:
 		return unknown(unknownBrokerKey, e.Key, brokerTable).Error() + "; it is ignored"
+	case k == &workerKey && b.Bool("connect.enable"):
+		return ""
+	case k == &workerKey:
+		return e.Key + " is for a worker of Connect, and there is none without connect.enable=true"
 	case k.Name == "default.replication.factor" && b.Int(k.Name) > 1 && b.String("peer.listeners") == "":
 		return e.Key + "=" + e.Value + " and one node: topics get their other replicas when there are more nodes"
 	case k.Name == "min.insync.replicas" && b.Int(k.Name) > 1 && b.String("peer.listeners") == "":

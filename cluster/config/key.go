@@ -136,7 +136,7 @@ var (
 
 	clientMetricsTable = sorted(clientMetricsKeys)
 
-	brokerTable = sorted(brokerLogKeys, brokerNetworkKeys, brokerClusterKeys, peerKeys, brokerGroupKeys, brokerTransactionKeys, brokerSecurityKeys, brokerRemoteKeys)
+	brokerTable = sorted(brokerLogKeys, brokerNetworkKeys, brokerClusterKeys, peerKeys, connectKeys, brokerGroupKeys, brokerTransactionKeys, brokerSecurityKeys, brokerRemoteKeys)
 )
 
 func sorted(parts ...[]Key) []Key {
@@ -167,6 +167,9 @@ func BrokerKey(name string) (*Key, bool) {
 	}
 	if base, ok := listenerOverride(name); ok {
 		return find(brokerTable, base)
+	}
+	if strings.HasPrefix(name, WorkerPrefix) {
+		return &workerKey, true
 	}
 	return nil, false
 }

@@ -11,20 +11,8 @@ import (
 // login has the options that properties of a Kafka client stand for: those of another cluster than the one of the command at hand, whose flags say nothing about it.
 // Addresses are not among them.
 func (a *app) login(properties connect.Config) ([]kgo.Opt, error) {
-	other := &app{terminal: a.terminal, timeout: a.timeout, quiet: true, completing: true} // nobody is asked for a password
-	other.tls.byKafka = true
-	client := &cobra.Command{Use: "client"}
-	other.tls.register(client.Flags())
-	other.sasl.register(client.Flags())
-	given := layer{where: "settings"}
-	for name, value := range properties {
-		given.entries = append(given.entries, protocol.ConfigEntry{Key: name, Value: value})
-	}
-	s := &settler{app: other, cmd: client}
-	if _, err := s.apply([]layer{given}); err != nil {
-		return nil, err
-	}
-	if err := s.finish(); err != nil {
+	other, err := a.as(properties)
+	if err != nil {
 		return nil, err
 	}
 	open, err := other.tls.dialer(dialTimeout)
@@ -37,4 +25,26 @@ func (a *app) login(properties connect.Config) ([]kgo.Opt, error) {
 		opts = append(opts, kgo.SASL(auth))
 	}
 	return opts, err
+}
+
+// as is a client that has these properties, and nothing of the command line.
+func (a *app) as(properties connect.Config) (*app, error) {
+	other := &app{terminal: a.terminal, timeout: a.timeout, quiet: true, completing: true} // nobody is asked for a password
+	other.tls.byKafka = true
+	client := &cobra.Command{Use: "client"}
+	other.tls.register(client.Flags())
+	other.sasl.register(client.Flags())
+	s := &settler{app: other, cmd: client}
+	if _, err := s.apply([]layer{layerOf("settings", properties)}); err != nil {
+		return nil, err
+	}
+	return other, s.finish()
+}
+
+func layerOf(where string, properties connect.Config) layer {
+	out := layer{where: where}
+	for name, value := range properties {
+		out.entries = append(out.entries, protocol.ConfigEntry{Key: name, Value: value})
+	}
+	return out
 }

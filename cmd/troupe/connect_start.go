@@ -18,7 +18,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/properties"
-	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
 
@@ -91,6 +90,11 @@ func workerSettings(file string, o *connectOptions) (connect.Config, error) {
 	if o.open {
 		config["protected.mode"] = "false"
 	}
+	return readyToRun(config)
+}
+
+// readyToRun has the settings of a worker with all secrets in place, unless it would not ask for the login that they promise.
+func readyToRun(config connect.Config) (connect.Config, error) {
 	providers, err := secret.New(config)
 	if err == nil {
 		config, _, err = providers.Resolve(config)
@@ -98,17 +102,18 @@ func workerSettings(file string, o *connectOptions) (connect.Config, error) {
 	if err != nil {
 		return nil, &problem{what: "bad setting", why: err.Error(), exit: exitUsage, cause: err}
 	}
-	return config, nil
+	return config, checkLogin(config)
 }
 
 // clientOf are the settings of a worker that say how to reach its brokers. Those of ssl. are for its own listeners, unless the brokers speak TLS too.
-func clientOf(config connect.Config) (out []protocol.ConfigEntry) {
+func clientOf(config connect.Config) connect.Config {
+	out := connect.Config{}
 	speaks := strings.ToUpper(config["security.protocol"])
 	for name, value := range config {
 		secure := strings.HasPrefix(name, "ssl.") && strings.HasSuffix(speaks, "SSL") && name != "ssl.client.auth"
 		login := strings.HasPrefix(name, "sasl.") && strings.HasPrefix(speaks, "SASL")
 		if name == "bootstrap.servers" || name == "security.protocol" || secure || login {
-			out = append(out, protocol.ConfigEntry{Key: name, Value: value})
+			out[name] = value
 		}
 	}
 	return out
@@ -119,16 +124,16 @@ func (a *app) runWorker(ctx context.Context, file string, o *connectOptions) err
 	if err != nil {
 		return err
 	}
-	if err := checkLogin(config); err != nil {
-		return err
-	}
-	a.connection.worker.entries = clientOf(config)
-	a.connection.worker.where = cmp.Or(file, "--set")
+	a.connection.worker = layerOf(cmp.Or(file, "--set"), clientOf(config))
 	if err := a.settle(); err != nil {
 		return err
 	}
 	levels := &rest.Levels{}
-	log := slog.New(levels.Handler(a.handler()))
+	return a.work(ctx, config, levels, slog.New(levels.Handler(a.handler())), stopTimeout)
+}
+
+// work runs a worker with the brokers of this client until ctx ends, and then gives it so long to stop.
+func (a *app) work(ctx context.Context, config connect.Config, levels *rest.Levels, log *slog.Logger, stopping time.Duration) error {
 	dial, client, err := a.awaitBrokers(ctx, log)
 	if err != nil {
 		return err
@@ -156,7 +161,7 @@ func (a *app) runWorker(ctx context.Context, file string, o *connectOptions) err
 	case <-ctx.Done():
 	case err = <-door.failed:
 	}
-	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopping)
 	defer cancel()
 	return errors.Join(err, w.Stop(bounded))
 }

@@ -35,7 +35,7 @@ func (a *app) dev() *cobra.Command {
 			"and when its terminal closes.\n\n" +
 			"With --nodes 3 it is a cluster of three nodes in one process, and topics have a replica on each unless they ask for another factor. Each node\n" +
 			"has its own ports, counted up from --port and --http-port, and its own directory under --data. A later start may have more nodes, not fewer.",
-		Example: "  troupe dev\n  troupe dev --nodes 3\n  troupe dev --topics orders:6,payments --data /tmp/try",
+		Example: "  troupe dev\n  troupe dev --nodes 3\n  troupe dev --topics orders:6,payments --data /tmp/try\n  troupe dev --set connect.enable=true",
 	}
 	f := cmd.Flags()
 	f.StringVar(&d.data, "data", defaultDataDir, "keep data in this `DIR`")
@@ -66,7 +66,8 @@ func (a *app) runDev(ctx context.Context, d *devFlags) error {
 		if err := createTopics(ctx, first, topics); err != nil {
 			return err
 		}
-		a.banner(d, time.Since(began))
+		brokers[0].worker.start(first.KafkaAddresses())
+		a.banner(d, brokers[0].worker, time.Since(began))
 		return nil
 	})
 	var p *problem
@@ -113,7 +114,7 @@ func createTopics(ctx context.Context, n *node.Node, topics []protocol.NewTopic)
 }
 
 // banner says what runs and what to try, in lines to copy.
-func (a *app) banner(d *devFlags, took time.Duration) {
+func (a *app) banner(d *devFlags, worker *inside, took time.Duration) {
 	if a.quiet {
 		return
 	}
@@ -133,6 +134,9 @@ func (a *app) banner(d *devFlags, took time.Duration) {
 		}
 		a.say("  Kafka    %-28s Health   %s/readyz?verbose", kafka[i], web)
 		a.say("  Metrics  %s/metrics", web)
+	}
+	if worker != nil {
+		a.say("  Connect  %s", worker.settings["listeners"])
 	}
 	flag := ""
 	if d.port != 9092 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,11 @@ func (a *app) devBrokers(d *devFlags) (out []*broker, err error) {
 			return nil, err
 		}
 		b := a.newBroker(settings)
+		if i > 0 {
+			b.worker = out[0].worker // one is enough, and all wait for it when they stop
+		} else if b.worker != nil {
+			b.worker.settings["listeners"] = cmp.Or(b.worker.settings["listeners"], "http://"+defaultWorker)
+		}
 		if d.nodes > 1 {
 			b.log = b.log.With(slog.Int("on", i+1))
 			if !a.verbose { // they come and go together, and who is up says the banner

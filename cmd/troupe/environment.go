@@ -14,7 +14,7 @@ var environmentPrefixes = [...]string{"KAFKA_CFG_", "KAFKA_", ownPrefix}
 const ownPrefix = "TROUPE_"
 
 // commandVariables are read by the commands that are clients.
-var commandVariables = []string{"TROUPE_BROKERS", "TROUPE_PASSWORD"}
+var commandVariables = []string{"TROUPE_BROKERS", "TROUPE_CONNECT", "TROUPE_PASSWORD"}
 
 // environment is what the variables of the process say to a broker.
 type environment struct {

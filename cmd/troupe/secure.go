@@ -21,7 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/ssl/authority"
 )
 
-// What `start --secure` makes once, in storage.SecureDirName beside the metadata log. All nodes of a cluster have the same but for the last.
+// What `start --secure` makes once, in storage.SecureDirName beside the metadata log. All nodes of a cluster have the same but for the last two.
 const (
 	authorityFile   = "ca.pem"
 	signingFile     = "ca.key"
@@ -29,6 +29,7 @@ const (
 	adminFile       = "admin.properties" // for Kafka's tools
 	adminSecretFile = "admin.password"
 	brokerFile      = "broker.pem"
+	workerUsersFile = "connect.users" // with connect.enable
 
 	adminUser = "admin"
 	// renewBefore is how long before its end a certificate is made anew, which is looked at every renewEvery.
@@ -69,7 +70,8 @@ func secure(settings *config.Broker) (s *secured, extra []string, err error) {
 	if err := s.certify(time.Now()); err != nil {
 		return nil, nil, err
 	}
-	return s, s.settings(settings), nil
+	more, err := s.workerSettings(settings)
+	return s, append(s.settings(settings), more...), err
 }
 
 // closed refuses listeners by which others get in without saying who they are.
@@ -80,12 +82,17 @@ func closed(settings *config.Broker) error {
 	for _, l := range settings.Listeners {
 		ip, err := netip.ParseAddr(l.Host)
 		local := l.Host == "localhost" || err == nil && ip.IsLoopback()
-		_, certificate := settings.SSL(l)("ssl.client.auth")
-		if !local && !l.Authenticates() && !(l.Encrypts() && certificate == "required") {
+		if !local && !l.Authenticates() && !wantsCertificate(settings, l) {
 			return usage("leave listeners out, or name SASL_SSL://"+l.Address(), "with --secure nobody gets in who does not say who he is, and %s would let him", l)
 		}
 	}
 	return nil
+}
+
+// wantsCertificate reports whether nobody gets in by a listener without one.
+func wantsCertificate(settings *config.Broker, l config.Listener) bool {
+	_, certificate := settings.SSL(l)("ssl.client.auth")
+	return l.Encrypts() && certificate == "required"
 }
 
 // makeAuthority makes what the nodes of a cluster share. The directory must not have it yet.
@@ -219,6 +226,41 @@ func (s *secured) settings(settings *config.Broker) (out []string) {
 		}
 	}
 	return out
+}
+
+// workerSettings are those of connect.enable, as far as the owner has not set them: the worker is the first user to the broker, and lets nobody in but him, over TLS.
+func (s *secured) workerSettings(settings *config.Broker) (out []string, err error) {
+	given, enabled := settings.Worker()
+	if !enabled {
+		return nil, nil
+	}
+	add := func(key, value string) {
+		if _, set := given[key]; !set {
+			out = append(out, config.WorkerPrefix+key+"="+value)
+		}
+	}
+	ca, users := filepath.Join(s.dir, authorityFile), filepath.Join(s.dir, workerUsersFile)
+	add("listeners", "https://:8083")
+	add(usersSetting, users)
+	if given["ssl.keystore.location"]+given["listeners.https.ssl.keystore.location"] == "" {
+		for key, value := range map[string]string{"keystore.type": "PEM", "keystore.location": filepath.Join(s.dir, brokerFile), "truststore.type": "PEM", "truststore.location": ca} {
+			add("listeners.https.ssl."+key, value)
+		}
+	}
+	if _, own := config.Find(settings.Values().Static, "ssl.keystore.location"); !own {
+		add("ssl.truststore.location", ca)
+	}
+	if s.password == "" {
+		return out, nil
+	}
+	if given["sasl.username"]+given["sasl.jaas.config"] == "" {
+		add("sasl.username", adminUser)
+		add(passwordFileProperty, filepath.Join(s.dir, adminSecretFile))
+	}
+	if _, err := os.Stat(users); given[usersSetting] == "" && errors.Is(err, fs.ErrNotExist) {
+		return out, os.WriteFile(users, []byte(adminUser+": "+s.password+"\n"), 0o600)
+	}
+	return out, nil
 }
 
 // admit makes the first user, if nobody can log in yet, and says what clients need; nothing without --secure.

@@ -47,6 +47,7 @@ func (a *app) start() *cobra.Command {
 			"health and metrics on localhost:9644 (http.listener).\n\n" +
 			"--secure has clients log in over TLS, holds them to ACLs, and keeps an audit trail; what it makes is in the directory secure of the data.\n" +
 			"Where nobody has to log in only clients on this machine are served; --open opens that to whoever reaches the port.\n\n" +
+			"With connect.enable=true a worker of Connect runs in the same process; its settings are those of 'troupe connect' with connect. before them.\n\n" +
 			"With peer.listeners a node is one of a cluster. Nodes with empty directories found one as soon as --bootstrap-expect of them see each other, or\n" +
 			"join the one that they find at the addresses of --join. Later starts need neither. 'troupe dev --nodes 3' tries it on one machine.\n\n" +
 			"A variable of the environment sets a key as in Kafka's container image:\n" +
@@ -120,7 +121,11 @@ func (a *app) runBroker(ctx context.Context, o *startOptions) error {
 	go r.run(reloads, signals)
 	return b.serve(ctx, func(ctx context.Context, n *node.Node) error {
 		running.Store(n)
-		return safe.admit(ctx, n, b.log)
+		err := safe.admit(ctx, n, b.log)
+		if err == nil {
+			b.worker.start(n.KafkaAddresses())
+		}
+		return err
 	})
 }
 
@@ -129,11 +134,12 @@ type broker struct {
 	settings *config.Broker
 	loggers  *node.Loggers
 	log      *slog.Logger
+	worker   *inside // of its process; nil: there is none
 }
 
 func (a *app) newBroker(settings *config.Broker) *broker {
 	loggers := node.NewLoggers(settings.LogLevel)
-	return &broker{settings, loggers, a.logger(loggers)}
+	return &broker{settings, loggers, a.logger(loggers), a.insideOf(settings)}
 }
 
 // serve runs the node until ctx ends. ready is called once clients are served.
@@ -162,6 +168,7 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	}
 	signal.Reset(syscall.SIGINT, syscall.SIGTERM) // a second signal ends the process at once
 	log.Info("stopping")
+	b.worker.stop() // which commits what its tasks did
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
 	stopErr := n.Stop(stopping)

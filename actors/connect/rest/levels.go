@@ -33,8 +33,8 @@ type level struct {
 	set  time.Time
 }
 
-// set is nothing if there is no level of this name.
-func (l *Levels) set(logger, name string) bool {
+// Set gives a logger a level. It is false, and does nothing, if there is no level of this name.
+func (l *Levels) Set(logger, name string) bool {
 	for _, known := range levelNames {
 		if strings.EqualFold(known.name, name) {
 			l.mu.Lock()

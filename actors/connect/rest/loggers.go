@@ -48,7 +48,7 @@ func (s *server) setLogger(r *http.Request) (answer, error) {
 	if wanted.Level == "" {
 		return answer{}, refuse(http.StatusBadRequest, "Desired 'level' parameter was not specified in request.")
 	}
-	if !s.Levels.set(name, wanted.Level) {
+	if !s.Levels.Set(name, wanted.Level) {
 		return answer{}, refuse(http.StatusNotFound, "invalid log level '%s'.", wanted.Level)
 	}
 	if strings.EqualFold(r.URL.Query().Get("scope"), "cluster") {

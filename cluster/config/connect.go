@@ -1,0 +1,26 @@
+package config
+
+import "strings"
+
+// WorkerPrefix is what the settings of a worker of Connect begin with, where it runs in the process of a broker.
+const WorkerPrefix = "connect."
+
+// connectKeys are ours: Kafka's brokers have no worker.
+var connectKeys = []Key{
+	{Name: "connect.enable", Type: Boolean, Default: "false", Enforced: true,
+		Doc: "Whether troupe start and troupe dev run a worker of Connect beside this node; its settings are those of troupe connect with connect and a dot before them."},
+}
+
+// workerKey stands for each setting of that worker. Only the worker knows what they mean, and which are secrets: so all are.
+var workerKey = Key{Name: WorkerPrefix + "*", Type: Password, Null: true, Enforced: true}
+
+// Worker has the settings of the worker, without their prefix, and says whether there is to be one.
+func (b *Broker) Worker() (settings map[string]string, enabled bool) {
+	settings = map[string]string{}
+	for _, e := range b.values.Static {
+		if name, ok := strings.CutPrefix(e.Key, WorkerPrefix); ok && name != "enable" {
+			settings[name] = e.Value
+		}
+	}
+	return settings, b.Bool("connect.enable")
+}
