@@ -32,6 +32,25 @@ type Witness interface {
 	Written(records []Record)
 }
 
+// Reporter is a Source that knows more of how far it is than its records say.
+type Reporter interface {
+	// Progress is asked after each Poll.
+	Progress() Progress
+}
+
+// Progress is how far a source is with what its last Poll returned.
+type Progress struct {
+	// Time is when that happened in the system, in milliseconds since 1970; 0: the timestamps of the records say it.
+	Time     int64
+	Snapshot Snapshot
+}
+
+// Snapshot is how far a source is with reading what was there before it. The zero value says that it does not.
+type Snapshot struct {
+	TablesLeft         int   // the one that is being read among them
+	Rows, RowsExpected int64 // read so far, and about how many there are; 0: nobody knows
+}
+
 // SourceOffset is how far a part of a system was read.
 type SourceOffset struct{ Partition, Offset Position }
 

@@ -21,6 +21,8 @@ type snapshot struct {
 	txID   uint32
 	tables []tableName
 
+	read, expected int64 // rows
+
 	current *table
 	rows    *pgconn.ResultReader
 	cells   []cell
@@ -46,6 +48,9 @@ func newSnapshot(ctx context.Context, db *pgx.Conn, tables []tableName) (*snapsh
 		return nil, explain(err)
 	}
 	if s.at.seen, err = newSeen(text + "@" + lsn); err != nil {
+		return nil, err
+	}
+	if s.expected, err = expectedRows(ctx, db, tables); err != nil {
 		return nil, err
 	}
 	s.at.lsn, s.at.snapshot, s.txID = s.at.seen.until, true, uint32(txID)
@@ -79,6 +84,7 @@ func (s *source) nextRow(ctx context.Context, out []connect.Record) ([]connect.R
 		out = snap.release(out, snap.held != nil && snap.held.Topic != record.Topic)
 		snap.heldFirst = snap.held == nil || snap.held.Topic != record.Topic
 		snap.held = &record
+		snap.read++
 		return out, true, nil
 	}
 	if snap.held != nil {

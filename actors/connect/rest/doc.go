@@ -8,6 +8,7 @@
 //	GET    /connectors/NAME                         also DELETE
 //	GET    /connectors/NAME/config                  PUT replaces it or makes the connector, PATCH changes some settings, and null takes one away
 //	GET    /connectors/NAME/status
+//	GET    /connectors/NAME/progress                what its tasks count, from the workers that have them; Kafka Connect has none
 //	POST   /connectors/NAME/restart                 ?includeTasks=true&onlyFailed=true
 //	PUT    /connectors/NAME/pause                   also resume and stop
 //	GET    /connectors/NAME/tasks

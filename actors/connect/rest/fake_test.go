@@ -21,6 +21,7 @@ type memory struct {
 	away       error  // why it is not ready
 	leader     string // who decides, if it is another
 	at         string // the worker that has everything
+	first      bool   // it has the counters of task 0, and not those of task 1
 }
 
 func (m *memory) refuse(status int, message string) error {
@@ -36,6 +37,10 @@ func (m *memory) Ready() error { return m.away }
 func (m *memory) Counters() map[worker.TaskID]*task.Counters {
 	c := &task.Counters{}
 	c.Records.Store(7)
+	c.Snapshot.Store(&connect.Snapshot{TablesLeft: 2, Rows: 5})
+	if m.first {
+		return map[worker.TaskID]*task.Counters{{Connector: "a"}: c}
+	}
 	return map[worker.TaskID]*task.Counters{{Connector: "a", Task: 1}: c}
 }
 

@@ -28,7 +28,6 @@ var counted = []struct {
 	{"dead_letters_total", "Of these, records that are in a dead letter queue.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.DeadLetters }},
 	{"commit_failures_total", "Commits of offsets that failed.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.CommitFailures }},
 	{"lag_records", "Records that a sink has still to read.", prometheus.GaugeValue, func(c *task.Counters) *atomic.Int64 { return &c.Lag }},
-	{"behind_ms", "How long after its time the last record was written.", prometheus.GaugeValue, func(c *task.Counters) *atomic.Int64 { return &c.Behind }},
 	{"last_commit_ms", "When offsets were committed last, in milliseconds since 1970; 0: not yet.", prometheus.GaugeValue, func(c *task.Counters) *atomic.Int64 { return &c.LastCommit }},
 }
 
@@ -46,15 +45,24 @@ func (c collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	show := func(name, help string, kind prometheus.ValueType, value int64, label, connector, of string) {
+	show := func(name, help string, kind prometheus.ValueType, value float64, label, connector, of string) {
 		desc := prometheus.NewDesc("troupe_connect_"+name, help, []string{"connector", label}, nil)
-		if m, err := prometheus.NewConstMetric(desc, kind, float64(value), connector, of); err == nil { // a name may be no UTF-8
+		if m, err := prometheus.NewConstMetric(desc, kind, value, connector, of); err == nil { // a name may be no UTF-8
 			out <- m
 		}
 	}
 	for id, counters := range c.Counters() {
 		for _, m := range counted {
-			show(m.name, m.help, m.kind, m.of(counters).Load(), "task", id.Connector, strconv.Itoa(id.Task))
+			show(m.name, m.help, m.kind, float64(m.of(counters).Load()), "task", id.Connector, strconv.Itoa(id.Task))
+		}
+		gauge := func(name, help string, value float64) {
+			show(name, help, prometheus.GaugeValue, value, "task", id.Connector, strconv.Itoa(id.Task))
+		}
+		gauge("lag_seconds", "How long after they happened a source writes records, and how long after their timestamps a sink puts them; 0 when nothing waits.", counters.Behind().Seconds())
+		if s := counters.Snapshot.Load(); s != nil {
+			gauge("snapshot_tables_left", "Tables that a snapshot has still to read; 0: none is being taken.", float64(s.TablesLeft))
+			gauge("snapshot_rows", "Rows that it has read.", float64(s.Rows))
+			gauge("snapshot_rows_expected", "About how many it will read in all; 0: nobody knows.", float64(s.RowsExpected))
 		}
 	}
 	for _, name := range c.Connectors() {
@@ -68,7 +76,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 			states[t.State]++
 		}
 		for state, n := range states {
-			show("tasks", "Tasks of a connector by their states; all workers of a group say the same.", prometheus.GaugeValue, n, "state", name, string(state))
+			show("tasks", "Tasks of a connector by their states; all workers of a group say the same.", prometheus.GaugeValue, float64(n), "state", name, string(state))
 		}
 	}
 }

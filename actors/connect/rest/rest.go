@@ -80,6 +80,7 @@ func (s *server) routes() map[string]func(*http.Request) (answer, error) {
 		"PUT /connectors/{name}/config":                s.configure,
 		"PATCH /connectors/{name}/config":              s.patch,
 		"GET /connectors/{name}/status":                s.status,
+		"GET /connectors/{name}/progress":              s.progress,
 		"POST /connectors/{name}/restart":              s.restart,
 		"PUT /connectors/{name}/pause":                 s.turn(worker.StatePaused, http.StatusAccepted),
 		"PUT /connectors/{name}/resume":                s.turn(worker.StateRunning, http.StatusAccepted),

@@ -164,6 +164,8 @@ func TestMetricsCountByTask(t *testing.T) {
 	expect(t, s, [][3]any{
 		{`PUT /connectors/a/config {}`, 201, ``}, {`PUT /connectors/a/stop`, 204, ``},
 		{`GET /metrics`, 200, `troupe_connect_records_total{connector="a",task="1"} 7`},
+		{`GET /metrics`, 200, `troupe_connect_lag_seconds{connector="a",task="1"} 0`},
+		{`GET /metrics`, 200, `troupe_connect_snapshot_rows{connector="a",task="1"} 5`},
 		{`GET /metrics`, 200, `troupe_connect_tasks{connector="a",state="STOPPED"} 1`},
 	})
 }
@@ -234,4 +236,16 @@ func TestLevelsAreSetOnAllWorkers(t *testing.T) {
 	m.at = strings.TrimPrefix(other.URL, "http://")
 	expect(t, s, [][3]any{{`PUT /admin/loggers/a?scope=cluster {"level":"WARN"}`, 204, ``}})
 	expect(t, other, [][3]any{{`GET /admin/loggers/a`, 200, `"WARN"`}})
+}
+
+func TestProgressComesFromTheWorkerOfATask(t *testing.T) {
+	other, at := newServer(t, nil)
+	m, s := newServer(t, nil)
+	m.at = strings.TrimPrefix(at.URL, "http://")
+	expect(t, at, [][3]any{{`PUT /connectors/a/config {}`, 201, ``}})
+	expect(t, s, [][3]any{{`GET /connectors/a/progress`, 404, ``}, {`PUT /connectors/a/config {}`, 201, ``}, {`GET /connectors/a/progress`, 200, `{"0":{"unknown":"that worker does not have it"`}})
+	other.first = true
+	expect(t, s, [][3]any{{`GET /connectors/a/progress`, 200, `{"0":{"records":7,`}, {`GET /connectors/a/progress`, 200, `"snapshot":{"tables_left":2,"rows":5,`}})
+	at.Close()
+	expect(t, s, [][3]any{{`GET /connectors/a/progress`, 200, `cannot be asked`}})
 }

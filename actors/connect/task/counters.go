@@ -1,6 +1,11 @@
 package task
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+)
 
 // Counters are what a task has done since the worker began to count. All may be read at any time.
 type Counters struct {
@@ -11,7 +16,38 @@ type Counters struct {
 	Skipped        atomic.Int64 // those of them that were tolerated
 	DeadLetters    atomic.Int64 // those of them that are in the dead letter queue
 	Lag            atomic.Int64 // records that a sink has still to read
-	Behind         atomic.Int64 // milliseconds from the time of the last record to when it was written
 	LastCommit     atomic.Int64 // milliseconds since 1970; 0: none yet
 	CommitFailures atomic.Int64
+
+	LastSkipped atomic.Pointer[Trouble]          // nil: no record was
+	Retrying    atomic.Pointer[Trouble]          // what the task's system answers again and again, and since when; nil: it works
+	Snapshot    atomic.Pointer[connect.Snapshot] // nil: the source does not tell
+
+	late  atomic.Int64 // milliseconds from the time of the last record to when it was written; 0 when nothing more was there
+	holds atomic.Int64 // the time of the records that the task is busy with, in milliseconds since 1970; 0: it has none
+}
+
+// Trouble is something that went wrong and did not end a task. Secrets in it are hidden.
+type Trouble struct {
+	What string
+	At   time.Time
+}
+
+// Behind is how long after their time records are written. It grows while the task has some and does not get rid of them.
+func (c *Counters) Behind() time.Duration {
+	behind := c.late.Load()
+	if since := c.holds.Load(); since > 0 {
+		behind = max(behind, time.Now().UnixMilli()-since)
+	}
+	return time.Duration(max(0, behind)) * time.Millisecond
+}
+
+// retry notes that the task's system has failed in a way that may pass.
+func (s *Spec) retry(err error) {
+	s.Counters.Retries.Add(1)
+	now := &Trouble{s.Hide(err.Error()), time.Now()}
+	if before := s.Counters.Retrying.Load(); before != nil {
+		now.At = before.At
+	}
+	s.Counters.Retrying.Store(now)
 }

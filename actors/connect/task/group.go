@@ -104,10 +104,11 @@ func (w *sink) commit(ctx, late context.Context) error {
 	for pause := pollPause; ; pause = min(2*pause, pollPauseMax) {
 		err := w.flush(late)
 		if !errors.Is(err, connect.ErrRetriable) {
+			w.Counters.Retrying.Store(nil)
 			return err
 		}
 		w.Log.Warn("flushing failed, and is tried again", "err", err, "after", pause)
-		w.Counters.Retries.Add(1)
+		w.retry(err)
 		if err := w.wait(ctx, late, pause, nil); err != nil || ctx.Err() != nil {
 			return err
 		}

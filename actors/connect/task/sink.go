@@ -175,6 +175,10 @@ func (w *sink) poll(ctx, late context.Context, wait time.Duration) ([]*kgo.Recor
 	var err error
 	select {
 	case fetches = <-polled:
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) && fetches.NumRecords() == 0 && wait > fetchWait { // what seemed to wait was aborted
+			w.Counters.late.Store(0)
+			w.Counters.holds.Store(0)
+		}
 	case m := <-w.moves:
 		cancel()
 		fetches = <-polled
@@ -245,6 +249,7 @@ func (w *sink) deliver(ctx, late context.Context, records []*kgo.Record) error {
 	if len(records) == 0 {
 		return nil
 	}
+	w.Counters.holds.Store(records[0].Timestamp.UnixMilli())
 	had := maps.Clone(w.has) // a partition may go and come back meanwhile
 	w.batch = make([]connect.Record, 0, len(records))
 	bytes := int64(0)
@@ -271,7 +276,6 @@ func (w *sink) deliver(ctx, late context.Context, records []*kgo.Record) error {
 		return err
 	}
 	w.Counters.Bytes.Add(bytes)
-	w.Counters.Behind.Store(time.Since(records[len(records)-1].Timestamp).Milliseconds())
 	w.dirty = true
 	for _, r := range records {
 		at := connect.Partition{Topic: r.Topic, Partition: r.Partition}
@@ -279,14 +283,24 @@ func (w *sink) deliver(ctx, late context.Context, records []*kgo.Record) error {
 			p.next = r.Offset + 1
 		}
 	}
-	lag := int64(0)
+	w.note(records[len(records)-1])
+	return nil
+}
+
+// note says how far the sink is when it has taken a record. One offset at the end of a partition is no reason to be behind: it may be the marker of a transaction.
+func (w *sink) note(last *kgo.Record) {
+	var lag, late int64
 	for _, p := range w.has {
-		if p.next >= 0 {
-			lag += max(0, p.end-p.next)
+		if p.next < 0 {
+			continue
+		}
+		if lag += max(0, p.end-p.next); p.end-p.next > 1 {
+			late = time.Since(last.Timestamp).Milliseconds()
 		}
 	}
 	w.Counters.Lag.Store(lag)
-	return nil
+	w.Counters.late.Store(late)
+	w.Counters.holds.Store(0)
 }
 
 // put has the sink take the batch. It is false if ctx ended before it did.
@@ -297,10 +311,11 @@ func (w *sink) put(ctx, late context.Context) (bool, error) {
 		switch {
 		case err == nil:
 			w.Counters.Records.Add(int64(len(w.batch)))
+			w.Counters.Retrying.Store(nil)
 			return true, nil
 		case errors.Is(err, connect.ErrRetriable):
 			w.Log.Warn("records could not be put, and are put again", "err", err, "after", pause)
-			w.Counters.Retries.Add(1)
+			w.retry(err)
 			if err := w.wait(ctx, late, pause, nil); err != nil || ctx.Err() != nil {
 				return false, err
 			}

@@ -42,7 +42,8 @@ type source struct {
 	begun bool // guarded by open
 	torn  bool // guarded by open: the transaction has a part of what was read at a time
 
-	lone lone
+	lone     lone
+	happened int64 // connect.Progress.Time of what was read last
 
 	moved map[string]connect.SourceOffset // offsets to write, by keyOf; guarded by open in transactions, and otherwise keep's
 	fail  context.CancelCauseFunc
@@ -127,7 +128,7 @@ func (w *source) read(ctx context.Context) error {
 			return context.Cause(ctx)
 		case errors.Is(err, connect.ErrRetriable):
 			w.Log.Warn("reading failed, and is tried again", "err", err, "after", pause)
-			w.Counters.Retries.Add(1)
+			w.retry(err)
 			sleep(ctx, pause)
 			pause = min(2*pause, pollPauseMax)
 			continue
@@ -135,11 +136,30 @@ func (w *source) read(ctx context.Context) error {
 			return fmt.Errorf("reading: %w", err)
 		}
 		pause = pollPause
+		w.note(records)
 		if err := w.write(ctx, records); err != nil {
 			return err
 		}
+		w.Counters.holds.Store(0)
 	}
 	return context.Cause(ctx)
+}
+
+// note says how far the source is with what it has just read.
+func (w *source) note(records []connect.Record) {
+	w.Counters.Retrying.Store(nil)
+	w.happened = 0
+	if r, ok := w.from.(connect.Reporter); ok {
+		p := r.Progress()
+		w.happened = p.Time
+		w.Counters.Snapshot.Store(&p.Snapshot)
+	}
+	if len(records) > 0 {
+		w.Counters.holds.Store(cmp.Or(w.happened, records[0].Timestamp, time.Now().UnixMilli()))
+	} else {
+		w.Counters.holds.Store(0)
+		w.Counters.late.Store(0)
+	}
 }
 
 // rest waits while the task is paused. It is false if ctx ended first.
@@ -201,7 +221,7 @@ func (w *source) send(ctx context.Context, records []connect.Record) error {
 		if err != nil {
 			return err
 		}
-		s := &sent{record: r, absent: out == nil, bytes: overhead}
+		s := &sent{record: r, absent: out == nil, bytes: overhead, happened: w.happened}
 		if !witnessed {
 			s.record = connect.Record{SourcePartition: r.SourcePartition, SourceOffset: r.SourceOffset}
 		}
@@ -268,7 +288,7 @@ func (w *source) wrote(s *sent, k *kgo.Record, err error) {
 	case err == nil:
 		w.Counters.Records.Add(1)
 		w.Counters.Bytes.Add(size(k))
-		w.Counters.Behind.Store(time.Since(k.Timestamp).Milliseconds())
+		w.Counters.late.Store(time.Now().UnixMilli() - cmp.Or(s.happened, k.Timestamp.UnixMilli()))
 		s.record.Topic, s.record.Partition, s.record.Offset = k.Topic, k.Partition, k.Offset
 	case refused(err) && w.chain.all && !w.once:
 		w.lone.add(s, k)

@@ -275,7 +275,7 @@ func TestASourceWaitsForTheBrokers(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Error(err)
 	}
-	if behind := time.Duration(s.Counters.Behind.Load()) * time.Millisecond; time.Since(time.UnixMilli(1))-behind > time.Minute {
+	if behind := s.Counters.Behind(); time.Since(time.UnixMilli(1))-behind > time.Minute {
 		t.Errorf("the task is %v behind", behind)
 	}
 }

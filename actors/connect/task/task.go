@@ -40,7 +40,9 @@ type Spec struct {
 	Used   func(topic string)
 	// Counters are added to; they may be those of the task's last run. nil: nobody looks.
 	Counters *Counters
-	Log      *slog.Logger
+	// Hide takes secrets out of what Counters tell. nil: there are none.
+	Hide func(string) string
+	Log  *slog.Logger
 }
 
 // Pause says whether a task should pause. The zero value is ready, and says no.
@@ -76,6 +78,7 @@ var ErrLost = errors.New("the task is no longer this worker's")
 // Run runs a task until ctx ends, and then answers nil, or until it fails. Nothing of it is left then: it may be run again at once, here or elsewhere.
 func Run(ctx context.Context, s Spec) error {
 	s = s.filled()
+	s.Counters.Retrying.Store(nil) // of the last run
 	switch {
 	case s.Plugin.Source != nil:
 		return runSource(ctx, s)
@@ -95,6 +98,9 @@ func (s Spec) filled() Spec {
 	}
 	if s.Used == nil {
 		s.Used = func(string) {}
+	}
+	if s.Hide == nil {
+		s.Hide = func(text string) string { return text }
 	}
 	s.Counters = cmp.Or(s.Counters, &Counters{})
 	s.Log = cmp.Or(s.Log, slog.Default())

@@ -43,13 +43,14 @@ type tolerance struct {
 	timeout      time.Duration // for how long there are new attempts; negative: for ever
 	delayMax     time.Duration
 	counters     *Counters
+	hide         func(string) string
 	logger       *slog.Logger
 }
 
 func toleranceOf(s *Spec) tolerance {
 	return tolerance{
 		all: strings.EqualFold(s.Config.Text("errors.tolerance"), "all"), log: s.Config.Bool("errors.log.enable"), records: s.Config.Bool("errors.log.include.messages"),
-		timeout: s.Config.Millis("errors.retry.timeout"), delayMax: s.Config.Millis("errors.retry.delay.max.ms"), counters: s.Counters, logger: s.Log,
+		timeout: s.Config.Millis("errors.retry.timeout"), delayMax: s.Config.Millis("errors.retry.delay.max.ms"), counters: s.Counters, hide: s.Hide, logger: s.Log,
 	}
 }
 
@@ -101,6 +102,7 @@ func (t *tolerance) take(ctx context.Context, f *fault, where ...any) bool {
 	}
 	if t.all {
 		t.counters.Skipped.Add(1)
+		t.counters.LastSkipped.Store(&Trouble{t.hide(f.Error()), time.Now()})
 	}
 	return t.all
 }

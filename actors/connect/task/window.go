@@ -24,7 +24,8 @@ type window struct {
 type sent struct {
 	record          connect.Record // its key and value are needed by a connect.Witness alone
 	bytes           int64
-	settled, absent bool // absent: it was left out, and is in no topic
+	happened        int64 // in its system, if the source says so: connect.Progress.Time
+	settled, absent bool  // absent: it was left out, and is in no topic
 }
 
 func newWindow(max int64) *window {

@@ -108,7 +108,8 @@ func (w *Worker) spec(name string, config connect.Config) (s task.Spec, hide *st
 	if err != nil {
 		return s, nil, err
 	}
-	s.Config, s.Log = settingsOf(plugin).Filled(resolved), slog.New(discreet{s.Log.Handler(), hide})
+	d := discreet{s.Log.Handler(), hide}
+	s.Config, s.Log, s.Hide = settingsOf(plugin).Filled(resolved), slog.New(d), d.text
 	return s, hide, nil
 }
 
