@@ -111,6 +111,9 @@ func (w *workerClient) logIn(request *http.Request) error {
 	return err
 }
 
+// named reports whether somebody has said where a worker is.
+func (w *workerClient) named() bool { return w.url+w.app.getenv("TROUPE_CONNECT") != "" }
+
 // shown is the address for people.
 func (w *workerClient) shown() string { return secret.Masked(w.base()) }
 

@@ -44,6 +44,7 @@ func TestABrokerHasAWorker(t *testing.T) {
 	log.waitFor(t, `"rest":"http://`+worker)
 	run("connect create c connector.class=generator topic=made value=hello count=1 --worker "+worker, "RUNNING")
 	run("consume made -n 1 --committed -b "+brokers, "hello")
+	run("why c-0 -b "+brokers+" --worker "+worker, "1 record moved")
 	if code := stop(); code != 0 || strings.Contains(log.String(), "cleanly") {
 		t.Errorf("exit %d: %s", code, log)
 	}

@@ -102,11 +102,19 @@ func statusLines(s *rest.Status) [][]string {
 				who += "-" + decimal(a.ID)
 			}
 			out = append(out, nil, []string{who + ":"})
-			for line := range strings.Lines(a.Trace) {
-				if line = strings.TrimSpace(line); !strings.HasPrefix(line, "at ") && !strings.HasPrefix(line, "... ") { // the stack of a program in Java
-					out = append(out, []string{"  " + line})
-				}
+			for _, line := range traceLines(a.Trace) {
+				out = append(out, []string{"  " + line})
 			}
+		}
+	}
+	return out
+}
+
+// traceLines say why something has failed, without the stack of a program in Java.
+func traceLines(trace string) (out []string) {
+	for line := range strings.Lines(trace) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "at ") && !strings.HasPrefix(line, "... ") {
+			out = append(out, line)
 		}
 	}
 	return out

@@ -11,7 +11,7 @@
 //	troupe user|acl|cert|audit      who can log in, what they may do, what they did
 //	troupe bench                    how fast a Kafka takes and gives records
 //	troupe profile                  saved connections
-//	troupe why                      why a group, a topic, a transaction or a client is slow, stuck or refused
+//	troupe why                      why a group, a topic, a transaction, a client or a connector is slow, stuck or refused
 //	troupe doctor                   what a client would see, and what is wrong with it
 //	troupe debug log dump           what is in a log directory
 //	troupe debug bundle             all that a maintainer needs of a running broker, in one archive

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 
 // reason is one thing that is so with what a name stands for, said for people.
 type reason struct {
-	Of       string     `json:"of" doc:"what the name stands for: group, topic, transaction or client"`
+	Of       string     `json:"of" doc:"what the name stands for: group, topic, transaction, client, connector or task"`
 	Name     string     `json:"name"`
 	Status   string     `json:"status" doc:"ok, warn: slow or at risk, or fail: something does not work"`
 	Says     string     `json:"says" doc:"a sentence"`
@@ -71,6 +72,7 @@ type facts struct {
 	group       *groupFacts
 	topic       *topicFacts
 	transaction *txnView
+	connector   *connectorFacts
 }
 
 // incidentsOf are those about a resource, or if it is none those of a client.
@@ -85,6 +87,10 @@ func (f *facts) incidentsOf(kind protocol.ACLResource, name string) (out []incid
 
 // reasons are why what the name stands for is as it is.
 func (f *facts) reasons() (out reasons) {
+	if f.connector != nil {
+		kind := map[bool]string{false: "connector", true: "task"}[f.connector.ofTask]
+		out = f.connector.reasons(f.now).of(kind, f.name)
+	}
 	if f.group != nil {
 		out = append(out, f.group.reasons(f.now, f.incidentsOf(protocol.ACLGroup, f.name)).of("group", f.name)...)
 	}
@@ -110,28 +116,42 @@ const whyLook = 11 * time.Second
 
 func (a *app) why() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "why NAME", Short: "Say why a group, topic, transaction or client is slow, stuck or refused", Args: argCount(1, 1, "one name"), ValidArgsFunction: a.completeAnything,
+		Use: "why NAME", Short: "Say why a group, topic, transaction, client or connector is slow, stuck or refused", Args: argCount(1, 1, "one name"), ValidArgsFunction: a.completeAnything,
 		Long: "Say in a few sentences why something is slow, stuck or refused, with what was seen and what to do next; or that nothing is wrong.\n" +
-			"NAME is a consumer group, a topic, a transactional id, a client.id, a user or an address; where it is several of them, each is answered for.\n\n" +
+			"NAME is a consumer group, a topic, a transactional id, a client.id, a user, an address, a connector or its task NAME-N; where it is several of\n" +
+			"them, each is answered for. A worker that wants a login gets that of its URL, https://NAME:PASSWORD@HOST:PORT, never that of the brokers.\n\n" +
 			"A group that is behind is watched until it has committed twice, to see how fast it reads. What clients were refused, and why groups\n" +
 			"rebalance, brokers of troupe remember for an hour; of Apache Kafka only the rest is known.",
 		Example: "  troupe why billing\n  troupe why orders -o json",
 	}
 	look := cmd.Flags().Duration("look", whyLook, "watch a group for so long at most")
+	w := a.toWorker(cmd)
 	return prints(a, cmd, func(ctx context.Context, args []string) (reasons, error) {
+		f := &facts{name: args[0]}
+		var unasked error
+		f.connector, unasked = a.learnConnector(ctx, w, f.name)
+		f.now = a.now()
 		c, err := a.connect(ctx)
-		if err != nil {
-			return nil, err
+		if err == nil {
+			defer c.Close()
+			err = c.explain(a.learn(ctx, c, f, *look))
 		}
-		defer c.Close()
-		f, err := a.learn(ctx, c, args[0], *look)
-		return f.reasons(), c.explain(err)
+		all := f.reasons()
+		switch {
+		case f.connector != nil && err != nil: // who knows a worker need not know its brokers
+			a.say("the brokers were not asked: %s", explain(err).Error())
+			return all, nil
+		case unasked != nil && len(all) > 0:
+			a.say("no worker was asked: %s", explain(unasked).Error())
+			return all, err
+		}
+		return all, cmp.Or(unasked, err)
 	})
 }
 
 // learn finds out what a name stands for, and what the cluster tells of it.
-func (a *app) learn(ctx context.Context, c *client, name string, look time.Duration) (*facts, error) {
-	f := &facts{name: name}
+func (a *app) learn(ctx context.Context, c *client, f *facts, look time.Duration) error {
+	name := f.name
 	f.incidents = askIncidents(ctx, c, name)
 	f.member = memberships(ctx, c, name)
 	refused := errors.Join(
@@ -140,13 +160,13 @@ func (a *app) learn(ctx context.Context, c *client, name string, look time.Durat
 		exists(&f.group)(a.learnGroup(ctx, c, name, look)),
 	)
 	f.now = a.now()
-	if f.group != nil || f.topic != nil || f.transaction != nil || len(f.incidents)+len(f.member) > 0 {
-		return f, nil // what the name does not stand for, or is not shown, is no error
+	if f.connector != nil || f.group != nil || f.topic != nil || f.transaction != nil || len(f.incidents)+len(f.member) > 0 {
+		return nil // what the name does not stand for, or is not shown, is no error
 	}
 	if refused != nil {
-		return f, refused
+		return refused
 	}
-	return f, a.unknownName(ctx, c, name)
+	return a.unknownName(ctx, c, name)
 }
 
 // exists keeps what is there and passes on errors that do not say that it is not.
@@ -169,7 +189,7 @@ func exists[T any](into **T) func(*T, error) error {
 
 // unknownName is the problem of a name that stands for nothing, with the nearest one that does.
 func (a *app) unknownName(ctx context.Context, c *client, name string) error {
-	p := &problem{what: fmt.Sprintf("no group, topic, transactional id or client is called %q", name), next: "troupe group list, or troupe topic list", exit: exitNotFound}
+	p := &problem{what: fmt.Sprintf("no group, topic, transactional id, client or connector is called %q", name), next: "troupe group list, or troupe topic list", exit: exitNotFound}
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	if near := nearest(name, namesIn(ctx, c)); near != "" {
