@@ -27,6 +27,7 @@ type notes struct {
 	client            *kgo.Client
 	log               *slog.Logger
 	wished            func(wish)    // hears of wishes that came while somebody listened
+	configured        chan struct{} // has one when configurations were read that nobody has looked at
 	ended             chan struct{} // closed when nothing is read any more
 
 	mu      sync.RWMutex
@@ -45,7 +46,7 @@ type place struct {
 func openNotes(ctx context.Context, c *Config, wished func(wish)) (*notes, error) {
 	n := &notes{
 		configs: c.Settings["config.storage.topic"], statuses: c.Settings["status.storage.topic"], log: c.Log, wished: wished,
-		next: map[place]int64{}, changed: make(chan struct{}), ended: make(chan struct{}),
+		next: map[place]int64{}, changed: make(chan struct{}), configured: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	if err := prepare(ctx, c); err != nil {
 		return nil, err
@@ -104,6 +105,7 @@ func (n *notes) take(fetches kgo.Fetches) (wishes []wish) {
 		var err error
 		if r.Topic == n.configs {
 			w, err = n.ledger.configure(r.Offset, string(r.Key), r.Value)
+			signal(n.configured) // whoever hears it waits for mu
 		} else {
 			err = n.ledger.tell(string(r.Key), r.Value)
 		}

@@ -161,17 +161,14 @@ func (w *Worker) Stop(ctx context.Context) error {
 	return nil
 }
 
-// tend does what has to be done whenever something has changed, here or in the topics.
+// tend does what has to be done whenever something has changed, here or in the configurations. Statuses decide nothing, and each task that moves writes some.
 func (w *Worker) tend(ctx context.Context) {
 	for {
-		w.notes.mu.RLock()
-		changed := w.notes.changed
-		w.notes.mu.RUnlock()
 		w.mu.Lock()
 		w.arrange()
 		w.mu.Unlock()
 		select {
-		case <-changed:
+		case <-w.notes.configured:
 		case <-w.wake:
 		case <-ctx.Done():
 			return
