@@ -7,10 +7,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
-// mirroredProducer marks the ids of producers that wrote to another cluster. Here they mean nobody: without the mark a producer of this cluster, whose id is as small, would
-// find its sequences used once the topic is no mirror any more, and its records taken for others.
-const mirroredProducer = 1 << 62
-
 // AdmitMirrored checks batches of a log in another cluster, off the actor, and marks their producers, all in place. It answers how many records they have. Of the records
 // only the checksum is looked at: who may send them is trusted as another broker is.
 func AdmitMirrored(batches []byte) (records int32, fault protocol.Fault) {
@@ -27,8 +23,8 @@ func AdmitMirrored(batches []byte) (records int32, fault protocol.Fault) {
 		case b.BaseOffset() < next || b.LastOffsetDelta() < 0 || b.NextOffset() < b.BaseOffset() || b.NumRecords() < 0 || b.NumRecords() > b.LastOffsetDelta()+1:
 			return 0, protocol.Fault{Code: protocol.InvalidRecord, Reason: fmt.Sprintf("a batch of %d records has the offsets from %d to %d, behind %d", b.NumRecords(), b.BaseOffset(), b.LastOffset(), next)}
 		}
-		if id := b.ProducerID(); id >= 0 && id&mirroredProducer == 0 {
-			b.SetProducerID(id | mirroredProducer)
+		if id := b.ProducerID(); id >= 0 && id&record.MirroredProducer == 0 {
+			b.SetProducerID(id | record.MirroredProducer)
 		}
 		records, next, rest = records+b.NumRecords(), b.NextOffset(), rest[size:]
 	}

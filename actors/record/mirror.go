@@ -8,3 +8,7 @@ const (
 	// is far from the fields that Kafka may have one day.
 	MirrorTag = 30000
 )
+
+// MirroredProducer marks the ids of producers that wrote to another cluster. Here they mean nobody: without the mark a producer of this cluster, whose id is as small, would
+// find its sequences used once the topic is no mirror any more, and its records taken for others.
+const MirroredProducer = 1 << 62

@@ -97,6 +97,10 @@ func (m *Machine) produceMarker(p *protocol.Produce, b record.Batch, out *Out) {
 		out.refuse(p, protocol.Fault{Code: protocol.InvalidRecord, Reason: "not a transaction marker"})
 		return
 	}
+	if m.config.Mirrored && marker.ProducerID&record.MirroredProducer != 0 { // only an administrator names such a one
+		out.refuse(p, protocol.Fault{Code: protocol.PolicyViolation, Reason: "the topic is a mirror: its transactions end in the other cluster, or by troupe mirror promote"})
+		return
+	}
 	if fault := m.producers.CheckMarker(marker, p.TransactionVersion); fault.Failed() {
 		out.refuse(p, fault)
 		return

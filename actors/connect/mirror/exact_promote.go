@@ -7,8 +7,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -99,13 +101,25 @@ func (f *flow) endTransactions(ctx context.Context, target cluster, topics []str
 		if d.CurrentTxnStartOffset < 0 {
 			return
 		}
-		of := kadm.TopicsSet{}
-		of.Add(d.Topic, d.Partition)
-		done, bad := target.WriteTxnMarkers(ctx, kadm.TxnMarkers{ProducerID: d.ProducerID, ProducerEpoch: d.ProducerEpoch, CoordinatorEpoch: max(0, d.CoordinatorEpoch), Topics: of})
-		done.EachPartition(func(p kadm.TxnMarkersPartitionResponse) { bad = errors.Join(bad, p.Err) })
-		if bad != nil {
+		if bad := abort(ctx, target, d); bad != nil {
 			err = errors.Join(err, fmt.Errorf("topic %s, partition %d: ending the transaction of producer %d: %w; 'troupe txn' can, too", d.Topic, d.Partition, d.ProducerID, bad))
 		}
 	})
 	return err
+}
+
+// promotedWait is for how long the leader of a partition may not have heard that it is no copy any more.
+const promotedWait = 5 * time.Second
+
+// abort ends the transaction of one producer in one partition.
+func abort(ctx context.Context, target cluster, d kadm.DescribedProducer) error {
+	of := kadm.TopicsSet{}
+	of.Add(d.Topic, d.Partition)
+	for began := time.Now(); ; pause(ctx, promotedWait/100) {
+		done, err := target.WriteTxnMarkers(ctx, kadm.TxnMarkers{ProducerID: d.ProducerID, ProducerEpoch: d.ProducerEpoch, CoordinatorEpoch: max(0, d.CoordinatorEpoch), Topics: of})
+		done.EachPartition(func(p kadm.TxnMarkersPartitionResponse) { err = errors.Join(err, p.Err) })
+		if !errors.Is(err, kerr.PolicyViolation) || time.Since(began) > promotedWait {
+			return err
+		}
+	}
 }

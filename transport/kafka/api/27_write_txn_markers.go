@@ -13,6 +13,7 @@ import (
 // Behaviour:
 //   - A partition of __consumer_offsets gets its marker through its shard, so that the offsets of the transaction count or go; if the
 //     shard is not here, that is NOT_LEADER_OR_FOLLOWER. The logs of other coordinators hold no transactions: INVALID_TOPIC_EXCEPTION.
+//   - What a mirror has copied of a transaction is ended in the other cluster: POLICY_VIOLATION until the topic is promoted.
 //   - A row for each partition, answered when its marker is durable.
 //   - Logged, with who asked for it.
 //
