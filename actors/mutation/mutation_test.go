@@ -20,3 +20,11 @@ func TestNothingIsMutatedByDefault(t *testing.T) {
 		}
 	}
 }
+
+func TestMutationsOfConnectAreOthers(t *testing.T) {
+	for i, e := range Connect {
+		if int(e.Mutation) != 255-i || e.Mutation < count || e.Name == "" || e.Bug == "" || Named(e.Name) != None {
+			t.Errorf("entry %d: %+v", i, e)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // flushInterval is how often offsets are written.
@@ -121,6 +122,9 @@ func (w *source) reap(ctx context.Context) {
 
 // move has the next commit write the offsets of records.
 func (w *source) move(all []*sent) error {
+	if mutation.Is(mutation.OffsetOfFirstRecord) {
+		slices.Reverse(all)
+	}
 	for i, s := range all {
 		if next := i + 1; next < len(all) && reflect.DeepEqual(s.record.SourcePartition, all[next].record.SourcePartition) {
 			continue
@@ -185,6 +189,10 @@ func (w *source) endTransaction(ctx context.Context) error {
 	records, err := w.places.records(offsets)
 	if err != nil {
 		return err
+	}
+	if mutation.Is(mutation.OffsetsBesideTransaction) {
+		records = nil
+		defer func() { _ = w.places.write(ctx, offsets) }()
 	}
 	if err := errors.Join(produce(ctx, w.client, records...), w.window.failure()); err != nil {
 		return err

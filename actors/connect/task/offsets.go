@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // Offsets are how far sources are, in a topic: offset.storage.topic for all connectors, offsets.storage.topic for one. All of it is in memory, as in Kafka
@@ -48,7 +49,11 @@ func OpenOffsets(ctx context.Context, worker connect.Config, client []kgo.Opt, l
 }
 
 func openOffsets(ctx context.Context, topic string, worker connect.Config, client []kgo.Opt, log *slog.Logger) (*Offsets, error) {
-	cl, err := kgo.NewClient(append(client[:len(client):len(client)], kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
+	isolation := kgo.ReadCommitted()
+	if mutation.Is(mutation.AbortedOffsets) {
+		isolation = kgo.ReadUncommitted()
+	}
+	cl, err := kgo.NewClient(append(client[:len(client):len(client)], kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords(),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.ProducerLinger(0), kgo.MetadataMinAge(lookAgain), kgo.FetchMaxWait(fetchWait))...)
 	if err != nil {
 		return nil, err
@@ -119,7 +124,7 @@ func (o *Offsets) refresh(ctx context.Context) error {
 		return err
 	}
 	defer o.release()
-	if o.read.After(asked) {
+	if o.read.After(asked) || mutation.Is(mutation.StaleOffsets) && !o.read.IsZero() {
 		return nil
 	}
 	began := time.Now()

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 const (
@@ -240,6 +241,11 @@ func (w *source) send(ctx context.Context, records []connect.Record) error {
 			return err
 		} else if first {
 			w.Used(out.Topic)
+		}
+		if mutation.Is(mutation.OffsetsBeforeRecords) && !w.once {
+			w.window.settle(s, nil)
+			w.client.Produce(context.WithoutCancel(ctx), out, nil)
+			continue
 		}
 		w.client.Produce(context.WithoutCancel(ctx), out, func(k *kgo.Record, err error) { w.wrote(s, k, err) })
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 const (
@@ -272,8 +274,11 @@ func (g *group) beat(ctx context.Context) {
 		}
 		g.mu.Lock()
 		silent := g.generation >= 0 && time.Since(g.heard) > g.session*2/3
+		if mutation.Is(mutation.GiveUpLate) {
+			silent = silent && time.Since(g.heard) > g.session*3/2
+		}
 		g.mu.Unlock()
-		if silent {
+		if silent && !mutation.Is(mutation.DeafGoesOn) {
 			g.lose(fmt.Errorf("the brokers have not answered for %v, and others may go on soon", g.session*2/3))
 		} else {
 			_ = g.confirm(ctx) // what it means is done
@@ -334,7 +339,7 @@ func (g *group) succeed(ctx context.Context, self member) error {
 	}
 	for _, m := range answer.Groups[0].Members {
 		var was member
-		if json.Unmarshal(m.ProtocolMetadata, &was) == nil && was.URL == self.URL && was.Host == self.Host {
+		if json.Unmarshal(m.ProtocolMetadata, &was) == nil && (was.URL == self.URL || mutation.Is(mutation.SucceedAnybody)) && was.Host == self.Host {
 			err = errors.Join(err, g.remove(ctx, m.MemberID))
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // sharing is what the leader decided last, and what that rested on.
@@ -81,7 +83,7 @@ func (w *Worker) conduct() {
 			w.direct(name, u, e)
 		}
 	}
-	if !w.leads() {
+	if !w.leads() || mutation.Is(mutation.ChangeUnshared) {
 		return
 	}
 	if s := w.plan(); !slices.Equal(s.want, w.shared.want) || !maps.Equal(s.held, w.shared.held) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // ledger is what the topics of a group of workers say, folded record by record. It decides nothing and touches nothing but itself.
@@ -258,6 +259,9 @@ func (e *entry) goal() State {
 // lease is that of a task as it is configured now. Tasks that run exactly once have another one after each commit, the others only when their configuration changed.
 func (e *entry) lease(task TaskID, once bool) lease {
 	v := e.versions[task.Task]
+	if mutation.Is(mutation.LeaseOfAnyConfiguration) {
+		v = ""
+	}
 	if once {
 		v = fmt.Sprintf("%s@%d", v, e.committed)
 	}

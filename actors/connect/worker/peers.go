@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"syscall"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // peerPause is between two attempts to reach a worker, and the shortest time between two connections.
@@ -37,7 +39,7 @@ func mourn(ctx context.Context, p peer, dial dialer) bool {
 		began := time.Now()
 		c, err := dial(ctx, "tcp", u.Host)
 		if err != nil {
-			if held && errors.Is(err, syscall.ECONNREFUSED) {
+			if held && (errors.Is(err, syscall.ECONNREFUSED) || mutation.Is(mutation.SilenceIsDeath)) {
 				return true
 			}
 			pause(ctx, peerPause)

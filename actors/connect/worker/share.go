@@ -3,6 +3,8 @@ package worker
 import (
 	"cmp"
 	"slices"
+
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // lease is the right to run a task as it is configured. Another configuration of the task is another lease.
@@ -41,8 +43,11 @@ func share(want []lease, members []member, held func(connector string) bool) map
 // free reports whether a member may begin with a task: no other has it, or one of its connector's that nobody wants any more.
 func free(l lease, at int, want []lease, members []member) bool {
 	for i, m := range members {
+		if mutation.Is(mutation.GiveWhileRunning) {
+			m.Running = nil
+		}
 		for _, has := range slices.Concat(m.Running, m.Ending) {
-			if i != at && has.Connector == l.Connector && (has.Task == l.Task || !slices.Contains(want, has)) {
+			if i != at && has.Connector == l.Connector && (has.Task == l.Task || !slices.Contains(want, has) && !mutation.Is(mutation.MixConfigurations)) {
 				return false
 			}
 		}

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,13 +22,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
 // swarm is a group of workers in time that only passes while nobody has anything to do, to which everything happens that the seed says: processes are killed, hosts
-// vanish, the way to the brokers is cut, tasks fail and are slow to stop, people configure. It notices when a task runs twice, or beside one of another configuration,
-// and at the end what is missing in the topic that all tasks count in, or is there twice although it must not be.
+// vanish, also in the middle of a commit; the way to the brokers is cut, a topic takes nothing, tasks fail and are slow to stop, people configure. It notices when a task runs twice,
+// beside one of another configuration, or while it is paused, and at the end what is missing in the topic that all tasks count in, or is there twice although it must not be.
 type swarm struct {
 	t       *testing.T
 	rand    *rand.Rand
@@ -40,6 +42,8 @@ type swarm struct {
 	hosts   map[int]*host // by port, also those that are gone
 	running map[string]running
 	want    map[string]wanted
+	polled  map[string]time.Time // by connector
+	stalled time.Time            // until when the topic takes nothing
 }
 
 type running struct {
@@ -58,11 +62,12 @@ type host struct {
 	*Worker
 	swarm  *swarm
 	port   int
-	cut    bool // from the brokers
-	deaf   bool // to other workers
-	killed bool // the process is gone, and others can see that
-	gone   bool // the process is gone, or the host too
-	left   bool // Stop was called
+	cut    bool              // from the brokers
+	deaf   bool              // to other workers
+	killed bool              // the process is gone, and others can see that
+	gone   bool              // the process is gone, or the host too
+	left   bool              // Stop was called
+	doom   map[kmsg.Key]bool // it is killed when it is about to ask for this
 	conns  []net.Conn
 	doors  []net.Conn // held by others
 }
@@ -80,9 +85,7 @@ func (h *host) reach(ctx context.Context, network, address string) (net.Conn, er
 	}
 	c, err := h.swarm.network.DialContext(ctx, network, address)
 	if err == nil {
-		if !h.swarm.once { // a task that holds a lock while it writes would hold the clock, too
-			c = &far{c, h.swarm}
-		}
+		c = &far{c, h}
 		h.swarm.mu.Lock()
 		h.conns = append(h.conns, c)
 		h.swarm.mu.Unlock()
@@ -90,15 +93,24 @@ func (h *host) reach(ctx context.Context, network, address string) (net.Conn, er
 	return c, err
 }
 
-// far is a connection that takes its time.
+// far is a connection that takes its time, and at which its process may end.
 type far struct {
 	net.Conn
-	swarm *swarm
+	from *host
 }
 
-func (f *far) Write(b []byte) (int, error) {
-	time.Sleep(time.Duration(f.swarm.draw(20)) * time.Millisecond)
-	return f.Conn.Write(b)
+func (f *far) Write(request []byte) (int, error) {
+	s := f.from.swarm
+	if !s.once { // a task that holds a lock while it writes would hold the clock, too
+		time.Sleep(time.Duration(s.draw(20)) * time.Millisecond)
+	}
+	s.mu.Lock()
+	doomed := f.from.doom[kmsg.Key(binary.BigEndian.Uint16(request[4:]))]
+	s.mu.Unlock()
+	if doomed && s.chance(2) {
+		s.end(f.from, true)
+	}
+	return f.Conn.Write(request)
 }
 
 // knock is how a host opens connections to other workers.
@@ -150,12 +162,12 @@ func (s *swarm) end(h *host, killed bool) {
 // chore is a task's source, which counts.
 type chore struct {
 	*host
-	id   string
-	next int64
+	id, connector string
+	next          int64
 }
 
 func (c *chore) Start(_ context.Context, task connect.SourceTask) error {
-	c.id = fmt.Sprintf("%s-%d", task.Connector, task.ID)
+	c.id, c.connector = fmt.Sprintf("%s-%d", task.Connector, task.ID), task.Connector
 	if last := task.Offset(c.position()); last != nil {
 		c.next, _ = last["next"].(json.Number).Int64()
 	}
@@ -179,6 +191,11 @@ func (c *chore) Start(_ context.Context, task connect.SourceTask) error {
 func (c *chore) position() connect.Position { return connect.Position{"task": c.id} }
 
 func (c *chore) Poll(ctx context.Context) (out []connect.Record, err error) {
+	c.swarm.mu.Lock()
+	if !c.gone {
+		c.swarm.polled[c.connector] = time.Now()
+	}
+	c.swarm.mu.Unlock()
 	pause(ctx, 2*time.Second)
 	if c.swarm.chance(50) {
 		return nil, errors.New("a bad day")
@@ -290,6 +307,9 @@ func (s *swarm) up() (out []*host) {
 func (s *swarm) ask(do func(Herder) error) {
 	var err error
 	for range 200 {
+		if len(s.up()) == 0 { // the last one was doomed
+			s.start()
+		}
 		for _, h := range s.up() {
 			if err = do(h); err == nil {
 				return
@@ -311,7 +331,7 @@ func (s *swarm) happen(n int) {
 	if len(up) > 0 {
 		any = up[s.draw(len(up))]
 	}
-	what := s.draw(12)
+	what := s.draw(14)
 	s.t.Logf("%s: %d, %s %v, %d workers", time.Now().Format("04:05.000"), what, name, have, len(up))
 	switch {
 	case len(up) == 0 || what == 0 && len(up) < 4:
@@ -336,6 +356,15 @@ func (s *swarm) happen(n int) {
 		for _, h := range hosts {
 			s.turnAway(h, false)
 		}
+	case what == 12:
+		key := []kmsg.Key{kmsg.EndTxn, kmsg.Produce, kmsg.SyncGroup, kmsg.InitProducerID}[s.draw(4)]
+		s.mu.Lock()
+		any.doom = map[kmsg.Key]bool{key: true}
+		s.mu.Unlock()
+	case what == 13 && !s.once:
+		s.mu.Lock()
+		s.stalled = time.Now().Add(15 * time.Second)
+		s.mu.Unlock()
 	case what == 6 && exists:
 		s.ask(func(h Herder) error {
 			err := h.Delete(ctx, name)
@@ -369,7 +398,7 @@ func (s *swarm) turnAway(h *host, cut bool) {
 	if h.cut = cut; cut {
 		h.sever()
 	} else {
-		h.deaf = false
+		h.deaf, h.doom = false, nil
 	}
 }
 
@@ -393,6 +422,11 @@ func (s *swarm) missing() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, w := range s.want {
+		if w.state == StatePaused && time.Since(s.polled[name]) < 5*time.Second {
+			return name + " reads while it is paused"
+		}
+	}
+	for name, w := range s.want {
 		for i := range w.tasks {
 			if id := fmt.Sprintf("%s-%d", name, i); w.state == StateRunning && s.running[id].setting != w.setting {
 				return fmt.Sprintf("%s runs with %q, not %q", id, s.running[id].setting, w.setting)
@@ -409,13 +443,20 @@ func (s *swarm) missing() string {
 }
 
 func newSwarm(t *testing.T, seed uint64) *swarm {
-	s := &swarm{t: t, once: seed%2 == 0, rand: rand.New(rand.NewPCG(seed, 1)), hosts: map[int]*host{}, running: map[string]running{}, want: map[string]wanted{}}
+	s := &swarm{t: t, once: seed%2 == 0, rand: rand.New(rand.NewPCG(seed, 1)), hosts: map[int]*host{}, running: map[string]running{}, want: map[string]wanted{}, polled: map[string]time.Time{}}
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, counted), kfake.Ports(9092), kfake.ListenFn(s.network.Listen))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(cluster.Close)
 	s.brokers = cluster.ListenAddrs()
+	id := cluster.TopicInfo(counted).TopicID
+	cluster.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return nil, errors.New("not now"), time.Now().Before(s.stalled) && r.(*kmsg.ProduceRequest).Topics[0].TopicID == id
+	})
 	return s
 }
 

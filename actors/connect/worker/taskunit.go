@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/task"
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // taskUnit runs a task for as long as this worker has the lease.
@@ -91,7 +92,9 @@ func (w *Worker) finished(l lease, u *taskUnit, version string) {
 	w.mu.Lock()
 	delete(w.tasks, l)
 	w.mu.Unlock()
-	w.group.rejoin()
+	if !mutation.Is(mutation.StoppedUnsaid) {
+		w.group.rejoin()
+	}
 	w.stir()
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // Settings of connectors, and of workers for all of theirs.
@@ -93,7 +94,7 @@ func (u *unit) run(ctx context.Context) {
 		delay, now, again := u.next(row, time.Since(began))
 		row = now
 		var due <-chan time.Time
-		if again {
+		if again && !mutation.Is(mutation.FailedForGood) {
 			due = time.After(delay)
 		} else {
 			delay = -1

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/task"
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // sayWait bounds how long a task that has stopped waits for everybody to know.
@@ -137,6 +138,9 @@ func (w *Worker) Stop(ctx context.Context) error {
 		ending["connector "+name] = u.ended
 	}
 	w.mu.Unlock()
+	if mutation.Is(mutation.LeaveFirst) {
+		w.end()
+	}
 	var late []string
 	for name, ended := range ending {
 		select {
@@ -181,7 +185,7 @@ func (w *Worker) stir() { signal(w.wake) }
 // arrange has exactly that run which this worker was given, and which the topics know. Called with mu held.
 func (w *Worker) arrange() {
 	for l, u := range w.tasks {
-		if !w.leases[l] {
+		if !w.leases[l] && (w.stopping || !mutation.Is(mutation.RevokedGoesOn)) {
 			u.stop(nil)
 		}
 	}
@@ -193,7 +197,7 @@ func (w *Worker) arrange() {
 	for l, u := range w.tasks {
 		u.pause.Set(look(w.notes, func(known *ledger) bool {
 			e := known.find(l.Connector)
-			return e != nil && e.goal() == StatePaused
+			return e != nil && e.goal() == StatePaused && !mutation.Is(mutation.PauseUnheard)
 		}))
 	}
 	w.conduct()
@@ -202,7 +206,7 @@ func (w *Worker) arrange() {
 // free reports whether nothing of a connector is left here that was taken away.
 func (w *Worker) free(l lease) bool {
 	for has := range w.tasks {
-		if has.Connector == l.Connector && (!w.leases[has] || has.Task == l.Task) {
+		if has.Connector == l.Connector && (!w.leases[has] && !mutation.Is(mutation.MixOwnConfigurations) || has.Task == l.Task) {
 			return false
 		}
 	}
@@ -215,7 +219,7 @@ func (w *Worker) self() member {
 	defer w.mu.Unlock()
 	m := member{URL: w.URL, Host: w.host, Running: slices.Collect(maps.Keys(w.leases))}
 	for l := range w.tasks {
-		if !w.leases[l] {
+		if !w.leases[l] && !mutation.Is(mutation.GiveWhileEnding) {
 			m.Ending = append(m.Ending, l)
 		}
 	}
@@ -256,6 +260,9 @@ func (w *Worker) lost(id string, reason error) {
 	w.Log.Warn("this worker is no member of its group any more: its tasks stop, and it joins again", "group", w.group.id, "err", reason)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if mutation.Is(mutation.LostGoesOn) {
+		return
+	}
 	w.gone, w.member, w.leader, w.leases = id, "", "", map[lease]bool{}
 	w.resign()
 	for _, u := range w.tasks {
