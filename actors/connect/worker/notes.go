@@ -12,10 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
-	// quiet is for how long nothing may come before a topic counts as read although its end was not seen: compaction may leave a batch without records there.
+	// quiet is for how long nothing may come before the broker is asked whether there is anything before the end of a topic: compaction may leave a batch without records there.
 	quiet = 3 * time.Second
 	// fetchWait is well below that: a partition whose start the client learns late is read only when the fetch for the others has come back.
 	fetchWait = quiet / 6
@@ -142,14 +143,47 @@ func (n *notes) readToEnd(ctx context.Context, topic string, silence time.Durati
 	if err != nil {
 		return fmt.Errorf("asking where topic %s ends: %w", topic, err)
 	}
-	return n.until(ctx, silence, func() bool {
-		all := true
+	behind := map[place]int64{} // partitions that are not read to their ends, and from where
+	seen := func() bool {
+		clear(behind)
 		ends.Each(func(end kadm.ListedOffset) {
 			start, _ := starts.Lookup(topic, end.Partition)
-			all = all && max(start.Offset, n.next[place{topic, end.Partition}]) >= end.Offset
+			if p := (place{topic, end.Partition}); max(start.Offset, n.next[p]) < end.Offset {
+				behind[p] = max(start.Offset, n.next[p])
+			}
 		})
-		return all
-	})
+		return len(behind) == 0
+	}
+	for more := true; more && err == nil; {
+		more, err = false, n.until(ctx, silence, seen)
+		for p, from := range behind {
+			if !more && err == nil {
+				more, err = n.unread(ctx, p, from)
+			}
+		}
+	}
+	return err
+}
+
+// unread asks whether a partition has anything to read from an offset on: that nothing has come may also be a slow broker.
+func (n *notes) unread(ctx context.Context, p place, from int64) (bool, error) {
+	found, err := kadm.NewClient(n.client).ListTopics(ctx, p.topic)
+	if err = errors.Join(err, found.Error()); err != nil {
+		return false, fmt.Errorf("asking who leads topic %s: %w", p.topic, err)
+	}
+	r, part := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.partition, from, 1<<20
+	r.IsolationLevel, r.Topics = 1, []kmsg.FetchRequestTopic{{Topic: p.topic, TopicID: found[p.topic].ID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+	answer, err := r.RequestWith(ctx, n.client.Broker(int(found[p.topic].Partitions[p.partition].Leader)))
+	if err == nil && (len(answer.Topics) == 0 || len(answer.Topics[0].Partitions) == 0) {
+		return false, kerr.ErrorForCode(answer.ErrorCode)
+	}
+	if err != nil {
+		return false, fmt.Errorf("reading topic %s: %w", p.topic, err)
+	}
+	how := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: p.topic, Partition: p.partition}
+	got, _ := kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	return len(got.Records) > 0, got.Err
 }
 
 // listed asks again while brokers do not know a topic that was made a moment ago.

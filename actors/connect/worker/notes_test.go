@@ -2,8 +2,13 @@ package worker
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/connect"
 )
 
 // TestOnlyConfigurationsHaveAWorkerPlanAnew, which takes as long as there are connectors.
@@ -20,4 +25,36 @@ func TestOnlyConfigurationsHaveAWorkerPlanAnew(t *testing.T) {
 	if read(n.configs, targetRecord("a", StatePaused)) != 1 {
 		t.Error("a pause does not")
 	}
+}
+
+// TestSilenceOfASlowBrokerIsNotTheEnd guards against a worker that begins, or begins to lead, without connectors that there are: it answered 404 for them.
+func TestSilenceOfASlowBrokerIsNotTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSwarm(t, 1)
+		s.start()
+		if _, err := s.hosts[1].Create(t.Context(), "a", connect.Config{"connector.class": "chores"}, StateStopped); err != nil {
+			t.Fatal(err)
+		}
+		s.leave(s.hosts[1])
+		slow := time.Now().Add(2*quiet + time.Second)
+		s.cluster.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			s.cluster.KeepControl()
+			s.cluster.SleepControl(func() { time.Sleep(time.Until(slow)) })
+			return nil, nil, false
+		})
+		n, err := openNotes(t.Context(), &Config{Settings: s.hosts[1].Settings, Client: []kgo.Opt{kgo.Dialer(s.network.DialContext)}, Log: s.hosts[1].Log}, func(wish) {})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer n.close()
+		if names := look(n, (*ledger).names); len(names) != 1 {
+			t.Errorf("it knows of %v", names)
+		}
+		if more, err := n.unread(t.Context(), place{n.configs, 0}, 0); !more || err != nil {
+			t.Errorf("nothing is at the start: %v", err)
+		}
+		if more, err := n.unread(t.Context(), place{n.configs, 0}, look(n, func(*ledger) int64 { return n.next[place{n.configs, 0}] })); more || err != nil {
+			t.Errorf("something is at the end: %v", err)
+		}
+	})
 }

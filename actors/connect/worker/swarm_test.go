@@ -34,6 +34,7 @@ type swarm struct {
 	t       *testing.T
 	rand    *rand.Rand
 	network kfake.VirtualNetwork
+	cluster *kfake.Cluster
 	brokers []string
 	ports   int
 	once    bool // exactly
@@ -449,7 +450,7 @@ func newSwarm(t *testing.T, seed uint64) *swarm {
 		t.Fatal(err)
 	}
 	t.Cleanup(cluster.Close)
-	s.brokers = cluster.ListenAddrs()
+	s.cluster, s.brokers = cluster, cluster.ListenAddrs()
 	id := cluster.TopicInfo(counted).TopicID
 	cluster.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
