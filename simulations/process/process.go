@@ -176,13 +176,18 @@ func CPU(pid int) time.Duration {
 }
 
 // RSS is the resident memory in bytes.
-func (b *Broker) RSS() int64 {
+func (b *Broker) RSS() int64 { return b.memory("VmRSS:") }
+
+// PeakRSS is the most that there has been.
+func (b *Broker) PeakRSS() int64 { return b.memory("VmHWM:") }
+
+func (b *Broker) memory(field string) int64 {
 	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", b.cmd.Process.Pid))
 	if err != nil {
 		return 0
 	}
 	for _, line := range strings.Split(string(raw), "\n") {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
+		if rest, ok := strings.CutPrefix(line, field); ok {
 			kib, _ := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
 			return kib << 10
 		}

@@ -19,9 +19,11 @@ import (
 )
 
 // TestPostgresToPostgresOnce has transactions go from tables over topics into other tables, while the database, the broker and the workers are killed with
-// signal 9. moved has no key, so a row that comes twice is there twice. PIPELINE_KILLS is how often; 8 if it is not set.
+// signal 9. moved has no key, so a row that comes twice is there twice. PIPELINE_KILLS is how often; 8 if it is not set. If it is set there are a thousand transactions
+// for each kill at least, and the moves also go through an application of package streams into the table totals, which is killed like the others.
 func TestPostgresToPostgresOnce(t *testing.T) {
 	kills, _ := strconv.Atoi(os.Getenv("PIPELINE_KILLS"))
+	streamed, transactions := kills > 0, 1000*kills
 	if kills == 0 {
 		kills = 8
 	}
@@ -44,6 +46,9 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 		{subject: process.TroupeConnect(binary, "127.0.0.1:23620"), dir: filepath.Join(dir, "one"), settings: worker},
 		{subject: process.TroupeConnect(binary, "127.0.0.1:23630"), dir: filepath.Join(dir, "two"), settings: worker},
 	}
+	if streamed {
+		parts = append(parts, &part{subject: streamAt("127.0.0.1:23640", "127.0.0.1:23610"), dir: filepath.Join(dir, "stream")})
+	}
 	for _, p := range parts {
 		p.start(t)
 		defer func() { p.running.Kill() }()
@@ -56,6 +61,12 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 	configure(t, "127.0.0.1:23620", "moves", target, map[string]string{"topics": "bank.public.moves", "table.name.format": "moved"})
 	configure(t, "127.0.0.1:23620", "accounts", target, map[string]string{"topics": "bank.public.accounts", "table.name.format": "accounts_copy", "insert.mode": "upsert", "pk.mode": "record_key",
 		"delete.enabled": "true"})
+	if streamed {
+		if _, err := endAt(t, "127.0.0.1:23610").CreateTopic(t.Context(), 2, 1, nil, "totals"); err != nil {
+			t.Fatal(err)
+		}
+		configure(t, "127.0.0.1:23620", "totals", target, map[string]string{"topics": "totals", "table.name.format": "totals", "key.converter": "ByteArrayConverter"})
+	}
 
 	db, err := sql.Open("pgx", pg.URL("postgres"))
 	if err != nil {
@@ -74,18 +85,23 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		for ctx.Err() == nil {
-			transfer(db)
+		for done := 0; ctx.Err() == nil || done < transactions && t.Context().Err() == nil; {
+			if transfer(db) {
+				done++
+			}
 		}
 	}()
+	killed := map[string]int{}
 	for range kills {
 		time.Sleep(time.Duration(500+rand.IntN(2000)) * time.Millisecond)
 		if n := rand.IntN(len(parts) + 1); n == len(parts) {
+			killed["database"]++
 			pg.Kill()
 			if err := pg.Start(); err != nil {
 				t.Fatal(err)
 			}
 		} else {
+			killed[filepath.Base(parts[n].dir)]++
 			parts[n].running.Kill()
 			parts[n].start(t)
 		}
@@ -95,16 +111,28 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 	const differences = `SELECT (SELECT count(*) FROM moves), (SELECT count(*) FROM moved), (SELECT count(DISTINCT id) FROM moved),
 		(SELECT count(*) FROM (TABLE accounts EXCEPT TABLE accounts_copy) a) + (SELECT count(*) FROM (TABLE accounts_copy EXCEPT TABLE accounts) b)`
 	var moves, moved, distinct, different int
-	for began := time.Now(); time.Since(began) < 60*time.Second; time.Sleep(100 * time.Millisecond) {
+	patience := time.Minute + time.Duration(transactions)*3*time.Millisecond
+	for began := time.Now(); time.Since(began) < patience; time.Sleep(100 * time.Millisecond) {
 		err = db.QueryRow(differences).Scan(&moves, &moved, &distinct, &different)
 		if err == nil && moved >= moves && different == 0 {
 			break
 		}
 	}
-	t.Logf("%d rows after %d kills", moves, kills)
+	t.Logf("%d rows of %d transactions after these kills: %v", moves, moves/2, killed)
 	if err != nil || moves == 0 || moved != moves || distinct != moves || different != 0 {
 		t.Errorf("of %d rows %d have come, %d of them different ones, and %d accounts are different (%v)\nmissing are %s\n%s", moves, moved, distinct, different, err, missing(db),
 			states("127.0.0.1:23620"))
+	}
+	if streamed {
+		wrong, lacking := 0, moves
+		for began := time.Now(); time.Since(began) < patience && wrong == 0 && lacking > 0; time.Sleep(time.Second) {
+			err = db.QueryRow(wrongTotals).Scan(&wrong, &lacking)
+		}
+		if err != nil || wrong+lacking > 0 {
+			t.Errorf("the stream has made %d wrong rows, and %d are missing (%v)\n%s", wrong, lacking, err, states("127.0.0.1:23620"))
+		}
+	}
+	if t.Failed() {
 		for _, p := range parts {
 			t.Logf("the log of %s ends:\n%s", filepath.Base(p.dir), p.running.Tail())
 		}
@@ -144,11 +172,11 @@ func (p *part) start(t *testing.T) {
 }
 
 // transfer moves money between two accounts, and sometimes closes one. It may fail: then nothing has happened, or nobody knows.
-func transfer(db *sql.DB) {
+func transfer(db *sql.DB) (done bool) {
 	tx, err := db.Begin()
 	if err != nil {
 		time.Sleep(10 * time.Millisecond)
-		return
+		return false
 	}
 	defer tx.Rollback()
 	from, to, amount := rand.IntN(100), rand.IntN(100), rand.IntN(1000)
@@ -157,7 +185,7 @@ func transfer(db *sql.DB) {
 	if amount < 50 {
 		tx.Exec("DELETE FROM accounts WHERE id = $1", to)
 	}
-	tx.Commit()
+	return tx.Commit() == nil
 }
 
 // configure makes a connector of settings, of which the later ones count.

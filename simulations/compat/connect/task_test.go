@@ -36,6 +36,10 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	if broker := os.Getenv(streamProcess); broker != "" {
+		fmt.Fprintln(os.Stderr, runStream(broker, os.Getenv(streamProcess+"_DOOR")))
+		os.Exit(1)
+	}
 	os.Exit(m.Run())
 }
 
