@@ -326,7 +326,8 @@ func (g *group) confirm(ctx context.Context) error {
 
 var errNoMember = errors.New("this worker is no member of its group")
 
-// succeed takes the former self of this worker out of the group, which was killed: on the same machine nobody else can have had its address.
+// succeed takes the former self of this worker out of the group, which was killed: on the same machine nobody else can have had its address. While a group meets brokers tell nothing of its
+// members but their client ids.
 func (g *group) succeed(ctx context.Context, self member) error {
 	if self.URL == "" || self.Host == "" {
 		return nil
@@ -339,7 +340,7 @@ func (g *group) succeed(ctx context.Context, self member) error {
 	}
 	for _, m := range answer.Groups[0].Members {
 		var was member
-		if json.Unmarshal(m.ProtocolMetadata, &was) == nil && (was.URL == self.URL || mutation.Is(mutation.SucceedAnybody)) && was.Host == self.Host {
+		if m.ClientID == self.clientID() || json.Unmarshal(m.ProtocolMetadata, &was) == nil && (was.URL == self.URL || mutation.Is(mutation.SucceedAnybody)) && was.Host == self.Host {
 			err = errors.Join(err, g.remove(ctx, m.MemberID))
 		}
 	}

@@ -22,6 +22,9 @@ type member struct {
 	Ending  []lease `json:"ending"`  // it was told to stop them, and has not done so yet
 }
 
+// clientID is what a member is called to the brokers, unless somebody has given it a client.id.
+func (m member) clientID() string { return "connect-" + m.Host + "-" + hostOf(m.URL) }
+
 // share gives leases to members. All have the same number of tasks, or one more; what a member runs it keeps as far as that goes, and the tasks of a connector are
 // spread. What moves is first taken from the one who has it, who joins again when it has stopped, and only then given to the other: so nothing runs twice, and nothing
 // stops but what moves.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/task"
@@ -80,6 +81,7 @@ func Start(ctx context.Context, c Config) (*Worker, error) {
 		leases: map[lease]bool{}, tasks: map[lease]*taskUnit{}, connectors: map[string]*connectorUnit{}, watched: map[string]context.CancelFunc{},
 	}
 	w.host, _ = os.Hostname() // without a name nobody is taken for a former self
+	w.Client = slices.Concat([]kgo.Opt{kgo.ClientID(w.self().clientID())}, w.Client)
 	var err error
 	if w.secrets, err = secret.New(c.Settings); err != nil {
 		return nil, err

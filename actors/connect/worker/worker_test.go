@@ -267,13 +267,23 @@ func TestTasksOfAWorkerThatIsKilledRunElsewhereAtOnce(t *testing.T) {
 	second.stop(t)
 }
 
-// A worker that was alone when it was killed has nobody to take it out of the group, where its session lasts 10 s.
+// A worker that was alone when it was killed has nobody to take it out of the group, where its session lasts 10 s. It is killed while the group meets: then brokers do not tell what
+// members have said of themselves.
 func TestAWorkerTakesOverFromItsFormerSelf(t *testing.T) {
 	h := open(t)
 	first := h.start()
 	create(t, "a", 3, first)
 	eventually(t, "3 tasks run", func() bool { return h.count(all) == 3 })
+	var meets, killed atomic.Bool
+	h.cluster.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		meets.Store(true)
+		h.cluster.KeepControl()
+		return nil, errors.New("not now"), !killed.Load()
+	})
+	first.group.rejoin()
+	eventually(t, "the group meets", meets.Load)
 	first.kill()
+	killed.Store(true)
 	began := time.Now()
 	second := h.startAt(first.door.Addr().String())
 	eventually(t, "3 tasks run again", func() bool { return h.count(all) == 3 })
