@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/task"
@@ -95,6 +96,11 @@ func (m *memory) Create(ctx context.Context, name string, config connect.Config,
 
 func (m *memory) Configure(_ context.Context, name string, config connect.Config) (worker.Info, bool, error) {
 	if m.leader != "" {
+		time.AfterFunc(50*time.Millisecond, func() { // it reads later what the leader has made of it
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			m.connectors[name] = config
+		})
 		return worker.Info{}, false, &worker.Refusal{Status: http.StatusConflict, Message: "not here", Leader: m.leader}
 	}
 	m.mu.Lock()

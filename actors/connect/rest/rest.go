@@ -23,6 +23,8 @@ const (
 	bodyMax = 1 << 20
 	// requestMax bounds the time that a request may take, as in Kafka Connect.
 	requestMax = 90 * time.Second
+	// hearsayWait is for how long a worker waits to read what the leader has written for it.
+	hearsayWait = 5 * time.Second
 )
 
 // Options are what the interface shows.
@@ -249,7 +251,21 @@ func (s *server) forward(r *http.Request, leader string, body []byte) (answer, e
 			"workers on several machines need --open or a login, and maybe rest.advertised.host.name")
 	}
 	query.Set("forward", "false")
-	return s.ask(r, r.Method, strings.TrimSuffix(leader, "/")+r.URL.EscapedPath()+"?"+query.Encode(), body)
+	a, err := s.ask(r, r.Method, strings.TrimSuffix(leader, "/")+r.URL.EscapedPath()+"?"+query.Encode(), body)
+	var made Info
+	if raw, _ := a.body.(json.RawMessage); a.status == http.StatusCreated && json.Unmarshal(raw, &made) == nil {
+		s.await(r.Context(), made.Name)
+	}
+	return a, err
+}
+
+// await returns when this worker has read of a connector that another has made: who made it asks for it here next. It may have been deleted by then.
+func (s *server) await(ctx context.Context, name string) {
+	for began := time.Now(); ctx.Err() == nil && time.Since(began) < hearsayWait; time.Sleep(hearsayWait / 1000) {
+		if _, err := s.Herder.Info(name); err == nil {
+			return
+		}
+	}
 }
 
 // ask has the answer of another worker, to whoever sent r: workers have no login of their own. Source: RestClient.addHeadersToRequest.

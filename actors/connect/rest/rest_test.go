@@ -174,7 +174,7 @@ func TestWhatAnotherWorkerDecidesIsPassedOnOnce(t *testing.T) {
 	leader, at := newServer(t, nil)
 	m, s := newServer(t, nil)
 	m.leader = at.URL
-	expect(t, s, [][3]any{{`PUT /connectors/a%20b/config {"size":"1"}`, 201, `"name":"a b"`}})
+	expect(t, s, [][3]any{{`PUT /connectors/a%20b/config {"size":"1"}`, 201, `"name":"a b"`}, {`GET /connectors/a%20b`, 200, ``}})
 	if leader.connectors["a b"]["size"] != "1" {
 		t.Error("it did not arrive")
 	}
