@@ -144,13 +144,13 @@ func TestWhyAsksTheCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{"g": "group", "t": "topic", "tx": "transaction", "reader": "client"} {
-		out, errs, code := execute(t, addr, "why "+name+" -o json --look 1ms")
+		out, errs, code := command(t, "", "why "+name+" -o json --look 1ms -b "+addr) // with a clock that goes
 		var got reasons
 		if err := json.Unmarshal([]byte(out), &got); err != nil || code != 0 || len(got) == 0 || got[0].Of != want || got[0].Name != name {
 			t.Errorf("%s: exit %d, %v: %s%s", name, code, err, out, errs)
 		}
 	}
-	if out, _, _ := execute(t, addr, "why g -o json --look 1ms"); !strings.Contains(out, "nothing is wrong") {
+	if out, _, _ := command(t, "", "why g -o json --look 1ms -b "+addr); !strings.Contains(out, "nothing is wrong") {
 		t.Errorf("one member joined, and that is all: %s", out)
 	}
 	if _, errs, code := execute(t, addr, "why txx"); code != exitNotFound || !strings.Contains(errs, `did you mean "tx"`) {
