@@ -23,7 +23,7 @@ func (a *app) plugins() connect.Plugins {
 			[]connect.Plugin{postgres.Plugin, sql.Source, sql.Sink, s3.Source, s3.Sink, file.Source, file.Sink, generator.Source, web.Source, web.Sink},
 			mirror.Login(a.login).Plugins(),
 		),
-		Converters: append(slices.Clip(convert.All), registry.Avro),
+		Converters: append(slices.Clip(convert.All), registry.Avro, registry.Protobuf),
 		Transforms: transform.All,
 		Predicates: transform.Predicates,
 	}

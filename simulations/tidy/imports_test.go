@@ -47,7 +47,8 @@ var rooms = map[string][]string{
 	"actors/connect/web":       {"actors/connect", "actors/connect/convert"},
 	"actors/connect/s3":        {"actors/connect", "actors/connect/convert"},
 	"actors/connect/generator": {"actors/connect", "actors/connect/convert"},
-	"actors/connect/registry":  {"actors/connect"},
+	"actors/connect/protobuf":  {"actors/connect"},
+	"actors/connect/registry":  {"actors/connect", "actors/connect/protobuf"},
 	"actors/connect/mirror":    {"actors/connect", "actors/record"}, // batches are copied as they are
 
 	"transport/peer": {"actors", "actors/buffer", "actors/codec", "actors/env", "actors/invariant", "actors/protocol"},

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
-	"time"
 
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -13,22 +11,14 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-const (
-	answerTime = 30 * time.Second
-	// knownMax bounds how many schemas are remembered; with one more all are forgotten.
-	knownMax = 1000
-)
-
 // Avro is the converter.
 var Avro = connect.ConverterPlugin{
 	Class: "io.confluent.connect.avro.AvroConverter",
 	Doc:   "Avro, with schemas in a schema registry.",
-	Settings: connect.Settings{
+	Settings: append(connect.Settings{
 		{Name: "schema.registry.url", Type: connect.List, Required: true, Importance: connect.High, Doc: "URLs of the registry."},
-		{Name: "schema.registry.basic.auth.user.info", Type: connect.Password, Doc: "USER:PASSWORD of the registry."},
-		{Name: "basic.auth.user.info", Type: connect.Password, Doc: "The same, by its other name."},
 		{Name: "auto.register.schemas", Type: connect.Boolean, Default: "true", Doc: "Whether new schemas are registered; otherwise they have to be there."},
-	},
+	}, login...),
 	New: newAvro,
 }
 
@@ -56,20 +46,8 @@ type format struct {
 }
 
 func newAvro(config connect.Config, isKey bool) (connect.Converter, error) {
-	options := []sr.ClientOpt{sr.URLs(config.List("schema.registry.url")...), sr.UserAgent("troupe")}
-	login := config.Text("schema.registry.basic.auth.user.info")
-	if login == "" {
-		login = config.Text("basic.auth.user.info")
-	}
-	if user, password, ok := strings.Cut(login, ":"); ok {
-		options = append(options, sr.BasicAuth(user, password))
-	}
-	client, err := sr.NewClient(options...)
-	c := &converter{registry: client, register: config.Bool("auto.register.schemas"), suffix: "-value", written: map[writing]*format{}, read: map[int]*format{}, ids: map[[2]string]int{}}
-	if isKey {
-		c.suffix = "-key"
-	}
-	return c, err
+	client, err := newClient(config)
+	return &converter{registry: client, register: config.Bool("auto.register.schemas"), suffix: suffix(isKey), written: map[writing]*format{}, read: map[int]*format{}, ids: map[[2]string]int{}}, err
 }
 
 func (c *converter) Write(topic string, d connect.Data) ([]byte, error) {
@@ -127,22 +105,6 @@ func (c *converter) ask(subject string, schema sr.Schema) (int, error) {
 	}
 	found, err := c.registry.LookupSchema(ctx, subject, schema)
 	return found.ID, err
-}
-
-func remember[K comparable, V any](all map[K]V, k K, v V) {
-	if len(all) >= knownMax {
-		clear(all)
-	}
-	all[k] = v
-}
-
-// unanswered marks what is no answer of the registry, or one that says that it is ill.
-func unanswered(err error) error {
-	var said *sr.ResponseError
-	if errors.As(err, &said) && said.StatusCode < 500 && said.StatusCode != 429 {
-		return err
-	}
-	return connect.Retriable(err)
 }
 
 func (c *converter) Read(_ string, b []byte) (connect.Data, error) {

@@ -1,4 +1,6 @@
-// Package registry has the converters whose schemas are in a schema registry that speaks Confluent's interface. There is one, for Avro:
+// Package registry has the converters whose schemas are in a schema registry that speaks Confluent's interface.
+//
+// # Avro
 //
 //	value.converter=io.confluent.connect.avro.AvroConverter
 //	value.converter.schema.registry.url=http://registry:8081
@@ -6,12 +8,24 @@
 // The bytes are Confluent's: a zero, the number of the schema in 4 bytes, and the value in Avro. Schemas are registered under TOPIC-key and TOPIC-value, with what Avro
 // does not know in attributes that begin with connect., so that the schema that is read is the one that was written.
 //
+// # Protobuf
+//
+//	value.converter=ProtobufConverter
+//	value.converter.schema.file=/etc/shop/order.proto
+//	value.converter.schema.message=shop.Order
+//
+// With a file, which may be a descriptor set too, a record is a message and nothing else. With schema.registry.url in its place it is Confluent's: a zero, the number of
+// the schema, which of its messages it is, and the message. Package protobuf says what values messages are.
+//
+// Unlike Confluent's converter this one makes no schemas: it writes by the one that is the latest of its subject when the task first needs it, as that one does with
+// use.latest.version. Of the files that Confluent's registry has built in it knows Google's well-known types; others must be references of the schema.
+//
 // # What goes wrong
 //
 // A registry that does not answer is asked again as errors.retry.timeout says. One that refuses a schema, since it is not compatible with the last one of its subject,
-// makes an error of each record. Values without a schema cannot be written: JSON is for these.
+// makes an error of each record. Values without a schema cannot be written as Avro: JSON is for these.
 //
-// The entries of a map are written in no order, so a map is of no use as a key.
+// In Avro the entries of a map are written in no order, so a map is of no use as a key.
 //
 // Avro's unions of several types are not read, nor are types that contain themselves. Enums are strings.
 package registry

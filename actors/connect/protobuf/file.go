@@ -1,0 +1,80 @@
+package protobuf
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/bufbuild/protocompile"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+)
+
+// Load has the files of a descriptor set, as protoc --include_imports --descriptor_set_out and buf build write it, or the one that a name with .proto stands for.
+// What that imports is looked for in the directories imports, and beside it. The first file is the one that was asked for.
+func Load(path string, imports []string) ([]protoreflect.FileDescriptor, error) {
+	if filepath.Ext(path) == ".proto" {
+		file, err := compile(filepath.Base(path), &protocompile.SourceResolver{ImportPaths: append([]string{filepath.Dir(path)}, imports...)})
+		return []protoreflect.FileDescriptor{file}, err
+	}
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var set descriptorpb.FileDescriptorSet
+	if err := proto.Unmarshal(b, &set); err != nil || len(set.File) == 0 {
+		return nil, fmt.Errorf("%s is no descriptor set, and its name does not end in .proto", path)
+	}
+	known, err := protodesc.NewFiles(&set)
+	if err != nil {
+		return nil, fmt.Errorf("%s (was it written with --include_imports?): %w", path, err)
+	}
+	files := make([]protoreflect.FileDescriptor, len(set.File))
+	for i, file := range set.File {
+		if files[i], err = known.FindFileByPath(file.GetName()); err != nil {
+			return nil, err
+		}
+	}
+	slices.Reverse(files) // what is imported stands in front of who imports it
+	return files, nil
+}
+
+// Compile has one of some files, whose texts are given by their names.
+func Compile(name string, texts map[string]string) (protoreflect.FileDescriptor, error) {
+	return compile(name, &protocompile.SourceResolver{Accessor: protocompile.SourceAccessorFromMap(texts)})
+}
+
+func compile(name string, from protocompile.Resolver) (protoreflect.FileDescriptor, error) {
+	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(from)}
+	files, err := compiler.Compile(context.Background(), name)
+	if err != nil {
+		return nil, err
+	}
+	return files[0], nil
+}
+
+// Find is the message of a full name, as shop.Order.Line; without a name, the first one of the first file.
+func Find(name string, files ...protoreflect.FileDescriptor) (protoreflect.MessageDescriptor, error) {
+	var all []protoreflect.MessageDescriptor
+	var names []string
+	var add func(protoreflect.MessageDescriptors)
+	add = func(messages protoreflect.MessageDescriptors) {
+		for i := range messages.Len() {
+			if m := messages.Get(i); !m.IsMapEntry() {
+				all, names = append(all, m), append(names, string(m.FullName()))
+				add(m.Messages())
+			}
+		}
+	}
+	for _, file := range files {
+		add(file.Messages())
+	}
+	if i := slices.IndexFunc(names, func(n string) bool { return n == name || name == "" }); i >= 0 {
+		return all[i], nil
+	}
+	return nil, fmt.Errorf("there is no message %q, but %v", name, names)
+}

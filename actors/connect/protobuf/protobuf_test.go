@@ -1,0 +1,135 @@
+package protobuf
+
+import (
+	"bytes"
+	"math/big"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/encoding/prototext"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+)
+
+func message(t testing.TB, path, name string) protoreflect.MessageDescriptor {
+	files, err := Load(path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := Find(name, files...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// wire has a message in the text format as the library writes it.
+func wire(t testing.TB, d protoreflect.MessageDescriptor, text string) []byte {
+	m := dynamicpb.NewMessage(d)
+	if err := prototext.Unmarshal([]byte(text), m); err != nil {
+		t.Fatal(err)
+	}
+	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// descriptorSet is a file with that of a message, behind what it imports.
+func descriptorSet(t *testing.T, m protoreflect.MessageDescriptor) string {
+	var set descriptorpb.FileDescriptorSet
+	for i := range m.ParentFile().Imports().Len() {
+		set.File = append(set.File, protodesc.ToFileDescriptorProto(m.ParentFile().Imports().Get(i)))
+	}
+	set.File = append(set.File, protodesc.ToFileDescriptorProto(m.ParentFile()))
+	b, _ := proto.Marshal(&set)
+	path := filepath.Join(t.TempDir(), "order.binpb")
+	if err := os.WriteFile(path, b, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+const full = `id: -1 small: 4294967295 hash: 18446744073709551615 weight: 1.5 ratio: 0.25 paid: true seal: "a" note: "" state: SHIPPED
+	lines {article_name: "tea" price {amount: "2.50"}} lines {} counts {key: "a" value: -3} rates {key: 7 value {amount: "1"}} made {seconds: 86400 nanos: 5000000} floor {} locker: 0`
+
+func TestMessagesAreValuesAndComeBack(t *testing.T) {
+	compiled := message(t, "testdata/order.proto", "")
+	for _, order := range []protoreflect.MessageDescriptor{compiled, message(t, descriptorSet(t, compiled), "")} {
+		r, err := NewReader(order)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for text, want := range map[string]string{
+			"state: 9": "Struct{id=0,small=0,hash=0,weight=0.0,ratio=0.0,paid=false,seal=,state=9,lines=[],counts={},rates={}}",
+			full: "Struct{id=-1,small=4294967295,hash=-1,weight=1.5,ratio=0.25,paid=true,seal=a,note=,state=SHIPPED," +
+				"lines=[Struct{article_name=tea,price=Struct{amount=2.50}}, Struct{article_name=}],counts={a=-3},rates={7=Struct{amount=1}},made=1970-01-02T00:00:00.005Z,floor=0,locker=0}",
+		} {
+			b := wire(t, order, text)
+			d, err := r.Read(b)
+			if got := connect.TextOf(d.Value); err != nil || got != want {
+				t.Errorf("%v\n got %s\nwant %s", err, got, want)
+			}
+			if back, err := Append(nil, order, d.Value); err != nil || !bytes.Equal(back, b) {
+				t.Errorf("%s: %x became %x, %v", text, b, back, err)
+			}
+		}
+	}
+}
+
+func TestValuesWithoutASchemaAreWritten(t *testing.T) {
+	order := message(t, "testdata/order.proto", "shop.Order")
+	price := map[string]any{"amount": connect.Decimal{Unscaled: big.NewInt(250), Scale: 2}}
+	got, err := Append(nil, order, map[string]any{"id": int64(5), "ratio": int64(2), "lines": []any{map[string]any{"articleName": "tea", "price": price}},
+		"rates": map[string]any{"7": price}, "made": "1970-01-01T01:00:01+01:00", "street": nil, "locker": int16(3), "unknown": nil})
+	want := wire(t, order, `id: 5 ratio: 2 lines {article_name: "tea" price {amount: "2.50"}} rates {key: 7 value {amount: "2.50"}} made {seconds: 1} locker: 3`)
+	if err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%x, want %x: %v", got, want, err)
+	}
+}
+
+func TestWhatDoesNotFitIsAnError(t *testing.T) {
+	order := message(t, "testdata/order.proto", "")
+	for want, value := range map[string]any{
+		"x is no shop.Order":                  "x",
+		"field id: 2147483648 is no int32":    map[string]any{"id": int64(1 << 31)},
+		"field id: 1.5 is no int32":           map[string]any{"id": 1.5},
+		"field small: -1 is no uint32":        map[string]any{"small": int32(-1)},
+		"is no float":                         map[string]any{"weight": 1e300},
+		"field state: LOST is no enum":        map[string]any{"state": "LOST"},
+		"field colour: shop.Order has none":   map[string]any{"colour": "red"},
+		"field street: it is in a oneof with": map[string]any{"street": "a", "locker": int64(1)},
+		"field lines: lists and maps cannot":  map[string]any{"lines": []any{nil}},
+		"field lines: field price: 5 is no":   map[string]any{"lines": []any{map[string]any{"price": int64(5)}}},
+	} {
+		if _, err := Append(nil, order, value); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+	if _, err := NewReader(message(t, "testdata/order.proto", "shop.Tree")); err == nil {
+		t.Error("a message that contains itself has a schema")
+	}
+}
+
+// FuzzRead holds that whatever is read can be written.
+func FuzzRead(f *testing.F) {
+	order := message(f, "testdata/order.proto", "")
+	r, _ := NewReader(order)
+	f.Add(wire(f, order, full))
+	f.Add([]byte(`{"id": 1}`))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if d, err := r.Read(b); err == nil {
+			if _, err := Append(nil, order, d.Value); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}

@@ -1,0 +1,166 @@
+package protobuf
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+)
+
+// Reader reads the messages of one type.
+type Reader struct {
+	message protoreflect.MessageDescriptor
+	schema  *connect.Schema
+}
+
+// NewReader fails for a message that can contain itself.
+func NewReader(message protoreflect.MessageDescriptor) (*Reader, error) {
+	schema, err := schemas{}.message(message)
+	return &Reader{message, schema}, err
+}
+
+// Read has the value of a message.
+func (r *Reader) Read(b []byte) (connect.Data, error) {
+	m := dynamicpb.NewMessage(r.message)
+	if err := proto.Unmarshal(b, m); err != nil {
+		return connect.Data{}, fmt.Errorf("these bytes are no %s: %w", r.message.FullName(), err)
+	}
+	return connect.Data{Schema: r.schema, Value: readMessage(r.schema, m)}, nil
+}
+
+const timestampName = "google.protobuf.Timestamp"
+
+var timestampSchema = &connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName, Version: 1}
+
+// wraps reports whether a message is only there to let its one field be null.
+func wraps(m protoreflect.MessageDescriptor) bool {
+	return m.ParentFile().Path() == "google/protobuf/wrappers.proto"
+}
+
+var scalars = map[protoreflect.Kind]*connect.Schema{
+	protoreflect.Int32Kind: connect.Int32Schema, protoreflect.Sint32Kind: connect.Int32Schema, protoreflect.Sfixed32Kind: connect.Int32Schema,
+	protoreflect.Uint32Kind: connect.Int64Schema, protoreflect.Fixed32Kind: connect.Int64Schema,
+	protoreflect.Int64Kind: connect.Int64Schema, protoreflect.Sint64Kind: connect.Int64Schema, protoreflect.Sfixed64Kind: connect.Int64Schema,
+	protoreflect.Uint64Kind: connect.Int64Schema, protoreflect.Fixed64Kind: connect.Int64Schema,
+	protoreflect.FloatKind: connect.Float32Schema, protoreflect.DoubleKind: connect.Float64Schema, protoreflect.BoolKind: connect.BooleanSchema,
+	protoreflect.StringKind: connect.StringSchema, protoreflect.EnumKind: connect.StringSchema, protoreflect.BytesKind: connect.BytesSchema,
+}
+
+// schemas has those of the messages that were seen so far; nil while one is being made.
+type schemas map[protoreflect.FullName]*connect.Schema
+
+func (all schemas) message(m protoreflect.MessageDescriptor) (*connect.Schema, error) {
+	switch s, seen := all[m.FullName()]; {
+	case m.FullName() == timestampName:
+		return timestampSchema, nil
+	case wraps(m):
+		return all.single(m.Fields().Get(0))
+	case s != nil:
+		return s, nil
+	case seen:
+		return nil, fmt.Errorf("the message %s can contain itself, which no schema of Connect can", m.FullName())
+	}
+	all[m.FullName()] = nil
+	s := &connect.Schema{Type: connect.TypeStruct, Name: string(m.FullName())}
+	for i := range m.Fields().Len() {
+		f := m.Fields().Get(i)
+		schema, err := all.field(f)
+		if err != nil {
+			return nil, err
+		}
+		s.Fields = append(s.Fields, connect.Field{Name: string(f.Name()), Schema: schema})
+	}
+	all[m.FullName()] = s
+	return s, nil
+}
+
+func (all schemas) field(f protoreflect.FieldDescriptor) (*connect.Schema, error) {
+	if f.IsMap() {
+		element, err := all.single(f.MapValue())
+		return &connect.Schema{Type: connect.TypeMap, Key: scalars[f.MapKey().Kind()], Element: element}, err
+	}
+	s, err := all.single(f)
+	switch {
+	case err != nil:
+		return nil, err
+	case f.IsList():
+		return &connect.Schema{Type: connect.TypeArray, Element: s}, nil
+	case f.HasPresence() && f.Cardinality() != protoreflect.Required:
+		return s.OrNull(), nil
+	}
+	return s, nil
+}
+
+// single is the schema of one value of a field, which may have many.
+func (all schemas) single(f protoreflect.FieldDescriptor) (*connect.Schema, error) {
+	if f.Message() != nil {
+		return all.message(f.Message())
+	}
+	return scalars[f.Kind()], nil
+}
+
+func readMessage(s *connect.Schema, m protoreflect.Message) any {
+	fields := m.Descriptor().Fields()
+	switch {
+	case s.Name == connect.TimestampName:
+		return time.Unix(m.Get(fields.Get(0)).Int(), m.Get(fields.Get(1)).Int()).UTC()
+	case s.Type != connect.TypeStruct:
+		return readSingle(s, fields.Get(0), m.Get(fields.Get(0)))
+	}
+	out := connect.NewStruct(s)
+	for i, field := range s.Fields {
+		if f := fields.Get(i); !field.Schema.Optional || m.Has(f) {
+			out.Values[i] = readField(field.Schema, f, m.Get(f))
+		}
+	}
+	return out
+}
+
+func readField(s *connect.Schema, f protoreflect.FieldDescriptor, v protoreflect.Value) any {
+	switch {
+	case f.IsMap() && s.Key.Type == connect.TypeString:
+		return readMap[string](s, f, v.Map())
+	case f.IsMap():
+		return readMap[any](s, f, v.Map())
+	case f.IsList():
+		all := make([]any, v.List().Len())
+		for i := range all {
+			all[i] = readSingle(s.Element, f, v.List().Get(i))
+		}
+		return all
+	}
+	return readSingle(s, f, v)
+}
+
+func readMap[K comparable](s *connect.Schema, f protoreflect.FieldDescriptor, m protoreflect.Map) map[K]any {
+	all := make(map[K]any, m.Len())
+	for key, v := range m.Range {
+		all[readSingle(s.Key, f.MapKey(), key.Value()).(K)] = readSingle(s.Element, f.MapValue(), v)
+	}
+	return all
+}
+
+func readSingle(s *connect.Schema, f protoreflect.FieldDescriptor, v protoreflect.Value) any {
+	switch v := v.Interface().(type) {
+	case protoreflect.Message:
+		return readMessage(s, v)
+	case protoreflect.EnumNumber:
+		if known := f.Enum().Values().ByNumber(v); known != nil {
+			return string(known.Name())
+		}
+		return strconv.Itoa(int(v))
+	case uint32:
+		return int64(v)
+	case uint64:
+		return int64(v)
+	case []byte:
+		return append([]byte{}, v...) // none are not null
+	default:
+		return v
+	}
+}

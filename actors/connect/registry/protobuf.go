@@ -1,0 +1,207 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/sr"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/protobuf"
+)
+
+const (
+	referencesMax = 1000 // files that a schema imports, also by others
+	nestingMax    = 100  // of messages that are declared in one another
+)
+
+// Protobuf is the converter.
+var Protobuf = connect.ConverterPlugin{
+	Class: "io.confluent.connect.protobuf.ProtobufConverter",
+	Doc:   "Protocol Buffers, as a file or a schema registry describes them.",
+	Settings: append(connect.Settings{
+		{Name: "schema.file", Type: connect.Text, Importance: connect.High, Doc: "A .proto file or a descriptor set, on every worker; records are bare messages then."},
+		{Name: "schema.import.paths", Type: connect.List, Doc: "Directories with what the .proto file imports, beside its own."},
+		{Name: "schema.message", Type: connect.Text, Importance: connect.High, Doc: "The full name of the message; the first one without it. Records of a registry say which they are."},
+		{Name: "schema.registry.url", Type: connect.List, Importance: connect.High, Doc: "URLs of the registry, in place of a file."},
+	}, login...),
+	New: newProtobuf,
+}
+
+func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
+	path, name := config.Text("schema.file"), config.Text("schema.message")
+	if (path == "") == (config.Text("schema.registry.url") == "") {
+		return nil, errors.New("messages are described by either schema.file or schema.registry.url")
+	}
+	if path == "" {
+		client, err := newClient(config)
+		return &framed{registry: client, name: name, suffix: suffix(isKey), written: map[string]frame{}, read: map[string]*protobuf.Reader{}}, err
+	}
+	files, err := protobuf.Load(path, config.List("schema.import.paths"))
+	if err != nil {
+		return nil, fmt.Errorf("schema.file: %w", err)
+	}
+	message, err := protobuf.Find(name, files...)
+	if err != nil {
+		return nil, fmt.Errorf("schema.message: %w", err)
+	}
+	c := &bare{message: message}
+	c.reader, c.unreadable = protobuf.NewReader(message)
+	return c, nil
+}
+
+// bare has messages of one type, with nothing in front of them.
+type bare struct {
+	message    protoreflect.MessageDescriptor
+	reader     *protobuf.Reader
+	unreadable error // which does not keep anybody from writing
+}
+
+func (c *bare) Write(_ string, d connect.Data) ([]byte, error) {
+	if d.Value == nil {
+		return nil, nil
+	}
+	return protobuf.Append([]byte{}, c.message, d.Value) // a message without fields is not null
+}
+
+func (c *bare) Read(_ string, b []byte) (connect.Data, error) {
+	if b == nil || c.unreadable != nil {
+		return connect.Data{}, c.unreadable
+	}
+	return c.reader.Read(b)
+}
+
+// framed has messages behind a header that names their type in a registry. It belongs to one goroutine.
+type framed struct {
+	registry     *sr.Client
+	name, suffix string
+	written      map[string]frame            // by topics
+	read         map[string]*protobuf.Reader // by headers
+}
+
+type frame struct {
+	header  []byte
+	message protoreflect.MessageDescriptor
+}
+
+func (c *framed) Write(topic string, d connect.Data) (_ []byte, err error) {
+	if d.Value == nil {
+		return nil, nil
+	}
+	f, ok := c.written[topic]
+	if !ok {
+		if f, err = c.latest(topic + c.suffix); err != nil {
+			return nil, fmt.Errorf("the schema of %s, which somebody has to register: %w", topic+c.suffix, err)
+		}
+		remember(c.written, topic, f)
+	}
+	return protobuf.Append(slices.Clone(f.header), f.message, d.Value)
+}
+
+func (c *framed) latest(subject string) (f frame, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
+	defer cancel()
+	found, err := c.registry.SchemaByVersion(ctx, subject, -1)
+	if err != nil {
+		return f, unanswered(err)
+	}
+	file, err := c.compile(ctx, found.Schema)
+	if err != nil {
+		return f, err
+	}
+	if f.message, err = protobuf.Find(c.name, file); err != nil {
+		return f, err
+	}
+	var path []int
+	for d := protoreflect.Descriptor(f.message); d.Parent() != nil; d = d.Parent() {
+		path = slices.Insert(path, 0, slices.Index(declared(d.Parent().(parent)), d.(protoreflect.MessageDescriptor)))
+	}
+	f.header, err = new(sr.ConfluentHeader).AppendEncode(nil, found.ID, path)
+	return f, err
+}
+
+// parent is a file or a message.
+type parent interface {
+	Messages() protoreflect.MessageDescriptors
+}
+
+// declared are the messages that headers count: those in the text, without the ones that a compiler makes for maps.
+func declared(in parent) (all []protoreflect.MessageDescriptor) {
+	for i := range in.Messages().Len() {
+		if m := in.Messages().Get(i); !m.IsMapEntry() {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+func (c *framed) Read(_ string, b []byte) (connect.Data, error) {
+	if b == nil {
+		return connect.Data{}, nil
+	}
+	var path []int
+	id, rest, err := new(sr.ConfluentHeader).DecodeID(b)
+	if err == nil {
+		path, rest, err = new(sr.ConfluentHeader).DecodeIndex(rest, nestingMax)
+	}
+	if err != nil {
+		return connect.Data{}, fmt.Errorf("these bytes do not begin with the numbers of a schema and a message: %w", err)
+	}
+	header := b[:len(b)-len(rest)]
+	r, ok := c.read[string(header)]
+	if !ok {
+		if r, err = c.known(id, path); err != nil {
+			return connect.Data{}, fmt.Errorf("schema %d: %w", id, err)
+		}
+		remember(c.read, string(header), r)
+	}
+	return r.Read(rest)
+}
+
+func (c *framed) known(id int, path []int) (*protobuf.Reader, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
+	defer cancel()
+	schema, err := c.registry.SchemaByID(ctx, id)
+	if err != nil {
+		return nil, unanswered(err)
+	}
+	var in parent
+	if in, err = c.compile(ctx, schema); err != nil {
+		return nil, err
+	}
+	for _, i := range path {
+		all := declared(in)
+		if i < 0 || i >= len(all) {
+			return nil, fmt.Errorf("it has no message %v", path)
+		}
+		in = all[i]
+	}
+	return protobuf.NewReader(in.(protoreflect.MessageDescriptor))
+}
+
+// compile fetches what a schema refers to.
+func (c *framed) compile(ctx context.Context, schema sr.Schema) (protoreflect.FileDescriptor, error) {
+	if schema.Type != sr.TypeProtobuf {
+		return nil, fmt.Errorf("it is %s, not Protobuf", schema.Type)
+	}
+	const name = "registered schema"
+	texts := map[string]string{name: schema.Schema}
+	for wanted := slices.Clone(schema.References); len(wanted) > 0; wanted = wanted[1:] {
+		r := wanted[0]
+		if _, ok := texts[r.Name]; ok {
+			continue
+		}
+		if len(texts) > referencesMax {
+			return nil, fmt.Errorf("it refers to more than %d others", referencesMax)
+		}
+		found, err := c.registry.SchemaByVersion(ctx, r.Subject, r.Version)
+		if err != nil {
+			return nil, unanswered(fmt.Errorf("%s: %w", r.Name, err))
+		}
+		texts[r.Name], wanted = found.Schema.Schema, append(wanted, found.References...)
+	}
+	return protobuf.Compile(name, texts)
+}
