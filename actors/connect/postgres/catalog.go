@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 // loadTypes reads all types of a database.
@@ -74,21 +75,21 @@ func describe(ctx context.Context, db *pgx.Conn, schema, name string) (relation,
 
 // selection is which tables a connector reads.
 type selection struct {
-	tables, schemas filter
+	tables, schemas debezium.Filter
 	signals         string // signal.data.collection, which is read in any case
 }
 
 func newSelection(config connect.Config) (s selection, err error) {
 	s.signals = config.Text("signal.data.collection")
-	if s.tables, err = newFilter(config, "table"); err == nil {
-		s.schemas, err = newFilter(config, "schema")
+	if s.tables, err = debezium.NewFilter(config, "table"); err == nil {
+		s.schemas, err = debezium.NewFilter(config, "schema")
 	}
 	return s, err
 }
 
 func (s *selection) has(schema, table string) bool {
 	name := schema + "." + table
-	return name == s.signals || s.tables.has(name) && s.schemas.has(schema)
+	return name == s.signals || s.tables.Has(name) && s.schemas.Has(schema)
 }
 
 // tableName is a table of a schema.

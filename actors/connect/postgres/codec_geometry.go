@@ -8,34 +8,27 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 var (
-	pointSchema = &connect.Schema{Type: connect.TypeStruct, Name: "io.debezium.data.geometry.Point", Version: 1, Doc: "Geometry (POINT)", Fields: []connect.Field{
-		{Name: "x", Schema: connect.Float64Schema}, {Name: "y", Schema: connect.Float64Schema},
-		{Name: "wkb", Schema: connect.BytesSchema.OrNull()}, {Name: "srid", Schema: connect.Int32Schema.OrNull()},
-	}}
 	lineSchema = &connect.Schema{Type: connect.TypeStruct, Name: "io.debezium.data.geometry.Line", Version: 1, Doc: "Geometry (LINE)", Fields: []connect.Field{
 		{Name: "a", Schema: connect.Float64Schema}, {Name: "b", Schema: connect.Float64Schema}, {Name: "c", Schema: connect.Float64Schema},
 	}}
 	circleSchema = &connect.Schema{Type: connect.TypeStruct, Name: "io.debezium.data.geometry.Circle", Version: 1, Doc: "Geometry (CIRCLE)", Fields: []connect.Field{
-		{Name: "center", Schema: pointSchema}, {Name: "radius", Schema: connect.Float64Schema},
-	}}
-	geometrySchema = &connect.Schema{Type: connect.TypeStruct, Name: "io.debezium.data.geometry.Geometry", Version: 2, Doc: "Geometry", Fields: []connect.Field{
-		{Name: "wkb", Schema: connect.BytesSchema}, {Name: "srid", Schema: connect.Int32Schema.OrNull()},
-		{Name: "extensions", Schema: &connect.Schema{Type: connect.TypeMap, Key: connect.StringSchema, Element: connect.StringSchema, Optional: true}},
+		{Name: "center", Schema: debezium.PointSchema}, {Name: "radius", Schema: connect.Float64Schema},
 	}}
 )
 
 // shapes are the types of figures in the plane.
-var shapes = map[string]codec{
-	"point":   {pointSchema, ofNumbers(2, newPoint), newPoint([]float64{0, 0})},
-	"line":    {lineSchema, ofNumbers(3, newLine), newLine([]float64{0, 0, 0})},
-	"circle":  {circleSchema, ofNumbers(3, newCircle), newCircle([]float64{0, 0, 0})},
-	"lseg":    {geometrySchema, geometry("lseg"), nil},
-	"box":     {geometrySchema, geometry("box"), nil},
-	"path":    {geometrySchema, geometry("path"), nil},
-	"polygon": {geometrySchema, geometry("polygon"), nil},
+var shapes = map[string]debezium.Codec{
+	"point":   debezium.NewCodec(debezium.PointSchema, ofNumbers(2, newPoint), newPoint([]float64{0, 0})),
+	"line":    debezium.NewCodec(lineSchema, ofNumbers(3, newLine), newLine([]float64{0, 0, 0})),
+	"circle":  debezium.NewCodec(circleSchema, ofNumbers(3, newCircle), newCircle([]float64{0, 0, 0})),
+	"lseg":    debezium.NewCodec(debezium.GeometrySchema, geometry("lseg"), nil),
+	"box":     debezium.NewCodec(debezium.GeometrySchema, geometry("box"), nil),
+	"path":    debezium.NewCodec(debezium.GeometrySchema, geometry("path"), nil),
+	"polygon": debezium.NewCodec(debezium.GeometrySchema, geometry("polygon"), nil),
 }
 
 func ofNumbers(count int, build func([]float64) any) func(string) (any, error) {
@@ -52,7 +45,7 @@ func ofNumbers(count int, build func([]float64) any) func(string) (any, error) {
 }
 
 func newPoint(n []float64) any {
-	return &connect.Struct{Schema: pointSchema, Values: []any{n[0], n[1], wellKnown(wkbPoint, n), nil}}
+	return &connect.Struct{Schema: debezium.PointSchema, Values: []any{n[0], n[1], wellKnown(wkbPoint, n), nil}}
 }
 func newLine(n []float64) any {
 	return &connect.Struct{Schema: lineSchema, Values: []any{n[0], n[1], n[2]}}
@@ -93,7 +86,7 @@ func geometry(kind string) func(string) (any, error) {
 		case "box": // of the upper right corner and the lower left one
 			shape, n = wkbPolygon, []float64{n[0], n[1], n[0], n[3], n[2], n[3], n[2], n[1], n[0], n[1]}
 		}
-		return &connect.Struct{Schema: geometrySchema, Values: []any{wellKnown(shape, n), nil, extensions}}, nil
+		return &connect.Struct{Schema: debezium.GeometrySchema, Values: []any{wellKnown(shape, n), nil, extensions}}, nil
 	}
 }
 

@@ -7,10 +7,11 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 // list is an array of what element reads. The elements of an array with more than one dimension follow each other.
-func list(element codec) codec {
+func list(element debezium.Codec) debezium.Codec {
 	parse := func(text string) (any, error) {
 		out := []any{}
 		err := elements(text, func(item string, null bool) error {
@@ -18,13 +19,13 @@ func list(element codec) codec {
 				out = append(out, nil)
 				return nil
 			}
-			v, err := element.parse(item)
+			v, err := element.Parse(item)
 			out = append(out, v)
 			return err
 		})
 		return out, err
 	}
-	return codec{&connect.Schema{Type: connect.TypeArray, Element: element.schema.OrNull()}, parse, []any{}}
+	return debezium.NewCodec(&connect.Schema{Type: connect.TypeArray, Element: element.Schema.OrNull()}, parse, []any{})
 }
 
 // elements calls each with the elements of an array as the server writes it: {a,"b c",NULL}, and in front of it [0:2]= if it does not begin at 1.
@@ -84,14 +85,14 @@ func word(text, ends string) (item, rest string, quoted bool, err error) {
 }
 
 // hstore is a map, or the text of a JSON object, in the order that the server has.
-func hstore(mode string) codec {
+func hstore(mode string) debezium.Codec {
 	if mode == "map" {
 		schema := &connect.Schema{Type: connect.TypeMap, Key: connect.StringSchema, Element: connect.StringSchema.OrNull()}
 		parse := func(text string) (any, error) {
 			m := map[string]any{}
 			return m, pairs(text, func(key string, value any) { m[key] = value })
 		}
-		return codec{schema, parse, map[string]any{}}
+		return debezium.NewCodec(schema, parse, map[string]any{})
 	}
 	parse := func(text string) (any, error) {
 		b := []byte{'{'}
@@ -109,7 +110,7 @@ func hstore(mode string) codec {
 		})
 		return string(append(b, '}')), err
 	}
-	return codec{named(connect.TypeString, jsonName), parse, "{}"}
+	return debezium.NewCodec(debezium.Named(connect.TypeString, debezium.JSONName), parse, "{}")
 }
 
 // pairs calls each with the pairs of "a"=>"1", "b"=>NULL; null is nil.

@@ -4,28 +4,13 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 // What each type becomes is compared with Debezium in simulations/compat/connect. Here is what no table of examples has.
-
-func TestTimesAreThoseOfGo(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		at := time.UnixMicro(rapid.Int64Range(-62135596800_000000, 253402300799_999999).Draw(t, "micros")).UTC()
-		offset := rapid.IntRange(-15*60, 15*60).Draw(t, "minutes")
-		text := at.In(time.FixedZone("", offset*60)).Format("15:04:05.999999-07:00")
-		if got, err := parseTimestamp(at.Format("2006-01-02 15:04:05.999999")); err != nil || got != at.UnixMicro() {
-			t.Fatalf("%v: %d, %v", at, got, err)
-		}
-		if got, err := parseClock(text); err != nil || got != floorMod(at.UnixMicro(), microsPerDay) {
-			t.Fatalf("%s: %d, %v", text, got, err)
-		}
-	})
-}
-
-func floorMod(a, b int64) int64 { return (a%b + b) % b }
 
 // quoted is an element as the server writes it where it has to be in quotes.
 func quoted(s string) string {
@@ -50,7 +35,7 @@ func TestArraysAndMapsHaveAnyText(t *testing.T) {
 			array, store = array+quoted(s), store+quoted(fmt.Sprint(i))+"=>"+quoted(s)
 			want = append(want, s)
 		}
-		got, err := list(textual).parse(array + "}")
+		got, err := list(debezium.Text).Parse(array + "}")
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%s: %q, %v", array, got, err)
 		}
@@ -82,6 +67,6 @@ func TestNonsenseIsAnError(t *testing.T) {
 		if !ok {
 			t.Fatalf("%s is not known", names[oid-1])
 		}
-		c.parse(rapid.StringMatching(`[-+0-9:. {}(),"\\=>a-z$x]{0,20}`).Draw(t, "text"))
+		c.Parse(rapid.StringMatching(`[-+0-9:. {}(),"\\=>a-z$x]{0,20}`).Draw(t, "text"))
 	})
 }

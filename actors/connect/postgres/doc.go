@@ -54,6 +54,6 @@
 //
 // # Where things are decided
 //
-// codec*.go and types.go: what values become. table.go: what rows become. events.go: what changes become. position.go: what an offset means. None of these needs
-// a database.
+// codec*.go and types.go: what values become. position.go: what an offset means. Neither needs a database. What rows and changes become is in
+// package debezium.
 package postgres

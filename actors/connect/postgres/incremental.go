@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 // incremental is a snapshot that is taken piece by piece while the log is read, because somebody asked for it by a signal. It is part of the offset.
@@ -89,11 +90,11 @@ type signal struct {
 
 // signaledBy reads a row of the table of signals, whose columns are an id, the type and the data, in this order.
 func (s *source) signaledBy(ctx context.Context, t *table, c *change) error {
-	if len(c.after) < 3 {
+	if len(c.After) < 3 {
 		s.task.Log.Warn("the table of signals needs three columns: id, type and data", "table", t.id())
 		return nil
 	}
-	return s.signaled(ctx, c.after[1].text, c.after[2].text)
+	return s.signaled(ctx, c.After[1].Text, c.After[2].Text)
 }
 
 // signaled does what a signal asks for. One that makes no sense is logged, and passed over.
@@ -120,13 +121,13 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 		}
 		now.Tables = append(now.Tables, tables...)
 	case "stop-snapshot":
-		names, err := newPattern(strings.Join(asked.Collections, ","))
+		names, err := debezium.NewPattern(strings.Join(asked.Collections, ","))
 		if err != nil {
 			log.Warn("a signal whose tables are no regular expressions is passed over", "error", err)
 			return nil
 		}
 		first := now.Tables
-		now.Tables = slices.DeleteFunc(slices.Clone(first), func(t incrementalTable) bool { return names == nil || matches(names, t.Schema+"."+t.Name) })
+		now.Tables = slices.DeleteFunc(slices.Clone(first), func(t incrementalTable) bool { return names == nil || debezium.Matches(names, t.Schema+"."+t.Name) })
 		if len(now.Tables) == 0 || now.Tables[0] != first[0] {
 			now.After = nil
 		}
@@ -149,19 +150,19 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 
 // asked are the tables that a signal names, among those that the connector reads.
 func (s *source) asked(ctx context.Context, asked *signal) (out []incrementalTable, err error) {
-	names, err := newPattern(strings.Join(asked.Collections, ","))
+	names, err := debezium.NewPattern(strings.Join(asked.Collections, ","))
 	if err != nil || names == nil {
 		s.task.Log.Warn("a signal without tables is passed over", "error", err)
 		return nil, nil
 	}
 	tables, err := listTables(ctx, s.db, &s.wanted, s.task.Config.Bool("publish.via.partition.root"))
 	for _, t := range tables {
-		if !matches(names, t.schema+"."+t.name) {
+		if !debezium.Matches(names, t.schema+"."+t.name) {
 			continue
 		}
 		found := incrementalTable{Schema: t.schema, Name: t.name, Key: asked.Key}
 		for _, c := range asked.Conditions {
-			if p, err := newPattern(c.Collection); err == nil && matches(p, t.schema+"."+t.name) {
+			if p, err := debezium.NewPattern(c.Collection); err == nil && debezium.Matches(p, t.schema+"."+t.name) {
 				found.Filter = c.Filter
 			}
 		}
@@ -239,7 +240,7 @@ func (s *source) fill(ctx context.Context, p *piece, query string, after []strin
 		values[i] = []byte(after[i])
 	}
 	rows := s.db.PgConn().ExecParams(ctx, query, values, nil, nil, nil)
-	var cells []cell
+	var cells []debezium.Cell
 	var text []byte
 	var ends []int
 	for err == nil && rows.NextRow() {
@@ -251,7 +252,7 @@ func (s *source) fill(ctx context.Context, p *piece, query string, after []strin
 		}
 		cells, text, ends = scanRow(values[:len(values)-1], cells[:0], text[:0], ends[:0])
 		var record connect.Record
-		record, err = s.readRow(p.table, cells, fromSignal)
+		record, err = s.run.Row(p.table.Table, cells, debezium.FromSignal)
 		last = keyTexts(p.table, p.key, cells)
 		p.at[joined(last)] = len(p.rows)
 		p.rows = append(p.rows, record)
@@ -286,10 +287,10 @@ func endOfLog(ctx context.Context, db *pgx.Conn) (pglogrepl.LSN, error) {
 }
 
 // keyTexts are the values of some columns.
-func keyTexts(t *table, key []string, cells []cell) (out []string) {
+func keyTexts(t *table, key []string, cells []debezium.Cell) (out []string) {
 	for _, name := range key {
 		if i := slices.IndexFunc(t.columns, func(c column) bool { return c.name == name }); i >= 0 && i < len(cells) {
-			out = append(out, strings.Clone(cells[i].text))
+			out = append(out, strings.Clone(cells[i].Text))
 		}
 	}
 	return out
@@ -303,7 +304,7 @@ func (p *piece) outdated(t *table, c *change) {
 	if p == nil || t.id() != p.table.id() {
 		return
 	}
-	for _, cells := range [][]cell{c.before, c.after} { // an update of the key has both
+	for _, cells := range [][]debezium.Cell{c.Before, c.After} { // an update of the key has both
 		if i, ok := p.at[joined(keyTexts(t, p.key, cells))]; ok && i < len(p.rows) {
 			p.rows[i].Topic = ""
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 // position is how far the database was read. Its form as an offset is Debezium's, so that one can go on where the other has stopped.
@@ -49,7 +50,7 @@ func (p *position) offset() connect.Position {
 		o["incremental_snapshot_signal_offset"] = p.signals
 	}
 	if p.snapshot || p.snapshotLast {
-		o["snapshot"], o["snapshot_completed"], o["last_snapshot_record"] = snapshotOfOffset, p.snapshotLast, p.snapshotLast
+		o["snapshot"], o["snapshot_completed"], o["last_snapshot_record"] = debezium.SnapshotOfOffset, p.snapshotLast, p.snapshotLast
 		return o
 	}
 	o["lsn_proc"], o["messageType"] = int64(p.lsn), p.kind
@@ -65,13 +66,7 @@ func (p *position) offset() connect.Position {
 // newPosition reads an offset, also one that Debezium wrote.
 func newPosition(o connect.Position) (position, error) {
 	var err error
-	number := func(name string) int64 {
-		n, wrong := integer(o[name])
-		if wrong != nil && err == nil {
-			err = fmt.Errorf("the offset's %s: %w", name, wrong)
-		}
-		return n
-	}
+	number := func(name string) int64 { return debezium.Number(o, name, &err) }
 	p := position{
 		commit: pglogrepl.LSN(number("lsn_commit")), txID: uint32(number("txId")), lsn: pglogrepl.LSN(number("lsn")), events: int(number("lsn_events_processed")),
 		micros: number("ts_usec"), signals: number("incremental_snapshot_signal_offset"),
@@ -95,22 +90,6 @@ func newPosition(o connect.Position) (position, error) {
 		p.events = 0
 	}
 	return p, err
-}
-
-func integer(v any) (int64, error) {
-	switch v := v.(type) {
-	case nil:
-		return 0, nil
-	case int64:
-		return v, nil
-	case float64:
-		return int64(v), nil
-	case json.Number:
-		return v.Int64()
-	case string:
-		return strconv.ParseInt(v, 10, 64)
-	}
-	return 0, fmt.Errorf("%v is no number", v)
 }
 
 // seen are the transactions whose changes a snapshot has: those before next that were not running. The log has some of them, too, if it begins before.

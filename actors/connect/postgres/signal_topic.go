@@ -41,7 +41,7 @@ func (s *source) readSignals(ctx context.Context) error {
 		s.task.Log.Warn("signals cannot be read", "topic", topic, "error", err)
 	})
 	for _, r := range fetches.Records() {
-		if s.at.signals = r.Offset + 1; string(r.Key) != s.shaper.prefix {
+		if s.at.signals = r.Offset + 1; string(r.Key) != s.task.Config.Text("topic.prefix") {
 			continue
 		}
 		var signal struct {

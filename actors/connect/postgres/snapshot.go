@@ -9,12 +9,13 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 // snapshot reads all rows of tables as they were at one moment. It knows which transactions it has seen, so that whoever reads the log from an earlier place on
 // can leave those out: each change counts once, wherever the slot begins.
 //
-// Rows are read from the connection as the server sends them; one is held back, since the last of a table, and of all, says so.
+// Rows are read from the connection as the server sends them.
 type snapshot struct {
 	db     *pgx.Conn
 	at     position
@@ -25,13 +26,10 @@ type snapshot struct {
 
 	current *table
 	rows    *pgconn.ResultReader
-	cells   []cell
+	cells   []debezium.Cell
 	text    []byte
 	ends    []int
-
-	held      *connect.Record // the row that was read last
-	heldFirst bool            // of its table
-	any       bool            // a row was given away already
+	marker  debezium.Marker
 }
 
 // newSnapshot begins a transaction in which the database stands still.
@@ -77,43 +75,15 @@ func (s *source) nextRow(ctx context.Context, out []connect.Record) ([]connect.R
 			}
 			continue
 		}
-		record, err := s.readRow(snap.current, snap.scan(), inSnapshot)
+		record, err := s.run.Row(snap.current.Table, snap.scan(), debezium.InSnapshot)
 		if err != nil {
 			return out, false, err
 		}
-		out = snap.release(out, snap.held != nil && snap.held.Topic != record.Topic)
-		snap.heldFirst = snap.held == nil || snap.held.Topic != record.Topic
-		snap.held = &record
 		snap.read++
-		return out, true, nil
-	}
-	if snap.held != nil {
-		mark(snap.held, lastOfAll)
-		out, snap.held = append(out, *snap.held), nil
+		return snap.marker.Add(out, record), true, nil
 	}
 	_, err := snap.db.Exec(ctx, "COMMIT")
-	return out, false, explain(err)
-}
-
-// release gives away the row that was held back. last: of its table.
-func (s *snapshot) release(out []connect.Record, last bool) []connect.Record {
-	if s.held == nil {
-		return out
-	}
-	switch {
-	case !s.any:
-		mark(s.held, firstOfAll)
-	case last:
-		mark(s.held, lastOfTable)
-	case s.heldFirst:
-		mark(s.held, firstOfTable)
-	}
-	s.any = true
-	return append(out, *s.held)
-}
-
-func mark(r *connect.Record, as string) {
-	r.Value.Value.(*connect.Struct).Values[envelopeSource].(*connect.Struct).Values[sourceSnapshot] = as
+	return snap.marker.End(out), false, explain(err)
 }
 
 func (s *source) openTable(ctx context.Context, name tableName) error {
@@ -145,36 +115,23 @@ func selectAll(r *relation, more string) string {
 }
 
 // scan is the row that the server sent last. The text of its cells is one string.
-func (s *snapshot) scan() []cell {
+func (s *snapshot) scan() []debezium.Cell {
 	s.cells, s.text, s.ends = scanRow(s.rows.Values(), s.cells[:0], s.text[:0], s.ends[:0])
 	return s.cells
 }
 
-func scanRow(values [][]byte, cells []cell, buffer []byte, ends []int) ([]cell, []byte, []int) {
+func scanRow(values [][]byte, cells []debezium.Cell, buffer []byte, ends []int) ([]debezium.Cell, []byte, []int) {
 	for _, v := range values {
 		buffer = append(buffer, v...)
 		ends = append(ends, len(buffer))
 	}
 	text, begin := string(buffer), 0
 	for i, v := range values {
-		c := cell{text[begin:ends[i]], isText}
+		c := debezium.Cell{Text: text[begin:ends[i]], Kind: debezium.IsText}
 		if v == nil {
-			c.kind = isNull
+			c.Kind = debezium.IsNull
 		}
 		cells, begin = append(cells, c), ends[i]
 	}
 	return cells, buffer, ends
-}
-
-// readRow is the event of a row that was there already.
-func (s *source) readRow(t *table, cells []cell, as string) (connect.Record, error) {
-	row, err := t.read(cells, nil, s.failed)
-	if err != nil {
-		return connect.Record{}, err
-	}
-	key, err := t.keyOf(cells, nil)
-	if err != nil {
-		return connect.Record{}, err
-	}
-	return connect.Record{Topic: t.topic, Partition: connect.NoPartition, Key: key, Value: s.envelope(t, opRead, nil, row, as), Headers: s.headers}, nil
 }

@@ -2,30 +2,25 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 // source is the one task of a connector.
 type source struct {
-	task                 connect.SourceTask
-	shaper               shaper
-	wanted               selection
-	partition            connect.Position
-	skipped              map[string]bool // kinds of events
-	messages             filter          // of logical decoding messages, by their prefixes
-	metadata, tombstones bool
-	constants            [sourceFields]any
-	headers              []connect.Header // of all records of this run
+	task     connect.SourceTask
+	run      *debezium.Run
+	forms    forms
+	wanted   selection
+	messages debezium.Filter // of logical decoding messages, by their prefixes
 
 	db       *pgx.Conn // for the catalog and for snapshots; nil: it was lost
 	types    dataTypes
@@ -33,17 +28,16 @@ type source struct {
 	stream   *stream   // nil: the log is not being read
 	idle     bool      // snapshot.mode=initial_only, and that is done
 
-	at        position // of what was read last
-	returned  position // at, when Poll returned
-	known     bool     // there is a place in the log from which on everything was read, or will be
-	again     bool     // and all the same a snapshot is to be taken
-	clock     clock
-	heartbeat time.Time // when the next is due
-	looked    time.Time // at the slot
-	progress  progress
-	piece     *piece // of an incremental snapshot; nil: no rows wait
-	recent    recent
-	signals   *signalTopic // nil: there is none
+	at       position  // of what was read last
+	returned position  // at, when Poll returned
+	known    bool      // there is a place in the log from which on everything was read, or will be
+	again    bool      // and all the same a snapshot is to be taken
+	txID     any       // of the events that are being made; nil: they are of no transaction
+	looked   time.Time // at the slot
+	progress progress
+	piece    *piece // of an incremental snapshot; nil: no rows wait
+	recent   recent
+	signals  *signalTopic // nil: there is none
 }
 
 // connectorName is what events call this kind of connector.
@@ -57,7 +51,7 @@ func (s *source) Start(ctx context.Context, task connect.SourceTask) (err error)
 	if err := s.configure(); err != nil {
 		return err
 	}
-	offset := task.Offset(s.partition)
+	offset := task.Offset(s.run.Partition)
 	if s.at, err = newPosition(offset); err != nil {
 		return err
 	}
@@ -75,29 +69,15 @@ func (s *source) Start(ctx context.Context, task connect.SourceTask) (err error)
 // configure reads the settings.
 func (s *source) configure() (err error) {
 	config := s.task.Config
-	if s.shaper, err = newShaper(config); err != nil {
+	if s.run, err = debezium.NewRun(s.task, debezium.Log{Connector: connectorName, Place: s.place, Transaction: s.transactionID}); err != nil {
 		return err
 	}
 	if s.wanted, err = newSelection(config); err != nil {
 		return err
 	}
-	if s.messages, err = newFilter(config, "message.prefix"); err != nil {
-		return err
-	}
-	s.metadata, s.tombstones = config.Bool("provide.transaction.metadata"), config.Bool("tombstones.on.delete")
-	s.skipped = map[string]bool{}
-	for _, op := range config.List("skipped.operations") {
-		s.skipped[op] = true
-	}
-	s.partition = connect.Position{"server": config.Text("topic.prefix")}
-	s.constants = [sourceFields]any{
-		sourceVersion: Version, sourceConnector: connectorName, sourceName: config.Text("topic.prefix"), sourceDatabase: config.Text("database.dbname"),
-	}
-	if config.Bool("extended.headers.enabled") {
-		s.headers = slices.Clip(contextHeaders(s.task))
-	}
-	s.heartbeat = time.Now().Add(config.Millis("heartbeat.interval.ms"))
-	return nil
+	s.forms = newForms(config)
+	s.messages, err = debezium.NewFilter(config, "message.prefix")
+	return err
 }
 
 // begin makes what is missing in the database, and begins a snapshot if the log does not have everything that is wanted.
@@ -146,7 +126,7 @@ func (s *source) prepareLog(ctx context.Context, mode string) error {
 
 func (s *source) beginSnapshot(ctx context.Context) error {
 	config := s.task.Config
-	only, err := patternOf(config, "snapshot.include.collection.list")
+	only, err := debezium.PatternOf(config, "snapshot.include.collection.list")
 	if err != nil {
 		return err
 	}
@@ -154,14 +134,14 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tables = slices.DeleteFunc(tables, func(t tableName) bool { return only != nil && !matches(only, t.schema+"."+t.name) })
+	tables = slices.DeleteFunc(tables, func(t tableName) bool { return only != nil && !debezium.Matches(only, t.schema+"."+t.name) })
 	if s.snapshot, err = newSnapshot(ctx, s.db, tables); err != nil {
 		return err
 	}
 	s.snapshot.at.signals = s.at.signals
 	s.at = s.snapshot.at
 	s.returned = s.at
-	s.clock.begin(s.at.micros, s.snapshot.txID)
+	s.since(s.snapshot.txID)
 	return nil
 }
 
@@ -185,10 +165,7 @@ func (s *source) shape(ctx context.Context, r relation) (*table, error) {
 		}
 		s.types = types
 	}
-	t := s.shaper.table(s.types, r)
-	t.source = s.constants
-	t.source[sourceTableSchema], t.source[sourceTable] = r.schema, r.name
-	return t, nil
+	return s.shaped(r), nil
 }
 
 // Poll returns rows of the snapshot, and then changes from the log. What belongs to one change is never in two answers.
@@ -203,22 +180,12 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 	}
 	if s.returned = s.at; len(records) > 0 {
 		last := &records[len(records)-1]
-		last.SourcePartition, last.SourceOffset = s.partition, s.at.offset()
+		last.SourcePartition, last.SourceOffset = s.run.Partition, s.at.offset()
 		s.progress.returned(s.at.place())
 	} else if s.at.kind == transactionDone {
 		return nil, s.progress.alive(s.at.commit, false, true) // only other tables have changed
 	}
 	return records, nil
-}
-
-// contextHeaders say who wrote a record. Source: ConnectHeaders of Debezium.
-func contextHeaders(task connect.SourceTask) (headers []connect.Header) {
-	for _, h := range [][2]string{
-		{"connectorLogicalName", task.Config.Text("topic.prefix")}, {"taskId", strconv.Itoa(task.ID)}, {"connectorName", connectorName}, {"runId", uuid.Must(uuid.NewV7()).String()},
-	} {
-		headers = append(headers, connect.Header{Key: "__debezium.context." + h[0], Value: connect.Data{Schema: connect.StringSchema, Value: h[1]}})
-	}
-	return headers
 }
 
 func (s *source) poll(ctx context.Context) ([]connect.Record, error) {
@@ -257,15 +224,12 @@ func (s *source) pollSnapshot(ctx context.Context) ([]connect.Record, error) {
 			s.task.Log.Info("the snapshot is complete")
 			break
 		}
-		if size := len(s.snapshot.text); size > batchBytes/limit && len(out)*size > batchBytes {
+		if size := len(s.snapshot.text); size > debezium.BatchBytes/limit && len(out)*size > debezium.BatchBytes {
 			break
 		}
 	}
 	return out, nil
 }
-
-// batchBytes is about how much an answer of Poll may take, unless it is one row.
-const batchBytes = 8 << 20
 
 // Stop ends the connections; the slot stays, for the next start, unless slot.drop.on.stop.
 func (s *source) Stop() {
@@ -300,79 +264,19 @@ func (s *source) disconnect() {
 	s.stream, s.db, s.snapshot, s.piece = nil, nil, nil, nil
 }
 
-// failed is for event.converting.failure.handling.mode.
-func (s *source) failed(column string, err error) error {
-	if errors.Is(err, errNewLabel) {
-		return err
-	}
-	err = fmt.Errorf("the column %s: %w", column, err)
-	switch s.task.Config.Text("event.converting.failure.handling.mode") {
-	case "fail":
-		return err
-	case "warn":
-		s.task.Log.Warn("a value becomes null", "error", err)
-	}
-	return nil
-}
-
-// envelope is an event about a row.
-func (s *source) envelope(t *table, op string, before, after *connect.Struct, as string) connect.Data {
-	now := s.clock.read()
-	v := make([]any, envelopeFields)
-	if before != nil {
-		v[envelopeBefore] = before
-	}
-	if after != nil {
-		v[envelopeAfter] = after
-	}
-	v[envelopeSource], v[envelopeOp] = s.origin(&t.source, as), op
-	if as == notSnapshot {
-		v[envelopeTransaction] = s.block(t.id())
-	}
-	v[envelopeMillis], v[envelopeMicros], v[envelopeNanos] = now[0], now[1], now[2]
-	return connect.Data{Schema: t.envelope, Value: &connect.Struct{Schema: t.envelope, Values: v}}
-}
-
-// origin says where in the log an event is from.
-func (s *source) origin(constants *[sourceFields]any, as string) *connect.Struct {
-	v := *constants
-	tx := &s.clock.transaction
-	v[sourceMillis], v[sourceMicros], v[sourceNanos], v[sourceTxID] = tx.times[0], tx.times[1], tx.times[2], tx.id
-	v[sourceLSN], v[sourceSnapshot] = int64(s.at.lsn), as
-	v[sourceSequence] = sequence(s.at.commit, s.at.lsn)
-	if as == fromSignal {
-		v[sourceTxID], v[sourceLSN] = nil, nil
-	}
-	return &connect.Struct{Schema: sourceSchema, Values: v[:]}
-}
-
-// clock has times as values of events, which are shared among those that have the same.
-type clock struct {
-	at          time.Time
-	now         times
-	transaction struct {
-		times times
-		id    any
+// place says where in the log an event is from.
+func (s *source) place(source []any, as string) {
+	source[debezium.SourceSequence] = sequence(s.at.commit, s.at.lsn)
+	if as != debezium.FromSignal {
+		source[sourceTxID], source[sourceLSN] = s.txID, int64(s.at.lsn)
 	}
 }
 
-// times are milliseconds, microseconds and nanoseconds since 1970.
-type times [3]any
-
-func newTimes(t time.Time) times { return times{t.UnixMilli(), t.UnixMicro(), t.UnixNano()} }
-
-// read is the time, to a tenth of a millisecond.
-func (c *clock) read() times {
-	if t := time.Now(); t.Sub(c.at) > 100*time.Microsecond || c.now[0] == nil {
-		c.at, c.now = t, newTimes(t)
-	}
-	return c.now
-}
-
-func (c *clock) begin(micros int64, txID uint32) {
-	c.transaction.times, c.transaction.id = newTimes(time.UnixMicro(micros)), nil
-	if txID != 0 {
-		c.transaction.id = int64(txID)
+// since has events be of a transaction, which is 0 for none.
+func (s *source) since(txID uint32) {
+	s.run.At(time.UnixMicro(s.at.micros))
+	if s.txID = nil; txID != 0 {
+		s.txID = int64(txID)
 	}
 }
 

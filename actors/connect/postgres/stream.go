@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 // stream is the log as the server decodes it, over one connection.
@@ -26,8 +27,7 @@ type stream struct {
 	resume position          // events of the first transaction up to here are done; txID 0: none are
 	inside bool              // a transaction
 	passed bool              // the snapshot has what this transaction did
-	count  transactionCount
-	bytes  int // of log since Poll began
+	bytes  int               // of log since Poll began
 	out    []connect.Record
 }
 
@@ -73,7 +73,7 @@ func (s *source) pollStream(ctx context.Context) ([]connect.Record, error) {
 	}
 	st.conn.Conn().SetReadDeadline(time.Now().Add(wait))
 	defer context.AfterFunc(ctx, func() { st.conn.Conn().SetReadDeadline(time.Unix(1, 0)) })()
-	for len(st.out) < limit && st.bytes < batchBytes {
+	for len(st.out) < limit && st.bytes < debezium.BatchBytes {
 		message, err := st.conn.Frontend().Receive()
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			break
@@ -127,13 +127,13 @@ func (s *source) receive(ctx context.Context, message pgproto3.BackendMessage) e
 }
 
 // ops are the kinds of events that pgoutput's messages about rows become.
-var ops = map[byte]string{'I': opCreate, 'U': opUpdate, 'D': opDelete}
+var ops = map[byte]string{'I': debezium.OpCreate, 'U': debezium.OpUpdate, 'D': debezium.OpDelete}
 
 // message takes one of pgoutput's.
 func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) error {
 	if op := ops[data[0]]; op != "" {
 		done := s.done(lsn, op)
-		if s.stream.passed || done && !s.metadata {
+		if s.stream.passed || done && !s.run.Metadata {
 			return nil
 		}
 		c, err := s.stream.reader.read(op, data[1:])
@@ -141,24 +141,24 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 			return err
 		}
 		t := s.stream.tables[c.relation]
-		if t == nil || s.skipped[op] {
+		if t == nil || s.run.Skipped[op] {
 			return nil
 		}
 		if done {
-			s.recount(t, &c)
+			s.run.Recount(t.Table, &c.Change)
 			return nil
 		}
 		s.piece.outdated(t, &c)
-		if op == opCreate && t.id() == s.wanted.signals {
+		if op == debezium.OpCreate && t.id() == s.wanted.signals {
 			if err := s.signaledBy(ctx, t, &c); err != nil {
 				return err
 			}
 		}
-		err = s.change(t, &c)
-		if errors.Is(err, errNewLabel) {
+		s.stream.out, err = s.run.Change(s.stream.out, t.Table, &c.Change)
+		if errors.Is(err, debezium.ErrOutdated) {
 			if t, err = s.shape(ctx, t.relation); err == nil {
 				s.stream.tables[c.relation] = t
-				err = s.change(t, &c)
+				s.stream.out, err = s.run.Change(s.stream.out, t.Table, &c.Change)
 			}
 		}
 		return err
@@ -175,7 +175,7 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 	case *pglogrepl.RelationMessage:
 		s.stream.tables[m.RelationID], err = s.relate(ctx, m)
 	case *pglogrepl.TruncateMessage:
-		if done := s.done(lsn, opTruncate); !s.stream.passed {
+		if done := s.done(lsn, debezium.OpTruncate); !s.stream.passed {
 			s.truncate(m, done)
 		}
 	case *pglogrepl.LogicalDecodingMessage:
@@ -196,11 +196,11 @@ func (s *source) beginTransaction(lsn pglogrepl.LSN, m *pglogrepl.BeginMessage) 
 	s.passed(m.FinalLSN)
 	s.recent.add(m.Xid)
 	s.at = position{commit: s.at.commit, seen: s.at.seen, incremental: s.at.incremental, signals: s.at.signals, txID: m.Xid, lsn: lsn, micros: m.CommitTime.UnixMicro(), kind: "BEGIN"}
-	s.clock.begin(s.at.micros, m.Xid)
-	if s.metadata && !st.passed {
-		st.count = transactionCount{}
+	s.since(m.Xid)
+	if s.run.Metadata && !st.passed {
+		s.run.Count = debezium.Count{}
 		if st.resume.txID == 0 {
-			st.out = append(st.out, s.boundary("BEGIN"))
+			st.out = append(st.out, s.run.Boundary("BEGIN"))
 		}
 	}
 }
@@ -208,14 +208,14 @@ func (s *source) beginTransaction(lsn pglogrepl.LSN, m *pglogrepl.BeginMessage) 
 func (s *source) endTransaction(m *pglogrepl.CommitMessage) {
 	st := s.stream
 	s.at.commit, s.at.lsn, s.at.events, s.at.kind = m.TransactionEndLSN, m.TransactionEndLSN, 0, transactionDone
-	if s.metadata && !st.passed {
-		st.out = append(st.out, s.boundary("END"))
+	if s.run.Metadata && !st.passed {
+		st.out = append(st.out, s.run.Boundary("END"))
 	}
 	st.inside, st.passed, st.resume.txID = false, false, 0
 }
 
 // kinds are the names of events in offsets.
-var kinds = map[string]string{opCreate: "INSERT", opUpdate: "UPDATE", opDelete: "DELETE", opTruncate: "TRUNCATE", opMessage: "MESSAGE"}
+var kinds = map[string]string{debezium.OpCreate: "INSERT", debezium.OpUpdate: "UPDATE", debezium.OpDelete: "DELETE", debezium.OpTruncate: "TRUNCATE", debezium.OpMessage: "MESSAGE"}
 
 // done notes where an event is, and reports whether it was done before this connection.
 func (s *source) done(lsn pglogrepl.LSN, op string) bool {

@@ -1,13 +1,13 @@
 package postgres
 
 import (
-	"encoding/base64"
 	"encoding/hex"
 	"fmt"
 	"math"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
 // dataType is a type as pg_type has it.
@@ -45,7 +45,7 @@ var unlisted = map[string]bool{
 }
 
 // codec finds how values of a type go into events; false: they do not.
-func (f forms) codec(types dataTypes, oid uint32, modifier int32) (codec, bool) {
+func (f forms) codec(types dataTypes, oid uint32, modifier int32) (debezium.Codec, bool) {
 	t := types[oid]
 	if t == nil {
 		return f.other()
@@ -73,11 +73,11 @@ func (f forms) codec(types dataTypes, oid uint32, modifier int32) (codec, bool) 
 }
 
 // other is how values go into events whose type nobody knows: as bytes, which are the server's text.
-func (f forms) other() (codec, bool) {
-	return f.bytes(func(s string) ([]byte, error) { return []byte(s), nil }), f.unknown
+func (f forms) other() (debezium.Codec, bool) {
+	return debezium.Binary(f.binary, func(s string) ([]byte, error) { return []byte(s), nil }), f.unknown
 }
 
-func (f forms) known(t *dataType, modifier int32) (codec, bool) {
+func (f forms) known(t *dataType, modifier int32) (debezium.Codec, bool) {
 	if t.kind == 'e' {
 		return enumerated(t.labels), true
 	}
@@ -87,20 +87,20 @@ func (f forms) known(t *dataType, modifier int32) (codec, bool) {
 	if c, ok := shapes[t.name]; ok {
 		return c, true
 	}
-	precision := anyPrecision
+	precision := debezium.AnyPrecision
 	if modifier >= 0 {
 		precision = int(modifier)
 	}
 	switch t.name {
 	case "numeric":
 		if modifier < 4 {
-			return numeric(f.decimal, 0, 0), true
+			return debezium.Numeric(f.decimal, 0, 0), true
 		}
-		return numeric(f.decimal, int((modifier-4)>>16), int((modifier-4)&0x7ff)), true
+		return debezium.Numeric(f.decimal, int((modifier-4)>>16), int((modifier-4)&0x7ff)), true
 	case "money":
 		return money(f.decimal, f.moneyDigits), true
 	case "bytea":
-		return f.bytes(func(s string) ([]byte, error) {
+		return debezium.Binary(f.binary, func(s string) ([]byte, error) {
 			digits, ok := strings.CutPrefix(s, `\x`)
 			if !ok {
 				return nil, fmt.Errorf("bytes that do not begin with \\x: bytea_output must be hex")
@@ -108,40 +108,26 @@ func (f forms) known(t *dataType, modifier int32) (codec, bool) {
 			return hex.DecodeString(digits)
 		}), true
 	case "bit":
-		return bits(int(max(modifier, 1))), true
+		return debezium.Bits(int(max(modifier, 1))), true
 	case "varbit":
 		if modifier < 0 {
 			modifier = math.MaxInt32
 		}
-		return bits(int(modifier)), true
+		return debezium.Bits(int(modifier)), true
 	case "date":
-		return date(f.time), true
+		return debezium.Date(f.time), true
 	case "time":
-		return timeOfDay(f.time, precision), true
+		return debezium.TimeOfDay(f.time, precision), true
 	case "timestamp":
-		return timestamp(f.time, precision), true
+		return debezium.Timestamp(f.time, precision), true
 	case "timetz":
-		return zonedTime(), true
+		return debezium.ZonedTime(), true
 	case "timestamptz":
-		return instant(precision), true
+		return debezium.Instant(precision), true
 	case "interval":
 		return interval(f.interval), true
 	case "hstore":
 		return hstore(f.hstore), true
 	}
-	return codec{}, false
-}
-
-// bytes is for binary.handling.mode.
-func (f forms) bytes(read func(string) ([]byte, error)) codec {
-	encode := map[string]func([]byte) string{
-		"base64": base64.StdEncoding.EncodeToString, "base64-url-safe": base64.URLEncoding.EncodeToString, "hex": hex.EncodeToString,
-	}[f.binary]
-	if encode == nil {
-		return codec{connect.BytesSchema, func(s string) (any, error) { return read(s) }, []byte{}}
-	}
-	return codec{connect.StringSchema, func(s string) (any, error) {
-		b, err := read(s)
-		return encode(b), err
-	}, ""}
+	return debezium.Codec{}, false
 }

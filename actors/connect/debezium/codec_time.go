@@ -1,4 +1,4 @@
-package postgres
+package debezium
 
 import (
 	"fmt"
@@ -18,11 +18,10 @@ const (
 	pastMillis     = -9223372036832400000
 )
 
+// Units of times.
 const (
-	microsPerDay = 24 * 60 * 60 * 1_000_000
-	// microsPerMonth is that of a twelfth of 365.25 days.
-	microsPerMonth = microsPerDay * 36525 / 1200
-	anyPrecision   = 6 // digits behind the seconds, if the type does not say
+	MicrosPerDay = 24 * 60 * 60 * 1_000_000
+	AnyPrecision = 6 // digits behind the seconds, if the type does not say
 )
 
 // timeForm is how a kind of time goes into events: in units of so many microseconds, or of a thousandth of one if unit is 0.
@@ -47,21 +46,22 @@ var (
 	}
 )
 
-// date, timeOfDay and timestamp are for time.precision.mode. precision is how many digits the seconds have.
-func date(mode string) codec {
+// Date is for time.precision.mode.
+func Date(mode string) Codec {
 	if mode == "isostring" {
-		return codec{named(connect.TypeString, "io.debezium.time.IsoDate"), isoDate, "1970-01-01Z"}
+		return Codec{Named(connect.TypeString, "io.debezium.time.IsoDate"), isoDate, "1970-01-01Z"}
 	}
-	form := timeForm{"io.debezium.time.Date", connect.TypeInt32, microsPerDay}
+	form := timeForm{"io.debezium.time.Date", connect.TypeInt32, MicrosPerDay}
 	if mode == "connect" {
 		form.name = connect.DateName
 	}
 	return form.codec(parseTimestamp, infinityDays, pastDays)
 }
 
-func timeOfDay(mode string, precision int) codec {
+// TimeOfDay is for time.precision.mode; precision is how many digits the seconds have.
+func TimeOfDay(mode string, precision int) Codec {
 	if mode == "isostring" {
-		return codec{named(connect.TypeString, "io.debezium.time.IsoTime"), isoTime, "00:00:00Z"}
+		return Codec{Named(connect.TypeString, "io.debezium.time.IsoTime"), isoTime, "00:00:00Z"}
 	}
 	form, ok := clockForms[mode]
 	switch {
@@ -74,9 +74,10 @@ func timeOfDay(mode string, precision int) codec {
 	return form.codec(parseClock, 0, 0)
 }
 
-func timestamp(mode string, precision int) codec {
+// Timestamp is a day and a time of it, without a zone.
+func Timestamp(mode string, precision int) Codec {
 	if mode == "isostring" {
-		return codec{named(connect.TypeString, "io.debezium.time.IsoTimestamp"), isoTimestamp(anyPrecision), "1970-01-01T00:00:00.000000Z"}
+		return Codec{Named(connect.TypeString, "io.debezium.time.IsoTimestamp"), isoTimestamp(AnyPrecision), "1970-01-01T00:00:00.000000Z"}
 	}
 	form, ok := stampForms[mode]
 	switch {
@@ -92,7 +93,7 @@ func timestamp(mode string, precision int) codec {
 	return form.codec(parseTimestamp, math.MaxInt64, math.MinInt64)
 }
 
-func (f timeForm) codec(parse func(string) (int64, error), infinity, past int64) codec {
+func (f timeForm) codec(parse func(string) (int64, error), infinity, past int64) Codec {
 	convert := func(s string) (any, error) {
 		switch s {
 		case "infinity":
@@ -112,7 +113,7 @@ func (f timeForm) codec(parse func(string) (int64, error), infinity, past int64)
 		}
 		return f.value(floor(micros, f.unit)), nil
 	}
-	return codec{named(f.t, f.name), convert, f.value(0)}
+	return Codec{Named(f.t, f.name), convert, f.value(0)}
 }
 
 // value is the Go value of so many units.
@@ -135,13 +136,14 @@ func floor(a, b int64) int64 {
 	return a / b
 }
 
-// instant is a point in time as text, with as many digits as the type has.
-func instant(precision int) codec {
-	return codec{named(connect.TypeString, "io.debezium.time.ZonedTimestamp"), isoTimestamp(precision), "1970-01-01T00:00:00" + fraction(0, precision) + "Z"}
+// Instant is a point in time as text, with as many digits as the type has.
+func Instant(precision int) Codec {
+	return Codec{Named(connect.TypeString, "io.debezium.time.ZonedTimestamp"), isoTimestamp(precision), "1970-01-01T00:00:00" + fraction(0, precision) + "Z"}
 }
 
-func zonedTime() codec {
-	return codec{named(connect.TypeString, "io.debezium.time.ZonedTime"), isoTime, "00:00:00Z"}
+// ZonedTime is a time of day as text, in UTC.
+func ZonedTime() Codec {
+	return Codec{Named(connect.TypeString, "io.debezium.time.ZonedTime"), isoTime, "00:00:00Z"}
 }
 
 // isoTimestamp makes 2024-02-29T11:14:15.123456Z of 2024-02-29 11:14:15.123456+00.
@@ -212,7 +214,7 @@ func parseTimestamp(s string) (int64, error) {
 	if before {
 		y = 1 - y
 	}
-	micros := days(y, two(rest), two(rest[3:])) * microsPerDay
+	micros := days(y, two(rest), two(rest[3:])) * MicrosPerDay
 	if clock == "" {
 		return micros, nil
 	}
@@ -256,65 +258,15 @@ func parseClock(s string) (int64, error) {
 	if offset == 0 {
 		return micros, nil
 	}
-	return ((micros-offset)%microsPerDay + microsPerDay) % microsPerDay, nil
+	return ((micros-offset)%MicrosPerDay + MicrosPerDay) % MicrosPerDay, nil
 }
 
 func digits(s string) bool { return s[0] >= '0' && s[0] <= '9' && s[1] >= '0' && s[1] <= '9' }
 
 func two(s string) int { return int(s[0]-'0')*10 + int(s[1]-'0') }
 
-// interval is a length of time: its microseconds, or text as ISO 8601 has it.
-func interval(mode string) codec {
-	if mode == "string" {
-		parse := func(s string) (any, error) {
-			i, err := parseInterval(s)
-			return i.String(), err
-		}
-		return codec{named(connect.TypeString, "io.debezium.time.Interval"), parse, "P0Y0M0DT0H0M0S"}
-	}
-	parse := func(s string) (any, error) {
-		i, err := parseInterval(s)
-		return i.total(), err
-	}
-	return codec{named(connect.TypeInt64, "io.debezium.time.MicroDuration"), parse, int64(0)}
-}
-
-type length struct{ months, days, micros int64 }
-
-// parseInterval reads 1 year 2 mons -3 days 04:05:06.789, which is what the server writes with intervalstyle=postgres.
-func parseInterval(s string) (length, error) {
-	var l length
-	words := strings.Fields(s)
-	for i := 0; i < len(words); i++ {
-		if strings.Contains(words[i], ":") {
-			clock, negative := strings.CutPrefix(words[i], "-")
-			micros, err := parseHours(strings.TrimPrefix(clock, "+"))
-			if err != nil {
-				return l, err
-			}
-			if l.micros = micros; negative {
-				l.micros = -micros
-			}
-			continue
-		}
-		n, err := strconv.ParseInt(words[i], 10, 64)
-		if i++; err != nil || i == len(words) {
-			return l, fmt.Errorf("%q is no interval", s)
-		}
-		switch strings.TrimSuffix(words[i], "s") {
-		case "year":
-			l.months += 12 * n
-		case "mon":
-			l.months += n
-		case "day":
-			l.days += n
-		}
-	}
-	return l, nil
-}
-
-// parseHours is parseClock for any number of hours.
-func parseHours(s string) (int64, error) {
+// ParseHours has the microseconds of 838:59:59.5, with any number of hours.
+func ParseHours(s string) (int64, error) {
 	hours, rest, _ := strings.Cut(s, ":")
 	h, err := strconv.ParseInt(hours, 10, 64)
 	if err != nil {
@@ -322,28 +274,4 @@ func parseHours(s string) (int64, error) {
 	}
 	micros, err := parseClock("00:" + rest)
 	return h*3_600_000_000 + micros, err
-}
-
-// total is at most what an int64 can have.
-func (l length) total() int64 {
-	f := float64(l.months)*microsPerMonth + float64(l.days)*microsPerDay + float64(l.micros)
-	switch {
-	case f >= math.MaxInt64:
-		return math.MaxInt64
-	case f <= math.MinInt64:
-		return math.MinInt64
-	}
-	return l.months*microsPerMonth + l.days*microsPerDay + l.micros
-}
-
-func (l length) String() string {
-	seconds := strconv.FormatInt(l.micros/1_000_000%60, 10)
-	if part := l.micros % 1_000_000; part != 0 {
-		if part < 0 && seconds == "0" {
-			seconds = "-0"
-		}
-		seconds += strings.TrimRight(fmt.Sprintf(".%06d", max(part, -part)), "0")
-	}
-	minutes := l.micros / 60_000_000
-	return fmt.Sprintf("P%dY%dM%dDT%dH%dM%sS", l.months/12, l.months%12, l.days, minutes/60, minutes%60, seconds)
 }

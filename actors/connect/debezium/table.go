@@ -1,0 +1,169 @@
+package debezium
+
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+)
+
+// Cell is a value of a row as the server sends it.
+type Cell struct {
+	Text string
+	Kind CellKind
+}
+
+// CellKind says whether a cell has a text.
+type CellKind byte
+
+// Kinds of cells, by the letters that PostgreSQL has for them.
+const (
+	IsText      CellKind = 't'
+	IsNull      CellKind = 'n'
+	IsUnchanged CellKind = 'u' // it is stored beside the row, and was not touched
+)
+
+// Column is one of a table as events would have it if no setting said otherwise.
+type Column struct {
+	Codec       // without a schema: its type is unknown, and events do not have it
+	Name        string
+	Optional    bool
+	Default     any
+	Unavailable any // in place of a value that the log does not have
+	Type        string
+	About       map[string]string // what TypeParameters says of it
+}
+
+// Table makes rows of a table into values of events. It is immutable, like the schemas that the events share.
+type Table struct {
+	ID     string // schema.table
+	topic  string
+	fields []field         // one for each column that the server sends
+	keys   []int           // those of them that are the key
+	source *connect.Struct // what all its events have in common there
+
+	row, key, envelope *connect.Schema
+}
+
+// field is a column in events.
+type field struct {
+	Codec
+	name        string
+	at          int           // in the row; -1: events do not have it
+	edit        func(any) any // nil: the value stays
+	fallback    any           // in place of null where that is none
+	unavailable any
+}
+
+// Table is for rows with these columns, in that order, of which key tells rows apart. source has what all its events have in common there.
+func (r *Run) Table(schema, table string, columns []Column, key []string, source *connect.Struct) *Table {
+	t := &Table{ID: schema + "." + table, topic: r.Topic(schema, table), source: source}
+	name := r.schemaName(t.topic)
+	t.row = &connect.Schema{Type: connect.TypeStruct, Name: name + ".Value", Optional: true}
+	keyFields := map[string]connect.Field{}
+	for _, c := range columns {
+		if c.Schema == nil {
+			t.fields = append(t.fields, field{at: -1})
+			continue
+		}
+		f, schema, about := r.column(t.ID, c)
+		keyFields[c.Name] = connect.Field{Name: f.name, Schema: schema}
+		if r.columns.wanted.Has(t.ID + "." + c.Name) {
+			f.at = len(t.row.Fields)
+			t.row.Fields = append(t.row.Fields, connect.Field{Name: f.name, Schema: withParameters(schema, about)})
+		}
+		t.fields = append(t.fields, f)
+	}
+	t.key = &connect.Schema{Type: connect.TypeStruct, Name: name + ".Key"}
+	for _, c := range r.columns.key(t.ID, key) {
+		if f, ok := keyFields[c]; ok {
+			t.keys, t.key.Fields = append(t.keys, slices.IndexFunc(columns, func(o Column) bool { return o.Name == c })), append(t.key.Fields, f)
+		}
+	}
+	if len(t.keys) == 0 {
+		t.key = nil
+	}
+	t.envelope = envelopeSchema(name, t.row, source.Schema)
+	return t
+}
+
+// column is how events have one, and what rows, not keys, say about it besides.
+func (r *Run) column(table string, c Column) (field, *connect.Schema, map[string]string) {
+	schema := c.Schema.Clone()
+	schema.Optional, schema.Default = c.Optional, c.Default
+	f := field{Codec: c.Codec, name: r.fieldName(c.Name), at: -1, fallback: c.Absent, unavailable: c.Unavailable}
+	if schema.Default != nil {
+		f.fallback = schema.Default
+	}
+	if c.Optional {
+		f.fallback = nil
+	}
+	edit, about := r.columns.edit(table + "." + c.Name)
+	if f.edit = edit; edit == nil && r.columns.typed(table, c.Name, c.Type) {
+		about = c.About
+	}
+	return f, schema, about
+}
+
+// read makes a row of cells. older are those of the row before, which has what an update did not touch if the table logs whole rows; nil: nobody knows them.
+// fail says what to do about values that cannot be converted: nil takes null.
+func (t *Table) read(cells, older []Cell, fail func(column string, err error) error) (*connect.Struct, error) {
+	row := connect.NewStruct(t.row)
+	for i := range min(len(cells), len(t.fields)) {
+		f := &t.fields[i]
+		if f.at < 0 {
+			continue
+		}
+		v, err := f.value(cells, older, i)
+		if err != nil {
+			if err = fail(f.name, err); err != nil {
+				return nil, err
+			}
+			v = f.fallback
+		}
+		if f.edit != nil {
+			v = f.edit(v)
+		}
+		row.Values[f.at] = v
+	}
+	return row, nil
+}
+
+func (f *field) value(cells, older []Cell, i int) (any, error) {
+	c := cells[i]
+	if c.Kind == IsUnchanged && i < len(older) && older[i].Kind == IsText {
+		c = older[i]
+	}
+	switch c.Kind {
+	case IsText:
+		return f.Parse(c.Text)
+	case IsUnchanged:
+		return f.unavailable, nil
+	}
+	return f.fallback, nil
+}
+
+// keyOf is the key of a row, nil if the table has none.
+func (t *Table) keyOf(cells, older []Cell) (connect.Data, error) {
+	if t.key == nil {
+		return connect.Data{}, nil
+	}
+	key := connect.NewStruct(t.key)
+	for at, i := range t.keys {
+		if i >= len(cells) {
+			continue
+		}
+		v, err := t.fields[i].value(cells, older, i)
+		if err != nil {
+			return connect.Data{}, err
+		}
+		key.Values[at] = v
+	}
+	return connect.Data{Schema: t.key, Value: key}, nil
+}
+
+// moved reports whether an update gave a row another key.
+func (t *Table) moved(before, after []Cell) bool {
+	return slices.ContainsFunc(t.keys, func(i int) bool {
+		return i < len(before) && i < len(after) && after[i].Kind != IsUnchanged && before[i] != after[i]
+	})
+}
