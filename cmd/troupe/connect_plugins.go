@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/file"
 	"github.com/troupe-broker/troupe/actors/connect/generator"
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
+	"github.com/troupe-broker/troupe/actors/connect/mysql"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
 	"github.com/troupe-broker/troupe/actors/connect/registry"
 	"github.com/troupe-broker/troupe/actors/connect/s3"
@@ -20,7 +21,7 @@ import (
 func (a *app) plugins() connect.Plugins {
 	return connect.Plugins{
 		Connectors: slices.Concat(
-			[]connect.Plugin{postgres.Plugin, sql.Source, sql.Sink, s3.Source, s3.Sink, file.Source, file.Sink, generator.Source, web.Source, web.Sink},
+			[]connect.Plugin{postgres.Plugin, mysql.Plugin, sql.Source, sql.Sink, s3.Source, s3.Sink, file.Source, file.Sink, generator.Source, web.Source, web.Sink},
 			mirror.Login(a.login).Plugins(),
 		),
 		Converters: append(slices.Clip(convert.All), registry.Avro, registry.Protobuf),

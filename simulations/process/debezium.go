@@ -5,10 +5,11 @@ import (
 	"path/filepath"
 )
 
-// DebeziumVersion is the Debezium whose events those of postgres-cdc are held against.
+// DebeziumVersion is the Debezium whose events those of postgres-cdc and mysql-cdc are held against.
 const DebeziumVersion = "3.7.1.Final"
 
-// DebeziumJars is a directory below dir with Debezium's connector for PostgreSQL and what runs it without Kafka Connect. It is fetched with Maven once.
+// DebeziumJars is a directory below dir with Debezium's connectors for MySQL, MariaDB and PostgreSQL and what runs them without Kafka Connect. It is fetched with Maven once.
 func DebeziumJars(ctx context.Context, dir string) (string, error) {
-	return fetchMaven(ctx, filepath.Join(dir, "lib-"+DebeziumVersion), "io.debezium:debezium-connector-postgres:"+DebeziumVersion, "io.debezium:debezium-embedded:"+DebeziumVersion)
+	return fetchMaven(ctx, filepath.Join(dir, "lib-"+DebeziumVersion), "io.debezium:debezium-connector-mysql:"+DebeziumVersion, "io.debezium:debezium-connector-mariadb:"+DebeziumVersion,
+		"io.debezium:debezium-connector-postgres:"+DebeziumVersion, "io.debezium:debezium-embedded:"+DebeziumVersion)
 }

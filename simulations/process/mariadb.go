@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +21,7 @@ type MariaDB struct {
 	Addr string
 	Log  string // the file that holds what the server printed
 
+	program  string // of the server
 	dir      string
 	settings []string
 	cmd      *exec.Cmd
@@ -31,13 +33,32 @@ func StartMariaDB(addr string, settings map[string]string) (*MariaDB, error) {
 	if _, err := exec.LookPath("mariadbd"); err != nil {
 		return nil, fmt.Errorf("there is no MariaDB here (apt-get install mariadb-server): %w", err)
 	}
+	return makeServer("mariadbd", addr, settings, "mariadb-install-db", "--auth-root-authentication-method=normal", "--skip-name-resolve")
+}
+
+// StartMySQL is StartMariaDB with the program mysqld of MySQL 8 or later, which Debian does not have: conda-forge's package mysql-server does.
+func StartMySQL(mysqld, addr string, settings map[string]string) (*MariaDB, error) {
+	first, err := os.CreateTemp("", "mysql-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(first.Name())
+	first.WriteString("CREATE USER root;\nGRANT ALL ON *.* TO root WITH GRANT OPTION;\n") // its own is for the socket alone
+	first.Chmod(0o644)
+	first.Close()
+	settings = maps.Clone(settings)
+	settings["mysqlx"] = "OFF"
+	return makeServer(mysqld, addr, settings, mysqld, "--initialize-insecure", "--init-file="+first.Name())
+}
+
+func makeServer(program, addr string, settings map[string]string, installer string, args ...string) (*MariaDB, error) {
 	dir, err := os.MkdirTemp("", "mariadb-")
 	if err != nil {
 		return nil, err
 	}
-	m := &MariaDB{Addr: addr, Log: filepath.Join(dir, "log"), dir: dir, settings: Properties(settings)}
+	m := &MariaDB{Addr: addr, Log: filepath.Join(dir, "log"), program: program, dir: dir, settings: Properties(settings)}
 	os.Chmod(dir, 0o755) // the server of root runs as another user
-	install := exec.Command("mariadb-install-db", m.as("--no-defaults", "--datadir="+m.data(), "--auth-root-authentication-method=normal", "--skip-name-resolve")...)
+	install := exec.Command(installer, m.as(append([]string{"--no-defaults", "--datadir=" + m.Data()}, args...)...)...)
 	if out, failed := install.CombinedOutput(); failed != nil {
 		err = fmt.Errorf("making a database directory: %w\n%s", failed, out)
 	} else if err = m.Start(); err == nil {
@@ -51,7 +72,8 @@ func StartMariaDB(addr string, settings map[string]string) (*MariaDB, error) {
 	return m, nil
 }
 
-func (m *MariaDB) data() string { return filepath.Join(m.dir, "data") }
+// Data is the directory with its tables and its log.
+func (m *MariaDB) Data() string { return filepath.Join(m.dir, "data") }
 
 // as has the server run as the user that the package made for it, since it refuses to run as root.
 func (m *MariaDB) as(args ...string) []string {
@@ -65,12 +87,12 @@ func (m *MariaDB) as(args ...string) []string {
 func (m *MariaDB) Start(settings ...string) error {
 	m.settings = append(m.settings, settings...)
 	host, port, _ := strings.Cut(m.Addr, ":")
-	args := m.as("--no-defaults", "--datadir="+m.data(), "--bind-address="+host, "--port="+port, "--socket="+filepath.Join(m.data(), "socket"),
-		"--pid-file="+filepath.Join(m.data(), "pid"), "--skip-name-resolve", "--log-bin=binlog", "--binlog-format=ROW", "--server-id=1", "--innodb-buffer-pool-size=64M")
+	args := m.as("--no-defaults", "--datadir="+m.Data(), "--bind-address="+host, "--port="+port, "--socket="+filepath.Join(m.Data(), "socket"),
+		"--pid-file="+filepath.Join(m.Data(), "pid"), "--skip-name-resolve", "--log-bin=binlog", "--binlog-format=ROW", "--server-id=1", "--innodb-buffer-pool-size=64M")
 	for _, s := range m.settings {
 		args = append(args, "--"+s)
 	}
-	m.cmd = exec.Command("mariadbd", args...)
+	m.cmd = exec.Command(m.program, args...)
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return serve(m, m.cmd, m.Log)
 }

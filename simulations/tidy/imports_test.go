@@ -65,6 +65,7 @@ var only = []struct{ module, importers, instead string }{
 	{"go.etcd.io/raft", "cluster/raft", "use package cluster/raft"},
 	{"github.com/hashicorp/memberlist", "cluster/membership", "use package cluster/membership"},
 	{"github.com/vmihailenco/msgpack", "actors/codec actors/streams/serde", "use package actors/codec; the other one is for the records of applications"},
+	{"github.com/go-mysql-org/go-mysql", "actors/connect/mysql", "it reads the binary log; statements go by go-sql-driver/mysql"},
 	{"github.com/cockroachdb/pebble", "actors/streams/disk", "it keeps the stores of applications; a broker has no part in it"},
 }
 

@@ -47,6 +47,7 @@ func Named(t connect.Type, name string) *connect.Schema {
 
 // Codecs that are the same whatever the settings say.
 var (
+	Int8    = Codec{connect.Int8Schema, func(s string) (any, error) { n, err := strconv.ParseInt(s, 10, 8); return int8(n), err }, int8(0)}
 	Int16   = Codec{connect.Int16Schema, func(s string) (any, error) { n, err := strconv.ParseInt(s, 10, 16); return int16(n), err }, int16(0)}
 	Int32   = Codec{connect.Int32Schema, func(s string) (any, error) { n, err := strconv.ParseInt(s, 10, 32); return int32(n), err }, int32(0)}
 	Int64   = Codec{connect.Int64Schema, func(s string) (any, error) { return strconv.ParseInt(s, 10, 64) }, int64(0)}

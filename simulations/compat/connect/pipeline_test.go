@@ -1,6 +1,7 @@
 package connect_test
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -15,18 +16,25 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
+
+// bank is a database with the tables moves and accounts.
+type bank struct {
+	database
+	db     *sql.DB
+	source map[string]string // settings of the connector that reads them
+	url    string            // of the sinks
+	topics string            // what theirs begin with
+	add    string            // behind an INSERT into accounts: what adds to one that is there
+}
 
 // TestPostgresToPostgresOnce has transactions go from tables over topics into other tables, while the database, the broker and the workers are killed with
 // signal 9. moved has no key, so a row that comes twice is there twice. PIPELINE_KILLS is how often; 8 if it is not set. If it is set there are a thousand transactions
 // for each kill at least, and the moves also go through an application of package streams into the table totals, which is killed like the others.
 func TestPostgresToPostgresOnce(t *testing.T) {
 	kills, _ := strconv.Atoi(os.Getenv("PIPELINE_KILLS"))
-	streamed, transactions := kills > 0, 1000*kills
-	if kills == 0 {
-		kills = 8
-	}
 	pg, err := process.StartPostgres("127.0.0.1:23510", nil)
 	if err != nil {
 		t.Skip(err)
@@ -34,6 +42,37 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 	defer pg.Remove()
 	if err := pg.Exec("CREATE TABLE moves (id BIGSERIAL PRIMARY KEY, account INT, amount INT)", "CREATE TABLE accounts (id INT PRIMARY KEY, balance BIGINT)"); err != nil {
 		t.Fatal(err)
+	}
+	db, err := sql.Open("pgx", pg.URL("postgres"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	bank{pg, db, map[string]string{
+		"connector.class": "postgres-cdc", "database.hostname": "127.0.0.1", "database.port": "23510", "database.user": "postgres", "database.password": "postgres", "database.dbname": "postgres",
+		"topic.prefix": "bank", "table.include.list": "public.moves,public.accounts",
+	}, pg.URL("postgres"), "bank.public.", "ON CONFLICT (id) DO UPDATE SET balance = accounts.balance + EXCLUDED.balance"}.copiedOnce(t, cmp.Or(kills, 8), kills > 0)
+}
+
+// TestMySQLToMySQLOnce is the same with mysql-cdc, if PIPELINE_KILLS is set.
+func TestMySQLToMySQLOnce(t *testing.T) {
+	kills, _ := strconv.Atoi(os.Getenv("PIPELINE_KILLS"))
+	if kills == 0 {
+		t.Skip("PIPELINE_KILLS is not set")
+	}
+	eachMySQL(t, func(t *testing.T, m mysqlServer) {
+		run, config := m.database(t, "bank", connect.Config{"connector.class": "mysql-cdc", "table.include.list": "bank.moves,bank.accounts"})
+		run("CREATE TABLE moves (id BIGINT AUTO_INCREMENT PRIMARY KEY, account INT, amount INT); CREATE TABLE accounts (id INT PRIMARY KEY, balance BIGINT)")
+		db, _ := sql.Open("mysql", "root@tcp("+m.Addr+")/bank")
+		defer db.Close()
+		bank{m, db, config, m.URL("bank"), "t.bank.", "ON DUPLICATE KEY UPDATE balance = balance + VALUES(balance)"}.copiedOnce(t, kills, false)
+	})
+}
+
+func (b bank) copiedOnce(t *testing.T, kills int, streamed bool) {
+	db, transactions := b.db, 0
+	if streamed {
+		transactions = 1000 * kills
 	}
 	binary, err := process.Build(t.TempDir())
 	if err != nil {
@@ -53,13 +92,10 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 		p.start(t)
 		defer func() { p.running.Kill() }()
 	}
-	configure(t, "127.0.0.1:23620", "from", map[string]string{
-		"connector.class": "postgres-cdc", "database.hostname": "127.0.0.1", "database.port": "23510", "database.user": "postgres", "database.password": "postgres", "database.dbname": "postgres",
-		"topic.prefix": "bank", "table.include.list": "public.moves,public.accounts",
-	})
-	target := map[string]string{"connector.class": "sql-sink", "connection.url": pg.URL("postgres"), "auto.create": "true"}
-	configure(t, "127.0.0.1:23620", "moves", target, map[string]string{"topics": "bank.public.moves", "table.name.format": "moved"})
-	configure(t, "127.0.0.1:23620", "accounts", target, map[string]string{"topics": "bank.public.accounts", "table.name.format": "accounts_copy", "insert.mode": "upsert", "pk.mode": "record_key",
+	configure(t, "127.0.0.1:23620", "from", b.source)
+	target := map[string]string{"connector.class": "sql-sink", "connection.url": b.url, "auto.create": "true"}
+	configure(t, "127.0.0.1:23620", "moves", target, map[string]string{"topics": b.topics + "moves", "table.name.format": "moved"})
+	configure(t, "127.0.0.1:23620", "accounts", target, map[string]string{"topics": b.topics + "accounts", "table.name.format": "accounts_copy", "insert.mode": "upsert", "pk.mode": "record_key",
 		"delete.enabled": "true"})
 	if streamed {
 		if _, err := endAt(t, "127.0.0.1:23610").CreateTopic(t.Context(), 2, 1, nil, "totals"); err != nil {
@@ -68,17 +104,12 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 		configure(t, "127.0.0.1:23620", "totals", target, map[string]string{"topics": "totals", "table.name.format": "totals", "key.converter": "ByteArrayConverter"})
 	}
 
-	db, err := sql.Open("pgx", pg.URL("postgres"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
 	// A snapshot that is interrupted begins anew, so that its rows come again: it has to be over.
 	for began, come := time.Now(), 0; come == 0; db.QueryRow("SELECT count(*) FROM moved").Scan(&come) {
 		if time.Since(began) > 60*time.Second {
 			t.Fatalf("no row has come:\n%s", states("127.0.0.1:23620"))
 		}
-		transfer(db)
+		b.transfer()
 		time.Sleep(100 * time.Millisecond)
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -86,7 +117,7 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 	go func() {
 		defer close(written)
 		for done := 0; ctx.Err() == nil || done < transactions && t.Context().Err() == nil; {
-			if transfer(db) {
+			if b.transfer() {
 				done++
 			}
 		}
@@ -96,8 +127,8 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 		time.Sleep(time.Duration(500+rand.IntN(2000)) * time.Millisecond)
 		if n := rand.IntN(len(parts) + 1); n == len(parts) {
 			killed["database"]++
-			pg.Kill()
-			if err := pg.Start(); err != nil {
+			b.Kill()
+			if err := b.Start(); err != nil {
 				t.Fatal(err)
 			}
 		} else {
@@ -109,7 +140,7 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 	stop()
 	<-written
 	const differences = `SELECT (SELECT count(*) FROM moves), (SELECT count(*) FROM moved), (SELECT count(DISTINCT id) FROM moved),
-		(SELECT count(*) FROM (TABLE accounts EXCEPT TABLE accounts_copy) a) + (SELECT count(*) FROM (TABLE accounts_copy EXCEPT TABLE accounts) b)`
+		(SELECT count(*) FROM (SELECT * FROM accounts EXCEPT SELECT * FROM accounts_copy) a) + (SELECT count(*) FROM (SELECT * FROM accounts_copy EXCEPT SELECT * FROM accounts) b)`
 	var moves, moved, distinct, different int
 	patience := time.Minute + time.Duration(transactions)*3*time.Millisecond
 	for began := time.Now(); time.Since(began) < patience; time.Sleep(100 * time.Millisecond) {
@@ -172,18 +203,18 @@ func (p *part) start(t *testing.T) {
 }
 
 // transfer moves money between two accounts, and sometimes closes one. It may fail: then nothing has happened, or nobody knows.
-func transfer(db *sql.DB) (done bool) {
-	tx, err := db.Begin()
+func (b bank) transfer() (done bool) {
+	tx, err := b.db.Begin()
 	if err != nil {
 		time.Sleep(10 * time.Millisecond)
 		return false
 	}
 	defer tx.Rollback()
 	from, to, amount := rand.IntN(100), rand.IntN(100), rand.IntN(1000)
-	tx.Exec("INSERT INTO moves (account, amount) VALUES ($1, $2), ($3, $4)", from, -amount, to, amount)
-	tx.Exec("INSERT INTO accounts VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET balance = accounts.balance + EXCLUDED.balance", from, -amount)
+	tx.Exec(fmt.Sprintf("INSERT INTO moves (account, amount) VALUES (%d, %d), (%d, %d)", from, -amount, to, amount))
+	tx.Exec(fmt.Sprintf("INSERT INTO accounts VALUES (%d, %d) %s", from, -amount, b.add))
 	if amount < 50 {
-		tx.Exec("DELETE FROM accounts WHERE id = $1", to)
+		tx.Exec(fmt.Sprintf("DELETE FROM accounts WHERE id = %d", to))
 	}
 	return tx.Commit() == nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/postgres"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -23,7 +24,7 @@ func TestPostgresBesideDebezium(t *testing.T) {
 	java := startDebezium(t)
 	defer java.stop()
 	debeziumsPace := pace(t, db, "debezium", java, func() time.Duration { return process.CPU(java.cmd.Process.Pid) })
-	own := pace(t, db, "ours", &ours{}, func() time.Duration {
+	own := pace(t, db, "ours", &ours{plugin: postgres.Plugin}, func() time.Duration {
 		var u syscall.Rusage
 		syscall.Getrusage(syscall.RUSAGE_SELF, &u)
 		return time.Duration(u.Utime.Nano() + u.Stime.Nano())

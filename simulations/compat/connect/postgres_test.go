@@ -3,6 +3,7 @@ package connect_test
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -44,8 +45,8 @@ type script struct {
 	snapshot, stream []string
 }
 
-func scripts(t *testing.T) (out []script) {
-	files, _ := filepath.Glob(debeziumDir + "/*.sql")
+func scripts(t *testing.T, dir string) (out []script) {
+	files, _ := filepath.Glob(dir + "/*.sql")
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -79,20 +80,21 @@ func TestEventsAreDebeziums(t *testing.T) {
 		t.Skipf("no PostgreSQL: %v", err)
 	}
 	defer db.Remove()
-	var r reader = &ours{}
+	var r reader = &ours{plugin: postgres.Plugin}
 	if *askDebezium {
 		java := startDebezium(t)
 		defer java.stop()
 		r = java
 	}
-	for _, s := range scripts(t) {
-		t.Run(s.name, func(t *testing.T) { s.test(t, db, r) })
+	for _, s := range scripts(t, debeziumDir) {
+		t.Run(s.name, func(t *testing.T) {
+			asRecorded(t, s.play(t, db, r), debeziumDir+"/"+s.name+".json", differences[s.name])
+		})
 	}
 }
 
-func (s *script) test(t *testing.T, db *process.Postgres, r reader) {
-	got := s.play(t, db, r)
-	file := debeziumDir + "/" + s.name + ".json"
+// asRecorded holds records against those that Debezium has made, or writes them down as these.
+func asRecorded(t *testing.T, got []string, file string, different map[string]string) {
 	if *askDebezium {
 		if err := os.WriteFile(file, []byte(strings.Join(got, "")), 0o644); err != nil {
 			t.Fatal(err)
@@ -104,7 +106,7 @@ func (s *script) test(t *testing.T, db *process.Postgres, r reader) {
 		t.Fatal(err)
 	}
 	want := strings.SplitAfter(string(golden), "\n")
-	want, got = comparable(t, want[:len(want)-1], differences[s.name]), comparable(t, got, differences[s.name])
+	want, got = comparable(t, want[:len(want)-1], different), comparable(t, got, different)
 	for i := range max(len(got), len(want)) {
 		var g, w string
 		if i < len(got) {
@@ -293,8 +295,8 @@ func forget(payload any) {
 	source, _ := p["source"].(map[string]any)
 	transaction, _ := p["transaction"].(map[string]any)
 	for _, m := range []map[string]any{p, source, transaction} {
-		for _, name := range []string{"ts_ms", "ts_us", "ts_ns", "txId", "lsn", "sequence", "id"} {
-			if text, ok := m[name].(string); m[name] != nil && (name != "id" || ok && strings.Contains(text, ":")) {
+		for _, name := range []string{"ts_ms", "ts_us", "ts_ns", "txId", "lsn", "sequence", "id", "gtid", "file", "pos", "thread"} {
+			if text, ok := m[name].(string); m[name] != nil && (name != "id" || ok && strings.ContainsAny(text, ":-=")) {
 				m[name] = "*"
 			}
 		}
@@ -306,6 +308,7 @@ var silent = slog.New(slog.DiscardHandler)
 
 // ours is this repository's connector.
 type ours struct {
+	plugin     connect.Plugin
 	source     connect.Source
 	key, value connect.Converter
 	records    []connect.Record
@@ -318,15 +321,15 @@ func (o *ours) begin(t *testing.T, config connect.Config) {
 	plugin, _ := converters.Converter("JsonConverter")
 	o.key, _ = plugin.New(plugin.Settings.Filled(nil), true)
 	o.value, _ = plugin.New(plugin.Settings.Filled(nil), false)
-	if wrong := postgres.Plugin.Settings.Check(config); len(wrong) > 0 {
+	if wrong := o.plugin.Settings.Check(config); len(wrong) > 0 {
 		t.Fatal(wrong)
 	}
 	o.records = nil
-	o.source = postgres.Plugin.Source()
+	o.source = o.plugin.Source()
 	var ctx context.Context
 	ctx, o.cancel = context.WithCancel(context.Background())
 	task := connect.SourceTask{
-		Connector: t.Name(), Config: postgres.Plugin.Settings.Filled(config), Offset: func(connect.Position) connect.Position { return nil }, Log: silent,
+		Connector: t.Name(), Config: o.plugin.Settings.Filled(config), Offset: func(connect.Position) connect.Position { return nil }, Log: silent,
 	}
 	if err := o.source.Start(ctx, task); err != nil {
 		t.Fatal(err)
@@ -431,7 +434,7 @@ func startDebezium(t *testing.T) *debezium {
 
 func (d *debezium) begin(t *testing.T, config connect.Config) {
 	config = maps.Clone(config)
-	config["name"], config["connector.class"] = "recorder", "io.debezium.connector.postgresql.PostgresConnector"
+	config["name"], config["connector.class"] = "recorder", cmp.Or(config["connector.class"], postgres.Plugin.Aliases[0])
 	config["offset.storage"] = "org.apache.kafka.connect.storage.MemoryOffsetBackingStore"
 	file := filepath.Join(t.TempDir(), "properties")
 	text := strings.ReplaceAll(strings.Join(process.Properties(config), "\n"), `\`, `\\`)

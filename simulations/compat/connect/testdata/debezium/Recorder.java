@@ -17,7 +17,7 @@ import org.apache.kafka.connect.json.JsonConverter;
 import org.apache.kafka.connect.source.SourceRecord;
 
 /**
- * Runs Debezium's Postgres connector and prints its records, one JSON object a line. Standard input has the name of a file of properties for each run, then an
+ * Runs a connector of Debezium and prints its records, one JSON object a line. Standard input has the name of a file of properties for each run, then an
  * empty line that ends it; the end of a run is printed as an empty line. With recorder.quiet among the properties a record is a dot.
  */
 public class Recorder {

@@ -1,0 +1,160 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	wire "github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
+)
+
+// tableName is a table of a database.
+type tableName struct{ database, name string }
+
+func (t tableName) String() string { return t.database + "." + t.name }
+
+func (t tableName) quoted() string { return quoted(t.database) + "." + quoted(t.name) }
+
+func quoted(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+
+// literal is a text in a session without an sql_mode.
+func literal(text string) string { return "'" + wire.Escape(text) + "'" }
+
+// selection is which tables a connector reads.
+type selection struct{ tables, databases debezium.Filter }
+
+func newSelection(config connect.Config) (s selection, err error) {
+	if s.tables, err = debezium.NewFilter(config, "table"); err == nil {
+		s.databases, err = debezium.NewFilter(config, "database")
+	}
+	return s, err
+}
+
+var ownDatabases = []string{"mysql", "sys", "performance_schema", "information_schema"}
+
+func (s *selection) has(t tableName) bool {
+	return !slices.Contains(ownDatabases, t.database) && s.databases.Has(t.database) && s.tables.Has(t.String())
+}
+
+// Kinds of tables that MariaDB has besides, and logs like the others.
+const (
+	sequence  = "SEQUENCE"
+	versioned = "SYSTEM VERSIONED"
+)
+
+// tables are those that wanted takes, sorted.
+func (c *connection) tables(ctx context.Context, wanted func(tableName) bool) (all []tableName, err error) {
+	rows, err := c.query(ctx, "SELECT table_schema, table_name FROM information_schema.tables WHERE table_type IN ('BASE TABLE', '"+versioned+"')")
+	slices.SortFunc(rows, slices.Compare)
+	for _, row := range rows {
+		if t := (tableName{row[0], row[1]}); wanted(t) {
+			all = append(all, t)
+		}
+	}
+	return all, err
+}
+
+// describe reads a table as it is now, with its key in the order of its columns. The answer has no columns if it is gone.
+func (c *connection) describe(ctx context.Context, t tableName) (relation, error) {
+	r := relation{tableName: t}
+	where := " WHERE table_schema = " + literal(t.database) + " AND table_name = " + literal(t.name)
+	kind, err := c.query(ctx, "SELECT table_type FROM information_schema.tables"+where)
+	if err != nil || len(kind) == 0 {
+		return r, err
+	}
+	if r.kind = kind[0][0]; r.kind == versioned {
+		return r, fmt.Errorf("%s keeps its history, whose rows the log does not tell from others: name it in table.exclude.list", t)
+	}
+	rows, err := c.query(ctx, `SELECT column_name, data_type, column_type, is_nullable, COALESCE(numeric_precision, character_octet_length), COALESCE(numeric_scale, datetime_precision), column_key
+		FROM information_schema.columns`+where+" ORDER BY ordinal_position")
+	if err != nil {
+		return r, err
+	}
+	for _, row := range rows {
+		col := column{name: row[0], kind: row[1], optional: row[3] == "YES", unsigned: strings.Contains(row[2], " unsigned")}
+		col.length, _ = strconv.Atoi(row[4])
+		col.scale, _ = strconv.Atoi(row[5])
+		if col.kind == "enum" || col.kind == "set" {
+			col.labels, col.unsigned = labelsOf(row[2]), false
+		}
+		if r.columns = append(r.columns, col); row[6] == "PRI" { // also a unique key that is never null, which the server takes for it
+			r.key = append(r.key, col.name)
+		}
+	}
+	return r, nil
+}
+
+// keyOf is the key that describe has found, in its own order. It fails if the table is gone.
+func (c *connection) keyOf(ctx context.Context, r relation) (key []string, err error) {
+	keys, err := c.query(ctx, "SHOW KEYS FROM "+r.quoted())
+	const keyName, columnName = 2, 4
+	for _, row := range keys {
+		if row[keyName] == keys[0][keyName] && slices.Contains(r.key, row[columnName]) {
+			key = append(key, row[columnName])
+		}
+	}
+	return key, err
+}
+
+var (
+	label    = regexp.MustCompile(`'((?:[^']|'')*)'`)
+	unescape = strings.NewReplacer(`''`, `'`, `\\`, `\`, `\n`, "\n", `\r`, "\r", `\0`, "\x00")
+)
+
+// labelsOf reads enum('a','b').
+func labelsOf(columnType string) (labels []string) {
+	for _, m := range label.FindAllStringSubmatch(columnType, -1) {
+		labels = append(labels, unescape.Replace(m[1]))
+	}
+	return labels
+}
+
+// charsets has their names by the numbers of collations, which is what the log has.
+func (c *connection) charsets(ctx context.Context) (map[uint64]string, error) {
+	// From MariaDB 10.10 on a collation can be for several, with a number for each.
+	rows, err := c.query(ctx, "SELECT id, character_set_name FROM information_schema.collation_character_set_applicability")
+	if answer(err) == wire.ER_BAD_FIELD_ERROR {
+		rows, err = c.query(ctx, "SELECT id, character_set_name FROM information_schema.collations")
+	}
+	all := map[uint64]string{}
+	for _, row := range rows {
+		id, _ := strconv.ParseUint(row[0], 10, 64)
+		all[id] = row[1]
+	}
+	return all, err
+}
+
+// logFiles are those that the server has, the oldest first, each as the position at its end.
+func (c *connection) logFiles(ctx context.Context) ([]position, error) {
+	rows, err := c.query(ctx, "SHOW BINARY LOGS")
+	if err == nil && len(rows) == 0 {
+		err = errors.New("the server has no binary log")
+	}
+	files := make([]position, len(rows))
+	for i, row := range rows {
+		files[i].file = row[0]
+		files[i].pos, _ = strconv.ParseInt(row[1], 10, 64)
+	}
+	return files, err
+}
+
+// endOfLog is behind the last transaction.
+func (c *connection) endOfLog(ctx context.Context) (position, error) {
+	rows, err := c.query(ctx, "SHOW MASTER STATUS")
+	if answer(err) == wire.ER_PARSE_ERROR { // from MySQL 8.4 on
+		rows, err = c.query(ctx, "SHOW BINARY LOG STATUS")
+	}
+	if err != nil || len(rows) == 0 {
+		return position{}, cmp.Or(err, errors.New("the server has no binary log"))
+	}
+	pos, err := strconv.ParseInt(rows[0][1], 10, 64)
+	return position{file: rows[0][0], pos: pos}, err
+}

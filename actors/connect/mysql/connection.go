@@ -1,0 +1,229 @@
+package mysql
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/client"
+	wire "github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+)
+
+// loginTimeout is how long a server may take to let somebody in.
+const loginTimeout = 30 * time.Second
+
+// session is how the server has to write values for the codecs to read them, whatever its own settings are. It waits for a connector that is paused as long as it can.
+const session = "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', net_write_timeout = 31536000, wait_timeout = 31536000"
+
+// connection is one to the server. A host that is gone is noticed by the keepalives of TCP.
+type connection struct {
+	*client.Conn
+	socket  net.Conn
+	mariadb bool
+}
+
+func dial(ctx context.Context, config connect.Config) (*connection, error) {
+	secure, err := encryption(config)
+	if err != nil {
+		return nil, err
+	}
+	c, err := login(ctx, config, secure)
+	if err != nil && config.Text("database.ssl.mode") == "preferred" && strings.Contains(err.Error(), "does not support TLS") {
+		c, err = login(ctx, config, nil)
+	}
+	if err != nil {
+		return nil, explain(err)
+	}
+	if _, err := c.query(ctx, session); err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func login(ctx context.Context, config connect.Config, secure *tls.Config) (_ *connection, err error) {
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
+	c, address := &connection{}, net.JoinHostPort(config.Text("database.hostname"), config.Text("database.port"))
+	if c.socket, err = new(net.Dialer).DialContext(ctx, "tcp", address); err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, c.close)()
+	dialed := func(context.Context, string, string) (net.Conn, error) { return c.socket, nil }
+	c.Conn, err = client.ConnectWithDialer(ctx, "tcp", address, config.Text("database.user"), config.Text("database.password"), "", dialed, func(conn *client.Conn) error {
+		conn.SetTLSConfig(secure)
+		return nil
+	})
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	c.mariadb = strings.Contains(c.GetServerVersion(), "MariaDB")
+	return c, nil
+}
+
+// trust is what is asked of a server.
+type trust int
+
+const (
+	inClear trust = iota
+	anybody
+	bySigner
+	byName
+)
+
+// sslModes have the names of both of Debezium's connectors.
+var sslModes = map[string]trust{
+	"disabled": inClear, "preferred": anybody, "required": anybody, "verify_ca": bySigner, "verify_identity": byName,
+	"disable": inClear, "trust": anybody, "verify-ca": bySigner, "verify-full": byName,
+}
+
+// encryption is nil for none.
+func encryption(config connect.Config) (*tls.Config, error) {
+	mode := sslModes[config.Text("database.ssl.mode")]
+	if mode == inClear {
+		return nil, nil
+	}
+	c := &tls.Config{ServerName: config.Text("database.hostname"), InsecureSkipVerify: mode != byName}
+	if file := config.Text("database.sslrootcert"); file != "" {
+		text, err := os.ReadFile(file)
+		if c.RootCAs = x509.NewCertPool(); err == nil && !c.RootCAs.AppendCertsFromPEM(text) {
+			err = fmt.Errorf("%s has no certificate", file)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("database.sslrootcert: %w", err)
+		}
+	}
+	if file := config.Text("database.sslcert"); file != "" {
+		own, err := tls.LoadX509KeyPair(file, config.Text("database.sslkey"))
+		if err != nil {
+			return nil, fmt.Errorf("database.sslcert and database.sslkey: %w", err)
+		}
+		c.Certificates = []tls.Certificate{own}
+	}
+	if mode == bySigner {
+		c.VerifyConnection = func(state tls.ConnectionState) error {
+			between := x509.NewCertPool()
+			for _, certificate := range state.PeerCertificates[1:] {
+				between.AddCert(certificate)
+			}
+			_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: between})
+			return err
+		}
+	}
+	return c, nil
+}
+
+// close may be called on any goroutine, and ends what waits for the server.
+func (c *connection) close() { c.socket.Close() }
+
+// query has all rows of a statement, as texts; null is empty.
+func (c *connection) query(ctx context.Context, statement string) ([][]string, error) {
+	defer context.AfterFunc(ctx, c.close)()
+	result, err := c.Execute(statement)
+	if err != nil || result.Resultset == nil {
+		return nil, explain(err)
+	}
+	rows := make([][]string, len(result.Values))
+	for i, values := range result.Values {
+		for _, v := range values {
+			rows[i] = append(rows[i], textOf(v.Value()))
+		}
+	}
+	return rows, nil
+}
+
+// named has the rows of a statement that shows names and values, as SHOW STATUS does.
+func (c *connection) named(ctx context.Context, statement string) (map[string]string, error) {
+	rows, err := c.query(ctx, statement)
+	all := map[string]string{}
+	for _, row := range rows {
+		all[strings.ToLower(row[0])] = row[1]
+	}
+	return all, err
+}
+
+// needed is what a server must be set to, if it has the setting.
+var needed = map[string]string{
+	"log_bin": "ON", "binlog_format": "ROW", "binlog_row_image": "FULL", "binlog_row_metadata": "FULL", "binlog_transaction_compression": "OFF", "binlog_row_value_options": "",
+}
+
+// checkServer says all that is to be changed at once.
+func (c *connection) checkServer(ctx context.Context) error {
+	has, err := c.named(ctx, `SHOW GLOBAL VARIABLES WHERE Variable_name = 'log_bin' OR Variable_name LIKE 'binlog%'`)
+	if err != nil {
+		return err
+	}
+	if has["binlog_row_metadata"] == "" {
+		return fmt.Errorf("the log of a server of version %s does not name columns: MySQL 8.0 and MariaDB 10.5 do", c.GetServerVersion())
+	}
+	var wrong []string
+	for _, name := range slices.Sorted(maps.Keys(needed)) {
+		if value, ok := has[name]; ok && value != needed[name] {
+			wrong = append(wrong, fmt.Sprintf("%s='%s' (it is '%s')", name, needed[name], value))
+		}
+	}
+	if wrong != nil {
+		return fmt.Errorf("the server must be set to %s", strings.Join(wrong, ", "))
+	}
+	return nil
+}
+
+const privileges = "SELECT on the tables, REPLICATION SLAVE and REPLICATION CLIENT, and for a snapshot of MySQL RELOAD or LOCK TABLES"
+
+// remedies say what to do about an answer of the server, by its number. What passes by itself or by somebody's hand, with the connector as it is, is tried again.
+var remedies = map[uint16]struct {
+	retry  bool
+	advice string
+}{
+	1040: {true, "the server has no more connections: raise max_connections"},
+	1044: {false, "database.user needs " + privileges},
+	1045: {true, "the password of database.user is not the server's (any more), or it lacks one of " + privileges},
+	1053: {true, "the server is stopping"},
+	1142: {false, "database.user needs " + privileges},
+	1146: {true, "a table was dropped while a snapshot was taken"},
+	1205: {true, "a long statement keeps the snapshot from beginning: see snapshot.lock.timeout.ms"},
+	1227: {false, "database.user needs " + privileges},
+	1317: {true, "somebody ended the statement"},
+	1412: {true, "a table was altered while a snapshot was taken"},
+	1927: {true, "somebody ended the connection or stops the server"},
+	4052: {true, sameID},
+}
+
+const sameID = "another process reads the log by the same number: each connector needs a database.server.id of its own"
+
+// answer is the number of what the server has said, 0 if err is not that.
+func answer(err error) uint16 {
+	if said, ok := errors.AsType[*wire.MyError](err); ok {
+		return said.Code
+	}
+	return 0
+}
+
+// explain says what to do about an error of a connection, and marks it if another try makes sense. nil stays nil.
+func explain(err error) error {
+	r, known := remedies[answer(err)]
+	switch {
+	case err == nil:
+		return nil
+	case answer(err) == 0:
+		return connect.Retriable(fmt.Errorf("the connection to the database: %w", err))
+	case answer(err) == wire.ER_MASTER_FATAL_ERROR_READING_BINLOG && strings.Contains(err.Error(), "same server_uuid/server_id"):
+		return connect.Retriable(fmt.Errorf("%w: %s", err, sameID))
+	case !known:
+		return err
+	case r.retry:
+		return connect.Retriable(fmt.Errorf("%w: %s", err, r.advice))
+	}
+	return fmt.Errorf("%w: %s", err, r.advice)
+}

@@ -1,0 +1,238 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+	"github.com/google/uuid"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
+)
+
+// Fields that the source of an event has behind those of all connectors.
+const (
+	sourceTable = debezium.SourceFields + iota
+	sourceServer
+	sourceGTID
+	sourceFile
+	sourcePos
+	sourceRow
+	sourceThread
+)
+
+var sourceFields = []connect.Field{
+	{Name: "table", Schema: connect.StringSchema.OrNull()}, {Name: "server_id", Schema: connect.Int64Schema}, {Name: "gtid", Schema: connect.StringSchema.OrNull()},
+	{Name: "file", Schema: connect.StringSchema}, {Name: "pos", Schema: connect.Int64Schema}, {Name: "row", Schema: connect.Int32Schema},
+	{Name: "thread", Schema: connect.Int64Schema.OrNull()}, {Name: "query", Schema: connect.StringSchema.OrNull()},
+}
+
+// from is where the events are from that are being made.
+type from struct {
+	gtid, thread any   // nil: the log does not say
+	committed    bool  // it says when, to the microsecond
+	server, pos  int64 // of the event of the log; 0 in a snapshot
+	row          int32 // in it
+}
+
+func (s *source) place(source []any, _ string) {
+	source[sourceServer], source[sourceGTID], source[sourceThread] = s.from.server, s.from.gtid, s.from.thread
+	source[sourceFile], source[sourcePos], source[sourceRow] = s.at.file, cmp.Or(s.from.pos, s.at.pos), s.from.row
+}
+
+func (s *source) transactionID() string {
+	if gtid, ok := s.from.gtid.(string); ok {
+		return gtid
+	}
+	return fmt.Sprintf("file=%s,pos=%d", s.at.file, s.at.pos)
+}
+
+// table is a relation as events have it.
+type table struct {
+	relation
+	*debezium.Table
+}
+
+func (s *source) shape(r relation) *table {
+	columns := make([]debezium.Column, len(r.columns))
+	for i, c := range r.columns {
+		columns[i] = s.forms.column(c)
+	}
+	constants := s.run.Source(s.sourceSchema, r.database)
+	constants.Values[sourceTable] = r.name
+	return &table{r, s.run.Table(r.database, r.name, columns, r.key, constants)}
+}
+
+// logged is a table as the log described it last.
+type logged struct {
+	description string
+	table       *table // nil: it is not wanted
+}
+
+// tablesMax bounds how many are remembered; with more, all are forgotten between two transactions.
+const tablesMax = 100_000
+
+// apply adds the records of an event of a transaction that is known to be whole.
+func (s *source) apply(ctx context.Context, e event) (err error) {
+	s.from.server, s.from.pos, s.from.row = int64(e.Header.ServerID), max(0, int64(e.Header.LogPos)-int64(e.Header.EventSize)), 0
+	if !s.from.committed {
+		s.run.At(time.Unix(int64(e.Header.Timestamp), 0))
+	}
+	switch m := e.Event.(type) {
+	case *replication.MariadbGTIDEvent:
+		s.from.gtid = m.GTID.String()
+	case *replication.GTIDEvent:
+		s.identify(m)
+	case *replication.GtidTaggedLogEvent:
+		s.identify(&m.GTIDEvent)
+	case *replication.QueryEvent:
+		if string(m.Query) == "BEGIN" {
+			s.from.thread = int64(m.SlaveProxyID)
+		}
+		return s.statement(ctx, string(m.Schema), string(m.Query))
+	case *replication.TableMapEvent:
+		return s.relate(ctx, e, m)
+	case *replication.RowsEvent:
+		if err := s.change(e, m); err != nil {
+			return fmt.Errorf("the table %s: %w", nameOf(m.Table), err)
+		}
+	}
+	return nil
+}
+
+// identify takes the first event of a transaction of MySQL.
+func (s *source) identify(m *replication.GTIDEvent) {
+	if id, err := uuid.FromBytes(m.SID); err == nil && m.GNO != 0 {
+		s.from.gtid = fmt.Sprintf("%s:%d", strings.TrimSuffix(id.String()+":"+m.Tag, ":"), m.GNO)
+	}
+	if s.from.committed = m.OriginalCommitTimestamp != 0; s.from.committed {
+		s.run.At(m.OriginalCommitTime())
+	}
+}
+
+func nameOf(m *replication.TableMapEvent) tableName {
+	return tableName{string(m.Schema), string(m.Table)}
+}
+
+// relate takes what the log says of a table in front of each statement.
+func (s *source) relate(ctx context.Context, e event, m *replication.TableMapEvent) (err error) {
+	defer unreadable(&err)
+	const own = 8 // bytes that are not about the table: a number for it that does not last, and flags
+	name := nameOf(m)
+	known, ok := s.stream.tables[name]
+	if ok && (known.table == nil || known.description == string(e.body[own:])) {
+		return nil
+	}
+	if known = (logged{description: string(e.body[own:])}); s.wanted.has(name) {
+		now, err := s.db.describe(ctx, name)
+		if err == nil && now.kind != sequence {
+			now, err = mapped(m, now, s.charsets, s.db.mariadb)
+			known.table = s.shape(now)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.stream.tables[name] = known
+	return nil
+}
+
+var ops = map[replication.EnumRowsEventType]string{
+	replication.EnumRowsEventTypeInsert: debezium.OpCreate, replication.EnumRowsEventTypeUpdate: debezium.OpUpdate, replication.EnumRowsEventTypeDelete: debezium.OpDelete,
+}
+
+// change adds the records of an event of rows. Of one that was done before this connection they are only counted.
+func (s *source) change(e event, m *replication.RowsEvent) error {
+	st, t, op := s.stream, s.stream.tables[nameOf(m.Table)].table, ops[m.Type()]
+	done := st.again.rowEvents < s.at.done
+	s.at.done = max(s.at.done, st.again.rowEvents+1)
+	if t == nil || s.run.Skipped[op] || !st.whole.counts(st.again.rowEvents) || done && !s.run.Metadata {
+		return nil
+	}
+	rows, err := e.rows(m)
+	if err != nil {
+		return err
+	}
+	if s.run.Metadata && !st.begun && !done {
+		st.out = append(st.out, s.run.Boundary("BEGIN"))
+	}
+	st.begun = s.run.Metadata
+	for ; len(rows) > 0 && err == nil; s.from.row++ {
+		c := debezium.Change{Op: op, Whole: true}
+		if op != debezium.OpCreate {
+			c.Before, rows = t.cells(rows[0]), rows[1:]
+		}
+		if op != debezium.OpDelete {
+			c.After, rows = t.cells(rows[0]), rows[1:]
+		}
+		if done {
+			s.run.Recount(t.Table, &c)
+		} else {
+			st.out, err = s.run.Change(st.out, t.Table, &c)
+		}
+	}
+	m.Rows = nil // the transaction still has the event
+	return err
+}
+
+func (t *table) cells(row []any) []debezium.Cell {
+	cells := make([]debezium.Cell, min(len(row), len(t.columns)))
+	for i := range cells {
+		cells[i] = t.columns[i].logged(row[i])
+	}
+	return cells
+}
+
+const (
+	comments   = `(?:\s|/\*.*?\*/|(?:--|#)[^\n]*\n)*`
+	identifier = "(`(?:[^`]|``)+`|\"[^\"]+\"|[\\w$\\x{80}-\\x{ffff}]+)"
+)
+
+var (
+	truncates = regexp.MustCompile(`(?is)^` + comments + `TRUNCATE\b` + comments + `(?:TABLE\b` + comments + `)?(?:` + identifier + `\s*\.\s*)?` + identifier)
+	changes   = regexp.MustCompile(`(?is)^` + comments + `(?:INSERT|UPDATE|DELETE|REPLACE|XA ROLLBACK)\b`)
+)
+
+// truncated is the table that a statement empties, in a session that uses a database.
+func truncated(database, statement string) (tableName, bool) {
+	m := truncates.FindStringSubmatch(statement)
+	if m == nil {
+		return tableName{}, false
+	}
+	unquoted := func(name string) string {
+		if name != "" && (name[0] == '`' || name[0] == '"') {
+			return strings.ReplaceAll(name[1:len(name)-1], "``", "`")
+		}
+		return name
+	}
+	return tableName{cmp.Or(unquoted(m[1]), database), unquoted(m[2])}, true
+}
+
+// statement takes what the log has as text.
+func (s *source) statement(ctx context.Context, database, text string) error {
+	if changes.MatchString(text) {
+		s.task.Log.Warn("there are no events for a change that the log has without its rows: a session had binlog_format other than ROW, or took back a prepared XA transaction", "at", s.at.String())
+	}
+	name, ok := truncated(database, text)
+	if !ok || s.run.Skipped[debezium.OpTruncate] || !s.wanted.has(name) {
+		return nil
+	}
+	t := s.stream.tables[name].table
+	if t == nil {
+		now, err := s.db.describe(ctx, name)
+		if err != nil {
+			return err
+		}
+		t = s.shape(now)
+	}
+	if s.stream.begun = s.run.Metadata; s.stream.begun {
+		s.stream.out = append(s.stream.out, s.run.Boundary("BEGIN"))
+	}
+	s.stream.out = append(s.stream.out, s.run.Truncated(t.Table))
+	return nil
+}

@@ -1,0 +1,7 @@
+CREATE TABLE a (id int PRIMARY KEY, v text);
+INSERT INTO a VALUES (1, 'a');
+
+-- stream
+ALTER TABLE a ADD w int AFTER id; INSERT INTO a VALUES (2, 5, 'b'); ALTER TABLE a DROP v, MODIFY w bigint unsigned; INSERT INTO a VALUES (3, 6);
+RENAME TABLE a TO b; UPDATE b SET w = 7 WHERE id = 3; DROP TABLE b;
+CREATE TABLE b (name varchar(5) PRIMARY KEY); INSERT INTO b VALUES ('x');
