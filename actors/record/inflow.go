@@ -25,6 +25,9 @@ type inflow struct {
 	s     *stream
 
 	recordMax int // bytes of one record
+
+	key  []byte // of the record that was passed last, or its beginning: until the next one is read
+	head [KeyHeadMax]byte
 }
 
 var inflows = sync.Pool{New: func() any { return new(inflow) }}
@@ -169,7 +172,11 @@ func (in *inflow) fields(f *fields, size int) (reason string) {
 			return badSize
 		}
 		in.at += size
-		return f.read(in.buf[in.at-size : in.at])
+		body := in.buf[in.at-size : in.at]
+		if reason = f.read(body); reason == "" {
+			in.key = slice(body, f.keyAt, f.keyLen)
+		}
+		return reason
 	}
 	return in.longFields(f, size)
 }
@@ -181,6 +188,11 @@ func (in *inflow) longFields(f *fields, size int) string {
 	f.timestampDelta = in.varlong(&left)
 	f.offsetDelta = in.varint(&left)
 	f.keyLen = in.varint(&left)
+	if in.key = nil; f.keyLen >= 0 {
+		n := min(int(f.keyLen), KeyHeadMax)
+		in.fill(n)
+		in.key = in.head[:copy(in.head[:n], in.buf[in.at:in.end])]
+	}
 	if f.keyLen < -1 || !in.take(&left, f.keyLen) {
 		return badKey
 	}

@@ -6,10 +6,22 @@ import "fmt"
 // it holds no more of a compressed batch than a window, whatever it unpacks to. ErrCorrupt if the records cannot be read (those before the
 // damage were handed out then); ErrStopped of u.Meter. The batch's CRC is not checked: see Verify.
 func (b Batch) EachTime(u Unpacking, f func(offset, timestamp int64) error) error {
+	return b.skim(u, func(offset, timestamp int64, _ []byte) error { return f(offset, timestamp) })
+}
+
+// KeyHeadMax is how many bytes of a key EachKey hands out at most.
+const KeyHeadMax = 4096
+
+// EachKey is EachTime for keys: nil if null, only the beginning of a long one, and valid until f returns.
+func (b Batch) EachKey(u Unpacking, f func(offset int64, key []byte) error) error {
+	return b.skim(u, func(offset, _ int64, key []byte) error { return f(offset, key[:min(len(key), KeyHeadMax)]) })
+}
+
+func (b Batch) skim(u Unpacking, f func(offset, timestamp int64, key []byte) error) error {
 	if len(b) < HeaderSize {
 		return ErrShort
 	}
-	e := timeReader{base: b.BaseOffset(), baseTimestamp: b.BaseTimestamp(), f: f}
+	e := skimmer{base: b.BaseOffset(), baseTimestamp: b.BaseTimestamp(), f: f}
 	if b.IsLogAppendTime() {
 		e.appendTime = b.MaxTimestamp()
 		e.appended = true
@@ -25,24 +37,24 @@ func (b Batch) EachTime(u Unpacking, f func(offset, timestamp int64) error) erro
 	return e.stream(in, b.NumRecords())
 }
 
-// timeReader hands out what EachTime is about.
-type timeReader struct {
+// skimmer hands out what EachTime and EachKey are about.
+type skimmer struct {
 	base, baseTimestamp int64
 	appended            bool
 	appendTime          int64 // if appended
-	f                   func(offset, timestamp int64) error
+	f                   func(offset, timestamp int64, key []byte) error
 	fields              fields
 }
 
-func (e *timeReader) visit() error {
+func (e *skimmer) visit(key []byte) error {
 	timestamp := e.baseTimestamp + e.fields.timestampDelta
 	if e.appended {
 		timestamp = e.appendTime
 	}
-	return e.f(e.base+int64(e.fields.offsetDelta), timestamp)
+	return e.f(e.base+int64(e.fields.offsetDelta), timestamp, key)
 }
 
-func (e *timeReader) plain(p []byte, count int32) error {
+func (e *skimmer) plain(p []byte, count int32) error {
 	for i := range count {
 		body, rest, reason := nextRecord(p)
 		if reason == "" {
@@ -51,7 +63,7 @@ func (e *timeReader) plain(p []byte, count int32) error {
 		if reason != "" {
 			return fmt.Errorf("%w: record %d: %s", ErrCorrupt, i, reason)
 		}
-		if err := e.visit(); err != nil {
+		if err := e.visit(slice(body, e.fields.keyAt, e.fields.keyLen)); err != nil {
 			return err
 		}
 		p = rest
@@ -62,7 +74,7 @@ func (e *timeReader) plain(p []byte, count int32) error {
 	return nil
 }
 
-func (e *timeReader) stream(in *inflow, count int32) error {
+func (e *skimmer) stream(in *inflow, count int32) error {
 	for i := range count {
 		if reason := in.next(&e.fields); reason != "" {
 			if err := in.failure(); err != nil {
@@ -70,7 +82,7 @@ func (e *timeReader) stream(in *inflow, count int32) error {
 			}
 			return fmt.Errorf("%w: record %d: %s", ErrCorrupt, i, reason)
 		}
-		if err := e.visit(); err != nil {
+		if err := e.visit(in.key); err != nil {
 			return err
 		}
 	}
