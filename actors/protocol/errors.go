@@ -125,6 +125,10 @@ const (
 	RebootstrapRequired                Code = 129
 	StreamsInvalidTopology             Code = 130
 	ShareSessionLimitReached           Code = 133
+
+	GroupDeletionFailed                    Code = 134
+	StreamsTopologyDescriptionUpdateFailed Code = 135
+	ControllerIDNotRegistered              Code = 136
 )
 
 // Name is Kafka's name of the code, such as NOT_LEADER_OR_FOLLOWER.

@@ -61,6 +61,14 @@ var groupKeys = []Key{
 	{Name: "streams.acceptable.recovery.lag", Type: Long, Default: "10000", Valid: atLeast(0), Enforced: true,
 		Synonyms: []string{"group.streams.acceptable.recovery.lag"},
 		Doc:      "Records that a copy of a task may be behind, as members of this streams group are told."},
+	{Name: "streams.num.warmup.replicas", Type: Int, Default: "2", Valid: atLeast(0),
+		Synonyms: []string{"group.streams.num.warmup.replicas"},
+		Doc:      "Tasks of this streams group that are made ready elsewhere before they move."},
+	{Name: "streams.rack.aware.assignment.tags", Type: List,
+		Synonyms: []string{"group.streams.rack.aware.assignment.tags"},
+		Doc:      "Keys of the tags of clients by which the standby copies of this streams group are spread."},
+	{Name: "streams.assignor.name", Type: String, Default: "sticky", Valid: oneOf("sticky"), Enforced: true,
+		Doc: "What shares the tasks of this streams group (KIP-1357)."},
 }
 
 // Group are the settings of one group as they are in force.

@@ -12,7 +12,7 @@ const (
 // compressionTypes are the values of compression.type. Source: BrokerCompressionType.
 var compressionTypes = []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"}
 
-// topicKeys is every topic setting. Source: TopicConfig, LogConfig of Kafka 4.3; durability and mirror.source are ours.
+// topicKeys is every topic setting. Source: TopicConfig, LogConfig of Kafka 4.4; durability and mirror.source are ours.
 var topicKeys = []Key{
 	{Name: "durability", Type: String, Default: "disk", Valid: oneOf("disk", "os"), Synonyms: []string{"log.durability"}, Enforced: true,
 		Doc: "What an acknowledgement means on a replica: disk, the records are on stable storage; os, they are in the page cache, as in Apache Kafka."},
@@ -82,6 +82,10 @@ var topicKeys = []Key{
 		Doc: "Whether remote storage of the topic is read-only."},
 	{Name: "remote.log.delete.on.disable", Type: Boolean, Default: "false",
 		Doc: "Whether turning remote storage off also deletes what is there."},
+	{Name: "remote.copy.lag.ms", Type: Long, Default: "0", Valid: atLeast(-1), Synonyms: []string{"log.remote.copy.lag.ms"},
+		Doc: "Milliseconds that a segment waits before it is copied to remote storage; -1 means as local.retention.ms (KIP-1241)."},
+	{Name: "remote.copy.lag.bytes", Type: Long, Default: "-1", Valid: atLeast(-1), Synonyms: []string{"log.remote.copy.lag.bytes"},
+		Doc: "Bytes that follow a segment before it is copied to remote storage; -1 means as local.retention.bytes (KIP-1241)."},
 	{Name: "local.retention.ms", Type: Long, Default: "-2", Valid: atLeast(-2), Synonyms: []string{"log.local.retention.ms"},
 		Doc: "Milliseconds a segment stays on local disk once it is in remote storage; -2 means as long as retention.ms."},
 	{Name: "local.retention.bytes", Type: Long, Default: "-2", Valid: atLeast(-2), Synonyms: []string{"log.local.retention.bytes"},

@@ -16,7 +16,7 @@ var expectedDifferences = []expectedDifference{
 	{".*", ".*__share_group_state.*", "the state of share-partitions is with the coordinators of groups (group/share), and has no topic of its own", false, false},
 	{"ApiVersions/(plain|this-broker)", ".* (ApiKeys|SupportedFeatures|FinalizedFeatures).*", "what is not served, or not yet in this version, and features that go with it (transport/kafka/api/skipped.go)", false, false},
 	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[(durability|mirror.source)\].*`, "troupe's own setting", false, false},
-	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[(errors|remote.copy.lag|share.assign|streams|consumer.assign).*`, "settings of what is not built: tiered storage, assignments at intervals, warm-up tasks and assignors of streams groups", false, false},
+	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[(errors|share.assign|streams|consumer.assign).*`, "settings of what is not built: assignments at intervals, warm-up tasks and assignors of streams groups", false, false},
 	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[min.insync.replicas\].*`, "Apache Kafka sets it for the whole cluster when its eligible leader replicas begin (KIP-966)", false, false},
 	{"DescribeConfigs/broker", `.*Configs\[(allow.everyone|cluster.max|controlled|eligible|follower.repl|group.consumer.regex|group.coordinator.max|http|inter.broker.protocol|leader\.|log.durability|log.initial).*`,
 		"troupe's own settings, and those of Apache Kafka that it does not show", false, false},
