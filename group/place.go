@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/incident"
@@ -35,15 +36,16 @@ func (k kind) topic() string {
 
 // Config is what the coordinators of a node need of the rest of it.
 type Config struct {
-	Node        protocol.NodeID
-	Table       *partition.Table
-	Images      *cluster.Images
-	Directory   *Directory
-	Controller  func() actors.PID
-	ProducerIDs actors.PID    // see cluster.NewProducerIDs
-	Reader      actors.PID    // see partition.NewReader
-	Metrics     *Metrics      // may be nil
-	Incidents   incident.Sink // takes why groups share their partitions anew; may be nil
+	Node         protocol.NodeID
+	Table        *partition.Table
+	Images       *cluster.Images
+	Directory    *Directory
+	Controller   func() actors.PID
+	ProducerIDs  actors.PID    // see cluster.NewProducerIDs
+	Reader       actors.PID    // see partition.NewReader
+	Metrics      *Metrics      // may be nil
+	Incidents    incident.Sink // takes why groups share their partitions anew; may be nil
+	LargeBatches record.Turns  // held while a batch is unpacked that takes much memory; may be nil
 	// Reach is a router of another node, by protocol.PartitionsRouter or CoordinatorsRouter: the zero PID while there is no link to it. Any
 	// goroutine, without blocking. Nil: there are no other nodes.
 	Reach func(node protocol.NodeID, router string) actors.PID

@@ -6,7 +6,7 @@ import (
 )
 
 // router is one of another node; the zero PID while that cannot be reached.
-func (p *place) router(node protocol.NodeID, name string) actors.PID {
+func (p *Config) router(node protocol.NodeID, name string) actors.PID {
 	if p.Reach == nil {
 		return actors.PID{}
 	}
@@ -14,7 +14,7 @@ func (p *place) router(node protocol.NodeID, name string) actors.PID {
 }
 
 // partition is who takes what is for the leader of a partition: its actor, or the router of its node. The zero PID while there is neither.
-func (p *place) partition(tp protocol.TopicPartition, leader protocol.NodeID) actors.PID {
+func (p *Config) partition(tp protocol.TopicPartition, leader protocol.NodeID) actors.PID {
 	if leader != p.Node {
 		return p.router(leader, protocol.PartitionsRouter)
 	}

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/group/delivery"
 	"github.com/troupe-broker/troupe/partition"
 )
@@ -33,6 +35,7 @@ type shareLook struct {
 	of   *shareFetching
 	part *sharePart
 	read *protocol.FetchRecords
+	keys bool // are what it is for
 	code protocol.Code
 	*delivery.Part
 	bound int64 // where more would begin, if nothing was found
@@ -62,7 +65,7 @@ func (s *sharing) fetch(ctx *actors.Context, m *protocol.ShareFetch) {
 	}
 	if m.Epoch < 0 {
 		s.owe(f, s.inOrder()...)
-		s.endSession(m.MemberID)
+		s.endSession(ctx.Mono(), m.MemberID)
 	}
 	if m.Epoch == 0 {
 		for _, tp := range at.Partitions { // the first answer names all that there is
@@ -104,7 +107,7 @@ func (s *sharing) acknowledge(ctx *actors.Context, f *shareFetching, acks *proto
 // owe has a fetch wait until what the share-partitions have decided by now is saved.
 func (s *sharing) owe(f *shareFetching, parts ...*sharePart) {
 	for _, p := range parts {
-		if p.machine != nil && p.version > p.stored {
+		if p.machine != nil && p.version > p.stored && !mutation.Is(mutation.ShareAnsweredEarly) {
 			f.owed++
 			p.debts = append(p.debts, shareDebt{p.version, f})
 		}
@@ -162,21 +165,25 @@ func (s *sharing) look(ctx *actors.Context, f *shareFetching, tp protocol.TopicP
 	if p.machine.Advance(view.LogStartOffset) {
 		s.changed(p)
 	}
-	from, ok := p.machine.Next(&s.config)
+	next, ok := p.machine.Next(&s.config, view.Bound(s.group.ShareCommitted))
 	if !ok {
 		return false
 	}
+	from, unpacking := next.From, record.Unpacking{Large: s.place.LargeBatches}
 	if from >= view.Bound(s.group.ShareCommitted) {
 		s.await(ctx, p, from)
 		return false
 	}
 	limit := min(shareReadMax, max(f.MaxBytes-f.bytes, 0))
-	l := &shareLook{of: f, part: p, read: &protocol.FetchRecords{Partition: tp, Offset: from, MaxBytes: int32(limit), Committed: s.group.ShareCommitted}}
+	l := &shareLook{of: f, part: p, keys: next.Keys > 0, read: &protocol.FetchRecords{Partition: tp, Offset: from, MaxBytes: int32(limit), Committed: s.group.ShareCommitted}}
 	p.reading, f.looking = true, true
 	ctx.Offload(func() any {
 		found, bound := partition.Read(view, l.read)
 		l.code, l.bound, l.bytes = found.Code, bound, len(found.Batches)
 		l.Part = delivery.Found(from, found.Next, found.Batches, found.Aborted)
+		if l.keys && l.Part.ReadKeys(next.Keys, unpacking) != nil {
+			l.code = protocol.CorruptMessage
+		}
 		return l
 	})
 	return true
@@ -193,6 +200,10 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 		f.row(p.tp).Code, f.urgent = l.code, true
 	case l.Next == l.From:
 		s.await(ctx, p, max(l.bound, l.From))
+	case l.keys:
+		p.machine.Learn(&s.config, l.Part)
+		s.changed(p)
+		f.todo = slices.Insert(f.todo, 0, p.tp)
 	default:
 		got := p.machine.Acquire(&s.config, ctx.Mono(), f.MemberID, l.Part, delivery.Wanted{Records: f.MaxRecords - f.records, Exact: f.Exact, Batch: f.BatchSize})
 		s.changed(p)

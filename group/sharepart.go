@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -26,6 +27,7 @@ type sharePart struct {
 	version, sent, stored uint64 // decided, on its way, and in the coordinator's log
 	under                 bool   // a request to the coordinator is under way, or a rest before the next
 	debts                 []shareDebt
+	burial
 }
 
 // shareDebt is an answer that waits for a version to be stored.
@@ -34,7 +36,10 @@ type shareDebt struct {
 	to      *shareFetching
 }
 
-func (p *sharePart) busy() bool { return p.reading || p.under || p.version > p.stored }
+// busy reports that something is to come of it, also without members. A rest is: who opened the state anew would not know how much of it is left.
+func (p *sharePart) busy() bool {
+	return p.reading || p.under || p.version > p.stored || p.burial.busy() || p.machine != nil && p.machine.Deadline() != delivery.Never
+}
 
 // shareBegin is where a group begins in a partition that it has not read.
 type shareBegin struct {
@@ -154,7 +159,8 @@ func (s *sharing) opened(ctx *actors.Context, p *sharePart, m *protocol.ShareOpe
 	}
 	p.under, p.state = false, m.State.StateEpoch
 	if m.State.Start >= 0 {
-		p.machine, p.begun, s.stirred = delivery.New(&s.config, &m.State), true, true
+		p.machine, p.begun, s.stirred = delivery.New(&s.config, ctx.Mono(), &m.State), true, true
+		s.bury(ctx, p)
 		return
 	}
 	p.under = true
@@ -209,7 +215,7 @@ func (s *sharing) began(ctx *actors.Context, b *shareBegin) {
 		s.again(ctx, p)
 		return
 	}
-	p.under, p.machine = false, delivery.New(&s.config, &protocol.ShareState{Start: b.start})
+	p.under, p.machine = false, delivery.New(&s.config, ctx.Mono(), &protocol.ShareState{Start: b.start})
 	s.changed(p)
 }
 
@@ -242,7 +248,10 @@ func (s *sharing) saved(ctx *actors.Context, p *sharePart, code protocol.Code) {
 		s.again(ctx, p)
 		return
 	}
-	p.under, p.stored = false, p.sent
+	if p.under, p.stored = false, p.sent; mutation.Is(mutation.ShareSavedTooMuch) {
+		p.stored = p.version
+	}
+	s.bury(ctx, p)
 	if !p.begun {
 		p.begun, s.stirred = true, true
 	}

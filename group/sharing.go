@@ -30,10 +30,12 @@ type sharing struct {
 	sessions map[string]*shareSession
 	waiting  []*shareFetching // for records, in the order they came
 	requests map[uint64]*sharePart
-	unsaved  []*sharePart  // that have something to say to the coordinator
-	stirred  bool          // those who wait shall look again
-	restsTo  time.Duration // they do not before, as it was much work the last time
-	resting  bool          // until the timer for that
+	burials  map[uint64]*sharePart // by the request for their dead letters
+	unsaved  []*sharePart          // that have something to say to the coordinator
+	stirred  bool                  // those who wait shall look again
+	restsTo  time.Duration         // they do not before, as it was much work the last time
+	resting  bool                  // until the timer for that
+	trouble  string                // with dead letters, as the log was last told
 
 	timer actors.TimerID
 	due   time.Duration // of the timer; delivery.Never if there is none
@@ -49,11 +51,11 @@ type shareSession struct {
 func newSharing(place *sharesPlace, parent actors.PID, self *sharedHere) *sharing {
 	return &sharing{
 		place: place, parent: parent, self: self, parts: map[protocol.TopicPartition]*sharePart{}, sessions: map[string]*shareSession{},
-		requests: map[uint64]*sharePart{}, due: delivery.Never,
+		requests: map[uint64]*sharePart{}, burials: map[uint64]*sharePart{}, due: delivery.Never,
 	}
 }
 
-// shareWake is the timer of locks, shareDue that of one fetch.
+// shareWake is the timer of locks and rests, shareDue that of one fetch.
 type (
 	shareWake   struct{}
 	shareDue    struct{ of *shareFetching }
@@ -77,7 +79,7 @@ func (s *sharing) Receive(ctx *actors.Context, msg any) {
 	case *protocol.EndShareSession:
 		s.seen++
 		if at := s.sessions[m.MemberID]; at != nil && at.connection.Equal(m.Connection) {
-			s.endSession(m.MemberID)
+			s.endSession(ctx.Mono(), m.MemberID)
 		}
 	case *shareLook:
 		s.looked(ctx, m)
@@ -98,6 +100,15 @@ func (s *sharing) Receive(ctx *actors.Context, msg any) {
 		if p := s.answered(m.ID); p != nil {
 			s.again(ctx, p)
 		}
+		s.posted(ctx, m.ID, protocol.Fault{Code: protocol.RequestTimedOut})
+	case *shareLetters:
+		s.post(ctx, m)
+	case *protocol.Produced:
+		s.posted(ctx, m.ID, m.Fault)
+	case *protocol.TopicsCreated:
+		s.posted(ctx, m.ID, m.Topics[0].Fault)
+	case shareBury:
+		s.rebury(ctx, m.of)
 	case shareAgain:
 		s.retry(ctx, m.of)
 	case shareWake:
@@ -121,7 +132,12 @@ func (s *sharing) configure() {
 	if img, broker := s.place.Images.Load(), s.place.Images.Broker(); img != s.img || broker != s.broker {
 		s.img, s.broker = img, broker
 		s.group = config.ResolveGroup(broker, img.GroupConfig(s.self.id))
-		s.config = delivery.Config{LocksMax: s.group.ShareLocks, DeliveriesMax: int16(s.group.ShareDeliveries), Lock: s.group.ShareLock}
+		was := s.config
+		s.config = delivery.Config{
+			LocksMax: s.group.ShareLocks, DeliveriesMax: int16(s.group.ShareDeliveries), Lock: s.group.ShareLock,
+			DeadLetters: s.group.DeadLetters.Topic != "", KeyOrder: s.group.ShareKeyOrder, Backoff: s.group.ShareBackoff, BackoffMax: s.group.ShareBackoffMax,
+		}
+		s.stirred = s.stirred || s.config != was
 	}
 }
 
@@ -145,6 +161,7 @@ func (s *sharing) settle(ctx *actors.Context) {
 		ctx.After(s.restsTo-ctx.Mono(), shareRested{})
 	}
 	for _, p := range s.unsaved {
+		s.bury(ctx, p)
 		s.save(ctx, p)
 	}
 	s.unsaved = s.unsaved[:0]
@@ -165,7 +182,7 @@ func (s *sharing) settle(ctx *actors.Context) {
 	}
 }
 
-// expire takes back what was locked for too long.
+// expire takes back what was locked for too long, and ends rests.
 func (s *sharing) expire(now time.Duration) {
 	for _, p := range s.inOrder() {
 		if p.machine != nil && p.machine.Expire(&s.config, now) {
@@ -196,6 +213,13 @@ func (s *sharing) session(m *protocol.ShareFetch) (*shareSession, protocol.Code)
 	if code := delivery.CheckSession(known, m, full); code != protocol.None {
 		return nil, code
 	}
+	if len(s.sessions) == 0 { // an administrator may have moved the group while it had no members: who saves hears of that
+		for _, p := range s.inOrder() {
+			if p.machine != nil {
+				s.changed(p)
+			}
+		}
+	}
 	if m.Epoch == 0 {
 		if at == nil {
 			s.place.sessions.Add(1)
@@ -218,12 +242,12 @@ func (s *sharing) interrupt(at *shareSession) {
 }
 
 // endSession gives back all that a member has here.
-func (s *sharing) endSession(member string) {
+func (s *sharing) endSession(now time.Duration, member string) {
 	s.interrupt(s.sessions[member])
 	delete(s.sessions, member)
 	s.place.sessions.Add(-1)
 	for _, p := range s.inOrder() {
-		if p.machine != nil && p.machine.Release(&s.config, member) {
+		if p.machine != nil && p.machine.Release(&s.config, now, member) {
 			s.changed(p)
 			s.stirred = true
 		}

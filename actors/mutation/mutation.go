@@ -70,6 +70,23 @@ const (
 	InheritOffsets
 	RegexOnce
 
+	// Of share groups: see Shared.
+	ShareAnsweredEarly
+	ShareSavedTooMuch
+	ShareDoneForgotten
+	ShareCountForgotten
+	RejectForgotten
+	LetterForgotten
+	LetterOfRejectedOnly
+	LetterUnconfirmed
+	LetterOfAll
+	LetterEarly
+	OrderForgotten
+	OrderOfOneRead
+	OrderPassesRest
+	BackoffFlat
+	BackoffForgotten
+
 	// Of replication: see Replicated.
 	TruncateToWatermark
 	WatermarkOfSome
@@ -107,6 +124,9 @@ const (
 
 // Replicated reports whether the bug shows only where a partition has several replicas.
 func (m Mutation) Replicated() bool { return m >= TruncateToWatermark }
+
+// Shared reports whether the bug is one of share groups.
+func (m Mutation) Shared() bool { return m >= ShareAnsweredEarly && m <= BackoffForgotten }
 
 // Entry describes one mutation.
 type Entry struct {
@@ -171,6 +191,21 @@ var Table = []Entry{
 	{ExpireNothing, "expire-nothing", "offsets that nobody keeps stay for ever"},
 	{InheritOffsets, "inherit-offsets", "offsets stay when their topic is deleted, and one made anew inherits them"},
 	{RegexOnce, "regex-once", "a regular expression is matched only when a member brings it"},
+	{ShareAnsweredEarly, "share-answered-early", "a member of a share group is answered before the state is in the log"},
+	{ShareSavedTooMuch, "share-saved-too-much", "what was decided while a state was on its way counts as saved with it"},
+	{ShareDoneForgotten, "share-done-forgotten", "the next leader knows only where a share group begins, not what is done behind that"},
+	{ShareCountForgotten, "share-count-forgotten", "the next leader counts deliveries from the beginning"},
+	{RejectForgotten, "reject-forgotten", "the next leader delivers what waits for its dead letter"},
+	{LetterForgotten, "letter-forgotten", "the next leader takes what waits for its dead letter for done"},
+	{LetterOfRejectedOnly, "letter-of-rejected-only", "a record that was delivered too often gets no dead letter"},
+	{LetterUnconfirmed, "letter-unconfirmed", "a dead letter that was refused counts as written (as in Kafka 4.4, after some attempts)"},
+	{LetterOfAll, "letter-of-all", "what was given up while dead letters were on their way is done with them"},
+	{LetterEarly, "letter-early", "a dead letter is written before the state says that its record is given up"},
+	{OrderForgotten, "order-forgotten", "the next leader does not read the keys of what is in flight"},
+	{OrderOfOneRead, "order-of-one-read", "keys are compared only with those that were read with them"},
+	{OrderPassesRest, "order-passes-rest", "a record that rests does not keep the next one of its key back"},
+	{BackoffFlat, "backoff-flat", "the back-off does not grow"},
+	{BackoffForgotten, "backoff-forgotten", "the next leader delivers at once what was resting"},
 	{TruncateToWatermark, "truncate-to-watermark", "a follower cuts its log to its own high watermark, not to where the epochs part (A1, KIP-101)"},
 	{WatermarkOfSome, "watermark-of-some", "the high watermark does not wait for all in sync"},
 	{JoinEarly, "join-early", "a replica joins the in-sync set before it has what is committed"},

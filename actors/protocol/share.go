@@ -43,8 +43,19 @@ type ShareState struct {
 type ShareRun struct {
 	First, Last int64
 	Count       int16 // deliveries
-	Done        bool  // accepted, rejected, or delivered too often
+	Done        bool  // accepted, or given up
+	Dead        Cause // given up, and not known to be in the dead-letter topic yet: Kafka's state Archiving (KIP-1191)
+	Rested      bool  // the back-off after the last delivery is over
 }
+
+// Cause is why a share group gave a record up; 0 if it did not.
+type Cause int8
+
+// The causes.
+const (
+	CauseRejected  Cause = 1
+	CauseExhausted Cause = 2 // it was delivered as often as it may be
+)
 
 // OpenShare asks for the state of a share-partition on behalf of its leader, and shuts out earlier leaders.
 type OpenShare struct {

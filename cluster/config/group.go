@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-// groupKeys are settings of single groups (KIP-848, KIP-932, KIP-1071). Source: GroupConfig.
+// groupKeys are settings of single groups (KIP-848, KIP-932, KIP-1071, KIP-1191). Source: GroupConfig; key order, back-off and DeadLettersSetBy are ours.
 var groupKeys = []Key{
 	{Name: "consumer.session.timeout.ms", Type: Int, Default: "45000", Valid: atLeast(1), Enforced: true,
 		Synonyms: []string{"group.consumer.session.timeout.ms"},
@@ -40,6 +40,18 @@ var groupKeys = []Key{
 		Doc: "Whether this share group is delivered records of transactions that are open or were aborted."},
 	{Name: "share.renew.acknowledge.enable", Type: Boolean, Default: "true", Enforced: true,
 		Doc: "Whether members of this share group may keep a record for longer (KIP-1222)."},
+	{Name: "share.key.order.enable", Type: Boolean, Default: "false", Enforced: true,
+		Doc: "Whether a record is kept from this share group until it is done with all earlier ones of the same key in the partition."},
+	{Name: "share.retry.backoff.ms", Type: Int, Default: "0", Valid: atLeast(0), Enforced: true,
+		Doc: "Milliseconds for which a record that came back from its first delivery is kept from this share group; twice as many after each further one."},
+	{Name: "share.retry.backoff.max.ms", Type: Int, Default: "60000", Valid: atLeast(0), Enforced: true,
+		Doc: "Milliseconds beyond which share.retry.backoff.ms is not doubled."},
+	{Name: DeadLettersTopic, Type: String, Enforced: true,
+		Doc: "The topic that is told of every record that this share group rejects or was delivered too often; empty: none."},
+	{Name: DeadLettersCopied, Type: Boolean, Default: "false", Enforced: true,
+		Doc: "Whether the dead letters of this share group have the key and the value of their records, or only say where these are."},
+	{Name: DeadLettersSetBy, Type: String, Enforced: true,
+		Doc: "Who last changed what becomes of the dead letters of this share group, with whose rights they are written; noted by brokers with an authorizer."},
 	{Name: "streams.session.timeout.ms", Type: Int, Default: "45000", Valid: atLeast(1), Enforced: true,
 		Synonyms: []string{"group.streams.session.timeout.ms"},
 		Doc:      "Milliseconds without a heartbeat after which a member of this streams group is removed."},
@@ -79,7 +91,9 @@ type Group struct {
 	ShareDeliveries, ShareLocks        int64
 	ShareReset                         Reset
 	ShareCommitted                     bool // read_committed
-	ShareRenew                         bool
+	ShareRenew, ShareKeyOrder          bool
+	ShareBackoff, ShareBackoffMax      time.Duration
+	DeadLetters                        DeadLetters
 
 	StreamsSession, StreamsHeartbeat, StreamsInitialDelay time.Duration
 	StreamsAssignmentInterval, StreamsOffsetInterval      time.Duration
@@ -96,14 +110,16 @@ type Reset struct {
 // allows.
 func ResolveGroup(b *Broker, overrides []protocol.ConfigEntry) Group {
 	number := func(name string) int64 { return groupNumber(b, overrides, name) }
-	renew, ok := Find(overrides, "share.renew.acknowledge.enable")
+	own := func(name string) value { return ownValue(overrides, name) }
 	isolation, _ := Find(overrides, "share.isolation.level")
 	reset, _ := Find(overrides, "share.auto.offset.reset")
 	g := Group{
 		ConsumerSession: milliseconds(number("consumer.session.timeout.ms")), ConsumerHeartbeat: milliseconds(number("consumer.heartbeat.interval.ms")),
 		ShareSession: milliseconds(number("share.session.timeout.ms")), ShareHeartbeat: milliseconds(number("share.heartbeat.interval.ms")),
 		ShareLock: milliseconds(number("share.record.lock.duration.ms")), ShareDeliveries: number("share.delivery.count.limit"),
-		ShareLocks: number("share.partition.max.record.locks"), ShareCommitted: isolation == "read_committed", ShareRenew: !ok || strings.EqualFold(renew, "true"),
+		ShareLocks: number("share.partition.max.record.locks"), ShareCommitted: isolation == "read_committed", ShareRenew: own("share.renew.acknowledge.enable").truth,
+		ShareKeyOrder: own("share.key.order.enable").truth, ShareBackoff: milliseconds(own("share.retry.backoff.ms").number), ShareBackoffMax: milliseconds(own("share.retry.backoff.max.ms").number),
+		DeadLetters:    DeadLetters{Topic: own(DeadLettersTopic).text, Copied: own(DeadLettersCopied).truth, setBy: own(DeadLettersSetBy).text},
 		StreamsSession: milliseconds(number("streams.session.timeout.ms")), StreamsHeartbeat: milliseconds(number("streams.heartbeat.interval.ms")),
 		StreamsInitialDelay: milliseconds(number("streams.initial.rebalance.delay.ms")), StreamsAssignmentInterval: milliseconds(number("streams.assignment.interval.ms")),
 		StreamsOffsetInterval: milliseconds(number("streams.task.offset.interval.ms")), StreamsStandbys: number("streams.num.standby.replicas"),
@@ -138,6 +154,17 @@ func parseReset(text string) (r Reset, ok bool) {
 		r.Ago += time.Duration(n * float64(unit))
 	}
 	return r, true
+}
+
+// ownValue is a setting of one group for which the broker has none.
+func ownValue(overrides []protocol.ConfigEntry, name string) value {
+	k, _ := GroupKey(name)
+	text, ok := Find(overrides, name)
+	if !ok {
+		text = k.Default
+	}
+	v, _ := k.parse(text) // it was checked when it was set
+	return v
 }
 
 // groupNumber is a setting of one group, within what the broker allows.
@@ -194,6 +221,8 @@ func ValidateGroup(b *Broker, entries []protocol.ConfigEntry) error {
 		return notGreater("share")
 	case g.StreamsSession <= g.StreamsHeartbeat:
 		return notGreater("streams")
+	case strings.HasPrefix(g.DeadLetters.Topic, "__"):
+		return &Invalid{Key: DeadLettersTopic, Conflict: true, Reason: DeadLettersTopic + ": DLQ topic name must not start with '__'"}
 	}
 	return nil
 }

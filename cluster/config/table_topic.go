@@ -76,6 +76,8 @@ var topicKeys = []Key{
 		Doc: "Leaders that send at leader.replication.throttled.rate to replicas that are behind, as partition:broker pairs, or * for all."},
 	{Name: "follower.replication.throttled.replicas", Type: List, Default: "", Valid: throttled, Enforced: true,
 		Doc: "Replicas that copy at follower.replication.throttled.rate while they are behind, as partition:broker pairs, or * for all."},
+	{Name: DeadLettersTaken, Type: Boolean, Default: "false", Enforced: true,
+		Doc: "Whether share groups may write their dead letters to this topic (KIP-1191)."},
 	{Name: "remote.storage.enable", Type: Boolean, Default: "false", Valid: notTrue,
 		Doc: "Whether closed segments are copied to remote storage."},
 	{Name: "remote.log.copy.disable", Type: Boolean, Default: "false",

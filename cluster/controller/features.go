@@ -14,7 +14,7 @@ func initial(img *image.Image) (out []image.Record) {
 		return nil // what was finalised is changed by UpdateFeatures alone
 	}
 	for _, f := range image.Features(image.SupportedLevel(false)) {
-		if img.Feature(f.Name) < f.Max {
+		if f.Recorded() && img.Feature(f.Name) < f.Max {
 			out = append(out, &image.FeatureLevelSet{Name: f.Name, Level: f.Max})
 		}
 	}
@@ -46,7 +46,7 @@ func (d *decider) updateFeatures(c *protocol.UpdateFeatures) *protocol.FeaturesU
 // comesWith are the features that cannot be off from a level of the cluster on, if they are.
 func (d *decider) comesWith(level int16) (out []image.Record) {
 	for _, f := range image.Features(level) {
-		if f.Name != image.LevelFeature && d.img.Feature(f.Name) < f.Min {
+		if f.Recorded() && f.Name != image.LevelFeature && d.img.Feature(f.Name) < f.Min {
 			out = append(out, &image.FeatureLevelSet{Name: f.Name, Level: f.Min})
 		}
 	}

@@ -198,6 +198,9 @@ func (m *Image) GroupConfig(id string) []protocol.ConfigEntry {
 
 // Feature is the finalised level of a feature; 0 if it has none.
 func (m *Image) Feature(name string) int16 {
+	if name == ShareFeature && m.Level() >= LevelShares {
+		return shareVersion
+	}
 	level, _ := m.features.Get(name)
 	return level
 }

@@ -13,13 +13,19 @@ import (
 // LevelFeature is the cluster's level among the features that Apache Kafka's tools show and change (KIP-584).
 const LevelFeature = "troupe.version"
 
+// ShareFeature is how Apache Kafka's tools know of share groups, at shareVersion with dead letters (KIP-1191). It follows from the level, and has no record.
+const (
+	ShareFeature = "share.version"
+	shareVersion = 2
+)
+
 // The levels, and what each brings beside the one before.
 const (
 	// LevelFirst is all there was when levels began.
 	LevelFirst int16 = 1
 	// LevelACLs brings rules of who may do what, quotas of clients, and subscriptions to what they measure.
 	LevelACLs int16 = 2
-	// LevelShares brings share groups: it is the same one.
+	// LevelShares brings share groups, with dead letters, key order and back-off: it is the same one.
 	LevelShares = LevelACLs
 	// LevelTokens brings delegation tokens, with the same one.
 	LevelTokens = LevelACLs
@@ -68,11 +74,17 @@ type Feature struct {
 	Min, Max int16
 }
 
-// Features are those of a node that supports cluster levels up to newest, in order of name: those of a new Apache Kafka 4.3, of what is here whole, and
-// the level itself. Not here: eligible.leader.replicas.version, share.version. The protocols of consumer groups and streams groups cannot be turned off.
-// Source: Feature, GroupVersion.GV_1, StreamsVersion.SV_1, TransactionVersion.TV_2, MetadataVersion.IBP_4_0_IV3.
+// Recorded reports whether its level is in the metadata by itself.
+func (f Feature) Recorded() bool { return f.Name != ShareFeature }
+
+// Features are those of a node that supports cluster levels up to newest, in order of name: those of a new Apache Kafka 4.4, of what is here whole, and
+// the level itself. Not here: eligible.leader.replicas.version. The protocols of consumer groups, share groups and streams groups cannot be turned off.
+// Source: Feature, GroupVersion.GV_1, ShareVersion.SV_2, StreamsVersion.SV_1, TransactionVersion.TV_2, MetadataVersion.IBP_4_0_IV3.
 func Features(newest int16) []Feature {
 	out := []Feature{{"group.version", 1, 1}, {"metadata.version", 25, 25}}
+	if newest >= LevelShares {
+		out = append(out, Feature{ShareFeature, shareVersion, shareVersion})
+	}
 	if newest >= LevelStreams {
 		out = append(out, Feature{"streams.version", 1, 1})
 	}

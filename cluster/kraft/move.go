@@ -86,7 +86,7 @@ func (s *State) founding(cluster string, self *protocol.Registration) []image.Re
 		if had, ok := s.Features[f.Name]; ok || f.Min == 0 {
 			level = min(max(had, f.Min), f.Max)
 		}
-		if level > 0 {
+		if level > 0 && f.Recorded() {
 			out = append(out, &image.FeatureLevelSet{Name: f.Name, Level: level})
 		}
 	}

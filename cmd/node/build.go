@@ -236,7 +236,7 @@ func (n *Node) spawn() (err error) {
 func (n *Node) spawnCluster() (err error) {
 	c := group.Config{
 		Node: n.settings.NodeID, Table: n.table, Images: n.images, Directory: n.groups, Controller: n.controller,
-		ProducerIDs: n.server.ProducerIDs, Reader: n.reader, Metrics: &n.gauges, Incidents: n.incidents.Add,
+		ProducerIDs: n.server.ProducerIDs, Reader: n.reader, Metrics: &n.gauges, Incidents: n.incidents.Add, LargeBatches: n.server.LargeBatches,
 	}
 	if n.links != nil {
 		c.Reach = n.links.Router

@@ -48,10 +48,12 @@ func (p *Partition) Acknowledge(c *Config, now time.Duration, member string, bat
 // said is what becomes of records by what a member says.
 func (c *Config) said(kind protocol.AckType, now time.Duration) (do func(*run), ok bool) {
 	switch kind {
-	case protocol.AckGap, protocol.AckAccept, protocol.AckReject:
+	case protocol.AckGap, protocol.AckAccept:
 		return finish, true
+	case protocol.AckReject:
+		return c.giveUp(protocol.CauseRejected), true
 	case protocol.AckRelease:
-		return c.release, true
+		return c.release(now), true
 	case protocol.AckRenew:
 		return func(r *run) { r.until = now + c.Lock }, true
 	}

@@ -19,7 +19,10 @@ func (p *Partition) Acquire(c *Config, now time.Duration, member string, part *P
 	if part.From < p.start || part.From > p.end { // it was read before something else moved on: to be read again
 		return nil
 	}
-	a := acquisition{Partition: p, c: c, member: member, until: now + c.Lock, left: want.Records, exact: want.Exact, next: p.end}
+	if p.learned = false; c.KeyOrder {
+		part = part.before(p.keyed)
+	}
+	a := acquisition{Partition: p, c: c, member: member, until: now + c.Lock, left: want.Records, exact: want.Exact, next: p.end, space: p.room(c)}
 	a.row.Batch = want.Batch
 	at := part.From
 	for _, b := range part.Batches {
@@ -59,6 +62,7 @@ type acquisition struct {
 	edits []edit // of what was looked at before
 	fresh []run  // what was not
 	next  int64  // the end, with fresh
+	space int64  // for more of it
 	row   rows
 	at    int // of the runs, the first that may matter
 }
@@ -81,11 +85,13 @@ func (a *acquisition) take(first, last int64) bool {
 	}
 	whole := a.known(first, last, func(r run) bool {
 		if r.count >= a.c.DeliveriesMax { // the limit was lowered
-			a.edits = append(a.edits, edit{r.first, r.last, finish})
+			a.edits = append(a.edits, edit{r.first, r.last, a.c.giveUp(protocol.CauseExhausted)})
 			return true
 		}
 		r.last = a.cut(r.first, r.last, a.left)
-		a.edits = append(a.edits, edit{r.first, r.last, func(r *run) { r.fate, r.member, r.until, r.count = acquired, a.member, a.until, r.count+1 }})
+		a.edits = append(a.edits, edit{r.first, r.last, func(r *run) {
+			r.fate, r.member, r.until, r.count, r.rested = acquired, a.member, a.until, r.count+1, false
+		}})
 		a.give(r.first, r.last, r.count+1)
 		return !a.exact || a.left > 0
 	})
@@ -95,11 +101,10 @@ func (a *acquisition) take(first, last int64) bool {
 	if last < a.next {
 		return true
 	}
-	room := a.c.LocksMax - (a.next - a.start)
-	if room <= 0 || a.exact && a.left <= 0 {
+	if a.space <= 0 || a.exact && a.left <= 0 {
 		return false
 	}
-	end := a.cut(a.next, last, min(a.left, room))
+	end := a.cut(a.next, last, min(a.left, a.space))
 	a.give(a.next, end, 1)
 	a.add(run{first: a.next, last: end, fate: acquired, count: 1, member: a.member, until: a.until})
 	return end == last
@@ -119,13 +124,17 @@ func (a *acquisition) give(first, last int64, count int16) {
 	a.row.add(first, last, count)
 }
 
-func (a *acquisition) add(r run) { a.fresh, a.next = append(a.fresh, r), r.last+1 }
+func (a *acquisition) add(r run) {
+	if a.fresh, a.next = append(a.fresh, r), r.last+1; r.fate != done || !a.c.sparse() {
+		a.space -= r.records()
+	}
+}
 
 // known calls f for what is available of the runs between first and last, until it says that this is enough; then known does, too.
 func (a *acquisition) known(first, last int64, f func(run) bool) bool {
 	for ; a.at < len(a.runs) && a.runs[a.at].first <= last; a.at++ {
 		r := a.runs[a.at]
-		if r.fate == available && r.last >= first {
+		if a.c.free(&r) && r.last >= first {
 			part := r
 			part.first, part.last = max(r.first, first), min(r.last, last)
 			if !f(part) {

@@ -17,7 +17,14 @@ func (p *Partition) text() string {
 	fmt.Fprintf(&out, "%d", p.start)
 	for _, r := range p.runs {
 		fmt.Fprintf(&out, " [%d-%d", r.first, r.last)
+		if r.behind {
+			out.WriteString(" behind")
+		}
 		switch r.fate {
+		case resting:
+			fmt.Fprintf(&out, " +%d at %d]", r.count, r.until)
+		case dead:
+			fmt.Fprintf(&out, " dead %d x%d]", r.cause, r.count)
 		case available:
 			fmt.Fprintf(&out, " +%d]", r.count)
 		case acquired:
@@ -36,7 +43,7 @@ func log(from int64, sizes ...string) *Part {
 	for _, s := range sizes {
 		n := int64(s[len(s)-1] - '0')
 		if last := at + n - 1; s[0] != '-' && last >= from {
-			p.Batches = append(p.Batches, Batch{at, last, s[0] == '!'})
+			p.Batches = append(p.Batches, Batch{First: at, Last: last, Nothing: s[0] == '!'})
 		}
 		at += n
 	}
@@ -98,7 +105,7 @@ func TestWhatBecomesOfRecords(t *testing.T) {
 		},
 		"delivered too often": {
 			{acquire(0, "a", log(0, "1"), batches), "[{0 0 1}]", "0 [0-0 a x1] 1"},
-			{func(p *Partition) any { return p.Release(cfg, "a") }, true, "0 [0-0 +1] 1"},
+			{func(p *Partition) any { return p.Release(cfg, 0, "a") }, true, "0 [0-0 +1] 1"},
 			{acquire(0, "a", log(0, "1"), batches), "[{0 0 2}]", "0 [0-0 a x2] 1"},
 			{say("a", ack(0, 0, protocol.AckRelease)), "true NONE", "0 [0-0 +2] 1"},
 			{acquire(0, "b", log(0, "1"), batches), "[{0 0 3}]", "0 [0-0 b x3] 1"},
@@ -106,13 +113,13 @@ func TestWhatBecomesOfRecords(t *testing.T) {
 		},
 		"as many as may be in flight": {
 			{acquire(0, "a", log(0, "9", "3", "1"), Wanted{Records: 100}), "[{0 11 1}]", "0 [0-11 a x1] 12"},
-			{func(p *Partition) any { _, ok := p.Next(cfg); return ok }, false, "0 [0-11 a x1] 12"},
+			{func(p *Partition) any { _, ok := p.Next(cfg, 99); return ok }, false, "0 [0-11 a x1] 12"},
 			{say("a", ack(11, 11, protocol.AckRelease)), "true NONE", "0 [0-10 a x1] [11-11 +1] 12"},
-			{func(p *Partition) any { at, ok := p.Next(cfg); return fmt.Sprint(at, ok) }, "11 true", "0 [0-10 a x1] [11-11 +1] 12"},
+			{func(p *Partition) any { at, ok := p.Next(cfg, 99); return fmt.Sprint(at.From, ok) }, "11 true", "0 [0-10 a x1] [11-11 +1] 12"},
 		},
 		"a batch of more records than may be in flight": {
 			{acquire(0, "a", &Part{Next: 25, Batches: []Batch{{Last: 24}}}, batches), "[{0 9 1}]", "0 [0-9 a x1] 10"},
-			{func(p *Partition) any { _, ok := p.Next(cfg); return ok }, false, "0 [0-9 a x1] 10"},
+			{func(p *Partition) any { _, ok := p.Next(cfg, 99); return ok }, false, "0 [0-9 a x1] 10"},
 			{say("a", ack(0, 9, protocol.AckAccept)), "true NONE", "10 10"},
 			{acquire(0, "a", &Part{From: 10, Next: 25, Batches: []Batch{{Last: 24}}}, batches), "[{10 19 1}]", "10 [10-19 a x1] 20"},
 		},
@@ -129,13 +136,15 @@ func TestWhatBecomesOfRecords(t *testing.T) {
 		},
 		"what retention removed": {
 			{acquire(0, "a", log(0, "5"), batches), "[{0 4 1}]", "0 [0-4 a x1] 5"},
-			{func(p *Partition) any { return p.Advance(3) }, true, "3 [3-4 a x1] 5"},
+			{say("a", ack(0, 1, protocol.AckRelease)), "true NONE", "0 [0-1 +1] [2-4 a x1] 5"},
+			{func(p *Partition) any { return p.Advance(3) }, true, "2 [2-4 a x1] 5"},
+			{func(p *Partition) any { return p.Advance(3) }, false, "2 [2-4 a x1] 5"},
 			{say("a", ack(0, 4, protocol.AckAccept)), "true NONE", "5 5"},
 			{func(p *Partition) any { return p.Advance(8) }, true, "8 8"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := New(cfg, &protocol.ShareState{})
+			p := New(cfg, 0, &protocol.ShareState{})
 			for i, s := range steps {
 				if got := s.do(p); got != s.want || p.text() != s.then {
 					t.Fatalf("step %d gave %v, then %s; want %v, then %s", i, got, p.text(), s.want, s.then)
@@ -161,20 +170,21 @@ func TestRecordsFareAsOneByOne(t *testing.T) {
 		for i := range model { // every batch has two offsets; some hold nothing
 			model[i].done = i/2%5 == 3
 		}
-		p, now := New(cfg, &protocol.ShareState{}), time.Duration(0)
+		p, now := New(cfg, 0, &protocol.ShareState{}), time.Duration(0)
 		looked := int64(0)
 		back := func(f *fared) { f.member, f.done = "", f.done || f.count >= cfg.DeliveriesMax }
 		who := rapid.SampledFrom([]string{"a", "b"})
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			switch rapid.IntRange(0, 5).Draw(t, "what") {
 			case 0, 1:
-				from, ok := p.Next(cfg)
+				next, ok := p.Next(cfg, 99)
+				from := next.From
 				if !ok || from >= int64(len(model)) {
 					continue
 				}
 				part := &Part{From: from, Next: min(from&^1+2*rapid.Int64Range(1, 4).Draw(t, "batches"), int64(len(model)))}
 				for at := from &^ 1; at < part.Next; at += 2 {
-					part.Batches = append(part.Batches, Batch{at, at + 1, at/2%5 == 3})
+					part.Batches = append(part.Batches, Batch{First: at, Last: at + 1, Nothing: at/2%5 == 3})
 				}
 				m, w := who.Draw(t, "who"), Wanted{Records: rapid.Int64Range(1, 6).Draw(t, "records"), Exact: rapid.Bool().Draw(t, "exact")}
 				given := int64(0)
@@ -225,7 +235,7 @@ func TestRecordsFareAsOneByOne(t *testing.T) {
 				}
 			case 4:
 				m := who.Draw(t, "who")
-				p.Release(cfg, m)
+				p.Release(cfg, now, m)
 				for i := range model {
 					if model[i].member == m {
 						back(&model[i])
@@ -233,7 +243,7 @@ func TestRecordsFareAsOneByOne(t *testing.T) {
 				}
 			case 5: // another leader goes on with what was stored
 				s := p.State()
-				p = New(cfg, &s)
+				p = New(cfg, now, &s)
 				for i := range model {
 					if model[i].member != "" {
 						back(&model[i])
@@ -258,7 +268,7 @@ func TestRecordsFareAsOneByOne(t *testing.T) {
 }
 
 // check holds the invariants of the package.
-func (p *Partition) check(t *rapid.T) {
+func (p *Partition) check(t interface{ Fatalf(string, ...any) }) {
 	at := p.start
 	for i, r := range p.runs {
 		if r.first != at || r.last < r.first || i == 0 && r.fate == done || i > 0 && len(join([]run{p.runs[i-1]}, r)) == 1 {

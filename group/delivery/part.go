@@ -11,6 +11,18 @@ import (
 type Part struct {
 	From, Next int64
 	Batches    []Batch // in order; what is between them is gone
+	Keys       []Key   // in order; of the records that have one, if they were asked for
+}
+
+// before is the part up to an offset.
+func (p *Part) before(next int64) *Part {
+	out := &Part{From: p.From, Next: min(p.Next, next)}
+	for _, b := range p.Batches {
+		if b.Last = min(b.Last, next-1); max(b.First, p.From) <= b.Last {
+			out.Batches = append(out.Batches, b)
+		}
+	}
+	return out
 }
 
 // Batch is the offsets of one batch, both included. Nothing says that no client shall see them: a control batch, or records of an aborted transaction
@@ -18,6 +30,7 @@ type Part struct {
 type Batch struct {
 	First, Last int64
 	Nothing     bool
+	bytes       record.Batch
 }
 
 // Found reads the headers of whole batches, of which the first may begin before from. aborted are the transactions that count for nothing, ordered by
@@ -41,7 +54,7 @@ func Found(from, next int64, batches []byte, aborted []protocol.AbortedTransacti
 			aborted = aborted[1:]
 		}
 		id := protocol.ProducerID(b.ProducerID())
-		out := Batch{First: b.BaseOffset(), Last: b.LastOffset(), Nothing: b.IsControl() || b.NumRecords() == 0 || b.IsTransactional() && slices.Contains(open, id)}
+		out := Batch{bytes: b, First: b.BaseOffset(), Last: b.LastOffset(), Nothing: b.IsControl() || b.NumRecords() == 0 || b.IsTransactional() && slices.Contains(open, id)}
 		if commit, _, ok := b.Marker(); b.IsControl() && ok && !commit {
 			open = slices.DeleteFunc(open, func(p protocol.ProducerID) bool { return p == id })
 		}

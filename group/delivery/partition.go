@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -13,15 +14,23 @@ const Never = time.Duration(1<<63 - 1)
 // Config is what settings say about one group.
 type Config struct {
 	LocksMax      int64         // share.partition.max.record.locks: offsets from start to end beyond which no new ones are given out
-	DeliveriesMax int16         // share.delivery.count.limit: a record that comes back after so many is done
+	DeliveriesMax int16         // share.delivery.count.limit: a record that comes back after so many is given up
 	Lock          time.Duration // share.record.lock.duration.ms
+
+	DeadLetters         bool          // what is given up is not done before Buried says so
+	KeyOrder            bool          // share.key.order.enable
+	Backoff, BackoffMax time.Duration // share.retry.backoff.ms and .max.ms
 }
+
+// sparse reports that records are kept back on purpose. LocksMax then counts only those that are not done: else one of them would stop all others.
+func (c *Config) sparse() bool { return c.KeyOrder || c.Backoff > 0 }
 
 // Partition is the machine of one share-partition.
 type Partition struct {
 	start, end int64
 	runs       []run
 	spare      []run // what runs was before, for reuse
+	order
 }
 
 type fate uint8
@@ -29,6 +38,8 @@ type fate uint8
 const (
 	available fate = iota
 	acquired
+	resting // between two deliveries
+	dead    // given up, until its dead letter is written
 	done
 )
 
@@ -36,29 +47,46 @@ const (
 type run struct {
 	first, last int64
 	fate        fate
-	count       int16         // deliveries
-	member      string        // that acquired them
-	until       time.Duration // the lock holds, on the monotonic clock
+	cause       protocol.Cause // of dead ones
+	rested      bool           // available after a rest
+	behind      bool           // an earlier record of the same key is not done
+	count       int16          // deliveries
+	member      string         // that acquired them
+	until       time.Duration  // the lock holds, or the rest lasts, on the monotonic clock
 }
+
+func (r *run) timed() bool { return r.fate == acquired || r.fate == resting }
 
 func (r *run) records() int64 { return r.last - r.first + 1 }
 
-// New begins where a stored state is. What somebody had acquired then is available, or done if it was delivered often enough.
-func New(c *Config, s *protocol.ShareState) *Partition {
+// New begins where a stored state is. What somebody had acquired then has come back now, and a rest begins anew.
+func New(c *Config, now time.Duration, s *protocol.ShareState) *Partition {
 	p := &Partition{start: s.Start, end: s.Start}
 	for _, r := range s.Runs {
 		if r.First > p.end { // nobody looked at these: a state as we store it has no such gap
 			p.runs = join(p.runs, run{first: p.end, last: r.First - 1})
 		}
 		next := run{first: max(r.First, p.end), last: r.Last, count: r.Count}
-		if c.release(&next); r.Done {
+		if mutation.Is(mutation.ShareCountForgotten) {
+			next.count = 0
+		}
+		switch {
+		case r.Done && !mutation.Is(mutation.ShareDoneForgotten), r.Dead != 0 && mutation.Is(mutation.LetterForgotten):
 			finish(&next)
+		case r.Dead != 0 && !mutation.Is(mutation.RejectForgotten):
+			c.giveUp(r.Dead)(&next)
+		case r.Rested || mutation.Is(mutation.BackoffForgotten):
+			next.rested = true
+		default:
+			c.release(now)(&next)
 		}
 		if next.records() > 0 {
 			p.runs, p.end = join(p.runs, next), next.last+1
 		}
 	}
-	p.trim()
+	if p.trim(); mutation.Is(mutation.OrderForgotten) {
+		p.keyed = p.end
+	}
 	return p
 }
 
@@ -66,77 +94,152 @@ func New(c *Config, s *protocol.ShareState) *Partition {
 func (p *Partition) State() protocol.ShareState {
 	s := protocol.ShareState{Start: p.start}
 	for i := range p.runs {
-		r := protocol.ShareRun{First: p.runs[i].first, Last: p.runs[i].last, Count: p.runs[i].count, Done: p.runs[i].fate == done}
-		if n := len(s.Runs); n > 0 && s.Runs[n-1].Done == r.Done && s.Runs[n-1].Count == r.Count {
-			s.Runs[n-1].Last = r.Last
-			continue
+		r := p.runs[i].stored()
+		if n := len(s.Runs); n > 0 {
+			if l := &s.Runs[n-1]; l.Done == r.Done && l.Count == r.Count && l.Dead == r.Dead && l.Rested == r.Rested {
+				l.Last = r.Last
+				continue
+			}
 		}
 		s.Runs = append(s.Runs, r)
 	}
 	return s
 }
 
+func (r *run) stored() protocol.ShareRun {
+	return protocol.ShareRun{First: r.first, Last: r.last, Count: r.count, Done: r.fate == done, Dead: r.cause, Rested: r.rested}
+}
+
 // Start is the first offset that is not done.
 func (p *Partition) Start() int64 { return p.start }
 
-// Next is where to read for records to acquire; ok is false if there is room for no new ones, and none have come back.
-func (p *Partition) Next(c *Config) (offset int64, ok bool) {
-	for i := range p.runs {
-		if p.runs[i].fate == available {
-			return p.runs[i].first, true
-		}
-	}
-	return p.end, p.end-p.start < c.LocksMax
+// Look is what to read of the log.
+type Look struct {
+	From int64
+	Keys int64 // so many records are for Learn, with their keys; 0: what is found is for Acquire
 }
 
-// Advance passes over what retention or DeleteRecords removed below logStart. It reports whether that changed anything.
-func (p *Partition) Advance(logStart int64) bool {
-	if logStart <= p.start {
-		return false
+// Next is what to read for records to acquire, of a log that may be read up to bound; ok is false if there is room for no new ones, and none have come back.
+func (p *Partition) Next(c *Config, bound int64) (l Look, ok bool) {
+	free := slices.IndexFunc(p.runs, func(r run) bool { return c.free(&r) && (!c.KeyOrder || r.first < p.keyed) })
+	if c.KeyOrder {
+		// Keys go first, or a key with very many records would be all that flows. But they take turns, or nothing would while records keep coming.
+		if l = p.unread(c); free < 0 || l.Keys > 0 && l.From < bound && !p.learned {
+			return l, l.Keys > 0
+		}
 	}
-	p.edit([]edit{{p.start, logStart - 1, finish}})
-	p.start, p.end = max(p.start, logStart), max(p.end, logStart)
+	if free >= 0 {
+		return Look{From: p.runs[free].first}, true
+	}
+	return Look{From: p.end}, p.room(c) > 0
+}
+
+// free reports whether records may be given out, as far as is known of their keys.
+func (c *Config) free(r *run) bool { return r.fate == available && !(c.KeyOrder && r.behind) }
+
+// room is how many more records may be looked at.
+func (p *Partition) room(c *Config) int64 {
+	room := c.LocksMax - (p.end - p.start)
+	for i := 0; c.sparse() && i < len(p.runs); i++ {
+		if p.runs[i].fate == done {
+			room += p.runs[i].records()
+		}
+	}
+	return room
+}
+
+// Advance passes over what retention or DeleteRecords removed below logStart, but for what a member has yet to speak of, and what waits for its dead letter. It
+// reports whether that changed anything.
+func (p *Partition) Advance(logStart int64) bool {
+	var edits []edit
+	for i := 0; i < len(p.runs) && p.runs[i].first < logStart; i++ {
+		if r := &p.runs[i]; r.fate == available || r.fate == resting {
+			edits = append(edits, edit{r.first, min(r.last, logStart-1), finish})
+		}
+	}
+	p.edit(edits)
+	if p.keyed = max(p.keyed, logStart); logStart <= p.end {
+		return len(edits) > 0
+	}
+	p.extend(logStart, done)
+	p.trim()
 	return true
+}
+
+// extend moves the end, if that is further.
+func (p *Partition) extend(end int64, f fate) {
+	if end > p.end {
+		p.runs, p.end = join(p.runs, run{first: p.end, last: end - 1, fate: f}), end
+	}
 }
 
 // Deadline is when Expire is wanted, on the monotonic clock.
 func (p *Partition) Deadline() time.Duration {
 	at := Never
 	for i := range p.runs {
-		if p.runs[i].fate == acquired {
+		if p.runs[i].timed() {
 			at = min(at, p.runs[i].until)
 		}
 	}
 	return at
 }
 
-// Expire takes back what was locked until now or before. It reports whether there was any.
+// Expire takes back what was locked until now or before, and ends such rests. It reports whether there were any.
 func (p *Partition) Expire(c *Config, now time.Duration) bool {
-	return p.takeBack(c, func(r *run) bool { return r.until <= now })
+	release := c.release(now)
+	return p.editAll(func(r *run) bool { return r.timed() && r.until <= now }, func(r *run) {
+		if r.fate == resting {
+			r.fate, r.until, r.rested = available, 0, true
+			return
+		}
+		release(r)
+	})
 }
 
 // Release takes back all that a member has. It reports whether that was anything.
-func (p *Partition) Release(c *Config, member string) bool {
-	return p.takeBack(c, func(r *run) bool { return r.member == member })
+func (p *Partition) Release(c *Config, now time.Duration, member string) bool {
+	return p.editAll(func(r *run) bool { return r.fate == acquired && r.member == member }, c.release(now))
 }
 
-func (p *Partition) takeBack(c *Config, which func(*run) bool) bool {
+func (p *Partition) editAll(which func(*run) bool, do func(*run)) bool {
 	var edits []edit
 	for i := range p.runs {
-		if r := &p.runs[i]; r.fate == acquired && which(r) {
-			edits = append(edits, edit{r.first, r.last, c.release})
+		if r := &p.runs[i]; which(r) {
+			edits = append(edits, edit{r.first, r.last, do})
 		}
 	}
 	p.edit(edits)
 	return len(edits) > 0
 }
 
-// release makes what a member had available again, or done if it was delivered often enough.
-func (c *Config) release(r *run) {
-	r.fate, r.member, r.until = available, "", 0
-	if r.count >= c.DeliveriesMax {
-		finish(r)
+// release makes what a member had available again, at once or after a rest; or gives it up, if it was delivered often enough.
+func (c *Config) release(now time.Duration) func(*run) {
+	return func(r *run) {
+		r.fate, r.member, r.until = available, "", 0
+		switch {
+		case r.count >= c.DeliveriesMax:
+			c.giveUp(protocol.CauseExhausted)(r)
+		case r.count > 0 && c.Backoff > 0:
+			r.fate, r.until = resting, now+c.rest(r.count)
+		}
 	}
+}
+
+// rest is how long a record is kept back after so many deliveries.
+func (c *Config) rest(deliveries int16) time.Duration {
+	d := c.Backoff
+	for ; deliveries > 1 && d < c.BackoffMax && !mutation.Is(mutation.BackoffFlat); deliveries-- {
+		d = min(2*d, c.BackoffMax)
+	}
+	return d
+}
+
+// giveUp: nobody is given it any more.
+func (c *Config) giveUp(cause protocol.Cause) func(*run) {
+	if !c.DeadLetters || cause == protocol.CauseExhausted && mutation.Is(mutation.LetterOfRejectedOnly) {
+		return finish
+	}
+	return func(r *run) { *r = run{first: r.first, last: r.last, fate: dead, cause: cause, count: r.count} }
 }
 
 // finish: it is not delivered any more, and nobody asks how often it was.
@@ -148,8 +251,16 @@ type edit struct {
 	do          func(*run)
 }
 
-// edit carries out edits, which are in order and do not overlap, in one walk.
+// edit carries out edits, which are in order and do not overlap, and lets those go that were behind what is done then.
 func (p *Partition) edit(edits []edit) {
+	if len(edits) > 0 {
+		p.apply(edits)
+		p.lineUp()
+	}
+}
+
+// apply carries them out in one walk.
+func (p *Partition) apply(edits []edit) {
 	if len(edits) == 0 {
 		return
 	}
@@ -185,7 +296,7 @@ func (p *Partition) edit(edits []edit) {
 // join appends a run, to the last one if they fare alike.
 func join(runs []run, r run) []run {
 	if n := len(runs); n > 0 {
-		if l := &runs[n-1]; l.fate == r.fate && l.count == r.count && l.member == r.member && l.until == r.until {
+		if l := &runs[n-1]; l.fate == r.fate && l.count == r.count && l.member == r.member && l.until == r.until && l.cause == r.cause && l.rested == r.rested && l.behind == r.behind {
 			l.last = r.last
 			return runs
 		}

@@ -34,7 +34,8 @@
 //	       int64   start         -1: not decided
 //	       then for each run, up to the end:
 //	       uvarint offsets       that it has, beginning where the last one ended
-//	       uvarint 2*deliveries, and 1 more if it is done
+//	       uvarint how it fares  bit 0: done; 1-16: deliveries; 17-18: why it waits for its dead letter; 19: its back-off is over. Who does not know
+//	                             the last three delivers it again, which loses nothing
 //
 // It is whole each time, where Kafka has snapshots and updates: a compacted log then keeps what counts, and who does not know whether an append arrived
 // repeats it. Contiguous records that fare alike cost three bytes.

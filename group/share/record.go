@@ -3,6 +3,7 @@ package share
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -22,6 +23,14 @@ const (
 
 // valueVersion is the version of every value there is.
 const valueVersion = 0
+
+// The bits of how a run fares.
+const (
+	doneBit    = 1
+	countShift = 1
+	causeShift = 17
+	restedBit  = 1 << 19
+)
 
 // key is a decoded key.
 type key struct {
@@ -105,12 +114,16 @@ func (g *Group) stateRecord(s *protocol.ShareState) step.Record {
 	dst = kbin.AppendInt32(dst, int32(s.LeaderEpoch))
 	dst = kbin.AppendInt64(kbin.AppendInt64(dst, s.Version), s.Start)
 	for _, r := range s.Runs {
-		dst = kbin.AppendUvarint(dst, uint32(r.Last-r.First+1))
-		fate := uint32(r.Count) << 1
+		fate := uint32(r.Count)<<countShift | uint32(r.Dead)<<causeShift
 		if r.Done {
-			fate |= 1
+			fate |= doneBit
 		}
-		dst = kbin.AppendUvarint(dst, fate)
+		if r.Rested {
+			fate |= restedBit
+		}
+		for left := r.Last - r.First + 1; left > 0; left -= math.MaxUint32 {
+			dst = kbin.AppendUvarint(kbin.AppendUvarint(dst, uint32(min(left, math.MaxUint32))), fate)
+		}
 	}
 	out := g.forget(s.Partition)
 	out.Value = dst
@@ -187,7 +200,9 @@ func readState(r *kbin.Reader, tp protocol.TopicPartition) *protocol.ShareState 
 	s := &protocol.ShareState{Partition: tp, StateEpoch: r.Int32(), LeaderEpoch: protocol.LeaderEpoch(r.Int32()), Version: r.Int64(), Start: r.Int64()}
 	for at := s.Start; len(r.Src) > 0 && r.Ok(); {
 		n, fate := int64(r.Uvarint()), r.Uvarint()
-		s.Runs = append(s.Runs, protocol.ShareRun{First: at, Last: at + n - 1, Count: int16(fate >> 1), Done: fate&1 != 0})
+		s.Runs = append(s.Runs, protocol.ShareRun{
+			First: at, Last: at + n - 1, Count: int16(fate >> countShift), Done: fate&doneBit != 0, Dead: protocol.Cause(fate >> causeShift & 3), Rested: fate&restedBit != 0,
+		})
 		at += n
 	}
 	return s

@@ -212,7 +212,11 @@ func TestTheLogSaysAllThatLasts(t *testing.T) {
 					next.Version++
 					next.Start = rapid.Int64Range(0, 1<<40).Draw(t, "start")
 					next.Runs = []protocol.ShareRun{{First: next.Start, Last: next.Start + rapid.Int64Range(0, 1<<20).Draw(t, "length"), Count: int16(rapid.IntRange(0, 10).Draw(t, "count"))}}
+					next.Runs[0].Dead, next.Runs[0].Rested = protocol.Cause(rapid.IntRange(0, 2).Draw(t, "cause")), rapid.Bool().Draw(t, "rested")
 					s.beside(&protocol.SaveShare{GroupID: "g", State: next})
+					if got := s.g.states[tp].Runs; !reflect.DeepEqual(got, next.Runs) {
+						t.Fatalf("%+v is stored as %+v", next.Runs, got)
+					}
 				}
 			case 4:
 				s.step(&protocol.AlterShares{GroupID: "g", Starts: []protocol.ShareStart{{Partition: tp, Offset: 5}}})

@@ -14,6 +14,7 @@ import (
 //
 // Behaviour:
 //   - Checked and applied by the controller, with validate_only or without. A resource that comes twice is INVALID_REQUEST.
+//   - Who names a dead-letter topic for a group needs the right to write to it, and is noted (deadletters.go).
 //
 // Version history:
 //   - v2: flexible
@@ -82,6 +83,11 @@ func (c *Call) alter(cmd *protocol.AlterConfigs, done func([]protocol.ResourceRe
 		}
 		if results[i].Fault = c.unfit(r, cmd.Replace); results[i].Failed() {
 			continue
+		}
+		if r.Type == protocol.ResourceGroup {
+			if r.Ops, results[i].Code = c.signDeadLetters(r.Ops); results[i].Failed() {
+				continue
+			}
 		}
 		good, places = append(good, r), append(places, i)
 	}

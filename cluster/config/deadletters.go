@@ -1,0 +1,63 @@
+package config
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
+)
+
+// The settings about dead letters (KIP-1191): three of groups, and one of topics.
+const (
+	DeadLettersTopic  = "errors.deadletterqueue.topic.name"
+	DeadLettersCopied = "errors.deadletterqueue.copy.record.enable"
+	DeadLettersSetBy  = "errors.deadletterqueue.set.by"
+	DeadLettersTaken  = "errors.deadletterqueue.group.enable"
+)
+
+// DeadLetters says where a share group tells of the records that it gives up.
+//
+// The broker reads and writes them for whoever said so last, and no more than that one could by himself at that moment. To ask only when the setting is made would
+// not do: which topics the group will read is not known then, and rights are taken away. Kafka asks nothing.
+type DeadLetters struct {
+	Topic  string // empty: nowhere
+	Copied bool   // with key and value
+	setBy  string // empty if there was no authorizer then
+}
+
+// SetBy is the value of DeadLettersSetBy for a client: its address, which has no blank, and its principal.
+func SetBy(c acl.Client) string { return c.Address.String() + " " + c.Principal }
+
+// Hindrance is why the dead letters of the records of a topic cannot be written now; empty if they can. exists says whether there is the topic for them, which
+// is to be made if not, and own are its settings. Source: ShareGroupDLQStateManager.
+func (d DeadLetters) Hindrance(b *Broker, rules *acl.Rules, source string, exists bool, own []protocol.ConfigEntry) string {
+	const prefix, create = "errors.deadletterqueue.topic.name.prefix", "errors.deadletterqueue.auto.create.topics.enable"
+	switch r := (resolver{overrides: own}); {
+	case !strings.HasPrefix(d.Topic, b.String(prefix)):
+		return fmt.Sprintf("the name of the topic does not begin with %q (%s)", b.String(prefix), prefix)
+	case !exists && !b.Bool(create):
+		return "there is no such topic, and " + create + " is false"
+	case exists && !r.get(DeadLettersTaken).truth:
+		return "the topic does not have " + DeadLettersTaken + "=true"
+	case b.Rights == nil || d.setBy == "":
+		return ""
+	}
+	address, principal, _ := strings.Cut(d.setBy, " ")
+	by := acl.Client{Principal: principal}
+	by.Address, _ = netip.ParseAddr(address) // without one only rules for all hosts count
+	needed := []acl.Action{{Operation: protocol.ACLWrite, Name: d.Topic}, {Operation: protocol.ACLDescribe, Name: source}}
+	if d.Copied {
+		needed[1].Operation = protocol.ACLRead
+	}
+	if !exists && !b.Rights.Decide(rules, by, acl.Action{Operation: protocol.ACLCreate, Resource: protocol.ACLCluster, Name: protocol.ACLClusterName}).Allowed {
+		needed = append(needed, acl.Action{Operation: protocol.ACLCreate, Name: d.Topic})
+	}
+	for _, a := range needed {
+		if a.Resource = protocol.ACLTopic; !b.Rights.Decide(rules, by, a).Allowed {
+			return fmt.Sprintf("%s, who set it, has no right to %s topic %s", principal, a.Operation, a.Name)
+		}
+	}
+	return ""
+}
