@@ -14,16 +14,21 @@ type Killed struct {
 }
 
 // Kill plants m and runs scenarios, a seed of each in turn, until one sees a violation. At most seedsMax seeds of each scenario. What is
-// wrong only between replicas is sought where there are some, and there in replicatedSeeds as many, also by the scenario that is after that very bug.
+// wrong only between replicas is sought where there are some, and there in replicatedSeeds as many, also by the scenario that is after that very bug; what is wrong
+// with share groups likewise, where there are some.
 func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 	mutation.Set(m)
 	defer mutation.Set(mutation.None)
 	all := All()
-	if m.Replicated() {
+	switch {
+	case m.Shared():
+		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "shares" })
+		seedsMax *= replicatedSeeds
+	case m.Replicated():
 		id := bugID.FindString(mutation.Table[m-1].Bug)
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "replicated" && !s.guards(id) })
 		seedsMax *= replicatedSeeds
-	} else {
+	default:
 		all = slices.DeleteFunc(all, func(s Scenario) bool {
 			return s.Name == "failover" || slices.ContainsFunc(replicated, func(d scenario) bool { return d.name == s.Name })
 		})

@@ -60,6 +60,8 @@ type Plan struct {
 	LogMoves time.Duration
 	// Coordinators is set where there are clients of groups; the settings of the node then suit the span of a run.
 	Coordinators bool
+	// Queues are the settings of the share groups, if there are sharers.
+	Queues []workload.Queue
 	// Leisurely has nodes write checkpoints and look for old segments more rarely, so that more is in the page cache alone.
 	Leisurely bool
 	// NoErrors says that nothing is broken, so that an error answered is a violation.
@@ -291,6 +293,9 @@ func (p Plan) String() string {
 	}
 	if p.Rot > 0 {
 		on = append(on, fmt.Sprintf("%d rotten bits", p.Rot))
+	}
+	for _, q := range p.Queues {
+		on = append(on, fmt.Sprintf("share group %+v", q))
 	}
 	if p.NewDisk > 0 {
 		on = append(on, fmt.Sprintf("node %d gets a new disk", p.NewDisk))

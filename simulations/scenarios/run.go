@@ -132,6 +132,7 @@ func newRun(seed uint64, plan Plan, trace io.Writer) *run {
 		r.nodes, r.env.Nodes = append(r.nodes, n), append(r.env.Nodes, n.reached())
 	}
 	r.stage = workload.NewStage(r.env, plan.Clients, w.Fail)
+	r.stage.SetQueues(plan.Queues)
 	r.stage.Acknowledged = r.audit
 	r.stage.Excused = func(t *workload.Topic) bool {
 		return r.mayLose(t) || r.damage.any()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
 // settings are those of server.properties.
@@ -76,7 +75,7 @@ var coordinatorSettings = []protocol.ConfigEntry{
 	{Key: "log.cleaner.backoff.ms", Value: "300"},
 }
 
-// shareSettings do the same for share groups, and keep records from being given up.
+// shareSettings do the same for share groups, and have dead-letter topics made.
 var shareSettings = []protocol.ConfigEntry{
 	{Key: "group.share.min.session.timeout.ms", Value: "1000"},
 	{Key: "group.share.session.timeout.ms", Value: "1500"},
@@ -84,7 +83,7 @@ var shareSettings = []protocol.ConfigEntry{
 	{Key: "group.share.heartbeat.interval.ms", Value: "300"},
 	{Key: "group.share.min.record.lock.duration.ms", Value: "1000"},
 	{Key: "group.share.record.lock.duration.ms", Value: "1000"},
-	{Key: "group.share.delivery.count.limit", Value: strconv.Itoa(workload.ShareDeliveries)},
+	{Key: "errors.deadletterqueue.auto.create.topics.enable", Value: "true"},
 }
 
 // adjustLog makes logs smaller than topic configurations may.

@@ -7,7 +7,11 @@ import (
 
 // Sometimes are the rare things that a range of seeds long enough must have met, or it did not test what it seems to test: the opposite
 // of an assertion. They are counted in Result.Seen; by scenario.
-var Sometimes = map[string][]string{"swarm": sometimesAlone, "cluster": sometimesTogether}
+var Sometimes = map[string][]string{"swarm": sometimesAlone, "cluster": sometimesTogether, "shares": sometimesShared}
+
+var sometimesShared = []string{
+	"record shared again", "share acknowledgement refused", "dead letter of a rejected record", "dead letter of a record delivered too often", "leaders replaced",
+}
 
 var sometimesAlone = []string{
 	"Produce NONE", "Produce OUT_OF_ORDER_SEQUENCE_NUMBER", "Produce KAFKA_STORAGE_ERROR", "Produce INVALID_TIMESTAMP",

@@ -21,6 +21,8 @@ type Admin struct {
 	// limbo are names whose topic may or may not exist, since an operation on it ended unknown; they are not used again.
 	limbo []string
 	busy  bool
+	// settled counts the steps by which share groups got their settings.
+	settled int
 	// Pace is the mean time between operations.
 	Pace time.Duration
 }
@@ -57,6 +59,8 @@ func (a *Admin) operate() {
 	s := a.stage
 	t, key, ok := s.pick(a.rng.IntN)
 	switch n := a.rng.IntN(20); {
+	case a.settled < 2*len(s.queued):
+		a.settle()
 	case len(s.topics) < s.Settings.Topics:
 		a.create()
 	case !ok:

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/simulations/check"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
-	shareGroups = 2
-	// ShareDeliveries is share.delivery.count.limit of a run with sharers: so high that records are not given up because answers were lost.
+	// ShareGroups is how many the sharers of a run are in.
+	ShareGroups = 2
+	// ShareDeliveries is share.delivery.count.limit of a group without dead letters: so high that records are not given up because answers were lost.
 	ShareDeliveries = 10
 )
 
@@ -48,10 +50,13 @@ type heldRecord struct {
 
 // StartSharer begins a member. The first of a group says where it begins.
 func StartSharer(s *Stage, name string, number int) *Sharer {
-	m := &Sharer{coordinated: newCoordinated(s, name), group: fmt.Sprint("sharing-", number%shareGroups)}
+	m := &Sharer{coordinated: newCoordinated(s, name), group: shareGroup(number % ShareGroups)}
 	m.renew()
-	if m.first = number < shareGroups; m.first {
+	if m.first = number < ShareGroups; m.first {
 		m.seekCoordinator(m.group, 0, m.begin)
+		if q := s.queued[number]; q.DeadLetters {
+			startLetterReaders(s, m.group, q)
+		}
 	} else {
 		m.await()
 	}
@@ -118,8 +123,11 @@ func (m *Sharer) Behind() string {
 		return ""
 	}
 	for _, at := range m.stage.allSpots() {
-		if left := m.stage.shares.Left(m.group, at.key, m.stage.highest[at.key], ShareDeliveries); left >= 0 {
+		if left := m.stage.shares.Left(m.group, at.key, m.stage.highest[at.key], m.stage.queues.Of[m.group].Deliveries); left >= 0 {
 			return fmt.Sprintf("%s is not done with offset %d of %v", m.group, left, at)
+		}
+		if left := m.stage.queues.Left(m.group, at.key, m.stage.highest[at.key]); left != "" {
+			return fmt.Sprintf("%s: %v: %s", m.group, at, left)
 		}
 	}
 	return ""
@@ -256,6 +264,7 @@ func (m *Sharer) decide(s *sharing) (out []said) {
 		}
 		o := &out[len(out)-1]
 		o.records, o.types = append(o.records, h), append(o.types, kind)
+		m.stage.queues.Said(m.group, h.key, h.offset, protocol.AckType(kind))
 	}
 	s.held = kept
 	return out
@@ -423,6 +432,9 @@ func (m *Sharer) given(s *sharing, member string, key protocol.TopicPartition, p
 				continue
 			}
 			m.report(key, m.stage.shares.Delivered(m.group, member, key, offset, row.DeliveryCount, int64(sent), int64(m.stage.env.Now())))
+			m.report(key, m.stage.queues.Delivered(check.Given{
+				Group: m.group, Partition: key, Offset: offset, Value: records[i].Value, Count: row.DeliveryCount, Asked: int64(sent), Got: int64(m.stage.env.Now()),
+			}))
 			m.stage.sometimes("record shared again", row.DeliveryCount > 1)
 			for _, o := range m.sessions { // what the member had of it before counts no more
 				o.held = slices.DeleteFunc(o.held, func(h heldRecord) bool { return h.key == key && h.offset == offset })

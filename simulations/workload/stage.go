@@ -121,6 +121,8 @@ type Stage struct {
 	owners       check.Owners
 	memberships  check.Memberships
 	shares       check.Shares
+	queues       check.Queues
+	queued       []Queue // the settings of the share groups
 	// shared are the share groups that have begun; of those in shareDoubt nobody knows where.
 	shared, shareDoubt map[string]bool
 	// commits numbers the offset commits; Commits counts those acknowledged.
