@@ -15,6 +15,10 @@ func (a *app) share() *cobra.Command {
 	c := noun("share", "See share groups, which are queues, and where they begin", a.shareList(), a.shareDescribe(), a.shareOffsets())
 	c.Long = "See share groups (KIP-932), which are queues: their members take records of the same partitions, and acknowledge each by itself.\n" +
 		"'troupe consume --share GROUP' is one; 'troupe group alter' has their settings, and 'troupe group delete' removes them."
+	c.Example = "  troupe group alter workers -c share.key.order.enable=true    # records of a key one after another\n" +
+		"  troupe group alter workers -c share.retry.backoff.ms=1000    # what comes back rests, longer each time\n" +
+		"  troupe topic create dlq.jobs -c errors.deadletterqueue.group.enable=true\n" +
+		"  troupe group alter workers -c errors.deadletterqueue.topic.name=dlq.jobs -c errors.deadletterqueue.copy.record.enable=true"
 	return c
 }
 
@@ -38,6 +42,7 @@ func (a *app) shareList() *cobra.Command {
 // shareView is what share describe prints of one group.
 type shareView struct {
 	groupInfo
+	Configs []configRow    `json:"configs" doc:"settings that differ from the default; all of them with --configs"`
 	Offsets sharePositions `json:"offsets"`
 }
 
@@ -49,6 +54,7 @@ func (views shareViews) table() (out [][]string) {
 			out = append(out, nil)
 		}
 		out = append(out, v.groupInfo.table()...)
+		out = append(out, configLines(v.Configs)...)
 		if len(v.Members) > 0 {
 			out = append(out, nil)
 			out = append(out, v.Members.table()...)
@@ -81,15 +87,16 @@ func (rows sharePositions) table() [][]string {
 
 func (a *app) shareDescribe() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "describe GROUP...", Short: "Show state, members and lag of share groups",
+		Use: "describe GROUP...", Short: "Show state, settings, members and lag of share groups",
 		Args: argCount(1, -1, "the name of at least one share group"), ValidArgsFunction: a.completeGroups,
 	}
+	all := cmd.Flags().Bool("configs", false, allConfigsHelp)
 	return prints(a, cmd, func(ctx context.Context, names []string) (shareViews, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (shareViews, error) {
 			var views shareViews
 			var bad error
 			for _, name := range names {
-				v, err := lookShare(ctx, c, name)
+				v, err := lookShare(ctx, c, name, *all)
 				if bad = errors.Join(bad, err); err == nil {
 					views = append(views, v)
 				}
@@ -100,7 +107,7 @@ func (a *app) shareDescribe() *cobra.Command {
 }
 
 // lookShare describes one share group.
-func lookShare(ctx context.Context, c *client, name string) (shareView, error) {
+func lookShare(ctx context.Context, c *client, name string, allConfigs bool) (shareView, error) {
 	described, err := c.admin.DescribeShareGroups(ctx, name)
 	if err != nil {
 		return shareView{}, noShares(shardError(err))
@@ -122,7 +129,12 @@ func lookShare(ctx context.Context, c *client, name string) (shareView, error) {
 			Subscribed: slices.Sorted(slices.Values(m.SubscribedTopicNames)), Assigned: partsOf(m.Assignment),
 		})
 	}
-	v.Offsets, err = shareOffsetsOf(ctx, c, name)
+	if v.Offsets, err = shareOffsetsOf(ctx, c, name); err != nil {
+		return v, err
+	}
+	settings := groupViews{{groupInfo: v.groupInfo}}
+	err = addGroupConfigs(ctx, c, settings, allConfigs)
+	v.Configs = settings[0].Configs
 	return v, err
 }
 

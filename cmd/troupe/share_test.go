@@ -1,0 +1,26 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestAQueueWithDeadLetters goes the way of docs/queues.md.
+func TestAQueueWithDeadLetters(t *testing.T) {
+	addr := troupeAt(t, 20252)
+	for _, step := range []struct{ line, says string }{
+		{"topic create dlq.t -c errors.deadletterqueue.group.enable=true", "dlq.t"},
+		{"group alter g -c share.auto.offset.reset=earliest -c share.key.order.enable=true -c share.retry.backoff.ms=1000" +
+			" -c errors.deadletterqueue.topic.name=dlq.t -c errors.deadletterqueue.copy.record.enable=true", "altered"},
+		{"produce t", ""},
+		{"consume t --share g -n 1 --ack reject", "poison"},
+		{"consume dlq.t -n 1", "poison"},
+		{"share describe g", "share.key.order.enable true (group) share.retry.backoff.ms 1000 (group)"},
+		{"share describe g --configs", "share.retry.backoff.max.ms 60000 (default)"},
+	} {
+		out, errs, code := (&session{addr: addr}).run("poison\n", splitWords(step.line))
+		if code != 0 || !strings.Contains(strings.Join(strings.Fields(out), " "), step.says) {
+			t.Fatalf("%s: exit %d\n%s%s", step.line, code, out, errs)
+		}
+	}
+}
