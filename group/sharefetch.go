@@ -174,7 +174,11 @@ func (s *sharing) look(ctx *actors.Context, f *shareFetching, tp protocol.TopicP
 		s.await(ctx, p, from)
 		return false
 	}
-	limit := min(shareReadMax, max(f.MaxBytes-f.bytes, 0))
+	offsets := f.MaxRecords - f.records
+	if s.config.KeyOrder { // what is free lies anywhere among what is in flight
+		offsets = s.config.LocksMax
+	}
+	limit := min(p.bytesOf(offsets), int64(max(f.MaxBytes-f.bytes, 0)))
 	l := &shareLook{of: f, part: p, keys: next.Keys > 0, read: &protocol.FetchRecords{Partition: tp, Offset: from, MaxBytes: int32(limit), Committed: s.group.ShareCommitted}}
 	p.reading, f.looking = true, true
 	ctx.Offload(func() any {
@@ -187,6 +191,14 @@ func (s *sharing) look(ctx *actors.Context, f *shareFetching, tp protocol.TopicP
 		return l
 	})
 	return true
+}
+
+// bytesOf is how much to read for so many offsets: twice what they took the last time.
+func (p *sharePart) bytesOf(offsets int64) int64 {
+	if p.width == 0 {
+		return shareReadMax
+	}
+	return min(max(2*p.width*offsets, shareReadMin), shareReadMax)
 }
 
 // looked gives the member what was found.
@@ -207,7 +219,8 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 	default:
 		got := p.machine.Acquire(&s.config, ctx.Mono(), f.MemberID, l.Part, delivery.Wanted{Records: f.MaxRecords - f.records, Exact: f.Exact, Batch: f.BatchSize})
 		s.changed(p)
-		if len(got) == 0 { // nothing for clients up to here
+		if p.width = 1 + int64(l.bytes)/(l.Next-l.From); len(got) == 0 { // nothing for clients up to here, and perhaps far beyond
+			p.width = 0
 			f.todo = slices.Insert(f.todo, 0, p.tp)
 			break
 		}

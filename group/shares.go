@@ -93,7 +93,8 @@ const (
 	shareRetryWait = 50 * time.Millisecond
 	// shareSaveWait is how long a coordinator may take.
 	shareSaveWait = 15 * time.Second
-	// shareReadMax bounds the bytes of one look at a partition, but for its first batch.
+	// shareReadMin and shareReadMax bound the bytes of one look at a partition, but for its first batch.
+	shareReadMin = 16 << 10
 	shareReadMax = 1 << 20
 	// shareAwait is how long a partition is watched at once.
 	shareAwait = 10 * time.Minute
