@@ -92,7 +92,8 @@ func (p *place) Tasks(groupID string) tasks.Config {
 	own := config.ResolveGroup(p.settings(), p.Images.Load().GroupConfig(groupID))
 	return tasks.Config{
 		SessionTimeout: own.StreamsSession, HeartbeatInterval: own.StreamsHeartbeat, InitialDelay: own.StreamsInitialDelay, AssignmentInterval: own.StreamsAssignmentInterval,
-		OffsetInterval: own.StreamsOffsetInterval, AcceptableLag: own.StreamsAcceptableLag, Standbys: int(own.StreamsStandbys), MaxSize: int(p.settings().Int("group.streams.max.size")),
+		OffsetInterval: own.StreamsOffsetInterval, AcceptableLag: own.StreamsAcceptableLag, Standbys: int(own.StreamsStandbys), Warmups: int(own.StreamsWarmups),
+		MaxSize: int(p.settings().Int("group.streams.max.size")),
 	}
 }
 

@@ -61,6 +61,9 @@ var groupKeys = []Key{
 	{Name: "streams.num.standby.replicas", Type: Int, Default: "0", Valid: atLeast(0), Enforced: true,
 		Synonyms: []string{"group.streams.num.standby.replicas"},
 		Doc:      "Standby copies of each task of this streams group that has stores."},
+	{Name: "streams.num.warmup.replicas", Type: Int, Default: "2", Valid: atLeast(0), Enforced: true,
+		Synonyms: []string{"group.streams.num.warmup.replicas"},
+		Doc:      "Tasks of this streams group that are made ready elsewhere at a time, before they move; with 0 they move at once."},
 	{Name: "streams.initial.rebalance.delay.ms", Type: Int, Default: "3000", Valid: atLeast(0), Enforced: true,
 		Synonyms: []string{"group.streams.initial.rebalance.delay.ms"},
 		Doc:      "Milliseconds this streams group waits for more members after its first before it shares the tasks."},
@@ -72,10 +75,7 @@ var groupKeys = []Key{
 		Doc:      "Milliseconds after which members of this streams group say again how far the stores of their tasks are."},
 	{Name: "streams.acceptable.recovery.lag", Type: Long, Default: "10000", Valid: atLeast(0), Enforced: true,
 		Synonyms: []string{"group.streams.acceptable.recovery.lag"},
-		Doc:      "Records that a copy of a task may be behind, as members of this streams group are told."},
-	{Name: "streams.num.warmup.replicas", Type: Int, Default: "2", Valid: atLeast(0),
-		Synonyms: []string{"group.streams.num.warmup.replicas"},
-		Doc:      "Tasks of this streams group that are made ready elsewhere before they move."},
+		Doc:      "Records that a copy of a task may be behind when the task moves there."},
 	{Name: "streams.rack.aware.assignment.tags", Type: List,
 		Synonyms: []string{"group.streams.rack.aware.assignment.tags"},
 		Doc:      "Keys of the tags of clients by which the standby copies of this streams group are spread."},
@@ -97,7 +97,7 @@ type Group struct {
 
 	StreamsSession, StreamsHeartbeat, StreamsInitialDelay time.Duration
 	StreamsAssignmentInterval, StreamsOffsetInterval      time.Duration
-	StreamsStandbys, StreamsAcceptableLag                 int64
+	StreamsStandbys, StreamsWarmups, StreamsAcceptableLag int64
 }
 
 // Reset is where a share group begins in a partition that it has not read: at the end, unless something else is set.
@@ -123,7 +123,7 @@ func ResolveGroup(b *Broker, overrides []protocol.ConfigEntry) Group {
 		StreamsSession: milliseconds(number("streams.session.timeout.ms")), StreamsHeartbeat: milliseconds(number("streams.heartbeat.interval.ms")),
 		StreamsInitialDelay: milliseconds(number("streams.initial.rebalance.delay.ms")), StreamsAssignmentInterval: milliseconds(number("streams.assignment.interval.ms")),
 		StreamsOffsetInterval: milliseconds(number("streams.task.offset.interval.ms")), StreamsStandbys: number("streams.num.standby.replicas"),
-		StreamsAcceptableLag: number("streams.acceptable.recovery.lag"),
+		StreamsAcceptableLag: number("streams.acceptable.recovery.lag"), StreamsWarmups: number("streams.num.warmup.replicas"),
 	}
 	g.ShareReset, _ = parseReset(reset)
 	return g

@@ -15,17 +15,20 @@
 // Tick computes them: streams.initial.rebalance.delay.ms after the first member of an empty group, else at once, but not twice within streams.assignment.interval.ms.
 // Until then members keep what they have, and are told ASSIGNMENT_DELAYED. Heartbeats follow each other faster for as long as something moves (step.Interval).
 //
+// Who gets what is decided by actors/streams/sticky. Members say how far their stores are; a task that would have more than streams.acceptable.recovery.lag to restore
+// where it should go is a warm-up there first, streams.num.warmup.replicas of them at a time. The heartbeat which says that one has caught up begins a new epoch.
+//
 // # Invariants
 //
 //   - An active task is in the hands of one member at most, from the record that gives it until the one in which that member does without it.
 //   - No process has a task twice, whatever the roles: its threads share a directory.
-//   - A target has every task once as an active one, and no member two more of them than another.
+//   - A target has every task once as an active one, and unless it has warm-ups no member two more of them than another.
 //   - Records, whole or compacted after any prefix, give the same hard state as the steps that wrote them.
 //
 // # Not as in Kafka
 //
 //   - Another topology is taken when nobody runs the old one any more. Kafka wants the group deleted first, and its offsets with it.
-//   - There are no warm-up tasks: a task that moves to a process without its stores is restored there. Standby copies (streams.num.standby.replicas) avoid that.
+//   - Warm-up tasks are part of the target. How far stores are is not in the log: a target that a new coordinator computes before members have said it again moves tasks at once.
 //   - The only assignor is sticky; tags of clients are kept and shown, and change nothing.
 //   - Descriptions of topologies for people (KIP-1331) are not kept: Kafka leaves that to a plugin, and has none.
 //

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/streams/sticky"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/group/step"
 )
@@ -21,6 +22,7 @@ type Config struct {
 	OffsetInterval     time.Duration // streams.task.offset.interval.ms
 	AcceptableLag      int64         // streams.acceptable.recovery.lag
 	Standbys           int           // streams.num.standby.replicas
+	Warmups            int           // streams.num.warmup.replicas
 	MaxSize            int           // group.streams.max.size, members
 }
 
@@ -50,9 +52,10 @@ type Group struct {
 	planned       int64
 	plannedFor    *protocol.Topology
 	loaded        bool
-	touched       []*member // by the records of the step under way
-	shutdown      string    // the member that wants the whole application to stop
-	endpointEpoch int32     // grows when somebody with an endpoint has other tasks
+	touched       []*member                  // by the records of the step under way
+	joiner        *protocol.HeartbeatStreams // whose sender these make a member
+	shutdown      string                     // the member that wants the whole application to stop
+	endpointEpoch int32                      // grows when somebody with an endpoint has other tasks
 	delayEnds     time.Duration
 	lastTarget    time.Duration
 	lastChange    time.Duration // of anything in the log
@@ -151,7 +154,7 @@ func (g *Group) assign(now step.Now, out *step.Out) {
 	target := make([]holding, len(members))
 	if g.topology != nil && g.planFor(g.topology).trouble == nil {
 		tasks, stateful := g.plan.tasks(g.topology)
-		target = share(members, tasks, stateful, g.cfg.Standbys)
+		target = share(members, tasks, stateful, sticky.Rules{Standbys: g.cfg.Standbys, Warmups: g.cfg.Warmups, AcceptableLag: g.cfg.AcceptableLag})
 	}
 	for i, m := range members {
 		if !target[i].same(m.target) {

@@ -197,6 +197,7 @@ func (b *beat) describe() {
 func (b *beat) accept(topology *protocol.Topology, out *step.Out) protocol.Fault {
 	g, c, next := b.g, b.c, &b.next
 	b.describe()
+	next.hear(c)
 	isNew, members := g.members[c.MemberID] == nil, len(g.members)
 	why := step.Why{}
 	switch {
@@ -208,6 +209,8 @@ func (b *beat) accept(topology *protocol.Topology, out *step.Out) protocol.Fault
 		}
 	case topology != g.topology || !next.sharesAlike(b.was):
 		why = because(incident.Subscribed, next, "runs something else, or elsewhere")
+	case g.epoch == g.targetEpoch && next.warm(g.cfg.AcceptableLag):
+		why = because(incident.Other, next, "has caught up with a task that it warms up")
 	}
 	if b.was != nil && isNew {
 		g.tombstones(b.was, out)
@@ -232,6 +235,8 @@ func (b *beat) accept(topology *protocol.Topology, out *step.Out) protocol.Fault
 	if m := g.members[c.MemberID]; m != nil {
 		m.sessionEnds = b.now.Mono + g.cfg.SessionTimeout
 		m.hear(c)
+	} else {
+		g.joiner = c
 	}
 	if c.Shutdown {
 		g.shutdown = c.MemberID

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/streams/sticky"
 )
 
 func own(name string, partitions int32) []protocol.InternalTopic {
@@ -66,11 +67,11 @@ func TestOnlyWhatMustMoves(t *testing.T) {
 	for i := range 4 {
 		members = append(members, &member{id: fmt.Sprint(i), says: says{process: fmt.Sprint(i)}})
 	}
-	for i, h := range share(members, all, stateful, 1) {
+	for i, h := range share(members, all, stateful, sticky.Rules{Standbys: 1}) {
 		members[i].target = h
 	}
 	left := members[:3]
-	for i, h := range share(left, all, stateful, 1) {
+	for i, h := range share(left, all, stateful, sticky.Rules{Standbys: 1}) {
 		for at := range left[i].target[active] {
 			if _, ok := h[active][at]; !ok {
 				t.Errorf("%v left member %d", at, i)
@@ -79,7 +80,7 @@ func TestOnlyWhatMustMoves(t *testing.T) {
 		left[i].target = h
 	}
 	moved := 0
-	for i, h := range share(members, all, stateful, 1) {
+	for i, h := range share(members, all, stateful, sticky.Rules{Standbys: 1}) {
 		for at := range members[i].target[active] {
 			if _, ok := h[active][at]; !ok && i < 3 {
 				moved++
@@ -111,6 +112,36 @@ func TestATakenOverTaskHadACopyThere(t *testing.T) {
 			t.Errorf("%v is not with who had its copy", at)
 		}
 	}
+}
+
+// TestATaskMovesWhenItsWarmUpHasCaughtUp, and not before; to a member that does not say how far it is, at once.
+func TestATaskMovesWhenItsWarmUpHasCaughtUp(t *testing.T) {
+	at := func(offset int64) []protocol.TaskOffset {
+		return []protocol.TaskOffset{{Subtopology: "1", Offset: offset}, {Subtopology: "1", Partition: 1, Offset: offset}}
+	}
+	s := newSim(t, 1)
+	s.cfg.Standbys, s.cfg.Warmups, s.cfg.AcceptableLag = 0, 2, 10
+	s.g.Reconfigure(s.cfg)
+	s.topic("lines", 2)
+	s.join("A", "").offsets = at(1000)
+	s.settle()
+	b := s.join("B", "")
+	for _, c := range []struct {
+		offsets, ends    []protocol.TaskOffset
+		actives, warmups int
+	}{{[]protocol.TaskOffset{}, nil, 1, 1}, {at(989), at(1000), 1, 1}, {at(990), at(1000), 2, 0}} {
+		b.offsets, b.ends = c.offsets, c.ends
+		for end := s.mono + 20*time.Second; s.mono < end; s.check() {
+			s.next()
+		}
+		if has := s.g.members[b.id].assigned; len(has[active]) != c.actives || len(has[warmup]) != c.warmups || !s.settled() {
+			t.Fatalf("with its stores at %v the member has %v\n%s", c.offsets, has, dump(s.g))
+		}
+		s.checkLog()
+	}
+	s.join("C", "")
+	s.join("D", "")
+	s.settle()
 }
 
 // A chain whose end comes first is the worst there is: each round finds the partitions of one more topic. It took minutes, in which other groups waited.

@@ -23,6 +23,7 @@ type thread struct {
 	id, process, instance string
 	epoch                 int32
 	owned                 *protocol.Tasks
+	offsets, ends         []protocol.TaskOffset
 	tell                  bool // owned changed since it was said
 	at                    time.Duration
 	answer                *protocol.StreamsHeartbeat // told last
@@ -146,6 +147,7 @@ func (s *sim) next() {
 	th := slices.MinFunc(s.threads, func(a, b *thread) int { return int(a.at - b.at) })
 	s.tick(th.at)
 	c := &protocol.HeartbeatStreams{Member: protocol.Member{MemberID: th.id, InstanceID: th.instance}, MemberEpoch: th.epoch, RebalanceTimeout: -1}
+	c.Offsets, c.EndOffsets = th.offsets, th.ends
 	if th.epoch == 0 {
 		th.owned = &protocol.Tasks{}
 		c.Topology, c.Process, c.RebalanceTimeout = words(), th.process, 3*time.Second
@@ -191,7 +193,7 @@ func (s *sim) check() {
 		if m == nil || m.epoch == staticLeaveEpoch || th.epoch == 0 {
 			continue
 		}
-		for r, rows := range [][]protocol.TaskIDs{th.owned.Active, th.owned.Standby} {
+		for r, rows := range [][]protocol.TaskIDs{th.owned.Active, th.owned.Standby, th.owned.Warmup} {
 			for _, row := range rows {
 				for _, p := range row.Partitions {
 					t := task{row.Subtopology, p}

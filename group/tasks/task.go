@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/streams/sticky"
 )
 
 // task is the work of a subtopology on the partitions of one number.
@@ -14,19 +15,17 @@ type task struct {
 	partition   int32
 }
 
+// Subtopology implements sticky.Task.
+func (t task) Subtopology() string { return t.subtopology }
+
 func compareTasks(a, b task) int {
 	return cmp.Or(cmp.Compare(a.subtopology, b.subtopology), cmp.Compare(a.partition, b.partition))
 }
 
 // role is what a member does with a task.
-type role int
+type role = sticky.Role
 
-const (
-	active  role = iota // it processes records
-	standby             // it keeps the stores up to date
-	warmup              // and will be active
-	roles
-)
+const active, standby, warmup, roles = sticky.Active, sticky.Standby, sticky.Warmup, sticky.Roles
 
 // holding are tasks of one member by role, each with the epoch of the target that gave it: a commit of an older epoch is not from this holder. The log has
 // epochs of active tasks only. A holding never changes once made: members share it.

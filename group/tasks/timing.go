@@ -87,10 +87,13 @@ func (g *Group) Appended(now step.Now, _ *step.Out) {
 			g.begin(now.Mono, m)
 		}
 	}
-	g.touched, g.lastChange = nil, now.Mono
+	if c := g.joiner; c != nil && g.members[c.MemberID] != nil { // the target may be computed before it speaks again
+		g.members[c.MemberID].hear(c)
+	}
+	g.touched, g.joiner, g.lastChange = nil, nil, now.Mono
 }
 
 // NotAppended tries again after a while.
 func (g *Group) NotAppended(now step.Now, _ protocol.Code, _ *step.Out) {
-	g.retryAt, g.lastTarget = now.Mono+retryWait, longAgo
+	g.retryAt, g.lastTarget, g.joiner = now.Mono+retryWait, longAgo, nil
 }

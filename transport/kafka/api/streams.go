@@ -64,7 +64,11 @@ func streamsAssignment(t *protocol.Tasks) kmsg.StreamsAssignment {
 	return kmsg.StreamsAssignment{ActiveTasks: ids(t.Active), StandbyTasks: ids(t.Standby), WarmupTasks: ids(t.Warmup)}
 }
 
+// offsetsOf keeps null, which says nothing, apart from empty: the member has no stores.
 func offsetsOf(wire []kmsg.TaskOffset) (out []protocol.TaskOffset) {
+	if wire != nil {
+		out = make([]protocol.TaskOffset, 0, len(wire))
+	}
 	for i := range wire {
 		out = append(out, protocol.TaskOffset{Subtopology: wire[i].SubtopologyID, Partition: wire[i].Partition, Offset: wire[i].Offset})
 	}
