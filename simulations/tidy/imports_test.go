@@ -30,7 +30,7 @@ var rooms = map[string][]string{
 	"actors/client":     {"actors", "actors/buffer", "actors/invariant", "actors/protocol", "actors/record"},
 	"actors/streams":    {"actors/streams/state"},
 
-	"actors/streams/instance": {"actors/streams", "actors/streams/state"}, // nothing of a broker: it runs with any
+	"actors/streams/instance": {"actors/streams", "actors/streams/state", "actors/streams/sticky"}, // nothing of a broker: it runs with any
 	"actors/streams/sticky":   {},
 	"actors/streams/serde":    {"actors/streams"},
 	"actors/streams/disk":     {"actors/streams", "actors/streams/instance", "actors/streams/state"},

@@ -147,6 +147,7 @@ func (c *Cluster) configure(i int) (out []protocol.ConfigEntry) {
 	all := map[string]string{
 		"node.id": fmt.Sprint(i + 1), "log.dirs": filepath.Join(c.dir, fmt.Sprint("node-", i+1)), "listeners": "PLAINTEXT://" + c.kafka(i), "http.listener": "",
 		"log.durability": "os", "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "4", "transaction.state.log.num.partitions": "4",
+		"group.streams.initial.rebalance.delay.ms": "0",
 		"peer.listeners": c.peer(i), "default.replication.factor": fmt.Sprint(min(n, 3)),
 	}
 	if n > 1 {

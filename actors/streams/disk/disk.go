@@ -23,6 +23,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -107,6 +108,17 @@ func In(path string) func(*streams.Topology, string) (instance.Stores, error) {
 func (d *Directory) Close() error {
 	d.cache.Unref()
 	return d.lock.Close()
+}
+
+// Tasks implements instance.Stores.
+func (d *Directory) Tasks() (names []string, err error) {
+	all, err := os.ReadDir(d.path)
+	for _, e := range all {
+		if name, ok := strings.CutPrefix(e.Name(), "task-"); ok {
+			names = append(names, name)
+		}
+	}
+	return names, err
 }
 
 // Task opens the stores of a task, as they were committed last.

@@ -3,133 +3,159 @@ package instance
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/streams/sticky"
 )
 
-// connect makes the worker a member of the group.
-func (w *worker) connect() (err error) {
+// connect makes the worker a member of the group, if the topics are as the application needs them.
+func (w *worker) connect(ctx context.Context) (err error) {
 	w.tasks, w.of, w.paused, w.logged = map[taskID]*work{}, map[partition]*work{}, map[partition]bool{}, map[*work]logged{}
-	var topics []string
-	for _, p := range w.topology.Parts {
-		topics = append(topics, p.Sources...)
+	options := slices.Concat([]kgo.Opt{
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait), kgo.RecordPartitioner(partitioner), kgo.ProducerLinger(0),
+	}, w.options)
+	if !w.AtLeastOnce {
+		w.transaction = w.topology.Name + "-" + unique()
+		options = append(options, kgo.TransactionalID(w.transaction), kgo.TransactionTimeout(w.TransactionTimeout))
 	}
-	options := append([]kgo.Opt{
-		kgo.ConsumerGroup(w.topology.Name), kgo.ConsumeTopics(topics...), kgo.Balancers(newAssignor(w.topology)), kgo.BlockRebalanceOnPoll(), kgo.DisableAutoCommit(),
-		kgo.OnPartitionsAssigned(w.moved(true)), kgo.OnPartitionsRevoked(w.moved(false)), kgo.OnPartitionsLost(w.moved(false)),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.RecordPartitioner(partitioner), kgo.ProducerLinger(0),
-	}, w.options...)
-	if w.AtLeastOnce {
-		w.client, err = kgo.NewClient(options...)
+	if w.client, err = kgo.NewClient(options...); err != nil {
 		return err
 	}
-	w.session, err = kgo.NewGroupTransactSession(append(options, kgo.TransactionalID(w.topology.Name+"-"+unique()), kgo.TransactionTimeout(w.TransactionTimeout))...)
+	found, err := w.site.survey(ctx, w.client)
+	if err == nil {
+		w.can, err = abilitiesOf(ctx, w.client)
+	}
+	if err == nil && !w.AtLeastOnce {
+		err = w.client.BeginTransaction()
+	}
 	if err != nil {
+		w.client.Close()
 		return err
 	}
-	w.client = w.session.Client()
-	return w.session.Begin()
-}
-
-// take does what the group has decided. Nothing is open then, or the group gave the member up and what is open cannot be committed.
-func (w *worker) take() error {
-	w.mu.Lock()
-	moves := w.moves
-	w.moves = nil
-	w.mu.Unlock()
-	went := false
-	for _, m := range moves {
-		for topic, numbers := range m.partitions {
-			for _, n := range numbers {
-				if p := (partition{topic, n}); m.came {
-					w.add(p)
-				} else if t := w.of[p]; t != nil {
-					went = true
-					w.drop(t)
-				}
-			}
-		}
-	}
-	for _, t := range w.tasks {
-		if err := w.tend(t); err != nil {
-			return err
-		}
-	}
-	if went && w.session != nil {
-		return w.abort() // the session wants to hear of the end of a transaction before it commits the next one
-	}
+	m := w.member
+	m.coordinator, m.seat, m.layout = &coordinator{client: w.client, group: w.topology.Name}, newSeat(), found.layout
+	w.door.seat.Store(m.seat)
+	w.beside.Go(func() { m.run(w.protocols) })
+	w.beside.Go(func() { m.seat.end(w.site.watch(m.seat.ctx, w.client, found)) })
 	return nil
 }
 
-// tend begins a task that has not begun, and one that has failed when its rest is over.
-func (w *worker) tend(t *work) (err error) {
-	switch {
-	case t.ready != nil || t.task != nil:
-	case t.failed.IsZero():
-		w.begin(t)
-	case w.RetryAfter > 0 && time.Since(t.failed) >= w.RetryAfter:
-		t.failed, t.dropped = time.Time{}, 0
-		t.task, err = t.part.NewTask(t.backend, t.globals)
+// disconnect ends the tasks, and then the membership: until then the group gives them to nobody else.
+func (w *worker) disconnect() {
+	if w.sent && !w.AtLeastOnce { // or others would wait for the transaction to time out
+		ctx, cancel := context.WithTimeout(context.Background(), abortWait)
+		_ = w.undo(ctx)
+		cancel()
 	}
-	return err
+	for _, t := range w.tasks {
+		w.close(t)
+	}
+	w.stats.Lag.Add(-w.lag)
+	w.member.seat.end(nil)
+	w.beside.Wait()
+	w.member.leave()
+	w.client.Close()
 }
 
-// add gives a partition to its task. All partitions of a task come together.
-func (w *worker) add(at partition) {
-	for _, p := range w.topology.Parts {
-		for _, topic := range p.Sources {
-			if topic != at.topic {
-				continue
+// take does what the group has decided. What a task that goes has done is committed first, so that nobody does it again. One that changes its role ends and begins anew,
+// with the stores that it had.
+func (w *worker) take() error {
+	seat := w.member.seat
+	if err := context.Cause(seat.ctx); err != nil {
+		return err
+	}
+	wanted, fresh := seat.next()
+	if !fresh {
+		return nil
+	}
+	for id, t := range w.tasks {
+		if role, ok := wanted[id]; ok && role == t.role {
+			continue
+		}
+		if t.live() {
+			if err := w.commit(); err != nil {
+				return err
 			}
-			id := taskID{p.Number, at.number}
-			t := w.tasks[id]
-			if t == nil {
-				t = &work{taskID: id, part: p, globals: w.globals, queue: queue{lanes: map[partition]*lane{}}, logged: map[string]int64{}}
-				w.tasks[id] = t
-			}
-			t.lanes[at], w.of[at] = &lane{from: -1}, t
+		}
+		w.drop(t)
+	}
+	for id, role := range wanted {
+		if id.part < 0 || id.part >= len(w.topology.Parts) || id.partition >= w.member.layout.width(w.topology.Parts[id.part]) {
+			return fmt.Errorf("the group has assigned task %s, which there was not when this worker began: a topic has more partitions than it had", id)
+		}
+		if w.tasks[id] == nil {
+			w.begin(id, role)
 		}
 	}
+	seat.has(wanted)
+	return nil
 }
 
-func (w *worker) begin(t *work) {
+func (w *worker) begin(id taskID, role sticky.Role) {
 	ctx, cancel := context.WithCancel(context.Background())
-	t.ready, t.stop = make(chan error, 1), cancel
-	go func() { t.ready <- t.restore(ctx, w.stores, w.options) }()
-	w.stats.Tasks.Add(1)
+	t := &work{
+		taskID: id, role: role, part: w.topology.Parts[id.part], globals: w.globals, queue: queue{lanes: map[partition]*lane{}}, logged: map[string]int64{},
+		ready: make(chan struct{}), stop: cancel,
+	}
+	w.tasks[id] = t
+	go func(done chan struct{}) {
+		defer close(done)
+		if role == sticky.Active || len(t.part.Stores) > 0 {
+			(&restorer{work: t, by: w}).run(ctx)
+		}
+	}(t.ready)
+	if role == sticky.Active {
+		w.stats.Tasks.Add(1)
+	}
 }
 
-// ready reports whether a task can work.
-func (w *worker) ready(t *work) (bool, error) {
+// ready reports whether a task can work: once it is restored, and after a failure when its rest is over.
+func (w *worker) ready(t *work) (ready bool, err error) {
+	if t.role != sticky.Active {
+		return false, nil
+	}
 	select {
-	case err := <-t.ready:
+	case <-t.ready:
 		t.ready = nil
-		if err != nil {
-			return false, fmt.Errorf("starting task %s: %w", t.taskID, err)
-		}
-		w.measured(t)
+		w.read(t)
 		w.Log.Info("a task begins", "task", t.taskID.String(), "application", w.topology.Name)
 	default:
 	}
-	return t.live(), nil
+	if !t.failed.IsZero() && w.RetryAfter > 0 && time.Since(t.failed) >= w.RetryAfter {
+		t.failed, t.dropped = time.Time{}, 0
+		t.trouble.Store(nil)
+		t.task, err = t.part.NewTask(t.backend, t.globals)
+	}
+	return t.live(), err
 }
 
-// measured has the queue of a task know what there is to come.
-func (w *worker) measured(t *work) {
-	committed := w.client.CommittedOffsets()
-	for p, l := range t.lanes {
-		b := t.bounds[p]
-		if l.end = max(l.end, b.end); l.from < 0 {
-			l.next = max(b.start, committed[p.topic][p.number].Offset)
+// read has the partitions of a task read from where the group is, and its queue know what there is to come.
+func (w *worker) read(t *work) {
+	from := map[string]map[int32]kgo.Offset{}
+	for p, b := range t.bounds {
+		at, _ := w.client.OptValue(kgo.ConsumeStartOffset).(kgo.Offset)
+		if b.committed >= 0 {
+			at = kgo.NewOffset().At(b.committed)
 		}
+		t.lanes[p], w.of[p] = &lane{from: -1, next: max(b.start, b.committed), end: b.end}, t
+		from[p.topic] = map[int32]kgo.Offset{p.number: at}
 	}
+	w.client.AddConsumePartitions(from)
 }
 
 func (w *worker) drop(t *work) {
+	read := map[string][]int32{}
 	for p := range t.lanes {
+		read[p.topic] = []int32{p.number}
 		delete(w.of, p)
 		delete(w.paused, p)
+	}
+	if len(read) > 0 {
+		w.client.RemoveConsumePartitions(read)
+		w.client.ResumeFetchPartitions(read) // or they would be paused when they come back
 	}
 	delete(w.tasks, t.taskID)
 	w.close(t)
@@ -137,15 +163,13 @@ func (w *worker) drop(t *work) {
 
 // close ends a task. What it did since the last commit is forgotten.
 func (w *worker) close(t *work) {
-	if t.stop == nil {
-		return // it had not begun
-	}
-	t.stop()
-	if t.ready != nil {
+	if t.stop(); t.ready != nil {
 		<-t.ready
 	}
-	if err := t.backend.Close(); err != nil {
-		w.Log.Error("closing the stores of a task", "task", t.taskID.String(), "err", err)
+	if t.backend != nil && len(t.part.Stores) > 0 {
+		w.shelf.put(t.taskID, t.part)
 	}
-	w.stats.Tasks.Add(-1)
+	if t.role == sticky.Active {
+		w.stats.Tasks.Add(-1)
+	}
 }

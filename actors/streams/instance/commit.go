@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/streams"
+	"github.com/troupe-broker/troupe/actors/streams/sticky"
 )
 
 // endWait bounds the end of a transaction, and what is still done when the application stops.
@@ -46,6 +46,7 @@ func (w *worker) write(t *work, o *streams.Output) error {
 		r.Headers = append(r.Headers, kgo.RecordHeader(h))
 	}
 	w.client.Produce(context.Background(), r, w.wrote(t, ""))
+	w.sent = true
 	w.stats.Written.Add(1)
 	return nil
 }
@@ -69,17 +70,16 @@ func (w *worker) wrote(t *work, store string) func(*kgo.Record, error) {
 
 // commit makes everything so far last: records, offsets and stores, all of it or nothing.
 func (w *worker) commit() error {
-	offsets := w.offsets()
-	if !w.open && len(offsets) == 0 {
+	if !w.open && len(w.offsets(false)) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), endWait)
+	ctx, cancel := context.WithTimeout(w.member.seat.ctx, endWait)
 	defer cancel()
 	for _, t := range w.tasks {
 		w.log(t)
 	}
 	if err := w.client.Flush(ctx); err != nil {
-		return fmt.Errorf("writing what was made: %w", err)
+		return fmt.Errorf("writing what was made: %w", or(context.Cause(ctx), err))
 	}
 	w.mu.Lock()
 	failed := w.unwritten
@@ -90,12 +90,10 @@ func (w *worker) commit() error {
 	} else if failed.err != nil {
 		return failed.err
 	}
-	if committed, err := w.end(ctx, offsets); err != nil {
-		return fmt.Errorf("committing: %w", err)
-	} else if !committed {
-		return w.again()
+	if err := w.end(ctx); err != nil {
+		return fmt.Errorf("committing: %w", or(context.Cause(w.member.seat.ctx), err))
 	}
-	w.open = false
+	w.open, w.sent = false, false
 	w.stats.Commits.Add(1)
 	return w.settle()
 }
@@ -108,6 +106,7 @@ func (w *worker) log(t *work) {
 	for name, s := range t.task.Stores() {
 		promise := w.wrote(t, name)
 		for c := range s.Changes() {
+			w.sent = true
 			w.client.Produce(context.Background(), &kgo.Record{
 				Topic: t.part.Changelog(name), Partition: t.partition, Key: c.Key, Value: c.Value, Timestamp: time.UnixMilli(c.Timestamp),
 			}, promise)
@@ -115,51 +114,40 @@ func (w *worker) log(t *work) {
 	}
 }
 
-// offsets are those that have changed since the last commit.
-func (w *worker) offsets() map[string]map[int32]kgo.EpochOffset {
-	out := map[string]map[int32]kgo.EpochOffset{}
+// offsets are those that have changed since the last commit, or all: up to where is processed, which is not all that was read.
+func (w *worker) offsets(all bool) map[partition]int64 {
+	out := map[partition]int64{}
 	for p, t := range w.of {
-		l := t.lanes[p]
-		if !t.live() || l.from < 0 || l.position() == l.from {
-			continue
+		switch l := t.lanes[p]; {
+		case !t.live():
+		case l.from >= 0 && (all || l.position() != l.from):
+			out[p] = l.position()
+		case all:
+			out[p] = t.bounds[p].committed
 		}
-		if out[p.topic] == nil {
-			out[p.topic] = map[int32]kgo.EpochOffset{}
-		}
-		out[p.topic][p.number] = kgo.EpochOffset{Epoch: -1, Offset: l.position()}
 	}
 	return out
 }
 
-func (w *worker) end(ctx context.Context, offsets map[string]map[int32]kgo.EpochOffset) (committed bool, err error) {
-	if w.session != nil {
-		with := kgo.PreTxnCommitFnContext(ctx, func(r *kmsg.TxnOffsetCommitRequest) error { fill(r, offsets); return nil })
-		if committed, err = w.session.End(with, kgo.TryCommit); err == nil {
-			err = w.session.Begin()
+// end commits the offsets, with the transaction if there is one: the client knows of none in which it has written nothing.
+func (w *worker) end(ctx context.Context) error {
+	offsets := w.offsets(false)
+	if w.AtLeastOnce || !w.sent {
+		if len(offsets) == 0 {
+			return nil
 		}
-		return committed, err
+		return w.member.commit(ctx, offsets, !w.AtLeastOnce)
 	}
-	w.client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, _ *kmsg.OffsetCommitResponse, e error) { err = e })
-	return err == nil, err
-}
-
-// fill has a request commit what was processed, which is not all that was read.
-func fill(r *kmsg.TxnOffsetCommitRequest, offsets map[string]map[int32]kgo.EpochOffset) {
-	ids := map[string][16]byte{}
-	for _, t := range r.Topics {
-		ids[t.Topic] = t.TopicID
+	if len(offsets) == 0 { // timers alone have written: by offsets the group is asked whether the tasks are still this member's
+		offsets = w.offsets(true)
 	}
-	r.Topics = nil
-	for topic, partitions := range offsets {
-		t := kmsg.NewTxnOffsetCommitRequestTopic()
-		t.Topic, t.TopicID = topic, ids[topic]
-		for n, o := range partitions {
-			p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-			p.Partition, p.Offset = n, o.Offset
-			t.Partitions = append(t.Partitions, p)
-		}
-		r.Topics = append(r.Topics, t)
+	if err := w.member.commitWith(ctx, w.transaction, w.can, offsets); err != nil {
+		return err
 	}
+	if err := w.client.EndTransaction(ctx, kgo.TryCommit); err != nil {
+		return err
+	}
+	return w.client.BeginTransaction()
 }
 
 // settle has stores and queues know that what they did is committed.
@@ -178,6 +166,9 @@ func (w *worker) settle() error {
 		if err := t.task.Commit(t.logged); err != nil {
 			return fmt.Errorf("committing the stores of task %s: %w", t.taskID, err)
 		}
+		if len(all[t]) > 0 {
+			w.shelf.note(t.taskID, sticky.Progress{Offset: sum(t.logged), End: sum(t.logged)})
+		}
 		for _, l := range t.lanes {
 			if l.from >= 0 {
 				l.from = l.position()
@@ -189,18 +180,26 @@ func (w *worker) settle() error {
 
 // abort gives up what is not committed, and has it done again.
 func (w *worker) abort() error {
-	if w.session == nil { // at least once: what was written stays, and comes again
+	if w.AtLeastOnce { // at least once: what was written stays, and comes again
 		return errors.Join(w.client.Flush(context.Background()), w.again())
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), endWait)
 	defer cancel()
-	if _, err := w.session.End(ctx, kgo.TryAbort); err != nil {
+	if err := w.undo(ctx); err != nil {
 		return fmt.Errorf("aborting: %w", err)
 	}
-	if err := w.session.Begin(); err != nil {
+	if err := w.client.BeginTransaction(); err != nil {
 		return err
 	}
 	return w.again()
+}
+
+// undo aborts the transaction.
+func (w *worker) undo(ctx context.Context) error {
+	if err := w.client.AbortBufferedRecords(ctx); err != nil {
+		return err
+	}
+	return w.client.EndTransaction(ctx, kgo.TryAbort)
 }
 
 // again has all tasks begin where the last commit was.
@@ -227,6 +226,6 @@ func (w *worker) again() error {
 			return err
 		}
 	}
-	w.open = false
+	w.open, w.sent = false, false
 	return nil
 }

@@ -29,6 +29,18 @@ type Config struct {
 	Stores func(t *streams.Topology, era string) (Stores, error)
 	// Workers is how many tasks are worked on at the same time; 1 unless set. Each is a member of the group.
 	Workers int
+	// Standbys is how many other instances keep a copy of the stores of each task, so that one of them goes on at once when its instance is gone. All instances say the same.
+	// In a streams group it is made the setting streams.num.standby.replicas, which stays what it is while this is 0.
+	Standbys int
+	// AcceptableLag is how many offsets of its changelogs a task may have to restore where it moves to; with more it stays until a copy there has caught up. It is 10,000 unless
+	// set; in a streams group it is made the setting streams.acceptable.recovery.lag.
+	AcceptableLag int64
+	// Protocol is Streams where the brokers and the group take that, and else Classic, unless it is set.
+	Protocol Protocol
+	// InstanceID makes the workers static members (KIP-345): their tasks wait for an instance of that name until its session ends, also after Stop. No two have the same.
+	InstanceID string
+	// Endpoint is host:port where the other instances reach the Handler of this one, so that Get answers for any key.
+	Endpoint string
 	// PurgeInterval is how often what is processed is deleted from repartition topics; 30 s unless set.
 	PurgeInterval time.Duration
 	// ReplicationFactor is that of internal topics; the brokers' default unless set.
@@ -68,6 +80,8 @@ func or[T comparable](v, other T) T {
 type Stores interface {
 	// Task opens the stores of a task. It fails while they are open.
 	Task(name string) (state.Backend, error)
+	// Tasks are the names of those of which something is kept.
+	Tasks() ([]string, error)
 	Close() error
 }
 

@@ -10,7 +10,7 @@
 //
 // Records written, changes of stores and the offsets of what they were made of are one transaction, every CommitInterval. Whoever reads the results with
 // read_committed sees each record count once, whatever dies meanwhile. A task that another instance takes over begins with the stores as they were committed, which it reads from the changelog
-// topics. An instance that the group has given up cannot commit: its transaction names the generation of the group (KIP-447).
+// topics. An instance that the group has given up cannot commit: its transaction names the member and its epoch (KIP-447).
 //
 // With Config.Stores the stores stay on disk, and only what is new is read from the changelogs. With Config.Workers an instance works on several tasks at a time.
 // Get asks a table, and Handler serves the topology (as text, mermaid or SVG) and metrics.
@@ -18,6 +18,15 @@
 // Reset has an application begin anew.
 //
 // With AtLeastOnce records may count twice after a failure, and none is lost.
+//
+// # The group
+//
+// Each worker is a member. Where the brokers have streams groups (KIP-1071: troupe, Kafka from 4.2 on) they are told the topology and share the tasks; elsewhere one of the members does, by
+// the classic protocol. The two do not mix: an instance that finds its group running by the classic protocol goes by that too, and an application whose instances have all stopped
+// goes on by either where it was. Config.Protocol allows one alone. An instance that the group does not take, for its protocol or for its topology, says so and waits until the others have stopped.
+//
+// With Config.Standbys other instances follow the changelogs of a task, and one of them goes on with it when its instance is gone, reading only what is new. A task with large stores does not move
+// to an instance that comes before a copy there, a warm-up, has caught up (KIP-441). The rule is in package sticky; the brokers of Apache Kafka have their own.
 //
 // # Global tables
 //
@@ -40,16 +49,21 @@
 //   - Config.Poison is not asked about global tables: a row that cannot be read ends the tasks that need it, until a later record replaces it and they are tried again.
 //   - After an error the topics of global tables are read anew. Meanwhile tasks go on with the rows that were there.
 //   - Topics that are missing, and joined topics with different numbers of partitions, are errors of Start.
-//   - An instance that dies is replaced when the group misses it: after 45 s, or what kgo.SessionTimeout in Config.Client says. One that stops is at once.
+//   - An instance that dies is replaced when the group misses it: after 45 s, or what streams.session.timeout.ms of a streams group says, and kgo.SessionTimeout in
+//     Config.Client for a classic one. One that stops is at once.
+//   - When a topic that the application reads or writes is deleted, its instances leave the group, say so, and go on when it is there again; they follow one that grows unless that takes other internal
+//     topics. When one of its own is deleted they do not go on: it needs a Reset.
 //   - Without brokers an instance waits, and begins again where it was.
 //
 // # Non-obvious
 //
-//   - The group waits for the end of a transaction before it takes partitions away, so that rebalances repeat no work.
+//   - A worker commits before it gives a task up, and a commit that a new epoch of the group has overtaken is made again in that: rebalances repeat no work. See seat.
+//   - The client's own groups are not used: it has no streams groups, and with one way to read and to commit the worker need not know its protocol.
+//   - Each task that is restored, and each copy, has connections of its own.
 //   - Of several partitions that a task reads the record with the lowest timestamp is next. If one has nothing there, though it should have more, it is waited
 //     for, a second at most.
 //   - What is committed is what was processed, not what was read.
 //   - A store that is new is restored beside the other tasks, which go on.
 //
-// Source: StreamThread, StreamTask, TaskManager, StoreChangelogReader, StreamsPartitionAssignor of Kafka Streams 4.4; KIP-429, KIP-447, KIP-695.
+// Source: StreamThread, StreamTask, TaskManager, StoreChangelogReader, StreamsPartitionAssignor of Kafka Streams 4.4; KIP-345, KIP-429, KIP-441, KIP-447, KIP-695, KIP-1071.
 package instance

@@ -25,7 +25,7 @@ const (
 type Instance struct {
 	Stats    Stats
 	Topology *streams.Topology
-	layout   layout
+	site     *site
 	globals  *globals
 	doors    []*door // by worker
 	cancel   context.CancelFunc
@@ -35,16 +35,17 @@ type Instance struct {
 
 // Stats count since the start.
 type Stats struct {
-	Tasks   atomic.Int64 // now
-	Failed  atomic.Int64 // tasks that ended by an error of the application
-	Records atomic.Int64 // processed, those that were done again included
-	Written atomic.Int64
-	Dropped atomic.Int64 // without a key where one is needed, or too late
-	Lag     atomic.Int64 // offsets that are not processed yet, as far as is known
-	Unread  atomic.Int64 // left out, since they could not be read
-	Commits atomic.Int64
-	Aborts  atomic.Int64 // times that something was done again
-	Renewed atomic.Int64 // times that the group was joined again after an error
+	Tasks    atomic.Int64 // active ones, now
+	Restored atomic.Int64 // records read from changelogs, by tasks and by copies
+	Failed   atomic.Int64 // tasks that ended by an error of the application
+	Records  atomic.Int64 // processed, those that were done again included
+	Written  atomic.Int64
+	Dropped  atomic.Int64 // without a key where one is needed, or too late
+	Lag      atomic.Int64 // offsets that are not processed yet, as far as is known
+	Unread   atomic.Int64 // left out, since they could not be read
+	Commits  atomic.Int64
+	Aborts   atomic.Int64 // times that something was done again
+	Renewed  atomic.Int64 // times that the group was joined again after an error
 }
 
 // Start runs an application until Stop. It returns an error if the application is wrong, or a topic that it reads or writes is not there; from then on
@@ -52,6 +53,9 @@ type Stats struct {
 func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error) {
 	topology, err := b.Build()
 	if err != nil {
+		return nil, err
+	}
+	if _, _, err := splitEndpoint(c.Endpoint); err != nil && c.Endpoint != "" {
 		return nil, err
 	}
 	c = c.filled()
@@ -63,7 +67,11 @@ func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error)
 		return nil, err
 	}
 	defer cl.Close()
-	l, era, err := prepare(ctx, kadm.NewClient(cl), topology, c.ReplicationFactor)
+	protocols, err := protocolsFor(ctx, cl, topology.Name, c)
+	if err != nil {
+		return nil, fmt.Errorf("starting %s: %w", topology.Name, err)
+	}
+	site, era, err := prepare(ctx, kadm.NewClient(cl), topology, c.ReplicationFactor)
 	if err != nil {
 		return nil, fmt.Errorf("starting %s: %w", topology.Name, err)
 	}
@@ -73,7 +81,18 @@ func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error)
 			return nil, err
 		}
 	}
-	i := &Instance{Topology: topology, layout: l, done: make(chan struct{})}
+	shelf, err := newShelf(topology, stores)
+	if err != nil {
+		return nil, err
+	}
+	i := &Instance{Topology: topology, site: site, done: make(chan struct{})}
+	i.launch(c, options, protocols, shelf)
+	return i, nil
+}
+
+// launch starts the workers, and who reads the global tables.
+func (i *Instance) launch(c Config, options []kgo.Opt, protocols []Protocol, shelf *shelf) {
+	topology, process := i.Topology, or(c.InstanceID, unique())
 	running, stop := context.WithCancel(context.Background())
 	i.cancel = stop
 	errs := make([]error, c.Workers)
@@ -93,18 +112,19 @@ func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error)
 		i.doors = append(i.doors, at)
 		working.Go(func() {
 			errs[n] = i.run(running, func() *worker {
-				return &worker{Config: c, topology: topology, stats: &i.Stats, options: options, stores: stores, globals: i.globals, door: at}
+				m := &member{Config: c, shelf: shelf, topology: topology, process: process}
+				if c.InstanceID != "" {
+					m.instance = new(fmt.Sprintf("%s-%d", c.InstanceID, n+1))
+				}
+				return &worker{Config: c, topology: topology, stats: &i.Stats, options: options, protocols: protocols, site: i.site, shelf: shelf, globals: i.globals, member: m, door: at}
 			})
 		})
 	}
 	go func() {
 		defer close(i.done)
 		working.Wait()
-		if i.err = errors.Join(errs...); stores != nil {
-			i.err = errors.Join(i.err, stores.Close())
-		}
+		i.err = errors.Join(errors.Join(errs...), shelf.close())
 	}()
-	return i, nil
 }
 
 // run has a worker work until ctx is done. After an error another one takes its place.
@@ -112,16 +132,17 @@ func (i *Instance) run(ctx context.Context, begin func() *worker) error {
 	var w *worker
 	return persist(ctx, func() error { w = begin(); return w.run(ctx) }, func(err error, rest time.Duration) {
 		i.Stats.Renewed.Add(1)
+		w.door.state.Store(&WorkerState{Trouble: err.Error()})
 		w.Log.Warn("joining the group again", "application", i.Topology.Name, "after", rest, "err", err)
 	})
 }
 
-// persist calls do again and again until ctx is done, with a rest in between that failed is told of. Its error is that of the call during which ctx ended.
+// persist calls do again and again until it has no error or ctx is done, with a rest in between that failed is told of. Its error is that of the call during which ctx ended.
 func persist(ctx context.Context, do func() error, failed func(err error, rest time.Duration)) error {
 	for rest := restMin; ; rest = min(2*rest, restMax) {
 		began := time.Now()
 		err := do()
-		if ctx.Err() != nil {
+		if err == nil || ctx.Err() != nil {
 			return err
 		}
 		if time.Since(began) > restMax {

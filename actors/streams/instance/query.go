@@ -22,7 +22,7 @@ func Get[K, V any](ctx context.Context, i *Instance, table *streams.Table[K, V],
 	if err != nil {
 		return value, false, err
 	}
-	id := taskID{p.Number, int32(hasher.Partition(&kgo.Record{Key: by}, int(i.layout.width(p))))}
+	id := taskID{p.Number, int32(hasher.Partition(&kgo.Record{Key: by}, int(i.site.layout.Load().width(p))))}
 	var found V // by the worker, also when nobody waits any more
 	var has bool
 	err = i.ask(ctx, func(w *worker) (err error) {
@@ -58,6 +58,8 @@ func GetGlobal[K, V any](ctx context.Context, i *Instance, table *streams.Global
 // door is where questions wait for a worker, and for whoever takes its place.
 type door struct {
 	questions chan question
+	seat      atomic.Pointer[seat]
+	state     atomic.Pointer[WorkerState]
 	wake      atomic.Pointer[context.CancelFunc] // ends the wait for records
 }
 

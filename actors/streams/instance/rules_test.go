@@ -1,6 +1,7 @@
 package instance
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/troupe-broker/troupe/actors/streams"
+	"github.com/troupe-broker/troupe/actors/streams/sticky"
 )
 
 func TestInternalTopicsAreAsWideAsTheirInput(t *testing.T) {
@@ -80,37 +82,69 @@ func TestWhatIsJoinedIsEquallyWide(t *testing.T) {
 	}
 }
 
-// TestTasksAreSharedEvenlyAndStay: whoever has a task keeps it as far as all get their share.
-func TestTasksAreSharedEvenlyAndStay(t *testing.T) {
+// TestNoTaskIsGivenWhileAnotherMemberClaimsIt, and a few rounds later all are shared evenly, whoever claimed what at first.
+func TestNoTaskIsGivenWhileAnotherMemberClaimsIt(t *testing.T) {
+	topology, err := counting().Build()
+	if err != nil {
+		t.Fatal(err)
+	}
 	rapid.Check(t, func(t *rapid.T) {
-		members, n := rapid.IntRange(1, 5).Draw(t, "members"), rapid.IntRange(0, 20).Draw(t, "tasks")
-		tasks, owners := make([][]partition, n), map[partition]claim{}
-		for i := range tasks {
-			tasks[i] = []partition{{"a", int32(i)}, {"b", int32(i)}}
-			if m := rapid.IntRange(-1, members-1).Draw(t, "owner"); m >= 0 {
-				owners[tasks[i][0]], owners[tasks[i][1]] = claim{m, 1}, claim{m, 1}
+		claims, n := make([]claim, rapid.IntRange(1, 5).Draw(t, "members")), rapid.Int32Range(1, 10).Draw(t, "partitions")
+		l, rules := layout{"words": n, "counting-n-repartition": n}, sticky.Rules{Standbys: rapid.IntRange(0, 1).Draw(t, "standbys"), Warmups: warmups}
+		for i := range claims {
+			claims[i] = claim{Process: fmt.Sprint(i / 2), Tasks: assignment{}}
+			for range rapid.Int32Range(0, 2*n).Draw(t, "claims") {
+				claims[i].Tasks[taskID{rapid.IntRange(0, 1).Draw(t, "part"), rapid.Int32Range(0, n-1).Draw(t, "partition")}] = sticky.Active
 			}
 		}
-		has := make([]int, members)
-		out := share(tasks, owners, members)
-		for _, m := range out {
-			has[m]++
-		}
-		if slices.Max(has)-slices.Min(has) > 1 {
-			t.Fatalf("members have %v tasks", has)
-		}
-		for i, p := range tasks {
-			if c, ok := owners[p[0]]; ok && out[i] != c.member && has[c.member] < n/members {
-				t.Fatalf("task %d left member %d, which has %d", i, c.member, has[c.member])
+		for round := 0; ; round++ {
+			grants, has, all := share(topology, l, rules, claims), make([]int, len(claims)), 0
+			for i, g := range grants {
+				for id, r := range g.Tasks {
+					if r != sticky.Active {
+						continue
+					}
+					has[i], all = has[i]+1, all+1
+					for other, c := range claims {
+						if r, ok := c.Tasks[id]; ok && r == sticky.Active && other != i {
+							t.Fatalf("member %d is given task %s, which member %d claims", i, id, other)
+						}
+					}
+				}
 			}
-		}
-		for i, task := range tasks {
-			owners[task[0]], owners[task[1]] = claim{out[i], 2}, claim{out[i], 2}
-		}
-		if again := share(tasks, owners, members); !slices.Equal(again, out) {
-			t.Fatalf("tasks moved from %v to %v, and nobody had come or gone", out, again)
+			if !slices.ContainsFunc(grants, func(g grant) bool { return g.Again }) {
+				if all != int(2*n) || slices.Max(has)-slices.Min(has) > 1 {
+					t.Fatalf("members have %v of %d tasks, and nobody begins another round", has, 2*n)
+				}
+				return
+			}
+			if round == 2 {
+				t.Fatalf("tasks are still on their way: %v", grants)
+			}
+			for i, g := range grants {
+				claims[i].Tasks = g.Tasks
+			}
 		}
 	})
+}
+
+// TestASeatClaimsWhatTheWorkerMayBeAboutToBegin: the group takes a task back while the worker is between seeing it and saying that it has it.
+func TestASeatClaimsWhatTheWorkerMayBeAboutToBegin(t *testing.T) {
+	s, given := newSeat(), assignment{{0, 0}: sticky.Active}
+	s.assign(given)
+	seen, _ := s.next()
+	s.assign(assignment{{0, 0}: sticky.Standby})
+	for range 2 {
+		if claims, settled := s.claimed(); !maps.Equal(claims, given) || settled {
+			t.Errorf("it claims %v", claims)
+		}
+		s.has(seen)
+	}
+	seen, _ = s.next()
+	s.has(seen)
+	if claims, settled := s.claimed(); !maps.Equal(claims, seen) || !settled || len(s.freed) == 0 {
+		t.Errorf("it claims %v after the worker has given the task up", claims)
+	}
 }
 
 func TestRecordsAreTakenByTimeAndWaitedFor(t *testing.T) {

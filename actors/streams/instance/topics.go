@@ -32,6 +32,16 @@ func (l layout) width(p *streams.Part) (n int32) {
 	return n
 }
 
+// sources are the partitions that a task reads.
+func (l layout) sources(p *streams.Part, number int32) (out []partition) {
+	for _, topic := range p.Sources {
+		if number < l[topic] {
+			out = append(out, partition{topic, number})
+		}
+	}
+	return out
+}
+
 // arrange decides how many partitions the application's own topics have, of those of the others. A repartition topic has as many as the widest
 // topic that its records come from, or as one that it is joined with. Source: RepartitionTopics, CopartitionedTopicsEnforcer.
 func arrange(t *streams.Topology, existing map[string]int32) (layout, error) {
@@ -122,6 +132,14 @@ type own struct {
 	configs    map[string]*string
 }
 
+// fits says why a topic with so many partitions cannot be this one.
+func (o own) fits(name string, has int32) error {
+	if has == o.partitions {
+		return nil
+	}
+	return fmt.Errorf("topic %s has %d partitions, and the application needs %d: its input has changed; reset the application, or give it another name", name, has, o.partitions)
+}
+
 // owned are the internal topics as Kafka Streams makes them.
 // Source: RepartitionTopicConfig, UnwindowedUnversionedChangelogTopicConfig, WindowedChangelogTopicConfig, VersionedChangelogTopicConfig.
 func owned(t *streams.Topology, l layout) map[string]own {
@@ -153,8 +171,8 @@ func configs(pairs ...string) map[string]*string {
 	return out
 }
 
-// prepare makes the internal topics that are missing, and returns how many partitions all have, and the era: another one if internal topics were made anew.
-func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replicas int16) (l layout, era string, err error) {
+// prepare makes the internal topics that are missing, and returns what there is then, and the era: another one if internal topics were made anew.
+func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replicas int16) (s *site, era string, err error) {
 	topics, err := adm.ListTopicsWithInternal(ctx)
 	if err != nil {
 		return nil, "", fmt.Errorf("asking for the topics: %w", err)
@@ -165,16 +183,21 @@ func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replica
 			existing[name] = int32(len(detail.Partitions))
 		}
 	}
-	if l, err = arrange(t, existing); err != nil {
+	l, err := arrange(t, existing)
+	if err != nil {
 		return nil, "", err
 	}
+	s = &site{topology: t, own: map[string]kadm.TopicID{}}
+	s.layout.Store(&l)
 	all, ids := owned(t, l), fnv.New64a()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		topic := all[name]
 		id := topics[name].ID
-		if has := existing[name]; has != 0 && has != topic.partitions {
-			return nil, "", fmt.Errorf("topic %s has %d partitions, and the application needs %d: its input has changed; reset the application, or give it another name", name, has, topic.partitions)
-		} else if has == 0 {
+		if has := existing[name]; has != 0 {
+			if err := topic.fits(name, has); err != nil {
+				return nil, "", err
+			}
+		} else {
 			made, err := adm.CreateTopic(ctx, topic.partitions, replicas, topic.configs, name)
 			if errors.Is(err, kerr.TopicAlreadyExists) { // by another instance, a moment ago: not every broker knows it yet
 				select {
@@ -189,7 +212,8 @@ func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replica
 			}
 			id = made.ID
 		}
+		s.own[name] = id
 		_, _ = ids.Write(id[:])
 	}
-	return l, strconv.FormatUint(ids.Sum64(), 16), nil
+	return s, strconv.FormatUint(ids.Sum64(), 16), nil
 }

@@ -18,34 +18,41 @@ const (
 	pollMost = 10_000
 	// pollWait bounds the wait for records, since timers may be due.
 	pollWait = 50 * time.Millisecond
+	// fetchWait is for how long a broker keeps a fetch that finds nothing. The partitions of a task that begins are in the next one.
+	fetchWait = 200 * time.Millisecond
 	// abortWait bounds the attempt to abort what cannot be committed.
 	abortWait = 5 * time.Second
 	// lookAtClock is after how many records the time is looked at.
 	lookAtClock = 64
 )
 
-// worker is a member of the group with the tasks that it has. One goroutine does all of it but restoring. The group cannot take tasks away while
-// anything is not committed (kgo.BlockRebalanceOnPoll), unless it gives the member up.
+// worker has the tasks of one member of the group. One goroutine does all of it but restoring, and being heard by the group.
 type worker struct {
 	Config
-	topology *streams.Topology
-	stats    *Stats
-	options  []kgo.Opt // for connections
-	stores   Stores    // nil: in memory
-	globals  *globals
-	client   *kgo.Client
-	session  *kgo.GroupTransactSession // nil: at least once
-	tasks    map[taskID]*work
-	of       map[partition]*work
-	paused   map[partition]bool
-	open     bool // something happened since the last commit
-	last     time.Time
-	purged   time.Time
-	door     *door
-	lag      int64 // what this worker has added to that of the instance
+	topology    *streams.Topology
+	stats       *Stats
+	options     []kgo.Opt // for connections
+	protocols   []Protocol
+	site        *site
+	shelf       *shelf
+	globals     *globals
+	member      *member
+	beside      sync.WaitGroup // what ends with the member's seat
+	client      *kgo.Client
+	can         abilities
+	transaction string // its id; empty: at least once
+	tasks       map[taskID]*work
+	of          map[partition]*work
+	paused      map[partition]bool
+	open        bool // something happened since the last commit
+	sent        bool // and records were written for it
+	last        time.Time
+	shown       time.Time
+	purged      time.Time
+	door        *door
+	lag         int64 // what this worker has added to that of the instance
 
 	mu        sync.Mutex
-	moves     []move           // guarded by mu: what the group decided
 	unwritten unwritten        // guarded by mu: the first record that could not be written
 	logged    map[*work]logged // guarded by mu
 }
@@ -60,56 +67,30 @@ type unwritten struct {
 
 // refused reports whether the brokers would say the same again.
 func (u unwritten) refused() bool {
-	for _, e := range []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp} {
-		if errors.Is(u.err, e) {
-			return true
-		}
-	}
-	return false
+	return is(u.err, kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp)
 }
 
-// move is partitions that came, or went.
-type move struct {
-	partitions map[string][]int32
-	came       bool
-}
-
-func (w *worker) moved(came bool) func(context.Context, *kgo.Client, map[string][]int32) {
-	return func(_ context.Context, _ *kgo.Client, p map[string][]int32) {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.moves = append(w.moves, move{p, came})
-	}
-}
-
-// run works until ctx is done, and then leaves the group in good order. An error is one of the connection to the brokers: whoever begins again loses nothing.
-func (w *worker) run(ctx context.Context) (err error) {
+// run works until ctx is done, and then leaves the group in good order. An error is one of the brokers, the group or the topics: whoever begins again loses nothing.
+func (w *worker) run(ctx context.Context) error {
 	select { // outside of the group, so that other instances do the work meanwhile
 	case <-w.globals.whole:
 	case <-ctx.Done():
 		return nil
 	}
-	if err := w.connect(); err != nil {
+	if err := w.connect(ctx); err != nil {
+		if ctx.Err() != nil {
+			return nil
+		}
 		return err
 	}
-	defer func() {
-		for _, t := range w.tasks {
-			w.close(t)
-		}
-		w.stats.Lag.Add(-w.lag)
-		if err != nil && w.session != nil { // or others would wait for the transaction to time out
-			ctx, cancel := context.WithTimeout(context.Background(), abortWait)
-			_, _ = w.session.End(ctx, kgo.TryAbort)
-			cancel()
-		}
-		w.client.CloseAllowingRebalance()
-	}()
+	defer w.disconnect()
 	for w.last = time.Now(); ctx.Err() == nil; {
 		poll, cancel := context.WithTimeout(ctx, pollWait)
 		w.door.wake.Store(&cancel)
 		fetches := w.client.PollRecords(poll, pollMost)
 		cancel()
 		if err := w.turn(fetches); err != nil {
+			w.door.state.Store(&WorkerState{Trouble: err.Error()}) // now: leaving may take long
 			return err
 		}
 	}
@@ -118,10 +99,10 @@ func (w *worker) run(ctx context.Context) (err error) {
 
 // turn takes what was read, and works on it until there is nothing left or it is time to commit.
 func (w *worker) turn(fetches kgo.Fetches) error {
-	if err := w.take(); err != nil {
+	if err := w.sort(fetches); err != nil { // first: whatever has the partitions read from an earlier offset must forget these, too
 		return err
 	}
-	if err := w.sort(fetches); err != nil {
+	if err := w.take(); err != nil {
 		return err
 	}
 	deadline := w.last.Add(w.CommitInterval)
@@ -136,13 +117,14 @@ func (w *worker) turn(fetches kgo.Fetches) error {
 		}
 		w.last = now
 		w.purge(now)
+		if err := w.shelf.sweep(now.Add(-linger)); err != nil {
+			w.Log.Error("closing stores that no task has", "application", w.topology.Name, "err", err)
+		}
 	}
 	w.answer()
 	w.count()
 	w.brake()
-	if !w.open {
-		w.client.AllowRebalance()
-	}
+	w.show(time.Now())
 	return nil
 }
 
@@ -254,6 +236,7 @@ func (w *worker) fail(t *work, err error) error {
 		w.OnFailure(err)
 	}
 	t.task, t.failed = nil, time.Now()
+	t.trouble.Store(new(err.Error()))
 	return w.abort()
 }
 

@@ -42,6 +42,9 @@ const brokersOf = "STREAMS_TEST_BROKERS"
 // stateOf is that for the state directory of the instance, "" for none.
 const stateOf = "STREAMS_TEST_STATE"
 
+// protocolOf is that for its protocol.
+const protocolOf = "STREAMS_TEST_PROTOCOL"
+
 func TestMain(m *testing.M) {
 	if brokers := os.Getenv(brokersOf); brokers != "" {
 		os.Exit(victim(strings.Split(brokers, ",")))
@@ -53,7 +56,7 @@ func TestMain(m *testing.M) {
 func victim(brokers []string) int {
 	config := instance.Config{
 		Brokers: brokers, Workers: 2, TransactionTimeout: 3 * time.Second,
-		Client: []kgo.Opt{kgo.SessionTimeout(3 * time.Second), kgo.HeartbeatInterval(300 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond)},
+		Protocol: instance.Protocol(os.Getenv(protocolOf)), Standbys: 1, AcceptableLag: 5, Client: briskly(),
 	}
 	if dir := os.Getenv(stateOf); dir != "" {
 		config.Stores = disk.In(dir)
@@ -66,10 +69,10 @@ func victim(brokers []string) int {
 	return 0
 }
 
-func spawn(t *testing.T, brokers []string, dir string) *exec.Cmd {
+func spawn(t *testing.T, brokers []string, p instance.Protocol, dir string) *exec.Cmd {
 	t.Helper()
 	c := exec.Command(os.Args[0])
-	c.Env = append(os.Environ(), brokersOf+"="+strings.Join(brokers, ","), stateOf+"="+dir)
+	c.Env = append(os.Environ(), brokersOf+"="+strings.Join(brokers, ","), stateOf+"="+dir, protocolOf+"="+string(p))
 	c.Stderr = os.Stderr
 	if _, err := c.StdinPipe(); err != nil {
 		t.Fatal(err)
@@ -87,13 +90,21 @@ func kill(c *exec.Cmd) {
 }
 
 // TestEachRecordCountsOnceWhoeverDies: every count that is told is one more than the one before, and the last ones are those of the input.
-// STREAMS_TIMES is how often an instance and a broker are killed, 2 unless set.
+// STREAMS_TIMES is how often an instance and a broker are killed, 2 unless set. Each instance has copies of the other's stores.
 func TestEachRecordCountsOnceWhoeverDies(t *testing.T) {
+	t.Parallel()
+	for _, p := range protocols {
+		t.Run(string(p), func(t *testing.T) { countThroughKills(t, p) })
+	}
+}
+
+func countThroughKills(t *testing.T, p instance.Protocol) {
+	t.Parallel()
 	times := 2
 	if s := os.Getenv("STREAMS_TIMES"); s != "" {
 		times, _ = strconv.Atoi(s)
 	}
-	cluster := troupetest.Start(t, troupetest.Nodes(3), troupetest.Set("group.min.session.timeout.ms", "1000"))
+	cluster := troupetest.Start(t, brisk(troupetest.Nodes(3))...)
 	cluster.CreateTopic(words.Name, 3)
 	cluster.CreateTopic(counts.Name, 3)
 	brokers, want, next := cluster.Bootstrap(), map[string]int64{}, 0
@@ -109,7 +120,7 @@ func TestEachRecordCountsOnceWhoeverDies(t *testing.T) {
 		say(t, brokers, lines...)
 	}
 	dirs := []string{t.TempDir(), ""} // one keeps its stores on disk, and has them when it comes back
-	instances := []*exec.Cmd{spawn(t, brokers, dirs[0]), spawn(t, brokers, dirs[1])}
+	instances := []*exec.Cmd{spawn(t, brokers, p, dirs[0]), spawn(t, brokers, p, dirs[1])}
 	more()
 	until(t, brokers, want)
 	for n := range times {
@@ -119,9 +130,12 @@ func TestEachRecordCountsOnceWhoeverDies(t *testing.T) {
 		more()
 		cluster.Kill(broker)
 		more()
-		instances[who] = spawn(t, brokers, dirs[who])
+		instances[who] = spawn(t, brokers, p, dirs[who])
 		more()
 		cluster.Restart(broker)
+		if n%3 == 2 { // so that kills also meet tasks that run and copies that have caught up
+			until(t, brokers, want)
+		}
 	}
 	until(t, brokers, want)
 }

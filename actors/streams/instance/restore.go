@@ -1,0 +1,192 @@
+package instance
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/streams/state"
+	"github.com/troupe-broker/troupe/actors/streams/sticky"
+)
+
+const (
+	// restoreCommits is after how many records of changelogs a store that is restored commits.
+	restoreCommits = 50_000
+	// restoreTells is how often the log says how far a store has come that takes long.
+	restoreTells = 10 * time.Second
+)
+
+// restorer brings the stores of a task to where the changelogs end, and those of a copy it keeps there. It runs beside the other tasks, and has the work to itself.
+type restorer struct {
+	*work
+	by   *worker             // of which it reads what does not change
+	ends map[partition]int64 // of the changelogs
+	read int                 // since the last commit
+	told time.Time
+}
+
+// run returns when an active task can begin, or ctx is done. Errors are in the log and in State; the other tasks go on.
+func (r *restorer) run(ctx context.Context) {
+	r.told = time.Now()
+	_ = persist(ctx, func() error { return r.attempt(ctx) }, func(err error, rest time.Duration) {
+		r.trouble.Store(new(err.Error()))
+		r.by.Log.Warn("the stores of a task are not restored yet", "task", r.taskID.String(), "application", r.by.topology.Name, "again", rest, "err", err)
+	})
+}
+
+func (r *restorer) attempt(ctx context.Context) (err error) {
+	defer func() {
+		if p := recover(); p != nil { // a state.Base that cannot be read
+			err = fmt.Errorf("%v", p)
+		}
+	}()
+	cl, err := reader(r.by.options)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	if r.role == sticky.Active {
+		if err := r.measure(ctx, cl); err != nil {
+			return err
+		}
+	}
+	if len(r.part.Stores) == 0 {
+		r.backend = state.NewMemory()
+	} else if err := r.replay(ctx, cl); err != nil {
+		return err
+	}
+	r.trouble.Store(nil)
+	r.task, err = r.part.NewTask(r.backend, r.globals)
+	return err
+}
+
+// measure finds out where the group is in the partitions of the task, and where they begin and end.
+func (r *restorer) measure(ctx context.Context, cl *kgo.Client) error {
+	sources := r.by.member.layout.sources(r.part, r.partition)
+	committed, err := r.by.member.committed(ctx, sources)
+	if err != nil {
+		return err
+	}
+	starts, err := logStart.find(ctx, cl, sources)
+	if err != nil {
+		return err
+	}
+	ends, err := lastStable.find(ctx, cl, sources)
+	r.bounds = map[partition]bounds{}
+	for _, p := range sources {
+		r.bounds[p] = bounds{starts[p], ends[p], committed[p]}
+	}
+	return err
+}
+
+// replay reads the changelogs to where they end now; that of a copy goes on for ever. Whoever had the task before has flushed what he committed by the time that the group
+// gave it away, so that all of it is below the high watermark, decided or about to be.
+func (r *restorer) replay(ctx context.Context, cl *kgo.Client) (err error) {
+	if r.backend == nil {
+		if r.backend, err = r.by.shelf.take(ctx, r.taskID); err != nil {
+			return err
+		}
+	}
+	if r.task, err = r.part.NewTask(r.backend, r.globals); err != nil {
+		return err
+	}
+	left, err := r.seek(ctx, cl)
+	if err != nil {
+		return err
+	}
+	r.trouble.Store(nil)
+	if err := catchUp(ctx, cl, left, func(f kgo.Fetches) error { return r.take(f, len(left) == 0) }); err != nil || r.role == sticky.Active {
+		return err
+	}
+	for {
+		fetches := cl.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		if err := r.take(fetches, true); err != nil {
+			return err
+		}
+	}
+}
+
+// seek has cl read the changelogs from where the stores are, and returns the ends of those that have more.
+func (r *restorer) seek(ctx context.Context, cl *kgo.Client) (left map[partition]int64, err error) {
+	logs := map[partition]string{}
+	for _, s := range r.part.Stores {
+		logs[partition{r.part.Changelog(s.Name), r.partition}] = s.Name
+	}
+	all := slices.Collect(maps.Keys(logs))
+	starts, err := logStart.find(ctx, cl, all)
+	if err != nil {
+		return nil, err
+	}
+	if r.ends, err = highWatermark.find(ctx, cl, all); err != nil {
+		return nil, err
+	}
+	from, left := map[string]map[int32]kgo.Offset{}, map[partition]int64{}
+	for p, store := range logs {
+		has, _ := r.backend.Offset(store)
+		if has > r.ends[p] {
+			return nil, fmt.Errorf("topic %s ends at %d, and the store has what was there up to %d: the topic was made anew; remove the store, or reset the application", p.topic, r.ends[p], has)
+		}
+		if r.logged[store] = max(has, starts[p]); r.logged[store] < r.ends[p] { // retention may have left nothing
+			left[p] = r.ends[p]
+		}
+		if _, behind := left[p]; behind || r.role != sticky.Active {
+			from[p.topic] = map[int32]kgo.Offset{p.number: kgo.NewOffset().At(r.logged[store])}
+		}
+	}
+	cl.AddConsumePartitions(from)
+	r.tell()
+	return left, nil
+}
+
+// take puts records of changelogs into the stores. A commit may lie within a transaction of the changelogs: that is committed, and no task begins before it has all.
+func (r *restorer) take(fetches kgo.Fetches, commit bool) (err error) {
+	for _, spec := range r.part.Stores {
+		store, log, n := r.task.Stores()[spec.Name], r.part.Changelog(spec.Name), int64(0)
+		fetches.EachPartition(func(f kgo.FetchTopicPartition) {
+			if f.Topic != log || len(f.Records) == 0 {
+				return
+			}
+			for _, record := range f.Records {
+				if !record.Attrs.IsControl() && err == nil {
+					err = store.Restore(record.Key, record.Value, record.Timestamp.UnixMilli())
+					n++
+				}
+			}
+			p := partition{log, f.Partition}
+			r.logged[spec.Name], r.ends[p] = f.Records[len(f.Records)-1].Offset+1, max(r.ends[p], f.LastStableOffset)
+		})
+		if err != nil {
+			return fmt.Errorf("topic %s has what is not of store %s; if the topology has changed, reset the application: %w", log, spec.Name, err)
+		}
+		r.read += int(n)
+		r.by.stats.Restored.Add(n)
+	}
+	if r.tell(); r.read < restoreCommits && !commit {
+		return nil
+	}
+	r.read = 0
+	return r.task.Commit(r.logged)
+}
+
+// tell has the group and people know how far the stores are.
+func (r *restorer) tell() {
+	p := sticky.Progress{Offset: sum(r.logged), End: sum(r.ends)}
+	if r.by.shelf.note(r.taskID, p); r.role == sticky.Active && time.Since(r.told) > restoreTells {
+		r.told = time.Now()
+		r.by.Log.Info("the stores of a task are being restored", "task", r.taskID.String(), "application", r.by.topology.Name, "at", p.Offset, "of", p.End)
+	}
+}
+
+func sum[K comparable](offsets map[K]int64) (all int64) {
+	for _, o := range offsets {
+		all += o
+	}
+	return all
+}

@@ -1,0 +1,309 @@
+package streams_test
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/streams"
+	"github.com/troupe-broker/troupe/actors/streams/disk"
+	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/simulations/troupetest"
+)
+
+var protocols = []instance.Protocol{instance.Classic, instance.Streams}
+
+// session is after how long a member is missed, by either protocol.
+const session = 3 * time.Second
+
+// brisk are settings by which groups do within moments what they take seconds for.
+func brisk(more ...troupetest.Option) []troupetest.Option {
+	ms := fmt.Sprint(session.Milliseconds())
+	return append(more, troupetest.Set("group.min.session.timeout.ms", ms), troupetest.Set("group.streams.min.session.timeout.ms", ms),
+		troupetest.Set("group.streams.session.timeout.ms", ms), troupetest.Set("group.streams.min.heartbeat.interval.ms", "100"),
+		troupetest.Set("group.streams.heartbeat.interval.ms", "100"), troupetest.Set("group.streams.assignment.interval.ms", "0"))
+}
+
+// briskly is the same for clients.
+func briskly(more ...kgo.Opt) []kgo.Opt {
+	return append(more, kgo.SessionTimeout(session), kgo.HeartbeatInterval(100*time.Millisecond), kgo.MetadataMinAge(50*time.Millisecond))
+}
+
+// shop is a broker, the instances of an application, and what that should have counted.
+type shop struct {
+	*testing.T
+	*troupetest.Cluster
+	config instance.Config
+	want   map[string]int64
+}
+
+func newShop(t *testing.T, p instance.Protocol) *shop {
+	t.Parallel()
+	c := troupetest.Start(t, brisk()...)
+	c.CreateTopic(words.Name, 2)
+	c.CreateTopic(counts.Name, 2)
+	log := slog.New(slog.NewTextHandler(t.Output(), nil))
+	return &shop{t, c, instance.Config{Brokers: c.Bootstrap(), Protocol: p, Client: briskly(), Log: log}, map[string]int64{}}
+}
+
+func byEitherProtocol(t *testing.T, test func(*shop)) {
+	t.Parallel()
+	for _, p := range protocols {
+		t.Run(string(p), func(t *testing.T) { test(newShop(t, p)) })
+	}
+}
+
+func (s *shop) start(b *streams.Builder, change ...func(*instance.Config)) *instance.Instance {
+	s.Helper()
+	c := s.config
+	for _, f := range change {
+		f(&c)
+	}
+	i, err := instance.Start(s.Context(), b, c)
+	if err != nil {
+		s.Fatal(err)
+	}
+	s.Cleanup(func() { s.stop(i) })
+	return i
+}
+
+func (s *shop) stop(i *instance.Instance) {
+	s.Helper()
+	if err := i.Stop(context.Background()); err != nil {
+		s.Errorf("stopping: %v", err)
+	}
+}
+
+// count has n different words counted once more.
+func (s *shop) count(n int) {
+	s.Helper()
+	lines := make([]string, 4)
+	for i := range n {
+		word := fmt.Sprint("w", i)
+		lines[i%len(lines)] += " " + word
+		s.want[word]++
+	}
+	say(s.T, s.config.Brokers, lines...)
+	until(s.T, s.config.Brokers, s.want)
+}
+
+// await waits until something is so of an instance.
+func (s *shop) await(i *instance.Instance, what string, so func(instance.WorkerState) bool) {
+	s.Helper()
+	for end := time.Now().Add(time.Minute); !so(i.State().Workers[0]); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			s.Fatalf("it does not come to %s: %+v", what, i.State())
+		}
+	}
+}
+
+// has waits until an instance has tasks in these states, and no others.
+func (s *shop) has(i *instance.Instance, want ...string) {
+	s.Helper()
+	s.await(i, fmt.Sprint(want), func(w instance.WorkerState) bool {
+		var got []string
+		for _, t := range w.Tasks {
+			switch {
+			case t.Phase != "following":
+				got = append(got, t.Phase)
+			case t.Restored == t.Changelogs:
+				got = append(got, t.Role)
+			default:
+				got = append(got, t.Role+" behind")
+			}
+		}
+		slices.Sort(got)
+		return slices.Equal(got, want)
+	})
+}
+
+func (s *shop) says(i *instance.Instance, trouble string) {
+	s.Helper()
+	s.await(i, trouble, func(w instance.WorkerState) bool { return strings.Contains(w.Trouble, trouble) })
+}
+
+const running = "running"
+
+// without is a network that loses requests of some kinds, with their connections, while lost says so.
+func without(lost func() bool, keys ...kmsg.Key) func(*instance.Config) {
+	return func(c *instance.Config) {
+		c.Client = briskly(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, address)
+			if err != nil {
+				return nil, err
+			}
+			return lossy{conn, lost, keys}, nil
+		}))
+	}
+}
+
+type lossy struct {
+	net.Conn
+	lost func() bool
+	keys []kmsg.Key
+}
+
+// Write is given one request at a time.
+func (l lossy) Write(b []byte) (int, error) {
+	if slices.Contains(l.keys, kmsg.Key(binary.BigEndian.Uint16(b[4:]))) && l.lost() {
+		return 0, errors.Join(os.NewSyscallError("write", os.ErrClosed), l.Close())
+	}
+	return l.Conn.Write(b)
+}
+
+func TestAStandbyGoesOnWithoutReadingItsChangelogAnew(t *testing.T) {
+	t.Parallel()
+	for _, where := range []string{"memory", "disk"} {
+		t.Run(where, func(t *testing.T) {
+			byEitherProtocol(t, func(s *shop) {
+				stores := func(c *instance.Config) {
+					if c.Standbys = 1; where == "disk" {
+						c.Stores = disk.In(s.TempDir())
+					}
+				}
+				a, b := s.start(counting(), stores), s.start(counting(), stores)
+				s.has(a, running, running, "standby")
+				s.has(b, running, running, "standby")
+				s.count(100)
+				s.await(a, "both copies", func(instance.WorkerState) bool { return a.Stats.Restored.Load()+b.Stats.Restored.Load() == 100 })
+				read := b.Stats.Restored.Load()
+				s.stop(a)
+				s.has(b, running, running, running, running)
+				s.count(100)
+				if now := b.Stats.Restored.Load(); now != read || b.State().Workers[0].Protocol != s.config.Protocol {
+					s.Errorf("it had read %d records of changelogs as a standby, and %d now: %+v", read, now, b.State())
+				}
+			})
+		})
+	}
+}
+
+func TestATaskMovesWhenItsWarmUpHasCaughtUp(t *testing.T) {
+	byEitherProtocol(t, func(s *shop) {
+		s.config.AcceptableLag = 5
+		b := func() *streams.Builder { // of one part, so that each task has stores
+			b := streams.New("counting")
+			streams.To(streams.Updates(streams.Count(streams.GroupByKey(streams.From(b, words)), "n")), counts)
+			return b
+		}
+		count := func() {
+			lines := make([]string, 40)
+			for i := range lines {
+				s.want[fmt.Sprint(i)]++
+			}
+			say(s.T, s.config.Brokers, lines...)
+			until(s.T, s.config.Brokers, s.want)
+		}
+		old := s.start(b())
+		count()
+		says := time.Now().Add(500 * time.Millisecond) // a few heartbeats, by which the group hears how large the stores are
+		s.await(old, "a later time", func(instance.WorkerState) bool { return time.Now().After(says) })
+		var free atomic.Bool
+		young := s.start(b(), without(func() bool { return !free.Load() }, kmsg.Fetch))
+		s.has(young, "warm-up behind")
+		count() // all of it by the old one, since the other cannot read
+		free.Store(true)
+		s.has(young, running)
+		s.has(old, running)
+		count()
+		if n, all := young.Stats.Restored.Load(), old.Stats.Records.Load()+young.Stats.Records.Load(); n != 2*young.Stats.Records.Load() || all != 120 {
+			s.Errorf("%d records of changelogs were read for %d keys, and %d records were processed", n, young.Stats.Records.Load(), all)
+		}
+	})
+}
+
+// TestAMemberThatTheGroupHasGivenUpCannotCommit: it stands still in the middle of a record and is not heard; when it goes on, and before it knows, another one has done that record.
+func TestAMemberThatTheGroupHasGivenUpCannotCommit(t *testing.T) {
+	byEitherProtocol(t, func(s *shop) {
+		var stands, heard atomic.Bool
+		goOn := make(chan struct{})
+		b := func(slow bool) *streams.Builder {
+			b := streams.New("counting")
+			streams.To(streams.MapValues(streams.From(b, words), func(line string) int64 {
+				if slow && !stands.Swap(true) {
+					<-goOn
+				}
+				return int64(len(line))
+			}), counts)
+			return b
+		}
+		zombie := s.start(b(true), without(func() bool { return stands.Load() && !heard.Load() }, kmsg.Heartbeat, kmsg.StreamsGroupHeartbeat, kmsg.JoinGroup))
+		say(s.T, s.config.Brokers, "1")
+		s.await(zombie, "a stand", func(instance.WorkerState) bool { return stands.Load() })
+		s.start(b(false))
+		until(s.T, s.config.Brokers, map[string]int64{"0": 1})
+		close(goOn)
+		s.says(zombie, "committing: UNKNOWN_MEMBER_ID")
+		heard.Store(true)
+		say(s.T, s.config.Brokers, "22")
+		until(s.T, s.config.Brokers, map[string]int64{"0": 2})
+	})
+}
+
+func TestAnApplicationChangesItsProtocol(t *testing.T) {
+	s := newShop(t, "")
+	by := func(p instance.Protocol) func(*instance.Config) { return func(c *instance.Config) { c.Protocol = p } }
+	goes := func(i *instance.Instance, p instance.Protocol) {
+		s.Helper()
+		s.await(i, string(p), func(w instance.WorkerState) bool { return w.Protocol == p && len(w.Tasks) > 0 })
+		s.count(10)
+	}
+	first := s.start(counting(), by(instance.Classic))
+	goes(first, instance.Classic)
+	either, modern := s.start(counting()), s.start(counting(), by(instance.Streams))
+	s.says(modern, "does not take this instance by the streams protocol: Group counting is not a streams group.")
+	goes(either, instance.Classic)
+	s.stop(first)
+	s.stop(either)
+	goes(modern, instance.Streams)
+	either, last := s.start(counting()), s.start(counting(), by(instance.Classic))
+	s.says(last, "group counting has members that go by the streams protocol")
+	goes(either, instance.Streams)
+	s.stop(modern)
+	s.stop(either)
+	goes(last, instance.Classic)
+}
+
+func TestAnotherTopologyWaitsUntilTheOldOneHasStopped(t *testing.T) {
+	byEitherProtocol(t, func(s *shop) {
+		old, b := s.start(counting()), counting()
+		s.count(10)
+		s.CreateTopic("more", 1)
+		streams.TableFrom(b, streams.Topic[string, string]{Name: "more"}, "more")
+		changed := s.start(b)
+		s.says(changed, "another topology")
+		s.stop(old)
+		s.count(10)
+	})
+}
+
+func TestTheTasksOfAStaticMemberWaitForIt(t *testing.T) {
+	byEitherProtocol(t, func(s *shop) {
+		dir := s.TempDir()
+		static := func(c *instance.Config) { c.InstanceID, c.Stores = "one", disk.In(dir) }
+		one, other := s.start(counting(), static), s.start(counting())
+		s.has(one, running, running)
+		s.has(other, running, running)
+		s.count(20)
+		was := other.State().Workers[0]
+		s.stop(one)
+		one = s.start(counting(), static)
+		s.count(20)
+		s.has(one, running, running)
+		if now := other.State().Workers[0]; one.Stats.Restored.Load() > 0 || s.config.Protocol == instance.Streams && now.Epoch != was.Epoch || other.Stats.Restored.Load() > 0 {
+			s.Errorf("the other member went from %+v to %+v; they read %d and %d records of changelogs", was, now, one.Stats.Restored.Load(), other.Stats.Restored.Load())
+		}
+	})
+}
