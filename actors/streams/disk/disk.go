@@ -213,6 +213,9 @@ func (t *Task) Apply(all []state.Committed) error {
 	return errors.Join(err, b.Commit(pebble.NoSync))
 }
 
+// Bytes is how much of the disk the stores take. Any goroutine may ask.
+func (t *Task) Bytes() int64 { return int64(t.db.Metrics().DiskSpaceUsage()) }
+
 // Close implements state.Backend.
 func (t *Task) Close() error { return t.db.Close() }
 

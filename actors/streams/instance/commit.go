@@ -73,6 +73,7 @@ func (w *worker) commit() error {
 	if !w.open && len(w.offsets(false)) == 0 {
 		return nil
 	}
+	began := time.Now()
 	ctx, cancel := context.WithTimeout(w.member.seat.ctx, endWait)
 	defer cancel()
 	for _, t := range w.tasks {
@@ -94,8 +95,10 @@ func (w *worker) commit() error {
 		return fmt.Errorf("committing: %w", or(context.Cause(w.member.seat.ctx), err))
 	}
 	w.open, w.sent = false, false
+	err := w.settle()
 	w.stats.Commits.Add(1)
-	return w.settle()
+	w.stats.Committing.Add(int64(time.Since(began)))
+	return err
 }
 
 // log writes the changes of a task's stores to the changelogs.

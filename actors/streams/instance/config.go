@@ -3,6 +3,7 @@ package instance
 import (
 	"fmt"
 	"log/slog"
+	"net/http"
 	"strconv"
 	"time"
 
@@ -41,6 +42,8 @@ type Config struct {
 	InstanceID string
 	// Endpoint is host:port where the other instances reach the Handler of this one, so that Get answers for any key.
 	Endpoint string
+	// Transport takes these questions to the others, which are asked by plain HTTP unless it does otherwise; http.DefaultTransport unless set.
+	Transport http.RoundTripper
 	// PurgeInterval is how often what is processed is deleted from repartition topics; 30 s unless set.
 	PurgeInterval time.Duration
 	// ReplicationFactor is that of internal topics; the brokers' default unless set.
@@ -78,7 +81,7 @@ func or[T comparable](v, other T) T {
 
 // Stores keep what the tasks of an instance remember.
 type Stores interface {
-	// Task opens the stores of a task. It fails while they are open.
+	// Task opens the stores of a task. It fails while they are open. If they have a method Bytes() int64, any goroutine may ask that for their size.
 	Task(name string) (state.Backend, error)
 	// Tasks are the names of those of which something is kept.
 	Tasks() ([]string, error)

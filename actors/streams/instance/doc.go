@@ -13,7 +13,6 @@
 // topics. An instance that the group has given up cannot commit: its transaction names the member and its epoch (KIP-447).
 //
 // With Config.Stores the stores stay on disk, and only what is new is read from the changelogs. With Config.Workers an instance works on several tasks at a time.
-// Get asks a table, and Handler serves the topology (as text, mermaid or SVG) and metrics.
 //
 // Reset has an application begin anew.
 //
@@ -27,6 +26,12 @@
 //
 // With Config.Standbys other instances follow the changelogs of a task, and one of them goes on with it when its instance is gone, reading only what is new. A task with large stores does not move
 // to an instance that comes before a copy there, a warm-up, has caught up (KIP-441). The rule is in package sticky; the brokers of Apache Kafka have their own.
+//
+// # Seeing
+//
+// Get asks a table. With Config.Endpoint it answers for any key: the group tells its members where each task is, and the instance that has it is asked for the rows.
+// State says which tasks the workers have, how far their stores are restored, and what keeps them from work. Handler serves that, the topology (as text, mermaid or SVG) and
+// metrics: by task the lag in records and in seconds, what is left to restore, the time taken for records and the size of the stores; and the time taken for commits.
 //
 // # Global tables
 //

@@ -1,13 +1,15 @@
 package instance
 
 import (
+	"encoding/json"
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Handler serves /topology, as text, with ?format=mermaid as a flowchart or with ?format=svg as a picture, and /metrics for Prometheus.
+// Handler serves /topology, as text, with ?format=mermaid as a flowchart or with ?format=svg as a picture; /state, which is State as JSON; and /metrics for
+// Prometheus. With Config.Endpoint it gives other instances the rows that Get needs there, at /rows: it asks nobody who he is, so whoever reaches it can read the stores.
 func (i *Instance) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /topology", func(w http.ResponseWriter, r *http.Request) {
@@ -21,28 +23,17 @@ func (i *Instance) Handler() http.Handler {
 		w.Header().Set("Content-Type", kind)
 		_, _ = w.Write([]byte(text))
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(i.metrics(), promhttp.HandlerOpts{}))
+	mux.HandleFunc("GET /state", func(w http.ResponseWriter, _ *http.Request) { serveJSON(w, i.State()) })
+	metrics := prometheus.NewRegistry()
+	metrics.MustRegister(collector{i})
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
+	if i.endpoint != "" {
+		mux.HandleFunc("POST /rows", i.serveRows)
+	}
 	return mux
 }
 
-func (i *Instance) metrics() *prometheus.Registry {
-	all, labels := prometheus.NewRegistry(), prometheus.Labels{"application": i.Topology.Name}
-	s := &i.Stats
-	gauge := func(name, help string, value func() int64) {
-		all.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}, func() float64 { return float64(value()) }))
-	}
-	counter := func(name, help string, value func() int64) {
-		all.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help, ConstLabels: labels}, func() float64 { return float64(value()) }))
-	}
-	gauge("streams_tasks", "Tasks of this instance.", s.Tasks.Load)
-	gauge("streams_lag_records", "Offsets between what is processed and where the partitions ended when they were read last.", s.Lag.Load)
-	counter("streams_tasks_failed_total", "Tasks that ended by an error of the application.", s.Failed.Load)
-	counter("streams_records_total", "Records processed, those that were done again included.", s.Records.Load)
-	counter("streams_records_written_total", "Records written, those of changelogs excluded.", s.Written.Load)
-	counter("streams_records_dropped_total", "Records that had no key where one is needed, or came too late.", s.Dropped.Load)
-	counter("streams_records_unread_total", "Records left out since they could not be read.", s.Unread.Load)
-	counter("streams_commits_total", "Commits.", s.Commits.Load)
-	counter("streams_aborts_total", "Times that what was not committed was done again.", s.Aborts.Load)
-	counter("streams_rejoined_total", "Times that the group was joined again after an error.", s.Renewed.Load)
-	return all
+func serveJSON(w http.ResponseWriter, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(v)
 }

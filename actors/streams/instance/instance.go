@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,29 +24,33 @@ const (
 
 // Instance is one of the running instances of an application. They share the work, wherever they are.
 type Instance struct {
-	Stats    Stats
-	Topology *streams.Topology
-	site     *site
-	globals  *globals
-	doors    []*door // by worker
-	cancel   context.CancelFunc
-	done     chan struct{}
-	err      error
+	Stats     Stats
+	Topology  *streams.Topology
+	site      *site
+	shelf     *shelf
+	endpoint  string
+	transport http.RoundTripper
+	globals   *globals
+	doors     []*door // by worker
+	cancel    context.CancelFunc
+	done      chan struct{}
+	err       error
 }
 
 // Stats count since the start.
 type Stats struct {
-	Tasks    atomic.Int64 // active ones, now
-	Restored atomic.Int64 // records read from changelogs, by tasks and by copies
-	Failed   atomic.Int64 // tasks that ended by an error of the application
-	Records  atomic.Int64 // processed, those that were done again included
-	Written  atomic.Int64
-	Dropped  atomic.Int64 // without a key where one is needed, or too late
-	Lag      atomic.Int64 // offsets that are not processed yet, as far as is known
-	Unread   atomic.Int64 // left out, since they could not be read
-	Commits  atomic.Int64
-	Aborts   atomic.Int64 // times that something was done again
-	Renewed  atomic.Int64 // times that the group was joined again after an error
+	Tasks      atomic.Int64 // active ones, now
+	Restored   atomic.Int64 // records read from changelogs, by tasks and by copies
+	Failed     atomic.Int64 // tasks that ended by an error of the application
+	Records    atomic.Int64 // processed, those that were done again included
+	Written    atomic.Int64
+	Dropped    atomic.Int64 // without a key where one is needed, or too late
+	Lag        atomic.Int64 // offsets that are not processed yet, as far as is known
+	Unread     atomic.Int64 // left out, since they could not be read
+	Commits    atomic.Int64
+	Committing atomic.Int64 // nanoseconds that they took
+	Aborts     atomic.Int64 // times that something was done again
+	Renewed    atomic.Int64 // times that the group was joined again after an error
 }
 
 // Start runs an application until Stop. It returns an error if the application is wrong, or a topic that it reads or writes is not there; from then on
@@ -85,14 +90,14 @@ func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error)
 	if err != nil {
 		return nil, err
 	}
-	i := &Instance{Topology: topology, site: site, done: make(chan struct{})}
-	i.launch(c, options, protocols, shelf)
+	i := &Instance{Topology: topology, site: site, shelf: shelf, endpoint: c.Endpoint, transport: c.Transport, done: make(chan struct{})}
+	i.launch(c, options, protocols)
 	return i, nil
 }
 
 // launch starts the workers, and who reads the global tables.
-func (i *Instance) launch(c Config, options []kgo.Opt, protocols []Protocol, shelf *shelf) {
-	topology, process := i.Topology, or(c.InstanceID, unique())
+func (i *Instance) launch(c Config, options []kgo.Opt, protocols []Protocol) {
+	topology, shelf, process := i.Topology, i.shelf, or(c.InstanceID, unique())
 	running, stop := context.WithCancel(context.Background())
 	i.cancel = stop
 	errs := make([]error, c.Workers)
@@ -108,7 +113,7 @@ func (i *Instance) launch(c Config, options []kgo.Opt, protocols []Protocol, she
 		})
 	}
 	for n := range c.Workers {
-		at := &door{questions: make(chan question, doorSize)}
+		at := &door{questions: make(chan *question, doorSize)}
 		i.doors = append(i.doors, at)
 		working.Go(func() {
 			errs[n] = i.run(running, func() *worker {

@@ -290,3 +290,20 @@ func TestATaskThatFailedIsTriedAgain(t *testing.T) {
 	say(t, brokers, "x")
 	until(t, brokers, map[string]int64{"0": 1})
 }
+
+func client(t *testing.T, brokers []string, more ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	cl, err := kgo.NewClient(append(more, kgo.SeedBrokers(brokers...))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cl.Close)
+	return cl
+}
+
+func write(t *testing.T, cl *kgo.Client, records ...*kgo.Record) {
+	t.Helper()
+	if err := cl.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -19,6 +19,7 @@ type lane struct {
 	next    int64 // the offset after the last that was read
 	end     int64 // where the partition ended when somebody looked
 	from    int64 // where the group is: what is read again after an abort; -1 while nothing was read
+	time    int64 // the timestamp of the last that was read
 }
 
 // position is the offset up to which everything is processed.
@@ -27,6 +28,21 @@ func (l *lane) position() int64 {
 		return l.records[0].Offset
 	}
 	return l.next
+}
+
+// lag is how many offsets are not processed.
+func (l *lane) lag() int64 { return max(0, l.end-l.position()) }
+
+// age is that of the next record, or of the one before it if it has not come yet; 0 if there is none.
+func (l *lane) age(now time.Time) time.Duration {
+	at := l.time
+	if len(l.records) > 0 {
+		at = l.records[0].Timestamp
+	}
+	if l.lag() == 0 || at <= 0 {
+		return 0
+	}
+	return max(0, now.Sub(time.UnixMilli(at)))
 }
 
 // queue puts the records of a task in order: of those that are there the one with the lowest timestamp is next, and if a partition should have more and

@@ -39,11 +39,7 @@ func (r *restorer) run(ctx context.Context) {
 }
 
 func (r *restorer) attempt(ctx context.Context) (err error) {
-	defer func() {
-		if p := recover(); p != nil { // a state.Base that cannot be read
-			err = fmt.Errorf("%v", p)
-		}
-	}()
+	defer rescue(&err)
 	cl, err := reader(r.by.options)
 	if err != nil {
 		return err
@@ -62,6 +58,13 @@ func (r *restorer) attempt(ctx context.Context) (err error) {
 	r.trouble.Store(nil)
 	r.task, err = r.part.NewTask(r.backend, r.globals)
 	return err
+}
+
+// rescue makes an error of the panic of a state.Base that cannot be read.
+func rescue(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("%v", p)
+	}
 }
 
 // measure finds out where the group is in the partitions of the task, and where they begin and end.
@@ -168,11 +171,11 @@ func (r *restorer) take(fetches kgo.Fetches, commit bool) (err error) {
 		r.read += int(n)
 		r.by.stats.Restored.Add(n)
 	}
-	if r.tell(); r.read < restoreCommits && !commit {
-		return nil
+	if r.read >= restoreCommits || commit {
+		r.read, err = 0, r.task.Commit(r.logged)
 	}
-	r.read = 0
-	return r.task.Commit(r.logged)
+	r.tell()
+	return err
 }
 
 // tell has the group and people know how far the stores are.

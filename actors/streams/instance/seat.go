@@ -105,6 +105,14 @@ func (s *seat) has(tasks assignment) {
 	}
 }
 
+// works reports whether the worker may have a task as an active one.
+func (s *seat) works(id taskID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	role, ok := s.claims[id]
+	return ok && role == sticky.Active
+}
+
 func (s *seat) route(endpoints map[taskID]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

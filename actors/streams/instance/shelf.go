@@ -34,6 +34,7 @@ type kept struct {
 	lent     bool
 	since    time.Time // they are not
 	progress sticky.Progress
+	rows     int64 // of those in memory
 }
 
 // newShelf opens what is kept from earlier, so that the group hears of it before it shares the tasks.
@@ -105,7 +106,22 @@ func (s *shelf) reserve(id taskID) *kept {
 func (s *shelf) note(id taskID, p sticky.Progress) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tasks[id].progress = p
+	k := s.tasks[id]
+	if m, ok := k.backend.(*state.Memory); ok {
+		k.rows = m.Rows()
+	}
+	k.progress = p
+}
+
+// size is that of the stores of a task, each as far as it can be known at once.
+func (s *shelf) size(id taskID) (rows, bytes int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k := or(s.tasks[id], &kept{})
+	if b, ok := k.backend.(interface{ Bytes() int64 }); ok {
+		bytes = b.Bytes()
+	}
+	return k.rows, bytes
 }
 
 // put gives stores back.

@@ -35,13 +35,29 @@ type TaskState struct {
 	// Restored is how far the stores are and Changelogs where these end, -1 until that is known: sums of offsets.
 	Restored   int64 `json:"restored"`
 	Changelogs int64 `json:"changelogs"`
+	// Lag is in offsets, as far as is known, and LagSeconds how old the record is that the task has come to: 0 if it has nothing to do.
+	Lag        int64   `json:"lag"`
+	LagSeconds float64 `json:"lagSeconds"`
+	// Records were processed since the task began here, in BusySeconds.
+	Records     int64   `json:"records"`
+	BusySeconds float64 `json:"busySeconds"`
+	// Rows are those of stores in memory, Bytes those of stores on disk.
+	Rows  int64 `json:"rows"`
+	Bytes int64 `json:"bytes"`
+
+	id taskID
 }
 
-// State is what the workers said last, which they do ten times a second unless they wait for the brokers. It waits for nothing.
+// State is what the workers said last, which they do ten times a second unless they wait for the brokers. It waits for none of them.
 func (i *Instance) State() State {
 	out := State{Application: i.Topology.Name}
 	for _, d := range i.doors {
-		out.Workers = append(out.Workers, *or(d.state.Load(), &WorkerState{}))
+		w := *or(d.state.Load(), &WorkerState{})
+		w.Tasks = append([]TaskState{}, w.Tasks...)
+		for n := range w.Tasks {
+			w.Tasks[n].Rows, w.Tasks[n].Bytes = i.shelf.size(w.Tasks[n].id)
+		}
+		out.Workers = append(out.Workers, w)
 	}
 	return out
 }
@@ -59,7 +75,15 @@ func (w *worker) show(now time.Time) {
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(w.tasks), taskID.compare) {
 		t := w.tasks[id]
-		row := TaskState{Task: id.String(), Role: t.role.String(), Phase: t.phase(), Trouble: *or(t.trouble.Load(), new("")), Restored: stores[id].Offset, Changelogs: stores[id].End}
+		row := TaskState{Task: id.String(), Role: t.role.String(), Phase: t.phase(), Trouble: *or(t.trouble.Load(), new("")), Records: t.processed, BusySeconds: t.busy.Seconds(), id: id}
+		if p, ok := stores[id]; ok {
+			row.Restored, row.Changelogs = p.Offset, p.End
+		} else if len(t.part.Stores) > 0 {
+			row.Changelogs = sticky.Unknown
+		}
+		for _, l := range t.lanes {
+			row.Lag, row.LagSeconds = row.Lag+l.lag(), max(row.LagSeconds, l.age(now).Seconds())
+		}
 		s.Tasks = append(s.Tasks, row)
 	}
 	w.door.state.Store(s)

@@ -47,18 +47,20 @@ func (id *taskID) UnmarshalText(b []byte) error {
 type work struct {
 	taskID
 	queue
-	role    sticky.Role
-	part    *streams.Part
-	globals streams.Globals
-	task    *streams.Task // nil until it is restored, and once it has failed
-	backend state.Backend
-	logged  map[string]int64 // by store: the offset after its last record in the changelog
-	ready   chan struct{}    // closed when the task is restored, or stopped; nil once the worker knows. Until then task, backend, logged and bounds are not the worker's
-	bounds  map[partition]bounds
-	stop    context.CancelFunc
-	failed  time.Time              // when the application failed; zero: it has not
-	trouble atomic.Pointer[string] // why it does not work
-	dropped int64                  // what the statistics know of
+	role      sticky.Role
+	part      *streams.Part
+	globals   streams.Globals
+	task      *streams.Task // nil until it is restored, and once it has failed
+	backend   state.Backend
+	logged    map[string]int64 // by store: the offset after its last record in the changelog
+	ready     chan struct{}    // closed when the task is restored, or stopped; nil once the worker knows. Until then task, backend, logged and bounds are not the worker's
+	bounds    map[partition]bounds
+	stop      context.CancelFunc
+	failed    time.Time              // when the application failed; zero: it has not
+	trouble   atomic.Pointer[string] // why it does not work
+	processed int64
+	busy      time.Duration // with them
+	dropped   int64         // what the statistics know of
 }
 
 // bounds are where a partition began and ended when the task began, and where the group was; -1 if nowhere.

@@ -107,8 +107,12 @@ func (w *worker) turn(fetches kgo.Fetches) error {
 	}
 	deadline := w.last.Add(w.CommitInterval)
 	for _, t := range w.tasks {
+		began, before := time.Now(), t.processed
 		if err := w.process(t, deadline); err != nil {
 			return err
+		}
+		if t.processed > before {
+			t.busy += time.Since(began)
 		}
 	}
 	if now := time.Now(); !now.Before(deadline) {
@@ -157,6 +161,9 @@ func (w *worker) sort(fetches kgo.Fetches) (err error) {
 				l.records = append(l.records, input(r))
 			}
 		}
+		if n := len(l.records); n > 0 {
+			l.time = l.records[n-1].Timestamp
+		}
 	})
 	return err
 }
@@ -191,6 +198,7 @@ func (w *worker) process(t *work, deadline time.Time) error {
 			return nil
 		}
 		w.open = true
+		t.processed++
 		w.stats.Records.Add(1)
 		out, err := t.task.Step(now.UnixMilli(), in)
 		if err := w.took(t, in, out, err); err != nil {
@@ -245,7 +253,7 @@ func (w *worker) count() {
 	lag := int64(0)
 	for _, t := range w.tasks {
 		for _, l := range t.lanes {
-			lag += max(0, l.end-l.position())
+			lag += l.lag()
 		}
 		if t.live() {
 			w.stats.Dropped.Add(t.task.Dropped() - t.dropped)

@@ -83,6 +83,14 @@ func (m *Memory) Apply(all []Committed) error {
 	return nil
 }
 
+// Rows is how many all stores have.
+func (m *Memory) Rows() (n int64) {
+	for _, t := range m.stores { // in no order: a sum
+		n += int64(len(t.byKey))
+	}
+	return n
+}
+
 // Close implements Backend.
 func (m *Memory) Close() error { return nil }
 
