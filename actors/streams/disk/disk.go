@@ -11,6 +11,9 @@
 //	row                   0x01, name of the store, 0x00, key      timestamp (8 bytes), value
 //	position of a store   0x00, name of the store                 latest timestamp (8 bytes), offset (8 bytes)
 //	last use              0x00                                    seconds since 1970 (8 bytes)
+//	link of a commit      0x02, its number (8 bytes)              nothing
+//
+// A database that has lost a file, or a part of one, begins anew, unless that has only taken its last commits. A disk that is full or fails ends the process, by a panic of pebble.
 //
 // A database that was not in use for longer than changelogs remember what was deleted begins anew.
 package disk
@@ -21,6 +24,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -79,14 +83,10 @@ func claim(path string, t *streams.Topology, era string) error {
 	mark := fmt.Sprintf("%s\n%016x %s\n", t.Name, sum.Sum64(), era)
 	file := filepath.Join(path, markFile)
 	has, err := os.ReadFile(file)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return os.WriteFile(file, []byte(mark), 0o600)
-	case err != nil || string(has) == mark:
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || string(has) == mark {
 		return err
 	}
-	var name string
-	if _, err := fmt.Sscan(string(has), &name); err != nil || name != t.Name {
+	if name, _, _ := strings.Cut(string(has), "\n"); name != t.Name && !strings.HasPrefix(mark, string(has)) { // else it is ours, or cut, or gone
 		return fmt.Errorf("state directory %s belongs to application %q, not to %q: give each its own", path, name, t.Name)
 	}
 	tasks, err := filepath.Glob(filepath.Join(path, "task-*"))
@@ -125,6 +125,12 @@ func (d *Directory) Tasks() (names []string, err error) {
 func (d *Directory) Task(name string) (state.Backend, error) {
 	path := filepath.Join(d.path, "task-"+name)
 	t, err := d.open(path)
+	if err != nil && damaged(path, err) {
+		slog.Warn("the stores of a task are damaged, and are restored from the changelogs", "directory", path, "err", err)
+		if err = os.RemoveAll(path); err == nil {
+			t, err = d.open(path)
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("opening the stores of task %s in %s: %w", name, path, err)
 	}
@@ -139,7 +145,14 @@ func (d *Directory) Task(name string) (state.Backend, error) {
 
 func (d *Directory) open(path string) (*Task, error) {
 	db, err := pebble.Open(path, &pebble.Options{Cache: d.cache, MemTableSize: tableSize, Logger: quiet{}})
-	return &Task{db: db}, err
+	if err != nil {
+		return nil, err
+	}
+	t := &Task{db: db}
+	if err := t.follow(); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return t, nil
 }
 
 // quiet has pebble say nothing but what ends the process.
@@ -150,7 +163,10 @@ func (quiet) Errorf(string, ...any)        {}
 func (quiet) Fatalf(text string, a ...any) { panic(fmt.Sprintf(text, a...)) }
 
 // Task is the state.Backend of a task.
-type Task struct{ db *pebble.DB }
+type Task struct {
+	db      *pebble.DB
+	commits uint64 // so far
+}
 
 var lastUse = []byte{0}
 
@@ -195,6 +211,7 @@ func (t *Task) Apply(all []state.Committed) error {
 	b := t.db.NewBatch()
 	number := binary.BigEndian.AppendUint64
 	err := b.Set(lastUse, number(nil, uint64(time.Now().Unix())), nil)
+	err = errors.Join(err, t.link(b))
 	for _, c := range all {
 		prefix := rowKey(c.Name)
 		if c.Expired != nil {

@@ -1,7 +1,10 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -130,6 +133,9 @@ func TestADirectoryKnowsWhoseItIs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if _, err := d.Task("0_0"); err == nil {
+		t.Error("stores that are open are opened again")
+	}
 	s, _ := state.Open(state.Spec{Name: "s"}, task)
 	s.Set([]byte("k"), []byte("v"), 1)
 	if err := state.Commit(task, []*state.Store{s}, nil); err != nil {
@@ -163,5 +169,61 @@ func TestADirectoryKnowsWhoseItIs(t *testing.T) {
 			t.Fatal(err)
 		}
 		end()
+	}
+}
+
+// TestACutFileCostsWholeCommitsFromTheEndOnly: whichever file of a directory is cut or gone, the stores open, and have exactly the rows that their offset stands for.
+func TestACutFileCostsWholeCommitsFromTheEndOnly(t *testing.T) {
+	whole, top, spec, n := t.TempDir(), topology(t, "app", "s"), state.Spec{Name: "s"}, int64(0)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	use := func(path string, do func(*Task, *state.Store)) {
+		t.Helper()
+		d := open(t, path, top, "1")
+		task, err := d.Task("0_0")
+		must(err)
+		s, err := state.Open(spec, task)
+		must(err)
+		do(task.(*Task), s)
+		must(errors.Join(task.Close(), d.Close()))
+	}
+	use(whole, func(task *Task, s *state.Store) {
+		for n < 35 {
+			n++
+			s.Set(fmt.Append(nil, n), []byte("a value"), n)
+			if must(state.Commit(task, []*state.Store{s}, map[string]int64{"s": n})); n%10 == 0 {
+				must(task.db.Flush())
+			}
+		}
+	})
+	files, err := filepath.Glob(filepath.Join(whole, "task-0_0", "*"))
+	must(err)
+	for _, file := range append(files, filepath.Join(whole, markFile)) {
+		info, err := os.Stat(file)
+		must(err)
+		for _, size := range slices.Compact([]int64{-1, 0, info.Size() / 2, info.Size() * 3 / 4, max(0, info.Size()-1)}) {
+			path := t.TempDir()
+			must(os.CopyFS(path, os.DirFS(whole)))
+			if cut := path + strings.TrimPrefix(file, whole); size < 0 {
+				must(os.Remove(cut))
+			} else {
+				must(os.Truncate(cut, size))
+			}
+			t.Logf("%s has %d of %d bytes", filepath.Base(file), size, info.Size())
+			use(path, func(task *Task, s *state.Store) {
+				offset, _ := task.Offset("s")
+				rows := int64(0)
+				for range s.Scan(nil, nil) {
+					rows++
+				}
+				if rows != max(offset, 0) {
+					t.Errorf("the store has %d rows, and says that it is at offset %d", rows, offset)
+				}
+			})
+		}
 	}
 }
