@@ -36,7 +36,7 @@ func (w *worker) connect(ctx context.Context) (err error) {
 		return err
 	}
 	m := w.member
-	m.coordinator, m.seat, m.layout = &coordinator{client: w.client, group: w.topology.Name}, newSeat(), found.layout
+	m.coordinator, m.seat, m.found = &coordinator{client: w.client, group: w.topology.Name}, newSeat(), found
 	w.door.seat.Store(m.seat)
 	w.beside.Go(func() { m.run(w.protocols) })
 	w.beside.Go(func() { m.seat.end(w.site.watch(m.seat.ctx, w.client, found)) })

@@ -119,7 +119,7 @@ func (u upTo) MaxVersion() int16 { return u.version }
 // passing reports whether an error is one of a connection, or of a broker that is not ready.
 func passing(err error) bool {
 	e, said := errors.AsType[*kerr.Error](err)
-	return !said || e.Retriable && e != kerr.UnknownTopicOrPartition || e == kerr.ConcurrentTransactions
+	return !said || e.Retriable && !is(e, kerr.UnknownTopicOrPartition, kerr.UnknownTopicID) || e == kerr.ConcurrentTransactions
 }
 
 // is reports whether err is one of some.

@@ -23,6 +23,7 @@
 // Each worker is a member. Where the brokers have streams groups (KIP-1071: troupe, Kafka from 4.2 on) they are told the topology and share the tasks; elsewhere one of the members does, by
 // the classic protocol. The two do not mix: an instance that finds its group running by the classic protocol goes by that too, and an application whose instances have all stopped
 // goes on by either where it was. Config.Protocol allows one alone. An instance that the group does not take, for its protocol or for its topology, says so and waits until the others have stopped.
+// Apache Kafka takes no other topology into a streams group, even an empty one: an application that has changed goes on by the classic protocol there, until it is started again.
 //
 // With Config.Standbys other instances follow the changelogs of a task, and one of them goes on with it when its instance is gone, reading only what is new. A task with large stores does not move
 // to an instance that comes before a copy there, a warm-up, has caught up (KIP-441). The rule is in package sticky; the brokers of Apache Kafka have their own.
@@ -53,6 +54,7 @@
 //     Config.RetryAfter it is tried again: the cause may pass. Nothing that the task did since the last commit remains. So it is with a record that the brokers refuse, since it is too large, say.
 //   - Config.Poison is not asked about global tables: a row that cannot be read ends the tasks that need it, until a later record replaces it and they are tried again.
 //   - After an error the topics of global tables are read anew. Meanwhile tasks go on with the rows that were there.
+//   - Stores that cannot be restored, since their changelog has something else, say, hold up their task alone. It is tried again and again; the log and State say why.
 //   - Topics that are missing, and joined topics with different numbers of partitions, are errors of Start.
 //   - An instance that dies is replaced when the group misses it: after 45 s, or what streams.session.timeout.ms of a streams group says, and kgo.SessionTimeout in
 //     Config.Client for a classic one. One that stops is at once.
@@ -66,7 +68,7 @@
 //   - The client's own groups are not used: it has no streams groups, and with one way to read and to commit the worker need not know its protocol.
 //   - Each task that is restored, and each copy, has connections of its own.
 //   - Of several partitions that a task reads the record with the lowest timestamp is next. If one has nothing there, though it should have more, it is waited
-//     for, a second at most.
+//     for, a second at most. Whether it should is asked whenever the others have brought records.
 //   - What is committed is what was processed, not what was read.
 //   - A store that is new is restored beside the other tasks, which go on.
 //

@@ -135,11 +135,15 @@ func (i *Instance) launch(c Config, options []kgo.Opt, protocols []Protocol) {
 // run has a worker work until ctx is done. After an error another one takes its place.
 func (i *Instance) run(ctx context.Context, begin func() *worker) error {
 	var w *worker
-	return persist(ctx, func() error { w = begin(); return w.run(ctx) }, func(err error, rest time.Duration) {
+	err := persist(ctx, func() error { w = begin(); return w.run(ctx) }, func(err error, rest time.Duration) {
 		i.Stats.Renewed.Add(1)
 		w.door.state.Store(&WorkerState{Trouble: err.Error()})
 		w.Log.Warn("joining the group again", "application", i.Topology.Name, "after", rest, "err", err)
 	})
+	if !w.open { // whatever has ended it, nothing is left to do again
+		return nil
+	}
+	return err
 }
 
 // persist calls do again and again until it has no error or ctx is done, with a rest in between that failed is told of. Its error is that of the call during which ctx ended.

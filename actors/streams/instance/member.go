@@ -35,7 +35,7 @@ type member struct {
 	seat     *seat
 	shelf    *shelf
 	topology *streams.Topology
-	layout   layout
+	found    // the topics, when it began
 	process  string
 	instance *string // nil unless it is static
 }

@@ -11,11 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The versions of requests about offsets: the last ones that name topics, and the first in which offsets become part of a transaction by themselves.
-const (
-	fetchByName, commitByName = 7, 9
-	txnOffsetsImplicit        = 5
-)
+// Versions: the last OffsetFetch that asks about one group, and the first TxnOffsetCommit by which offsets become part of a transaction without being announced.
+const fetchOfOneGroup, txnOffsetsImplicit = 7, 5
 
 type partition struct {
 	topic  string
@@ -28,7 +25,7 @@ func (c *coordinator) committed(ctx context.Context, partitions []partition) (ma
 	for _, p := range partitions {
 		req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: p.topic, Partitions: []int32{p.number}})
 	}
-	resp, err := c.insist(ctx, upTo{req, fetchByName})
+	resp, err := c.insist(ctx, upTo{req, fetchOfOneGroup})
 	if err != nil {
 		return nil, fmt.Errorf("asking where group %s is: %w", c.group, err)
 	}
@@ -50,13 +47,13 @@ func overtaken(err error) bool {
 }
 
 // commit moves the group by itself. With once it is not repeated if it may be under way: arriving after a later one it would take the group back. It cannot
-// once the member has left.
+// once the member has left. Where the brokers take the ids of topics, offsets in one that was deleted do not count for the next of its name.
 func (m *member) commit(ctx context.Context, offsets map[partition]int64, once bool) error {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	for topic, rows := range byTopic(offsets, func(n int32, offset int64) kmsg.OffsetCommitRequestTopicPartition {
 		return kmsg.OffsetCommitRequestTopicPartition{Partition: n, Offset: offset, Timestamp: -1, LeaderEpoch: -1}
 	}) {
-		req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: topic, Partitions: rows})
+		req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: topic, TopicID: m.ids[topic], Partitions: rows})
 	}
 	again := func(err error) bool {
 		_, lost := errors.AsType[unanswered](err)
@@ -66,7 +63,7 @@ func (m *member) commit(ctx context.Context, offsets map[partition]int64, once b
 	return insist(ctx, again, func() error {
 		as, r := m.seat.stands(), *req
 		r.Group, r.MemberID, r.InstanceID, r.Generation = m.group, as.id, as.instance, as.epoch
-		_, err := m.ask(ctx, upTo{&r, commitByName})
+		_, err := m.ask(ctx, &r)
 		return err
 	})
 }
@@ -77,9 +74,9 @@ func (m *member) commitWith(ctx context.Context, transaction string, can abiliti
 	if err != nil {
 		return err
 	}
-	version := int16(txnOffsetsImplicit)
+	version := new(kmsg.TxnOffsetCommitRequest).MaxVersion()
 	if !can.implicit {
-		version--
+		version = txnOffsetsImplicit - 1
 		if err := insist(ctx, passing, func() error {
 			resp, err := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: transaction, ProducerID: id, ProducerEpoch: epoch, Group: m.group}).RequestWith(ctx, m.client)
 			if err != nil {
@@ -94,7 +91,7 @@ func (m *member) commitWith(ctx context.Context, transaction string, can abiliti
 	for topic, rows := range byTopic(offsets, func(n int32, offset int64) kmsg.TxnOffsetCommitRequestTopicPartition {
 		return kmsg.TxnOffsetCommitRequestTopicPartition{Partition: n, Offset: offset, LeaderEpoch: -1}
 	}) {
-		req.Topics = append(req.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: topic, Partitions: rows})
+		req.Topics = append(req.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: topic, TopicID: m.ids[topic], Partitions: rows})
 	}
 	return insist(ctx, overtaken, func() error {
 		as, r := m.seat.stands(), req

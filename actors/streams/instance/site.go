@@ -25,6 +25,8 @@ type site struct {
 	topology *streams.Topology
 	own      map[string]kadm.TopicID
 	layout   atomic.Pointer[layout] // the last that was good
+	made     time.Time
+	seen     atomic.Bool // a survey has found all
 }
 
 // found is what a survey has seen.
@@ -57,6 +59,9 @@ func (s *site) survey(ctx context.Context, cl *kgo.Client) (f found, err error) 
 	}
 	all := owned(s.topology, f.layout)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if existing[name] == 0 && !s.seen.Load() && time.Since(s.made) < prepareWait {
+			return f, fmt.Errorf("topic %s is new, and not every broker knows it yet", name)
+		}
 		if id := s.own[name]; existing[name] == 0 || id != f.ids[name] && id != (kadm.TopicID{}) { // old brokers do not say the id of what they create
 			return f, fmt.Errorf("topic %s of application %s was deleted, with what it had: stop all instances, and reset the application", name, s.topology.Name)
 		}
@@ -65,6 +70,7 @@ func (s *site) survey(ctx context.Context, cl *kgo.Client) (f found, err error) 
 		}
 	}
 	s.layout.Store(&f.layout)
+	s.seen.Store(true)
 	return f, nil
 }
 

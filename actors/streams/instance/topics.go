@@ -187,7 +187,7 @@ func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replica
 	if err != nil {
 		return nil, "", err
 	}
-	s = &site{topology: t, own: map[string]kadm.TopicID{}}
+	s = &site{topology: t, own: map[string]kadm.TopicID{}, made: time.Now()}
 	s.layout.Store(&l)
 	all, ids := owned(t, l), fnv.New64a()
 	for _, name := range slices.Sorted(maps.Keys(all)) {

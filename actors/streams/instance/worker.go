@@ -78,9 +78,6 @@ func (w *worker) run(ctx context.Context) error {
 		return nil
 	}
 	if err := w.connect(ctx); err != nil {
-		if ctx.Err() != nil {
-			return nil
-		}
 		return err
 	}
 	defer w.disconnect()
@@ -102,6 +99,7 @@ func (w *worker) turn(fetches kgo.Fetches) error {
 	if err := w.sort(fetches); err != nil { // first: whatever has the partitions read from an earlier offset must forget these, too
 		return err
 	}
+	w.peek(fetches)
 	if err := w.take(); err != nil {
 		return err
 	}

@@ -25,20 +25,28 @@ import (
 
 var protocols = []instance.Protocol{instance.Classic, instance.Streams}
 
-// session is after how long a member is missed, by either protocol.
-const session = 3 * time.Second
+// Sessions: where a test waits for a member to be missed, and where none shall be.
+const short, long = 3 * time.Second, 45 * time.Second
 
 // brisk are settings by which groups do within moments what they take seconds for.
-func brisk(more ...troupetest.Option) []troupetest.Option {
+func brisk(session time.Duration) map[string]string {
 	ms := fmt.Sprint(session.Milliseconds())
-	return append(more, troupetest.Set("group.min.session.timeout.ms", ms), troupetest.Set("group.streams.min.session.timeout.ms", ms),
-		troupetest.Set("group.streams.session.timeout.ms", ms), troupetest.Set("group.streams.min.heartbeat.interval.ms", "100"),
-		troupetest.Set("group.streams.heartbeat.interval.ms", "100"), troupetest.Set("group.streams.assignment.interval.ms", "0"))
+	return map[string]string{
+		"group.min.session.timeout.ms": ms, "group.streams.min.session.timeout.ms": ms, "group.streams.session.timeout.ms": ms,
+		"group.streams.min.heartbeat.interval.ms": "100", "group.streams.heartbeat.interval.ms": "100", "group.streams.assignment.interval.ms": "0",
+	}
+}
+
+func briskCluster(t *testing.T, session time.Duration, options ...troupetest.Option) *troupetest.Cluster {
+	for key, value := range brisk(session) {
+		options = append(options, troupetest.Set(key, value))
+	}
+	return troupetest.Start(t, options...)
 }
 
 // briskly is the same for clients.
-func briskly(more ...kgo.Opt) []kgo.Opt {
-	return append(more, kgo.SessionTimeout(session), kgo.HeartbeatInterval(100*time.Millisecond), kgo.MetadataMinAge(50*time.Millisecond))
+func briskly(session time.Duration) []kgo.Opt {
+	return []kgo.Opt{kgo.SessionTimeout(session), kgo.HeartbeatInterval(100 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond)}
 }
 
 // shop is a broker, the instances of an application, and what that should have counted.
@@ -49,19 +57,21 @@ type shop struct {
 	want   map[string]int64
 }
 
-func newShop(t *testing.T, p instance.Protocol) *shop {
+func newShop(t *testing.T, p instance.Protocol, session time.Duration) *shop {
 	t.Parallel()
-	c := troupetest.Start(t, brisk()...)
+	c := briskCluster(t, session)
 	c.CreateTopic(words.Name, 2)
 	c.CreateTopic(counts.Name, 2)
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
-	return &shop{t, c, instance.Config{Brokers: c.Bootstrap(), Protocol: p, Client: briskly(), Log: log}, map[string]int64{}}
+	return &shop{t, c, instance.Config{Brokers: c.Bootstrap(), Protocol: p, Client: briskly(session), Log: log}, map[string]int64{}}
 }
 
-func byEitherProtocol(t *testing.T, test func(*shop)) {
+func byEitherProtocol(t *testing.T, test func(*shop)) { withSessions(t, long, test) }
+
+func withSessions(t *testing.T, session time.Duration, test func(*shop)) {
 	t.Parallel()
 	for _, p := range protocols {
-		t.Run(string(p), func(t *testing.T) { test(newShop(t, p)) })
+		t.Run(string(p), func(t *testing.T) { test(newShop(t, p, session)) })
 	}
 }
 
@@ -139,7 +149,7 @@ const running = "running"
 // without is a network that loses requests of some kinds, with their connections, while lost says so.
 func without(lost func() bool, keys ...kmsg.Key) func(*instance.Config) {
 	return func(c *instance.Config) {
-		c.Client = briskly(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		c.Client = append(slices.Clone(c.Client), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			if err != nil {
 				return nil, err
@@ -168,26 +178,33 @@ func TestAStandbyGoesOnWithoutReadingItsChangelogAnew(t *testing.T) {
 	for _, where := range []string{"memory", "disk"} {
 		t.Run(where, func(t *testing.T) {
 			byEitherProtocol(t, func(s *shop) {
-				stores := func(c *instance.Config) {
-					if c.Standbys = 1; where == "disk" {
+				s.failOver(func(c *instance.Config) {
+					if where == "disk" {
 						c.Stores = disk.In(s.TempDir())
 					}
-				}
-				a, b := s.start(counting(), stores), s.start(counting(), stores)
-				s.has(a, running, running, "standby")
-				s.has(b, running, running, "standby")
-				s.count(100)
-				s.await(a, "both copies", func(instance.WorkerState) bool { return a.Stats.Restored.Load()+b.Stats.Restored.Load() == 100 })
-				read := b.Stats.Restored.Load()
-				s.stop(a)
-				s.has(b, running, running, running, running)
-				s.count(100)
-				if now := b.Stats.Restored.Load(); now != read || b.State().Workers[0].Protocol != s.config.Protocol {
-					s.Errorf("it had read %d records of changelogs as a standby, and %d now: %+v", read, now, b.State())
-				}
+				})
 			})
 		})
 	}
+}
+
+// failOver has two instances count with copies of each other's stores, and then one alone.
+func (s *shop) failOver(stores func(*instance.Config)) {
+	s.config.Standbys = 1
+	a, b := s.start(counting(), stores), s.start(counting(), stores)
+	s.has(a, running, running, "standby")
+	s.has(b, running, running, "standby")
+	read := func() int64 { return a.Stats.Restored.Load() + b.Stats.Restored.Load() }
+	before := read()
+	s.count(100)
+	s.await(a, "both copies", func(instance.WorkerState) bool { return read() == before+100 })
+	s.stop(a)
+	s.has(b, running, running, running, running)
+	s.count(100)
+	if again := read() - before - 100; again != 0 || b.State().Workers[0].Protocol != s.config.Protocol {
+		s.Errorf("it has read %d records of changelogs again: %+v", again, b.State())
+	}
+	s.stop(b)
 }
 
 func TestATaskMovesWhenItsWarmUpHasCaughtUp(t *testing.T) {
@@ -224,36 +241,62 @@ func TestATaskMovesWhenItsWarmUpHasCaughtUp(t *testing.T) {
 	})
 }
 
-// TestAMemberThatTheGroupHasGivenUpCannotCommit: it stands still in the middle of a record and is not heard; when it goes on, and before it knows, another one has done that record.
+// TestAMemberThatTheGroupHasGivenUpCannotCommit: it stands still in the middle of a record, or of a timer, and is not heard; when it goes on, and before it knows, another
+// one has its task.
 func TestAMemberThatTheGroupHasGivenUpCannotCommit(t *testing.T) {
-	byEitherProtocol(t, func(s *shop) {
-		var stands, heard atomic.Bool
-		goOn := make(chan struct{})
-		b := func(slow bool) *streams.Builder {
-			b := streams.New("counting")
-			streams.To(streams.MapValues(streams.From(b, words), func(line string) int64 {
-				if slow && !stands.Swap(true) {
+	t.Parallel()
+	for _, in := range []string{"record", "timer"} {
+		t.Run(in, func(t *testing.T) {
+			withSessions(t, short, func(s *shop) {
+				var stands, heard atomic.Bool
+				goOn := make(chan struct{})
+				stand := func(at string) bool {
+					if at != in || stands.Swap(true) {
+						return false
+					}
 					<-goOn
+					return true
 				}
-				return int64(len(line))
-			}), counts)
-			return b
+				zombie := s.start(lengths(stand), without(func() bool { return stands.Load() && !heard.Load() }, kmsg.Heartbeat, kmsg.StreamsGroupHeartbeat, kmsg.JoinGroup))
+				if in == "record" {
+					say(s.T, s.config.Brokers, "1")
+				}
+				s.await(zombie, "a stand", func(instance.WorkerState) bool { return stands.Load() })
+				other := s.start(lengths(func(string) bool { return false }))
+				s.has(other, running, running)
+				close(goOn)
+				s.says(zombie, "committing: UNKNOWN_MEMBER_ID")
+				if heard.Store(true); in == "timer" {
+					say(s.T, s.config.Brokers, "1")
+				}
+				say(s.T, s.config.Brokers, "22")
+				until(s.T, s.config.Brokers, map[string]int64{"0": 2})
+			})
+		})
+	}
+}
+
+// lengths tells how long lines are. Its timer tells 1 if it has stood still.
+func lengths(stand func(at string) bool) *streams.Builder {
+	b := streams.New("lengths")
+	streams.To(streams.Process(streams.From(b, words), "lengths", func(c *streams.Context, emit func(streams.Record[string, int64])) func(streams.Record[string, string]) error {
+		c.Every(time.Millisecond, streams.WallClock, func(now time.Time) error {
+			if stand("timer") {
+				emit(streams.Record[string, int64]{Key: "0", Value: 1, Timestamp: now.UnixMilli()})
+			}
+			return nil
+		})
+		return func(r streams.Record[string, string]) error {
+			stand("record")
+			emit(streams.Record[string, int64]{Key: r.Key, Value: int64(len(r.Value)), Timestamp: r.Timestamp})
+			return nil
 		}
-		zombie := s.start(b(true), without(func() bool { return stands.Load() && !heard.Load() }, kmsg.Heartbeat, kmsg.StreamsGroupHeartbeat, kmsg.JoinGroup))
-		say(s.T, s.config.Brokers, "1")
-		s.await(zombie, "a stand", func(instance.WorkerState) bool { return stands.Load() })
-		s.start(b(false))
-		until(s.T, s.config.Brokers, map[string]int64{"0": 1})
-		close(goOn)
-		s.says(zombie, "committing: UNKNOWN_MEMBER_ID")
-		heard.Store(true)
-		say(s.T, s.config.Brokers, "22")
-		until(s.T, s.config.Brokers, map[string]int64{"0": 2})
-	})
+	}), counts)
+	return b
 }
 
 func TestAnApplicationChangesItsProtocol(t *testing.T) {
-	s := newShop(t, "")
+	s := newShop(t, "", long)
 	by := func(p instance.Protocol) func(*instance.Config) { return func(c *instance.Config) { c.Protocol = p } }
 	goes := func(i *instance.Instance, p instance.Protocol) {
 		s.Helper()

@@ -2,6 +2,7 @@ package streams_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -49,6 +50,7 @@ func TestMain(m *testing.M) {
 	if brokers := os.Getenv(brokersOf); brokers != "" {
 		os.Exit(victim(strings.Split(brokers, ",")))
 	}
+	_ = flag.Set("test.parallel", "32") // they wait most of their time
 	os.Exit(m.Run())
 }
 
@@ -56,7 +58,7 @@ func TestMain(m *testing.M) {
 func victim(brokers []string) int {
 	config := instance.Config{
 		Brokers: brokers, Workers: 2, TransactionTimeout: 3 * time.Second,
-		Protocol: instance.Protocol(os.Getenv(protocolOf)), Standbys: 1, AcceptableLag: 5, Client: briskly(),
+		Protocol: instance.Protocol(os.Getenv(protocolOf)), Standbys: 1, AcceptableLag: 5, Client: briskly(short),
 	}
 	if dir := os.Getenv(stateOf); dir != "" {
 		config.Stores = disk.In(dir)
@@ -104,7 +106,7 @@ func countThroughKills(t *testing.T, p instance.Protocol) {
 	if s := os.Getenv("STREAMS_TIMES"); s != "" {
 		times, _ = strconv.Atoi(s)
 	}
-	cluster := troupetest.Start(t, brisk(troupetest.Nodes(3))...)
+	cluster := briskCluster(t, short, troupetest.Nodes(3))
 	cluster.CreateTopic(words.Name, 3)
 	cluster.CreateTopic(counts.Name, 3)
 	brokers, want, next := cluster.Bootstrap(), map[string]int64{}, 0

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
 )
@@ -33,46 +31,39 @@ func (s *shop) asked() asked {
 	return a
 }
 
-func TestEachInstanceAnswersForAnyKey(t *testing.T) {
-	byEitherProtocol(t, func(s *shop) {
-		one, other, hour := s.asked(), s.asked(), time.Now().Truncate(time.Hour)
-		s.has(one.Instance, running)
-		s.has(other.Instance, running)
-		cl, err := kgo.NewClient(kgo.SeedBrokers(s.config.Brokers...), kgo.DefaultProduceTopic(words.Name))
-		if err != nil {
-			s.Fatal(err)
-		}
-		defer cl.Close()
-		keys := []string{"a", "b", "c", "d", "e", "f"}
-		for _, key := range keys {
-			if err := cl.ProduceSync(s.Context(), &kgo.Record{Key: []byte(key), Value: []byte(key), Timestamp: hour}).FirstErr(); err != nil {
-				s.Fatal(err)
+func TestEachInstanceAnswersForAnyKey(t *testing.T) { byEitherProtocol(t, (*shop).askBoth) }
+
+func (s *shop) askBoth() {
+	one, other, hour := s.asked(), s.asked(), time.Now().Truncate(time.Hour)
+	s.has(one.Instance, running)
+	s.has(other.Instance, running)
+	keys := []string{"a", "b", "c", "d", "e", "f"}
+	for _, key := range keys {
+		s.write(words.Name, hour.UnixMilli(), key, key)
+	}
+	for _, a := range []asked{one, other} {
+		for _, key := range append(keys, "nobody", "nothing", "never") {
+			want := fmt.Sprintf("%s1 true <nil> 1 true <nil>", key)
+			if len(key) > 1 {
+				want = " false <nil> 0 false <nil>"
 			}
+			s.await(a.Instance, want, func(instance.WorkerState) bool {
+				both, has, err := instance.Get(s.Context(), a.Instance, a.both, key)
+				n, counted, failed := instance.Get(s.Context(), a.Instance, a.hourly, streams.Windowed[string]{Key: key, Start: hour.UnixMilli(), End: hour.Add(time.Hour).UnixMilli()})
+				return fmt.Sprintf("%s %v %v %d %v %v", both, has, err, n, counted, failed) == want
+			})
 		}
-		for _, a := range []asked{one, other} {
-			for _, key := range append(keys, "nobody", "nothing", "never") {
-				want := fmt.Sprintf("%s1 true <nil> 1 true <nil>", key)
-				if len(key) > 1 {
-					want = " false <nil> 0 false <nil>"
-				}
-				s.await(a.Instance, want, func(instance.WorkerState) bool {
-					both, has, err := instance.Get(s.Context(), a.Instance, a.both, key)
-					n, counted, failed := instance.Get(s.Context(), a.Instance, a.hourly, streams.Windowed[string]{Key: key, Start: hour.UnixMilli(), End: hour.Add(time.Hour).UnixMilli()})
-					return fmt.Sprintf("%s %v %v %d %v %v", both, has, err, n, counted, failed) == want
-				})
-			}
+	}
+	other.server.Close()
+	elsewhere := 0
+	for _, key := range keys {
+		if _, _, err := instance.Get(s.Context(), one.Instance, one.both, key); errors.Is(err, instance.ErrElsewhere) {
+			elsewhere++
+		} else if err != nil {
+			s.Error(err)
 		}
-		other.server.Close()
-		elsewhere := 0
-		for _, key := range keys {
-			if _, _, err := instance.Get(s.Context(), one.Instance, one.both, key); errors.Is(err, instance.ErrElsewhere) {
-				elsewhere++
-			} else if err != nil {
-				s.Error(err)
-			}
-		}
-		if elsewhere == 0 || elsewhere == len(keys) {
-			s.Errorf("%d keys are elsewhere when the other instance does not answer", elsewhere)
-		}
-	})
+	}
+	if elsewhere == 0 || elsewhere == len(keys) {
+		s.Errorf("%d keys are elsewhere when the other instance does not answer", elsewhere)
+	}
 }
