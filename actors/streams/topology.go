@@ -32,6 +32,22 @@ type Part struct {
 // Changelog is the topic that has the changes of a store.
 func (p *Part) Changelog(store string) string { return p.app + "-" + store + "-changelog" }
 
+// Copartitioned are the sets of Sources that are joined, by one step or through several. No topic is in two.
+func (p *Part) Copartitioned() (sets [][]string) {
+	for _, joined := range p.Joined {
+		all := slices.Clone(joined)
+		sets = slices.DeleteFunc(sets, func(set []string) bool {
+			overlaps := slices.ContainsFunc(set, func(topic string) bool { return slices.Contains(joined, topic) })
+			if overlaps {
+				all = append(all, set...)
+			}
+			return overlaps
+		})
+		sets = append(sets, slices.Compact(slices.Sorted(slices.Values(all))))
+	}
+	return sets
+}
+
 func newTopology(b *Builder) *Topology {
 	t := &Topology{Name: b.name, Globals: slices.Sorted(slices.Values(b.globals))}
 	parts := map[int]*Part{}

@@ -1,10 +1,8 @@
 package instance
 
 import (
-	"fmt"
 	"log/slog"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -48,8 +46,8 @@ type Config struct {
 	PurgeInterval time.Duration
 	// ReplicationFactor is that of internal topics; the brokers' default unless set.
 	ReplicationFactor int16
-	// Poison decides about records that cannot be read; they end their task unless it is set. See Skip and DeadLetter.
-	Poison Poison
+	// Poison decides about records that cannot be read; they end their task unless it is set. See streams.Skip and streams.DeadLetter.
+	Poison streams.Poison
 	// RetryAfter is how long a task that ended by an error of the application rests before it is tried again, from its last commit on; it is not unless this is set.
 	RetryAfter time.Duration
 	// OnFailure hears of each task that ended by an error of the application: a *streams.RecordError. It is logged, too.
@@ -86,24 +84,4 @@ type Stores interface {
 	// Tasks are the names of those of which something is kept.
 	Tasks() ([]string, error)
 	Close() error
-}
-
-// Poison decides about a record that cannot be read: an error ends the task, a record is written in its place, and with neither it is left out.
-type Poison func(*streams.RecordError, *streams.Input) (*streams.Output, error)
-
-// Skip leaves out what cannot be read, with a line in the log.
-func Skip(*streams.RecordError, *streams.Input) (*streams.Output, error) { return nil, nil }
-
-// DeadLetter writes what cannot be read to a topic, as it is, with headers that say where it was and why. Source: KIP-1034.
-func DeadLetter(topic string) Poison {
-	return func(e *streams.RecordError, in *streams.Input) (*streams.Output, error) {
-		header := func(name, value string) streams.Header {
-			return streams.Header{Key: "__streams.errors." + name, Value: []byte(value)}
-		}
-		return &streams.Output{
-			Topic: topic, Timestamp: in.Timestamp, Key: in.Key, Value: in.Value, PartitionBy: in.Key,
-			Headers: append(in.Headers[:len(in.Headers):len(in.Headers)], header("exception", fmt.Sprintf("%T", e.Err)), header("message", e.Err.Error()),
-				header("topic", in.Topic), header("partition", strconv.Itoa(int(in.Partition))), header("offset", strconv.FormatInt(in.Offset, 10))),
-		}, nil
-	}
 }

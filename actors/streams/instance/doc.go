@@ -49,7 +49,7 @@
 //
 // # What goes wrong
 //
-//   - A record that cannot be read ends its task, unless Config.Poison leaves it out (Skip) or puts it elsewhere (DeadLetter).
+//   - A record that cannot be read ends its task, unless Config.Poison leaves it out (streams.Skip) or puts it elsewhere (streams.DeadLetter).
 //   - An error or a panic in a function of the application ends the task: its partitions wait, the others go on, and the log says which record it was. With
 //     Config.RetryAfter it is tried again: the cause may pass. Nothing that the task did since the last commit remains. So it is with a record that the brokers refuse, since it is too large, say.
 //   - Config.Poison is not asked about global tables: a row that cannot be read ends the tasks that need it, until a later record replaces it and they are tried again.

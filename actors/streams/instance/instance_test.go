@@ -148,7 +148,7 @@ func TestUnreadableRecordsGoWhereTheyAreSent(t *testing.T) {
 	brokers, numbers := cluster(t), streams.Topic[string, int32]{Name: words.Name}
 	b := streams.New("numbers")
 	streams.To(streams.Updates(streams.Count(streams.GroupByKey(streams.From(b, numbers)), "n")), counts)
-	start(t, b, Config{Brokers: brokers, Poison: DeadLetter("dead")})
+	start(t, b, Config{Brokers: brokers, Poison: streams.DeadLetter("dead")})
 	say(t, brokers, "four", "no number", "nothing")
 	until(t, brokers, map[string]int64{"0": 1})
 	cl, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumeTopics("dead"))

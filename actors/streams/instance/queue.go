@@ -6,12 +6,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/streams"
 )
 
-const (
-	// laneMost is how many records a task holds of one partition before that is not read any more.
-	laneMost = 20_000
-	// patience bounds the wait for records that should come, and do not.
-	patience = time.Second
-)
+// laneMost is how many records a task holds of one partition before that is not read any more.
+const laneMost = 20_000
 
 // lane is what was read of one partition of a task and not processed yet.
 type lane struct {
@@ -45,8 +41,7 @@ func (l *lane) age(now time.Time) time.Duration {
 	return max(0, now.Sub(time.UnixMilli(at)))
 }
 
-// queue puts the records of a task in order: of those that are there the one with the lowest timestamp is next, and if a partition should have more and
-// nothing has come of it yet, that is waited for. So joins see records as they happened, as far as that is known. Source: PartitionGroup, KIP-695.
+// queue puts the records of a task in order, by streams.Turn.
 type queue struct {
 	lanes   map[partition]*lane
 	waiting time.Time // since when; zero: not at all
@@ -55,25 +50,13 @@ type queue struct {
 // pop takes the next record, nil if there is none or one is waited for.
 func (q *queue) pop(now time.Time) *streams.Input {
 	var at *lane
-	var first partition
-	wait := false
-	for p, l := range q.lanes {
-		switch {
-		case len(l.records) == 0:
-			wait = wait || l.next < l.end
-		case at == nil || l.records[0].Timestamp < at.records[0].Timestamp || l.records[0].Timestamp == at.records[0].Timestamp && p.topic < first.topic:
-			at, first = l, p
+	var turn streams.Turn
+	for _, l := range q.lanes {
+		if turn.Offer(l.records, l.next < l.end) {
+			at = l
 		}
 	}
-	switch {
-	case at == nil:
-		return nil
-	case !wait:
-		q.waiting = time.Time{}
-	case q.waiting.IsZero():
-		q.waiting = now
-		return nil
-	case now.Sub(q.waiting) < patience:
+	if !turn.Come(now, &q.waiting) {
 		return nil
 	}
 	in := &at.records[0]

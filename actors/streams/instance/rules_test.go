@@ -167,7 +167,7 @@ func TestRecordsAreTakenByTimeAndWaitedFor(t *testing.T) {
 	if in := q.pop(now); in != nil {
 		t.Error("it did not wait")
 	}
-	if in := q.pop(now.Add(patience)); in == nil {
+	if in := q.pop(now.Add(streams.Patience)); in == nil {
 		t.Error("it waits for ever")
 	}
 }

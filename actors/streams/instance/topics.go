@@ -14,12 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/actors/streams"
-	"github.com/troupe-broker/troupe/actors/streams/state"
 )
-
-// changelogSlack is for how much longer than its windows are open a changelog keeps them: windowstore.changelog.additional.retention.ms. Versions stay uncompacted for as much longer
-// than their history.
-const changelogSlack = 24 * time.Hour
 
 // layout says how many partitions each topic has, internal ones included.
 type layout map[string]int32
@@ -68,7 +63,10 @@ func arrange(t *streams.Topology, existing map[string]int32) (layout, error) {
 			return nil, fmt.Errorf("there is no topic %s, which application %s reads as a global table: create it, compacted, with any number of partitions", topic, t.Name)
 		}
 	}
-	sets := copartitioned(t)
+	var sets [][]string
+	for _, p := range t.Parts {
+		sets = append(sets, p.Copartitioned()...)
+	}
 	for range len(t.Parts) + 1 { // each round takes widths one part further
 		for _, p := range t.Parts {
 			for _, topic := range p.Sinks {
@@ -84,24 +82,6 @@ func arrange(t *streams.Topology, existing map[string]int32) (layout, error) {
 		}
 	}
 	return l, nil
-}
-
-// copartitioned are the sets of topics that are joined, by one step or through several. No topic is in two.
-func copartitioned(t *streams.Topology) (sets [][]string) {
-	for _, p := range t.Parts {
-		for _, joined := range p.Joined {
-			all := slices.Clone(joined)
-			sets = slices.DeleteFunc(sets, func(set []string) bool {
-				overlaps := slices.ContainsFunc(set, func(topic string) bool { return slices.Contains(joined, topic) })
-				if overlaps {
-					all = append(all, set...)
-				}
-				return overlaps
-			})
-			sets = append(sets, slices.Compact(slices.Sorted(slices.Values(all))))
-		}
-	}
-	return sets
 }
 
 // align gives topics that are joined the same number of partitions.
@@ -141,32 +121,23 @@ func (o own) fits(name string, has int32) error {
 }
 
 // owned are the internal topics as Kafka Streams makes them.
-// Source: RepartitionTopicConfig, UnwindowedUnversionedChangelogTopicConfig, WindowedChangelogTopicConfig, VersionedChangelogTopicConfig.
 func owned(t *streams.Topology, l layout) map[string]own {
 	out := map[string]own{}
 	for _, p := range t.Parts {
 		for _, topic := range p.Internal {
-			out[topic] = own{l[topic], configs("cleanup.policy", "delete", "segment.bytes", "52428800", "retention.ms", "-1")}
+			out[topic] = own{l[topic], configs(streams.RepartitionSettings())}
 		}
 		for _, s := range p.Stores {
-			c, kept := configs("cleanup.policy", "compact"), strconv.FormatInt(s.Retention+changelogSlack.Milliseconds(), 10)
-			switch s.Kind {
-			case state.Window, state.Session:
-				c = configs("cleanup.policy", "compact,delete", "retention.ms", kept)
-			case state.Versioned:
-				c = configs("cleanup.policy", "compact", "min.compaction.lag.ms", kept)
-			}
-			out[p.Changelog(s.Name)] = own{l.width(p), c}
+			out[p.Changelog(s.Name)] = own{l.width(p), configs(streams.ChangelogSettings(s))}
 		}
 	}
 	return out
 }
 
-func configs(pairs ...string) map[string]*string {
-	createTime := "CreateTime"
-	out := map[string]*string{"message.timestamp.type": &createTime}
-	for i := 0; i < len(pairs); i += 2 {
-		out[pairs[i]] = &pairs[i+1]
+func configs(settings map[string]string) map[string]*string {
+	out := map[string]*string{}
+	for name, value := range settings {
+		out[name] = &value
 	}
 	return out
 }
