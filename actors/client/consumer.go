@@ -2,7 +2,6 @@ package client
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 	"time"
 
@@ -222,10 +221,7 @@ func (c *consumer) timer(ctx *actors.Context, msg any) {
 }
 
 func (c *consumer) start(ctx *actors.Context) {
-	var id protocol.TopicID // a random UUID in Kafka's text form
-	binary.BigEndian.PutUint64(id[:8], ctx.Rand())
-	binary.BigEndian.PutUint64(id[8:], ctx.Rand())
-	c.memberID, c.ClientID = id.String(), cmp.Or(c.ClientID, ctx.Self().ID())
+	c.memberID, c.ClientID = NewMemberID(ctx), cmp.Or(c.ClientID, ctx.Self().ID())
 	for i := range c.crew {
 		ctx.Watch(c.crew[i].pid)
 	}

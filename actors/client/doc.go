@@ -52,6 +52,11 @@
 // from where the group is, and so has what came after it. A newer producer with the same id ends the older one, which tells its Owner (ProducerEnded)
 // and answers PRODUCER_FENCED; it begins when the transaction that was open has been aborted. Who shall copy exactly once reads with ReadCommitted.
 //
+// # Members of other kinds
+//
+// Who is a member of a group by itself, as the tasks of streams/ensemble are, reads with a Reader and sends Transact with Placed. It is told where its records are (Written)
+// before it names its offsets, so that these can say it.
+//
 // # Non-obvious
 //
 //   - A partition is taken only on the answer to a heartbeat: one under way may say that the partition is given up, and the coordinator may

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/binary"
 	"slices"
 	"sort"
 
@@ -13,9 +14,9 @@ const (
 	pausingEpoch = -2 // a static member that leaves for a while
 )
 
-// retries are the codes after which the same is asked again, of the coordinator there is by then. With NetworkException the one before was lost, and
+// Retries are the codes after which the same is asked again, of the coordinator there is by then. With NetworkException the one before was lost, and
 // perhaps the answer alone.
-func retries(code protocol.Code) bool {
+func Retries(code protocol.Code) bool {
 	switch code {
 	case protocol.NotCoordinator, protocol.CoordinatorNotAvailable, protocol.CoordinatorLoadInProgress, protocol.RequestTimedOut, protocol.NetworkException,
 		protocol.NotEnoughReplicas,
@@ -25,13 +26,21 @@ func retries(code protocol.Code) bool {
 	return false
 }
 
-// fences are the codes that say: you are no member, or not of this epoch.
-func fences(code protocol.Code) bool {
+// Fences are the codes that say: you are no member, or not of this epoch.
+func Fences(code protocol.Code) bool {
 	switch code {
 	case protocol.FencedMemberEpoch, protocol.UnknownMemberID, protocol.GroupIDNotFound, protocol.IllegalGeneration:
 		return true
 	}
 	return false
+}
+
+// NewMemberID is a random UUID in Kafka's text form.
+func NewMemberID(ctx *actors.Context) string {
+	var id protocol.TopicID
+	binary.BigEndian.PutUint64(id[:8], ctx.Rand())
+	binary.BigEndian.PutUint64(id[8:], ctx.Rand())
+	return id.String()
 }
 
 func (c *consumer) member() protocol.Member {
@@ -108,12 +117,12 @@ func (c *consumer) heard(ctx *actors.Context, m *protocol.ConsumerHeartbeat) {
 	again := c.again
 	c.again = false
 	switch {
-	case c.leaving && len(c.owned) == 0 && (m.MemberEpoch < 0 || fences(m.Code)):
+	case c.leaving && len(c.owned) == 0 && (m.MemberEpoch < 0 || Fences(m.Code)):
 		c.end(ctx, protocol.Fault{})
-	case retries(m.Code):
+	case Retries(m.Code):
 		c.full = true
 		c.beatTimer = ctx.After(retryWait, beatDue{})
-	case fences(m.Code):
+	case Fences(m.Code):
 		c.fenced(ctx)
 	case m.Failed():
 		c.end(ctx, m.Fault)

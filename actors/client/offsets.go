@@ -38,12 +38,12 @@ func (c *consumer) located(ctx *actors.Context, m *protocol.OffsetsFetched) {
 	}
 	c.locating = 0
 	switch {
-	case fences(m.Code):
+	case Fences(m.Code):
 		c.fenced(ctx)
 		return
 	case m.Code == protocol.StaleMemberEpoch:
 		c.beat(ctx)
-	case m.Failed() && !retries(m.Code):
+	case m.Failed() && !Retries(m.Code):
 		c.end(ctx, m.Fault)
 		return
 	case !m.Failed() && len(m.Offsets) == len(c.wanted):
@@ -157,7 +157,7 @@ func (c *consumer) committed(ctx *actors.Context, m *protocol.OffsetsCommitted) 
 		switch code := m.Codes[i]; {
 		case code == protocol.None:
 			o.kept(c.offsets[i].Offset)
-		case fences(code):
+		case Fences(code):
 			c.fenced(ctx)
 			return
 		case code == protocol.FencedInstanceID:

@@ -2,8 +2,8 @@ package client
 
 import "encoding/binary"
 
-// partitionOf is where a key belongs among n partitions, as for every Kafka client. Source: BuiltInPartitioner.partitionForKey.
-func partitionOf(key []byte, n int32) int32 { return int32(murmur2(key)&0x7fffffff) % n }
+// PartitionOf is where a key belongs among n partitions, as for every Kafka client. Source: BuiltInPartitioner.partitionForKey.
+func PartitionOf(key []byte, n int32) int32 { return int32(murmur2(key)&0x7fffffff) % n }
 
 // murmur2 is Kafka's variant of the hash. Source: Utils.murmur2.
 func murmur2(data []byte) uint32 {

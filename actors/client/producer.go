@@ -201,6 +201,9 @@ func (p *producer) place(ctx *actors.Context, m *protocol.ProduceRecords, t Topi
 		return
 	}
 	o := &order{m, m.Failed(protocol.Fault{}), len(m.Records), ctx.Now().UnixMilli(), ctx.Mono() + p.DeliveryTimeout}
+	if m.Stamped {
+		o.now = 0
+	}
 	p.spread++
 	var q *queue
 	for i := range m.Records {
@@ -208,7 +211,7 @@ func (p *producer) place(ctx *actors.Context, m *protocol.ProduceRecords, t Topi
 		switch {
 		case n != protocol.AnyPartition:
 		case r.Key != nil:
-			n = partitionOf(r.Key, t.Partitions)
+			n = PartitionOf(r.Key, t.Partitions)
 		default: // all of an order together, orders by turns
 			n = int32(p.spread % uint32(t.Partitions))
 		}
@@ -308,6 +311,9 @@ func (p *producer) produced(ctx *actors.Context, q *queue, m *protocol.Produced)
 		return
 	}
 	q.appended(q.sent)
+	if p.txn != nil {
+		p.txn.ends[q.tp] = m.BaseOffset + int64(q.sent)
+	}
 	p.settle(ctx, q, protocol.Fault{}, m.BaseOffset)
 }
 

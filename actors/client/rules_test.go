@@ -149,7 +149,7 @@ func TestKeysGoWhereKafkasClientsSendThem(t *testing.T) {
 			key[i] = byte(rng.Uint32())
 		}
 		n := 1 + rng.IntN(50)
-		if got, want := partitionOf(key, int32(n)), theirs.Partition(&kgo.Record{Key: key}, n); int(got) != want {
+		if got, want := PartitionOf(key, int32(n)), theirs.Partition(&kgo.Record{Key: key}, n); int(got) != want {
 			t.Fatalf("%x among %d: %d, not %d", key, n, got, want)
 		}
 	}

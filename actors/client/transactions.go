@@ -24,6 +24,8 @@ type transactions struct {
 	alone    int                  // so many of waiting are tried by themselves
 	left     int                  // orders and commits of group without an answer
 	commits  map[uint64]*within   // under way, by request
+	placed   []actors.PID         // of group: to be asked for their offsets when all else is done
+	ends     Ends                 // of what group has written
 	fault    protocol.Fault       // why group cannot be committed; of a producer that is over, why
 	deadline time.Duration        // for commits
 	request  uint64               // to the coordinator; 0: none
@@ -57,7 +59,7 @@ func (p *producer) transact(ctx *actors.Context, msg any) bool {
 		switch {
 		case t.stage == over:
 			settle(ctx, []*protocol.Transact{m}, t.fault)
-		case m.Size() == 0 && len(m.Done) == 0:
+		case m.Size() == 0 && len(m.Done) == 0 && !m.Placed:
 			settle(ctx, []*protocol.Transact{m}, protocol.Fault{})
 		default:
 			t.waiting = append(t.waiting, m)
@@ -104,8 +106,11 @@ func (p *producer) begin(ctx *actors.Context) {
 	t.alone = max(0, t.alone-1)
 	t.group, t.waiting = t.waiting[:n:n], t.waiting[n:]
 	t.stage, t.fault, t.deadline, t.commits = writing, protocol.Fault{}, ctx.Mono()+p.DeliveryTimeout, map[uint64]*within{}
-	t.left = 1 // this turn
+	t.left, t.placed, t.ends = 1, nil, Ends{} // what is left is this turn
 	for _, m := range t.group {
+		if m.Placed {
+			t.placed = append(t.placed, m.ReplyTo)
+		}
 		for i := range m.Produce {
 			o := m.Produce[i]
 			o.SetHead(ctx.Self(), 0)
@@ -114,11 +119,16 @@ func (p *producer) begin(ctx *actors.Context) {
 		}
 	}
 	for _, w := range consumersOf(t.group) {
-		w.name, w.id, w.epoch = p.TransactionalID, p.id, p.epoch
-		t.left++
-		p.commit(ctx, w)
+		p.include(ctx, w)
 	}
 	p.done(ctx, protocol.Fault{})
+}
+
+// include makes offsets a part of the transaction.
+func (p *producer) include(ctx *actors.Context, w *within) {
+	w.name, w.id, w.epoch = p.TransactionalID, p.id, p.epoch
+	p.txn.left++
+	p.commit(ctx, w)
 }
 
 // done counts a part of the transaction whose fate is known. With the last of them it ends.
@@ -130,16 +140,27 @@ func (p *producer) done(ctx *actors.Context, f protocol.Fault) {
 	if t.left--; t.left > 0 {
 		return
 	}
+	if len(t.placed) > 0 && !t.fault.Failed() {
+		for _, member := range t.placed {
+			p.include(ctx, &within{consumer: member})
+		}
+		t.placed = nil
+		return
+	}
 	if t.stage = committing; t.fault.Failed() {
 		t.stage = aborting
 	}
 	p.steer(ctx)
 }
 
-// commit asks a consumer to commit offsets in the transaction.
+// commit asks a consumer, or a member that is none, to commit offsets in the transaction.
 func (p *producer) commit(ctx *actors.Context, w *within) {
-	m := *w
-	p.txn.commits[ctx.Request(w.consumer, &m, coordinatorWait)] = w
+	m := &Written{*w, p.txn.ends}
+	var ask actors.Command = m
+	if w.done != nil {
+		ask = &m.within
+	}
+	p.txn.commits[ctx.Request(w.consumer, ask, coordinatorWait)] = w
 }
 
 // committed takes the answer of a group's coordinator, or of the consumer in its place.
@@ -162,7 +183,7 @@ func (p *producer) committed(ctx *actors.Context, w *within, codes []protocol.Co
 
 // comesBack are the codes of coordinators after which the same is asked again. All that is asked here may be asked twice.
 func comesBack(code protocol.Code) bool {
-	return retries(code) || code == protocol.ConcurrentTransactions || code == protocol.StaleMemberEpoch
+	return Retries(code) || code == protocol.ConcurrentTransactions || code == protocol.StaleMemberEpoch
 }
 
 // steer asks the coordinator for what comes next, if that is its business.

@@ -136,3 +136,25 @@ func TestNothingBehindAGapIsCommitted(t *testing.T) {
 		t.Errorf("%+v", at)
 	}
 }
+
+// TestAMemberByItselfIsAskedLast: it hears where its records end, and its offsets decide like a consumer's.
+func TestAMemberByItselfIsAskedLast(t *testing.T) {
+	for _, code := range []protocol.Code{protocol.None, protocol.UnknownMemberID} {
+		w := newTransactor(t)
+		m := &protocol.Transact{Placed: true, Produce: []protocol.ProduceRecords{{Topic: "t", Stamped: true, Records: []protocol.Record{{Value: []byte("a")}}}}}
+		m.SetHead(alice, 1)
+		w.Deliver(m)
+		sent, b, _ := w.sent()
+		if b.MaxTimestamp() != 0 {
+			t.Errorf("the timestamp 0 has become %d", b.MaxTimestamp())
+		}
+		written := actortest.Take[*Written](t, w.Deliver(actortest.Messages(w.answer(sent, protocol.None, 40))[0]))
+		if end := written.Ends[sent.Partition]; end != 41 {
+			t.Errorf("its records end at %d", end)
+		}
+		end := actortest.Take[*protocol.EndTransaction](t, w.Deliver(&protocol.OffsetsCommitted{Answer: protocol.Answer{ID: written.ID}, Codes: []protocol.Code{code}}))
+		if end.Commit != (code == protocol.None) {
+			t.Errorf("after %s: %+v", code.Name(), end)
+		}
+	}
+}

@@ -22,6 +22,34 @@ func (m *within) Refused(actors.Refusal) (actors.PID, any) {
 	return m.ReplyTo, &protocol.OffsetsCommitted{Answer: protocol.Answer{ID: m.ID}, Codes: []protocol.Code{protocol.UnknownMemberID}}
 }
 
+// commit is the command for the coordinator, without offsets yet.
+func (m *within) commit(who protocol.Member, memberEpoch int32) *protocol.CommitOffsets {
+	return &protocol.CommitOffsets{
+		Head: m.Head, Member: who, Generation: memberEpoch, TransactionalID: m.name, ProducerID: m.id, ProducerEpoch: m.epoch, Retention: -1, AddPartition: true,
+	}
+}
+
+// Written tells who sent a Transact with Placed that its records are in their logs, and asks for its offsets. It answers by Commit, or has the transaction aborted by
+// sending what Refused returns. It may be asked several times before Transacted: the last time counts.
+type Written struct {
+	within
+	Ends Ends // nobody changes them
+}
+
+// Ends are the offsets behind the last records of a transaction, by partition.
+type Ends map[protocol.TopicPartition]int64
+
+// Commit makes offsets a part of the transaction, if the group's coordinator lets that member commit them.
+func (m *Written) Commit(ctx *actors.Context, routes Routes, who protocol.Member, memberEpoch int32, offsets []protocol.CommitOffset) {
+	out := m.commit(who, memberEpoch)
+	out.Offsets = offsets
+	if shard, code := routes.Coordinator(who.GroupID); code != protocol.None {
+		ctx.Send(m.ReplyTo, out.Failed(code))
+	} else {
+		ctx.Send(shard, out)
+	}
+}
+
 // decided tells a consumer that a transaction is over in which its actors were done with something, or would have been.
 type decided struct {
 	protocol.Answer // no mailbox refuses it
@@ -46,9 +74,7 @@ func consumersOf(group []*protocol.Transact) (out []*within) {
 // commitWithin passes on to the coordinator what a transaction is done with, unless a lease is over or something was left out: then nothing may be
 // committed, and it is delivered again. From then on the offsets of these partitions are committed in transactions alone.
 func (c *consumer) commitWithin(ctx *actors.Context, m *within) {
-	out := &protocol.CommitOffsets{
-		Head: m.Head, Member: c.member(), Generation: c.epoch, TransactionalID: m.name, ProducerID: m.id, ProducerEpoch: m.epoch, Retention: -1, AddPartition: true,
-	}
+	out := m.commit(c.member(), c.epoch)
 	for _, d := range m.done {
 		o := c.find(d.Partition)
 		if o == nil || o.lease != d.Number {

@@ -176,6 +176,7 @@ type ProduceRecords struct {
 	Topic     string
 	Partition int32 // of all records, or AnyPartition
 	Records   []Record
+	Stamped   bool // the timestamps are to stay as they are, 0 too
 }
 
 // Size is what the message weighs in a mailbox.
@@ -223,6 +224,8 @@ type Transact struct {
 	// Done is what the actor was given and is done with once this is committed: that acknowledges it, in its group's offsets and to its consumer. If it is
 	// not committed its records are delivered again, under another lease.
 	Done []*Delivered
+	// Placed says that the sender is a member of a group by itself. When the records are written it is asked for its offsets (client.Written).
+	Placed bool
 }
 
 // Size is what the message weighs in a mailbox.
