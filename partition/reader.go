@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -163,9 +165,11 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 	return out, 0
 }
 
+// abortedOf puts them in the order in which they began. The log has them in that of their ends, which is another one where one lies within the other.
 func abortedOf(found []format.AbortedTxn) (out []protocol.AbortedTransaction) {
 	for _, t := range found {
 		out = append(out, protocol.AbortedTransaction{ProducerID: protocol.ProducerID(t.ProducerID), FirstOffset: t.FirstOffset})
 	}
+	slices.SortFunc(out, func(a, b protocol.AbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	return out
 }

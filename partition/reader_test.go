@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
 // TestAReaderAnswersWhenThereIsSomethingToSay walks one partition: nothing yet, news, beyond the end, somewhere else.
@@ -72,5 +73,13 @@ func TestAReaderPassesEmptiedBatches(t *testing.T) {
 	out, _ = Read(&v, &protocol.FetchRecords{MaxBytes: 1})
 	if out.Failed() || len(out.Batches) != 0 || out.Next != m.end {
 		t.Errorf("%+v, want nothing up to %d", out, m.end)
+	}
+}
+
+// TestAbortedTransactionsAreNamedAsTheyBegan: who reads takes them from the front, so one behind a later one would be shown as committed.
+func TestAbortedTransactionsAreNamedAsTheyBegan(t *testing.T) {
+	inner, outer := format.AbortedTxn{ProducerID: 1, FirstOffset: 20}, format.AbortedTxn{ProducerID: 2, FirstOffset: 10}
+	if got := abortedOf([]format.AbortedTxn{inner, outer}); len(got) != 2 || got[0].ProducerID != 2 || got[1].ProducerID != 1 {
+		t.Errorf("%+v", got)
 	}
 }
