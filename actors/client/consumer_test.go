@@ -41,7 +41,9 @@ func (p *paths) Coordinator(string) (actors.PID, protocol.Code) { return shard, 
 func (p *paths) Transactions(string) (actors.PID, protocol.Code) {
 	return shard, p.coordinator
 }
-func (p *paths) ProducerIDs() actors.PID { return shard }
+func (p *paths) Streams(string) (actors.PID, protocol.Fault) { return shard, protocol.Fault{} }
+func (p *paths) Controller() actors.PID                      { return shard }
+func (p *paths) ProducerIDs() actors.PID                     { return shard }
 
 func (p *paths) Admit(_ protocol.TopicPartition, b []byte, _ time.Time) ([]byte, protocol.Fault) {
 	return b, protocol.Fault{}

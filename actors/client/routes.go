@@ -13,7 +13,7 @@ type Routes interface {
 	// Topic and TopicByID tell what clients need to know of a topic.
 	Topic(name string) (Topic, bool)
 	TopicByID(id protocol.TopicID) (Topic, bool)
-	// Leader takes Produce for the partition.
+	// Leader takes Produce for the partition, and DeleteRecords if it is one of a repartition topic.
 	Leader(tp protocol.TopicPartition) (actors.PID, protocol.Code)
 	// Admit says whether the leader's node lets a batch in (size, keys, timestamps under the topic's settings), and what to send for it.
 	Admit(tp protocol.TopicPartition, batch []byte, now time.Time) ([]byte, protocol.Fault)
@@ -21,10 +21,14 @@ type Routes interface {
 	Reader(tp protocol.TopicPartition, follower bool) (actors.PID, protocol.Code)
 	// Coordinator is the shard of a group. To ask for one makes it, if there is none yet.
 	Coordinator(group string) (actors.PID, protocol.Code)
+	// Streams is that of a streams group, or why there is none: the cluster may be of a level without them.
+	Streams(group string) (actors.PID, protocol.Fault)
 	// Transactions is the shard of a transactional id, likewise.
 	Transactions(id string) (actors.PID, protocol.Code)
 	// ProducerIDs takes TakeProducerID.
 	ProducerIDs() actors.PID
+	// Controller takes CreateTopics for the internal topics of streams applications.
+	Controller() actors.PID
 }
 
 // Topic is what clients need to know of one.

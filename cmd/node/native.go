@@ -128,6 +128,17 @@ func (r *routes) Coordinator(id string) (actors.PID, protocol.Code) {
 	return pid, code
 }
 
+// Streams implements client.Routes.
+func (r *routes) Streams(id string) (actors.PID, protocol.Fault) {
+	if fault := r.images.Load().Lacks(image.LevelStreams, "streams groups"); fault.Failed() {
+		return actors.PID{}, fault
+	}
+	if pid, code := r.Coordinator(id); code == protocol.None {
+		return pid, protocol.Fault{}
+	}
+	return actors.PID{}, protocol.Fault{Code: protocol.CoordinatorNotAvailable}
+}
+
 // Transactions implements client.Routes.
 func (r *routes) Transactions(id string) (actors.PID, protocol.Code) {
 	pid, code := r.groups.ReachTransaction(id)
@@ -139,3 +150,6 @@ func (r *routes) Transactions(id string) (actors.PID, protocol.Code) {
 
 // ProducerIDs implements client.Routes.
 func (r *routes) ProducerIDs() actors.PID { return r.server.ProducerIDs }
+
+// Controller implements client.Routes.
+func (r *routes) Controller() actors.PID { return (*Node)(r).controller() }

@@ -12,8 +12,10 @@
 // connections. It links to every node, asks one of them where partitions are led (protocol.FollowRoutes) and is answered as soon as that changes, by
 // what changed. Records go to leaders and commands of members to coordinators, without a detour.
 //
-// Of a node it reaches one actor, the router (NewRouter), which takes what a client has to say and nothing else: no command for the controller, no
-// message of raft or of a replica, no record for an internal topic. It checks batches as connections do for Kafka's clients. Where there is an authorizer a
+// Of a node it reaches one actor, the router (NewRouter), which takes what a client has to say and nothing else: no message of raft or of a replica,
+// no record for an internal topic, and of the commands for the controller only that which makes the topics of a streams application (actors/streams/ensemble). These it knows by
+// their names, -changelog and -repartition at the end; the latter are the only ones whose records a client can delete.
+// It checks batches as connections do for Kafka's clients. Where there is an authorizer a
 // client is held to the ACLs of one principal (peer.client.principal), which is that of all who prove themselves by the same peer.client.secret. With this
 // nobody can say to be a node. Where nodes speak TLS (peer.security.protocol) it does so by Config.TLS.
 //

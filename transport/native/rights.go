@@ -18,7 +18,12 @@ type Rights struct {
 // toldPause is how long the log hears of no other refusal.
 const toldPause = time.Minute
 
+// may decides. Who may create in the cluster may create any topic.
 func (r *Rights) may(img *image.Image, want acl.Action) bool {
+	if want.Operation == protocol.ACLCreate && want.Resource == protocol.ACLTopic &&
+		r.may(img, acl.Action{Operation: protocol.ACLCreate, Resource: protocol.ACLCluster, Name: protocol.ACLClusterName}) {
+		return true
+	}
 	return r.Policy.Decide(img.ACLs(), acl.Client{Principal: r.Principal}, want).Allowed
 }
 
@@ -44,6 +49,17 @@ func needs(img *image.Image, msg any) (out []acl.Action) {
 		for _, topic := range m.Topics {
 			need(protocol.ACLDescribe, protocol.ACLTopic, topic)
 		}
+	case *protocol.HeartbeatStreams:
+		need(protocol.ACLRead, protocol.ACLGroup, m.GroupID)
+		for _, topic := range topicsOf(m.Topology) {
+			need(protocol.ACLDescribe, protocol.ACLTopic, topic)
+		}
+	case *protocol.CreateTopics:
+		for _, t := range m.Topics {
+			need(protocol.ACLCreate, protocol.ACLTopic, t.Name)
+		}
+	case *protocol.DeleteRecords:
+		needTopic(protocol.ACLDelete, m.Partition.Topic)
 	case *protocol.FetchOffsets:
 		need(protocol.ACLDescribe, protocol.ACLGroup, m.GroupID)
 		for _, o := range m.Wanted {
@@ -82,6 +98,10 @@ func (r *router) deny(ctx *actors.Context, msg any) bool {
 			refuse(ctx, m, protocol.Fault{Code: code})
 		case *protocol.FetchRecords:
 			ctx.Send(m.ReplyTo, m.Failed(code))
+		case *protocol.CreateTopics:
+			ctx.Send(m.FailedWith(protocol.Fault{Code: code}))
+		case *protocol.DeleteRecords:
+			ctx.Send(m.ReplyTo, notDeleted(m, code))
 		case interface {
 			Sender() actors.PID
 			Failed(protocol.Code) any

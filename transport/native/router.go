@@ -77,6 +77,12 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 		}
 	case *protocol.HeartbeatConsumer:
 		r.coordinate(ctx, m.GroupID, m)
+	case *protocol.HeartbeatStreams:
+		r.heartbeatStreams(ctx, m)
+	case *protocol.CreateTopics:
+		r.create(ctx, m)
+	case *protocol.DeleteRecords:
+		r.purge(ctx, m)
 	case *protocol.FetchOffsets:
 		r.coordinate(ctx, m.GroupID, m)
 	case *protocol.CommitOffsets:

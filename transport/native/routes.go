@@ -114,6 +114,10 @@ func (p present) Reader(tp protocol.TopicPartition, follower bool) (actors.PID, 
 func (p present) Coordinator(id string) (actors.PID, protocol.Code) {
 	return p.known.Load().coordinator(protocol.OffsetsTopic, id)
 }
+func (p present) Streams(id string) (actors.PID, protocol.Fault) {
+	pid, code := p.Coordinator(id) // whose node knows the level
+	return pid, protocol.Fault{Code: code}
+}
 func (p present) Transactions(id string) (actors.PID, protocol.Code) {
 	return p.known.Load().coordinator(protocol.TransactionsTopic, id)
 }
@@ -123,7 +127,10 @@ func (p present) Admit(_ protocol.TopicPartition, batch []byte, _ time.Time) ([]
 	return batch, protocol.Fault{}
 }
 
-func (p present) ProducerIDs() actors.PID {
+func (p present) ProducerIDs() actors.PID { return p.home() }
+func (p present) Controller() actors.PID  { return p.home() }
+
+func (p present) home() actors.PID {
 	now := p.known.Load()
 	pid, _ := now.router(now.home)
 	return pid

@@ -1,0 +1,72 @@
+package native
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
+
+// This file is what the router does for streams applications (actors/streams/ensemble): their group, and their internal topics, which it knows by their names.
+
+const (
+	changelogSuffix   = "-changelog"
+	repartitionSuffix = "-repartition"
+)
+
+func (r *router) heartbeatStreams(ctx *actors.Context, m *protocol.HeartbeatStreams) {
+	shard, fault := r.routes.Streams(m.GroupID)
+	if !fault.Failed() {
+		ctx.Send(shard, m)
+		return
+	}
+	answer := m.Failed(fault.Code).(*protocol.StreamsHeartbeat)
+	answer.Reason = fault.Reason
+	ctx.Send(m.ReplyTo, answer)
+}
+
+// create has internal topics made, wherever the controller sees fit. Who asks is not for the client to say.
+func (r *router) create(ctx *actors.Context, m *protocol.CreateTopics) {
+	if slices.ContainsFunc(m.Topics, func(t protocol.NewTopic) bool {
+		return !strings.HasSuffix(t.Name, changelogSuffix) && !strings.HasSuffix(t.Name, repartitionSuffix) || len(t.Assignments) > 0
+	}) {
+		ctx.Send(m.FailedWith(protocol.Fault{Code: protocol.InvalidRequest, Reason: "applications make changelogs and repartition topics, and no others"}))
+		return
+	}
+	if m.By, m.Strict = (protocol.Requester{Client: "an application"}), true; r.rights != nil {
+		m.By.Principal = r.rights.Principal
+	}
+	ctx.Send(r.routes.Controller(), m)
+}
+
+// purge deletes records of a repartition topic.
+func (r *router) purge(ctx *actors.Context, m *protocol.DeleteRecords) {
+	leader, code := r.routes.Leader(m.Partition)
+	if t, _ := r.routes.TopicByID(m.Partition.Topic); code == protocol.None && (!strings.HasSuffix(t.Name, repartitionSuffix) || m.Before < 0) {
+		code = protocol.InvalidRequest
+	}
+	if code != protocol.None {
+		ctx.Send(m.ReplyTo, notDeleted(m, code))
+		return
+	}
+	ctx.Send(leader, m)
+}
+
+func notDeleted(m *protocol.DeleteRecords, code protocol.Code) *protocol.RecordsDeleted {
+	return &protocol.RecordsDeleted{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{Code: code}, LowWatermark: -1}
+}
+
+// topicsOf are all that a topology names; there may be none.
+func topicsOf(t *protocol.Topology) (out []string) {
+	if t == nil {
+		return nil
+	}
+	for _, s := range t.Subtopologies {
+		out = append(append(out, s.Sources...), s.Sinks...)
+		for _, own := range slices.Concat(s.Repartitions, s.Changelogs) {
+			out = append(out, own.Name)
+		}
+	}
+	return out
+}
