@@ -44,6 +44,16 @@ func (c *Context) Source() (topic string, partition int32, offset int64) {
 	return c.task.in.Topic, c.task.in.Partition, c.task.in.Offset
 }
 
+// Due is the time of the day, in milliseconds, at which Tick has something to do next; false if it never has. It is known after the first Tick.
+func (t *Task) Due() (at int64, ok bool) {
+	for _, r := range t.timers {
+		if r.clock == WallClock && (!ok || r.due < at) {
+			at, ok = r.due, true
+		}
+	}
+	return at, ok
+}
+
 func (t *Task) ring(clock Clock, now int64) {
 	for _, r := range t.timers {
 		switch {

@@ -32,6 +32,7 @@ var rooms = map[string][]string{
 
 	"actors/streams/instance": {"actors/streams", "actors/streams/state", "actors/streams/sticky"}, // nothing of a broker: it runs with any
 	"actors/streams/sticky":   {},
+	"actors/streams/ensemble": {"actors", "actors/client", "actors/protocol", "actors/streams", "actors/streams/state"},
 	"actors/streams/serde":    {"actors/streams"},
 	"actors/streams/disk":     {"actors/streams", "actors/streams/instance", "actors/streams/state"},
 

@@ -1,0 +1,139 @@
+package ensemble
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/client"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/streams"
+)
+
+// role is a task that the group has given to the member, whether an actor works on it or not.
+type role struct {
+	taskID
+	topics
+	pid    actors.PID // zero: there is none
+	ending bool       // the actor was told to
+	rests  bool       // after a failure
+}
+
+// topics are those of which a task has a partition.
+type topics struct {
+	sources    []client.Topic
+	changelogs []client.Topic // in the order of the stores
+}
+
+// topicsOf is false while some are not known here: they may just have been made.
+func (m *member) topicsOf(id taskID) (out topics, ok bool) {
+	p := m.topology.Parts[id.part]
+	for _, name := range p.Sources {
+		t, ok := m.Routes.Topic(name)
+		if !ok {
+			return out, false
+		}
+		if id.partition < t.Partitions { // topics that are merged need not have as many as each other
+			out.sources = append(out.sources, t)
+		}
+	}
+	for _, s := range p.Stores {
+		t, ok := m.Routes.Topic(p.Changelog(s.Name))
+		if !ok {
+			return out, false
+		}
+		out.changelogs = append(out.changelogs, t)
+	}
+	return out, len(out.sources) > 0
+}
+
+// fits reports that the actor of a role has the partitions there are, as far as is known: topics grow, and are made anew.
+func (m *member) fits(r *role) bool {
+	now, known := m.topicsOf(r.taskID)
+	same := func(a, b client.Topic) bool { return a.ID == b.ID }
+	return !known || slices.EqualFunc(now.sources, r.sources, same) && slices.EqualFunc(now.changelogs, r.changelogs, same)
+}
+
+// locate asks where the group is with the tasks that nobody works on.
+func (m *member) locate(ctx *actors.Context) {
+	if m.locating != 0 || m.locateTimer != 0 || m.epoch == 0 {
+		return
+	}
+	ask := &protocol.FetchOffsets{Member: m.who, Generation: m.epoch, RequireStable: true}
+	m.wanted, m.wantedAt = nil, m.epoch
+	for _, r := range m.roles {
+		var known bool
+		if !r.idle() {
+			continue
+		}
+		if r.topics, known = m.topicsOf(r.taskID); known {
+			m.wanted = append(m.wanted, r)
+			for _, t := range r.sources {
+				ask.Wanted = append(ask.Wanted, protocol.WantedOffset{Topic: t.Name, TopicID: t.ID, Partition: r.partition})
+			}
+		}
+	}
+	if shard, code := m.Routes.Coordinator(m.who.GroupID); code == protocol.None && len(m.wanted) > 0 {
+		m.locating = ctx.Request(shard, ask, answerWait)
+	} else {
+		m.locateLater(ctx)
+	}
+}
+
+func (r *role) idle() bool { return r.pid.IsZero() && !r.rests }
+
+func (m *member) locateLater(ctx *actors.Context) {
+	if slices.ContainsFunc(m.roles, (*role).idle) {
+		m.locateTimer = ctx.After(retryWait, locateDue{})
+	}
+}
+
+// located starts the tasks all of whose offsets are decided. That the member is none any more it hears by a heartbeat.
+func (m *member) located(ctx *actors.Context, a *protocol.OffsetsFetched) {
+	m.locating = 0
+	if a.Failed() && !client.Retries(a.Code) && !client.Fences(a.Code) && a.Code != protocol.StaleMemberEpoch {
+		m.end(ctx, a.Fault)
+		return
+	}
+	rows := a.Offsets
+	for _, r := range m.wanted {
+		if a.Failed() || len(rows) < len(r.sources) {
+			break
+		}
+		its := rows[:len(r.sources)]
+		rows = rows[len(r.sources):]
+		if slices.Contains(m.roles, r) && !slices.ContainsFunc(its, func(o protocol.CommitOffset) bool { return o.Code != protocol.None }) {
+			ctx.Logger().Debug("a task begins", "application", m.topology.Name, "task", r.String(), "epoch", m.wantedAt, "offsets", its)
+			t := m.newTask(ctx.Self(), r, its)
+			r.pid = ctx.Spawn(actors.Spec{New: func() actors.Actor { return t }})
+		}
+	}
+	m.locateLater(ctx)
+}
+
+// dropAll ends the actors of all tasks without another commit.
+func (m *member) dropAll(ctx *actors.Context) {
+	m.wanted = nil // what is answered about them is about the past
+	for _, r := range m.roles {
+		if !r.pid.IsZero() {
+			r.ending = true
+			ctx.Send(r.pid, drop{})
+		}
+	}
+}
+
+// failed hears why the actor of a task ends.
+func (m *member) failed(ctx *actors.Context, id taskID, err error) {
+	args := []any{"application", m.topology.Name, "task", id.String(), "err", err}
+	if e := (*streams.RecordError)(nil); errors.As(err, &e) && e.Stack != nil {
+		args = append(args, "stack", string(e.Stack))
+	}
+	ctx.Logger().Error("a task has ended; its partitions wait until it is tried again (RetryAfter), or the application is started again", args...)
+	if !m.Owner.IsZero() {
+		ctx.Send(m.Owner, &TaskFailed{Task: id.String(), Err: err})
+	}
+	at, _ := m.find(id)
+	if m.roles[at].rests = true; m.RetryAfter > 0 {
+		ctx.After(m.RetryAfter, restOver{m.roles[at]})
+	}
+}
