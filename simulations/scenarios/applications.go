@@ -37,15 +37,19 @@ func drawApplications(p *Plan, s *sim.Stream) {
 
 // startApplications begins the programs, each on a machine of its own.
 func (r *run) startApplications() {
-	var peers []string
-	for _, n := range r.nodes {
-		peers = append(peers, n.host.Name+":9")
-	}
 	for i := range r.plan.Clients.Applications {
 		host := r.world.NewHost(fmt.Sprint("application-", i+1))
 		r.programs = append(r.programs, host)
-		r.coordinated = append(r.coordinated, workload.StartApplication(r.stage, host, peers))
+		r.coordinated = append(r.coordinated, workload.StartApplication(r.stage, host, r.peers()))
 	}
+}
+
+// peers are where programs find the nodes.
+func (r *run) peers() (out []string) {
+	for _, n := range r.nodes {
+		out = append(out, n.host.Name+":9")
+	}
+	return out
 }
 
 // strikeProgram kills an application, has it stand still, or draws anew how it reaches the nodes.

@@ -197,12 +197,7 @@ func drawLate(p *Plan, s *sim.Stream) {
 
 // drawFailover makes a plan of drawCluster one whose faults leave time to work in between: what a node takes over is worth something then.
 func drawFailover(p *Plan, s *sim.Stream) {
-	for _, mean := range []*time.Duration{
-		&p.Kills, &p.PowerLosses, &p.CleanStops, &p.CrashPoints, &p.Pauses, &p.ClockJumps, &p.WriteErrors, &p.SyncErrors, &p.ReadErrors, &p.FullDisks, &p.Descriptors,
-		&p.Splits, &p.Wires, &p.Blackouts,
-	} {
-		*mean *= 10
-	}
+	p.thin(10)
 	if p.Kills+p.PowerLosses == 0 {
 		p.Kills = s.Duration(5*time.Second, 20*time.Second)
 	}
@@ -215,6 +210,16 @@ func drawFailover(p *Plan, s *sim.Stream) {
 	c.Producers, c.Volley = max(c.Producers, 2), 4
 	c.Pace = time.Duration(c.Producers) * s.Duration(90*time.Millisecond, 150*time.Millisecond)
 	c.PadMax, c.BatchMax = c.PadMax/4, (c.BatchMax+1)/2
+}
+
+// thin makes the faults of nodes rarer, so many times.
+func (p *Plan) thin(times time.Duration) {
+	for _, mean := range []*time.Duration{
+		&p.Kills, &p.PowerLosses, &p.CleanStops, &p.CrashPoints, &p.Pauses, &p.ClockJumps, &p.WriteErrors, &p.SyncErrors, &p.ReadErrors, &p.FullDisks, &p.Descriptors,
+		&p.Splits, &p.Wires, &p.Blackouts,
+	} {
+		*mean *= times
+	}
 }
 
 // drawCompaction makes a plan one of compacted topics.

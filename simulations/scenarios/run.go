@@ -52,7 +52,8 @@ type run struct {
 	transactors []*workload.Transactor
 	consumers   []*workload.Consumer
 	coordinated []workload.Coordinated
-	programs    []*sim.Host // of the applications
+	programs    []*sim.Host        // of the applications
+	audience    *workload.Audience // of the streams application; nil: there is none
 	final       *workload.Reader
 }
 
@@ -164,7 +165,7 @@ func (r *run) any(is func(*node) bool) bool { return slices.ContainsFunc(r.nodes
 // play goes through the phases; the first that fails ends the run, since what follows would only repeat it.
 func (r *run) play() {
 	r.world.Trace.Printf("plan: %v", r.plan)
-	for _, phase := range []func() bool{r.setup, r.safety, r.liveness, r.drain, r.restart} {
+	for _, phase := range []func() bool{r.setup, r.prepare, r.safety, r.liveness, r.drain, r.restart} {
 		if !phase() || len(r.world.Failures()) > 0 {
 			return
 		}
@@ -226,6 +227,7 @@ func (r *run) safety() bool {
 		r.coordinated = r.stage.StartCoordinated()
 	}
 	r.startApplications()
+	r.startPerformers()
 	r.until(r.plan.Span, func() bool { return false })
 	nemesis.heal()
 	return len(r.world.Failures()) == 0
@@ -287,6 +289,9 @@ func (r *run) drain() bool {
 	}
 	r.stage.Halt()
 	r.world.RunFor(cmp.Or(r.plan.Settle, settleMax)) // what nobody waits for (acks=0, connections that hang) ends too
+	if !r.curtain() {
+		return false
+	}
 	if !r.until(livenessMax, func() bool { return r.straggler() == "" }) {
 		r.world.Fail("drain: after %v without faults %s", livenessMax, r.straggler())
 		return false
@@ -347,6 +352,9 @@ func (r *run) finish(name string, reader *workload.Reader) *workload.Reader {
 
 // restart stops or crashes all nodes once more and compares what they recover with what was read.
 func (r *run) restart() bool {
+	if r.audience != nil {
+		return true // it says nothing about the application, and would be a fifth of the cost
+	}
 	clean, lives := r.nodes[0].down.Chance(0.5), r.lives
 	for _, n := range r.nodes {
 		if clean {

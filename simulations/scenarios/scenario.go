@@ -46,6 +46,7 @@ func All() []Scenario {
 		{"failover", "the cluster with more work and rarer faults, for more than a minute: what one node has done the next one goes on with", Failover},
 		{"applications", "the cluster with programs made of actors as clients, which die, too: nothing is left out, copies are made once (transport/native)", Applications},
 		{"shares", "one node or a cluster with members of share groups: nothing accepted comes again, nothing is left out, no delivery count goes back; dead letters, key order, back-off (KIP-932, KIP-1191)", Shares},
+		{"streams", "the cluster with instances of a streams application, which die, too: counts, windows and joins are exact (KIP-1071, KIP-447)", Streams},
 		{"log-dirs", "any of the swarms while replicas move between log directories: after every crash one of them has the log (KIP-113; KAFKA-16297)", LogDirs},
 		{"storage", "one log under every kind of crash (D-RECOVER)", overWorld("storage", StorageLog)},
 		{"raft", "the metadata group, whose members come and go, under every kind of crash, and a network that loses, delays and cuts (I1, I6, B21, H15, H20)", overWorld("raft", RaftLog)},

@@ -34,6 +34,9 @@ func (n *node) settings() []protocol.ConfigEntry {
 	if plan.Clients.Sharers > 0 {
 		entries = append(entries, shareSettings...)
 	}
+	if plan.Clients.Performers > 0 {
+		entries = append(entries, streamsSettings...)
+	}
 	if d := plan.Clients.OffsetRetention; d > 0 {
 		entries = append(entries, protocol.ConfigEntry{Key: "offsets.retention.minutes", Value: strconv.Itoa(int(d.Minutes()))},
 			protocol.ConfigEntry{Key: "offsets.retention.check.interval.ms", Value: "2000"})
@@ -84,6 +87,16 @@ var shareSettings = []protocol.ConfigEntry{
 	{Key: "group.share.min.record.lock.duration.ms", Value: "1000"},
 	{Key: "group.share.record.lock.duration.ms", Value: "1000"},
 	{Key: "errors.deadletterqueue.auto.create.topics.enable", Value: "true"},
+}
+
+// streamsSettings do so for streams groups.
+var streamsSettings = []protocol.ConfigEntry{
+	{Key: "group.streams.min.session.timeout.ms", Value: "1000"},
+	{Key: "group.streams.session.timeout.ms", Value: "1000"},
+	{Key: "group.streams.min.heartbeat.interval.ms", Value: "100"},
+	{Key: "group.streams.heartbeat.interval.ms", Value: "300"},
+	{Key: "group.streams.initial.rebalance.delay.ms", Value: "0"},
+	{Key: "group.streams.assignment.interval.ms", Value: "100"},
 }
 
 // adjustLog makes logs smaller than topic configurations may.

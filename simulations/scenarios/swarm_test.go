@@ -40,6 +40,10 @@ func TestShares(t *testing.T) {
 	each(t, "shares", 5)
 }
 
+func TestStreams(t *testing.T) {
+	each(t, "streams", 5)
+}
+
 func TestLogDirs(t *testing.T) {
 	each(t, "log-dirs", 10)
 	moved := 0

@@ -54,24 +54,31 @@ func (a *Application) boot() {
 	p := a.host.Boot()
 	a.open = map[uint64][]*check.Op{}
 	p.OnDeath(func() { a.stage.env.After(time.Duration(a.rng.Int64N(int64(2*time.Second))), a.boot) })
+	a.stage.join(p, a.peers, a.begin)
+}
+
+// join makes a process a client of the cluster, and calls begin when that is known.
+func (s *Stage) join(p *sim.Process, peers []string, begin func(*sim.Process, *native.Client)) {
 	var c *native.Client
 	c, err := native.Join(native.Config{
-		Addresses: a.peers, Env: p.Env(), Dispatcher: p.Dispatcher(), Logger: p.Logger(func(string) {}), OnFailure: p.OnFailure,
-	}, func() { p.After(0, func() { a.begin(p, c) }) })
+		Addresses: peers, Env: p.Env(), Dispatcher: p.Dispatcher(), Logger: p.Logger(func(string) {}), OnFailure: p.OnFailure,
+	}, func() { p.After(0, func() { begin(p, c) }) })
 	if err != nil {
-		a.stage.violate("%s does not begin: %v", a.name, err)
+		s.violate("%s does not begin: %v", p.Host.Name, err)
 	}
+}
+
+func (s *Stage) spawn(c *native.Client, spec actors.Spec) actors.PID {
+	pid, err := c.System().Spawn(spec)
+	if err != nil {
+		s.violate("%s: %v", c.System().Address(), err)
+	}
+	return pid
 }
 
 // begin makes the actors when the cluster is known.
 func (a *Application) begin(p *sim.Process, c *native.Client) {
-	spawn := func(s actors.Spec) actors.PID {
-		pid, err := c.System().Spawn(s)
-		if err != nil {
-			a.stage.violate("%s: %v", a.name, err)
-		}
-		return pid
-	}
+	spawn := func(s actors.Spec) actors.PID { return a.stage.spawn(c, s) }
 	exit := func() { p.After(0, func() { p.Exit() }) }
 	w := &appWriter{Application: a, process: a.stage.newProcess()}
 	w.producer = spawn(actorclient.Produce(actorclient.Production{Routes: c.Routes(), BatchBytes: 500 + a.rng.IntN(5000)}))

@@ -31,6 +31,8 @@ type Settings struct {
 	Sharers int
 	// Applications are programs made of actors, in processes of their own.
 	Applications int
+	// Performers are instances of a streams application, likewise.
+	Performers int
 	// Topics is the number of topics created at the beginning; Partitions bounds those of one.
 	Topics, Partitions int
 	// Replicas is the replication factor of topics; 0 is 1.
