@@ -119,11 +119,30 @@ const (
 	EpochOutlivesReplica
 	DeleteAlone
 	EpochsCutEarly
+
+	// Of streams applications: see Streamed.
+	LatestForgotten
+	DeletionUnlogged
+	ClosedWindowTakes
+	KeysStayInTheirTask
+	GlobalsNotAwaited
+	AbortKeepsChanges
+	AbortSkipsRecords
+	CommitWhatWasRead
+	PurgeWhatWasRead
+	TaskOffsetsUnstable
+	RestoreWaitsForNobody
+	EndOfThePast
+	TaskCommitsAsNobody
+	StrangerCommits
+	TaskGivenUnreleased
+	JoinedApart
+	SilentMemberStays
 	count
 )
 
 // Replicated reports whether the bug shows only where a partition has several replicas.
-func (m Mutation) Replicated() bool { return m >= TruncateToWatermark }
+func (m Mutation) Replicated() bool { return m >= TruncateToWatermark && m <= EpochsCutEarly }
 
 // Shared reports whether the bug is one of share groups.
 func (m Mutation) Shared() bool { return m >= ShareAnsweredEarly && m <= BackoffForgotten }
@@ -237,7 +256,27 @@ var Table = []Entry{
 	{EpochOutlivesReplica, "epoch-outlives-replica", "a replica that is removed and added again is taken for what it was (B11)"},
 	{DeleteAlone, "delete-alone", "DeleteRecords is answered before the followers have done it (H14)"},
 	{EpochsCutEarly, "epochs-cut-early", "a cut that the disk refuses takes the epochs and leaves the records (A13)"},
+	{LatestForgotten, "latest-forgotten", "a store that is opened again does not know how late it is"},
+	{DeletionUnlogged, "deletion-unlogged", "rows that are deleted stay in the changelog"},
+	{ClosedWindowTakes, "closed-window-takes", "a record that is too late opens its window again"},
+	{KeysStayInTheirTask, "keys-stay-in-their-task", "a task writes to the partition of its own number, whatever the key"},
+	{GlobalsNotAwaited, "globals-not-awaited", "an instance joins before its global tables are read"},
+	{AbortKeepsChanges, "abort-keeps-changes", "stores keep what an aborted transaction changed"},
+	{AbortSkipsRecords, "abort-skips-records", "the records of an aborted transaction are not processed again"},
+	{CommitWhatWasRead, "commit-what-was-read", "a task commits how far it has read, not how far it has processed"},
+	{PurgeWhatWasRead, "purge-what-was-read", "records of a repartition topic are deleted before they are committed as processed"},
+	{TaskOffsetsUnstable, "task-offsets-unstable", "a task begins at offsets while a transaction with later ones is undecided (KIP-447)"},
+	{RestoreWaitsForNobody, "restore-waits-for-nobody", "stores are restored up to the first open transaction"},
+	{EndOfThePast, "end-of-the-past", "a task believes the leader of a changelog where that ends, also one that was replaced"},
+	{TaskCommitsAsNobody, "task-commits-as-nobody", "the offsets of a task name no member, so that none is fenced (KIP-447)"},
+	{StrangerCommits, "stranger-commits", "a streams group takes offsets of a member that it has removed"},
+	{TaskGivenUnreleased, "task-given-unreleased", "a task is given to a member before another one has given it up"},
+	{JoinedApart, "joined-apart", "repartition topics that are joined get different numbers of partitions"},
+	{SilentMemberStays, "silent-member-stays", "the session of a member of a streams group never ends"},
 }
+
+// Streamed reports whether the bug is one of the tasks of streams applications, of what runs them, or of their groups.
+func (m Mutation) Streamed() bool { return m >= LatestForgotten && m <= SilentMemberStays }
 
 // Named finds a mutation; None if there is none of that name.
 func Named(name string) Mutation {

@@ -1,6 +1,9 @@
 package streams
 
-import "github.com/troupe-broker/troupe/actors/streams/state"
+import (
+	"github.com/troupe-broker/troupe/actors/mutation"
+	"github.com/troupe-broker/troupe/actors/streams/state"
+)
 
 // Grouped is a stream whose records of one key are taken together. R is the key of the results: K, or Windowed[K].
 type Grouped[K, V, R any] struct {
@@ -154,7 +157,7 @@ func (a *aggregator[K, V, R, A]) intoKey(r *Record[K, V], key []byte) {
 func (a *aggregator[K, V, R, A]) intoWindows(r *Record[K, V], key []byte) {
 	w, closed := a.windows, max(a.Latest(), r.Timestamp)-a.windows.grace
 	for start := max(0, r.Timestamp-w.size+w.advance) / w.advance * w.advance; start <= r.Timestamp; start += w.advance {
-		if w.end(start) <= closed {
+		if w.end(start) <= closed && !mutation.Is(mutation.ClosedWindowTakes) {
 			a.t.drop()
 			continue
 		}

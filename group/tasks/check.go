@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -19,6 +20,8 @@ func (g *Group) CheckCommit(c *protocol.CommitOffsets) protocol.Code {
 	}
 	m := g.members[c.MemberID]
 	switch {
+	case m == nil && mutation.Is(mutation.StrangerCommits):
+		return protocol.None
 	case m == nil:
 		return protocol.UnknownMemberID
 	case c.Old && !transactional:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
@@ -151,6 +152,9 @@ func (p *plan) copartitions(t *protocol.Topology, _ *image.Image) *protocol.Stre
 				if most = fixed[names[0]]; fixed[name] != most {
 					return trouble(protocol.IncorrectlyPartitioned, "Joined topics need as many partitions as each other: %s has %d, %s has %d.", names[0], most, name, fixed[name])
 				}
+			}
+			if mutation.Is(mutation.JoinedApart) {
+				continue
 			}
 			for _, name := range free {
 				p.partitions[name] = most

@@ -1,6 +1,9 @@
 package tasks
 
-import "github.com/troupe-broker/troupe/actors/protocol"
+import (
+	"github.com/troupe-broker/troupe/actors/mutation"
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
 
 // reconcile takes the sender one step towards its target, as members of consumer groups go (group/consumer): first it gives up what it must, then it is given
 // what is free, and it waits for the rest. An active task is free when nobody else has it as one; and whatever the role, no other thread of the process
@@ -84,7 +87,7 @@ func (b *beat) free(r role, t task) bool {
 		if o == b.was {
 			continue
 		}
-		if o.process == b.next.process || r == active && o.works(t) {
+		if o.process == b.next.process || r == active && o.works(t) && !mutation.Is(mutation.TaskGivenUnreleased) {
 			return false
 		}
 	}

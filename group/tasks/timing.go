@@ -3,6 +3,7 @@ package tasks
 import (
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/incident"
 	"github.com/troupe-broker/troupe/group/step"
@@ -30,6 +31,9 @@ func (g *Group) Deadline() time.Duration {
 // Tick removes members whose time is up, or computes the target.
 func (g *Group) Tick(now step.Now, out *step.Out) {
 	g.img = now.Image
+	if mutation.Is(mutation.SilentMemberStays) {
+		g.sweepAt = step.Never
+	}
 	if now.Mono >= g.sweepAt {
 		if gone := g.sweep(now.Mono); len(gone) > 0 {
 			cause, why := incident.Silent, "was silent for its session timeout"

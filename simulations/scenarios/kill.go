@@ -24,6 +24,9 @@ func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 	case m.Shared():
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "shares" })
 		seedsMax *= replicatedSeeds
+	case m.Streamed():
+		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "streams" })
+		seedsMax *= streamedSeeds
 	case m.Replicated():
 		id := bugID.FindString(mutation.Table[m-1].Bug)
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "replicated" && !s.guards(id) })
@@ -47,6 +50,9 @@ func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 
 // replicatedSeeds: a rule of replication matters only when a certain replica takes over in a certain moment.
 const replicatedSeeds = 8
+
+// streamedSeeds: likewise a rule of a task's start, only when its last owner has ended in a certain moment.
+const streamedSeeds = 8
 
 func firstLine(s string) string {
 	for i, c := range s {

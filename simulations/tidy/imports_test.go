@@ -28,11 +28,11 @@ var rooms = map[string][]string{
 	"actors/codec":      {"actors", "actors/invariant"},
 	"actors/protocol":   {"actors", "actors/buffer", "actors/codec", "actors/invariant"},
 	"actors/client":     {"actors", "actors/buffer", "actors/invariant", "actors/protocol", "actors/record"},
-	"actors/streams":    {"actors/streams/state"},
+	"actors/streams":    {"actors/mutation", "actors/streams/state"},
 
 	"actors/streams/instance": {"actors/streams", "actors/streams/state", "actors/streams/sticky"}, // nothing of a broker: it runs with any
 	"actors/streams/sticky":   {},
-	"actors/streams/ensemble": {"actors", "actors/client", "actors/protocol", "actors/streams", "actors/streams/state"},
+	"actors/streams/ensemble": {"actors", "actors/client", "actors/mutation", "actors/protocol", "actors/streams", "actors/streams/state"},
 	"actors/streams/serde":    {"actors/streams"},
 	"actors/streams/disk":     {"actors/streams", "actors/streams/instance", "actors/streams/state"},
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/streams/state"
 )
@@ -26,7 +27,7 @@ func newChangelog(t client.Topic, partition int32, store state.Spec, offsets []p
 	for _, o := range offsets {
 		for word := range strings.FieldsSeq(o.Metadata) {
 			text, its := strings.CutPrefix(word, t.ID.String()+":")
-			if end, err := strconv.ParseInt(text, 10, 64); its && err == nil {
+			if end, err := strconv.ParseInt(text, 10, 64); its && err == nil && !mutation.Is(mutation.EndOfThePast) {
 				l.noted = max(l.noted, end)
 			}
 		}
@@ -49,6 +50,9 @@ func (l *changelog) after(written client.Ends) int64 { return max(l.Next, writte
 
 // restored reports that the store has all that was committed.
 func (l *changelog) restored() bool {
+	if mutation.Is(mutation.RestoreWaitsForNobody) && l.Dry {
+		return true
+	}
 	return l.End != protocol.OffsetLatest && l.Next >= max(l.End, l.noted)
 }
 

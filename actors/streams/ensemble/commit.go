@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/state"
@@ -57,6 +58,9 @@ func (t *task) commit(ctx *actors.Context) {
 	}
 	for _, l := range t.lanes {
 		t.positions = append(t.positions, l.position())
+		if mutation.Is(mutation.CommitWhatWasRead) {
+			t.positions[len(t.positions)-1] = l.Next
+		}
 	}
 	t.committing, t.commits = true, ctx.Mono()+t.CommitInterval
 	// No request, which would end by a timeout: the producer answers in every case, and nothing can be done before.
@@ -74,7 +78,7 @@ func (t *task) outputs() (orders []protocol.ProduceRecords, missing string) {
 			}
 		}
 		to := protocol.TopicPartition{Topic: topic.ID, Partition: t.id.partition % topic.Partitions}
-		if o.PartitionBy != nil {
+		if o.PartitionBy != nil && !mutation.Is(mutation.KeysStayInTheirTask) {
 			to.Partition = client.PartitionOf(o.PartitionBy, topic.Partitions)
 		}
 		at, ok := order[to]
@@ -119,6 +123,9 @@ func (t *task) written(ctx *actors.Context, m *client.Written) {
 		}
 	}
 	who, epoch := t.who, t.epoch
+	if mutation.Is(mutation.TaskCommitsAsNobody) {
+		who.MemberID, epoch = "", -1
+	}
 	m.Commit(ctx, t.Routes, who, epoch, offsets)
 }
 
@@ -145,7 +152,9 @@ func (t *task) transacted(ctx *actors.Context, f protocol.Fault) error {
 
 // aborted goes back to the last commit, to do the same again after a while. An error if the brokers would say the same again.
 func (t *task) aborted(ctx *actors.Context, f protocol.Fault, steps int) error {
-	t.machine = nil
+	if !mutation.Is(mutation.AbortKeepsChanges) {
+		t.machine = nil
+	}
 	for _, l := range t.lanes {
 		l.rewind()
 	}
@@ -168,6 +177,9 @@ func (t *task) purge(ctx *actors.Context) {
 	t.purges = ctx.Mono() + t.PurgeInterval
 	for _, l := range t.lanes {
 		before := l.committed
+		if mutation.Is(mutation.PurgeWhatWasRead) {
+			before = l.Next
+		}
 		if leader, code := t.Routes.Leader(l.Partition); code == protocol.None && before > 0 && slices.Contains(t.part.Internal, l.topic) {
 			ctx.Request(leader, &protocol.DeleteRecords{Partition: l.Partition, Before: before}, answerWait)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -109,5 +110,5 @@ func (g *globals) open(ctx *actors.Context) {
 // whole reports that all partitions are read to where they ended at the start.
 func (g *globals) whole() bool {
 	behind := func(c *client.Cursor) bool { return c.End == protocol.OffsetLatest || c.Next < c.End }
-	return !slices.ContainsFunc(slices.Concat(g.cursors...), behind)
+	return !slices.ContainsFunc(slices.Concat(g.cursors...), behind) || mutation.Is(mutation.GlobalsNotAwaited)
 }

@@ -2,6 +2,7 @@ package ensemble
 
 import (
 	"github.com/troupe-broker/troupe/actors/client"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/streams"
 )
@@ -79,5 +80,7 @@ func (l *lane) keep(offset int64) {
 
 // rewind has what was taken wait again.
 func (l *lane) rewind() {
-	l.taken, l.used = 0, 0
+	if !mutation.Is(mutation.AbortSkipsRecords) {
+		l.taken, l.used = 0, 0
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/streams"
 )
@@ -59,7 +60,7 @@ func (m *member) locate(ctx *actors.Context) {
 	if m.locating != 0 || m.locateTimer != 0 || m.epoch == 0 {
 		return
 	}
-	ask := &protocol.FetchOffsets{Member: m.who, Generation: m.epoch, RequireStable: true}
+	ask := &protocol.FetchOffsets{Member: m.who, Generation: m.epoch, RequireStable: !mutation.Is(mutation.TaskOffsetsUnstable)}
 	m.wanted, m.wantedAt = nil, m.epoch
 	for _, r := range m.roles {
 		var known bool

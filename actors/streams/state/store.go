@@ -4,6 +4,8 @@ import (
 	"iter"
 	"math"
 	"slices"
+
+	"github.com/troupe-broker/troupe/actors/mutation"
 )
 
 // Kind says what the keys of a store are made of.
@@ -51,6 +53,9 @@ type Store struct {
 // Open returns the store as it was committed last.
 func Open(spec Spec, b Backend) (*Store, error) {
 	base, latest, err := b.Open(spec)
+	if mutation.Is(mutation.LatestForgotten) {
+		latest = None
+	}
 	return &Store{Spec: spec, base: base, latest: latest}, err
 }
 
@@ -169,6 +174,9 @@ func (s *Store) Changes() iter.Seq[Change] {
 	}
 	return func(yield func(Change) bool) {
 		for key, r := range s.changes.byKey {
+			if mutation.Is(mutation.DeletionUnlogged) && r.deleted {
+				continue
+			}
 			c := Change{Key: s.logged([]byte(key)), Timestamp: r.Timestamp}
 			if !r.deleted {
 				c.Value = append([]byte{}, r.Value...)
