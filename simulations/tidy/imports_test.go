@@ -30,9 +30,10 @@ var rooms = map[string][]string{
 	"actors/client":     {"actors", "actors/buffer", "actors/invariant", "actors/protocol", "actors/record"},
 	"actors/streams":    {"actors/mutation", "actors/streams/state"},
 
-	"actors/streams/instance": {"actors/streams", "actors/streams/state", "actors/streams/sticky"}, // nothing of a broker: it runs with any
+	"actors/streams/instance": {"actors/streams", "actors/streams/reset", "actors/streams/state", "actors/streams/sticky"}, // nothing of a broker: it runs with any
 	"actors/streams/sticky":   {},
 	"actors/streams/ensemble": {"actors", "actors/client", "actors/mutation", "actors/protocol", "actors/streams", "actors/streams/state"},
+	"actors/streams/reset":    {},
 	"actors/streams/serde":    {"actors/streams"},
 	"actors/streams/disk":     {"actors/streams", "actors/streams/instance", "actors/streams/state"},
 
