@@ -67,7 +67,7 @@ func (a *app) command() *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	add("data", a.topic(), a.produce(), a.consume(), a.peek(), a.group(), a.share(), a.txn(), a.connectors(), a.mirror(), a.config(), a.cluster(), a.user(), a.acl(), a.quota(), a.audit(), a.cert())
+	add("data", a.topic(), a.produce(), a.consume(), a.peek(), a.group(), a.share(), a.streams(), a.txn(), a.connectors(), a.mirror(), a.config(), a.cluster(), a.user(), a.acl(), a.quota(), a.audit(), a.cert())
 	add("server", a.dev(), a.start(), a.adopt())
 	add("tools", a.why(), a.bench(), a.profile(), a.doctor(), a.debug(), a.version())
 	security := &cobra.Command{Use: "security", Short: "How to reach a Kafka that wants TLS or a password, and who could reach a broker", Long: secureHelp, GroupID: "tools"}

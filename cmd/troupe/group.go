@@ -171,6 +171,8 @@ type groupInfo struct {
 	Coordinator int32      `json:"coordinator" doc:"node id"`
 	Address     string     `json:"coordinator_address"`
 	Members     memberRows `json:"members"`
+
+	streams *kmsg.StreamsGroupDescribeResponseGroup // nil unless it is a streams group
 }
 
 func (g groupInfo) table() [][]string {

@@ -106,14 +106,20 @@ func (rows moveRows) summary() string {
 	return out
 }
 
-// commitMoves commits the rows of one group that can be moved. Errors of partitions are noted in the rows.
-func commitMoves(ctx context.Context, c *client, g groupInfo, rows moveRows) error {
+// offsets are where the rows that can be moved shall stand.
+func (rows moveRows) offsets() kadm.Offsets {
 	offsets := kadm.Offsets{}
 	for _, r := range rows {
 		if r.After != nil {
 			offsets.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, At: *r.After, LeaderEpoch: -1, Metadata: r.metadata})
 		}
 	}
+	return offsets
+}
+
+// commitMoves commits the rows of one group that can be moved. Errors of partitions are noted in the rows.
+func commitMoves(ctx context.Context, c *client, g groupInfo, rows moveRows) error {
+	offsets := rows.offsets()
 	if len(offsets) == 0 {
 		return nil
 	}

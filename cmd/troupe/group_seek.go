@@ -70,6 +70,25 @@ func badTarget(s string, err error) error {
 	return usage("--to earliest, latest, 1234, -10, -1h or 2026-05-01T10:00:00Z", "%q is no place to go to", s)
 }
 
+// placeAll moves the rows to the target, and commits nothing.
+func (t seekTarget) placeAll(ctx context.Context, c *client, rows moveRows, dry bool) (err error) {
+	var at kadm.ListedOffsets
+	if t.kind == boundTime {
+		topics := kadm.TopicsSet{}
+		for _, r := range rows {
+			topics.Add(r.Topic)
+		}
+		if at, err = c.admin.ListOffsetsAfterMilli(ctx, t.at.UnixMilli(), topics.Topics()...); err != nil {
+			return shardError(err)
+		}
+	}
+	for i := range rows {
+		rows[i].DryRun = dry
+		t.place(&rows[i], at)
+	}
+	return nil
+}
+
 // place moves r to the target; at has the offsets of the target's time.
 func (t seekTarget) place(r *moveRow, at kadm.ListedOffsets) {
 	switch {
@@ -191,19 +210,8 @@ func (a *app) seekGroup(ctx context.Context, c *client, name string, target seek
 		}
 		return nil, bad
 	}
-	var at kadm.ListedOffsets
-	if target.kind == boundTime {
-		topics := kadm.TopicsSet{}
-		for _, r := range rows {
-			topics.Add(r.Topic)
-		}
-		if at, err = c.admin.ListOffsetsAfterMilli(ctx, target.at.UnixMilli(), topics.Topics()...); err != nil {
-			return nil, shardError(err)
-		}
-	}
-	for i := range rows {
-		rows[i].DryRun = dry
-		target.place(&rows[i], at)
+	if err := target.placeAll(ctx, c, rows, dry); err != nil {
+		return nil, err
 	}
 	rows, err = a.moveGroup(ctx, c, g, rows, dry)
 	return rows, errors.Join(bad, err)

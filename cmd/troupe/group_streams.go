@@ -37,7 +37,7 @@ func lookStreams(ctx context.Context, c *client, names []string) (out []groupInf
 func streamsGroup(b kgo.BrokerMetadata, g kmsg.StreamsGroupDescribeResponseGroup, read map[string][]topicPart) groupInfo {
 	out := groupInfo{
 		Group: g.Group, Type: "streams", State: g.State, Protocol: "streams", Assignor: value(g.AssignorName), Epoch: &g.Epoch,
-		Coordinator: b.NodeID, Address: addressOfBroker(b), Members: memberRows{},
+		Coordinator: b.NodeID, Address: addressOfBroker(b), Members: memberRows{}, streams: &g,
 	}
 	var reads []string
 	for _, parts := range read {

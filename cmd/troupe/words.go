@@ -20,6 +20,8 @@ var otherCommands = []otherWord{
 	{"troupe", "kafka-consumer-groups kafka-consumer-groups.sh consumer-groups consumer-group", "troupe group"},
 	{"troupe", "kafka-console-producer kafka-console-producer.sh producer write send publish pub", "troupe produce"},
 	{"troupe", "kafka-console-consumer kafka-console-consumer.sh consumer subscribe sub cat tail fetch", "troupe consume"},
+	{"troupe", "kafka-streams-groups kafka-streams-groups.sh", "troupe streams"},
+	{"troupe", "kafka-streams-application-reset kafka-streams-application-reset.sh", "troupe streams reset"},
 	{"troupe", "kafka-transactions kafka-transactions.sh", "troupe txn"},
 	{"troupe", "kafka-delete-records kafka-delete-records.sh trim", "troupe topic trim"},
 	{"troupe", "kafka-dump-log kafka-dump-log.sh dump log logs", "troupe debug log dump"},

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/actors/streams"
+)
+
+const streamsTopologyHelp = `Show the parts of an application: what each reads, which stores it has, and what it writes for another part.
+
+That is what a streams group (KIP-1071) knows; the steps within a part, and the topics of results, only the
+application does (/topology of an instance in Go). A classic group does not know parts: all of it is shown as one.`
+
+// topologyView is what streams topology prints.
+type topologyView struct {
+	Application string    `json:"application"`
+	Guessed     bool      `json:"guessed" doc:"the group has no topology: one part stands for all, made of what it reads and of the names of topics"`
+	Parts       []partRow `json:"subtopologies"`
+}
+
+type partRow struct {
+	ID         string   `json:"id"`
+	Reads      []string `json:"reads" doc:"topics"`
+	Writes     []string `json:"writes" doc:"repartition topics"`
+	Changelogs []string `json:"changelogs" doc:"a topic for each store"`
+}
+
+func (v topologyView) table() [][]string {
+	out := [][]string{{"PART", "READS", "STORES", "WRITES"}}
+	for _, p := range v.Parts {
+		out = append(out, []string{p.ID, orDash(strings.Join(p.Reads, " ")), orDash(strings.Join(v.stores(p), " ")), orDash(strings.Join(p.Writes, " "))})
+	}
+	return out
+}
+
+func (v topologyView) stores(p partRow) (names []string) {
+	for _, topic := range p.Changelogs {
+		names = append(names, strings.TrimSuffix(strings.TrimPrefix(topic, v.Application+"-"), "-changelog"))
+	}
+	return names
+}
+
+// drawnBy writes a topologyView as the library shows its own topologies.
+func drawnBy(draw func(*streams.Topology) string) func(io.Writer, tabled) error {
+	return func(w io.Writer, view tabled) error {
+		v := view.(topologyView)
+		var parts []streams.Outline
+		for i, p := range v.Parts {
+			number, err := strconv.Atoi(p.ID)
+			if err != nil {
+				number = i
+			}
+			parts = append(parts, streams.Outline{Number: number, Sources: p.Reads, Sinks: p.Writes, Stores: v.stores(p)})
+		}
+		_, err := io.WriteString(w, visibleBut(draw(streams.Outlined(v.Application, parts)), "\n"))
+		return err
+	}
+}
+
+func (a *app) streamsTopology() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "topology APPLICATION", Short: "Show the parts of an application, as text or as a picture", Long: streamsTopologyHelp,
+		Example: "  troupe streams topology shop\n  troupe streams topology shop -o svg > shop.svg",
+		Args:    argCount(1, 1, "the name of one application"), ValidArgsFunction: a.completeGroups,
+	}
+	drawn := outputWriters{"text": drawnBy((*streams.Topology).String), "mermaid": drawnBy((*streams.Topology).Mermaid), "svg": drawnBy((*streams.Topology).SVG)}
+	return printsAs(a, cmd, "text", drawn, func(ctx context.Context, names []string) (topologyView, error) {
+		return withClient(a, ctx, func(ctx context.Context, c *client) (topologyView, error) {
+			p, err := lookApplication(ctx, c, names[0])
+			if err != nil {
+				return topologyView{}, err
+			}
+			v, err := topologyOf(ctx, c, p)
+			if v.Guessed && !a.quiet {
+				a.say("group %s has no topology: this is what it reads, and what the names of topics tell", p.Group)
+			}
+			return v, err
+		})
+	})
+}
+
+func topologyOf(ctx context.Context, c *client, p application) (topologyView, error) {
+	v := topologyView{Application: p.Group}
+	for _, s := range p.parts() {
+		row := partRow{ID: s.SubtopologyID, Reads: append([]string{}, s.SourceTopics...), Writes: append([]string{}, s.RepartitionSinkTopics...), Changelogs: []string{}}
+		for _, t := range s.RepartitionSourceTopics {
+			row.Reads = append(row.Reads, t.Topic)
+		}
+		for _, t := range s.StateChangelogTopics {
+			row.Changelogs = append(row.Changelogs, t.Topic)
+		}
+		v.Parts = append(v.Parts, row)
+	}
+	if len(v.Parts) > 0 {
+		slices.SortFunc(v.Parts, func(x, y partRow) int { return compareNumbered(x.ID, y.ID) })
+		return v, nil
+	}
+	committed, err := c.admin.FetchOffsets(ctx, p.Group)
+	if err != nil {
+		return topologyView{}, err
+	}
+	v.Guessed, v.Parts = true, []partRow{guessPart(p, committed)}
+	return v, nil
+}
+
+// guessPart is all of an application as one part.
+func guessPart(p application, committed kadm.OffsetResponses) partRow {
+	row, read := partRow{ID: "0", Writes: []string{}, Changelogs: []string{}}, committed.Partitions().Topics()
+	for _, m := range p.Members {
+		read = append(read, m.Subscribed...)
+	}
+	for _, t := range p.Internal {
+		if strings.HasSuffix(t.Topic, "-changelog") {
+			row.Changelogs = append(row.Changelogs, t.Topic)
+		} else {
+			row.Writes, read = append(row.Writes, t.Topic), append(read, t.Topic)
+		}
+	}
+	slices.Sort(read)
+	row.Reads = append([]string{}, slices.Compact(read)...)
+	return row
+}
