@@ -44,6 +44,8 @@ var javaTests = []javaTest{
 	{"ConsumerGroupCommand/consumer", func(j *tools) error { return groupCommand(j, "consumer") }, nil},
 	{"ConsoleShareConsumer", consoleShareConsumer, nil},
 	{"ShareGroupCommand", shareGroupCommand, []string{"ConsoleShareConsumer"}},
+	{"StreamsGroupCommand", streamsGroupCommand, nil},
+	{"StreamsResetter", streamsResetter, nil},
 	{"GroupsCommand", groupsCommand, nil},
 	{"VerifiableProducer", verifiableProducer, nil},
 	{"VerifiableConsumer/classic", func(j *tools) error { return verifiableConsumer(j, "classic") }, []string{"VerifiableProducer"}},
