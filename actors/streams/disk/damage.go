@@ -16,7 +16,7 @@ func linkKey(commit uint64) []byte { return binary.BigEndian.AppendUint64([]byte
 //
 // Pebble takes a manifest that ends early, or is not there, for what a crash has left, and puts the newest writes on top of whatever it finds. Rows of the commits in
 // between are missing then, under an offset that says they are there. The chain shows that: the number of the last commit before the gap is still there, or 0 is not.
-func (t *Task) link(b *pebble.Batch) error {
+func (t *database) link(b *pebble.Batch) error {
 	if t.commits++; t.commits == 1 {
 		return errors.Join(b.Set(linkKey(0), nil, nil), b.Set(linkKey(1), nil, nil))
 	}
@@ -24,7 +24,7 @@ func (t *Task) link(b *pebble.Batch) error {
 }
 
 // follow finds the number of the last commit, or that some are missing.
-func (t *Task) follow() error {
+func (t *database) follow() error {
 	it, err := t.db.NewIter(&pebble.IterOptions{LowerBound: linkKey(0)})
 	if err != nil {
 		return err

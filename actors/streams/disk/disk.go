@@ -3,8 +3,8 @@
 // A Directory belongs to one application and one topology, which stand in its file "application", and to one process at a time. Whoever comes with another
 // topology, or after the changelogs were made anew (another era), finds it empty: the changelogs have everything.
 //
-// Each task has a database of its own (pebble), in which a commit is one batch: rows, and the offset of the changelog that they stand for. So a crash, of the
-// machine too, loses whole commits at most, and never the connection between rows and offset.
+// Each task has a database of its own (pebble), to which the commits of some seconds are written as one batch: rows, and the offset of the changelog that they stand for. So a
+// crash, of the machine too, loses whole commits at most, which are read from the changelog again, and never the connection between rows and offset.
 //
 // Keys:
 //
@@ -19,7 +19,6 @@
 package disk
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -31,6 +30,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/troupe-broker/troupe/actors/streams"
@@ -43,6 +43,10 @@ const (
 	cacheSize = 64 << 20
 	// tableSize is how much of a database is in memory before it is written to a file, in bytes.
 	tableSize = 8 << 20
+	// waitMax and waitingMax are for how long, and up to how many bytes, commits stay in memory before the next one takes them along to the database.
+	waitMax, waitingMax = 10 * time.Second, 4 << 20
+	// filterBits is what a key takes in the filter of a file, by which a key that is not there is not looked for.
+	filterBits = 10
 	// restMax is for how long a database may not be in use: deletions are in a compacted topic for a day (delete.retention.ms).
 	restMax = 20 * time.Hour
 	// markFile says whose a directory is.
@@ -124,31 +128,32 @@ func (d *Directory) Tasks() (names []string, err error) {
 // Task opens the stores of a task, as they were committed last.
 func (d *Directory) Task(name string) (state.Backend, error) {
 	path := filepath.Join(d.path, "task-"+name)
-	t, err := d.open(path)
+	db, err := d.open(path)
 	if err != nil && damaged(path, err) {
 		slog.Warn("the stores of a task are damaged, and are restored from the changelogs", "directory", path, "err", err)
 		if err = os.RemoveAll(path); err == nil {
-			t, err = d.open(path)
+			db, err = d.open(path)
+		}
+	}
+	if err == nil && db.outdated() {
+		if err = errors.Join(db.Close(), os.RemoveAll(path)); err == nil {
+			db, err = d.open(path)
 		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("opening the stores of task %s in %s: %w", name, path, err)
 	}
-	if used := t.number(lastUse, 0); used != state.None && time.Since(time.Unix(used, 0)) > restMax {
-		if err := errors.Join(t.db.Close(), os.RemoveAll(path)); err != nil {
-			return nil, err
-		}
-		return d.open(path)
-	}
-	return t, nil
+	return &Task{db: db, recent: state.NewBuffer(db), flushed: time.Now()}, nil
 }
 
-func (d *Directory) open(path string) (*Task, error) {
-	db, err := pebble.Open(path, &pebble.Options{Cache: d.cache, MemTableSize: tableSize, Logger: quiet{}})
+func (d *Directory) open(path string) (*database, error) {
+	o := &pebble.Options{Cache: d.cache, MemTableSize: tableSize, Logger: quiet{}}
+	o.Levels[0].FilterPolicy = bloom.FilterPolicy(filterBits) // and so of all levels
+	db, err := pebble.Open(path, o)
 	if err != nil {
 		return nil, err
 	}
-	t := &Task{db: db}
+	t := &database{db: db}
 	if err := t.follow(); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
@@ -164,116 +169,28 @@ func (quiet) Fatalf(text string, a ...any) { panic(fmt.Sprintf(text, a...)) }
 
 // Task is the state.Backend of a task.
 type Task struct {
-	db      *pebble.DB
-	commits uint64 // so far
-}
-
-var lastUse = []byte{0}
-
-func positionKey(store string) []byte { return append([]byte{0}, store...) }
-func rowKey(store string) []byte      { return append(append([]byte{1}, store...), 0) }
-
-// number reads the nth number under a key, state.None if there is none.
-func (t *Task) number(key []byte, n int) int64 {
-	v, ok := t.get(key)
-	if !ok {
-		return state.None
-	}
-	return int64(binary.BigEndian.Uint64(v[8*n:]))
-}
-
-func (t *Task) get(key []byte) ([]byte, bool) {
-	v, closer, err := t.db.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, false
-	}
-	if err != nil {
-		panic(fmt.Errorf("reading a store: %w", err))
-	}
-	out := append([]byte{}, v...)
-	_ = closer.Close()
-	return out, true
+	db      *database
+	recent  *state.Buffer // before the database
+	flushed time.Time
 }
 
 // Open implements state.Backend.
-func (t *Task) Open(s state.Spec) (state.Base, int64, error) {
-	return &rows{t, rowKey(s.Name)}, t.number(positionKey(s.Name), 0), nil
-}
+func (t *Task) Open(s state.Spec) (state.Base, int64, error) { return t.recent.Open(s) }
 
 // Offset implements state.Backend.
-func (t *Task) Offset(store string) (int64, bool) {
-	o := t.number(positionKey(store), 1)
-	return o, o != state.None
-}
+func (t *Task) Offset(store string) (int64, bool) { return t.recent.Offset(store) }
 
-// Apply implements state.Backend. It does not wait for the disk: what a crash of the machine takes is in the changelog.
+// Apply implements state.Backend. It does not wait for the disk: what a crash takes is in the changelog.
 func (t *Task) Apply(all []state.Committed) error {
-	b := t.db.NewBatch()
-	number := binary.BigEndian.AppendUint64
-	err := b.Set(lastUse, number(nil, uint64(time.Now().Unix())), nil)
-	err = errors.Join(err, t.link(b))
-	for _, c := range all {
-		prefix := rowKey(c.Name)
-		if c.Expired != nil {
-			err = errors.Join(err, b.DeleteRange(prefix, append(prefix[:len(prefix):len(prefix)], c.Expired...), nil))
-		}
-		err = errors.Join(err, b.Set(positionKey(c.Name), number(number(nil, uint64(c.Latest)), uint64(c.Offset)), nil))
-		for key, r := range c.Changes() {
-			k := append(prefix[:len(prefix):len(prefix)], key...)
-			if r.Value == nil {
-				err = errors.Join(err, b.Delete(k, nil))
-			} else {
-				err = errors.Join(err, b.Set(k, append(number(make([]byte, 0, 8+len(r.Value)), uint64(r.Timestamp)), r.Value...), nil))
-			}
-		}
+	if err := t.recent.Apply(all); err != nil || t.recent.Size() < waitingMax && time.Since(t.flushed) < waitMax {
+		return err
 	}
-	return errors.Join(err, b.Commit(pebble.NoSync))
+	t.flushed = time.Now()
+	return t.recent.Flush()
 }
 
 // Bytes is how much of the disk the stores take. Any goroutine may ask.
-func (t *Task) Bytes() int64 { return int64(t.db.Metrics().DiskSpaceUsage()) }
+func (t *Task) Bytes() int64 { return int64(t.db.db.Metrics().DiskSpaceUsage()) }
 
 // Close implements state.Backend.
-func (t *Task) Close() error { return t.db.Close() }
-
-// rows are those of a store.
-type rows struct {
-	*Task
-	prefix []byte
-}
-
-func row(v []byte) state.Row {
-	return state.Row{Timestamp: int64(binary.BigEndian.Uint64(v)), Value: v[8:]}
-}
-
-// Get implements state.Base.
-func (r *rows) Get(key []byte) (state.Row, bool) {
-	v, ok := r.get(append(r.prefix[:len(r.prefix):len(r.prefix)], key...))
-	if !ok {
-		return state.Row{}, false
-	}
-	return row(v), true
-}
-
-// Scan implements state.Base.
-func (r *rows) Scan(from, to []byte, show func([]byte, state.Row) bool) bool {
-	n := len(r.prefix)
-	end := append(r.prefix[:n-1:n-1], 1) // what follows all keys of the store
-	if to != nil {
-		end = append(r.prefix[:n:n], to...)
-	}
-	it, err := r.db.NewIter(&pebble.IterOptions{LowerBound: append(r.prefix[:n:n], from...), UpperBound: end})
-	if err != nil {
-		panic(fmt.Errorf("reading a store: %w", err))
-	}
-	defer it.Close()
-	for ok := it.First(); ok; ok = it.Next() {
-		if !show(it.Key()[n:], row(it.Value())) {
-			return false
-		}
-	}
-	if err := it.Error(); err != nil {
-		panic(fmt.Errorf("reading a store: %w", err))
-	}
-	return true
-}
+func (t *Task) Close() error { return t.recent.Close() }

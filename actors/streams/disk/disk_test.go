@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -195,8 +196,9 @@ func TestACutFileCostsWholeCommitsFromTheEndOnly(t *testing.T) {
 		for n < 35 {
 			n++
 			s.Set(fmt.Append(nil, n), []byte("a value"), n)
-			if must(state.Commit(task, []*state.Store{s}, map[string]int64{"s": n})); n%10 == 0 {
-				must(task.db.Flush())
+			must(state.Commit(task, []*state.Store{s}, map[string]int64{"s": n}))
+			if must(task.recent.Flush()); n%10 == 0 {
+				must(task.db.db.Flush())
 			}
 		}
 	})
@@ -224,6 +226,33 @@ func TestACutFileCostsWholeCommitsFromTheEndOnly(t *testing.T) {
 					t.Errorf("the store has %d rows, and says that it is at offset %d", rows, offset)
 				}
 			})
+		}
+	}
+}
+
+// TestCommitsWaitInMemoryUpToABound, of bytes and of time.
+func TestCommitsWaitInMemoryUpToABound(t *testing.T) {
+	d := open(t, t.TempDir(), topology(t, "app", "s"), "1")
+	defer func() { _ = d.Close() }()
+	backend, err := d.Task("0_0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = backend.Close() }()
+	task := backend.(*Task)
+	s, _ := state.Open(state.Spec{Name: "s"}, task)
+	for _, c := range []struct {
+		size  int
+		after time.Duration
+		waits bool
+	}{{1, 0, true}, {waitingMax, 0, false}, {1, 0, true}, {1, waitMax, false}} {
+		s.Set([]byte("k"), make([]byte, c.size), 1)
+		task.flushed = time.Now().Add(-c.after)
+		if err := state.Commit(task, []*state.Store{s}, nil); err != nil {
+			t.Fatal(err)
+		}
+		if row, _ := s.Get([]byte("k")); len(row.Value) != c.size || task.recent.Size() > 0 != c.waits {
+			t.Errorf("of %d bytes after %v %d are there, and %d wait", c.size, c.after, len(row.Value), task.recent.Size())
 		}
 	}
 }

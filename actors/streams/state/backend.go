@@ -96,7 +96,8 @@ func (m *Memory) Close() error { return nil }
 
 type table struct {
 	rows
-	latest int64
+	latest  int64
+	expired string // no key is before it
 }
 
 // Get implements Base.
@@ -119,20 +120,19 @@ func (t *table) Scan(from, to []byte, show func([]byte, Row) bool) bool {
 
 func (t *table) apply(c Committed) {
 	for key, r := range c.changes.byKey {
-		if r.deleted {
+		if r.deleted || key < string(c.Expired) {
 			t.remove(key)
 		} else {
 			t.put(key, r)
 		}
 	}
-	if t.latest = c.Latest; c.Expired == nil {
+	if t.latest = c.Latest; t.expired == string(c.Expired) {
 		return
 	}
-	var gone []string
-	for at := t.cursor(nil, c.Expired); at.ok; at.stand(at.at.Next()) {
-		gone = append(gone, at.key)
-	}
-	for _, key := range gone {
-		t.remove(key)
+	t.expired = string(c.Expired)
+	for key := range t.byKey { // once a segment, which costs less than to keep the rows in order for it
+		if key < t.expired {
+			t.remove(key)
+		}
 	}
 }

@@ -2,7 +2,8 @@
 //
 // A Store is two layers. What changed since the last commit lies in memory over what was committed, the Base, which a Backend keeps: Memory here,
 // or a directory (package disk). Committing moves the changes down, in one step for all stores of the task; giving up a transaction forgets
-// them. So nothing that was not committed is ever in a Base, and there is nothing to undo.
+// them. So nothing that was not committed is ever in a Base, and there is nothing to undo. A Buffer is a third layer, for a backend that is slow: what was committed
+// of late.
 //
 // The same changes are what the changelog topic gets, the last one of each key. Their keys there have the bytes that Kafka Streams gives them:
 //

@@ -59,7 +59,7 @@ func (s *Store) logged(local []byte) []byte {
 
 // local is the key in the base of a key in the changelog, in scratch memory.
 func (s *Store) local(logged []byte) ([]byte, error) {
-	tail := map[Kind]int{KeyValue: 0, Window: 12, Session: 16}[s.Kind]
+	tail := [...]int{KeyValue: 0, Window: 12, Session: 16}[s.Kind]
 	n := len(logged) - tail
 	switch {
 	case n < 0:

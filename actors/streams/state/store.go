@@ -43,8 +43,7 @@ type Row struct {
 // Store is one store of a task. It belongs to whoever steps the task.
 type Store struct {
 	Spec
-	base     Base
-	changes  rows
+	layers            // what changed since the last commit, over what was committed
 	versions []Change // those put since the last commit, in their order
 	latest   int64
 	key      []byte // scratch
@@ -56,53 +55,32 @@ func Open(spec Spec, b Backend) (*Store, error) {
 	if mutation.Is(mutation.LatestForgotten) {
 		latest = None
 	}
-	return &Store{Spec: spec, base: base, latest: latest}, err
+	return &Store{Spec: spec, layers: layers{base: base}, latest: latest}, err
 }
 
 // Latest is the highest timestamp that the store was ever given, None at first.
 func (s *Store) Latest() int64 { return s.latest }
 
 // Get returns the row under a key. The value is good until the key is set again.
-func (s *Store) Get(key []byte) (Row, bool) {
-	if r := s.changes.get(key); r != nil {
-		return *r, !r.deleted
-	}
-	return s.base.Get(key)
-}
+func (s *Store) Get(key []byte) (Row, bool) { return s.get(key) }
 
 // Set puts a value, which it copies, under a key.
 func (s *Store) Set(key, value []byte, timestamp int64) {
-	r := s.changes.at(key)
+	r := s.over.at(key)
 	r.Value, r.Timestamp, r.deleted = append(r.Value[:0], value...), timestamp, false
 	s.latest = max(s.latest, timestamp)
 }
 
 // Delete removes the row under a key, if there is one.
 func (s *Store) Delete(key []byte, timestamp int64) {
-	r := s.changes.at(key)
+	r := s.over.at(key)
 	r.Value, r.Timestamp, r.deleted = nil, timestamp, true
 	s.latest = max(s.latest, timestamp)
 }
 
 // Scan goes through the rows with from <= key < to in order; a nil to is the end. The store must not change meanwhile.
 func (s *Store) Scan(from, to []byte) iter.Seq2[[]byte, Row] {
-	return func(yield func([]byte, Row) bool) {
-		over := s.changes.cursor(from, to)
-		more := s.base.Scan(from, to, func(key []byte, r Row) bool {
-			for over.ok && over.key < string(key) {
-				if !over.pass(yield) {
-					return false
-				}
-			}
-			if over.ok && over.key == string(key) {
-				return over.pass(yield)
-			}
-			return yield(key, r)
-		})
-		for more && over.ok {
-			more = over.pass(yield)
-		}
-	}
+	return func(yield func([]byte, Row) bool) { s.scan(from, to, yield) }
 }
 
 // At is the place of a row of a window or a session within those of its key.
@@ -173,13 +151,14 @@ func (s *Store) Changes() iter.Seq[Change] {
 		return slices.Values(s.versions)
 	}
 	return func(yield func(Change) bool) {
-		for key, r := range s.changes.byKey {
+		for key, r := range s.over.byKey {
 			if mutation.Is(mutation.DeletionUnlogged) && r.deleted {
 				continue
 			}
-			c := Change{Key: s.logged([]byte(key)), Timestamp: r.Timestamp}
+			both := append(make([]byte, 0, len(key)+len(r.Value)), key...)
+			c := Change{Key: s.logged(both[:len(key):len(key)]), Timestamp: r.Timestamp}
 			if !r.deleted {
-				c.Value = append([]byte{}, r.Value...)
+				c.Value = append(both, r.Value...)[len(key):]
 			}
 			if !yield(c) {
 				return
@@ -189,7 +168,7 @@ func (s *Store) Changes() iter.Seq[Change] {
 }
 
 // Pending is how many rows have changed since the last commit.
-func (s *Store) Pending() int { return len(s.changes.byKey) }
+func (s *Store) Pending() int { return len(s.over.byKey) }
 
 // Restore takes a record of the changelog, which nobody shall find in Changes again after the next commit. A nil value deletes.
 func (s *Store) Restore(key, value []byte, timestamp int64) error {
@@ -213,13 +192,13 @@ func (s *Store) Restore(key, value []byte, timestamp int64) error {
 func Commit(b Backend, stores []*Store, offsets map[string]int64) error {
 	c := make([]Committed, 0, len(stores))
 	for _, s := range stores {
-		c = append(c, Committed{Spec: s.Spec, Latest: s.latest, Offset: offsets[s.Name], Expired: s.expired(), changes: &s.changes})
+		c = append(c, Committed{Spec: s.Spec, Latest: s.latest, Offset: offsets[s.Name], Expired: s.expired(), changes: &s.over})
 	}
 	if err := b.Apply(c); err != nil {
 		return err
 	}
 	for _, s := range stores {
-		s.changes, s.versions = rows{}, nil
+		s.over, s.versions = s.over.emptied(), nil
 	}
 	return nil
 }

@@ -14,6 +14,54 @@ func TestOnlyWhatWasCommittedRemains(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { drive(t, NewMemory()) })
 }
 
+// flushing is a buffer that is flushed now and then.
+type flushing struct {
+	*Buffer
+	t *rapid.T
+}
+
+func (f flushing) Apply(all []Committed) error {
+	if err := f.Buffer.Apply(all); err != nil || rapid.IntRange(0, 2).Draw(f.t, "flush") > 0 {
+		return err
+	}
+	return f.Flush()
+}
+
+func TestABufferChangesNothing(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) { drive(t, flushing{NewBuffer(NewMemory()), t}) })
+}
+
+// TestWhatIsBehindABufferIsOfOneCommit: the rows of all stores and their offsets, whenever the process ends.
+func TestWhatIsBehindABufferIsOfOneCommit(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		behind, specs := NewMemory(), []Spec{{Name: "a"}, {Name: "b"}}
+		buffer := flushing{NewBuffer(behind), t}
+		var stores []*Store
+		for _, spec := range specs {
+			s, _ := Open(spec, buffer)
+			stores = append(stores, s)
+		}
+		for n := range int64(10) {
+			for _, s := range stores {
+				s.Set([]byte("k"), nil, n)
+			}
+			if err := Commit(buffer, stores, map[string]int64{"a": n, "b": n}); err != nil {
+				t.Fatal(err)
+			}
+			flushed, any := behind.Offset("a")
+			if now, _ := buffer.Offset("b"); now != n || (buffer.Size() == 0) != (any && flushed == n) {
+				t.Fatalf("after commit %d the offset is %d, behind the buffer %d, and %d bytes wait", n, now, flushed, buffer.Size())
+			}
+			for _, spec := range specs {
+				s, _ := Open(spec, behind)
+				if row, ok := s.Get([]byte("k")); ok != any || ok && (row.Timestamp != flushed || s.Latest() != flushed) {
+					t.Fatalf("store %s has the row of commit %d (%v), and the offset is that of %d (%v)", spec.Name, row.Timestamp, ok, flushed, any)
+				}
+			}
+		}
+	})
+}
+
 func drive(t *rapid.T, backend Backend) {
 	spec := Spec{Name: "s"}
 	open := func() *Store {
