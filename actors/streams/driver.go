@@ -10,7 +10,7 @@ import (
 // Driver runs an application in a test: without a broker, on a clock that only the test moves, every topic with one partition. What is wrong it says by a
 // panic, but for Step. It is for one goroutine.
 type Driver struct {
-	topics  map[string]*driverTopic
+	topics  []*driverTopic
 	tasks   []*Task
 	globals GlobalRows
 	queue   []Input
@@ -20,6 +20,7 @@ type Driver struct {
 
 // driverTopic is a topic that exists because the application reads or writes it.
 type driverTopic struct {
+	name    string
 	readers []*Task
 	global  bool  // it is that of a global table
 	next    int64 // offset
@@ -40,7 +41,7 @@ func NewDriver(b *Builder) *Driver {
 	if err != nil {
 		panic(err)
 	}
-	d := &Driver{topics: map[string]*driverTopic{}, globals: GlobalRows{}, now: driverStart}
+	d := &Driver{globals: GlobalRows{}, now: driverStart}
 	for _, name := range topology.Globals {
 		d.topic(name).global = true
 	}
@@ -60,12 +61,13 @@ func NewDriver(b *Builder) *Driver {
 }
 
 func (d *Driver) topic(name string) *driverTopic {
-	t := d.topics[name]
-	if t == nil {
-		t = &driverTopic{}
-		d.topics[name] = t
+	for _, t := range d.topics { // of so few that is faster than a map
+		if t.name == name {
+			return t
+		}
 	}
-	return t
+	d.topics = append(d.topics, &driverTopic{name: name})
+	return d.topics[len(d.topics)-1]
 }
 
 // Now is the time by the driver's clock.
@@ -93,7 +95,9 @@ func Pipe[K, V any](d *Driver, topic Topic[K, V], key K, value V) {
 
 // PipeRecord is Pipe with a record that says all by itself.
 func PipeRecord[K, V any](d *Driver, topic Topic[K, V], r Record[K, V]) {
-	o, err := render(d.tasks[0], topic.filled(), r)
+	var o Output
+	topic = topic.filled()
+	err := render(d.tasks[0], &topic, &r, &o)
 	if err == nil {
 		err = d.Step(Input{Topic: o.Topic, Timestamp: o.Timestamp, Key: o.Key, Value: o.Value, Headers: o.Headers})
 	}
@@ -138,9 +142,10 @@ func (d *Driver) run() error {
 }
 
 func (d *Driver) took(out []Output) {
-	for _, o := range out {
+	for i := range out {
+		o := &out[i]
 		topic := d.topic(o.Topic)
-		topic.written = append(topic.written, o)
+		topic.written = append(topic.written, *o)
 		if topic.isRead() {
 			d.queue = append(d.queue, Input{Topic: o.Topic, Timestamp: o.Timestamp, Key: o.Key, Value: o.Value, Headers: o.Headers})
 		}
@@ -159,13 +164,12 @@ func (d *Driver) commit() {
 func Read[K, V any](d *Driver, topic Topic[K, V]) []Record[K, V] {
 	topic = topic.filled()
 	from := d.topic(topic.Name)
-	out := make([]Record[K, V], 0, len(from.written))
-	for _, o := range from.written {
-		r, err := parse(topic, &Input{Timestamp: o.Timestamp, Key: o.Key, Value: o.Value, Headers: o.Headers})
-		if err != nil {
+	out := make([]Record[K, V], len(from.written))
+	for i := range out {
+		o := &from.written[i]
+		if err := parse(&topic, &Input{Timestamp: o.Timestamp, Key: o.Key, Value: o.Value, Headers: o.Headers}, &out[i]); err != nil {
 			panic(err)
 		}
-		out = append(out, r)
 	}
 	from.written = from.written[:0]
 	return out

@@ -103,12 +103,14 @@ func aggregate[K, V, R, A any](g Grouped[K, V, R], does, store string, value Ser
 		case sessionWindows:
 			into = a.intoSession
 		}
+		var now Record[K, V] // or each would be allocated
 		return func(r Record[K, V]) {
 			if r.NoKey || r.NoValue {
 				t.drop()
 				return
 			}
-			into(&r, a.encode(r.Key))
+			now = r
+			into(&now, a.encode(r.Key))
 		}
 	}, s.at)
 	s.b.store(at, spec)

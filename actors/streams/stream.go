@@ -25,7 +25,8 @@ func source[K, V any](b *Builder, topic Topic[K, V], internal bool) *node {
 	n.start = func(t *Task) {
 		next := children[K, V](t, n)
 		t.sources[topic.Name] = append(t.sources[topic.Name], func(in *Input, pass bool) error {
-			r, err := parse(topic, in)
+			var r Record[K, V]
+			err := parse(&topic, in, &r)
 			if err == nil && pass {
 				next(r)
 			}
@@ -52,7 +53,8 @@ func sink[K, V any](s *Stream[K, V], topic Topic[K, V], internal bool) {
 				t.drop()
 				return
 			}
-			t.write(render(t, topic, r))
+			t.out = append(t.out, Output{})
+			t.fail(render(t, &topic, &r, &t.out[len(t.out)-1]))
 		})
 	}
 }

@@ -1,7 +1,6 @@
 package streams
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"runtime/debug"
@@ -169,11 +168,6 @@ func (t *Task) Commit(offsets map[string]int64) error {
 	return state.Commit(t.backend, slices.Collect(maps.Values(t.stores)), offsets)
 }
 
-func (t *Task) write(o Output, err error) {
-	t.fail(err)
-	t.out = append(t.out, o)
-}
-
 // outputChunk is how much memory is taken at a time for the bytes of outputs.
 const outputChunk = 64 << 10
 
@@ -191,35 +185,38 @@ func encode[T any](t *Task, s Serde[T], v T) ([]byte, error) {
 	return b[n:len(b):len(b)], nil
 }
 
-func render[K, V any](t *Task, topic Topic[K, V], r Record[K, V]) (o Output, err error) {
-	o = Output{Topic: topic.Name, Timestamp: r.Timestamp, Headers: r.Headers}
-	var keyErr, valueErr error
+// render writes a record to an empty output. Like parse it fills in what it is given: copying records costs more than their serdes.
+func render[K, V any](t *Task, topic *Topic[K, V], r *Record[K, V], o *Output) (err error) {
+	o.Topic, o.Timestamp, o.Headers = topic.Name, r.Timestamp, r.Headers
 	if !r.NoKey {
-		o.Key, keyErr = encode(t, topic.Key, r.Key)
-		if o.PartitionBy = o.Key; topic.Key.partition != nil && keyErr == nil {
+		if o.Key, err = encode(t, topic.Key, r.Key); err != nil {
+			return err
+		}
+		if o.PartitionBy = o.Key; topic.Key.partition != nil {
 			o.PartitionBy = topic.Key.partition(o.Key)
 		}
 	}
 	if !r.NoValue {
-		o.Value, valueErr = encode(t, topic.Value, r.Value)
+		o.Value, err = encode(t, topic.Value, r.Value)
 	}
-	return o, errors.Join(keyErr, valueErr)
+	return err
 }
 
-func parse[K, V any](topic Topic[K, V], in *Input) (r Record[K, V], err error) {
-	r = Record[K, V]{Timestamp: in.Timestamp, Headers: in.Headers, NoKey: in.Key == nil, NoValue: in.Value == nil}
+// parse reads an input into an empty record.
+func parse[K, V any](topic *Topic[K, V], in *Input, r *Record[K, V]) (err error) {
+	r.Timestamp, r.Headers, r.NoKey, r.NoValue = in.Timestamp, in.Headers, in.Key == nil, in.Value == nil
 	if in.Timestamp < 0 {
-		return r, fmt.Errorf("it has no timestamp")
+		return fmt.Errorf("it has no timestamp")
 	}
 	if !r.NoKey {
 		if r.Key, err = topic.Key.Parse(in.Key); err != nil {
-			return r, fmt.Errorf("its key is no %T: %w", r.Key, err)
+			return fmt.Errorf("its key is no %T: %w", r.Key, err)
 		}
 	}
 	if !r.NoValue {
 		if r.Value, err = topic.Value.Parse(in.Value); err != nil {
-			return r, fmt.Errorf("its value is no %T: %w", r.Value, err)
+			return fmt.Errorf("its value is no %T: %w", r.Value, err)
 		}
 	}
-	return r, nil
+	return nil
 }
