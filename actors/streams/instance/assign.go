@@ -15,7 +15,7 @@ import (
 func (w *worker) connect(ctx context.Context) (err error) {
 	w.tasks, w.of, w.paused, w.logged = map[taskID]*work{}, map[partition]*work{}, map[partition]bool{}, map[*work]logged{}
 	options := slices.Concat([]kgo.Opt{
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait), kgo.RecordPartitioner(partitioner), kgo.ProducerLinger(0),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait), kgo.RecordPartitioner(partitioner),
 	}, w.options)
 	if !w.AtLeastOnce {
 		w.transaction = w.topology.Name + "-" + unique()

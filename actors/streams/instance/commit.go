@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -36,16 +37,24 @@ func choose(t *work, by []byte) int32 {
 	if by == nil {
 		return ^t.partition
 	}
-	return ^int32(hasher.Partition(&kgo.Record{Key: by}, 1<<31))
+	t.hashed.Key = by
+	return ^int32(hasher.Partition(&t.hashed, 1<<31))
 }
+
+// spare are records that the producer is done with. They are most of the memory that a result takes.
+var spare = sync.Pool{New: func() any { return new(kgo.Record) }}
 
 // write gives a record to the producer. It is on its way when this returns; commit knows what became of it.
 func (w *worker) write(t *work, o *streams.Output) error {
-	r := &kgo.Record{Topic: o.Topic, Key: o.Key, Value: o.Value, Timestamp: time.UnixMilli(o.Timestamp), Partition: choose(t, o.PartitionBy)}
+	r := spare.Get().(*kgo.Record)
+	*r = kgo.Record{Topic: o.Topic, Key: o.Key, Value: o.Value, Timestamp: time.UnixMilli(o.Timestamp), Partition: choose(t, o.PartitionBy)}
 	for _, h := range o.Headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader(h))
 	}
-	w.client.Produce(context.Background(), r, w.wrote(t, ""))
+	if t.wrote == nil {
+		t.wrote = w.wrote(t, "")
+	}
+	w.client.Produce(context.Background(), r, t.wrote)
 	w.sent = true
 	w.stats.Written.Add(1)
 	return nil
@@ -54,6 +63,10 @@ func (w *worker) write(t *work, o *streams.Output) error {
 // wrote remembers what became of a record. That of a changelog has a store.
 func (w *worker) wrote(t *work, store string) func(*kgo.Record, error) {
 	return func(r *kgo.Record, err error) {
+		defer spare.Put(r)
+		if err == nil && store == "" {
+			return
+		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		switch {
@@ -107,12 +120,12 @@ func (w *worker) log(t *work) {
 		return
 	}
 	for name, s := range t.task.Stores() {
-		promise := w.wrote(t, name)
+		promise, topic := w.wrote(t, name), t.part.Changelog(name)
 		for c := range s.Changes() {
 			w.sent = true
-			w.client.Produce(context.Background(), &kgo.Record{
-				Topic: t.part.Changelog(name), Partition: t.partition, Key: c.Key, Value: c.Value, Timestamp: time.UnixMilli(c.Timestamp),
-			}, promise)
+			r := spare.Get().(*kgo.Record)
+			*r = kgo.Record{Topic: topic, Partition: t.partition, Key: c.Key, Value: c.Value, Timestamp: time.UnixMilli(c.Timestamp)}
+			w.client.Produce(context.Background(), r, promise)
 		}
 	}
 }

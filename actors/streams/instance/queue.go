@@ -1,6 +1,7 @@
 package instance
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/streams"
@@ -16,6 +17,18 @@ type lane struct {
 	end     int64 // where the partition ended when somebody looked
 	from    int64 // where the group is: what is read again after an abort; -1 while nothing was read
 	time    int64 // the timestamp of the last that was read
+
+	memory []streams.Input // that of records, from its start
+}
+
+// grow makes room for more records, where those were that are processed. What pop has returned is good until then.
+func (l *lane) grow(n int) {
+	if cap(l.records)-len(l.records) >= n {
+		return
+	}
+	l.memory = slices.Grow(append(l.memory[:0], l.records...), n)
+	clear(l.memory[len(l.memory):cap(l.memory)]) // or they would keep what they were fetched with
+	l.records = l.memory
 }
 
 // position is the offset up to which everything is processed.

@@ -61,6 +61,9 @@ type work struct {
 	processed int64
 	busy      time.Duration // with them
 	dropped   int64         // what the statistics know of
+
+	wrote  func(*kgo.Record, error) // hears of its results
+	hashed kgo.Record               // scratch
 }
 
 // bounds are where a partition began and ended when the task began, and where the group was; -1 if nowhere.

@@ -148,6 +148,7 @@ func (w *worker) sort(fetches kgo.Fetches) (err error) {
 		}
 		l := t.lanes[partition{f.Topic, f.Partition}]
 		l.end = max(l.end, f.LastStableOffset)
+		l.grow(len(f.Records))
 		for _, r := range f.Records {
 			if l.from >= 0 && r.Offset < l.next {
 				continue // it was here before
