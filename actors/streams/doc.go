@@ -44,6 +44,11 @@
 //   - A join by a foreign key tells that a row is gone only if it was there, and with the timestamp of what deleted it.
 //   - A row of a global table that cannot be read ends the tasks that ask for it, when they do; the table goes on.
 //   - After a version that came out of order the changelog gets the newest one again, so that compaction leaves that.
+//   - A deletion in a versioned table that has the timestamp of the row it deletes is remembered: no older version brings the key back.
+//
+// Two faults of Kafka Streams are here, too, since an application that is taken over shall have the same results. A record that is too late for the sliding window that ends with
+// it, but not for all that it is in, may be missing in some and be counted in a later one. A join whose window reaches to one side only misses a partner at its far end once
+// a record of that partner's stream has come by that is newer by the window and the grace. A longer grace keeps both away.
 //
 // Not done: a grace for the stream in a join with a versioned table (KIP-923), versioned aggregates and global tables, regular expressions as sources.
 //

@@ -39,6 +39,15 @@ var cases = []string{
 	"lookup-inner", "lookup-left", "tables-inner", "tables-left", "tables-outer", "table-filter", "table-map", "table-group",
 	"tables-foreign-inner", "tables-foreign-left", "global-table-inner", "global-table-left",
 	"versioned-table-inner 200", "versioned-table-left 10", "versioned-table-filter 10", "versioned-table-outer 10",
+	"versioned-table-group 10", "versioned-table-left 99", "versioned-table-both 10", "table-limit 0", "table-limit 8", "join-inner 0 2 0", "sliding 8 0",
+	"versioned-table-foreign 200",
+}
+
+// openings are the first records of some cases: they show where Kafka Streams is wrong. In the first two actors/streams is, too.
+var openings = map[string][]string{
+	"join-inner 0 2 0":        {"left a 0 0", "left a 1 2", "right a 2 2"},                                             // 0+2 is missing
+	"sliding 8 0":             {"left a 0 0", "left a 1 5", "left b 2 10", "left a 3 7", "left a 4 13", "left a 5 12"}, // 3 is in a[13,21]
+	"versioned-table-left 99": {"right c 0 5", "right c - 5", "right c 2 3", "left c 3 6"},
 }
 
 var (
@@ -74,7 +83,7 @@ func operate(b *streams.Builder, words []string) *streams.Stream[string, string]
 	both := func(a, b string) string { return pair(&a, &b) }
 	leftAlone := func(a string, b *string) string { return pair(&a, b) }
 	if strings.HasPrefix(name, "table") {
-		return operateTables(b, name)
+		return operateTables(b, name, args[0])
 	}
 	if kind, ok := strings.CutPrefix(name, "versioned-table-"); ok {
 		return operateVersions(b, kind, args[0])
@@ -121,7 +130,14 @@ func operate(b *streams.Builder, words []string) *streams.Stream[string, string]
 	})
 }
 
-func operateTables(b *streams.Builder, name string) *streams.Stream[string, string] {
+// sums adds up the odd and the even values of a table.
+func sums(t *streams.Table[string, string]) *streams.Stream[string, string] {
+	by := func(_, v string) (string, int) { n, _ := strconv.Atoi(v); return string('x' + rune(n%2)), n }
+	sum := streams.AggregateTable(streams.GroupTable(t, by), "sum", func(sum, n int) int { return sum + n }, func(sum, n int) int { return sum - n })
+	return streams.MapValues(streams.Updates(sum), strconv.Itoa)
+}
+
+func operateTables(b *streams.Builder, name string, limit time.Duration) *streams.Stream[string, string] {
 	l := streams.TableFrom(b, left, "l")
 	switch name {
 	case "table-filter":
@@ -129,9 +145,10 @@ func operateTables(b *streams.Builder, name string) *streams.Stream[string, stri
 		return streams.Updates(streams.FilterTable(l, func(_, v string) bool { n, _ := strconv.Atoi(v); return n%3 != 0 }))
 	case "table-group":
 		streams.From(b, right)
-		by := func(_, v string) (string, int) { n, _ := strconv.Atoi(v); return string('x' + rune(n%2)), n }
-		sum := streams.AggregateTable(streams.GroupTable(l, by), "sum", func(sum, n int) int { return sum + n }, func(sum, n int) int { return sum - n })
-		return streams.MapValues(streams.Updates(sum), strconv.Itoa)
+		return sums(l)
+	case "table-limit":
+		streams.From(b, right)
+		return streams.Updates(streams.UntilTimeLimit(l, "calm", limit))
 	case "table-map":
 		streams.From(b, right)
 		return streams.Updates(streams.MapTable(l, func(v string) string { return v + "'" }))
@@ -161,8 +178,18 @@ func operateVersions(b *streams.Builder, kind string, history time.Duration) *st
 	case "filter":
 		streams.From(b, left)
 		return streams.Updates(kept)
+	case "group":
+		streams.From(b, left)
+		return sums(r)
 	}
-	return streams.Updates(streams.OuterJoinTables(streams.VersionedTableFrom(b, left, "l", history), r, pair))
+	l := streams.VersionedTableFrom(b, left, "l", history)
+	switch kind {
+	case "foreign":
+		return streams.Updates(streams.LeftJoinForeign(l, r, "j", refers, func(a string, b *string) string { return pair(&a, b) }))
+	case "both":
+		return streams.Updates(streams.JoinTables(l, r, func(a, b string) string { return pair(&a, &b) }))
+	}
+	return streams.Updates(streams.OuterJoinTables(l, r, pair))
 }
 
 // answer is what the driver makes of the records of a case, a line for each.
@@ -228,6 +255,7 @@ var differences = []struct {
 	{"join-left", "Kafka Streams may tell a record alone and then, when somebody comes late, in a pair. Here it is either.", inCompany},
 	{"join-outer", "likewise", inCompany},
 	{"tables-foreign-inner", "Kafka Streams keeps no result, and so tells that rows are gone which were not there. Here it is told of those that were, at the time of the record that deletes them.", goneOnce},
+	{"versioned-table-left 99", "Kafka Streams forgets a deletion that has the timestamp of the row it deletes, so that an older version brings the key back. Here it stays deleted.", staysDeleted},
 }
 
 // exactly compares record by record, but for the order: that of different windows of one record means nothing.
@@ -258,6 +286,15 @@ func goneOnce(got, want []string) error {
 		}
 	}
 	return exactly(got, needed)
+}
+
+// staysDeleted compares exactly, but for the end of the opening.
+func staysDeleted(got, want []string) error {
+	if got[3] != "c=3+-@6" || want[3] != "c=3+2@6" {
+		return fmt.Errorf("after the deletion there is %q, and with Kafka Streams %q", got[3], want[3])
+	}
+	got[3] = want[3]
+	return exactly(got, want)
 }
 
 // atLast compares what was told last of each key.
@@ -346,6 +383,9 @@ func ask(t *testing.T) {
 				value = "-"
 			}
 			line := fmt.Sprintf("%s %c %s %d", []string{"left", "right"}[random.IntN(2)], 'a'+rune(random.IntN(2)), value, max(0, now-random.IntN(2)*random.IntN(25)))
+			if i < len(openings[operator]) {
+				line = openings[operator][i]
+			}
 			fmt.Fprintln(&in, line)
 			records = append(records, line)
 		}

@@ -32,6 +32,11 @@ public class Reference {
         return b.table(topic, Materialized.<String, String>as(Stores.persistentVersionedKeyValueStore(topic + "-versions", ms(history))));
     }
 
+    static KStream<String, String> sums(KTable<String, String> l) {
+        return l.groupBy((k, v) -> org.apache.kafka.streams.KeyValue.pair(Integer.parseInt(v) % 2 == 0 ? "x" : "y", v)).aggregate(() -> "0",
+            (k, v, sum) -> "" + (Integer.parseInt(sum) + Integer.parseInt(v)), (k, v, sum) -> "" + (Integer.parseInt(sum) - Integer.parseInt(v))).toStream();
+    }
+
     static KStream<String, String> build(StreamsBuilder b, String[] a) {
         Aggregator<String, String, String> add = (k, v, agg) -> agg + v;
         Initializer<String> none = () -> "";
@@ -55,16 +60,19 @@ public class Reference {
             KTable<String, String> l = b.table("left", Materialized.as("l"));
             b.stream("right").foreach((k, v) -> { });
             switch (operator) {
-                case "table-group": return l.groupBy((k, v) -> org.apache.kafka.streams.KeyValue.pair(Integer.parseInt(v) % 2 == 0 ? "x" : "y", v)).aggregate(() -> "0",
-                    (k, v, sum) -> "" + (Integer.parseInt(sum) + Integer.parseInt(v)), (k, v, sum) -> "" + (Integer.parseInt(sum) - Integer.parseInt(v))).toStream();
+                case "table-group": return sums(l);
+                case "table-limit": return l.suppress(Suppressed.untilTimeLimit(ms(a[2]), Suppressed.BufferConfig.unbounded())).toStream();
                 case "table-filter": return l.filter((k, v) -> Integer.parseInt(v) % 3 != 0).toStream();
                 default: return l.mapValues(v -> v + "'").toStream();
             }
         }
         if (operator.equals("versioned-table-outer")) return versioned(b, "left", a[2]).outerJoin(versioned(b, "right", a[2]), pair).toStream();
+        if (operator.equals("versioned-table-both")) return versioned(b, "left", a[2]).join(versioned(b, "right", a[2]), pair).toStream();
+        if (operator.equals("versioned-table-foreign")) return versioned(b, "left", a[2]).leftJoin(versioned(b, "right", a[2]), refers, pair).toStream();
         left = b.stream("left");
         if (operator.startsWith("versioned")) {
             KTable<String, String> r = versioned(b, "right", a[2]);
+            if (operator.endsWith("group")) return sums(r);
             if (operator.endsWith("left")) return left.leftJoin(r, pair);
             KTable<String, String> kept = r.filter((k, v) -> Integer.parseInt(v) % 3 != 0);
             return operator.endsWith("inner") ? left.join(kept, pair) : kept.toStream();
