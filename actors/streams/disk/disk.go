@@ -47,6 +47,9 @@ const (
 	waitMax, waitingMax = 10 * time.Second, 4 << 20
 	// filterBits is what a key takes in the filter of a file, by which a key that is not there is not looked for.
 	filterBits = 10
+	// layersMax is how many layers of new files lie on the old ones before all are merged. Keys come in no order, so that a merge writes most of a database again; with
+	// pebble's 2 every other start was beside one.
+	layersMax = 5
 	// restMax is for how long a database may not be in use: deletions are in a compacted topic for a day (delete.retention.ms).
 	restMax = 20 * time.Hour
 	// markFile says whose a directory is.
@@ -147,7 +150,7 @@ func (d *Directory) Task(name string) (state.Backend, error) {
 }
 
 func (d *Directory) open(path string) (*database, error) {
-	o := &pebble.Options{Cache: d.cache, MemTableSize: tableSize, Logger: quiet{}}
+	o := &pebble.Options{Cache: d.cache, MemTableSize: tableSize, L0CompactionThreshold: 2 * layersMax, Logger: quiet{}}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(filterBits) // and so of all levels
 	db, err := pebble.Open(path, o)
 	if err != nil {
