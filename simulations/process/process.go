@@ -176,13 +176,16 @@ func CPU(pid int) time.Duration {
 }
 
 // RSS is the resident memory in bytes.
-func (b *Broker) RSS() int64 { return b.memory("VmRSS:") }
+func (b *Broker) RSS() int64 { return memory(b.cmd.Process.Pid, "VmRSS:") }
 
 // PeakRSS is the most that there has been.
-func (b *Broker) PeakRSS() int64 { return b.memory("VmHWM:") }
+func (b *Broker) PeakRSS() int64 { return PeakRSS(b.cmd.Process.Pid) }
 
-func (b *Broker) memory(field string) int64 {
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", b.cmd.Process.Pid))
+// PeakRSS is the most resident memory that a process has had, in bytes.
+func PeakRSS(pid int) int64 { return memory(pid, "VmHWM:") }
+
+func memory(pid int, field string) int64 {
+	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0
 	}

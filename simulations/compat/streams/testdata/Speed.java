@@ -1,0 +1,29 @@
+import java.util.Properties;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.StreamsConfig;
+import org.apache.kafka.streams.TopologyConfig;
+import org.apache.kafka.streams.kstream.*;
+
+/**
+ * Counts the records of each key exactly once, with the defaults of Kafka Streams, until its standard input ends. Arguments: brokers, the name of the application (results go to
+ * NAME-out), "disk" or "memory", state directory.
+ */
+public class Speed {
+    public static void main(String[] args) throws Exception {
+        Properties p = new Properties();
+        p.put("bootstrap.servers", args[0]);
+        p.put("application.id", args[1]);
+        p.put("dsl.store.suppliers.class", "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$" + (args[2].equals("disk") ? "RocksDB" : "InMemory") + "DslStoreSuppliers");
+        p.put("state.dir", args[3]);
+        p.put("processing.guarantee", "exactly_once_v2");
+        StreamsBuilder b = new StreamsBuilder(new TopologyConfig(new StreamsConfig(p)));
+        b.stream("in", Consumed.with(Serdes.String(), Serdes.ByteArray())).groupByKey().count(Materialized.as("counts"))
+            .toStream().to(args[1] + "-out", Produced.with(Serdes.String(), Serdes.Long()));
+        try (KafkaStreams streams = new KafkaStreams(b.build(), p)) {
+            streams.start();
+            while (System.in.read() >= 0) { }
+        }
+    }
+}
