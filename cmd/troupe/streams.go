@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -24,8 +25,10 @@ func (a *app) streams() *cobra.Command {
 	return c
 }
 
-// streamsAssignors are what the members of classic groups go by that are applications: those of Kafka Streams (StreamsPartitionAssignor), and those of actors/streams/instance.
-var streamsAssignors = []string{"stream", "troupe-streams"}
+// assignsTasks reports whether what the members of a classic group go by is the assignor of Kafka Streams (StreamsPartitionAssignor), or one of actors/streams/instance.
+func assignsTasks(assignor string) bool {
+	return assignor == "stream" || strings.HasPrefix(assignor, "troupe-streams")
+}
 
 // application is a stream processor as far as its group and the names of topics tell.
 type application struct {
@@ -93,7 +96,7 @@ func (s surroundings) application(g groupInfo) application {
 
 // streaming reports whether the group is that of a stream processor. Of a classic one that has no members only its topics can tell.
 func (p application) streaming() bool {
-	return p.Type == "streams" || slices.Contains(streamsAssignors, p.Assignor) || p.idle() && len(p.Internal) > 0
+	return p.Type == "streams" || assignsTasks(p.Assignor) || p.idle() && len(p.Internal) > 0
 }
 
 func (p application) owns(topic string) bool {
