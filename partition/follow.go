@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -181,12 +182,22 @@ func (a *replicaActor) pulled(ctx *actors.Context, m *pulled) {
 		a.cut(ctx, &cut{to: m.DivergingEnd, anew: true, known: m.Producers})
 	case m.Code != protocol.None: // the leader does not lead yet, or cannot read: nothing that happens there has to bring this replica to its mind again
 		a.askLater(ctx)
+	case a.goesBack(m.Batches):
+		a.cut(ctx, &cut{to: a.common(protocol.LeaderEpoch(record.Batch(m.Batches).LeaderEpoch()), m.From)})
+		m.Release()
 	default:
 		if err := a.copy(ctx, m); err != nil && a.ending == serving {
 			a.copyLater(ctx, err)
 		}
 		m.Release()
 	}
+}
+
+// goesBack reports whether the leader goes on in an earlier epoch than the log ends with. Then that epoch has rotted, which no CRC tells, into one that the leader has too,
+// further on; by where epochs end the leader cannot see it.
+func (a *replicaActor) goesBack(next record.Batch) bool {
+	end := a.log.EndOffset()
+	return len(next) >= record.HeaderSize && end > a.log.StartOffset() && next.LeaderEpoch() >= 0 && next.LeaderEpoch() < a.log.Epochs().At(end-1)
 }
 
 // common is how far the log can be the same as one in which the epochs up to epoch end at end.
