@@ -121,13 +121,13 @@ func TestATrailEndsWhenAllIsWritten(t *testing.T) {
 func TestATrailThatCannotBeWrittenIsTriedAgain(t *testing.T) {
 	s := newStudy(t)
 	s.Log = slog.New(slog.DiscardHandler)
-	a := newAuditor(nil)
-	s.Harness = actortest.New(t, a)
 	full := fullDisk{s.fs, new(bool)}
-	var err error
-	if a.trail, _, err = audit.Open(full, 1<<30); err != nil {
+	trail, _, err := audit.Open(full, 1<<30)
+	if err != nil {
 		t.Fatal(err)
 	}
+	a := newAuditor(trail)
+	s.Harness = actortest.New(t, a)
 	*full.full = true
 	s.note("first", "", 1)
 	s.run()

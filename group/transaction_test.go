@@ -290,6 +290,7 @@ func TestManyLeadersAddToOneTransaction(t *testing.T) {
 	w := newWorld(t)
 	p := w.producer("id")
 	const leaders = 5000
+	w.topic("t", leaders)
 	to := w.transactions("id")
 	var answers []**protocol.PartitionsAdded
 	for n := range int32(leaders) {

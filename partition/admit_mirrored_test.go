@@ -23,12 +23,12 @@ func mirroredBatch(t *testing.T, base, producer int64) record.Batch {
 }
 
 func TestProducersOfAMirrorAreNobodyHere(t *testing.T) {
-	all := slices.Concat(mirroredBatch(t, 10, 5), mirroredBatch(t, 40, -1), mirroredBatch(t, 50, 5|mirroredProducer))
+	all := slices.Concat(mirroredBatch(t, 10, 5), mirroredBatch(t, 40, -1), mirroredBatch(t, 50, 5|record.MirroredProducer))
 	records, fault := AdmitMirrored(all)
 	if records != 6 || fault.Failed() {
 		t.Fatalf("%d records, %v", records, fault)
 	}
-	for _, want := range []int64{5 | mirroredProducer, -1, 5 | mirroredProducer} {
+	for _, want := range []int64{5 | record.MirroredProducer, -1, 5 | record.MirroredProducer} {
 		b := record.Batch(all)[:record.Batch(all).Length()]
 		if b.ProducerID() != want || b.Verify() != nil {
 			t.Errorf("the batch at %d has producer %d, want %d; %v", b.BaseOffset(), b.ProducerID(), want, b.Verify())

@@ -11,7 +11,7 @@ const (
 	// ControllerRouter is the node's member of the controller.
 	ControllerRouter = "controller"
 	// ClientsRouter is the only one that native clients reach (transport/native): it takes Produce, FetchRecords, the commands of a member of a
-	// consumer group and of a producer of transactions, TakeProducerID and FollowRoutes.
+	// consumer or streams group and of a producer of transactions, CreateTopics and DeleteRecords for internal topics of streams, TakeProducerID and FollowRoutes.
 	ClientsRouter = "clients"
 	// FoundingRouter is a node that looks for its cluster.
 	FoundingRouter = "founding"

@@ -13,7 +13,7 @@ func Where[K, V any](t *Topology, table *Table[K, V], key K) (p *Part, by []byte
 	if i < 0 {
 		return nil, nil, fmt.Errorf("the table is not one of application %s", t.Name)
 	}
-	if by, err = table.key.Append(nil, key); err == nil && table.key.partition != nil {
+	if by, err = table.key.Append([]byte{}, key); err == nil && table.key.partition != nil {
 		by = table.key.partition(by)
 	}
 	return t.Parts[i], by, err

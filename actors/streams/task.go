@@ -101,12 +101,12 @@ func (t *Task) Step(now int64, in *Input) (out []Output, err error) {
 			}
 		}
 	}
-	t.time = max(t.time, in.Timestamp)
 	for _, s := range sources {
 		if err := s(in, true); err != nil {
 			return nil, t.failed(err, true)
 		}
 	}
+	t.time = max(t.time, in.Timestamp)
 	t.ring(StreamTime, t.time)
 	return t.out, nil
 }

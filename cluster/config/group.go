@@ -113,13 +113,14 @@ func ResolveGroup(b *Broker, overrides []protocol.ConfigEntry) Group {
 	own := func(name string) value { return ownValue(overrides, name) }
 	isolation, _ := Find(overrides, "share.isolation.level")
 	reset, _ := Find(overrides, "share.auto.offset.reset")
+	setBy, _ := Find(overrides, DeadLettersSetBy) // as it is: trimmed it would be another principal
 	g := Group{
 		ConsumerSession: milliseconds(number("consumer.session.timeout.ms")), ConsumerHeartbeat: milliseconds(number("consumer.heartbeat.interval.ms")),
 		ShareSession: milliseconds(number("share.session.timeout.ms")), ShareHeartbeat: milliseconds(number("share.heartbeat.interval.ms")),
 		ShareLock: milliseconds(number("share.record.lock.duration.ms")), ShareDeliveries: number("share.delivery.count.limit"),
 		ShareLocks: number("share.partition.max.record.locks"), ShareCommitted: isolation == "read_committed", ShareRenew: own("share.renew.acknowledge.enable").truth,
 		ShareKeyOrder: own("share.key.order.enable").truth, ShareBackoff: milliseconds(own("share.retry.backoff.ms").number), ShareBackoffMax: milliseconds(own("share.retry.backoff.max.ms").number),
-		DeadLetters:    DeadLetters{Topic: own(DeadLettersTopic).text, Copied: own(DeadLettersCopied).truth, setBy: own(DeadLettersSetBy).text},
+		DeadLetters:    DeadLetters{Topic: own(DeadLettersTopic).text, Copied: own(DeadLettersCopied).truth, setBy: setBy},
 		StreamsSession: milliseconds(number("streams.session.timeout.ms")), StreamsHeartbeat: milliseconds(number("streams.heartbeat.interval.ms")),
 		StreamsInitialDelay: milliseconds(number("streams.initial.rebalance.delay.ms")), StreamsAssignmentInterval: milliseconds(number("streams.assignment.interval.ms")),
 		StreamsOffsetInterval: milliseconds(number("streams.task.offset.interval.ms")), StreamsStandbys: number("streams.num.standby.replicas"),

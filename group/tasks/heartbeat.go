@@ -73,6 +73,8 @@ func (b *beat) identify() protocol.Fault {
 	}
 	b.was, b.next = known, member{id: c.MemberID, says: says{rebalanceTimeout: -1}}
 	switch {
+	case c.MemberID == "" || max(len(c.MemberID), len(c.InstanceID), len(c.Rack), len(c.Process), len(c.ClientID), len(c.ClientHost)) > protocol.StringMax:
+		return fault(protocol.InvalidRequest, "a member has an id, and ids have at most %d bytes", protocol.StringMax)
 	case !joins && !g.exists:
 		return fault(protocol.GroupIDNotFound, "Streams group %s not found.", g.id)
 	case !joins && c.InstanceID != "" && holder == nil:

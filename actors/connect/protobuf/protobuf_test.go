@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
@@ -132,4 +133,15 @@ func FuzzRead(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestAFileThatOnlyHasTheNameOfTheWrappersHasNone(t *testing.T) {
+	const name = "google/protobuf/wrappers.proto"
+	file, err := compile(name, &protocompile.SourceResolver{Accessor: protocompile.SourceAccessorFromMap(map[string]string{name: `syntax = "proto3"; message A { A a = 1; }`})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := (schemas{}).message(file.Messages().Get(0)); err == nil {
+		t.Error("a message that contains itself has a schema")
+	}
 }

@@ -39,7 +39,8 @@ var timestampSchema = &connect.Schema{Type: connect.TypeInt64, Name: connect.Tim
 
 // wraps reports whether a message is only there to let its one field be null.
 func wraps(m protoreflect.MessageDescriptor) bool {
-	return m.ParentFile().Path() == "google/protobuf/wrappers.proto"
+	f := m.Fields() // whoever registers a schema may give any file that name
+	return m.ParentFile().Path() == "google/protobuf/wrappers.proto" && f.Len() == 1 && f.Get(0).Message() == nil && !f.Get(0).IsList()
 }
 
 var scalars = map[protoreflect.Kind]*connect.Schema{

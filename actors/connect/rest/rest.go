@@ -274,6 +274,9 @@ func (s *server) ask(r *http.Request, method, url string, body []byte) (answer, 
 	if err != nil {
 		return answer{}, err
 	}
+	if r.TLS != nil && request.URL.Scheme != "https" && r.Header.Get("Authorization") != "" {
+		return answer{}, refuse(http.StatusForbidden, "The worker at %s does not speak TLS: a login is not passed on to it", request.URL.Host)
+	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header["Authorization"] = r.Header["Authorization"]
 	response, err := s.Client.Do(request)

@@ -54,6 +54,7 @@ func (w *worker) write(t *work, o *streams.Output) error {
 	if t.wrote == nil {
 		t.wrote = w.wrote(t, "")
 	}
+	w.promised.Add(1)
 	w.client.Produce(context.Background(), r, t.wrote)
 	w.sent = true
 	w.stats.Written.Add(1)
@@ -63,6 +64,7 @@ func (w *worker) write(t *work, o *streams.Output) error {
 // wrote remembers what became of a record. That of a changelog has a store.
 func (w *worker) wrote(t *work, store string) func(*kgo.Record, error) {
 	return func(r *kgo.Record, err error) {
+		defer w.promised.Done()
 		defer spare.Put(r)
 		if err == nil && store == "" {
 			return
@@ -95,6 +97,7 @@ func (w *worker) commit() error {
 	if err := w.client.Flush(ctx); err != nil {
 		return fmt.Errorf("writing what was made: %w", or(context.Cause(ctx), err))
 	}
+	w.promised.Wait() // Flush does not wait for a record that the client refused before it was buffered
 	w.mu.Lock()
 	failed := w.unwritten
 	w.unwritten = unwritten{}
@@ -125,6 +128,7 @@ func (w *worker) log(t *work) {
 			w.sent = true
 			r := spare.Get().(*kgo.Record)
 			*r = kgo.Record{Topic: topic, Partition: t.partition, Key: c.Key, Value: c.Value, Timestamp: time.UnixMilli(c.Timestamp)}
+			w.promised.Add(1)
 			w.client.Produce(context.Background(), r, promise)
 		}
 	}

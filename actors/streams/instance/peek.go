@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/streams"
 )
 
 // peek asks where the other partitions end of tasks that have been given records. The client tells nothing of a partition without records, so one that the size of a
@@ -27,7 +29,7 @@ func (w *worker) peek(fetches kgo.Fetches) {
 	if len(silent) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(w.member.seat.ctx, patience)
+	ctx, cancel := context.WithTimeout(w.member.seat.ctx, streams.Patience)
 	defer cancel()
 	ends, err := lastStable.find(ctx, w.client, silent)
 	if err != nil {

@@ -46,12 +46,14 @@ type worker struct {
 	paused      map[partition]bool
 	open        bool // something happened since the last commit
 	sent        bool // and records were written for it
+	behind      bool // a task had more to do when the time was over
 	last        time.Time
 	shown       time.Time
 	purged      time.Time
 	door        *door
 	lag         int64 // what this worker has added to that of the instance
 
+	promised  sync.WaitGroup // records whose fate is not known yet
 	mu        sync.Mutex
 	unwritten unwritten        // guarded by mu: the first record that could not be written
 	logged    map[*work]logged // guarded by mu
@@ -84,6 +86,9 @@ func (w *worker) run(ctx context.Context) error {
 	for w.last = time.Now(); ctx.Err() == nil; {
 		poll, cancel := context.WithTimeout(ctx, pollWait)
 		w.door.wake.Store(&cancel)
+		if w.behind {
+			poll, w.behind = nil, false // takes what there is, and does not wait
+		}
 		fetches := w.client.PollRecords(poll, pollMost)
 		cancel()
 		if err := w.turn(fetches); err != nil {
@@ -117,17 +122,22 @@ func (w *worker) turn(fetches kgo.Fetches) error {
 		if err := w.commit(); err != nil {
 			return err
 		}
-		w.last = now
+		w.last = time.Now() // not now: a commit that takes as long as the interval would leave no time for work
 		w.purge(now)
-		if err := w.shelf.sweep(now.Add(-linger)); err != nil {
-			w.Log.Error("closing stores that no task has", "application", w.topology.Name, "err", err)
-		}
+		w.sweep(now)
 	}
 	w.answer()
 	w.count()
 	w.brake()
 	w.show(time.Now())
 	return nil
+}
+
+// sweep closes the stores that no task has had for long.
+func (w *worker) sweep(now time.Time) {
+	if err := w.shelf.sweep(now.Add(-linger)); err != nil {
+		w.Log.Error("closing stores that no task has", "application", w.topology.Name, "err", err)
+	}
 }
 
 // sort puts records where they are waited for.
@@ -189,6 +199,7 @@ func (w *worker) process(t *work, deadline time.Time) error {
 	for n := 1; t.task != nil; n++ {
 		if n%lookAtClock == 0 {
 			if now = time.Now(); now.After(deadline) {
+				w.behind = true
 				return nil
 			}
 		}
