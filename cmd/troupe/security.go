@@ -180,8 +180,11 @@ func (s *saslFlags) mechanism(getenv func(string) string) (sasl.Mechanism, error
 
 // secret is the password of the user.
 func (s *saslFlags) secret(getenv func(string) string) (string, error) {
-	if s.password == "" && s.file != "" {
+	switch {
+	case s.password != "":
+		return s.password, nil
+	case s.file != "":
 		return passwordFile(s.file)
 	}
-	return cmp.Or(s.password, getenv("TROUPE_PASSWORD")), nil
+	return getenv("TROUPE_PASSWORD"), nil
 }
