@@ -103,6 +103,18 @@ func (p application) owns(topic string) bool {
 	return slices.ContainsFunc(p.Internal, func(t internalTopic) bool { return t.Topic == topic })
 }
 
+// repartitions reports whether the group has a repartition topic of that name in its topology, be it there or deleted.
+func (g groupInfo) repartitions(topic string) bool {
+	for _, p := range g.parts() {
+		for _, t := range p.RepartitionSourceTopics {
+			if t.Topic == topic {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // lookApplication takes any group for an application: a classic one without stores that does not run cannot be told from others.
 func lookApplication(ctx context.Context, c *client, name string) (application, error) {
 	g, err := lookGroup(ctx, c, name)

@@ -127,7 +127,7 @@ func planReset(ctx context.Context, c *client, name string, w resetWish) (p appl
 	input := w.input
 	for _, part := range topology.Parts {
 		for _, topic := range part.Reads {
-			if len(w.input) == 0 && !p.owns(topic) {
+			if len(w.input) == 0 && !p.owns(topic) && !p.repartitions(topic) {
 				input = append(input, chosen{topic: topic})
 			}
 		}
