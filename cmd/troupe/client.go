@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -28,7 +29,7 @@ func (a *app) connect(ctx context.Context, more ...kgo.Opt) (*client, error) {
 		kgo.SeedBrokers(dial.seeds...),
 		kgo.Dialer(dial.Dial),
 		kgo.ClientID("troupe"),
-		kgo.SoftwareNameAndVersion("troupe", version),
+		kgo.SoftwareNameAndVersion("troupe", softwareVersion(version)),
 		kgo.RetryTimeout(a.timeout),
 		kgo.RequestRetries(5),
 		kgo.MetadataMinAge(100 * time.Millisecond), // a new leader is heard of as soon as there is one, not after 5 s
@@ -90,3 +91,6 @@ func withClient[T any](a *app, ctx context.Context, f func(context.Context, *cli
 	v, err := f(bounded, c)
 	return v, c.explain(err)
 }
+
+// softwareVersion is a version as brokers take it (KIP-511): they refuse the + of Go's +dirty.
+func softwareVersion(v string) string { return strings.ReplaceAll(v, "+", "-") }

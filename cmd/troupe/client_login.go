@@ -20,7 +20,7 @@ func (a *app) login(properties connect.Config) ([]kgo.Opt, error) {
 		return nil, err
 	}
 	auth, err := other.mechanism()
-	opts := append(other.options, kgo.Dialer(open), kgo.SoftwareNameAndVersion("troupe", version))
+	opts := append(other.options, kgo.Dialer(open), kgo.SoftwareNameAndVersion("troupe", softwareVersion(version)))
 	if auth != nil {
 		opts = append(opts, kgo.SASL(auth))
 	}

@@ -171,7 +171,7 @@ func (a *app) awaitBrokers(ctx context.Context, log *slog.Logger) (*dialer, []kg
 	for began, told := time.Now(), false; ; told = true {
 		dial, auth, err := a.reach(ctx)
 		if err == nil {
-			opts := append([]kgo.Opt{kgo.Dialer(dial.Dial), kgo.SoftwareNameAndVersion("troupe", version)}, a.options...)
+			opts := append([]kgo.Opt{kgo.Dialer(dial.Dial), kgo.SoftwareNameAndVersion("troupe", softwareVersion(version))}, a.options...)
 			if auth != nil {
 				opts = append(opts, kgo.SASL(auth))
 			}
