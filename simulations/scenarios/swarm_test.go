@@ -3,6 +3,7 @@ package scenarios
 import (
 	"io"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/simulations/sim"
@@ -48,7 +49,9 @@ func TestLogDirs(t *testing.T) {
 	each(t, "log-dirs", 10)
 	moved := 0
 	for seed := range uint64(3) {
-		moved += LogDirs(seed, nil).Seen["log: a replica has moved to another log directory"]
+		var trace strings.Builder // Seen has warnings alone
+		LogDirs(seed, &trace)
+		moved += strings.Count(trace.String(), "a replica has moved to another log directory")
 	}
 	if moved < 10 {
 		t.Errorf("only %d replicas moved", moved)

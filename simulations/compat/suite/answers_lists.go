@@ -26,6 +26,7 @@ var lists = []struct{ question, paths string }{
 	{"ListTransactions/unknown-producer", "ProducerIDFilters"},
 	{"ListConfigResources/topics", "ResourceTypes"},
 	{"DescribeTopicPartitions/one", "Topics"},
+	{"AlterReplicaLogDirs/unknown-dir", "Dirs Dirs.Topics Dirs.Topics.Partitions"},
 	{"Produce/plain", "Topics Topics.Partitions"},
 	{"Fetch/all", "Topics Topics.Partitions"},
 	{"Fetch/session", "ForgottenTopics ForgottenTopics.Partitions"},

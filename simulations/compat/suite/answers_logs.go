@@ -2,6 +2,7 @@ package main
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"slices"
 
 	"github.com/troupe-broker/troupe/actors/record"
 )
@@ -50,7 +51,7 @@ func logQuestions() (out []question) {
 	out = append(out, listOffsetQuestions()...)
 	out = append(out, deleteRecordQuestions()...)
 	out = append(out, passingQuestions()...)
-	return append(out, logDirQuestions()...)
+	return slices.Concat(out, logDirQuestions(), moveQuestions())
 }
 
 func produceQuestions() (out []question) {
@@ -301,6 +302,16 @@ func deleteRecordQuestions() []question {
 			a.topic(a.named("c"), 1, "cleanup.policy", "compact")
 			return remove("c", 0, 0)(a)
 		}})
+}
+
+// moveQuestions name a directory that neither broker has: theirs have different names.
+func moveQuestions() []question {
+	return about("AlterReplicaLogDirs", 34, situation{"unknown-dir", func(a *asker) kmsg.Request {
+		a.filled(a.named("t"))
+		r := kmsg.NewPtrAlterReplicaLogDirsRequest()
+		r.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: "/nowhere", Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: a.named("t"), Partitions: []int32{0}}}}}
+		return r
+	}})
 }
 
 func logDirQuestions() []question {

@@ -60,7 +60,9 @@ func (c *Call) alteredLogDirs(req *kmsg.AlterReplicaLogDirsRequest, code func(i 
 				row.Partitions = append(row.Partitions, kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: number, ErrorCode: c.failed(code(i))})
 				i++
 			}
-			out.Topics = append(out.Topics, row)
+			if len(row.Partitions) > 0 {
+				out.Topics = append(out.Topics, row)
+			}
 		}
 	}
 	return out
