@@ -44,7 +44,11 @@ func (r *report) better(row, subject, metric string) float64 {
 }
 
 // reasons say why troupe is behind, by how the row begins and the metric, or any. The first that fits counts.
-var reasons = []struct{ row, metric, why string }{}
+var reasons = []struct{ row, metric, why string }{
+	{"end to end", "", "from the disk a record waits for a flush, and that for a free core; Kafka does not flush"},
+	{"a live tail", "", "the tail is flushed to the disk that is being read; Kafka does not flush"},
+	{"10,000 idle", "more RSS MB", "a goroutine for each; Kafka has a selector, and a heap that was there before"},
+}
 
 // verdict is empty where troupe wins with both durabilities.
 func (l line) verdict() string {
