@@ -22,7 +22,7 @@ func ParseJaas(text string) (j Jaas, err error) {
 	if err != nil {
 		return j, err
 	}
-	if len(words) < 2 || words[len(words)-1] != ";" {
+	if len(words) < 3 || words[len(words)-1] != ";" {
 		return j, errors.New("it has no login module that ends in a semicolon")
 	}
 	j.Module, j.Options = words[0][strings.LastIndexByte(words[0], '.')+1:], map[string]string{}
