@@ -1,7 +1,9 @@
 package txn
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
@@ -30,5 +32,21 @@ func TestAPartitionThatThisNodeHasNotHeardOfWaits(t *testing.T) {
 				t.Errorf("%s, verify %v: %v, %d records", what, verify, code.Name(), len(s.out.Records))
 			}
 		}
+	}
+}
+
+// Seed 803 of streams.
+func TestATransactionFromAClockThatWasAheadEndsWithinItsTimeout(t *testing.T) {
+	s := newStage()
+	for _, command := range []string{"at pid=5 epoch=1", "add pid=5 epoch=1 p=a-0 by=leader", "append"} {
+		s.do(strings.Fields(command))
+	}
+	s.now.Wall = s.now.Wall.Add(-3 * time.Hour)
+	s.do([]string{"crash"})
+	if s.do([]string{"tick", "ms=59999"}); len(s.out.Records) > 0 {
+		t.Fatal("it was aborted before its timeout")
+	}
+	if s.do([]string{"tick", "ms=2"}); len(s.out.Records) == 0 {
+		t.Fatal("it is open behind its timeout")
 	}
 }

@@ -73,7 +73,8 @@
 //     its transaction has ended and the next one is open (KIP-1228). Below TV2 Kafka stops sending and leaves the id in Prepare until
 //     its coordinator moves.
 //   - A transaction whose commit is decided stays Prepare until each marker is in, however long a partition is away; nothing times out.
-//   - Deadlines are on the monotonic clock, counted from what the records say when the log was loaded.
+//   - Deadlines are on the monotonic clock, counted from what the records say when the log was loaded, but from no later than that: in Kafka a transaction that
+//     began by a clock that was hours ahead holds up every read_committed consumer of its partitions for those hours.
 //
 // Source: TransactionCoordinator, TransactionMetadata, TransactionStateManager, TransactionLog, TransactionMarkerRequestCompletionHandler;
 // KIP-98, KIP-360, KIP-447, KIP-588, KIP-664, KIP-890.

@@ -213,10 +213,10 @@ func (t *Transaction) Close(code protocol.Code, out *step.Out) {
 	t.parked = nil
 }
 
-// schedule sets the deadlines of the hard state, unless they run.
+// schedule sets the deadlines of the hard state, unless they run. A time that is yet to come was written by a clock that was ahead of ours, and counts as now.
 func (t *Transaction) schedule(now step.Now) {
 	after := func(millis int64, d time.Duration) time.Duration {
-		return now.Mono + max(0, time.UnixMilli(millis).Add(d).Sub(now.Wall))
+		return now.Mono + min(d, max(0, time.UnixMilli(millis).Add(d).Sub(now.Wall)))
 	}
 	switch {
 	case !t.hard.known:
