@@ -62,6 +62,10 @@ dist-one:
 run: build  ## a broker on localhost:9092
 	bin/troupe dev
 
+# As the binary is built, so that every package is compiled once for all of them.
+unit fuzz quick tidy: export CGO_ENABLED = 0
+unit fuzz quick tidy: export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+
 unit:  ## unit tests
 	$(GO) vet ./...
 	$(GO) test -timeout 30m ./...
