@@ -102,30 +102,36 @@ func (r *run) refuse(b *process.Broker, c *client, served []net.Conn) error {
 	return limit(kmsg.IncrementalAlterConfigOpDelete)
 }
 
-// busyRounds has many connections and a few have the same number of requests under way.
+// busyRounds compares many connections, each with one request under way, with a few that have as many in all, and with a few that have one each.
 func (r *run) busyRounds(label string, b *process.Broker, c *client) error {
+	const row = "1,000 busy connections"
 	if err := c.ready("load", 8); err != nil {
 		return err
 	}
-	load := func(conns int, warm time.Duration) (produceResult, error) {
-		return produceLoad{Topic: "load", Partitions: 8, BatchBytes: 16 << 10, Conns: conns, Depth: busyConns / conns, Warm: warm, For: r.span}.run(b)
+	r.report.Notes[row] = "each has one request of 16 KiB under way, so each takes a read and a write of its own. Ten that are deep have a hundred each, and share system calls."
+	load := func(conns, depth int, warm time.Duration) (produceResult, error) {
+		return produceLoad{Topic: "load", Partitions: 8, BatchBytes: 16 << 10, Conns: conns, Depth: depth, Warm: warm, For: r.span}.run(b)
 	}
-	if _, err := load(busyConns, r.warmUp(label)); err != nil {
+	if _, err := load(busyConns, 1, r.warmUp(label)); err != nil {
 		return err
 	}
 	for round := range r.rounds {
-		few, err := load(fewConns, r.span/2)
+		deep, err := load(fewConns, busyConns/fewConns, r.span/2)
 		if err != nil {
 			return err
 		}
-		many, err := load(busyConns, r.span/2)
+		few, err := load(fewConns, 1, r.span/2)
+		if err != nil {
+			return err
+		}
+		many, err := load(busyConns, 1, r.span/2)
 		if err != nil {
 			return err
 		}
 		shown := many.sample()
-		shown["of ten"] = many.MBps / few.MBps
-		r.report.add("1,000 busy connections", label, shown)
-		r.progress("1,000 connections %s round %d/%d: %.0f MB/s, ten have %.0f", label, round+1, r.rounds, many.MBps, few.MBps)
+		shown["of ten"], shown["of ten deep"] = many.MBps/few.MBps, many.MBps/deep.MBps
+		r.report.add(row, label, shown)
+		r.progress("1,000 connections %s round %d/%d: %.0f MB/s, ten have %.0f, or deep %.0f", label, round+1, r.rounds, many.MBps, few.MBps, deep.MBps)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -151,7 +152,10 @@ func manySink(dir string) error {
 }
 
 // source answers every byte it receives with a stretch of one file, by sendfile: the least a fetch can do.
-func source(dir string) error {
+func source(dir string) error { return serveFile(dir, serveStretches) }
+
+// serveFile makes a file of a GiB and has every connection served from it.
+func serveFile(dir string, serve func(c *net.TCPConn, f *os.File, start, size int64)) error {
 	name := filepath.Join(dir, "served")
 	f, err := os.Create(name)
 	if err != nil {
@@ -178,17 +182,17 @@ func source(dir string) error {
 		}
 		c.(*net.TCPConn).SetWriteBuffer(sendBuffer)
 		// Connections read different bytes, as those of a load do: side by side they would find them in the processor's cache.
-		go serveStretches(c.(*net.TCPConn), int(f.Fd()), n*(size/4+stretch)%size, size)
+		go serve(c.(*net.TCPConn), f, n*(size/4+stretch)%size, size)
 	}
 }
 
-func serveStretches(c *net.TCPConn, fd int, start, size int64) {
+func serveStretches(c *net.TCPConn, f *os.File, start, size int64) {
 	defer c.Close()
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return
 	}
-	ask := make([]byte, 1)
+	ask, fd := make([]byte, 1), int(f.Fd())
 	for ; ; start = (start + stretch) % size {
 		if _, err := c.Read(ask); err != nil {
 			return
@@ -218,9 +222,16 @@ func limitProduce(role, work string, conns int, warm, span time.Duration) (throu
 	})
 }
 
-// limitFetch measures file→socket over conns connections from the source.
-func limitFetch(work string, conns int, warm, span time.Duration) (throughput, error) {
-	return limit("source", work, conns, warm, span, func(c net.Conn) func() (int, error) {
+// limitFetch measures file→socket over conns connections from the source; by TLS unless trust is nil.
+func limitFetch(work string, trust *tls.Config, conns int, warm, span time.Duration) (throughput, error) {
+	role := "source"
+	if trust != nil {
+		role = "tls-source"
+	}
+	return limit(role, work, conns, warm, span, func(c net.Conn) func() (int, error) {
+		if trust != nil {
+			c = tls.Client(c, trust)
+		}
 		r := bufio.NewReaderSize(c, 256<<10)
 		c.Write(make([]byte, 2)) // two answers in flight, as fetchLoad keeps
 		return func() (int, error) {

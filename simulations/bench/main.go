@@ -41,6 +41,7 @@ var helpers = map[string]func(dir string) error{
 	"triple-sink": tripleSink,
 	"many-sink":   manySink,
 	"source":      source,
+	"tls-source":  tlsSource,
 	"discard":     func(string) error { return discardBroker(limitAddr) },
 }
 

@@ -242,7 +242,7 @@ func (r *run) fetchRounds(label string, b *process.Broker, load fetchLoad) error
 		return err
 	}
 	for round := range r.rounds {
-		top, err := limitFetch(r.work, load.Conns, r.span/4, r.span/2)
+		top, err := limitFetch(r.work, nil, load.Conns, r.span/4, r.span/2)
 		if err != nil {
 			return err
 		}

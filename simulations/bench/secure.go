@@ -24,6 +24,58 @@ func connect(addr string, secure *tls.Config) (net.Conn, error) {
 	return tls.Dial("tcp", addr, secure)
 }
 
+// keystoreFile is in the working directory.
+const keystoreFile = "broker.pem"
+
+// tlsSource is source by TLS, which has to see the bytes: it reads 64 KiB, and sends their records by one system call.
+func tlsSource(dir string) error {
+	keystore := filepath.Join(filepath.Dir(dir), keystoreFile)
+	own, err := tls.LoadX509KeyPair(keystore, keystore)
+	if err != nil {
+		return err
+	}
+	return serveFile(dir, func(c *net.TCPConn, f *os.File, at, size int64) {
+		defer c.Close()
+		below := &gathering{Conn: c}
+		session, piece := tls.Server(below, &tls.Config{Certificates: []tls.Certificate{own}}), make([]byte, 64<<10)
+		for ; ; at %= size {
+			_, err := session.Read(piece[:1])
+			for end := at + stretch; at < end && err == nil; at += int64(len(piece)) {
+				if _, err = f.ReadAt(piece, at); err == nil {
+					err = below.together(session, piece)
+				}
+			}
+			if err != nil {
+				return
+			}
+		}
+	})
+}
+
+// gathering is the connection below a TLS session, which writes every record of 16 KiB by itself.
+type gathering struct {
+	net.Conn
+	holds bool
+	held  []byte
+}
+
+func (g *gathering) Write(b []byte) (int, error) {
+	if !g.holds {
+		return g.Conn.Write(b)
+	}
+	g.held = append(g.held, b...)
+	return len(b), nil
+}
+
+func (g *gathering) together(session *tls.Conn, b []byte) error {
+	g.holds, g.held = true, g.held[:0]
+	_, err := session.Write(b)
+	if g.holds = false; err == nil {
+		_, err = g.Write(g.held)
+	}
+	return err
+}
+
 // certify makes the key store of a broker, and what a client needs to believe it.
 func (r *run) certify() (keystore string, trust *tls.Config, err error) {
 	ca, err := authority.New("bench", time.Now())
@@ -38,7 +90,7 @@ func (r *run) certify() (keystore string, trust *tls.Config, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	keystore, trust = filepath.Join(r.work, "broker.pem"), &tls.Config{RootCAs: x509.NewCertPool()}
+	keystore, trust = filepath.Join(r.work, keystoreFile), &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
 	trust.RootCAs.AddCert(ca.Leaf)
 	return keystore, trust, os.WriteFile(keystore, append(key, broker.Chain()...), 0o600)
 }
@@ -66,6 +118,8 @@ func (r *run) tlsRow() error {
 }
 
 func (r *run) tlsRounds(label string, b *process.Broker, c *client, trust *tls.Config) error {
+	const tlsFetch = "TLS fetch 256 KiB"
+	r.report.Notes[tlsFetch] = "the limit is a program that does nothing but read a file and encrypt it. In plaintext neither side looks at the bytes."
 	writes := produceLoad{Topic: "load", Partitions: 8, BatchBytes: 256 << 10, Conns: 2, Depth: 8}
 	reads, err := store(c, "stored")
 	if err == nil {
@@ -86,7 +140,7 @@ func (r *run) tlsRounds(label string, b *process.Broker, c *client, trust *tls.C
 			got, err := writes.run(b)
 			return got.throughput, err
 		}},
-		{"TLS fetch 256 KiB", func(b *process.Broker, trust *tls.Config, warm, span time.Duration) (throughput, error) {
+		{tlsFetch, func(b *process.Broker, trust *tls.Config, warm, span time.Duration) (throughput, error) {
 			reads.TLS, reads.Warm, reads.For = trust, warm, span
 			return reads.run(b)
 		}},
@@ -105,6 +159,14 @@ func (r *run) tlsRounds(label string, b *process.Broker, c *client, trust *tls.C
 			}
 			shown := got.sample()
 			shown["of plaintext"] = got.MBps / plain.MBps
+			if load.row == tlsFetch {
+				top, err := limitFetch(r.work, trust, reads.Conns, r.span/4, r.span/2)
+				if err != nil {
+					return err
+				}
+				r.report.add(load.row, "limit", top.sample())
+				shown["of limit"] = got.MBps / top.MBps
+			}
 			r.report.add(load.row, label, shown)
 			r.progress("%s %s round %d/%d: %.0f MB/s of %.0f in plaintext, %.2f CPU s/GB", load.row, label, round+1, r.rounds, got.MBps, plain.MBps, got.CPUPerGB)
 		}
