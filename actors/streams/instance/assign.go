@@ -138,10 +138,10 @@ func (w *worker) read(t *work) {
 	from := map[string]map[int32]kgo.Offset{}
 	for p, b := range t.bounds {
 		at, _ := w.client.OptValue(kgo.ConsumeStartOffset).(kgo.Offset)
-		if b.committed >= 0 {
-			at = kgo.NewOffset().At(b.committed)
+		if b.committed.offset >= 0 {
+			at = kgo.NewOffset().At(b.committed.offset)
 		}
-		t.lanes[p], w.of[p] = &lane{from: -1, next: max(b.start, b.committed), end: b.end}, t
+		t.lanes[p], w.of[p] = &lane{from: -1, next: max(b.start, b.committed.offset), end: b.end}, t
 		from[p.topic] = map[int32]kgo.Offset{p.number: at}
 	}
 	w.client.AddConsumePartitions(from)

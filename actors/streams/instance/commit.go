@@ -134,19 +134,40 @@ func (w *worker) log(t *work) {
 	}
 }
 
-// offsets are those that have changed since the last commit, or all: up to where is processed, which is not all that was read.
-func (w *worker) offsets(all bool) map[partition]int64 {
-	out := map[partition]int64{}
-	for p, t := range w.of {
-		switch l := t.lanes[p]; {
-		case !t.live():
-		case l.from >= 0 && (all || l.position() != l.from):
-			out[p] = l.position()
-		case all:
-			out[p] = t.bounds[p].committed
+// offsets are those that have changed since the last commit, or all: up to where is processed, which is not all that was read. A task whose timers alone have changed its stores
+// has all of its own, for their note.
+func (w *worker) offsets(all bool) map[partition]mark {
+	out := map[partition]mark{}
+	for _, t := range w.tasks {
+		if !t.live() {
+			continue
+		}
+		moved := t.moved()
+		if !all && !moved && !t.task.Pending() {
+			continue
+		}
+		note := w.note(t)
+		for p, l := range t.lanes {
+			switch {
+			case !all && moved && !l.moved():
+			case l.from >= 0:
+				out[p] = mark{l.position(), note}
+			default:
+				out[p] = mark{t.bounds[p].committed.offset, note}
+			}
 		}
 	}
 	return out
+}
+
+// note says where the changelogs of a task end, with what has been written to them since the last commit.
+func (w *worker) note(t *work) (metadata string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range t.part.Stores {
+		metadata = streams.NoteEnd(metadata, w.member.ids[t.part.Changelog(s.Name)], max(t.logged[s.Name], w.logged[t][s.Name]))
+	}
+	return metadata
 }
 
 // end commits the offsets, with the transaction if there is one: the client knows of none in which it has written nothing.

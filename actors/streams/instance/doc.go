@@ -70,6 +70,8 @@
 //   - Of several partitions that a task reads the record with the lowest timestamp is next. If one has nothing there, though it should have more, it is waited
 //     for, a second at most. Whether it should is asked whenever the others have brought records.
 //   - What is committed is what was processed, not what was read.
+//   - The metadata of the offsets says where the changelogs ended with that commit (streams.NoteEnd), and no task begins while a leader tells less. That takes about 32 bytes
+//     of offset.metadata.max.bytes for each store of a part.
 //   - A store that is new is restored beside the other tasks, which go on.
 //
 // Source: StreamThread, StreamTask, TaskManager, StoreChangelogReader, StreamsPartitionAssignor of Kafka Streams 4.4; KIP-345, KIP-429, KIP-441, KIP-447, KIP-695, KIP-1071.

@@ -19,8 +19,14 @@ type partition struct {
 	number int32
 }
 
+// mark is where the group is in a partition.
+type mark struct {
+	offset int64
+	note   string // its metadata: see streams.NoteEnd
+}
+
 // committed is where the group is in partitions, -1 where it is nowhere. A transaction that would change that is waited for (KIP-447).
-func (c *coordinator) committed(ctx context.Context, partitions []partition) (map[partition]int64, error) {
+func (c *coordinator) committed(ctx context.Context, partitions []partition) (map[partition]mark, error) {
 	req := &kmsg.OffsetFetchRequest{Group: c.group, RequireStable: true}
 	for _, p := range partitions {
 		req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: p.topic, Partitions: []int32{p.number}})
@@ -29,10 +35,10 @@ func (c *coordinator) committed(ctx context.Context, partitions []partition) (ma
 	if err != nil {
 		return nil, fmt.Errorf("asking where group %s is: %w", c.group, err)
 	}
-	out := map[partition]int64{}
+	out := map[partition]mark{}
 	for _, t := range resp.(*kmsg.OffsetFetchResponse).Topics {
 		for _, p := range t.Partitions {
-			out[partition{t.Topic, p.Partition}] = p.Offset
+			out[partition{t.Topic, p.Partition}] = mark{p.Offset, *or(p.Metadata, new(""))}
 		}
 	}
 	if len(out) != len(partitions) {
@@ -48,10 +54,10 @@ func overtaken(err error) bool {
 
 // commit moves the group by itself. With once it is not repeated if it may be under way: arriving after a later one it would take the group back. It cannot
 // once the member has left. Where the brokers take the ids of topics, offsets in one that was deleted do not count for the next of its name.
-func (m *member) commit(ctx context.Context, offsets map[partition]int64, once bool) error {
+func (m *member) commit(ctx context.Context, offsets map[partition]mark, once bool) error {
 	req := kmsg.NewPtrOffsetCommitRequest()
-	for topic, rows := range byTopic(offsets, func(n int32, offset int64) kmsg.OffsetCommitRequestTopicPartition {
-		return kmsg.OffsetCommitRequestTopicPartition{Partition: n, Offset: offset, Timestamp: -1, LeaderEpoch: -1}
+	for topic, rows := range byTopic(offsets, func(n int32, at mark) kmsg.OffsetCommitRequestTopicPartition {
+		return kmsg.OffsetCommitRequestTopicPartition{Partition: n, Offset: at.offset, Metadata: &at.note, Timestamp: -1, LeaderEpoch: -1}
 	}) {
 		req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: topic, TopicID: m.ids[topic], Partitions: rows})
 	}
@@ -69,7 +75,7 @@ func (m *member) commit(ctx context.Context, offsets map[partition]int64, once b
 }
 
 // commitWith makes offsets part of the client's transaction. The group refuses them from a member that it has given up, and so the transaction cannot commit.
-func (m *member) commitWith(ctx context.Context, transaction string, can abilities, offsets map[partition]int64) error {
+func (m *member) commitWith(ctx context.Context, transaction string, can abilities, offsets map[partition]mark) error {
 	id, epoch, err := m.client.ProducerID(ctx)
 	if err != nil {
 		return err
@@ -88,8 +94,8 @@ func (m *member) commitWith(ctx context.Context, transaction string, can abiliti
 		}
 	}
 	req := kmsg.TxnOffsetCommitRequest{TransactionalID: transaction, ProducerID: id, ProducerEpoch: epoch, Group: m.group}
-	for topic, rows := range byTopic(offsets, func(n int32, offset int64) kmsg.TxnOffsetCommitRequestTopicPartition {
-		return kmsg.TxnOffsetCommitRequestTopicPartition{Partition: n, Offset: offset, LeaderEpoch: -1}
+	for topic, rows := range byTopic(offsets, func(n int32, at mark) kmsg.TxnOffsetCommitRequestTopicPartition {
+		return kmsg.TxnOffsetCommitRequestTopicPartition{Partition: n, Offset: at.offset, Metadata: &at.note, LeaderEpoch: -1}
 	}) {
 		req.Topics = append(req.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: topic, TopicID: m.ids[topic], Partitions: rows})
 	}
@@ -101,7 +107,7 @@ func (m *member) commitWith(ctx context.Context, transaction string, can abiliti
 	})
 }
 
-func byTopic[Row any](offsets map[partition]int64, row func(number int32, offset int64) Row) map[string][]Row {
+func byTopic[Offset, Row any](offsets map[partition]Offset, row func(number int32, offset Offset) Row) map[string][]Row {
 	out := map[string][]Row{}
 	for p, offset := range offsets {
 		out[p.topic] = append(out[p.topic], row(p.number, offset))

@@ -39,6 +39,9 @@ func (l *lane) position() int64 {
 	return l.next
 }
 
+// moved reports whether there is an offset to commit.
+func (l *lane) moved() bool { return l.from >= 0 && l.position() != l.from }
+
 // lag is how many offsets are not processed.
 func (l *lane) lag() int64 { return max(0, l.end-l.position()) }
 
@@ -58,6 +61,16 @@ func (l *lane) age(now time.Time) time.Duration {
 type queue struct {
 	lanes   map[partition]*lane
 	waiting time.Time // since when; zero: not at all
+}
+
+// moved reports whether any lane has.
+func (q *queue) moved() bool {
+	for _, l := range q.lanes {
+		if l.moved() {
+			return true
+		}
+	}
+	return false
 }
 
 // pop takes the next record, nil if there is none or one is waited for.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/state"
 	"github.com/troupe-broker/troupe/actors/streams/sticky"
 )
@@ -132,6 +133,9 @@ func (r *restorer) seek(ctx context.Context, cl *kgo.Client) (left map[partition
 	}
 	from, left := map[string]map[int32]kgo.Offset{}, map[partition]int64{}
 	for p, store := range logs {
+		if noted := r.noted(p.topic); noted > r.ends[p] {
+			return nil, fmt.Errorf("topic %s is said to end at %d, and ended at %d when the task committed last: that passes if its leader was replaced; if it has lost records, reset the application", p.topic, r.ends[p], noted)
+		}
 		has, _ := r.backend.Offset(store)
 		if has > r.ends[p] {
 			return nil, fmt.Errorf("topic %s ends at %d, and the store has what was there up to %d: the topic was made anew; remove the store, or reset the application", p.topic, r.ends[p], has)
@@ -146,6 +150,14 @@ func (r *restorer) seek(ctx context.Context, cl *kgo.Client) (left map[partition
 	cl.AddConsumePartitions(from)
 	r.tell()
 	return left, nil
+}
+
+// noted is where a changelog ended with the last commit of an active task, 0 if its offsets do not say.
+func (r *restorer) noted(log string) (end int64) {
+	for _, b := range r.bounds {
+		end = max(end, streams.NotedEnd(b.committed.note, r.by.member.ids[log]))
+	}
+	return end
 }
 
 // take puts records of changelogs into the stores. A commit may lie within a transaction of the changelogs: that is committed, and no task begins before it has all.

@@ -69,7 +69,10 @@ type work struct {
 }
 
 // bounds are where a partition began and ended when the task began, and where the group was; -1 if nowhere.
-type bounds struct{ start, end, committed int64 }
+type bounds struct {
+	start, end int64
+	committed  mark
+}
 
 // live reports whether the task works.
 func (w *work) live() bool { return w.ready == nil && w.task != nil }

@@ -1,0 +1,85 @@
+package instance
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/streams"
+)
+
+// replaced has the broker say that a topic is empty, as a leader does that was replaced before its first record and does not know it, until the result is called.
+func replaced(broker *kfake.Cluster, topic string) (learns func()) {
+	var knows atomic.Bool
+	broker.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		req := r.(*kmsg.ListOffsetsRequest)
+		if knows.Load() || req.Topics[0].Topic != topic {
+			return nil, nil, false
+		}
+		broker.KeepControl()
+		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{}}}}
+		return resp, nil, true
+	})
+	return func() { knows.Store(true) }
+}
+
+// waits returns when a task of the instance says why it does not begin.
+func waits(t *testing.T, i *Instance, task int, why string) {
+	t.Helper()
+	eventually(t, func() (bool, any) {
+		tasks := i.State().Workers[0].Tasks
+		if len(tasks) > task && tasks[task].Phase == "running" {
+			t.Fatalf("the task has begun: %+v", tasks[task])
+		}
+		return len(tasks) > task && strings.Contains(tasks[task].Trouble, why), tasks
+	})
+}
+
+func TestAStoreIsNotRestoredToAnEndOfThePast(t *testing.T) {
+	for name, atLeastOnce := range map[string]bool{"exactly once": false, "at least once": true} {
+		t.Run(name, func(t *testing.T) {
+			broker, config := fake(t)
+			config.AtLeastOnce = atLeastOnce
+			old := start(t, counting(), config)
+			say(t, config.Brokers, "a")
+			until(t, config.Brokers, map[string]int64{"a": 1})
+			if err := old.Stop(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			learns := replaced(broker, "counting-n-changelog")
+			waits(t, start(t, counting(), config), 1, "topic counting-n-changelog is said to end at 0, and ended at 1 when the task committed last")
+			learns()
+			say(t, config.Brokers, "a")
+			until(t, config.Brokers, map[string]int64{"a": 2})
+		})
+	}
+}
+
+// TestWhatATimerHasStoredIsNoted, though no offset of its task moves, and that of another task does in the same commit.
+func TestWhatATimerHasStoredIsNoted(t *testing.T) {
+	broker, config := fake(t)
+	b, rung, rings := streams.New("timed"), streams.KeyValue[string, bool]("rung"), atomic.Int64{}
+	streams.Process(streams.From(b, names), "timer", func(c *streams.Context, _ func(streams.Record[string, string])) func(streams.Record[string, string]) error {
+		c.Every(time.Millisecond, streams.WallClock, func(time.Time) error {
+			rung.In(c).Set("it has", true)
+			rings.Add(1)
+			return nil
+		})
+		return func(streams.Record[string, string]) error { return nil }
+	}, rung)
+	streams.TableFrom(b, words, "latest")
+	config.CommitInterval = time.Hour // so that the one commit is that of Stop
+	old := start(t, b, config)
+	say(t, config.Brokers, "a")
+	eventually(t, func() (bool, any) { return rings.Load() > 0 && old.Stats.Records.Load() == 1, old.State() })
+	if err := old.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	replaced(broker, "timed-rung-changelog")
+	waits(t, start(t, b, config), 0, "ended at 1")
+}
