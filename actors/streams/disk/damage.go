@@ -45,7 +45,7 @@ func (t *database) follow() error {
 
 // damaged reports whether a database did not open because of what is in its files, and not because the system refused something or somebody has it open.
 func damaged(path string, err error) bool {
-	if _, refused := errors.AsType[*fs.PathError](err); refused && !errors.Is(err, fs.ErrNotExist) {
+	if _, refused := errors.AsType[*fs.PathError](err); refused && !errors.Is(err, fs.ErrNotExist) || errors.Is(err, errUnwritable) {
 		return false
 	}
 	lock, err := pebble.LockDirectory(path, vfs.Default)

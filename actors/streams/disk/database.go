@@ -16,6 +16,7 @@ import (
 // database is a state.Backend in pebble.
 type database struct {
 	db      *pebble.DB
+	disk    *guard
 	commits uint64 // so far
 }
 
@@ -65,6 +66,9 @@ func (t *database) Offset(store string) (int64, bool) {
 
 // Apply implements state.Backend.
 func (t *database) Apply(all []state.Committed) error {
+	if err := t.disk.err(); err != nil {
+		return err
+	}
 	b := t.db.NewBatch()
 	number := binary.BigEndian.AppendUint64
 	err := b.Set(lastUse, number(nil, uint64(time.Now().Unix())), nil)
@@ -85,7 +89,7 @@ func (t *database) Apply(all []state.Committed) error {
 			}
 		}
 	}
-	return errors.Join(err, b.Commit(pebble.NoSync))
+	return errors.Join(err, b.Commit(pebble.NoSync), t.disk.err())
 }
 
 type change struct {
@@ -104,7 +108,7 @@ func inOrder(c state.Committed) (out []change) {
 }
 
 // Close implements state.Backend.
-func (t *database) Close() error { return t.db.Close() }
+func (t *database) Close() error { return errors.Join(t.db.Close(), t.disk.err()) }
 
 // rows are those of a store.
 type rows struct {

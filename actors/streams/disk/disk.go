@@ -13,12 +13,16 @@
 //	last use              0x00                                    seconds since 1970 (8 bytes)
 //	link of a commit      0x02, its number (8 bytes)              nothing
 //
-// A database that has lost a file, or a part of one, begins anew, unless that has only taken its last commits. A disk that is full or fails ends the process, by a panic of pebble.
+// A database that has lost a file, or a part of one, begins anew, unless that has only taken its last commits. Bytes that have changed inside a table end the task that reads them, or
+// the process, by a panic of pebble, if a merge finds them first: remove the directory of that task.
+//
+// A disk that is full, or cannot be written for another reason, is an error of Task.Apply, and of Directory.Task for as long as it lasts. What is on it then is as after a crash: see guard.
 //
 // A database that was not in use for longer than changelogs remember what was deleted begins anew.
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -59,6 +63,7 @@ const (
 // Directory has the stores of an application.
 type Directory struct {
 	path  string
+	disk  vfs.FS
 	lock  *pebble.Lock
 	cache *pebble.Cache
 }
@@ -69,7 +74,9 @@ func Open(path string, t *streams.Topology, era string) (d *Directory, err error
 		return nil, err
 	}
 	lock, err := pebble.LockDirectory(path, vfs.Default)
-	if err != nil {
+	if _, refused := errors.AsType[*fs.PathError](err); refused {
+		return nil, fmt.Errorf("%w: %w", errUnwritable, err)
+	} else if err != nil {
 		return nil, fmt.Errorf("state directory %s is in use by another process: give each instance its own: %w", path, err)
 	}
 	defer func() {
@@ -80,7 +87,7 @@ func Open(path string, t *streams.Topology, era string) (d *Directory, err error
 	if err := claim(path, t, era); err != nil {
 		return nil, err
 	}
-	return &Directory{path: path, lock: lock, cache: pebble.NewCache(cacheSize)}, nil
+	return &Directory{path: path, disk: vfs.Default, lock: lock, cache: pebble.NewCache(cacheSize)}, nil
 }
 
 // claim makes sure that what is in a directory is of this topology and era.
@@ -150,14 +157,15 @@ func (d *Directory) Task(name string) (state.Backend, error) {
 }
 
 func (d *Directory) open(path string) (*database, error) {
-	o := &pebble.Options{Cache: d.cache, MemTableSize: tableSize, L0CompactionThreshold: 2 * layersMax, Logger: quiet{}}
+	g := &guard{FS: d.disk, spill: vfs.NewMem()}
+	o := &pebble.Options{FS: g, Cache: d.cache, MemTableSize: tableSize, L0CompactionThreshold: 2 * layersMax, Logger: quiet{}}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(filterBits) // and so of all levels
 	db, err := pebble.Open(path, o)
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(g.err(), err)
 	}
-	t := &database{db: db}
-	if err := t.follow(); err != nil {
+	t := &database{db: db, disk: g}
+	if err := cmp.Or(g.err(), t.follow()); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return t, nil
@@ -183,14 +191,17 @@ func (t *Task) Open(s state.Spec) (state.Base, int64, error) { return t.recent.O
 // Offset implements state.Backend.
 func (t *Task) Offset(store string) (int64, bool) { return t.recent.Offset(store) }
 
-// Apply implements state.Backend. It does not wait for the disk: what a crash takes is in the changelog.
+// Apply implements state.Backend. It does not wait for the disk: what a crash takes is in the changelog. So an error may be that of an earlier commit.
 func (t *Task) Apply(all []state.Committed) error {
-	if err := t.recent.Apply(all); err != nil || t.recent.Size() < waitingMax && time.Since(t.flushed) < waitMax {
+	if err := cmp.Or(t.Err(), t.recent.Apply(all)); err != nil || t.recent.Size() < waitingMax && time.Since(t.flushed) < waitMax {
 		return err
 	}
 	t.flushed = time.Now()
 	return t.recent.Flush()
 }
+
+// Err says why the stores take no commit any more. Closed and opened again they have some earlier one.
+func (t *Task) Err() error { return t.db.disk.err() }
 
 // Bytes is how much of the disk the stores take. Any goroutine may ask.
 func (t *Task) Bytes() int64 { return int64(t.db.db.Metrics().DiskSpaceUsage()) }

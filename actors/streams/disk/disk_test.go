@@ -130,6 +130,13 @@ func TestADirectoryKnowsWhoseItIs(t *testing.T) {
 	if _, err := Open(path, topology(t, "app", "s"), "1"); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("a directory in use is %v", err)
 	}
+	unwritable := t.TempDir()
+	if err := os.Mkdir(filepath.Join(unwritable, "LOCK"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(unwritable, topology(t, "app", "s"), "1"); !errors.Is(err, errUnwritable) {
+		t.Errorf("a directory in which no lock can be made is %v", err)
+	}
 	task, err := d.Task("0_0")
 	if err != nil {
 		t.Fatal(err)

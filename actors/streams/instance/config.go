@@ -79,7 +79,8 @@ func or[T comparable](v, other T) T {
 
 // Stores keep what the tasks of an instance remember.
 type Stores interface {
-	// Task opens the stores of a task. It fails while they are open. If they have a method Bytes() int64, any goroutine may ask that for their size.
+	// Task opens the stores of a task. It fails while they are open. If they have a method Bytes() int64, any goroutine may ask that for their size. If they have
+	// Err() error, and that is one, they are closed and opened again.
 	Task(name string) (state.Backend, error)
 	// Tasks are the names of those of which something is kept.
 	Tasks() ([]string, error)

@@ -90,6 +90,10 @@ func (r *restorer) measure(ctx context.Context, cl *kgo.Client) error {
 // replay reads the changelogs to where they end now; that of a copy goes on for ever. Whoever had the task before has flushed what he committed by the time that the group
 // gave it away, so that all of it is below the high watermark, decided or about to be.
 func (r *restorer) replay(ctx context.Context, cl *kgo.Client) (err error) {
+	if broken(r.backend) {
+		r.by.shelf.put(r.taskID, r.part)
+		r.backend = nil
+	}
 	if r.backend == nil {
 		if r.backend, err = r.by.shelf.take(ctx, r.taskID); err != nil {
 			return err

@@ -3,6 +3,7 @@ package instance
 import (
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/streams"
+	"github.com/troupe-broker/troupe/actors/streams/state"
 )
 
 // replaced has the broker say that a topic is empty, as a leader does that was replaced before its first record and does not know it, until the result is called.
@@ -82,4 +84,47 @@ func TestWhatATimerHasStoredIsNoted(t *testing.T) {
 	}
 	replaced(broker, "timed-rung-changelog")
 	waits(t, start(t, b, config), 0, "ended at 1")
+}
+
+// tight are stores on a disk that may be full. They have nothing when they are opened, and are broken once a commit has found it full.
+type tight struct{ full atomic.Bool }
+
+type tightTask struct {
+	*state.Memory
+	disk *tight
+	err  error
+}
+
+func (d *tight) Task(string) (state.Backend, error) {
+	return &tightTask{Memory: state.NewMemory(), disk: d}, nil
+}
+func (d *tight) Tasks() ([]string, error) { return nil, nil }
+func (d *tight) Close() error             { return nil }
+func (t *tightTask) Err() error           { return t.err }
+
+func (t *tightTask) Apply(all []state.Committed) error {
+	if t.err == nil && t.disk.full.Load() {
+		t.err = syscall.ENOSPC
+	}
+	if t.err != nil {
+		return t.err
+	}
+	return t.Memory.Apply(all)
+}
+
+// TestATaskWaitsForRoomOnItsDisk, which a commit finds full, and then whoever restores it.
+func TestATaskWaitsForRoomOnItsDisk(t *testing.T) {
+	_, config := fake(t)
+	disk := &tight{}
+	config.Stores = func(*streams.Topology, string) (Stores, error) { return disk, nil }
+	i := start(t, counting(), config)
+	say(t, config.Brokers, "a")
+	until(t, config.Brokers, map[string]int64{"a": 1})
+	disk.full.Store(true)
+	say(t, config.Brokers, "a")
+	eventually(t, func() (bool, any) { return i.Stats.Renewed.Load() > 0, i.State() })
+	waits(t, i, 1, "no space left on device")
+	say(t, config.Brokers, "a b")
+	disk.full.Store(false)
+	until(t, config.Brokers, map[string]int64{"a": 3, "b": 1})
 }

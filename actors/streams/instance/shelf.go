@@ -124,11 +124,22 @@ func (s *shelf) size(id taskID) (rows, bytes int64) {
 	return k.rows, bytes
 }
 
-// put gives stores back.
+// broken reports whether stores take no commit any more, since their disk is full, say.
+func broken(b state.Backend) bool {
+	it, can := b.(interface{ Err() error })
+	return can && it.Err() != nil
+}
+
+// put gives stores back. Broken ones are closed: whoever opens them next hears what is wrong, if it still is.
 func (s *shelf) put(id taskID, part *streams.Part) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.tasks[id]
+	if broken(k.backend) {
+		_ = k.backend.Close()
+		delete(s.tasks, id)
+		return
+	}
 	k.lent, k.since, k.progress = false, time.Now(), sticky.Progress{End: sticky.Unknown}
 	for _, store := range part.Stores {
 		if offset, ok := k.backend.Offset(store.Name); ok {
