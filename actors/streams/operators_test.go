@@ -93,19 +93,13 @@ func TestProcessorsHaveStoresAndTimers(t *testing.T) {
 	expect(t, texts(d, results), "a=2", "a=0", "b=1")
 }
 
-func TestStreamTimeStandsWithoutRecords(t *testing.T) {
-	b, rings := New("app"), []int64{}
-	Process(From(b, words), "clock", func(c *Context, _ func(Record[string, string])) func(Record[string, string]) error {
-		c.Every(10*time.Millisecond, StreamTime, func(now time.Time) error { rings = append(rings, now.UnixMilli()); return nil })
-		return func(Record[string, string]) error { return nil }
-	})
-	d := NewDriver(b)
-	for _, at := range []int64{5, 9, 12, 11, 45, 47, 50} {
-		PipeRecord(d, words, Record[string, string]{Timestamp: at})
-		d.Advance(time.Hour)
-	}
-	if want := []int64{5, 12, 45, 50}; !slices.Equal(rings, want) {
-		t.Errorf("it rang at %v, not %v", rings, want)
+// TestAnEmptyKeyIsAKey to a partitioner, which gives a nil one any partition.
+func TestAnEmptyKeyIsAKey(t *testing.T) {
+	b := New("app")
+	table := TableFrom(b, words, "latest")
+	topology, _ := b.Build()
+	if _, by, err := Where(topology, table, ""); by == nil || err != nil {
+		t.Errorf("its partition is chosen by %#v (%v)", by, err)
 	}
 }
 

@@ -84,19 +84,23 @@ func (w *worker) run(ctx context.Context) error {
 	}
 	defer w.disconnect()
 	for w.last = time.Now(); ctx.Err() == nil; {
-		poll, cancel := context.WithTimeout(ctx, pollWait)
-		w.door.wake.Store(&cancel)
-		if w.behind {
-			poll, w.behind = nil, false // takes what there is, and does not wait
-		}
-		fetches := w.client.PollRecords(poll, pollMost)
-		cancel()
-		if err := w.turn(fetches); err != nil {
+		if err := w.turn(w.poll(ctx)); err != nil {
 			w.door.state.Store(&WorkerState{Trouble: err.Error()}) // now: leaving may take long
 			return err
 		}
 	}
 	return w.commit()
+}
+
+// poll waits for records, or for a question, unless there is work already.
+func (w *worker) poll(ctx context.Context) kgo.Fetches {
+	ctx, cancel := context.WithTimeout(ctx, pollWait)
+	defer cancel()
+	w.door.wake.Store(&cancel)
+	if w.behind {
+		ctx, w.behind = nil, false // takes what there is, and does not wait
+	}
+	return w.client.PollRecords(ctx, pollMost)
 }
 
 // turn takes what was read, and works on it until there is nothing left or it is time to commit.
