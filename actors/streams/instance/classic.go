@@ -22,7 +22,7 @@ func (m *member) beClassic(ctx context.Context) error {
 	for {
 		var given grant
 		err := insist(ctx, func(err error) bool {
-			return passing(err) && !errors.Is(err, errMissed) || is(err, kerr.RebalanceInProgress, kerr.MemberIDRequired)
+			return passing(err) && !errors.Is(err, errMissed) || is(err, kerr.RebalanceInProgress, kerr.MemberIDRequired) || m.anew(err)
 		},
 			func() (err error) { given, err = m.round(ctx); return err })
 		if errors.Is(err, kerr.InconsistentGroupProtocol) {
@@ -37,6 +37,16 @@ func (m *member) beClassic(ctx context.Context) error {
 			return fmt.Errorf("as a member of classic group %s: %w", m.group, err)
 		}
 	}
+}
+
+// anew has a member forget its id if the group does not know it and it has no task to lose, and reports whether it did. That is no fault: until the first assignment an id is
+// in the memory of one coordinator alone, with Apache Kafka too, and the next one has not heard of it. Source: AbstractCoordinator.JoinGroupResponseHandler.
+func (m *member) anew(err error) bool {
+	if claims, _ := m.seat.claimed(); len(claims) > 0 || !errors.Is(err, kerr.UnknownMemberID) {
+		return false
+	}
+	m.seat.stand(standing{protocol: Classic, instance: m.instance})
+	return true
 }
 
 // errMissed is for a static member, which is not removed if it misses a round.

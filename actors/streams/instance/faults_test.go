@@ -177,3 +177,18 @@ func TestAStoreThatIsNotWhatItsChangelogHasHoldsUpItsTaskAlone(t *testing.T) {
 	}
 	are("", "running", "running")
 }
+
+// TestAMemberWhoseIDWasLostWithItsCoordinatorAsksForAnother, and its worker goes on.
+func TestAMemberWhoseIDWasLostWithItsCoordinatorAsksForAnother(t *testing.T) {
+	broker, config := fake(t)
+	broker.ControlKey(int16(kmsg.JoinGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		resp := r.ResponseKind().(*kmsg.JoinGroupResponse)
+		resp.ErrorCode, resp.MemberID = kerr.MemberIDRequired.Code, "given by one that is dead"
+		return resp, nil, true
+	})
+	i := start(t, counting(), config)
+	eventually(t, func() (bool, any) { return i.Stats.Tasks.Load() == 2, i.State() })
+	if n := i.Stats.Renewed.Load(); n > 0 {
+		t.Errorf("its worker began anew %d times", n)
+	}
+}
