@@ -25,7 +25,8 @@
 // # Time
 //
 // The time of a record is its timestamp. A window is closed when a record came by whose timestamp is its end and the grace; what comes later for it
-// is dropped, and counted (Task.Dropped). Nothing waits for the time of the day but timers by WallClock.
+// is dropped, and counted (Task.Dropped). Nothing waits for the time of the day but timers by WallClock; when that jumps ahead they ring once, and when it jumps back they wait.
+// A record from a clock that is far ahead closes all windows of its task. One without a timestamp, or with one beyond 2^62, cannot be read.
 //
 // A table has what came last. A versioned one (ToVersionedTable) has what is newest, and remembers for a while what was before: a record of a stream meets the row of its own time.
 //

@@ -120,9 +120,7 @@ func (v *View[K, V]) Get(key K) (value V, ok bool) {
 	if !ok {
 		return value, false
 	}
-	value, err := v.value.Parse(row.Value)
-	v.task.fail(err)
-	return value, true
+	return recall(v.task, v.rows, &v.value, row.Value), true
 }
 
 // Set puts a value under a key.
@@ -139,11 +137,7 @@ func (v *View[K, V]) Delete(key K) { v.rows.Delete(v.bytes(key), max(v.task.in.T
 func (v *View[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for k, row := range v.rows.Scan(nil, nil) {
-			key, err := v.key.Parse(k)
-			v.task.fail(err)
-			value, err := v.value.Parse(row.Value)
-			v.task.fail(err)
-			if !yield(key, value) {
+			if !yield(recall(v.task, v.rows, &v.key, k), recall(v.task, v.rows, &v.value, row.Value)) {
 				return
 			}
 		}

@@ -1,6 +1,10 @@
 package streams
 
-import "github.com/troupe-broker/troupe/actors/streams/state"
+import (
+	"fmt"
+
+	"github.com/troupe-broker/troupe/actors/streams/state"
+)
 
 // Table has the latest value of each key.
 type Table[K, V any] struct {
@@ -96,9 +100,16 @@ func (r *rows[K, V]) parse(row state.Row, ok bool) (V, int64, bool) {
 		var zero V
 		return zero, state.None, false
 	}
-	v, err := r.value.Parse(row.Value)
-	r.t.fail(err)
-	return v, row.Timestamp, true
+	return recall(r.t, r.Store, &r.value, row.Value), row.Timestamp, true
+}
+
+// recall reads what a store has, or ends the task.
+func recall[T any](t *Task, in *state.Store, s *Serde[T], b []byte) T {
+	v, err := s.Parse(b)
+	if err != nil {
+		t.fail(fmt.Errorf("store %s has what is no %T; if the topology has changed, reset the application: %w", in.Name, v, err))
+	}
+	return v
 }
 
 func (r *rows[K, V]) get(key []byte) (V, int64, bool)          { return r.parse(r.Get(key)) }

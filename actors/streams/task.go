@@ -202,11 +202,16 @@ func render[K, V any](t *Task, topic *Topic[K, V], r *Record[K, V], o *Output) (
 	return err
 }
 
+// timestampMax leaves room for whatever duration is added to a timestamp: the windows of a record at the very end of time would be counted through for ever.
+const timestampMax = 1 << 62
+
 // parse reads an input into an empty record.
 func parse[K, V any](topic *Topic[K, V], in *Input, r *Record[K, V]) (err error) {
 	r.Timestamp, r.Headers, r.NoKey, r.NoValue = in.Timestamp, in.Headers, in.Key == nil, in.Value == nil
 	if in.Timestamp < 0 {
 		return fmt.Errorf("it has no timestamp")
+	} else if in.Timestamp > timestampMax {
+		return fmt.Errorf("its timestamp, %d, is no time", in.Timestamp)
 	}
 	if !r.NoKey {
 		if r.Key, err = topic.Key.Parse(in.Key); err != nil {

@@ -25,10 +25,10 @@ var lastUse = []byte{0}
 func positionKey(store string) []byte { return append([]byte{0}, store...) }
 func rowKey(store string) []byte      { return append(append([]byte{1}, store...), 0) }
 
-// outdated reports whether the changelogs may have forgotten deletions since it was in use.
+// outdated reports whether the changelogs may have forgotten deletions since it was in use. If that seems to lie far ahead a clock has jumped, and nobody knows.
 func (t *database) outdated() bool {
 	used := t.number(lastUse, 0)
-	return used != state.None && time.Since(time.Unix(used, 0)) > restMax
+	return used != state.None && time.Since(time.Unix(used, 0)).Abs() > restMax
 }
 
 // number reads the nth number under a key, state.None if there is none.

@@ -1,9 +1,11 @@
 package disk
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -261,5 +263,45 @@ func TestCommitsWaitInMemoryUpToABound(t *testing.T) {
 		if row, _ := s.Get([]byte("k")); len(row.Value) != c.size || task.recent.Size() > 0 != c.waits {
 			t.Errorf("of %d bytes after %v %d are there, and %d wait", c.size, c.after, len(row.Value), task.recent.Size())
 		}
+	}
+}
+
+// TestStoresThatMayHaveMissedDeletionsBeginAnew: those that were not in use for long, or by a clock that was far ahead.
+func TestStoresThatMayHaveMissedDeletionsBeginAnew(t *testing.T) {
+	d := open(t, t.TempDir(), topology(t, "app", "s"), "1")
+	defer func() { _ = d.Close() }()
+	for ago, want := range map[time.Duration]int64{time.Hour: someCommits, -time.Hour: someCommits, restMax + time.Hour: 0, -restMax - time.Hour: 0} {
+		d.path = t.TempDir()
+		if _, err := commitSome(t, d); err != nil {
+			t.Fatal(err)
+		}
+		task, err := d.Task("0_0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		used := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Add(-ago).Unix()))
+		if err := errors.Join(task.(*Task).db.db.Set(lastUse, used, nil), task.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if found, err := commitSome(t, d); found != want || err != nil {
+			t.Errorf("stores that were in use %v ago have %d rows, not %d (%v)", ago, found, want, err)
+		}
+	}
+}
+
+// TestADirectoryIsOfOneProcess: this test runs again in another one.
+func TestADirectoryIsOfOneProcess(t *testing.T) {
+	const taken = "DISK_TEST_TAKEN"
+	if path := os.Getenv(taken); path != "" {
+		_, err := Open(path, topology(t, "app", "s"), "1")
+		fmt.Println(err)
+		return
+	}
+	d := open(t, t.TempDir(), topology(t, "app", "s"), "1")
+	defer func() { _ = d.Close() }()
+	other := exec.Command(os.Args[0], "-test.run", t.Name())
+	other.Env = append(os.Environ(), taken+"="+d.path)
+	if out, err := other.CombinedOutput(); err != nil || !strings.Contains(string(out), "is in use by another process") {
+		t.Errorf("the other process says %s (%v)", out, err)
 	}
 }
