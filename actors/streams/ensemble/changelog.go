@@ -2,13 +2,12 @@ package ensemble
 
 import (
 	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/state"
 )
 
@@ -25,24 +24,19 @@ func newChangelog(t client.Topic, partition int32, store state.Spec, offsets []p
 	l := &changelog{topic: t.Name, store: store}
 	l.Cursor = client.Cursor{Partition: protocol.TopicPartition{Topic: t.ID, Partition: partition}, End: protocol.OffsetLatest}
 	for _, o := range offsets {
-		for word := range strings.FieldsSeq(o.Metadata) {
-			text, its := strings.CutPrefix(word, t.ID.String()+":")
-			if end, err := strconv.ParseInt(text, 10, 64); its && err == nil && !mutation.Is(mutation.EndOfThePast) {
-				l.noted = max(l.noted, end)
-			}
+		if !mutation.Is(mutation.EndOfThePast) {
+			l.noted = max(l.noted, streams.NotedEnd(o.Metadata, t.ID))
 		}
 	}
 	return l
 }
 
-// note is the metadata of a task's offsets: for each changelog the id of its topic, a colon and its end, with spaces between them. By the id it says nothing
-// about a topic that was made anew.
-func note(logs []*changelog, written client.Ends) string {
-	words := make([]string, len(logs))
-	for i, l := range logs {
-		words[i] = fmt.Sprint(l.Partition.Topic, ":", l.after(written))
+// note is the metadata of a task's offsets.
+func note(logs []*changelog, written client.Ends) (metadata string) {
+	for _, l := range logs {
+		metadata = streams.NoteEnd(metadata, l.Partition.Topic, l.after(written))
 	}
-	return strings.Join(words, " ")
+	return metadata
 }
 
 // after is where the changelog ends once a transaction is committed.
