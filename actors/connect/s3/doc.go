@@ -34,6 +34,6 @@
 //
 // # Reading
 //
-// The source reads what s3-sink wrote into the same topics and partitions, and goes on where it was within an object. An object counts when it was there
+// The source reads what s3-sink wrote into the same topics and partitions, and goes on where it was within an object. An object counts when it, or a later one, was there
 // in two listings, so it takes up to two s3.poll.interval.ms until it is read. Keys and headers of records are not in objects.
 package s3

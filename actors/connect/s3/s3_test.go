@@ -396,3 +396,23 @@ func TestABucketThatIsNotThere(t *testing.T) {
 		t.Errorf("got %v", wrong)
 	}
 }
+
+// TestAnObjectThatAListingHasMissedIsRead has two objects appear while a listing is between their directories.
+func TestAnObjectThatAListingHasMissedIsRead(t *testing.T) {
+	b := newBucket(t)
+	s := &source{}
+	defer s.Stop()
+	if err := s.Start(t.Context(), connect.SourceTask{Config: b.config(Source.Settings, nil), Offset: func(connect.Position) connect.Position { return nil }}); err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"topics/t/kind=z/t+0+0000000001.json", "topics/t/kind=a/t+0+0000000000.json"} {
+		o := &object{store: s.store, key: key}
+		fmt.Fprintln(o, 1)
+		if err := errors.Join(o.complete(t.Context()), s.look(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(s.queue) != 2 || s.queue[0].offset != 0 {
+		t.Errorf("to be read are %v", s.queue)
+	}
+}

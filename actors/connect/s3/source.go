@@ -60,7 +60,7 @@ type source struct {
 	number, all uint32
 	at          map[connect.Partition]place
 	due         time.Time
-	seen        map[string]bool // the unread objects of the last listing
+	seen        map[connect.Partition]int64 // where the last unread object of the last listing begins
 	queue       []named
 	open        *reader // of the first in queue
 }
@@ -125,11 +125,11 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 	return records, nil
 }
 
-// look lists objects until there are some to read. An object counts when the listing before had it too: a listing takes time, and may have an object without
-// another one that was complete earlier, in a directory that it had passed. The next one has both.
+// look lists objects until there are some to read. An object counts when the listing before had it too, or a later one of its partition: a listing takes time,
+// and may have an object without another one that was complete earlier, in a directory that it had passed. The next one has both.
 func (s *source) look(ctx context.Context) error {
 	again := s.seen == nil
-	unread, seen := []named{}, map[string]bool{}
+	unread, seen := []named{}, map[connect.Partition]int64{}
 	for info := range s.store.client.ListObjectsIter(ctx, s.store.bucket, minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true}) {
 		if info.Err != nil {
 			return s.store.do(ctx, "listing", func(context.Context) error { return info.Err })
@@ -141,8 +141,8 @@ func (s *source) look(ctx context.Context) error {
 		if at := s.place(o.partition); o.offset < at.offset || o.offset == at.offset && at.done {
 			continue
 		}
-		seen[info.Key] = true
-		if s.seen[info.Key] {
+		seen[o.partition] = max(seen[o.partition], o.offset)
+		if last, ok := s.seen[o.partition]; ok && o.offset <= last {
 			unread = append(unread, o)
 		}
 	}
