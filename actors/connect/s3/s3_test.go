@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -414,5 +415,24 @@ func TestAnObjectThatAListingHasMissedIsRead(t *testing.T) {
 	}
 	if len(s.queue) != 2 || s.queue[0].offset != 0 {
 		t.Errorf("to be read are %v", s.queue)
+	}
+}
+
+func TestAListingThatStallsIsGivenUp(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, "<ListBucketResult>")
+		w.(http.Flusher).Flush()
+		<-r.Context().Done()
+	}))
+	defer server.Close()
+	b, s := &bucket{t: t, url: server.URL}, &source{}
+	if err := s.Start(t.Context(), connect.SourceTask{Config: b.config(Source.Settings, nil)}); err != nil {
+		t.Fatal(err)
+	}
+	s.store.timeout = 50 * time.Millisecond
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	if _, err := s.Poll(ctx); !errors.Is(err, connect.ErrRetriable) || ctx.Err() != nil {
+		t.Errorf("got %v, and the task: %v", err, ctx.Err())
 	}
 }

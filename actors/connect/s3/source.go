@@ -130,7 +130,12 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 func (s *source) look(ctx context.Context) error {
 	again := s.seen == nil
 	unread, seen := []named{}, map[connect.Partition]int64{}
-	for info := range s.store.client.ListObjectsIter(ctx, s.store.bucket, minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true}) {
+	listing, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stalled := time.AfterFunc(s.store.timeout, cancel) // all of a large bucket may take longer
+	defer stalled.Stop()
+	for info := range s.store.client.ListObjectsIter(listing, s.store.bucket, minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true}) {
+		stalled.Reset(s.store.timeout)
 		if info.Err != nil {
 			return s.store.do(ctx, "listing", func(context.Context) error { return info.Err })
 		}
@@ -145,6 +150,9 @@ func (s *source) look(ctx context.Context) error {
 		if last, ok := s.seen[o.partition]; ok && o.offset <= last {
 			unread = append(unread, o)
 		}
+	}
+	if err := listing.Err(); err != nil { // the client may end a listing half way without a word
+		return s.store.do(ctx, "listing", func(context.Context) error { return err })
 	}
 	slices.SortFunc(unread, func(a, b named) int {
 		return cmp.Or(cmp.Compare(a.partition.Topic, b.partition.Topic), cmp.Compare(a.partition.Partition, b.partition.Partition), cmp.Compare(a.offset, b.offset))
