@@ -436,3 +436,26 @@ func TestAListingThatStallsIsGivenUp(t *testing.T) {
 		t.Errorf("got %v, and the task: %v", err, ctx.Err())
 	}
 }
+
+// TestObjectsThatAreHalfCompleteTakeNoMore has a flush fail between two objects. A task goes on after that if the flush was for partitions that go.
+func TestObjectsThatAreHalfCompleteTakeNoMore(t *testing.T) {
+	b := newBucket(t)
+	s := b.sink(connect.Config{"flush.size": "100", "rotate.schedule.interval.ms": "3600000", "partitioner.class": "FieldPartitioner", "partition.field.name": "kind"})
+	b.put(s, records(0, 2))
+	s.schedule = time.Nanosecond
+	b.broken = func(r *http.Request) int {
+		if strings.Contains(r.URL.Path, "kind=b") {
+			return http.StatusNotImplemented
+		}
+		return 0
+	}
+	if _, err := s.Flush(t.Context()); !errors.Is(err, connect.ErrRetriable) {
+		t.Fatal(err)
+	}
+	b.broken = nil
+	b.put(s, records(2, 5))
+	b.safe(s, 5)
+	if all := fmt.Sprint(b.contents()); strings.Count(all, "\n") != 5 {
+		t.Errorf("five records are committed, and there is %s", all)
+	}
+}

@@ -96,6 +96,7 @@ type partition struct {
 	next    int64 // the offset behind the last record that was taken
 	last    int64 // the same for the last Put without an error: what is before it never comes again
 	safe    int64 // the offset that may be committed; 0: none yet
+	ending  bool  // files are being completed, and take no more records
 }
 
 // file is an object with what encodes values into it.
@@ -201,19 +202,20 @@ func (s *sink) report(r *connect.Record, err error) error {
 	return s.task.Report(*r, &connect.RecordError{Record: *r, Err: err})
 }
 
-// full says that the objects are complete before the record, by what is in records alone.
+// full says that the objects are complete before the record: by what is in records alone, or since completing them has begun and failed.
 func (s *sink) full(p *partition, r *connect.Record, directory string) bool {
 	if p.records == 0 {
 		return false
 	}
 	f := p.files[directory]
-	return p.records >= s.flushSize || f == nil && len(p.files) >= objectsMax ||
+	return p.ending || p.records >= s.flushSize || f == nil && len(p.files) >= objectsMax ||
 		s.interval > 0 && r.Timestamp-p.begun >= s.interval.Milliseconds() ||
 		f != nil && s.format.whole && f.schema != r.Value.Schema && !reflect.DeepEqual(f.schema, r.Value.Schema)
 }
 
 // complete makes all objects of a partition appear, in the order of their offsets, on which the source relies.
 func (s *sink) complete(ctx context.Context, p *partition) error {
+	p.ending = true
 	for _, f := range slices.SortedFunc(maps.Values(p.files), func(a, b *file) int { return cmp.Compare(a.offset, b.offset) }) {
 		if !f.closed {
 			if err := f.encoder.close(); err != nil {
@@ -225,7 +227,7 @@ func (s *sink) complete(ctx context.Context, p *partition) error {
 			return err
 		}
 	}
-	p.files, p.records, p.safe = map[string]*file{}, 0, p.next
+	p.files, p.records, p.safe, p.ending = map[string]*file{}, 0, p.next, false
 	return nil
 }
 
