@@ -41,7 +41,7 @@ type sink struct {
 	most                      int // records in a request
 	prefix, separator, suffix string
 	header                    http.Header
-	// sent is behind what every partition has sent since it was opened, so that records that are put again because of others do not go again.
+	// sent is behind what every partition has sent of a Put that failed, so that records that are put again because of others do not go again.
 	sent map[connect.Partition]int64
 }
 
@@ -104,7 +104,11 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		}
 		batch = append(batch, m)
 	}
-	return s.send(ctx, batch)
+	if err := s.send(ctx, batch); err != nil {
+		return err
+	}
+	clear(s.sent) // whatever has these offsets from now on is of a topic that was made anew, or has lost its end
+	return nil
 }
 
 // message has no method if nothing is to be sent.

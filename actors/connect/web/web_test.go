@@ -296,3 +296,17 @@ func TestSettingsThatCannotWork(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordsOfATopicThatWasMadeAnewAreSent(t *testing.T) {
+	s, task := serve(t, fine), &sink{}
+	if err := task.Start(t.Context(), connect.SinkTask{Config: Sink.Settings.Filled(connect.Config{"http.url": s.URL})}); err != nil {
+		t.Fatal(err)
+	}
+	defer task.Stop()
+	for _, value := range []string{"old", "new"} { // both at offset 0
+		if err := task.Put(t.Context(), []connect.Record{text("a", "", value)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.expect(t, "POST / old", "POST / new")
+}
