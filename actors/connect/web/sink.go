@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -114,7 +115,11 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 // message has no method if nothing is to be sent.
 func (s *sink) message(r connect.Record) (message, error) {
 	m := message{record: r, method: s.method}
-	m.url = strings.NewReplacer("${topic}", url.PathEscape(r.Topic), "${key}", url.PathEscape(connect.TextOf(r.Key.Value))).Replace(s.url)
+	key := connect.TextOf(r.Key.Value)
+	if path, _, _ := strings.Cut(s.url, "?"); strings.Contains(path, "${key}") && (key == "" || key == "." || key == "..") {
+		return m, fmt.Errorf("its key is %q, which in the path of http.url names what is above", key)
+	}
+	m.url = strings.NewReplacer("${topic}", escaped(r.Topic), "${key}", escaped(key)).Replace(s.url)
 	switch v := r.Value.Value.(type) {
 	case nil:
 		if s.onNull == "fail" {
@@ -132,6 +137,9 @@ func (s *sink) message(r connect.Record) (message, error) {
 	}
 	return m, nil
 }
+
+// escaped is one value in a path as well as in a query.
+func escaped(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
 // send sends messages in one request, and finds out which is to blame if the server refuses it.
 func (s *sink) send(ctx context.Context, batch []message) error {

@@ -310,3 +310,15 @@ func TestRecordsOfATopicThatWasMadeAnewAreSent(t *testing.T) {
 	}
 	s.expect(t, "POST / old", "POST / new")
 }
+
+func TestAKeyNamesNothingButItself(t *testing.T) {
+	s := serve(t, fine)
+	sink := connecttest.StartSink(t, Sink, connect.Config{"http.url": s.URL + "/items/${key}?id=${key}", "behavior.on.null.values": "delete"})
+	for _, key := range []string{"", ".", "..", "1 &all=true"} {
+		sink.Put(connect.Record{Topic: "a", Key: connect.Data{Schema: connect.StringSchema, Value: key}})
+	}
+	s.expect(t, "DELETE /items/1%20%26all%3Dtrue?id=1%20%26all%3Dtrue ")
+	if len(sink.Refused()) != 3 {
+		t.Errorf("refused were %v", sink.Refused())
+	}
+}
