@@ -65,6 +65,9 @@ func newClient(config connect.Config) *client {
 	return c
 }
 
+// origin has the scheme, too: the same host without TLS is everybody on the way there.
+func origin(u *url.URL) string { return u.Scheme + "://" + u.Host }
+
 func (c *client) close() { c.http.CloseIdleConnections() }
 
 // refusal is what a server says that does not want a request as it is.
@@ -90,7 +93,7 @@ func (c *client) do(ctx context.Context, method, target string, header http.Head
 	if err != nil {
 		return nil, nil, err
 	}
-	if c.home == "" || request.URL.Host == c.home {
+	if c.home == "" || origin(request.URL) == c.home {
 		request.Header = c.headers.Clone()
 	}
 	for name, values := range header {

@@ -67,7 +67,7 @@ func (s *source) Start(_ context.Context, task connect.SourceTask) (err error) {
 	c := task.Config
 	s.client, s.url, s.topic, s.every, s.json = newClient(c), c.Text("http.url"), c.Text("topic"), c.Millis("poll.interval.ms"), convert.PlainJSON()
 	if own, err := url.Parse(strings.ReplaceAll(s.url, "${offset}", "")); err == nil {
-		s.home = own.Host
+		s.home = origin(own)
 	}
 	for _, q := range []struct {
 		setting string

@@ -322,3 +322,25 @@ func TestAKeyNamesNothingButItself(t *testing.T) {
 		t.Errorf("refused were %v", sink.Refused())
 	}
 }
+
+// A server behind a proxy that ends TLS often names its next page with http.
+func TestHeadersDoNotLeaveTLS(t *testing.T) {
+	s := &source{}
+	config := Source.Settings.Filled(connect.Config{"http.url": "https://x/", "topic": "t", "http.headers.authorization": "secret"})
+	if err := s.Start(t.Context(), connect.SourceTask{Config: config, Offset: func(connect.Position) connect.Position { return nil }}); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	s.http.Transport = transport(func(r *http.Request) *http.Response {
+		got = append(got, r.URL.Scheme+" "+r.Header.Get("Authorization"))
+		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Link": {fmt.Sprintf(`<http://x/%d>; rel="next"`, len(got))}}, Body: io.NopCloser(strings.NewReader("[]"))}
+	})
+	for range 2 {
+		if _, err := s.Poll(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := []string{"https secret", "http "}; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
