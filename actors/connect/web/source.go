@@ -54,6 +54,7 @@ type source struct {
 	every                      time.Duration
 	records, offset, next, key *query // nil: not set
 	json                       connect.Converter
+	hide, show                 *strings.Replacer // between URLs and what is kept of them
 
 	at struct {
 		offset, coming any
@@ -77,15 +78,39 @@ func (s *source) Start(_ context.Context, task connect.SourceTask) (err error) {
 			return fmt.Errorf("%s: %w", q.setting, err)
 		}
 	}
+	s.hide, s.show = discretion(s.url)
 	s.at.offset = c.Text("http.offset.initial")
 	if kept := task.Offset(s.partition()); kept != nil {
 		s.at.offset, s.at.coming = kept[offsetField], kept[comingField]
-		s.at.page, _ = kept[pageField].(string)
+		page, _ := kept[pageField].(string)
+		s.at.page = s.show.Replace(page)
 	}
 	return nil
 }
 
-func (s *source) partition() connect.Position { return connect.Position{urlField: s.url} }
+func (s *source) partition() connect.Position {
+	return connect.Position{urlField: s.hide.Replace(s.url)}
+}
+
+var login = regexp.MustCompile(`^[^/]*//([^/?#]*@)`)
+
+// discretion takes the login and the parameters of http.url out of URLs, and puts them back: key=secret becomes ${key}. Any of them may be a secret, which must not
+// be kept with offsets, and whose change must not have the source begin anew.
+func discretion(own string) (hide, show *strings.Replacer) {
+	var pairs []string
+	if found := login.FindStringSubmatch(own); found != nil {
+		pairs = append(pairs, found[1], "${@}")
+	}
+	_, query, _ := strings.Cut(own, "?")
+	for parameter := range strings.SplitSeq(query, "&") {
+		if name, _, ok := strings.Cut(parameter, "="); ok && !strings.Contains(parameter, "${offset}") && !slices.Contains(pairs, "${"+name+"}") {
+			pairs = append(pairs, parameter, "${"+name+"}")
+		}
+	}
+	hide = strings.NewReplacer(pairs...)
+	slices.Reverse(pairs)
+	return hide, strings.NewReplacer(pairs...)
+}
 
 func (s *source) Stop() {
 	if s.client != nil {
@@ -130,7 +155,7 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 		last := &records[len(records)-1]
 		last.SourcePartition, last.SourceOffset = s.partition(), connect.Position{offsetField: s.at.offset}
 		if next != "" {
-			last.SourceOffset[pageField], last.SourceOffset[comingField] = next, s.at.coming
+			last.SourceOffset[pageField], last.SourceOffset[comingField] = s.hide.Replace(next), s.at.coming
 		}
 	}
 	return records, nil

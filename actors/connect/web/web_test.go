@@ -344,3 +344,27 @@ func TestHeadersDoNotLeaveTLS(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestOffsetsHaveNoSecretsAndOutliveThem(t *testing.T) {
+	s := serve(t, func(w http.ResponseWriter, r *http.Request, _ string) {
+		w.Header().Set("Link", fmt.Sprintf(`<%sx?%s>; rel="next"`, r.URL.Path, r.URL.RawQuery))
+		fmt.Fprint(w, `[1]`)
+	})
+	kept := map[string]connect.Position{}
+	for _, secret := range []string{"secret1", "secret2"} {
+		task := &source{}
+		config := connect.Config{"http.url": strings.Replace(s.URL, "//", "//me:"+secret+"@", 1) + "/?key=" + secret, "topic": "t"}
+		if err := task.Start(t.Context(), connect.SourceTask{Config: Source.Settings.Filled(config), Offset: func(p connect.Position) connect.Position { return kept[fmt.Sprint(p)] }}); err != nil {
+			t.Fatal(err)
+		}
+		records, err := task.Poll(t.Context())
+		if task.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		kept[fmt.Sprint(records[0].SourcePartition)] = records[0].SourceOffset
+	}
+	if strings.Contains(fmt.Sprint(kept), "secret") {
+		t.Errorf("kept is %v", kept)
+	}
+	s.expect(t, "GET /?key=secret1 ", "GET /x?key=secret2 ")
+}
