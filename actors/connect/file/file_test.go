@@ -185,3 +185,17 @@ func TestSinkGoesOnBehindHalfLinesAndMovedFiles(t *testing.T) {
 		t.Errorf("%q and %q, %v", old, got, err)
 	}
 }
+
+func TestTheCopyOfAFileThatWasCutIsReadToItsEnd(t *testing.T) {
+	tailing(t, func(t *testing.T, path string, start func() *connecttest.Source) {
+		appendTo(t, path, "1\n2\n")
+		s := start()
+		expect(t, s, "1", "2")
+		appendTo(t, path+".1", "1\n2\n3\n") // the last line came between two looks
+		quiet(t, path+".1", time.Minute)
+		if err := os.WriteFile(path, []byte("4\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		expect(t, s, "3", "4")
+	})
+}

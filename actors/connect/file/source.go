@@ -54,7 +54,7 @@ func (s *source) Poll(ctx context.Context) (records []connect.Record, err error)
 	if cut, err := s.tail.cut(); err != nil {
 		return nil, err
 	} else if cut {
-		s.log.Warn("the file was cut, and is read from its start", "file", s.tail.path)
+		s.log.Warn("the file was cut, and is read from its start, behind what is left in a copy of it", "file", s.tail.path)
 	}
 	for len(records) < s.batch {
 		line, ok, err := s.tail.line()

@@ -162,7 +162,7 @@ func (t *tail) read() (more bool, err error) {
 	return true, err
 }
 
-// cut finds out whether the file has less than it had, or begins otherwise: then it is read from its start.
+// cut finds out whether the file has less than it had, or begins otherwise: then it is read from its start, behind the rest of a copy that was made of it.
 func (t *tail) cut() (bool, error) {
 	if t.file == nil {
 		return false, nil
@@ -175,8 +175,8 @@ func (t *tail) cut() (bool, error) {
 	if err != nil || info.Size() >= t.at+int64(len(t.rest)) && bytes.HasPrefix(begin, t.head) {
 		return false, err
 	}
-	t.head, t.at, t.rest = begin, 0, nil
-	return true, nil
+	_, err = t.resume(t.at, t.head.sum(t.at))
+	return true, err
 }
 
 // successor is the file to go on with, "" as long as this one may get more lines. It is asked when there is nothing new.
