@@ -1,6 +1,7 @@
 package file
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -198,4 +199,15 @@ func TestTheCopyOfAFileThatWasCutIsReadToItsEnd(t *testing.T) {
 		}
 		expect(t, s, "3", "4")
 	})
+}
+
+func TestAFailedSyncIsNotTriedAgain(t *testing.T) {
+	s := &sink{}
+	defer s.Stop()
+	if err := s.Start(t.Context(), connect.SinkTask{Config: connect.Config{"file": "/proc/self/comm"}}); err != nil {
+		t.Skipf("no file that cannot be synced: %v", err)
+	}
+	if _, err := s.Flush(t.Context()); err == nil || errors.Is(err, connect.ErrRetriable) {
+		t.Errorf("got %v", err)
+	}
 }

@@ -2,6 +2,7 @@ package file
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -81,7 +82,9 @@ func (s *sink) Put(_ context.Context, records []connect.Record) error {
 // write appends all of the buffer or nothing.
 func (s *sink) write() error {
 	info, err := s.current()
-	if err != nil {
+	if errors.Is(err, errUnwritten) {
+		return err
+	} else if err != nil {
 		return connect.Retriable(err)
 	}
 	if _, err = s.file.Write(s.buffer); err == nil {
@@ -120,11 +123,16 @@ func (s *sink) Flush(context.Context) (map[connect.Partition]int64, error) {
 		return nil, nil
 	}
 	info, err := s.file.Stat()
-	if err == nil && info.Mode().IsRegular() {
-		err = s.file.Sync()
-	}
 	if err != nil {
 		return nil, connect.Retriable(err)
 	}
+	if info.Mode().IsRegular() {
+		if err := s.file.Sync(); err != nil {
+			return nil, fmt.Errorf("%w: %w", err, errUnwritten)
+		}
+	}
 	return nil, nil
 }
+
+// errUnwritten ends the task, so that records come again. Another try would not do: Linux forgets what it could not write, and the next fsync succeeds.
+var errUnwritten = errors.New("lines may not be on the disk")
