@@ -377,3 +377,12 @@ func TestWhatIsWrongWithSettings(t *testing.T) {
 		t.Error("there is no Oracle")
 	}
 }
+
+func TestTheScaleOfASchemaIsNoSQL(t *testing.T) {
+	for scale, want := range map[string]string{"2": "DECIMAL(65,2)", "2), DROP COLUMN name, ADD COLUMN x DECIMAL(9": "DECIMAL(65,30)"} {
+		s := &connect.Schema{Type: connect.TypeStruct, Name: "io.debezium.data.VariableScaleDecimal", Parameters: map[string]string{"scale": scale}}
+		if got, err := mariadb.column(s, false); got != want || err != nil {
+			t.Errorf("got %s, %v", got, err)
+		}
+	}
+}

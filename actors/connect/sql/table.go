@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -150,7 +151,7 @@ func (d *dialect) column(s *connect.Schema, key bool) (string, error) {
 		return "", fmt.Errorf("there is no column for the type %s in %s", s.Type, d.name)
 	}
 	scale := s.Parameters["scale"]
-	if scale == "" {
+	if _, err := strconv.ParseUint(scale, 10, 16); err != nil { // whoever writes a record chooses it
 		scale = "30"
 	}
 	return strings.Replace(name, "$scale", scale, 1), nil
