@@ -386,3 +386,11 @@ func TestTheScaleOfASchemaIsNoSQL(t *testing.T) {
 		}
 	}
 }
+
+func TestAnArrayMayBeAKey(t *testing.T) {
+	l := &layout{keys: 1, shape: "t"}
+	all := steps([]*row{{layout: l, values: []any{[]any{"a"}}}, {layout: l, values: []any{[]any{"a"}}}}, upsert)
+	if come := all[0].come; come[0] != nil || come[1] == nil {
+		t.Errorf("of two rows with one key come %v", come)
+	}
+}

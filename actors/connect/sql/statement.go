@@ -59,8 +59,12 @@ func (s *step) add(r *row, mode string) {
 
 // identity is the same for equal keys only.
 func identity(key []any) any {
-	if _, bytes := key[0].([]byte); len(key) == 1 && !bytes {
-		return key[0]
+	switch key[0].(type) {
+	case []byte, []any: // no keys of a map
+	default:
+		if len(key) == 1 {
+			return key[0]
+		}
 	}
 	return fmt.Sprintf("%#v", key)
 }
