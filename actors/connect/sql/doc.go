@@ -11,7 +11,8 @@
 //	auto.create=true
 //
 // Records need a schema (JsonConverter with schemas.enable=true, or Avro, or Protobuf). Change events of Debezium are recognised by their schema and unwrapped:
-// rows that were created, read or updated are written, those that were deleted go if delete.enabled is set.
+// rows that were created, read or updated are written, those that were deleted go if delete.enabled is set. Texts, bytes and JSON that an update did not touch, and
+// for which its event has __debezium_unavailable_value, stay as they are. For other large values, and for keys that change, the table needs REPLICA IDENTITY FULL.
 //
 // The source asks tables for rows that are new or have changed, and writes each table to the topic of its name:
 //

@@ -23,6 +23,7 @@ type layout struct {
 	table   string   // quoted
 	columns []string // quoted; those of the key first
 	keys    int
+	kept    int     // so many of the last columns stay as they are in a row that is there
 	fields  []field // where the values of the columns are
 	shape   string  // the same for layouts with the same table and columns
 }
@@ -53,6 +54,7 @@ type mapper struct {
 	pkFields    []string
 	fields      []string // fields.whitelist; none: all
 	deletes     bool
+	replaces    bool // rows that are there: insert.mode is upsert or update
 	underscores bool // dots of topics do not divide schemas from tables. Source: Debezium's DefaultCollectionNamingStrategy
 	layouts     map[schemas]*layout
 }
@@ -89,6 +91,9 @@ func (m *mapper) row(ctx context.Context, r *connect.Record) (*row, error) {
 			return nil, &recordFault{fmt.Errorf("the column %s: %w", l.columns[i], err)}
 		}
 		out.values[i] = v
+	}
+	if m.replaces && slices.ContainsFunc(out.values[l.keys:], unavailable) {
+		out.keep()
 	}
 	return out, nil
 }

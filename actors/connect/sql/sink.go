@@ -83,7 +83,7 @@ func (s *sink) Start(ctx context.Context, task connect.SinkTask) error {
 		tables: &tables{db: db, dialect: d, create: config.Bool("auto.create"), evolve: config.Bool("auto.evolve"), known: map[string]map[string]string{}},
 		format: config.Text("table.name.format"), underscores: config.Text("connector.class") == debeziumSink,
 		pkMode: config.Text("pk.mode"), pkFields: config.List("pk.fields"), fields: config.List("fields.whitelist"),
-		deletes: config.Bool("delete.enabled"), layouts: map[schemas]*layout{},
+		deletes: config.Bool("delete.enabled"), replaces: s.mode != insert, layouts: map[schemas]*layout{},
 	}
 	s.offsets = &offsets{dialect: d, table: config.Text("offsets.table"), connector: task.Connector, owner: rand.Text()}
 	s.put = map[connect.Partition]int64{}

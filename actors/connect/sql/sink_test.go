@@ -394,3 +394,24 @@ func TestAnArrayMayBeAKey(t *testing.T) {
 		t.Errorf("of two rows with one key come %v", come)
 	}
 }
+
+// TestALargeValueThatAnUpdateDidNotTouchStays: the event has a placeholder for it.
+func TestALargeValueThatAnUpdateDidNotTouchStays(t *testing.T) {
+	const absent = "__debezium_unavailable_value"
+	wide := &connect.Schema{Type: connect.TypeStruct, Fields: append(slices.Clone(person.Fields), connect.Field{Name: "city", Schema: connect.StringSchema})}
+	lives := func(offset, id int64, name, city string) connect.Record {
+		r := record(offset, id, "")
+		r.Value = connect.Data{Schema: wide, Value: connect.NewStruct(wide).Set("id", id).Set("name", name).Set("city", city)}
+		return r
+	}
+	f := newFixture(t, connect.Config{"insert.mode": "upsert", "pk.mode": "record_key"})
+	s := f.sink()
+	f.open(s)
+	f.put(s, lives(0, 1, "ann", "Oslo"), lives(1, 1, absent, "Rome"), lives(2, 1, absent, absent), lives(3, 2, absent, "Bern"))
+	f.want("people", "1 ann Rome", "2 "+absent+" Bern")
+	f.config["insert.mode"] = "update"
+	s = f.sink()
+	f.open(s)
+	f.put(s, lives(4, 1, absent, "Kyiv"), lives(5, 1, absent, absent), lives(6, 2, "bob", absent))
+	f.want("people", "1 ann Kyiv", "2 bob Bern")
+}

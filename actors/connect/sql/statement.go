@@ -89,8 +89,11 @@ func (s *step) write(ctx context.Context, tx *sql.Tx, d *dialect, mode string) e
 	come := slices.DeleteFunc(s.come, func(r *row) bool { return r == nil })
 	if mode == update {
 		for _, r := range come {
-			keys := r.layout.keys
-			if _, err := tx.ExecContext(ctx, d.update(r.layout), append(slices.Clone(r.values[keys:]), r.values[:keys]...)...); err != nil {
+			keys, others := r.layout.keys, len(r.layout.replaced())
+			if others == 0 {
+				continue
+			}
+			if _, err := tx.ExecContext(ctx, d.update(r.layout), append(slices.Clone(r.values[keys:keys+others]), r.values[:keys]...)...); err != nil {
 				return err
 			}
 		}
@@ -126,7 +129,7 @@ func (d *dialect) insert(l *layout, rows int, replace bool) string {
 	b.WriteString("INSERT INTO " + l.table + " (" + strings.Join(l.columns, ", ") + ") VALUES ")
 	d.tuples(&b, rows, len(l.columns))
 	if replace {
-		b.WriteString(d.replace(l.columns[:l.keys], l.columns[l.keys:]))
+		b.WriteString(d.replace(l.columns[:l.keys], l.replaced()))
 	}
 	return b.String()
 }
@@ -150,7 +153,7 @@ func (d *dialect) remove(l *layout, rows int) string {
 }
 
 func (d *dialect) update(l *layout) string {
-	others := l.columns[l.keys:]
+	others := l.replaced()
 	n := 0
 	return "UPDATE " + l.table + " SET " + assignments(others, func(string) string { n++; return d.parameter(n - 1) }) + " WHERE " + d.equal(l, len(others))
 }
