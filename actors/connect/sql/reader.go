@@ -222,16 +222,19 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 	if r.heading != nil && slices.Equal(h.columns, r.heading.columns) {
 		return nil
 	}
-	r.heading, r.id, r.at = h, nil, nil
+	r.heading, r.id, r.at = nil, nil, nil // a heading without the columns of the mode would have all rows asked for
 	if r.mode == incrementing || r.mode == both {
 		if r.id, err = h.find("incrementing.column.name", r.idName); err != nil {
 			return err
 		}
 	}
 	if r.mode == timestamp || r.mode == both {
-		r.at, err = h.find("timestamp.column.name", r.atNames...)
+		if r.at, err = h.find("timestamp.column.name", r.atNames...); err != nil {
+			return err
+		}
 	}
-	return err
+	r.heading = h
+	return nil
 }
 
 // query asks for what is behind the mark. Rows with a time from end on wait: a second has to be over before no more rows of it can come, and databases may keep

@@ -179,3 +179,14 @@ func TestTimesOfDay(t *testing.T) {
 		}
 	}
 }
+
+func TestATableWithoutTheColumnOfTheModeIsNotRead(t *testing.T) {
+	for _, mode := range []string{incrementing, timestamp} {
+		s := newOrigin(t, connect.Config{"mode": mode}, "CREATE TABLE a (n INTEGER)", "INSERT INTO a VALUES (1)").source()
+		for try := range 2 {
+			if records, err := s.Poll(t.Context()); err == nil || len(records) > 0 {
+				t.Errorf("%s, try %d: %d records, %v", mode, try+1, len(records), err)
+			}
+		}
+	}
+}
