@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -237,14 +238,29 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 	return nil
 }
 
-// query asks for what is behind the mark. Rows with a time from end on wait: a second has to be over before no more rows of it can come, and databases may keep
-// whole seconds.
+// query asks for what is behind the mark, and before end.
 func (r *reader) query(end time.Time) (string, []any) {
 	var args []any
 	parameter := func(v any) string {
 		args = append(args, v)
 		return r.dialect.parameter(len(args) - 1)
 	}
+	where, order := r.behind(end, parameter)
+	if r.mode != timestamp || !limits.MatchString(r.suffix) {
+		return strings.TrimSpace("SELECT * FROM " + r.from + where + order + " " + r.suffix), args
+	}
+	// A limit must not end between rows with the same time: the next query begins behind all of them. So it says which time is the last.
+	at, _ := r.changed()
+	again, _ := r.behind(end, parameter)
+	last := "SELECT MAX(t) FROM (SELECT " + at + " AS t FROM " + r.from + again + order + " " + r.suffix + ") AS limited"
+	return "SELECT * FROM " + r.from + where + " AND " + at + " <= (" + last + ")" + order, args
+}
+
+var limits = regexp.MustCompile(`(?i)^\s*(LIMIT|FETCH)\b`)
+
+// behind are the clauses WHERE and ORDER BY for what is behind the mark, "" where there is none. Rows with a time from end on wait: a second has to be over before
+// no more rows of it can come, and databases may keep whole seconds.
+func (r *reader) behind(end time.Time, parameter func(any) string) (where, orderBy string) {
 	var conditions, order []string
 	id := ""
 	if len(r.id) > 0 {
@@ -267,14 +283,13 @@ func (r *reader) query(end time.Time) (string, []any) {
 	if id != "" {
 		order = append(order, id)
 	}
-	query := "SELECT * FROM " + r.from
 	if len(conditions) > 0 {
-		query += " WHERE " + strings.Join(conditions, " AND ")
+		where = " WHERE " + strings.Join(conditions, " AND ")
 	}
 	if len(order) > 0 {
-		query += " ORDER BY " + strings.Join(order, ", ")
+		orderBy = " ORDER BY " + strings.Join(order, ", ")
 	}
-	return strings.TrimSpace(query + " " + r.suffix), args
+	return where, orderBy
 }
 
 // changed is the expression for when a row was changed last, and how times are to be compared with it.

@@ -35,7 +35,7 @@ var Source = connect.Plugin{
 		{Name: "schema.pattern", Type: connect.Text, Group: "Database", Doc: "The schema whose tables are read."},
 		{Name: "query", Type: connect.Text, Empty: true, Group: "Mode",
 			Doc: "A query whose rows are read in place of tables. They go to the topic that topic.prefix names."},
-		{Name: "query.suffix", Type: connect.Text, Empty: true, Importance: connect.Low, Group: "Mode", Doc: "What is put behind every query, LIMIT 1000 for example."},
+		{Name: "query.suffix", Type: connect.Text, Empty: true, Importance: connect.Low, Group: "Mode", Doc: "What is put behind every query, LIMIT 1000 for example. With mode=timestamp all rows that have the time of the last one come beyond such a limit."},
 		{Name: "topic.prefix", Type: connect.Text, Required: true, Importance: connect.High, Group: "Connector",
 			Doc: "What comes before the name of a table in that of its topic."},
 		{Name: "poll.interval.ms", Type: connect.Int, Default: "5000", Importance: connect.High, Group: "Connector", Valid: connect.AtLeast(1),

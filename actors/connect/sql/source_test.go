@@ -190,3 +190,14 @@ func TestATableWithoutTheColumnOfTheModeIsNotRead(t *testing.T) {
 		}
 	}
 }
+
+func TestALimitDoesNotEndBetweenRowsWithEqualTimes(t *testing.T) {
+	f := newOrigin(t, connect.Config{"mode": "timestamp", "query.suffix": "LIMIT 2", "batch.max.rows": "10"}, "CREATE TABLE a (id INTEGER PRIMARY KEY, changed TIMESTAMP)",
+		"INSERT INTO a VALUES (1, '2024-01-01 00:00:00'), (2, '2024-01-01 00:00:01'), (3, '2024-01-01 00:00:01'), (4, '2024-01-01 00:00:02')")
+	s := f.source()
+	for _, want := range []int{3, 1, 0} {
+		if got := f.poll(s, 1); len(got) != want {
+			t.Errorf("got %q, want %d rows", got, want)
+		}
+	}
+}
