@@ -33,6 +33,8 @@ type dialect struct {
 	// without a zone.
 	types map[string]kind
 	wall  []string
+	// sorted makes of an expression for a time one that compares with what bind makes of times; nil: all do.
+	sorted func(expression string) string
 	// tables lists schema, name and whether it is a view; required the columns of a table (schema and name are parameters) that are never null; now asks for
 	// the time, "" if the clock of this machine is that of the database.
 	tables, required, now string

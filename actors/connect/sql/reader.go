@@ -250,7 +250,7 @@ func (r *reader) query(end time.Time) (string, []any) {
 		return strings.TrimSpace("SELECT * FROM " + r.from + where + order + " " + r.suffix), args
 	}
 	// A limit must not end between rows with the same time: the next query begins behind all of them. So it says which time is the last.
-	at, _ := r.changed()
+	at, _, _ := r.changed()
 	again, _ := r.behind(end, parameter)
 	last := "SELECT MAX(t) FROM (SELECT " + at + " AS t FROM " + r.from + again + order + " " + r.suffix + ") AS limited"
 	return "SELECT * FROM " + r.from + where + " AND " + at + " <= (" + last + ")" + order, args
@@ -267,7 +267,10 @@ func (r *reader) behind(end time.Time, parameter func(any) string) (where, order
 		id = r.dialect.quoted(r.heading.columns[r.id[0]].name)
 	}
 	if len(r.at) > 0 {
-		at, stored := r.changed()
+		at, indexed, stored := r.changed()
+		if at != indexed && !r.mark.at.IsZero() { // true of all that is asked for, however it is written
+			conditions = append(conditions, indexed+" > "+parameter(stored(r.mark.at.AddDate(0, 0, -2))))
+		}
 		conditions, order = append(conditions, at+" < "+parameter(stored(end))), append(order, at)
 		switch {
 		case r.mode == both && r.mark.numbered:
@@ -292,8 +295,8 @@ func (r *reader) behind(end time.Time, parameter func(any) string) (where, order
 	return where, orderBy
 }
 
-// changed is the expression for when a row was changed last, and how times are to be compared with it.
-func (r *reader) changed() (expression string, stored func(time.Time) any) {
+// changed is the expression for when a row was changed last, the same as an index would have it, and how times are to be compared with it.
+func (r *reader) changed() (expression, indexed string, stored func(time.Time) any) {
 	var names []string
 	for _, i := range r.at {
 		names = append(names, r.dialect.quoted(r.heading.columns[i].name))
@@ -302,8 +305,11 @@ func (r *reader) changed() (expression string, stored func(time.Time) any) {
 	if len(names) > 1 {
 		expression = "COALESCE(" + strings.Join(names, ", ") + ")"
 	}
+	if indexed = expression; r.dialect.sorted != nil {
+		expression = r.dialect.sorted(expression)
+	}
 	wall := r.heading.columns[r.at[0]].wall
-	return expression, func(t time.Time) any {
+	return expression, indexed, func(t time.Time) any {
 		if t = t.UTC(); wall != nil {
 			t = t.In(wall)
 			t = time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), time.UTC)

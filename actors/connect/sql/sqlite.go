@@ -2,6 +2,7 @@ package sql
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"strconv"
 	"time"
@@ -35,6 +36,10 @@ var lite = &dialect{
 		"INTEGER": int64s, "INT": int64s, "TINYINT": int64s, "SMALLINT": int64s, "MEDIUMINT": int64s, "BIGINT": int64s, "REAL": float64s, "DOUBLE": float64s,
 		"DOUBLE PRECISION": float64s, "FLOAT": float64s, "NUMERIC": float64s, "DECIMAL": float64s, "BOOLEAN": booleans, "BOOL": booleans, "BLOB": binaries,
 		"DATE": dates, "TIME": times, "DATETIME": timestamps, "TIMESTAMP": timestamps,
+	},
+	// 2024-01-01T00:00:01.500Z is greater than 2024-01-01 00:00:01.5, and would be behind its own mark for ever.
+	sorted: func(at string) string {
+		return fmt.Sprintf("(replace(substr(%[1]s, 1, 19), 'T', ' ') || rtrim(substr(%[1]s, 20), '.0Z'))", at)
 	},
 	wall:     []string{"DATETIME", "TIMESTAMP"},
 	tables:   "SELECT '', name, type = 'view' FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite_%'",
