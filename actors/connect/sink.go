@@ -17,7 +17,8 @@ type Partition struct {
 // keeps offsets beside what it writes (Open), has each record once.
 type Sink interface {
 	Start(ctx context.Context, task SinkTask) error
-	// Open gives the task partitions. For those in the answer it begins at these offsets, whatever the consumer group has committed.
+	// Open gives the task partitions. For those in the answer it begins at these offsets, whatever the consumer group has committed. A sink that keeps
+	// offsets never answers nil, also when it has none yet: then dead letters are written before it gets past them.
 	Open(ctx context.Context, partitions []Partition) (map[Partition]int64, error)
 	// Put takes records: they may be written now or at the next Flush. An error that wraps ErrRetriable has the same records put again after a pause; a
 	// *RecordError blames one record, which is tolerated or not as errors.tolerance says, and the others are put again; any other error ends the task.

@@ -76,6 +76,9 @@ func (w *sink) move(ctx context.Context, m *move) error {
 		if err != nil {
 			return fmt.Errorf("opening partitions %v: %w", m.partitions, err)
 		}
+		if starts != nil {
+			w.own.Store(true)
+		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for _, p := range m.partitions {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -37,6 +38,8 @@ type sink struct {
 	dirty bool             // something was put since the last commit
 	rests bool             // the task is paused
 
+	own atomic.Bool // the sink keeps offsets beside what it writes, and may move them in any Put
+
 	mu     sync.Mutex
 	opened map[connect.Partition]int64 // guarded by mu: where the sink wants to begin
 }
@@ -58,7 +61,8 @@ func runSink(ctx context.Context, s Spec) error {
 	defer cancel()
 	w.to = s.Plugin.Sink()
 	defer w.to.Stop()
-	if err = w.to.Start(late, connect.SinkTask{Connector: s.Connector, ID: s.ID, Config: s.Task, Report: w.report, Log: s.Log}); err != nil {
+	report := func(r connect.Record, err error) error { return w.report(late, r, err) }
+	if err = w.to.Start(late, connect.SinkTask{Connector: s.Connector, ID: s.ID, Config: s.Task, Report: report, Log: s.Log}); err != nil {
 		return unlessEnded(ctx, fmt.Errorf("starting: %w", err))
 	}
 	if w.client, err = kgo.NewClient(options...); err != nil {
@@ -271,6 +275,9 @@ func (w *sink) deliver(ctx, late context.Context, records []*kgo.Record) error {
 			w.batch = append(w.batch, r)
 		}
 	}
+	if err := w.secure(late); err != nil {
+		return err
+	}
 	put, err := w.put(ctx, late)
 	if err != nil || !put {
 		return err
@@ -321,7 +328,7 @@ func (w *sink) put(ctx, late context.Context) (bool, error) {
 			}
 			pause = min(2*pause, pollPauseMax)
 		case errors.As(err, &blamed):
-			if err := w.without(blamed); err != nil {
+			if err := w.without(late, blamed); err != nil {
 				return false, err
 			}
 		default:
@@ -332,17 +339,20 @@ func (w *sink) put(ctx, late context.Context) (bool, error) {
 }
 
 // without takes a record out of the batch that the sink blames.
-func (w *sink) without(e *connect.RecordError) error {
+func (w *sink) without(ctx context.Context, e *connect.RecordError) error {
 	i := slices.IndexFunc(w.batch, func(r connect.Record) bool { return r.Original == e.Record.Original && r.Offset == e.Record.Offset })
-	if i < 0 || w.report(w.batch[i], e.Err) != nil {
+	if i < 0 {
 		return fmt.Errorf("putting records: %w", e)
+	}
+	if err := w.report(ctx, w.batch[i], e.Err); err != nil {
+		return fmt.Errorf("putting records: %w", &connect.RecordError{Record: e.Record, Err: err})
 	}
 	w.batch = slices.Delete(w.batch, i, i+1)
 	return nil
 }
 
 // report is connect.SinkTask's.
-func (w *sink) report(r connect.Record, err error) error {
+func (w *sink) report(ctx context.Context, r connect.Record, err error) error {
 	raw, ok := r.Raw.(*kgo.Record)
 	if !ok {
 		return fmt.Errorf("a record was reported without its Raw: %w", err)
@@ -350,7 +360,15 @@ func (w *sink) report(r connect.Record, err error) error {
 	if !w.refuse(context.Background(), raw, &fault{taskPut, w.Plugin.Class, err}) {
 		return err
 	}
-	return nil
+	return w.secure(ctx)
+}
+
+// secure waits for dead letters if the sink keeps its own offsets: once these have passed a record it never comes again. Those of the group wait in flush.
+func (w *sink) secure(ctx context.Context) error {
+	if w.dead == nil || !w.own.Load() {
+		return nil
+	}
+	return w.dead.flush(ctx)
 }
 
 // refuse has a record go to the dead letter queue, or be left out. It is false if the task must not go on.

@@ -509,3 +509,32 @@ func TestASinkThatItsGroupRefusesFails(t *testing.T) {
 		t.Errorf("the task ended with %v", err)
 	}
 }
+
+// TestASinkWithItsOwnOffsetsDoesNotPassADeadLetterThatIsNotWritten: it would never be given that record again.
+func TestASinkWithItsOwnOffsetsDoesNotPassADeadLetterThatIsNotWritten(t *testing.T) {
+	for _, value := range []string{"unreadable", "blamed", "reported"} {
+		client := fake(t, "in")
+		raw(t, client, &kgo.Record{Topic: "in", Key: []byte("k"), Value: []byte(value), Headers: []kgo.RecordHeader{{Key: "large", Value: make([]byte, 4000)}}},
+			&kgo.Record{Topic: "in", Key: []byte("k"), Value: []byte("behind")})
+		to, passed := newTable(), false
+		to.own = true
+		to.fail = func(_ int, records []connect.Record) (err error) {
+			switch r := records[0]; r.Value.Value {
+			case "blamed":
+				err = &connect.RecordError{Record: r, Err: errors.New("no room")}
+			case "reported":
+				err = to.report(r, errors.New("no sense"))
+			}
+			passed = passed || err == nil
+			return err
+		}
+		s := spec(t, client, "topics", "in", "errors.tolerance", "all", "errors.deadletterqueue.topic.name", "dead", "errors.deadletterqueue.topic.replication.factor", "1",
+			"producer.override.max.request.size", "2000")
+		s.Plugin = connect.Plugin{Sink: func() connect.Sink { return to }}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		if err := Run(ctx, s); passed || err == nil || !strings.Contains(err.Error(), "dead letter") {
+			t.Errorf("%s: the sink has passed it: %v; the task ended with %v", value, passed, err)
+		}
+	}
+}
