@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
@@ -22,6 +24,7 @@ import (
 type world struct {
 	t      *testing.T
 	a, b   *kgo.Client
+	fakes  map[string]*kfake.Cluster // source and target
 	config connect.Config
 	log    *strings.Builder
 
@@ -30,7 +33,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{t: t, offsets: map[string]connect.Position{}, log: &strings.Builder{}, config: connect.Config{
+	w := &world{t: t, fakes: map[string]*kfake.Cluster{}, offsets: map[string]connect.Position{}, log: &strings.Builder{}, config: connect.Config{
 		"source.cluster.alias": "A", "target.cluster.alias": "B", "replication.factor": "1", "offset-syncs.topic.replication.factor": "1",
 		"checkpoints.topic.replication.factor": "1", "heartbeats.topic.replication.factor": "1", "emit.checkpoints.interval.seconds": "0",
 		"sync.group.offsets.enabled": "true", "sync.group.offsets.interval.seconds": "0", "refresh.topics.interval.seconds": "0",
@@ -41,6 +44,7 @@ func newWorld(t *testing.T) *world {
 			t.Fatal(err)
 		}
 		t.Cleanup(c.Close)
+		w.fakes[name] = c
 		w.config[name+".cluster.bootstrap.servers"] = strings.Join(c.ListenAddrs(), ",")
 		if *cl, err = kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond)); err != nil {
 			t.Fatal(err)
@@ -357,5 +361,21 @@ func TestACopyBeginsWhereItsTopicDoes(t *testing.T) {
 	w.must(err)
 	if start, _ := starts.Lookup("A.t", 0); start.Offset != 4 {
 		t.Errorf("it begins at %d", start.Offset)
+	}
+}
+
+func TestATopicThatCouldNotBeMadeAtOnceGetsItsTasks(t *testing.T) {
+	w := newWorld(t)
+	w.topic(w.a, "orders", 1)
+	w.fakes["target"].ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) { // once
+		resp := r.ResponseKind().(*kmsg.CreateTopicsResponse)
+		resp.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: "A.orders", ErrorCode: kerr.PolicyViolation.Code}}
+		return resp, nil, true
+	})
+	plugin, found := Login(reach).Plugins()[0], false
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	if w.must(plugin.Watch(ctx, plugin.Settings.Filled(w.config), func() { found = true; cancel() })); !found {
+		t.Error("nobody hears of the topic")
 	}
 }

@@ -97,11 +97,14 @@ func (l Login) watchSource(ctx context.Context, config connect.Config, changed f
 			if err == nil {
 				err = f.provide(ctx, p, now)
 			}
-			if err == nil && (before == nil || !maps.Equal(before, now)) {
+			if err != nil {
+				return err // what is new still is next time
+			}
+			if before == nil || !maps.Equal(before, now) {
 				changed() // the first time too: nobody knows whether the tasks were made before or after
 			}
 			before = now
-			return err
+			return nil
 		}},
 		{every(config, "sync.topic.configs"), func(ctx context.Context) error {
 			topics, err := f.copied(ctx, p.source)
