@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -111,6 +112,8 @@ func (t *exactTask) prepare(ctx context.Context, e *exact, origin string, source
 	switch {
 	case origin == "":
 		return fmt.Errorf("topic %s of cluster %s is no mirror: it was promoted, or there before; delete it, or leave it out of topics", e.remote, t.target)
+	case !strings.HasPrefix(origin+"/", t.origin(e.Topic, kadm.TopicID{})+"/"):
+		return fmt.Errorf("topic %s of cluster %s is the copy of another one, %s: leave it out of topics, or have copies named by their clusters", e.remote, t.target, origin)
 	case t.anew(origin, e.Topic, e.fromID):
 		return fmt.Errorf("the topic was deleted and made anew, and %s of cluster %s has the records of the old one; delete or promote it", e.remote, t.target)
 	}

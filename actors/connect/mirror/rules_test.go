@@ -360,3 +360,14 @@ func TestOffsetsThatNobodyCouldGoOnAtAreRefused(t *testing.T) {
 		t.Errorf("%v, %v", got, err)
 	}
 }
+
+// TestTheCopyOfAnotherClusterIsLeftAlone: where topics keep their names, two sources can have one each for the same copy.
+func TestTheCopyOfAnotherClusterIsLeftAlone(t *testing.T) {
+	task := &exactTask{flow: flowOf(t, nil)}
+	for origin, ours := range map[string]bool{"A/t": true, "A/t/id": true, "C/t": false, "C/t/id": false, "A/t2/id": false} {
+		e := &exact{Partition: connect.Partition{Topic: "t"}, remote: "t"}
+		if err := task.prepare(t.Context(), e, origin, log{end: 10}, log{end: 5}); (err == nil) != ours {
+			t.Errorf("%s: %v", origin, err)
+		}
+	}
+}
