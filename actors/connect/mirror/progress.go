@@ -71,7 +71,7 @@ func (l Login) Progress(ctx context.Context, config connect.Config, offsets []co
 			return nil, err
 		}
 	}
-	now, err := f.ends(ctx, p.source, at)
+	now, topics, err := f.ends(ctx, p.source, at)
 	out.SourceAway = plainly(err)
 	for _, part := range slices.SortedFunc(maps.Keys(at), compare) {
 		if !f.takes(part.Topic) || f.policy.Heartbeats(part.Topic) { // signs of life, which never end
@@ -82,8 +82,8 @@ func (l Login) Progress(ctx context.Context, config connect.Config, offsets []co
 			next, _ := at[part].resume(have)
 			was.Next, was.End, was.Lost, was.Anew = next.offset+1, have.end, next.lost, next.anew
 			was.Missing = max(0, have.end-was.Next)
-		} else if err == nil {
-			continue // a topic that was deleted has nothing to copy
+		} else if err == nil && int(part.Partition) >= topics[part.Topic] {
+			continue // a topic that was deleted has nothing to copy; of a partition that does not answer nobody knows
 		}
 		out.Partitions = append(out.Partitions, was)
 	}
@@ -108,13 +108,13 @@ func compare(a, b connect.Partition) int {
 	return int(a.Partition - b.Partition)
 }
 
-// ends are the partitions of the source up to what is committed; at gets those that nothing was copied of yet.
-func (f *flow) ends(ctx context.Context, source cluster, at map[connect.Partition]position) (map[connect.Partition]log, error) {
+// ends are the partitions of the source up to what is committed, and how many its topics have; at gets those that nothing was copied of yet.
+func (f *flow) ends(ctx context.Context, source cluster, at map[connect.Partition]position) (map[connect.Partition]log, map[string]int, error) {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
 	topics, err := f.copied(ctx, source)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for topic, n := range topics {
 		for i := range n {
@@ -126,7 +126,7 @@ func (f *flow) ends(ctx context.Context, source cluster, at map[connect.Partitio
 	}
 	now, _, err := logs(ctx, source.Client, at)
 	if err != nil || len(now) == 0 {
-		return now, err
+		return now, topics, err
 	}
 	names := kadm.TopicsSet{}
 	for p := range now {
@@ -139,7 +139,7 @@ func (f *flow) ends(ctx context.Context, source cluster, at map[connect.Partitio
 			now[p] = l
 		}
 	}
-	return now, err
+	return now, topics, err
 }
 
 // count reads what is missing of partitions that are nearly done. Those that do not answer in time keep the number of their offsets.

@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
@@ -81,5 +83,20 @@ func TestProgressOfASourceThatIsGone(t *testing.T) {
 	defer cancel()
 	if err := Login(reach).Carry(ctx, sourceSettings.Filled(w.config)); err == nil {
 		t.Error("groups of a source that is away are carried")
+	}
+}
+
+func TestOfAPartitionThatDoesNotAnswerNobodyKnowsWhatIsMissing(t *testing.T) {
+	w := newWorld(t)
+	w.topic(w.a, "orders", 1)
+	w.write("orders", 0, 0, 1)
+	w.fakes["source"].ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		w.fakes["source"].KeepControl()
+		resp := r.ResponseKind().(*kmsg.ListOffsetsResponse)
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: "orders", Partitions: []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: kerr.UnknownServerError.Code}}}}
+		return resp, nil, true
+	})
+	if p := w.progress(); len(p.Partitions) != 1 || p.Partitions[0].Missing != -1 {
+		t.Errorf("%+v", p)
 	}
 }
