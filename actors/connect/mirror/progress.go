@@ -30,7 +30,7 @@ type PartitionProgress struct {
 	Remote            string // its topic at the target
 	Next              int64  // the offset at the source from which on nothing was copied
 	End               int64  // the offset behind the last record that may be read there; -1: unknown
-	Missing           int64  // records between; many are not counted, and are as many as there are offsets. -1: unknown
+	Missing           int64  // records between; many are not counted, and are as many as there are offsets, as all are with keep.offsets. -1: unknown
 	Lost              int64  // offsets that were gone at the source before they were copied
 	Anew              int64  // how many times its topic was made anew, or lost its end: the last records from before may be missing
 	Synced            time.Time
@@ -87,7 +87,7 @@ func (l Login) Progress(ctx context.Context, config connect.Config, offsets []co
 		}
 		out.Partitions = append(out.Partitions, was)
 	}
-	if err == nil {
+	if err == nil && !f.keeps() { // where markers are copied they count: without its own a transaction that committed is aborted by Promote
 		f.count(ctx, out.Partitions)
 	}
 	return out, f.groupProgress(ctx, p, out)
@@ -125,7 +125,7 @@ func (f *flow) ends(ctx context.Context, source cluster, at map[connect.Partitio
 		}
 	}
 	now, _, err := logs(ctx, source.Client, at)
-	if err != nil || len(now) == 0 {
+	if err != nil || len(now) == 0 || f.keeps() { // such a copy has open transactions, too
 		return now, topics, err
 	}
 	names := kadm.TopicsSet{}
