@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
-// copies are the topics at the target that take the log of one at the source, and no other records, to what record.MirrorSource says of them.
-func (f *flow) copies(ctx context.Context, target cluster) (map[string]string, error) {
+// origins are all topics at the target, to what record.MirrorSource says of them: "" of those that are no copies.
+func (f *flow) origins(ctx context.Context, target cluster) (map[string]string, error) {
 	topics, err := partitionsOf(ctx, target)
 	if err != nil {
 		return nil, f.away(atTarget, "asking for its topics", err)
@@ -29,16 +29,22 @@ func (f *flow) copies(ctx context.Context, target cluster) (map[string]string, e
 	}
 	out := map[string]string{}
 	for name, of := range settings {
-		if origin := setting(of, record.MirrorSource); strings.HasPrefix(origin, f.source+"/") {
-			out[name] = origin
-		}
+		out[name] = setting(of, record.MirrorSource)
 	}
 	return out, nil
 }
 
+// copies are those of them that take the log of one at the source, and no other records.
+func (f *flow) copies(origins map[string]string) map[string]string {
+	out := maps.Clone(origins)
+	maps.DeleteFunc(out, func(_, origin string) bool { return !strings.HasPrefix(origin, f.source+"/") })
+	return out
+}
+
 // exactPositions says of each partition of copies how far it is, whether the source answers or not.
 func (f *flow) exactPositions(ctx context.Context, target cluster) (map[connect.Partition]position, error) {
-	copies, err := f.copies(ctx, target)
+	origins, err := f.origins(ctx, target)
+	copies := f.copies(origins)
 	if err != nil || len(copies) == 0 {
 		return map[connect.Partition]position{}, err
 	}
@@ -61,7 +67,7 @@ func (f *flow) exactPositions(ctx context.Context, target cluster) (map[connect.
 }
 
 // Promote makes copies that keep offsets topics like others: they take what producers write from now on, and nothing from the source. Transactions that were open
-// there end here as if their producers had died: nobody else will end them.
+// there end here as if their producers had died: nobody else will end them. After a failure it can be called again.
 func (l Login) Promote(ctx context.Context, config connect.Config) error {
 	f, p, err := l.both(sourceSettings.Filled(config))
 	if err != nil {
@@ -71,23 +77,33 @@ func (l Login) Promote(ctx context.Context, config connect.Config) error {
 	if !f.keeps() {
 		return nil
 	}
-	copies, err := f.copies(ctx, p.target)
-	if err != nil || len(copies) == 0 {
+	origins, err := f.origins(ctx, p.target)
+	if err != nil {
 		return err
 	}
-	names := slices.Sorted(maps.Keys(copies))
+	names := slices.Sorted(maps.Keys(f.copies(origins)))
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	for _, name := range names {
 		req.Resources = append(req.Resources, kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: record.MirrorSource, Op: kmsg.IncrementalAlterConfigOpDelete}}})
 	}
-	if err := f.alter(ctx, p.target, req, "keeps topics as copies", "promote again when that is mended"); err != nil {
-		return err
+	if len(names) > 0 {
+		if err := f.alter(ctx, p.target, req, "keeps topics as copies", "promote again when that is mended"); err != nil {
+			return err
+		}
+	}
+	for name, origin := range origins { // a promotion before may have got no further than here
+		if alias, topic, _ := f.policy.Upstream(name); origin == "" && alias == f.source && f.takes(topic) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
 	}
 	return f.endTransactions(ctx, p.target, names)
 }
 
-// endTransactions aborts what is open in topics.
+// endTransactions aborts what producers of the source have open in topics. Those of the target may have begun by now.
 func (f *flow) endTransactions(ctx context.Context, target cluster, topics []string) error {
 	set := kadm.TopicsSet{}
 	for _, t := range topics {
@@ -97,8 +113,13 @@ func (f *flow) endTransactions(ctx context.Context, target cluster, topics []str
 	if err != nil {
 		return f.away(atTarget, "looking for open transactions", err)
 	}
+	producers.EachPartition(func(d kadm.DescribedProducersPartition) {
+		if d.Err != nil {
+			err = errors.Join(err, fmt.Errorf("topic %s, partition %d: looking for open transactions: %w; promote again when that is mended", d.Topic, d.Partition, d.Err))
+		}
+	})
 	producers.EachProducer(func(d kadm.DescribedProducer) {
-		if d.CurrentTxnStartOffset < 0 {
+		if d.CurrentTxnStartOffset < 0 || d.ProducerID&record.MirroredProducer == 0 {
 			return
 		}
 		if bad := abort(ctx, target, d); bad != nil {

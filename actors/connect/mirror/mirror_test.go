@@ -8,6 +8,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // world is two clusters with fake brokers, and a mirror from A to B.
@@ -377,5 +379,38 @@ func TestATopicThatCouldNotBeMadeAtOnceGetsItsTasks(t *testing.T) {
 	defer cancel()
 	if w.must(plugin.Watch(ctx, plugin.Settings.Filled(w.config), func() { found = true; cancel() })); !found {
 		t.Error("nobody hears of the topic")
+	}
+}
+
+// TestAPromotionThatFailedHalfWayCanBeFinished has a topic that is no copy any more, with a transaction of the source that is still open, and one of the target.
+func TestAPromotionThatFailedHalfWayCanBeFinished(t *testing.T) {
+	w := newWorld(t)
+	w.config[keepOffsets] = "true"
+	w.topic(w.b, "A.orders", 1)
+	target := w.fakes["target"]
+	var away atomic.Bool
+	var aborted atomic.Int64 // the sum of the ids
+	target.ControlKey(int16(kmsg.DescribeProducers), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		target.KeepControl()
+		p := kmsg.DescribeProducersResponseTopicPartition{ActiveProducers: []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{{ProducerID: record.MirroredProducer | 1}, {ProducerID: 2}}}
+		if away.Load() {
+			p = kmsg.DescribeProducersResponseTopicPartition{ErrorCode: kerr.UnknownServerError.Code}
+		}
+		resp := r.ResponseKind().(*kmsg.DescribeProducersResponse)
+		resp.Topics = []kmsg.DescribeProducersResponseTopic{{Topic: "A.orders", Partitions: []kmsg.DescribeProducersResponseTopicPartition{p}}}
+		return resp, nil, true
+	})
+	target.ControlKey(int16(kmsg.WriteTxnMarkers), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		target.KeepControl()
+		aborted.Add(r.(*kmsg.WriteTxnMarkersRequest).Markers[0].ProducerID)
+		return r.ResponseKind(), nil, true
+	})
+	away.Store(true)
+	if err := Login(reach).Promote(t.Context(), w.config); err == nil {
+		t.Error("a partition does not say what is open, and all is well")
+	}
+	away.Store(false)
+	if w.must(Login(reach).Promote(t.Context(), w.config)); aborted.Load() != record.MirroredProducer|1 {
+		t.Errorf("aborted: %x", aborted.Load())
 	}
 }
