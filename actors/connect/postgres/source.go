@@ -29,7 +29,7 @@ type source struct {
 	idle     bool      // snapshot.mode=initial_only, and that is done
 
 	at       position  // of what was read last
-	returned position  // at, when Poll returned
+	returned position  // reached, when Poll returned
 	known    bool      // there is a place in the log from which on everything was read, or will be
 	again    bool      // and all the same a snapshot is to be taken
 	txID     any       // of the events that are being made; nil: they are of no transaction
@@ -178,14 +178,23 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 		}
 		return nil, err
 	}
-	if s.returned = s.at; len(records) > 0 {
+	if s.returned = s.reached(); len(records) > 0 {
 		last := &records[len(records)-1]
-		last.SourcePartition, last.SourceOffset = s.run.Partition, s.at.offset()
-		s.progress.returned(s.at.place())
+		last.SourcePartition, last.SourceOffset = s.run.Partition, s.returned.offset()
+		s.progress.returned(s.returned.place())
 	} else if s.at.kind == transactionDone {
 		return nil, s.progress.alive(s.at.commit, false, true) // only other tables have changed
 	}
 	return records, nil
+}
+
+// reached is where to go on. That is not what was read last while the beginning of a transaction is passed over, which was done before this connection.
+func (s *source) reached() position {
+	at := s.at
+	if st := s.stream; st != nil && st.inside && st.resume.txID != 0 {
+		at.lsn, at.events, at.kind = st.resume.lsn, st.resume.events, st.resume.kind
+	}
+	return at
 }
 
 func (s *source) poll(ctx context.Context) ([]connect.Record, error) {

@@ -1,0 +1,108 @@
+package connect_test
+
+import (
+	"errors"
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/simulations/process"
+)
+
+// follower runs one task after the other by hand, for the tables whose names begin with that of its slot.
+type follower struct {
+	t      *testing.T
+	db     *process.Postgres
+	config connect.Config
+	source connect.Source
+	offset connect.Position // of the last record
+}
+
+func newFollower(t *testing.T, db *process.Postgres, slot string, settings connect.Config, statements ...string) *follower {
+	f := &follower{t: t, db: db, config: changesOf(t, db, slot)}
+	f.config["table.include.list"] = "public." + slot + ".*"
+	maps.Copy(f.config, settings)
+	f.exec(statements...)
+	f.start(nil)
+	t.Cleanup(func() { f.dropSlot() })
+	return f
+}
+
+func (f *follower) exec(statements ...string) {
+	f.t.Helper()
+	if err := f.db.Exec(statements...); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *follower) start(offset connect.Position) {
+	f.t.Helper()
+	if f.source != nil {
+		f.source.Stop()
+	}
+	f.source = postgres.Plugin.Source()
+	task := connect.SourceTask{Config: postgres.Plugin.Settings.Filled(f.config), Offset: func(connect.Position) connect.Position { return offset }, Log: silent}
+	if err := f.source.Start(f.t.Context(), task); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// dropSlot ends the task, and waits until the server has noticed.
+func (f *follower) dropSlot() {
+	f.source.Stop()
+	drop := "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '" + f.config["slot.name"] + "'"
+	for end := time.Now().Add(10 * time.Second); f.db.Exec(drop) != nil && time.Now().Before(end); {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+// poll has the ids of the rows of one Poll.
+func (f *follower) poll() (ids []int32) {
+	f.t.Helper()
+	records, err := f.source.Poll(f.t.Context())
+	if err != nil && !errors.Is(err, connect.ErrRetriable) {
+		f.t.Fatal(err)
+	}
+	for _, r := range records {
+		if after, ok := r.Value.Value.(*connect.Struct).Get("after").(*connect.Struct); ok {
+			if id, ok := after.Get("id").(int32); ok {
+				ids = append(ids, id)
+			}
+		}
+		f.offset = r.SourceOffset
+	}
+	return ids
+}
+
+// expect reads these rows, and no others between them.
+func (f *follower) expect(want ...int32) {
+	f.t.Helper()
+	for end := time.Now().Add(10 * time.Second); len(want) > 0; {
+		if time.Now().After(end) {
+			f.t.Fatalf("rows %v do not come", want)
+		}
+		for _, id := range f.poll() {
+			if len(want) == 0 || id != want[0] {
+				f.t.Fatalf("row %d comes, and wanted are %v", id, want)
+			}
+			want = want[1:]
+		}
+	}
+}
+
+// placeStays: the server sends a transaction again from its beginning. Offsets that are made while that is passed over are not those of its beginning.
+func placeStays(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "again", connect.Config{"max.batch.size": "1"}, "CREATE TABLE again (id int PRIMARY KEY, v text)")
+	f.exec("INSERT INTO again SELECT g, repeat('x', 3 << 20) FROM generate_series(1, 5) g") // three are more than one Poll reads
+	f.expect(1, 2, 3, 4)
+	f.config["heartbeat.interval.ms"] = "1"
+	beat := f.offset
+	f.start(beat)
+	for end := time.Now().Add(10 * time.Second); len(f.poll()) == 0 && time.Now().Before(end); {
+		beat = f.offset
+	}
+	f.start(beat)
+	f.expect(5)
+}
