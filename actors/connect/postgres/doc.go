@@ -47,8 +47,8 @@
 // # What goes wrong
 //
 // The server keeps all log that the connector has not read: a connector that is stopped for long, or deleted without its slot, fills the disk. max_slot_wal_keep_size
-// bounds that. The connector warns of both in its log; a slot that has lost log is an error that says so, and snapshot.mode=when_needed begins with a snapshot then. Drop the slot of a connector that is no
-// longer wanted: SELECT pg_drop_replication_slot('shop').
+// bounds that. The connector warns of both in its log; a slot that has lost log is an error that says so, and snapshot.mode=when_needed begins with a snapshot then.
+// Changes follow when its offset is committed; for a moment that takes two slots. Drop the slot of a connector that is no longer wanted: SELECT pg_drop_replication_slot('shop').
 //
 // Where only other databases of the server change, the slot moves on all the same.
 //

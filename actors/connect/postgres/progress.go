@@ -63,6 +63,13 @@ func (p *progress) returned(at place) {
 	p.pending = at
 }
 
+// settled reports whether the place of the last records is committed.
+func (p *progress) settled() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.pending == place{}
+}
+
 func (p *progress) committed(at position) error {
 	p.mu.Lock()
 	if p.pending == at.place() {

@@ -120,9 +120,29 @@ func (s *source) watchSlot(ctx context.Context) error {
 	return nil
 }
 
-// makeSlot waits for transactions that are running, and so can take a while.
-func makeSlot(ctx context.Context, db *pgx.Conn, name string) error {
-	_, err := db.Exec(ctx, "SELECT pg_create_logical_replication_slot($1, $2)", name, plugin)
+// makeSlot waits for transactions that are running, and so can take a while. One for the interim has another name, and ends with the connection.
+func makeSlot(ctx context.Context, db *pgx.Conn, name string, interim bool) error {
+	_, err := db.Exec(ctx, "SELECT pg_create_logical_replication_slot(CASE WHEN $3 THEN "+interimSlot+" ELSE $1 END, $2, $3)", name, plugin, interim)
+	return explain(err)
+}
+
+// interimSlot is SQL for the name of a slot that belongs to a connection.
+const interimSlot = "'troupe_interim_' || pg_backend_pid()"
+
+// keepSlot makes the slot of the interim that of the connector, once an offset of the snapshot is committed. Until then the offset is still that from before the
+// log was lost: a task that began there and found a slot would take no snapshot, and never know of the changes in between.
+func (s *source) keepSlot(ctx context.Context) error {
+	if !s.progress.settled() {
+		select {
+		case <-ctx.Done():
+		case <-time.After(s.task.Config.Millis("poll.interval.ms")):
+		}
+		return nil
+	}
+	_, err := s.db.Exec(ctx, "SELECT pg_copy_logical_replication_slot("+interimSlot+", $1, false)", s.task.Config.Text("slot.name"))
+	if s.interim = err != nil; err == nil {
+		_, err = s.db.Exec(ctx, "SELECT pg_drop_replication_slot("+interimSlot+")")
+	}
 	return explain(err)
 }
 

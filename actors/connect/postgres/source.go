@@ -32,6 +32,7 @@ type source struct {
 	returned position  // reached, when Poll returned
 	known    bool      // there is a place in the log from which on everything was read, or will be
 	again    bool      // and all the same a snapshot is to be taken
+	interim  bool      // the slot has lost log, and a temporary one stands in: see keepSlot
 	txID     any       // of the events that are being made; nil: they are of no transaction
 	looked   time.Time // at the slot
 	progress progress
@@ -107,21 +108,25 @@ func (s *source) prepareLog(ctx context.Context, mode string) error {
 		return err
 	}
 	state, err := findSlot(ctx, s.db, slot)
-	if err != nil || state == slotReady {
+	if err != nil {
 		return err
+	}
+	if state == slotReady {
+		s.interim = false
+		return nil
 	}
 	if s.known {
 		if mode != "when_needed" && mode != "always" {
 			return fmt.Errorf("the slot %s is %s, and its log with it: %s; or set snapshot.mode=when_needed", slot, state, slotLost)
 		}
-		s.again = true
+		s.again, s.interim = true, true
 	}
 	if state == slotGone {
 		if err := dropSlot(ctx, s.db, slot); err != nil {
 			return err
 		}
 	}
-	return makeSlot(ctx, s.db, slot)
+	return makeSlot(ctx, s.db, slot, s.interim)
 }
 
 func (s *source) beginSnapshot(ctx context.Context) error {
@@ -210,6 +215,9 @@ func (s *source) poll(ctx context.Context) ([]connect.Record, error) {
 	if s.idle {
 		<-ctx.Done()
 		return nil, nil
+	}
+	if s.interim {
+		return nil, s.keepSlot(ctx)
 	}
 	if s.stream == nil {
 		if err := s.follow(ctx); err != nil {

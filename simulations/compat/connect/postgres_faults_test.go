@@ -40,6 +40,7 @@ func TestPostgresFaults(t *testing.T) {
 	t.Run("a snapshot and nothing more", func(t *testing.T) { snapshotOnly(t, db) })
 	t.Run("a slot that is lost", func(t *testing.T) { slotIsLost(t, db) })
 	t.Run("a transaction that is sent again", func(t *testing.T) { placeStays(t, db) })
+	t.Run("a crash after the slot was lost", func(t *testing.T) { snapshotIsStillNeeded(t, db) })
 }
 
 func passwordChanges(t *testing.T, db *process.Postgres) {

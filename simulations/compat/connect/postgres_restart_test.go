@@ -106,3 +106,25 @@ func placeStays(t *testing.T, db *process.Postgres) {
 	f.start(beat)
 	f.expect(5)
 }
+
+// snapshotIsStillNeeded: the task that has found the slot lost ends before an offset of its snapshot is committed.
+func snapshotIsStillNeeded(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "needed", connect.Config{"snapshot.mode": "when_needed"}, "CREATE TABLE needed (id int PRIMARY KEY)", "INSERT INTO needed VALUES (1)")
+	f.expect(1)
+	before := f.offset
+	f.dropSlot()
+	f.exec("INSERT INTO needed VALUES (2)")
+	f.start(before)
+	f.expect(1, 2)
+	f.poll()
+	f.start(before)
+	f.expect(1, 2)
+	f.exec("INSERT INTO needed VALUES (3)")
+	if err := f.source.(connect.Committer).Committed(t.Context(), []connect.SourceOffset{{Offset: f.offset}}); err != nil {
+		t.Fatal(err)
+	}
+	f.expect(3)
+	f.start(f.offset)
+	f.exec("INSERT INTO needed VALUES (4)")
+	f.expect(4)
+}
