@@ -29,6 +29,7 @@
 // First, a snapshot has all rows as they were at one moment (op r). What the slot has of transactions that the snapshot has seen is left out, so each change counts
 // once. Then come the changes in the order in which transactions committed. An offset names a place between two changes, also within a transaction: with exactly-once
 // support each event is in its topic once. A snapshot that is interrupted begins anew.
+// ALTER TABLE and TRUNCATE of its tables wait until it is complete.
 //
 // A row of any size and a transaction of any size take little memory beside the largest row: the server keeps transactions until they have committed, and then sends
 // them piece by piece.

@@ -37,6 +37,14 @@ func newSnapshot(ctx context.Context, db *pgx.Conn, tables []tableName) (*snapsh
 	if _, err := db.Exec(ctx, "BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY"); err != nil {
 		return nil, explain(err)
 	}
+	// A table that is written anew (ALTER TABLE, TRUNCATE) between the moment and its turn would seem empty. Locks come before the first query, which is the moment.
+	var locks strings.Builder
+	for _, t := range tables {
+		fmt.Fprintf(&locks, "LOCK TABLE %s IN ACCESS SHARE MODE;", pgx.Identifier{t.schema, t.name}.Sanitize())
+	}
+	if err := db.PgConn().Exec(ctx, locks.String()).Close(); err != nil {
+		return nil, explain(err)
+	}
 	s := &snapshot{db: db, tables: tables}
 	var text, lsn string
 	var txID int64

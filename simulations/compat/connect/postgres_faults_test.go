@@ -41,6 +41,7 @@ func TestPostgresFaults(t *testing.T) {
 	t.Run("a slot that is lost", func(t *testing.T) { slotIsLost(t, db) })
 	t.Run("a transaction that is sent again", func(t *testing.T) { placeStays(t, db) })
 	t.Run("a crash after the slot was lost", func(t *testing.T) { snapshotIsStillNeeded(t, db) })
+	t.Run("a table that is altered in a snapshot", func(t *testing.T) { tableIsWrittenAnew(t, db) })
 }
 
 func passwordChanges(t *testing.T, db *process.Postgres) {

@@ -128,3 +128,10 @@ func snapshotIsStillNeeded(t *testing.T, db *process.Postgres) {
 	f.exec("INSERT INTO needed VALUES (4)")
 	f.expect(4)
 }
+
+// tableIsWrittenAnew: to a snapshot from before, such a table has no rows.
+func tableIsWrittenAnew(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "altered", nil, "CREATE TABLE altered (id int PRIMARY KEY, v int)", "INSERT INTO altered VALUES (1, 1)")
+	t.Log(db.Exec("SET lock_timeout = '10ms'; ALTER TABLE altered ALTER v TYPE bigint"))
+	f.expect(1)
+}
