@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
@@ -204,6 +205,11 @@ func (s *source) readPiece(ctx context.Context) error {
 	if errors.Is(err, errTooEarly) {
 		return nil
 	}
+	if senseless(err) { // it is in the offset: every task would end here, before it reads the signal that stops it
+		s.task.Log.Error("a table cannot be read as the signal asks, and is passed over", "table", r.id(), "error", err)
+		s.at.incremental = rest
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("reading a piece of %s: %w", r.id(), explain(err))
 	}
@@ -212,6 +218,12 @@ func (s *source) readPiece(ctx context.Context) error {
 	}
 	s.piece = p
 	return nil
+}
+
+// senseless reports whether the server refuses a query for what it says: its syntax, names, rights, values or functions.
+func senseless(err error) bool {
+	answer, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && slices.ContainsFunc([]string{"0A", "21", "22", "42", "P0"}, func(class string) bool { return strings.HasPrefix(answer.Code, class) })
 }
 
 // selectPiece has the rows behind a key, in the order of keys.

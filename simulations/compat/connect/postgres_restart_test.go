@@ -2,6 +2,7 @@ package connect_test
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"testing"
 	"time"
@@ -134,4 +135,15 @@ func tableIsWrittenAnew(t *testing.T, db *process.Postgres) {
 	f := newFollower(t, db, "altered", nil, "CREATE TABLE altered (id int PRIMARY KEY, v int)", "INSERT INTO altered VALUES (1, 1)")
 	t.Log(db.Exec("SET lock_timeout = '10ms'; ALTER TABLE altered ALTER v TYPE bigint"))
 	f.expect(1)
+}
+
+// signalMakesNoSense: changes go on.
+func signalMakesNoSense(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "typo", connect.Config{"signal.data.collection": "public.typo_signals"},
+		"CREATE TABLE typo (id int PRIMARY KEY)", "CREATE TABLE typo_signals (id text PRIMARY KEY, type text, data text)")
+	f.exec(`INSERT INTO typo_signals VALUES ('1', 'execute-snapshot', '{"data-collections": ["public.typo"], "additional-conditions": [{"data-collection": "public.typo", "filter": "di > 0"}]}')`)
+	for id := range int32(2) { // the first may come with the signal
+		f.exec(fmt.Sprintf("INSERT INTO typo VALUES (%d)", id))
+		f.expect(id)
+	}
 }
