@@ -13,7 +13,10 @@ import (
 
 // signalTopic has signals for connectors: the key of a record is the topic.prefix of one, the value {"type": …, "data": {…}}. It has one partition. How far it was read is
 // part of the offset, like the snapshot that a signal has asked for, so a signal counts once. Source: KafkaSignalChannel.
-type signalTopic struct{ client *kgo.Client }
+type signalTopic struct {
+	client  *kgo.Client
+	waiting kgo.Fetches // until all of them are done: the client gives them once
+}
 
 // openSignals is for signal.enabled.channels; next is what to begin at. nil without the channel kafka.
 func openSignals(config connect.Config, next int64) (*signalTopic, error) {
@@ -28,7 +31,7 @@ func openSignals(config connect.Config, next int64) (*signalTopic, error) {
 		topic = config.Text("topic.prefix") + "-signal"
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(next)}}))
-	return &signalTopic{client}, err
+	return &signalTopic{client: client}, err
 }
 
 // readSignals does what signals ask for that are there. It does not wait for any.
@@ -36,7 +39,10 @@ func (s *source) readSignals(ctx context.Context) error {
 	if s.signals == nil {
 		return nil
 	}
-	fetches := s.signals.client.PollFetches(nil) // nil: only what has arrived
+	if len(s.signals.waiting) == 0 {
+		s.signals.waiting = s.signals.client.PollFetches(nil) // nil: only what has arrived
+	}
+	fetches := s.signals.waiting
 	fetches.EachError(func(topic string, _ int32, err error) {
 		s.task.Log.Warn("signals cannot be read", "topic", topic, "error", err)
 	})
@@ -56,6 +62,7 @@ func (s *source) readSignals(ctx context.Context) error {
 			return err
 		}
 	}
+	s.signals.waiting = nil
 	// These are no part of the log: they stay when it has to be read again from where Poll returned last.
 	s.returned.signals, s.returned.incremental = s.at.signals, s.at.incremental
 	return nil

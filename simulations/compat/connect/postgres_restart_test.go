@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
 	"github.com/troupe-broker/troupe/simulations/process"
@@ -146,4 +149,23 @@ func signalMakesNoSense(t *testing.T, db *process.Postgres) {
 		f.exec(fmt.Sprintf("INSERT INTO typo VALUES (%d)", id))
 		f.expect(id)
 	}
+}
+
+// signalOutlivesAConnection: the signal of a topic is what finds that the connection is gone.
+func signalOutlivesAConnection(t *testing.T, db *process.Postgres) {
+	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t-signal"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(kafka.Close)
+	f := newFollower(t, db, "asked", connect.Config{"signal.enabled.channels": "kafka", "signal.kafka.bootstrap.servers": kafka.ListenAddrs()[0]},
+		"CREATE TABLE asked (id int PRIMARY KEY)", "INSERT INTO asked VALUES (1)")
+	f.expect(1)
+	f.poll()
+	f.exec("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'asked' AND backend_type = 'client backend'")
+	signal := &kgo.Record{Topic: "t-signal", Key: []byte("t"), Value: []byte(`{"type": "execute-snapshot", "data": {"data-collections": ["public.asked"]}}`)}
+	if err := endAt(t, kafka.ListenAddrs()[0]).cl.ProduceSync(t.Context(), signal).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	f.expect(1)
 }
