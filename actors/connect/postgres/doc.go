@@ -52,6 +52,8 @@
 // bounds that. The connector warns of both in its log; a slot that has lost log is an error that says so, and snapshot.mode=when_needed begins with a snapshot then.
 // Changes follow when its offset is committed; for a moment that takes two slots. Drop the slot of a connector that is no longer wanted: SELECT pg_drop_replication_slot('shop').
 //
+// A snapshot that begins anew, or is taken again, has the rows that are there then. No event tells of one that was read before and deleted in between.
+//
 // Where only other databases of the server change, the slot moves on all the same.
 //
 // # Where things are decided
