@@ -14,15 +14,23 @@ import (
 // AssignorName is Kafka's name of the only assignor (group.share.assignors).
 const AssignorName = "simple"
 
-// subscribers are the members that subscribe to each topic, in order.
-type subscribers map[string][]string
+// subscribers are those of each topic.
+type subscribers map[string]subscribed
+
+type subscribed struct {
+	members []string // in order
+	turn    int      // the topic's place among all of the group. Were it not the same for all members, some would meet and leave partitions to nobody
+}
 
 func subscribersOf(members map[string]*member) subscribers {
 	out := subscribers{}
 	for _, id := range slices.Sorted(maps.Keys(members)) {
 		for _, name := range members[id].topics {
-			out[name] = append(out[name], id)
+			out[name] = subscribed{members: append(out[name].members, id)}
 		}
+	}
+	for turn, name := range slices.Sorted(maps.Keys(out)) {
+		out[name] = subscribed{out[name].members, turn}
 	}
 	return out
 }
@@ -33,14 +41,14 @@ func (s subscribers) assign(m *member, img *image.Image) (out []protocol.TopicPa
 	if img == nil {
 		return nil
 	}
-	for turn, name := range m.topics {
+	for _, name := range m.topics {
 		t, ok := img.Topic(name)
 		if !ok {
 			continue
 		}
-		place, _ := slices.BinarySearch(s[name], m.id)
-		of := int32(len(s[name]))
-		at := int32(place+turn) % of // not always the same one has more
+		place, _ := slices.BinarySearch(s[name].members, m.id)
+		of := int32(len(s[name].members))
+		at := int32(place+s[name].turn) % of // not always the same one has more
 		row := protocol.TopicPartitions{Topic: t.ID}
 		if n := t.NumPartitions(); n > 0 && of > n {
 			row.Partitions = []int32{at % n}

@@ -262,3 +262,13 @@ func compacted(log []step.Record) (out []step.Record) {
 	}
 	return out
 }
+
+func TestEveryPartitionHasSomebodyWhenSubscriptionsDiffer(t *testing.T) {
+	s := newStage(t, 1, 4)
+	s.beat("a", 0, "u")
+	b, a := s.beat("b", 0, "t", "u"), s.beat("a", 1)
+	held := slices.Concat(a.Assignment[0].Partitions, b.Assignment[1].Partitions)
+	if slices.Sort(held); !slices.Equal(held, []int32{0, 1, 2, 3}) {
+		t.Errorf("of four partitions the members have %v", held)
+	}
+}
