@@ -158,8 +158,8 @@ func (s *sharing) look(ctx *actors.Context, f *shareFetching, tp protocol.TopicP
 		f.row(tp).Code, f.urgent = code, true
 		return false
 	}
-	if !p.begun || p.reading {
-		return false // who opens or reads it stirs
+	if !p.begun || p.reading || p.paused() {
+		return false // who opens, reads or saves it stirs
 	}
 	view := p.handle.View()
 	if p.machine.Advance(view.LogStartOffset) {
@@ -207,7 +207,7 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 	p.reading, f.looking = false, false
 	s.stirred = len(s.waiting) > 1 || s.stirred // others passed over this partition meanwhile
 	switch {
-	case s.parts[p.tp] != p || f.over:
+	case s.parts[p.tp] != p || f.over || p.paused():
 	case l.code != protocol.None:
 		f.row(p.tp).Code, f.urgent = l.code, true
 	case l.Next == l.From:
@@ -230,6 +230,7 @@ func (s *sharing) looked(ctx *actors.Context, l *shareLook) {
 			f.records += a.Last - a.First + 1
 		}
 		f.bytes += l.bytes
+		p.given = p.version
 		s.owe(f, p)
 	}
 	s.next(ctx, f)

@@ -27,6 +27,7 @@ type sharePart struct {
 
 	version, sent, stored uint64 // decided, on its way, and in the coordinator's log
 	under                 bool   // a request to the coordinator is under way, or a rest before the next
+	given, doubted        uint64 // in which records were last given out; and that as it was when some were last taken back
 	debts                 []shareDebt
 	burial
 }
@@ -41,6 +42,10 @@ type shareDebt struct {
 func (p *sharePart) busy() bool {
 	return p.reading || p.under || p.version > p.stored || p.burial.busy() || p.machine != nil && p.machine.Deadline() != delivery.Never
 }
+
+// paused reports that records were taken back of which their member may never have heard, as that is not stored yet. Nothing is given out until it is: while the
+// coordinator is away they would be acquired and taken back again and again, and given up without ever having been delivered.
+func (p *sharePart) paused() bool { return p.stored < p.doubted }
 
 // shareBegin is where a group begins in a partition that it has not read.
 type shareBegin struct {
@@ -249,6 +254,7 @@ func (s *sharing) saved(ctx *actors.Context, p *sharePart, code protocol.Code) {
 		s.again(ctx, p)
 		return
 	}
+	s.stirred = s.stirred || p.paused()
 	if p.under, p.stored = false, p.sent; mutation.Is(mutation.ShareSavedTooMuch) {
 		p.stored = p.version
 	}

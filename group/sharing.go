@@ -185,7 +185,13 @@ func (s *sharing) settle(ctx *actors.Context) {
 // expire takes back what was locked for too long, and ends rests.
 func (s *sharing) expire(now time.Duration) {
 	for _, p := range s.inOrder() {
-		if p.machine != nil && p.machine.Expire(&s.config, now) {
+		if p.machine == nil {
+			continue
+		}
+		if p.machine.Overdue(now) {
+			p.doubted = p.given
+		}
+		if p.machine.Expire(&s.config, now) {
 			s.changed(p)
 			s.stirred = true
 		}
@@ -249,7 +255,7 @@ func (s *sharing) endSession(now time.Duration, member string) {
 	for _, p := range s.inOrder() {
 		if p.machine != nil && p.machine.Release(&s.config, now, member) {
 			s.changed(p)
-			s.stirred = true
+			p.doubted, s.stirred = p.given, true
 		}
 	}
 }
