@@ -83,3 +83,16 @@ func TestRecordsOutlastTheAbsenceOfTheirCoordinator(t *testing.T) {
 		}
 	}
 }
+
+// The machine of a member has died: the group is empty, and the leader still has the connection.
+func TestAGroupIsMovedWhileASessionLingers(t *testing.T) {
+	q := newQueue(t)
+	q.produce()
+	q.take("dead")
+	accept := []protocol.Acknowledgement{{Types: []protocol.AckType{protocol.AckAccept}}}
+	q.ask(&protocol.ShareFetch{MemberID: "dead", Epoch: 1, AcksOnly: true, Acks: []protocol.PartitionAcks{{Partition: q.tp, Batches: accept}}})
+	q.rewind()
+	if got := q.take("next"); got != "[{0 0 1}]" {
+		t.Errorf("the next member is given %s", got)
+	}
+}

@@ -219,13 +219,6 @@ func (s *sharing) session(m *protocol.ShareFetch) (*shareSession, protocol.Code)
 	if code := delivery.CheckSession(known, m, full); code != protocol.None {
 		return nil, code
 	}
-	if len(s.sessions) == 0 { // an administrator may have moved the group while it had no members: who saves hears of that
-		for _, p := range s.inOrder() {
-			if p.machine != nil {
-				s.changed(p)
-			}
-		}
-	}
 	if m.Epoch == 0 {
 		if at == nil {
 			s.place.sessions.Add(1)
@@ -235,7 +228,12 @@ func (s *sharing) session(m *protocol.ShareFetch) (*shareSession, protocol.Code)
 		at = &shareSession{connection: m.Connection}
 		s.sessions[m.MemberID] = at
 	}
-	at.Take(m)
+	for _, tp := range at.Take(m) {
+		// An administrator may have moved the group while it had no members: who saves hears of that. Sessions do not tell whether it had any, as they outlive them.
+		if p := s.parts[tp]; p != nil && p.machine != nil {
+			s.changed(p)
+		}
+	}
 	return at, protocol.None
 }
 

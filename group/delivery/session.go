@@ -33,13 +33,13 @@ func CheckSession(s *Session, m *protocol.ShareFetch, full bool) protocol.Code {
 	return protocol.None
 }
 
-// Take takes in a request that fits. What it adds and forgets may have millions of entries, the same ones many times.
-func (s *Session) Take(m *protocol.ShareFetch) {
+// Take takes in a request that fits, and says which partitions are new. What it adds and forgets may have millions of entries, the same ones many times.
+func (s *Session) Take(m *protocol.ShareFetch) (added []protocol.TopicPartition) {
 	if s.epoch++; s.epoch < 0 {
 		s.epoch = 1
 	}
 	if len(m.Partitions)+len(m.Forgotten) == 0 {
-		return
+		return nil
 	}
 	known := make(map[protocol.TopicPartition]bool, len(s.Partitions))
 	for _, tp := range s.Partitions {
@@ -47,13 +47,14 @@ func (s *Session) Take(m *protocol.ShareFetch) {
 	}
 	for _, tp := range m.Partitions {
 		if !known[tp] {
-			known[tp], s.Partitions = true, append(s.Partitions, tp)
+			known[tp], added = true, append(added, tp)
 		}
 	}
 	for _, tp := range m.Forgotten {
 		delete(known, tp)
 	}
-	s.Partitions = slices.DeleteFunc(s.Partitions, func(tp protocol.TopicPartition) bool { return !known[tp] })
+	s.Partitions = slices.DeleteFunc(append(s.Partitions, added...), func(tp protocol.TopicPartition) bool { return !known[tp] })
+	return added
 }
 
 // Turn appends the partitions to dst, beginning with another one each time.
