@@ -27,6 +27,7 @@ type shareFetching struct {
 	done    bool                      // it is answered
 	owed    int                       // share-partitions that have to be saved before the answer
 	timed   bool
+	timer   actors.TimerID // of its deadline, if it is timed
 }
 
 // shareLook is a look at a partition beside the actors.
@@ -137,7 +138,9 @@ func (s *sharing) next(ctx *actors.Context, f *shareFetching) {
 	}
 	now := ctx.Mono()
 	if f.over || f.records > 0 || f.urgent || f.Deadline <= now {
-		f.over = true
+		if f.over = true; f.timed {
+			ctx.Cancel(f.timer)
+		}
 		if f.session.fetching == f {
 			f.session.fetching = nil
 		}
@@ -146,8 +149,7 @@ func (s *sharing) next(ctx *actors.Context, f *shareFetching) {
 		return
 	}
 	if !f.timed {
-		f.timed = true
-		ctx.After(f.Deadline-now, shareDue{f})
+		f.timed, f.timer = true, ctx.After(f.Deadline-now, shareDue{f})
 	}
 }
 

@@ -21,3 +21,26 @@ func TestAFetchIsAnsweredOnce(t *testing.T) {
 		t.Errorf("%d answers: %v", len(got), got)
 	}
 }
+
+// A client chooses how long a fetch may wait, and ends it with the next: the timers would hold any number of them for weeks.
+func TestAFetchThatIsOverLeavesNoTimer(t *testing.T) {
+	s, at := newSharing(&sharesPlace{}, actors.PID{}, &sharedHere{}), &shareSession{}
+	at.Take(&protocol.ShareFetch{})
+	s.sessions["m"] = at
+	h, timers := actortest.New(t, s), 0
+	for epoch := range int32(10) {
+		s.fetch(h.Context(), &protocol.ShareFetch{MemberID: "m", Epoch: 1 + epoch, MaxRecords: 1, Deadline: 1 << 60})
+		s.settle(h.Context())
+	}
+	for _, e := range h.Effects() {
+		switch e.(type) {
+		case actortest.TimerSet:
+			timers++
+		case actortest.TimerCancelled:
+			timers--
+		}
+	}
+	if timers != 1 {
+		t.Errorf("%d timers for one fetch that waits", timers)
+	}
+}
