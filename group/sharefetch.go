@@ -1,6 +1,7 @@
 package group
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/group/delivery"
 	"github.com/troupe-broker/troupe/partition"
 )
@@ -176,6 +178,10 @@ func (s *sharing) look(ctx *actors.Context, f *shareFetching, tp protocol.TopicP
 		s.await(ctx, p, from)
 		return false
 	}
+	if !s.mayRead(f.By, tp.Topic) {
+		f.row(tp).Code, f.urgent = protocol.TopicAuthorizationFailed, true
+		return false
+	}
 	offsets := f.MaxRecords - f.records
 	if s.config.KeyOrder { // what is free lies anywhere among what is in flight
 		offsets = s.config.LocksMax
@@ -193,6 +199,18 @@ func (s *sharing) look(ctx *actors.Context, f *shareFetching, tp protocol.TopicP
 		return l
 	})
 	return true
+}
+
+// mayRead reports whether a member still has the right that it had when its session took up a topic. To keep only the bytes from it would not do: it would hold
+// the records, and use up their deliveries.
+func (s *sharing) mayRead(by protocol.Requester, id protocol.TopicID) bool {
+	if s.broker.Rights == nil || by.Principal == "" {
+		return true
+	}
+	who := acl.Client{Principal: by.Principal}
+	who.Address, _ = netip.ParseAddr(by.Address) // without one only rules for all hosts count
+	topic, known := s.img.TopicByID(id)
+	return !known || s.broker.Rights.Decide(s.img.ACLs(), who, acl.Action{Operation: protocol.ACLRead, Resource: protocol.ACLTopic, Name: topic.Name}).Allowed
 }
 
 // bytesOf is how much to read for so many offsets: twice what they took the last time.

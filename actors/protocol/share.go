@@ -198,6 +198,8 @@ type ShareFetch struct {
 	BatchSize  int64
 	MaxBytes   int
 	Deadline   time.Duration `wire:"left"`
+
+	By Requester // who is given only what he may read by then; zero if there is no authorizer
 }
 
 // PartitionAcks is what a member says of records of one partition.

@@ -235,3 +235,38 @@ func TestAGroupIsMovedWhileARecordRests(t *testing.T) {
 	q.work(ctx, 1, release)
 	q.must(ctx.Err())
 }
+
+// TestASessionTakesNothingWithoutTheRight has the right taken from a member whose share session has the partition, so that its requests do not name it.
+func TestASessionTakesNothingWithoutTheRight(t *testing.T) {
+	q := newQueue(t, troupetest.Set("authorizer.class.name", config.StandardAuthorizer), troupetest.Set("allow.everyone.if.no.acl.found", "true"))
+	admin, start := kadm.NewClient(q.client), kadm.Offsets{}
+	start.AddOffset("jobs", 0, 0, -1)
+	_, err := admin.AlterShareGroupOffsets(q.ctx, "workers", start)
+	q.must(err)
+	topics, err := admin.ListTopics(q.ctx, "jobs")
+	q.must(err)
+	req := kmsg.NewPtrShareFetchRequest()
+	req.GroupID, req.MemberID = kmsg.StringPtr("workers"), kmsg.StringPtr("m")
+	req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topics["jobs"].ID, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1)}}
+	fetch := func() kmsg.ShareFetchResponseTopicPartition {
+		resp, err := req.RequestWith(q.ctx, q.client.SeedBrokers()[0])
+		if q.must(err); len(resp.Topics) == 0 {
+			t.Fatalf("request %d: nothing is said of the partition: %+v", req.ShareSessionEpoch, resp)
+		}
+		req.ShareSessionEpoch, req.Topics, req.MaxRecords, req.MaxWaitMillis = req.ShareSessionEpoch+1, nil, 1, 5000
+		return resp.Topics[0].Partitions[0]
+	}
+	fetch()
+	q.fill(1, 1)
+	deny := kadm.NewACLs().Topics("jobs").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead).Deny("User:ANONYMOUS").DenyHosts("*")
+	_, err = admin.CreateACLs(q.ctx, deny)
+	q.must(err)
+	if got := fetch(); got.ErrorCode != kerr.TopicAuthorizationFailed.Code {
+		t.Errorf("without the right: %+v", got)
+	}
+	_, err = admin.DeleteACLs(q.ctx, deny)
+	q.must(err)
+	if got := fetch().AcquiredRecords; len(got) != 1 || got[0].DeliveryCount != 1 {
+		t.Errorf("with the right again: %+v", got)
+	}
+}

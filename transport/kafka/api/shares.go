@@ -57,6 +57,9 @@ func (s *sharing) ask(group, member *string, done func(*protocol.ShareFetched)) 
 		done(s.cmd.Failed(code).(*protocol.ShareFetched))
 		return
 	}
+	if c.rights != nil {
+		s.cmd.By = protocol.Requester{Principal: c.by.Principal, Address: c.by.Address.String()}
+	}
 	who := sharer{s.cmd.GroupID, s.cmd.MemberID}
 	if s.cmd.Epoch == 0 && !s.cmd.AcksOnly && len(s.cmd.Acks) == 0 { // else it opens none, and one that is open stays
 		if c.Conn.sharers == nil {
@@ -78,6 +81,11 @@ func (s *sharing) ask(group, member *string, done func(*protocol.ShareFetched)) 
 		ended := s.cmd.Epoch < 0 && m.Code == protocol.None || m.Code == protocol.ShareSessionLimitReached || m.Code == protocol.ShareSessionNotFound
 		if ended && c.Conn.sharers[who] == opened { // no request behind this one opened it again
 			delete(c.Conn.sharers, who)
+		}
+		for _, row := range m.Rows {
+			if row.Code == protocol.TopicAuthorizationFailed { // the actor found that: the log is told here
+				c.deniedTopic(protocol.ACLRead, topicByID(c.Conn.Images.Load(), row.Partition.Topic), "")
+			}
 		}
 		m.Rows = append(m.Rows, s.wrong...)
 		slices.SortStableFunc(m.Rows, func(a, b protocol.ShareFetchedRow) int {
