@@ -18,3 +18,15 @@ func TestAnIDThatNoRecordCanHoldIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestWhoLeavesCanStopTheApplication(t *testing.T) {
+	s := newSim(t, 1)
+	s.topic("lines", 2)
+	failed, other := s.join("A", ""), s.join("B", "")
+	s.settle()
+	s.beat(&protocol.HeartbeatStreams{Member: protocol.Member{MemberID: failed.id}, MemberEpoch: leaveEpoch, Shutdown: true})
+	a := s.beat(&protocol.HeartbeatStreams{Member: protocol.Member{MemberID: other.id}, MemberEpoch: other.epoch, RebalanceTimeout: -1})
+	if n := len(a.Statuses); n == 0 || a.Statuses[n-1].Code != protocol.ShutdownApplication {
+		t.Errorf("the other member is told %+v", a.Statuses)
+	}
+}

@@ -23,6 +23,9 @@ func (g *Group) leave(c *protocol.HeartbeatStreams, out *step.Out) {
 		refuse(out, c, fault(protocol.UnknownMemberID, "Member %s is not a member of group %s.", c.MemberID, g.id))
 		return
 	}
+	if c.Shutdown {
+		g.shutdown = c.MemberID
+	}
 	if c.MemberEpoch == staticLeaveEpoch && m.instanceID != "" {
 		// It keeps its place and its tasks until it is back or its session ends; what it had to give up it has given up.
 		next := *m
