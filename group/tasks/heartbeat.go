@@ -220,14 +220,17 @@ func (b *beat) accept(topology *protocol.Topology, out *step.Out) protocol.Fault
 	if isNew || !next.sameMetadata(b.was) {
 		out.Records = append(out.Records, g.memberRecord(next))
 	}
-	if b.was != nil && isNew {
+	before := *next
+	if topology != g.topology { // its tasks were those of the old one; as it joins, it has none in hand
+		next.state, next.assigned, next.revoking, next.target = stable, holding{}, holding{}, holding{}
+	}
+	if b.was != nil && (isNew || topology != g.topology) {
 		out.Records = append(out.Records, g.targetMemberRecord(next.id, next.target))
 	}
 	if topology != g.topology {
 		out.Records = append(out.Records, g.topologyRecord(topology))
 	}
 	epoch := g.look(topology, members, why, out)
-	before := *next
 	if f := b.reconcile(); f.Failed() {
 		return f
 	}

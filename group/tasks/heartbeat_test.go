@@ -30,3 +30,23 @@ func TestWhoLeavesCanStopTheApplication(t *testing.T) {
 		t.Errorf("the other member is told %+v", a.Statuses)
 	}
 }
+
+func TestAnotherTopologyBeginsWithoutTasks(t *testing.T) {
+	s := newSim(t, 1)
+	s.topic("lines", 2)
+	old := s.join("A", "i")
+	s.settle()
+	s.beat(&protocol.HeartbeatStreams{Member: protocol.Member{MemberID: old.id, InstanceID: "i"}, MemberEpoch: staticLeaveEpoch})
+	smaller := &protocol.Topology{Subtopologies: []protocol.Subtopology{{ID: "0", Sources: []string{"lines"}}}}
+	join := &protocol.HeartbeatStreams{Member: protocol.Member{MemberID: "new", InstanceID: "i"}, Process: "A", Topology: smaller, Owned: &protocol.Tasks{}}
+	a := s.beat(join)
+	if len(a.Tasks.Active) > 0 {
+		t.Errorf("at first it is given %v", a.Tasks.Active)
+	}
+	s.tick(s.mono + config.AssignmentInterval)
+	a = s.beat(&protocol.HeartbeatStreams{Member: join.Member, MemberEpoch: a.MemberEpoch, Owned: a.Tasks})
+	if a.Tasks == nil || len(a.Tasks.Active) != 1 || a.Tasks.Active[0].Subtopology != "0" {
+		t.Errorf("then it is given %v", a.Tasks)
+	}
+	s.checkLog()
+}
