@@ -28,7 +28,7 @@ type plan struct {
 // CopartitionedTopicsEnforcer, ChangelogTopics.
 func newPlan(t *protocol.Topology, img *image.Image) *plan {
 	p := &plan{partitions: map[string]int32{}, hash: hashTopics(t, img)}
-	for _, find := range []func(*protocol.Topology, *image.Image) *protocol.StreamsStatus{p.sources, p.repartitions, p.copartitions, p.changelogs, p.internals} {
+	for _, find := range []func(*protocol.Topology, *image.Image) *protocol.StreamsStatus{p.sources, p.repartitions, p.copartitions, p.changelogs, p.size, p.internals} {
 		if p.trouble = find(t, img); p.trouble != nil {
 			break
 		}
@@ -173,6 +173,21 @@ func (p *plan) changelogs(t *protocol.Topology, _ *image.Image) *protocol.Stream
 				p.partitions[log.Name] = p.reads(s)
 			}
 		}
+	}
+	return nil
+}
+
+// tasksMax bounds the tasks of a topology, which are its subtopologies times their partitions: a small request could make millions. Kafka has no such bound.
+const tasksMax = 100_000
+
+// size counts the tasks.
+func (p *plan) size(t *protocol.Topology, _ *image.Image) *protocol.StreamsStatus {
+	n := int64(0)
+	for i := range t.Subtopologies {
+		n += int64(p.reads(&t.Subtopologies[i]))
+	}
+	if n > tasksMax {
+		return trouble(protocol.IncorrectlyPartitioned, "With these partitions the topology has %d tasks; %d is the most.", n, tasksMax)
 	}
 	return nil
 }

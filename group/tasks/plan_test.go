@@ -164,3 +164,18 @@ func TestTheWorstTopologyIsPlannedAtOnce(t *testing.T) {
 		t.Errorf("one without bounds: %v", f)
 	}
 }
+
+func TestASmallTopologyCannotMakeMillionsOfTasks(t *testing.T) {
+	s, many := newSim(t, 1), &protocol.Topology{}
+	s.topic("a", 1000)
+	for i := range namedMax / 2 {
+		many.Subtopologies = append(many.Subtopologies, protocol.Subtopology{ID: fmt.Sprint(i), Sources: []string{"a"}})
+	}
+	if p := newPlan(many, s.img); p.trouble == nil {
+		t.Error("2,500,000 tasks are to be shared")
+	}
+	many.Subtopologies = many.Subtopologies[:100]
+	if p := newPlan(many, s.img); p.trouble != nil {
+		t.Error(p.trouble)
+	}
+}
