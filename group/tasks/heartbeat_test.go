@@ -50,3 +50,19 @@ func TestAnotherTopologyBeginsWithoutTasks(t *testing.T) {
 	}
 	s.checkLog()
 }
+
+func TestWhatIsEmptyHasItsWeight(t *testing.T) {
+	const n = 1000
+	of := func(s protocol.Subtopology) *protocol.Topology {
+		return &protocol.Topology{Subtopologies: []protocol.Subtopology{s}}
+	}
+	for name, c := range map[string]*protocol.HeartbeatStreams{
+		"tags":     {Tags: make([]protocol.ConfigEntry, n), TagsSet: true},
+		"settings": {Topology: of(protocol.Subtopology{Changelogs: []protocol.InternalTopic{{Configs: make([]protocol.ConfigEntry, n)}}})},
+		"joins":    {Topology: of(protocol.Subtopology{Copartitioned: make([]protocol.Copartition, n)})},
+	} {
+		if got := New("g", config).Adds(c); got < 32*n {
+			t.Errorf("%d %s weigh %d bytes", n, name, got)
+		}
+	}
+}

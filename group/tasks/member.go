@@ -80,18 +80,18 @@ func (m *member) weight() int {
 	bytes := len(m.rack) + len(m.process) + len(m.endpoint.Host) + weightOf(m.tags)
 	for _, rows := range [][]protocol.TaskOffset{m.offsets, m.endOffsets} {
 		for i := range rows {
-			bytes += offsetSize + len(rows[i].Subtopology)
+			bytes += rowSize + len(rows[i].Subtopology)
 		}
 	}
 	return bytes
 }
 
-// offsetSize is about what one protocol.TaskOffset takes, in bytes, without its text.
-const offsetSize = 32
+// rowSize is about what one offset, tag, setting or join takes, in bytes, if it is empty.
+const rowSize = 32
 
 func weightOf(entries []protocol.ConfigEntry) (bytes int) {
 	for i := range entries {
-		bytes += len(entries[i].Key) + len(entries[i].Value)
+		bytes += rowSize + len(entries[i].Key) + len(entries[i].Value)
 	}
 	return bytes
 }
@@ -135,7 +135,7 @@ func sizeOf(t *protocol.Topology) (bytes int) {
 			bytes += len(own.Name) + weightOf(own.Configs)
 		}
 		for _, c := range s.Copartitioned {
-			bytes += 2 * (len(c.Sources) + len(c.Repartitions))
+			bytes += rowSize + 2*(len(c.Sources)+len(c.Repartitions))
 		}
 	}
 	return bytes
