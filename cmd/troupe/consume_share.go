@@ -59,6 +59,7 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 		if err := fetchError(fetches); err != nil && ctx.Err() == nil && !healing(err) {
 			return errors.Join(c.explain(err), out.print.end())
 		}
+		var printed []*kgo.Record
 		for iter := fetches.RecordIter(); !iter.Done(); last = time.Now() {
 			r := iter.Next()
 			if out.full {
@@ -68,9 +69,15 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 			if err := out.put(r); err != nil {
 				return err
 			}
+			printed = append(printed, r)
+		}
+		if err := out.print.flush(); err != nil {
+			return err // closing gives them back
+		}
+		for _, r := range printed {
 			r.Ack(ackWords[f.ack])
 		}
-		if err := errors.Join(out.print.flush(), c.flushAcks(ctx)); err != nil {
+		if err := c.flushAcks(ctx); err != nil {
 			return c.explain(err)
 		}
 	}

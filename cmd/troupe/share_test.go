@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"strings"
 	"testing"
 )
@@ -22,5 +23,19 @@ func TestAQueueWithDeadLetters(t *testing.T) {
 		if code != 0 || !strings.Contains(strings.Join(strings.Fields(out), " "), step.says) {
 			t.Fatalf("%s: exit %d\n%s%s", step.line, code, out, errs)
 		}
+	}
+}
+
+func TestAQueueKeepsWhatWasNotPrinted(t *testing.T) {
+	addr := troupeAt(t, 20252)
+	s := &session{addr: addr}
+	s.run("", splitWords("group alter g -c share.auto.offset.reset=earliest"))
+	s.run("job\n", splitWords("produce t"))
+	reader, closed := io.Pipe()
+	reader.Close()
+	broken := terminal{in: strings.NewReader(""), out: closed, err: io.Discard, getenv: func(string) string { return "" }, clock: noon}
+	run(t.Context(), broken, splitWords("consume t --share g -n 1 -b "+addr))
+	if out, errs, _ := s.run("", splitWords("consume t --share g -n 1")); out != "job\n" {
+		t.Errorf("the next member is given %q; %s", out, errs)
 	}
 }
