@@ -183,6 +183,18 @@ func (f *consumeFlags) isolation() kgo.Opt {
 	return kgo.FetchIsolationLevel(kgo.ReadUncommitted())
 }
 
+// subscription is the client's options for what a member of a group reads.
+func (f *consumeFlags) subscription(topics []string) []kgo.Opt {
+	if !f.regex {
+		return []kgo.Opt{kgo.ConsumeTopics(topics...)}
+	}
+	var whole []string
+	for _, e := range topics {
+		whole = append(whole, wholeName(e))
+	}
+	return []kgo.Opt{kgo.ConsumeTopics(whole...), kgo.ConsumeRegex()}
+}
+
 // consumeDirect reads partitions without a group, each from and until its own offsets.
 func (a *app) consumeDirect(ctx context.Context, f *consumeFlags, topics []string, within offsetRange, out *sink) error {
 	// Control records move the position past the markers at the end of a log, so that the end is seen to be reached.

@@ -28,7 +28,7 @@ func (f *consumeFlags) groupOptions(topics []string, within offsetRange) ([]kgo.
 	case within.from.kind != boundOpen && within.from != (bound{kind: boundStart}):
 		return nil, usage("-o start, -o end or -o @TIME, for a group that has committed nothing yet", "a group begins where it left off")
 	}
-	opts := []kgo.Opt{f.isolation(), kgo.ConsumerGroup(f.group), kgo.ConsumeTopics(topics...), kgo.ConsumeResetOffset(reset), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll()}
+	opts := append(f.subscription(topics), f.isolation(), kgo.ConsumerGroup(f.group), kgo.ConsumeResetOffset(reset), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
 	switch f.protocol {
 	case protocolClassic:
 	case protocolConsumer:
@@ -38,9 +38,6 @@ func (f *consumeFlags) groupOptions(topics []string, within offsetRange) ([]kgo.
 	}
 	if f.control {
 		opts = append(opts, kgo.KeepControlRecords())
-	}
-	if f.regex {
-		opts = append(opts, kgo.ConsumeRegex())
 	}
 	return opts, nil
 }

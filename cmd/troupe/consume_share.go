@@ -24,10 +24,7 @@ func (f *consumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
 		return nil, usage("troupe share offsets "+f.share+" --to WHERE; troupe group alter "+f.share+" --set share.isolation.level=read_committed",
 			"a share group decides itself what its members are given")
 	}
-	opts := []kgo.Opt{kgo.ShareGroup(f.share), kgo.ConsumeTopics(topics...)}
-	if f.regex {
-		opts = append(opts, kgo.ConsumeRegex())
-	}
+	opts := append(f.subscription(topics), kgo.ShareGroup(f.share))
 	if f.num > 0 { // none that is not printed is to be taken
 		opts = append(opts, kgo.ShareMaxRecords(int32(min(f.num, 500))), kgo.ShareMaxRecordsStrict())
 	}

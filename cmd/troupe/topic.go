@@ -110,7 +110,7 @@ func (a *app) topicList() *cobra.Command {
 func matcher(expressions []string) (func(string) bool, error) {
 	var all []*regexp.Regexp
 	for _, e := range expressions {
-		re, err := regexp.Compile("^(?:" + e + ")$")
+		re, err := regexp.Compile(wholeName(e))
 		if err != nil {
 			return nil, usage("a Go regular expression: .* matches anything", "bad expression: %v", err)
 		}
@@ -120,6 +120,9 @@ func matcher(expressions []string) (func(string) bool, error) {
 		return len(all) == 0 || slices.ContainsFunc(all, func(re *regexp.Regexp) bool { return re.MatchString(name) })
 	}, nil
 }
+
+// wholeName is an expression that matches no mere part of a name.
+func wholeName(expression string) string { return "^(?:" + expression + ")$" }
 
 // topicView is what topic describe prints of one topic.
 type topicView struct {
