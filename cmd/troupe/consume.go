@@ -132,6 +132,9 @@ func (a *app) runConsume(ctx context.Context, f *consumeFlags, topics []string) 
 	if f.share != "" {
 		return a.consumeShare(ctx, f, topics, sink)
 	}
+	if f.ack != "accept" {
+		return usage("--share GROUP", "--ack is for the records of a share group")
+	}
 	if f.group != "" {
 		return a.consumeGroup(ctx, f, topics, within, sink)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,10 +44,7 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 		return err
 	}
 	defer c.Close()
-	setup, cancel := c.within(ctx)
-	_, err = shareOffsetsOf(setup, c, f.share) // the client library waits for ever for a broker that has no share groups
-	cancel()
-	if err != nil {
+	if err := f.checkQueue(ctx, c, topics); err != nil {
 		return c.explain(err)
 	}
 	for last := time.Now(); !out.full && ctx.Err() == nil && (!f.atEnd || time.Since(last) < memberPatience); {
@@ -79,6 +77,25 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 		}
 	}
 	return errors.Join(out.print.end(), ctx.Err())
+}
+
+// checkQueue finds what the client library would wait for without a word: a broker that has no share groups, a group of another kind, a topic that is not there.
+func (f *consumeFlags) checkQueue(ctx context.Context, c *client, topics []string) error {
+	ctx, cancel := c.within(ctx)
+	defer cancel()
+	at, err := shareOffsetsOf(ctx, c, f.share)
+	if err == nil && len(at) == 0 {
+		groups, _ := listGroups(ctx, c, nil, nil) // a member needs no right to that
+		for _, g := range groups {
+			if g.Group == f.share && g.Type != "share" {
+				return &problem{what: fmt.Sprintf("%q is a %s group, and cannot be a share group too", g.Group, g.Type), next: "another name for --share"}
+			}
+		}
+	}
+	if err == nil && f.atEnd { // else it may yet be made
+		_, err = selectTopics(ctx, c, topics, f.regex)
+	}
+	return err
 }
 
 // flushAcks waits until the broker has heard what was said of records. An interrupt does not stop it: they are out, and would come again.

@@ -60,3 +60,17 @@ func TestMembersSubscribeToWholeNames(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatIsNoQueueIsSaid(t *testing.T) {
+	s := &session{addr: troupeAt(t, 20252)}
+	s.run("", splitWords("group seek readers --to start -t t"))
+	for line, says := range map[string]string{
+		"consume t --share readers -e": "is a classic group",
+		"consume none --share g -e":    `"none"`,
+		"consume t -e --ack reject":    "--share",
+	} {
+		if _, errs, code := s.run("", splitWords(line)); code == 0 || !strings.Contains(errs, says) {
+			t.Errorf("%s: exit %d, %q", line, code, errs)
+		}
+	}
+}
