@@ -27,7 +27,7 @@ func (b *Bucket) Force(w Window, now time.Duration, limit, amount float64) (wait
 // Wait is how long the bucket will be overdrawn.
 func (b *Bucket) Wait(w Window, now time.Duration, limit float64) time.Duration {
 	b.fill(now, limit)
-	return max(0, seconds(b.used/limit)-w.whole())
+	return beyond(b.used/limit, w.whole())
 }
 
 func (b *Bucket) fill(now time.Duration, limit float64) {

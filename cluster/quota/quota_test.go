@@ -114,6 +114,15 @@ func TestARateIsHeld(t *testing.T) {
 	}
 }
 
+// The bound on a wait is none on the window: with samples of a minute nobody waited at all.
+func TestLongWindowsHoldToo(t *testing.T) {
+	var r Rate
+	w := NewWindow(11, time.Minute)
+	if r.Add(w, 0, 630); r.Wait(w, 0, 1) != 30*time.Second || r.Wait(w, 0, 1e-9) != waitMax {
+		t.Errorf("waits %v, and with next to no quota %v", r.Wait(w, 0, 1), r.Wait(w, 0, 1e-9))
+	}
+}
+
 func TestWhatIsUsedIsForgotten(t *testing.T) {
 	var r Rate
 	r.Add(kafkas, 0, 500)

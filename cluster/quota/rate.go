@@ -44,7 +44,7 @@ func (r *Rate) Add(w Window, now time.Duration, amount float64) {
 // Wait is how long nothing may be used, for the average to be limit a second. Source: QuotaUtils.throttleTime.
 func (r *Rate) Wait(w Window, now time.Duration, limit float64) time.Duration {
 	r.turn(w, now)
-	return max(0, seconds(r.all/limit)-w.span(now))
+	return beyond(r.all/limit, w.span(now))
 }
 
 // Take counts what is used now if there is room for it, or says how long it will be until there is.
@@ -86,6 +86,7 @@ func (r *Rate) turn(w Window, now time.Duration) {
 // connections.max.idle.ms, ten minutes.
 const waitMax = 10 * time.Minute
 
-func seconds(s float64) time.Duration {
-	return time.Duration(min(s, waitMax.Seconds()) * float64(time.Second))
+// beyond is by how much so many seconds are more than what is free.
+func beyond(seconds float64, free time.Duration) time.Duration {
+	return max(0, time.Duration(min(seconds, (free+waitMax).Seconds())*float64(time.Second))-free)
 }
