@@ -1,17 +1,18 @@
 package peer
 
 import (
+	"errors"
 	"reflect"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors"
-	"github.com/troupe-broker/troupe/actors/buffer"
+	"github.com/troupe-broker/troupe/actors/codec"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-// FuzzFrames: whatever comes, in whatever pieces, is understood in the same way or refused, without a panic and with no more memory than its
-// bytes justify.
+// FuzzFrames: whatever comes, in whatever pieces, is understood in the same way or refused, without a panic, and of a stranger with no more
+// memory than its bytes justify.
 func FuzzFrames(f *testing.F) {
 	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Workers: 1})
 	table := protocol.NewTable()
@@ -26,12 +27,14 @@ func FuzzFrames(f *testing.F) {
 	greeted := preface + string(greet(&hello{Lane: Bulk})) + string(greet(&proof{}))
 	f.Add([]byte(greeted+string(message)+string(numbered(nil, kindPing, 7))), byte(1))
 	f.Add([]byte(greeted+string(parts)), byte(5))
+	f.Add([]byte(greeted+"\x07\xff\xff\xff\x01"), byte(3)) // a proof that nobody has looked at made room for 128 MiB
 	f.Add([]byte(greeted+"\xff\xff\xff\xff\x01"), byte(3))
 	f.Add([]byte(preface+"\x00\x00\x00\x01\x08"), byte(2))
 	f.Add([]byte("GET /"), byte(1))
 	f.Fuzz(func(t *testing.T, b []byte, step byte) {
-		whole, wholeErr := understand(sys, b, len(b))
-		pieces, piecesErr := understand(sys, b, int(step)+1)
+		_, _ = understand(sys, b, int(step)+1, false)
+		whole, wholeErr := understand(sys, b, len(b), true)
+		pieces, piecesErr := understand(sys, b, int(step)+1, true)
 		if (wholeErr == nil) != (piecesErr == nil) || len(whole) != len(pieces) {
 			t.Fatalf("%d frames, %v; in pieces %d, %v", len(whole), wholeErr, len(pieces), piecesErr)
 		}
@@ -44,22 +47,37 @@ func FuzzFrames(f *testing.F) {
 }
 
 // understand takes b in pieces of a size.
-func understand(sys *actors.System, b []byte, size int) (out []frame, err error) {
+func understand(sys *actors.System, b []byte, size int, believed bool) (out []frame, err error) {
 	most := 4*len(b) + 64<<10 // bytes
 	in := &inlet{sys: sys, table: protocol.NewTable(), cut: cutter{max: greetingFrameMax}}
+	if believed {
+		in.cut.max = frameMax[Control] // whatever the pieces are, and not so much that every run takes long
+	}
 	for len(b) > 0 && err == nil {
 		n := min(size, len(b))
-		err = in.cut.cut(b[:n], func(k kind, body []byte, owned *buffer.Buffer) error {
-			f, err := in.decode(k, body, owned)
-			if err == nil {
-				out = append(out, f)
-			}
-			return err
-		})
-		if kept := cap(in.cut.rest) + cap(in.parts); kept > most {
+		var a *arrived
+		a, err = in.understand(b[:n])
+		out = append(out, a.frames...)
+		if kept := cap(in.cut.rest) + cap(in.parts); kept > most && !believed {
 			panic("memory out of proportion")
 		}
 		b = b[n:]
 	}
 	return out, err
+}
+
+// Anybody can say a proof. Until it is found true, nothing more is made room for than before, and no message is decoded.
+func TestAProofOpensNothingByItself(t *testing.T) {
+	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Workers: 1})
+	defer sys.StopAll()
+	greeted := preface + string(greet(&hello{Lane: Bulk})) + string(greet(&proof{}))
+	for then, want := range map[string]error{
+		"\x07\xff\xff\xff\x01":                   codec.ErrTooLarge,
+		string(numbered(nil, kindUnanswered, 1)): codec.ErrMalformed,
+		string(numbered(nil, kindPing, 1)):       nil, // which may come right behind an acceptor's
+	} {
+		if _, err := understand(sys, []byte(greeted+then), 1000, false); !errors.Is(err, want) {
+			t.Errorf("%q: %v", then, err)
+		}
+	}
 }

@@ -98,6 +98,10 @@ type inlet struct {
 	cut   cutter
 	parts []byte // of a large message
 	err   error  // of the first frame that was not understood
+	// greeted says that the other side has said its last word of the greeting, believed that the actor has found it true. Only then are messages taken, and
+	// frames as large as the lane allows. Nobody who is right has to wait for that: messages come after the welcome, and replies after messages.
+	greeted  bool
+	believed atomic.Bool
 }
 
 // Received implements env.Receiver.
@@ -106,8 +110,22 @@ func (in *inlet) Received(b []byte) {
 		return // the actor closes the connection
 	}
 	in.bytes.Add(int64(len(b)))
+	a, err := in.understand(b)
+	if len(a.frames) > 0 {
+		in.sys.Send(in.to, a)
+	}
+	if in.err = err; err != nil {
+		in.sys.Send(in.to, &ended{by: in, err: err})
+	}
+}
+
+// understand returns the frames that b makes whole, up to one that is wrong.
+func (in *inlet) understand(b []byte) (*arrived, error) {
+	if in.believed.Load() {
+		in.cut.max = frameMax[in.lane]
+	}
 	a := &arrived{by: in}
-	in.err = in.cut.cut(b, func(k kind, body []byte, owned *buffer.Buffer) error {
+	return a, in.cut.cut(b, func(k kind, body []byte, owned *buffer.Buffer) error {
 		f, err := in.decode(k, body, owned)
 		if err != nil {
 			return err
@@ -118,12 +136,6 @@ func (in *inlet) Received(b []byte) {
 		a.frames = append(a.frames, f)
 		return nil
 	})
-	if len(a.frames) > 0 {
-		in.sys.Send(in.to, a)
-	}
-	if in.err != nil {
-		in.sys.Send(in.to, &ended{by: in, err: in.err})
-	}
 }
 
 // Room implements env.Placer.
@@ -156,7 +168,7 @@ func (in *inlet) decode(k kind, body []byte, owned *buffer.Buffer) (f frame, err
 	default:
 		return f, fmt.Errorf("%w: a frame of kind %d", codec.ErrMalformed, k)
 	}
-	if len(body) < 8 || in.cut.max == greetingFrameMax {
+	if len(body) < 8 || !in.greeted || weighs(k) && in.cut.max == greetingFrameMax {
 		return f, fmt.Errorf("%w: %d bytes of kind %d at the wrong time", codec.ErrMalformed, len(body), k)
 	}
 	f.number, body = binary.BigEndian.Uint64(body), body[8:]
@@ -183,7 +195,7 @@ func (in *inlet) decode(k kind, body []byte, owned *buffer.Buffer) (f frame, err
 	return f, err
 }
 
-// greeting understands a frame of a greeting. What comes after the proof, the last word of a side, may be as large as the lane allows.
+// greeting understands a frame of a greeting.
 func (in *inlet) greeting(body []byte) (f frame, err error) {
 	f.kind, f.raw = kindGreeting, append([]byte(nil), body...)
 	f.msg, err = greetings.Decode(body, greetingFrameMax, 0)
@@ -191,7 +203,7 @@ func (in *inlet) greeting(body []byte) (f frame, err error) {
 	case *hello:
 		in.lane = min(m.Lane, lanes-1)
 	case *proof:
-		in.cut.max = frameMax[in.lane]
+		in.greeted = true
 	}
 	return f, err
 }
@@ -248,6 +260,13 @@ func (l *line) open(ctx *actors.Context, conn env.Conn, table *codec.Table) {
 	l.urgent, l.large, l.writing, l.parting = append(l.urgent[:0], preface...), nil, false, nil
 	l.inlet = &inlet{sys: ctx.System(), to: ctx.Self(), table: table, bytes: &l.gauge.in, lane: l.lane, cut: cutter{max: greetingFrameMax}}
 	conn.Receive(l.inlet)
+}
+
+// believe takes the messages of the other side from now on, if it is still there.
+func (l *line) believe() {
+	if l.inlet != nil {
+		l.inlet.believed.Store(true)
+	}
 }
 
 // close ends the connection. What is still heard of it means nothing any more.

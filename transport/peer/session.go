@@ -145,6 +145,7 @@ func (s *session) admitted(m admitted) {
 	if m.err != nil {
 		s.parting = s.greeting.refuse(m.err)
 	} else {
+		s.believe()
 		s.greeting.welcome()
 		s.together, s.credit = true, window[s.lane]
 	}
