@@ -10,6 +10,9 @@ import (
 // everybody is the principal of rules for all. Source: StandardAuthorizerData.WILDCARD_PRINCIPAL.
 const everybody = "User:*"
 
+// Anonymous is the principal of whoever has not said who he is.
+const Anonymous = "User:ANONYMOUS"
+
 // Client is who wants something.
 type Client struct {
 	Principal string // type:name

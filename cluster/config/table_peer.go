@@ -13,7 +13,7 @@ var peerKeys = []Key{
 	{Name: "peer.client.secret", Type: Password, Null: true, Enforced: true,
 		Doc: "Secret by which applications made of actors (transport/native) are let in at peer.listeners, the same on all nodes; it does not let them say to be a node, and without it none are let in where there is a peer.secret."},
 	{Name: "peer.client.principal", Type: String, Default: "User:applications", Valid: principal, Enforced: true,
-		Doc: "Principal of all who come with the peer.client.secret: its ACLs say what they may do where there is an authorizer."},
+		Doc: "Principal of all who come with the peer.client.secret: its ACLs say what they may do where there is an authorizer, its quotas how much they may use."},
 	{Name: "peer.join", Type: List, Default: "", Valid: addresses, Enforced: true,
 		Doc: "Addresses of peer.listeners of any nodes of the cluster, as host:port separated by commas; with empty directories a node joins the cluster that it finds there, and later it only finds the others by them."},
 	{Name: "peer.bootstrap.expect", Type: Int, Default: "0", Valid: atLeast(0), Enforced: true,

@@ -2,6 +2,7 @@ package quota
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -82,6 +83,18 @@ func (t *Table) Any(key protocol.QuotaKey) bool { return t.count[key] > 0 }
 type Limit struct {
 	Rate   float64 // a second
 	Shared Share
+}
+
+// String says how much it is, and for whom.
+func (l Limit) String() string {
+	text := strconv.FormatFloat(l.Rate, 'f', -1, 64)
+	if l.Shared.User != "" {
+		text += " for user " + strconv.Quote(l.Shared.User)
+	}
+	if l.Shared.ClientID != "" {
+		text += " for client " + strconv.Quote(l.Shared.ClientID)
+	}
+	return text
 }
 
 // Share names who uses a quota together: the clients of a user, those with a client.id, or of both, where the other is empty. Within one Table no two

@@ -64,12 +64,15 @@ func newLinks(n *Node) (l *links, err error) {
 		return nil, err
 	}
 	rackAware := n.settings.String("replica.selector.class") == config.RackAwareSelector
-	if l.clients, err = n.system.Spawn(native.NewRouter("clients", (*routes)(n), rackAware, nil)); err != nil {
+	terms := &native.Terms{
+		Principal: n.settings.String("peer.client.principal"), Policy: n.settings.Rights, Image: n.images.Load, Usage: n.server.Usage,
+		Audit: n.audit.sink, Incidents: n.incidents.Add, Denied: func() { n.server.Metrics.Denied.Add(1) }, Throttled: n.server.Metrics.Throttle,
+	}
+	if l.clients, err = n.system.Spawn(native.NewRouter("clients", (*routes)(n), rackAware, terms)); err != nil {
 		return nil, err
 	}
 	if l.outside = l.clients; n.settings.Rights != nil {
-		rights := &native.Rights{Policy: n.settings.Rights, Principal: n.settings.String("peer.client.principal")}
-		if l.outside, err = n.system.Spawn(native.NewRouter("applications", (*routes)(n), rackAware, rights)); err != nil {
+		if l.outside, err = n.system.Spawn(native.NewRouter("applications", (*routes)(n), rackAware, terms)); err != nil {
 			return nil, err
 		}
 	}

@@ -16,8 +16,8 @@
 // no record for an internal topic, and of the commands for the controller only that which makes the topics of a streams application (actors/streams/ensemble). These it knows by
 // their names, -changelog and -repartition at the end; the latter are the only ones whose records a client can delete.
 // It checks batches as connections do for Kafka's clients. Where there is an authorizer a
-// client is held to the ACLs of one principal (peer.client.principal), which is that of all who prove themselves by the same peer.client.secret. With this
-// nobody can say to be a node. Where nodes speak TLS (peer.security.protocol) it does so by Config.TLS.
+// client is held to the ACLs of one principal (peer.client.principal), which is that of all who prove themselves by the same peer.client.secret, and in any case to
+// its quotas (Terms). With that secret nobody can say to be a node. Where nodes speak TLS (peer.security.protocol) it does so by Config.TLS.
 //
 // With Config.Rack its consumers read from followers in their rack, which a node names with the leaders (KIP-392).
 //

@@ -1,40 +1,41 @@
 package native
 
 import (
+	"reflect"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/acl"
+	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/cluster/incident"
 )
-
-// Rights hold the clients of a router to the ACLs, as Kafka's clients are for the same. They have one secret, so they are one principal.
-type Rights struct {
-	Policy    *acl.Policy
-	Principal string // type:name; peer.client.principal
-}
 
 // toldPause is how long the log hears of no other refusal.
 const toldPause = time.Minute
 
-// may decides. Who may create in the cluster may create any topic.
-func (r *Rights) may(img *image.Image, want acl.Action) bool {
-	if want.Operation == protocol.ACLCreate && want.Resource == protocol.ACLTopic &&
-		r.may(img, acl.Action{Operation: protocol.ACLCreate, Resource: protocol.ACLCluster, Name: protocol.ACLClusterName}) {
-		return true
+// decide decides. Who may create in the cluster may create any topic.
+func (c *caller) decide(img *image.Image, want acl.Action) acl.Verdict {
+	if want.Operation == protocol.ACLCreate && want.Resource == protocol.ACLTopic {
+		if v := c.decide(img, acl.Action{Operation: protocol.ACLCreate, Resource: protocol.ACLCluster, Name: protocol.ACLClusterName}); v.Allowed {
+			return v
+		}
 	}
-	return r.Policy.Decide(img.ACLs(), acl.Client{Principal: r.Principal}, want).Allowed
+	return c.Policy.Decide(img.ACLs(), acl.Client{Principal: c.Principal, Address: c.address}, want)
 }
 
-// needs are the rights that a message takes. Of a topic that is not there is nothing to know.
-func needs(img *image.Image, msg any) (out []acl.Action) {
+// needs are the rights that a message takes, and the error of one of which that cannot be said: its topic may be there a moment later.
+func needs(img *image.Image, msg any) (out []acl.Action, code protocol.Code) {
 	need := func(what protocol.ACLOperation, of protocol.ACLResource, name string) {
 		out = append(out, acl.Action{Operation: what, Resource: of, Name: name})
 	}
 	needTopic := func(what protocol.ACLOperation, id protocol.TopicID) {
 		if t, ok := img.TopicByID(id); ok {
 			need(what, protocol.ACLTopic, t.Name)
+		} else {
+			code = protocol.UnknownTopicID
 		}
 	}
 	switch m := msg.(type) {
@@ -61,7 +62,9 @@ func needs(img *image.Image, msg any) (out []acl.Action) {
 	case *protocol.DeleteRecords:
 		needTopic(protocol.ACLDelete, m.Partition.Topic)
 	case *protocol.FetchOffsets:
-		need(protocol.ACLDescribe, protocol.ACLGroup, m.GroupID)
+		if need(protocol.ACLDescribe, protocol.ACLGroup, m.GroupID); m.All { // which would name topics that it may not know of
+			code = protocol.InvalidRequest
+		}
 		for _, o := range m.Wanted {
 			need(protocol.ACLDescribe, protocol.ACLTopic, o.Topic)
 		}
@@ -78,45 +81,65 @@ func needs(img *image.Image, msg any) (out []acl.Action) {
 	case *protocol.EndTransaction:
 		need(protocol.ACLWrite, protocol.ACLTransaction, m.TransactionalID)
 	}
-	return out
+	return out, code
 }
 
 // deny answers a message whose sender lacks a right for it; false if there is nothing to deny.
-func (r *router) deny(ctx *actors.Context, msg any) bool {
-	for _, want := range needs(r.image, msg) {
-		if r.rights.may(r.image, want) {
-			continue
-		}
-		if now := ctx.Mono(); r.told == 0 || now-r.told >= toldPause {
-			r.told = now
-			ctx.Logger().Info("refused what applications have no right to", "principal", r.rights.Principal, "operation", want.Operation.String(),
-				"resource", want.Resource.String(), "name", want.Name)
-		}
-		code := acl.Denied(want.Resource)
-		switch m := msg.(type) {
-		case *protocol.Produce:
-			refuse(ctx, m, protocol.Fault{Code: code})
-		case *protocol.FetchRecords:
-			ctx.Send(m.ReplyTo, m.Failed(code))
-		case *protocol.CreateTopics:
-			ctx.Send(m.FailedWith(protocol.Fault{Code: code}))
-		case *protocol.DeleteRecords:
-			ctx.Send(m.ReplyTo, notDeleted(m, code))
-		case interface {
-			Sender() actors.PID
-			Failed(protocol.Code) any
-		}:
-			ctx.Send(m.Sender(), m.Failed(code))
-		}
-		return true
+func (r *router) deny(ctx *actors.Context, msg any, by *caller) bool {
+	if by.Policy == nil {
+		return false
 	}
-	if m, ok := msg.(*protocol.HeartbeatConsumer); ok {
-		m.Principal = r.rights.Principal // for what its expression finds
+	img := by.Image()
+	wants, code := needs(img, msg)
+	if at := slices.IndexFunc(wants, func(want acl.Action) bool { return !by.decide(img, want).Allowed }); at >= 0 {
+		code = acl.Denied(wants[at].Resource)
+		r.tellDenied(ctx, reflect.TypeOf(msg).Elem().Name(), by, wants[at], by.decide(img, wants[at]))
 	}
-	return false
+	if code == protocol.None {
+		if m, ok := msg.(*protocol.HeartbeatConsumer); ok {
+			m.Principal, m.Address = by.Principal, by.address // for what its expression finds
+		}
+		return false
+	}
+	switch m := msg.(type) {
+	case *protocol.Produce:
+		refuse(ctx, m, protocol.Fault{Code: code})
+	case *protocol.FetchRecords:
+		ctx.Send(m.ReplyTo, m.Failed(code))
+	case *protocol.CreateTopics:
+		ctx.Send(m.FailedWith(protocol.Fault{Code: code}))
+	case *protocol.DeleteRecords:
+		ctx.Send(m.ReplyTo, notDeleted(m, code))
+	case interface {
+		Sender() actors.PID
+		Failed(protocol.Code) any
+	}:
+		ctx.Send(m.Sender(), m.Failed(code))
+	}
+	return true
 }
 
-// shows reports whether clients are told of a topic.
-func (r *router) shows(t *image.Topic) bool {
-	return r.rights == nil || r.rights.may(r.image, acl.Action{Operation: protocol.ACLDescribe, Resource: protocol.ACLTopic, Name: t.Name})
+// tellDenied has metrics, the audit trail and 'troupe why' know of a refusal, and now and then the log.
+func (r *router) tellDenied(ctx *actors.Context, request string, by *caller, want acl.Action, v acl.Verdict) {
+	name := audit.Legible(want.Name)
+	by.Denied()
+	by.happened(ctx, incident.Incident{
+		Case: incident.Case{Kind: incident.Refused, Of: want.Resource, Name: name, What: request, Why: "no right to " + want.Operation.String()}, Detail: v.Why(),
+	})
+	if by.Audit != nil {
+		by.Audit(audit.Request{
+			Name: request, Operation: want.Operation, Resource: want.Resource, Names: []string{name},
+			Errors: []string{acl.Denied(want.Resource).Name()}, By: by.requester(), Listener: "peer",
+		}.Entry(ctx.Now()))
+	}
+	if now := ctx.Mono(); r.told == 0 || now-r.told >= toldPause {
+		r.told = now
+		ctx.Logger().Info("refused what applications have no right to", "request", request, "operation", want.Operation.String(),
+			"resource", want.Resource.String(), "name", name, "why", v.Why(), "by", by.requester())
+	}
+}
+
+// sees reports whether the caller is told of a topic.
+func (c *caller) sees(t *image.Topic) bool {
+	return c == nil || c.Policy == nil || c.decide(c.Image(), acl.Action{Operation: protocol.ACLDescribe, Resource: protocol.ACLTopic, Name: t.Name}).Allowed
 }

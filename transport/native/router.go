@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/transport/peer"
 )
 
 const (
@@ -19,12 +20,13 @@ const (
 )
 
 // NewRouter is an actor of a node that native clients speak to: those of other nodes (protocol.ClientsRouter), or those of other processes, who are held to
-// rights if there are any. What it takes it gives to whom routes name, who are of this node, but for coordinators. It is told of every image by
+// terms. What it takes it gives to whom routes name, who are of this node, but for coordinators. It is told of every image by
 // ImageChanged. Only with rackAware are clients sent to replicas in their racks.
-func NewRouter(name string, routes client.Routes, rackAware bool, rights *Rights) actors.Spec {
+func NewRouter(name string, routes client.Routes, rackAware bool, terms *Terms) actors.Spec {
 	return actors.Spec{Name: name, Bytes: admittingMax, New: func() actors.Actor {
 		return &router{
-			routes: routes, rackAware: rackAware, rights: rights, image: image.Empty(), followers: map[uint64]*protocol.FollowRoutes{}, latest: map[string]uint64{},
+			routes: routes, rackAware: rackAware, terms: terms, image: image.Empty(),
+			followers: map[uint64]following{}, latest: map[string]uint64{}, counted: map[uint64]counted{},
 		}
 	}}
 }
@@ -38,49 +40,62 @@ type ImageChanged struct {
 type router struct {
 	routes    client.Routes
 	rackAware bool
-	rights    *Rights       // nil: clients may do everything
+	terms     *Terms
 	told      time.Duration // when the log heard last of what they may not; 0: never
 	image     *image.Image
 	changes   changes
-	followers map[uint64]*protocol.FollowRoutes // by a number of the router's
-	order     []uint64                          // of the followers, oldest first
-	latest    map[string]uint64                 // the follower's number by whom it is answered to: a connection has one
+	followers map[uint64]following // by a number of the router's
+	order     []uint64             // of the followers, oldest first
+	latest    map[string]uint64    // the follower's number by whom it is answered to: a connection has one
 	number    uint64
-	admitting int // bytes
+	admitting int                // bytes
+	counted   map[uint64]counted // by the request to the reader
 }
 
 type (
 	// admitted is a batch that was looked at.
 	admitted struct {
 		*protocol.Produce
+		by    *caller
 		bytes int
+		took  time.Duration
 		fault protocol.Fault
+	}
+	// following is who waits for news.
+	following struct {
+		*protocol.FollowRoutes
+		by *caller
 	}
 	followDue struct{ number uint64 }
 )
 
 // Receive implements actors.Actor.
 func (r *router) Receive(ctx *actors.Context, msg any) {
-	if r.rights != nil && r.deny(ctx, msg) {
-		return
+	var by *caller
+	if m, ok := msg.(*peer.FromApplication); ok {
+		if msg, by = m.Question, (&caller{r.terms, m.Address}); r.deny(ctx, msg, by) {
+			return
+		}
 	}
 	switch m := msg.(type) {
 	case *protocol.Produce:
-		r.admit(ctx, m)
+		r.admit(ctx, m, by)
 	case *admitted:
 		r.produce(ctx, m)
 	case *protocol.FetchRecords:
-		if reader, code := r.routes.Reader(m.Partition, m.Follower); code != protocol.None {
-			ctx.Send(m.ReplyTo, m.Failed(code))
-		} else {
-			ctx.Send(reader, m)
-		}
+		r.fetch(ctx, m, by)
+	case *protocol.RecordsFetched:
+		r.fetched(ctx, m.ID, m)
+	case actors.RequestTimedOut:
+		r.fetched(ctx, m.ID, nil)
+	case held:
+		ctx.Send(m.to, m.answer)
 	case *protocol.HeartbeatConsumer:
 		r.coordinate(ctx, m.GroupID, m)
 	case *protocol.HeartbeatStreams:
 		r.heartbeatStreams(ctx, m)
 	case *protocol.CreateTopics:
-		r.create(ctx, m)
+		r.create(ctx, m, by)
 	case *protocol.DeleteRecords:
 		r.purge(ctx, m)
 	case *protocol.FetchOffsets:
@@ -94,11 +109,11 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 	case *protocol.TakeProducerID:
 		ctx.Send(r.routes.ProducerIDs(), m)
 	case *protocol.FollowRoutes:
-		r.follow(ctx, m)
+		r.follow(ctx, following{m, by})
 	case ImageChanged:
 		r.changed(ctx, m)
 	case followDue:
-		if f := r.followers[m.number]; f != nil {
+		if f, ok := r.followers[m.number]; ok {
 			r.tell(ctx, m.number, f)
 		}
 	case actors.Refusable:
@@ -108,7 +123,7 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 
 // admit has a batch looked at beside the actors, as connections do for theirs. A client has one batch of a partition under way, so that none
 // overtakes. What only coordinators may say is refused.
-func (r *router) admit(ctx *actors.Context, m *protocol.Produce) {
+func (r *router) admit(ctx *actors.Context, m *protocol.Produce, by *caller) {
 	switch {
 	case m.Internal:
 		refuse(ctx, m, protocol.Fault{Code: protocol.InvalidRequest, Reason: "only coordinators write markers"})
@@ -116,12 +131,17 @@ func (r *router) admit(ctx *actors.Context, m *protocol.Produce) {
 	case r.admitting > 0 && r.admitting+len(m.Batch) > admittingMax:
 		ctx.Send(m.Refused(actors.RefusedOverload))
 		return
+	case by.hold(ctx, protocol.QuotaProduce, m, m.Deadline), by.hold(ctx, protocol.QuotaRequests, m, m.Deadline):
+		return
 	}
+	by.use(ctx, protocol.QuotaProduce, float64(len(m.Batch)))
 	m.TransactionVersion, m.Beside = 2, nil // it counts in transactions alone, which partitions join by themselves
-	a, now := &admitted{Produce: m, bytes: len(m.Batch)}, ctx.Now()
+	a, now, clock := &admitted{Produce: m, by: by, bytes: len(m.Batch)}, ctx.Now(), ctx.System().Clock()
 	r.admitting += a.bytes
 	ctx.Offload(func() any {
+		began := clock.Mono()
 		a.Batch, a.fault = r.routes.Admit(m.Partition, m.Batch, now)
+		a.took = clock.Mono() - began
 		if !a.fault.Failed() && record.Batch(a.Batch).IsTransactional() != (m.TransactionalID != "") {
 			a.fault = protocol.Fault{Code: protocol.InvalidTxnState, Reason: "a batch is of a transaction if, and only if, it comes with a transactional id"}
 		}
@@ -131,6 +151,7 @@ func (r *router) admit(ctx *actors.Context, m *protocol.Produce) {
 
 func (r *router) produce(ctx *actors.Context, a *admitted) {
 	r.admitting -= a.bytes
+	a.by.use(ctx, protocol.QuotaRequests, 100*a.took.Seconds())
 	if !a.fault.Failed() {
 		var leader actors.PID
 		if leader, a.fault.Code = r.routes.Leader(a.Partition); a.fault.Code == protocol.None {
@@ -167,7 +188,7 @@ func (r *router) transact(ctx *actors.Context, id string, m actors.Refusable) {
 
 // follow answers at once what is news to who asks, and else with the next image. Who asks again is answered what it asked before: nobody takes the place
 // of all others.
-func (r *router) follow(ctx *actors.Context, m *protocol.FollowRoutes) {
+func (r *router) follow(ctx *actors.Context, m following) {
 	if before := r.latest[m.ReplyTo.ID()]; before != 0 {
 		r.tell(ctx, before, r.followers[before])
 	}
@@ -197,7 +218,7 @@ func (r *router) changed(ctx *actors.Context, m ImageChanged) {
 
 // tell answers a follower. One that knows more than this node is told what this one knows once it has waited in vain: it may have known another
 // cluster.
-func (r *router) tell(ctx *actors.Context, number uint64, m *protocol.FollowRoutes) {
+func (r *router) tell(ctx *actors.Context, number uint64, m following) {
 	delete(r.followers, number)
 	delete(r.latest, m.ReplyTo.ID())
 	i, _ := slices.BinarySearch(r.order, number)
@@ -217,14 +238,14 @@ func (r *router) tell(ctx *actors.Context, number uint64, m *protocol.FollowRout
 	ids, ok := r.changes.since(m.Known)
 	if out.Whole = !ok || m.Known > out.Offset; out.Whole {
 		for t := range r.image.EachTopic {
-			if r.shows(t) {
+			if m.by.sees(t) {
 				out.Topics = append(out.Topics, routeOf(r.image, t, rack))
 			}
 		}
 	} else {
 		for _, id := range ids {
 			if t, ok := r.image.TopicByID(id); ok {
-				if r.shows(t) {
+				if m.by.sees(t) {
 					out.Topics = append(out.Topics, routeOf(r.image, t, rack))
 				}
 			} else {

@@ -27,16 +27,14 @@ func (r *router) heartbeatStreams(ctx *actors.Context, m *protocol.HeartbeatStre
 }
 
 // create has internal topics made, wherever the controller sees fit. Who asks is not for the client to say.
-func (r *router) create(ctx *actors.Context, m *protocol.CreateTopics) {
+func (r *router) create(ctx *actors.Context, m *protocol.CreateTopics, by *caller) {
 	if slices.ContainsFunc(m.Topics, func(t protocol.NewTopic) bool {
 		return !strings.HasSuffix(t.Name, changelogSuffix) && !strings.HasSuffix(t.Name, repartitionSuffix) || len(t.Assignments) > 0
 	}) {
 		ctx.Send(m.FailedWith(protocol.Fault{Code: protocol.InvalidRequest, Reason: "applications make changelogs and repartition topics, and no others"}))
 		return
 	}
-	if m.By, m.Strict = (protocol.Requester{Client: "an application"}), true; r.rights != nil {
-		m.By.Principal = r.rights.Principal
-	}
+	m.By, m.Strict = by.requester(), true
 	ctx.Send(r.routes.Controller(), m)
 }
 

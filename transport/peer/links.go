@@ -27,7 +27,7 @@ type Config struct {
 	Table   *codec.Table // the messages that may cross
 	// Routers are the actors that other nodes may send to, by the name that Identity.Router takes. Nobody else can be reached from outside.
 	Routers map[string]actors.PID
-	// Applications is who clients reach by the name of protocol.ClientsRouter, and the only one.
+	// Applications is who clients reach by the name of protocol.ClientsRouter, and the only one. It gets FromApplication.
 	Applications actors.PID
 	// Subscriber, if any, hears of every Changed and Sought.
 	Subscriber actors.PID

@@ -71,6 +71,9 @@ func (n *node) boot(t *testing.T, id protocol.NodeID, change func(*Config)) {
 
 // Receive implements actors.Actor: the router.
 func (n *node) Receive(ctx *actors.Context, msg any) {
+	if m, ok := msg.(*FromApplication); ok {
+		msg = m.Question
+	}
 	if n.route != nil {
 		n.route(ctx, msg)
 	}
@@ -522,20 +525,27 @@ func TestAClientHasNobodyToldAnything(t *testing.T) {
 	b := start(t, w, 2, func(c *Config) { c.Clients = "app" })
 	told, heard := 0, 0
 	b.route = func(ctx *actors.Context, msg any) {
-		if _, ok := msg.(*protocol.DescribeGroup); ok {
+		switch msg.(type) {
+		case *protocol.DescribeGroup:
 			heard++
+		case actors.Reply:
+			t.Errorf("a client had the router take a %T for an answer", msg)
 		}
 		describe(ctx, msg)
 	}
 	victim := b.sys.Edge("victim", func(any) { told++ })
 	forged := &protocol.DescribeGroup{}
 	forged.SetHead(victim, 1)
-	frame := append(binary.BigEndian.AppendUint64(begin(nil, kindMessage), 0), byte(len(protocol.ClientsRouter)))
-	frame, err := protocol.NewTable().Encode(append(frame, protocol.ClientsRouter...), forged, 0)
-	if err != nil {
-		t.Fatal(err)
+	var says []byte
+	for _, msg := range []any{forged, &protocol.RecordsFetched{}} {
+		frame := append(binary.BigEndian.AppendUint64(begin(nil, kindMessage), 0), byte(len(protocol.ClientsRouter)))
+		frame, err := protocol.NewTable().Encode(append(frame, protocol.ClientsRouter...), msg, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		says = append(says, finish(frame, 0)...)
 	}
-	f := &forger{says: finish(frame, 0), cut: cutter{max: greetingFrameMax}, greeting: &greeting{
+	f := &forger{says: says, cut: cutter{max: greetingFrameMax}, greeting: &greeting{
 		self: &Identity{Node: protocol.NoNode, Directory: "app", Incarnation: [16]byte{8}, Client: true}, secret: []byte("app"), dialed: true, wanted: 2,
 	}}
 	w.NewHost("app").Boot().Env().Net.Dial("n2:9", time.Second, func(conn env.Conn, err error) {

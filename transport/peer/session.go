@@ -3,6 +3,7 @@ package peer
 import (
 	"encoding/binary"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -19,6 +20,7 @@ type session struct {
 	*Config
 	line
 	hub      actors.PID
+	from     netip.Addr
 	greeting *greeting
 	together bool              // the hub has admitted the other node
 	asked    map[uint64]uint64 // number that an answer carries back, by request
@@ -45,7 +47,8 @@ type (
 )
 
 func newSession(c *Config, hub actors.PID, conn env.Conn) *session {
-	return &session{Config: c, line: line{conn: conn, gauge: &gauges{}}, hub: hub, asked: map[uint64]uint64{}}
+	from, _ := netip.ParseAddr(hostOf(conn.Remote()))
+	return &session{Config: c, line: line{conn: conn, gauge: &gauges{}}, hub: hub, from: from.Unmap(), asked: map[uint64]uint64{}}
 }
 
 // Receive implements actors.Actor.
@@ -156,6 +159,7 @@ func (s *session) admitted(m admitted) {
 func (s *session) deliver(ctx *actors.Context, f frame) {
 	to := s.Routers[f.to]
 	if s.greeting.peer.Client {
+		f.msg = s.applied(f.msg)
 		if to = s.Applications; f.to != protocol.ClientsRouter {
 			to = actors.PID{}
 		}
@@ -168,9 +172,6 @@ func (s *session) deliver(ctx *actors.Context, f frame) {
 		s.parting = fmt.Errorf("%w: %d commands at once", codec.ErrTooLarge, len(s.asked)+1)
 	case ok && f.number != 0:
 		s.asked[ctx.Request(to, command, answerMax)] = f.number
-	case ok && s.greeting.peer.Client:
-		command.SetHead(actors.PID{}, 0) // or it could have others here be told what they never asked for
-		ctx.Send(to, f.msg)
 	default:
 		ctx.Send(to, f.msg)
 	}

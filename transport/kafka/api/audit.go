@@ -3,7 +3,6 @@ package api
 import (
 	"log/slog"
 	"slices"
-	"strings"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/audit"
@@ -42,7 +41,7 @@ func (c *Call) note(what protocol.ACLOperation, of protocol.ACLResource, name st
 	if c.Conn.Audit == nil || may && !changes(what) {
 		return
 	}
-	name = legible(name)
+	name = audit.Legible(name)
 	at := slices.IndexFunc(c.asked, func(a asked) bool {
 		return a.what == what && a.of == of && a.may == may && (!may || a.bytes < auditNamesBytesMax)
 	})
@@ -72,16 +71,9 @@ func (c *Call) Answered() {
 	}
 	by := c.requester()
 	for _, a := range c.asked {
-		e := audit.Entry{Time: c.Conn.Clock.Now(), Event: audit.EventRequest, Attrs: []slog.Attr{
-			slog.String("request", c.Row.Name), slog.String("operation", a.what.String()), slog.String("resource", a.of.String()), slog.Any("names", a.names), slog.Int("more", a.more),
-			slog.Bool("allowed", a.may), slog.Any("errors", codes), slog.Any("by", by), slog.String("listener", c.Conn.Peer.Listener),
-		}}
-		if !a.may {
-			if e.Refused = by.Principal; e.Refused == anonymous {
-				e.Refused += " from " + by.Address
-			}
-		}
-		c.Conn.Audit(e)
+		c.Conn.Audit(audit.Request{
+			Name: c.Row.Name, Operation: a.what, Resource: a.of, Names: a.names, More: a.more, Allowed: a.may, Errors: codes, By: by, Listener: c.Conn.Peer.Listener,
+		}.Entry(c.Conn.Clock.Now()))
 	}
 	c.asked, c.codes = nil, nil
 }
@@ -106,12 +98,4 @@ func (c *Conn) auditLogin(user, mechanism, failure string) {
 		e.Attrs, e.Refused = append(e.Attrs, slog.String("reason", failure)), "logins from "+address
 	}
 	c.Audit(e)
-}
-
-// legible is a name that nobody has checked, as logs have it.
-func legible(name string) string {
-	if len(name) <= loggedNameMax {
-		return name
-	}
-	return strings.ToValidUTF8(name[:loggedNameMax], "") + "..."
 }

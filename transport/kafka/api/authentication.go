@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/cluster/acl"
+	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/transport/kafka/sasl"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
@@ -28,7 +30,7 @@ type Mechanism struct {
 }
 
 // anonymous is the principal of one who did not have to say who it is. Source: KafkaPrincipal.ANONYMOUS.
-const anonymous = "User:ANONYMOUS"
+const anonymous = acl.Anonymous
 
 // reauthenticationMin is the shortest time between two re-authentications. Source: KafkaChannel.MIN_REAUTH_INTERVAL_ONE_SECOND_NANOS.
 const reauthenticationMin = time.Second
@@ -80,7 +82,7 @@ func (c *Conn) Principal() string {
 func (c *Conn) Identify(principal, refusal string) {
 	c.auth.principal = principal
 	_, user, _ := strings.Cut(principal, ":")
-	c.auditLogin(legible(user), "certificate", refusal)
+	c.auditLogin(audit.Legible(user), "certificate", refusal)
 }
 
 // Guarded reports whether the client still has to say who it is: nothing large is taken from it until it did.

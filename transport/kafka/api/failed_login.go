@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/incident"
 )
 
@@ -12,8 +13,6 @@ const (
 	// Lines about failed logins: at most failedLoginLines in failedLoginEvery, for the whole node. Who guesses fails thousands of times.
 	failedLoginLines = 10
 	failedLoginEvery = 10 * time.Second
-	// loggedNameMax bounds what a line shows of a name that nobody has checked, in bytes.
-	loggedNameMax = 256
 )
 
 // few lets failedLoginLines through in every failedLoginEvery, on any thread; where two of these meet it may be some more. The zero value
@@ -40,7 +39,7 @@ func (f *few) due(now time.Duration) (leftOut int64, ok bool) {
 func (c *Conn) tellFailure(reason string) {
 	user, mechanism := "", ""
 	if t := c.auth.talk; t != nil {
-		user, mechanism = legible(t.User()), c.auth.by
+		user, mechanism = audit.Legible(t.User()), c.auth.by
 	}
 	c.auditLogin(user, mechanism, reason)
 	c.Happened("", incident.Incident{Case: incident.Case{Kind: incident.Refused, User: user, What: "login by " + mechanism, Why: reason}})

@@ -2,9 +2,7 @@ package api
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -114,13 +112,7 @@ func (c *Conn) throttled(key protocol.QuotaKey, client string, wait time.Duratio
 	}
 	detail := ""
 	if of, ok := c.Images.Load().Quotas().Of(key, c.Principal(), client); ok {
-		detail = strconv.FormatFloat(of.Rate, 'f', -1, 64)
-		if of.Shared.User != "" {
-			detail += fmt.Sprintf(" for user %q", of.Shared.User)
-		}
-		if of.Shared.ClientID != "" {
-			detail += fmt.Sprintf(" for client %q", of.Shared.ClientID)
-		}
+		detail = of.String()
 	}
 	c.Happened(client, incident.Incident{Case: incident.Case{Kind: incident.Throttled, What: key.String()}, Detail: detail, Waited: wait})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/cluster/audit"
 )
 
 const (
@@ -51,7 +52,7 @@ func (c *Call) beginTrace(t *Tracing) {
 		return
 	}
 	c.trace = &Trace{
-		Request: c.Row.Name, Version: c.Version, Client: legible(c.Client), Principal: c.by.Principal, Peer: c.Conn.Peer, Bytes: len(c.Body), Began: c.Conn.Clock.Now(),
+		Request: c.Row.Name, Version: c.Version, Client: audit.Legible(c.Client), Principal: c.by.Principal, Peer: c.Conn.Peer, Bytes: len(c.Body), Began: c.Conn.Clock.Now(),
 	}
 }
 

@@ -1,0 +1,59 @@
+package native
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
+	"github.com/troupe-broker/troupe/cluster/audit"
+	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/cluster/incident"
+	"github.com/troupe-broker/troupe/cluster/quota"
+)
+
+// Terms are what applications in other processes are held to, as Kafka's clients are: rights and quotas. They have one secret, so they are one principal.
+type Terms struct {
+	Principal string      // type:name; peer.client.principal
+	Policy    *acl.Policy // nil: they may do everything
+	// Image is the one in force. The router's own may be older: a mailbox that is full takes no ImageChanged.
+	Image func() *image.Image
+	Usage Usage
+
+	// Who hears of refusals and waits, without blocking. Audit may be nil.
+	Audit     audit.Sink
+	Incidents func(incident.Incident)
+	Denied    func()
+	Throttled func(key protocol.QuotaKey, wait time.Duration)
+}
+
+// Usage counts what all clients of a node use, whichever way they come: see api.Usage.
+type Usage interface {
+	Add(key protocol.QuotaKey, of quota.Limit, now time.Duration, amount float64) time.Duration
+	Room(key protocol.QuotaKey, of quota.Limit, now time.Duration) (amount float64, wait time.Duration)
+}
+
+// caller is the application that a message came from. nil stands for an actor of a node, which is held to nothing.
+type caller struct {
+	*Terms
+	address netip.Addr
+}
+
+// requester is the caller as logs and the controller know it.
+func (c *caller) requester() protocol.Requester {
+	by := protocol.Requester{Client: "an application"}
+	if c != nil {
+		if by.Principal = c.Principal; c.address.IsValid() {
+			by.Address = c.address.String()
+		}
+	}
+	return by
+}
+
+// happened remembers what went wrong for the caller, for 'troupe why'.
+func (c *caller) happened(ctx *actors.Context, i incident.Incident) {
+	by := c.requester()
+	i.User, i.Client, i.Address, i.Last = by.Principal, by.Client, by.Address, ctx.Now()
+	c.Incidents(i)
+}

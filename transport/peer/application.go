@@ -1,0 +1,38 @@
+package peer
+
+import (
+	"net/netip"
+
+	"github.com/troupe-broker/troupe/actors"
+)
+
+// FromApplication is how Config.Applications gets what a client asks: with where it came from, which is not for the client to say. To mailboxes it is
+// what it carries.
+type FromApplication struct {
+	Question
+	Address netip.Addr // zero if the network has no such addresses
+}
+
+// Question is all that a client can say. An answer of its making would pass every bound of a mailbox, and could be taken for that of an actor here.
+type Question interface {
+	actors.Command
+	actors.Refusable
+}
+
+// Size implements actors.Sized.
+func (m *FromApplication) Size() int {
+	if s, ok := m.Question.(actors.Sized); ok {
+		return s.Size()
+	}
+	return 0
+}
+
+// applied is what is made of a message of a client; nil if it is no question.
+func (s *session) applied(msg any) any {
+	q, ok := msg.(Question)
+	if !ok {
+		return nil
+	}
+	q.SetHead(actors.PID{}, 0) // or it could have others here be told what they never asked for
+	return &FromApplication{q, s.from}
+}
