@@ -32,6 +32,14 @@ func (b *Broker) rights() error {
 	return err // checked before, like any other
 }
 
+// Protects reports whether listeners at which nobody says who he is serve this machine alone: protected.mode, unless ACLs say what he may do.
+func (b *Broker) Protects() bool { return b.Bool("protected.mode") && !b.HoldsStrangers() }
+
+// HoldsStrangers reports whether who does not say who he is may do only what a rule allows him.
+func (b *Broker) HoldsStrangers() bool {
+	return b.Rights != nil && !b.Rights.Open && !b.Rights.SuperUsers[acl.Anonymous]
+}
+
 var errPrincipal = errors.New("must be principals like User:admin, separated by semicolons")
 
 // parsePrincipals reads a list of type:name.

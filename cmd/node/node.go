@@ -238,7 +238,7 @@ func (n *Node) serveKafka(ctx context.Context, l config.Listener, b bounds) erro
 			Name: l.Name, Address: address, Listen: n.config.Listen, RequestMaxBytes: int32(n.settings.SocketRequestMaxBytes), IdleMax: n.settings.ConnectionsMaxIdle,
 			Admission: b.admission, Replies: b.replies, Unpacking: b.unpacking, Backlog: b.backlog, Memory: b.memory, Lobby: b.lobby,
 			SendBuffer: n.settings.SocketSendBufferBytes, ReceiveBuffer: n.settings.SocketReceiveBufferBytes,
-			Protected: n.protects(authentication != nil || demands(session)),
+			Protected: authentication == nil && !demands(session) && n.settings.Protects(),
 			TLS:       session, Principal: principal, Authentication: authentication, TokenMaxBytes: n.settings.TokenMax(l.Name),
 		})
 		if err != nil {
@@ -249,12 +249,6 @@ func (n *Node) serveKafka(ctx context.Context, l config.Listener, b bounds) erro
 		n.mu.Unlock()
 		return k.Addr(), nil
 	})
-}
-
-// protects reports whether a listener serves this machine alone: nobody says who he is there, and no ACL says what he may do.
-func (n *Node) protects(known bool) bool {
-	rights := n.settings.Rights
-	return n.settings.Bool("protected.mode") && !known && (rights == nil || rights.Open)
 }
 
 // Stop ends the node: others take over, what is under way is answered, everything is flushed and closed, the directories are given up. After the end of

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
@@ -106,11 +107,11 @@ func clientDoor(b *config.Broker, l config.Listener) doorRow {
 	case l.Encrypts() && certificate == "required":
 		r.Who = "who has a certificate of a trusted authority"
 	}
-	if r.Who == anybody && b.Bool("protected.mode") && (b.Rights == nil || b.Rights.Open) {
+	if r.Who == anybody && b.Protects() {
 		r.From = thisMachine
 	}
-	if r.Who == anybody && b.Rights != nil && !b.Rights.Open {
-		r.Who = "anybody, as User:ANONYMOUS"
+	if r.Who == anybody && b.HoldsStrangers() {
+		r.Who = "anybody, as " + acl.Anonymous
 	}
 	return r.judged(l.Encrypts(), "start with --secure, or have clients log in: SASL_SSL://"+l.Address())
 }
