@@ -38,20 +38,16 @@ const (
 
 // secured is a broker that lets nobody in who does not belong.
 type secured struct {
-	dir      string
-	ca       *authority.Issued
-	hosts    []string // for which the broker's certificate is
-	password string   // of the first user
+	dir        string
+	ca         *authority.Issued
+	hosts      []string // for which the broker's certificate is
+	password   string   // of the first user
+	peerSecret string
 }
 
 // secure makes what is missing for settings that are safe, and returns those that the owner has not set himself.
 func secure(settings *config.Broker) (s *secured, extra []string, err error) {
-	data, err := filepath.Abs(settings.MetadataLogDir)
-	if err != nil {
-		return nil, nil, err
-	}
-	s = &secured{dir: filepath.Join(data, storage.SecureDirName)}
-	if err := closed(settings); err != nil {
+	if s, err = securedAt(settings); err != nil {
 		return nil, nil, err
 	}
 	if _, err := os.Stat(filepath.Join(s.dir, authorityFile)); errors.Is(err, fs.ErrNotExist) {
@@ -66,12 +62,22 @@ func secure(settings *config.Broker) (s *secured, extra []string, err error) {
 	if err := s.read(); err != nil {
 		return nil, nil, &problem{what: "what --secure made cannot be used", why: err.Error(), next: "put " + s.dir + " back from a copy; or remove it, and everybody needs a new " + authorityFile, cause: err}
 	}
-	s.hosts = hostsOf(settings)
+	secret, _ := os.ReadFile(filepath.Join(s.dir, peersFile))
+	s.hosts, s.peerSecret = hostsOf(settings), strings.TrimSpace(string(secret))
 	if err := s.certify(time.Now()); err != nil {
 		return nil, nil, err
 	}
 	more, err := s.workerSettings(settings)
 	return s, append(s.settings(settings), more...), err
+}
+
+// securedAt is where such a broker has its files, if its settings allow it to be one. Nothing is read or made.
+func securedAt(settings *config.Broker) (*secured, error) {
+	data, err := filepath.Abs(settings.MetadataLogDir)
+	if err != nil {
+		return nil, err
+	}
+	return &secured{dir: filepath.Join(data, storage.SecureDirName)}, closed(settings)
 }
 
 // closed refuses listeners by which others get in without saying who they are.
@@ -218,8 +224,7 @@ func (s *secured) settings(settings *config.Broker) (out []string) {
 		add("ssl.keystore.location", broker)
 	}
 	if settings.Peer.Listener != "" {
-		secret, _ := os.ReadFile(filepath.Join(s.dir, peersFile))
-		add("peer.secret", strings.TrimSpace(string(secret)))
+		add("peer.secret", s.peerSecret)
 		add("peer.security.protocol", "SSL")
 		for key, value := range map[string]string{"keystore.type": "PEM", "keystore.location": broker, "truststore.type": "PEM", "truststore.location": ca, "client.auth": "required"} {
 			add("listener.name.peer.ssl."+key, value)

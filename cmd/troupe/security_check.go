@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -43,13 +45,16 @@ func (a *app) securityCheck() *cobra.Command {
 		Use: "check", Short: "Say who could do what to a broker, from where, and why", Args: argCount(0, 0, "no arguments; settings go into --settings and --set"),
 		Long: "Read the settings of a broker as 'troupe start' does and say for each door who gets in, from where, and what he may do then.\n" +
 			"Asks no broker. Exit 4 if anybody could get in from another machine.",
-		Example: "  troupe security check --settings server.properties\n  troupe security check --set listeners=PLAINTEXT://:9092 --set protected.mode=false",
+		Example: "  troupe security check --settings server.properties\n  troupe security check --set listeners=PLAINTEXT://:9092 --open\n  troupe security check --secure",
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.file, "settings", "", "the properties `FILE` of the broker")
+	f.StringVar(&o.file, "settings", "", "the properties `FILE` of the broker; --config is the same here")
+	f.BoolVar(&o.secure, "secure", false, "as 'troupe start --secure' would have them; nothing is made")
+	f.BoolVar(&o.open, "open", false, "as 'troupe start --open' would have them")
 	f.StringArrayVar(&o.set, "set", nil, "a setting, `KEY=VALUE`, over those of the file; may be repeated")
 	return prints(a, cmd, func(context.Context, []string) (rows doorRows, err error) {
-		settings, err := o.read()
+		o.file = cmp.Or(o.file, a.connection.file)
+		settings, err := o.foresee()
 		if err != nil {
 			return nil, err
 		}
@@ -63,11 +68,34 @@ func (a *app) securityCheck() *cobra.Command {
 	})
 }
 
+// foresee are the settings that a start would have.
+func (o *startOptions) foresee() (*config.Broker, error) {
+	if o.open {
+		o.set = append(o.set, "protected.mode=false")
+	}
+	settings, err := o.read()
+	if err != nil || !o.secure {
+		return settings, err
+	}
+	s, err := securedAt(settings)
+	if err != nil {
+		return nil, err
+	}
+	s.peerSecret = "one that is made"
+	worker, err := s.workerSettings(settings) // which writes nothing without a password
+	if err != nil {
+		return nil, err
+	}
+	o.set = slices.Concat(o.set, s.settings(settings), worker)
+	return o.read()
+}
+
 const (
 	doorOK       = "ok"
 	doorReadable = "readable"
 	doorOpen     = "open"
 	anybody      = "anybody"
+	certified    = "who has a certificate of a trusted authority"
 	anyMachine   = "any machine"
 )
 
@@ -94,6 +122,28 @@ func doorsOf(b *config.Broker) (out doorRows) {
 		}
 		out = append(out, r.judged(b.String("http.security.protocol") == "SSL", "leave protected.mode on, or have http.listener on localhost"))
 	}
+	return append(out, workerDoors(b)...)
+}
+
+// workerDoors are the listeners of the worker of connect.enable.
+func workerDoors(b *config.Broker) (out doorRows) {
+	settings, enabled := b.Worker()
+	if !enabled {
+		return nil
+	}
+	for _, address := range workerListeners(settings) {
+		scheme, at, _ := strings.Cut(address, "://")
+		r := doorRow{Door: config.WorkerPrefix + "listeners " + address, From: reach(at), Who: anybody, May: "run connectors, with the worker's rights and the broker's files", State: doorOK}
+		switch {
+		case settings[usersSetting] != "":
+			r.Who = "users in " + config.WorkerPrefix + usersSetting
+		case asksWho(settings):
+			r.Who = certified
+		case settings["protected.mode"] != "false":
+			r.From = thisMachine
+		}
+		out = append(out, r.judged(scheme == "https", "have people log in: "+config.WorkerPrefix+usersSetting+"=FILE"))
+	}
 	return out
 }
 
@@ -105,7 +155,7 @@ func clientDoor(b *config.Broker, l config.Listener) doorRow {
 	case l.Authenticates():
 		r.Who = "users who log in by " + strings.Join(b.SaslMechanisms(l.Name), ", ")
 	case l.Encrypts() && certificate == "required":
-		r.Who = "who has a certificate of a trusted authority"
+		r.Who = certified
 	}
 	if r.Who == anybody && b.Protects() {
 		r.From = thisMachine

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,10 @@ import (
 func TestSecurityCheck(t *testing.T) {
 	const login = "--set listeners=SASL_PLAINTEXT://:9092"
 	const strangers = "--set authorizer.class.name=" + config.StandardAuthorizer + " --set super.users="
+	open, data := filepath.Join(t.TempDir(), "server.properties"), t.TempDir()
+	if err := os.WriteFile(open, []byte("protected.mode=false"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		set  string
 		exit int
@@ -27,6 +33,13 @@ func TestSecurityCheck(t *testing.T) {
 		{strangers + "User:ANONYMOUS --set protected.mode=false", exitUnhealthy, []string{"any machine anybody do what ACLs allow; User:ANONYMOUS everything open"}},
 		{"--set peer.listeners=10.0.0.5:9095", exitUnhealthy, []string{"be a node: everything", "set peer.secret"}},
 		{"--set peer.listeners=127.0.0.1:9095 --set peer.secret=a --set peer.client.secret=b", 0, []string{"applications that have the peer.client.secret, as User:applications"}},
+		{"--open", exitUnhealthy, []string{"any machine"}},
+		{"--config " + open, exitUnhealthy, []string{"any machine"}},
+		{"--set connect.enable=true", 0, []string{"connect.listeners http://:8083 this machine anybody run connectors"}},
+		{"--set connect.enable=true --set connect.protected.mode=false", exitUnhealthy, []string{"connect.rest.basic.auth.file=FILE"}},
+		{"--secure --set connect.enable=true --set peer.listeners=10.0.0.5:9095 --set log.dirs=" + data, 0, []string{
+			"SASL_SSL://:9092 any machine users who log in", "who has the peer.secret be a node: everything ok", "https://:8083 any machine users in",
+		}},
 		{"--set listeners=NOWHERE://:1", exitUsage, []string{"NOWHERE"}},
 	} {
 		out, said, code := within(t, 5*time.Second, "", "security check "+c.set)
@@ -38,5 +51,8 @@ func TestSecurityCheck(t *testing.T) {
 		if code != c.exit {
 			t.Errorf("%q: exit %d, %s", c.set, code, said)
 		}
+	}
+	if made, _ := os.ReadDir(data); len(made) > 0 {
+		t.Errorf("a check made %v", made)
 	}
 }
