@@ -40,6 +40,8 @@ type Config struct {
 	Logger   *slog.Logger // nil: silence
 	// Loggers are the levels of Logger; nil if nobody can change them.
 	Loggers *Loggers
+	// ExpectsUser says that FirstUser is going to be called: nobody is told to make one.
+	ExpectsUser bool
 	// Dispatcher runs the actors; nil is a pool of threads. The simulator has its own.
 	Dispatcher actors.Dispatcher
 	// Hints stand in the place of gossip, whatever they say; changed is to be called when that is something new. nil: a node with a Dispatcher hears

@@ -28,7 +28,7 @@ func (n *Node) authentication(l config.Listener) (*api.Authentication, error) {
 		out.Mechanisms = append(out.Mechanisms, api.Mechanism{Name: name, Begin: begin, SessionMax: n.settings.SessionMax(l.Name, name)})
 		passwords = passwords || name != config.SaslOAuthBearer
 	}
-	if set, _ := n.settings.PlainPasswords(l.Name); passwords && len(set)+len(n.images.Load().ScramUsers()) == 0 {
+	if set, _ := n.settings.PlainPasswords(l.Name); passwords && !n.config.ExpectsUser && len(set)+len(n.images.Load().ScramUsers()) == 0 {
 		n.log.Warn("nobody can log in by a password yet: make the first user over a PLAINTEXT listener, with troupe user create", slog.String("listener", l.Name))
 	}
 	return out, nil

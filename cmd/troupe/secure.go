@@ -80,6 +80,15 @@ func securedAt(settings *config.Broker) (*secured, error) {
 	return &secured{dir: filepath.Join(data, storage.SecureDirName)}, closed(settings)
 }
 
+// stillSecure refuses a start that would drop what --secure has kept up so far: the flag is easily forgotten, and nothing would say so.
+func stillSecure(settings *config.Broker) error {
+	dir := filepath.Join(settings.MetadataLogDir, storage.SecureDirName)
+	if _, err := os.Stat(filepath.Join(dir, brokerFile)); err != nil || settings.Rights != nil {
+		return nil
+	}
+	return usage("--secure; to do without, remove "+filepath.Join(dir, brokerFile), "this broker was started with --secure before: without it no ACL would count, and no audit trail be kept")
+}
+
 // closed refuses listeners by which others get in without saying who they are.
 func closed(settings *config.Broker) error {
 	if _, set := config.Find(settings.Values().Static, "listeners"); !set {
@@ -222,6 +231,14 @@ func (s *secured) settings(settings *config.Broker) (out []string) {
 	if _, own := config.Find(static, "ssl.keystore.location"); !own {
 		add("ssl.keystore.type", "PEM")
 		add("ssl.keystore.location", broker)
+	}
+	for _, l := range settings.Listeners { // clients show what 'troupe cert issue' has made
+		value := func(name string) string { _, v := settings.SSL(l)(name); return v }
+		if auth := value("ssl.client.auth"); l.Encrypts() && (auth == "required" || auth == "requested") && value("ssl.truststore.location")+value("ssl.truststore.certificates") == "" {
+			own := "listener.name." + strings.ToLower(l.Name) + ".ssl.truststore."
+			add(own+"type", "PEM")
+			add(own+"location", ca)
+		}
 	}
 	if settings.Peer.Listener != "" {
 		add("peer.secret", s.peerSecret)

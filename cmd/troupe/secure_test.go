@@ -13,15 +13,20 @@ import (
 
 // TestSecureStart follows what --secure says to do, and does what it is there to prevent.
 func TestSecureStart(t *testing.T) {
-	const addr = "127.0.0.1:20730"
+	const addr, certified = "127.0.0.1:20730", "127.0.0.1:20732"
 	data := filepath.Join(t.TempDir(), "data")
 	start := func() func() int {
-		s, stop := startServer(t, "start", "--secure", "--set", "log.dirs="+data, "--set", "listeners=SASL_SSL://"+addr, "--set", "http.listener=")
+		s, stop := startServer(t, "start", "--secure", "--set", "log.dirs="+data, "--set", "listeners=SASL_SSL://"+addr+",SSL://"+certified, "--set", "http.listener=",
+			"--set", "listener.name.ssl.ssl.client.auth=required")
 		s.waitFor(t, "secured: clients need")
+		if strings.Contains(s.String(), "nobody can log in") {
+			t.Errorf("it asks for the user that it makes: %s", s)
+		}
 		return stop
 	}
 	stop := start()
 	file := func(name string) string { return filepath.Join(data, "secure", name) }
+	billing := filepath.Join(t.TempDir(), "billing.pem")
 	admin := fmt.Sprintf(" -b %s --tls-ca %s --user admin --password-file %s", addr, file(authorityFile), file(adminSecretFile))
 	for _, c := range []struct {
 		line string
@@ -33,12 +38,18 @@ func TestSecureStart(t *testing.T) {
 		{"topic list -b " + addr + " --tls-ca " + file(authorityFile), exitAuth, "it wants a login"},
 		{"topic list -b " + addr + " --tls --user admin --password-file " + file(adminSecretFile), exitFailed, "certificate"},
 		{"acl list" + admin, 0, ""},
+		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
+		{"acl allow CN=billing describe topic:orders" + admin, 0, ""},
+		{fmt.Sprintf("topic list -b %s --tls-ca %s --tls-cert %s --tls-key %[3]s", certified, file(authorityFile), billing), 0, "orders"},
 	} {
 		if out, said, code := within(t, 10*time.Second, "", c.line); code != c.exit || !strings.Contains(out+said, c.says) {
 			t.Errorf("%s: exit %d, %q, %q", c.line, code, out, said)
 		}
 	}
 	stop()
+	if _, said, code := within(t, 10*time.Second, "", "start --set http.listener= --set log.dirs="+data+" --set listeners=PLAINTEXT://"+addr); code != exitUsage || !strings.Contains(said, "with --secure before") {
+		t.Errorf("without --secure: exit %d, %q", code, said)
+	}
 	before, err := os.ReadFile(file(authorityFile))
 	if err != nil {
 		t.Fatal(err)

@@ -91,8 +91,11 @@ func (o *startOptions) settings() (settings *config.Broker, safe *secured, err e
 		return nil, nil, err
 	}
 	o.set = append(o.set, strongest...)
-	if settings, err = o.read(); err != nil || !o.secure {
-		return settings, nil, err
+	if settings, err = o.read(); err != nil {
+		return nil, nil, err
+	}
+	if !o.secure {
+		return settings, nil, stillSecure(settings)
 	}
 	safe, made, err := secure(settings)
 	if err != nil {
@@ -111,6 +114,7 @@ func (a *app) runBroker(ctx context.Context, o *startOptions) error {
 		return err
 	}
 	b := a.newBroker(settings)
+	b.firstUser = safe != nil && safe.password != ""
 	var running atomic.Pointer[node.Node]
 	if e := readEnvironment(os.Environ()); len(e.settings)+len(e.others) > 0 {
 		b.log.Info("variables of the environment", slog.Any("settings", e.names()), slog.Any("passedOver", e.others))
@@ -131,15 +135,16 @@ func (a *app) runBroker(ctx context.Context, o *startOptions) error {
 
 // broker is a node to be run, with its log.
 type broker struct {
-	settings *config.Broker
-	loggers  *node.Loggers
-	log      *slog.Logger
-	worker   *inside // of its process; nil: there is none
+	settings  *config.Broker
+	loggers   *node.Loggers
+	log       *slog.Logger
+	worker    *inside // of its process; nil: there is none
+	firstUser bool    // is made once the node runs
 }
 
 func (a *app) newBroker(settings *config.Broker) *broker {
 	loggers := node.NewLoggers(settings.LogLevel)
-	return &broker{settings, loggers, a.logger(loggers), a.insideOf(settings)}
+	return &broker{settings: settings, loggers: loggers, log: a.logger(loggers), worker: a.insideOf(settings)}
 }
 
 // serve runs the node until ctx ends. ready is called once clients are served.
@@ -149,7 +154,7 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	for _, w := range settings.Warnings() {
 		log.Warn(w.Text, slog.String("key", w.Key))
 	}
-	n, err := node.Start(ctx, osenv.New(), node.Config{Settings: settings, Version: version, Logger: log, Loggers: b.loggers})
+	n, err := node.Start(ctx, osenv.New(), node.Config{Settings: settings, Version: version, Logger: log, Loggers: b.loggers, ExpectsUser: b.firstUser})
 	if err != nil {
 		return startFailure(err, settings)
 	}
