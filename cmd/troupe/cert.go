@@ -80,6 +80,11 @@ func (a *app) certIssue() *cobra.Command {
 		if file == "" {
 			file = filepath.Base(args[0]) + ".pem"
 		}
+		if text, err := os.ReadFile(file); err == nil {
+			if had, err := authority.Read(text, text); err != nil || had.Leaf.Subject.CommonName != args[0] {
+				return r, usage("another --out FILE", "%s is there, and is no earlier certificate of %s", file, args[0])
+			}
+		}
 		made, err := s.ca.Issue(args[0], *hosts, time.Now())
 		if err != nil {
 			return r, err

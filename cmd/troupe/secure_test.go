@@ -39,6 +39,8 @@ func TestSecureStart(t *testing.T) {
 		{"topic list -b " + addr + " --tls --user admin --password-file " + file(adminSecretFile), exitFailed, "certificate"},
 		{"acl list" + admin, 0, ""},
 		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
+		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
+		{"cert issue ca --dir " + file("") + " --out " + file(authorityFile), exitUsage, "no earlier certificate of ca"},
 		{"acl allow CN=billing describe topic:orders" + admin, 0, ""},
 		{fmt.Sprintf("topic list -b %s --tls-ca %s --tls-cert %s --tls-key %[3]s", certified, file(authorityFile), billing), 0, "orders"},
 	} {
