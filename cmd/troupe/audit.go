@@ -70,7 +70,7 @@ func (a *app) auditVerify() *cobra.Command {
 		var found audit.Report
 		if *node == "" {
 			found, err = verifyFiles(args[0], head)
-		} else {
+		} else if err = a.settleAnyway(cmd); err == nil {
 			found, err = a.verifyTopic(ctx, args[0], *node, head)
 		}
 		if err != nil {

@@ -201,6 +201,11 @@ func (a *app) settleFor(cmd *cobra.Command) error {
 	if isOffline(strings.TrimPrefix(cmd.CommandPath(), "troupe ")) {
 		return nil
 	}
+	return a.settleAnyway(cmd)
+}
+
+// settleAnyway is settle for a command that talks to a broker this time, whatever it does at others.
+func (a *app) settleAnyway(cmd *cobra.Command) error {
 	a.cmd = cmd
 	return a.settle()
 }

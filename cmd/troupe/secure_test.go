@@ -17,7 +17,7 @@ func TestSecureStart(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	start := func() func() int {
 		s, stop := startServer(t, "start", "--secure", "--set", "log.dirs="+data, "--set", "listeners=SASL_SSL://"+addr+",SSL://"+certified, "--set", "http.listener=",
-			"--set", "listener.name.ssl.ssl.client.auth=required")
+			"--set", "listener.name.ssl.ssl.client.auth=required", "--set", "audit.topic=audit")
 		s.waitFor(t, "secured: clients need")
 		if strings.Contains(s.String(), "nobody can log in") {
 			t.Errorf("it asks for the user that it makes: %s", s)
@@ -38,6 +38,7 @@ func TestSecureStart(t *testing.T) {
 		{"topic list -b " + addr + " --tls-ca " + file(authorityFile), exitAuth, "it wants a login"},
 		{"topic list -b " + addr + " --tls --user admin --password-file " + file(adminSecretFile), exitFailed, "certificate"},
 		{"acl list" + admin, 0, ""},
+		{"audit verify audit --node 7 -b " + addr + " --config " + file(adminFile), exitNotFound, "audit"},
 		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
 		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
 		{"cert issue ca --dir " + file("") + " --out " + file(authorityFile), exitUsage, "no earlier certificate of ca"},
