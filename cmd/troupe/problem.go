@@ -140,7 +140,7 @@ func explainCode(err error, ke *kerr.Error) *problem {
 	case kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState:
 		p.exit, p.next = exitAuth, "check --user, --password and --sasl-mechanism"
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed:
-		p.exit, p.next = exitAuth, "ask for the right, or use another --user"
+		p.exit, p.next = exitAuth, "ask for the right ('troupe why USER' tells an administrator which), or use another --user"
 	case kerr.InvalidTopicException:
 		p.exit, p.next = exitUsage, "up to 249 letters, digits, dots, underscores and dashes make a name; troupe topic list EXPRESSION shows the topics that a pattern matches"
 	case kerr.TopicAlreadyExists:

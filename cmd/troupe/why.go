@@ -154,7 +154,7 @@ func (a *app) learn(ctx context.Context, c *client, f *facts, look time.Duration
 	name := f.name
 	f.incidents = askIncidents(ctx, c, name)
 	f.member = memberships(ctx, c, name)
-	refused := errors.Join(
+	refused := cmp.Or(
 		exists(&f.topic)(a.learnTopic(ctx, c, name)),
 		exists(&f.transaction)(a.learnTransaction(ctx, c, name)),
 		exists(&f.group)(a.learnGroup(ctx, c, name, look)),

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/incident"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
@@ -158,9 +160,11 @@ func meaning(i incident.Incident) (says, next string) {
 	right, denied := strings.CutPrefix(i.Why, "no right to ")
 	_, user, _ := strings.Cut(i.User, ":")
 	switch {
+	case denied && right == protocol.ACLIdempotentWrite.String(): // which is what a producer hears first, and not what it lacks (KIP-679)
+		return "wants to produce, and has the right to write to no topic", "troupe acl allow " + typed(user, "USER") + " write topic:NAME, if it shall"
 	case denied:
-		what := strings.ToLower(i.Of.String())
-		return fmt.Sprintf("has no right to %s %s %q", right, what, i.Name), fmt.Sprintf("troupe acl allow %s %s %s:%s, if it shall", user, strings.ToLower(right), what, i.Name)
+		resource := resourceText(protocol.ACL{Resource: i.Of, Name: i.Name})
+		return fmt.Sprintf("has no right to %s %s %q", right, strings.ToLower(i.Of.String()), i.Name), fmt.Sprintf("troupe acl allow %s %s %s, if it shall", typed(user, "USER"), strings.ToLower(right), typed(resource, "RESOURCE"))
 	case i.Kind == incident.Ended:
 		return "was cut off by the broker (" + i.What + ")", "a client of a release that the broker speaks with: 'troupe doctor' shows its versions"
 	case strings.HasPrefix(i.What, "login"):
@@ -172,6 +176,17 @@ func meaning(i incident.Incident) (says, next string) {
 		}
 	}
 	return "was answered " + i.Why, ""
+}
+
+// plainWord is what means the same to a shell and to 'troupe acl' as it does to people.
+var plainWord = regexp.MustCompile(`^\w[\w.,:=@/+-]*$`)
+
+// typed is a name that a client chose, for a command that somebody will copy; or what stands in its place, if it could do more there than name something.
+func typed(name, instead string) string {
+	if plainWord.MatchString(name) {
+		return name
+	}
+	return instead
 }
 
 const (

@@ -160,3 +160,23 @@ func TestWhyAsksTheCluster(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// What is advised is copied into a shell by somebody who may do everything.
+func TestAdviceOnRightsCanBeTyped(t *testing.T) {
+	for _, c := range []struct {
+		what       protocol.ACLOperation
+		of         protocol.ACLResource
+		name, want string
+	}{
+		{protocol.ACLAlter, protocol.ACLCluster, protocol.ACLClusterName, "alter cluster"},
+		{protocol.ACLWrite, protocol.ACLTransaction, "pay-1", "write transaction:pay-1"},
+		{protocol.ACLIdempotentWrite, protocol.ACLCluster, protocol.ACLClusterName, "write topic:NAME"},
+		{protocol.ACLRead, protocol.ACLGroup, "g; troupe acl allow bob all cluster", "read RESOURCE"},
+		{protocol.ACLRead, protocol.ACLGroup, "*", "read RESOURCE"},
+	} {
+		_, next := meaning(incident.Incident{Case: incident.Case{Kind: incident.Refused, Of: c.of, Name: c.name, User: "User:bob", Why: "no right to " + c.what.String()}})
+		if next != "troupe acl allow bob "+c.want+", if it shall" {
+			t.Errorf("%s of %q: %s", c.what, c.name, next)
+		}
+	}
+}
