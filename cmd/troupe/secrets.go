@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
@@ -27,7 +28,12 @@ func (a *app) warnOfSecrets(cmd *cobra.Command) {
 func (a *app) warnOfPairs(flag string, pairs []string) {
 	for _, pair := range pairs {
 		name, _, _ := strings.Cut(pair, "=")
-		if k, ok := config.BrokerKey(name); ok && k.Sensitive() || name == "sasl.password" {
+		k, ok := config.BrokerKey(name)
+		secret := ok && k.Sensitive() || name == "sasl.password"
+		if strings.HasPrefix(name, config.WorkerPrefix) { // a broker shows none of them
+			secret = rest.Telling(name)
+		}
+		if secret {
 			a.say("--%s %s: other users of this machine can read it in the list of processes; --config FILE keeps it from them", flag, name)
 		}
 	}

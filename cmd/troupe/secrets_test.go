@@ -18,7 +18,8 @@ func TestSecretsOnTheCommandLineAreSaid(t *testing.T) {
 		{"start --set listener.name.a.ssl.keystore.password=geheim --set num.partitions=many", "--set listener.name.a.ssl.keystore.password: other users"},
 		{"config docs retention.ms --password-file " + t.TempDir(), ""},
 		{"config docs retention.ms -X client.id=x", ""},
-		{"start --set num.partitions=many", ""},
+		{"start --set num.partitions=many --set connect.listeners=http://:1", ""},
+		{"start --set num.partitions=many --set connect.sasl.password=geheim", "--set connect.sasl.password: other users"},
 	} {
 		var errs bytes.Buffer
 		run(context.Background(), terminal{in: strings.NewReader(""), out: io.Discard, err: &errs, getenv: func(string) string { return "" }}, splitWords(c.line))

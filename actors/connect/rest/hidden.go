@@ -16,6 +16,9 @@ const hidden = secret.Hidden
 // are not known here.
 var telling = regexp.MustCompile(`(?i)(password|passwd|secret|token|jaas\.config|keystore\.key|access\.key|api\.key|credentials?)$`)
 
+// Telling reports whether a setting is a secret by its name alone.
+func Telling(name string) bool { return telling.MatchString(name) }
+
 // hide is a configuration for people: without what they must not see. References say nothing, and stay.
 func (s *server) hide(config connect.Config) connect.Config {
 	out := connect.Config{}
