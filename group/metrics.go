@@ -21,6 +21,8 @@ type Metrics struct {
 	Refused atomic.Int64
 	// Busy counts commands refused because very many wait already; clients send them again.
 	Busy atomic.Int64
+	// DeadLetters counts those of share groups that were written, DeadLetterFailures the attempts that came to nothing.
+	DeadLetters, DeadLetterFailures atomic.Int64
 	// Loaded counts records read at loading; Unknown those of kinds that are passed over, Damaged those that cannot be understood.
 	Loaded, Unknown, Damaged [kinds]atomic.Int64
 }
@@ -90,5 +92,17 @@ func (m *Metrics) loaded(k kind, l *loader) {
 		m.Loaded[k].Add(int64(l.records))
 		m.Unknown[k].Add(int64(l.unknown))
 		m.Damaged[k].Add(int64(l.damaged))
+	}
+}
+
+func (m *Metrics) lettered(letters int32) {
+	if m != nil {
+		m.DeadLetters.Add(int64(letters))
+	}
+}
+
+func (m *Metrics) unlettered() {
+	if m != nil {
+		m.DeadLetterFailures.Add(1)
 	}
 }

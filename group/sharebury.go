@@ -26,6 +26,7 @@ type burial struct {
 	deadAt   uint64              // the version that says so
 	burying  bool                // letters are being made or on their way, or it rests after a failure
 	lettered int64               // those before it have a letter on its way; 0 while the topic is being made
+	letters  int32               // so many are
 	failures int                 // in a row
 }
 
@@ -136,7 +137,7 @@ func (s *sharing) post(ctx *actors.Context, m *shareLetters) {
 		at, _ := topic.Partition(m.to.Partition)
 		to = s.place.partition(m.to, at.Leader)
 	}
-	p.lettered = m.next
+	p.lettered, p.letters = m.next, m.batch.NumRecords()
 	s.request(ctx, p, to, &protocol.Produce{Partition: m.to, LeaderEpoch: protocol.NoLeaderEpoch, Acks: -1, Deadline: ctx.Mono() + shareSaveWait, Batch: m.batch})
 }
 
@@ -159,6 +160,7 @@ func (s *sharing) posted(ctx *actors.Context, id uint64, f protocol.Fault) {
 	case f.Failed() && !mutation.Is(mutation.LetterUnconfirmed):
 		s.unburied(ctx, p, trouble(f))
 	default:
+		s.place.Metrics.lettered(p.letters)
 		s.buried(p, p.lettered)
 	}
 }
@@ -172,6 +174,9 @@ func (s *sharing) buried(p *sharePart, next int64) {
 
 // unburied tries again after a rest. The log is told why, if that is no passing matter.
 func (s *sharing) unburied(ctx *actors.Context, p *sharePart, why string) {
+	if why != "" {
+		s.place.Metrics.unlettered()
+	}
 	if p.failures > 2 && why != "" && s.trouble == "" {
 		s.trouble = why
 		ctx.Logger().Warn("dead letters are not written; their records wait", "group", s.self.id, "topic", s.group.DeadLetters.Topic, "why", why)

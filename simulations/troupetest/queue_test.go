@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net/http"
 	"os"
+	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -187,7 +191,7 @@ func (q *queue) awaitStart(offset int64) {
 // TestDeadLettersWaitForTheRightToWriteThem has it taken from who named their topic, which is yet to be made.
 func TestDeadLettersWaitForTheRightToWriteThem(t *testing.T) {
 	q := newQueue(t, troupetest.Set("authorizer.class.name", config.StandardAuthorizer), troupetest.Set("allow.everyone.if.no.acl.found", "true"),
-		troupetest.Set("errors.deadletterqueue.auto.create.topics.enable", "true"))
+		troupetest.Set("errors.deadletterqueue.auto.create.topics.enable", "true"), troupetest.Set("http.listener", "127.0.0.1:0"))
 	admin := kadm.NewClient(q.client)
 	deny := kadm.NewACLs().Topics("dlq.jobs").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpWrite).Deny("User:ANONYMOUS").DenyHosts("*")
 	q.must(q.set(config.DeadLettersTopic, "dlq.jobs", config.DeadLettersCopied, "true", "share.delivery.count.limit", "2"))
@@ -216,6 +220,14 @@ func TestDeadLettersWaitForTheRightToWriteThem(t *testing.T) {
 	}
 	if want := "0=0 at 0 x1, early: false, Offset rejected by client.\n0=2 at 2 x2, early: false, Offset delivery count exceeded the threshold.\n"; got != want {
 		t.Errorf("the letters are\n%swant\n%s", got, want)
+	}
+	scrape, err := http.Get("http://" + q.cluster.Node(1).HTTPAddresses()[0] + "/metrics")
+	q.must(err)
+	defer scrape.Body.Close()
+	text, err := io.ReadAll(scrape.Body)
+	q.must(err)
+	if counts := regexp.MustCompile(`(?m)^troupe_share_dead.*`).FindAllString(string(text), -1); len(counts) != 2 || strings.HasSuffix(counts[0], " 0") || counts[1] != "troupe_share_dead_letters_total 2" {
+		t.Errorf("failures and letters: %q", counts)
 	}
 }
 
