@@ -1,10 +1,18 @@
 package ssl
 
 import (
+	"crypto"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"encoding/pem"
+	"os"
 	"testing"
+
+	"github.com/youmark/pkcs8"
+	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
 // The subject of a certificate is the client's to choose, the rules are the operator's.
@@ -18,6 +26,48 @@ func FuzzPrincipal(f *testing.F) {
 		name := Name(&x509.Certificate{RawSubject: subject})
 		if all, err := parseRules(text); err == nil {
 			all.apply(name)
+		}
+	})
+}
+
+// The files of stores are read again while a broker runs, whoever is writing them.
+func FuzzStore(f *testing.F) {
+	c := ssltest.SelfSigned(f, "broker")
+	add := func(der []byte, err error) {
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(der, "")
+		f.Add(der, "secret")
+	}
+	add(pkcs12.Modern.WithIterations(1).Encode(c.Key, c.Leaf, nil, "secret"))
+	add(pkcs12.Passwordless.Encode(c.Key, c.Leaf, nil, "")) // without a MAC, which turns nearly all changes away
+	add(pkcs12.Passwordless.EncodeTrustStore([]*x509.Certificate{c.Leaf}, ""))
+	add([]byte(c.Chain()+c.Private(f)), nil)
+	key, err := pkcs8.MarshalPrivateKey(c.Key, []byte("secret"), &pkcs8.Opts{Cipher: pkcs8.AES128CBC, KDFOpts: pkcs8.PBKDF2Opts{SaltSize: 8, IterationCount: 1, HMACHash: crypto.SHA256}})
+	add(key, err)
+	var cut struct {
+		Algorithm asn1.RawValue
+		Data      []byte
+	}
+	if _, err := asn1.Unmarshal(key, &cut); err != nil {
+		f.Fatal(err)
+	}
+	cut.Data = cut.Data[1:] // no whole blocks of its cipher: the library panics
+	add(asn1.Marshal(cut))
+	file := ssltest.File(f, "")
+	f.Fuzz(func(t *testing.T, content []byte, password string) {
+		if err := os.WriteFile(file, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, kind := range []string{"PEM", "PKCS12"} {
+			s := settings(map[string]string{
+				"ssl.keystore.type": kind, "ssl.keystore.location": file, "ssl.keystore.password": password, "ssl.key.password": password,
+				"ssl.truststore.type": kind, "ssl.truststore.location": file, "ssl.truststore.password": password,
+			})
+			_, _ = s.keystore()
+			_, _ = s.truststore()
+			_, _ = s.key("", pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: content}))
 		}
 	})
 }
