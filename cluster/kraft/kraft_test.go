@@ -1,6 +1,7 @@
 package kraft
 
 import (
+	"bytes"
 	"os"
 	"strings"
 	"testing"
@@ -194,4 +195,40 @@ func FuzzRecord(f *testing.F) {
 		f.Add(value)
 	}
 	f.Fuzz(func(_ *testing.T, value []byte) { _ = New().record(value) })
+}
+
+// FuzzMove: a record that makes sense by itself need not make any behind the others. What cannot be moved is refused or left behind.
+func FuzzMove(f *testing.F) {
+	all := values(f)
+	kinds := map[uint32]bool{}
+	for _, value := range all {
+		if kind, _, _, _ := open(value); !kinds[kind] {
+			kinds[kind] = true
+			f.Add(value)
+		}
+	}
+	f.Fuzz(func(t *testing.T, last []byte) {
+		s := New()
+		for _, value := range all {
+			if err := s.record(value); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if s.record(last) == nil {
+			_, _ = s.Move("cluster", self(1), controller.Now{})
+		}
+	})
+}
+
+// FuzzControl: the records of Kafka's quorum, among those of its metadata.
+func FuzzControl(f *testing.F) {
+	for _, b := range kafkaLog(f) {
+		if b.IsControl() {
+			_ = b.Each(nil, func(r record.Record) error {
+				f.Add(bytes.Clone(r.Key), bytes.Clone(r.Value))
+				return nil
+			})
+		}
+	}
+	f.Fuzz(func(_ *testing.T, key, value []byte) { _ = New().control(key, value) })
 }

@@ -102,7 +102,7 @@ func (s strand) Exchange(to protocol.NodeID, request []byte) ([]byte, error) {
 	return <-answer, nil
 }
 
-func (w *web) start(t *testing.T, m Member) *Gossip {
+func (w *web) start(t testing.TB, m Member) *Gossip {
 	t.Helper()
 	g, err := Start(Config{Self: m, Links: strand{w, m.Node}, Clock: osenv.New().Clock, Changed: func() {}, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -278,4 +278,27 @@ func TestEveryNodeHasAnAddress(t *testing.T) {
 			t.Errorf("node %d has the address of %d: %v", node, got, err)
 		}
 	}
+}
+
+// FuzzGossip is TestDamagedGossipEndsNobody with the damage left to the fuzzer.
+func FuzzGossip(f *testing.F) {
+	said := &web{nodes: map[protocol.NodeID]*Gossip{}}
+	said.start(f, Member{Node: 1, Address: "a:9"})
+	if err := said.start(f, Member{Node: 2, Address: "b:9"}).Meet(1); err != nil {
+		f.Fatal(err)
+	}
+	said.stop(1)
+	said.stop(2)
+	f.Add(said.said.pick(rand.New(rand.NewPCG(1, 1))))
+	f.Add([]byte("\x00\x82\xa5SeqNo\x01\xa4Node\xa11"))                    // a ping
+	f.Add([]byte("\x03\x83\xabIncarnation\x01\xa4Node\xa11\xa4From\xa12")) // a suspicion
+	f.Fuzz(func(t *testing.T, message []byte) {
+		synctest.Test(t, func(t *testing.T) {
+			w, _ := cluster(t, 2)
+			defer w.end()
+			w.at(1).Deliver(0, bytes.Clone(message))
+			w.at(1).Answer(message, func([]byte) {})
+			synctest.Wait()
+		})
+	})
 }

@@ -3,6 +3,7 @@ package oauth
 import (
 	"crypto"
 	"crypto/ed25519"
+	"encoding/json"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -29,6 +30,30 @@ func FuzzBearer(f *testing.F) {
 		x := rules.Mechanism()(nil, "")
 		if _, err := x.Step(message); x.Done() != (err == nil) || x.Done() && x.User() != "alice" {
 			t.Errorf("%q gets in: %v, %v", x.User(), x.Done(), err)
+		}
+	})
+}
+
+// Behind a good signature, where FuzzBearer never gets: claims are often the user's to fill in. And the keys, which come from the network.
+func FuzzClaimsAndKeys(f *testing.F) {
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	by, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: jose.JSONWebKey{Key: key, KeyID: "one"}}, nil)
+	if err != nil {
+		f.Fatal(err)
+	}
+	for _, claims := range []map[string]any{good(), good("aud", []string{"a", "kafka"}, "nbf", 1.5), good("exp", 1e300)} {
+		text, _ := json.Marshal(claims)
+		f.Add(text, keySet(f, map[string]crypto.Signer{"one": key}))
+	}
+	f.Fuzz(func(t *testing.T, claims, set []byte) {
+		rules := &Rules{Keys: &Keys{}, Audience: []string{"kafka"}, Subject: "sub", Now: func() time.Time { return now }}
+		signed, err := by.Sign(claims)
+		if err != nil || rules.Keys.take(set) != nil {
+			return
+		}
+		token, _ := signed.CompactSerialize()
+		if user, until, err := rules.check(token); err == nil && (user == "" || until.Before(now)) {
+			t.Errorf("%q gets in until %v", user, until)
 		}
 	})
 }

@@ -110,6 +110,11 @@ func (k *Keys) fetch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return k.take(text)
+}
+
+// take has the public keys of a set count from now on, if it has any.
+func (k *Keys) take(text []byte) error {
 	set := &jose.JSONWebKeySet{}
 	if err := json.Unmarshal(text, set); err != nil {
 		return fmt.Errorf("it has no JSON Web Key Set: %w", err)
