@@ -30,7 +30,7 @@ VULNDB    ?= https://vuln.go.dev
 SUITES    ?= java,java-apps,franz-go,franz-go-chaos,kcat,librdkafka,librdkafka-idempotent,librdkafka-consumer,librdkafka-noautocreate,librdkafka-sockem,readers,answers
 OUT       ?= bin/suites
 
-.PHONY: help dist-one build run test unit race fuzz tidy sim bench side-by-side hostile suites monitoring vulnerabilities quick dist clean bin/troupe
+.PHONY: help dist-one build run test unit race fuzz tidy sim bench side-by-side hostile suites monitoring vulnerabilities sbom quick dist clean bin/troupe
 
 help:  ## list the verbs
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "make %-6s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -105,6 +105,9 @@ monitoring:  ## what is in docs/monitoring, read by Prometheus' own parsers
 
 vulnerabilities: bin/troupe  ## what is known against the libraries and the Go in bin/troupe (VULNDB=url)
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db $(VULNDB) -mode binary bin/troupe
+
+sbom: bin/troupe  ## bin/troupe.cdx.json: the modules in bin/troupe, as CycloneDX; the same bytes from the same binary
+	$(GO) run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 bin -json -noserial -notimestamp -std -version v$(VERSION) -output bin/troupe.cdx.json bin/troupe
 
 quick: build  ## the quick tests of those suites: kcat and franz-go
 	$(GO) run ./simulations/compat/suite -quick -troupe bin/troupe
