@@ -20,7 +20,7 @@ var expectedDifferences = []expectedDifference{
 	{"(CreateTopics|DescribeConfigs|.*/shown-.*).*", `.*Configs\[min.insync.replicas\].*`, "Apache Kafka sets it for the whole cluster when its eligible leader replicas begin (KIP-966)", false, false},
 	{"DescribeConfigs/broker", `.*Configs\[(allow.everyone|cluster.max|controlled|eligible|follower.repl|group.consumer.regex|group.coordinator.max|http|inter.broker.protocol|leader\.|log.durability|log.initial).*`,
 		"troupe's own settings, and those of Apache Kafka that it does not show", false, false},
-	{"DescribeConfigs/broker", `.*Configs\[(audit|flight|logging|producer.id.exp|protected|replica.alter|sasl.secrets|server.max|super.users|tracing|transaction.coordinator.max|unclean|unstable).*`, "the same", false, false},
+	{"DescribeConfigs/broker", `.*Configs\[(audit|connect.enable|flight|logging|producer.id.exp|protected|replica.alter|replica.move|sasl.secrets|server.max|super.users|tracing|transaction.coordinator.max|unclean|unstable).*`, "the same", false, false},
 	{"DescribeConfigs/broker", `.*Configs\[(sasl.oauthbearer|group.share|group.streams|group.consumer.*assignment|remote|log.remote|follower.fetch|group.coordinator.(back|cached)|controller.quorum.fetch|config.providers).*`,
 		"settings of what is not built: tokens that a broker gets for itself, tiered storage, assignors of streams groups, assignments at intervals and on other threads, KRaft's fetching, providers of secrets", false, false},
 	{"DescribeConfigs/broker", `.*Configs\[(controller|listeners|listener.security|advertised.listeners|process.roles|broker.id|log.dir|(offsets.topic|transaction.state.log).*(factor|isr)).*`,
