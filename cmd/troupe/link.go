@@ -88,7 +88,7 @@ func (l *link) parse(req kmsg.Request, body []byte) (kmsg.Response, error) {
 	}
 	apiVersions := req.Key() == int16(kmsg.ApiVersions)
 	if req.IsFlexible() && !apiVersions { // the header of ApiVersions is never flexible: KIP-511
-		for range b.Uvarint() {
+		for tags := b.Uvarint(); tags > 0 && b.Ok(); tags-- {
 			b.Uvarint()
 			b.Span(int(b.Uvarint()))
 		}
