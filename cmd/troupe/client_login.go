@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	safely "github.com/troupe-broker/troupe/actors/env/bounded"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -13,6 +14,9 @@ import (
 func (a *app) login(properties connect.Config) ([]kgo.Opt, error) {
 	other, err := a.as(properties)
 	if err != nil {
+		return nil, err
+	}
+	if err := safely.Check(other.tls.ca, other.tls.cert, other.tls.key, other.sasl.file); err != nil { // a command may be given a pipe, a connector may not
 		return nil, err
 	}
 	open, err := other.tls.dialer(dialTimeout)

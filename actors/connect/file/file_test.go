@@ -1,12 +1,14 @@
 package file
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -209,5 +211,28 @@ func TestAFailedSyncIsNotTriedAgain(t *testing.T) {
 	}
 	if _, err := s.Flush(t.Context()); err == nil || errors.Is(err, connect.ErrRetriable) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestLongLinesComeFewAtATime(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "in")
+	appendTo(t, path, strings.Repeat(strings.Repeat("x", pollBytes/2)+"\n", 3))
+	s := &source{tail: tail{path: path}, batch: 2000}
+	defer s.Stop()
+	if records, err := s.Poll(t.Context()); len(records) != 2 {
+		t.Errorf("%d lines, %v", len(records), err)
+	}
+}
+
+func TestASinkCanBeStoppedWhosePipeNobodyReads(t *testing.T) {
+	s := &sink{path: filepath.Join(t.TempDir(), "pipe")}
+	if err := syscall.Mkfifo(s.path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	defer s.Stop()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if err := s.Put(ctx, []connect.Record{text(strings.Repeat("x", 2<<20))}); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error(err)
 	}
 }

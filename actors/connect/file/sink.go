@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
@@ -56,7 +57,7 @@ func (s *sink) Open(context.Context, []connect.Partition) (map[connect.Partition
 
 func (s *sink) Close(context.Context, []connect.Partition) error { return nil }
 
-func (s *sink) Put(_ context.Context, records []connect.Record) error {
+func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	if len(records) == 0 {
 		return nil
 	}
@@ -76,18 +77,21 @@ func (s *sink) Put(_ context.Context, records []connect.Record) error {
 		}
 		s.buffer = append(s.buffer, '\n')
 	}
-	return s.write()
+	return s.write(ctx)
 }
 
 // write appends all of the buffer or nothing.
-func (s *sink) write() error {
+func (s *sink) write(ctx context.Context) error {
 	info, err := s.current()
 	if errors.Is(err, errUnwritten) {
 		return err
 	} else if err != nil {
 		return connect.Retriable(err)
 	}
-	if _, err = s.file.Write(s.buffer); err == nil {
+	file := s.file
+	file.SetWriteDeadline(time.Time{}) // only pipes have one, which take nothing more when nobody reads
+	defer context.AfterFunc(ctx, func() { file.SetWriteDeadline(time.Now()) })()
+	if _, err = file.Write(s.buffer); err == nil {
 		return nil
 	}
 	if info.Mode().IsRegular() {

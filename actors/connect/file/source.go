@@ -12,8 +12,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 )
 
-// idle is how often a file is looked at that has nothing new.
-const idle = 250 * time.Millisecond
+const (
+	// idle is how often a file is looked at that has nothing new.
+	idle = 250 * time.Millisecond
+	// pollBytes is when no more lines are read at a time, however few they are.
+	pollBytes = 8 << 20
+)
 
 type source struct {
 	tail      tail
@@ -56,7 +60,7 @@ func (s *source) Poll(ctx context.Context) (records []connect.Record, err error)
 	} else if cut {
 		s.log.Warn("the file was cut, and is read from its start, behind what is left in a copy of it", "file", s.tail.path)
 	}
-	for len(records) < s.batch {
+	for began := s.tail.at; len(records) < s.batch && s.tail.at-began < pollBytes; {
 		line, ok, err := s.tail.line()
 		if err != nil {
 			return nil, err

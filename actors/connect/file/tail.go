@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 )
 
 const (
@@ -97,7 +99,7 @@ func (t *tail) rotated() []string {
 
 func (t *tail) open(path string) (err error) {
 	t.close()
-	if t.file, err = os.Open(path); err != nil {
+	if t.file, err = bounded.Open(path); err != nil {
 		t.file = nil
 		return err
 	}

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -8,7 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +17,7 @@ import (
 	wire "github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 )
 
 // loginTimeout is how long a server may take to let somebody in.
@@ -96,7 +97,7 @@ func encryption(config connect.Config) (*tls.Config, error) {
 	}
 	c := &tls.Config{ServerName: config.Text("database.hostname"), InsecureSkipVerify: mode != byName}
 	if file := config.Text("database.sslrootcert"); file != "" {
-		text, err := os.ReadFile(file)
+		text, err := bounded.ReadFile(file, bounded.FileMax)
 		if c.RootCAs = x509.NewCertPool(); err == nil && !c.RootCAs.AppendCertsFromPEM(text) {
 			err = fmt.Errorf("%s has no certificate", file)
 		}
@@ -105,8 +106,10 @@ func encryption(config connect.Config) (*tls.Config, error) {
 		}
 	}
 	if file := config.Text("database.sslcert"); file != "" {
-		own, err := tls.LoadX509KeyPair(file, config.Text("database.sslkey"))
-		if err != nil {
+		chain, one := bounded.ReadFile(file, bounded.FileMax)
+		key, other := bounded.ReadFile(config.Text("database.sslkey"), bounded.FileMax)
+		own, err := tls.X509KeyPair(chain, key)
+		if err = cmp.Or(one, other, err); err != nil {
 			return nil, fmt.Errorf("database.sslcert and database.sslkey: %w", err)
 		}
 		c.Certificates = []tls.Certificate{own}

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 )
 
 // readBuffer is how much is read of a connection at once.
@@ -35,6 +36,13 @@ func (c *connection) buffered() bool { return c.buffer.Buffered()+c.Frontend().R
 
 // address is how config connects.
 func address(config connect.Config) (*pgx.ConnConfig, error) {
+	trusted := config.Text("database.sslrootcert")
+	if trusted == "system" {
+		trusted = ""
+	}
+	if err := bounded.Check(trusted, config.Text("database.sslcert"), config.Text("database.sslkey")); err != nil {
+		return nil, fmt.Errorf("database.sslrootcert, database.sslcert or database.sslkey: %w", err)
+	}
 	var text strings.Builder
 	quote := strings.NewReplacer(`\`, `\\`, `'`, `\'`)
 	for setting, name := range map[string]string{

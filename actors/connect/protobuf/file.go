@@ -1,9 +1,10 @@
 package protobuf
 
 import (
+	"bytes"
 	"context"
 	"fmt"
-	"os"
+	"io"
 	"path/filepath"
 	"slices"
 
@@ -12,16 +13,18 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
+
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 )
 
 // Load has the files of a descriptor set, as protoc --include_imports --descriptor_set_out and buf build write it, or the one that a name with .proto stands for.
 // What that imports is looked for in the directories imports, and beside it. The first file is the one that was asked for.
 func Load(path string, imports []string) ([]protoreflect.FileDescriptor, error) {
 	if filepath.Ext(path) == ".proto" {
-		file, err := compile(filepath.Base(path), &protocompile.SourceResolver{ImportPaths: append([]string{filepath.Dir(path)}, imports...)})
+		file, err := compile(filepath.Base(path), &protocompile.SourceResolver{ImportPaths: append([]string{filepath.Dir(path)}, imports...), Accessor: source})
 		return []protoreflect.FileDescriptor{file}, err
 	}
-	b, err := os.ReadFile(path)
+	b, err := bounded.ReadFile(path, bounded.FileMax)
 	if err != nil {
 		return nil, err
 	}
@@ -41,6 +44,15 @@ func Load(path string, imports []string) ([]protoreflect.FileDescriptor, error) 
 	}
 	slices.Reverse(files) // what is imported stands in front of who imports it
 	return files, nil
+}
+
+// source is a file for the compiler, whose errors quote what it stumbles over: so it gets no other files than those that are meant for it.
+func source(path string) (io.ReadCloser, error) {
+	if filepath.Ext(path) != ".proto" {
+		return nil, fmt.Errorf("the name of %s does not end in .proto", path)
+	}
+	b, err := bounded.ReadFile(path, bounded.FileMax)
+	return io.NopCloser(bytes.NewReader(b)), err
 }
 
 // Compile has one of some files, whose texts are given by their names.

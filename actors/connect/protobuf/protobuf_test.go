@@ -145,3 +145,17 @@ func TestAFileThatOnlyHasTheNameOfTheWrappersHasNone(t *testing.T) {
 		t.Error("a message that contains itself has a schema")
 	}
 }
+
+func TestErrorsHaveNothingOfOtherFiles(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{"a.proto": `syntax = "proto3"; import "password";`, "password": "1sesame"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, name := range []string{"a.proto", "password"} {
+		if _, err := Load(filepath.Join(dir, name), nil); err == nil || strings.Contains(err.Error(), "sesame") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"reflect"
 	"strings"
@@ -170,5 +171,13 @@ func TestTheRegistryIsAskedOnceForASchemaThatIsMadeAnew(t *testing.T) {
 	}
 	if asked != 1 {
 		t.Errorf("asked %d times", asked)
+	}
+}
+
+func TestAnAnswerOfTheRegistryEnds(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, answerMax+1)) }))
+	defer server.Close()
+	if _, err := start(t, server.URL, nil).Read("t", []byte{0, 0, 0, 0, 1}); !strings.Contains(fmt.Sprint(err), "more than") {
+		t.Error(err)
 	}
 }

@@ -2,16 +2,20 @@ package registry
 
 import (
 	"errors"
+	"net/http"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 )
 
 const (
 	answerTime = 30 * time.Second
+	// answerMax bounds an answer of the registry, in bytes.
+	answerMax = 16 << 20
 	// knownMax bounds how many schemas are remembered; with one more all are forgotten.
 	knownMax = 1000
 )
@@ -21,8 +25,11 @@ var login = connect.Settings{
 	{Name: "basic.auth.user.info", Type: connect.Password, Doc: "The same, by its other name."},
 }
 
+// asks gives up on one URL in time to try the next.
+var asks = &http.Client{Timeout: 5 * time.Second, Transport: bounded.Answers(http.DefaultTransport, answerMax)}
+
 func newClient(config connect.Config) (*sr.Client, error) {
-	options := []sr.ClientOpt{sr.URLs(config.List("schema.registry.url")...), sr.UserAgent("troupe")}
+	options := []sr.ClientOpt{sr.URLs(config.List("schema.registry.url")...), sr.UserAgent("troupe"), sr.HTTPClient(asks)}
 	who := config.Text("schema.registry.basic.auth.user.info")
 	if who == "" {
 		who = config.Text("basic.auth.user.info")

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
 
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 	"github.com/troupe-broker/troupe/actors/properties"
 )
 
@@ -23,7 +23,7 @@ func (u Users) Check() error {
 
 // read has the password of each user. Its errors have nothing of what is in the file.
 func (u Users) read() (map[string]string, error) {
-	text, err := os.ReadFile(string(u))
+	text, err := bounded.ReadFile(string(u), properties.SizeMax)
 	if err != nil {
 		return nil, err
 	}

@@ -16,11 +16,14 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 )
 
 const (
 	// bodyMax bounds a request, in bytes: a configuration must fit into a record.
 	bodyMax = 1 << 20
+	// answerMax bounds what another worker answers, in bytes.
+	answerMax = 64 << 20
 	// requestMax bounds the time that a request may take, as in Kafka Connect.
 	requestMax = 90 * time.Second
 	// hearsayWait is for how long a worker waits to read what the leader has written for it.
@@ -289,7 +292,7 @@ func (s *server) ask(r *http.Request, method, url string, body []byte) (answer, 
 	}
 	a := answer{status: response.StatusCode, location: response.Header.Get("Location")}
 	var raw json.RawMessage
-	if err := json.NewDecoder(response.Body).Decode(&raw); err == nil {
+	if err := json.NewDecoder(bounded.Body(response.Body, answerMax)).Decode(&raw); err == nil {
 		a.body = raw
 	} else if !errors.Is(err, io.EOF) {
 		return answer{}, fmt.Errorf("the worker at %s, which decides this, does not answer as a worker: %w", url, err)

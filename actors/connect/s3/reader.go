@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -16,11 +17,15 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
+// lineMax bounds a line, in bytes: a few megabytes unpack to one of gigabytes.
+const lineMax = 128 << 20
+
 // reader reads the values of one object; read answers io.EOF behind the last one.
 type reader struct {
 	read    func() (connect.Data, error)
 	cancel  func() // ends what read waits for
 	release []func()
+	bytes   int // of the lines that were read
 }
 
 func (r *reader) close() {
@@ -37,7 +42,7 @@ func (s *store) open(ctx context.Context, o named) (*reader, error) {
 	r := &reader{cancel: cancel}
 	var body io.ReadCloser
 	err := s.do(ctx, "opening "+o.key, func(context.Context) (err error) {
-		body, _, _, err = s.client.GetObject(life, s.bucket, o.key, minio.GetObjectOptions{})
+		body, _, _, err = s.objects.GetObject(life, s.bucket, o.key, minio.GetObjectOptions{})
 		return err
 	})
 	if err == nil {
@@ -93,10 +98,11 @@ func (r *reader) lines(body io.Reader, extension string) error {
 	json, err := plainJSON()
 	in := bufio.NewReader(body)
 	r.read = func() (connect.Data, error) {
-		line, err := in.ReadBytes('\n')
+		line, err := nextLine(in, lineMax)
 		if err != nil && (err != io.EOF || len(line) == 0) {
 			return connect.Data{}, err
 		}
+		r.bytes += len(line)
 		line = bytes.TrimSuffix(line, []byte{'\n'})
 		if rest == ".json" {
 			return json.Read("", line)
@@ -104,6 +110,18 @@ func (r *reader) lines(body io.Reader, extension string) error {
 		return connect.Data{Schema: connect.BytesSchema, Value: line}, nil
 	}
 	return err
+}
+
+// nextLine is in.ReadBytes, but fails behind so many bytes.
+func nextLine(in *bufio.Reader, most int) (line []byte, err error) {
+	for err = bufio.ErrBufferFull; err == bufio.ErrBufferFull; {
+		var part []byte
+		part, err = in.ReadSlice('\n')
+		if line = append(line, part...); len(line) > most {
+			return nil, fmt.Errorf("a line has more than %d bytes", most)
+		}
+	}
+	return line, err
 }
 
 // columns reads from a file, since Parquet is read from its end.

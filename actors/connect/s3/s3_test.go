@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -457,5 +458,30 @@ func TestObjectsThatAreHalfCompleteTakeNoMore(t *testing.T) {
 	b.safe(s, 5)
 	if all := fmt.Sprint(b.contents()); strings.Count(all, "\n") != 5 {
 		t.Errorf("five records are committed, and there is %s", all)
+	}
+}
+
+func TestWhatAServerSendsTakesBoundedMemory(t *testing.T) {
+	content := strings.Repeat(strings.Repeat(" ", pollBytes/2)+"\n", answerMax/(pollBytes/2))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.ServeContent(w, r, "", time.Now(), strings.NewReader(content))
+	}))
+	defer server.Close()
+	s := &source{}
+	defer s.Stop()
+	if err := s.Start(t.Context(), connect.SourceTask{Config: (&bucket{t: t, url: server.URL}).config(Source.Settings, nil), Offset: func(connect.Position) connect.Position { return nil }}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Poll(t.Context()); !strings.Contains(fmt.Sprint(err), "more than") {
+		t.Errorf("a listing: %v", err)
+	}
+	s.queue = []named{{key: "t+0+0.bin", partition: zero, extension: ".bin"}}
+	for range 2 {
+		if records, err := s.Poll(t.Context()); len(records) != 2 {
+			t.Errorf("%d long lines at a time, %v", len(records), err)
+		}
+	}
+	if _, err := nextLine(bufio.NewReader(strings.NewReader(content)), 10_000); !strings.Contains(fmt.Sprint(err), "more than") {
+		t.Errorf("a line: %v", err)
 	}
 }

@@ -170,6 +170,9 @@ func hash(p connect.Partition) uint32 {
 	return h.Sum32()
 }
 
+// pollBytes is when no more lines are read at a time, however few they are.
+const pollBytes = 8 << 20
+
 // read goes on with the first object of the queue.
 func (s *source) read(ctx context.Context) ([]connect.Record, error) {
 	o := s.queue[0]
@@ -192,7 +195,7 @@ func (s *source) read(ctx context.Context) ([]connect.Record, error) {
 		}
 	}
 	var records []connect.Record
-	for len(records) < s.batch {
+	for began := s.open.bytes; len(records) < s.batch && s.open.bytes-began < pollBytes; {
 		d, err := s.open.read()
 		if errors.Is(err, io.EOF) {
 			s.close()

@@ -16,6 +16,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 )
 
 var storeSettings = connect.Settings{
@@ -30,9 +31,13 @@ var storeSettings = connect.Settings{
 	{Name: "topics.dir", Type: connect.Text, Default: "topics", Importance: connect.High, Group: "Storage", Doc: "The directory of all objects."},
 }
 
+// answerMax bounds what a server says, in bytes: a page of a listing has a thousand names of a kilobyte at most.
+const answerMax = 16 << 20
+
 // store is a bucket.
 type store struct {
-	client  *minio.Core
+	client  *minio.Core // whose answers end at answerMax
+	objects *minio.Core // for reading these, which have any size
 	bucket  string
 	timeout time.Duration // of one request; a server that says nothing for longer is asked again
 }
@@ -51,8 +56,16 @@ func newStore(config connect.Config) (*store, error) {
 	if config.Text("aws.access.key.id") == "" {
 		options.Creds = credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{}})
 	}
-	client, err := minio.NewCore(u.Host, options)
-	return &store{client: client, bucket: config.Text("s3.bucket.name"), timeout: 5 * time.Minute}, err
+	s := &store{bucket: config.Text("s3.bucket.name"), timeout: 5 * time.Minute}
+	if options.Transport, err = minio.DefaultTransport(options.Secure); err != nil {
+		return nil, err
+	}
+	if s.objects, err = minio.NewCore(u.Host, options); err != nil {
+		return nil, err
+	}
+	options.Transport = bounded.Answers(options.Transport, answerMax)
+	s.client, err = minio.NewCore(u.Host, options)
+	return s, err
 }
 
 // do makes one request. An error is marked as one that may pass, unless the server refused for good.

@@ -3,13 +3,13 @@ package secret
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 	"github.com/troupe-broker/troupe/actors/properties"
 )
 
@@ -47,8 +47,8 @@ func propertiesFiles(params connect.Config) (provider, error) {
 			return "", err
 		}
 		values, err := properties.Map(text)
-		if err != nil {
-			return "", err
+		if err != nil { // which quotes the file
+			return "", errors.New("it is no file of properties: a backslash in a value is written twice")
 		}
 		value, ok := values[key]
 		if !ok {
@@ -86,7 +86,8 @@ func files(params connect.Config) (read func(path string) (string, error), err e
 		if len(allowed) > 0 && !below(allowed, path) {
 			return "", fmt.Errorf("not allowed by allowed.paths %s", strings.Join(allowed, ","))
 		}
-		return readFile(path)
+		text, err := bounded.ReadFile(path, properties.SizeMax)
+		return string(text), err
 	}, nil
 }
 
@@ -97,22 +98,4 @@ func below(allowed []string, path string) bool {
 		}
 	}
 	return false
-}
-
-// readFile reads a regular file of at most properties.SizeMax bytes: a pipe would never end.
-func readFile(path string) (string, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return "", err
-	}
-	if !info.Mode().IsRegular() || info.Size() > properties.SizeMax {
-		return "", fmt.Errorf("not a file of at most %d bytes", properties.SizeMax)
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, properties.SizeMax))
-	return string(text), err
 }

@@ -53,7 +53,7 @@ func TestReferences(t *testing.T) {
 		"${file:" + other + "/whole:a}":                               "!allowed.paths",
 		"${file:" + dir + "/../" + filepath.Base(other) + "/whole:a}": "!allowed.paths",
 		"${file:" + dir + "x/whole:a}":                                "!allowed.paths",
-		"${file:" + dir + ":a}":                                       "!not a file",
+		"${file:" + dir + ":a}":                                       "!no regular file",
 		"${file:password}":                                            "!no file is named",
 		"${dirs:" + dir + ":../" + filepath.Base(other) + "/whole}":   "!not the name of a file",
 		"${directory:" + dir + ":whole}":                              "!config.providers=directory",
@@ -107,6 +107,17 @@ func TestProvidersThatCannotBe(t *testing.T) {
 		}
 	}
 	if _, err := New(connect.Config{"config.providers": "vault"}); err == nil || !strings.Contains(err.Error(), "directory, env, file") {
+		t.Error(err)
+	}
+}
+
+func TestErrorsHaveNothingOfAFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "other")
+	if err := os.WriteFile(path, []byte(`sesame=\usesame`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	value, _ := propertiesFiles(nil)
+	if _, err := value(path, "key"); err == nil || strings.Contains(err.Error(), "sesa") {
 		t.Error(err)
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/url"
 	"slices"
@@ -17,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/bounded"
 )
 
 var connectionSettings = connect.Settings{
@@ -111,7 +114,26 @@ func fromJDBC(u *url.URL) {
 	u.RawQuery = now.Encode()
 }
 
+// filesOf are those that pgx reads for a URL. It takes that apart as libpq does, to which a # or a ; means nothing: so u.Query may not have all of them.
+func filesOf(u *url.URL) (paths []string) {
+	plain := func(text string) string {
+		text, _ = url.PathUnescape(strings.TrimSpace(text)) // or pgx refuses it
+		return text
+	}
+	for _, parameter := range strings.FieldsFunc(u.String(), func(r rune) bool { return r == '?' || r == '&' }) {
+		name, value, _ := strings.Cut(parameter, "=")
+		name, value = plain(name), plain(value)
+		if slices.Contains([]string{"sslcert", "sslkey", "passfile", "servicefile"}, name) || name == "sslrootcert" && value != "system" {
+			paths = append(paths, value)
+		}
+	}
+	return paths
+}
+
 func openPostgres(u *url.URL) (*sql.DB, error) {
+	if err := bounded.Check(filesOf(u)...); err != nil {
+		return nil, err
+	}
 	config, err := pgx.ParseConfig(u.String())
 	if err != nil {
 		return nil, err
@@ -140,6 +162,9 @@ func openMySQL(u *url.URL) (*sql.DB, error) {
 func openSQLite(u *url.URL) (*sql.DB, error) {
 	if u.Path == "" {
 		return nil, fmt.Errorf("names no file")
+	}
+	if _, err := bounded.Stat(u.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
 	}
 	dsn := url.URL{Scheme: "file", Opaque: u.EscapedPath(), RawQuery: "_txlock=immediate&_busy_timeout=10000"}
 	return sql.Open("sqlite", dsn.String())

@@ -176,3 +176,10 @@ func TestNonsenseInTopicsChangesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailureOfAnyLengthFitsIntoARecord(t *testing.T) {
+	r := activityRecord("k", Activity{State: StateFailed, Trace: "why" + strings.Repeat("\x00", 2<<20) + "when"}, 1)
+	if a, err := activity(r.value); len(r.value) > 1<<18 || !strings.HasPrefix(a.Trace, "why") || !strings.HasSuffix(a.Trace, "when") {
+		t.Errorf("%d bytes, %v", len(r.value), err)
+	}
+}

@@ -120,12 +120,18 @@ func (t targetState) target() (State, error) {
 
 func fencingRecord(name string, tasks int) record { return encode(fencingKey+name, fencing{tasks}) }
 
+// traceMax bounds what a status says of a failure, in bytes. An error may quote a value or an answer of any size, and a record that the brokers refuse would say nothing.
+const traceMax = 32 << 10
+
 // activityRecord is what a connector or a task does, for everybody to see. What is destroyed is forgotten.
 func activityRecord(key string, a Activity, generation int32) record {
 	if a.State == StateDestroyed {
 		return record{key: key}
 	}
 	s := status{State: a.State, WorkerID: a.WorkerID, Generation: generation, Version: a.Version}
+	if len(a.Trace) > traceMax { // the end says when it goes on
+		a.Trace = a.Trace[:traceMax/2] + " … " + a.Trace[len(a.Trace)-traceMax/2:]
+	}
 	if a.Trace != "" {
 		s.Trace = &a.Trace
 	}
