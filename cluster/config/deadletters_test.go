@@ -35,6 +35,7 @@ func TestWhatKeepsDeadLettersBack(t *testing.T) {
 		{strict, "dlq.any", "true", by, "read", "true", "WRITE topic dlq.any"},
 		{strict, "dlq.mine", "true", by, "read", "", "CREATE topic dlq.mine"},
 		{strict, "dlq.mine", "true", from("192.0.2.2"), "read", "true", "WRITE topic dlq.mine"},
+		{strict, "dlq.mine", "true", by + " ", "read", "true", "WRITE topic dlq.mine"}, // another principal
 	} {
 		d := ResolveGroup(c.broker, entries(DeadLettersTopic, c.topic, DeadLettersCopied, c.copied, DeadLettersSetBy, c.by)).DeadLetters
 		if got := d.Hindrance(c.broker, rules, c.source, c.taken != "", entries(DeadLettersTaken, c.taken)); !strings.Contains(got, c.want) || c.want == "" && got != "" {

@@ -3,9 +3,12 @@ package rest
 import (
 	"encoding/base64"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -61,6 +64,30 @@ func TestWhatIsPassedOnTakesItsLoginAlong(t *testing.T) {
 		t.Errorf("%d %s", status, answer)
 	}
 	if status, answer := ask(t, other, `PUT /connectors/a/config {}`, as("bob:marley")); status != 403 || !strings.Contains(answer, "the same users") {
+		t.Errorf("%d %s", status, answer)
+	}
+}
+
+func TestALoginThatCameByTLSIsNotPassedOnWithout(t *testing.T) {
+	users := func(o *Options) { o.Users = usersOf(t, "alice: sesame") }
+	_, inner := newServer(t, users)
+	var asked atomic.Int32
+	counting := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		asked.Add(1)
+		inner.Config.Handler.ServeHTTP(w, r)
+	})
+	plain, secure := httptest.NewServer(counting), httptest.NewTLSServer(counting)
+	defer plain.Close()
+	defer secure.Close()
+	m, other := newServer(t, func(o *Options) { users(o); o.Client = secure.Client() })
+	door := httptest.NewTLSServer(other.Config.Handler)
+	defer door.Close()
+	m.leader = plain.URL
+	if status, answer := ask(t, door, `PUT /connectors/a/config {}`, as("alice:sesame")); status != 403 || !strings.Contains(answer, "does not speak TLS") || asked.Load() != 0 {
+		t.Errorf("%d %s, and the leader was asked %d times", status, answer, asked.Load())
+	}
+	m.leader = secure.URL
+	if status, answer := ask(t, door, `PUT /connectors/a/config {}`, as("alice:sesame")); status != 201 {
 		t.Errorf("%d %s", status, answer)
 	}
 }
