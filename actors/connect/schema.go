@@ -118,6 +118,29 @@ func (s *Schema) OrNull() *Schema {
 	return c
 }
 
+// partsMax bounds a schema from outside. Where types have names, a kilobyte describes millions of fields: each has two of the one before.
+const partsMax = 50_000
+
+// CheckSize fails for a schema that has too many parts when it is written out, as JSON does with each record.
+func (s *Schema) CheckSize() error {
+	if s.spend(partsMax) < 0 {
+		return fmt.Errorf("it has more than %d parts, with each type written out wherever it is used", partsMax)
+	}
+	return nil
+}
+
+// spend is what is left of a number of parts behind those of s. It does not count on below 0.
+func (s *Schema) spend(left int) int {
+	if s == nil || left < 0 {
+		return left
+	}
+	left = s.Element.spend(s.Key.spend(left - 1))
+	for _, f := range s.Fields {
+		left = f.Schema.spend(left)
+	}
+	return left
+}
+
 // Schemas without anything to say but their type.
 var (
 	Int8Schema    = &Schema{Type: TypeInt8}

@@ -198,7 +198,7 @@ func fraction(micros int64, digits int) string {
 	if digits == 0 {
 		return ""
 	}
-	return fmt.Sprintf(".%06d", (micros%1_000_000+1_000_000)%1_000_000)[:1+digits]
+	return fmt.Sprintf(".%06d", (micros%1_000_000+1_000_000)%1_000_000)[:1+min(digits, 6)]
 }
 
 // parseTimestamp has the microseconds since 1970 of 2024-02-29, 2024-02-29 13:14:15.123456 or that with +00, with BC behind them for years before the first.

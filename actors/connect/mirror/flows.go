@@ -26,7 +26,10 @@ func Flows(file connect.Config) ([]Flow, error) {
 	if len(aliases) < 2 {
 		return nil, errors.New("clusters=A, B is missing: it names the clusters, at least two")
 	}
-	for _, alias := range aliases {
+	for i, alias := range aliases {
+		if slices.Contains(aliases[:i], alias) {
+			return nil, fmt.Errorf("clusters names %s twice", alias)
+		}
 		if file.Text(alias+".bootstrap.servers") == "" && file.Text("bootstrap.servers") == "" {
 			return nil, fmt.Errorf("%s.bootstrap.servers is missing: where is cluster %s?", alias, alias)
 		}

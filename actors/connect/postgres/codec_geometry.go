@@ -71,8 +71,8 @@ func coordinates(text string) ([]float64, error) {
 func geometry(kind string) func(string) (any, error) {
 	return func(text string) (any, error) {
 		n, err := coordinates(text)
-		if err != nil || len(n) < 2 {
-			return nil, fmt.Errorf("%s is no %s: %w", text, kind, err)
+		if err != nil || len(n) < 2 || kind == "box" && len(n) != 4 {
+			return nil, fmt.Errorf("%s is no %s", text, kind)
 		}
 		shape, extensions := uint32(wkbLine), map[string]any{"type": kind}
 		switch kind {

@@ -18,9 +18,12 @@ type Reader struct {
 	schema  *connect.Schema
 }
 
-// NewReader fails for a message that can contain itself.
+// NewReader fails for a message that can contain itself, or is too large.
 func NewReader(message protoreflect.MessageDescriptor) (*Reader, error) {
 	schema, err := schemas{}.message(message)
+	if err == nil {
+		err = schema.CheckSize()
+	}
 	return &Reader{message, schema}, err
 }
 

@@ -137,7 +137,11 @@ func (c *converter) known(id int) (*format, error) {
 	if err != nil {
 		return nil, unanswered(fmt.Errorf("schema %d: %w", id, err))
 	}
-	parsed, err := avro.Parse(text.Schema)
+	return newFormat(id, text.Schema)
+}
+
+func newFormat(id int, text string) (*format, error) {
+	parsed, err := avro.Parse(text)
 	if err != nil {
 		return nil, fmt.Errorf("schema %d: %w", id, err)
 	}

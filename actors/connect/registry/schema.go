@@ -135,7 +135,11 @@ func props(s *connect.Schema) map[string]any {
 
 // connectSchema is what a registered schema means.
 func connectSchema(n *avro.SchemaNode) (*connect.Schema, error) {
-	return reading{}.schema(n)
+	s, err := reading{}.schema(n)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.CheckSize()
 }
 
 // reading has the named types that were seen so far; nil while one is being read.
@@ -150,7 +154,8 @@ func (r reading) schema(n *avro.SchemaNode) (s *connect.Schema, err error) {
 	case "boolean":
 		s.Type = connect.TypeBoolean
 	case "int":
-		s.Type = map[any]connect.Type{"int8": connect.TypeInt8, "int16": connect.TypeInt16}[n.Props[typeProp]]
+		narrow, _ := n.Props[typeProp].(string)
+		s.Type = map[string]connect.Type{"int8": connect.TypeInt8, "int16": connect.TypeInt16}[narrow]
 		if s.Type == 0 {
 			s.Type = connect.TypeInt32
 		}

@@ -23,7 +23,7 @@ func Telling(name string) bool { return telling.MatchString(name) }
 func (s *server) hide(config connect.Config) connect.Config {
 	out := connect.Config{}
 	for name, value := range config {
-		if value != "" && !secret.Refers(value) && s.isSecret(config, name) {
+		if value != "" && !secret.Refers(value) && s.isSecret(name) {
 			value = hidden
 		}
 		out[name] = secret.Masked(value)
@@ -31,18 +31,16 @@ func (s *server) hide(config connect.Config) connect.Config {
 	return out
 }
 
-// isSecret reports whether a setting of a connector is one that nobody may see.
-func (s *server) isSecret(config connect.Config, name string) bool {
+// isSecret reports whether a setting of a connector is one that nobody may see. Its class does not matter: that can be changed, and the setting kept.
+func (s *server) isSecret(name string) bool {
 	if telling.MatchString(name) {
 		return true
 	}
 	plugins := s.Herder.Plugins()
-	connector, _ := plugins.Connector(config["connector.class"])
-	if passwordIn(connector.Settings, func(own string) bool { return name == own }) {
-		return true
-	}
+	whole := func(own string) bool { return name == own }
 	part := func(own string) bool { return strings.HasSuffix(name, "."+own) } // as value.converter.basic.auth.user.info
-	return slices.ContainsFunc(plugins.Converters, func(p connect.ConverterPlugin) bool { return passwordIn(p.Settings, part) }) ||
+	return slices.ContainsFunc(plugins.Connectors, func(p connect.Plugin) bool { return passwordIn(p.Settings, whole) }) ||
+		slices.ContainsFunc(plugins.Converters, func(p connect.ConverterPlugin) bool { return passwordIn(p.Settings, part) }) ||
 		slices.ContainsFunc(plugins.Transforms, func(p connect.TransformPlugin) bool { return passwordIn(p.Settings, part) }) ||
 		slices.ContainsFunc(plugins.Predicates, func(p connect.PredicatePlugin) bool { return passwordIn(p.Settings, part) })
 }

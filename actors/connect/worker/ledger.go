@@ -284,7 +284,7 @@ func (l *ledger) wanted(once func(connect.Config) bool) (out []lease) {
 // at is a connector as it is when a lease is for a task as it is now, nil otherwise. The caller may keep it.
 func (l *ledger) at(has lease) *entry {
 	e := l.find(has.Connector)
-	if e == nil || has.Task >= len(e.tasks) || e.lease(has.TaskID, false) != has && e.lease(has.TaskID, true) != has {
+	if e == nil || has.Task < 0 || has.Task >= len(e.tasks) || e.lease(has.TaskID, false) != has && e.lease(has.TaskID, true) != has {
 		return nil
 	}
 	kept := *e
