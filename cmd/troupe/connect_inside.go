@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"net/netip"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
@@ -116,6 +119,8 @@ func insideAdvice(err error, p *problem) string {
 	switch {
 	case strings.Contains(err.Error(), "AUTHORIZATION_FAILED"):
 		return "give the worker's user the rights that docs/connect.md lists: troupe acl add"
+	case errors.Is(err, kerr.InvalidReplicationFactor):
+		return "nothing, if other nodes are still to join; or lower connect.config.storage.replication.factor, and those of offset and status"
 	case p.exit == exitAuth:
 		return "connect.sasl.username, connect.sasl.password.file and connect.sasl.mechanism have to be those of a user: troupe user create"
 	case strings.Contains(p.next, "--tls"):

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
@@ -99,5 +101,13 @@ func TestWhatAWorkerTakesFromItsBroker(t *testing.T) {
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: %s", flags, got)
 		}
+	}
+}
+
+// TestAWorkerThatIsBeforeTheOtherNodesSaysSo: a node may serve before all have joined that found its cluster.
+func TestAWorkerThatIsBeforeTheOtherNodesSaysSo(t *testing.T) {
+	err := &problem{what: "this worker cannot run", cause: fmt.Errorf("creating topic connect-configs: %w", kerr.InvalidReplicationFactor)}
+	if got := insideAdvice(err, explain(err)); !strings.Contains(got, "still to join") {
+		t.Error(got)
 	}
 }
