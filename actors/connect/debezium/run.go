@@ -142,6 +142,12 @@ func (r *Run) Origin(constants *connect.Struct, as string) *connect.Struct {
 // At says when it happened in the database what the next events tell.
 func (r *Run) At(t time.Time) { r.changed = newTimes(t) }
 
+// Happened is what At has said last, in milliseconds since 1970.
+func (r *Run) Happened() int64 {
+	millis, _ := r.changed[0].(int64)
+	return millis
+}
+
 // times are milliseconds, microseconds and nanoseconds since 1970 as values of events, which are shared among those that have the same.
 type times [3]any
 

@@ -50,9 +50,12 @@ const (
 	versioned = "SYSTEM VERSIONED"
 )
 
+// fromTables ends a statement about all that have rows of their own.
+const fromTables = " FROM information_schema.tables WHERE table_type IN ('BASE TABLE', '" + versioned + "')"
+
 // tables are those that wanted takes, sorted.
 func (c *connection) tables(ctx context.Context, wanted func(tableName) bool) (all []tableName, err error) {
-	rows, err := c.query(ctx, "SELECT table_schema, table_name FROM information_schema.tables WHERE table_type IN ('BASE TABLE', '"+versioned+"')")
+	rows, err := c.query(ctx, "SELECT table_schema, table_name"+fromTables)
 	slices.SortFunc(rows, slices.Compare)
 	for _, row := range rows {
 		if t := (tableName{row[0], row[1]}); wanted(t) {

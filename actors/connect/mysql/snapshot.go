@@ -24,6 +24,8 @@ type snapshot struct {
 	stop    func()
 	cells   []debezium.Cell
 	marker  debezium.Marker
+
+	read, expected int64 // rows
 }
 
 // beginSnapshot begins a transaction in which the tables stand still, and moves the source to that place in the log.
@@ -37,6 +39,10 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	expected, err := s.db.expectedRows(ctx, wanted)
+	if err != nil {
+		return err
+	}
 	at, err := s.standStill(ctx, tables)
 	if err != nil {
 		return err
@@ -44,7 +50,7 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 	if now, err := s.db.tables(ctx, wanted); err != nil || !slices.Equal(now, tables) {
 		return cmp.Or(err, connect.Retriable(errors.New("tables were made or dropped while a snapshot began")))
 	}
-	s.at, s.from, s.snapshot = at, from{}, &snapshot{tables: tables}
+	s.at, s.from, s.snapshot = at, from{}, &snapshot{tables: tables, expected: expected}
 	s.at.snapshot, s.written = true, ""
 	s.run.At(time.Now())
 	if err := s.follow(ctx); err != nil { // who may not read the log hears it now, not hours later; and the position gets its origin
@@ -134,6 +140,7 @@ func (s *source) pollSnapshot(ctx context.Context) (out []connect.Record, err er
 			return nil, fmt.Errorf("the table %s: %w", snap.tables[0], err)
 		}
 		out = snap.marker.Add(out, record)
+		snap.read++
 	}
 	return out, nil
 }

@@ -173,6 +173,46 @@ func snapshotInterrupted(t *testing.T, m mysqlServer) {
 	}
 }
 
+func saysHowFar(t *testing.T, m mysqlServer) {
+	run, config := m.database(t, "far", connect.Config{"max.batch.size": "1", "table.exclude.list": "far.other"})
+	run(`CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE other (id int); CREATE TABLE z (id int PRIMARY KEY);
+		INSERT INTO a VALUES (1), (2), (3); INSERT INTO other VALUES (1); INSERT INTO z VALUES (4), (5); ANALYZE TABLE a, other, z`)
+	began := time.Now().UnixMilli()
+	s := startAt(t, config, nil)
+	progress := s.Source.(connect.Reporter).Progress
+	for _, want := range []string{"{2 2 5}", "{2 3 5}", "{1 4 5}", "{1 5 5}", "{0 0 0}"} { // one row is held back
+		if _, err := s.answer(); err != nil || fmt.Sprint(progress().Snapshot) != want || want != "{0 0 0}" && progress().Time < began {
+			t.Errorf("%+v, %v; want %s", progress(), err, want)
+		}
+	}
+	run("SET timestamp = 1000000000; INSERT INTO z VALUES (6)")
+	if s.until("t.far.z"); m.flavor == "mariadb" && progress().Time != 1000000000_000 || progress().Time == 0 { // MySQL has when it committed in truth
+		t.Errorf("a change of long ago: %+v", progress())
+	}
+	s.Poll(t.Context()) // the end of the transaction
+	if _, err := s.Poll(t.Context()); err != nil || progress() != (connect.Progress{}) {
+		t.Errorf("when nothing happens: %+v, %v", progress(), err)
+	}
+}
+
+func largeRowAndOtherPassword(t *testing.T, m mysqlServer) {
+	run, config := m.database(t, "large", connect.Config{"database.user": "changing"})
+	run("CREATE TABLE a (id int PRIMARY KEY, v longtext); CREATE USER changing IDENTIFIED BY 'right'; GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO changing")
+	s := startAt(t, config, nil)
+	s.until(heartbeats)
+	run("ALTER USER changing IDENTIFIED BY 'wrong'; INSERT INTO a VALUES (1, REPEAT('x', 100 << 20))") // for which it connects again
+	var err error
+	until(t, "the connector is refused", 30*time.Second, func() bool { _, err = s.Poll(t.Context()); return err != nil })
+	if saying(t, err, "the password of database.user"); !errors.Is(err, connect.ErrRetriable) {
+		t.Errorf("%v is not tried again", err)
+	}
+	run("ALTER USER changing IDENTIFIED BY 'right'")
+	records := s.until("t.large.a")
+	if after := records[0].Value.Value.(*connect.Struct).Get("after").(*connect.Struct); len(records) != 1 || len(after.Get("v").(string)) != 100<<20 {
+		t.Errorf("%d records, the first of %d bytes", len(records), len(after.Get("v").(string)))
+	}
+}
+
 // rolledBack has a table without transactions take part, so that the log has rows that do not count.
 func rolledBack(t *testing.T, m mysqlServer) {
 	if m.flavor == "mysql" {

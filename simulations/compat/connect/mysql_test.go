@@ -76,6 +76,8 @@ func TestMySQL(t *testing.T) {
 		t.Run("it goes on anywhere", func(t *testing.T) { goesOnAnywhere(t, m) })
 		t.Run("a snapshot among writers", func(t *testing.T) { snapshotAmongWriters(t, m) })
 		t.Run("a snapshot that is interrupted", func(t *testing.T) { snapshotInterrupted(t, m) })
+		t.Run("it says how far it is", func(t *testing.T) { saysHowFar(t, m) })
+		t.Run("a row of 100 MB, and a password that changes", func(t *testing.T) { largeRowAndOtherPassword(t, m) })
 		t.Run("what was rolled back", func(t *testing.T) { rolledBack(t, m) })
 		t.Run("a server that is set otherwise", func(t *testing.T) { setOtherwise(t, m) })
 		t.Run("a log that is torn", func(t *testing.T) { tornLog(t, m) })
