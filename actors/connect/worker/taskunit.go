@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -57,6 +59,7 @@ func (w *Worker) begin(l lease) {
 			}
 			w.say(taskStatusKey+l.String(), Activity{State: state, Version: plugin.Version})
 		}
+		defer w.renew(ctx, u, e.applied, s)()
 		return task.Run(ctx, s)
 	}
 	u.fail = func(trace string, again time.Duration) {
@@ -115,6 +118,31 @@ func (w *Worker) spec(name string, config connect.Config) (s task.Spec, hide *st
 	s.Config, s.Log, s.Hide = settingsOf(plugin).Filled(resolved), slog.New(d), d.text
 	return s, hide, nil
 }
+
+// renew has a task begin anew that tries again and again, when its references have come to stand for something else than they did in s: it would show a database the password
+// from before for ever. One that works is left alone.
+func (w *Worker) renew(ctx context.Context, u *taskUnit, config connect.Config, s task.Spec) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var looking sync.WaitGroup
+	if slices.ContainsFunc(slices.Collect(maps.Values(config)), secret.Refers) {
+		looking.Go(func() {
+			for ; ctx.Err() == nil; pause(ctx, max(u.first, renewPauseMin)) {
+				if u.counters.Retrying.Load() == nil {
+					continue
+				}
+				if now, _, err := w.spec(s.Connector, config); err == nil && !maps.Equal(now.Config, s.Config) {
+					s.Log.Info("a secret has changed, and the task begins anew with it")
+					u.restart()
+					return
+				}
+			}
+		})
+	}
+	return func() { cancel(); looking.Wait() }
+}
+
+// renewPauseMin is between two looks at secrets, if errors.restart.delay.ms is less.
+const renewPauseMin = 100 * time.Millisecond
 
 // classes are those of all connectors.
 func (w *Worker) classes() (out []string) {

@@ -35,13 +35,13 @@ type floor struct {
 
 type step struct {
 	floor *floor
-	id    string
+	id, v string
 }
 
 func (s *step) Start(_ context.Context, task connect.SourceTask) error {
 	s.floor.mu.Lock()
 	defer s.floor.mu.Unlock()
-	s.id = fmt.Sprintf("%s-%d", task.Connector, task.ID)
+	s.id, s.v = fmt.Sprintf("%s-%d", task.Connector, task.ID), task.Config["v"]
 	if _, ok := s.floor.running[s.id]; ok {
 		s.floor.t.Errorf("task %s runs twice", s.id)
 	}
@@ -54,6 +54,9 @@ func (s *step) Start(_ context.Context, task connect.SourceTask) error {
 }
 
 func (s *step) Poll(ctx context.Context) ([]connect.Record, error) {
+	if s.v == "stale" {
+		return nil, connect.Retriable(errors.New("the floor has another password"))
+	}
 	if s.floor.ill.Load() {
 		return nil, errors.New("the floor is ill")
 	}
@@ -386,6 +389,22 @@ func TestFailedTasksAreStartedAgain(t *testing.T) {
 	}
 	eventually(t, "all have begun again", func() bool { h.mu.Lock(); defer h.mu.Unlock(); return h.begun["a-1"] == before+2 })
 	eventually(t, "both run", state(StateRunning))
+}
+
+func TestATaskThatIsRefusedGetsTheSecretOfNow(t *testing.T) {
+	t.Setenv("SECRET", "stale")
+	h := open(t)
+	w := h.start("config.providers", "env")
+	defer w.stop(t)
+	if _, err := w.Create(t.Context(), "a", connect.Config{"connector.class": "steps", "v": "${env:SECRET}"}, StateRunning); err != nil {
+		t.Fatal(err)
+	}
+	has := func(want string) func() bool {
+		return func() bool { return h.count(func(_, v string) bool { return v == want }) == 1 }
+	}
+	eventually(t, "it has the old one", has("stale"))
+	t.Setenv("SECRET", "fresh")
+	eventually(t, "it has the new one", has("fresh"))
 }
 
 func TestAWorkerThatTheGroupGaveUpStopsAndComesBack(t *testing.T) {
