@@ -75,7 +75,7 @@ func (v mirrorView) losses() (out [][]string) {
 			out = append(out, []string{fmt.Sprintf("%s: %s were deleted at %s before they were copied, by retention or by somebody", t.Topic, count(int(t.Lost), "offset"), v.Source)})
 		}
 		if t.Anew > 0 {
-			out = append(out, []string{fmt.Sprintf("%s was made anew at %s, or lost its end: the copy has the new records behind the old ones, and may lack the last of those", t.Topic, v.Source)})
+			out = append(out, []string{fmt.Sprintf("%s was made anew at %s, or lost its end: the copy has the new records behind the old ones, and may lack the last of those; one that keeps offsets takes no more, and is to be deleted or promoted", t.Topic, v.Source)})
 		}
 	}
 	return out

@@ -41,3 +41,14 @@ func TestAFullDiskLeavesNoHalfLines(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAFullDiskIsTriedAgain(t *testing.T) {
+	s := &sink{path: "/dev/full"}
+	if _, err := os.Stat(s.path); err != nil {
+		t.Skip(err)
+	}
+	defer s.Stop()
+	if err := s.Put(t.Context(), []connect.Record{text("a")}); !errors.Is(err, connect.ErrRetriable) || !strings.Contains(err.Error(), "no space") {
+		t.Error(err)
+	}
+}

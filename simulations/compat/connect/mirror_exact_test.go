@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -236,6 +237,7 @@ func TestMirrorKeepsOffsets(t *testing.T) {
 	for range 4 {
 		must(nil, <-ended)
 	}
+	madeAnew(ctx, t, login, config, up, down)
 	must(nil, login.Promote(ctx, config))
 	has, err := down.FetchOffsets(ctx, "readers")
 	must(nil, err)
@@ -250,6 +252,39 @@ func TestMirrorKeepsOffsets(t *testing.T) {
 	was, _ := before.Lookup("money", 0)
 	if now, _ := stable.Lookup("money", 0); now.Offset != was.Offset+1 {
 		t.Errorf("readers of committed records see up to %d, after one more than %d", now.Offset, was.Offset)
+	}
+}
+
+// madeAnew has the topic emptied be another one, and longer than its copy: that takes nothing of it, and both a task and the status say why.
+func madeAnew(ctx context.Context, t *testing.T, login mirror.Login, config connect.Config, up, down end) {
+	if _, err := up.DeleteTopic(ctx, "emptied"); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "it is made anew", time.Minute, func() bool { _, err := up.CreateTopic(ctx, 1, 1, nil, "emptied"); return err == nil })
+	endAt(t, sourceAddr).write("emptied", 0, 20, func(int) string { return "other" })
+	plugin := login.Plugins()[0]
+	tasks, err := plugin.Tasks(ctx, config, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var log strings.Builder
+	s := plugin.Source()
+	defer s.Stop()
+	if err := s.Start(ctx, connect.SourceTask{Config: tasks[0], Offset: func(connect.Position) connect.Position { return nil }, Log: slog.New(slog.NewTextHandler(&log, nil))}); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the task says so", 20*time.Second, func() bool {
+		while, cancel := context.WithTimeout(ctx, time.Second) // it has no records to return with
+		defer cancel()
+		s.Poll(while)
+		return strings.Contains(log.String(), "made anew")
+	})
+	ends, _ := down.ListEndOffsets(ctx, "emptied")
+	if end, _ := ends.Lookup("emptied", 0); end.Offset != 10 {
+		t.Errorf("the copy ends at %d", end.Offset)
+	}
+	if p, err := login.Progress(ctx, config, nil); err != nil || p.Partitions[0].Topic != "emptied" || p.Partitions[0].Anew != 1 {
+		t.Errorf("%+v, %v", p, err)
 	}
 }
 

@@ -192,7 +192,11 @@ func slotIsLost(t *testing.T, db *process.Postgres) {
 	if err == nil || errors.Is(err, connect.ErrRetriable) || !strings.Contains(err.Error(), "max_slot_wal_keep_size") {
 		t.Fatalf("a slot that has lost log: %v", err)
 	}
-	config["snapshot.mode"] = "when_needed"
+	config["slot.name"] = "dropped" // as after a fail-over
+	source, err = start()
+	source.Stop()
+	saying(t, err, "the slot dropped is not there", "snapshot.mode=when_needed")
+	config["slot.name"], config["snapshot.mode"] = "lost", "when_needed"
 	source, err = start()
 	defer source.Stop()
 	if err != nil {

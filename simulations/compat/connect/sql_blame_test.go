@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"errors"
 	"log/slog"
+	"maps"
 	"math"
 	"strings"
 	"testing"
@@ -70,6 +71,30 @@ func TestSQLSinkBlames(t *testing.T) {
 			t.Errorf("%d rows are written of %d, and refused is\n%s", rows, len(bad), strings.Join(refused, "\n"))
 		}
 		t.Logf("refused:\n%s", strings.Join(refused, "\n"))
+
+		// A table that is full is no record's fault, and takes the record when there is room. PostgreSQL only says that its disk is.
+		full, room := []string{
+			"CREATE TABLE crowded (id BIGINT PRIMARY KEY, name TEXT)",
+			"CREATE FUNCTION no_room() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE disk_full; END $$", "CREATE TRIGGER no_room BEFORE INSERT ON crowded EXECUTE FUNCTION no_room()",
+		}, "DROP TRIGGER no_room ON crowded"
+		if server == "MariaDB" {
+			full, room = []string{"CREATE TABLE crowded (id BIGINT PRIMARY KEY, name VARCHAR(5000)) ENGINE MEMORY MAX_ROWS 1"}, "ALTER TABLE crowded ENGINE InnoDB"
+		}
+		exec(full...)
+		refused, all = nil, nil
+		for range 200 {
+			all = append(all, record("name", connect.StringSchema, "fine"))
+		}
+		crowded := maps.Clone(config)
+		crowded["table.name.format"] = "crowded"
+		s = start(crowded)
+		if err := s.Put(t.Context(), all); !errors.Is(err, connect.ErrRetriable) || !strings.Contains(err.Error(), "full") {
+			t.Errorf("a table that is full: %v", err)
+		}
+		exec(room)
+		if err := s.Put(t.Context(), all); err != nil || len(refused) > 0 || db.QueryRow("SELECT count(*) FROM crowded").Scan(&rows) != nil || rows != len(all) {
+			t.Errorf("with room: %d rows, %v; refused: %v", rows, err, refused)
+		}
 
 		// The server takes no writes, as after a fail-over: that passes.
 		off, writable, on := "ALTER DATABASE postgres SET default_transaction_read_only = on", "SET SESSION CHARACTERISTICS AS TRANSACTION READ WRITE",
