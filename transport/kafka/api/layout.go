@@ -19,7 +19,7 @@ const (
 	budgetFloor  = 64 << 10  // bytes
 	budgetMax    = 128 << 20 // bytes; no request but Produce and Fetch comes near
 
-	structCost = 128 // bytes: at least what the largest element of a request takes; see TestStructCostCoversEveryElement
+	structCost = 128 // bytes: at least what the largest element of a request takes, without the structures in it; see TestStructCostCoversEveryElement
 	scalarCost = 24
 	byteCost   = 2  // what is said of each record of a share group: once kmsg's, once ours
 	tagCost    = 96 // a map entry of kmsg's
@@ -79,8 +79,8 @@ func (p *layoutParser) field() field {
 	kind := p.next()
 	kind, f.array = strings.CutPrefix(kind, "[]")
 	switch {
-	case kind == "" || kind == "?":
-		if p.next() != "{" {
+	case kind == "" || kind == "?" || kind == "{":
+		if kind != "{" && p.next() != "{" {
 			panic("layout: a structure without fields")
 		}
 		f.kind = '{'
@@ -157,7 +157,13 @@ func (s *scanner) structure(l layout) {
 func (f *field) cost() int {
 	switch {
 	case f.fields != nil:
-		return structCost
+		cost := structCost
+		for i := range f.fields {
+			if within := &f.fields[i]; within.kind == '{' && !within.array {
+				cost += within.cost()
+			}
+		}
+		return cost
 	case f.width == 1:
 		return byteCost
 	}

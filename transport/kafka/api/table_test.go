@@ -97,17 +97,41 @@ func TestStructCostCoversEveryElement(t *testing.T) {
 func elements(t *testing.T, name string, typ reflect.Type) {
 	for i := range typ.NumField() {
 		f := typ.Field(i).Type
+		if nested(f) {
+			elements(t, name, f)
+		}
 		if f.Kind() != reflect.Slice {
 			continue
 		}
 		if f = f.Elem(); f.Kind() == reflect.Struct {
-			if f.Size() > structCost {
+			if f.Size() > paidFor(f) {
 				t.Errorf("%s: %v takes %d bytes, more than structCost", name, f, f.Size())
 			}
 			elements(t, name, f)
 		} else if f.Size() > scalarCost {
 			t.Errorf("%s: %v takes %d bytes, more than scalarCost", name, f, f.Size())
 		}
+	}
+}
+
+// nested reports whether a field is a structure on the wire.
+func nested(f reflect.Type) bool {
+	return f.Kind() == reflect.Struct && f != reflect.TypeFor[kmsg.Tags]()
+}
+
+func paidFor(typ reflect.Type) uintptr {
+	cost := uintptr(structCost)
+	for i := range typ.NumField() {
+		if f := typ.Field(i).Type; nested(f) {
+			cost += paidFor(f)
+		}
+	}
+	return cost
+}
+
+func TestStructuresInAnElementAreCharged(t *testing.T) {
+	if got := mustLayout(`globals []{ source { name str }; processor { name str }; more []{ name str } }`)[0].cost(); got != 3*structCost {
+		t.Errorf("an element with two structures in it costs %d bytes", got)
 	}
 }
 
