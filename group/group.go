@@ -150,7 +150,7 @@ func (g *groupActor) decide(ctx *actors.Context, m step.Command) {
 	}
 	g.step(ctx, m)
 	switch m := m.(type) {
-	case *protocol.JoinGroup, *protocol.SyncGroup, *protocol.LeaveGroup: // others add nothing before their records are in the log
+	case *protocol.JoinGroup, *protocol.SyncGroup, *protocol.LeaveGroup, *protocol.UpdateDescription: // others add nothing before their records are in the log
 		g.weigh()
 	case *protocol.HeartbeatStreams: // but for offsets, which are not in the log
 		if m.Offsets != nil || m.EndOffsets != nil {

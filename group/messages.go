@@ -172,6 +172,8 @@ func newerOf(m step.Command) (id string, ok bool) {
 		return m.GroupID, true
 	case *protocol.DescribeStreams:
 		return m.GroupID, true
+	case *protocol.UpdateDescription:
+		return m.GroupID, true
 	case *protocol.OpenShare:
 		return m.GroupID, true
 	case *protocol.SaveShare:

@@ -173,3 +173,19 @@ func TestOffsetsOfTasksAreLimited(t *testing.T) {
 		t.Errorf("somebody else, who says much: %s", got.Code.Name())
 	}
 }
+
+// Nor are descriptions of topologies. One takes the place of the one before.
+func TestDescriptionsOfTopologiesAreLimited(t *testing.T) {
+	w := newWorld(t, set("group.coordinator.max.member.bytes", "10000"))
+	join := &protocol.HeartbeatStreams{Member: protocol.Member{GroupID: "s", MemberID: "m"}, RebalanceTimeout: time.Minute, Topology: &protocol.Topology{}}
+	ask[*protocol.StreamsHeartbeat](w, w.coordinator("s"), join)
+	for _, size := range []int{11_000, 6000, 7000} {
+		m := &protocol.UpdateDescription{GroupID: "s", MemberID: "m", Description: protocol.Description{Parts: []protocol.DescribedPart{{ID: strings.Repeat("x", size)}}}}
+		if got := ask[*protocol.DescriptionUpdated](w, w.coordinator("s"), m); got.Failed() != (size > 10_000) {
+			t.Errorf("%d bytes: %+v", size, got.Fault)
+		}
+	}
+	if got := w.entering("b", "", 5000); got.Code != protocol.GroupMaxSizeReached {
+		t.Errorf("somebody else, who says much: %s", got.Code.Name())
+	}
+}

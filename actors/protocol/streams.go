@@ -74,6 +74,7 @@ type HeartbeatStreams struct {
 	Offsets          []TaskOffset
 	EndOffsets       []TaskOffset
 	Shutdown         bool // the whole application shall stop
+	Describes        bool // it can be asked for a Description
 }
 
 // Failed is the answer with code.
@@ -100,6 +101,7 @@ type StreamsHeartbeat struct {
 	EndpointEpoch  int32
 	Endpoints      []EndpointPartitions // nil: the member knows them
 	Missing        []NewTopic           // internal topics that are to be made, if the member's client may
+	Describe       bool                 // the member shall send UpdateDescription
 }
 
 // StreamsStatusCode says what keeps a streams group from its work. Source: StreamsGroupHeartbeatResponse.Status.
@@ -160,6 +162,7 @@ type StreamsDescribed struct {
 	Assignor        string
 	Topology        *Topology // with the partitions that internal topics have; without subtopologies while these are not known
 	Members         []DescribedThread
+	Description     *Description // nil: the coordinator has none
 }
 
 // DescribedThread is one member of a streams group, ordered by id.

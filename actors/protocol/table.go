@@ -61,6 +61,8 @@ func NewTable() *codec.Table {
 		{ID: 153, Message: &StreamsHeartbeat{}},
 		{ID: 154, Message: &DescribeStreams{}},
 		{ID: 155, Message: &StreamsDescribed{}},
+		{ID: 156, Message: &UpdateDescription{}},
+		{ID: 157, Message: &DescriptionUpdated{}},
 
 		{ID: 160, Message: &InitTransactions{}},
 		{ID: 161, Message: &TransactionsInitialized{}},

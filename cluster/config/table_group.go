@@ -144,7 +144,7 @@ var brokerGroupKeys = []Key{
 	{Name: "group.streams.max.warmup.replicas", Type: Int, Default: "20", Valid: atLeast(0), Enforced: true,
 		Doc: "Most such tasks a streams group may be given."},
 	{Name: "group.streams.topology.description.plugin.class", Type: Class, Null: true,
-		Doc: "What keeps the descriptions of topologies (KIP-1331)."},
+		Doc: "What keeps the descriptions of topologies in Apache Kafka (KIP-1331); here the coordinator of the group does."},
 	{Name: "errors.deadletterqueue.auto.create.topics.enable", Type: Boolean, Default: "false", Update: ClusterWide, Enforced: true,
 		Doc: "Whether the topics for the dead letters of share groups are made by themselves (KIP-1191)."},
 	{Name: "errors.deadletterqueue.topic.name.prefix", Type: String, Default: "dlq.", Update: ClusterWide, Enforced: true,

@@ -15,6 +15,7 @@ func (g *Group) Listed() protocol.ListedGroup {
 func (g *Group) describe(c *protocol.DescribeStreams) *protocol.StreamsDescribed {
 	out := &protocol.StreamsDescribed{
 		Answer: protocol.Answer{ID: c.ID}, GroupID: g.id, State: g.State(), Epoch: g.epoch, AssignmentEpoch: g.targetEpoch, Assignor: AssignorName, Topology: g.described(),
+		Description: g.description.said,
 	}
 	for _, m := range g.order() {
 		row := protocol.DescribedThread{

@@ -18,6 +18,11 @@
 // Who gets what is decided by actors/streams/sticky. Members say how far their stores are; a task that would have more than streams.acceptable.recovery.lag to restore
 // where it should go is a warm-up there first, streams.num.warmup.replicas of them at a time. The heartbeat which says that one has caught up begins a new epoch.
 //
+// # Descriptions
+//
+// The steps of the topology (KIP-1331) are for people. One member at a time is asked for them, until one has answered, and again when that one has gone. They are in no
+// record: members can say them again, so there is no format to keep, and nothing that an older release or Kafka would have to read.
+//
 // # Invariants
 //
 //   - An active task is in the hands of one member at most, from the record that gives it until the one in which that member does without it.
@@ -30,7 +35,7 @@
 //   - Another topology is taken when nobody runs the old one any more. Kafka wants the group deleted first, and its offsets with it.
 //   - Warm-up tasks are part of the target. How far stores are is not in the log: a target that a new coordinator computes before members have said it again moves tasks at once.
 //   - The only assignor is sticky; tags of clients are kept and shown, and change nothing.
-//   - Descriptions of topologies for people (KIP-1331) are not kept: Kafka leaves that to a plugin, and has none.
+//   - Descriptions need no plugin, and are in memory alone: a new coordinator has none until a member heartbeats, and so none of a group that is empty.
 //
 // Source: KIP-1071; StreamsGroup, GroupMetadataManager, CurrentAssignmentBuilder, InternalTopicManager, StreamsCoordinatorRecordHelpers of Kafka 4.4.
 package tasks

@@ -51,6 +51,7 @@ type Group struct {
 	plan          *plan        // of plannedFor, with the topics as they were at planned
 	planned       int64
 	plannedFor    *protocol.Topology
+	description   description
 	loaded        bool
 	touched       []*member                  // by the records of the step under way
 	joiner        *protocol.HeartbeatStreams // whose sender these make a member
@@ -95,6 +96,8 @@ func (g *Group) Step(now step.Now, in step.Command, out *step.Out) {
 		g.heartbeat(now, c, out)
 	case *protocol.DescribeStreams:
 		out.Answer(c, g.describe(c))
+	case *protocol.UpdateDescription:
+		out.Answer(c, &protocol.DescriptionUpdated{Answer: protocol.Answer{ID: c.ID}, Fault: g.updateDescription(c)})
 	case *protocol.JoinGroup:
 		out.Answer(in, in.Failed(protocol.InconsistentGroupProtocol))
 	case *protocol.SyncGroup, *protocol.HeartbeatGroup, *protocol.LeaveGroup:

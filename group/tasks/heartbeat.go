@@ -279,7 +279,7 @@ func (b *beat) answer(topology *protocol.Topology, epoch int32, changed, told bo
 	waits := changed || epoch > g.targetEpoch || !m.settled(g.targetEpoch)
 	a := &protocol.StreamsHeartbeat{
 		Answer: protocol.Answer{ID: b.c.ID}, MemberID: m.id, MemberEpoch: m.epoch, Interval: step.Interval(len(g.members), waits, quiet, g.cfg.HeartbeatInterval),
-		OffsetInterval: g.cfg.OffsetInterval, AcceptableLag: g.cfg.AcceptableLag, EndpointEpoch: g.endpointEpoch,
+		OffsetInterval: g.cfg.OffsetInterval, AcceptableLag: g.cfg.AcceptableLag, EndpointEpoch: g.endpointEpoch, Describe: b.asks(topology),
 	}
 	if told {
 		a.Tasks = m.assigned.tasks()

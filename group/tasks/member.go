@@ -96,12 +96,12 @@ func weightOf(entries []protocol.ConfigEntry) (bytes int) {
 	return bytes
 }
 
-// Weight is the size of all that the members say, in bytes, their topology included.
+// Weight is the size of all that the members say, in bytes, their topology and its description included.
 func (g *Group) Weight() (bytes int) {
 	for _, m := range g.members { // in no order: a sum
 		bytes += m.weight()
 	}
-	return bytes + sizeOf(g.topology)
+	return bytes + sizeOf(g.topology) + g.description.size
 }
 
 // Adds is by how many bytes a heartbeat makes more of what all say. That of a group that is not there yet is asked of an empty Group.

@@ -45,6 +45,7 @@ func (g *Group) set(k key, src []byte) error {
 			return fmt.Errorf("the topology of streams group %q makes no sense: %s", g.id, reason)
 		}
 		g.topology = t
+		g.description.forget()
 	case kindTarget:
 		var epoch int32
 		var timestamp int64
@@ -79,6 +80,7 @@ func (g *Group) removed(k key) {
 		g.exists = len(g.members) > 0 || g.topology != nil
 	case kindTopology:
 		g.topology = nil
+		g.description.forget()
 	case kindTarget:
 		g.targetEpoch = 0
 	case kindMember:

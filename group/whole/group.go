@@ -137,7 +137,7 @@ func (g *Group) Step(now step.Now, in step.Command, out *step.Out) {
 		g.deleteOffsets(m, out)
 	case *protocol.HeartbeatShare, *protocol.AlterShares, *protocol.DescribeShares:
 		g.stepShare(now, in, out)
-	case *protocol.HeartbeatStreams, *protocol.DescribeStreams:
+	case *protocol.HeartbeatStreams, *protocol.DescribeStreams, *protocol.UpdateDescription:
 		g.stepTasks(now, in, out)
 	default:
 		g.stepMembers(now, in, out)

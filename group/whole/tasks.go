@@ -45,6 +45,8 @@ func refuse(in step.Command, reason string, out *step.Out) {
 		m.Reason = reason
 	case *protocol.StreamsHeartbeat:
 		m.Reason = reason
+	case *protocol.DescriptionUpdated:
+		m.Reason = reason
 	case *protocol.StreamsDescribed:
 		m.Reason = reason
 	}

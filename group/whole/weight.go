@@ -67,6 +67,10 @@ func (g *Group) Adds(m step.Command) (bytes int) {
 			return new(tasks.Group).Adds(m)
 		}
 		return g.tasks.Adds(m)
+	case *protocol.UpdateDescription:
+		if g.tasks != nil {
+			return g.tasks.DescriptionAdds(m)
+		}
 	}
 	return 0
 }

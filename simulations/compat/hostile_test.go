@@ -278,7 +278,7 @@ func hostileFrames(t *testing.T) {
 
 func hostileVersions(t *testing.T) {
 	for _, c := range []struct{ key, version int16 }{
-		{9999, 0}, {-1, 0}, {math.MinInt16, 0}, {93, 0}, {4, 0}, {76, 1}, {0, 99}, {0, -1}, {1, 3}, {1, 99}, {3, 14}, {3, math.MinInt16}, {19, 1},
+		{9999, 0}, {-1, 0}, {math.MinInt16, 0}, {94, 0}, {93, 1}, {4, 0}, {76, 1}, {0, 99}, {0, -1}, {1, 3}, {1, 99}, {3, 14}, {3, math.MinInt16}, {19, 1},
 	} {
 		t.Run(fmt.Sprintf("key %d version %d", c.key, c.version), func(t *testing.T) {
 			mustClose(t, hostileAddr, rawRequest(c.key, c.version, true, make([]byte, 64)))

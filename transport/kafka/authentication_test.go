@@ -183,7 +183,7 @@ func TestFailedLoginsAreAllTheSame(t *testing.T) {
 func TestNothingIsServedBeforeAuthentication(t *testing.T) {
 	w := newWorld(t)
 	w.topic("events", 1)
-	for key := int16(0); key < 93; key++ {
+	for key := int16(0); key <= kmsg.MaxKey; key++ {
 		row := w.server.Row(key)
 		if row == nil || key == 17 || key == 18 {
 			continue

@@ -78,6 +78,8 @@ var rights = map[string]string{
 	"DescribeShareGroupOffsets":    "DESCRIBE GROUP", // topics are judged when the coordinator has answered
 	"AlterShareGroupOffsets":       "READ GROUP, READ TOPIC",
 	"DeleteShareGroupOffsets":      "DELETE GROUP, READ TOPIC",
+
+	"StreamsGroupTopologyDescriptionUpdate": "READ GROUP",
 }
 
 // rightOf is what an entry of the audit trail says was asked for.

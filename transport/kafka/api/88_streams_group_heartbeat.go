@@ -20,7 +20,7 @@ import (
 //   - Below level 2 of the cluster there are no streams groups: nodes of the release before would not know them.
 //
 // Version history:
-//   - v1: the lag that a copy may have has 64 bits; descriptions of topologies, which nobody is asked for here (KIP-1331)
+//   - v1: the lag that a copy may have has 64 bits; the answer may ask for a description of the topology (KIP-1331)
 //
 // Source: KafkaApis.handleStreamsGroupHeartbeat, GroupCoordinatorService.throwIfStreamsGroupHeartbeatRequestIsInvalid.
 
@@ -168,6 +168,7 @@ func (c *Call) streamsHeartbeat(m *protocol.StreamsHeartbeat) {
 	}
 	out.MemberID, out.MemberEpoch, out.HeartbeatIntervalMillis = m.MemberID, m.MemberEpoch, int32(m.Interval.Milliseconds())
 	out.TaskOffsetIntervalMillis, out.AcceptableRecoveryLag, out.EndpointInformationEpoch = int32(m.OffsetInterval.Milliseconds()), m.AcceptableLag, m.EndpointEpoch
+	out.TopologyDescriptionRequired = m.Describe
 	for _, s := range m.Statuses {
 		out.Status = append(out.Status, kmsg.StreamsGroupHeartbeatResponseStatus{StatusCode: int8(s.Code), StatusDetail: s.Detail})
 	}
@@ -197,6 +198,7 @@ func streamsHeartbeatOf(req *kmsg.StreamsGroupHeartbeatRequest) *protocol.Heartb
 	cmd := &protocol.HeartbeatStreams{
 		MemberEpoch: req.MemberEpoch, EndpointEpoch: req.EndpointInformationEpoch, Rack: text(req.RackID), RebalanceTimeout: -1, Process: text(req.ProcessID),
 		TagsSet: req.ClientTags != nil, Offsets: offsetsOf(req.TaskOffsets), EndOffsets: offsetsOf(req.TaskEndOffsets), Shutdown: req.ShutdownApplication,
+		Describes: req.Version >= 1,
 	}
 	if req.RebalanceTimeoutMillis >= 0 {
 		cmd.RebalanceTimeout = time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond

@@ -9,10 +9,10 @@ import (
 // StreamsGroupDescribe: v0-1. Streams groups with their topologies and members, all at once, each at its coordinator.
 //
 // Behaviour:
-//   - Who may not describe a topic of the application is not told of its topology and members.
+//   - Who may not describe a topic of the application is not told of its topology and members. For who asks for the description, the topics that only this names count, too.
 //
 // Version history:
-//   - v1: the assignor (KIP-1357); descriptions of topologies, of which there are none here (KIP-1331)
+//   - v1: the assignor (KIP-1357); the description of the topology, if a member has given one (KIP-1331)
 //
 // Source: KafkaApis.handleStreamsGroupDescribe.
 
@@ -20,6 +20,7 @@ import (
 const (
 	descriptionNotRequested = 0
 	descriptionNotStored    = 1
+	descriptionAvailable    = 3
 )
 
 func handleStreamsGroupDescribe(c *Call) {
@@ -33,11 +34,7 @@ func handleStreamsGroupDescribe(c *Call) {
 	for i, id := range req.Groups {
 		all.left++
 		done := func(m *protocol.StreamsDescribed) {
-			row := c.streamsGroup(id, m, req.IncludeAuthorizedOperations)
-			if row.TopologyDescriptionStatus = descriptionNotRequested; req.IncludeTopologyDescription && row.ErrorCode == 0 {
-				row.TopologyDescriptionStatus = descriptionNotStored
-			}
-			out.Groups[i] = row
+			out.Groups[i] = c.streamsGroup(id, m, req)
 			all.one()
 		}
 		cmd := &protocol.DescribeStreams{GroupID: id}
@@ -50,12 +47,15 @@ func handleStreamsGroupDescribe(c *Call) {
 	all.one()
 }
 
-func (c *Call) streamsGroup(id string, m *protocol.StreamsDescribed, operations bool) kmsg.StreamsGroupDescribeResponseGroup {
+func (c *Call) streamsGroup(id string, m *protocol.StreamsDescribed, req *kmsg.StreamsGroupDescribeRequest) kmsg.StreamsGroupDescribeResponseGroup {
 	row := kmsg.NewStreamsGroupDescribeResponseGroup()
 	row.Group = id
 	fault := m.Fault
 	if !fault.Failed() && m.Topology != nil {
 		fault = c.wrongTopology(m.Topology)
+	}
+	if !fault.Failed() && req.IncludeTopologyDescription && m.Description != nil {
+		fault.Code = c.deniedTopicsOf(m.Description)
 	}
 	if fault.Failed() {
 		row.ErrorCode, row.ErrorMessage = c.failed(fault.Code), textOrNull(fault.Reason)
@@ -68,10 +68,52 @@ func (c *Call) streamsGroup(id string, m *protocol.StreamsDescribed, operations 
 	for i := range m.Members {
 		row.Members = append(row.Members, describedThread(&m.Members[i]))
 	}
-	if operations {
+	if req.IncludeAuthorizedOperations {
 		row.AuthorizedOperations = c.allowedOperations(protocol.ACLGroup, id)
 	}
+	switch {
+	case !req.IncludeTopologyDescription:
+		row.TopologyDescriptionStatus = descriptionNotRequested
+	case m.Description == nil:
+		row.TopologyDescriptionStatus = descriptionNotStored
+	default:
+		row.TopologyDescriptionStatus, row.TopologyDescription = descriptionAvailable, describedSteps(m.Description)
+	}
 	return row
+}
+
+// deniedTopicsOf is the error for who may not describe all topics that a description names.
+func (c *Call) deniedTopicsOf(d *protocol.Description) protocol.Code {
+	for _, s := range d.Steps() {
+		for _, topic := range append([]string{s.Sink}, s.Sources...) {
+			if topic == "" {
+				continue
+			}
+			if code := c.denied(protocol.ACLDescribe, protocol.ACLTopic, topic); code != protocol.None {
+				return code
+			}
+		}
+	}
+	return protocol.None
+}
+
+func describedSteps(d *protocol.Description) *kmsg.StreamsGroupDescribeResponseGroupTopologyDescription {
+	node := func(s *protocol.DescribedStep) kmsg.TopologyDescriptionNode {
+		return kmsg.TopologyDescriptionNode{Name: s.Name, NodeType: int8(s.Kind), SourceTopics: s.Sources, SinkTopic: textOrNull(s.Sink), Stores: s.Stores, Successors: s.Next}
+	}
+	out := &kmsg.StreamsGroupDescribeResponseGroupTopologyDescription{}
+	for _, p := range d.Parts {
+		part := kmsg.TopologyDescriptionSubtopology{SubtopologyID: p.ID}
+		for i := range p.Steps {
+			part.Nodes = append(part.Nodes, node(&p.Steps[i]))
+		}
+		out.Subtopologies = append(out.Subtopologies, part)
+	}
+	for i := range d.Globals {
+		s := &d.Globals[i]
+		out.GlobalStores = append(out.GlobalStores, kmsg.TopologyDescriptionGlobalStore{Source: node(&s.Source), Processor: node(&s.Processor)})
+	}
+	return out
 }
 
 func describedTopology(t *protocol.Topology) *kmsg.StreamsGroupDescribeResponseGroupTopology {

@@ -7,8 +7,6 @@ var skipped = map[int16]string{
 	81: ownVoters, // RemoveRaftVoter
 	94: ownVoters, // UnregisterController
 
-	93: "brokers keep no descriptions of topologies, like an Apache Kafka without a plugin for them, and ask no client for one", // StreamsGroupTopologyDescriptionUpdate
-
 	52: kraftInternal, // Vote
 	53: kraftInternal, // BeginQuorumEpoch
 	54: kraftInternal, // EndQuorumEpoch

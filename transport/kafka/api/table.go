@@ -171,6 +171,7 @@ func tokenRows() []Row {
 
 // streamsRows are those of streams groups.
 func streamsRows() []Row {
+	const node = `{ name str; type i8; sources []str; sink str; stores []str; next []str }`
 	return []Row{
 		{Key: 88, Name: "StreamsGroupHeartbeat", Min: 0, Max: 1, handle: handleStreamsGroupHeartbeat, layout: mustLayout(
 			`group str; member str; epoch i32; endpoints i32; instance str; rack str; timeout i32;
@@ -182,6 +183,8 @@ func streamsRows() []Row {
 			offsets []{ part str; partition i32; offset i64 }; ends []{ part str; partition i32; offset i64 }; shutdown bool`)},
 		{Key: 89, Name: "StreamsGroupDescribe", Min: 0, Max: 1, Large: true, handle: handleStreamsGroupDescribe, layout: mustLayout(
 			`groups []str; operations bool; description bool 1+`)},
+		{Key: 93, Name: "StreamsGroupTopologyDescriptionUpdate", Min: 0, Max: 0, handle: handleStreamsGroupTopologyDescriptionUpdate, layout: mustLayout(
+			`group str; member str; epoch i32; description { parts []{ id str; nodes []` + node + ` }; globals []{ source ` + node + `; processor ` + node + ` } }`)},
 	}
 }
 
