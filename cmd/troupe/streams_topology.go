@@ -13,23 +13,27 @@ import (
 	"github.com/troupe-broker/troupe/actors/streams"
 )
 
-const streamsTopologyHelp = `Show the parts of an application: what each reads, which stores it has, and what it writes for another part.
+const streamsTopologyHelp = `Show the parts of an application: what each reads, its steps and stores, and what it writes.
 
-That is what a streams group (KIP-1071) knows; the steps within a part, and the topics of results, only the
-application does (/topology of an instance in Go). A classic group does not know parts: all of it is shown as one.`
+The steps are what a member has told its streams group (KIP-1331); Kafka Streams does so from 4.4 on. A broker
+forgets them when the group moves or the broker restarts, until a member runs. Without them each part is one step,
+and the topics of results are missing. A classic group does not know parts: all of it is shown as one.`
 
 // topologyView is what streams topology prints.
 type topologyView struct {
-	Application string    `json:"application"`
-	Guessed     bool      `json:"guessed" doc:"the group has no topology: one part stands for all, made of what it reads and of the names of topics"`
-	Parts       []partRow `json:"subtopologies"`
+	Application string      `json:"application"`
+	Guessed     bool        `json:"guessed" doc:"the group has no topology: one part stands for all, made of what it reads and of the names of topics"`
+	Parts       []partRow   `json:"subtopologies"`
+	Described   bool        `json:"described" doc:"a member has told the group the steps"`
+	Globals     []globalRow `json:"global_tables,omitempty" doc:"if described"`
 }
 
 type partRow struct {
-	ID         string   `json:"id"`
-	Reads      []string `json:"reads" doc:"topics"`
-	Writes     []string `json:"writes" doc:"repartition topics"`
-	Changelogs []string `json:"changelogs" doc:"a topic for each store"`
+	ID         string    `json:"id"`
+	Reads      []string  `json:"reads" doc:"topics"`
+	Writes     []string  `json:"writes" doc:"repartition topics; if described, all topics"`
+	Changelogs []string  `json:"changelogs" doc:"a topic for each store"`
+	Steps      []stepRow `json:"steps,omitempty" doc:"if described"`
 }
 
 func (v topologyView) table() [][]string {
@@ -41,6 +45,12 @@ func (v topologyView) table() [][]string {
 }
 
 func (v topologyView) stores(p partRow) (names []string) {
+	if v.Described {
+		for _, s := range p.Steps {
+			names = append(names, s.Stores...)
+		}
+		return eachOnce(names)
+	}
 	for _, topic := range p.Changelogs {
 		names = append(names, strings.TrimSuffix(strings.TrimPrefix(topic, v.Application+"-"), "-changelog"))
 	}
@@ -51,15 +61,22 @@ func (v topologyView) stores(p partRow) (names []string) {
 func drawnBy(draw func(*streams.Topology) string) func(io.Writer, tabled) error {
 	return func(w io.Writer, view tabled) error {
 		v := view.(topologyView)
-		var parts []streams.Outline
+		o := streams.Outline{Globals: map[string]string{}}
+		for _, g := range v.Globals {
+			o.Globals[g.Store] = g.Topic
+		}
 		for i, p := range v.Parts {
 			number, err := strconv.Atoi(p.ID)
 			if err != nil {
 				number = i
 			}
-			parts = append(parts, streams.Outline{Number: number, Sources: p.Reads, Sinks: p.Writes, Stores: v.stores(p)})
+			part := streams.OutlinedPart{Number: number}
+			for _, s := range v.steps(p) {
+				part.Steps = append(part.Steps, streams.OutlinedStep(s))
+			}
+			o.Parts = append(o.Parts, part)
 		}
-		_, err := io.WriteString(w, visibleBut(draw(streams.Outlined(v.Application, parts)), "\n"))
+		_, err := io.WriteString(w, visibleBut(draw(streams.Outlined(v.Application, o)), "\n"))
 		return err
 	}
 }
@@ -77,6 +94,11 @@ func (a *app) streamsTopology() *cobra.Command {
 			if err != nil {
 				return topologyView{}, err
 			}
+			if d, err := lookDescription(ctx, c, p.groupInfo); err != nil {
+				return topologyView{}, err
+			} else if d != nil {
+				return describedTopology(p, d), nil
+			}
 			v, err := topologyOf(ctx, c, p)
 			if v.Guessed && !a.quiet {
 				a.say("group %s has no topology: this is what it reads, and what the names of topics tell", p.Group)
@@ -86,8 +108,19 @@ func (a *app) streamsTopology() *cobra.Command {
 	})
 }
 
+// topologyOf is the parts that the group goes by, or a guess. It leaves the description aside: nobody has checked that, and a reset acts on this.
 func topologyOf(ctx context.Context, c *client, p application) (topologyView, error) {
-	v := topologyView{Application: p.Group}
+	if len(p.parts()) > 0 {
+		return topologyView{Application: p.Group, Parts: partRows(p)}, nil
+	}
+	committed, err := c.admin.FetchOffsets(ctx, p.Group)
+	if err != nil {
+		return topologyView{}, err
+	}
+	return topologyView{Application: p.Group, Guessed: true, Parts: []partRow{guessPart(p, committed)}}, nil
+}
+
+func partRows(p application) (rows []partRow) {
 	for _, s := range p.parts() {
 		row := partRow{ID: s.SubtopologyID, Reads: append([]string{}, s.SourceTopics...), Writes: append([]string{}, s.RepartitionSinkTopics...), Changelogs: []string{}}
 		for _, t := range s.RepartitionSourceTopics {
@@ -96,19 +129,13 @@ func topologyOf(ctx context.Context, c *client, p application) (topologyView, er
 		for _, t := range s.StateChangelogTopics {
 			row.Changelogs = append(row.Changelogs, t.Topic)
 		}
-		v.Parts = append(v.Parts, row)
+		rows = append(rows, row)
 	}
-	if len(v.Parts) > 0 {
-		slices.SortFunc(v.Parts, func(x, y partRow) int { return compareNumbered(x.ID, y.ID) })
-		return v, nil
-	}
-	committed, err := c.admin.FetchOffsets(ctx, p.Group)
-	if err != nil {
-		return topologyView{}, err
-	}
-	v.Guessed, v.Parts = true, []partRow{guessPart(p, committed)}
-	return v, nil
+	slices.SortFunc(rows, comparePartRows)
+	return rows
 }
+
+func comparePartRows(x, y partRow) int { return compareNumbered(x.ID, y.ID) }
 
 // guessPart is all of an application as one part.
 func guessPart(p application, committed kadm.OffsetResponses) partRow {
@@ -123,7 +150,6 @@ func guessPart(p application, committed kadm.OffsetResponses) partRow {
 			row.Writes, read = append(row.Writes, t.Topic), append(read, t.Topic)
 		}
 	}
-	slices.Sort(read)
-	row.Reads = append([]string{}, slices.Compact(read)...)
+	row.Reads = eachOnce(read)
 	return row
 }
