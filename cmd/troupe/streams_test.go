@@ -65,7 +65,9 @@ func TestApplicationsAreSeenAndBeginAnew(t *testing.T) {
 
 func applicationInGo(t teller) {
 	b := streams.New("shop")
-	streams.Count(streams.GroupBy(streams.From(b, streams.Topic[string, string]{Name: "t"}), func(_, v string) string { return v }), "n")
+	counts := streams.Count(streams.GroupBy(streams.From(b, streams.Topic[string, string]{Name: "t"}), func(_, v string) string { return v }), "n")
+	streams.To(streams.Updates(counts), streams.Topic[string, int64]{Name: "totals"})
+	t.says("topic create totals", 0)
 	running, err := instance.Start(t.Context(), b, instance.Config{Brokers: []string{t.addr}, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +77,8 @@ func applicationInGo(t teller) {
 	t.says("group seek billing --to latest -t t", 0)
 	t.comesToSay("streams describe shop", "shop-n-changelog 2", "t 0 3 3 0", "!shop-eu")
 	t.says("streams list", 0, "\nshop ", "shop-eu classic Empty 0 1", "!billing")
-	t.says("streams topology shop", 0, "read t", "(stores: n)", "write shop-n-repartition")
+	t.comesToSay("streams topology shop", "read t", "(stores: n)", "write shop-n-repartition", "write totals", "!process")
+	t.says("streams topology shop -o table", 0, "1 shop-n-repartition n totals")
 	t.says("streams reset shop --yes", exitFailed, "is running", "!deleted")
 	if err := running.Stop(t.Context()); err != nil {
 		t.Fatal(err)
@@ -132,11 +135,32 @@ func applicationOfAStreamsGroup(t teller) {
 	if err := xml.Unmarshal([]byte(svg), &picture); err != nil || !strings.Contains(strings.Join(picture.Texts, ","), "part 1,g-n-repartition,read,process,store n") {
 		t.Errorf("the picture has %q: %v", picture.Texts, err)
 	}
+	describeAsJava(t, coordinator)
 	t.says("streams reset g --yes --force", exitFailed, "is running")
 	beat.MemberEpoch = -1
 	send()
 	t.says("streams reset g --yes", 0, "g t 0 - 0", "g g-people-changelog 1 - 0", "g-n-changelog deleted", "g-n-repartition deleted")
 	t.says("topic list", 0, "g-people-changelog", "g-other-changelog", "!g-n-")
+}
+
+// describeAsJava gives group g a description, with steps in another order than records take.
+func describeAsJava(t teller, coordinator *kgo.Broker) {
+	type node = kmsg.TopologyDescriptionNode
+	req := &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: "g", MemberID: "m", TopologyDescription: kmsg.TopologyDescription{
+		Subtopologies: []kmsg.TopologyDescriptionSubtopology{{SubtopologyID: "1", Nodes: []node{
+			{Name: "SINK-3", NodeType: 3, SinkTopic: kmsg.StringPtr("out")},
+			{Name: "COUNT-2", NodeType: 2, Stores: []string{"n", "unlogged"}, Successors: []string{"SINK-3"}},
+			{Name: "SOURCE-1", NodeType: 1, SourceTopics: []string{"g-n-repartition"}, Successors: []string{"COUNT-2"}},
+		}}},
+		GlobalStores: []kmsg.TopologyDescriptionGlobalStore{{Source: node{NodeType: 1, SourceTopics: []string{"names"}}, Processor: node{NodeType: 2, Stores: []string{"all-names"}}}},
+	}}
+	if resp, err := req.RequestWith(t.Context(), coordinator); err != nil || resp.ErrorCode != 0 {
+		t.Fatal(err, resp)
+	}
+	t.says("streams topology g", 0, "global table names\n part 1\n 0 read g-n-repartition -> 1\n 1 COUNT-2 -> 2 (stores: n, unlogged)\n 2 write out\n")
+	t.says("streams topology g -o mermaid", 0, `n1["COUNT-2"]`, "n2 --> topic_out")
+	t.says("streams topology g -o svg", 0, ">COUNT-2<", ">store unlogged<")
+	t.says("streams topology g -o json", 0, `"described": true`, `"name": "SOURCE-1"`, `"store": "all-names"`, `"g-n-changelog"`)
 }
 
 // javaAssignor has the name of that of Kafka Streams.

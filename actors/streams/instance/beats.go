@@ -133,12 +133,13 @@ type news struct {
 	endpoints map[taskID]string
 	trouble   string
 	interval  time.Duration
+	describe  bool // the group wants to know the steps of the topology
 }
 
 // hear takes an answer without an error.
 func (b *beats) hear(r *kmsg.StreamsGroupHeartbeatResponse) (news, error) {
 	b.epoch, b.endpointEpoch = r.MemberEpoch, r.EndpointInformationEpoch
-	n := news{interval: time.Duration(r.HeartbeatIntervalMillis) * time.Millisecond}
+	n := news{interval: time.Duration(r.HeartbeatIntervalMillis) * time.Millisecond, describe: r.TopologyDescriptionRequired}
 	for _, s := range r.Status {
 		if s.StatusCode != assignmentDelayed {
 			n.trouble = strings.TrimSpace(n.trouble + " " + s.StatusDetail)

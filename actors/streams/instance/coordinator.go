@@ -68,6 +68,8 @@ func errorIn(resp kmsg.Response) error {
 		code = r.ErrorCode
 	case *kmsg.StreamsGroupHeartbeatResponse:
 		return explained(r.ErrorCode, r.ErrorMessage)
+	case *kmsg.StreamsGroupTopologyDescriptionUpdateResponse:
+		return explained(r.ErrorCode, r.ErrorMessage)
 	case *kmsg.OffsetFetchResponse:
 		code = r.ErrorCode
 		for _, t := range r.Topics {

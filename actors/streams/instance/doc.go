@@ -24,6 +24,7 @@
 // the classic protocol. The two do not mix: an instance that finds its group running by the classic protocol goes by that too, and an application whose instances have all stopped
 // goes on by either where it was. Config.Protocol allows one alone. An instance that the group does not take, for its protocol or for its topology, says so and waits until the others have stopped.
 // Apache Kafka takes no other topology into a streams group, even an empty one: an application that has changed goes on by the classic protocol there, until it is started again.
+// A streams group that asks for the steps of the topology is told them, for tools to show (KIP-1331).
 //
 // With Config.Standbys other instances follow the changelogs of a task, and one of them goes on with it when its instance is gone, reading only what is new. A task with large stores does not move
 // to an instance that comes before a copy there, a warm-up, has caught up (KIP-441). The rule is in package sticky; the brokers of Apache Kafka have their own.

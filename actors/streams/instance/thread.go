@@ -37,6 +37,9 @@ func (m *member) beThread(ctx context.Context) error {
 		if m.seat.complain(n.trouble) {
 			m.Log.Warn("the group cannot work", "application", m.group, "why", n.trouble)
 		}
+		if n.describe {
+			m.describe(ctx, b.id)
+		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
