@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
-// shared is an instance of testdata/Shared.java.
+// shared is an instance of an application in testdata.
 type shared struct {
 	*exec.Cmd
 	in  io.WriteCloser
@@ -24,7 +24,12 @@ type shared struct {
 
 func startShared(t *testing.T, brokers, endpoint string) *shared {
 	t.Helper()
-	s := &shared{Cmd: exec.CommandContext(t.Context(), "java", "-XX:TieredStopAtLevel=1", "-cp", jars(t)+"/*", "testdata/Shared.java", brokers, t.TempDir(), endpoint)}
+	return startJava(t, jars(t), "testdata/Shared.java", brokers, t.TempDir(), endpoint)
+}
+
+func startJava(t *testing.T, jars string, args ...string) *shared {
+	t.Helper()
+	s := &shared{Cmd: exec.CommandContext(t.Context(), "java", append([]string{"-XX:TieredStopAtLevel=1", "-cp", jars + "/*"}, args...)...)}
 	s.Stderr = os.Stderr
 	in, err := s.StdinPipe()
 	if err != nil {
