@@ -36,7 +36,8 @@
 //   - Retention was faster than the mirror: it goes on with what is left, says which offsets are missing, and keeps their number with its offsets, as "lost". With
 //     source.consumer.auto.offset.reset=none the task ends instead.
 //   - The source lost records that were copied, in an unclean election: they stay at the target, and the log says which.
-//     With keep.offsets that is found only while the source ends before the copy: later the copy has other records at these offsets, and nobody is told.
+//     With keep.offsets that partition is copied no more, and Progress tells. It is found by the last batch of the copy, so not if retention or compaction
+//     have taken that from the source before the mirror looks.
 //   - Two flows keep names and copy each other's topics: refused, for each record would go round for ever.
 //
 // # What MirrorMaker does otherwise

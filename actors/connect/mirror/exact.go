@@ -31,6 +31,8 @@ type exact struct {
 	connect.Partition        // at the source
 	remote            string // its topic at the target
 	from, to          int32  // the brokers that lead it
+	fromEpoch         int32  // the leader epoch at the source
+	forked            bool   // see survey
 	fromID, toID      kadm.TopicID
 	next              int64 // where the copy ends with everything that was read
 	at                int64 // where to read on: behind next only where the source has nothing any more
@@ -43,6 +45,9 @@ func (e *exact) begin(source, target log) (filler record.Batch, err error) {
 	e.next, e.at, e.start = target.end, max(target.end, source.start), target.start
 	if source.end < target.end {
 		return nil, fmt.Errorf("it ends at offset %d, and its copy at %d: it lost records in an unclean election, or is another topic; delete the copy to begin anew, or promote it", source.end, target.end)
+	}
+	if e.forked {
+		return nil, fmt.Errorf("at offset %d it has other records than its copy: it lost records in an unclean election, or is another topic; delete the copy to begin anew, or promote it", target.end-1)
 	}
 	if source.start == source.end && source.end > target.end {
 		return hole(source.end - 1), nil

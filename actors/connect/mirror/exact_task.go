@@ -59,33 +59,25 @@ var errLook = errors.New("look again")
 
 // look finds where each partition goes on, by the brokers of the source that lead them.
 func (t *exactTask) look(ctx context.Context) (map[int32][]*exact, error) {
-	mine := map[connect.Partition]bool{}
-	copies := map[connect.Partition]bool{}
-	for _, p := range t.mine {
-		mine[p], copies[connect.Partition{Topic: t.policy.Remote(t.source, p.Topic), Partition: p.Partition}] = true, true
-	}
-	down, downTopics, err := logs(ctx, t.clusters.target.Client, copies) // first: another task may be copying, and no copy is further than its topic then
+	s, err := t.survey(ctx, t.clusters, t.mine)
 	if err != nil {
-		return nil, t.away(atTarget, "asking for its topics", err)
+		return nil, err
 	}
-	up, upTopics, err := logs(ctx, t.clusters.source.Client, mine)
-	if err != nil {
-		return nil, t.away(atSource, "asking for its topics", err)
-	}
-	settings, err := describe(ctx, t.clusters.target, downTopics.Names())
+	settings, err := describe(ctx, t.clusters.target, s.downTopics.Names())
 	if err != nil {
 		return nil, t.away(atTarget, "asking for the settings of its topics", err)
 	}
 	out := map[int32][]*exact{}
 	for _, p := range t.mine {
-		e := &exact{Partition: p, remote: t.policy.Remote(t.source, p.Topic)}
-		source, there := up[p]
-		target, made := down[connect.Partition{Topic: e.remote, Partition: p.Partition}]
+		e := &exact{Partition: p, remote: t.policy.Remote(t.source, p.Topic), forked: s.forked[p]}
+		source, there := s.up[p]
+		target, made := s.down[t.copyOf(p)]
 		if !there || !made {
 			continue // it is found when it is there
 		}
-		e.fromID, e.from = upTopics[p.Topic].ID, upTopics[p.Topic].Partitions[p.Partition].Leader
-		e.toID, e.to = downTopics[e.remote].ID, downTopics[e.remote].Partitions[p.Partition].Leader
+		leads := s.upTopics[p.Topic].Partitions[p.Partition]
+		e.fromID, e.from, e.fromEpoch = s.upTopics[p.Topic].ID, leads.Leader, leads.LeaderEpoch
+		e.toID, e.to = s.downTopics[e.remote].ID, s.downTopics[e.remote].Partitions[p.Partition].Leader
 		if err := t.prepare(ctx, e, setting(settings[e.remote], record.MirrorSource), source, target); err != nil {
 			if errors.Is(err, errLook) || errors.Is(err, connect.ErrRetriable) {
 				return nil, err
@@ -173,53 +165,26 @@ func (t *exactTask) follow(ctx context.Context, broker int32, partitions []*exac
 
 // read asks a broker for what comes next of partitions, and answers it by the brokers that lead the copies.
 func (t *exactTask) read(ctx context.Context, broker int32, partitions []*exact) (map[int32][]chunk, error) {
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.SessionEpoch = int32(exactWait.Milliseconds()), 1, exactBytes, -1
-	byTopic := map[string]int{}
-	wanted := map[kadm.TopicID]string{}
-	of := map[connect.Partition]*exact{}
+	spots := map[connect.Partition]spot{}
 	for _, e := range partitions {
-		i, ok := byTopic[e.Topic]
-		if !ok {
-			i = len(req.Topics)
-			byTopic[e.Topic], wanted[e.fromID] = i, e.Topic
-			topic := kmsg.NewFetchRequestTopic()
-			topic.Topic, topic.TopicID = e.Topic, e.fromID
-			req.Topics = append(req.Topics, topic)
-		}
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = e.Partition.Partition, e.at, exactPartitionBytes
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
-		of[e.Partition] = e
+		spots[e.Partition] = spot{e.fromID, e.fromEpoch, e.at}
 	}
-	resp, err := req.RequestWith(ctx, t.clusters.source.raw.Broker(int(broker)))
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
+	answers, err := fetch(ctx, t.clusters.source, broker, spots, exactWait, exactPartitionBytes)
 	if err != nil {
 		return nil, t.away(atSource, "reading its topics", err)
 	}
 	out := map[int32][]chunk{}
-	for _, topic := range resp.Topics {
-		name := topic.Topic
-		if name == "" {
-			name = wanted[topic.TopicID]
+	for _, e := range partitions {
+		p := answers[e.Partition]
+		if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+			return nil, t.again(ctx, atSource, e.Topic, err)
 		}
-		for _, p := range topic.Partitions {
-			e := of[connect.Partition{Topic: name, Partition: p.Partition}]
-			if e == nil {
-				continue
-			}
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return nil, t.again(ctx, atSource, e.Topic, err)
-			}
-			batches, after, err := e.read(p.RecordBatches)
-			if err != nil {
-				return nil, t.away(atSource, fmt.Sprintf("reading partition %d of topic %s", p.Partition, name), err)
-			}
-			if len(batches) > 0 {
-				out[e.to] = append(out[e.to], chunk{e, batches, after, p.LogStartOffset})
-			}
+		batches, after, err := e.read(p.RecordBatches)
+		if err != nil {
+			return nil, t.away(atSource, fmt.Sprintf("reading partition %d of topic %s", p.Partition, e.Topic), err)
+		}
+		if len(batches) > 0 {
+			out[e.to] = append(out[e.to], chunk{e, batches, after, p.LogStartOffset})
 		}
 	}
 	return out, nil
@@ -229,8 +194,8 @@ func (t *exactTask) read(ctx context.Context, broker int32, partitions []*exact)
 func (t *exactTask) again(ctx context.Context, s side, topic string, err error) error {
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return fmt.Errorf("cluster %s: topic %s: %w: mirroring takes the rights to read and describe topics at the source, and at the target those to write them and CLUSTER_ACTION", t.alias(s), topic, err)
-	case kerr.IsRetriable(err), errors.Is(err, kerr.OffsetOutOfRange), errors.Is(err, kerr.PolicyViolation):
+		return fmt.Errorf("cluster %s: topic %s: %w: mirroring takes the rights to read and describe topics at the source, and at the target those to read and write them and CLUSTER_ACTION", t.alias(s), topic, err)
+	case kerr.IsRetriable(err), errors.Is(err, kerr.FencedLeaderEpoch), errors.Is(err, kerr.OffsetOutOfRange), errors.Is(err, kerr.PolicyViolation):
 		pause(ctx, shortest)
 		return errLook
 	}

@@ -72,6 +72,12 @@ func (l Login) Progress(ctx context.Context, config connect.Config, offsets []co
 		}
 	}
 	now, topics, err := f.ends(ctx, p.source, at)
+	var s survey
+	if err == nil && f.keeps() {
+		if s, err = f.surveyInTime(ctx, p, slices.Collect(maps.Keys(now))); err != nil {
+			now = nil // where they end proves nothing
+		}
+	}
 	out.SourceAway = plainly(err)
 	for _, part := range slices.SortedFunc(maps.Keys(at), compare) {
 		if !f.takes(part.Topic) || f.policy.Heartbeats(part.Topic) { // signs of life, which never end
@@ -81,7 +87,9 @@ func (l Login) Progress(ctx context.Context, config connect.Config, offsets []co
 		if have, ok := now[part]; ok {
 			next, _ := at[part].resume(have)
 			was.Next, was.End, was.Lost, was.Anew = next.offset+1, have.end, next.lost, next.anew
-			was.Missing = max(0, have.end-was.Next)
+			if was.Missing = max(0, have.end-was.Next); s.forked[part] {
+				was.Anew = 1
+			}
 		} else if err == nil && int(part.Partition) >= topics[part.Topic] {
 			continue // a topic that was deleted has nothing to copy; of a partition that does not answer nobody knows
 		}
@@ -140,6 +148,12 @@ func (f *flow) ends(ctx context.Context, source cluster, at map[connect.Partitio
 		}
 	}
 	return now, topics, err
+}
+
+func (f *flow) surveyInTime(ctx context.Context, p pair, partitions []connect.Partition) (survey, error) {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	defer cancel()
+	return f.survey(ctx, p, partitions)
 }
 
 // count reads what is missing of partitions that are nearly done. Those that do not answer in time keep the number of their offsets.

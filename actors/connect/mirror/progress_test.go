@@ -6,13 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // progress asks with the offsets that the mirror has kept.
@@ -108,14 +106,13 @@ func TestACopyWithTheSameOffsetsLacksTheMarkerOfATransaction(t *testing.T) {
 	w := newWorld(t)
 	w.config[keepOffsets] = "true"
 	w.topic(w.a, "orders", 1)
-	_, err := kadm.NewClient(w.b).CreateTopic(t.Context(), 1, 1, map[string]*string{record.MirrorSource: kadm.StringPtr("A/orders")}, "A.orders")
-	w.must(err)
+	w.copyOfOrders(1)
 	cl, err := kgo.NewClient(append(w.a.Opts(), kgo.TransactionalID("x"))...)
 	w.must(err)
 	defer cl.Close()
 	w.must(cl.BeginTransaction())
-	w.must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
-	w.must(w.b.ProduceSync(t.Context(), &kgo.Record{Topic: "A.orders"}).FirstErr())
+	w.must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Timestamp: time.UnixMilli(1000)}).FirstErr())
+	w.must(w.b.ProduceSync(t.Context(), &kgo.Record{Topic: "A.orders", Timestamp: time.UnixMilli(1000)}).FirstErr())
 	if p := w.progress().Partitions[0]; p.Next != 1 || p.Missing != 0 || p.Anew != 0 {
 		t.Errorf("while it is open: %+v", p)
 	}
