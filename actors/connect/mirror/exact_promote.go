@@ -63,7 +63,11 @@ func (f *flow) exactPositions(ctx context.Context, target cluster) (map[connect.
 			out[connect.Partition{Topic: parts[1], Partition: o.Partition}] = at
 		}
 	})
-	return out, nil
+	topics, err := target.ListTopics(ctx, slices.Collect(maps.Keys(copies))...)
+	if err != nil {
+		return nil, f.away(atTarget, "asking for its topics", err)
+	}
+	return out, f.addGaps(ctx, topics, out)
 }
 
 // Promote makes copies that keep offsets topics like others: they take what producers write from now on, and nothing from the source. Transactions that were open

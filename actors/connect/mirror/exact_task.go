@@ -113,6 +113,11 @@ func (t *exactTask) prepare(ctx context.Context, e *exact, origin string, source
 	if err != nil {
 		return err
 	}
+	if 0 < e.next && e.next < e.at { // what was gone before anything was copied is no loss
+		if err := t.lose(ctx, e); err != nil {
+			return err
+		}
+	}
 	if filler == nil {
 		return t.trim(ctx, []chunk{{of: e, start: min(source.start, target.end)}}) // who wrote last may not have come to it
 	}

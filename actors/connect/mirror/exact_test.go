@@ -83,3 +83,32 @@ func TestABatchThatWasCompactedIsTheSame(t *testing.T) {
 		t.Error("compaction is taken for an election")
 	}
 }
+
+func TestWhatRetentionTookBeforeItWasCopiedIsRemembered(t *testing.T) {
+	w, task := exactWorld(t, 2)
+	w.letters(0, "abcdef", "ab")
+	w.letters(1, "abc", "") // the mirror began behind what is deleted
+	w.must(w.fakes["source"].DeleteRecords("orders", 1, 2))
+	lost := func(when string, want int64) {
+		t.Helper()
+		if p := w.progress().Partitions; p[0].Lost != want || p[1].Lost != 0 {
+			t.Errorf("%s: %+v", when, p)
+		}
+	}
+	for _, start := range []int64{4, 5} { // the first task gets no further than this
+		w.must(w.fakes["source"].DeleteRecords("orders", 0, start))
+		_, err := task.look(t.Context())
+		w.must(err)
+	}
+	if !w.said("offsets 2 to 4 were deleted") {
+		t.Errorf("the log: %s", w.log)
+	}
+	lost("before the copy goes on", 3)
+	w.letters(0, "", "---f")
+	lost("when it has", 3)
+	w.must(w.fakes["target"].DeleteTopic("A.orders"))
+	w.copyOfOrders(2)
+	w.b.PurgeTopicsFromClient("A.orders")
+	w.letters(0, "", "-----f")
+	lost("of a new copy", 0)
+}

@@ -93,6 +93,11 @@ func (p Policy) OffsetSyncs(alias string) string {
 	return "mm2-offset-syncs" + p.internal + alias + p.internal + "internal"
 }
 
+// gaps is the topic at the target that says what copies with the same offsets lack. MirrorMaker has none, and takes it for one of its own.
+func (p Policy) gaps(source string) string {
+	return "mm2-gaps" + p.internal + source + p.internal + "internal"
+}
+
 // Checkpoints is the topic at the target that says where groups of the source are.
 func (p Policy) Checkpoints(source string) string {
 	return source + p.internal + "checkpoints" + p.internal + "internal"

@@ -86,7 +86,7 @@ func (p position) resume(now log) (next position, missing string) {
 		return next, fmt.Sprintf("the topic was deleted and made anew: the new one is copied from its start, behind what is there; what the old one got after offset %d is lost", p.offset)
 	case from < now.start:
 		next.lost += now.start - from
-		return next, fmt.Sprintf("offsets %d to %d were deleted before they were copied, by the retention of the topic or by somebody", from, now.start-1)
+		return next, deleted(from, now.start)
 	case from > now.end && (p.epoch < 0 || p.topic == ""):
 		next.anew++
 		return next, fmt.Sprintf("it was copied up to offset %d and ends before %d now, so it lost its end or is another topic: it is copied from its start once more", p.offset, now.end)
@@ -94,6 +94,11 @@ func (p position) resume(now log) (next position, missing string) {
 		p.topic = now.topic
 		return p, ""
 	}
+}
+
+// deleted says that offsets are lost; end is exclusive.
+func deleted(from, end int64) string {
+	return fmt.Sprintf("offsets %d to %d were deleted before they were copied, by the retention of the topic or by somebody", from, end-1)
 }
 
 // validOffsets takes what MirrorMaker takes. Source: MirrorSourceConnector.alterOffsets.
