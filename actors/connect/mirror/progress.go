@@ -29,7 +29,7 @@ type PartitionProgress struct {
 	connect.Partition        // at the source
 	Remote            string // its topic at the target
 	Next              int64  // the offset at the source from which on nothing was copied
-	End               int64  // the offset behind the last record that may be read there; -1: unknown
+	End               int64  // the offset behind the last record there, committed or not; -1: unknown
 	Missing           int64  // records between; many are not counted, and are as many as there are offsets, as all are with keep.offsets. -1: unknown
 	Lost              int64  // offsets that were gone at the source before they were copied
 	Anew              int64  // how many times its topic was made anew, or lost its end: the last records from before may be missing
@@ -96,7 +96,7 @@ func (l Login) Progress(ctx context.Context, config connect.Config, offsets []co
 		out.Partitions = append(out.Partitions, was)
 	}
 	if err == nil && !f.keeps() { // where markers are copied they count: without its own a transaction that committed is aborted by Promote
-		f.count(ctx, out.Partitions)
+		f.count(ctx, p.source, out.Partitions)
 	}
 	return out, f.groupProgress(ctx, p, out)
 }
@@ -116,7 +116,7 @@ func compare(a, b connect.Partition) int {
 	return int(a.Partition - b.Partition)
 }
 
-// ends are the partitions of the source up to what is committed, and how many its topics have; at gets those that nothing was copied of yet.
+// ends are the partitions of the source, open transactions included, and how many its topics have; at gets those that nothing was copied of yet.
 func (f *flow) ends(ctx context.Context, source cluster, at map[connect.Partition]position) (map[connect.Partition]log, map[string]int, error) {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
@@ -133,20 +133,6 @@ func (f *flow) ends(ctx context.Context, source cluster, at map[connect.Partitio
 		}
 	}
 	now, _, err := logs(ctx, source.Client, at)
-	if err != nil || len(now) == 0 || f.keeps() { // such a copy has open transactions, too
-		return now, topics, err
-	}
-	names := kadm.TopicsSet{}
-	for p := range now {
-		names.Add(p.Topic, p.Partition)
-	}
-	stable, err := source.ListCommittedOffsets(ctx, names.Topics()...)
-	for p, l := range now {
-		if o, ok := stable.Lookup(p.Topic, p.Partition); ok && o.Err == nil {
-			l.end = o.Offset
-			now[p] = l
-		}
-	}
 	return now, topics, err
 }
 
@@ -156,13 +142,27 @@ func (f *flow) surveyInTime(ctx context.Context, p pair, partitions []connect.Pa
 	return f.survey(ctx, p, partitions)
 }
 
-// count reads what is missing of partitions that are nearly done. Those that do not answer in time keep the number of their offsets.
-func (f *flow) count(ctx context.Context, partitions []PartitionProgress) {
+// count reads what is missing of partitions that are nearly done. Those that do not answer in time keep the number of their offsets. From the first transaction on
+// that is open nothing can be read, and each offset counts.
+func (f *flow) count(ctx context.Context, source cluster, partitions []PartitionProgress) {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
+	names := kadm.TopicsSet{}
+	for _, p := range partitions {
+		if p.Missing > 0 && p.Missing <= countMax {
+			names.Add(p.Topic, p.Partition.Partition)
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+	committed, _ := source.ListCommittedOffsets(ctx, names.Topics()...) // what it lacks is not counted
+	stable := map[connect.Partition]int64{}
 	from, left, counted := map[string]map[int32]kgo.Offset{}, map[connect.Partition]*PartitionProgress{}, map[connect.Partition]int64{}
 	for i := range partitions {
-		if p := &partitions[i]; p.Missing > 0 && p.Missing <= countMax {
+		p := &partitions[i]
+		if o, ok := committed.Lookup(p.Topic, p.Partition.Partition); ok && o.Err == nil && o.Offset > p.Next && names.Lookup(p.Topic, p.Partition.Partition) {
+			stable[p.Partition] = min(o.Offset, p.End)
 			if left[p.Partition] = p; from[p.Topic] == nil {
 				from[p.Topic] = map[int32]kgo.Offset{}
 			}
@@ -184,11 +184,11 @@ func (f *flow) count(ctx context.Context, partitions []PartitionProgress) {
 			if p == nil {
 				return
 			}
-			if r.Offset < p.End && !r.Attrs.IsControl() {
+			if r.Offset < stable[at] && !r.Attrs.IsControl() {
 				counted[at]++
 			}
-			if r.Offset+1 >= p.End {
-				p.Missing = counted[at]
+			if r.Offset+1 >= stable[at] {
+				p.Missing = counted[at] + p.End - stable[at]
 				delete(left, at)
 			}
 		})

@@ -121,3 +121,18 @@ func TestACopyWithTheSameOffsetsLacksTheMarkerOfATransaction(t *testing.T) {
 		t.Errorf("when it has committed: %+v", p)
 	}
 }
+
+func TestRecordsBehindAnOpenTransactionAreMissing(t *testing.T) {
+	w := newWorld(t)
+	w.topic(w.a, "orders", 2)
+	w.write("orders", 1, 0, 4)
+	cl, err := kgo.NewClient(append(w.a.Opts(), kgo.TransactionalID("x"))...)
+	w.must(err)
+	defer cl.Close()
+	w.must(cl.BeginTransaction())
+	w.must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: 0}, &kgo.Record{Topic: "orders", Partition: 1}).FirstErr())
+	w.write("orders", 0, 0, 2)
+	if p := w.progress().Partitions; p[0].Missing != 3 || p[0].End != 3 || p[1].Missing != 5 {
+		t.Errorf("%+v", p)
+	}
+}
