@@ -45,6 +45,9 @@ func settled(types dataTypes, columns []column) bool {
 func describe(ctx context.Context, db *pgx.Conn, schema, name string) (relation, error) {
 	r := relation{schema: schema, name: name}
 	table := pgx.Identifier{schema, name}.Sanitize()
+	if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass($1) AND relkind = 'p')", table).Scan(&r.partitioned); err != nil {
+		return r, explain(err)
+	}
 	rows, err := db.Query(ctx, `SELECT a.attname, a.atttypid, a.atttypmod, NOT a.attnotnull, CASE WHEN a.attgenerated = '' THEN coalesce(pg_get_expr(d.adbin, d.adrelid), '') ELSE '' END
 		FROM pg_attribute a LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
 		WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum`, table)

@@ -106,7 +106,7 @@ func (s *source) openTable(ctx context.Context, name tableName) error {
 	s.snapshot.current = t
 	query := selectAll(&r, "")
 	if own := s.task.Config.Text("snapshot.select.statement.overrides." + r.id()); own != "" {
-		query = strings.Replace(query, pgx.Identifier{r.schema, r.name}.Sanitize(), "("+own+") AS own", 1)
+		query = strings.TrimSuffix(query, r.from()) + "(" + own + ") AS own"
 	}
 	s.task.Log.Info("reading a table", "table", r.id())
 	s.snapshot.rows = s.db.PgConn().ExecParams(ctx, query, nil, nil, nil, nil)
@@ -119,7 +119,7 @@ func selectAll(r *relation, more string) string {
 	for i, c := range r.columns {
 		names[i] = pgx.Identifier{c.name}.Sanitize()
 	}
-	return "SELECT " + strings.Join(names, ", ") + more + " FROM " + pgx.Identifier{r.schema, r.name}.Sanitize()
+	return "SELECT " + strings.Join(names, ", ") + more + " FROM " + r.from()
 }
 
 // scan is the row that the server sent last. The text of its cells is one string.

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
@@ -22,9 +24,19 @@ type relation struct {
 	schema, name string
 	columns      []column
 	key          []string // columns that tell rows apart; none: nothing does
+	partitioned  bool     // its rows are in its parts
 }
 
 func (r *relation) id() string { return r.schema + "." + r.name }
+
+// from names its rows in a query. Those of tables that inherit from it are theirs, as their changes are.
+func (r *relation) from() string {
+	name := pgx.Identifier{r.schema, r.name}.Sanitize()
+	if r.partitioned {
+		return name
+	}
+	return "ONLY " + name
+}
 
 // table is a relation as events have it.
 type table struct {

@@ -44,6 +44,7 @@ func TestPostgresFaults(t *testing.T) {
 	t.Run("a table that is altered in a snapshot", func(t *testing.T) { tableIsWrittenAnew(t, db) })
 	t.Run("a signal that makes no sense", func(t *testing.T) { signalMakesNoSense(t, db) })
 	t.Run("a signal while the connection is gone", func(t *testing.T) { signalOutlivesAConnection(t, db) })
+	t.Run("tables that inherit, and parts", func(t *testing.T) { rowsOfHeirsComeOnce(t, db) })
 }
 
 func passwordChanges(t *testing.T, db *process.Postgres) {

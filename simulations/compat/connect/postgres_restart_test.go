@@ -169,3 +169,16 @@ func signalOutlivesAConnection(t *testing.T, db *process.Postgres) {
 	}
 	f.expect(1)
 }
+
+// rowsOfHeirsComeOnce: a query of a table has those of the tables that inherit from it, too. One that is partitioned has no others.
+func rowsOfHeirsComeOnce(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "kin", connect.Config{
+		"signal.data.collection": "public.kin_signals", "publish.via.partition.root": "true", "publication.name": "kin", "publication.autocreate.mode": "filtered",
+		"snapshot.select.statement.overrides.public.kin_heir": "SELECT * FROM kin_heir WHERE id < 9",
+	}, "CREATE TABLE kin (id int PRIMARY KEY)", "CREATE TABLE kin_heir (PRIMARY KEY (id)) INHERITS (kin)", "CREATE TABLE kin_signals (id text PRIMARY KEY, type text, data text)",
+		"CREATE TABLE kin_whole (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE kin_part PARTITION OF kin_whole DEFAULT",
+		"INSERT INTO kin VALUES (1)", "INSERT INTO kin_heir VALUES (2), (9)", "INSERT INTO kin_whole VALUES (3)")
+	f.expect(1, 2, 3)
+	f.exec(`INSERT INTO kin_signals VALUES ('1', 'execute-snapshot', '{"data-collections": ["public.kin.*"]}')`)
+	f.expect(1, 2, 9, 3)
+}
