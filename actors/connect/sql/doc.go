@@ -58,6 +58,7 @@
 //
 // A row that the database refuses is found by halving the batch; the others are written. It is an error of its record (errors.tolerance). Deadlocks, restarts,
 // full disks and read-only databases are tried again. What only another configuration helps against ends the task: no right to write, or no such column.
+// Deferred constraints are checked where a batch or a half ends, so a row that needs a later record can be refused.
 //
 // PostgreSQL stores no NUL characters in text, MySQL neither infinity nor NaN; such a record is to blame. Times are stored in UTC; decimals keep all their
 // digits, in SQLite as text.

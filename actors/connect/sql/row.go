@@ -12,10 +12,11 @@ import (
 
 // row is what one record does to one row of a table.
 type row struct {
-	record *connect.Record
-	layout *layout
-	values []any // one for each column; of a row that goes those of the key alone
-	gone   bool
+	record  *connect.Record
+	layout  *layout
+	values  []any // one for each column; of a row that goes those of the key alone
+	gone    bool
+	refused bool // by the database, and handed over
 }
 
 // layout is how records with the same schemas become rows.

@@ -123,11 +123,7 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		if err != nil {
 			return err
 		}
-		err = s.write(ctx, batch, rows, s.apply)
-		if _, bad := errors.AsType[*recordFault](err); bad {
-			err = s.write(ctx, batch, rows, s.bisect)
-		}
-		if err != nil {
+		if err := s.commit(ctx, batch, rows); err != nil {
 			return err
 		}
 	}
@@ -153,6 +149,44 @@ func (s *sink) rows(ctx context.Context, records []connect.Record) (rows []*row,
 		}
 	}
 	return rows, nil
+}
+
+// commit writes the rows of records, and hands those over that the database refuses. A deferred constraint refuses the transaction, and says nothing before: then each
+// half gets one of its own, as it would if the batch had ended there.
+func (s *sink) commit(ctx context.Context, records []connect.Record, rows []*row) error {
+	err := s.write(ctx, records, rows, s.apply)
+	if _, bad := errors.AsType[*recordFault](err); bad {
+		err = s.write(ctx, records, rows, s.bisect)
+	}
+	fault, bad := errors.AsType[*commitFault](err)
+	if !bad {
+		return err
+	}
+	switch rows = slices.DeleteFunc(rows, func(r *row) bool { return r.refused }); len(rows) {
+	case 0:
+		return err
+	case 1:
+		if err := s.refuse(rows[0], fault.error); err != nil {
+			return err
+		}
+		return s.write(ctx, records, nil, s.apply)
+	}
+	half, at := len(rows)/2, 0
+	for &records[at] != rows[half].record {
+		at++
+	}
+	if err := s.commit(ctx, records[:at], rows[:half]); err != nil {
+		return err
+	}
+	return s.commit(ctx, records[at:], rows[half:])
+}
+
+// commitFault is a transaction that the database refuses at its end, for what is in its rows.
+type commitFault struct{ error }
+
+func (s *sink) refuse(r *row, why error) error {
+	r.refused = true
+	return s.task.Report(*r.record, &connect.RecordError{Record: *r.record, Err: why})
 }
 
 // write has rows written that are not in the database yet, and the offsets of all records with them.
@@ -191,7 +225,11 @@ func (s *sink) transact(ctx context.Context, do func(*sql.Tx) error) error {
 	if err := do(tx); err != nil {
 		return err
 	}
-	return s.dialect.passing(tx.Commit())
+	err = tx.Commit()
+	if code, _ := s.dialect.code(err); code != "" && s.dialect.blame(err) == onRecord {
+		return &commitFault{err}
+	}
+	return s.dialect.passing(err)
 }
 
 // apply writes rows together. A *recordFault says that one of them, or the connection, is to blame.
@@ -230,7 +268,7 @@ func (s *sink) bisect(ctx context.Context, tx *sql.Tx, rows []*row) error {
 		return s.dialect.passing(err)
 	}
 	if len(rows) == 1 {
-		return s.task.Report(*rows[0].record, &connect.RecordError{Record: *rows[0].record, Err: fault.error})
+		return s.refuse(rows[0], fault.error)
 	}
 	half := len(rows) / 2
 	if err := s.bisect(ctx, tx, rows[:half]); err != nil {

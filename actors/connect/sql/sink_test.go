@@ -415,3 +415,23 @@ func TestALargeValueThatAnUpdateDidNotTouchStays(t *testing.T) {
 	f.put(s, lives(4, 1, absent, "Kyiv"), lives(5, 1, absent, absent), lives(6, 2, "bob", absent))
 	f.want("people", "1 ann Kyiv", "2 bob Bern")
 }
+
+// TestAConstraintThatIsCheckedAtTheCommitBlamesItsRecord, and not one that needs a later one of the same half.
+func TestAConstraintThatIsCheckedAtTheCommitBlamesItsRecord(t *testing.T) {
+	f := newFixture(t, nil)
+	f.tolerant = true
+	if _, err := f.db.Exec("CREATE TABLE people (id INTEGER PRIMARY KEY, name TEXT CHECK (name <> 'no') REFERENCES people DEFERRABLE INITIALLY DEFERRED)"); err != nil {
+		t.Fatal(err)
+	}
+	s := f.sink()
+	s.db.SetMaxOpenConns(1)
+	if _, err := s.db.Exec("PRAGMA foreign_keys = ON"); err != nil {
+		t.Fatal(err)
+	}
+	f.open(s)
+	f.put(s, record(0, 1, "2"), record(1, 2, "1"), record(2, 3, "no"), record(3, 4, "1"), record(4, 5, "9"), record(5, 6, ""))
+	f.want("people", "1 2", "2 1", "4 1")
+	if next, _ := f.open(s); next != 6 || !slices.Equal(f.reported, []int64{2, 4}) {
+		t.Errorf("it goes on at %d, and has refused %v", next, f.reported)
+	}
+}

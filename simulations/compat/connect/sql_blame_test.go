@@ -54,13 +54,17 @@ func TestSQLSinkBlames(t *testing.T) {
 			record("at", connect.StringSchema, "never"),
 		}
 		if server == "PostgreSQL" {
-			bad = append(bad, record("name", connect.StringSchema, "a\x00b"))
+			exec("ALTER TABLE strict ADD COLUMN boss INT REFERENCES strict DEFERRABLE INITIALLY DEFERRED")
+			bad = append(bad, record("name", connect.StringSchema, "a\x00b"), record("boss", connect.Int64Schema, int64(-1)))
 		} else {
 			bad = append(bad, record("f", connect.Float64Schema, math.NaN()))
 		}
 		var all []connect.Record
 		for _, r := range bad {
 			all = append(all, r, record("name", connect.StringSchema, "fine"))
+		}
+		for i := range all { // as a partition has them
+			all[i].Offset = int64(i)
 		}
 		if err := s.Put(t.Context(), all); err != nil {
 			t.Fatal(err)
