@@ -37,3 +37,6 @@ type Header struct {
 	Key   string
 	Value Data
 }
+
+// UnavailableHeader names a field of a row whose value the source does not know, where what stands in its place could be taken for one.
+const UnavailableHeader = "__troupe.unavailable"

@@ -29,16 +29,18 @@ func (r *Run) Change(out []connect.Record, t *Table, c *Change) (_ []connect.Rec
 			return out, err
 		}
 	}
+	headers := t.unavailable(c.After, c.Before)
 	switch {
 	case c.Op == OpDelete:
 		return r.deleted(out, t, oldKey, before), nil
 	case c.Op == OpUpdate && t.moved(c.Before, c.After):
 		out = r.deleted(out, t, oldKey, before, connect.Header{Key: "__debezium.newkey", Value: newKey})
-		return append(out, r.record(t, newKey, r.envelope(t, OpCreate, nil, after, NotSnapshot), connect.Header{Key: "__debezium.oldkey", Value: oldKey})), nil
+		headers = append(headers, connect.Header{Key: "__debezium.oldkey", Value: oldKey})
+		return append(out, r.record(t, newKey, r.envelope(t, OpCreate, nil, after, NotSnapshot), headers...)), nil
 	case !c.Whole:
 		before = nil
 	}
-	return append(out, r.record(t, newKey, r.envelope(t, c.Op, before, after, NotSnapshot))), nil
+	return append(out, r.record(t, newKey, r.envelope(t, c.Op, before, after, NotSnapshot), headers...)), nil
 }
 
 // Recount counts the events of a change that were there before this connection: those behind them go on from there.

@@ -28,7 +28,8 @@ type Column struct {
 	Name        string
 	Optional    bool
 	Default     any
-	Unavailable any // in place of a value that the log does not have
+	Unavailable any  // in place of a value that the log does not have
+	Mistakable  bool // that could be a value: a zero, say
 	Type        string
 	About       map[string]string // what TypeParameters says of it
 }
@@ -52,6 +53,7 @@ type field struct {
 	edit        func(any) any // nil: the value stays
 	fallback    any           // in place of null where that is none
 	unavailable any
+	mistakable  bool
 }
 
 // Table is for rows with these columns, in that order, of which key tells rows apart. source has what all its events have in common there.
@@ -90,7 +92,7 @@ func (r *Run) Table(schema, table string, columns []Column, key []string, source
 func (r *Run) column(table string, c Column) (field, *connect.Schema, map[string]string) {
 	schema := c.Schema.Clone()
 	schema.Optional, schema.Default = c.Optional, c.Default
-	f := field{Codec: c.Codec, name: r.fieldName(c.Name), at: -1, fallback: c.Absent, unavailable: c.Unavailable}
+	f := field{Codec: c.Codec, name: r.fieldName(c.Name), at: -1, fallback: c.Absent, unavailable: c.Unavailable, mistakable: c.Mistakable}
 	if schema.Default != nil {
 		f.fallback = schema.Default
 	}
@@ -128,12 +130,26 @@ func (t *Table) read(cells, older []Cell, fail func(column string, err error) er
 	return row, nil
 }
 
-func (f *field) value(cells, older []Cell, i int) (any, error) {
-	c := cells[i]
-	if c.Kind == IsUnchanged && i < len(older) && older[i].Kind == IsText {
-		c = older[i]
+// known is a cell, or what the row before has for one that was not touched.
+func known(cells, older []Cell, i int) Cell {
+	if cells[i].Kind == IsUnchanged && i < len(older) && older[i].Kind == IsText {
+		return older[i]
 	}
-	switch c.Kind {
+	return cells[i]
+}
+
+// unavailable are the headers for values that the log does not have. Debezium has none.
+func (t *Table) unavailable(cells, older []Cell) (headers []connect.Header) {
+	for i := range min(len(cells), len(t.fields)) {
+		if f := &t.fields[i]; f.mistakable && f.at >= 0 && known(cells, older, i).Kind == IsUnchanged {
+			headers = append(headers, connect.Header{Key: connect.UnavailableHeader, Value: connect.Data{Schema: connect.StringSchema, Value: f.name}})
+		}
+	}
+	return headers
+}
+
+func (f *field) value(cells, older []Cell, i int) (any, error) {
+	switch c := known(cells, older, i); c.Kind {
 	case IsText:
 		return f.Parse(c.Text)
 	case IsUnchanged:

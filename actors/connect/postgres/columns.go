@@ -3,6 +3,7 @@ package postgres
 import (
 	"crypto/md5"
 	"math"
+	"reflect"
 	"strings"
 
 	"github.com/google/uuid"
@@ -63,6 +64,11 @@ func unavailable(c debezium.Codec, placeholder string) any {
 		return unavailableList(c.Schema.Element, placeholder)
 	}
 	return c.Absent
+}
+
+// mistakable reports whether a schema has no room for the placeholder.
+func mistakable(c debezium.Codec) bool {
+	return reflect.DeepEqual(unavailable(c, "a"), unavailable(c, "b"))
 }
 
 func unavailableList(element *connect.Schema, placeholder string) any {

@@ -54,6 +54,9 @@
 //
 // A snapshot that begins anew, or is taken again, has the rows that are there then. No event tells of one that was read before and deleted in between.
 //
+// The log does not have a large value that an update did not touch, unless the table has REPLICA IDENTITY FULL. Events have unavailable.value.placeholder for it. Where the type
+// has no room for that, as in numerics and arrays of floats, they have a zero or a null, and a header __troupe.unavailable with the name of the field.
+//
 // Where only other databases of the server change, the slot moves on all the same.
 //
 // # Where things are decided

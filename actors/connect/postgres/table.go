@@ -54,7 +54,7 @@ func (s *source) shaped(r relation) *table {
 		}
 		columns[i] = debezium.Column{
 			Codec: read, Name: c.name, Optional: c.optional, Default: defaultOf(read, c, s.types[c.oid]),
-			Unavailable: unavailable(read, s.task.Config.Text("unavailable.value.placeholder")),
+			Unavailable: unavailable(read, s.task.Config.Text("unavailable.value.placeholder")), Mistakable: mistakable(read),
 		}
 		if t := s.types[c.oid]; t != nil {
 			columns[i].Type, columns[i].About = t.name, typeParameters(t.name, c)

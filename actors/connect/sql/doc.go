@@ -11,8 +11,9 @@
 //	auto.create=true
 //
 // Records need a schema (JsonConverter with schemas.enable=true, or Avro, or Protobuf). Change events of Debezium are recognised by their schema and unwrapped:
-// rows that were created, read or updated are written, those that were deleted go if delete.enabled is set. Texts, bytes and JSON that an update did not touch, and
-// for which its event has __debezium_unavailable_value, stay as they are. For other large values, and for keys that change, the table needs REPLICA IDENTITY FULL.
+// rows that were created, read or updated are written, those that were deleted go if delete.enabled is set. Large values that an update did not touch, and
+// for which its event has __debezium_unavailable_value, stay as they are. Numerics and arrays of floats have no room for that: postgres-cdc names them in a header, Debezium
+// does not. Then, and for keys that change, the table needs REPLICA IDENTITY FULL.
 //
 // The source asks tables for rows that are new or have changed, and writes each table to the topic of its name:
 //

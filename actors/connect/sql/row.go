@@ -80,8 +80,12 @@ func (m *mapper) row(ctx context.Context, r *connect.Record) (*row, error) {
 		return nil, err
 	}
 	out := &row{record: r, layout: l, gone: gone, values: make([]any, len(l.columns))}
+	var kept []int
 	for i, f := range l.fields {
 		v := f.of(r, value)
+		if m.replaces && i >= l.keys && unavailable(r, value, f.index) {
+			v, kept = standIn(f.schema, v), append(kept, i)
+		}
 		if v == nil {
 			continue
 		}
@@ -93,8 +97,8 @@ func (m *mapper) row(ctx context.Context, r *connect.Record) (*row, error) {
 		}
 		out.values[i] = v
 	}
-	if m.replaces && slices.ContainsFunc(out.values[l.keys:], unavailable) {
-		out.keep()
+	if len(kept) > 0 {
+		out.keep(kept)
 	}
 	return out, nil
 }

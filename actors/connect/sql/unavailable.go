@@ -1,37 +1,69 @@
 package sql
 
 import (
+	"crypto/md5"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/troupe-broker/troupe/actors/connect"
 )
 
 // placeholder is what an event of Debezium has for a large value that an update did not touch: the log of PostgreSQL does not have it then.
 const placeholder = "__debezium_unavailable_value"
 
-func unavailable(value any) bool {
+// placeholderUUID is the same in an array of UUIDs: that of version 3 for this name.
+var placeholderUUID = func() string {
+	sum := md5.Sum([]byte(placeholder))
+	sum[6], sum[8] = sum[6]&0x0f|0x30, sum[8]&0x3f|0x80
+	return uuid.UUID(sum).String()
+}()
+
+// unavailable reports whether a field of a row has no value but something in its place, by its form or by a header.
+func unavailable(r *connect.Record, row *connect.Struct, index int) bool {
+	return isPlaceholder(row.Values[index]) || slices.ContainsFunc(r.Headers, func(h connect.Header) bool {
+		return h.Key == connect.UnavailableHeader && connect.TextOf(h.Value.Value) == row.Schema.Fields[index].Name
+	})
+}
+
+func isPlaceholder(value any) bool {
 	switch v := value.(type) {
 	case string:
 		return v == placeholder
 	case []byte:
 		return string(v) == placeholder
+	case map[string]any:
+		return len(v) == 1 && v[placeholder] == placeholder
+	case []any:
+		return len(v) == 1 && (isPlaceholder(v[0]) || v[0] == placeholderUUID) ||
+			slices.EqualFunc(v, []byte(placeholder), func(n any, letter byte) bool { return n == int16(letter) || n == int32(letter) || n == int64(letter) })
 	}
 	return false
 }
 
-// keep gives a row a layout of its own, in which columns stay as they are whose values are unavailable. A row that is not there yet gets the placeholder.
-func (r *row) keep() {
+// standIn is what a row gets for it that is not there yet. It has to fit its column even where it is not stored.
+func standIn(s *connect.Schema, value any) any {
+	switch {
+	case kindOf(s) == documents && value == placeholder:
+		return strconv.Quote(placeholder)
+	case kindOf(s) == arrays && kindOf(s.Element) != texts:
+		return []any{}
+	}
+	return value
+}
+
+// keep gives a row a layout of its own, in which the columns at these places stay as they are.
+func (r *row) keep(places []int) {
 	was := r.layout
 	l := &layout{table: was.table, keys: was.keys}
 	var values, kept []any
 	var names []string
 	for i, v := range r.values {
-		if i < l.keys || !unavailable(v) {
+		if !slices.Contains(places, i) {
 			l.columns, values = append(l.columns, was.columns[i]), append(values, v)
 			continue
-		}
-		if kindOf(was.fields[i].schema) == documents {
-			v = strconv.Quote(placeholder) // it has to be JSON even where it is not stored
 		}
 		names, kept = append(names, was.columns[i]), append(kept, v)
 	}

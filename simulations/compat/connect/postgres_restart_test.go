@@ -182,3 +182,43 @@ func rowsOfHeirsComeOnce(t *testing.T, db *process.Postgres) {
 	f.exec(`INSERT INTO kin_signals VALUES ('1', 'execute-snapshot', '{"data-collections": ["public.kin.*"]}')`)
 	f.expect(1, 2, 9, 3)
 }
+
+// untouchedValuesStay in a table that sql-sink writes, whatever stands for them in events.
+func untouchedValuesStay(t *testing.T, db *process.Postgres) {
+	columns := map[string]string{
+		"t text[]": "ARRAY[repeat('a', 3000)]", "b bytea[]": "ARRAY[repeat('a', 3000)::bytea]", "j jsonb[]": "ARRAY[to_jsonb(repeat('a', 3000))]", "i int[]": "array_fill(1, '{900}')",
+		"u uuid[]": "array_fill(md5('')::uuid, '{900}')", "f float8[]": "array_fill(0.5, '{900}')", "z timestamptz[]": "array_fill(now(), '{900}')",
+		"h hstore": "hstore('k', repeat('a', 3000))", "n numeric": "repeat('7', 6000)::numeric",
+	}
+	setup := []string{"CREATE EXTENSION hstore", "CREATE TABLE toasted (id int PRIMARY KEY, v int)", "INSERT INTO toasted VALUES (1, 1)"}
+	for column, value := range columns {
+		setup = append(setup, fmt.Sprintf("ALTER TABLE toasted ADD %s, ALTER %s SET STORAGE EXTERNAL", column, column[:1]), fmt.Sprintf("UPDATE toasted SET %s = %s", column[:1], value))
+	}
+	f := newFollower(t, db, "toasted", connect.Config{"hstore.handling.mode": "map"}, setup...)
+	sink, err := sinkOf(t.Context(), connect.Config{
+		"connection.url": db.URL("postgres"), "table.name.format": "copied", "auto.create": "true", "insert.mode": "upsert", "pk.mode": "record_key", "offsets.table": "",
+	})
+	defer sink.Stop()
+	pass := func() {
+		t.Helper()
+		var records []connect.Record
+		for end := time.Now().Add(10 * time.Second); err == nil && len(records) == 0 && time.Now().Before(end); {
+			records, err = f.source.Poll(t.Context())
+		}
+		if err = errors.Join(err, sink.Put(t.Context(), records)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	pass()
+	f.exec("CREATE TABLE before AS TABLE copied", "UPDATE toasted SET v = 2")
+	pass()
+	f.exec("DO $$ BEGIN ASSERT (SELECT v = 2 FROM copied); END $$")
+	for column := range columns {
+		if err := db.Exec(fmt.Sprintf("DO $$ BEGIN ASSERT (SELECT a.%[1]s = b.%[1]s FROM before a, copied b); END $$", column[:1])); err != nil {
+			t.Errorf("%s: %v", column, err)
+		}
+	}
+	f.exec("UPDATE toasted SET n = 0")
+	pass()
+	f.exec("DO $$ BEGIN ASSERT (SELECT n = 0 FROM copied); END $$")
+}
