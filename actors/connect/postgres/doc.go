@@ -42,7 +42,7 @@
 //	INSERT INTO signals VALUES ('1', 'execute-snapshot', '{"data-collections": ["public.orders"], "additional-conditions":
 //	  [{"data-collection": "public.orders", "filter": "created > ''2024-01-01''"}]}')
 //
-// Its rows come piece by piece as events with op r, none of them older than the changes in front of it. stop-snapshot, pause-snapshot and resume-snapshot do what they
+// Its rows come in pieces of about 8 MiB at most, as events with op r, none of them older than the changes in front of it. stop-snapshot, pause-snapshot and resume-snapshot do what they
 // say. No table of the database is written to. A table whose filter the server refuses is passed over, with an error in the log. A filter is SQL that runs as
 // database.user: who may send signals has the rights of that role.
 //

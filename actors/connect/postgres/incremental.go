@@ -40,10 +40,13 @@ type piece struct {
 	table *table
 	key   []string // columns
 	rows  []connect.Record
+	bytes int            // of their texts
 	at    map[string]int // of rows, by their keys
 	next  *incremental   // what is to be done once they are in topics
 	read  time.Time
 }
+
+func (p *piece) full() bool { return p.bytes >= debezium.BatchBytes }
 
 // recent are transactions that were read from the log last. One can be there a moment before others see what it did.
 type recent struct {
@@ -201,6 +204,9 @@ func (s *source) readPiece(ctx context.Context) error {
 	}
 	p := &piece{table: t, key: r.key, at: map[string]int{}, next: rest, read: time.Now()}
 	limit := int(s.task.Config.Int("incremental.snapshot.chunk.size"))
+	if s.pieceRows > 0 {
+		limit = min(limit, s.pieceRows)
+	}
 	last, err := s.fill(ctx, p, selectPiece(&r, this.Filter, len(now.After) > 0, limit), now.After)
 	if errors.Is(err, errTooEarly) {
 		return nil
@@ -213,8 +219,8 @@ func (s *source) readPiece(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("reading a piece of %s: %w", r.id(), explain(err))
 	}
-	if len(p.rows) == limit {
-		p.next = &incremental{Tables: now.Tables, After: last}
+	if s.pieceRows = 0; len(p.rows) == limit || p.full() {
+		p.next, s.pieceRows = &incremental{Tables: now.Tables, After: last}, 2*len(p.rows)
 	}
 	s.piece = p
 	return nil
@@ -255,7 +261,7 @@ func (s *source) fill(ctx context.Context, p *piece, query string, after []strin
 	var cells []debezium.Cell
 	var text []byte
 	var ends []int
-	for err == nil && rows.NextRow() {
+	for err == nil && !p.full() && rows.NextRow() {
 		values := rows.Values()
 		if len(p.rows) == 0 {
 			if err = s.upToDate(string(values[len(values)-1])); err != nil {
@@ -267,7 +273,7 @@ func (s *source) fill(ctx context.Context, p *piece, query string, after []strin
 		record, err = s.run.Row(p.table.Table, cells, debezium.FromSignal)
 		last = keyTexts(p.table, p.key, cells)
 		p.at[joined(last)] = len(p.rows)
-		p.rows = append(p.rows, record)
+		p.rows, p.bytes = append(p.rows, record), p.bytes+len(text)
 	}
 	if _, closed := rows.Close(); err == nil {
 		err = closed

@@ -222,3 +222,20 @@ func untouchedValuesStay(t *testing.T, db *process.Postgres) {
 	pass()
 	f.exec("DO $$ BEGIN ASSERT (SELECT n = 0 FROM copied); END $$")
 }
+
+// piecesAreBounded in bytes, and the next one begins where one was cut.
+func piecesAreBounded(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "heavy", connect.Config{"signal.data.collection": "public.heavy_signals", "snapshot.mode": "no_data"},
+		"CREATE TABLE heavy (id int PRIMARY KEY, v text)", "INSERT INTO heavy SELECT g, repeat('x', 3 << 20) FROM generate_series(1, 7) g",
+		"CREATE TABLE heavy_signals (id text PRIMARY KEY, type text, data text)")
+	f.exec(`INSERT INTO heavy_signals VALUES ('1', 'execute-snapshot', '{"data-collections": ["public.heavy"]}')`)
+	var pieces [][]int32
+	for end, rows := time.Now().Add(20*time.Second), 0; rows < 7 && time.Now().Before(end); {
+		if ids := f.poll(); len(ids) > 0 {
+			pieces, rows = append(pieces, ids), rows+len(ids)
+		}
+	}
+	if got := fmt.Sprint(pieces); got != "[[1 2 3] [4 5 6] [7]]" {
+		t.Errorf("the pieces are %s", got)
+	}
+}
