@@ -21,14 +21,14 @@ var clientSettings = connect.Settings{
 	{Name: "http.authorization.type", Type: connect.Text, Default: "static", Valid: connect.OneOf("none", "static"), Importance: connect.Low,
 		Doc: "static: as http.headers.authorization says, if it is set; none: without."},
 	{Name: "http.headers.authorization", Type: connect.Password, Doc: "The header Authorization: Bearer and a token, say."},
-	{Name: "http.headers.additional", Type: connect.List, Importance: connect.Low, Valid: validHeaders, Doc: "Other headers, as name:value,other:value"},
+	{Name: "http.headers.additional", Type: connect.Password, Importance: connect.Low, Valid: validHeaders, Doc: "Other headers, as name:value,other:value"},
 	{Name: "http.timeout", Type: connect.Int, Default: "30", Valid: connect.AtLeast(1), Importance: connect.Low, Doc: "How many seconds an answer may take."},
 }
 
 func validHeaders(text string) error {
-	for _, header := range (connect.Config{"h": text}).List("h") {
+	for i, header := range connect.SplitList(text) {
 		if name, _, ok := strings.Cut(header, ":"); !ok || strings.TrimSpace(name) == "" {
-			return fmt.Errorf("%q is not of the form name:value", header)
+			return fmt.Errorf("header %d is not of the form name:value", i+1)
 		}
 	}
 	return nil

@@ -368,3 +368,10 @@ func TestOffsetsHaveNoSecretsAndOutliveThem(t *testing.T) {
 	}
 	s.expect(t, "GET /?key=secret1 ", "GET /x?key=secret2 ")
 }
+
+func TestAdditionalHeadersAreSecrets(t *testing.T) {
+	wrong := Sink.Settings.Check(connect.Config{"http.headers.additional": "X-Key:secret1,secret2"})["http.headers.additional"]
+	if len(wrong) != 1 || strings.Contains(wrong[0], "secret") {
+		t.Errorf("%q", wrong)
+	}
+}
