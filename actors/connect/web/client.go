@@ -134,12 +134,18 @@ func (c *client) judge(method, target string, response *http.Response, answer []
 	return &refusal{status, text}
 }
 
+// retryAfterMax bounds how long a server is left alone: some name the seconds since 1970 by mistake.
+const retryAfterMax = time.Hour
+
 // retryAfter reads a number of seconds or a date; the zero time is for neither.
 func retryAfter(text string, now time.Time) time.Time {
-	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return now.Add(time.Duration(seconds) * time.Second)
-	}
 	at, _ := http.ParseTime(text)
+	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
+		at = now.Add(time.Duration(seconds) * time.Second)
+	}
+	if at.Sub(now) > retryAfterMax {
+		return now.Add(retryAfterMax)
+	}
 	return at
 }
 

@@ -23,7 +23,7 @@
 //
 // # What goes wrong
 //
-// Servers that are away, overloaded or broken (408, 425, 429, 5xx) are asked again, not before the time in Retry-After. A sink's record that a server refuses (other
+// Servers that are away, overloaded or broken (408, 425, 429, 5xx) are asked again, not before the time in Retry-After or an hour. A sink's record that a server refuses (other
 // 4xx) is that record's error (errors.tolerance): in a batch it is found by halving. 401, 403, 405 and redirections end the task: only another configuration helps.
 //
 // After a failure a sink may have sent some records twice: a server that must not count them twice needs something in them to know them by.

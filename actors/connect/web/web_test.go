@@ -281,7 +281,10 @@ func TestLinksLeadToTheNextPage(t *testing.T) {
 
 func TestRetryAfter(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	for text, want := range map[string]time.Time{"": {}, "x": {}, "-5": {}, "120": now.Add(2 * time.Minute), "Fri, 02 Jan 2026 03:05:05 GMT": now.Add(time.Minute)} {
+	for text, want := range map[string]time.Time{
+		"": {}, "x": {}, "-5": {}, "120": now.Add(2 * time.Minute), "Fri, 02 Jan 2026 03:05:05 GMT": now.Add(time.Minute),
+		"1767323045": now.Add(time.Hour), "Fri, 02 Jan 2099 03:05:05 GMT": now.Add(time.Hour),
+	} {
 		if got := retryAfter(text, now); !got.Equal(want) {
 			t.Errorf("%q: %v, want %v", text, got, want)
 		}
