@@ -3,6 +3,8 @@ package web
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -43,6 +45,7 @@ var Source = connect.Plugin{
 // Names of what is kept.
 const (
 	urlField    = "url"
+	pathField   = "path"   // a hash of it
 	offsetField = "offset" // what ${offset} is
 	pageField   = "page"   // the URL to go on with, while there are pages
 	comingField = "coming" // what ${offset} will be after the last page
@@ -88,18 +91,28 @@ func (s *source) Start(_ context.Context, task connect.SourceTask) (err error) {
 	return nil
 }
 
+// partition tells paths apart by a hash.
 func (s *source) partition() connect.Position {
-	return connect.Position{urlField: s.hide.Replace(s.url)}
+	sum := sha256.Sum256([]byte(urlParts.FindStringSubmatch(s.url)[2]))
+	return connect.Position{urlField: s.hide.Replace(s.url), pathField: hex.EncodeToString(sum[:8])}
 }
 
-var login = regexp.MustCompile(`^[^/]*//([^/?#]*@)`)
+// urlParts finds the login, with the slashes before it, and the path. Any text matches.
+var urlParts = regexp.MustCompile(`^[^/]*(?:(//[^/?#]*@)|//)?[^/?#]*([^?#]*)`)
 
-// discretion takes the login and the parameters of http.url out of URLs, and puts them back: key=secret becomes ${key}. Any of them may be a secret, which must not
-// be kept with offsets, and whose change must not have the source begin anew.
+// discretion takes the login, the path and the parameters of http.url out of URLs, and puts them back: key=secret becomes ${key}, the first step of the path ${/1}. Any of
+// them may be a secret, which must not be kept with offsets. Only another path has the source begin anew.
 func discretion(own string) (hide, show *strings.Replacer) {
+	parts := urlParts.FindStringSubmatch(own)
 	var pairs []string
-	if found := login.FindStringSubmatch(own); found != nil {
-		pairs = append(pairs, found[1], "${@}")
+	if parts[1] != "" {
+		pairs = append(pairs, parts[1], "//${@}")
+	}
+	steps := strings.Split(parts[2], "/")
+	for _, step := range slices.SortedFunc(slices.Values(steps), func(a, b string) int { return len(b) - len(a) }) { // one may begin with another
+		if fixed, _, _ := strings.Cut(step, "${offset}"); fixed != "" {
+			pairs = append(pairs, "/"+fixed, fmt.Sprintf("${/%d}", slices.Index(steps, step)))
+		}
 	}
 	_, query, _ := strings.Cut(own, "?")
 	for parameter := range strings.SplitSeq(query, "&") {

@@ -378,3 +378,27 @@ func TestAdditionalHeadersAreSecrets(t *testing.T) {
 		t.Errorf("%q", wrong)
 	}
 }
+
+func TestOffsetsDoNotHaveThePath(t *testing.T) {
+	s := serve(t, func(w http.ResponseWriter, r *http.Request, _ string) {
+		w.Header().Set("Link", fmt.Sprintf(`<%sx>; rel="next"`, r.URL.Path))
+		fmt.Fprint(w, `[1]`)
+	})
+	kept := map[string]connect.Position{}
+	for _, path := range []string{"/me/me-hush1/all", "/me/me-hush1/all", "/me/me-hush2/all"} { // another path may be another list
+		task := &source{}
+		config := connect.Config{"http.url": strings.Replace(s.URL, "//", "//me:hush@", 1) + path, "topic": "t"}
+		if err := task.Start(t.Context(), connect.SourceTask{Config: Source.Settings.Filled(config), Offset: func(p connect.Position) connect.Position { return kept[fmt.Sprint(p)] }}); err != nil {
+			t.Fatal(err)
+		}
+		records, err := task.Poll(t.Context())
+		if task.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		kept[fmt.Sprint(records[0].SourcePartition)] = records[0].SourceOffset
+	}
+	if strings.Contains(fmt.Sprint(kept), "hush") {
+		t.Errorf("kept is %v", kept)
+	}
+	s.expect(t, "GET /me/me-hush1/all ", "GET /me/me-hush1/allx ", "GET /me/me-hush2/all ")
+}
