@@ -124,6 +124,26 @@ func TestRotatedFilesAreReadToTheirEnds(t *testing.T) {
 	})
 }
 
+func TestFilesBehindOneThatIsGoneAreRead(t *testing.T) {
+	tailing(t, func(t *testing.T, path string, start func() *connecttest.Source) {
+		write := func(path, text string, since time.Duration) {
+			appendTo(t, path, text)
+			quiet(t, path, since)
+		}
+		write(path+".4", "0\n", 4*time.Hour)
+		write(path, "1\n", 3*time.Hour)
+		s := start()
+		expect(t, s, "1")
+		s.Restart()
+		rename(t, path, path+".3.gz")
+		write(path+".2", "2\n", 2*time.Hour)
+		write(path+".1", "3\n", time.Hour)
+		appendTo(t, path, "4\n")
+		s.Crash()
+		expect(t, s, "2", "3", "4")
+	})
+}
+
 // quiet has a file be one to which nothing was written for that long.
 func quiet(t *testing.T, path string, since time.Duration) {
 	if err := os.Chtimes(path, time.Time{}, time.Now().Add(-since)); err != nil {

@@ -61,6 +61,7 @@ const (
 	filenameField = "filename"
 	positionField = "position" // in bytes
 	headField     = "head"     // checksum of how the file begins, see head
+	writtenField  = "written"  // when it was written to last, in nanoseconds since 1970
 )
 
 func positionOf(offset connect.Position) (int64, error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"strconv"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -45,6 +46,9 @@ func (s *source) Start(_ context.Context, task connect.SourceTask) error {
 		return err
 	}
 	sum, _ := offset[headField].(string)
+	if nanos, err := strconv.ParseInt(fmt.Sprint(offset[writtenField]), 10, 64); err == nil {
+		s.tail.written = time.Unix(0, nanos)
+	}
 	found, err := s.tail.resume(position, sum)
 	if err == nil && !found {
 		s.log.Warn("the file that was read is not there any more; the rest of it is lost, if it had one", "file", s.tail.path, "position", position)
@@ -103,7 +107,7 @@ func (s *source) goOn(next string) (records []connect.Record, err error) {
 func (s *source) add(records []connect.Record, line []byte) ([]connect.Record, error) {
 	r := connect.Record{
 		Topic: s.topic, Partition: connect.NoPartition, SourcePartition: s.partition,
-		SourceOffset: connect.Position{positionField: s.tail.at, headField: s.tail.head.sum(s.tail.at)},
+		SourceOffset: connect.Position{positionField: s.tail.at, headField: s.tail.head.sum(s.tail.at), writtenField: s.tail.written.UnixNano()},
 	}
 	if s.json == nil {
 		r.Value = connect.Data{Schema: connect.StringSchema, Value: string(line)}

@@ -44,15 +44,17 @@ func headOf(f *os.File) (head, error) {
 
 // tail reads the lines of a file as it grows, and then those of the one that takes its place.
 type tail struct {
-	path string
-	file *os.File // nil: there is none yet
-	head head
-	at   int64  // where rest begins
-	rest []byte // read, and not given yet
+	path    string
+	file    *os.File // nil: there is none yet
+	head    head
+	written time.Time // to the file, when it was read last; zero: nobody knows
+	at      int64     // where rest begins
+	rest    []byte    // read, and not given yet
 }
 
-// resume opens the file that was read up to position. sum is "" if nobody knows how it began.
+// resume opens the file that was read up to position. sum is "" if nobody knows how it began. If it is gone, the one is opened that came after it.
 func (t *tail) resume(position int64, sum string) (found bool, err error) {
+	written := t.written
 	for _, path := range append([]string{t.path}, t.rotated()...) {
 		if err := t.open(path); errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -69,7 +71,23 @@ func (t *tail) resume(position int64, sum string) (found bool, err error) {
 		}
 	}
 	t.close()
-	return false, nil
+	if written.IsZero() {
+		return false, nil
+	}
+	if err = t.open(t.after(written)); errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return false, err
+}
+
+// after is the file that follows one which is gone, and was written to at that time.
+func (t *tail) after(written time.Time) string {
+	for _, path := range t.rotated() {
+		if other, err := os.Stat(path); err == nil && !other.ModTime().Before(written) {
+			return path
+		}
+	}
+	return t.path
 }
 
 var rotatedName = regexp.MustCompile(`^[.-]\d[^/]*$`)
@@ -103,7 +121,18 @@ func (t *tail) open(path string) (err error) {
 		t.file = nil
 		return err
 	}
-	t.head, err = headOf(t.file)
+	return t.look()
+}
+
+// look notes when the file was written to, and how it begins.
+func (t *tail) look() error {
+	info, err := t.file.Stat()
+	if err != nil {
+		return err
+	}
+	if t.written = info.ModTime(); len(t.head) < headSize {
+		t.head, err = headOf(t.file)
+	}
 	return err
 }
 
@@ -157,11 +186,7 @@ func (t *tail) read() (more bool, err error) {
 		return false, nil
 	}
 	t.rest = append(t.rest[:len(t.rest):len(t.rest)], b[:n]...)
-	if len(t.head) == headSize {
-		return true, nil
-	}
-	t.head, err = headOf(t.file)
-	return true, err
+	return true, t.look()
 }
 
 // cut finds out whether the file has less than it had, or begins otherwise: then it is read from its start, behind the rest of a copy that was made of it.
