@@ -144,6 +144,35 @@ func TestFilesBehindOneThatIsGoneAreRead(t *testing.T) {
 	})
 }
 
+func TestRotatedFilesAreInTheOrderOfTheirNames(t *testing.T) {
+	for name, c := range map[string]struct {
+		endings []string // the oldest first
+		hours   []int    // since they were written to
+	}{
+		"logrotate, all at once":  {[]string{".10", ".9", ".8"}, []int{1, 1, 1}},
+		"logrotate, one touched":  {[]string{".3", ".2", ".1"}, []int{1, 3, 2}},
+		"Log4j, which counts up":  {[]string{".9", ".10", ".11"}, []int{3, 2, 1}},
+		"dates, in another order": {[]string{"-2026-01-01.9", "-2026-01-01.10", "-2026-01-02.1"}, []int{1, 2, 3}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tailing(t, func(t *testing.T, path string, start func() *connecttest.Source) {
+				appendTo(t, path, "first\n")
+				s := start()
+				expect(t, s, "first")
+				s.Restart()
+				rename(t, path, path+c.endings[0])
+				for i, ending := range c.endings {
+					appendTo(t, path+ending, fmt.Sprintln(i))
+					quiet(t, path+ending, time.Duration(c.hours[i])*time.Hour)
+				}
+				appendTo(t, path, "last\n")
+				s.Crash()
+				expect(t, s, "0", "1", "2", "last")
+			})
+		})
+	}
+}
+
 // quiet has a file be one to which nothing was written for that long.
 func quiet(t *testing.T, path string, since time.Duration) {
 	if err := os.Chtimes(path, time.Time{}, time.Now().Add(-since)); err != nil {

@@ -8,10 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env/bounded"
@@ -88,31 +84,6 @@ func (t *tail) after(written time.Time) string {
 		}
 	}
 	return t.path
-}
-
-var rotatedName = regexp.MustCompile(`^[.-]\d[^/]*$`)
-
-// rotated are former files of this name that can be read, the oldest first.
-func (t *tail) rotated() []string {
-	type former struct {
-		path string
-		at   time.Time
-	}
-	var all []former
-	entries, _ := os.ReadDir(filepath.Dir(t.path))
-	for _, entry := range entries {
-		rest, ok := strings.CutPrefix(entry.Name(), filepath.Base(t.path))
-		info, err := entry.Info()
-		if ok && err == nil && info.Mode().IsRegular() && rotatedName.MatchString(rest) && !slices.Contains([]string{".gz", ".xz", ".bz2", ".zst"}, filepath.Ext(rest)) {
-			all = append(all, former{filepath.Join(filepath.Dir(t.path), entry.Name()), info.ModTime()})
-		}
-	}
-	slices.SortStableFunc(all, func(a, b former) int { return a.at.Compare(b.at) })
-	paths := make([]string, len(all))
-	for i := range all {
-		paths[i] = all[i].path
-	}
-	return paths
 }
 
 func (t *tail) open(path string) (err error) {
@@ -221,10 +192,11 @@ func (t *tail) successor(now time.Time) string {
 	if now.Sub(info.ModTime()) < farewell {
 		return ""
 	}
-	for _, path := range t.rotated() {
-		if other, err := os.Stat(path); err == nil && other.ModTime().After(info.ModTime()) {
-			return path
+	paths := append(t.rotated(), t.path)
+	for i, path := range paths[:len(paths)-1] {
+		if other, err := os.Stat(path); err == nil && os.SameFile(info, other) {
+			return paths[i+1]
 		}
 	}
-	return t.path
+	return t.after(info.ModTime())
 }
