@@ -50,7 +50,8 @@
 //
 // With mode=timestamp+incrementing and mode=incrementing an offset is a place between two rows, so nothing is read twice where the worker runs the source
 // exactly once. With mode=timestamp there is no such place between rows with the same time: after a failure they are read again, and never left out. Rows of a
-// second are read when it is over, since many databases keep no more than seconds.
+// second are read when it is over, since many databases keep no more than seconds. Where times have no zone, and the clocks of db.timezone are put back, rows of the hour that
+// comes twice are read when it is over for the second time.
 //
 // A row that becomes visible after later ones were read is not seen: a transaction that took long, or a number that was drawn earlier.
 // timestamp.delay.interval.ms waits for these; with mode=incrementing nothing does.

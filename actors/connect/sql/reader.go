@@ -271,6 +271,9 @@ func (r *reader) behind(end time.Time, parameter func(any) string) (where, order
 		if at != indexed && !r.mark.at.IsZero() { // true of all that is asked for, however it is written
 			conditions = append(conditions, indexed+" > "+parameter(stored(r.mark.at.AddDate(0, 0, -2))))
 		}
+		if wall := r.heading.columns[r.at[0]].wall; wall != nil {
+			end = settled(end.In(wall))
+		}
 		conditions, order = append(conditions, at+" < "+parameter(stored(end))), append(order, at)
 		switch {
 		case r.mode == both && r.mark.numbered:
@@ -293,6 +296,20 @@ func (r *reader) behind(end time.Time, parameter func(any) string) (where, order
 		orderBy = " ORDER BY " + strings.Join(order, ", ")
 	}
 	return where, orderBy
+}
+
+// settled is t, unless the clocks of its zone show that time twice, since they are put back: then it is where the first time begins. Rows of the second time would be
+// behind the mark that those of the first have left.
+func settled(t time.Time) time.Time {
+	start, end := t.ZoneBounds()
+	for _, change := range []time.Time{start, end} {
+		_, before := change.Add(-time.Second).Zone()
+		_, after := change.Zone()
+		if back := time.Duration(before-after) * time.Second; !t.Before(change.Add(-back)) && t.Before(change.Add(back)) {
+			return change.Add(-back)
+		}
+	}
+	return t
 }
 
 // changed is the expression for when a row was changed last, the same as an index would have it, and how times are to be compared with it.

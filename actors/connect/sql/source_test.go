@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -210,4 +211,27 @@ func TestRowsAreReadOnceHoweverSQLiteHasTheirTimes(t *testing.T) {
 			t.Errorf("%s: %q", at, got)
 		}
 	}
+}
+
+func TestRowsOfAnHourThatComesTwiceAreAllRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newOrigin(t, connect.Config{"mode": "timestamp+incrementing", "db.timezone": "Europe/Berlin", "batch.max.rows": "10"},
+			"CREATE TABLE t (id INTEGER PRIMARY KEY, changed TIMESTAMP NOT NULL)")
+		s := f.source()
+		time.Sleep(time.Until(time.Date(2000, 10, 28, 23, 50, 0, 0, time.UTC)))
+		var counts []int
+		for _, wall := range []string{"01:50", "02:10", "02:30", "02:50", "02:10", "02:30", "02:50", "03:10"} {
+			f.do("INSERT INTO t (changed) VALUES ('2000-10-29 " + wall + ":00')")
+			time.Sleep(time.Minute)
+			records, err := s.Poll(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			counts = append(counts, len(records))
+			time.Sleep(19 * time.Minute)
+		}
+		if !slices.Equal(counts, []int{1, 0, 0, 0, 0, 0, 0, 7}) {
+			t.Errorf("rows come as %v", counts)
+		}
+	})
 }
