@@ -17,6 +17,8 @@ FUZZTIME  ?= 500x
 TESTSEEDS ?= 200
 # where fuzz targets are looked for. `make test` has those of cmd run their seeds alone: to instrument the whole binary takes longer than all others together
 FUZZED    ?= actors partition cluster group transport $(if $(filter test,$(MAKECMDGOALS)),,cmd)
+# what tells the fuzzer where it has been: in `make test` our own code, else the libraries too, which are compiled once more for it
+GUIDED    ?= $(if $(filter test,$(MAKECMDGOALS)),-gcflags=$(shell $(GO) list -m)/...=-d=libfuzzer,-fuzz .)
 # what the race detector watches: the packages with goroutines. Under it pebble is built with C, which takes longer than all else
 RACE      ?= $(filter-out %/actors/streams/disk,$(shell $(GO) list ./actors/... ./partition/... ./cluster/... ./group/... ./transport/... ./cmd/...))
 
@@ -75,7 +77,7 @@ race:  ## unit tests under the race detector
 
 fuzz:  ## every fuzz target for FUZZTIME
 	@mkdir -p bin && for dir in $$(grep -rl --include='*_test.go' '^func Fuzz' $(FUZZED) | xargs -n1 dirname | sort -u); do \
-		$(GO) test -c -fuzz . -o bin/fuzz.test ./$$dir || exit 1; \
+		$(GO) test -c $(GUIDED) -o bin/fuzz.test ./$$dir || exit 1; \
 		for target in $$(grep -hoP '^func \KFuzz\w+' $$dir/*_test.go); do \
 			echo "$$dir $$target"; \
 			(cd $$dir && $(CURDIR)/bin/fuzz.test -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir $(CURDIR)/bin/corpus/$$dir) || exit 1; \
