@@ -15,6 +15,7 @@ import (
 type Streams struct {
 	Size, Grace int64 // of the windows, in milliseconds
 	Within      int64 // how far events are apart at most that are joined
+	Tables      bool  // the application also has those of streams_tables.go
 	// Left and Right are the committed events, those of one partition in their order.
 	Left, Right []Event
 	// Results are the committed ones, those of one task in their order.
@@ -61,7 +62,7 @@ func (s *Streams) Wrong() string {
 	}
 	counts := map[int64]int64{}
 	for _, r := range s.Results {
-		if r.Kind == Seen {
+		if r.Kind == Seen || s.Tables && (r.Kind == Met || r.Kind == Referred) {
 			continue
 		}
 		if owed[r]--; owed[r] < 0 {
@@ -75,6 +76,9 @@ func (s *Streams) Wrong() string {
 	}
 	maps.DeleteFunc(owed, func(_ Result, n int) bool { return n == 0 })
 	if len(owed) == 0 {
+		if s.Tables {
+			return cmp.Or(s.wrongMet(), s.wrongReferred(byTask))
+		}
 		return ""
 	}
 	first := slices.MinFunc(slices.Collect(maps.Keys(owed)), func(a, b Result) int {
@@ -115,7 +119,7 @@ func (s *Streams) order() (byTask map[int64][]Event, wrong string) {
 	return byTask, ""
 }
 
-// expected are all results but Seen, in no order.
+// expected are all results but Seen and those of joined tables, in no order.
 func (s *Streams) expected(byTask map[int64][]Event) (out []Result) {
 	type window struct{ key, start int64 }
 	for _, events := range byTask {
@@ -127,6 +131,9 @@ func (s *Streams) expected(byTask map[int64][]Event) (out []Result) {
 			if start := e.Time - e.Time%s.Size; open(start) {
 				windows[window{e.Key, start}]++
 			}
+		}
+		if s.Tables {
+			out = append(out, aggregates(events)...)
 		}
 		for w, n := range windows {
 			if !open(w.start) {

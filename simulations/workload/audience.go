@@ -33,8 +33,7 @@ type Audience struct {
 
 // StartAudience begins with the preparations.
 func StartAudience(s *Stage, host *sim.Host, peers []string) *Audience {
-	a := &Audience{coordinated: newCoordinated(s, host.Name), peers: peers, hosts: []*sim.Host{host}}
-	a.streams = check.Streams{Size: tallySize, Grace: tallyGrace, Within: tallyWithin}
+	a := &Audience{coordinated: newCoordinated(s, host.Name), peers: peers, hosts: []*sim.Host{host}, streams: tallyCheck()}
 	a.try(stepTimeout, a.createRequest, func(r kmsg.Response) bool {
 		made := !slices.ContainsFunc(r.(*kmsg.CreateTopicsResponse).Topics, func(t kmsg.CreateTopicsResponseTopic) bool {
 			return a.refuses(t.ErrorCode) && t.ErrorCode != int16(protocol.TopicAlreadyExists)
@@ -50,7 +49,7 @@ func StartAudience(s *Stage, host *sim.Host, peers []string) *Audience {
 func (a *Audience) createRequest() kmsg.Request {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version, req.TimeoutMillis = a.version(req, 0), 5000
-	for i, name := range []string{resultsTopic.Name, namesTopic.Name} {
+	for i, name := range []string{ResultsTopic.Name, NamesTopic.Name} {
 		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: int32(1 + i), ReplicationFactor: int16(a.stage.Replicas)})
 	}
 	return req
@@ -58,12 +57,7 @@ func (a *Audience) createRequest() kmsg.Request {
 
 // fill writes the rows of the global table.
 func (a *Audience) fill(p *sim.Process, c *native.Client) {
-	m := &protocol.ProduceRecords{Topic: namesTopic.Name, Partition: protocol.AnyPartition}
-	for key := range int64(tallyKeys) {
-		k, _ := namesTopic.Key.Append(nil, key)
-		v, _ := namesTopic.Value.Append(nil, check.NameOf(key))
-		m.Records = append(m.Records, protocol.Record{Key: k, Value: v})
-	}
+	m := &protocol.ProduceRecords{Topic: NamesTopic.Name, Partition: protocol.AnyPartition, Records: NameRows()}
 	c.System().Ask(a.stage.spawn(c, actorclient.Produce(actorclient.Production{Routes: c.Routes()})), m, answerMax, func(reply any, err error) {
 		a.ready = err == nil && !reply.(*protocol.RecordsProduced).Failed()
 		p.After(0, func() { p.Exit() })
@@ -127,7 +121,7 @@ func (a *Audience) Receive(ctx *actors.Context, msg any) {
 }
 
 func (a *Audience) open(ctx *actors.Context) {
-	results, known := a.reader.Routes.Topic(resultsTopic.Name)
+	results, known := a.reader.Routes.Topic(ResultsTopic.Name)
 	if !known {
 		ctx.After(errorWait, struct{}{})
 		return
@@ -150,7 +144,7 @@ func (a *Audience) note(from protocol.TopicPartition, value []byte) {
 		a.stage.Seen["results "+string(r.Kind)]++
 		return
 	}
-	e := eventOf(value)
+	e := EventOf(value, sim.Epoch)
 	if e.Partition = from.Partition; topic == a.stage.topics[0] {
 		a.streams.Left = append(a.streams.Left, e)
 	} else {

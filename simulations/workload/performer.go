@@ -40,7 +40,7 @@ func (f *performer) upTo(d time.Duration) time.Duration { return time.Duration(f
 
 func (f *performer) begin(p *sim.Process, c *native.Client) {
 	s := f.stage
-	topology, err := tally(s.topics[0].Name, s.topics[1].Name, func() bool { return !s.stopped && f.rng.IntN(300) == 0 })
+	topology, err := tally(s.topics[0].Name, s.topics[1].Name, sim.Epoch, time.Second, func() bool { return !s.stopped && f.rng.IntN(300) == 0 }).Build()
 	if err != nil {
 		s.violate("%s: %v", f.host.Name, err)
 		return

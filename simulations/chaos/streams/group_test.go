@@ -148,26 +148,30 @@ const running = "running"
 
 // without is a network that loses requests of some kinds, with their connections, while lost says so.
 func without(lost func() bool, keys ...kmsg.Key) func(*instance.Config) {
+	return losing(func(key kmsg.Key) bool { return slices.Contains(keys, key) && lost() })
+}
+
+// losing is one that asks about each request.
+func losing(lost func(kmsg.Key) bool) func(*instance.Config) {
 	return func(c *instance.Config) {
 		c.Client = append(slices.Clone(c.Client), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}
-			return lossy{conn, lost, keys}, nil
+			return lossy{conn, lost}, nil
 		}))
 	}
 }
 
 type lossy struct {
 	net.Conn
-	lost func() bool
-	keys []kmsg.Key
+	lost func(kmsg.Key) bool
 }
 
 // Write is given one request at a time.
 func (l lossy) Write(b []byte) (int, error) {
-	if slices.Contains(l.keys, kmsg.Key(binary.BigEndian.Uint16(b[4:]))) && l.lost() {
+	if l.lost(kmsg.Key(binary.BigEndian.Uint16(b[4:]))) {
 		return 0, errors.Join(os.NewSyscallError("write", os.ErrClosed), l.Close())
 	}
 	return l.Conn.Write(b)

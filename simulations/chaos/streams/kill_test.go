@@ -2,49 +2,47 @@ package streams_test
 
 import (
 	"context"
+	"encoding/binary"
 	"flag"
 	"fmt"
-	"maps"
+	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/disk"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/simulations/check"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
+	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
-var (
-	words  = streams.Topic[string, string]{Name: "words"}
-	counts = streams.Topic[string, int64]{Name: "counts"}
-)
-
-// counting counts words, which takes a repartition topic and a store.
-func counting() *streams.Builder {
-	b := streams.New("counting")
-	each := streams.FlatMap(streams.From(b, words), func(_, line string, emit func(string, string)) {
-		for _, w := range strings.Fields(line) {
-			emit(w, w)
-		}
-	})
-	streams.To(streams.Updates(streams.Count(streams.GroupByKey(each), "n")), counts)
-	return b
-}
+// The inputs of the smoke application.
+const left, right = "left", "right"
 
 // brokersOf is the variable of the environment that has this test binary be an instance, which somebody kills.
 const brokersOf = "STREAMS_TEST_BROKERS"
 
-// stateOf is that for the state directory of the instance, "" for none.
+// stateOf is that for the state directory of the instance.
 const stateOf = "STREAMS_TEST_STATE"
 
 // protocolOf is that for its protocol.
 const protocolOf = "STREAMS_TEST_PROTOCOL"
+
+// epochOf is that for the epoch of the test that started it, in milliseconds.
+const epochOf = "STREAMS_TEST_EPOCH"
+
+// epoch is where the time of events begins: now, since brokers do not retain what is old.
+var epoch = time.Now()
 
 func TestMain(m *testing.M) {
 	if brokers := os.Getenv(brokersOf); brokers != "" {
@@ -54,36 +52,56 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// victim counts until it is killed, or the test that started it is gone.
+// moments are the requests before which an instance is killed: with the records of a transaction written and not its offsets; with both and not its end; or whenever.
+// Kills that come at any time rarely find the first two: by those alone an application passed that has no transactions.
+var moments = [][]kmsg.Key{{kmsg.TxnOffsetCommit, kmsg.OffsetCommit}, {kmsg.EndTxn}, nil}
+
+// victim is an instance of the smoke application until it is killed, or the test that started it is gone. A byte on its input names one of the moments.
 func victim(brokers []string) int {
+	ms, _ := strconv.ParseInt(os.Getenv(epochOf), 10, 64)
 	config := instance.Config{
-		Brokers: brokers, Workers: 2, TransactionTimeout: 3 * time.Second,
+		Brokers: brokers, Workers: 2, Stores: disk.In(os.Getenv(stateOf)), TransactionTimeout: 3 * time.Second,
 		Protocol: instance.Protocol(os.Getenv(protocolOf)), Standbys: 1, AcceptableLag: 5, Client: briskly(short),
 	}
-	if dir := os.Getenv(stateOf); dir != "" {
-		config.Stores = disk.In(dir)
-	}
-	if _, err := instance.Start(context.Background(), counting(), config); err != nil {
+	var fatal atomic.Pointer[[]kmsg.Key]
+	losing(func(key kmsg.Key) bool {
+		if keys := fatal.Load(); keys != nil && slices.Contains(*keys, key) {
+			fmt.Fprintln(os.Stderr, "killed before", key.Name())
+			return syscall.Kill(os.Getpid(), syscall.SIGKILL) == nil
+		}
+		return false
+	})(&config)
+	if _, err := instance.Start(context.Background(), workload.Smoke(left, right, time.UnixMilli(ms)), config); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	_, _ = os.Stdin.Read(make([]byte, 1)) // ends with the test
-	return 0
+	for moment := make([]byte, 1); ; fatal.Store(&moments[moment[0]]) {
+		if _, err := os.Stdin.Read(moment); err != nil { // ends with the test
+			return 0
+		}
+	}
 }
 
-func spawn(t *testing.T, brokers []string, p instance.Protocol, dir string) *exec.Cmd {
+// child is the process of a victim.
+type child struct {
+	*exec.Cmd
+	in io.Writer
+}
+
+func spawn(t *testing.T, brokers []string, p instance.Protocol, dir string) child {
 	t.Helper()
 	c := exec.Command(os.Args[0])
-	c.Env = append(os.Environ(), brokersOf+"="+strings.Join(brokers, ","), stateOf+"="+dir, protocolOf+"="+string(p))
+	c.Env = append(os.Environ(), brokersOf+"="+strings.Join(brokers, ","), stateOf+"="+dir, protocolOf+"="+string(p), fmt.Sprint(epochOf, "=", epoch.UnixMilli()))
 	c.Stderr = os.Stderr
-	if _, err := c.StdinPipe(); err != nil {
+	in, err := c.StdinPipe()
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { kill(c) })
-	return c
+	return child{c, in}
 }
 
 func kill(c *exec.Cmd) {
@@ -91,92 +109,119 @@ func kill(c *exec.Cmd) {
 	_ = c.Wait()
 }
 
-// TestEachRecordCountsOnceWhoeverDies: every count that is told is one more than the one before, and the last ones are those of the input.
-// STREAMS_TIMES is how often an instance and a broker are killed, 2 unless set. Each instance has copies of the other's stores.
+// TestEachRecordCountsOnceWhoeverDies: the committed results of the smoke application are those of its input, each once. Both instances have their stores on disk, and
+// copies of the other's. STREAMS_TIMES is how often an instance and a broker are killed, 1 unless set.
 func TestEachRecordCountsOnceWhoeverDies(t *testing.T) {
 	t.Parallel()
 	for _, p := range protocols {
-		t.Run(string(p), func(t *testing.T) { countThroughKills(t, p) })
+		t.Run(string(p), func(t *testing.T) { smokeThroughKills(t, p) })
 	}
 }
 
-func countThroughKills(t *testing.T, p instance.Protocol) {
+func smokeThroughKills(t *testing.T, p instance.Protocol) {
 	t.Parallel()
-	times := 2
+	times := 1
 	if s := os.Getenv("STREAMS_TIMES"); s != "" {
 		times, _ = strconv.Atoi(s)
 	}
-	cluster := briskCluster(t, short, troupetest.Nodes(3))
-	cluster.CreateTopic(words.Name, 3)
-	cluster.CreateTopic(counts.Name, 3)
-	brokers, want, next := cluster.Bootstrap(), map[string]int64{}, 0
-	more := func() {
-		lines := make([]string, 60)
-		for i := range lines {
-			first, second := fmt.Sprint("w", next%7), fmt.Sprint("w", next%11)
-			lines[i] = first + " " + second
-			want[first]++
-			want[second]++
-			next++
-		}
-		say(t, brokers, lines...)
-	}
-	dirs := []string{t.TempDir(), ""} // one keeps its stores on disk, and has them when it comes back
-	instances := []*exec.Cmd{spawn(t, brokers, p, dirs[0]), spawn(t, brokers, p, dirs[1])}
-	more()
-	until(t, brokers, want)
+	cluster := briskCluster(t, short, troupetest.Nodes(3), troupetest.Set("transaction.abort.timed.out.transaction.cleanup.interval.ms", "200"))
+	brokers, a := cluster.Bootstrap(), newAudience(t, cluster)
+	dirs := []string{t.TempDir(), t.TempDir()}
+	instances := []child{spawn(t, brokers, p, dirs[0]), spawn(t, brokers, p, dirs[1])}
+	a.more()
+	a.untilExact()
 	for n := range times {
 		who, broker := n%len(instances), n%3+1
-		more()
-		kill(instances[who])
-		more()
+		if _, err := instances[who].in.Write([]byte{byte(n / 3 % len(moments))}); err != nil {
+			t.Fatalf("an instance has ended by itself: %v", err)
+		}
+		a.more()
+		kill(instances[who].Cmd) // if its moment has not come
+		a.more()
 		cluster.Kill(broker)
-		more()
+		a.more()
+		if n%4 == 1 { // its disk is gone, too
+			dirs[who] = t.TempDir()
+		}
 		instances[who] = spawn(t, brokers, p, dirs[who])
-		more()
+		a.more()
 		cluster.Restart(broker)
-		if n%3 == 2 { // so that kills also meet tasks that run and copies that have caught up
-			until(t, brokers, want)
+		if n%3 != 0 { // most kills meet tasks that run, the others a group that has not got over the last ones
+			a.untilExact()
 		}
 	}
-	until(t, brokers, want)
+	a.untilExact()
+	kinds := map[check.ResultKind]int{}
+	for _, r := range a.Results {
+		kinds[r.Kind]++
+	}
+	t.Logf("%d kills of instances and as many of brokers; %d events have %d results: %v", times, len(a.Left)+len(a.Right), len(a.Results), kinds)
 }
 
-func say(t *testing.T, brokers []string, lines ...string) {
-	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic(words.Name))
+// audience writes the input of the smoke application, and reads what is committed of its results.
+type audience struct {
+	check.Streams
+	t      *testing.T
+	client *kgo.Client
+	next   int64 // the id of an event
+}
+
+func newAudience(t *testing.T, c *troupetest.Cluster) *audience {
+	c.CreateTopic(left, 2)
+	c.CreateTopic(right, 2)
+	c.CreateTopic(workload.NamesTopic.Name, 1)
+	c.CreateTopic(workload.ResultsTopic.Name, 1)
+	client, err := kgo.NewClient(append(briskly(short), kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics(workload.ResultsTopic.Name), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer cl.Close()
-	for i, line := range lines {
-		if err := cl.ProduceSync(t.Context(), &kgo.Record{Key: fmt.Append(nil, i), Value: []byte(line)}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+	t.Cleanup(client.Close)
+	a := &audience{Streams: workload.SmokeCheck(), t: t, client: client}
+	for _, row := range workload.NameRows() {
+		a.produce(&kgo.Record{Topic: workload.NamesTopic.Name, Key: row.Key, Value: row.Value})
+	}
+	return a
+}
+
+func (a *audience) produce(r *kgo.Record) {
+	a.t.Helper()
+	if err := a.client.ProduceSync(a.t.Context(), r).FirstErr(); err != nil {
+		a.t.Fatal(err)
 	}
 }
 
-// until reads a topic, committed records alone, until it has said what is wanted of each key last.
-func until(t *testing.T, brokers []string, want map[string]int64) {
-	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(counts.Name), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	if err != nil {
-		t.Fatal(err)
+// more writes events one by one, so that what follows meets instances in the middle of their work.
+func (a *audience) more() {
+	a.t.Helper()
+	for i := range 60 {
+		topic, events := left, &a.Left
+		if i%3 == 2 {
+			topic, events = right, &a.Right
+		}
+		value := binary.BigEndian.AppendUint64(nil, uint64(a.next))
+		r, e := &kgo.Record{Topic: topic, Key: value, Value: value}, workload.EventOf(value, epoch)
+		a.produce(r)
+		e.Partition = r.Partition
+		*events = append(*events, e)
+		a.next++
 	}
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+}
+
+// untilExact reads until the results are those of all events so far. One that is wrong stays so, whatever follows it.
+func (a *audience) untilExact() {
+	a.t.Helper()
+	ctx, cancel := context.WithTimeout(a.t.Context(), 2*time.Minute)
 	defer cancel()
-	got := map[string]int64{}
-	for !maps.Equal(got, want) {
-		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
-			n, err := streams.Int64.Parse(r.Value)
-			if err != nil || n != got[string(r.Key)]+1 {
-				t.Errorf("%s goes from %d to %d (%v)", r.Key, got[string(r.Key)], n, err)
-			}
-			got[string(r.Key)] = n
-		})
+	for wrong := a.Wrong(); wrong != ""; wrong = a.Wrong() {
 		if ctx.Err() != nil {
-			t.Fatalf("got %v, want %v", got, want)
+			a.t.Fatal(wrong)
 		}
+		a.client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+			result, err := workload.ResultsTopic.Value.Parse(r.Value)
+			if err != nil {
+				a.t.Fatal(err)
+			}
+			a.Results = append(a.Results, result)
+		})
 	}
 }
