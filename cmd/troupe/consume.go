@@ -30,6 +30,7 @@ type consumeFlags struct {
 	regex      bool
 	group      string
 	share, ack string
+	exec       string
 	protocol   string
 	committed  bool
 	control    bool
@@ -46,7 +47,8 @@ func (a *app) consume() *cobra.Command {
 			"  troupe consume orders -o @-1h:end -J           # the last hour, as JSON\n" +
 			"  troupe consume orders -f '%p@%o %k: %v\\n' -n 5  # rpk's format language\n" +
 			"  troupe consume 'order.*' -r --grep error\n" +
-			"  troupe consume jobs --share workers -n 1 --ack release   # look at a record and give it back",
+			"  troupe consume jobs --share workers -n 1 --ack release   # look at a record and give it back\n" +
+			"  troupe consume jobs --share workers --exec ./work.sh     # its exit status answers for each record",
 		Args: argCount(1, -1, "the name of at least one topic"), ValidArgsFunction: a.completeTopics,
 	}
 	noteShape[recordJSON](cmd)
@@ -66,6 +68,7 @@ func (a *app) consume() *cobra.Command {
 	fs.StringVar(&f.protocol, "protocol", protocolClassic, "how the members of the group agree: classic, or consumer, where the broker assigns (KIP-848)")
 	fs.StringVar(&f.share, "share", "", "take records as a member of this share `GROUP`, a queue (KIP-932)")
 	fs.StringVar(&f.ack, "ack", "accept", "what to say of a record taken with --share when it is printed: accept, release for somebody else, or reject for good")
+	fs.StringVar(&f.exec, "exec", "", execHelp)
 	fs.BoolVar(&f.committed, "committed", false, "leave out records of open and aborted transactions (read_committed)")
 	fs.BoolVar(&f.control, "control", false, "show control records too: where transactions were committed or aborted")
 	_ = cmd.RegisterFlagCompletionFunc("group", a.completeGroups)
@@ -113,6 +116,9 @@ func (a *app) runConsume(ctx context.Context, f *consumeFlags, topics []string) 
 	}
 	if f.output == "help" {
 		_, err := io.WriteString(a.out, shapeFor[recordJSON]())
+		return err
+	}
+	if err := f.checkExec(); err != nil {
 		return err
 	}
 	within, err := parseRange(f.offsets, time.Now())

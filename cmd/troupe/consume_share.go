@@ -26,7 +26,9 @@ func (f *consumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
 			"a share group decides itself what its members are given")
 	}
 	opts := append(f.subscription(topics), kgo.ShareGroup(f.share))
-	if f.num > 0 { // none that is not printed is to be taken
+	if f.exec != "" { // none is to wait here for a command while other members are idle
+		opts = append(opts, kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
+	} else if f.num > 0 { // none that is not printed is to be taken
 		opts = append(opts, kgo.ShareMaxRecords(int32(min(f.num, 500))), kgo.ShareMaxRecordsStrict())
 	}
 	return opts, nil
@@ -47,6 +49,9 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 	if err := f.checkQueue(ctx, c, topics); err != nil {
 		return c.explain(err)
 	}
+	if f.exec != "" {
+		out.print = &executor{a, ctx, c, f}
+	}
 	for last := time.Now(); !out.full && ctx.Err() == nil && (!f.atEnd || time.Since(last) < memberPatience); {
 		wait, cancel := context.WithTimeout(ctx, time.Second)
 		fetches := c.PollFetches(wait)
@@ -64,7 +69,9 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 			if err := out.put(r); err != nil {
 				return err
 			}
-			printed = append(printed, r)
+			if f.exec == "" { // a command has answered for its own
+				printed = append(printed, r)
+			}
 		}
 		if err := out.print.flush(); err != nil {
 			return err // closing gives them back
