@@ -283,10 +283,14 @@ func tablesModel(t *rapid.T, b *Builder, _ func(string) int64) (*Stream[string, 
 	}
 }
 
-// timeLimitModel: the last change of a key is told when the limit has passed since the first that was not.
-func timeLimitModel(_ *rapid.T, b *Builder, span func(string) int64) (*Stream[string, string], model) {
+// timeLimitModel: the last change of a key is told when the limit has passed since the first that was not, or when it is the next and too many keys wait.
+func timeLimitModel(t *rapid.T, b *Builder, span func(string) int64) (*Stream[string, string], model) {
 	wait, since, last, now := span("wait"), map[string]int64{}, latest{}, int64(0)
-	return Updates(UntilTimeLimit(ToTable(either(b), "rows"), "calm", millis(wait))), func(_ bool, r line) (out []line) {
+	keys, bound := rapid.IntRange(0, 3).Draw(t, "keys"), []Bound{}
+	if keys < 3 { // which is all there are
+		bound = append(bound, TellEarlyBeyond(keys))
+	}
+	return Updates(UntilTimeLimit(ToTable(either(b), "rows"), "calm", millis(wait), bound...)), func(_ bool, r line) (out []line) {
 		if r.key == "-" {
 			return nil
 		}
@@ -295,7 +299,7 @@ func timeLimitModel(_ *rapid.T, b *Builder, span func(string) int64) (*Stream[st
 		}
 		now, last[r.key] = max(now, r.time), r
 		for _, key := range slices.SortedFunc(maps.Keys(since), func(x, y string) int { return cmp.Or(cmp.Compare(since[x], since[y]), cmp.Compare(x, y)) }) {
-			if since[key]+wait <= now {
+			if since[key]+wait <= now || len(since) > keys {
 				out = append(out, last[key])
 				delete(since, key)
 			}

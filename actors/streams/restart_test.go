@@ -24,6 +24,7 @@ func everything() *Builder {
 		To(SelectKey(MapValues(Updates(UntilWindowCloses(n, name+"-final")), text), func(w Windowed[string], _ string) string { return fmt.Sprint(w, " closed") }), results)
 	}
 	table := ToTable(x, "latest")
+	To(Updates(UntilTimeLimit(table, "calm", 20*time.Millisecond, TellEarlyBeyond(1))), results)
 	To(LeftJoinTable(y, table, "t", func(v string, row *string) string { return show(&v, row) }), results)
 	return b
 }

@@ -2,6 +2,7 @@ package streams
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -12,9 +13,25 @@ import (
 // suppressed ends the names of stores with what was not told yet. Those of Kafka Streams, which have another format, end with -store.
 const suppressed = "-suppressed"
 
+// Bound limits how many keys, or windows, a suppression holds back in one task. Without one its store grows as any other does.
+// Source: Suppressed.BufferConfig.maxRecords. There is none by bytes, which Kafka Streams has since its buffer is always in memory.
+type Bound struct {
+	keys  int
+	early bool
+}
+
+// TellEarlyBeyond tells what would be due next before its time, while more than so many keys are held back.
+func TellEarlyBeyond(keys int) Bound { return Bound{keys, true} }
+
+// FailBeyond ends the task with ErrSuppressionFull when more than so many keys are held back. It goes on from its last commit once it is given a higher bound.
+func FailBeyond(keys int) Bound { return Bound{keys, false} }
+
+// ErrSuppressionFull is in the error of a task that has reached its FailBeyond.
+var ErrSuppressionFull = errors.New("a suppression is full")
+
 // UntilWindowCloses holds back what a windowed table says until a window has ended for good, its grace included: one result for each window.
-// The clock is the highest timestamp in the table, so the last windows wait for the records after them.
-func UntilWindowCloses[K, V any](t *Table[Windowed[K], V], name string) *Table[Windowed[K], V] {
+// The clock is the highest timestamp in the table, so the last windows wait for the records after them. TellEarlyBeyond is refused.
+func UntilWindowCloses[K, V any](t *Table[Windowed[K], V], name string, bound ...Bound) *Table[Windowed[K], V] {
 	if t.windows.kind == noWindows {
 		t.b.fail("suppressing %q until its windows close needs a table of windows: use In when grouping", name)
 	}
@@ -22,15 +39,15 @@ func UntilWindowCloses[K, V any](t *Table[Windowed[K], V], name string) *Table[W
 	if t.windows.kind != timeWindows {
 		wait++ // a record at their very end is still in time
 	}
-	return suppress(t, suppression[Windowed[K], V]{store: name + suppressed, wait: wait, final: true, due: func(r *Record[Windowed[K], change[V]]) int64 { return r.Key.End }})
+	return suppress(t, suppression[Windowed[K], V]{store: name + suppressed, wait: wait, final: true, due: func(r *Record[Windowed[K], change[V]]) int64 { return r.Key.End }}, bound)
 }
 
 // UntilTimeLimit holds back what a table says about a key for so long after the first change that was not told yet, and then tells the last. Versioned tables are refused.
-func UntilTimeLimit[K, V any](t *Table[K, V], name string, wait time.Duration) *Table[K, V] {
+func UntilTimeLimit[K, V any](t *Table[K, V], name string, wait time.Duration, bound ...Bound) *Table[K, V] {
 	if t.past != nil {
 		t.b.fail("suppressing %q would lose versions of a versioned table: suppress a table without them", name)
 	}
-	return suppress(t, suppression[K, V]{store: name + suppressed, wait: wait.Milliseconds(), due: func(r *Record[K, change[V]]) int64 { return r.Timestamp }})
+	return suppress(t, suppression[K, V]{store: name + suppressed, wait: wait.Milliseconds(), due: func(r *Record[K, change[V]]) int64 { return r.Timestamp }}, bound)
 }
 
 type suppression[K, V any] struct {
@@ -38,15 +55,29 @@ type suppression[K, V any] struct {
 	wait  int64
 	final bool // what was deleted before it was told is not told at all
 	due   func(*Record[K, change[V]]) int64
+	bound *Bound // nil: none
 }
 
-func suppress[K, V any](from *Table[K, V], s suppression[K, V]) *Table[K, V] {
+func suppress[K, V any](from *Table[K, V], s suppression[K, V], bound []Bound) *Table[K, V] {
+	if len(bound) > 0 {
+		s.bound = &bound[0]
+		if len(bound) > 1 || s.bound.keys < 0 {
+			from.b.fail("store %q takes one bound, of 0 keys or more", s.store)
+		}
+		if s.final && s.bound.early {
+			from.b.fail("store %q would tell windows before they close: use FailBeyond, or UntilTimeLimit", s.store)
+		}
+	}
 	at := step(from.b, "suppress "+s.store, func(t *Task, next receiver[K, change[V]]) receiver[K, change[V]] {
 		h := &held[K, V]{suppression: s, t: t, rows: t.stores[s.store], key: from.key, change: changes(from.value), now: t.stores[s.store].Latest()}
 		return func(r Record[K, change[V]]) {
 			h.now = max(h.now, r.Timestamp)
+			h.count()
 			h.hold(&r)
 			h.release(next)
+			if h.full() {
+				t.fail(fmt.Errorf("%w: store %s has %d keys, and is bound to %d", ErrSuppressionFull, s.store, h.keys, s.bound.keys))
+			}
 		}
 	}, from.at)
 	from.b.store(at, state.Spec{Name: s.store})
@@ -73,6 +104,9 @@ type held[K, V any] struct {
 	change Serde[change[V]]
 	now    int64
 	first  int64 // nothing is due before; 0 while nobody has looked
+	// keys is how many are held, once they are counted. Only a bound has them counted.
+	keys    int
+	counted bool
 }
 
 const (
@@ -102,6 +136,22 @@ func (h *held[K, V]) find(key []byte) (c change[V], row state.Row, time uint64, 
 	return c, row, time, true
 }
 
+// count looks how many keys the task has begun with.
+func (h *held[K, V]) count() {
+	if h.bound == nil || h.counted {
+		return
+	}
+	h.counted = true
+	for range h.rows.Scan([]byte{heldKey}, []byte{heldKey + 1}) {
+		h.keys++
+	}
+}
+
+func (h *held[K, V]) full() bool { return h.bound != nil && h.keys > h.bound.keys }
+
+// pressed reports that the next key is told whether it is due or not.
+func (h *held[K, V]) pressed() bool { return h.full() && h.bound.early }
+
 func (h *held[K, V]) hold(r *Record[K, change[V]]) {
 	key, c := h.encode(r.Key), r.Value
 	was, _, time, ok := h.find(key)
@@ -114,6 +164,7 @@ func (h *held[K, V]) hold(r *Record[K, change[V]]) {
 		if ok {
 			h.rows.Delete(key, r.Timestamp)
 			h.rows.Delete(timeRow(time, key), r.Timestamp)
+			h.keys--
 		}
 		return
 	}
@@ -121,6 +172,7 @@ func (h *held[K, V]) hold(r *Record[K, change[V]]) {
 	h.t.fail(err)
 	if !ok {
 		h.rows.Set(key, binary.BigEndian.AppendUint64(nil, time), r.Timestamp)
+		h.keys++
 	}
 	h.rows.Set(timeRow(time, key), b, r.Timestamp)
 	h.first = min(h.first, int64(time))
@@ -128,14 +180,15 @@ func (h *held[K, V]) hold(r *Record[K, change[V]]) {
 
 func (h *held[K, V]) release(next receiver[K, change[V]]) {
 	limit := h.now - h.wait
-	if h.first > limit || limit < 0 {
+	if h.first > limit && !h.pressed() {
 		return
 	}
 	var due []Record[K, change[V]]
 	var gone [][]byte
+	from := timeRow(uint64(h.first), []byte{heldKey}) // behind the rows that were deleted before
 	h.first = math.MaxInt64
-	for k, row := range h.rows.Scan([]byte{heldTime}, []byte{heldTime + 1}) {
-		if time := int64(binary.BigEndian.Uint64(k[1:])); time > limit {
+	for k, row := range h.rows.Scan(from, []byte{heldTime + 1}) {
+		if time := int64(binary.BigEndian.Uint64(k[1:])); time > limit && !h.pressed() {
 			h.first = time
 			break
 		}
@@ -144,6 +197,7 @@ func (h *held[K, V]) release(next receiver[K, change[V]]) {
 		c, err := h.change.Parse(row.Value)
 		h.t.fail(err)
 		due, gone = append(due, Record[K, change[V]]{Key: key, Value: c, Timestamp: row.Timestamp}), append(gone, append([]byte{}, k...))
+		h.keys--
 	}
 	for i, r := range due {
 		h.rows.Delete(append([]byte{heldKey}, gone[i][9:]...), r.Timestamp)

@@ -40,7 +40,7 @@ var cases = []string{
 	"tables-foreign-inner", "tables-foreign-left", "global-table-inner", "global-table-left",
 	"versioned-table-inner 200", "versioned-table-left 10", "versioned-table-filter 10", "versioned-table-outer 10",
 	"versioned-table-group 10", "versioned-table-left 99", "versioned-table-both 10", "table-limit 0", "table-limit 8", "join-inner 0 2 0", "sliding 8 0",
-	"versioned-table-foreign 200",
+	"versioned-table-foreign 200", "table-bound 8", "table-bound 200",
 }
 
 // openings are the first records of some cases: they show where Kafka Streams is wrong. In the first two actors/streams is, too.
@@ -149,6 +149,9 @@ func operateTables(b *streams.Builder, name string, limit time.Duration) *stream
 	case "table-limit":
 		streams.From(b, right)
 		return streams.Updates(streams.UntilTimeLimit(l, "calm", limit))
+	case "table-bound":
+		streams.From(b, right)
+		return streams.Updates(streams.UntilTimeLimit(l, "calm", limit, streams.TellEarlyBeyond(1)))
 	case "table-map":
 		streams.From(b, right)
 		return streams.Updates(streams.MapTable(l, func(v string) string { return v + "'" }))

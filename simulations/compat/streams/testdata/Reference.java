@@ -62,6 +62,7 @@ public class Reference {
             switch (operator) {
                 case "table-group": return sums(l);
                 case "table-limit": return l.suppress(Suppressed.untilTimeLimit(ms(a[2]), Suppressed.BufferConfig.unbounded())).toStream();
+                case "table-bound": return l.suppress(Suppressed.untilTimeLimit(ms(a[2]), Suppressed.BufferConfig.maxRecords(1).emitEarlyWhenFull())).toStream();
                 case "table-filter": return l.filter((k, v) -> Integer.parseInt(v) % 3 != 0).toStream();
                 default: return l.mapValues(v -> v + "'").toStream();
             }
