@@ -37,7 +37,8 @@ func brisk(session time.Duration) map[string]string {
 	}
 }
 
-func briskCluster(t *testing.T, session time.Duration, options ...troupetest.Option) *troupetest.Cluster {
+func briskCluster(t *testing.T, session time.Duration) *troupetest.Cluster {
+	var options []troupetest.Option
 	for key, value := range brisk(session) {
 		options = append(options, troupetest.Set(key, value))
 	}

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"slices"
@@ -16,13 +17,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/streams/disk"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
 	"github.com/troupe-broker/troupe/simulations/check"
-	"github.com/troupe-broker/troupe/simulations/troupetest"
+	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/simulations/workload"
 )
 
@@ -113,25 +115,37 @@ func kill(c *exec.Cmd) {
 // copies of the other's. STREAMS_TIMES is how often an instance and a broker are killed, 1 unless set.
 func TestEachRecordCountsOnceWhoeverDies(t *testing.T) {
 	t.Parallel()
-	for _, p := range protocols {
-		t.Run(string(p), func(t *testing.T) { smokeThroughKills(t, p) })
+	binary, err := process.Build(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, p := range protocols {
+		t.Run(string(p), func(t *testing.T) { smokeThroughKills(t, p, process.Members(binary, 3, 21700+10*i)) })
 	}
 }
 
-func smokeThroughKills(t *testing.T, p instance.Protocol) {
+func smokeThroughKills(t *testing.T, p instance.Protocol, nodes []process.Subject) {
 	t.Parallel()
 	times := 1
 	if s := os.Getenv("STREAMS_TIMES"); s != "" {
 		times, _ = strconv.Atoi(s)
 	}
-	cluster := briskCluster(t, short, troupetest.Nodes(3), troupetest.Set("transaction.abort.timed.out.transaction.cleanup.interval.ms", "200"))
-	brokers, a := cluster.Bootstrap(), newAudience(t, cluster)
+	settings := brisk(short)
+	maps.Copy(settings, map[string]string{
+		"default.replication.factor": "3", "min.insync.replicas": "2", "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "4", "transaction.state.log.num.partitions": "4",
+	})
+	cluster, err := process.StartAll(nodes, t.TempDir(), settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cluster.Stop)
+	brokers, a := cluster.Addrs(), newAudience(t, cluster.Addrs())
 	dirs := []string{t.TempDir(), t.TempDir()}
 	instances := []child{spawn(t, brokers, p, dirs[0]), spawn(t, brokers, p, dirs[1])}
 	a.more()
 	a.untilExact()
 	for n := range times {
-		who, broker := n%len(instances), n%3+1
+		who, broker := n%len(instances), n%len(nodes)
 		if _, err := instances[who].in.Write([]byte{byte(n / 3 % len(moments))}); err != nil {
 			t.Fatalf("an instance has ended by itself: %v", err)
 		}
@@ -145,7 +159,9 @@ func smokeThroughKills(t *testing.T, p instance.Protocol) {
 		}
 		instances[who] = spawn(t, brokers, p, dirs[who])
 		a.more()
-		cluster.Restart(broker)
+		if err := cluster.Start(broker); err != nil {
+			t.Fatal(err)
+		}
 		if n%3 != 0 { // most kills meet tasks that run, the others a group that has not got over the last ones
 			a.untilExact()
 		}
@@ -166,16 +182,17 @@ type audience struct {
 	next   int64 // the id of an event
 }
 
-func newAudience(t *testing.T, c *troupetest.Cluster) *audience {
-	c.CreateTopic(left, 2)
-	c.CreateTopic(right, 2)
-	c.CreateTopic(workload.NamesTopic.Name, 1)
-	c.CreateTopic(workload.ResultsTopic.Name, 1)
-	client, err := kgo.NewClient(append(briskly(short), kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics(workload.ResultsTopic.Name), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
+func newAudience(t *testing.T, brokers []string) *audience {
+	client, err := kgo.NewClient(append(briskly(short), kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(workload.ResultsTopic.Name), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
+	for topic, partitions := range map[string]int32{left: 2, right: 2, workload.NamesTopic.Name: 1, workload.ResultsTopic.Name: 1} {
+		if _, err := kadm.NewClient(client).CreateTopic(t.Context(), partitions, -1, nil, topic); err != nil {
+			t.Fatal(err)
+		}
+	}
 	a := &audience{Streams: workload.SmokeCheck(), t: t, client: client}
 	for _, row := range workload.NameRows() {
 		a.produce(&kgo.Record{Topic: workload.NamesTopic.Name, Key: row.Key, Value: row.Value})
