@@ -174,6 +174,9 @@ func (w *source) committed(ctx context.Context, offsets []connect.SourceOffset) 
 func (w *source) mustCommit(ctx context.Context) {
 	defer w.open.Unlock()
 	w.due.Store(false)
+	if w.torn { // the task is ending, and finish aborts
+		return
+	}
 	if err := w.endTransaction(ctx); err != nil {
 		w.Counters.CommitFailures.Add(1)
 		w.torn = true

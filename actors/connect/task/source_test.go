@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -330,5 +331,42 @@ func TestWhatWasWrittenBeforeAPanicIsCommitted(t *testing.T) {
 		if got, err := ReadOffsets(t.Context(), s); err != nil || len(got) != 1 || fmt.Sprint(got[0].Offset["next"]) != "5" {
 			t.Errorf("exactly once %s: %v, %v", once, got, err)
 		}
+	}
+}
+
+// witness is a source that hears of what is written.
+type witness struct {
+	sourceOf
+	written func()
+}
+
+func (w witness) Written([]connect.Record) { w.written() }
+
+// TestAPartOfAPollIsNotCommittedWhenACommitIsDue has the interval end during a poll, which fails while the goroutine that commits is busy.
+func TestAPartOfAPollIsNotCommittedWhenACommitIsDue(t *testing.T) {
+	s := spec(t, fake(t, "out"), "transaction.boundary", "interval", "transaction.boundary.interval.ms", "1", "transforms", "slow", "transforms.slow.type", "slow")
+	with(s.Worker, "exactly.once.source.support", "enabled")
+	busy := make(chan struct{})
+	s.Plugins.Transforms = []connect.TransformPlugin{{Class: "slow", New: func(connect.Config) (connect.Transform, error) {
+		return func(r connect.Record) (connect.Record, bool, error) {
+			if r.Value.Value == "unwritable" {
+				<-busy
+			} else {
+				time.Sleep(20 * time.Millisecond)
+			}
+			return r, true, nil
+		}, nil
+	}}}
+	poll := func() ([]connect.Record, error) {
+		return []connect.Record{{Topic: "out", Value: connect.Data{Value: "part"}}, {Topic: "out", Value: connect.Data{Value: "unwritable"}}}, nil
+	}
+	s.Plugin = connect.Plugin{ExactlyOnce: true, Source: func() connect.Source {
+		return witness{poll, sync.OnceFunc(func() { close(busy); time.Sleep(50 * time.Millisecond) })}
+	}}
+	if err := Run(t.Context(), s); err == nil || !strings.Contains(err.Error(), "VALUE_CONVERTER") {
+		t.Errorf("the task ended with %v", err)
+	}
+	if s.Counters.LastCommit.Load() != 0 {
+		t.Errorf("the topic has %v", values(t, s.Client, "out", 1))
 	}
 }
