@@ -138,7 +138,7 @@ func (o *Offsets) refresh(ctx context.Context) error {
 func (o *Offsets) readOn(ctx context.Context) error {
 	adm := kadm.NewClient(o.client)
 	starts, err := adm.ListStartOffsets(ctx, o.topic)
-	if err != nil {
+	if err = errors.Join(err, starts.Error()); err != nil {
 		return err
 	}
 	ends, err := adm.ListEndOffsets(ctx, o.topic)

@@ -3,6 +3,7 @@ package task
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -267,5 +269,27 @@ func TestOffsetsAreReadWhereCompactionHasTakenTheLastRecord(t *testing.T) {
 	s.Offsets.silence = time.Hour // it is waited for once
 	if _, err := s.Offsets.of(ctx, "c"); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// TestOffsetsAreNotReadFromAStartThatNobodyKnows, which is -1, and so the end.
+func TestOffsetsAreNotReadFromAStartThatNobodyKnows(t *testing.T) {
+	kafka, client := cluster(t)
+	s := spec(t, client)
+	s.Offsets.silence = 2 * fetchWait
+	raw(t, client, &kgo.Record{Topic: "offsets", Key: []byte(`["c",{"a":1}]`), Value: []byte(`{"n":2}`)})
+	kafka.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) { // once
+		answer, topic := r.ResponseKind().(*kmsg.ListOffsetsResponse), kmsg.ListOffsetsResponseTopic{Topic: "offsets"}
+		for p := range int32(2) {
+			topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: p, Offset: -1, ErrorCode: kerr.UnknownServerError.Code})
+		}
+		answer.Topics = append(answer.Topics, topic)
+		return answer, nil, true
+	})
+	if l, err := s.Offsets.of(t.Context(), "c"); !errors.Is(err, kerr.UnknownServerError) {
+		t.Errorf("%v, %v", l, err)
+	}
+	if l, err := s.Offsets.of(t.Context(), "c"); err != nil || len(l) != 1 {
+		t.Errorf("the next time: %v, %v", l, err)
 	}
 }
