@@ -150,10 +150,9 @@ func (o *Offsets) readOn(ctx context.Context) error {
 	ends.Each(func(end kadm.ListedOffset) {
 		start, _ := starts.Lookup(o.topic, end.Partition)
 		if _, ok := o.next[end.Partition]; !ok {
-			o.next[end.Partition] = start.Offset
 			from[o.topic][end.Partition] = kgo.NewOffset().At(start.Offset)
 		}
-		if o.next[end.Partition] < end.Offset && start.Offset < end.Offset {
+		if o.next[end.Partition] = max(o.next[end.Partition], start.Offset); o.next[end.Partition] < end.Offset {
 			missing++
 		}
 	})
@@ -162,7 +161,7 @@ func (o *Offsets) readOn(ctx context.Context) error {
 }
 
 // poll reads what so many partitions miss before their ends. Compaction may have left nothing that stands right there: then it is enough that nothing comes for a
-// while, and that no open transaction can have held it back.
+// while, that no open transaction can have held it back, and that the brokers have nothing more when they are asked.
 func (o *Offsets) poll(ctx context.Context, ends kadm.ListedOffsets, missing int) error {
 	for stable := false; missing > 0; {
 		waiting, cancel := context.WithTimeout(ctx, o.silence)
@@ -190,11 +189,26 @@ func (o *Offsets) poll(ctx context.Context, ends kadm.ListedOffsets, missing int
 			return err
 		}
 		if before && stable {
-			ends.Each(func(end kadm.ListedOffset) { o.next[end.Partition] = max(o.next[end.Partition], end.Offset) })
-			return nil
+			if done, err := o.skip(ctx, ends); done || err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// skip has all partitions count as read to these ends, unless one has something before its end.
+func (o *Offsets) skip(ctx context.Context, ends kadm.ListedOffsets) (done bool, err error) {
+	for p, end := range ends[o.topic] {
+		if o.next[p] >= end.Offset {
+			continue
+		}
+		if more, err := Unread(ctx, o.client, o.topic, p, o.next[p]); more || err != nil {
+			return false, err
+		}
+	}
+	ends.Each(func(end kadm.ListedOffset) { o.next[end.Partition] = max(o.next[end.Partition], end.Offset) })
+	return true, nil
 }
 
 // stable reports whether no transaction is open that began before these ends.

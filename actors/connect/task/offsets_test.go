@@ -293,3 +293,18 @@ func TestOffsetsAreNotReadFromAStartThatNobodyKnows(t *testing.T) {
 		t.Errorf("the next time: %v, %v", l, err)
 	}
 }
+
+func TestOffsetsAreWaitedForHoweverSlowTheBroker(t *testing.T) {
+	kafka, client := cluster(t)
+	s := spec(t, client)
+	s.Offsets.silence = 5 * time.Millisecond
+	raw(t, client, &kgo.Record{Topic: "offsets", Key: []byte(`["c",{"a":1}]`), Value: []byte(`{"n":2}`)})
+	kafka.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+		kafka.DropControl()
+		kafka.SleepControl(func() { time.Sleep(300 * time.Millisecond) })
+		return nil, nil, false
+	})
+	if l, err := s.Offsets.of(t.Context(), "c"); err != nil || len(l) != 1 {
+		t.Errorf("%v, %v", l, err)
+	}
+}

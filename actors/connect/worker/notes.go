@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/connect/task"
 )
 
 const (
@@ -158,32 +159,11 @@ func (n *notes) readToEnd(ctx context.Context, topic string, silence time.Durati
 		more, err = false, n.until(ctx, silence, seen)
 		for p, from := range behind {
 			if !more && err == nil {
-				more, err = n.unread(ctx, p, from)
+				more, err = task.Unread(ctx, n.client, p.topic, p.partition, from)
 			}
 		}
 	}
 	return err
-}
-
-// unread asks whether a partition has anything to read from an offset on: that nothing has come may also be a slow broker.
-func (n *notes) unread(ctx context.Context, p place, from int64) (bool, error) {
-	found, err := kadm.NewClient(n.client).ListTopics(ctx, p.topic)
-	if err = errors.Join(err, found.Error()); err != nil {
-		return false, fmt.Errorf("asking who leads topic %s: %w", p.topic, err)
-	}
-	r, part := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.partition, from, 1<<20
-	r.IsolationLevel, r.Topics = 1, []kmsg.FetchRequestTopic{{Topic: p.topic, TopicID: found[p.topic].ID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
-	answer, err := r.RequestWith(ctx, n.client.Broker(int(found[p.topic].Partitions[p.partition].Leader)))
-	if err == nil && (len(answer.Topics) == 0 || len(answer.Topics[0].Partitions) == 0) {
-		return false, kerr.ErrorForCode(answer.ErrorCode)
-	}
-	if err != nil {
-		return false, fmt.Errorf("reading topic %s: %w", p.topic, err)
-	}
-	how := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: p.topic, Partition: p.partition}
-	got, _ := kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	return len(got.Records) > 0, got.Err
 }
 
 // listed asks again while brokers do not know a topic that was made a moment ago.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/task"
 )
 
 // TestOnlyConfigurationsHaveAWorkerPlanAnew, which takes as long as there are connectors.
@@ -50,10 +51,10 @@ func TestSilenceOfASlowBrokerIsNotTheEnd(t *testing.T) {
 		if names := look(n, (*ledger).names); len(names) != 1 {
 			t.Errorf("it knows of %v", names)
 		}
-		if more, err := n.unread(t.Context(), place{n.configs, 0}, 0); !more || err != nil {
+		if more, err := task.Unread(t.Context(), n.client, n.configs, 0, 0); !more || err != nil {
 			t.Errorf("nothing is at the start: %v", err)
 		}
-		if more, err := n.unread(t.Context(), place{n.configs, 0}, look(n, func(*ledger) int64 { return n.next[place{n.configs, 0}] })); more || err != nil {
+		if more, err := task.Unread(t.Context(), n.client, n.configs, 0, look(n, func(*ledger) int64 { return n.next[place{n.configs, 0}] })); more || err != nil {
 			t.Errorf("something is at the end: %v", err)
 		}
 	})
