@@ -119,7 +119,11 @@ func Fence(ctx context.Context, s Spec, tasks int) error {
 }
 
 func withAdmin(s *Spec, do func(*kadm.Client) error) error {
-	client, err := kgo.NewClient(s.Client...)
+	options, _, err := s.cluster("consumer")
+	if err != nil {
+		return err
+	}
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}

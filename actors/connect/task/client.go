@@ -108,7 +108,7 @@ func (s *Spec) client(settings connect.Config, own ...kgo.Opt) ([]kgo.Opt, error
 	out, login, wrong := slices.Concat(s.Client, []kgo.Opt{kgo.MetadataMinAge(lookAgain)}, own), connect.Config{}, []error(nil)
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		value := strings.TrimSpace(settings[name])
-		if strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "sasl.") || strings.HasPrefix(name, "security.") {
+		if logsIn(name) {
 			login[name] = value
 			continue
 		}
@@ -131,4 +131,20 @@ func (s *Spec) client(settings connect.Config, own ...kgo.Opt) ([]kgo.Opt, error
 		out, wrong = append(out, more...), append(wrong, err)
 	}
 	return out, errors.Join(wrong...)
+}
+
+func logsIn(setting string) bool {
+	return strings.HasPrefix(setting, "ssl.") || strings.HasPrefix(setting, "sasl.") || strings.HasPrefix(setting, "security.")
+}
+
+// cluster is how to reach the brokers of producers or consumers, and whether these are others than the worker's.
+func (s *Spec) cluster(kind string) (client []kgo.Opt, other bool, err error) {
+	const brokers = "bootstrap.servers"
+	settings := s.overrides(kind)
+	if settings[brokers] == "" || settings[brokers] == s.Worker[brokers] {
+		return s.Client, false, nil
+	}
+	maps.DeleteFunc(settings, func(name, _ string) bool { return name != brokers && !logsIn(name) })
+	client, err = s.client(settings)
+	return client, true, err
 }

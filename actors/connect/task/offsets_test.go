@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -306,5 +307,39 @@ func TestOffsetsAreWaitedForHoweverSlowTheBroker(t *testing.T) {
 	})
 	if l, err := s.Offsets.of(t.Context(), "c"); err != nil || len(l) != 1 {
 		t.Errorf("%v, %v", l, err)
+	}
+}
+
+func TestOffsetsAreInTheClusterThatAConnectorIsSentTo(t *testing.T) {
+	other, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.AllowAutoTopicCreation(), kfake.SeedTopics(1, "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	address := other.ListenAddrs()[0]
+	s := spec(t, fake(t), "producer.override.bootstrap.servers", address)
+	with(s.Worker, "exactly.once.source.support", "enabled")
+	for _, end := range []int{2, 4} {
+		n := &numbers{end: end, atATime: 2, parts: 1, topic: "out"}
+		s.Plugin = connect.Plugin{Source: func() connect.Source { return n }, ExactlyOnce: true}
+		stop := running(t, s)
+		eventually(t, "all is committed", n.done)
+		if err := stop(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := values(t, []kgo.Opt{kgo.SeedBrokers(address)}, "out", 4)[0]; !reflect.DeepEqual(got, sequence(4)) {
+		t.Errorf("the topic has %v", got)
+	}
+
+	to := newTable()
+	s.Config, s.Plugin = connect.Config{"topics": "out", "consumer.override.bootstrap.servers": address}, connect.Plugin{Sink: func() connect.Sink { return to }}
+	stop := running(t, s)
+	eventually(t, "all rows", func() bool { return to.count() >= 4 })
+	if err := stop(); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := ReadOffsets(t.Context(), s); err != nil || len(got) != 1 {
+		t.Errorf("those of a sink: %v, %v", got, err)
 	}
 }

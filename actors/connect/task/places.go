@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,8 +23,14 @@ func openPlaces(ctx context.Context, s *Spec) (p places, err error) {
 	if p.first, err = s.Offsets.of(ctx, s.Connector); err != nil {
 		return p, err
 	}
-	if topic := s.Config.Text("offsets.storage.topic"); topic != "" && topic != s.Offsets.topic {
-		if p.own, err = openOffsets(ctx, topic, s.Worker, s.Client, s.Log); err != nil {
+	client, elsewhere := s.Client, false
+	if ExactlyOnce(s) { // a transaction is in one cluster
+		if client, elsewhere, err = s.cluster("producer"); err != nil {
+			return p, err
+		}
+	}
+	if topic := cmp.Or(s.Config.Text("offsets.storage.topic"), s.Offsets.topic); topic != s.Offsets.topic || elsewhere {
+		if p.own, err = openOffsets(ctx, topic, s.Worker, client, s.Log); err != nil {
 			return p, err
 		}
 		p.other = p.first
