@@ -61,7 +61,7 @@ func (t *tolerance) attempt(ctx context.Context, do func() error) error {
 		return err
 	}
 	until := time.Now().Add(t.timeout)
-	for pause := retryFirst; errors.Is(err, connect.ErrRetriable) && (t.timeout < 0 || time.Now().Before(until)); pause *= 2 {
+	for pause := retryFirst; errors.Is(err, connect.ErrRetriable) && (t.timeout < 0 || time.Now().Before(until)); pause = min(2*pause, t.delayMax) {
 		t.counters.Retries.Add(1)
 		if !sleep(ctx, min(pause, t.delayMax)) {
 			return err
