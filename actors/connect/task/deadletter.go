@@ -63,7 +63,7 @@ func (d *deadLetters) context(r *kgo.Record, f *fault) (headers []kgo.RecordHead
 	for _, h := range [][2]string{
 		{"topic", r.Topic}, {"partition", strconv.Itoa(int(r.Partition))}, {"offset", strconv.FormatInt(r.Offset, 10)},
 		{"connector.name", d.spec.Connector}, {"task.id", strconv.Itoa(d.spec.ID)}, {"stage", string(f.stage)}, {"class.name", f.class},
-		{"exception.class.name", fmt.Sprintf("%T", f.err)}, {"exception.message", f.err.Error()}, {"exception.stacktrace", f.Error()},
+		{"exception.class.name", fmt.Sprintf("%T", f.err)}, {"exception.message", d.spec.Hide(f.err.Error())}, {"exception.stacktrace", d.spec.Hide(f.Error())},
 	} {
 		headers = append(headers, kgo.RecordHeader{Key: "__connect.errors." + h[0], Value: []byte(h[1])})
 	}

@@ -270,11 +270,11 @@ func TestWhatASinkCannotHaveGoesToTheDeadLetterQueue(t *testing.T) {
 		s := spec(t, client, "topics", "in", "errors.tolerance", tolerance, "errors.deadletterqueue.topic.name", "dead", "errors.deadletterqueue.topic.replication.factor", "1",
 			"errors.deadletterqueue.context.headers.enable", "true", "transforms", "d", "transforms.d.type", "drop", "transforms.d.predicate", "p", "predicates", "p",
 			"predicates.p.type", "value", "predicates.p.is", "dropped")
-		s.ID = 4
+		s.ID, s.Hide = 4, strings.NewReplacer("s3cret", "room").Replace
 		to.fail = func(_ int, records []connect.Record) error {
 			for _, r := range records {
 				if r.Value.Value == "blamed" {
-					return &connect.RecordError{Record: r, Err: errors.New("no room")}
+					return &connect.RecordError{Record: r, Err: errors.New("no s3cret")}
 				}
 			}
 			for _, r := range records {
