@@ -183,6 +183,9 @@ func (w *sink) poll(ctx, late context.Context, wait time.Duration) ([]*kgo.Recor
 			w.Counters.late.Store(0)
 			w.Counters.holds.Store(0)
 		}
+	case <-changed:
+		cancel()
+		fetches = <-polled
 	case m := <-w.moves:
 		cancel()
 		fetches = <-polled

@@ -347,23 +347,25 @@ func TestAPausedTaskStaysInItsGroup(t *testing.T) {
 	client := fake(t, "in")
 	to := newTable()
 	s := spec(t, client, "topics", "in")
+	with(s.Worker, "offset.flush.interval.ms", "3600000") // so that nothing else ends its wait for records
 	s.Plugin, s.Pause = connect.Plugin{Sink: func() connect.Sink { return to }}, &Pause{}
 	turns := make(chan bool, 10)
 	s.Turned = func(paused bool) { turns <- paused }
 	stop := running(t, s)
 	fill(t, client, "in", 0, 10)
-	eventually(t, "the rows before the pause", func() bool { return to.count() == 30 })
+	eventually(t, "the rows before the pause", func() bool { return to.seen() == 30 })
 	s.Pause.Set(true)
+	eventually(t, "it has turned", func() bool { return len(turns) == 2 })
 	if <-turns || !<-turns {
 		t.Fatal("the task did not say that it runs, and then that it pauses")
 	}
 	fill(t, client, "in", 10, 20)
 	time.Sleep(100 * time.Millisecond)
-	if n := to.count(); n != 30 || len(to.open) != 3 {
+	if n := to.seen(); n != 30 || len(to.open) != 3 {
 		t.Errorf("while it paused it came to %d rows, and has %d partitions", n, len(to.open))
 	}
 	s.Pause.Set(false)
-	eventually(t, "the rows after the pause", func() bool { return to.count() == 60 })
+	eventually(t, "the rows after the pause", func() bool { return to.seen() == 60 })
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
