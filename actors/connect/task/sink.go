@@ -114,6 +114,12 @@ func groupOf(s *Spec) string {
 	return cmp.Or(s.overrides("consumer").Text("group.id"), "connect-"+s.Connector)
 }
 
+// Reads reports whether a sink with these settings reads a topic.
+func Reads(config connect.Config, topic string) bool {
+	e, err := whole(config.Text("topics.regex"))
+	return err == nil && e.MatchString(topic) || slices.Contains(config.List("topics"), topic)
+}
+
 // prepare does what needs no broker, and has the options of the client.
 func (w *sink) prepare() (options []kgo.Opt, err error) {
 	if w.chain, err = newChain(&w.Spec); err != nil {

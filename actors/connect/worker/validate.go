@@ -107,7 +107,7 @@ func (w *Worker) together(plugin connect.Plugin, config connect.Config) map[stri
 		add("topics", "%s", both)
 		add("topics.regex", "%s", both)
 	}
-	if queue := config["errors.deadletterqueue.topic.name"]; queue != "" && slices.Contains(config.List("topics"), queue) {
+	if queue := config["errors.deadletterqueue.topic.name"]; queue != "" && task.Reads(config, queue) {
 		add("errors.deadletterqueue.topic.name", "The dead letter queue topic '%s' may not be one of the topics that the connector reads", queue)
 	}
 	group := config["consumer.override.group.id"]

@@ -73,3 +73,12 @@ func TestValidationSaysWhichSettingIsWrongAndWhy(t *testing.T) {
 		t.Errorf("an unknown class: %v", err)
 	}
 }
+
+func TestASinkMayNotReadItsDeadLetters(t *testing.T) {
+	const queue = "errors.deadletterqueue.topic.name"
+	for expression, refused := range map[string]bool{"orders.*": true, "orders": false, "(": false} {
+		if wrong := new(Worker).together(connect.Plugin{}, connect.Config{"topics.regex": expression, queue: "orders-dead"}); (wrong[queue] != nil) != refused {
+			t.Errorf("%s: %v", expression, wrong)
+		}
+	}
+}
