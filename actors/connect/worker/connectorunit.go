@@ -139,7 +139,7 @@ func (w *Worker) retask(ctx context.Context, s task.Spec, config connect.Config,
 	once := w.once(config)
 	err := w.decide(ctx, func(known *ledger) ([]record, error) {
 		e := known.find(s.Connector)
-		if e == nil || !maps.Equal(e.config, config) {
+		if e == nil || !maps.Equal(e.config, config) || e.goal() == StateStopped {
 			return nil, nil // this unit ends soon
 		}
 		if e.applied != nil && maps.Equal(e.applied, config) && slices.EqualFunc(e.tasks, tasks, maps.Equal) {

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/task"
 )
 
 // floor is where the tasks of a test run, in whichever worker, and where it is noticed if one runs twice.
@@ -628,5 +629,20 @@ func TestAConnectorThatCouldNotBeDeletedKeepsItsStatus(t *testing.T) {
 	if !runs() {
 		s, err := w.Status("a")
 		t.Errorf("its status is %+v, %v", s, err)
+	}
+}
+
+func TestAConnectorThatIsStoppedWhileItSharesItsWorkGetsNoTasks(t *testing.T) {
+	w := open(t).start()
+	defer w.stop(t)
+	info, err := w.Create(t.Context(), "a", connect.Config{"connector.class": "steps"}, StateStopped)
+	if err == nil {
+		err = w.retask(t.Context(), task.Spec{Connector: "a"}, info.Config, []connect.Config{info.Config})
+	}
+	if err == nil {
+		_, err = w.ResetOffsets(t.Context(), "a")
+	}
+	if err != nil {
+		t.Error(err)
 	}
 }
