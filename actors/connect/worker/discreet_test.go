@@ -40,3 +40,16 @@ func TestAPasswordInAnAddressIsNotLogged(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestWhyOffsetsCannotBeChangedHasNoSecrets(t *testing.T) {
+	t.Setenv("HOOK", "s3cret")
+	w := open(t).start("config.providers", "env")
+	defer w.stop(t)
+	w.Config.Plugins.Connectors[0].AlterOffsets = func(c connect.Config, _ []connect.SourceOffset) error { return errors.New("no way to " + c["v"]) }
+	if _, err := w.Create(t.Context(), "a", connect.Config{"connector.class": "steps", "v": "${env:HOOK}"}, StateStopped); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := w.AlterOffsets(t.Context(), "a", []connect.SourceOffset{{}}); err == nil || !strings.Contains(err.Error(), "no way to ${env:HOOK}") {
+		t.Error(err)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/task"
 )
 
@@ -306,7 +307,7 @@ func (w *Worker) moving(ctx context.Context, name string, change func(task.Spec)
 	if e.goal() != StateStopped || len(e.tasks) > 0 || w.busy(name) {
 		return refuse(http.StatusBadRequest, "Connectors must be in the STOPPED state before their offsets can be modified. This can be done for the specified connector by issuing a 'PUT' request to the '/connectors/%s/stop' endpoint", name)
 	}
-	s, _, err := w.spec(name, e.config)
+	s, hide, err := w.spec(name, e.config)
 	if err == nil && w.once(e.config) && e.count > 0 {
 		err = task.Fence(ctx, s, e.count)
 	}
@@ -318,7 +319,7 @@ func (w *Worker) moving(ctx context.Context, name string, change func(task.Spec)
 		return refuse(http.StatusBadRequest, "%v", invalid)
 	}
 	if err != nil && !errors.As(err, &refusal) {
-		return refuse(http.StatusInternalServerError, "Failed to modify offsets for connector %s: %v", name, err)
+		return refuse(http.StatusInternalServerError, "Failed to modify offsets for connector %s: %s", name, secret.Masked(hide.Replace(err.Error())))
 	}
 	return err
 }

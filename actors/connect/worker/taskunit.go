@@ -105,14 +105,14 @@ func (w *Worker) finished(l lease, u *taskUnit, version string) {
 func (w *Worker) spec(name string, config connect.Config) (s task.Spec, hide *strings.Replacer, err error) {
 	plugin, ok := w.Config.Plugins.Connector(config["connector.class"])
 	if !ok {
-		return s, nil, fmt.Errorf("there is no connector class %q here; there are %s", config["connector.class"], strings.Join(w.classes(), ", "))
+		return s, strings.NewReplacer(), fmt.Errorf("there is no connector class %q here; there are %s", config["connector.class"], strings.Join(w.classes(), ", "))
 	}
 	s = task.Spec{
 		Connector: name, Plugin: plugin, Plugins: w.Config.Plugins, Worker: w.Settings, Client: w.client(), Login: w.Login, Offsets: w.offsets, Log: w.Log.With("connector", name),
 	}
 	resolved, hide, err := w.secrets.Resolve(config)
 	if err != nil {
-		return s, nil, err
+		return s, strings.NewReplacer(), err
 	}
 	d := discreet{s.Log.Handler(), hide}
 	s.Config, s.Log, s.Hide = settingsOf(plugin).Filled(resolved), slog.New(d), d.text
