@@ -59,7 +59,7 @@ const hiddenMin = 4
 
 // Resolve has values in the place of references. Its answer is for who does the work, and nobody else: hide makes references of the values again in
 // what people are shown, errors of databases above all. An error is of type Unresolved.
-func (p Providers) Resolve(config connect.Config) (resolved connect.Config, hide *strings.Replacer, err error) {
+func (p Providers) Resolve(config connect.Config) (resolved connect.Config, hide Hider, err error) {
 	resolved, wrong := connect.Config{}, Unresolved{}
 	hidden := map[string]string{} // references by their values
 	for name, value := range config {
@@ -74,13 +74,9 @@ func (p Providers) Resolve(config connect.Config) (resolved connect.Config, hide
 		})
 	}
 	if len(wrong) > 0 {
-		return nil, nil, wrong
+		return nil, Hider{}, wrong
 	}
-	var pairs []string
-	for _, value := range slices.SortedFunc(maps.Keys(hidden), func(a, b string) int { return len(b) - len(a) }) { // one may begin as another does
-		pairs = append(pairs, value, hidden[value])
-	}
-	return resolved, strings.NewReplacer(pairs...), nil
+	return resolved, newHider(hidden), nil
 }
 
 // value is what a reference stands for: itself, if it is none.

@@ -2,8 +2,10 @@ package secret
 
 import (
 	"errors"
+	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -119,5 +121,21 @@ func TestErrorsHaveNothingOfAFile(t *testing.T) {
 	value, _ := propertiesFiles(nil)
 	if _, err := value(path, "key"); err == nil || strings.Contains(err.Error(), "sesa") {
 		t.Error(err)
+	}
+}
+
+func TestValuesAreHiddenAsErrorsQuoteThem(t *testing.T) {
+	p, err := New(connect.Config{"config.providers": "env"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, value := range []string{"s3cret\n", `s3cret"\`, "s3cret +/="} {
+		t.Setenv("KEY", value)
+		_, hide, err := p.Resolve(connect.Config{"a": "${env:KEY}"})
+		for _, text := range []string{strconv.Quote(value), url.QueryEscape(value), url.PathEscape(value), strings.TrimSpace(value)} {
+			if got := hide.Replace(text); err != nil || strings.Contains(got, "s3cret") {
+				t.Error(got, err)
+			}
+		}
 	}
 }

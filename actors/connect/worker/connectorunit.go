@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -110,7 +109,7 @@ func (w *Worker) attend(ctx context.Context, name string, config connect.Config,
 }
 
 // tasksOf asks the plugin to share the work. What it makes of secrets are references again.
-func tasksOf(ctx context.Context, s task.Spec, config connect.Config, hide *strings.Replacer) ([]connect.Config, error) {
+func tasksOf(ctx context.Context, s task.Spec, config connect.Config, hide secret.Hider) ([]connect.Config, error) {
 	limit := int(s.Config.Int("tasks.max"))
 	if s.Plugin.Tasks == nil && s.Plugin.Sink != nil {
 		return slices.Repeat([]connect.Config{config}, limit), nil
@@ -128,7 +127,7 @@ func tasksOf(ctx context.Context, s task.Spec, config connect.Config, hide *stri
 	for i, t := range tasks {
 		out[i] = connect.Config{}
 		for key, value := range t {
-			out[i][key] = hide.Replace(value)
+			out[i][key] = hide.Refer(value)
 		}
 	}
 	return out, nil

@@ -3,7 +3,6 @@ package worker
 import (
 	"context"
 	"log/slog"
-	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 )
@@ -11,7 +10,7 @@ import (
 // discreet logs what a connector says with references in the place of its secrets: errors quote addresses, and those may have one.
 type discreet struct {
 	slog.Handler
-	hide *strings.Replacer
+	hide secret.Hider
 }
 
 // text is one that anybody may read. A password that was written into a URL has no reference, and is left out.

@@ -34,7 +34,7 @@ func TestTheLogHasNoSecrets(t *testing.T) {
 
 func TestAPasswordInAnAddressIsNotLogged(t *testing.T) {
 	var out strings.Builder
-	log := slog.New(discreet{slog.NewTextHandler(&out, nil), strings.NewReplacer()})
+	log := slog.New(discreet{slog.NewTextHandler(&out, nil), secret.Hider{}})
 	log.Warn("reading", "err", errors.New(`dialing "postgres://me:sesame@db/shop"`))
 	if got := out.String(); !strings.Contains(got, "postgres://me:[hidden]@db/shop") {
 		t.Error(got)

@@ -35,7 +35,7 @@ func (w *Worker) begin(l lease) {
 	u := &taskUnit{}
 	u.restarts = restartsOf(e.applied, w.Settings)
 	plugin, _ := w.Config.Plugins.Connector(e.applied["connector.class"])
-	hide := strings.NewReplacer()
+	var hide secret.Hider
 	u.do = func(ctx context.Context) error {
 		s, h, err := w.spec(l.Connector, e.applied)
 		if err != nil {
@@ -102,17 +102,17 @@ func (w *Worker) finished(l lease, u *taskUnit, version string) {
 }
 
 // spec has what all tasks of a connector have in common. hide makes references of its secrets again.
-func (w *Worker) spec(name string, config connect.Config) (s task.Spec, hide *strings.Replacer, err error) {
+func (w *Worker) spec(name string, config connect.Config) (s task.Spec, hide secret.Hider, err error) {
 	plugin, ok := w.Config.Plugins.Connector(config["connector.class"])
 	if !ok {
-		return s, strings.NewReplacer(), fmt.Errorf("there is no connector class %q here; there are %s", config["connector.class"], strings.Join(w.classes(), ", "))
+		return s, hide, fmt.Errorf("there is no connector class %q here; there are %s", config["connector.class"], strings.Join(w.classes(), ", "))
 	}
 	s = task.Spec{
 		Connector: name, Plugin: plugin, Plugins: w.Config.Plugins, Worker: w.Settings, Client: w.client(), Login: w.Login, Offsets: w.offsets, Log: w.Log.With("connector", name),
 	}
 	resolved, hide, err := w.secrets.Resolve(config)
 	if err != nil {
-		return s, strings.NewReplacer(), err
+		return s, hide, err
 	}
 	d := discreet{s.Log.Handler(), hide}
 	s.Config, s.Log, s.Hide = settingsOf(plugin).Filled(resolved), slog.New(d), d.text

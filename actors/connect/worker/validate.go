@@ -121,7 +121,7 @@ func (w *Worker) together(plugin connect.Plugin, config connect.Config) map[stri
 }
 
 // report has every setting with its value, and what is wrong with it; also what is wrong with settings that nobody knows. No secret is in it.
-func report(class string, settings connect.Settings, config connect.Config, wrong map[string][]string, hide *strings.Replacer) Validation {
+func report(class string, settings connect.Settings, config connect.Config, wrong map[string][]string, hide secret.Hider) Validation {
 	v := Validation{Class: class}
 	known := map[string]bool{}
 	for _, s := range settings {
@@ -156,10 +156,7 @@ func report(class string, settings connect.Settings, config connect.Config, wron
 	for i := range v.Settings {
 		s := &v.Settings[i]
 		for _, text := range wrong[s.Name] {
-			if hide != nil {
-				text = hide.Replace(text)
-			}
-			s.Errors = append(s.Errors, text)
+			s.Errors = append(s.Errors, hide.Replace(text))
 		}
 		v.Errors += len(s.Errors)
 	}
