@@ -127,7 +127,11 @@ func tasksOf(ctx context.Context, s task.Spec, config connect.Config, hide secre
 	for i, t := range tasks {
 		out[i] = connect.Config{}
 		for key, value := range t {
-			out[i][key] = hide.Refer(value)
+			if given, ok := config[key]; ok && value == s.Config[key] {
+				out[i][key] = given
+			} else {
+				out[i][key] = hide.Refer(value)
+			}
 		}
 	}
 	return out, nil

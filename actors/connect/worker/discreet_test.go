@@ -2,6 +2,7 @@ package worker
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"log/slog"
 	"strings"
@@ -51,5 +52,26 @@ func TestWhyOffsetsCannotBeChangedHasNoSecrets(t *testing.T) {
 	}
 	if _, err := w.AlterOffsets(t.Context(), "a", []connect.SourceOffset{{}}); err == nil || !strings.Contains(err.Error(), "no way to ${env:HOOK}") {
 		t.Error(err)
+	}
+}
+
+func TestTasksAreStoredWithTheReferencesOfTheirConnector(t *testing.T) {
+	t.Setenv("PIN", "123")
+	t.Setenv("WORD", "topic")
+	w := &Worker{Config: Config{Log: slog.Default(), Plugins: connect.Plugins{Connectors: []connect.Plugin{{
+		Class: "web",
+		Tasks: func(_ context.Context, c connect.Config, _ int) ([]connect.Config, error) {
+			c["own"] = c["word"] + "s"
+			return []connect.Config{c}, nil
+		},
+	}}}}}
+	w.secrets, _ = secret.New(connect.Config{"config.providers": "env"})
+	config := connect.Config{"connector.class": "web", "pin": "${env:PIN}", "word": "${env:WORD}", "format": "${topic}"}
+	s, hide, err := w.spec("a", config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := tasksOf(t.Context(), s, config, hide); err != nil || got[0]["pin"] != "${env:PIN}" || got[0]["format"] != "${topic}" || got[0]["own"] != "${env:WORD}s" {
+		t.Errorf("%v, %v", got, err)
 	}
 }
