@@ -131,7 +131,7 @@ func guess(values []any, name string, keepNull bool) (_ *connect.Schema, ok bool
 		return nil, true
 	case connect.TypeArray:
 		s.Element, ok = guess(elements, name, keepNull && len(elements) > 0)
-		if s.Element == nil {
+		if s.Element == nil || !ok {
 			return nil, ok
 		}
 	case connect.TypeStruct:
