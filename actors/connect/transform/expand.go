@@ -10,7 +10,10 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-// expandJSON has an object or an array with a schema that fits it; ok is false if text is neither, or has values that no schema fits.
+// expandRoom is how many fields a payload may have beyond one for each of its bytes: each object of an array has those of all the others, too.
+const expandRoom = 1 << 20
+
+// expandJSON has an object or an array with a schema that fits it; ok is false if text is neither, or has values that no schema fits within expandRoom.
 func expandJSON(text, name string, keepNull bool) (_ connect.Data, ok bool) {
 	if !strings.HasPrefix(text, "{") && !strings.HasPrefix(text, "[") {
 		return connect.Data{}, false
@@ -20,7 +23,8 @@ func expandJSON(text, name string, keepNull bool) (_ connect.Data, ok bool) {
 	if _, more := in.ReadToken(); err != nil || more != io.EOF {
 		return connect.Data{}, false
 	}
-	schema, ok := guess([]any{v}, name, keepNull)
+	room := expandRoom + len(text)
+	schema, ok := guess([]any{v}, name, keepNull, &room)
 	if !ok || schema == nil {
 		return connect.Data{}, false
 	}
@@ -31,15 +35,6 @@ func expandJSON(text, name string, keepNull bool) (_ connect.Data, ok bool) {
 type object []struct {
 	name  string
 	value any
-}
-
-func (o object) get(name string) any {
-	for _, member := range o {
-		if member.name == name {
-			return member.value
-		}
-	}
-	return nil
 }
 
 // readJSON has null, bool, string, int64, float64, []any or object.
@@ -93,7 +88,7 @@ func readJSON(in *jsontext.Decoder) (any, error) {
 }
 
 // guess finds a schema for values that stand in the same place, with this name if they are objects. It is nil where nothing but null and empty arrays is. Source: Debezium's JsonSchemaData.
-func guess(values []any, name string, keepNull bool) (_ *connect.Schema, ok bool) {
+func guess(values []any, name string, keepNull bool, room *int) (_ *connect.Schema, ok bool) {
 	s := &connect.Schema{Optional: true}
 	var elements []any
 	var objects []object
@@ -130,36 +125,39 @@ func guess(values []any, name string, keepNull bool) (_ *connect.Schema, ok bool
 		}
 		return nil, true
 	case connect.TypeArray:
-		s.Element, ok = guess(elements, name, keepNull && len(elements) > 0)
+		s.Element, ok = guess(elements, name, keepNull && len(elements) > 0, room)
 		if s.Element == nil || !ok {
 			return nil, ok
 		}
 	case connect.TypeStruct:
 		s.Name = name
-		return s, guessFields(s, objects, keepNull)
+		return s, guessFields(s, objects, keepNull, room)
 	}
 	return s, true
 }
 
-func guessFields(s *connect.Schema, objects []object, keepNull bool) bool {
-	seen := map[string]bool{}
+func guessFields(s *connect.Schema, objects []object, keepNull bool, room *int) bool {
+	var names []string
+	values := map[string][]any{}
 	for _, o := range objects {
 		for _, member := range o {
-			if seen[member.name] {
-				continue
+			if values[member.name] == nil {
+				names = append(names, member.name)
 			}
-			seen[member.name] = true
-			values := make([]any, len(objects))
-			for i := range objects {
-				values[i] = objects[i].get(member.name)
-			}
-			field, ok := guess(values, s.Name+"."+member.name, keepNull)
-			if !ok {
-				return false
-			}
-			if field != nil {
-				s.Fields = append(s.Fields, connect.Field{Name: member.name, Schema: field})
-			}
+			values[member.name] = append(values[member.name], member.value)
+		}
+	}
+	const fieldSize = 16 // bytes
+	if *room -= len(names) * (len(objects) + len(s.Name)/fieldSize); *room < 0 {
+		return false
+	}
+	for _, name := range names {
+		field, ok := guess(values[name], s.Name+"."+name, keepNull, room)
+		if !ok {
+			return false
+		}
+		if field != nil {
+			s.Fields = append(s.Fields, connect.Field{Name: name, Schema: field})
 		}
 	}
 	return true
@@ -178,9 +176,12 @@ func fit(v any, s *connect.Schema) any {
 		}
 		return array
 	case object:
-		fields := connect.NewStruct(s)
+		fields, members := connect.NewStruct(s), make(map[string]any, len(v))
+		for _, member := range v {
+			members[member.name] = member.value
+		}
 		for i, field := range s.Fields {
-			fields.Values[i] = fit(v.get(field.Name), field.Schema)
+			fields.Values[i] = fit(members[field.Name], field.Schema)
 		}
 		return fields
 	}
