@@ -23,8 +23,8 @@ import (
 // loginTimeout is how long a server may take to let somebody in.
 const loginTimeout = 30 * time.Second
 
-// session is how the server has to write values for the codecs to read them, whatever its own settings are. It waits for a connector that is paused as long as it can.
-const session = "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', net_write_timeout = 31536000, wait_timeout = 31536000"
+// session is how the server has to write values for the codecs to read them, and all rows, whatever its own settings are. It waits for a connector that is paused as long as it can.
+const session = "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', sql_select_limit = 18446744073709551615, net_write_timeout = 31536000, wait_timeout = 31536000"
 
 // connection is one to the server. A host that is gone is noticed by the keepalives of TCP.
 type connection struct {

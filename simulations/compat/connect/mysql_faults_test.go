@@ -213,6 +213,17 @@ func largeRowAndOtherPassword(t *testing.T, m mysqlServer) {
 	}
 }
 
+func snapshotLimited(t *testing.T, m mysqlServer) {
+	run, config := m.database(t, "limited", nil)
+	run("CREATE TABLE a (id int PRIMARY KEY AUTO_INCREMENT); CREATE TABLE z (id int PRIMARY KEY); INSERT INTO z VALUES (0)")
+	const rows = 2001
+	run("INSERT INTO a VALUES ()" + strings.Repeat(", ()", rows-1) + "; SET GLOBAL sql_select_limit = 2000")
+	defer run("SET GLOBAL sql_select_limit = DEFAULT")
+	if got := len(startAt(t, config, nil).until("t.limited.z")) - 1; got != rows {
+		t.Errorf("%d of %d rows have come", got, rows)
+	}
+}
+
 // rolledBack has a table without transactions take part, so that the log has rows that do not count.
 func rolledBack(t *testing.T, m mysqlServer) {
 	if m.flavor == "mysql" {
