@@ -23,6 +23,11 @@ func (t tableName) String() string { return t.database + "." + t.name }
 
 func (t tableName) quoted() string { return quoted(t.database) + "." + quoted(t.name) }
 
+// where finds it in information_schema.
+func (t tableName) where() string {
+	return " WHERE table_schema = " + literal(t.database) + " AND table_name = " + literal(t.name)
+}
+
 func quoted(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
 // literal is a text in a session without an sql_mode.
@@ -65,10 +70,18 @@ func (c *connection) tables(ctx context.Context, wanted func(tableName) bool) (a
 	return all, err
 }
 
+// made is when a table was, to the second, which is all that tells it from another one of its name; "" if nobody knows.
+func (c *connection) made(ctx context.Context, t tableName) (string, error) {
+	rows, err := c.query(ctx, "SELECT create_time FROM information_schema.tables"+t.where())
+	if len(rows) == 0 {
+		return "", err
+	}
+	return rows[0][0], nil
+}
+
 // describe reads a table as it is now, with its key in the order of its columns. The answer has no columns if it is gone.
 func (c *connection) describe(ctx context.Context, t tableName) (relation, error) {
-	r := relation{tableName: t}
-	where := " WHERE table_schema = " + literal(t.database) + " AND table_name = " + literal(t.name)
+	r, where := relation{tableName: t}, t.where()
 	kind, err := c.query(ctx, "SELECT table_type FROM information_schema.tables"+where)
 	if err != nil || len(kind) == 0 {
 		return r, err

@@ -19,6 +19,7 @@ import (
 // snapshot reads all rows of tables as they were at one place in the log. Rows are taken from the connection as the server sends them.
 type snapshot struct {
 	tables  []tableName
+	made    map[tableName]string // when each was, before the snapshot began
 	current *table
 	next    func() ([]wire.FieldValue, error, bool) // of current; nil: no table is being read
 	stop    func()
@@ -43,6 +44,12 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	made := map[tableName]string{}
+	for _, t := range tables {
+		if made[t], err = s.db.made(ctx, t); err != nil {
+			return err
+		}
+	}
 	at, err := s.standStill(ctx, tables)
 	if err != nil {
 		return err
@@ -50,7 +57,7 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 	if now, err := s.db.tables(ctx, wanted); err != nil || !slices.Equal(now, tables) {
 		return cmp.Or(err, connect.Retriable(errors.New("tables were made or dropped while a snapshot began")))
 	}
-	s.at, s.from, s.snapshot = at, from{}, &snapshot{tables: tables, expected: expected}
+	s.at, s.from, s.snapshot = at, from{}, &snapshot{tables: tables, made: made, expected: expected}
 	s.at.snapshot, s.written = true, ""
 	s.run.At(time.Now())
 	if err := s.follow(ctx); err != nil { // who may not read the log hears it now, not hours later; and the position gets its origin
@@ -145,7 +152,23 @@ func (s *source) pollSnapshot(ctx context.Context) (out []connect.Record, err er
 	return out, nil
 }
 
+// hold keeps a table as it is until the snapshot ends. It fails if another one has got its name: the server would show that one as it was when the snapshot began.
+// To hold all from the beginning would have an ALTER TABLE wait for hours, and everybody who writes to the table behind it.
+func (s *source) hold(ctx context.Context, name tableName) error {
+	if _, err := s.db.query(ctx, "SELECT 1 FROM "+name.quoted()+" LIMIT 0"); err != nil {
+		return err
+	}
+	made, err := s.db.made(ctx, name)
+	if err == nil && made != s.snapshot.made[name] {
+		err = connect.Retriable(fmt.Errorf("%s was altered or replaced while a snapshot was taken", name))
+	}
+	return err
+}
+
 func (s *source) openTable(ctx context.Context, name tableName) error {
+	if err := s.hold(ctx, name); err != nil {
+		return err
+	}
 	r, err := s.db.describe(ctx, name)
 	if err == nil {
 		r.key, err = s.db.keyOf(ctx, r)

@@ -224,6 +224,18 @@ func snapshotLimited(t *testing.T, m mysqlServer) {
 	}
 }
 
+// snapshotReplaced has a copy of a table take its place, which was half filled when the snapshot began.
+func snapshotReplaced(t *testing.T, m mysqlServer) {
+	run, config := m.database(t, "replaced", connect.Config{"table.include.list": "replaced.."})
+	run(`CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE z (id int PRIMARY KEY); INSERT INTO a VALUES (1), (2); INSERT INTO z VALUES (9);
+		DO SLEEP(1.1); CREATE TABLE copied LIKE a; INSERT INTO copied VALUES (1)`) // servers tell the age of a table in seconds
+	s := startAt(t, config, nil)
+	run("INSERT INTO copied VALUES (2); RENAME TABLE a TO gone, copied TO a")
+	if got, want := strings.Join(briefly(s.until("t.replaced.z")), " "), "r1 r2 r9"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
+
 // rolledBack has a table without transactions take part, so that the log has rows that do not count.
 func rolledBack(t *testing.T, m mysqlServer) {
 	if m.flavor == "mysql" {
