@@ -23,8 +23,11 @@ import (
 const readBuffer = 256 << 10
 
 // replica is what a reader of the log says of itself: that it takes checksums, that MariaDB need not hide its own events, and that it wants to hear of the server every
-// 10 s, for the sake of proxies that end silent connections.
-const replica = "SET @master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @mariadb_slave_capability = 4, @master_heartbeat_period = 10000000000, @source_heartbeat_period = 10000000000"
+// so many nanoseconds: proxies end silent connections, and keep those whose server they have lost.
+const replica = "SET @master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @mariadb_slave_capability = 4, @master_heartbeat_period = %d, @source_heartbeat_period = %[1]d"
+
+// beatsMissed is how many of these signs of life are due before a connection counts as lost.
+const beatsMissed = 6
 
 // The library writes the decimal numbers in JSON as that package does, and has no setting of its own for it.
 func init() { decimal.MarshalJSONWithoutQuotes = true }
@@ -39,6 +42,8 @@ type binlog struct {
 	origin   string // of the file in which it began
 	checksum int    // bytes at the end of each event
 	last     event
+
+	silent, patience time.Duration // for how long an event was waited for in vain, and may be
 }
 
 // event is one of the log. Its rows are not read before somebody wants them.
@@ -50,14 +55,20 @@ type event struct {
 
 type buffered struct {
 	net.Conn
-	buffer *bufio.Reader
+	buffer   *bufio.Reader
+	patience time.Duration
 }
 
-func (b buffered) Read(p []byte) (int, error) { return b.buffer.Read(p) }
+func (b buffered) Read(p []byte) (int, error) {
+	if b.buffer.Buffered() == 0 {
+		b.SetReadDeadline(time.Now().Add(b.patience))
+	}
+	return b.buffer.Read(p)
+}
 
 // openBinlog asks for the log from a position on, in the name of a replica. The server begins with the name and the first event of the file, wherever that is.
 func openBinlog(ctx context.Context, config connect.Config, id uint32, at position) (_ *binlog, err error) {
-	l := &binlog{parser: replication.NewBinlogParser()}
+	l := &binlog{parser: replication.NewBinlogParser(), patience: config.Millis("connect.keep.alive.interval.ms")}
 	if l.connection, err = dial(ctx, config); err != nil {
 		return nil, err
 	}
@@ -72,11 +83,11 @@ func openBinlog(ctx context.Context, config connect.Config, id uint32, at positi
 		return err
 	})
 	l.buffer = bufio.NewReaderSize(l.Conn.Conn.Conn, readBuffer)
-	l.packets = packet.NewTLSConn(buffered{l.Conn.Conn.Conn, l.buffer}) // which is the one without a buffer of its own
+	l.packets = packet.NewTLSConn(buffered{l.Conn.Conn.Conn, l.buffer, l.patience}) // which is the one without a buffer of its own
 
 	dump := binary.LittleEndian.AppendUint32([]byte{0, 0, 0, 0, wire.COM_BINLOG_DUMP}, uint32(at.pos)) // room for the header of the packet
 	dump = append(binary.LittleEndian.AppendUint32(append(dump, 0, 0), id), at.file...)                // no flags
-	if _, err = l.query(ctx, replica); err == nil {
+	if _, err = l.query(ctx, fmt.Sprintf(replica, l.patience/beatsMissed)); err == nil {
 		err = explain(l.packets.WritePacket(dump))
 	}
 	for err == nil && l.origin == "" {
@@ -96,19 +107,26 @@ func originOf(e event) string {
 	return fmt.Sprintf("server %d at %s", e.Header.ServerID, time.Unix(int64(e.Header.Timestamp), 0).UTC().Format(time.RFC3339))
 }
 
-// ready reports whether an event begins to come within some time.
+// ready reports whether an event begins to come within some time, or read has an error to tell.
 func (l *binlog) ready(wait time.Duration) bool {
 	if l.buffer.Buffered() > 0 {
 		return true
 	}
 	l.socket.SetReadDeadline(time.Now().Add(wait))
 	defer l.socket.SetReadDeadline(time.Time{})
-	_, err := l.buffer.Peek(1)
-	return !errors.Is(err, os.ErrDeadlineExceeded) // read meets any other again
+	if _, err := l.buffer.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) { // read meets any other again
+		return true
+	}
+	l.silent += wait
+	return l.silent >= l.patience
 }
 
 // read waits for the next event, which is the caller's.
 func (l *binlog) read() (_ event, err error) {
+	if l.silent >= l.patience {
+		return event{}, explain(fmt.Errorf("the server has sent nothing for %v (connect.keep.alive.interval.ms)", l.patience))
+	}
+	l.silent = 0
 	b, err := l.packets.ReadPacket()
 	switch {
 	case err != nil:

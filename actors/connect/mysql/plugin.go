@@ -49,6 +49,7 @@ var settings = slices.Concat(connect.Settings{
 	{Name: "database.user", Type: connect.Text, Required: true, Importance: connect.High, Group: "Database", Doc: "A user with " + privileges + "."},
 	{Name: "database.password", Type: connect.Password, Importance: connect.High, Group: "Database", Doc: "Its password."},
 	{Name: "database.server.id", Type: connect.Long, Valid: connect.AtLeast(1), Group: "Database", Doc: "A number that no server and no other reader of the log has; made of the connector's name and topic.prefix without it."},
+	{Name: "connect.keep.alive.interval.ms", Type: connect.Int, Default: "60000", Valid: connect.AtLeast(100), Importance: connect.Low, Group: "Database", Doc: "For how long the server may send nothing, not even a sign of life, before its log is connected to anew."},
 	{Name: "database.ssl.mode", Type: connect.Text, Default: "preferred", Valid: connect.OneOf(slices.Sorted(maps.Keys(sslModes))...), Group: "Database", Doc: "Whether to encrypt, and whom to trust."},
 	{Name: "database.sslrootcert", Type: connect.Text, Group: "Database", Doc: "A file with the certificates that are trusted, as PEM; those of the system without it."},
 	{Name: "database.sslcert", Type: connect.Text, Group: "Database", Doc: "A file with the certificate of this client."},

@@ -5,11 +5,14 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -234,6 +237,34 @@ func snapshotReplaced(t *testing.T, m mysqlServer) {
 	if got, want := strings.Join(briefly(s.until("t.replaced.z")), " "), "r1 r2 r9"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
+}
+
+// fallenSilent has a proxy lose the server, and keep the connections of its clients.
+func fallenSilent(t *testing.T, m mysqlServer) {
+	proxy, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer proxy.Close()
+	var last atomic.Value // of the connections to the server
+	go func() {
+		for client, err := proxy.Accept(); err == nil; client, err = proxy.Accept() {
+			context.AfterFunc(t.Context(), func() { client.Close() })
+			if server, err := net.Dial("tcp", m.Addr); err == nil {
+				last.Store(server)
+				go io.Copy(client, server)
+				go func() { io.Copy(server, client); server.Close() }()
+			}
+		}
+	}()
+	_, port, _ := net.SplitHostPort(proxy.Addr().String())
+	run, config := m.database(t, "silent", connect.Config{"database.port": port, "connect.keep.alive.interval.ms": "600"})
+	run("CREATE TABLE a (id int PRIMARY KEY)")
+	s := startAt(t, config, nil)
+	s.until(heartbeats)
+	last.Load().(net.Conn).Close()
+	run("INSERT INTO a VALUES (1)")
+	s.until("t.silent.a")
 }
 
 // rolledBack has a table without transactions take part, so that the log has rows that do not count.
