@@ -26,7 +26,8 @@
 //
 // First, a snapshot has all rows as they were at one place in the log (op r), as far as their engine has transactions. MySQL holds up writers for the moment in which
 // that place is noted; MariaDB does not. Then come the changes behind it, in the order in which transactions committed. An offset names a place between two changes, also
-// within a transaction: with exactly-once support each event is in its topic once. A snapshot that is interrupted begins anew.
+// within a transaction: with exactly-once support each event is in its topic once. A snapshot that is interrupted begins anew, and so
+// does one that finds a table rebuilt or replaced. No event tells of a row that only the first one had, and that was deleted meanwhile.
 //
 // A table or a transaction of any size takes little memory beside its largest row. Nothing of a transaction is passed on before its end was seen (transaction.go says
 // why), so one of more than some megabytes is read twice.
@@ -40,8 +41,8 @@
 // sync_binlog=1 a loss of power takes the end of the log, which may have been read.
 //
 // What the log does not have as rows has no events: what foreign keys cascade to, and what a session does with sql_log_bin=0 or another binlog_format (the last is
-// warned of). An XA transaction counts when it is prepared, as with Debezium, also if it is rolled back then. A table is refused by its name if it keeps its history
-// (MariaDB's system versioning), or has a COMPRESSED column or a rare character set.
+// warned of). An XA transaction counts when it is prepared, as with Debezium, also if it is rolled back then; so one that is prepared before a snapshot begins, and
+// committed after that, is missing. A table is refused by its name if it keeps its history (MariaDB's system versioning), or has a COMPRESSED column or a rare character set.
 //
 // # What is unlike Debezium
 //
