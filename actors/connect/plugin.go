@@ -23,6 +23,8 @@ type Plugin struct {
 	Sink   func() Sink
 	// ExactlyOnce says that offsets of this source name one place for good, so that transactions make each record count once. Source: KIP-618.
 	ExactlyOnce bool
+	// Lingers says that a Poll of this source works or waits for long, and can be called again after its context has ended. That then ends when the task is to pause, too.
+	Lingers bool
 	// AlterOffsets hears of offsets that somebody sets, before they count; an Offset of nil is forgotten. A source refuses those that it could not begin at. A sink that
 	// keeps offsets beside what it writes moves them there: it is given kafka_topic, kafka_partition and kafka_offset. nil: all are taken. Source: KIP-875.
 	AlterOffsets func(config Config, offsets []SourceOffset) error

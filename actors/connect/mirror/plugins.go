@@ -14,17 +14,17 @@ func (l Login) Plugins() []connect.Plugin {
 		{
 			Class: javaPackage + "MirrorSourceConnector", Version: version, Doc: "Copies topics from another cluster, with their records, settings and rights.",
 			Settings: sourceSettings, Check: l.check, Tasks: l.sourceTasks, Watch: l.watchSource,
-			Source: func() connect.Source { return &sourceTask{login: l} }, ExactlyOnce: true, AlterOffsets: validOffsets,
+			Source: func() connect.Source { return &sourceTask{login: l} }, ExactlyOnce: true, Lingers: true, AlterOffsets: validOffsets,
 		},
 		{
 			Class: javaPackage + "MirrorCheckpointConnector", Version: version, Doc: "Follows consumer groups of another cluster, so that they can go on here.",
 			Settings: checkpointSettings, Check: l.check, Tasks: l.checkpointTasks, Watch: l.watchGroups,
-			Source: func() connect.Source { return &checkpointTask{login: l} },
+			Source: func() connect.Source { return &checkpointTask{login: l} }, Lingers: true,
 		},
 		{
 			Class: javaPackage + "MirrorHeartbeatConnector", Version: version, Doc: "Writes signs of life, which a mirror in the other direction copies.",
 			Settings: heartbeatSettings, Check: l.check, Tasks: l.heartbeatTasks,
-			Source: func() connect.Source { return &heartbeatTask{} },
+			Source: func() connect.Source { return &heartbeatTask{} }, Lingers: true,
 		},
 	}
 }

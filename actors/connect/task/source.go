@@ -123,14 +123,14 @@ func (w *source) read(ctx context.Context) error {
 		if !w.rest(ctx) {
 			break
 		}
-		records, err := w.from.Poll(ctx)
+		records, err := w.poll(ctx)
 		switch {
 		case ctx.Err() != nil && err != nil:
 			return context.Cause(ctx)
 		case errors.Is(err, connect.ErrRetriable):
 			w.Log.Warn("reading failed, and is tried again", "err", err, "after", pause)
 			w.retry(err)
-			sleep(ctx, pause)
+			w.Pause.interrupts(ctx, func(ctx context.Context) { sleep(ctx, pause) })
 			pause = min(2*pause, pollPauseMax)
 			continue
 		case err != nil:
