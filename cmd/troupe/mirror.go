@@ -49,7 +49,7 @@ func (a *app) mirror() *cobra.Command {
 		Args:    argCount(0, 1, "one file"),
 	}
 	m.register(cmd.PersistentFlags())
-	cmd.Flags().BoolVar(&resume, "resume", false, "go on although the mirror was stopped by 'troupe mirror promote'")
+	cmd.Flags().BoolVar(&resume, "resume", false, "go on although the mirror was paused, or stopped by 'troupe mirror promote'")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 && m.from+m.to == "" {
 			return cmd.Help()
@@ -62,7 +62,7 @@ func (a *app) mirror() *cobra.Command {
 		defer stop()
 		return a.runMirror(ctx, all, resume)
 	}
-	cmd.AddCommand(a.mirrorStatus(&m), a.mirrorPromote(&m))
+	cmd.AddCommand(a.mirrorStatus(&m), a.mirrorPause(&m), a.mirrorResume(&m), a.mirrorPromote(&m))
 	return cmd
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
+	"github.com/troupe-broker/troupe/actors/connect/worker"
 )
 
 const promoteHelp = `Make a copy the cluster to work with: stop copying to it, and say what of its source it lacks: nothing, or which records
@@ -140,7 +141,7 @@ func (s *station) promote(ctx context.Context, wait time.Duration) (*mirror.Prog
 	}
 	stopping, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
-	if err := s.stop(stopping); err != nil {
+	if err := s.turn(stopping, worker.StateStopped); err != nil {
 		return nil, err
 	}
 	p, err := s.progress(ctx)

@@ -31,8 +31,11 @@ func (a *app) runMirror(ctx context.Context, flows []mirror.Flow, resume bool) e
 		if err := configureMirror(starting, w, f, resume); err != nil {
 			return err
 		}
-		if stopped(w, f) {
+		switch wanted, _ := w.Wanted(f.Connectors[0]["name"]); wanted {
+		case worker.StateStopped:
 			a.say("%s was stopped by 'troupe mirror promote', and stays so; --resume has it go on", arrow(f))
+		case worker.StatePaused:
+			a.say("%s is paused, and stays so; 'troupe mirror resume' has it go on", arrow(f))
 		}
 		log.Info("ready", "mirror", arrow(f), "copies", f.Enabled)
 		return nil
@@ -88,10 +91,4 @@ func configureMirror(ctx context.Context, w *worker.Worker, f mirror.Flow, resum
 		}
 	}
 	return nil
-}
-
-// stopped reports whether somebody has stopped what copies.
-func stopped(w *worker.Worker, f mirror.Flow) bool {
-	wanted, err := w.Wanted(f.Connectors[0]["name"])
-	return err == nil && wanted == worker.StateStopped
 }

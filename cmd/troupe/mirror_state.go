@@ -125,16 +125,23 @@ func (s *station) activities(ctx context.Context) (out []activity, err error) {
 	return out, err
 }
 
-// stop has whoever runs the flow stop it for good, as PUT /connectors/NAME/stop does, and waits until nothing runs. Source: KIP-875.
-func (s *station) stop(ctx context.Context) error {
+// wanted is what the flow is to do, whether a process runs it or not; "" if none ever did.
+func (s *station) wanted(ctx context.Context) (worker.State, error) {
+	all, err := s.latest(ctx, s.Worker["config.storage.topic"])
+	return worker.Wished(s.Connectors[0]["name"], all), err
+}
+
+// turn has whoever runs the flow, now or later, run, pause or stop it, as PUT /connectors/NAME/stop and its like do, and waits until that is done. Source: KIP-875.
+func (s *station) turn(ctx context.Context, to worker.State) error {
 	adm, topic := kadm.NewClient(s.Client), s.Worker["config.storage.topic"]
 	if there, err := adm.ListTopics(ctx, topic); err != nil || !there.Has(topic) {
 		return err // it never ran
 	}
 	for _, c := range s.Connectors {
-		wish := &kgo.Record{Topic: topic, Key: []byte("target-state-" + c["name"]), Value: []byte(`{"state":"PAUSED","state.v2":"STOPPED"}`)}
+		wish := &kgo.Record{Topic: topic}
+		wish.Key, wish.Value = worker.Wish(c["name"], to)
 		if err := s.ProduceSync(ctx, wish).FirstErr(); err != nil {
-			return fmt.Errorf("telling the mirror to stop: %w", err)
+			return fmt.Errorf("telling the mirror to be %s: %w", to, err)
 		}
 	}
 	for {
@@ -148,7 +155,7 @@ func (s *station) stop(ctx context.Context) error {
 		}
 		busy := ""
 		for _, r := range runs {
-			if r.State != string(worker.StateStopped) && r.State != string(worker.StateUnassigned) && r.State != string(worker.StateFailed) {
+			if r.State != string(to) && r.State != string(worker.StateUnassigned) && r.State != string(worker.StateFailed) {
 				busy = r.Name + " is " + r.State
 			}
 		}
@@ -157,7 +164,7 @@ func (s *station) stop(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the mirror does not stop: %s", busy)
+			return fmt.Errorf("the mirror is to be %s, and is not yet: %s", to, busy)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

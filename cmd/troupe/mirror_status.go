@@ -9,12 +9,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
+	"github.com/troupe-broker/troupe/actors/connect/worker"
 )
 
 // mirrorView is how far a flow is.
 type mirrorView struct {
 	Source     string        `json:"source"`
 	Target     string        `json:"target"`
+	Paused     bool          `json:"paused" doc:"by 'troupe mirror pause', whether a process of the mirror runs or not"`
 	Activities []activity    `json:"activities" doc:"connectors and tasks"`
 	Away       string        `json:"source_away,omitempty" doc:"why the source does not say what is missing"`
 	Topics     []mirrorTopic `json:"topics"`
@@ -89,6 +91,10 @@ func (v mirrorView) trouble() string {
 		}
 	}
 	switch {
+	case v.Paused && v.Away != "":
+		return ": it is paused; " + v.Away
+	case v.Paused:
+		return ": it is paused; 'troupe mirror resume' has it go on"
 	case v.Away != "":
 		return ": " + v.Away
 	case len(v.Activities) == 0:
@@ -155,7 +161,12 @@ func (a *app) mirrorStatus(m *mirrorFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			wanted, err := s.wanted(ctx)
+			if err != nil {
+				return err
+			}
 			v := mirrorViewOf(f, p)
+			v.Paused = wanted == worker.StatePaused
 			v.Activities, err = s.activities(ctx)
 			out = append(out, v)
 			return err
