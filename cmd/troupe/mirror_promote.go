@@ -15,6 +15,7 @@ const promoteHelp = `Make a copy the cluster to work with: stop copying to it, a
 and which groups. Stop who writes to the source first, if it still runs; it is waited for what is on its way then.
 
 The exit code is 0 if nothing is missing, and 4 if something is, or if the source is gone and nobody knows.
+Users that the copy lacks are listed, and do not count for that.
 'troupe mirror --resume FILE' goes on copying.`
 
 // promotion is what a cluster lacks that is not copied to any more.
@@ -24,6 +25,7 @@ type promotion struct {
 	Unknown string        `json:"unknown,omitempty" doc:"why nobody knows what is missing: the source is away"`
 	Records []missingPart `json:"records"`
 	Groups  []mirrorGroup `json:"groups" doc:"those that are not where they would go on"`
+	Users   mirrorUsers   `json:"users"`
 }
 
 type missingPart struct {
@@ -56,6 +58,7 @@ func (all promotions) table() (out [][]string) {
 		for _, g := range p.Groups {
 			out = append(out, []string{g.Group, g.Topic, decimal(g.Partition), maybe(g.Source), maybe(g.Would), maybe(g.Target)})
 		}
+		out = append(out, p.Users.lines(p.Target)...)
 	}
 	return out
 }
@@ -65,6 +68,8 @@ func (p promotion) sentence() string {
 	switch {
 	case p.Unknown != "":
 		return done + "; whether something is missing behind these offsets nobody knows: " + p.Unknown
+	case len(p.Records)+len(p.Groups) == 0 && len(p.Users.Lacking) > 0:
+		return done + ", and lacks nothing but users"
 	case len(p.Records)+len(p.Groups) == 0:
 		return done + ", and lacks nothing"
 	}
@@ -111,6 +116,7 @@ func (a *app) mirrorPromote(m *mirrorFlags) *cobra.Command {
 			p, err := s.promote(ctx, *wait)
 			if err == nil {
 				out = append(out, lacking(f, p))
+				out[len(out)-1].Users = s.users(ctx, p)
 			}
 			return err
 		})

@@ -21,6 +21,7 @@ type mirrorView struct {
 	Away       string        `json:"source_away,omitempty" doc:"why the source does not say what is missing"`
 	Topics     []mirrorTopic `json:"topics"`
 	Groups     []mirrorGroup `json:"groups"`
+	Users      mirrorUsers   `json:"users"`
 }
 
 type mirrorTopic struct {
@@ -66,6 +67,7 @@ func (all mirrorViews) table() (out [][]string) {
 		for _, g := range v.Groups {
 			out = append(out, []string{g.Group, g.Topic, decimal(g.Partition), maybe(g.Source), maybe(g.Would), maybe(g.Target)})
 		}
+		out = append(out, v.Users.lines(v.Target)...)
 	}
 	return out
 }
@@ -166,7 +168,7 @@ func (a *app) mirrorStatus(m *mirrorFlags) *cobra.Command {
 				return err
 			}
 			v := mirrorViewOf(f, p)
-			v.Paused = wanted == worker.StatePaused
+			v.Paused, v.Users = wanted == worker.StatePaused, s.users(ctx, p)
 			v.Activities, err = s.activities(ctx)
 			out = append(out, v)
 			return err
