@@ -5,7 +5,7 @@ import (
 	"log/slog"
 )
 
-// Source is one task of a source connector. One goroutine calls its methods, one at a time, but for Committed.
+// Source is one task of a source connector. One goroutine calls its methods, one at a time, but for Committed and Retained.
 //
 // A record may be read again after a failure, from the offset written last; with exactly-once support it still is in its topic once.
 type Source interface {
@@ -36,6 +36,13 @@ type Witness interface {
 type Reporter interface {
 	// Progress is asked after each Poll.
 	Progress() Progress
+}
+
+// Retainer is a Source whose system keeps for it what it has not read, and can run out of room by that.
+type Retainer interface {
+	// Retained is how many bytes those are now; negative: nobody knows. It is called now and then on a goroutine of the worker's, beside Poll and also while the task
+	// is paused or cannot write, for that is when they grow.
+	Retained(ctx context.Context) (int64, error)
 }
 
 // Progress is how far a source is with what its last Poll returned.

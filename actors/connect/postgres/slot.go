@@ -90,34 +90,32 @@ func findSlot(ctx context.Context, db *pgx.Conn, name string) (slotState, error)
 	return slotReady, nil
 }
 
-const (
-	slotInterval = 30 * time.Second // between looks at it
-	heldBackMax  = 1 << 30          // bytes of log that a slot may hold back without a word
-)
+// heldBackMax is how many bytes of log a slot may hold back without a word.
+const heldBackMax = 1 << 30
 
-// watchSlot warns of log that the slot holds back: it fills the disk, or the server removes it unread.
-func (s *source) watchSlot(ctx context.Context) error {
-	if time.Since(s.looked) < slotInterval {
-		return nil
+// Retained implements connect.Retainer, and warns of log that the slot holds back: it fills the disk, or the server removes it unread. It has a connection of its own
+// for the moment, since that of Poll is busy all through a snapshot.
+func (s *source) Retained(ctx context.Context) (int64, error) {
+	db, err := dial(ctx, s.task.Config)
+	if err != nil {
+		return -1, err
 	}
-	s.looked = time.Now()
+	defer db.Close(ctx)
 	var held, safe int64
-	err := s.db.QueryRow(ctx, `SELECT coalesce(pg_wal_lsn_diff(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END, confirmed_flush_lsn), 0)::bigint,
+	err = db.QueryRow(ctx, `SELECT coalesce(pg_wal_lsn_diff(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END, restart_lsn), -1)::bigint,
 		coalesce((to_jsonb(s)->>'safe_wal_size')::bigint, -1) FROM pg_replication_slots s WHERE slot_name = $1`, s.task.Config.Text("slot.name")).Scan(&held, &safe)
 	log := s.task.Log.With("slot", s.task.Config.Text("slot.name"), "bytes", held)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		return nil // reading it says what is wrong
+		return -1, nil // reading it says what is wrong
 	case err != nil:
-		return explain(err)
+		return -1, explain(err)
 	case safe >= 0 && safe < held:
 		log.Warn("the server soon removes log that was not read: raise max_slot_wal_keep_size, or see why the connector is slow", "left", safe)
 	case held > heldBackMax:
 		log.Warn("the slot holds back much log, which the server keeps on its disk")
-	default:
-		log.Debug("the slot holds back log")
 	}
-	return nil
+	return held, nil
 }
 
 // makeSlot waits for transactions that are running, and so can take a while. One for the interim has another name, and ends with the connection.

@@ -28,13 +28,12 @@ type source struct {
 	stream   *stream   // nil: the log is not being read
 	idle     bool      // snapshot.mode=initial_only, and that is done
 
-	at        position  // of what was read last
-	returned  position  // reached, when Poll returned
-	known     bool      // there is a place in the log from which on everything was read, or will be
-	again     bool      // and all the same a snapshot is to be taken
-	interim   bool      // the slot has lost log, and a temporary one stands in: see keepSlot
-	txID      any       // of the events that are being made; nil: they are of no transaction
-	looked    time.Time // at the slot
+	at        position // of what was read last
+	returned  position // reached, when Poll returned
+	known     bool     // there is a place in the log from which on everything was read, or will be
+	again     bool     // and all the same a snapshot is to be taken
+	interim   bool     // the slot has lost log, and a temporary one stands in: see keepSlot
+	txID      any      // of the events that are being made; nil: they are of no transaction
 	progress  progress
 	piece     *piece // of an incremental snapshot; nil: no rows wait
 	pieceRows int    // how many the next one asks for at most, for the server also sends those that do not fit; 0: not known

@@ -61,7 +61,7 @@ func serverVersion(conn *pgconn.PgConn) (major int) {
 func (s *source) pollStream(ctx context.Context) ([]connect.Record, error) {
 	st, limit := s.stream, int(s.task.Config.Int("max.batch.size"))
 	st.out, st.bytes = make([]connect.Record, 0, len(st.out)), 0
-	if err := errors.Join(s.watchSlot(ctx), s.readSignals(ctx), s.readPiece(ctx)); err != nil {
+	if err := errors.Join(s.readSignals(ctx), s.readPiece(ctx)); err != nil {
 		return nil, err
 	}
 	wait := s.task.Config.Millis("poll.interval.ms")

@@ -38,6 +38,7 @@ func (m *memory) Ready() error { return m.away }
 func (m *memory) Counters() map[worker.TaskID]*task.Counters {
 	c := &task.Counters{}
 	c.Records.Store(7)
+	c.Retained.Store(new(int64(9)))
 	c.Snapshot.Store(&connect.Snapshot{TablesLeft: 2, Rows: 5})
 	if m.first {
 		return map[worker.TaskID]*task.Counters{{Connector: "a"}: c}

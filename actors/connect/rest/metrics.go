@@ -59,6 +59,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 			show(name, help, prometheus.GaugeValue, value, "task", id.Connector, strconv.Itoa(id.Task))
 		}
 		gauge("lag_seconds", "How long after they happened a source writes records, and how long after their timestamps a sink puts them; 0 when nothing waits.", counters.Behind().Seconds())
+		if bytes := counters.Retained.Load(); bytes != nil {
+			gauge("retained_bytes", "Bytes that the system of a source keeps for it: the log of PostgreSQL for a slot.", float64(*bytes))
+		}
 		if s := counters.Snapshot.Load(); s != nil {
 			gauge("snapshot_tables_left", "Tables that a snapshot has still to read; 0: none is being taken.", float64(s.TablesLeft))
 			gauge("snapshot_rows", "Rows that it has read.", float64(s.Rows))

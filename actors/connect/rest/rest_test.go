@@ -166,6 +166,7 @@ func TestMetricsCountByTask(t *testing.T) {
 		{`GET /metrics`, 200, `troupe_connect_records_total{connector="a",task="1"} 7`},
 		{`GET /metrics`, 200, `troupe_connect_lag_seconds{connector="a",task="1"} 0`},
 		{`GET /metrics`, 200, `troupe_connect_snapshot_rows{connector="a",task="1"} 5`},
+		{`GET /metrics`, 200, `troupe_connect_retained_bytes{connector="a",task="1"} 9`},
 		{`GET /metrics`, 200, `troupe_connect_tasks{connector="a",state="STOPPED"} 1`},
 	})
 }

@@ -22,6 +22,7 @@ type Counters struct {
 	LastSkipped atomic.Pointer[Trouble]          // nil: no record was
 	Retrying    atomic.Pointer[Trouble]          // what the task's system answers again and again, and since when; nil: it works
 	Snapshot    atomic.Pointer[connect.Snapshot] // nil: the source does not tell
+	Retained    atomic.Pointer[int64]            // bytes that the system of a source keeps for it; nil: nobody knows
 
 	late  atomic.Int64 // milliseconds from the time of the last record to when it was written; 0 when nothing more was there
 	holds atomic.Int64 // the time of the records that the task is busy with, in milliseconds since 1970; 0: it has none

@@ -70,6 +70,7 @@ func runSource(ctx context.Context, s Spec) (err error) {
 	if err = w.from.Start(running, connect.SourceTask{Connector: s.Connector, ID: s.ID, Config: s.Task, Offset: offset, Log: s.Log}); err != nil {
 		return unlessEnded(ctx, fmt.Errorf("starting: %w", err))
 	}
+	defer s.measuring(running, w.from, retainedInterval)()
 	s.Turned(false)
 	defer w.keeping(ctx)() // also when a plugin panics
 	return unlessEnded(ctx, w.read(running))

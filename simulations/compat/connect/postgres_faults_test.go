@@ -36,6 +36,7 @@ func TestPostgresFaults(t *testing.T) {
 	t.Run("a password that changes", func(t *testing.T) { passwordChanges(t, db) })
 	t.Run("a large row", func(t *testing.T) { largeRow(t, db) })
 	t.Run("log of others", func(t *testing.T) { logOfOthers(t, db) })
+	t.Run("log that is kept", func(t *testing.T) { slotIsMeasured(t, db) })
 	t.Run("a snapshot that is interrupted", func(t *testing.T) { snapshotBeginsAnew(t, db) })
 	t.Run("a snapshot and nothing more", func(t *testing.T) { snapshotOnly(t, db) })
 	t.Run("a slot that is lost", func(t *testing.T) { slotIsLost(t, db) })
