@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/properties"
+	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
 
@@ -151,7 +152,7 @@ func (a *app) work(ctx context.Context, config connect.Config, levels *rest.Leve
 	if err != nil {
 		return &problem{what: "this worker cannot run", why: err.Error(), cause: err}
 	}
-	interfaces := rest.Options{Herder: w, Levels: levels, Users: door.users, Client: door.others, Log: log}
+	interfaces := rest.Options{Herder: w, Levels: levels, Users: door.users, Failures: &kafka.LoginFailures{}, Client: door.others, Log: log}
 	if door.protected {
 		interfaces.Admit = wire.SameMachine
 	}

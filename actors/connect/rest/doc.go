@@ -32,6 +32,7 @@
 //
 // With Options.Users those who log in by HTTP's basic authentication, on every path, as with Kafka's BasicAuthSecurityRestExtension; each of them may do everything. What is passed on to
 // another worker takes the login along. Otherwise, unless Options.Admit says so, everybody who reaches the port. Never a page of another site in a browser.
+// Failed logins of one network share a pace (Options.Failures); one that is far ahead of it is answered 429.
 //
 // # What is unlike Kafka Connect
 //

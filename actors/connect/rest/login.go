@@ -4,8 +4,11 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/http"
+	"net/netip"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/env/bounded"
 	"github.com/troupe-broker/troupe/actors/properties"
@@ -37,25 +40,42 @@ func (u Users) read() (map[string]string, error) {
 	return all, nil
 }
 
-// loggedIn reports whether who asks is one of the users, or need not be.
-func (s *server) loggedIn(r *http.Request) bool {
+// LoginFailures counts failed logins by network, as a broker does. Safe on any goroutine; now is on the monotonic clock.
+type LoginFailures interface {
+	// Add counts one, and says for how long its answer waits.
+	Add(peer netip.Addr, now time.Duration) time.Duration
+	// TooMany reports whether so many wait that the network may not try now.
+	TooMany(peer netip.Addr, now time.Duration) bool
+}
+
+// login answers 200 if who asks is one of the users, or need not be. Of a network that has guessed too much no password is looked at, not even a right one: late answers
+// alone would not slow down who takes silence for a no.
+func (s *server) login(r *http.Request) (status int) {
 	if s.Users == "" {
-		return true
+		return http.StatusOK
 	}
 	name, password, given := r.BasicAuth()
 	if !given {
-		return false
+		return http.StatusUnauthorized
+	}
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // those without an address are one network
+	if s.Failures.TooMany(from.Addr(), time.Since(s.began)) {
+		return http.StatusTooManyRequests
 	}
 	all, err := s.Users.read()
 	if err != nil {
-		s.Log.Error("nobody can log in", "error", err)
-		return false
+		s.unreadable.log(s.Log, slog.LevelError, "nobody can log in", "error", err)
+		return http.StatusUnauthorized
 	}
 	right, known := all[name]
 	want, got := sha256.Sum256([]byte(right)), sha256.Sum256([]byte(password)) // of one length, so that the time tells nothing
 	if subtle.ConstantTimeCompare(want[:], got[:]) == 1 && known {
-		return true
+		return http.StatusOK
 	}
-	s.Log.Info("a login failed", "from", r.RemoteAddr) // not as whom: people type passwords there
-	return false
+	s.guessed.log(s.Log, slog.LevelInfo, "a login failed", "from", r.RemoteAddr) // not as whom: people type passwords there
+	select {
+	case <-time.After(s.Failures.Add(from.Addr(), time.Since(s.began))):
+	case <-r.Context().Done():
+	}
+	return http.StatusUnauthorized
 }

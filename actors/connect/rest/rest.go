@@ -38,6 +38,8 @@ type Options struct {
 	Admit func(local, remote net.Addr) bool
 	// Users are those who are served, by HTTP's basic authentication. "": nobody is asked who he is.
 	Users Users
+	// Failures slows down who guesses their passwords. Users cannot be without it.
+	Failures LoginFailures
 	// Client asks other workers; nil: http.DefaultClient.
 	Client *http.Client
 	Log    *slog.Logger
@@ -45,7 +47,10 @@ type Options struct {
 
 type server struct {
 	Options
-	mux *http.ServeMux
+	mux   *http.ServeMux
+	began time.Time
+
+	guessed, unreadable seldom // passwords; the file of users
 }
 
 // answer is what a request gets. A body of nil is none.
@@ -57,7 +62,7 @@ type answer struct {
 
 // New serves the interface.
 func New(o Options) http.Handler {
-	s := &server{Options: o, mux: http.NewServeMux()}
+	s := &server{Options: o, mux: http.NewServeMux(), began: time.Now()}
 	if s.Client == nil {
 		s.Client = http.DefaultClient
 	}
@@ -115,7 +120,13 @@ func (s *server) route(w http.ResponseWriter, r *http.Request) {
 		write(w, failed(http.StatusForbidden, why))
 		return
 	}
-	if !s.loggedIn(r) {
+	switch s.login(r) {
+	case http.StatusOK:
+	case http.StatusTooManyRequests:
+		w.Header().Set("Retry-After", "10")
+		write(w, failed(http.StatusTooManyRequests, "Too many failed logins from this address: try again in some seconds"))
+		return
+	default:
 		w.Header().Set("WWW-Authenticate", `Basic realm="KafkaConnect", charset="UTF-8"`)
 		write(w, failed(http.StatusUnauthorized, "User cannot access the resource."))
 		return

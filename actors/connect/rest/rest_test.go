@@ -17,7 +17,7 @@ import (
 // newServer serves a memory.
 func newServer(t *testing.T, change func(*Options)) (*memory, *httptest.Server) {
 	m := &memory{at: "w:1", connectors: map[string]connect.Config{}, states: map[string]worker.State{}}
-	o := Options{Herder: m, Levels: &Levels{}, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	o := Options{Herder: m, Levels: &Levels{}, Failures: unpaced{}, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
 	if change != nil {
 		change(&o)
 	}
