@@ -20,7 +20,7 @@ import (
 // the topic once, in its order, and in the file that a sink writes at least once, whole.
 func TestLinesOfRotatedFilesCountOnce(t *testing.T) {
 	const lines, kills = 4000, 4
-	binary, err := process.Build(t.TempDir())
+	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}

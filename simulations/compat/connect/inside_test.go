@@ -19,7 +19,7 @@ import (
 func TestTheWorkersOfNodesAreOneGroup(t *testing.T) {
 	const tasks, patience = 6, time.Minute
 	kills := sizeOf(t, "CONNECT_NODE_KILLS")
-	binary, err := process.Build(t.TempDir())
+	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -129,7 +129,7 @@ func same(t *testing.T, a, b end, topic string, partition int32, from int64) {
 
 // clusters are the one that is copied, Apache Kafka's if KAFKA_JARS names its jars, and the one with the copies.
 func clusters(t *testing.T) (source, target process.Subject) {
-	binary, err := process.Build(t.TempDir())
+	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -71,7 +71,7 @@ type mirroredTopic struct {
 // sites are the clusters of a mirror, and the binary that they run.
 func sites(t *testing.T) (binary string, east, west *site) {
 	t.Helper()
-	binary, err := process.Build(t.TempDir())
+	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -74,7 +74,7 @@ func (b bank) copiedOnce(t *testing.T, kills int, streamed bool) {
 	if streamed {
 		transactions = 1000 * kills
 	}
-	binary, err := process.Build(t.TempDir())
+	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -40,8 +40,12 @@ func TestTheReadmePutsATableOnATopic(t *testing.T) {
 		}
 	}
 	change("ALTER ROLE postgres PASSWORD 'secret'; CREATE TABLE customers (id int PRIMARY KEY, name text); INSERT INTO customers VALUES (1, 'alice')")
+	binary, err := built()
+	if err != nil {
+		t.Fatal(err)
+	}
 	dir := t.TempDir()
-	if _, err := process.Build(filepath.Join(dir, "bin")); err != nil {
+	if err := os.Symlink(filepath.Dir(binary), filepath.Join(dir, "bin")); err != nil {
 		t.Fatal(err)
 	}
 	shell := func(line string) *exec.Cmd {

@@ -31,7 +31,7 @@ func sizeOf(t *testing.T, variable string) int {
 
 // workersOn starts a broker, and so many workers beside it.
 func workersOn(t *testing.T, port, n int) (brokers string, workers []*process.Broker) {
-	binary, err := process.Build(t.TempDir())
+	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -40,7 +40,8 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, runStream(broker, os.Getenv(streamProcess+"_DOOR")))
 		os.Exit(1)
 	}
-	os.Exit(m.Run())
+	defer func() { os.RemoveAll(builtIn) }()
+	m.Run()
 }
 
 const (
@@ -120,7 +121,7 @@ func countingTask(lease, turn, broker string) error {
 // TestExactlyOnceThroughKillsOfProcesses kills the process of a task at any moment, or halts it and lets it go on when the next one runs already, and kills the
 // broker: who reads what is committed has every record once, and in order.
 func TestExactlyOnceThroughKillsOfProcesses(t *testing.T) {
-	binary, err := process.Build(t.TempDir())
+	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}

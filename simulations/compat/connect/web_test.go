@@ -20,7 +20,7 @@ import (
 // signal 9 again and again. Each event must be in the topic once, in its order, and come to another server at least once.
 func TestEventsOfAServerCountOnce(t *testing.T) {
 	const events, kills = 3000, 4
-	binary, err := process.Build(t.TempDir())
+	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 // TestTasksOfAKilledWorkerRunWithinThreeSeconds kills one of three workers after the other with signal 9, the leader among them, and starts it again.
 func TestTasksOfAKilledWorkerRunWithinThreeSeconds(t *testing.T) {
 	const tasks, most = 20, 3 * time.Second
-	binary, err := process.Build(t.TempDir())
+	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
