@@ -33,5 +33,5 @@
 //
 //	the record at offset 5 of orders-0: VALUE_CONVERTER (org.apache.kafka.connect.json.JsonConverter): …
 //
-// errors.tolerance=all goes on without such records; a setting that would lose records or their order, as producer.override.acks=1, is refused.
+// errors.tolerance=all goes on without such records, and keeps the others in their order (round.go); a setting that would lose records or their order, as producer.override.acks=1, is refused.
 package task

@@ -63,7 +63,6 @@ func (w *source) keeping(ctx context.Context) (stop func()) {
 
 // keep tells the source what became of its records, and commits: every so often, and when it is asked to.
 func (w *source) keep(ctx context.Context, end <-chan struct{}) {
-	defer w.lone.close()
 	every := cmp.Or(w.boundary, w.flushInterval())
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
@@ -92,17 +91,9 @@ func (w *source) keep(ctx context.Context, end <-chan struct{}) {
 	}
 }
 
-// reap takes from the window what is settled.
+// reap writes what waits for its round, and takes from the window what is settled.
 func (w *source) reap(ctx context.Context) {
-	for _, a := range w.lone.take() {
-		k, err := w.lone.write(ctx, a.record)
-		if f := (&fault{kafkaProduce, w.Plugin.Class, err}); refused(err) && w.chain.take(ctx, f, w.chain.about(a.sent.record)...) {
-			a.sent.absent = true
-			w.window.settle(a.sent, nil)
-			continue
-		}
-		w.wrote(a.sent, k, err)
-	}
+	w.writeRound(ctx)
 	taken := w.window.take()
 	if witness, ok := w.from.(connect.Witness); ok && len(taken) > 0 {
 		records := make([]connect.Record, 0, len(taken))

@@ -43,7 +43,7 @@ type source struct {
 	begun bool // guarded by open
 	torn  bool // guarded by open: the transaction has a part of what was read at a time
 
-	lone     lone
+	round    round
 	happened int64 // connect.Progress.Time of what was read last
 
 	moved map[string]connect.SourceOffset // offsets to write, by keyOf; guarded by open in transactions, and otherwise keep's
@@ -109,11 +109,14 @@ func (w *source) prepare() (err error) {
 		}
 		own = append(own, kgo.TransactionalID(w.transactionalID(w.ID)), kgo.TransactionTimeout(w.boundary+time.Minute))
 	}
-	w.lone.options, err = w.Spec.client(overrides, own...)
+	if w.inRounds() {
+		own = append(own, kgo.ManualFlushing())
+	}
+	options, err := w.Spec.client(overrides, own...)
 	if err != nil {
 		return err
 	}
-	w.client, err = kgo.NewClient(w.lone.options...)
+	w.client, err = kgo.NewClient(options...)
 	w.topics.client, w.topics.seen = w.client, map[string]bool{}
 	return err
 }
@@ -243,6 +246,11 @@ func (w *source) send(ctx context.Context, records []connect.Record) error {
 		} else if first {
 			w.Used(out.Topic)
 		}
+		if w.inRounds() {
+			w.round.add(attempt{sent: s, record: out})
+			signal(w.window.settled)
+			continue
+		}
 		if mutation.Is(mutation.OffsetsBeforeRecords) && !w.once {
 			w.window.settle(s, nil)
 			w.client.Produce(context.WithoutCancel(ctx), out, nil)
@@ -291,17 +299,12 @@ func (w *source) make(ctx context.Context, r connect.Record) (*kgo.Record, error
 
 // wrote hears what became of a record. It must not wait: it is called by the producer.
 func (w *source) wrote(s *sent, k *kgo.Record, err error) {
-	switch {
-	case err == nil:
+	if err == nil {
 		w.Counters.Records.Add(1)
 		w.Counters.Bytes.Add(size(k))
 		w.Counters.late.Store(time.Now().UnixMilli() - cmp.Or(s.happened, k.Timestamp.UnixMilli()))
 		s.record.Topic, s.record.Partition, s.record.Offset = k.Topic, k.Partition, k.Offset
-	case refused(err) && w.chain.all && !w.once:
-		w.lone.add(s, k)
-		signal(w.window.settled)
-		return
-	default:
+	} else {
 		err = fmt.Errorf("writing to topic %s: %w", k.Topic, advised(err))
 		w.fail(err)
 	}

@@ -244,6 +244,35 @@ func TestOffsetsDoNotPassARecordThatTheBrokersRefuse(t *testing.T) {
 	}
 }
 
+// TestARefusedBatchIsNotOvertaken by what is read while its records are written again.
+func TestARefusedBatchIsNotOvertaken(t *testing.T) {
+	const batch = 300
+	s := spec(t, fake(t), "errors.tolerance", "all", "topic.creation.default.partitions", "2", "topic.creation.default.max.message.bytes", "2000")
+	want := sequence(batch + 2)
+	polls := [][]string{want[:1], slices.Concat([]string{string(random(4000))}, want[1:batch+1]), want[batch+1:]}
+	s.Plugin = connect.Plugin{Source: func() connect.Source {
+		return sourceOf(func() (out []connect.Record, _ error) {
+			if len(polls) == 0 || len(polls) == 2 && s.Counters.Records.Load() == 0 || len(polls) == 1 && s.Counters.Skipped.Load() == 0 {
+				time.Sleep(100 * time.Microsecond)
+				return nil, nil
+			}
+			for _, v := range polls[0] {
+				out = append(out, connect.Record{Topic: "out", Partition: 1, Value: connect.Data{Value: v}})
+			}
+			polls = polls[1:]
+			return out, nil
+		})
+	}}
+	stop := running(t, s)
+	eventually(t, "all records", func() bool { return s.Counters.Records.Load() == batch+2 })
+	if err := stop(); err != nil {
+		t.Error(err)
+	}
+	if got := values(t, s.Client, "out", len(want))[1]; !slices.Equal(got, want) {
+		t.Errorf("the topic has %v", got)
+	}
+}
+
 // random is text that does not get shorter.
 func random(n int) (text []byte) {
 	for range n {

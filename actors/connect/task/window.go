@@ -11,7 +11,7 @@ import (
 // bounds the memory that they take. Source: SubmittedRecords.
 type window struct {
 	max     int64         // bytes; one record may have more
-	settled chan struct{} // has room for one: records at the front are settled, or one failed
+	settled chan struct{} // has room for one: records at the front are settled, one failed, or one waits for its round
 	room    chan struct{} // has room for one: there may be room again
 
 	mu    sync.Mutex
