@@ -1,6 +1,8 @@
 package task
 
 import (
+	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -13,11 +15,14 @@ const (
 	onceGroup = "Exactly Once Support"
 )
 
+// TasksMax bounds tasks.max: each task is a record in the topic of configurations, and in the memory of every worker. Kafka Connect has no such bound.
+const TasksMax = 10_000
+
 // every connector has these settings. Source: ConnectorConfig.
 var every = connect.Settings{
 	{Name: "name", Type: connect.Text, Required: true, Importance: connect.High, Group: common, Doc: "The name of this connector, by which it is known in its cluster."},
 	{Name: "connector.class", Type: connect.Text, Required: true, Importance: connect.High, Group: common, Doc: "What kind of connector it is: a class, the last part of one, or an alias."},
-	{Name: "tasks.max", Type: connect.Int, Default: "1", Importance: connect.High, Group: common, Valid: connect.AtLeast(1), Doc: "How many tasks may share the work."},
+	{Name: "tasks.max", Type: connect.Int, Default: "1", Importance: connect.High, Group: common, Valid: taskCount, Doc: "How many tasks may share the work."},
 	{Name: "tasks.max.enforce", Type: connect.Boolean, Default: "true", Importance: connect.Low, Group: common, Doc: "Whether a connector fails that makes more tasks than tasks.max."},
 	{Name: "key.converter", Type: connect.Class, Importance: connect.Low, Group: common, Doc: "How keys look in topics; that of the worker unless set. Its own settings begin with key.converter."},
 	{Name: "value.converter", Type: connect.Class, Importance: connect.Low, Group: common, Doc: "How values look in topics; that of the worker unless set. Its own settings begin with value.converter."},
@@ -54,6 +59,13 @@ var SinkSettings = append(every[:len(every):len(every)], connect.Settings{
 func anyCase(values ...string) func(string) error {
 	valid := connect.OneOf(values...)
 	return func(value string) error { return valid(strings.ToLower(value)) }
+}
+
+func taskCount(value string) error {
+	if n, _ := strconv.Atoi(strings.TrimSpace(value)); n > TasksMax {
+		return fmt.Errorf("Value must be at most %d", TasksMax)
+	}
+	return connect.AtLeast(1)(value)
 }
 
 func expression(value string) error {

@@ -111,6 +111,9 @@ func (w *Worker) attend(ctx context.Context, name string, config connect.Config,
 // tasksOf asks the plugin to share the work. What it makes of secrets are references again.
 func tasksOf(ctx context.Context, s task.Spec, config connect.Config, hide secret.Hider) ([]connect.Config, error) {
 	limit := int(s.Config.Int("tasks.max"))
+	if limit > task.TasksMax { // the topic of configurations may have what nobody has validated
+		return nil, fmt.Errorf("tasks.max is %d: set it to %d or less", limit, task.TasksMax)
+	}
 	if s.Plugin.Tasks == nil && s.Plugin.Sink != nil {
 		return slices.Repeat([]connect.Config{config}, limit), nil
 	} else if s.Plugin.Tasks == nil {

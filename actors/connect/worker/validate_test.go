@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
+	"github.com/troupe-broker/troupe/actors/connect/task"
 )
 
 func TestValidationSaysWhichSettingIsWrongAndWhy(t *testing.T) {
@@ -43,6 +44,7 @@ func TestValidationSaysWhichSettingIsWrongAndWhy(t *testing.T) {
 		{"transforms", "h", "transforms.h.type", "Missing required"},
 		{"key.converter", "Nothing", "key.converter", "no converter"},
 		{"errors.tolerance", "some", "errors.tolerance", "one of"},
+		{"tasks.max", "2000000000", "tasks.max", "at most 10000"},
 		{"errors.restart.limit", "-2", "errors.restart.limit", "at least"},
 		{"consumer.override.group.id", "connect-cluster", "name", "conflicts"},
 	} {
@@ -80,5 +82,14 @@ func TestASinkMayNotReadItsDeadLetters(t *testing.T) {
 		if wrong := new(Worker).together(connect.Plugin{}, connect.Config{"topics.regex": expression, queue: "orders-dead"}); (wrong[queue] != nil) != refused {
 			t.Errorf("%s: %v", expression, wrong)
 		}
+	}
+}
+
+// The topic of configurations may have what was never validated.
+func TestAConnectorWithTooManyTasksFails(t *testing.T) {
+	config := connect.Config{"tasks.max": "10001"}
+	s := task.Spec{Config: config, Plugin: connect.Plugin{Sink: func() connect.Sink { return nil }}}
+	if tasks, err := tasksOf(t.Context(), s, config, secret.Hider{}); err == nil || !strings.Contains(err.Error(), "tasks.max") {
+		t.Errorf("%d tasks, %v", len(tasks), err)
 	}
 }
