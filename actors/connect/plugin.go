@@ -28,6 +28,8 @@ type Plugin struct {
 	// AlterOffsets hears of offsets that somebody sets, before they count; an Offset of nil is forgotten. A source refuses those that it could not begin at. A sink that
 	// keeps offsets beside what it writes moves them there: it is given kafka_topic, kafka_partition and kafka_offset. nil: all are taken. Source: KIP-875.
 	AlterOffsets func(config Config, offsets []SourceOffset) error
+	// ResetOffsets has a sink forget all offsets that it keeps beside what it writes, also those of partitions that its group knows nothing of. nil: it keeps none.
+	ResetOffsets func(config Config) error
 }
 
 // Plugins is everything that the configurations of a worker can name.

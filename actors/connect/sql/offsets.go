@@ -96,7 +96,6 @@ func inOrder(a, b connect.Partition) int {
 
 // alterOffsets moves the offsets of a sink that does not run. Without an offset a partition begins where the consumer group does.
 func alterOffsets(config connect.Config, altered []connect.SourceOffset) error {
-	config = fromDebezium(config)
 	next := map[connect.Partition]int64{}
 	for _, a := range altered {
 		partition, err := strconv.ParseInt(fmt.Sprint(a.Partition["kafka_partition"]), 10, 32)
@@ -109,6 +108,20 @@ func alterOffsets(config connect.Config, altered []connect.SourceOffset) error {
 		}
 		next[connect.Partition{Topic: fmt.Sprint(a.Partition["kafka_topic"]), Partition: int32(partition)}] = offset
 	}
+	return byHand(config, func(ctx context.Context, tx *sql.Tx, o *offsets) error { return o.save(ctx, tx, next) })
+}
+
+// resetOffsets forgets all offsets of a sink that does not run.
+func resetOffsets(config connect.Config) error {
+	return byHand(config, func(ctx context.Context, tx *sql.Tx, o *offsets) error {
+		_, err := tx.ExecContext(ctx, fmt.Sprintf("DELETE FROM %s WHERE connector = %s", o.dialect.identifier(o.table), o.dialect.parameter(0)), o.connector)
+		return err
+	})
+}
+
+// byHand changes the table of offsets in one transaction, if the sink has one.
+func byHand(config connect.Config, change func(context.Context, *sql.Tx, *offsets) error) error {
+	config = fromDebezium(config)
 	db, d, err := connection(config)
 	if err != nil {
 		return err
@@ -128,7 +141,7 @@ func alterOffsets(config connect.Config, altered []connect.SourceOffset) error {
 		return err
 	}
 	defer tx.Rollback()
-	if err := o.save(ctx, tx, next); err != nil {
+	if err := change(ctx, tx, o); err != nil {
 		return err
 	}
 	return tx.Commit()

@@ -40,6 +40,7 @@ var Sink = connect.Plugin{
 	Check:        checkSink,
 	Sink:         func() connect.Sink { return &sink{} },
 	AlterOffsets: alterOffsets,
+	ResetOffsets: resetOffsets,
 }
 
 func checkSink(ctx context.Context, config connect.Config) map[string][]string {

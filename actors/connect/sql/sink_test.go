@@ -179,6 +179,22 @@ func TestOffsetsAreMovedByHand(t *testing.T) {
 	}
 }
 
+func TestAResetForgetsTheOffsetsOfOneConnector(t *testing.T) {
+	f := newFixture(t, nil)
+	s := f.sink()
+	f.open(s)
+	f.put(s, record(0, 1, "ann"))
+	for _, name := range []string{"another", "c"} {
+		f.config["name"] = name
+		if err := Sink.ResetOffsets(f.config); err != nil {
+			t.Fatal(err)
+		}
+		if next, known := f.open(f.sink()); known != (name == "another") {
+			t.Errorf("after a reset of %s: goes on at %d, %t", name, next, known)
+		}
+	}
+}
+
 // TestATopicThatWasMadeAnewIsNoOldOne guards records whose offsets were written once, of a topic that is gone: they are not to be taken for those.
 func TestATopicThatWasMadeAnewIsNoOldOne(t *testing.T) {
 	f := newFixture(t, nil)

@@ -85,7 +85,10 @@ func ResetOffsets(ctx context.Context, s Spec) error {
 	if s.Plugin.Source != nil {
 		return AlterOffsets(ctx, s, all)
 	}
-	if err := s.alter(all); err != nil {
+	if err = s.alter(all); err == nil && s.Plugin.ResetOffsets != nil {
+		err = s.Plugin.ResetOffsets(s.Config)
+	}
+	if err != nil {
 		return err
 	}
 	return withAdmin(&s, func(adm *kadm.Client) error {

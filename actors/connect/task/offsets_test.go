@@ -180,6 +180,15 @@ func TestOffsetsOfSinks(t *testing.T) {
 	}
 }
 
+// TestASinkIsResetWhoseGroupHasNoOffsets as when they have expired.
+func TestASinkIsResetWhoseGroupHasNoOffsets(t *testing.T) {
+	s, forgotten := spec(t, fake(t, "in"), "topics", "in"), false
+	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return nil }, ResetOffsets: func(connect.Config) error { forgotten = true; return nil }}
+	if err := ResetOffsets(t.Context(), s); err != nil || !forgotten {
+		t.Errorf("the sink has forgotten its own: %t, %v", forgotten, err)
+	}
+}
+
 // TestOffsetsBehindAnothersTransactionAreWaitedFor since they may be what the task of before has just committed.
 func TestOffsetsBehindAnothersTransactionAreWaitedFor(t *testing.T) {
 	client := fake(t)
