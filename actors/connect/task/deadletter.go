@@ -23,11 +23,23 @@ type deadLetters struct {
 	err error // guarded by mu: the first that could not be written
 }
 
+// newDeadLetters has a client of its own, which the caller closes: the settings for producers may name other brokers, or another user, than those for consumers.
+func newDeadLetters(s *Spec, topic string) (*deadLetters, error) {
+	options, err := s.client(s.overrides("producer"))
+	if err != nil {
+		return nil, err
+	}
+	client, err := kgo.NewClient(options...)
+	if err != nil {
+		return nil, err
+	}
+	return &deadLetters{topic: topic, spec: s, client: client}, nil
+}
+
 // open makes the topic if it is not there.
-func (d *deadLetters) open(ctx context.Context, client *kgo.Client) error {
-	d.client = client
+func (d *deadLetters) open(ctx context.Context) error {
 	replicas := int16(cmp.Or(d.spec.Config.Int("errors.deadletterqueue.topic.replication.factor"), 3))
-	_, err := kadm.NewClient(client).CreateTopic(ctx, 1, replicas, nil, d.topic)
+	_, err := kadm.NewClient(d.client).CreateTopic(ctx, 1, replicas, nil, d.topic)
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists), errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return nil

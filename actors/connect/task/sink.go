@@ -54,6 +54,9 @@ type part struct {
 func runSink(ctx context.Context, s Spec) error {
 	w := &sink{Spec: s, moves: make(chan *move), ended: make(chan struct{}), has: map[connect.Partition]*part{}, used: map[string]bool{}, opened: map[connect.Partition]int64{}}
 	options, err := w.prepare()
+	if w.dead != nil {
+		defer w.dead.client.Close()
+	}
 	if err != nil {
 		return err
 	}
@@ -72,7 +75,7 @@ func runSink(ctx context.Context, s Spec) error {
 	defer w.leave(late)
 	defer close(w.ended)
 	if w.dead != nil {
-		if err = w.dead.open(ctx, w.client); err != nil {
+		if err = w.dead.open(ctx); err != nil {
 			return unlessEnded(ctx, err)
 		}
 	}
@@ -126,10 +129,11 @@ func (w *sink) prepare() (options []kgo.Opt, err error) {
 		return nil, err
 	}
 	if topic := w.Config.Text("errors.deadletterqueue.topic.name"); topic != "" {
-		w.dead = &deadLetters{topic: topic, spec: &w.Spec}
+		if w.dead, err = newDeadLetters(&w.Spec, topic); err != nil {
+			return nil, err
+		}
 	}
-	settings := w.overrides("producer")
-	maps.Copy(settings, w.overrides("consumer"))
+	settings := w.overrides("consumer")
 	w.most = int(cmp.Or(settings.Int("max.poll.records"), 500))
 	own := []kgo.Opt{
 		kgo.ConsumerGroup(groupOf(&w.Spec)), kgo.InstanceID(instanceOf(&w.Spec)), kgo.Balancers(kgo.CooperativeStickyBalancer()), kgo.DisableAutoCommit(), kgo.RebalanceTimeout(5 * time.Minute),

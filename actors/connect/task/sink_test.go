@@ -540,3 +540,27 @@ func TestASinkWithItsOwnOffsetsDoesNotPassADeadLetterThatIsNotWritten(t *testing
 		}
 	}
 }
+
+func TestSettingsOfTheProducerOfASinkAreForItsDeadLettersAlone(t *testing.T) {
+	client := fake(t, "in")
+	other, elsewhere := cluster(t, "dead")
+	fill(t, client, "in", 0, 1)
+	to := newTable()
+	to.fail = func(call int, r []connect.Record) error {
+		if call == 1 {
+			return &connect.RecordError{Record: r[0], Err: errors.New("not this one")}
+		}
+		return nil
+	}
+	s := spec(t, client, "topics", "in", "errors.tolerance", "all", "errors.deadletterqueue.topic.name", "dead", "errors.deadletterqueue.topic.replication.factor", "1",
+		"producer.override.bootstrap.servers", other.ListenAddrs()[0])
+	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return to }}
+	stop := running(t, s)
+	eventually(t, "the rows of the worker's cluster", func() bool { return to.count() == 2 })
+	if err := stop(); err != nil {
+		t.Error(err)
+	}
+	if got := values(t, elsewhere, "dead", 1); len(got) != 1 {
+		t.Errorf("dead letters: %v", got)
+	}
+}
