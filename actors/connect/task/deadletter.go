@@ -25,7 +25,9 @@ type deadLetters struct {
 
 // newDeadLetters has a client of its own, which the caller closes: the settings for producers may name other brokers, or another user, than those for consumers.
 func newDeadLetters(s *Spec, topic string) (*deadLetters, error) {
-	options, err := s.client(s.overrides("producer"))
+	settings := s.overrides("producer")
+	room := max(cmp.Or(settings.Int("buffer.memory"), bufferMemory), settings.Int("max.request.size")) // a larger record would be refused
+	options, err := s.client(settings, kgo.MaxBufferedBytes(int(room)))
 	if err != nil {
 		return nil, err
 	}
@@ -52,13 +54,13 @@ func (d *deadLetters) open(ctx context.Context) error {
 	return err
 }
 
-// add has a record on its way when it returns.
-func (d *deadLetters) add(r *kgo.Record, f *fault) {
+// add has a record on its way when it returns, unless ctx has ended. It waits while buffer.memory bytes of them are.
+func (d *deadLetters) add(ctx context.Context, r *kgo.Record, f *fault) {
 	letter := &kgo.Record{Topic: d.topic, Key: r.Key, Value: r.Value, Timestamp: r.Timestamp, Headers: r.Headers[:len(r.Headers):len(r.Headers)]}
 	if d.spec.Config.Bool("errors.deadletterqueue.context.headers.enable") {
 		letter.Headers = append(letter.Headers, d.context(r, f)...)
 	}
-	d.client.Produce(context.Background(), letter, func(_ *kgo.Record, err error) {
+	d.client.Produce(ctx, letter, func(_ *kgo.Record, err error) {
 		if err == nil {
 			d.spec.Counters.DeadLetters.Add(1)
 			return
@@ -82,9 +84,9 @@ func (d *deadLetters) context(r *kgo.Record, f *fault) (headers []kgo.RecordHead
 	return headers
 }
 
-// flush waits until all are in the topic.
+// flush waits until all are in the topic. It fails if ctx has ended, which is that of add: the producer may not have told yet of one that it never took.
 func (d *deadLetters) flush(ctx context.Context) error {
-	if err := d.client.Flush(ctx); err != nil {
+	if err := cmp.Or(d.client.Flush(ctx), ctx.Err()); err != nil {
 		return err
 	}
 	d.mu.Lock()

@@ -281,7 +281,7 @@ func (w *sink) deliver(ctx, late context.Context, records []*kgo.Record) error {
 			r, keep, f = w.chain.transform(late, r)
 		}
 		if f != nil && !w.refuse(late, raw, f) {
-			return fmt.Errorf("the record at offset %d of %s-%d: %w", raw.Offset, raw.Topic, raw.Partition, f)
+			return cmp.Or(late.Err(), fmt.Errorf("the record at offset %d of %s-%d: %w", raw.Offset, raw.Topic, raw.Partition, f))
 		}
 		if keep {
 			bytes += size(raw)
@@ -370,8 +370,8 @@ func (w *sink) report(ctx context.Context, r connect.Record, err error) error {
 	if !ok {
 		return fmt.Errorf("a record was reported without its Raw: %w", err)
 	}
-	if !w.refuse(context.Background(), raw, &fault{taskPut, w.Plugin.Class, err}) {
-		return err
+	if !w.refuse(ctx, raw, &fault{taskPut, w.Plugin.Class, err}) {
+		return cmp.Or(ctx.Err(), err)
 	}
 	return w.secure(ctx)
 }
@@ -391,7 +391,7 @@ func (w *sink) refuse(ctx context.Context, raw *kgo.Record, f *fault) bool {
 		return false
 	}
 	if w.dead != nil {
-		w.dead.add(raw, f)
+		w.dead.add(ctx, raw, f)
 	}
 	return true
 }

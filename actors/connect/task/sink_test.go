@@ -564,3 +564,37 @@ func TestSettingsOfTheProducerOfASinkAreForItsDeadLettersAlone(t *testing.T) {
 		t.Errorf("dead letters: %v", got)
 	}
 }
+
+// TestASinkWaitsForRoomForDeadLetters instead of keeping them all in memory, and can be stopped meanwhile.
+func TestASinkWaitsForRoomForDeadLetters(t *testing.T) {
+	brokers, client := cluster(t, "in", "dead")
+	cl, err := kgo.NewClient(client...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	var all []*kgo.Record
+	for range 50 {
+		all = append(all, &kgo.Record{Topic: "in", Key: make([]byte, 10_000), Value: []byte("unreadable")})
+	}
+	if err := produce(t.Context(), cl, all...); err != nil {
+		t.Fatal(err)
+	}
+	s := spec(t, client, "topics", "in", "errors.tolerance", "all", "errors.deadletterqueue.topic.name", "dead", "errors.deadletterqueue.topic.replication.factor", "1",
+		"producer.override.buffer.memory", "105000")
+	with(s.Worker, "task.shutdown.graceful.timeout.ms", "200")
+	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return newTable() }}
+	brokers.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
+		brokers.KeepControl()
+		return nil, errors.New("nothing is taken"), true
+	})
+	stop := running(t, s)
+	const fit = 10
+	eventually(t, "one more than fit", func() bool { return s.Counters.Skipped.Load() > fit })
+	if err := stop(); err != nil || s.Counters.Skipped.Load() != fit+1 {
+		t.Errorf("%d records were skipped, %v", s.Counters.Skipped.Load(), err)
+	}
+	if got, err := ReadOffsets(t.Context(), s); err != nil || len(got) > 0 {
+		t.Errorf("offsets: %v, %v", got, err)
+	}
+}
