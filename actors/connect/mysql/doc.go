@@ -41,8 +41,9 @@
 // sync_binlog=1 a loss of power takes the end of the log, which may have been read.
 //
 // What the log does not have as rows has no events: what foreign keys cascade to, and what a session does with sql_log_bin=0 or another binlog_format (the last is
-// warned of). An XA transaction counts when it is prepared, as with Debezium, also if it is rolled back then; so one that is prepared before a snapshot begins, and
-// committed after that, is missing. A table is refused by its name if it keeps its history (MariaDB's system versioning), or has a COMPRESSED column or a rare character set.
+// warned of). An XA transaction counts when it is prepared, as with Debezium, also if it is rolled back then. One that was prepared before a snapshot began is
+// neither in that nor in the log behind it: at its commit the connector does as if the log were purged, whichever tables it has changed, which it cannot know (xa.go).
+// A table is refused by its name if it keeps its history (MariaDB's system versioning), or has a COMPRESSED column or a rare character set.
 //
 // # What is unlike Debezium
 //

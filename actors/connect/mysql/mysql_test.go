@@ -10,7 +10,7 @@ import (
 // What a server's rows and log become is tested with servers, and compared with Debezium, in simulations/compat/connect.
 
 func TestOffsetsComeBackAndDebeziumsAreRead(t *testing.T) {
-	own := position{file: "binlog.000002", pos: 700, done: 3, origin: "server 1 at noon", snapshot: true}
+	own := position{file: "binlog.000002", pos: 700, done: 3, origin: "server 1 at noon", prepared: "X'31',X'',1", snapshot: true}
 	kept, _ := json.Marshal(own.offset())
 	for text, want := range map[string]position{
 		string(kept): own,

@@ -23,7 +23,8 @@ type position struct {
 	// origin tells the file from one of the same name on another server, or after the log was reset: who began it, and when. "": nobody knows.
 	origin string
 
-	snapshot bool // one is being taken: it would begin anew
+	prepared prepared // at pos
+	snapshot bool     // one is being taken: it would begin anew
 }
 
 // offset is the position as it is kept.
@@ -34,6 +35,9 @@ func (p *position) offset() connect.Position {
 	}
 	if p.origin != "" {
 		o["file_origin"] = p.origin
+	}
+	if p.prepared != "" {
+		o["xa_prepared"] = string(p.prepared)
 	}
 	if p.snapshot {
 		o["snapshot"], o["snapshot_completed"] = debezium.SnapshotOfOffset, false
@@ -46,6 +50,8 @@ func newPosition(o connect.Position) (p position, err error) {
 	p.pos, p.done = debezium.Number(o, "pos", &err), debezium.Number(o, "row_events_processed", &err)
 	p.file, _ = o["file"].(string)
 	p.origin, _ = o["file_origin"].(string)
+	ids, _ := o["xa_prepared"].(string)
+	p.prepared = prepared(ids)
 	p.snapshot = o["snapshot"] != nil && o["snapshot"] != false && o["snapshot_completed"] != true
 	if err == nil && o != nil && (p.file == "" || p.pos < firstEvent || p.pos > math.MaxUint32 || p.done < 0) {
 		err = errors.New(`an offset names a file of the log and a place in it where a transaction begins: {"file": "binlog.000001", "pos": 4}`)

@@ -98,7 +98,7 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 	return records, nil
 }
 
-func (s *source) poll(ctx context.Context) ([]connect.Record, error) {
+func (s *source) poll(ctx context.Context) (records []connect.Record, err error) {
 	if s.db == nil { // the answer before was an error
 		if err := s.begin(ctx); err != nil {
 			return nil, err
@@ -112,17 +112,17 @@ func (s *source) poll(ctx context.Context) ([]connect.Record, error) {
 		<-ctx.Done()
 		return nil, nil
 	case s.stream != nil:
-		return s.pollStream(ctx)
+		records, err = s.pollStream(ctx)
+	default:
+		if err = s.follow(ctx); err == nil {
+			s.task.Log.Info("reading the log", "from", s.at.String())
+		}
 	}
-	err := s.follow(ctx)
 	if errors.Is(err, errLost) && (mode == "when_needed" || mode == "always") {
 		s.task.Log.Warn("a snapshot is needed", "error", err)
 		return nil, s.beginSnapshot(ctx)
 	}
-	if err == nil {
-		s.task.Log.Info("reading the log", "from", s.at.String())
-	}
-	return nil, err
+	return records, err
 }
 
 // Stop ends the connections.

@@ -31,7 +31,7 @@ type stream struct {
 	out    []connect.Record
 }
 
-// errLost is a place in the log that the server does not have.
+// errLost is a place in the log that the server does not have, or behind which the log does not have every change.
 var errLost = errors.New("changes are missing: reset the connector's offsets, so that it begins with a snapshot, or set snapshot.mode=when_needed")
 
 // follow reads the log from where the source is.
@@ -152,6 +152,9 @@ func (s *source) gather(ctx context.Context, e event) error {
 		return nil
 	}
 	whole := st.next
+	if err := s.at.prepared.check(&whole); err != nil {
+		return err
+	}
 	st.whole, st.next, st.again, st.begun = &whole, transaction{}, transaction{large: true}, false
 	s.run.Count, s.from = debezium.Count{}, from{}
 	if whole.large {
@@ -164,6 +167,7 @@ func (s *source) beginFile(at position) {
 	if s.stream.next.count > 0 {
 		s.task.Log.Warn("a file of the log ends within a transaction, which the server has taken back after a crash", "at", s.at.String())
 	}
+	at.prepared = s.at.prepared
 	s.at, s.stream.next, s.stream.beyond = at, transaction{}, false
 }
 
@@ -187,6 +191,7 @@ func (s *source) finish(last event) {
 	if st.begun {
 		st.out = append(st.out, s.run.Boundary("END"))
 	}
+	s.at.prepared = s.at.prepared.behind(st.whole)
 	if end := int64(last.Header.LogPos); end >= s.at.pos+st.whole.size {
 		s.at.pos, s.at.done = end, 0
 	} else { // places have 32 bits; the next file begins at once

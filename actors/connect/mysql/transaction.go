@@ -30,6 +30,8 @@ type transaction struct {
 	rowEvents  int64
 	savepoints map[string]int64 // how many events of rows were before each
 	undone     [][2]int64       // events of rows, from and to (exclusive)
+
+	xaPrepares, xaCommits, xaRollsBack string // the id of an XA transaction; "": it does not
 }
 
 // belongs reports whether an event is a part of a transaction, or begins one.
@@ -56,7 +58,11 @@ func (t *transaction) add(e event) (ends bool) {
 	case *replication.QueryEvent:
 		return t.statement(string(m.Query))
 	}
-	return e.Header.EventType == replication.XID_EVENT || e.Header.EventType == replication.XA_PREPARE_LOG_EVENT
+	prepares := e.Header.EventType == replication.XA_PREPARE_LOG_EVENT
+	if prepares && len(e.body) > 0 && e.body[0] != 0 { // so MySQL logs XA COMMIT ONE PHASE
+		t.xaPrepares = ""
+	}
+	return prepares || e.Header.EventType == replication.XID_EVENT
 }
 
 // statement knows those about transactions as the server writes them, not as its clients do.
@@ -77,6 +83,12 @@ func (t *transaction) statement(text string) (ends bool) {
 	switch {
 	case text == "BEGIN" || strings.HasPrefix(text, "XA START"):
 		t.open = true
+	case strings.HasPrefix(text, "XA END "):
+		t.xaPrepares = strings.TrimPrefix(text, "XA END ")
+	case strings.HasPrefix(text, "XA COMMIT "):
+		t.xaCommits = strings.TrimPrefix(text, "XA COMMIT ")
+	case strings.HasPrefix(text, "XA ROLLBACK "):
+		t.xaRollsBack = strings.TrimPrefix(text, "XA ROLLBACK ")
 	case text == "ROLLBACK":
 		t.undone = append(t.undone, [2]int64{0, t.rowEvents})
 		return true

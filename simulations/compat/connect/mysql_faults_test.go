@@ -239,6 +239,52 @@ func snapshotReplaced(t *testing.T, m mysqlServer) {
 	}
 }
 
+// preparedBefore has one XA transaction prepared before a snapshot, and one after it. Both are committed when another task has taken over.
+func preparedBefore(t *testing.T, m mysqlServer) {
+	run, config := m.database(t, "prepared", nil)
+	run("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE z (id int PRIMARY KEY)")
+	prepare := func(id int) (commit func()) {
+		db, _ := sql.Open("mysql", "root@tcp("+m.Addr+")/prepared?multiStatements=true")
+		db.SetMaxOpenConns(1)
+		t.Cleanup(func() { db.Close() })
+		exec := func(statements string) {
+			if _, err := db.Exec(strings.ReplaceAll(statements, "#", fmt.Sprint(id))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		exec("XA START '#'; INSERT INTO a VALUES (#); XA END '#'; XA PREPARE '#'")
+		return func() { exec("XA COMMIT '#'") }
+	}
+	last := func(offset connect.Position, want string) connect.Position {
+		t.Helper()
+		s := startAt(t, config, offset)
+		defer s.Stop()
+		records := s.until("t.prepared.z")
+		if got := strings.Join(briefly(records), " "); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+		return records[len(records)-1].SourceOffset
+	}
+	commitUnseen := prepare(1)
+	offset := beginning(t, config)
+	commitSeen := prepare(2)
+	run("FLUSH BINARY LOGS; INSERT INTO z VALUES (7)")
+	offset = last(offset, "c2 c7")
+	commitSeen()
+	run("XA START 'one'; INSERT INTO a VALUES (3); XA END 'one'; XA COMMIT 'one' ONE PHASE; INSERT INTO z VALUES (8)")
+	if offset = last(offset, "c3 c8"); offset["xa_prepared"] != nil {
+		t.Errorf("nothing that was seen is prepared at %v", offset)
+	}
+	commitUnseen()
+	run("INSERT INTO z VALUES (9)")
+	_, err := startAt(t, config, offset).answer()
+	saying(t, err, "XA transaction X'31',X'',1", "snapshot.mode=when_needed", "xa_prepared")
+	config["snapshot.mode"] = "when_needed"
+	last(offset, "r1 r2 r3 r7 r8 r9")
+	offset["xa_prepared"] = "X'31',X'',1"
+	last(offset, "c9")
+}
+
 // fallenSilent has a proxy lose the server, and keep the connections of its clients.
 func fallenSilent(t *testing.T, m mysqlServer) {
 	proxy, err := net.Listen("tcp", "127.0.0.1:0")
