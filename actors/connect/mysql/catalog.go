@@ -108,6 +108,12 @@ func (c *connection) describe(ctx context.Context, t tableName) (relation, error
 	return r, nil
 }
 
+// forbids reports whether the user may not read a table. Its catalog does not tell such a one from one that is gone.
+func (c *connection) forbids(ctx context.Context, t tableName) bool {
+	_, err := c.query(ctx, "SELECT 1 FROM "+t.quoted()+" LIMIT 0")
+	return answer(err) == wire.ER_TABLEACCESS_DENIED_ERROR
+}
+
 // keyOf is the key that describe has found, in its own order. It fails if the table is gone.
 func (c *connection) keyOf(ctx context.Context, r relation) (key []string, err error) {
 	keys, err := c.query(ctx, "SHOW KEYS FROM "+r.quoted())

@@ -21,6 +21,7 @@
 // MySQL 8.0 or MariaDB 10.5, or later, with log_bin, binlog_format=ROW, binlog_row_image=FULL and binlog_row_metadata=FULL; a replica also log_slave_updates. By the last
 // of the four the log says what a table looked like in front of each change. So no statement is parsed, and there is no topic with the history of schemas to lose.
 // The user needs SELECT, REPLICATION SLAVE and REPLICATION CLIENT, and for a snapshot of MySQL RELOAD or LOCK TABLES. Nothing is written to the server.
+// The server hides tables on which the user has no right, so a snapshot lacks them. Its log does not: such a table is warned of when it changes.
 //
 // # What is promised
 //

@@ -130,6 +130,9 @@ func (s *source) relate(ctx context.Context, e event, m *replication.TableMapEve
 	}
 	if known = (logged{description: string(e.body[own:])}); s.wanted.has(name) {
 		now, err := s.db.describe(ctx, name)
+		if err == nil && now.kind == "" && s.db.forbids(ctx, name) {
+			s.task.Log.Warn("database.user may not SELECT a table that changes, so snapshots lack its rows: grant that and reset the offsets, or name it in table.exclude.list", "table", name.String())
+		}
 		if err == nil && now.kind != sequence {
 			now, err = mapped(m, now, s.charsets, s.db.mariadb)
 			known.table = s.shape(now)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -283,6 +284,26 @@ func preparedBefore(t *testing.T, m mysqlServer) {
 	last(offset, "r1 r2 r3 r7 r8 r9")
 	offset["xa_prepared"] = "X'31',X'',1"
 	last(offset, "c9")
+}
+
+// forbiddenTable has a table that the server hides from the user, but for its log, and one that is gone when its changes are read.
+func forbiddenTable(t *testing.T, m mysqlServer) {
+	run, config := m.database(t, "forbidden", connect.Config{"database.user": "narrow"})
+	run(`CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE z (id int PRIMARY KEY); CREATE TABLE gone (id int PRIMARY KEY); INSERT INTO a VALUES (1); CREATE USER narrow IDENTIFIED BY 'right';
+		GRANT RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO narrow; GRANT SELECT ON z TO narrow; GRANT SELECT ON gone TO narrow`)
+	offset := beginning(t, config)
+	run("INSERT INTO a VALUES (2); INSERT INTO gone VALUES (3); DROP TABLE gone; INSERT INTO z VALUES (4)")
+	var said strings.Builder
+	s := cdcTask{t, mysql.Plugin.Source()}
+	defer s.Stop()
+	task := connect.SourceTask{Config: mysql.Plugin.Settings.Filled(config), Offset: func(connect.Position) connect.Position { return offset }, Log: slog.New(slog.NewTextHandler(&said, nil))}
+	if err := s.Start(t.Context(), task); err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(briefly(s.until("t.forbidden.z")), " "); got != "c2 c3 c4" || strings.Contains(said.String(), "forbidden.gone") {
+		t.Errorf("%s, want c2 c3 c4; the log has %s", got, &said)
+	}
+	saying(t, &said, "may not SELECT", "forbidden.a")
 }
 
 // fallenSilent has a proxy lose the server, and keep the connections of its clients.

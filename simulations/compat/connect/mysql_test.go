@@ -81,6 +81,7 @@ func TestMySQL(t *testing.T) {
 		t.Run("a snapshot of a server that limits answers", func(t *testing.T) { snapshotLimited(t, m) })
 		t.Run("a snapshot of a table that is replaced", func(t *testing.T) { snapshotReplaced(t, m) })
 		t.Run("a snapshot lacks what is prepared", func(t *testing.T) { preparedBefore(t, m) })
+		t.Run("a snapshot lacks what is forbidden", func(t *testing.T) { forbiddenTable(t, m) })
 		t.Run("a connection that falls silent", func(t *testing.T) { fallenSilent(t, m) })
 		t.Run("what was rolled back", func(t *testing.T) { rolledBack(t, m) })
 		t.Run("a server that is set otherwise", func(t *testing.T) { setOtherwise(t, m) })
