@@ -103,9 +103,9 @@ func claim(path string, t *streams.Topology, era string) error {
 	if name, _, _ := strings.Cut(string(has), "\n"); name != t.Name && !strings.HasPrefix(mark, string(has)) { // else it is ours, or cut, or gone
 		return fmt.Errorf("state directory %s belongs to application %q, not to %q: give each its own", path, name, t.Name)
 	}
-	tasks, err := filepath.Glob(filepath.Join(path, "task-*"))
-	for _, task := range tasks {
-		err = errors.Join(err, os.RemoveAll(task))
+	tasks, err := tasksIn(path)
+	for _, name := range tasks {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(path, "task-"+name)))
 	}
 	if err != nil {
 		return fmt.Errorf("removing the stores of another topology: %w", err)
@@ -125,8 +125,10 @@ func (d *Directory) Close() error {
 }
 
 // Tasks implements instance.Stores.
-func (d *Directory) Tasks() (names []string, err error) {
-	all, err := os.ReadDir(d.path)
+func (d *Directory) Tasks() ([]string, error) { return tasksIn(d.path) }
+
+func tasksIn(path string) (names []string, err error) {
+	all, err := os.ReadDir(path)
 	for _, e := range all {
 		if name, ok := strings.CutPrefix(e.Name(), "task-"); ok {
 			names = append(names, name)

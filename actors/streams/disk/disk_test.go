@@ -305,3 +305,27 @@ func TestADirectoryIsOfOneProcess(t *testing.T) {
 		t.Errorf("the other process says %s (%v)", out, err)
 	}
 }
+
+// commitOne commits a row of a window to task 0_0, and gives the directory up.
+func commitOne(t *testing.T, d *Directory, spec state.Spec, at state.At) {
+	t.Helper()
+	task, err := d.Task("0_0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, _ := state.Open(spec, task)
+	s.SetAt([]byte("k"), at, []byte("v"), at.Time)
+	if err := errors.Join(state.Commit(task, []*state.Store{s}, nil), task.Close(), d.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestStoresOfAnotherEraGoWhateverTheirDirectoryIsCalled(t *testing.T) {
+	path, top := filepath.Join(t.TempDir(), "state[1]"), topology(t, "app", "s")
+	commitOne(t, open(t, path, top, "1"), state.Spec{Name: "s"}, state.At{})
+	d := open(t, path, top, "2")
+	defer d.Close()
+	if names, err := d.Tasks(); len(names) > 0 || err != nil {
+		t.Errorf("it has %v (%v)", names, err)
+	}
+}
