@@ -94,6 +94,9 @@ func Open(path string, t *streams.Topology, era string) (d *Directory, err error
 func claim(path string, t *streams.Topology, era string) error {
 	sum := fnv.New64a()
 	_, _ = sum.Write([]byte(t.String()))
+	for _, p := range t.Parts { // where a row lies depends on the kind and the retention of its store, which the text does not have
+		_, _ = fmt.Fprint(sum, p.Stores)
+	}
 	mark := fmt.Sprintf("%s\n%016x %s\n", t.Name, sum.Sum64(), era)
 	file := filepath.Join(path, markFile)
 	has, err := os.ReadFile(file)

@@ -329,3 +329,32 @@ func TestStoresOfAnotherEraGoWhateverTheirDirectoryIsCalled(t *testing.T) {
 		t.Errorf("it has %v (%v)", names, err)
 	}
 }
+
+// TestAnotherGraceLosesNoWindow: the retention decides in which segment a row is looked for.
+func TestAnotherGraceLosesNoWindow(t *testing.T) {
+	with := func(grace time.Duration) (*streams.Topology, state.Spec) {
+		b := streams.New("app")
+		streams.Count(streams.In(streams.GroupByKey(streams.From(b, streams.Topic[string, string]{Name: "in"})), streams.Tumbling(time.Hour).Grace(grace)), "s")
+		top, err := b.Build()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return top, top.Parts[0].Stores[0]
+	}
+	path, at := t.TempDir(), state.At{Time: 1000 * time.Hour.Milliseconds()}
+	top, spec := with(time.Hour)
+	commitOne(t, open(t, path, top, "1"), spec, at)
+	top, spec = with(48 * time.Hour)
+	d := open(t, path, top, "1")
+	defer d.Close()
+	task, err := d.Task("0_0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer task.Close()
+	s, _ := state.Open(spec, task)
+	_, has := s.GetAt([]byte("k"), at)
+	if _, restored := task.Offset("s"); restored && !has {
+		t.Error("the store says that it has its changelog, and does not find the row")
+	}
+}
