@@ -2,6 +2,7 @@ package streams
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/streams/state"
@@ -17,6 +18,13 @@ func Where[K, V any](t *Topology, table *Table[K, V], key K) (p *Part, by []byte
 		by = table.key.partition(by)
 	}
 	return t.Parts[i], by, err
+}
+
+// Origins are the topics of its part that the rows of a table come from. The part may read others, with more partitions.
+func Origins[K, V any](table *Table[K, V]) []string {
+	topics := map[string]bool{}
+	table.at.origins(topics)
+	return slices.Sorted(maps.Keys(topics))
 }
 
 // Look returns what a table has under a key, as the backend of a task has it committed.

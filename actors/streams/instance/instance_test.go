@@ -307,3 +307,17 @@ func write(t *testing.T, cl *kgo.Client, records ...*kgo.Record) {
 		t.Fatal(err)
 	}
 }
+
+func TestATableIsAskedWhereItsOwnTopicHasTheKey(t *testing.T) {
+	brokers, b := cluster(t, kfake.SeedTopics(1, "one")), streams.New("narrow")
+	table := streams.TableFrom(b, streams.Topic[string, string]{Name: "one"}, "rows")
+	streams.Merge(streams.Updates(table), streams.From(b, words)) // so that its part has three tasks
+	i, cl := start(t, b, Config{Brokers: brokers}), client(t, brokers, kgo.DefaultProduceTopic("one"))
+	for _, key := range []string{"a", "b", "c", "d"} {
+		write(t, cl, kgo.KeyStringRecord(key, key))
+		eventually(t, func() (bool, any) {
+			got, _, err := Get(t.Context(), i, table, key)
+			return got == key, []any{key, got, err}
+		})
+	}
+}

@@ -23,7 +23,7 @@ func Get[K, V any](ctx context.Context, i *Instance, table *streams.Table[K, V],
 	if err != nil {
 		return value, false, err
 	}
-	id := taskID{p.Number, int32(hasher.Partition(&kgo.Record{Key: by}, int(i.site.layout.Load().width(p))))}
+	id := taskID{p.Number, int32(hasher.Partition(&kgo.Record{Key: by}, int(i.site.layout.Load().widest(streams.Origins(table)))))}
 	var found V // by the worker, also when nobody waits any more
 	var has bool
 	look := func(b state.Backend) (err error) {

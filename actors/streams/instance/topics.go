@@ -20,8 +20,10 @@ import (
 type layout map[string]int32
 
 // width is how many tasks a part has.
-func (l layout) width(p *streams.Part) (n int32) {
-	for _, topic := range p.Sources {
+func (l layout) width(p *streams.Part) int32 { return l.widest(p.Sources) }
+
+func (l layout) widest(topics []string) (n int32) {
+	for _, topic := range topics {
 		n = max(n, l[topic])
 	}
 	return n
