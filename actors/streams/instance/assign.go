@@ -140,6 +140,8 @@ func (w *worker) read(t *work) {
 		at, _ := w.client.OptValue(kgo.ConsumeStartOffset).(kgo.Offset)
 		if b.committed.offset >= 0 {
 			at = kgo.NewOffset().At(b.committed.offset)
+		} else if slices.Contains(t.part.Internal, p.topic) { // all that is there was made of input that counts
+			at = kgo.NewOffset().AtStart()
 		}
 		t.lanes[p], w.of[p] = &lane{from: -1, next: max(b.start, b.committed.offset), end: b.end}, t
 		from[p.topic] = map[int32]kgo.Offset{p.number: at}

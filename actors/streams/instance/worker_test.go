@@ -103,3 +103,14 @@ func TestNothingIsCommittedBeforeTheClientHasRefusedARecord(t *testing.T) {
 		t.Error("the offset is committed, and what was made of the record is nowhere")
 	}
 }
+
+// TestARepartitionTopicIsReadFromItsStart, wherever the application begins in its input: the task that writes it may begin before the one that reads it.
+func TestARepartitionTopicIsReadFromItsStart(t *testing.T) {
+	_, config := fake(t)
+	byHand(t, counting(), config) // which makes the topics
+	write(t, client(t, config.Brokers), &kgo.Record{Topic: "counting-n-repartition", Key: []byte("a"), Value: []byte("a")})
+	say(t, config.Brokers, "old")
+	config.Client = []kgo.Opt{kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())}
+	start(t, counting(), config)
+	until(t, config.Brokers, map[string]int64{"a": 1})
+}
