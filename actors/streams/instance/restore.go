@@ -41,7 +41,8 @@ func (r *restorer) run(ctx context.Context) {
 
 func (r *restorer) attempt(ctx context.Context) (err error) {
 	defer rescue(&err)
-	cl, err := reader(r.by.options)
+	// An offset that is gone is an error, and the next attempt asks again. The client would go on elsewhere in silence: behind rows, or where nothing ever comes.
+	cl, err := reader(slices.Concat(r.by.options, []kgo.Opt{kgo.ConsumeResetOffset(kgo.NoResetOffset())}))
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/streams"
@@ -127,4 +129,30 @@ func TestATaskWaitsForRoomOnItsDisk(t *testing.T) {
 	say(t, config.Brokers, "a b")
 	disk.full.Store(false)
 	until(t, config.Brokers, map[string]int64{"a": 3, "b": 1})
+}
+
+// TestARestoreDoesNotWaitForWhatRetentionHasTaken between asking where the changelog begins and reading it.
+func TestARestoreDoesNotWaitForWhatRetentionHasTaken(t *testing.T) {
+	const log = "counting-n-changelog"
+	broker, config := fake(t)
+	cl := client(t, config.Brokers)
+	if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, nil, log); err != nil {
+		t.Fatal(err)
+	}
+	write(t, cl, &kgo.Record{Topic: log, Key: []byte("old")})
+	if deleted, err := kadm.NewClient(cl).DeleteRecords(t.Context(), kadm.Offsets{log: {0: {Topic: log, At: -1}}}); err != nil || deleted.Error() != nil {
+		t.Fatal(deleted, err)
+	}
+	broker.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		req := r.(*kmsg.ListOffsetsRequest)
+		if req.Topics[0].Topic != log {
+			return nil, nil, false
+		}
+		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: log, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{}}}}
+		return resp, nil, true
+	})
+	start(t, counting(), config)
+	say(t, config.Brokers, "a")
+	until(t, config.Brokers, map[string]int64{"a": 1})
 }
