@@ -26,6 +26,7 @@ type restorer struct {
 	*work
 	by   *worker             // of which it reads what does not change
 	ends map[partition]int64 // of the changelogs
+	into []*state.Store      // as those of the part. A task is made when they are whole: that calls functions of the application
 	read int                 // since the last commit
 	told time.Time
 }
@@ -100,8 +101,11 @@ func (r *restorer) replay(ctx context.Context, cl *kgo.Client) (err error) {
 			return err
 		}
 	}
-	if r.task, err = r.part.NewTask(r.backend, r.globals); err != nil {
-		return err
+	r.into = make([]*state.Store, len(r.part.Stores))
+	for i, spec := range r.part.Stores {
+		if r.into[i], err = state.Open(spec, r.backend); err != nil {
+			return fmt.Errorf("opening store %s: %w", spec.Name, err)
+		}
 	}
 	left, err := r.seek(ctx, cl)
 	if err != nil {
@@ -167,8 +171,8 @@ func (r *restorer) noted(log string) (end int64) {
 
 // take puts records of changelogs into the stores. A commit may lie within a transaction of the changelogs: that is committed, and no task begins before it has all.
 func (r *restorer) take(fetches kgo.Fetches, commit bool) (err error) {
-	for _, spec := range r.part.Stores {
-		store, log, n := r.task.Stores()[spec.Name], r.part.Changelog(spec.Name), int64(0)
+	for _, store := range r.into {
+		log, n := r.part.Changelog(store.Name), int64(0)
 		fetches.EachPartition(func(f kgo.FetchTopicPartition) {
 			if f.Topic != log || len(f.Records) == 0 {
 				return
@@ -180,16 +184,16 @@ func (r *restorer) take(fetches kgo.Fetches, commit bool) (err error) {
 				}
 			}
 			p := partition{log, f.Partition}
-			r.logged[spec.Name], r.ends[p] = f.Records[len(f.Records)-1].Offset+1, max(r.ends[p], f.LastStableOffset)
+			r.logged[store.Name], r.ends[p] = f.Records[len(f.Records)-1].Offset+1, max(r.ends[p], f.LastStableOffset)
 		})
 		if err != nil {
-			return fmt.Errorf("topic %s has what is not of store %s; if the topology has changed, reset the application: %w", log, spec.Name, err)
+			return fmt.Errorf("topic %s has what is not of store %s; if the topology has changed, reset the application: %w", log, store.Name, err)
 		}
 		r.read += int(n)
 		r.by.stats.Restored.Add(n)
 	}
 	if r.read >= restoreCommits || commit {
-		r.read, err = 0, r.task.Commit(r.logged)
+		r.read, err = 0, state.Commit(r.backend, r.into, r.logged)
 	}
 	r.tell()
 	return err

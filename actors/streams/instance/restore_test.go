@@ -156,3 +156,19 @@ func TestARestoreDoesNotWaitForWhatRetentionHasTaken(t *testing.T) {
 	say(t, config.Brokers, "a")
 	until(t, config.Brokers, map[string]int64{"a": 1})
 }
+
+func TestAProcessorStartsOnceWithItsStoreRestored(t *testing.T) {
+	_, config := fake(t)
+	b, kept, saw := streams.New("starting"), streams.KeyValue[string, string]("kept"), make(chan string, 10)
+	streams.Process(streams.From(b, words), "look", func(c *streams.Context, _ func(streams.Record[string, string])) func(streams.Record[string, string]) error {
+		v, _ := kept.In(c).Get("k")
+		saw <- v
+		return func(streams.Record[string, string]) error { return nil }
+	}, kept)
+	byHand(t, b, config) // which makes the topics
+	write(t, client(t, config.Brokers), &kgo.Record{Topic: "starting-kept-changelog", Key: []byte("k"), Value: []byte("v")})
+	start(t, b, config)
+	if v := <-saw; v != "v" {
+		t.Errorf("it starts with %q in its store", v)
+	}
+}
