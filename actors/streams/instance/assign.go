@@ -128,7 +128,7 @@ func (w *worker) ready(t *work) (ready bool, err error) {
 	if !t.failed.IsZero() && w.RetryAfter > 0 && time.Since(t.failed) >= w.RetryAfter {
 		t.failed, t.dropped = time.Time{}, 0
 		t.trouble.Store(nil)
-		t.task, err = t.part.NewTask(t.backend, t.globals)
+		err = t.renew()
 	}
 	return t.live(), err
 }

@@ -59,11 +59,10 @@ func (r *restorer) attempt(ctx context.Context) (err error) {
 		return err
 	}
 	r.trouble.Store(nil)
-	r.task, err = r.part.NewTask(r.backend, r.globals)
-	return err
+	return r.renew()
 }
 
-// rescue makes an error of the panic of a state.Base that cannot be read.
+// rescue makes an error of the panic of a state.Base that cannot be read, or of the application.
 func rescue(err *error) {
 	if p := recover(); p != nil {
 		*err = fmt.Errorf("%v", p)

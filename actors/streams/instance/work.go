@@ -94,7 +94,14 @@ func (w *work) again() (err error) {
 	}
 	w.dropped = 0
 	if w.waiting = (time.Time{}); w.task != nil {
-		w.task, err = w.part.NewTask(w.backend, w.globals)
+		err = w.renew()
 	}
+	return err
+}
+
+// renew makes the task of what its stores have committed. That calls functions of the application.
+func (w *work) renew() (err error) {
+	defer rescue(&err)
+	w.task, err = w.part.NewTask(w.backend, w.globals)
 	return err
 }

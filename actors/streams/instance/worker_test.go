@@ -114,3 +114,25 @@ func TestARepartitionTopicIsReadFromItsStart(t *testing.T) {
 	start(t, counting(), config)
 	until(t, config.Brokers, map[string]int64{"a": 1})
 }
+
+func TestAPanicWhenAProcessorStartsAgainDoesNotEndTheProcess(t *testing.T) {
+	_, config := fake(t)
+	b, starts := streams.New("again"), atomic.Int64{}
+	streams.To(streams.Process(streams.From(b, words), "p", func(_ *streams.Context, emit func(streams.Record[string, int64])) func(streams.Record[string, string]) error {
+		n := starts.Add(1)
+		if n == 2 {
+			panic("not now")
+		}
+		return func(r streams.Record[string, string]) error {
+			if n == 1 {
+				return errors.New("not yet")
+			}
+			emit(streams.Record[string, int64]{Key: r.Value, Value: 1, Timestamp: r.Timestamp})
+			return nil
+		}
+	}), counts)
+	config.RetryAfter = time.Millisecond
+	start(t, b, config)
+	say(t, config.Brokers, "a")
+	until(t, config.Brokers, map[string]int64{"a": 1})
+}
