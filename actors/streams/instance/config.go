@@ -21,7 +21,7 @@ type Config struct {
 	AtLeastOnce bool
 	// CommitInterval is how often results become visible and offsets move; 100 ms unless set.
 	CommitInterval time.Duration
-	// TransactionTimeout is for how long others wait for an instance that died; 10 s unless set.
+	// TransactionTimeout is for how long others wait for an instance that died; 10 s unless set. It must be longer than CommitInterval.
 	TransactionTimeout time.Duration
 	// Stores is where stores are kept: disk.In("./state"), say, so that an instance that starts again need not read them from the changelogs. They are in memory
 	// unless it is set. What was kept for another topology or in another era is of no use: the changelogs were not those of now.

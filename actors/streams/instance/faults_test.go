@@ -35,6 +35,7 @@ func TestWhatCannotBeIsAnErrorOfStart(t *testing.T) {
 		"the brokers have no streams groups": {Protocol: Streams},
 		`there is no protocol "consumer"`:    {Protocol: "consumer"},
 		`Config.Endpoint is "http://a:80"`:   {Endpoint: "http://a:80"},
+		"Config.CommitInterval is 30s":       {CommitInterval: 30 * time.Second},
 	} {
 		c.Brokers = config.Brokers
 		if _, err := Start(t.Context(), counting(), c); err == nil || !strings.Contains(err.Error(), want) {

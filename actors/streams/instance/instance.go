@@ -63,7 +63,9 @@ func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error)
 	if _, _, err := splitEndpoint(c.Endpoint); err != nil && c.Endpoint != "" {
 		return nil, err
 	}
-	c = c.filled()
+	if c = c.filled(); !c.AtLeastOnce && c.CommitInterval >= c.TransactionTimeout {
+		return nil, fmt.Errorf("Config.CommitInterval is %v, and the brokers abort a transaction after %v: say a longer Config.TransactionTimeout", c.CommitInterval, c.TransactionTimeout)
+	}
 	options := append([]kgo.Opt{kgo.SeedBrokers(c.Brokers...)}, c.Client...)
 	ctx, cancel := context.WithTimeout(ctx, prepareWait)
 	defer cancel()

@@ -77,7 +77,7 @@ func TestWhatATimerHasStoredIsNoted(t *testing.T) {
 		return func(streams.Record[string, string]) error { return nil }
 	}, rung)
 	streams.TableFrom(b, words, "latest")
-	config.CommitInterval = time.Hour // so that the one commit is that of Stop
+	config.CommitInterval, config.TransactionTimeout = 10*time.Minute, 15*time.Minute // so that the one commit is that of Stop
 	old := start(t, b, config)
 	say(t, config.Brokers, "a")
 	eventually(t, func() (bool, any) { return rings.Load() > 0 && old.Stats.Records.Load() == 1, old.State() })
