@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/streams/state"
@@ -121,11 +122,14 @@ func (i *Instance) lookElsewhere(ctx context.Context, id taskID, look func(state
 
 func (i *Instance) fetch(ctx context.Context, endpoint string, e *excerpt) error {
 	body, _ := json.Marshal(e) // of strings, bytes and numbers
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+endpoint+"/rows", bytes.NewReader(body))
+	// The endpoint is what another member has said: it chooses a host and no more, also not by a redirect.
+	to := url.URL{Scheme: "http", Host: endpoint, Path: "/rows"}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	resp, err := (&http.Client{Transport: i.transport}).Do(req)
+	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	resp, err := (&http.Client{Transport: i.transport, CheckRedirect: stay}).Do(req)
 	if err != nil {
 		return err
 	}
