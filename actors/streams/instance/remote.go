@@ -18,6 +18,8 @@ import (
 const (
 	// excerptMost bounds what one instance asks of another, in bytes.
 	excerptMost = 1 << 20
+	// answerMost bounds the values that it is given, in bytes. In JSON, with what was asked, they take less than twice that.
+	answerMost = 32 << 20
 	// excerptRounds bounds how often: the key of a row may be made of another row.
 	excerptRounds = 8
 )
@@ -77,6 +79,7 @@ func (e excerpted) Scan(_, _ []byte, _ func([]byte, state.Row) bool) bool {
 func (e *excerpt) fill(t *work) (err error) {
 	defer rescue(&err)
 	e.Latest = map[string]int64{}
+	size := 0
 	for _, spec := range t.part.Stores {
 		var base state.Base
 		if base, e.Latest[spec.Name], err = t.backend.Open(spec); err != nil {
@@ -89,6 +92,9 @@ func (e *excerpt) fill(t *work) (err error) {
 			}
 			e.Rows[spec.Name][text] = nil
 			if row, ok := base.Get(key); ok {
+				if size += len(row.Value); size > answerMost {
+					return fmt.Errorf("the rows have more than %d bytes", answerMost)
+				}
 				e.Rows[spec.Name][text] = &state.Row{Value: bytes.Clone(row.Value), Timestamp: row.Timestamp}
 			}
 		}
@@ -138,7 +144,10 @@ func (i *Instance) fetch(ctx context.Context, endpoint string, e *excerpt) error
 		why, _ := io.ReadAll(io.LimitReader(resp.Body, 256))
 		return fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(why)))
 	}
-	return json.NewDecoder(resp.Body).Decode(e)
+	if err = json.NewDecoder(io.LimitReader(resp.Body, 2*answerMost)).Decode(e); err == nil && e.Rows == nil {
+		err = errors.New("the answer has no rows")
+	}
+	return err
 }
 
 // serveRows answers another instance. It asks no third one.

@@ -1,12 +1,16 @@
 package instance
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/streams"
+	"github.com/troupe-broker/troupe/actors/streams/state"
 )
 
 // others answers for all other instances, and whoever else is asked.
@@ -44,5 +48,33 @@ func TestAQuestionGoesToRowsAndNowhereElse(t *testing.T) {
 		if !errors.Is(err, ErrElsewhere) {
 			t.Errorf("with endpoint %s it says %v", endpoint, err)
 		}
+	}
+}
+
+// FuzzAnswersOfOtherInstances are rows or errors, and no panics.
+func FuzzAnswersOfOtherInstances(f *testing.F) {
+	for _, seed := range []string{`{"Latest":{"rows":1},"Rows":{"rows":{"6b":{"Value":"dg=="}}}}`, `{"Rows":null}`, `{"Rows":{"rows":null}}`, `null`} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, answer string) {
+		_ = askElsewhere(t, "a:80", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, answer) })
+	})
+}
+
+// TestAnExcerptHasABound, though a key of n letters can be spelled in 2^n ways.
+func TestAnExcerptHasABound(t *testing.T) {
+	spec, key := state.Spec{Name: "rows"}, bytes.Repeat([]byte{0xaa}, 20)
+	w := &work{part: &streams.Part{Stores: []state.Spec{spec}}, backend: state.NewMemory()}
+	s, _ := state.Open(spec, w.backend)
+	s.Set(key, make([]byte, 1<<20), 0)
+	if err := state.Commit(w.backend, []*state.Store{s}, nil); err != nil {
+		t.Fatal(err)
+	}
+	e := &excerpt{Rows: map[string]map[string]*state.Row{spec.Name: {}}}
+	for n := range 2 * len(key) {
+		e.Rows[spec.Name][strings.Repeat("A", n)+strings.Repeat("a", 2*len(key)-n)] = nil
+	}
+	if err := e.fill(w); err == nil {
+		t.Errorf("it has %d MiB", len(e.Rows[spec.Name]))
 	}
 }
