@@ -69,6 +69,11 @@ func decodeGrant(b []byte) (g grant, err error) {
 	if err != nil {
 		return g, fmt.Errorf("reading what the leader has assigned: %w", err)
 	}
+	for id, r := range g.Tasks {
+		if r < 0 || r >= sticky.Roles {
+			return g, fmt.Errorf("the leader has assigned task %s in role %d, which there is not", id, int(r))
+		}
+	}
 	return g, nil
 }
 

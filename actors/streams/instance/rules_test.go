@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
 	"github.com/troupe-broker/troupe/actors/streams"
@@ -186,4 +187,23 @@ func TestChangelogsKeepTheHistoryOfVersionedTables(t *testing.T) {
 	if want := map[string]string{"cleanup.policy": "compact", "min.compaction.lag.ms": "90000000", "message.timestamp.type": "CreateTime"}; !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
+}
+
+// FuzzWhatMembersTellEachOther as user data, be it to the leader or from it: a task that is granted has a role that State can name.
+func FuzzWhatMembersTellEachOther(f *testing.F) {
+	for _, seed := range []string{`{"Tasks":{"1_0":0},"Stores":{"1_0":{"Offset":-9,"End":9223372036854775807}}}`, `{"Tasks":{"0_0":3}}`, `{"Tasks":{"9_9":-1}}`, `null`} {
+		f.Add([]byte(seed))
+	}
+	topology, _ := counting().Build()
+	l := layout{words.Name: 2, "counting-n-repartition": 2}
+	f.Fuzz(func(_ *testing.T, data []byte) {
+		said := (&kmsg.ConsumerMemberMetadata{UserData: data}).AppendTo(nil)
+		members := []kmsg.JoinGroupResponseMember{{MemberID: "a", ProtocolMetadata: said}, {MemberID: "b", ProtocolMetadata: claim{Process: "b"}.encode(topology, 1)}}
+		_, _ = lead(topology, l, sticky.Rules{Standbys: 1, Warmups: warmups}, members)
+		if g, err := decodeGrant((&kmsg.ConsumerMemberAssignment{UserData: data}).AppendTo(nil)); err == nil {
+			for _, role := range g.Tasks {
+				_ = role.String()
+			}
+		}
+	})
 }
