@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/avro"
 	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/troupe-broker/troupe/actors/streams"
@@ -67,7 +68,7 @@ func MessagePack[T any]() streams.Serde[T] {
 			in, d := bytes.NewReader(b), msgpack.GetDecoder()
 			defer msgpack.PutDecoder(d)
 			d.Reset(in)
-			if err := d.Skip(); err != nil { // first, since Decode allocates for as many elements as a header announces
+			if err := skip(d, depthMost); err != nil { // first, since Decode allocates for as many elements as a header announces
 				return v, err
 			}
 			if err := nothingLeft(in.Len()); err != nil {
@@ -78,6 +79,33 @@ func MessagePack[T any]() streams.Serde[T] {
 			return v, err
 		},
 	}
+}
+
+// depthMost is how many arrays and maps of MessagePack may lie within each other. The library has no bound, and a stack that overflows ends the process.
+const depthMost = 1000
+
+// skip passes over a value that has so many levels at most.
+func skip(d *msgpack.Decoder, levels int) error {
+	var n int
+	c, err := d.PeekCode()
+	switch {
+	case err != nil:
+		return err
+	case msgpcode.IsFixedArray(c) || c == msgpcode.Array16 || c == msgpcode.Array32:
+		n, err = d.DecodeArrayLen()
+	case msgpcode.IsFixedMap(c) || c == msgpcode.Map16 || c == msgpcode.Map32:
+		n, err = d.DecodeMapLen()
+		n *= 2
+	default:
+		return d.Skip()
+	}
+	if levels == 0 {
+		return fmt.Errorf("more than %d arrays and maps lie within each other", depthMost)
+	}
+	for ; n > 0 && err == nil; n-- {
+		err = skip(d, levels-1)
+	}
+	return err
 }
 
 // nothingLeft refuses bytes behind a value: the record was written in another format, or by another schema.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"reflect"
 	"runtime"
+	"runtime/debug"
 	"testing"
 
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -75,5 +76,41 @@ func TestAnEmptyMessageIsAValue(t *testing.T) {
 	streams.Pipe(d, in, "k", wrapperspb.Int64(0))
 	if v, ok := streams.Get(d, table, "k"); !ok || v.GetValue() != 0 {
 		t.Errorf("the table has %v, %v", v, ok)
+	}
+}
+
+// TestMessagePackIsNotNestedWithoutEnd: a stack that overflows ends the process, whoever recovers.
+func TestMessagePackIsNotNestedWithoutEnd(t *testing.T) {
+	defer debug.SetMaxStack(debug.SetMaxStack(16 << 20))
+	for _, level := range []string{"\x91", "\x81\xa0", "\xdc\x00\x01"} {
+		for depth, good := range map[int]bool{1000: true, 1 << 20: false} {
+			if _, err := MessagePack[any]().Parse(append(bytes.Repeat([]byte(level), depth), 0)); (err == nil) != good {
+				t.Errorf("%d times %q: %v", depth, level, err)
+			}
+		}
+	}
+}
+
+// FuzzParse has each serde read anything: what it takes it can write.
+func FuzzParse(f *testing.F) {
+	for _, seed := range []string{"\x0a\x03tea", "\x04al\x04\x06\x36\x00\x02x", "\x82\xa4user\xa2al\xa5items\x91\x03", "\x81\xa1?\x91\x91\xc0"} {
+		f.Add([]byte(seed))
+	}
+	avro, err := Avro[order](orderSchema)
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		writesWhatItReads(t, Protobuf[wrapperspb.BytesValue](), b)
+		writesWhatItReads(t, avro, b)
+		writesWhatItReads(t, MessagePack[order](), b)
+	})
+}
+
+func writesWhatItReads[T any](t *testing.T, s streams.Serde[T], b []byte) {
+	if v, err := s.Parse(b); err == nil {
+		if _, err := s.Append(nil, v); err != nil {
+			t.Errorf("%q is read as %v: %v", b, v, err)
+		}
 	}
 }
