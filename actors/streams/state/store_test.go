@@ -1,8 +1,10 @@
 package state
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"testing"
 
@@ -135,4 +137,28 @@ func TestWindowsLeaveWithTheirRetention(t *testing.T) {
 	if n := len(backend.stores["s"].byKey); n > 14 {
 		t.Errorf("%d rows are still kept", n)
 	}
+}
+
+// FuzzRestore gives each kind of store two records of a changelog: one that it takes it would log under the same key, and can commit.
+func FuzzRestore(f *testing.F) {
+	f.Add([]byte("key, and sixteen more"), []byte("v"), int64(5), int64(3))
+	f.Add([]byte{}, []byte{}, int64(-1), int64(math.MaxInt64))
+	f.Add(bytes.Repeat([]byte{0xff}, 16), []byte{}, int64(math.MaxInt64), int64(math.MinInt64))
+	f.Fuzz(func(t *testing.T, key, value []byte, first, second int64) {
+		for _, kind := range []Kind{KeyValue, Window, Session, Versioned} {
+			b := NewMemory()
+			s, _ := Open(Spec{Name: "s", Kind: kind, Retention: 150_000}, b)
+			if s.Restore(key, nil, first) != nil || s.Restore(key, value, second) != nil {
+				continue
+			}
+			for c := range s.Changes() {
+				if !bytes.Equal(c.Key, key) || !bytes.Equal(c.Value, value) {
+					t.Errorf("kind %d makes %q: %q of it", kind, c.Key, c.Value)
+				}
+			}
+			if err := Commit(b, []*Store{s}, nil); err != nil {
+				t.Error(err)
+			}
+		}
+	})
 }
