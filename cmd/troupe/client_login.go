@@ -1,6 +1,9 @@
 package main
 
 import (
+	"errors"
+	"io/fs"
+
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -16,8 +19,10 @@ func (a *app) login(properties connect.Config) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := safely.Check(other.tls.ca, other.tls.cert, other.tls.key, other.sasl.file); err != nil { // a command may be given a pipe, a connector may not
-		return nil, err
+	for _, file := range []string{other.tls.ca, other.tls.cert, other.tls.key, other.sasl.file} { // a command may be given a pipe, a connector may not
+		if err := safely.Check(file); err != nil && !errors.Is(err, fs.ErrNotExist) { // who reads that says which setting names it
+			return nil, err
+		}
 	}
 	open, err := other.tls.dialer(dialTimeout)
 	if err != nil {

@@ -46,6 +46,10 @@ func TestAWorkerRunsAndIsTalkedTo(t *testing.T) {
 }
 
 func TestWorkersThatCannotStartSayWhy(t *testing.T) {
+	empty := filepath.Join(t.TempDir(), "users")
+	if err := os.WriteFile(empty, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for line, want := range map[string]string{
 		"connect not/there.properties":                            "cannot read the settings",
 		"connect --set x":                                         `"x" is not KEY=VALUE`,
@@ -53,7 +57,8 @@ func TestWorkersThatCannotStartSayWhy(t *testing.T) {
 		"connect --set security.protocol=SASL_SSL -b 127.0.0.1:1": "nothing says who",
 		"connect --set rest.extension.classes=org.apache.kafka.connect.rest.basic.auth.extension." + basicAuthClass: "rest.basic.auth.file=FILE",
 		"connect --set rest.extension.classes=com.example.Guard":                                                    "com.example.Guard cannot be honoured",
-		"connect --set rest.basic.auth.file=" + os.DevNull:                                                          "has no line NAME: PASSWORD",
+		"connect --set rest.basic.auth.file=" + os.DevNull:                                                          "is no regular file",
+		"connect --set rest.basic.auth.file=" + empty:                                                               "has no line NAME: PASSWORD",
 		"connect surprise": `unknown command "troupe connect surprise"`,
 		"connect delet x":  "try: troupe connect delete",
 	} {
