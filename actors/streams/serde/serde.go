@@ -9,6 +9,7 @@ package serde
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/avro"
@@ -84,6 +85,9 @@ func MessagePack[T any]() streams.Serde[T] {
 // depthMost is how many arrays and maps of MessagePack may lie within each other. The library has no bound, and a stack that overflows ends the process.
 const depthMost = 1000
 
+// extensionMost bounds the bytes of an extension, each of which may be a level: where the library wants a map, it looks for one in there.
+const extensionMost = 16 << 10
+
 // skip passes over a value that has so many levels at most.
 func skip(d *msgpack.Decoder, levels int) error {
 	var n int
@@ -96,6 +100,11 @@ func skip(d *msgpack.Decoder, levels int) error {
 	case msgpcode.IsFixedMap(c) || c == msgpcode.Map16 || c == msgpcode.Map32:
 		n, err = d.DecodeMapLen()
 		n *= 2
+	case msgpcode.IsExt(c):
+		if _, n, err = d.DecodeExtHeader(); err == nil && n > extensionMost {
+			return fmt.Errorf("an extension has more than %d bytes", extensionMost)
+		}
+		return errors.Join(err, d.ReadFull(make([]byte, max(n, 0))))
 	default:
 		return d.Skip()
 	}

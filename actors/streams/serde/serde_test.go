@@ -114,3 +114,12 @@ func writesWhatItReads[T any](t *testing.T, s streams.Serde[T], b []byte) {
 		}
 	}
 }
+
+// TestNestingIsNotHiddenInAnExtension: where a map is wanted, the library looks for it in there.
+func TestNestingIsNotHiddenInAnExtension(t *testing.T) {
+	defer debug.SetMaxStack(debug.SetMaxStack(64 << 20))
+	inside := append(append([]byte("\x81\xa0"), bytes.Repeat([]byte{0x91}, 1<<20-3)...), 0)
+	if _, err := MessagePack[map[string]map[string]any]().Parse(append([]byte("\x81\xa0\xc9\x00\x10\x00\x00\x01"), inside...)); err == nil {
+		t.Error("it was read")
+	}
+}
