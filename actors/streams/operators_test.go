@@ -76,6 +76,7 @@ func TestProcessorsHaveStoresAndTimers(t *testing.T) {
 			return nil
 		}
 		c.Every(time.Minute, WallClock, tell)
+		counts.Delete("c") // stores can be changed before any record
 		return func(r Record[string, string]) error {
 			n, _ := counts.Get(r.Key)
 			counts.Set(r.Key, n+1)

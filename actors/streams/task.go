@@ -52,6 +52,7 @@ type Task struct {
 // NewTask makes a task of what backend has. globals may be nil if the topology has none.
 func (p *Part) NewTask(backend state.Backend, globals Globals) (*Task, error) {
 	t := &Task{Part: p, backend: backend, globals: globals, sources: map[string][]func(*Input, bool) error{}, stores: map[string]*state.Store{}, shared: map[string]any{}, time: state.None}
+	t.in = &Input{Offset: -1} // for processors that start
 	for _, spec := range p.Stores {
 		s, err := state.Open(spec, backend)
 		if err != nil {
