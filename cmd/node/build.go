@@ -251,11 +251,16 @@ func (n *Node) spawnCluster() (err error) {
 		n.system.Send(coordinators, group.ImageChanged(delta))
 		n.links.follow(n.images.Load(), delta)
 	})
-	if n.control, err = n.system.Spawn(cluster.NewController(n.controllerConfig())); err != nil || n.links == nil {
-		n.commands = n.control
+	// Their addresses are there before they are: what the controller begins asks for them, and may do so before Spawn has returned.
+	controller, courier := cluster.NewController(n.controllerConfig()), cluster.NewCourier(n.settings.NodeID, n.images, n.links, func() actors.PID { return n.control })
+	n.control = actors.NewPID(n.system.Address(), controller.Name)
+	if n.commands = n.control; n.links != nil {
+		n.commands = actors.NewPID(n.system.Address(), courier.Name)
+	}
+	if _, err := n.system.Spawn(controller); err != nil || n.links == nil {
 		return err
 	}
-	if n.commands, err = n.system.Spawn(cluster.NewCourier(n.settings.NodeID, n.images, n.links, func() actors.PID { return n.control })); err != nil {
+	if _, err := n.system.Spawn(courier); err != nil {
 		return err
 	}
 	return n.link(coordinators)
