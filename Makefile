@@ -19,8 +19,10 @@ TESTSEEDS ?= 200
 FUZZED    ?= actors partition cluster group transport $(if $(filter test,$(MAKECMDGOALS)),,cmd)
 # what tells the fuzzer where it has been: in `make test` our own code, else the libraries too, which are compiled once more for it
 GUIDED    ?= $(if $(filter test,$(MAKECMDGOALS)),-gcflags=$(shell $(GO) list -m)/...=-d=libfuzzer,-fuzz .)
-# what the race detector watches: the packages with goroutines. Under it pebble is built with C, which takes longer than all else
-RACE      ?= $(filter-out %/actors/streams/disk,$(shell $(GO) list ./actors/... ./partition/... ./cluster/... ./group/... ./transport/... ./cmd/...))
+# what the race detector watches: the packages with goroutines. Under it pebble is built with C, which takes longer than all else;
+# the next four have none and compute for minutes, and the example is tested in a process of its own
+UNWATCHED := actors/streams/disk actors/record cluster/raft group/delivery partition/compaction cmd/example
+RACE      ?= $(filter-out $(addprefix %/,$(UNWATCHED)),$(shell $(GO) list ./actors/... ./partition/... ./cluster/... ./group/... ./transport/... ./cmd/...))
 
 # requests of `make hostile`
 HOSTILE   ?= 1000000
