@@ -34,6 +34,9 @@ func (s *State) Move(cluster string, self *protocol.Registration, now controller
 	m.now.Self = self.Node
 	m.apply(s.founding(cluster, self))
 	for _, t := range s.sorted() {
+		if _, twice := m.Image.Topic(t.Name); twice {
+			return nil, fmt.Errorf("the metadata log is damaged: it has two topics named %q", t.Name)
+		}
 		if s.configs[resource{protocol.ResourceTopic, t.Name}]["remote.storage.enable"] == "true" {
 			return nil, fmt.Errorf("topic %q has records in tiered storage, which troupe does not read: copy the topic with MirrorMaker, or delete it", t.Name)
 		}
