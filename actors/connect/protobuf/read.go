@@ -30,10 +30,20 @@ func NewReader(message protoreflect.MessageDescriptor) (*Reader, error) {
 // Read has the value of a message.
 func (r *Reader) Read(b []byte) (connect.Data, error) {
 	m := dynamicpb.NewMessage(r.message)
-	if err := proto.Unmarshal(b, m); err != nil {
+	if err := unmarshal(b, m); err != nil {
 		return connect.Data{}, fmt.Errorf("these bytes are no %s: %w", r.message.FullName(), err)
 	}
 	return connect.Data{Schema: r.schema, Value: readMessage(r.schema, m)}, nil
+}
+
+// unmarshal stands in for the library's, which panics at an entry of a map that has its key again with another wire type, unless the message is of generated code.
+func unmarshal(b []byte, m *dynamicpb.Message) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%v", p)
+		}
+	}()
+	return proto.Unmarshal(b, m)
 }
 
 const timestampName = "google.protobuf.Timestamp"
