@@ -52,8 +52,8 @@ func (r *run) hugeRow() error {
 	return nil
 }
 
-// topicPartitions is the most that Apache Kafka makes by one request.
-const topicPartitions = 10_000
+// topicPartitions are made by one request: Apache Kafka writes 10,000 records for one at most, and the topic is one of them.
+const topicPartitions = 5_000
 
 // crowd gives a broker so many partitions, each with a record, lets it idle, kills it and starts it again. It ends the broker, and removes its directory.
 func (r *run) crowd(row string, v variant, b *process.Broker, partitions int) error {
