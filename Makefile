@@ -95,7 +95,7 @@ sim: build  ## SEEDS simulated nodes with power failures, torn writes and I/O er
 bench: build  ## the machine's limit, Apache Kafka and troupe side by side
 	$(GO) run ./simulations/bench -troupe bin/troupe
 
-side-by-side: bin/troupe  ## the same into docs/side-by-side, in about an hour
+side-by-side: bin/troupe  ## the same into docs/side-by-side, in more than an hour
 	$(GO) run ./simulations/bench -troupe bin/troupe -seconds 2 -out docs/side-by-side
 
 hostile:  ## damaged requests of every kind to both kinds of listeners (HOSTILE=1000000)

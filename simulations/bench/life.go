@@ -1,12 +1,15 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -76,8 +79,11 @@ func (r *run) crowd(row string, v variant, b *process.Broker, partitions int) er
 			return err
 		}
 		making += time.Since(began)
-		if err := touchAll(b, topic, topicPartitions); err != nil {
-			return err
+		for err := touchAll(b, topic, topicPartitions); err != nil; err = touchAll(b, topic, topicPartitions) {
+			if !errors.Is(err, kerr.NotLeaderForPartition) || time.Since(began) > 3*time.Minute { // Apache Kafka names itself the leader before it has made the logs
+				return err
+			}
+			time.Sleep(time.Second)
 		}
 	}
 	time.Sleep(15 * time.Second)
@@ -164,7 +170,7 @@ func touchAll(b *process.Broker, topic string, partitions int32) error {
 				return err
 			}
 			if code := produceError(body, len(topic)); code != 0 {
-				return fmt.Errorf("partition %d: error code %d", p, code)
+				return fmt.Errorf("partition %d: %w", p, kerr.ErrorForCode(code))
 			}
 		}
 	}

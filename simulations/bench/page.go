@@ -47,6 +47,7 @@ func (r *report) better(row, subject, metric string) float64 {
 var reasons = []struct{ row, metric, why string }{
 	{"end to end", "", "from the disk a record waits for a flush, and that for a free core; Kafka does not flush"},
 	{"a live tail", "", "the tail is flushed to the disk that is being read; Kafka does not flush"},
+	{"franz-go producer", "MB/s", "the client is the bound, and changes from minute to minute: compare what each has of the limit"},
 	{"10,000 idle", "more RSS MB", "a goroutine for each; Kafka has a selector, and a heap that was there before"},
 }
 
@@ -157,14 +158,22 @@ func (r *report) summary() string {
 		fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="end">%s, %s</text>`, left-12, y+13, html.EscapeString(l.row), html.EscapeString(l.metric))
 		for j, times := range []float64{l.disk, l.os} {
 			if times > 0 {
-				fmt.Fprintf(&b, `<rect x="%.1f" y="%d" width="%.1f" height="9" fill="%s"/><text x="%.1f" y="%d" font-size="10">%.2g</text>`,
-					min(x(1), x(times)), y+10*j, math.Abs(x(times)-x(1)), []string{colour("troupe"), paler}[j], max(x(1), x(times))+4, y+10*j+8, min(times, 99))
+				fmt.Fprintf(&b, `<rect x="%.1f" y="%d" width="%.1f" height="9" fill="%s"/><text x="%.1f" y="%d" font-size="10">%s</text>`,
+					min(x(1), x(times)), y+10*j, math.Abs(x(times)-x(1)), []string{colour("troupe"), paler}[j], max(x(1), x(times))+4, y+10*j+8, factor(times))
 			}
 		}
 		b.WriteString("\n")
 	}
 	fmt.Fprintf(&b, `<line x1="%.0[1]f" x2="%.0[1]f" y1="68" y2="%[2]d" stroke="black"/></svg>`+"\n", x(1), bottom)
 	return b.String()
+}
+
+// factor has two digits, or all that are before the point.
+func factor(times float64) string {
+	if times >= 10 {
+		return fmt.Sprintf("%.0f", times)
+	}
+	return fmt.Sprintf("%.2g", times)
 }
 
 // paler is the colour of durability=os.
