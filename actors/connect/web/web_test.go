@@ -355,16 +355,7 @@ func TestOffsetsHaveNoSecretsAndOutliveThem(t *testing.T) {
 	})
 	kept := map[string]connect.Position{}
 	for _, secret := range []string{"secret1", "secret2"} {
-		task := &source{}
-		config := connect.Config{"http.url": strings.Replace(s.URL, "//", "//me:"+secret+"@", 1) + "/?key=" + secret, "topic": "t"}
-		if err := task.Start(t.Context(), connect.SourceTask{Config: Source.Settings.Filled(config), Offset: func(p connect.Position) connect.Position { return kept[fmt.Sprint(p)] }}); err != nil {
-			t.Fatal(err)
-		}
-		records, err := task.Poll(t.Context())
-		if task.Stop(); err != nil {
-			t.Fatal(err)
-		}
-		kept[fmt.Sprint(records[0].SourcePartition)] = records[0].SourceOffset
+		pollOnce(t, strings.Replace(s.URL, "//", "//me:"+secret+"@", 1)+"/?key="+secret, kept)
 	}
 	if strings.Contains(fmt.Sprint(kept), "secret") {
 		t.Errorf("kept is %v", kept)
@@ -386,19 +377,24 @@ func TestOffsetsDoNotHaveThePath(t *testing.T) {
 	})
 	kept := map[string]connect.Position{}
 	for _, path := range []string{"/me/me-hush1/all", "/me/me-hush1/all", "/me/me-hush2/all"} { // another path may be another list
-		task := &source{}
-		config := connect.Config{"http.url": strings.Replace(s.URL, "//", "//me:hush@", 1) + path, "topic": "t"}
-		if err := task.Start(t.Context(), connect.SourceTask{Config: Source.Settings.Filled(config), Offset: func(p connect.Position) connect.Position { return kept[fmt.Sprint(p)] }}); err != nil {
-			t.Fatal(err)
-		}
-		records, err := task.Poll(t.Context())
-		if task.Stop(); err != nil {
-			t.Fatal(err)
-		}
-		kept[fmt.Sprint(records[0].SourcePartition)] = records[0].SourceOffset
+		pollOnce(t, strings.Replace(s.URL, "//", "//me:hush@", 1)+path, kept)
 	}
 	if strings.Contains(fmt.Sprint(kept), "hush") {
 		t.Errorf("kept is %v", kept)
 	}
 	s.expect(t, "GET /me/me-hush1/all ", "GET /me/me-hush1/allx ", "GET /me/me-hush2/all ")
+}
+
+// pollOnce has a task begin at the offsets that are kept, and keeps that of its first record.
+func pollOnce(t *testing.T, url string, kept map[string]connect.Position) {
+	t.Helper()
+	task, config := &source{}, connect.Config{"http.url": url, "topic": "t"}
+	if err := task.Start(t.Context(), connect.SourceTask{Config: Source.Settings.Filled(config), Offset: func(p connect.Position) connect.Position { return kept[fmt.Sprint(p)] }}); err != nil {
+		t.Fatal(err)
+	}
+	records, err := task.Poll(t.Context())
+	if task.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	kept[fmt.Sprint(records[0].SourcePartition)] = records[0].SourceOffset
 }
