@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 )
@@ -214,7 +215,7 @@ func TestAbortedRecordsAreLeftOut(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(record.EndTxnMarker(1, 0, false, 0, 1)), int64(0))
 	f.Add(make([]byte, 100), int64(3))
-	f.Fuzz(func(t *testing.T, b []byte, from int64) {
+	fuzztest.Run(f, func(t *testing.T, b []byte, from int64) {
 		records, _ := decode(b, from, []protocol.AbortedTransaction{{ProducerID: 1}})
 		for _, r := range records {
 			if r.Offset < from {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 type Head struct {
@@ -327,7 +328,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(encoded(f, numbers{I8: -1}))
 	f.Add(encoded(f, &deep{&deep{}}))
 	f.Add(unhex(f, "0001ddffffffff"))
-	f.Fuzz(func(t *testing.T, frame []byte) {
+	fuzztest.Run(f, func(t *testing.T, frame []byte) {
 		msg, err := table.Decode(frame, limit, clock)
 		if err != nil {
 			return

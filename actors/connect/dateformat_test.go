@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // The formats themselves are compared with SimpleDateFormat in package transform.
@@ -25,7 +27,7 @@ func TestDatesComeBack(t *testing.T) {
 
 func FuzzDateFormat(f *testing.F) {
 	f.Add("yyyy-MM-dd'T'HH:mm:ssX", "2020-01-02T03:04:05+02:30")
-	f.Fuzz(func(t *testing.T, pattern, text string) {
+	fuzztest.Run(f, func(t *testing.T, pattern, text string) {
 		if format, err := ParseDateFormat(pattern); err == nil {
 			_, _ = format.Parse(text)
 		}

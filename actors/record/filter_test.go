@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // TestFilteredBatchesKeepTheirRecords filters batches of all codecs, with and without a new horizon, and compares record by record.
@@ -84,7 +86,7 @@ func FuzzFilter(f *testing.F) {
 		batch, _ := b.Build()
 		f.Add([]byte(batch), uint32(1))
 	}
-	f.Fuzz(func(t *testing.T, in []byte, mask uint32) {
+	fuzztest.Run(f, func(t *testing.T, in []byte, mask uint32) {
 		if size, err := Peek(in); err != nil || size != len(in) {
 			return
 		}

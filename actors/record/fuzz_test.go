@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // FuzzRecordBatch: Validate never panics, what it accepts can be read and has as many records as it says.
@@ -13,7 +15,7 @@ func FuzzRecordBatch(f *testing.F) {
 		f.Add([]byte(build(f, Options{Codec: c, ProducerID: 3}, kafkaSample())), true)
 	}
 	f.Add([]byte(EndTxnMarker(1, 2, true, 3, 4)), false)
-	f.Fuzz(func(t *testing.T, b []byte, seal bool) {
+	fuzztest.Run(f, func(t *testing.T, b []byte, seal bool) {
 		if seal && len(b) >= HeaderSize { // or nothing but the CRC is ever tested
 			put(BatchLengthAt, 4, int64(len(b)-lengthOverhead))(b)
 			Batch(b).SealCRC()
@@ -51,7 +53,7 @@ func FuzzRecords(f *testing.F) {
 		b := build(f, Options{}, e)
 		f.Add([]byte(b.Payload()), b.NumRecords())
 	}
-	f.Fuzz(func(t *testing.T, records []byte, count int32) {
+	fuzztest.Run(f, func(t *testing.T, records []byte, count int32) {
 		if count <= 0 || count > 10_000 || len(records) == 0 {
 			return
 		}
@@ -82,7 +84,7 @@ func FuzzDecompress(f *testing.F) {
 			f.Add(uint8(c), compressed(f, c, src), uint16(10_000))
 		}
 	}
-	f.Fuzz(func(t *testing.T, codec uint8, src []byte, limit uint16) {
+	fuzztest.Run(f, func(t *testing.T, codec uint8, src []byte, limit uint16) {
 		c := Codec(codec % 6)
 		got, err := Decompress(c, nil, src, int(limit))
 		if len(got) > int(limit)+1 {
@@ -104,7 +106,7 @@ func FuzzVarint(f *testing.F) {
 	for _, v := range []int64{0, -1, 1, 63, 64, -64, -65, 8191, 8192, math.MaxInt32, math.MinInt32, math.MaxInt64, math.MinInt64} {
 		f.Add(v, []byte{0x80, 0x80, 0x80, 0x80, 0x10})
 	}
-	f.Fuzz(func(t *testing.T, v int64, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, v int64, b []byte) {
 		z := appendVarint(nil, v)
 		if got, next := varlong(z, 0); got != v || next != len(z) || varintSize(v) != len(z) {
 			t.Fatalf("%d: %d, %d of %d bytes", v, got, next, len(z))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // A cursor goes through all files of a trail, whenever its pieces are lost and its node starts again, and what it has read is a copy that verifies.
@@ -80,7 +81,7 @@ func FuzzEntry(f *testing.F) {
 	e.add(Head{}, Entry{Time: time.Unix(1, 0), Event: EventLost})
 	first := bytes.TrimSpace(bytes.Clone(e.buf.Bytes()))
 	f.Add(first)
-	f.Fuzz(func(t *testing.T, entry []byte) {
+	fuzztest.Run(f, func(t *testing.T, entry []byte) {
 		var c Copy
 		if c.Add(first) != nil || c.Add(entry) == nil && !bytes.Equal(entry, first) && c.report.Last == 1 {
 			t.Errorf("%q is taken for %q", entry, first)

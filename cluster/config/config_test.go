@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -338,7 +339,7 @@ func FuzzParseProperties(f *testing.F) {
 	for _, seed := range []string{"a=b\n#c", "a\\\n b = \\u0041", "\\", "a\\u12", "k:v\r\n", "=\n:", "a=\\uD83D\\uDE00"} {
 		f.Add(seed)
 	}
-	f.Fuzz(func(t *testing.T, text string) {
+	fuzztest.Run(f, func(t *testing.T, text string) {
 		got, err := ParseProperties(text)
 		if err != nil {
 			return

@@ -1,8 +1,12 @@
 package config
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
+)
 
 func FuzzJaas(f *testing.F) {
 	f.Add(`org.apache.kafka.common.security.plain.PlainLoginModule required /* a */ username="a\"b" user_c='d';`)
-	f.Fuzz(func(_ *testing.T, text string) { _, _ = ParseJaas(text) })
+	fuzztest.Run(f, func(_ *testing.T, text string) { _, _ = ParseJaas(text) })
 }

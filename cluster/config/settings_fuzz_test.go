@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -17,7 +18,7 @@ func FuzzSetting(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Fuzz(func(t *testing.T, key uint16, value string) {
+	fuzztest.Run(f, func(t *testing.T, key uint16, value string) {
 		name := keys[int(key)%len(keys)].Name
 		set := []protocol.ConfigEntry{{Key: name, Value: value}}
 		if ValidateTopic(set) == nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/codec"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
@@ -99,7 +100,7 @@ func FuzzMetadataRecord(f *testing.F) {
 		f.Add(data)
 	}
 	f.Add([]byte{recordsVersion, 0xff, 0xff, 0xff, 0xff, 0x0f})
-	f.Fuzz(func(t *testing.T, data []byte) {
+	fuzztest.Run(f, func(t *testing.T, data []byte) {
 		records, err := DecodeRecords(data)
 		if err != nil {
 			return

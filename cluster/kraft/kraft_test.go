@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/controller"
@@ -194,7 +195,7 @@ func FuzzRecord(f *testing.F) {
 	for _, value := range values(f) {
 		f.Add(value)
 	}
-	f.Fuzz(func(_ *testing.T, value []byte) { _ = New().record(value) })
+	fuzztest.Run(f, func(_ *testing.T, value []byte) { _ = New().record(value) })
 }
 
 // FuzzMove: a record that makes sense by itself need not make any behind the others. What cannot be moved is refused or left behind.
@@ -207,7 +208,7 @@ func FuzzMove(f *testing.F) {
 			f.Add(value)
 		}
 	}
-	f.Fuzz(func(t *testing.T, last []byte) {
+	fuzztest.Run(f, func(t *testing.T, last []byte) {
 		s := New()
 		for _, value := range all {
 			if err := s.record(value); err != nil {
@@ -230,5 +231,5 @@ func FuzzControl(f *testing.F) {
 			})
 		}
 	}
-	f.Fuzz(func(_ *testing.T, key, value []byte) { _ = New().control(key, value) })
+	fuzztest.Run(f, func(_ *testing.T, key, value []byte) { _ = New().control(key, value) })
 }

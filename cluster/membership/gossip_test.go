@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -292,7 +293,7 @@ func FuzzGossip(f *testing.F) {
 	f.Add(said.said.pick(rand.New(rand.NewPCG(1, 1))))
 	f.Add([]byte("\x00\x82\xa5SeqNo\x01\xa4Node\xa11"))                    // a ping
 	f.Add([]byte("\x03\x83\xabIncarnation\x01\xa4Node\xa11\xa4From\xa12")) // a suspicion
-	f.Fuzz(func(t *testing.T, message []byte) {
+	fuzztest.Run(f, func(t *testing.T, message []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			w, _ := cluster(t, 2)
 			defer w.end()

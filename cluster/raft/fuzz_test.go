@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -20,7 +21,7 @@ func FuzzSnapshot(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(body)
-	f.Fuzz(func(t *testing.T, body []byte) {
+	fuzztest.Run(f, func(t *testing.T, body []byte) {
 		sealed := append(binary.BigEndian.AppendUint32([]byte(snapshotMagic), crc32.Checksum(body, castagnoli)), body...)
 		for _, raw := range [][]byte{body, sealed} {
 			if _, err := DecodeSnapshot(raw); err != nil && !errors.Is(err, storage.ErrCorrupt) {
@@ -44,7 +45,7 @@ func FuzzEntries(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add([]byte(batches[0]))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		if len(b) < record.HeaderSize || record.Batch(b).Codec() != record.None {
 			return // the log hands out whole headers; compression is fuzzed where it is done
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // joinGroup makes a member of group g that has read and committed the one record of topic t. It leaves when the test ends.
@@ -212,7 +214,7 @@ func FuzzParseExported(f *testing.F) {
 	for _, s := range []string{"g,t,0,1", "t,0,1\nt,1,2", `[{"group":"g","topic":"t","partition":0,"offset":1}]`, `{"group":"g","topic":"t","offset":1}` + "\n" + `{}`, "\"", "a,b,c,d,e", "[", "{"} {
 		f.Add([]byte(s))
 	}
-	f.Fuzz(func(t *testing.T, raw []byte) {
+	fuzztest.Run(f, func(t *testing.T, raw []byte) {
 		rows, err := parseExported(raw, "")
 		for _, r := range rows {
 			if err != nil || r.Group == "" || r.Topic == "" || r.Partition < 0 || r.Offset < 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -107,7 +108,7 @@ func FuzzReplay(f *testing.F) {
 	}
 	f.Add([]byte{0, 3, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff})
 	f.Add([]byte{0, 4, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0x0f})
-	f.Fuzz(func(t *testing.T, value []byte) {
+	fuzztest.Run(f, func(t *testing.T, value []byte) {
 		g := New(testGroup, testConfig)
 		g.apply(kafkaStable())
 		before := hard(g)
@@ -147,7 +148,7 @@ func FuzzSubscription(f *testing.F) {
 	f.Add(consumerSaid("a", "b"))
 	f.Add([]byte{0, 0, 0x7f, 0xff, 0xff, 0xff})
 	f.Add([]byte{})
-	f.Fuzz(func(t *testing.T, in []byte) {
+	fuzztest.Run(f, func(t *testing.T, in []byte) {
 		topics, ok := subscription(in)
 		if !ok {
 			return

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/group/step"
 )
@@ -134,7 +135,7 @@ func FuzzReplay(f *testing.F) {
 	for _, r := range samples() {
 		f.Add(r.Key, r.Value, r.Value == nil)
 	}
-	f.Fuzz(func(t *testing.T, key, value []byte, tombstone bool) {
+	fuzztest.Run(f, func(t *testing.T, key, value []byte, tombstone bool) {
 		id, ok, err := GroupOfKey(key)
 		if err != nil || !ok {
 			return

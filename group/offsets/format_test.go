@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -127,7 +128,7 @@ func FuzzValue(f *testing.F) {
 	for _, text := range append(goldenValues, goldenPlain) {
 		f.Add(unhex(f, text))
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		v, err := parseValue(b)
 		if err != nil {
 			return
@@ -162,7 +163,7 @@ func FuzzReplay(f *testing.F) {
 			f.Add(unhex(f, key), unhex(f, value), true, int64(3))
 		}
 	}
-	f.Fuzz(func(t *testing.T, key, value []byte, tombstone bool, producer int64) {
+	fuzztest.Run(f, func(t *testing.T, key, value []byte, tombstone bool, producer int64) {
 		s := New("grüße")
 		if err := s.Replay(unhex(t, goldenKeys[0]), unhex(t, goldenValues[0]), -1, 0); err != nil {
 			t.Fatal(err)

@@ -3,6 +3,7 @@ package share
 import (
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/group/step"
 )
@@ -12,7 +13,7 @@ func FuzzReplay(f *testing.F) {
 	for _, r := range []step.Record{g.groupRecord(1, 2), g.memberRecord(&member{id: "m"}), g.stateRecord(&protocol.ShareState{}), g.forget(protocol.TopicPartition{})} {
 		f.Add(r.Key, r.Value)
 	}
-	f.Fuzz(func(_ *testing.T, key, value []byte) {
+	fuzztest.Run(f, func(_ *testing.T, key, value []byte) {
 		if id, ok, err := GroupOfKey(key); ok && err == nil {
 			_ = New(id, Config{}).Replay(key, value)
 		}

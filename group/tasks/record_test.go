@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/group/step"
 )
@@ -69,7 +70,7 @@ func FuzzReplay(f *testing.F) {
 	for _, r := range samples() {
 		f.Add(r.Key, r.Value)
 	}
-	f.Fuzz(func(t *testing.T, key, value []byte) {
+	fuzztest.Run(f, func(t *testing.T, key, value []byte) {
 		if id, ok, err := GroupOfKey(key); ok && err == nil {
 			_ = New(id, config).Replay(key, value)
 		}

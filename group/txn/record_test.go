@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -115,7 +116,7 @@ func FuzzRecord(f *testing.F) {
 		raw, _ := hex.DecodeString(g.hex)
 		f.Add(raw)
 	}
-	f.Fuzz(func(t *testing.T, value []byte) {
+	fuzztest.Run(f, func(t *testing.T, value []byte) {
 		h, err := decode(value)
 		if err != nil {
 			return
@@ -130,7 +131,7 @@ func FuzzRecord(f *testing.F) {
 func FuzzKey(f *testing.F) {
 	f.Add(encodeKey("my-id"))
 	f.Add([]byte{0, 1})
-	f.Fuzz(func(t *testing.T, key []byte) {
+	fuzztest.Run(f, func(t *testing.T, key []byte) {
 		if id, ok, err := IDOfKey(key); ok && err == nil && string(encodeKey(id)) != string(key) {
 			t.Fatalf("%x names %q", key, id)
 		}

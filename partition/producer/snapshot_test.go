@@ -9,6 +9,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -110,7 +111,7 @@ func FuzzSnapshot(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(kafkas, false)
-	f.Fuzz(func(t *testing.T, b []byte, sealed bool) {
+	fuzztest.Run(f, func(t *testing.T, b []byte, sealed bool) {
 		if sealed {
 			seal(b)
 		}

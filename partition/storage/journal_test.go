@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
@@ -344,7 +345,7 @@ func FuzzJournal(f *testing.F) {
 	f.Add(x.fs.node("flush-journal-0").data[:2*journalPage])
 	f.Add([]byte("trj1"))
 	f.Add(append([]byte("trj2"), make([]byte, journalPage)...))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		files := newMemFS()
 		w, err := files.Create(journalNames[0])
 		if err == nil {

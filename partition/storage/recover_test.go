@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -338,7 +339,7 @@ func FuzzSegmentRecover(f *testing.F) {
 	f.Add(log, index, times, []byte{}, epochs, []byte{}, int64(0), int64(0), true)
 	f.Add(log, index, times, format.AbortedTxn{ProducerID: 1, FirstOffset: 2, LastOffset: 3, LastStableOffset: 4}.AppendTo(nil), epochs, format.EncodeLowered(format.Position{Lowered: 1, Offset: 2, Bytes: 377}, false), int64(2), int64(377), false)
 	f.Add(log[:len(log)-9], []byte("garbage!"), []byte("garbage, too"), []byte{}, []byte("0\n1\n0 0\n"), format.EncodeLowered(format.Position{Lowered: 1, Offset: 9, Segment: 9}, true), int64(8), int64(len(log)), true)
-	f.Fuzz(func(t *testing.T, log, index, times, txns, epochs, lowered []byte, offset, bytes int64, seal bool) {
+	fuzztest.Run(f, func(t *testing.T, log, index, times, txns, epochs, lowered []byte, offset, bytes int64, seal bool) {
 		if seal {
 			sealAll(log)
 		}

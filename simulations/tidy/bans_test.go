@@ -180,3 +180,15 @@ func TestGrantsGiveReasons(t *testing.T) {
 		}
 	}
 }
+
+func TestFuzzTargetsHaveABudgetOfMemory(t *testing.T) {
+	tr := load(t)
+	for _, f := range tr.files {
+		ast.Inspect(f.file, func(n ast.Node) bool {
+			if sel, ok := n.(*ast.SelectorExpr); ok && f.test && sel.Sel.Name == "Fuzz" {
+				t.Errorf("%s: f.Fuzz does not notice what an input allocates: use fuzztest.Run", tr.at(sel.Pos()))
+			}
+			return true
+		})
+	}
+}

@@ -16,6 +16,7 @@ import (
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
@@ -388,7 +389,7 @@ func FuzzAuthentication(f *testing.F) {
 	f.Add([]byte{2, 3, 4, 5, 5})
 	f.Add([]byte{1, 3, 6, 4, 5, 1, 3, 4, 5, 0})
 	f.Add([]byte{5, 0, 0, 7, 1, 1, 8, 9, 3, 4})
-	f.Fuzz(func(t *testing.T, steps []byte) {
+	fuzztest.Run(f, func(t *testing.T, steps []byte) {
 		w := newWorld(t)
 		w.user("alice", "secret")
 		c := w.guarded(renewing(3 * time.Second))

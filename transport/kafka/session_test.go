@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
@@ -309,7 +310,7 @@ func FuzzSession(f *testing.F) {
 	w := newWorld(f)
 	w.topic("events", 2)
 	w.keep = true
-	f.Fuzz(func(t *testing.T, stream []byte) {
+	fuzztest.Run(f, func(t *testing.T, stream []byte) {
 		c := w.connect()
 		cutter := wire.NewCutter(w.memory, 1<<20)
 		defer cutter.Close()

@@ -11,6 +11,7 @@ import (
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -115,7 +116,7 @@ func TestMetricsThatUnpackToTooMuchAreRefused(t *testing.T) {
 func FuzzTelemetry(f *testing.F) {
 	f.Add(gauges(f, map[string][]float64{"latency": {math.NaN(), 3}, "size": {1}}))
 	told := NewTelemetry(&handClock{})
-	f.Fuzz(func(t *testing.T, data []byte) {
+	fuzztest.Run(f, func(t *testing.T, data []byte) {
 		if told.Push([16]byte{1}, "c", data, false); len(told.Metrics()) > toldMetricsMax {
 			t.Errorf("%d metrics of one client", len(told.Metrics()))
 		}

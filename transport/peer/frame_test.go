@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/codec"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -31,7 +32,7 @@ func FuzzFrames(f *testing.F) {
 	f.Add([]byte(greeted+"\xff\xff\xff\xff\x01"), byte(3))
 	f.Add([]byte(preface+"\x00\x00\x00\x01\x08"), byte(2))
 	f.Add([]byte("GET /"), byte(1))
-	f.Fuzz(func(t *testing.T, b []byte, step byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte, step byte) {
 		_, _ = understand(sys, b, int(step)+1, false)
 		whole, wholeErr := understand(sys, b, len(b), true)
 		pieces, piecesErr := understand(sys, b, int(step)+1, true)

@@ -1,6 +1,10 @@
 package peer
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
+)
 
 // FuzzGreeting: whatever three messages a stranger says to a node that dialed it or that it dialed, it is not let in.
 func FuzzGreeting(f *testing.F) {
@@ -10,7 +14,7 @@ func FuzzGreeting(f *testing.F) {
 	f.Add(false, frame(&hello{Newest: versionNewest, Identity: Identity{Node: -1, Client: true}}), frame(&proof{}), []byte(nil))
 	f.Add(true, frame(&challenge{Version: versionNewest}), frame(&welcome{other}), frame(&proof{}))
 	f.Add(true, frame(&turnedAway{EndedSecret, "no"}), []byte(nil), []byte(nil))
-	f.Fuzz(func(t *testing.T, dialed bool, first, second, third []byte) {
+	fuzztest.Run(f, func(t *testing.T, dialed bool, first, second, third []byte) {
 		g := &greeting{self: &Identity{Cluster: "c", Node: 1}, secret: []byte("of nodes"), clients: []byte("of applications"), dialed: dialed, wanted: 2}
 		if dialed {
 			g.begin(Bulk)

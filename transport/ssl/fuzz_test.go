@@ -12,6 +12,7 @@ import (
 	"github.com/youmark/pkcs8"
 	"software.sslmate.com/src/go-pkcs12"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
@@ -22,7 +23,7 @@ func FuzzPrincipal(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(subject, `RULE:^CN=(.*?),O=(.*)$/$1@$2/L, RULE:a\/b//U,DEFAULT`)
-	f.Fuzz(func(_ *testing.T, subject []byte, text string) {
+	fuzztest.Run(f, func(_ *testing.T, subject []byte, text string) {
 		name := Name(&x509.Certificate{RawSubject: subject})
 		if all, err := parseRules(text); err == nil {
 			all.apply(name)
@@ -56,7 +57,7 @@ func FuzzStore(f *testing.F) {
 	cut.Data = cut.Data[1:] // no whole blocks of its cipher: the library panics
 	add(asn1.Marshal(cut))
 	file := ssltest.File(f, "")
-	f.Fuzz(func(t *testing.T, content []byte, password string) {
+	fuzztest.Run(f, func(t *testing.T, content []byte, password string) {
 		if err := os.WriteFile(file, content, 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func newTestJSON(t testing.TB, config connect.Config) *jsonConverter {
@@ -103,7 +104,7 @@ func TestWhatWasReadBeforeChangesNothing(t *testing.T) {
 func FuzzJSON(f *testing.F) {
 	f.Add([]byte(`{"schema":{"type":"struct","fields":[{"type":"map","keys":{"type":"int8"},"values":{"type":"double"},"field":"a"}]},"payload":{"a":[[1,2.5]]}}`))
 	f.Add([]byte(`{"schema":{"type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"-2000000000"}},"payload":"BNI="}`))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		c := newTestJSON(t, nil)
 		d, err := c.Read("t", b)
 		if err != nil {
@@ -159,7 +160,7 @@ func BenchmarkJSON(b *testing.B) {
 func FuzzLiterals(f *testing.F) {
 	f.Add(`{"a":[1,2.5,null],"b":"\"x"}`)
 	f.Add(`[1e-99999,2019-08-23T14:34:54.346Z]`)
-	f.Fuzz(func(t *testing.T, text string) {
+	fuzztest.Run(f, func(t *testing.T, text string) {
 		d, err := simpleHeader{}.Read("t", []byte(text))
 		if err != nil {
 			t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/properties"
 )
 
@@ -15,7 +16,7 @@ func FuzzRecords(f *testing.F) {
 	key, value = Checkpoint{"g", connect.Partition{Topic: "a.t", Partition: 1}, Place{2, -1}, "m"}.record()
 	f.Add(key, value)
 	f.Add([]byte("\xff\xff"), []byte("\x00\x00\x7f\xff"))
-	f.Fuzz(func(t *testing.T, key, value []byte) {
+	fuzztest.Run(f, func(t *testing.T, key, value []byte) {
 		same := func(k, v []byte) {
 			if !strings.HasPrefix(string(key), string(k)) || !strings.HasPrefix(string(value), string(v)) {
 				t.Errorf("%x: %x became %x: %x", key, value, k, v)
@@ -39,7 +40,7 @@ func FuzzFlows(f *testing.F) {
 	} {
 		f.Add(two + more)
 	}
-	f.Fuzz(func(t *testing.T, text string) {
+	fuzztest.Run(f, func(t *testing.T, text string) {
 		file, err := properties.Map(text)
 		if err != nil || strings.Count(file["clusters"], ",") > 4 { // each pair is a flow
 			return

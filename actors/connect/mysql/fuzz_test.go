@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // FuzzValues has a column as the log describes it, and a value as the library or a snapshot has it.
@@ -17,7 +18,7 @@ func FuzzValues(f *testing.F) {
 		f.Add(kind, uint8(10), uint8(2), "sjis", text, int64(-1))
 	}
 	f.Add("timestamp", uint8(0), uint8(7), "", "", int64(0))
-	f.Fuzz(func(t *testing.T, kind string, length, scale uint8, charset, text string, number int64) {
+	fuzztest.Run(f, func(t *testing.T, kind string, length, scale uint8, charset, text string, number int64) {
 		c := column{name: "c", kind: kind, optional: true, unsigned: number%2 != 0, length: int(length), scale: int(scale), labels: []string{"a", "b"}, charset: charset}
 		for _, modes := range []forms{{"precise", "adaptive_time_microseconds", "bytes", "long"}, {"string", "connect", "hex", "precise"}} {
 			codec := modes.codec(c)
@@ -37,7 +38,7 @@ func FuzzStatements(f *testing.F) {
 	for _, text := range []string{"/* x */ TRUNCATE TABLE `a``b` . \"c\"", "-- \ntruncate größe", "SAVEPOINT `p`", "ROLLBACK TO p", "XA START 'x'", "ALTER TABLE a ADD b int"} {
 		f.Add(text)
 	}
-	f.Fuzz(func(t *testing.T, text string) {
+	fuzztest.Run(f, func(t *testing.T, text string) {
 		if name, ok := truncated("used", text); ok {
 			if again, _ := truncated("", "TRUNCATE "+name.quoted()); again != name {
 				t.Errorf("%q empties %q, which is read as %q", text, name, again)

@@ -6,11 +6,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func FuzzChange(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x01K\x00\x02t\x00\x00\x00\x011nN\x00\x02t\x00\x00\x00\x012u"))
-	f.Fuzz(func(t *testing.T, message []byte) {
+	fuzztest.Run(f, func(t *testing.T, message []byte) {
 		var r changeReader
 		if c, _ := r.read("u", message); len(c.Before)+len(c.After) > len(message) {
 			t.Errorf("%d cells of %d bytes", len(c.Before)+len(c.After), len(message))
@@ -30,7 +31,7 @@ func FuzzValues(f *testing.F) {
 	}
 	f.Add("box", int32(-1), "(0,0)")
 	f.Add("timestamptz", int32(7), "")
-	f.Fuzz(func(t *testing.T, name string, modifier int32, text string) {
+	fuzztest.Run(f, func(t *testing.T, name string, modifier int32, text string) {
 		for _, modes := range []forms{
 			{decimal: "precise", time: "adaptive", interval: "numeric", binary: "bytes", hstore: "json", moneyDigits: 2},
 			{decimal: "string", time: "isostring", interval: "string", binary: "hex", hstore: "map"},

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func message(t testing.TB, path, name string) protoreflect.MessageDescriptor {
@@ -126,7 +127,7 @@ func FuzzRead(f *testing.F) {
 	r, _ := NewReader(order)
 	f.Add(wire(f, order, full))
 	f.Add([]byte(`{"id": 1}`))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		if d, err := r.Read(b); err == nil {
 			if _, err := Append(nil, order, d.Value); err != nil {
 				t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/protobuf"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // takesLittle fails if do allocates far more than bytes of this size can stand for.
@@ -48,7 +49,7 @@ func FuzzAvro(f *testing.F) {
 		doubled = fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"a","type":%s},{"name":"b","type":"R%d"}]}`, i+1, doubled, i)
 	}
 	f.Add(doubled, []byte{})
-	f.Fuzz(func(t *testing.T, schema string, value []byte) {
+	fuzztest.Run(f, func(t *testing.T, schema string, value []byte) {
 		takesLittle(t, len(schema)+len(value), func() {
 			known, err := newFormat(1, schema)
 			if err != nil {
@@ -73,7 +74,7 @@ func FuzzProtobuf(f *testing.F) {
 		doubled += fmt.Sprintf("message M%d { M%d a = 1; M%[2]d b = 2; }", i, i+1)
 	}
 	f.Add(doubled+"message M20 {}", []byte{})
-	f.Fuzz(func(t *testing.T, schema string, value []byte) {
+	fuzztest.Run(f, func(t *testing.T, schema string, value []byte) {
 		takesLittle(t, len(schema)+len(value), func() {
 			file, err := protobuf.Compile("a.proto", map[string]string{"a.proto": schema})
 			if err != nil {

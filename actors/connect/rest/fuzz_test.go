@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func (m *memory) Patch(_ context.Context, name string, _ map[string]*string) (worker.Info, error) {
@@ -28,7 +29,7 @@ func FuzzBodies(f *testing.F) {
 	} {
 		f.Add(body)
 	}
-	f.Fuzz(func(t *testing.T, body string) {
+	fuzztest.Run(f, func(t *testing.T, body string) {
 		m := &memory{connectors: map[string]connect.Config{"a": {"connector.class": "Pipe", "pin": "sesame"}}, states: map[string]worker.State{}}
 		h := New(Options{Herder: m, Levels: &Levels{}, Log: slog.New(slog.DiscardHandler)})
 		for _, line := range []string{

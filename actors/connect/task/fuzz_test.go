@@ -3,6 +3,8 @@ package task
 import (
 	"reflect"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // FuzzOffsetKeys holds that the key which is made of one that was read names the same, and is the only one that does.
@@ -10,7 +12,7 @@ func FuzzOffsetKeys(f *testing.F) {
 	for _, key := range []string{`["lines",{"filename":"/a<b"}]`, ` [ "c" , {"z":12345678901234567890.0,"a":[null,{"\ud800":true}]} ]`, `["c",null]`, `["c"]`, `[1,2] 3`} {
 		f.Add([]byte(key))
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		connector, partition, err := parseKey(b)
 		if err != nil {
 			return

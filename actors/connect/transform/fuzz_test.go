@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // FuzzTransforms has the settings of a transform or a predicate, and a record for it. The seeds are the first and the last question that Kafka and Debezium were asked of each.
@@ -29,7 +30,7 @@ func FuzzTransforms(f *testing.F) {
 	}
 	f.Add("cel", []byte(`{"filter": "value.a > 4", "topic": "topic + 'x'", "set.b": "[value.a, {'k': null}]"}`), []byte(`{"schema":null,"payload":{"a":5}}`))
 	f.Add("jq", []byte(`{"filter": ".a > 4", "value": "{b: [.a, $topic]}"}`), []byte(`{}`))
-	f.Fuzz(func(t *testing.T, class string, config, value []byte) {
+	fuzztest.Run(f, func(t *testing.T, class string, config, value []byte) {
 		g, data, plugins := golden{Transform: class, Predicate: class}, dataConverter(t), connect.Plugins{Transforms: All, Predicates: Predicates}
 		plugin, transforms := plugins.Transform(class)
 		if _, decides := plugins.Predicate(class); !transforms && !decides || json.Unmarshal(config, &g.Config) != nil {

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // FuzzLedger has records of both topics, KEY=VALUE in each line, and a lease that a leader gives. What is wanted of them can be begun.
@@ -16,7 +18,7 @@ func FuzzLedger(f *testing.F) {
 	} {
 		f.Add(made+records, given)
 	}
-	f.Fuzz(func(t *testing.T, records string, given []byte) {
+	fuzztest.Run(f, func(t *testing.T, records string, given []byte) {
 		var l ledger
 		for offset, line := range strings.Split(records, "\n") {
 			key, text, some := strings.Cut(line, "=")

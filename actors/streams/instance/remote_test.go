@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/state"
 )
@@ -56,7 +57,7 @@ func FuzzAnswersOfOtherInstances(f *testing.F) {
 	for _, seed := range []string{`{"Latest":{"rows":1},"Rows":{"rows":{"6b":{"Value":"dg=="}}}}`, `{"Rows":null}`, `{"Rows":{"rows":null}}`, `null`} {
 		f.Add(seed)
 	}
-	f.Fuzz(func(t *testing.T, answer string) {
+	fuzztest.Run(f, func(t *testing.T, answer string) {
 		_ = askElsewhere(t, "a:80", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, answer) })
 	})
 }

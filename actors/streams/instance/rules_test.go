@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/sticky"
 )
@@ -196,7 +197,7 @@ func FuzzWhatMembersTellEachOther(f *testing.F) {
 	}
 	topology, _ := counting().Build()
 	l := layout{words.Name: 2, "counting-n-repartition": 2}
-	f.Fuzz(func(_ *testing.T, data []byte) {
+	fuzztest.Run(f, func(_ *testing.T, data []byte) {
 		said := (&kmsg.ConsumerMemberMetadata{UserData: data}).AppendTo(nil)
 		members := []kmsg.JoinGroupResponseMember{{MemberID: "a", ProtocolMetadata: said}, {MemberID: "b", ProtocolMetadata: claim{Process: "b"}.encode(topology, 1)}}
 		_, _ = lead(topology, l, sticky.Rules{Standbys: 1, Warmups: warmups}, members)

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/streams"
 )
 
@@ -100,7 +101,7 @@ func FuzzParse(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		writesWhatItReads(t, Protobuf[wrapperspb.BytesValue](), b)
 		writesWhatItReads(t, avro, b)
 		writesWhatItReads(t, MessagePack[order](), b)

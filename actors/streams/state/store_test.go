@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // TestOnlyWhatWasCommittedRemains: a store says at any time what a map would, and one that is opened again what the map was at the last commit.
@@ -144,7 +146,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add([]byte("key, and sixteen more"), []byte("v"), int64(5), int64(3))
 	f.Add([]byte{}, []byte{}, int64(-1), int64(math.MaxInt64))
 	f.Add(bytes.Repeat([]byte{0xff}, 16), []byte{}, int64(math.MaxInt64), int64(math.MinInt64))
-	f.Fuzz(func(t *testing.T, key, value []byte, first, second int64) {
+	fuzztest.Run(f, func(t *testing.T, key, value []byte, first, second int64) {
 		for _, kind := range []Kind{KeyValue, Window, Session, Versioned} {
 			b := NewMemory()
 			s, _ := Open(Spec{Name: "s", Kind: kind, Retention: 150_000}, b)

@@ -5,6 +5,8 @@ package format
 import (
 	"slices"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func epochsOf(pairs ...int64) Epochs {
@@ -112,7 +114,7 @@ func TestEpochCheckpointFormat(t *testing.T) {
 func FuzzEpochCheckpoint(f *testing.F) {
 	f.Add([]byte("0\n3\n0 0\n3 17\n4 1099511627776\n"))
 	f.Add([]byte("0\n0\n"))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		e, err := ParseEpochs(b)
 		if err != nil {
 			return

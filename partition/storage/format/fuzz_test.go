@@ -3,6 +3,8 @@ package format
 import (
 	"bytes"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func FuzzSmallFiles(f *testing.F) {
@@ -10,7 +12,7 @@ func FuzzSmallFiles(f *testing.F) {
 	f.Add(EncodePositions([]PartitionPosition{{Position: Position{Offset: 7}}}))
 	f.Add(EncodeLowered(Position{Offset: 7, Lowered: 1}, true))
 	f.Add(AbortedTxn{ProducerID: 1, FirstOffset: 2, LastOffset: 3}.AppendTo(nil))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	fuzztest.Run(f, func(t *testing.T, b []byte) {
 		_, _ = ParseOffsets(string(b))
 		_, _ = ParseNamedOffsets(string(b))
 		_, _, _ = ParseLowered(b)

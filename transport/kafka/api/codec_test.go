@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
@@ -217,7 +218,7 @@ func FuzzDecodeProduce(f *testing.F) {
 	for version := int16(0); version <= 13; version++ {
 		f.Add(version, randomRequest(rng, 0, version).AppendTo(nil))
 	}
-	f.Fuzz(func(t *testing.T, version int16, body []byte) {
+	fuzztest.Run(f, func(t *testing.T, version int16, body []byte) {
 		version = (version%14 + 14) % 14
 		var got produceRequest
 		if got.decode(version, body) != nil {
@@ -236,7 +237,7 @@ func FuzzDecodeFetch(f *testing.F) {
 	for version := int16(4); version <= 18; version++ {
 		f.Add(version, randomRequest(rng, 1, version).AppendTo(nil))
 	}
-	f.Fuzz(func(t *testing.T, version int16, body []byte) {
+	fuzztest.Run(f, func(t *testing.T, version int16, body []byte) {
 		version = 4 + (version%15+15)%15
 		var got fetchRequest
 		if got.decode(version, body) != nil {

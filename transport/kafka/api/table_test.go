@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func TestEveryKeyIsServedOrSkipped(t *testing.T) {
@@ -241,7 +243,7 @@ func FuzzDecode(f *testing.F) {
 			f.Add(r.Key, r.Min, randomRequest(rng, r.Key, r.Min).AppendTo(nil))
 		}
 	}
-	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
+	fuzztest.Run(f, func(t *testing.T, key, version int16, body []byte) {
 		if key < 0 || key >= keyMax || table[key] == nil || table[key].layout == nil {
 			return
 		}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 // Whatever is made of a good message, nobody but its user gets in.
@@ -26,7 +28,7 @@ func FuzzBearer(f *testing.F) {
 	f.Cleanup(keys.Close)
 	rules := &Rules{Keys: keys, Audience: []string{"kafka"}, Subject: "sub", Now: func() time.Time { return now }}
 	f.Add([]byte("n,a=alice,\x01host=x\x01auth=Bearer " + sign(f, jose.EdDSA, key, "one", good()) + "\x01\x01"))
-	f.Fuzz(func(t *testing.T, message []byte) {
+	fuzztest.Run(f, func(t *testing.T, message []byte) {
 		x := rules.Mechanism()(nil, "")
 		if _, err := x.Step(message); x.Done() != (err == nil) || x.Done() && x.User() != "alice" {
 			t.Errorf("%q gets in: %v, %v", x.User(), x.Done(), err)
@@ -45,7 +47,7 @@ func FuzzClaimsAndKeys(f *testing.F) {
 		text, _ := json.Marshal(claims)
 		f.Add(text, keySet(f, map[string]crypto.Signer{"one": key}))
 	}
-	f.Fuzz(func(t *testing.T, claims, set []byte) {
+	fuzztest.Run(f, func(t *testing.T, claims, set []byte) {
 		rules := &Rules{Keys: &Keys{}, Audience: []string{"kafka"}, Subject: "sub", Now: func() time.Time { return now }}
 		signed, err := by.Sign(claims)
 		if err != nil || rules.Keys.take(set) != nil {

@@ -13,6 +13,7 @@ import (
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
@@ -243,7 +244,7 @@ func FuzzConversation(f *testing.F) {
 	f.Add("n,,n=alice,r=abc", "c=biws,r=abc"+ownNonce+",p=AAAA", uint16(3), byte(1))
 	f.Add("n,a=alice,n=alice,r=abc,x=y", "", uint16(60), byte(0x20))
 	f.Add("y,,n=a=3Db=2Cc,r=~", "c=,r=,p=", uint16(0), byte(0))
-	f.Fuzz(func(t *testing.T, first, final string, at uint16, by byte) {
+	fuzztest.Run(f, func(t *testing.T, first, final string, at uint16, by byte) {
 		c := Begin(img, sha256Alg, ownNonce)
 		reply, err := c.Step([]byte(first))
 		if c.Done() {

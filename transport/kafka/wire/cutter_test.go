@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/troupe-broker/troupe/actors/buffer"
+	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
 func stream(frames ...[]byte) (out []byte) {
@@ -156,7 +157,7 @@ func FuzzFrame(f *testing.F) {
 	f.Add(stream([]byte("a"), nil, []byte("bcd")), 3)
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"), 1)
 	f.Add([]byte{0x16, 3, 1, 2, 0, 1, 0, 1}, 100)
-	f.Fuzz(func(t *testing.T, in []byte, chunk int) {
+	fuzztest.Run(f, func(t *testing.T, in []byte, chunk int) {
 		m := NewMemory(1 << 30)
 		c := NewCutter(m, 1<<20)
 		var out []byte
