@@ -2,10 +2,10 @@ package group
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/pattern"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/group/txn"
 )
@@ -29,7 +29,7 @@ func (s *shard) listGroups(ctx *actors.Context, m *protocol.ListGroups) {
 // listTransactions answers for all transactional ids of the shard, without asking them. LongerThan is counted
 // from the beginning of the last transaction, whether it is over or not; ids without one pass. Source: TransactionStateManager.listTransactionStates.
 func (s *shard) listTransactions(ctx *actors.Context, m *protocol.ListTransactions) {
-	pattern, err := regexp.Compile(`^(?:` + m.Pattern + `)$`)
+	wanted, err := pattern.Whole(m.Pattern)
 	switch {
 	case s.kind != transactions:
 		fail(ctx, m, protocol.NotCoordinator)
@@ -52,7 +52,7 @@ func (s *shard) listTransactions(ctx *actors.Context, m *protocol.ListTransactio
 		case len(m.States) > 0 && !slices.Contains(m.States, l.state):
 		case len(m.ProducerIDs) > 0 && !slices.Contains(m.ProducerIDs, l.producer):
 		case m.LongerThan >= 0 && now.UnixMilli()-l.start <= m.LongerThan.Milliseconds():
-		case m.Pattern != "" && !pattern.MatchString(id):
+		case m.Pattern != "" && !wanted.MatchString(id):
 		default:
 			out.Transactions = append(out.Transactions, protocol.ListedTransaction{TransactionalID: id, State: l.state, ProducerID: l.producer})
 		}

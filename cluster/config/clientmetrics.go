@@ -2,11 +2,11 @@ package config
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/pattern"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -37,8 +37,8 @@ func ValidateClientMetrics(entries []protocol.ConfigEntry) error {
 			continue
 		}
 		for _, one := range SplitList(e.Value) {
-			label, pattern, ok := strings.Cut(one, "=")
-			if _, err := regexp.Compile(pattern); !ok || err != nil || !slices.Contains(ClientLabels, strings.TrimSpace(label)) {
+			label, expression, ok := strings.Cut(one, "=")
+			if !ok || pattern.Check(strings.TrimSpace(expression)) != nil || !slices.Contains(ClientLabels, strings.TrimSpace(label)) {
 				return &Invalid{Key: "match", Reason: fmt.Sprintf("Illegal client matching pattern: %s; it takes LABEL=REGEX, and these labels: %s", one, strings.Join(ClientLabels, ", "))}
 			}
 		}
@@ -64,8 +64,8 @@ func (s *Subscription) Subscribe(entries []protocol.ConfigEntry, labels map[stri
 		return v
 	}
 	for _, one := range get("match").list {
-		label, pattern, _ := strings.Cut(one, "=")
-		if re, err := regexp.Compile("^(?:" + strings.TrimSpace(pattern) + ")$"); err != nil || !re.MatchString(labels[strings.TrimSpace(label)]) {
+		label, expression, _ := strings.Cut(one, "=")
+		if re, err := pattern.Whole(strings.TrimSpace(expression)); err != nil || !re.MatchString(labels[strings.TrimSpace(label)]) {
 			return
 		}
 	}

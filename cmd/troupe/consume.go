@@ -193,15 +193,15 @@ func (f *consumeFlags) isolation() kgo.Opt {
 }
 
 // subscription is the client's options for what a member of a group reads.
-func (f *consumeFlags) subscription(topics []string) []kgo.Opt {
+func (f *consumeFlags) subscription(topics []string) ([]kgo.Opt, error) {
 	if !f.regex {
-		return []kgo.Opt{kgo.ConsumeTopics(topics...)}
+		return []kgo.Opt{kgo.ConsumeTopics(topics...)}, nil
 	}
-	var whole []string
-	for _, e := range topics {
-		whole = append(whole, wholeName(e))
+	whole, err := wholeNames(topics)
+	if err != nil {
+		return nil, err
 	}
-	return []kgo.Opt{kgo.ConsumeTopics(whole...), kgo.ConsumeRegex()}
+	return []kgo.Opt{kgo.ConsumeTopics(whole.String()), kgo.ConsumeRegex()}, nil
 }
 
 // consumeDirect reads partitions without a group, each from and until its own offsets.

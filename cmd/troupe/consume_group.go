@@ -28,7 +28,11 @@ func (f *consumeFlags) groupOptions(topics []string, within offsetRange) ([]kgo.
 	case within.from.kind != boundOpen && within.from != (bound{kind: boundStart}):
 		return nil, usage("-o start, -o end or -o @TIME, for a group that has committed nothing yet", "a group begins where it left off")
 	}
-	opts := append(f.subscription(topics), f.isolation(), kgo.ConsumerGroup(f.group), kgo.ConsumeResetOffset(reset), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
+	opts, err := f.subscription(topics)
+	if err != nil {
+		return nil, err
+	}
+	opts = append(opts, f.isolation(), kgo.ConsumerGroup(f.group), kgo.ConsumeResetOffset(reset), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
 	switch f.protocol {
 	case protocolClassic:
 	case protocolConsumer:

@@ -25,7 +25,11 @@ func (f *consumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
 		return nil, usage("troupe share offsets "+f.share+" --to WHERE; troupe group alter "+f.share+" --set share.isolation.level=read_committed",
 			"a share group decides itself what its members are given")
 	}
-	opts := append(f.subscription(topics), kgo.ShareGroup(f.share))
+	opts, err := f.subscription(topics)
+	if err != nil {
+		return nil, err
+	}
+	opts = append(opts, kgo.ShareGroup(f.share))
 	if f.exec != "" { // none is to wait here for a command while other members are idle
 		opts = append(opts, kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
 	} else if f.num > 0 { // none that is not printed is to be taken

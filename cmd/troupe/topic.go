@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/pattern"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -108,21 +108,21 @@ func (a *app) topicList() *cobra.Command {
 
 // matcher tells which names one of the expressions matches as a whole; all names if there are none.
 func matcher(expressions []string) (func(string) bool, error) {
-	var all []*regexp.Regexp
-	for _, e := range expressions {
-		re, err := regexp.Compile(wholeName(e))
-		if err != nil {
-			return nil, usage("a Go regular expression: .* matches anything", "bad expression: %v", err)
-		}
-		all = append(all, re)
+	re, err := wholeNames(expressions)
+	if err != nil {
+		return nil, err
 	}
-	return func(name string) bool {
-		return len(all) == 0 || slices.ContainsFunc(all, func(re *regexp.Regexp) bool { return re.MatchString(name) })
-	}, nil
+	return func(name string) bool { return len(expressions) == 0 || re.MatchString(name) }, nil
 }
 
-// wholeName is an expression that matches no mere part of a name.
-func wholeName(expression string) string { return "^(?:" + expression + ")$" }
+// wholeNames is an expression that matches what one of these does, and no mere part of a name.
+func wholeNames(expressions []string) (*regexp.Regexp, error) {
+	re, err := pattern.Whole(expressions...)
+	if err != nil {
+		return nil, usage("a Go regular expression: .* matches anything", "bad expression: %v", err)
+	}
+	return re, nil
+}
 
 // topicView is what topic describe prints of one topic.
 type topicView struct {

@@ -13,6 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-broker/troupe/actors/mutation"
+	"github.com/troupe-broker/troupe/actors/pattern"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -237,19 +238,11 @@ func hashTopics(names []string, img *image.Image) int64 {
 	return int64(h.Sum64())
 }
 
-// compile makes an expression that must match all of a name. RE2 is Go's syntax.
-func compile(expression string) (*regexp.Regexp, error) {
-	if _, err := regexp.Compile(expression); err != nil {
-		return nil, err
-	}
-	return regexp.Compile(`\A(?:` + expression + `)\z`)
-}
-
 func (g *Group) validateRegex(expression string) protocol.Fault {
 	if expression == "" || g.regexes[expression] != nil {
 		return protocol.Fault{}
 	}
-	if _, err := compile(expression); err != nil {
+	if _, err := pattern.Whole(expression); err != nil {
 		reason := err.Error()
 		if syntactic := (*syntax.Error)(nil); errors.As(err, &syntactic) {
 			reason = syntactic.Code.String()
@@ -269,7 +262,7 @@ func (g *Group) match(expression string, img *image.Image, asks *protocol.Heartb
 	}
 	if re == nil {
 		var err error
-		if re, err = compile(expression); err != nil {
+		if re, err = pattern.Whole(expression); err != nil {
 			return nil
 		}
 		if r != nil {

@@ -12,7 +12,7 @@ import (
 // pure packages decide and do nothing else: no IO, clock, goroutine, channel, lock or randomness. What they need of the world comes
 // in as an argument.
 var pure = []string{
-	"actors/properties", "actors/record", "actors/streams", "actors/streams/state", "actors/streams/sticky", "actors/connect", "actors/connect/convert", "actors/connect/transform",
+	"actors/pattern", "actors/properties", "actors/record", "actors/streams", "actors/streams/state", "actors/streams/sticky", "actors/connect", "actors/connect/convert", "actors/connect/transform",
 	"partition/flushing", "partition/producer", "partition/replica", "partition/storage/format", "partition/verification",
 	"cluster/acl", "cluster/config", "cluster/controller", "cluster/image", "cluster/incident", "cluster/kraft", "cluster/placement", "cluster/quota",
 	"group/classic", "group/consumer", "group/delivery", "group/offsets", "group/assignor", "group/share", "group/tasks", "group/txn", "group/whole",

@@ -23,6 +23,7 @@ var rooms = map[string][]string{
 	"actors/env":        {},
 	"actors/invariant":  {},
 	"actors/mutation":   {},
+	"actors/pattern":    {},
 	"actors/properties": {},
 	"actors/record":     {"actors/invariant", "actors/mutation"},
 	"actors/codec":      {"actors", "actors/invariant"},
@@ -40,10 +41,10 @@ var rooms = map[string][]string{
 	// Connectors know the interfaces, not who runs them; none of it knows a broker.
 	"actors/connect":           {},
 	"actors/connect/convert":   {"actors/connect"},
-	"actors/connect/transform": {"actors/connect", "actors/connect/convert"},
-	"actors/connect/secret":    {"actors/connect", "actors/env/bounded", "actors/properties"},
+	"actors/connect/transform": {"actors/connect", "actors/connect/convert", "actors/pattern"},
+	"actors/connect/secret":    {"actors/connect", "actors/env/bounded", "actors/pattern", "actors/properties"},
 	"actors/connect/rest":      {"actors/connect", "actors/connect/secret", "actors/connect/task", "actors/connect/worker", "actors/env/bounded", "actors/properties"},
-	"actors/connect/debezium":  {"actors/connect"},
+	"actors/connect/debezium":  {"actors/connect", "actors/pattern"},
 	"actors/connect/postgres":  {"actors/connect", "actors/connect/debezium", "actors/env/bounded"},
 	"actors/connect/mysql":     {"actors/connect", "actors/connect/debezium", "actors/env/bounded"},
 	"actors/connect/sql":       {"actors/connect", "actors/env/bounded"},
@@ -53,7 +54,7 @@ var rooms = map[string][]string{
 	"actors/connect/generator": {"actors/connect", "actors/connect/convert"},
 	"actors/connect/protobuf":  {"actors/connect", "actors/env/bounded"},
 	"actors/connect/registry":  {"actors/connect", "actors/connect/protobuf", "actors/env/bounded"},
-	"actors/connect/mirror":    {"actors/connect", "actors/record"}, // batches are copied as they are
+	"actors/connect/mirror":    {"actors/connect", "actors/pattern", "actors/record"}, // batches are copied as they are
 
 	"transport/peer": {"actors", "actors/buffer", "actors/codec", "actors/env", "actors/invariant", "actors/protocol"},
 }

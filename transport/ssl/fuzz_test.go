@@ -23,6 +23,7 @@ func FuzzPrincipal(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(subject, `RULE:^CN=(.*?),O=(.*)$/$1@$2/L, RULE:a\/b//U,DEFAULT`)
+	f.Add(subject, `RULE:a\Qb//`)
 	fuzztest.Run(f, func(_ *testing.T, subject []byte, text string) {
 		name := Name(&x509.Certificate{RawSubject: subject})
 		if all, err := parseRules(text); err == nil {

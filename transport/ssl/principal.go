@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/troupe-broker/troupe/actors/pattern"
 )
 
 // nameMax bounds the names that rules are tried on, in bytes: a name ends up in logs and commands, and a certificate may have one of any length.
@@ -57,15 +59,17 @@ func parseRules(text string) (out rules, err error) {
 // parseRule reads a RULE at the head of text, and returns what follows.
 func parseRule(text string) (r rule, rest string, err error) {
 	inner, ok := strings.CutPrefix(text, "RULE:")
-	pattern, inner, ok1 := cutSlash(inner)
+	expression, inner, ok1 := cutSlash(inner)
 	replacement, inner, ok2 := cutSlash(inner)
 	if !ok || !ok1 || !ok2 {
 		return r, "", fmt.Errorf("%q is neither DEFAULT nor RULE:pattern/replacement/", text)
 	}
-	if r.part, err = regexp.Compile(pattern); err != nil {
+	if r.whole, err = pattern.Whole(expression); err != nil {
 		return r, "", err
 	}
-	r.whole = regexp.MustCompile(`\A(?:` + pattern + `)\z`)
+	if r.part, err = regexp.Compile(expression); err != nil {
+		return r, "", err
+	}
 	if r.replacement, err = parseReplacement(replacement, r.part.NumSubexp()); err != nil {
 		return r, "", err
 	}

@@ -3,9 +3,9 @@ package debezium
 import (
 	"fmt"
 	"regexp"
-	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/pattern"
 )
 
 // Pattern is a list of regular expressions for whole names, in any case; nil names nothing.
@@ -17,7 +17,10 @@ func NewPattern(list string) (Pattern, error) {
 	if parts == nil {
 		return nil, nil
 	}
-	return regexp.Compile(`(?i)^(?:` + strings.Join(parts, "|") + `)$`)
+	for i := range parts {
+		parts[i] = "(?i)" + parts[i]
+	}
+	return pattern.Whole(parts...)
 }
 
 // Matches reports whether p names name.

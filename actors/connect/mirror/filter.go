@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/troupe-broker/troupe/actors/pattern"
 )
 
 // filter takes names by two lists of expressions, each for a whole name. What is excluded is not taken, whatever the other list says.
@@ -24,11 +26,11 @@ func newFilter(include, exclude []string) (f filter, err error) {
 // anyOf matches the names that one of the expressions matches as a whole; none if there are none.
 func anyOf(list []string) (*regexp.Regexp, error) {
 	for _, e := range list {
-		if _, err := regexp.Compile(e); err != nil {
+		if err := pattern.Check(e); err != nil {
 			return nil, fmt.Errorf("%q is no expression that can be honoured (%w): look-ahead is not known here, use topics.exclude and groups.exclude", e, err)
 		}
 	}
-	return regexp.MustCompile(`^(?:` + strings.Join(list, "|") + `)$`), nil
+	return pattern.Whole(list...)
 }
 
 // apart reports whether surely no name is taken by both: each pair of expressions demands different beginnings, or one is a name that the other filter does not take.

@@ -1,25 +1,23 @@
 package secret
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/pattern"
 	"github.com/troupe-broker/troupe/actors/properties"
 )
 
 // environment has the variables whose whole name allowlist.pattern matches.
 func environment(params connect.Config) (provider, error) {
-	pattern := params.Text("allowlist.pattern")
-	if pattern == "" {
-		pattern = ".*"
-	}
-	allowed, err := regexp.Compile("^(?:" + pattern + ")$")
+	expression := cmp.Or(params.Text("allowlist.pattern"), ".*")
+	allowed, err := pattern.Whole(expression)
 	if err != nil {
 		return nil, fmt.Errorf("param.allowlist.pattern: %w", err)
 	}
@@ -28,7 +26,7 @@ func environment(params connect.Config) (provider, error) {
 			return "", errors.New("variables have no path: ${env:NAME}")
 		}
 		if !allowed.MatchString(key) {
-			return "", fmt.Errorf("not allowed by allowlist.pattern %s", pattern)
+			return "", fmt.Errorf("not allowed by allowlist.pattern %s", expression)
 		}
 		value, set := os.LookupEnv(key)
 		if !set {

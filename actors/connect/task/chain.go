@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/pattern"
 )
 
 // chain is what happens to each record between a connector and a topic.
@@ -172,5 +173,5 @@ func (c *chain) read(ctx context.Context, r *kgo.Record) (out connect.Record, f 
 
 // whole is an expression that has to match all of a name, as in Java.
 func whole(expression string) (*regexp.Regexp, error) {
-	return regexp.Compile("^(?:" + strings.TrimSpace(expression) + ")$")
+	return pattern.Whole(strings.TrimSpace(expression))
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/pattern"
 )
 
 var filterPlugin = connect.TransformPlugin{
@@ -48,10 +49,10 @@ func validRegex(text string) error {
 
 // wholeRegex matches a text as a whole.
 func wholeRegex(text string) (*regexp.Regexp, error) {
-	if _, err := regexp.Compile(text); err != nil {
+	if err := pattern.Check(text); err != nil {
 		return nil, fmt.Errorf("Invalid regex: %w", err)
 	}
-	return regexp.Compile(`^(?s:` + text + `)$`)
+	return pattern.Whole("(?s)" + text)
 }
 
 // parseReplacement turns Java's form into Go's: \$ is a dollar, and $12 the first group before a 2 if there are no twelve. Source: Matcher.appendReplacement.

@@ -1,12 +1,12 @@
 package api
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/pattern"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/group/txn"
 )
@@ -88,10 +88,7 @@ func listFilter(req *kmsg.ListTransactionsRequest) (protocol.ListTransactions, p
 	}
 	if req.TransactionalIDPattern != nil {
 		m.Pattern = *req.TransactionalIDPattern
-		if len(m.Pattern) > patternMax {
-			return m, protocol.InvalidRegularExpression
-		}
-		if _, err := regexp.Compile(m.Pattern); err != nil {
+		if len(m.Pattern) > patternMax || pattern.Check(m.Pattern) != nil {
 			return m, protocol.InvalidRegularExpression
 		}
 	}

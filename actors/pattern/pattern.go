@@ -1,0 +1,62 @@
+// Package pattern compiles the regular expressions of clients and operators, which in Kafka match a name as a whole (Matcher.matches). The syntax is RE2.
+//
+// To put an expression between ^(?: and )$ is not enough. Then a)|(b is accepted and matches parts of names, \Qa swallows the end, and 30 KB of
+// [a-z]{1000} take a gigabyte to compile. Pure.
+package pattern
+
+import (
+	"regexp"
+	"regexp/syntax"
+	"strings"
+)
+
+const (
+	// weightMax bounds what an expression is when its repetitions are written out, in nodes of its tree. [\w.-]{1,249} has 750.
+	weightMax = 10_000
+	// unicodeMax bounds the classes and ranges beyond ASCII in an expression. Each takes kilobytes or milliseconds to parse, before it can be weighed.
+	unicodeMax = 32
+)
+
+var unicodeClass = regexp.MustCompile(`\\[pP]|-(?:\\x\{|[^\x00-\x7f])`)
+
+// Check says what is wrong with an expression, as a *syntax.Error: of the code syntax.ErrLarge if it would cost too much.
+func Check(expression string) error {
+	const shown = 40
+	large := &syntax.Error{Code: syntax.ErrLarge, Expr: expression[:min(len(expression), shown)]}
+	if len(unicodeClass.FindAllStringIndex(expression, unicodeMax+1)) > unicodeMax {
+		return large
+	}
+	tree, err := syntax.Parse(expression, syntax.Perl)
+	if err == nil && weight(tree) > weightMax {
+		return large
+	}
+	return err
+}
+
+// weight counts the nodes of a tree, those below a repetition as often as they are repeated; long texts and classes count as several.
+func weight(tree *syntax.Regexp) int {
+	n := 1 + len(tree.Rune)/8
+	for _, sub := range tree.Sub {
+		n += weight(sub)
+	}
+	if tree.Op == syntax.OpRepeat {
+		n *= max(1, tree.Min, tree.Max) // the parser allows 1,000 in all where they are nested
+	}
+	return n
+}
+
+// Whole matches the names that one of the expressions matches from end to end; of no expression, only the empty name. The groups of the first
+// expression keep their numbers. Errors are those of Check.
+func Whole(expressions ...string) (*regexp.Regexp, error) {
+	closed := make([]string, len(expressions))
+	for i, e := range expressions {
+		if err := Check(e); err != nil {
+			return nil, err
+		}
+		closed[i] = "(?:" + e + ")"
+		if _, err := syntax.Parse(closed[i], syntax.Perl); err != nil { // it ends within \Q
+			closed[i] = "(?:" + e + `\E)`
+		}
+	}
+	return regexp.Compile(`\A(?:` + strings.Join(closed, "|") + `)\z`)
+}
