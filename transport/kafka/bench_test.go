@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
@@ -41,38 +42,69 @@ func (w *world) sink(name string, partitions int32) {
 // BenchmarkProduce is a request's way through the session: header, decoding, checking the batches, one message a partition, joining
 // their answers, encoding the reply. Without socket, actor and log.
 func BenchmarkProduce(b *testing.B) {
-	for _, bench := range []struct{ partitions, records, size int }{{1, 4, 1000}, {1, 40, 90}, {1, 1, 256 << 10}, {10, 4, 1000}, {1, 1, 10}} {
+	for _, bench := range []produced{{1, 4, 1000}, {1, 40, 90}, {1, 1, 256 << 10}, {10, 4, 1000}, {1, 1, 10}} {
 		b.Run(fmt.Sprintf("partitions=%d/records=%dx%d", bench.partitions, bench.records, bench.size), func(b *testing.B) {
-			w := newWorld(b)
-			w.sink("events", int32(bench.partitions))
-			values := make([]string, bench.records)
-			for i := range values {
-				values[i] = strings.Repeat("v", bench.size)
-			}
-			var batches [][]byte
-			for range bench.partitions {
-				batches = append(batches, batch(bench.records, values...))
-			}
-			req := produceRequest(-1, "events", batches...)
-			req.SetVersion(11)
-			frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")).AppendRequest(nil, req, 1)[4:]
-			c := w.connect()
-			var o wire.Out
-			buf := w.memory.Buffer(len(frame))
-			data := buf.Bytes()[:copy(buf.Bytes(), frame)]
-			b.SetBytes(int64(len(frame)))
-			b.ReportAllocs()
-			for b.Loop() {
-				buf.Retain()
-				if err := c.session.Handle(wire.Frame{Data: data, Buf: buf}); err != nil {
-					b.Fatal(err)
-				}
-				if err := c.session.Drain(&o); err != nil || o.Len() == 0 {
-					b.Fatal(err)
-				}
-				o.Reset(1 << 20)
-			}
+			benchProduce(b, newWorld(b), bench)
 		})
+	}
+}
+
+// BenchmarkProduceWithRights is the same for 4 KiB, without an authorizer and with the client's right among 10,000 rules.
+func BenchmarkProduceWithRights(b *testing.B) {
+	for _, rules := range []int{0, 10_000} {
+		b.Run(fmt.Sprint("rules=", rules), func(b *testing.B) {
+			w := newWorld(b)
+			var records []image.Record
+			for i := range rules {
+				a := protocol.ACL{
+					Resource: protocol.ACLTopic, Name: fmt.Sprint("events-", i), Pattern: protocol.ACLLiteral + protocol.ACLPattern(i%2),
+					Principal: fmt.Sprint("User:", i%100), Host: "*", Operation: protocol.ACLWrite, Permission: protocol.ACLAllow,
+				}
+				if i == 0 {
+					a.Name, a.Principal, w.settings.Rights = "events", acl.Anonymous, &acl.Policy{}
+				}
+				records = append(records, &image.ACLAdded{ACL: a})
+			}
+			w.apply(records...)
+			benchProduce(b, w, produced{1, 4, 1000})
+		})
+	}
+}
+
+// produced is the shape of a request: its partitions, the records of each, their bytes.
+type produced struct{ partitions, records, size int }
+
+func benchProduce(b *testing.B, w *world, bench produced) {
+	w.sink("events", int32(bench.partitions))
+	values := make([]string, bench.records)
+	for i := range values {
+		values[i] = strings.Repeat("v", bench.size)
+	}
+	var batches [][]byte
+	for range bench.partitions {
+		batches = append(batches, batch(bench.records, values...))
+	}
+	req := produceRequest(-1, "events", batches...)
+	req.SetVersion(11)
+	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")).AppendRequest(nil, req, 1)[4:]
+	c := w.connect()
+	var o wire.Out
+	buf := w.memory.Buffer(len(frame))
+	data := buf.Bytes()[:copy(buf.Bytes(), frame)]
+	b.SetBytes(int64(len(frame)))
+	b.ReportAllocs()
+	for b.Loop() {
+		buf.Retain()
+		if err := c.session.Handle(wire.Frame{Data: data, Buf: buf}); err != nil {
+			b.Fatal(err)
+		}
+		if err := c.session.Drain(&o); err != nil || o.Len() == 0 {
+			b.Fatal(err)
+		}
+		o.Reset(1 << 20)
+	}
+	if w.server.Metrics.ProducedBatches.Load() == 0 {
+		b.Fatal("nothing was taken")
 	}
 }
 

@@ -66,6 +66,7 @@ type Conn struct {
 
 	number   uint64 // of the connections of its server, from 1 on
 	auth     authenticator
+	grants   grants
 	denials  rarely     // told of to the log
 	host     string     // of the client, as members of groups are shown; empty until it is needed
 	produces []*produce // free for reuse
