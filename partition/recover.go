@@ -252,7 +252,7 @@ func restoreSnapshot(log *storage.View, offsets []int64, upTo int64, logger *slo
 		data, err := log.ReadSnapshot(offset)
 		if err == nil {
 			var s *producer.State
-			if s, err = producer.Restore(producer.Config{}, data); err == nil {
+			if s, err = producer.Restore(producer.Config{}, data, offset); err == nil {
 				if offset < log.StartOffset() { // the disk was too full for a newer one when retention freed space
 					s.ForgetOpen()
 				}

@@ -120,7 +120,7 @@ func (l *life) replayed(upTo, from int64) (*producer.State, []format.AbortedTxn,
 		if offset <= upTo {
 			data, err := l.log.ReadSnapshot(offset)
 			if err == nil {
-				s, err = producer.Restore(producer.Config{}, data)
+				s, err = producer.Restore(producer.Config{}, data, offset)
 			}
 			if err != nil {
 				return nil, nil, err

@@ -288,7 +288,7 @@ func (w *world) restart(t *rapid.T) {
 		if i == at {
 			s.Commit()
 			var err error
-			if s, err = Restore(Config{}, s.Snapshot()); err != nil {
+			if s, err = Restore(Config{}, s.Snapshot(), farEnd); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -309,7 +309,7 @@ func (w *world) another(t *rapid.T) {
 		return
 	}
 	at := rapid.IntRange(0, len(w.log)).Draw(t, "begin")
-	s, err := Restore(Config{}, w.s.Snapshot())
+	s, err := Restore(Config{}, w.s.Snapshot(), farEnd)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -318,7 +318,7 @@ func (w *world) another(t *rapid.T) {
 		begin = w.log[at].base
 	}
 	s.KeepBefore(begin)
-	if s, err = Restore(Config{}, s.Snapshot()); err != nil {
+	if s, err = Restore(Config{}, s.Snapshot(), farEnd); err != nil {
 		t.Fatal(err)
 	}
 	for _, it := range w.log[at:] {

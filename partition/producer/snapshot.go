@@ -93,9 +93,9 @@ func (e *entry) appendKafka(b []byte) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(e.txnFirst))
 }
 
-// Restore is the State of a snapshot, ours or Kafka's. Replay what the log has from the snapshot's offset on with
+// Restore is the State of a snapshot, ours or Kafka's, of the log up to end (exclusive). Replay what the log has from there on with
 // Replay, then Commit. ErrCorrupt says what is wrong; memory is bounded by the snapshot's size.
-func Restore(cfg Config, snapshot []byte) (*State, error) {
+func Restore(cfg Config, snapshot []byte, end int64) (*State, error) {
 	r := reader{b: snapshot}
 	version, crc, count := r.int16(), uint32(r.int32()), r.int32()
 	switch {
@@ -132,7 +132,25 @@ func Restore(cfg Config, snapshot []byte) (*State, error) {
 			return nil, fmt.Errorf("%w: two transactions begin at %d", ErrCorrupt, s.open[i].first)
 		}
 	}
+	if last := s.lastKnown(); last >= end { // a file of another log, or under another name
+		return nil, fmt.Errorf("%w: it knows of offset %d, and stands for what is before %d", ErrCorrupt, last, end)
+	}
 	return s, nil
+}
+
+// lastKnown is the highest offset that the state speaks of; -1 if there is none.
+func (s *State) lastKnown() int64 {
+	last := int64(noOffset)
+	for _, e := range s.entries {
+		if b, ok := e.newest(); ok {
+			last = max(last, b.lastOffset)
+		}
+		last = max(last, e.txnFirst)
+	}
+	for _, d := range s.decided {
+		last = max(last, d.last)
+	}
+	return last
 }
 
 func sign(a, b int64) int {

@@ -13,13 +13,16 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
+// farEnd is the end of a log that is as long as a test may need.
+const farEnd = math.MaxInt64 - 10
+
 // testdata/kafka.snapshot was written by ProducerStateManager.writeSnapshot of kafka-storage 4.3.1.
 func TestReadsKafkasSnapshot(t *testing.T) {
 	b, err := os.ReadFile("testdata/kafka.snapshot")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := Restore(Config{}, b)
+	s, err := Restore(Config{}, b, farEnd)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +67,7 @@ func sampleLog() *log {
 
 func TestSnapshotKeepsEverything(t *testing.T) {
 	l := sampleLog()
-	s, err := Restore(Config{}, l.Snapshot())
+	s, err := Restore(Config{}, l.Snapshot(), farEnd)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +80,7 @@ func TestSnapshotKeepsEverything(t *testing.T) {
 	if s.LSO(20) != 18 || s.LSO(30) != 18 {
 		t.Error("transactions were lost")
 	}
-	empty, err := Restore(Config{}, NewState(Config{}).Snapshot())
+	empty, err := Restore(Config{}, NewState(Config{}).Snapshot(), farEnd)
 	if err != nil || empty.Len() != 0 {
 		t.Error(err)
 	}
@@ -88,10 +91,10 @@ func TestDamagedSnapshotsAreRefused(t *testing.T) {
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 4
-		if _, err := Restore(Config{}, bad); !errors.Is(err, ErrCorrupt) {
+		if _, err := Restore(Config{}, bad, farEnd); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("a flipped bit in byte %d: %v", i, err)
 		}
-		if _, err := Restore(Config{}, good[:i]); !errors.Is(err, ErrCorrupt) {
+		if _, err := Restore(Config{}, good[:i], farEnd); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("cut off at %d: %v", i, err)
 		}
 	}
@@ -100,6 +103,18 @@ func TestDamagedSnapshotsAreRefused(t *testing.T) {
 func seal(b []byte) {
 	if len(b) >= snapshotHead {
 		binary.BigEndian.PutUint32(b[2:], crc32.Checksum(b[6:], castagnoli))
+	}
+}
+
+// Believed, it would have the next transaction begin before one that is open, and stop the partition at every start.
+func TestASnapshotThatKnowsMoreThanItsLogIsCorrupt(t *testing.T) {
+	l := sampleLog()
+	last := l.lastKnown()
+	if _, err := Restore(Config{}, l.Snapshot(), last+1); err != nil || last <= 0 {
+		t.Errorf("up to %d: %v", last, err)
+	}
+	if _, err := Restore(Config{}, l.Snapshot(), last); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("it knows of offset %d: %v", last, err)
 	}
 }
 
@@ -115,23 +130,23 @@ func FuzzSnapshot(f *testing.F) {
 		if sealed {
 			seal(b)
 		}
-		s, err := Restore(Config{}, b)
+		s, err := Restore(Config{}, b, farEnd)
 		if err != nil {
 			if !errors.Is(err, ErrCorrupt) {
 				t.Fatal(err)
 			}
 			return
 		}
-		again, err := Restore(Config{}, s.Snapshot())
+		again, err := Restore(Config{}, s.Snapshot(), farEnd)
 		if err != nil || !again.Equal(s) {
 			t.Fatalf("%v", err)
 		}
 		for _, p := range s.Describe() {
 			h := Header{p.ProducerID, p.ProducerEpoch, 0, 0, true}
 			if s.Check(h).Append() {
-				s.Apply(h, math.MaxInt64-10, math.MaxInt64-10, 5)
+				s.Apply(h, farEnd, farEnd, 5)
 			}
-			s.ApplyMarker(Marker{p.ProducerID, p.ProducerEpoch, true, 0}, math.MaxInt64-5, 5)
+			s.ApplyMarker(Marker{p.ProducerID, p.ProducerEpoch, true, 0}, farEnd+5, 5)
 			s.Rollback()
 		}
 		if !again.Equal(s) {

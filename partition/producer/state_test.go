@@ -60,7 +60,7 @@ func TestRefusedFirstBatchIsExpected(t *testing.T) {
 	if v := l.send(7, 0, 5, 5, false); !v.Append() {
 		t.Errorf("the second batch again: %+v", v)
 	}
-	if s, err := Restore(Config{}, l.Snapshot()); err != nil || !s.Equal(l.State) {
+	if s, err := Restore(Config{}, l.Snapshot(), farEnd); err != nil || !s.Equal(l.State) {
 		t.Errorf("snapshot: %v", err)
 	}
 }
@@ -271,7 +271,7 @@ func TestRefusedBatchOfAnExpiredProducerIsExpected(t *testing.T) {
 	if v := l.Check(Header{7, 0, 45, 49, true}); v.Code != protocol.OutOfOrderSequence {
 		t.Errorf("the next batch without the first: %+v", v)
 	}
-	restored, err := Restore(Config{}, l.Snapshot())
+	restored, err := Restore(Config{}, l.Snapshot(), farEnd)
 	if err != nil {
 		t.Fatal(err)
 	}
