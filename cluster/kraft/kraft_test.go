@@ -2,7 +2,9 @@ package kraft
 
 import (
 	"bytes"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,9 +18,11 @@ import (
 )
 
 // kafkaLog are the batches of a metadata log that Apache Kafka 4.4 wrote: see TestAdoptFromARunningKafka in simulations/compat.
-func kafkaLog(t testing.TB) (out []record.Batch) {
+func kafkaLog(t testing.TB) []record.Batch { return batches(t, "metadata.log") }
+
+func batches(t testing.TB, name string) (out []record.Batch) {
 	t.Helper()
-	b, err := os.ReadFile("testdata/metadata.log")
+	b, err := os.ReadFile("testdata/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,10 +54,12 @@ func values(t testing.TB) (out [][]byte) {
 	return out
 }
 
-func replayed(t testing.TB) *State {
+func replayed(t testing.TB) *State { return stateOf(t, kafkaLog(t)) }
+
+func stateOf(t testing.TB, log []record.Batch) *State {
 	t.Helper()
 	s := New()
-	for _, b := range kafkaLog(t) {
+	for _, b := range log {
 		if err := s.Replay(b, 0, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -85,6 +91,41 @@ func TestMovesWhatKafkaWrote(t *testing.T) {
 	}
 	if name, _ := m.Image.Topic("compacted"); len(name.Config) == 0 || m.Image.NextProducerID < 1000 || m.Image.Feature("transaction.version") != 2 {
 		t.Errorf("settings %v, next producer id %d, transaction.version %d", name.Config, m.Image.NextProducerID, m.Image.Feature("transaction.version"))
+	}
+}
+
+// TestMovesWhatKafka3Wrote: the earliest versions of records, without directories; the last ones of Kafka 3; and those of a migration from ZooKeeper.
+func TestMovesWhatKafka3Wrote(t *testing.T) {
+	for _, c := range []struct {
+		release       string
+		topics, users int
+		migrated      bool
+	}{{"3.3.2", 11, 0, false}, {"3.9.2", 11, 3, false}, {"3.9.2-migrated", 13, 3, true}} {
+		s := stateOf(t, batches(t, "metadata-"+c.release+".log"))
+		m, err := s.Move("cluster", self(1), controller.Now{})
+		if err != nil {
+			t.Fatal(c.release, err)
+		}
+		if len(s.Unknown) > 0 || len(s.Topics) != c.topics || s.Migrated != c.migrated || len(m.Left) != 3 || m.Users != c.users || m.ACLs != 8 || m.Quotas != 2 {
+			t.Errorf("%s: %d topics, %d users, %d ACLs, %d quotas; migrated: %v; unknown: %v; left behind: %v", c.release, len(s.Topics), m.Users, m.ACLs, m.Quotas, s.Migrated, s.Unknown, m.Left)
+		}
+		if m.Image.NextProducerID < 1000 || m.Image.Feature("transaction.version") != 0 {
+			t.Errorf("%s: next producer id %d, transaction.version %d", c.release, m.Image.NextProducerID, m.Image.Feature("transaction.version"))
+		}
+		want := []protocol.ConfigEntry{
+			{Key: "cleanup.policy", Value: "compact"}, {Key: "message.timestamp.after.max.ms", Value: "86400000"}, {Key: "message.timestamp.before.max.ms", Value: "86400000"},
+			{Key: "retention.ms", Value: "-1"},
+		}
+		if elder, _ := m.Image.Topic("elder"); !slices.Equal(elder.Config, want) {
+			t.Errorf("%s: what only Kafka 3 takes has become %v", c.release, elder.Config)
+		}
+	}
+}
+
+func TestTheNewBoundsOfTimestampsOverruleTheOld(t *testing.T) {
+	got := reworded(map[string]string{"log.message.timestamp.difference.max.ms": "5", "log.message.timestamp.after.max.ms": "7"})
+	if !maps.Equal(got, map[string]string{"log.message.timestamp.before.max.ms": "5", "log.message.timestamp.after.max.ms": "7"}) {
+		t.Error(got)
 	}
 }
 

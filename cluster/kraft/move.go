@@ -145,8 +145,9 @@ func (m *mover) configs(s *State) {
 	all := &protocol.AlterConfigs{}
 	for _, of := range slices.SortedFunc(maps.Keys(s.configs), func(a, b resource) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name)) }) {
 		r := protocol.AlterResource{Type: of.kind, Name: of.name}
-		for _, key := range slices.Sorted(maps.Keys(s.configs[of])) {
-			r.Ops = append(r.Ops, protocol.AlterOp{Op: protocol.ConfigSet, ConfigEntry: protocol.ConfigEntry{Key: key, Value: s.configs[of][key]}})
+		values := reworded(s.configs[of])
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			r.Ops = append(r.Ops, protocol.AlterOp{Op: protocol.ConfigSet, ConfigEntry: protocol.ConfigEntry{Key: key, Value: values[key]}})
 		}
 		if len(r.Ops) > 0 {
 			all.Resources = append(all.Resources, r)
@@ -167,6 +168,26 @@ func (m *mover) configs(s *State) {
 			}
 		}
 	}
+}
+
+// reworded are the settings of a topic or a broker, with those that only Kafka 3 takes in the words of Kafka 4 where it has some.
+func reworded(settings map[string]string) map[string]string {
+	out := maps.Clone(settings)
+	for _, prefix := range []string{"", "log."} {
+		// One bound for timestamps became two, which overrule it (KIP-937).
+		if bound, ok := out[prefix+"message.timestamp.difference.max.ms"]; ok {
+			delete(out, prefix+"message.timestamp.difference.max.ms")
+			for _, key := range []string{prefix + "message.timestamp.before.max.ms", prefix + "message.timestamp.after.max.ms"} {
+				out[key] = cmp.Or(out[key], bound)
+			}
+		}
+		// A policy could be named twice. Were it left behind for that, retention would delete a compacted topic.
+		policies := strings.Fields(strings.ReplaceAll(out[prefix+"cleanup.policy"], ",", " "))
+		if once := slices.Compact(slices.Sorted(slices.Values(policies))); len(once) < len(policies) {
+			out[prefix+"cleanup.policy"] = strings.Join(once, ",")
+		}
+	}
+	return out
 }
 
 func named(r protocol.AlterResource) string {

@@ -312,8 +312,8 @@ func removeToken(s *State, r *kbin.Reader, _ uint32) error {
 }
 
 func migration(s *State, r *kbin.Reader, _ uint32) error {
-	const migrating, preMigration = 1, 2
+	const migrating, preMigration, postMigration = 1, 2, 3
 	state := r.Int8()
-	s.Migrating = state == migrating || state == preMigration
+	s.Migrating, s.Migrated = state == migrating || state == preMigration, state == postMigration
 	return nil
 }

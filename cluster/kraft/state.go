@@ -18,6 +18,8 @@ type State struct {
 	Tokens map[string]protocol.DelegationToken
 	// Migrating says that the cluster is on its way from ZooKeeper, which has part of the truth.
 	Migrating bool
+	// Migrated says that it has come that way to its end.
+	Migrated bool
 	// Unknown counts records of types or versions that this package does not know, by what they are.
 	Unknown map[string]int
 
