@@ -56,7 +56,7 @@ func (a *Adoption) Carry(ctx context.Context) (err error) {
 	}()
 	for i, t := range a.targets {
 		homes[i] = &home{target: t, id: a.directory}
-		if i > 0 {
+		if i != a.keeper {
 			homes[i].id = node.NewID(a.env.Rand)
 		}
 		if err := homes[i].begin(a.env, a.config.From); err != nil {
@@ -72,8 +72,8 @@ func (a *Adoption) Carry(ctx context.Context) (err error) {
 			return fmt.Errorf("directory %q: %w", h.path, err)
 		}
 	}
-	if err := cluster.Found(homes[0].fs, a.directory, a.Image); err != nil {
-		return fmt.Errorf("directory %q: %w", homes[0].path, err)
+	if err := cluster.Found(homes[a.keeper].fs, a.directory, a.Image); err != nil {
+		return fmt.Errorf("directory %q: %w", homes[a.keeper].path, err)
 	}
 	return a.finish(homes)
 }
@@ -253,13 +253,13 @@ func (h *home) sync() error {
 	return h.fs.SyncDir(".")
 }
 
-// finish makes the directories a node's: the first last, without which the others do not start.
+// finish makes the directories a node's: the one with the metadata log last, without which the others do not start.
 func (a *Adoption) finish(homes []*home) error {
 	var siblings []storage.Sibling
 	for _, h := range homes {
 		siblings = append(siblings, storage.Sibling{ID: h.id, Path: h.path})
 	}
-	for _, h := range slices.Backward(homes) {
+	for _, h := range slices.Concat(homes[a.keeper+1:], homes[:a.keeper+1]) {
 		err := storage.WriteSiblings(h.fs, siblings)
 		if err == nil {
 			err = storage.WriteMetaProperties(h.fs, storage.MetaProperties{ClusterID: a.Cluster, NodeID: a.Node, DirectoryID: h.id})

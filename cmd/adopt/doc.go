@@ -18,5 +18,8 @@
 //
 // One node in KRaft mode, stopped in order. What Kafka has to recover it recovers best itself: then it is to be started and stopped once.
 //
+// A broker that has migrated from ZooKeeper keeps the meta.properties of that time, so it is the metadata log that tells it from one that has not. Its logs may have
+// messages of the formats 0 and 1; those are refused by name, not converted.
+//
 // Source: LogManager, LogLoader, Snapshots, MetaPropertiesEnsemble.
 package adopt

@@ -28,7 +28,7 @@ import (
 type Config struct {
 	// From are Kafka's log.dirs, and its metadata.log.dir if that is elsewhere.
 	From []string
-	// To are the new directories: one for each of From, or one for all.
+	// To are the new directories: one for each of From, which gets what that has, or one for all.
 	To []string
 	// SkipUnknown passes over records of the metadata that nobody here knows. Without it they are a refusal.
 	SkipUnknown bool
@@ -51,6 +51,9 @@ type Adoption struct {
 	Topics  []Topic
 	// Linked and Copied are the bytes that will be, and once carried those that were.
 	Linked, Copied int64
+	// LogDirs and MetadataDir are log.dirs and metadata.log.dir of the new node.
+	LogDirs     []string
+	MetadataDir string
 	*kraft.Moved
 
 	config    Config
@@ -58,7 +61,8 @@ type Adoption struct {
 	sources   []*source
 	targets   []*target
 	parts     []*part
-	directory string // directory.id of the first target, which gets the metadata log
+	keeper    int    // the source that has the metadata log, and then the target that gets it
+	directory string // directory.id of that target
 }
 
 // Look finds out what there is to adopt, and changes nothing. *Refused says why it cannot be. The caller closes the Adoption, also after an error.
@@ -67,6 +71,9 @@ func Look(e env.Env, c Config) (a *Adoption, err error) {
 	for _, path := range c.From {
 		s, err := openSource(e, path)
 		a.sources = append(a.sources, s)
+		if s.zooKeeper && !slices.ContainsFunc(c.From, hasMetadata) { // before anybody is told to stop Kafka
+			return a, inZooKeeper(s)
+		}
 		if err != nil {
 			return a, err
 		}
@@ -86,6 +93,9 @@ func Look(e env.Env, c Config) (a *Adoption, err error) {
 		a.Left = append(a.Left, kraft.Left{What: fmt.Sprintf("%d of %s", state.Unknown[what], what), Why: "this release does not know them"})
 	}
 	if a.parts, err = parts(state, a.sources); err != nil {
+		return a, err
+	}
+	if err := a.lookAtFormats(state.Migrated); err != nil {
 		return a, err
 	}
 	for _, s := range a.sources {
@@ -117,7 +127,7 @@ func (a *Adoption) identify() error {
 }
 
 func (a *Adoption) metadata() (*kraft.State, error) {
-	for _, s := range a.sources {
+	for i, s := range a.sources {
 		state, err := readMetadata(s.fs)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
@@ -131,6 +141,10 @@ func (a *Adoption) metadata() (*kraft.State, error) {
 			return nil, refuse("a later release of troupe, or --skip-unknown to leave out what they say", "the metadata has records that this release does not know: %s",
 				strings.Join(slices.Sorted(maps.Keys(state.Unknown)), ", "))
 		}
+		if k := slices.IndexFunc(a.sources, func(s *source) bool { return s.zooKeeper }); k >= 0 && !state.Migrated && !state.Migrating {
+			return nil, inZooKeeper(a.sources[k])
+		}
+		a.keeper = i
 		return state, nil
 	}
 	return nil, refuse("name metadata.log.dir, too, or Kafka's server.properties", "there is no %s in %s", metadataDir, strings.Join(a.config.From, ", "))
@@ -150,7 +164,14 @@ func (a *Adoption) lookAtTargets() error {
 	if n := len(a.config.To); n != 1 && n != len(a.sources) {
 		return refuse("one --to, or one for each directory of Kafka's", "there are %d directories to adopt, and %d to adopt them in", len(a.sources), n)
 	}
-	for _, path := range a.config.To {
+	if len(a.config.To) == 1 {
+		a.keeper = 0
+	}
+	a.MetadataDir = a.config.To[a.keeper]
+	for i, path := range a.config.To {
+		if len(a.config.To) == 1 || i != a.keeper || a.sources[i].logs { // a disk that Kafka kept for the metadata stays that
+			a.LogDirs = append(a.LogDirs, path)
+		}
 		for _, s := range a.sources {
 			if rel, err := filepath.Rel(s.path, path); err == nil && filepath.IsLocal(rel) {
 				return refuse("a directory beside it: --to DIR", "%s is in Kafka's %s, where Kafka would refuse to start because of it", path, s.path)

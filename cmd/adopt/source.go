@@ -45,9 +45,12 @@ type source struct {
 	fs    env.FS
 	lock  io.Closer
 	meta  storage.MetaProperties
+	logs  bool            // it is one of log.dirs, and not for the metadata alone
 	dirs  map[string]bool // of partitions that nobody asked for yet
 	start map[string]int64
 	clean map[string]int64 // up to where logs are compacted
+	// zooKeeper says that a broker in ZooKeeper mode began it. It stays so when that has migrated.
+	zooKeeper bool
 }
 
 // openSource opens and locks a directory that Kafka left in order. Nothing in it is changed but the process id in the lock file.
@@ -63,10 +66,10 @@ func openSource(e env.Env, path string) (s *source, err error) {
 	if err != nil {
 		return s, err
 	}
-	if strings.Contains(string(text), "broker.id=") {
-		return s, refuse("migrate Kafka to KRaft (KIP-866), then adopt", "%s was written by Kafka in ZooKeeper mode, whose metadata is elsewhere", path)
+	if s.meta, s.zooKeeper = zooKeeperMeta(string(text)); !s.zooKeeper {
+		s.meta, err = storage.ReadMetaProperties(s.fs)
 	}
-	if s.meta, err = storage.ReadMetaProperties(s.fs); err != nil {
+	if err != nil {
 		return s, err
 	}
 	if s.meta.Format > 0 {
@@ -93,6 +96,7 @@ func (s *source) read() error {
 			s.dirs[e.Name] = true
 		}
 	}
+	s.logs = ended || len(s.dirs) > 0
 	if len(s.dirs) > 0 && !ended {
 		return refuse(restart, "Kafka was not stopped in order, and has to recover the logs in %s", s.path)
 	}
@@ -251,7 +255,7 @@ func (p *part) list(s *source) error {
 	if p.last < 0 {
 		return refuse(restart, "there is no segment in %s/%s", s.path, p.dir)
 	}
-	last := fmt.Sprintf("%020d.log", p.last)
+	last := segmentName(p.last)
 	i := slices.IndexFunc(p.files, func(f file) bool { return f.name == last })
 	p.files[i].linked = false
 	return nil

@@ -184,9 +184,9 @@ func newAdoption(found *adopt.Adoption, from *oldHome, to []string, dry bool) *a
 	if from.file != "" {
 		out.Start = "troupe start --config " + from.file
 	}
-	out.Start += " --set log.dirs=" + strings.Join(to, ",")
-	if from.apart {
-		out.Start += " --set metadata.log.dir=" + to[0]
+	out.Start += " --set log.dirs=" + strings.Join(found.LogDirs, ",")
+	if from.apart || found.MetadataDir != found.LogDirs[0] {
+		out.Start += " --set metadata.log.dir=" + found.MetadataDir
 	}
 	return out
 }

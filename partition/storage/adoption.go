@@ -113,3 +113,37 @@ func EachBatch(files env.FS, name string, f func(record.Batch) error) error {
 	}
 	return nil
 }
+
+// oldMessageMin is the size of a message of format 0 with neither key nor value. Source: LegacyRecord.RECORD_OVERHEAD_V0, Records.LOG_OVERHEAD.
+const oldMessageMin = 26
+
+// HasOldFormat reports whether a segment file that no Log has open begins with a message of format 0 or 1 or, with anywhere, has one. Those have their length and
+// their magic where a batch has. What follows damage is not looked at, and zeros are damage. Blocks.
+func HasOldFormat(files env.FS, name string, anywhere bool) (bool, error) {
+	file, err := files.Open(name, false)
+	if err != nil {
+		return false, fmt.Errorf("opening %q: %w", name, err)
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return false, fmt.Errorf("reading %q: %w", name, err)
+	}
+	w := walkHeaders(file, 0, size)
+	defer w.close()
+	for w.end-w.pos >= oldMessageMin && (anywhere || w.pos == 0) {
+		b, err := w.window(w.pos, record.PeekSize)
+		if err != nil {
+			return false, fmt.Errorf("reading %q: %w", name, err)
+		}
+		length := int64(record.Batch(b).Length())
+		if length < oldMessageMin || length > w.end-w.pos {
+			break
+		}
+		if b[record.MagicAt] < record.Magic2 {
+			return true, nil
+		}
+		w.pos += length
+	}
+	return false, nil
+}
