@@ -41,7 +41,8 @@ type left struct {
 	Facts    []string
 	Producer int64 // an idempotent one, with batches of one record in topic idempotent; the next has this sequence
 	Next     int32
-	Open     int64 // the producer of transaction pending, which has not ended
+	Pending  string // a transaction that has not ended, its topic, and the group that it commits an offset for
+	Open     int64  // its producer
 	Epoch    int16
 }
 
@@ -64,60 +65,9 @@ func TestAdoptedDataIsWhatKafkaHad(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, data := adoptData(t, old)
-	startOn(t, data)
+	startOn(t, process.Troupe(binary, homeAddr, "127.0.0.1:23502"), data)
 	same(t, want.Facts, func(line string) bool { return strings.Contains(line, "pending") })
 	idempotentGoesOn(t, &want)
-}
-
-// TestAdoptFromARunningKafka does the same with a Kafka that runs a moment before, and again after. It takes a JVM, and Kafka's jars.
-func TestAdoptFromARunningKafka(t *testing.T) {
-	jars := os.Getenv("KAFKA_JARS")
-	if jars == "" {
-		t.Skip("KAFKA_JARS=DIR names the jars of Apache Kafka to do this with")
-	}
-	old := filepath.Join(t.TempDir(), "kafka")
-	kafka := process.Kafka(jars, homeAddr, votesAddr, "-Xmx512m")
-	settings := map[string]string{
-		"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "4", "transaction.state.log.num.partitions": "4", "log.cleaner.backoff.ms": "200",
-		"transaction.max.timeout.ms": "2000000000", "log.initial.task.delay.ms": "500",
-	}
-	for key, value := range forever {
-		settings[key] = value
-	}
-	run := func(then func()) {
-		b, err := process.Start(kafka, old, settings)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() {
-			if b.Stop(); t.Failed() {
-				t.Logf("Kafka's log ends:\n%s", b.Tail())
-			}
-		}()
-		then()
-	}
-	var want left
-	run(func() {
-		want = fillKafka(t)
-		want.Facts = factsOf(t.Context(), t, homeAddr)
-	})
-	if os.Getenv("KAFKA_KEEP") != "" {
-		text, err := json.MarshalIndent(want, "", " ")
-		if err = errors.Join(err, os.WriteFile(kafkaFacts, text, 0o644), pack(old, kafkaData)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	_, data := adoptData(t, old)
-	b := startOn(t, data)
-	same(t, want.Facts, nil)
-	idempotentGoesOn(t, &want)
-	transactionGoesOn(t, &want)
-	b.Stop()
-	run(func() {
-		same(t, want.Facts, nil)
-		idempotentGoesOn(t, &want)
-		transactionGoesOn(t, &want)
-	})
 }
 
 // adoptData has the binary adopt a directory of Kafka's, and returns what it says and the new one.
@@ -132,9 +82,9 @@ func adoptData(t *testing.T, old string) (said, data string) {
 	return string(out), data
 }
 
-func startOn(t *testing.T, data string) *process.Broker {
+func startOn(t *testing.T, s process.Subject, data string) *process.Broker {
 	t.Helper()
-	b, err := process.Start(process.Troupe(binary, homeAddr, "127.0.0.1:23502"), data, forever)
+	b, err := process.Start(s, data, forever)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,15 +102,15 @@ func same(t *testing.T, want []string, but func(line string) bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for {
-		got := factsOf(ctx, t, homeAddr)
+		got, err := findFacts(t.Context(), homeAddr)
 		lost := slices.DeleteFunc(slices.Clone(want), func(line string) bool { return slices.Contains(got, line) || but != nil && but(line) })
 		added := slices.DeleteFunc(got, func(line string) bool { return slices.Contains(want, line) || but != nil && but(line) })
-		if len(lost)+len(added) == 0 {
+		if err == nil && len(lost)+len(added) == 0 {
 			return
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("before:\n%s\nnow:\n%s", strings.Join(lost, "\n"), strings.Join(added, "\n"))
+			t.Fatalf("before:\n%s\nnow (%v):\n%s", strings.Join(lost, "\n"), err, strings.Join(added, "\n"))
 		case <-time.After(time.Second):
 		}
 	}
@@ -191,21 +141,33 @@ func TestWhatCannotBeAdopted(t *testing.T) {
 		"has to finish what it compacted":    write("compacted-0/00000000000000000000.log.swap", ""),
 		"the metadata log in":                write("__cluster_metadata-0/00000000000000000000.log", "nothing"),
 		"a data directory of troupe already": write("meta.properties", "version=1\nnode.id=1\ncluster.id=x\ntroupe.format=1\n"),
+		"message format 0 or 1":              write("segments-0/00000000000000000000.log", "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0e"+strings.Repeat("\x00", 14)),
 		"belongs to another topic":           write("codecs-0/partition.metadata", "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAABQ"),
 	} {
 		t.Run(want, func(t *testing.T) {
-			old, data := filepath.Join(t.TempDir(), "kafka"), filepath.Join(t.TempDir(), "data")
+			old := filepath.Join(t.TempDir(), "kafka")
 			if err := errors.Join(unpack(kafkaData, old), change(old)); err != nil {
 				t.Fatal(err)
 			}
-			out, err := exec.Command(binary, "adopt", old, "--to", data).CombinedOutput()
-			if err == nil || !strings.Contains(string(out), want) || !strings.Contains(string(out), "nothing was adopted") {
-				t.Errorf("%v: %s", err, out)
-			}
-			if _, err := os.Stat(data); !errors.Is(err, fs.ErrNotExist) {
-				t.Errorf("there is a new directory: %v", err)
-			}
+			isRefused(t, old, want)
 		})
+	}
+}
+
+// TestADiskForTheMetadataStaysThat: it gets the metadata log, and is none of log.dirs.
+func TestADiskForTheMetadataStaysThat(t *testing.T) {
+	old, apart := filepath.Join(t.TempDir(), "kafka"), filepath.Join(t.TempDir(), "metadata")
+	err := errors.Join(unpack(kafkaData, old), os.Mkdir(apart, 0o755), os.Link(old+"/meta.properties", apart+"/meta.properties"),
+		os.Rename(old+"/__cluster_metadata-0", apart+"/__cluster_metadata-0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command(binary, "adopt", old, apart).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), fmt.Sprintf("--set log.dirs=%s-troupe --set metadata.log.dir=%s-troupe", old, apart)) {
+		t.Errorf("%v: %s", err, out)
+	}
+	if _, err := os.Stat(apart + "-troupe/__cluster_metadata-0"); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -252,6 +214,15 @@ type filler struct {
 	adm *kadm.Client
 }
 
+func newFiller(t *testing.T) *filler {
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	t.Cleanup(cancel)
+	f := &filler{t: t, ctx: ctx}
+	f.cl = f.client()
+	f.adm = kadm.NewClient(f.cl)
+	return f
+}
+
 func (f *filler) must(err error) {
 	f.t.Helper()
 	if err != nil {
@@ -259,18 +230,21 @@ func (f *filler) must(err error) {
 	}
 }
 
-func fillKafka(t *testing.T) (out left) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	f := &filler{t: t, ctx: ctx}
-	f.cl = f.client()
-	f.adm = kadm.NewClient(f.cl)
+func fillKafka(t *testing.T, r release) (out left) {
+	f := newFiller(t)
 	f.records()
 	f.compacted()
-	f.transactions(&out)
+	f.transactions()
+	f.pending(&out, "pending")
 	f.idempotent(&out)
-	f.groups()
+	f.groups(r)
 	f.security()
+	if r.since(3, 5) {
+		f.users()
+	}
+	if !r.since(4, 0) {
+		f.elder()
+	}
 	return out
 }
 
@@ -355,24 +329,38 @@ func (f *filler) compacted() {
 	f.must(err)
 }
 
-// transactions are a committed one, an aborted one, and one that is still open.
-func (f *filler) transactions(out *left) {
+// transactions are committed ones and aborted ones.
+func (f *filler) transactions() {
 	f.topic("copies", 1)
-	f.topic("pending", 1)
 	cl := f.client(kgo.TransactionalID("copier"))
 	for i := range 4 {
 		f.must(cl.BeginTransaction())
 		f.produce(cl, &kgo.Record{Topic: "copies", Value: line(i)}, &kgo.Record{Topic: "copies", Value: line(i)})
 		f.must(cl.EndTransaction(f.ctx, kgo.TransactionEndTry(i%2 == 0)))
 	}
-	open := f.client(kgo.TransactionalID("pending"), kgo.TransactionTimeout(20*24*time.Hour))
-	f.produce(f.cl, &kgo.Record{Topic: "pending", Value: []byte("before")})
+}
+
+// pending is a transaction that stays open, with a record and the offset of a group in it.
+func (f *filler) pending(out *left, name string) {
+	f.topic(name, 1)
+	open := f.client(kgo.TransactionalID(name), kgo.TransactionTimeout(20*24*time.Hour))
+	f.produce(f.cl, &kgo.Record{Topic: name, Value: []byte("before")})
 	f.must(open.BeginTransaction())
-	f.produce(open, &kgo.Record{Topic: "pending", Value: []byte("in it")})
-	f.produce(f.cl, &kgo.Record{Topic: "pending", Value: []byte("after")})
-	var err error
-	out.Open, out.Epoch, err = open.ProducerID(f.ctx)
+	f.produce(open, &kgo.Record{Topic: name, Value: []byte("in it")})
+	f.produce(f.cl, &kgo.Record{Topic: name, Value: []byte("after")})
+	id, epoch, err := open.ProducerID(f.ctx)
 	f.must(err)
+	out.Pending, out.Open, out.Epoch = name, id, epoch
+	added, err := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: name, ProducerID: id, ProducerEpoch: epoch, Group: name}).RequestWith(f.ctx, open)
+	f.must(err)
+	f.must(kerr.ErrorForCode(added.ErrorCode))
+	topics, err := f.adm.ListTopics(f.ctx, name)
+	f.must(err)
+	committed, err := (&kmsg.TxnOffsetCommitRequest{TransactionalID: name, ProducerID: id, ProducerEpoch: epoch, Group: name, Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: name, TopicID: topics[name].ID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1, LeaderEpoch: -1}}}},
+	}).RequestWith(f.ctx, open)
+	f.must(err)
+	f.must(kerr.ErrorForCode(committed.Topics[0].Partitions[0].ErrorCode))
 }
 
 func (f *filler) idempotent(out *left) {
@@ -438,18 +426,18 @@ func idempotentGoesOn(t *testing.T, w *left) {
 	}
 }
 
-// transactionGoesOn: the producer whose transaction is open commits it, and readers of committed records get on.
+// transactionGoesOn: the producer whose transaction is open commits it, readers of committed records get on, and its offset counts.
 func transactionGoesOn(t *testing.T, w *left) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(homeAddr), kgo.ConsumeTopics("pending"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(homeAddr), kgo.ConsumeTopics(w.Pending), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
 	req := kmsg.NewPtrEndTxnRequest()
-	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = "pending", w.Open, w.Epoch, true
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = w.Pending, w.Open, w.Epoch, true
 	resp, err := req.RequestWith(ctx, cl)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
@@ -468,11 +456,24 @@ func transactionGoesOn(t *testing.T, w *left) {
 	if !slices.Equal(got, []string{"before", "in it", "after"}) {
 		t.Errorf("read %q", got)
 	}
+	for ; ; time.Sleep(50 * time.Millisecond) { // the group's marker may come later than the topic's
+		offsets, err := kadm.NewClient(cl).FetchOffsets(ctx, w.Pending)
+		if o, _ := offsets.Lookup(w.Pending, 0); o.At == 1 {
+			return
+		}
+		if ctx.Err() != nil {
+			t.Fatalf("the offsets of the transaction: %v, %v", offsets, err)
+		}
+	}
 }
 
-// groups are one of each protocol, which consumed and committed, and offsets that somebody committed without being a member.
-func (f *filler) groups() {
-	for name, opts := range map[string][]kgo.Opt{"classic": nil, "modern": {kgo.ServerSideBalancer()}} {
+// groups are one of each protocol, which consumed and committed, one whose member does not leave, and offsets that somebody committed without being a member.
+func (f *filler) groups(r release) {
+	all := map[string][]kgo.Opt{"classic": nil, "staying": {kgo.InstanceID("static"), kgo.SessionTimeout(30 * time.Minute)}}
+	if r.since(4, 0) {
+		all["modern"] = []kgo.Opt{kgo.ServerSideBalancer()}
+	}
+	for name, opts := range all {
 		cl := f.client(append(opts, kgo.ConsumerGroup(name), kgo.ConsumeTopics("codecs", "segments"), kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 		for n := 0; n < 200; {
 			fetches := cl.PollFetches(f.ctx)
@@ -487,14 +488,17 @@ func (f *filler) groups() {
 	f.must(f.adm.CommitAllOffsets(f.ctx, "plain", at))
 }
 
-func (f *filler) security() {
+func (f *filler) users() {
 	_, err := f.adm.AlterUserSCRAMs(f.ctx, nil, []kadm.UpsertSCRAM{
 		{User: "alice", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "wonderland"}, {User: "bob", Mechanism: kadm.ScramSha512, Iterations: 5000, Password: "builder"},
 	})
 	f.must(err)
 	_, err = f.adm.AlterUserSCRAMs(f.ctx, nil, []kadm.UpsertSCRAM{{User: "alice", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "wonderland"}})
 	f.must(err)
-	_, err = f.adm.CreateACLs(f.ctx, kadm.NewACLs().Topics("codecs").Groups("classic").ResourcePatternType(kadm.ACLPatternPrefixed).
+}
+
+func (f *filler) security() {
+	_, err := f.adm.CreateACLs(f.ctx, kadm.NewACLs().Topics("codecs").Groups("classic").ResourcePatternType(kadm.ACLPatternPrefixed).
 		Allow("User:alice").AllowHosts("*").Deny("User:bob").DenyHosts("10.0.0.1").Operations(kadm.OpRead, kadm.OpDescribe))
 	f.must(err)
 	_, err = f.adm.AlterClientQuotas(f.ctx, []kadm.AlterClientQuotaEntry{

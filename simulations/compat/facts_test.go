@@ -31,19 +31,27 @@ type facts struct {
 
 func factsOf(ctx context.Context, t *testing.T, addr string) []string {
 	t.Helper()
+	lines, err := findFacts(ctx, addr)
+	if err != nil {
+		t.Fatalf("%s: %v", addr, err)
+	}
+	return lines
+}
+
+func findFacts(ctx context.Context, addr string) ([]string, error) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr))
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	defer cl.Close()
 	f := &facts{ctx: ctx, cl: cl, adm: kadm.NewClient(cl), ids: map[string]kadm.TopicID{}}
 	for _, find := range []func() error{f.topics, f.groups, f.security, f.transactions} {
 		if err := find(); err != nil {
-			t.Fatalf("%s: %v", addr, err)
+			return nil, err
 		}
 	}
 	slices.Sort(f.lines)
-	return f.lines
+	return f.lines, nil
 }
 
 func (f *facts) add(format string, args ...any) {
@@ -180,12 +188,29 @@ func (f *facts) groups() error {
 		for _, o := range offsets.Sorted() {
 			f.add("group %s: %s-%d at %d, epoch %d, %q", g.Group, o.Topic, o.Partition, o.At, o.LeaderEpoch, o.Metadata)
 		}
+		described, err := f.adm.DescribeGroups(f.ctx, g.Group)
+		if err != nil {
+			return fmt.Errorf("group %s: %w", g.Group, err)
+		}
+		for _, m := range described[g.Group].Members { // of classic groups
+			assigned, _ := m.Assigned.AsConsumer()
+			f.json(fmt.Sprintf("group %s: member %s of %s, with", g.Group, m.MemberID, m.ClientID), assigned)
+		}
 	}
 	return nil
 }
 
 func (f *facts) security() error {
+	versions, err := f.adm.ApiVersions(f.ctx)
+	if err != nil {
+		return err
+	}
 	for _, req := range []kmsg.Request{kmsg.NewPtrDescribeUserSCRAMCredentialsRequest(), kmsg.NewPtrDescribeClientQuotasRequest()} {
+		if v := versions[1]; v.Err != nil {
+			return v.Err
+		} else if _, has := v.KeyMaxVersion(req.Key()); !has { // KRaft has users from Kafka 3.5 on
+			continue
+		}
 		resp, err := f.cl.Broker(1).Request(f.ctx, req)
 		if err != nil {
 			return err

@@ -79,6 +79,11 @@ func KafkaJars(ctx context.Context, given, dir string) (string, error) {
 	return jars, err
 }
 
+// KafkaBrokerJars is a directory below dir with the broker of a release of Apache Kafka. It is fetched with Maven once.
+func KafkaBrokerJars(ctx context.Context, dir, release string) (string, error) {
+	return fetchJars(ctx, dir, release, "kafka_2.13")
+}
+
 // KafkaAppJars is a directory below dir with what Apache Kafka offers to applications: Streams and its examples, Connect with the file
 // connectors, MirrorMaker. It is fetched with Maven once.
 func KafkaAppJars(ctx context.Context, dir string) (string, error) {
