@@ -18,8 +18,11 @@ type Adopted struct {
 }
 
 // Adopt opens the log as a start after a crash does, which checks all batches of the last segment, and closes it as a clean stop does: from then on it is a log of
-// ours, at the position that is returned. No file but those of the last segment is written to. Blocks.
+// ours, at the position that is returned. No file of Kafka's but those of the last segment is written to. Blocks.
 func Adopt(files env.FS, open *storage.Files, a Adopted, logger *slog.Logger) (format.Position, storage.Recovered, error) {
+	if err := storage.NoteAdopted(files, storage.DirName(a.Partition), a.Last); err != nil {
+		return format.Position{}, storage.Recovered{}, err
+	}
 	whole := format.Position{
 		Offset: a.Last, Start: min(a.Start, a.Last), Segment: a.Last, MaxTimestamp: format.NoTimestamp, MaxOffset: a.Last, Epoch: format.NoEpoch,
 	}

@@ -35,6 +35,15 @@ func Adopting(files env.FS) (bool, error) {
 	return err == nil, err
 }
 
+// NoteAdopted says of the log in dir that its segments up to the one at last are another broker's. Kafka's compaction leaves gaps between segments, which a
+// recovery that has to scan them would else take for a lost tail. Durable on return. Blocks.
+func NoteAdopted(files env.FS, dir string, last int64) error {
+	if last == 0 {
+		return nil
+	}
+	return ReplaceFile(files, dir, offsetName(last, adoptedSuffix), nil)
+}
+
 // takeApart gives a file of the log that is about to be cut a copy of its own, of size bytes, if it has another name elsewhere: what was adopted another
 // broker may still read. apart says that there was need to; who has the file open then has the other one. Durable on return.
 func (sh *shared) takeApart(name string, size int64) (apart bool, err error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
@@ -77,6 +78,35 @@ func TestCuttingALogLeavesOtherNamesOfItsFilesAlone(t *testing.T) {
 			}
 			if info, err := os.Stat(segment); err != nil || info.Size() >= int64(len(after)) || l.EndOffset() >= 10 {
 				t.Errorf("the log was not cut: it ends at %d, %v", l.EndOffset(), err)
+			}
+		})
+	}
+}
+
+// Without its checkpoint a log is scanned from the beginning.
+func TestGapsThatKafkaLeftBetweenSegmentsAreNoLostTail(t *testing.T) {
+	for name, c := range map[string]struct {
+		adopted int // the last segment that is Kafka's
+		cut     bool
+	}{"adopted": {2, false}, "behind what was adopted": {1, true}} {
+		t.Run(name, func(t *testing.T) {
+			x := newFixture(t)
+			for len(x.l.rolled) < 3 {
+				x.mustAppend(900)
+			}
+			x.flush()
+			all, end := x.l.all(), x.l.EndOffset()
+			if err := NoteAdopted(x.fs, testDir, all[c.adopted].base); err != nil {
+				t.Fatal(err)
+			}
+			delete(x.fs.node(testDir).names, offsetName(all[1].base, logSuffix)) // compaction found nothing to keep in it
+			r := x.reopen(testOptions(x.fs))
+			if cut := x.l.EndOffset() < end; cut != c.cut {
+				t.Fatalf("ends at %d of %d: %+v", x.l.EndOffset(), end, r)
+			}
+			if !c.cut {
+				x.model = slices.DeleteFunc(x.model, func(b record.Batch) bool { return b.BaseOffset() >= all[1].base && b.BaseOffset() < all[2].base })
+				x.check()
 			}
 		})
 	}

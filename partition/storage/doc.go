@@ -35,6 +35,8 @@
 //
 //	<offset>.snapshot  producer state as of offset; the content is the partition's.
 //
+//	<base>.adopted     empty: the segments up to the one at base were begun by Apache Kafka, and may have gaps between them.
+//
 //	<base>.log.cleaned, .swap and those of the indexes: a segment on its way to replace others; see Replacement.
 //
 //	leader-epoch-checkpoint   text: version 0, the number of entries, "epoch startOffset" a line. The only file beside .log that
@@ -107,6 +109,7 @@
 //
 // Between segments offsets must continue: a segment begins where the one before it ended. A gap there is a tail that did not reach the
 // disk while a later segment did. Whoever rewrites segments (compaction) therefore keeps the last batch of each, emptied if need be.
+// Kafka does not: see NoteAdopted.
 //
 // # Reading
 //

@@ -14,6 +14,7 @@ const (
 	timeIndexSuffix = ".timeindex"
 	txnIndexSuffix  = ".txnindex"
 	snapshotSuffix  = ".snapshot"
+	adoptedSuffix   = ".adopted" // ours; see NoteAdopted
 
 	deletedSuffix = ".deleted" // a segment on its way out; removed at Open
 	cleanedSuffix = ".cleaned" // output of an unfinished compaction; removed at Open

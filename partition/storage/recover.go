@@ -52,6 +52,7 @@ type recovery struct {
 	segments []foundSegment
 	position *format.Position // nil: nothing is known to be durable
 	scanAll  bool             // although there is a position
+	adopted  int64            // the base of the last segment that another broker began
 	txns     map[int64]int32  // entries of the .txnindex files there are
 	sizes    map[string]int64 // of index files
 	removed  bool             // something was removed from the directory
@@ -178,6 +179,8 @@ func (r *recovery) listOne(e env.Entry) error {
 		r.addSize(e)
 	case suffix == logSuffix:
 		r.segments = append(r.segments, foundSegment{offset, e.Size})
+	case suffix == adoptedSuffix:
+		r.adopted = max(r.adopted, offset)
 	case suffix == snapshotSuffix:
 		r.report.Snapshots = append(r.report.Snapshots, offset)
 	case suffix == indexSuffix, suffix == timeIndexSuffix, suffix == txnIndexSuffix:

@@ -115,8 +115,7 @@ func (r *recovery) scan(k int, pos int64) (after int, bad *damage, err error) {
 		if i++; i == len(r.segments) {
 			return i, nil, r.storeScanned()
 		}
-		// A hole between segments is a tail that was lost while a later segment was not; compaction leaves none (see doc.go).
-		if base := r.segments[i].base; base != r.end && base-r.end <= math.MaxInt32 {
+		if base := r.segments[i].base; !r.continues(base) {
 			return i, &damage{0, fmt.Sprintf("a segment at %d follows the end at %d", base, r.end)}, nil
 		}
 		if err := r.nextSegment(i); err != nil {
@@ -124,6 +123,13 @@ func (r *recovery) scan(k int, pos int64) (after int, bad *damage, err error) {
 		}
 		pos = 0
 	}
+}
+
+// continues reports whether a segment at base may follow what was scanned. A hole between segments is a tail that was lost while a later segment was
+// not; our compaction leaves none (see doc.go). Kafka's does, in what was adopted and has not been cut off and written anew since.
+func (r *recovery) continues(base int64) bool {
+	kafkas := base <= r.adopted && (r.position == nil || base <= r.position.Offset)
+	return base == r.end || base-r.end > math.MaxInt32 || base > r.end && kafkas
 }
 
 // nextSegment goes on to the i-th segment found.
