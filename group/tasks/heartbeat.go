@@ -73,8 +73,8 @@ func (b *beat) identify() protocol.Fault {
 	}
 	b.was, b.next = known, member{id: c.MemberID, says: says{rebalanceTimeout: -1}}
 	switch {
-	case c.MemberID == "" || max(len(c.MemberID), len(c.InstanceID), len(c.Rack), len(c.Process), len(c.ClientID), len(c.ClientHost)) > protocol.StringMax:
-		return fault(protocol.InvalidRequest, "a member has an id, and ids have at most %d bytes", protocol.StringMax)
+	case c.MemberID == "" || longestName(c) > protocol.StringMax:
+		return fault(protocol.InvalidRequest, "a member has an id, and names, tags, settings and ids have at most %d bytes", protocol.StringMax)
 	case !joins && !g.exists:
 		return fault(protocol.GroupIDNotFound, "Streams group %s not found.", g.id)
 	case !joins && c.InstanceID != "" && holder == nil:
@@ -95,6 +95,34 @@ func (b *beat) identify() protocol.Fault {
 		return b.checkEpoch(known)
 	}
 	return protocol.Fault{}
+}
+
+// longestName is the length of the longest string in a heartbeat that would go into a record. Those of actors have not come through Kafka's protocol, which bounds them.
+func longestName(c *protocol.HeartbeatStreams) int {
+	n := max(len(c.MemberID), len(c.InstanceID), len(c.Rack), len(c.Process), len(c.ClientID), len(c.ClientHost), longestEntry(c.Tags))
+	if c.Endpoint != nil {
+		n = max(n, len(c.Endpoint.Host))
+	}
+	if c.Topology == nil {
+		return n
+	}
+	for i := range c.Topology.Subtopologies {
+		s := &c.Topology.Subtopologies[i]
+		for _, name := range slices.Concat([]string{s.ID}, s.Sources, s.Sinks) {
+			n = max(n, len(name))
+		}
+		for _, own := range slices.Concat(s.Repartitions, s.Changelogs) {
+			n = max(n, len(own.Name), longestEntry(own.Configs))
+		}
+	}
+	return n
+}
+
+func longestEntry(entries []protocol.ConfigEntry) (n int) {
+	for i := range entries {
+		n = max(n, len(entries[i].Key), len(entries[i].Value))
+	}
+	return n
 }
 
 func fencedBy(holder *member, c *protocol.HeartbeatStreams) protocol.Fault {
