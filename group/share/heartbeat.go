@@ -25,6 +25,9 @@ func refuse(out *step.Out, c *protocol.HeartbeatShare, code protocol.Code, forma
 func (g *Group) heartbeat(now step.Now, c *protocol.HeartbeatShare, out *step.Out) {
 	m := g.members[c.MemberID]
 	switch {
+	case longestName(c) > protocol.StringMax:
+		refuse(out, c, protocol.InvalidRequest, "ids and names have at most %d bytes", protocol.StringMax)
+		return
 	case m == nil && c.MemberEpoch != joinEpoch:
 		refuse(out, c, protocol.UnknownMemberID, "Member %s is not a member of group %s.", c.MemberID, g.id)
 		return
@@ -43,6 +46,15 @@ func (g *Group) heartbeat(now step.Now, c *protocol.HeartbeatShare, out *step.Ou
 		return
 	}
 	g.accept(now, c, m, out)
+}
+
+// longestName is the length of the longest string in a heartbeat, all of which go into a record.
+func longestName(c *protocol.HeartbeatShare) int {
+	n := max(len(c.MemberID), len(c.Rack), len(c.ClientID), len(c.ClientHost))
+	for _, name := range c.Topics {
+		n = max(n, len(name))
+	}
+	return n
 }
 
 // accept answers who is or becomes a member with what it shall have, if it does not know that.

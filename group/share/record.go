@@ -109,6 +109,20 @@ func (g *Group) forget(tp protocol.TopicPartition) step.Record {
 	return step.Record{Key: key{kind: kindState, group: g.id, partition: tp}.encode()}
 }
 
+// offsetsMax bounds the offsets in all runs of a state. Every 2^32 of them cost its record some bytes: one run could make it twelve gigabytes.
+const offsetsMax = 1 << 44
+
+// tooWide reports whether runs have more.
+func tooWide(runs []protocol.ShareRun) bool {
+	room := int64(offsetsMax)
+	for _, r := range runs {
+		if room -= max(r.Last-r.First+1, 0); room < 0 {
+			return true
+		}
+	}
+	return false
+}
+
 func (g *Group) stateRecord(s *protocol.ShareState) step.Record {
 	dst := kbin.AppendInt32(newValue(28+4*len(s.Runs)), s.StateEpoch)
 	dst = kbin.AppendInt32(dst, int32(s.LeaderEpoch))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -270,5 +271,25 @@ func TestEveryPartitionHasSomebodyWhenSubscriptionsDiffer(t *testing.T) {
 	held := slices.Concat(a.Assignment[0].Partitions, b.Assignment[1].Partitions)
 	if slices.Sort(held); !slices.Equal(held, []int32{0, 1, 2, 3}) {
 		t.Errorf("of four partitions the members have %v", held)
+	}
+}
+
+// Another node is not bound by what Kafka's protocol can say, nor by what logs there are.
+func TestWhatNoRecordCanHoldIsRefused(t *testing.T) {
+	s, long := newStage(t, 1), strings.Repeat("x", protocol.StringMax+1)
+	for _, m := range []*protocol.ConsumerHeartbeat{s.beat(long, 0, "t"), s.beat("a", 0, long)} {
+		if m.Code != protocol.InvalidRequest {
+			t.Errorf("a long name: %s", m.Code.Name())
+		}
+	}
+	s.beat("a", 0, "t")
+	state := s.beside(&protocol.OpenShare{}).(*protocol.ShareOpened).State
+	state.Version, state.Start, state.Runs = 1, 0, []protocol.ShareRun{{First: 0, Last: 0}, {First: 1, Last: offsetsMax, Done: true}}
+	if code := s.beside(&protocol.SaveShare{State: state}).(*protocol.ShareSaved).Code; code != protocol.InvalidRequest {
+		t.Errorf("too many offsets: %s", code.Name())
+	}
+	state.Runs[1].Last--
+	if code := s.beside(&protocol.SaveShare{State: state}).(*protocol.ShareSaved).Code; code != protocol.None {
+		t.Errorf("as many as there may be: %s", code.Name())
 	}
 }

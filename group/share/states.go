@@ -59,6 +59,8 @@ func (g *Group) save(m *protocol.SaveShare, out *step.Out) {
 		code = protocol.FencedStateEpoch
 	case s.LeaderEpoch != m.State.LeaderEpoch:
 		code = protocol.FencedLeaderEpoch
+	case tooWide(m.State.Runs):
+		code = protocol.InvalidRequest
 	case s.Version >= m.State.Version: // it was sent twice
 	case g.saving[m.State.Partition]:
 		code = protocol.CoordinatorLoadInProgress
