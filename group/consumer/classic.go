@@ -271,29 +271,32 @@ func (g *Group) fromClassic(c *ClassicMember, generation int32, protocolName str
 	}
 	slices.Sort(m.topics)
 	m.topics = slices.Compact(m.topics)
-	slices.SortFunc(has.Topics, func(a, b kmsg.ConsumerMemberAssignmentTopic) int {
-		x, _ := g.img.Topic(a.Topic)
-		y, _ := g.img.Topic(b.Topic)
-		if x == nil || y == nil {
-			return 0
+	var rows []protocol.TopicPartitions
+	for _, row := range has.Topics {
+		if t, ok := g.img.Topic(row.Topic); ok {
+			rows = append(rows, protocol.TopicPartitions{Topic: t.ID, Partitions: row.Partitions})
 		}
-		return compareTopics(x.ID, y.ID)
-	})
-	for _, t := range has.Topics {
-		topic, ok := g.img.Topic(t.Topic)
-		if !ok {
-			continue
-		}
-		parts := slices.Clone(t.Partitions)
-		slices.Sort(parts)
-		for _, p := range slices.Compact(parts) {
-			m.assigned.add(topic.ID, p, generation)
-		}
+	}
+	for _, at := range inOrder(rows) {
+		m.assigned.add(at.Topic, at.Partition, generation)
 	}
 	if mutation.Is(mutation.OwnersForgotten) {
 		m.assigned = nil
 	}
 	return m, true
+}
+
+// inOrder are the partitions of rows, each once, however a client lists them.
+func inOrder(rows []protocol.TopicPartitions) (out []protocol.TopicPartition) {
+	for _, row := range rows {
+		for _, p := range row.Partitions {
+			out = append(out, protocol.TopicPartition{Topic: row.Topic, Partition: p})
+		}
+	}
+	slices.SortFunc(out, func(a, b protocol.TopicPartition) int {
+		return cmp.Or(compareTopics(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return slices.Compact(out)
 }
 
 // keepClaims lets members keep what they said, when they joined last, that they own. A rebalance that is broken off forgets the assignments,
@@ -326,17 +329,8 @@ func (g *Group) keepClaims(order []*member, from []ClassicMember, generation int
 	}
 	slices.SortStableFunc(claims, func(a, b claim) int { return int(b.generation) - int(a.generation) })
 	for _, c := range claims {
-		var parts []protocol.TopicPartition // in order, whatever the client says
-		for _, row := range c.owned {
-			for _, p := range row.Partitions {
-				parts = append(parts, protocol.TopicPartition{Topic: row.Topic, Partition: p})
-			}
-		}
-		slices.SortFunc(parts, func(a, b protocol.TopicPartition) int {
-			return cmp.Or(compareTopics(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-		})
 		var kept holding
-		for _, at := range parts {
+		for _, at := range inOrder(c.owned) {
 			if !taken[at] {
 				taken[at] = true
 				kept.add(at.Topic, at.Partition, generation)

@@ -1,0 +1,37 @@
+package consumer
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/group/step"
+)
+
+// What a member is not known to have is given to others while it still reads it.
+func TestAnUpgradeKeepsAnAssignmentThatNamesADeletedTopic(t *testing.T) {
+	img, _ := image.Empty().Apply(1, []image.Record{&image.TopicCreated{ID: protocol.TopicID{1}, Name: "t"}, &image.TopicCreated{ID: protocol.TopicID{2}, Name: "u"}})
+	says := kmsg.ConsumerMemberMetadata{Version: 1, OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: "u", Partitions: []int32{2}}}}
+	var has kmsg.ConsumerMemberAssignment
+	for i, name := range []string{"u", "deleted", "t", "u"} {
+		has.Topics = append(has.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: name, Partitions: []int32{int32(3 - i)}})
+	}
+	m := ClassicMember{MemberID: "m", Protocols: []protocol.GroupProtocol{{Name: "sticky", Metadata: says.AppendTo(nil)}}, Assignment: has.AppendTo(nil)}
+	records, _ := FromClassic("g", step.Now{Image: img}, 1, "sticky", []ClassicMember{m})
+	g := New("g", Config{})
+	for _, r := range records {
+		if err := g.Replay(r.Key, r.Value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got := ""
+	for _, row := range g.members["m"].assigned {
+		got += fmt.Sprint(row.topic[0], row.partitions, " ")
+	}
+	if want := "1 [1] 2 [0 2 3] "; got != want {
+		t.Errorf("it has %s, want %s", got, want)
+	}
+}
