@@ -50,6 +50,10 @@ func (g *Group) joinClassic(now step.Now, c *protocol.JoinGroup, out *step.Out) 
 	if says.Rack != nil {
 		b.c.Rack = *says.Rack
 	}
+	if longestName(b.c) > protocol.StringMax || slices.ContainsFunc(c.Protocols, func(p protocol.GroupProtocol) bool { return len(p.Name) > protocol.StringMax }) {
+		refuse(protocol.InvalidRequest)
+		return
+	}
 	if c.RequireKnownMember && c.MemberID == "" && c.InstanceID == "" {
 		answer := c.Failed(protocol.MemberIDRequired).(*protocol.GroupJoined)
 		answer.MemberID = b.memberID()

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,5 +34,20 @@ func TestAnUpgradeKeepsAnAssignmentThatNamesADeletedTopic(t *testing.T) {
 	}
 	if want := "1 [1] 2 [0 2 3] "; got != want {
 		t.Errorf("it has %s, want %s", got, want)
+	}
+}
+
+func TestAClassicMemberWithANameThatNoRecordCanHoldIsRefused(t *testing.T) {
+	long, says := strings.Repeat("x", protocol.StringMax+1), new(kmsg.ConsumerMemberMetadata).AppendTo(nil)
+	for i, c := range []struct {
+		who      protocol.Member
+		protocol string
+	}{{protocol.Member{MemberID: long}, "range"}, {protocol.Member{InstanceID: long}, "range"}, {protocol.Member{}, long}} {
+		var out step.Out
+		join := &protocol.JoinGroup{Member: c.who, ProtocolType: consumerType, Protocols: []protocol.GroupProtocol{{Name: c.protocol, Metadata: says}}}
+		New("g", Config{}).Step(step.Now{Image: image.Empty(), Rand: func() uint64 { return 1 }}, join, &out)
+		if code := out.Replies[0].Msg.(*protocol.GroupJoined).Code; code != protocol.InvalidRequest || len(out.Records) > 0 {
+			t.Errorf("%d: %s, %d records", i, code.Name(), len(out.Records))
+		}
 	}
 }
