@@ -3,6 +3,7 @@ package raft
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -271,5 +272,29 @@ func TestDamagedSnapshotFallsBackOrRefuses(t *testing.T) {
 	}
 	if _, err := readSnapshot(files, "metadata", nil); err == nil || !strings.Contains(err.Error(), "later release") {
 		t.Errorf("a snapshot of version 2: %v", err)
+	}
+}
+
+// The offset of a batch is not under its checksum. The log was taken for one with a gap, over which raft panicked.
+func TestADamagedOffsetIsDamage(t *testing.T) {
+	g := newGroup(t, 1)
+	n := g.members[1]
+	g.settle()
+	name := filepath.Join(n.dir, "metadata", "00000000000000000002.log")
+	log, err := os.ReadFile(name)
+	if err == nil {
+		log[5]++
+		err = os.WriteFile(name, log, 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := osenv.New().OpenFS(n.dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _, err = Open(Config{ID: 1, Voters: n.voters, FS: files, Files: storage.NewFiles(files, 4), Dir: "metadata", Logger: slog.New(slog.DiscardHandler)}, n)
+	if !errors.Is(err, storage.ErrCorrupt) {
+		t.Fatalf("opened with %v", err)
 	}
 }

@@ -188,6 +188,11 @@ func (m *Member) load(first int64, term uint64) error {
 	if err != nil {
 		return err
 	}
+	for i, e := range entries { // no checksum covers the offset of a batch, and other logs may have gaps
+		if want := uint64(first) + uint64(i); e.GetIndex() != want {
+			return fmt.Errorf("%w: the log has entry %d in the place of %d", storage.ErrCorrupt, e.GetIndex(), want)
+		}
+	}
 	if len(entries) > 0 && entries[0].GetTerm() < term {
 		return m.log.Restart(first, nil)
 	}
