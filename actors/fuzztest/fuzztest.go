@@ -1,6 +1,8 @@
 // Package fuzztest holds fuzz targets to a budget of memory. Go's fuzzer notices a panic and a hang; that twelve bytes made a decoder ask for a
 // gigabyte it does not notice, since memory that is never touched costs the test nothing. Every target of the project is run through this package
 // (simulations/tidy sees to it).
+//
+// What is behind a decoder and remembers is given a Script: whole conversations, which an input says how to spoil.
 package fuzztest
 
 import (
