@@ -33,16 +33,19 @@ func TestTranscripts(t *testing.T) {
 }
 
 // settings are those of a broker, with the policy of migrations.
-type settings struct{ policy string }
+type settings struct {
+	policy string
+	copies int // standbys and warm-ups of tasks
+}
 
 func (*settings) Classic() classic.Config {
 	return classic.Config{MinSession: time.Second, MaxSession: time.Hour}
 }
 func (*settings) Consumer(string) consumer.Config {
-	return consumer.Config{SessionTimeout: 45 * time.Second, HeartbeatInterval: 5 * time.Second, MaxSize: 10, Assignors: []string{"uniform"}}
+	return consumer.Config{SessionTimeout: 45 * time.Second, HeartbeatInterval: 5 * time.Second, MaxSize: 10, Assignors: []string{"uniform", "range"}}
 }
-func (*settings) Tasks(string) tasks.Config {
-	return tasks.Config{SessionTimeout: 45 * time.Second, HeartbeatInterval: 5 * time.Second}
+func (s *settings) Tasks(string) tasks.Config {
+	return tasks.Config{SessionTimeout: 45 * time.Second, HeartbeatInterval: 5 * time.Second, Standbys: s.copies, Warmups: s.copies}
 }
 
 func (*settings) Share(string) share.Config {
@@ -64,12 +67,13 @@ type stage struct {
 	handed   []handed
 	log      []logged
 	text     strings.Builder
+	hear     func(step.Reply) // nil: answers go into the text
 }
 
 type handed struct {
 	records []step.Record
 	replies []step.Reply
-	commit  *protocol.CommitOffsets
+	beside  step.Command // whose records these are; nil: the machine's
 }
 
 type logged struct {
@@ -192,7 +196,7 @@ func (s *stage) step(m step.Command) {
 	s.finish(out, nil)
 }
 
-func (s *stage) finish(out *step.Out, commit *protocol.CommitOffsets) {
+func (s *stage) finish(out *step.Out, beside step.Command) {
 	if len(out.Records) == 0 {
 		s.answer(out.Replies)
 	} else {
@@ -203,7 +207,7 @@ func (s *stage) finish(out *step.Out, commit *protocol.CommitOffsets) {
 			}
 			fmt.Fprintf(&s.text, "  %s %s\n", verb, nameOf(r.Key))
 		}
-		s.handed = append(s.handed, handed{out.Records, out.Replies, commit})
+		s.handed = append(s.handed, handed{out.Records, out.Replies, beside})
 	}
 	if out.Then != nil {
 		s.step(out.Then)
@@ -219,8 +223,8 @@ func (s *stage) settle(code protocol.Code) {
 	h, out := s.handed[0], &step.Out{}
 	s.handed = s.handed[1:]
 	producer := protocol.NoProducerID
-	if h.commit != nil {
-		producer = h.commit.ProducerID
+	if commit, ok := h.beside.(*protocol.CommitOffsets); ok {
+		producer = commit.ProducerID
 	}
 	if code == protocol.None {
 		for _, r := range h.records {
@@ -236,8 +240,8 @@ func (s *stage) settle(code protocol.Code) {
 	}
 	s.answer(h.replies)
 	switch {
-	case h.commit != nil:
-		s.g.Committed(h.commit)
+	case h.beside != nil:
+		s.g.Committed(h.beside)
 		return
 	case code == protocol.None:
 		s.g.Appended(s.now, out)
@@ -262,7 +266,11 @@ func (s *stage) restart() {
 
 func (s *stage) answer(replies []step.Reply) {
 	for _, r := range replies {
-		s.say(r.Msg)
+		if s.hear != nil {
+			s.hear(r)
+		} else {
+			s.say(r.Msg)
+		}
 	}
 }
 
