@@ -39,6 +39,8 @@ type ship struct {
 	log    []string
 	more   []protocol.ConfigEntry
 	hints  func(changed func()) membership.Hints
+
+	journal int64 // Config.JournalSize
 }
 
 func newFleet(t *testing.T, n int) *fleet {
@@ -72,7 +74,7 @@ func (s *ship) boot(expect int) {
 		Settings: settings(s.fleet.t, append([]protocol.ConfigEntry{
 			set("node.id", s.id), set("log.dirs", s.dirs), set("peer.listeners", s.Name+":9"), set("peer.join", strings.Join(all, ",")), set("peer.bootstrap.expect", expect),
 		}, s.more...)...),
-		Logger: p.Logger(func(m string) { s.log = append(s.log, m) }), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure, Hints: s.hints,
+		Logger: p.Logger(func(m string) { s.log = append(s.log, m) }), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure, Hints: s.hints, JournalSize: s.journal,
 		Ready: func() { s.ready = true }, Failed: func(err error) { s.failed = err },
 	}
 	var stop func()
