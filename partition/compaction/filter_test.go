@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
-func batchAt(t *testing.T, base int64, o record.Options, pairs ...string) record.Batch {
+func batchAt(t testing.TB, base int64, o record.Options, pairs ...string) record.Batch {
 	t.Helper()
 	b := record.NewBuilder(o)
 	for i := 0; i < len(pairs); i += 2 {
