@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -110,8 +111,12 @@ func FuzzMetadataRecord(f *testing.F) {
 			t.Fatal(err)
 		}
 		twice, err := DecodeRecords(again)
-		if err != nil || !reflect.DeepEqual(records, twice) {
-			t.Fatalf("%v: %+v became %+v", err, records, twice)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// A quota that is NaN is not equal to itself; its bytes are.
+		if third, _ := AppendRecords(nil, twice); !reflect.DeepEqual(records, twice) && !slices.Equal(again, third) {
+			t.Fatalf("%x became %x", again, third)
 		}
 	})
 }
