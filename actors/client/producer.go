@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -109,11 +110,13 @@ func (p *producer) Receive(ctx *actors.Context, msg any) {
 			p.produced(ctx, q, m)
 		}
 	case *protocol.ProducerIDTaken:
-		p.asking = 0
-		if m.Failed() {
-			p.askLater(ctx)
-		} else {
+		switch p.asking = 0; m.Code {
+		case protocol.None:
 			p.id = m.ProducerID
+		case protocol.ClusterAuthorizationFailed:
+			p.giveUp(ctx, protocol.Fault{Code: m.Code, Reason: "no producer id for who may write to no topic"}, math.MaxInt64)
+		default:
+			p.askLater(ctx)
 		}
 	case actors.RequestTimedOut:
 		if m.ID == p.asking {
@@ -173,12 +176,21 @@ func (p *producer) ask(ctx *actors.Context) {
 func (p *producer) askLater(ctx *actors.Context) {
 	p.waits = true
 	ctx.After(retryWait, askDue{})
+	p.giveUp(ctx, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "no producer id"}, ctx.Mono())
+}
+
+// giveUp fails the records that wait for a producer id and have no more time than until.
+func (p *producer) giveUp(ctx *actors.Context, f protocol.Fault, until time.Duration) {
 	for _, q := range p.ready {
-		for q.request == 0 && len(q.records) > 0 && q.records[0].of.deadline <= ctx.Mono() {
+		for q.request == 0 && len(q.records) > 0 && q.records[0].of.deadline <= until {
 			q.sent = 1
-			p.settle(ctx, q, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "no producer id"}, -1)
+			p.settle(ctx, q, f, -1)
 		}
 	}
+	p.ready = slices.DeleteFunc(p.ready, func(q *queue) bool { // or an id would be asked for for nothing, again and again
+		q.ready = len(q.records) > 0
+		return !q.ready
+	})
 }
 
 // take accepts an order, or answers why not.

@@ -16,14 +16,18 @@ import (
 // toldPause is how long the log hears of no other refusal.
 const toldPause = time.Minute
 
-// decide decides. Who may create in the cluster may create any topic.
+// decide decides. Who may create in the cluster may create any topic, and who may write to some topic may have a producer id (KIP-679).
 func (c *caller) decide(img *image.Image, want acl.Action) acl.Verdict {
+	by := acl.Client{Principal: c.Principal, Address: c.address}
+	if want.Operation == protocol.ACLIdempotentWrite && c.Policy.DecideAny(img.ACLs(), by, protocol.ACLWrite, protocol.ACLTopic) {
+		return acl.Verdict{Allowed: true}
+	}
 	if want.Operation == protocol.ACLCreate && want.Resource == protocol.ACLTopic {
 		if v := c.decide(img, acl.Action{Operation: protocol.ACLCreate, Resource: protocol.ACLCluster, Name: protocol.ACLClusterName}); v.Allowed {
 			return v
 		}
 	}
-	return c.Policy.Decide(img.ACLs(), acl.Client{Principal: c.Principal, Address: c.address}, want)
+	return c.Policy.Decide(img.ACLs(), by, want)
 }
 
 // needs are the rights that a message takes, and the error of one of which that cannot be said: its topic may be there a moment later.
@@ -76,6 +80,8 @@ func needs(img *image.Image, msg any) (out []acl.Action, code protocol.Code) {
 		for _, o := range m.Offsets {
 			need(protocol.ACLRead, protocol.ACLTopic, o.Topic)
 		}
+	case *protocol.TakeProducerID:
+		need(protocol.ACLIdempotentWrite, protocol.ACLCluster, protocol.ACLClusterName)
 	case *protocol.InitTransactions:
 		need(protocol.ACLWrite, protocol.ACLTransaction, m.TransactionalID)
 	case *protocol.EndTransaction:
@@ -110,6 +116,8 @@ func (r *router) deny(ctx *actors.Context, msg any, by *caller) bool {
 		ctx.Send(m.FailedWith(protocol.Fault{Code: code}))
 	case *protocol.DeleteRecords:
 		ctx.Send(m.ReplyTo, notDeleted(m, code))
+	case *protocol.TakeProducerID:
+		ctx.Send(m.ReplyTo, &protocol.ProducerIDTaken{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{Code: code}})
 	case interface {
 		Sender() actors.PID
 		Failed(protocol.Code) any

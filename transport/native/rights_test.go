@@ -51,8 +51,16 @@ func TestApplicationsNeedRights(t *testing.T) {
 		return reply.(*protocol.RecordsProduced).Fault
 	}
 	allow(kadm.NewACLs().Topics("t").Operations(kadm.OpDescribe))
-	if f := produce(); f.Code != protocol.TopicAuthorizationFailed {
-		t.Errorf("without the right to write: %+v", f)
+	if f := produce(); f.Code != protocol.ClusterAuthorizationFailed {
+		t.Errorf("without the right to write anything it has no use for a producer id (KIP-679): %+v", f)
+	}
+	allow(kadm.NewACLs().Topics("another").Operations(kadm.OpWrite))
+	f := produce()
+	for f.Code == protocol.ClusterAuthorizationFailed { // until both nodes know
+		f = produce()
+	}
+	if f.Code != protocol.TopicAuthorizationFailed {
+		t.Errorf("without the right to write there: %+v", f)
 	}
 	allow(kadm.NewACLs().Topics("t").Operations(kadm.OpWrite, kadm.OpRead))
 	for f := produce(); f.Failed(); f = produce() { // until both nodes know
