@@ -85,6 +85,7 @@ type Node struct {
 	table       *partition.Table
 	images      *cluster.Images
 	descriptors descriptors
+	bounds      bounds
 	host        actors.PID
 	reader      actors.PID // of partitions, for native clients
 	control     actors.PID // this node's member of the controller
@@ -138,6 +139,7 @@ func Build(e env.Env, c Config) (*Node, error) {
 		n.log = slog.New(slog.DiscardHandler)
 	}
 	n.descriptors = shareDescriptors(c.Descriptors, len(n.settings.LogDirs))
+	n.bounds = n.newBounds()
 	if err := n.open(); err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/membership"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/native"
 	"github.com/troupe-broker/troupe/transport/peer"
 )
@@ -105,7 +106,7 @@ func (n *Node) link(coordinators actors.PID) error {
 			protocol.ControllerRouter: n.control, protocol.PartitionsRouter: partitions, protocol.ReplicasRouter: l.replication.Feeder,
 			protocol.CoordinatorsRouter: coordinators, protocol.GossipRouter: gossip, protocol.ClientsRouter: l.clients,
 		},
-		Applications: l.outside,
+		Applications: l.outside, Door: door{n, kafka.NewDoor(n.server, n.bounds.admission, n.bounds.memory)},
 	})
 	if err != nil {
 		return err

@@ -137,9 +137,8 @@ func (n *Node) serve(ctx context.Context, ready <-chan struct{}) error {
 		n.traces = otlp.Start(otlp.Config{Endpoint: to, Cluster: n.id.cluster, Version: n.config.Version, Node: int32(n.id.node), Logger: n.log})
 		n.server.Traces = n.traces.Take
 	}
-	bounds := n.bounds()
 	for _, l := range n.settings.Listeners {
-		if err := n.serveKafka(ctx, l, bounds); err != nil {
+		if err := n.serveKafka(ctx, l, n.bounds); err != nil {
 			return err
 		}
 	}
@@ -202,7 +201,7 @@ func splitPort(address string) (host string, port int, err error) {
 	return host, port, err
 }
 
-// bounds are what all listeners of a node share.
+// bounds are what all listeners of a node share, and applications with them.
 type bounds struct {
 	admission     *kafka.Admission
 	replies       *kafka.Replies
@@ -211,14 +210,14 @@ type bounds struct {
 	memory, lobby *wire.Memory
 }
 
-func (n *Node) bounds() bounds {
+func (n *Node) newBounds() bounds {
 	limit := int64(receiveMemory)
 	if set := n.settings.Int("queued.max.request.bytes"); set > 0 {
 		limit = set
 	}
 	room := n.descriptors.connections
 	return bounds{replies: kafka.NewReplies(0), unpacking: &kafka.Unpacking{}, backlog: &kafka.Backlog{}, memory: wire.NewMemory(limit), lobby: wire.NewMemory(lobbyMemory), admission: kafka.NewAdmission(func() kafka.Limits {
-		b := n.images.Broker()
+		b := n.inForce().broker
 		return kafka.Limits{
 			Connections: min(b.MaxConnections, room), PerAddress: int(b.Int("max.connections.per.ip")),
 			CreationRate: int(b.Int("max.connection.creation.rate")), Overrides: b.AddressLimits,

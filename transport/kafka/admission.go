@@ -51,6 +51,8 @@ type refusal struct {
 	detail  string
 }
 
+func (r *refusal) Error() string { return r.setting + " is reached: " + r.detail }
+
 // enter admits a connection from peer, or says why not.
 func (a *Admission) enter(peer netip.Addr) *refusal {
 	a.mu.Lock()
@@ -82,14 +84,31 @@ func (a *Admission) leave(peer netip.Addr) {
 	}
 }
 
-// pause is how long to wait before the next connection is accepted. As many as come in one second may come at once.
+// pause is how long to wait before the next connection is accepted.
 func (a *Admission) pause(now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	rate := max(a.limits().CreationRate, 1) // 0 would be none at all, also for who could change it
-	if earliest := now.Add(-time.Second); a.next.Before(earliest) {
-		a.next = earliest
-	}
-	a.next = a.next.Add(time.Second / time.Duration(rate))
+	a.next = a.due(now)
 	return max(0, a.next.Sub(now))
+}
+
+// atOnce is pause for a connection that cannot wait. One that comes too early takes nobody's turn.
+func (a *Admission) atOnce(now time.Time) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	due := a.due(now)
+	if due.After(now) {
+		return false
+	}
+	a.next = due
+	return true
+}
+
+// due is when one more connection may come. As many as come in one second may come at once. With mu.
+func (a *Admission) due(now time.Time) time.Time {
+	rate, last := max(a.limits().CreationRate, 1), a.next // 0 would be none at all, also for who could change it
+	if earliest := now.Add(-time.Second); last.Before(earliest) {
+		last = earliest
+	}
+	return last.Add(time.Second / time.Duration(rate))
 }

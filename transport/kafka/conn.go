@@ -70,7 +70,7 @@ func newConn(l *Listener, nc net.Conn) *conn {
 	c.session.gate = &replyGate{all: l.config.Replies, conn: c}
 	c.session.Meter(newMeter(c))
 	c.session.pipeline.backlog = l.config.Backlog
-	c.account = l.join(c.peer)
+	c.account = l.accounts.join(c.peer)
 	c.memory, c.cutter = c.account.memory, wire.NewCutter(c.account.memory, l.config.RequestMaxBytes)
 	if c.guarded() {
 		c.memory = l.lobby.memory

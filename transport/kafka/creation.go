@@ -13,26 +13,34 @@ import (
 // awayMax bounds the connections of a listener that were turned away and are still open. Further ones are closed at once.
 const awayMax = 100
 
-// turnAway refuses a connection of an address that makes more than its quota lets it. It is closed a while later, so that a client that comes again at
-// once comes no sooner. Source: KIP-612, ConnectionQuotas.recordIpConnectionMaybeThrottle.
-func (l *Listener) turnAway(nc net.Conn, peer netip.Addr) bool {
-	s, key := l.server, protocol.QuotaConnections
-	table := s.Images.Load().Quotas()
+// created counts a connection for the quota of its address, or says how long it will be until that has room.
+// Source: KIP-612, ConnectionQuotas.recordIpConnectionMaybeThrottle.
+func created(s *api.Server, peer netip.Addr) (rate float64, wait time.Duration) {
+	table, key := s.Images.Load().Quotas(), protocol.QuotaConnections
 	if !table.Any(key) || s.Usage == nil {
-		return false
+		return 0, 0
 	}
 	address := peer.String()
 	rate, ok := table.OfAddress(address)
 	if !ok {
-		return false
+		return 0, 0
 	}
 	of := quota.Limit{Rate: rate, Shared: quota.Share{User: address}}
-	wait := s.Usage.Take(key, of, s.Clock.Mono(), 1)
+	if wait = s.Usage.Take(key, of, s.Clock.Mono(), 1); wait > 0 {
+		s.Metrics.Throttle(key, wait)
+	}
+	return rate, wait
+}
+
+// turnAway refuses a connection of an address that makes more than its quota lets it. It is closed a while later, so that a client that comes again at
+// once comes no sooner.
+func (l *Listener) turnAway(nc net.Conn, peer netip.Addr) bool {
+	rate, wait := created(l.server, peer)
 	if wait == 0 {
 		return false
 	}
-	s.Metrics.Ended(api.EndedRefused)
-	s.Metrics.Throttle(key, wait)
+	key := protocol.QuotaConnections
+	l.server.Metrics.Ended(api.EndedRefused)
 	l.limit.do(key.String(), func(more int) {
 		l.log.Warn("refused a connection: "+key.String()+" is reached", "remote", nc.RemoteAddr().String(), "quota", rate, "unlogged", more)
 	})

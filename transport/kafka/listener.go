@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -70,22 +69,14 @@ type Listener struct {
 	log    *slog.Logger
 	limit  logLimit
 
-	lobby  *lobby
-	memory *wire.Memory // of this listener
-	away   atomic.Int32 // connections that were turned away and are not closed yet
+	lobby    *lobby
+	accounts *accounts
+	away     atomic.Int32 // connections that were turned away and are not closed yet
 
-	mu       sync.Mutex
-	conns    map[*conn]struct{}        // guarded by mu
-	accounts map[netip.Prefix]*account // guarded by mu
-	closed   atomic.Bool
-	open     sync.WaitGroup // connections and the accept loop
-}
-
-// account is what the connections of one address use.
-type account struct {
-	memory *wire.Memory
-	conns  int   // guarded by the listener's mu
-	turn   int64 // guarded by the mu of Replies: when it had its last one
+	mu     sync.Mutex
+	conns  map[*conn]struct{} // guarded by mu
+	closed atomic.Bool
+	open   sync.WaitGroup // connections and the accept loop
 }
 
 // Listen opens the port and begins to accept. The error says what is wrong with the address and what to do about it.
@@ -96,8 +87,8 @@ func Listen(s *api.Server, config ListenerConfig) (*Listener, error) {
 		return nil, explain(config, err)
 	}
 	l := &Listener{
-		server: s, config: config, ln: ln, log: s.Logger.With("listener", config.Name), lobby: newLobby(config.Lobby), memory: config.Memory.Share(),
-		conns: map[*conn]struct{}{}, accounts: map[netip.Prefix]*account{},
+		server: s, config: config, ln: ln, log: s.Logger.With("listener", config.Name), lobby: newLobby(config.Lobby),
+		accounts: newAccounts(config.Memory), conns: map[*conn]struct{}{},
 	}
 	l.open.Go(l.accept)
 	return l, nil
@@ -220,20 +211,6 @@ func (l *Listener) add(nc net.Conn) *conn {
 	return c
 }
 
-// join counts one more connection of peer and returns what its address uses.
-func (l *Listener) join(peer netip.Addr) *account {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	network := networkOf(peer)
-	a := l.accounts[network]
-	if a == nil {
-		a = &account{memory: l.memory.Share()}
-		l.accounts[network] = a
-	}
-	a.conns++
-	return a
-}
-
 // tune sets what the configuration says about sockets.
 func (l *Listener) tune(nc net.Conn) {
 	tcp, ok := nc.(*net.TCPConn)
@@ -251,14 +228,9 @@ func (l *Listener) tune(nc net.Conn) {
 func (l *Listener) gone(c *conn) {
 	l.lobby.leave(c)
 	l.config.Admission.leave(c.peer)
-	network := networkOf(c.peer)
+	l.accounts.leave(c.peer)
 	l.mu.Lock()
 	delete(l.conns, c)
-	if a := l.accounts[network]; a != nil {
-		if a.conns--; a.conns == 0 {
-			delete(l.accounts, network)
-		}
-	}
 	l.mu.Unlock()
 	l.server.Metrics.Connections.Add(-1)
 }

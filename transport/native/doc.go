@@ -19,6 +19,8 @@
 // client is held to the ACLs of one principal (peer.client.principal), which is that of all who prove themselves by the same peer.client.secret, and in any case to
 // its quotas (Terms). With that secret nobody can say to be a node. Where nodes speak TLS (peer.security.protocol) it does so by Config.TLS.
 //
+// Its connections and what it has under way count among those of Kafka's clients (peer.Door). Where there is no room for it, it is told so and dials again.
+//
 // With Config.Rack its consumers read from followers in their rack, which a node names with the leaders (KIP-392).
 //
 // # When something ends

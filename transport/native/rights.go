@@ -137,7 +137,7 @@ func (r *router) tellDenied(ctx *actors.Context, request string, by *caller, wan
 	if by.Audit != nil {
 		by.Audit(audit.Request{
 			Name: request, Operation: want.Operation, Resource: want.Resource, Names: []string{name},
-			Errors: []string{acl.Denied(want.Resource).Name()}, By: by.requester(), Listener: "peer",
+			Errors: []string{acl.Denied(want.Resource).Name()}, By: by.requester(), Listener: Listener,
 		}.Entry(ctx.Now()))
 	}
 	if now := ctx.Mono(); r.told == 0 || now-r.told >= toldPause {

@@ -13,6 +13,9 @@ import (
 	"github.com/troupe-broker/troupe/cluster/quota"
 )
 
+// Listener is what the audit trail calls the port by which applications come.
+const Listener = "peer"
+
 // Terms are what applications in other processes are held to, as Kafka's clients are: rights and quotas. They have one secret, so they are one principal.
 type Terms struct {
 	Principal string      // type:name; peer.client.principal

@@ -11,6 +11,7 @@ import (
 type FromApplication struct {
 	Question
 	Address netip.Addr // zero if the network has no such addresses
+	bytes   int        // that it came in
 }
 
 // Question is all that a client can say. An answer of its making would pass every bound of a mailbox, and could be taken for that of an actor here.
@@ -20,19 +21,14 @@ type Question interface {
 }
 
 // Size implements actors.Sized.
-func (m *FromApplication) Size() int {
-	if s, ok := m.Question.(actors.Sized); ok {
-		return s.Size()
-	}
-	return 0
-}
+func (m *FromApplication) Size() int { return m.bytes }
 
 // applied is what is made of a message of a client; nil if it is no question.
-func (s *session) applied(msg any) any {
-	q, ok := msg.(Question)
+func (s *session) applied(f frame) any {
+	q, ok := f.msg.(Question)
 	if !ok {
 		return nil
 	}
 	q.SetHead(actors.PID{}, 0) // or it could have others here be told what they never asked for
-	return &FromApplication{q, s.from}
+	return &FromApplication{q, s.from, f.cost}
 }

@@ -15,7 +15,8 @@
 //   - Only the routers that a node names can be reached from outside, by PIDs with its node.id and incarnation. Return addresses never leave
 //     their node: at the other end the session asks, and its answer finds back by the number of the message.
 //   - An application that is no node (Identity.Client) has links, and none come back: it reaches one router, whatever it says, and the cluster
-//     does not know of it. It has another secret (Config.Clients), with which nobody can say to be a node.
+//     does not know of it. It has another secret (Config.Clients), with which nobody can say to be a node. How many of them are let in, and what
+//     they may hold, says Config.Door.
 //   - Deadlines cross as the time that is left (actors/codec), after waiting here: what a message took to travel is all they lose.
 //   - A lane is in order, also from one connection to the next: what comes late comes never. The two lanes of a link overtake one another. What
 //     needs an order across them carries epochs or positions.

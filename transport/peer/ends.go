@@ -31,7 +31,7 @@ const (
 	EndedSelf                   // the node reached itself
 	EndedDuplicate              // two nodes with one node.id
 	EndedStranger               // another node than the one looked for
-	EndedCrowded                // too many that have not said who they are
+	EndedCrowded                // too many that have not said who they are, or no room for an application
 	ends
 )
 

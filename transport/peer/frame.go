@@ -29,6 +29,8 @@ const (
 	preface = "troupe\n" // begins a connection, on both sides
 	// headSize is the length of a frame and its kind.
 	headSize = 5
+	// numberedSize is the head of a frame with its number.
+	numberedSize = headSize + 8
 	// greetingFrameMax bounds what is taken of those who have not proved anything, in bytes.
 	greetingFrameMax = 4 << 10
 	// bufferKept is how large a buffer for writing may stay that is empty, in bytes: enough for what followers are sent at once. On a quiet
@@ -42,6 +44,8 @@ type cutter struct {
 	begun bool           // the preface was there
 	rest  []byte         // of the preface or a frame that is not whole
 	owned *buffer.Buffer // that rest lies in, if the frame is large
+	tab   *tab           // that counts for it
+	over  int            // bytes of a frame that are passed over: there was no memory for more than its number
 }
 
 // ownedFrom is the size in bytes from which a frame has a buffer of its own.
@@ -62,6 +66,11 @@ func (c *cutter) cut(b []byte, each func(k kind, body []byte, owned *buffer.Buff
 		c.begun, c.rest, b = true, c.rest[:0], b[n:]
 	}
 	for len(b) > 0 {
+		if c.over > 0 {
+			n := min(c.over, len(b))
+			c.over, b = c.over-n, b[n:]
+			continue
+		}
 		if len(c.rest) == 0 && len(b) >= headSize { // whole where it lies?
 			end, err := c.end(b)
 			if err != nil {
@@ -90,22 +99,26 @@ func (c *cutter) end(head []byte) (int, error) {
 	if size < 1 || size > int64(c.max) {
 		return 0, fmt.Errorf("%w: a frame of %d bytes, %d are allowed", codec.ErrTooLarge, size, c.max)
 	}
-	return 4 + int(size), nil
+	return 4 + int(size), c.tab.allows(int(size))
 }
 
 // collect takes of b what belongs to the frame that is not whole yet, and says how much that was.
 func (c *cutter) collect(b []byte, each func(k kind, body []byte, owned *buffer.Buffer) error) (n int, err error) {
-	if missing := headSize - len(c.rest); missing > 0 {
-		n = min(missing, len(b))
-		if c.rest = append(c.rest, b[:n]...); len(c.rest) < headSize {
-			return n, nil
-		}
+	if n = c.fill(b, headSize); len(c.rest) < headSize {
+		return n, nil
 	}
 	end, err := c.end(c.rest)
 	if err != nil {
 		return n, err
 	}
 	if end >= ownedFrom && c.owned == nil {
+		if n += c.fill(b[n:], numberedSize); len(c.rest) < numberedSize {
+			return n, nil
+		}
+		if head := c.rest; !c.tab.take(end) {
+			c.rest, c.over = c.rest[:0], end-numberedSize
+			return n, each(kind(head[4]), head[headSize:], nil)
+		}
 		c.owned = buffer.Get(end, nil)
 		c.rest = append(c.owned.Bytes()[:0:end], c.rest...)
 	}
@@ -121,8 +134,16 @@ func (c *cutter) collect(b []byte, each func(k kind, body []byte, owned *buffer.
 	whole, owned := c.rest, c.owned
 	if c.rest = c.rest[:0]; owned != nil {
 		c.rest, c.owned = nil, nil
+		c.tab.give(end)
 	}
 	return n, each(kind(whole[4]), whole[headSize:], owned)
+}
+
+// fill takes of b until rest has so many bytes, and says how many that were.
+func (c *cutter) fill(b []byte, size int) int {
+	n := max(0, min(size-len(c.rest), len(b)))
+	c.rest = append(c.rest, b[:n]...)
+	return n
 }
 
 // room is where the rest of a large frame belongs; nil if none has begun.

@@ -51,6 +51,8 @@ const (
 	headRoom = 4 << 10
 	// creditMax is more than anybody has to give back, in bytes.
 	creditMax = 1 << 40
+	// urgentMax bounds the frames that wait for nobody, in bytes. They pile up only if the other side asks for them and does not read.
+	urgentMax = 64 << 10
 )
 
 // unasked makes a message one that no mailbox refuses (see actors.Reply): its number is bounded elsewhere, by the window or by the changes of
@@ -86,6 +88,7 @@ type frame struct {
 	to     string // of a message: the router
 	msg    any
 	raw    []byte // of a greeting
+	cost   int    // of a message of an application: bytes that its tab has for it
 }
 
 // inlet is the env.Receiver of a connection: it cuts and decodes where the bytes arrive, beside the actors, and tells its actor.
@@ -96,12 +99,14 @@ type inlet struct {
 	bytes *atomic.Int64
 	lane  Lane
 	cut   cutter
-	parts []byte // of a large message
-	err   error  // of the first frame that was not understood
+	parts []byte        // of a large message
+	began time.Duration // when the first of them came
+	err   error         // of the first frame that was not understood
 	// greeted says that the other side has said its last word of the greeting, believed that the actor has found it true. Only then are messages taken, and
 	// frames as large as the lane allows. Nobody who is right has to wait for that: messages come after the welcome, and replies after messages.
 	greeted  bool
 	believed atomic.Bool
+	tab      *tab // written before believed
 }
 
 // Received implements env.Receiver.
@@ -122,18 +127,23 @@ func (in *inlet) Received(b []byte) {
 // understand returns the frames that b makes whole, up to one that is wrong.
 func (in *inlet) understand(b []byte) (*arrived, error) {
 	if in.believed.Load() {
-		in.cut.max = frameMax[in.lane]
+		in.cut.max, in.cut.tab = frameMax[in.lane], in.tab
 	}
-	a := &arrived{by: in}
+	a, t := &arrived{by: in}, in.cut.tab
+	if t != nil && len(in.parts) > 0 && in.sys.Clock().Mono()-in.began > patience {
+		return a, errSlow
+	}
 	return a, in.cut.cut(b, func(k kind, body []byte, owned *buffer.Buffer) error {
 		f, err := in.decode(k, body, owned)
 		if err != nil {
 			return err
 		}
 		if weighs(k) {
-			a.bytes += len(body)
+			a.bytes += len(body) + in.cut.over
 		}
-		a.frames = append(a.frames, f)
+		if a.frames = append(a.frames, f); t != nil && t.ahead.Add(1) > aheadMax {
+			return errAhead
+		}
 		return nil
 	})
 }
@@ -146,7 +156,7 @@ func (in *inlet) Written() { in.sys.Send(in.to, written{by: in}) }
 
 // Closed implements env.Receiver.
 func (in *inlet) Closed(err error) {
-	if in.err == nil {
+	if in.cut.tab.settle(); in.err == nil {
 		in.sys.Send(in.to, &ended{by: in, err: err})
 	}
 }
@@ -172,6 +182,12 @@ func (in *inlet) decode(k kind, body []byte, owned *buffer.Buffer) (f frame, err
 		return f, fmt.Errorf("%w: %d bytes of kind %d at the wrong time", codec.ErrMalformed, len(body), k)
 	}
 	f.number, body = binary.BigEndian.Uint64(body), body[8:]
+	if t := in.cut.tab; t != nil && (k == kindMessage || k == kindReply) {
+		if in.cut.over > 0 || !t.take(len(body)+messageCost) {
+			return f, nil
+		}
+		f.cost = len(body) + messageCost
+	}
 	if k == kindMessage {
 		if len(body) == 0 || len(body) <= int(body[0]) {
 			return f, fmt.Errorf("%w: a message to nobody", codec.ErrMalformed)
@@ -210,7 +226,17 @@ func (in *inlet) greeting(body []byte) (f frame, err error) {
 
 // part collects a large message, and understands it when it is whole.
 func (in *inlet) part(k kind, body []byte) (frame, error) {
+	t := in.cut.tab
+	if in.cut.over > 0 || !t.take(len(body)) {
+		return frame{}, errNoMemory
+	}
+	if len(in.parts) == 0 {
+		in.began = in.sys.Clock().Mono()
+	}
 	in.parts = append(in.parts, body...)
+	if err := t.allows(len(in.parts)); err != nil {
+		return frame{}, err
+	}
 	if len(in.parts) > messageMax || in.cut.max == greetingFrameMax {
 		return frame{}, fmt.Errorf("%w: %d bytes in parts", codec.ErrTooLarge, len(in.parts))
 	}
@@ -219,6 +245,7 @@ func (in *inlet) part(k kind, body []byte) (frame, error) {
 	}
 	whole := in.parts
 	in.parts = nil
+	t.give(len(whole))
 	if len(whole) == 0 || kind(whole[0]) != kindMessage && kind(whole[0]) != kindReply {
 		return frame{}, fmt.Errorf("%w: parts of nothing", codec.ErrMalformed)
 	}
@@ -263,8 +290,9 @@ func (l *line) open(ctx *actors.Context, conn env.Conn, table *codec.Table) {
 }
 
 // believe takes the messages of the other side from now on, if it is still there.
-func (l *line) believe() {
+func (l *line) believe(t *tab) {
 	if l.inlet != nil {
+		l.inlet.tab = t
 		l.inlet.believed.Store(true)
 	}
 }

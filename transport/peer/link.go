@@ -359,7 +359,7 @@ func (l *link) greet(ctx *actors.Context, f frame) {
 		return
 	}
 	if done {
-		l.believe()
+		l.believe(nil)
 		l.phase, l.pause, l.since, l.peer = together, 0, ctx.Mono(), l.greeting.peer.Address()
 		l.gauge.up.Store(true)
 		l.tell(ctx, Changed{Node: l.node, Up: true, Peer: l.greeting.peer})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
 	"reflect"
 	"slices"
 	"sync/atomic"
@@ -29,6 +30,7 @@ type Config struct {
 	Routers map[string]actors.PID
 	// Applications is who clients reach by the name of protocol.ClientsRouter, and the only one. It gets FromApplication.
 	Applications actors.PID
+	Door         Door // nil: clients are held to no more than nodes
 	// Subscriber, if any, hears of every Changed and Sought.
 	Subscriber actors.PID
 	Metrics    *Metrics
@@ -174,6 +176,7 @@ type guest struct {
 	admitted bool
 	peer     Identity
 	lane     Lane
+	tab      *tab // of an application
 	// A session is let in when those have ended in whose place it comes: behind counts them, and successor is who waits for this one.
 	behind    int
 	successor *guest
@@ -197,11 +200,16 @@ func (h *hub) Receive(ctx *actors.Context, msg any) {
 	case claim:
 		h.claimed(ctx, m)
 	case turnedDown:
-		h.log(ctx, m)
+		if h.log(ctx, m); m.why.End == EndedSecret && h.Door != nil {
+			h.Door.Unproved(addressOf(m.remote))
+		}
 	case actors.Terminated:
 		if g := h.sessions[m.Who.ID()]; g != nil {
 			delete(h.sessions, m.Who.ID())
 			h.lobby.leave(g)
+			if g.tab.settle(); g.tab != nil {
+				g.tab.Leave()
+			}
 			h.ended(ctx, g)
 		}
 	}
@@ -267,6 +275,12 @@ func hostOf(address string) string {
 	return address
 }
 
+// addressOf is that host; zero if the network has no such addresses.
+func addressOf(address string) netip.Addr {
+	a, _ := netip.ParseAddr(hostOf(address))
+	return a.Unmap()
+}
+
 // lobby are those who have not said yet whose they are, in the order in which they came. A node is through in a moment; who stays is none, and may not keep
 // nodes out.
 type lobby []*guest
@@ -299,8 +313,11 @@ func (h *hub) claimed(ctx *actors.Context, m claim) {
 		return // it has to go
 	}
 	replaced, err := h.admit(ctx, m)
+	if err == nil && m.peer.Client && h.Door != nil {
+		err = h.enter(g)
+	}
 	if err != nil {
-		ctx.Send(m.by, admitted{err})
+		ctx.Send(m.by, admitted{err: err})
 		return
 	}
 	g.admitted, g.peer, g.lane = true, m.peer, m.lane
@@ -310,9 +327,19 @@ func (h *hub) claimed(ctx *actors.Context, m claim) {
 		ctx.Stop(old.pid)
 	}
 	if g.behind = len(replaced); g.behind == 0 {
-		ctx.Send(m.by, admitted{})
+		ctx.Send(m.by, admitted{tab: g.tab})
 	}
 	h.found(ctx, connect{m.peer.Node, m.peer.Reached}) // whoever has a link here is answered by one
+}
+
+// enter finds room for an application.
+func (h *hub) enter(g *guest) error {
+	stay, err := h.Door.Enter(addressOf(g.host))
+	if err != nil {
+		return &EndError{EndedCrowded, err.Error()}
+	}
+	g.tab = &tab{Stay: stay}
+	return nil
 }
 
 // ended lets in who waited for the end of a session.
@@ -322,7 +349,7 @@ func (h *hub) ended(ctx *actors.Context, old *guest) {
 		return
 	}
 	if g.behind--; g.behind == 0 {
-		ctx.Send(g.pid, admitted{})
+		ctx.Send(g.pid, admitted{tab: g.tab})
 	}
 }
 

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -536,15 +535,7 @@ func TestAClientHasNobodyToldAnything(t *testing.T) {
 	victim := b.sys.Edge("victim", func(any) { told++ })
 	forged := &protocol.DescribeGroup{}
 	forged.SetHead(victim, 1)
-	var says []byte
-	for _, msg := range []any{forged, &protocol.RecordsFetched{}} {
-		frame := append(binary.BigEndian.AppendUint64(begin(nil, kindMessage), 0), byte(len(protocol.ClientsRouter)))
-		frame, err := protocol.NewTable().Encode(append(frame, protocol.ClientsRouter...), msg, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		says = append(says, finish(frame, 0)...)
-	}
+	says := append(asking(t, 0, forged), asking(t, 0, &protocol.RecordsFetched{})...)
 	f := &forger{says: says, cut: cutter{max: greetingFrameMax}, greeting: &greeting{
 		self: &Identity{Node: protocol.NoNode, Directory: "app", Incarnation: [16]byte{8}, Client: true}, secret: []byte("app"), dialed: true, wanted: 2,
 	}}

@@ -22,8 +22,18 @@ type session struct {
 	hub      actors.PID
 	from     netip.Addr
 	greeting *greeting
-	together bool              // the hub has admitted the other node
-	asked    map[uint64]uint64 // number that an answer carries back, by request
+	together bool               // the hub has admitted the other node
+	asked    map[uint64]pending // by request
+
+	tab     *tab          // nil: of a node
+	sending int           // bytes of the tab, for answers that have left the queue and are not written
+	stalled time.Duration // since an answer has left it, while there are some
+}
+
+// pending is a command that a router has.
+type pending struct {
+	number uint64 // that the answer carries back
+	cost   int
 }
 
 // Messages between a session and the hub.
@@ -34,7 +44,10 @@ type (
 		peer Identity
 		lane Lane
 	}
-	admitted struct{ err error }
+	admitted struct {
+		err error
+		tab *tab
+	}
 	// doubted tells a session that its node seems to have started anew: unless something is heard soon, it is over.
 	doubted struct{}
 	// crowdedOut ends a session that has not said whose it is, for another one.
@@ -47,8 +60,7 @@ type (
 )
 
 func newSession(c *Config, hub actors.PID, conn env.Conn) *session {
-	from, _ := netip.ParseAddr(hostOf(conn.Remote()))
-	return &session{Config: c, line: line{conn: conn, gauge: &gauges{}}, hub: hub, from: from.Unmap(), asked: map[uint64]uint64{}}
+	return &session{Config: c, line: line{conn: conn, gauge: &gauges{}}, hub: hub, from: addressOf(conn.Remote()), asked: map[uint64]pending{}}
 }
 
 // Receive implements actors.Actor.
@@ -64,6 +76,7 @@ func (s *session) Receive(ctx *actors.Context, msg any) {
 		}
 	case written:
 		s.writing = false
+		s.sent()
 	case *ended:
 		if m.by == s.inlet {
 			s.end(ctx, s.because(m.err))
@@ -77,12 +90,14 @@ func (s *session) Receive(ctx *actors.Context, msg any) {
 	case tick:
 		if s.tick(ctx, s.together) {
 			s.end(ctx, errSilent)
+		} else if s.stalls() {
+			s.end(ctx, errUnread)
 		}
 		ctx.After(tickInterval, tick{})
 	case actors.RequestTimedOut:
-		s.answer(m.ID, nil)
+		s.answer(ctx, m.ID, nil)
 	case actors.Reply:
-		s.answer(m.CorrelationID(), m)
+		s.answer(ctx, m.CorrelationID(), m)
 	case actors.Stopping:
 		s.end(ctx, &EndError{EndedReplaced, "the node stops, or the other one has connected anew"})
 	}
@@ -90,8 +105,12 @@ func (s *session) Receive(ctx *actors.Context, msg any) {
 
 // EndTurn implements actors.TurnEnder.
 func (s *session) EndTurn(ctx *actors.Context) {
-	if s.flush(ctx, s.together, s.encode); s.parted() {
+	s.flush(ctx, s.together, s.encode)
+	switch s.sent(); {
+	case s.parted():
 		s.end(ctx, s.parting)
+	case len(s.urgent) > urgentMax:
+		s.end(ctx, errUnread)
 	}
 }
 
@@ -110,7 +129,9 @@ func (s *session) end(ctx *actors.Context, err error) {
 }
 
 func (s *session) arrived(ctx *actors.Context, m *arrived) {
-	s.take(m)
+	if s.take(m); s.tab != nil {
+		s.tab.ahead.Add(-int64(len(m.frames)))
+	}
 	for _, f := range m.frames {
 		switch {
 		case s.parting != nil || s.serve(ctx, f):
@@ -148,7 +169,8 @@ func (s *session) admitted(m admitted) {
 	if m.err != nil {
 		s.parting = s.greeting.refuse(m.err)
 	} else {
-		s.believe()
+		s.tab = m.tab
+		s.believe(s.tab)
 		s.greeting.welcome()
 		s.together, s.credit = true, window[s.lane]
 	}
@@ -159,7 +181,7 @@ func (s *session) admitted(m admitted) {
 func (s *session) deliver(ctx *actors.Context, f frame) {
 	to := s.Routers[f.to]
 	if s.greeting.peer.Client {
-		f.msg = s.applied(f.msg)
+		f.msg = s.applied(f)
 		if to = s.Applications; f.to != protocol.ClientsRouter {
 			to = actors.PID{}
 		}
@@ -167,33 +189,45 @@ func (s *session) deliver(ctx *actors.Context, f frame) {
 	command, ok := f.msg.(actors.Command)
 	switch {
 	case f.msg == nil:
-		s.reply(f.number, nil)
+		s.tab.give(f.cost)
+		s.reply(ctx, f.number, nil)
 	case len(s.asked) >= unansweredMax:
 		s.parting = fmt.Errorf("%w: %d commands at once", codec.ErrTooLarge, len(s.asked)+1)
-	case ok && f.number != 0:
-		s.asked[ctx.Request(to, command, answerMax)] = f.number
+	case ok && (f.number != 0 || f.cost > 0): // what an application says counts until it is done, whether it wants to hear of that or not
+		s.asked[ctx.Request(to, command, answerMax)] = pending{f.number, f.cost}
 	default:
 		ctx.Send(to, f.msg)
 	}
 }
 
 // answer takes the answer to a request; nil if there will be none.
-func (s *session) answer(id uint64, msg any) {
-	number := s.asked[id]
+func (s *session) answer(ctx *actors.Context, id uint64, msg any) {
+	p := s.asked[id]
 	delete(s.asked, id)
-	s.reply(number, msg)
+	s.tab.give(p.cost)
+	s.reply(ctx, p.number, msg)
 }
 
-// reply queues an answer. Nobody waits for number 0. The queue has no bound of its own: it holds answers to what the other side asked, of
-// which unansweredMax bounds the number.
-func (s *session) reply(number uint64, msg any) {
-	if number != 0 {
-		s.queue = append(s.queue, outgoing{msg: msg, number: number})
+// reply queues an answer. Nobody waits for number 0. For a node the queue has no bound of its own: it holds answers to what that asked, of
+// which its link bounds the number (unansweredMax).
+func (s *session) reply(ctx *actors.Context, number uint64, msg any) {
+	switch o := (outgoing{msg: msg, number: number}); {
+	case number == 0:
+	case s.tab != nil:
+		s.afford(ctx, o)
+	default:
+		s.queue = append(s.queue, o)
 	}
 }
 
 // encode appends the frame of an answer.
 func (s *session) encode(ctx *actors.Context, dst []byte, o outgoing) []byte {
+	if o.weight > 0 {
+		s.sending, s.stalled = s.sending+o.weight, 0
+	}
+	if b, ok := o.msg.(encoded); ok {
+		return append(dst, b...)
+	}
 	if o.msg == nil {
 		return numbered(dst, kindUnanswered, o.number)
 	}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"log/slog"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -90,12 +89,5 @@ func (c *Conn) auditLogin(user, mechanism, failure string) {
 	if c.Audit == nil {
 		return
 	}
-	address := c.Peer.Remote.Addr().Unmap().String()
-	e := audit.Entry{Time: c.Clock.Now(), Event: audit.EventLogin, Attrs: []slog.Attr{
-		slog.String("user", user), slog.String("mechanism", mechanism), slog.String("address", address), slog.String("listener", c.Peer.Listener), slog.Bool("allowed", failure == ""),
-	}}
-	if failure != "" {
-		e.Attrs, e.Refused = append(e.Attrs, slog.String("reason", failure)), "logins from "+address
-	}
-	c.Audit(e)
+	c.Audit(audit.Login{User: user, Mechanism: mechanism, Address: c.Peer.Remote.Addr().Unmap().String(), Listener: c.Peer.Listener, Failure: failure}.Entry(c.Clock.Now()))
 }

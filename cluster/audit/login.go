@@ -1,0 +1,23 @@
+package audit
+
+import (
+	"log/slog"
+	"time"
+)
+
+// Login is somebody who said who he is, whichever way he came.
+type Login struct {
+	User, Mechanism, Address, Listener string
+	Failure                            string // why he was not believed; empty: he was
+}
+
+// Entry is the login as the trail has it.
+func (l Login) Entry(now time.Time) Entry {
+	e := Entry{Time: now, Event: EventLogin, Attrs: []slog.Attr{
+		slog.String("user", l.User), slog.String("mechanism", l.Mechanism), slog.String("address", l.Address), slog.String("listener", l.Listener), slog.Bool("allowed", l.Failure == ""),
+	}}
+	if l.Failure != "" {
+		e.Attrs, e.Refused = append(e.Attrs, slog.String("reason", l.Failure)), "logins from "+l.Address
+	}
+	return e
+}
