@@ -10,6 +10,8 @@ import (
 type fields struct {
 	src *kbin.Reader // nil: it writes
 	dst []byte
+	// longest is the longest text so far, in bytes. Beyond protocol.StringMax kbin writes nothing of it, and the value cannot be read.
+	longest int
 }
 
 // valueVersion is the version of every value there is.
@@ -50,6 +52,7 @@ func (f *fields) int32(at *int32)   { field(f, at, (*kbin.Reader).Int32, kbin.Ap
 func (f *fields) int64(at *int64)   { field(f, at, (*kbin.Reader).Int64, kbin.AppendInt64) }
 func (f *fields) text(at *string) {
 	field(f, at, (*kbin.Reader).CompactString, kbin.AppendCompactString)
+	f.longest = max(f.longest, len(*at))
 }
 
 // optional is a text that is null if it is empty.

@@ -74,7 +74,7 @@ func (b *beat) identify() protocol.Fault {
 	b.was, b.next = known, member{id: c.MemberID, says: says{rebalanceTimeout: -1}}
 	switch {
 	case c.MemberID == "" || longestName(c) > protocol.StringMax:
-		return fault(protocol.InvalidRequest, "a member has an id, and names, tags, settings and ids have at most %d bytes", protocol.StringMax)
+		return fault(protocol.InvalidRequest, "a member has an id, and names and ids have at most %d bytes", protocol.StringMax)
 	case !joins && !g.exists:
 		return fault(protocol.GroupIDNotFound, "Streams group %s not found.", g.id)
 	case !joins && c.InstanceID != "" && holder == nil:
@@ -97,32 +97,17 @@ func (b *beat) identify() protocol.Fault {
 	return protocol.Fault{}
 }
 
-// longestName is the length of the longest string in a heartbeat that would go into a record. Those of actors have not come through Kafka's protocol, which bounds them.
+// longestName is that of all that records have of a heartbeat, in bytes.
 func longestName(c *protocol.HeartbeatStreams) int {
-	n := max(len(c.MemberID), len(c.InstanceID), len(c.Rack), len(c.Process), len(c.ClientID), len(c.ClientHost), longestEntry(c.Tags))
+	f := &fields{}
+	m := member{tags: c.Tags, says: says{instanceID: c.InstanceID, rack: c.Rack, process: c.Process, clientID: c.ClientID, clientHost: c.ClientHost}}
 	if c.Endpoint != nil {
-		n = max(n, len(c.Endpoint.Host))
+		m.endpoint = *c.Endpoint
 	}
-	if c.Topology == nil {
-		return n
+	if f.member(&m); c.Topology != nil {
+		f.topology(c.Topology)
 	}
-	for i := range c.Topology.Subtopologies {
-		s := &c.Topology.Subtopologies[i]
-		for _, name := range slices.Concat([]string{s.ID}, s.Sources, s.Sinks) {
-			n = max(n, len(name))
-		}
-		for _, own := range slices.Concat(s.Repartitions, s.Changelogs) {
-			n = max(n, len(own.Name), longestEntry(own.Configs))
-		}
-	}
-	return n
-}
-
-func longestEntry(entries []protocol.ConfigEntry) (n int) {
-	for i := range entries {
-		n = max(n, len(entries[i].Key), len(entries[i].Value))
-	}
-	return n
+	return max(len(c.MemberID), f.longest)
 }
 
 func fencedBy(holder *member, c *protocol.HeartbeatStreams) protocol.Fault {

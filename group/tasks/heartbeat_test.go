@@ -11,11 +11,23 @@ import (
 
 // Native clients are not bound by what Kafka's protocol can say.
 func TestAnIDThatNoRecordCanHoldIsRefused(t *testing.T) {
-	for _, id := range []string{"", strings.Repeat("m", protocol.StringMax+1)} {
+	long := strings.Repeat("m", protocol.StringMax+1)
+	for what, change := range map[string]func(c *protocol.HeartbeatStreams){
+		"no id":    func(c *protocol.HeartbeatStreams) { c.MemberID = "" },
+		"id":       func(c *protocol.HeartbeatStreams) { c.MemberID = long },
+		"rack":     func(c *protocol.HeartbeatStreams) { c.Rack = long },
+		"endpoint": func(c *protocol.HeartbeatStreams) { c.Endpoint = &protocol.Endpoint{Host: long} },
+		"tag":      func(c *protocol.HeartbeatStreams) { c.Tags, c.TagsSet = []protocol.ConfigEntry{{Value: long}}, true },
+		"topic": func(c *protocol.HeartbeatStreams) {
+			c.Topology.Subtopologies = []protocol.Subtopology{{Changelogs: []protocol.InternalTopic{{Name: long}}}}
+		},
+	} {
 		var out step.Out
-		New("g", Config{}).Step(step.Now{}, &protocol.HeartbeatStreams{Member: protocol.Member{GroupID: "g", MemberID: id}, Topology: &protocol.Topology{}}, &out)
+		c := &protocol.HeartbeatStreams{Member: protocol.Member{GroupID: "g", MemberID: "m"}, Topology: &protocol.Topology{}}
+		change(c)
+		New("g", Config{}).Step(step.Now{}, c, &out)
 		if f := out.Replies[0].Msg.(*protocol.StreamsHeartbeat).Fault; !strings.Contains(f.Reason, "ids have at most") || len(out.Records) > 0 {
-			t.Errorf("an id of %d bytes: %+v, %d records", len(id), f, len(out.Records))
+			t.Errorf("%s: %+v, %d records", what, f, len(out.Records))
 		}
 	}
 }
