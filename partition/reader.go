@@ -30,6 +30,7 @@ func NewReader(table *Table) actors.Spec {
 type reader struct {
 	table  *Table
 	reads  int
+	looks  actors.Offloads
 	parked map[uint64]*fetching // by the request to the partition
 }
 
@@ -56,6 +57,7 @@ func (a *reader) Receive(ctx *actors.Context, msg any) {
 		a.reads++
 		a.look(ctx, &fetching{FetchRecords: m})
 	case *fetching:
+		a.looks.Done(ctx)
 		a.found(ctx, m)
 	case *protocol.RecordsReady:
 		a.wake(ctx, m.ID)
@@ -75,7 +77,7 @@ func (a *reader) look(ctx *actors.Context, r *fetching) {
 		return
 	}
 	r.pid = h.PID
-	ctx.Offload(func() any {
+	a.looks.Run(ctx, func() any {
 		r.answer, r.bound = Read(h.View(), r.FetchRecords)
 		if n := len(r.answer.Batches); n > 0 {
 			h.Traffic().Fetched(r.answer.Next-r.answer.Offset, int64(n))

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -81,5 +82,22 @@ func TestAbortedTransactionsAreNamedAsTheyBegan(t *testing.T) {
 	inner, outer := format.AbortedTxn{ProducerID: 1, FirstOffset: 20}, format.AbortedTxn{ProducerID: 2, FirstOffset: 10}
 	if got := abortedOf([]format.AbortedTxn{inner, outer}); len(got) != 2 || got[0].ProducerID != 2 || got[1].ProducerID != 1 {
 		t.Errorf("%+v", got)
+	}
+}
+
+// Beside the actors the logs are flushed, that of the metadata too: they must not wait behind all that clients ask for.
+func TestAReaderReadsFewAtOnce(t *testing.T) {
+	w := newWorld(t)
+	tp := protocol.TopicPartition{Topic: topicNumber(1)}
+	w.led(tp, diskConfig())
+	h := actortest.New(t, NewReader(w.table).New())
+	for range 100 {
+		h.Deliver(&protocol.FetchRecords{Head: protocol.Head{ReplyTo: h.Self()}, Partition: tp})
+	}
+	for range 100 {
+		if h.Offloads() > 8 {
+			t.Fatalf("%d at once", h.Offloads())
+		}
+		actortest.Take[*protocol.RecordsFetched](t, h.RunOffload())
 	}
 }
