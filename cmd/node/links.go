@@ -35,7 +35,7 @@ type links struct {
 	linked  atomic.Pointer[map[protocol.NodeID]linkedNode]
 	keeper  actors.PID
 	clients actors.PID // the router of native ones in other nodes
-	outside actors.PID // and that of those in other processes: the same if they have all rights
+	outside actors.PID // and that of those in other processes, who may keep theirs as busy as they like
 
 	replication partition.Replication
 	hints       membership.Hints // nil before listen, as is peer
@@ -72,10 +72,13 @@ func newLinks(n *Node) (l *links, err error) {
 	if l.clients, err = n.system.Spawn(native.NewRouter("clients", (*routes)(n), rackAware, terms)); err != nil {
 		return nil, err
 	}
-	if l.outside = l.clients; n.settings.Rights != nil {
-		if l.outside, err = n.system.Spawn(native.NewRouter("applications", (*routes)(n), rackAware, terms)); err != nil {
-			return nil, err
-		}
+	own, reader := outside{routes: (*routes)(n)}, partition.NewReader(n.table)
+	reader.Name = "applications-reader"
+	if own.reads, err = n.system.Spawn(reader); err != nil {
+		return nil, err
+	}
+	if l.outside, err = n.system.Spawn(native.NewRouter("applications", own, rackAware, terms)); err != nil {
+		return nil, err
 	}
 	if l.replication.Puller, err = n.system.Spawn(partition.NewPuller(partition.PullerConfig{
 		Node: l.node, Incarnation: n.self.Incarnation, Reach: l.Router, Table: n.table, Rate: func() int64 { return n.inForce().followerRate },
@@ -135,9 +138,7 @@ func (l *links) follow(img *image.Image, delta image.Delta) {
 	if l != nil {
 		l.system.Send(l.keeper, followNodes{img})
 		l.system.Send(l.clients, native.ImageChanged{Image: img, Delta: delta})
-		if !l.outside.Equal(l.clients) {
-			l.system.Send(l.outside, native.ImageChanged{Image: img, Delta: delta})
-		}
+		l.system.Send(l.outside, native.ImageChanged{Image: img, Delta: delta})
 	}
 }
 

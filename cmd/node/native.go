@@ -51,6 +51,18 @@ func (a anywhere) Reader(tp protocol.TopicPartition, follower bool) (actors.PID,
 	return a.routes.Reader(tp, follower)
 }
 
+// outside are the routes of applications in other processes. They have a reader of their own: share groups and the actors of nodes need room in the other.
+type outside struct {
+	*routes
+	reads actors.PID
+}
+
+// Reader implements client.Routes.
+func (o outside) Reader(tp protocol.TopicPartition, follower bool) (actors.PID, protocol.Code) {
+	_, code := o.routes.Reader(tp, follower)
+	return o.reads, code
+}
+
 // routes is a Node as native clients see it, with the partitions that it leads itself.
 type routes Node
 

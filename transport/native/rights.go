@@ -74,7 +74,7 @@ func needs(img *image.Image, msg any) (out []acl.Action, code protocol.Code) {
 		}
 	case *protocol.CommitOffsets:
 		need(protocol.ACLRead, protocol.ACLGroup, m.GroupID)
-		if m.TransactionalID != "" {
+		if m.TransactionalID != "" || m.ProducerID >= 0 {
 			need(protocol.ACLWrite, protocol.ACLTransaction, m.TransactionalID)
 		}
 		for _, o := range m.Offsets {

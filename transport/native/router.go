@@ -48,7 +48,8 @@ type router struct {
 	order     []uint64             // of the followers, oldest first
 	latest    map[string]uint64    // the follower's number by whom it is answered to: a connection has one
 	number    uint64
-	admitting int                // bytes
+	admitting int // bytes
+	looks     actors.Offloads
 	counted   map[uint64]counted // by the request to the reader
 }
 
@@ -64,7 +65,8 @@ type (
 	// following is who waits for news.
 	following struct {
 		*protocol.FollowRoutes
-		by *caller
+		by    *caller
+		timer actors.TimerID
 	}
 	followDue struct{ number uint64 }
 )
@@ -76,6 +78,7 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 		if msg, by = m.Question, (&caller{r.terms, m.Address}); r.deny(ctx, msg, by) {
 			return
 		}
+		by.correct(ctx.Mono(), msg)
 	}
 	switch m := msg.(type) {
 	case *protocol.Produce:
@@ -109,7 +112,7 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 	case *protocol.TakeProducerID:
 		ctx.Send(r.routes.ProducerIDs(), m)
 	case *protocol.FollowRoutes:
-		r.follow(ctx, following{m, by})
+		r.follow(ctx, following{FollowRoutes: m, by: by})
 	case ImageChanged:
 		r.changed(ctx, m)
 	case followDue:
@@ -138,7 +141,7 @@ func (r *router) admit(ctx *actors.Context, m *protocol.Produce, by *caller) {
 	m.TransactionVersion, m.Beside = 2, nil // it counts in transactions alone, which partitions join by themselves
 	a, now, clock := &admitted{Produce: m, by: by, bytes: len(m.Batch)}, ctx.Now(), ctx.System().Clock()
 	r.admitting += a.bytes
-	ctx.Offload(func() any {
+	r.looks.Run(ctx, func() any {
 		began := clock.Mono()
 		a.Batch, a.fault = r.routes.Admit(m.Partition, m.Batch, now)
 		a.took = clock.Mono() - began
@@ -151,6 +154,7 @@ func (r *router) admit(ctx *actors.Context, m *protocol.Produce, by *caller) {
 
 func (r *router) produce(ctx *actors.Context, a *admitted) {
 	r.admitting -= a.bytes
+	r.looks.Done(ctx)
 	a.by.use(ctx, protocol.QuotaRequests, 100*a.took.Seconds())
 	if !a.fault.Failed() {
 		var leader actors.PID
@@ -197,13 +201,13 @@ func (r *router) follow(ctx *actors.Context, m following) {
 		return
 	}
 	r.number++
-	r.followers[r.number], r.latest[m.ReplyTo.ID()] = m, r.number
 	r.order = append(r.order, r.number)
 	if m.Known < r.image.MetadataOffset {
 		r.tell(ctx, r.number, m)
 		return
 	}
-	ctx.After(max(0, m.Deadline-ctx.Mono()), followDue{r.number})
+	m.timer = ctx.After(max(0, m.Deadline-ctx.Mono()), followDue{r.number})
+	r.followers[r.number], r.latest[m.ReplyTo.ID()] = m, r.number
 }
 
 func (r *router) changed(ctx *actors.Context, m ImageChanged) {
@@ -219,6 +223,7 @@ func (r *router) changed(ctx *actors.Context, m ImageChanged) {
 // tell answers a follower. One that knows more than this node is told what this one knows once it has waited in vain: it may have known another
 // cluster.
 func (r *router) tell(ctx *actors.Context, number uint64, m following) {
+	ctx.Cancel(m.timer)
 	delete(r.followers, number)
 	delete(r.latest, m.ReplyTo.ID())
 	i, _ := slices.BinarySearch(r.order, number)

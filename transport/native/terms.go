@@ -60,3 +60,27 @@ func (c *caller) happened(ctx *actors.Context, i incident.Incident) {
 	i.User, i.Client, i.Address, i.Last = by.Principal, by.Client, by.Address, ctx.Now()
 	c.Incidents(i)
 }
+
+// parkedMax is how long a question of an application waits for news at most. Nobody hears that who asked has gone, and places are few.
+const parkedMax = time.Minute
+
+// correct puts right in a message what is not for an application to say, as the handlers of Kafka's requests do.
+func (c *caller) correct(now time.Duration, msg any) {
+	switch m := msg.(type) {
+	case *protocol.FetchRecords:
+		m.Deadline = min(m.Deadline, now+parkedMax)
+	case *protocol.FollowRoutes:
+		m.Deadline = min(m.Deadline, now+parkedMax)
+	case *protocol.HeartbeatConsumer:
+		m.ClientHost = "/" + c.requester().Address
+	case *protocol.HeartbeatStreams:
+		m.ClientHost = "/" + c.requester().Address
+	case *protocol.CommitOffsets:
+		img := c.Image()
+		for i, row := range m.Offsets {
+			if t, ok := img.Topic(row.Topic); !ok || row.Partition < 0 || row.Partition >= t.NumPartitions() {
+				m.Offsets[i].Code = protocol.UnknownTopicOrPartition
+			}
+		}
+	}
+}
