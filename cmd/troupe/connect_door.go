@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/transport/httpd"
 	"github.com/troupe-broker/troupe/transport/ssl"
 )
 
@@ -47,6 +48,7 @@ func openDoor(config connect.Config, broker string, log *slog.Logger) (*door, er
 	d.server = &http.Server{
 		Handler:           http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*d.handler.Load()).ServeHTTP(w, r) }),
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0),
+		ConnState: new(httpd.Crowd).Changed,
 	}
 	for i, address := range addresses {
 		at, l, err := d.listen(config, address)

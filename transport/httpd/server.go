@@ -22,6 +22,7 @@ const (
 	headerTimeout = 5 * time.Second // for the head of a request; a profile itself may take longer
 	headerBytes   = 16 << 10
 	idleTimeout   = 2 * time.Minute
+	answerTimeout = time.Minute // or who does not read keeps others from their scrapes; a profile adds its own time
 )
 
 // Options are what a Server shows.
@@ -81,7 +82,7 @@ func New(o Options) *Server {
 	mux.HandleFunc("GET /debug/pprof/trace", onlyLocal(pprof.Trace))
 	mux.HandleFunc("GET /{$}", index)
 	s.http = &http.Server{
-		Handler: mux, ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerBytes, IdleTimeout: idleTimeout,
+		Handler: mux, ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerBytes, IdleTimeout: idleTimeout, WriteTimeout: answerTimeout, ConnState: new(Crowd).Changed,
 		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug),
 	}
 	return s
