@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -269,6 +270,65 @@ func TestEveryKeyHasAnEffect(t *testing.T) {
 			if err := k.restricts(k.Name, k.Default); err != nil && !k.Null && k.Name != "allow.everyone.if.no.acl.found" {
 				t.Errorf("its default restricts: %v", err)
 			}
+		}
+	}
+}
+
+// CVE-2025-27817, -27818, -27819: who may change settings had a broker open what he named.
+func TestNothingSetWhileRunningIsOpened(t *testing.T) {
+	opens, n := regexp.MustCompile(`\.(url|location|endpoint|file|path|dirs?|class|class\.name|classes|jaas\.config|providers|reporters)$`), 0
+	for _, k := range BrokerKeys() {
+		if !opens.MatchString(k.Name) {
+			continue
+		}
+		n++
+		for _, name := range []string{k.Name, "listener.name.external." + k.Name, "listener.name.external.oauthbearer." + k.Name} {
+			for _, value := range []string{"file:///etc/passwd", "/etc/passwd", "https://169.254.169.254/", "com.sun.security.auth.module.JndiLoginModule"} {
+				if k.Enforced && (ValidateDynamicBroker(name, value, false) == nil || ValidateDynamicBroker(name, value, true) == nil) {
+					t.Errorf("%s=%s is taken", name, value)
+				}
+			}
+		}
+	}
+	for _, k := range append(TopicKeys(), GroupKeys()...) {
+		if opens.MatchString(k.Name) {
+			t.Errorf("%s is always set while running", k.Name)
+		}
+	}
+	if n < 10 {
+		t.Errorf("only %d settings name something to open", n)
+	}
+}
+
+// CVE-2026-110985: without keys no signature was checked. CVE-2026-82266: a port without a login was open to everybody by default.
+func TestWhatWouldLetEverybodyInDoesNotStart(t *testing.T) {
+	const (
+		tokens = "listeners=SASL_PLAINTEXT://127.0.0.1:9092 sasl.secrets.without.tls=true sasl.enabled.mechanisms=OAUTHBEARER"
+		keys   = " sasl.oauthbearer.jwks.endpoint.url=https://id.example/keys"
+		aud    = " sasl.oauthbearer.expected.audience=kafka"
+		iss    = " sasl.oauthbearer.expected.issuer=https://id.example"
+	)
+	for settings, names := range map[string]string{
+		tokens + keys + aud + iss: "",
+		tokens + aud + iss:        "sasl.oauthbearer.jwks.endpoint.url",
+		tokens + keys + iss:       "sasl.oauthbearer.expected.audience",
+		tokens + keys + aud:       "sasl.oauthbearer.expected.issuer",
+		tokens + aud + iss + " sasl.oauthbearer.jwks.endpoint.url=http://id.example/keys": "sasl.oauthbearer.jwks.endpoint.url",
+
+		"peer.listeners=127.0.0.1:9095":                      "",
+		"peer.listeners=192.0.2.1:9095":                      "peer.secret",
+		"peer.listeners=192.0.2.1:9095 peer.secret=s":        "",
+		"peer.listeners=192.0.2.1:9095 protected.mode=false": "",
+	} {
+		b, err := NewBroker(Values{Static: entries(strings.Fields(strings.ReplaceAll(settings, "=", " "))...)})
+		if err == nil {
+			err = b.ProtectPeers()
+		}
+		if (err == nil) != (names == "") || err != nil && !strings.Contains(err.Error(), names) {
+			t.Errorf("%s: %v", settings, err)
+		}
+		if err == nil && elsewhere(b.HTTPListener) {
+			t.Errorf("by default others reach %s", b.HTTPListener)
 		}
 	}
 }

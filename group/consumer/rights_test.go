@@ -63,3 +63,22 @@ func TestAnExpressionFindsWhatItsMemberMaySee(t *testing.T) {
 	beat("") // an actor of the node itself
 	found("topic1", "topic2", "topic3", "topic4")
 }
+
+// CVE-2026-128424: an expression lost its escapes on the way, and found more than it said.
+func TestAnExpressionFindsNoMoreThanItSays(t *testing.T) {
+	for expression, c := range map[string]struct{ finds, not string }{
+		`a\.b`: {"a.b", "axb"}, `\Qa.b\E`: {"a.b", "axb"}, `a\d`: {"a1", "ad"}, `a|b`: {"b", "ab"}, `a[.]b`: {"a.b", "a.b.c"},
+	} {
+		g := New("g", Config{})
+		r := g.regexRecord(expression, nil, 1, 1)
+		if err := g.Replay(r.Key, r.Value); err != nil || g.regexes[expression] == nil {
+			t.Errorf("%s comes out of the log as %v: %v", expression, g.regexes, err)
+		}
+		if re, err := compile(expression); err != nil || !re.MatchString(c.finds) || re.MatchString(c.not) {
+			t.Errorf("%s is %v: %v", expression, re, err)
+		}
+	}
+	if re, err := compile(`a)|(?:.*`); err == nil {
+		t.Errorf("an expression leaves its brackets: %v", re)
+	}
+}

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"testing"
@@ -50,5 +51,30 @@ func TestLetters(t *testing.T) {
 		if next == 5 && last != headers {
 			t.Errorf("%s: %s", name, last)
 		}
+	}
+}
+
+// KAFKA-20723: the copier of dead letters unpacked without a bound. CVE-2026-41727: headers that a producer forged were taken for those of a retry.
+func TestALetterTakesNoBombAndNoHeader(t *testing.T) {
+	const piece = 8 << 20
+	b := record.NewBuilder(record.Options{Codec: record.Zstd})
+	b.Append(1, []byte("k"), make([]byte, piece), []record.Header{{Key: "__dlq.errors.delivery.count", Value: []byte("forged")}})
+	one, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for frames, key := range map[int]string{1: "k", record.DecompressedMax/piece + 1: ""} {
+		log := append(one[:record.HeaderSize:record.HeaderSize], bytes.Repeat(one.Payload(), frames)...)
+		binary.BigEndian.PutUint32(log[record.BatchLengthAt:], uint32(len(log)-record.LeaderEpochAt))
+		letter, _, err := (&Letters{BytesMax: 2 * piece}).Write([]protocol.ShareRun{{Count: 1, Dead: protocol.CauseRejected}}, Found(0, 1, log, nil))
+		if err != nil || letter.NumRecords() != 1 || bytes.Contains(letter, []byte("forged")) {
+			t.Fatalf("%d frames: %v, %d bytes", frames, err, len(letter))
+		}
+		_ = letter.Each(nil, func(r record.Record) error {
+			if string(r.Key) != key {
+				t.Errorf("%d frames: the key is %q", frames, r.Key)
+			}
+			return nil
+		})
 	}
 }

@@ -1,6 +1,9 @@
 package compaction
 
 import (
+	"bytes"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -228,5 +231,20 @@ func TestGroups(t *testing.T) {
 	far := []storage.Segment{{Base: 0, Next: 10, Size: 1}, {Base: 10, Next: math.MaxInt32, Size: 1}, {Base: math.MaxInt32, Next: math.MaxInt32 + 9, Size: 1}}
 	if got := fmt.Sprint(GroupsOf(far, 0, math.MaxInt64, 100)); got != "[{0 2147483647} {2147483647 2147483656}]" {
 		t.Error(got)
+	}
+}
+
+// A batch that was let in under other settings, or came with a directory, is not unpacked without end.
+func TestABombIsNotCompacted(t *testing.T) {
+	const piece = 8 << 20
+	one := batchAt(t, 0, record.Options{Codec: record.Zstd}, "k", strings.Repeat("v", piece))
+	for n, want := range map[int]error{2: nil, record.DecompressedMax/piece + 1: record.ErrTooLarge} {
+		b := append(one[:record.HeaderSize:record.HeaderSize], bytes.Repeat(one.Payload(), n)...) // frames of zstd may follow one another
+		binary.BigEndian.PutUint32(b[record.BatchLengthAt:], uint32(len(b)-record.LeaderEpochAt))
+		binary.BigEndian.PutUint32(b[record.NumRecordsAt:], uint32(n))
+		f := filter{keys: NewOffsetMap(0, 0), txns: newTransactions()}
+		if _, _, err := f.batch(b, 1); !errors.Is(err, want) {
+			t.Errorf("%d MiB: %v", n*piece>>20, err)
+		}
 	}
 }

@@ -1,9 +1,12 @@
 package peer
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/fuzztest"
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 // FuzzGreeting: whatever three messages a stranger says to a node that dialed it or that it dialed, it is not let in.
@@ -33,4 +36,45 @@ func FuzzGreeting(f *testing.F) {
 			}
 		}
 	})
+}
+
+// NATS's CVE-2026-58250 and -58253: a word said twice ended the server, and a short way let a client in as a node. Whatever somebody without the secret says,
+// in whichever order and however often, to a node that dials or to one that accepts, he is not through.
+func TestNoOrderOfWordsLetsAnybodyIn(t *testing.T) {
+	other := Identity{Cluster: "c", Node: 1, Incarnation: [16]byte{1}}
+	words := []any{
+		&hello{Oldest: 1, Newest: 1, Identity: other}, &hello{Oldest: 1, Newest: 1, Identity: other, Seeking: true},
+		&hello{Oldest: 1, Newest: 1, Identity: Identity{Node: protocol.NoNode, Client: true}},
+		&challenge{Version: 1}, &welcome{other}, &proof{}, nil, &turnedAway{},
+	}
+	proofs := 0
+	var say func(g greeting, before string)
+	say = func(g greeting, before string) {
+		for _, word := range words {
+			next := g
+			next.said, next.out = slices.Clone(g.said), nil
+			if word == nil { // the best that he can prove
+				forger := next
+				forger.secret, forger.clients = nil, nil
+				word = &proof{forger.sign(map[bool]string{true: "acceptor", false: "dialer"}[g.dialed])}
+			}
+			said := fmt.Sprintf("%s %T", before, word)
+			switch done, err := next.hear(word, greet(word)[headSize:]); {
+			case err != nil && done:
+				proofs++
+			case err != nil:
+			case done || next.heard > 3:
+				t.Fatalf("dialed %v:%s", g.dialed, said)
+			default:
+				say(next, said)
+			}
+		}
+	}
+	for _, g := range []greeting{{dialed: true, wanted: 1}, {}, {clients: []byte("app")}} {
+		g.self, g.secret = &Identity{Cluster: "c", Node: 2, Incarnation: [16]byte{2}}, []byte("s")
+		say(g, "")
+	}
+	if proofs == 0 {
+		t.Error("nobody came as far as to a proof")
+	}
 }
