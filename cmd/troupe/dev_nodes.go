@@ -51,6 +51,9 @@ func (a *app) devBrokers(d *devFlags) (out []*broker, err error) {
 				"default.replication.factor="+strconv.Itoa(min(d.nodes, 3)), "min.insync.replicas="+strconv.Itoa(min(d.nodes-1, 2)))
 		}
 		settings, err := brokerSettings("", nil, append(own, d.set...))
+		if err == nil {
+			err = stillSecure(settings)
+		}
 		if err != nil {
 			return nil, err
 		}

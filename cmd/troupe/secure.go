@@ -86,7 +86,7 @@ func stillSecure(settings *config.Broker) error {
 	if _, err := os.Stat(filepath.Join(dir, brokerFile)); err != nil || settings.Rights != nil {
 		return nil
 	}
-	return usage("--secure; to do without, remove "+filepath.Join(dir, brokerFile), "this broker was started with --secure before: without it no ACL would count, and no audit trail be kept")
+	return usage("troupe start --secure; to do without, remove "+filepath.Join(dir, brokerFile), "this broker was started with --secure before: without it no ACL would count, and no audit trail be kept")
 }
 
 // closed refuses listeners by which others get in without saying who they are.

@@ -50,8 +50,10 @@ func TestSecureStart(t *testing.T) {
 		}
 	}
 	stop()
-	if _, said, code := within(t, 10*time.Second, "", "start --set http.listener= --set log.dirs="+data+" --set listeners=PLAINTEXT://"+addr); code != exitUsage || !strings.Contains(said, "with --secure before") {
-		t.Errorf("without --secure: exit %d, %q", code, said)
+	for _, line := range []string{"start --set http.listener= --set log.dirs=" + data + " --set listeners=PLAINTEXT://" + addr, "dev --port 20730 --set http.listener= --data " + data} {
+		if _, said, code := within(t, 10*time.Second, "", line); code != exitUsage || !strings.Contains(said, "with --secure before") {
+			t.Errorf("%s: exit %d, %q", line, code, said)
+		}
 	}
 	before, err := os.ReadFile(file(authorityFile))
 	if err != nil {
