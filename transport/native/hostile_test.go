@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"reflect"
 	"strings"
 	"sync"
@@ -147,5 +148,22 @@ func TestApplicationsLeaveRoomForTheActorsOfNodes(t *testing.T) {
 	reader, _ := n.Client().Reader(tp, false)
 	if got := a.ask(n.System(), reader, &protocol.FetchRecords{Partition: tp}).(*protocol.RecordsFetched); got.Failed() {
 		t.Error(got.Code.Name())
+	}
+}
+
+func TestWhatApplicationsChangeIsInTheAuditTrail(t *testing.T) {
+	trail := t.TempDir()
+	a := newApplication(t, troupetest.Set("audit.dir", trail))
+	made := a.router(&protocol.CreateTopics{Topics: []protocol.NewTopic{{Name: "a-repartition", Partitions: 1, ReplicationFactor: 1}}}).(*protocol.TopicsCreated)
+	if got := a.router(&protocol.DeleteRecords{Partition: protocol.TopicPartition{Topic: made.Topics[0].ID}}).(*protocol.RecordsDeleted); got.Failed() {
+		t.Fatal(made, got)
+	}
+	a.fetch()
+	a.cluster.Stop(1)
+	text, err := os.ReadFile(filepath.Join(trail, "00000000000000000001.jsonl"))
+	for _, request := range []string{`"CreateTopics","operation":"CREATE"`, `"DeleteRecords","operation":"DELETE"`} {
+		if !strings.Contains(string(text), request+`,"resource":"TOPIC","names":["a-repartition"],"more":0,"allowed":true`) || strings.Contains(string(text), "FetchRecords") {
+			t.Errorf("%s: %v\n%s", request, err, text)
+		}
 	}
 }

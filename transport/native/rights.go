@@ -147,6 +147,15 @@ func (r *router) tellDenied(ctx *actors.Context, request string, by *caller, wan
 	}
 }
 
+// changes tells the audit trail that the caller asks to change a topic. The answer does not come this way.
+func (c *caller) changes(ctx *actors.Context, request string, what protocol.ACLOperation, topic string) {
+	if c != nil && c.Audit != nil {
+		c.Audit(audit.Request{
+			Name: request, Operation: what, Resource: protocol.ACLTopic, Names: []string{audit.Legible(topic)}, Allowed: true, Errors: []string{}, By: c.requester(), Listener: Listener,
+		}.Entry(ctx.Now()))
+	}
+}
+
 // sees reports whether the caller is told of a topic.
 func (c *caller) sees(t *image.Topic) bool {
 	return c == nil || c.Policy == nil || c.decide(c.Image(), acl.Action{Operation: protocol.ACLDescribe, Resource: protocol.ACLTopic, Name: t.Name}).Allowed

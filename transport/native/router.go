@@ -100,7 +100,7 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 	case *protocol.CreateTopics:
 		r.create(ctx, m, by)
 	case *protocol.DeleteRecords:
-		r.purge(ctx, m)
+		r.purge(ctx, m, by)
 	case *protocol.FetchOffsets:
 		r.coordinate(ctx, m.GroupID, m)
 	case *protocol.CommitOffsets:

@@ -34,20 +34,25 @@ func (r *router) create(ctx *actors.Context, m *protocol.CreateTopics, by *calle
 		ctx.Send(m.FailedWith(protocol.Fault{Code: protocol.InvalidRequest, Reason: "applications make changelogs and repartition topics, and no others"}))
 		return
 	}
+	for _, t := range m.Topics {
+		by.changes(ctx, "CreateTopics", protocol.ACLCreate, t.Name)
+	}
 	m.By, m.Strict = by.requester(), true
 	ctx.Send(r.routes.Controller(), m)
 }
 
 // purge deletes records of a repartition topic.
-func (r *router) purge(ctx *actors.Context, m *protocol.DeleteRecords) {
+func (r *router) purge(ctx *actors.Context, m *protocol.DeleteRecords, by *caller) {
 	leader, code := r.routes.Leader(m.Partition)
-	if t, _ := r.routes.TopicByID(m.Partition.Topic); code == protocol.None && (!strings.HasSuffix(t.Name, repartitionSuffix) || m.Before < 0) {
+	t, _ := r.routes.TopicByID(m.Partition.Topic)
+	if code == protocol.None && (!strings.HasSuffix(t.Name, repartitionSuffix) || m.Before < 0) {
 		code = protocol.InvalidRequest
 	}
 	if code != protocol.None {
 		ctx.Send(m.ReplyTo, notDeleted(m, code))
 		return
 	}
+	by.changes(ctx, "DeleteRecords", protocol.ACLDelete, t.Name)
 	ctx.Send(leader, m)
 }
 
