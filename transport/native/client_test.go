@@ -74,6 +74,7 @@ func connect(ctx context.Context, t *testing.T, cluster *troupetest.Cluster) *na
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = c.Kill(context.Background()) }) // or it is a client of the next cluster that has these ports
 	return c
 }
 
