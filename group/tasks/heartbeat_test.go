@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/group/step"
 )
 
@@ -18,6 +17,12 @@ func TestAnIDThatNoRecordCanHoldIsRefused(t *testing.T) {
 		"rack":     func(c *protocol.HeartbeatStreams) { c.Rack = long },
 		"endpoint": func(c *protocol.HeartbeatStreams) { c.Endpoint = &protocol.Endpoint{Host: long} },
 		"tag":      func(c *protocol.HeartbeatStreams) { c.Tags, c.TagsSet = []protocol.ConfigEntry{{Value: long}}, true },
+		"sink": func(c *protocol.HeartbeatStreams) {
+			c.Topology.Subtopologies = []protocol.Subtopology{{Sinks: []string{long}}}
+		},
+		"setting": func(c *protocol.HeartbeatStreams) {
+			c.Topology.Subtopologies = []protocol.Subtopology{{Repartitions: []protocol.InternalTopic{{Configs: []protocol.ConfigEntry{{Value: long}}}}}}
+		},
 		"topic": func(c *protocol.HeartbeatStreams) {
 			c.Topology.Subtopologies = []protocol.Subtopology{{Changelogs: []protocol.InternalTopic{{Name: long}}}}
 		},
@@ -28,29 +33,6 @@ func TestAnIDThatNoRecordCanHoldIsRefused(t *testing.T) {
 		New("g", Config{}).Step(step.Now{}, c, &out)
 		if f := out.Replies[0].Msg.(*protocol.StreamsHeartbeat).Fault; !strings.Contains(f.Reason, "ids have at most") || len(out.Records) > 0 {
 			t.Errorf("%s: %+v, %d records", what, f, len(out.Records))
-		}
-	}
-}
-
-// The group could not read its own record, and its actor ended with a panic.
-func TestANameThatNoRecordCanHoldIsRefused(t *testing.T) {
-	long := strings.Repeat("x", protocol.StringMax+1)
-	of := func(s protocol.Subtopology) *protocol.Topology {
-		return &protocol.Topology{Subtopologies: []protocol.Subtopology{s}}
-	}
-	for name, c := range map[string]*protocol.HeartbeatStreams{
-		"tag":         {Topology: &protocol.Topology{}, Tags: []protocol.ConfigEntry{{Key: long}}, TagsSet: true},
-		"endpoint":    {Topology: &protocol.Topology{}, Endpoint: &protocol.Endpoint{Host: long}},
-		"subtopology": {Topology: of(protocol.Subtopology{ID: long})},
-		"sink":        {Topology: of(protocol.Subtopology{Sinks: []string{long}})},
-		"repartition": {Topology: of(protocol.Subtopology{Repartitions: []protocol.InternalTopic{{Name: long}}})},
-		"setting":     {Topology: of(protocol.Subtopology{Changelogs: []protocol.InternalTopic{{Configs: []protocol.ConfigEntry{{Value: long}}}}})},
-	} {
-		var out step.Out
-		c.MemberID = "m"
-		New("g", Config{}).Step(step.Now{Image: image.Empty()}, c, &out)
-		if code := out.Replies[0].Msg.(*protocol.StreamsHeartbeat).Code; code != protocol.InvalidRequest || len(out.Records) > 0 {
-			t.Errorf("%s: %s, %d records", name, code.Name(), len(out.Records))
 		}
 	}
 }
