@@ -8,13 +8,11 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"time"
 
 	wire "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/packet"
 	"github.com/go-mysql-org/go-mysql/replication"
-	"github.com/shopspring/decimal"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
@@ -29,28 +27,16 @@ const replica = "SET @master_binlog_checksum = 'NONE', @source_binlog_checksum =
 // beatsMissed is how many of these signs of life are due before a connection counts as lost.
 const beatsMissed = 6
 
-// The library writes the decimal numbers in JSON as that package does, and has no setting of its own for it.
-func init() { decimal.MarshalJSONWithoutQuotes = true }
-
 // binlog is the log as the server sends it, over one connection. The library's own reader is not used: it reads ahead by a number of events, whatever their size, and
 // connects again by itself at places where no transaction begins.
 type binlog struct {
 	*connection
-	buffer   *bufio.Reader
-	packets  *packet.Conn
-	parser   *replication.BinlogParser
-	origin   string // of the file in which it began
-	checksum int    // bytes at the end of each event
-	last     event
+	buffer  *bufio.Reader
+	packets *packet.Conn
+	events  *decoder
+	origin  string // of the file in which it began
 
 	silent, patience time.Duration // for how long an event was waited for in vain, and may be
-}
-
-// event is one of the log. Its rows are not read before somebody wants them.
-type event struct {
-	*replication.BinlogEvent
-	body   []byte // without header and checksum
-	rowsAt int    // in body
 }
 
 type buffered struct {
@@ -68,20 +54,12 @@ func (b buffered) Read(p []byte) (int, error) {
 
 // openBinlog asks for the log from a position on, in the name of a replica. The server begins with the name and the first event of the file, wherever that is.
 func openBinlog(ctx context.Context, config connect.Config, id uint32, at position) (_ *binlog, err error) {
-	l := &binlog{parser: replication.NewBinlogParser(), patience: config.Millis("connect.keep.alive.interval.ms")}
+	l := &binlog{patience: config.Millis("connect.keep.alive.interval.ms")}
 	if l.connection, err = dial(ctx, config); err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, l.close)()
-	l.parser.SetFlavor(map[bool]string{true: wire.MariaDBFlavor, false: wire.MySQLFlavor}[l.mariadb])
-	l.parser.SetVerifyChecksum(true)
-	l.parser.SetUseDecimal(true)
-	l.parser.SetUseFloatWithTrailingZero(true)
-	l.parser.SetTimestampStringLocation(time.UTC)
-	l.parser.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, body []byte) (err error) {
-		l.last.rowsAt, err = e.DecodeHeader(body)
-		return err
-	})
+	l.events = newDecoder(l.mariadb)
 	l.buffer = bufio.NewReaderSize(l.Conn.Conn.Conn, readBuffer)
 	l.packets = packet.NewTLSConn(buffered{l.Conn.Conn.Conn, l.buffer, l.patience}) // which is the one without a buffer of its own
 
@@ -91,8 +69,9 @@ func openBinlog(ctx context.Context, config connect.Config, id uint32, at positi
 		err = explain(l.packets.WritePacket(dump))
 	}
 	for err == nil && l.origin == "" {
-		if _, err = l.read(); err == nil && l.last.Header.EventType == replication.FORMAT_DESCRIPTION_EVENT {
-			l.origin = originOf(l.last)
+		var e event
+		if e, err = l.read(); err == nil && e.Header.EventType == replication.FORMAT_DESCRIPTION_EVENT {
+			l.origin = originOf(e)
 		}
 	}
 	if err != nil {
@@ -127,6 +106,7 @@ func (l *binlog) read() (_ event, err error) {
 		return event{}, explain(fmt.Errorf("the server has sent nothing for %v (connect.keep.alive.interval.ms)", l.patience))
 	}
 	l.silent = 0
+	defer unreadable(&err)
 	b, err := l.packets.ReadPacket()
 	switch {
 	case err != nil:
@@ -136,36 +116,5 @@ func (l *binlog) read() (_ event, err error) {
 	case len(b) == 0 || b[0] != wire.OK_HEADER:
 		return event{}, connect.Retriable(errors.New("the server has ended the replication: it stops"))
 	}
-	defer unreadable(&err)
-	if l.last.BinlogEvent, err = l.parser.Parse(b[1:]); err != nil {
-		if inner, ok := errors.AsType[*replication.EventError](err); ok {
-			err = errors.New(inner.Err) // without the rows, which are not for a status
-		}
-		return event{}, fmt.Errorf("an event of the log cannot be read: %w", err)
-	}
-	if format, ok := l.last.Event.(*replication.FormatDescriptionEvent); ok {
-		if l.checksum = 0; format.ChecksumAlgorithm == replication.BINLOG_CHECKSUM_ALG_CRC32 {
-			l.checksum = replication.BinlogChecksumLength
-		}
-	}
-	l.last.body = b[1+replication.EventHeaderSize : len(b)-l.checksum]
-	return l.last, nil
-}
-
-// unreadable makes an error of a panic: the library believes the lengths that it reads.
-func unreadable(err *error) {
-	if r := recover(); r != nil {
-		*err = fmt.Errorf("an event of the log cannot be read: %v", r)
-	}
-}
-
-// rows has those of an event; of an update, each before and after.
-func (e event) rows(m *replication.RowsEvent) ([][]any, error) {
-	if m.DecodeData(e.rowsAt, e.body) != nil { // what it says has the rows
-		return nil, errors.New("its rows cannot be read")
-	}
-	if slices.ContainsFunc(m.SkippedColumns, func(skipped []int) bool { return len(skipped) > 0 }) {
-		return nil, errors.New("the log lacks columns of its rows, since a session had binlog_row_image other than FULL: reset the offsets, so that a snapshot is taken")
-	}
-	return m.Rows, nil
+	return l.events.decode(b[1:])
 }

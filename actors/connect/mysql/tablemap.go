@@ -73,6 +73,9 @@ func mapped(m *replication.TableMapEvent, now relation, charsets map[uint64]stri
 		}
 		r.columns = append(r.columns, c)
 	}
+	if len(m.PrimaryKey) > len(r.columns) {
+		return r, fmt.Errorf("the key of %s has more columns in the log than the table", r)
+	}
 	for _, i := range m.PrimaryKey {
 		r.key = append(r.key, r.columns[i].name)
 	}
