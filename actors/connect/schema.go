@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/big"
 	"slices"
+	"strings"
 )
 
 // Type is what kind of value a schema describes.
@@ -181,6 +182,9 @@ func (s *Struct) Set(name string, value any) *Struct {
 	return s
 }
 
+// ScaleMax bounds the scales that come from outside, either way: a few characters stand for as many digits.
+const ScaleMax = 100_000
+
 // Decimal is Unscaled / 10^Scale, exactly.
 type Decimal struct {
 	Unscaled *big.Int
@@ -196,9 +200,7 @@ func (d Decimal) String() string {
 		return new(big.Int).Mul(d.Unscaled, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(-d.Scale)), nil)).String()
 	}
 	digits := new(big.Int).Abs(d.Unscaled).String()
-	for len(digits) <= int(d.Scale) {
-		digits = "0" + digits
-	}
+	digits = strings.Repeat("0", max(0, int(d.Scale)+1-len(digits))) + digits
 	point := len(digits) - int(d.Scale)
 	sign := ""
 	if d.Unscaled.Sign() < 0 {

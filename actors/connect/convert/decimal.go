@@ -17,21 +17,18 @@ func scaleOf(s *connect.Schema) (int32, error) {
 		return 0, errors.New("Invalid Decimal schema: scale parameter not found.")
 	}
 	scale, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || scale < -decimalExponentMax || scale > decimalExponentMax {
+	if err != nil || scale < -connect.ScaleMax || scale > connect.ScaleMax {
 		return 0, fmt.Errorf("Invalid scale parameter found in Decimal schema: %s", text)
 	}
 	return int32(scale), nil
 }
-
-// decimalExponentMax bounds what a few characters can make of memory.
-const decimalExponentMax = 100_000
 
 // parseDecimal reads a JSON number without losing a digit.
 func parseDecimal(text string) (connect.Decimal, error) {
 	mantissa, exponent := text, 0
 	if e := strings.IndexAny(text, "eE"); e >= 0 {
 		var err error
-		if exponent, err = strconv.Atoi(text[e+1:]); err != nil || exponent < -decimalExponentMax || exponent > decimalExponentMax {
+		if exponent, err = strconv.Atoi(text[e+1:]); err != nil || exponent < -connect.ScaleMax || exponent > connect.ScaleMax {
 			return connect.Decimal{}, fmt.Errorf("%s is no number of reasonable size", text)
 		}
 		mantissa = text[:e]
