@@ -15,7 +15,8 @@
 //
 // A JSON value that is not of the schema's type is an error here; Kafka's reads 0 from "5" and from true. Members of maps and parameters of schemas are sorted by
 // name, so that the same value always has the same bytes; in Kafka's they come as Java's hash tables have them. NaN and infinite numbers, which both write as text,
-// are read again. Numbers beyond 64 bits are floating point without a schema; Kafka's has their last 64 bits.
+// are read again. Numbers beyond 64 bits are floating point without a schema; Kafka's has their last 64 bits. A record is refused if defaults and
+// fields that it leaves out make it some hundred times as large as it is, and several megabytes.
 //
 // SimpleHeaderConverter has numbers with all their digits, where Kafka's rounds to 32 bits, and what is only in its beginning a number is a string.
 package convert

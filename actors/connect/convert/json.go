@@ -40,6 +40,7 @@ func newJSON(config connect.Config) (*jsonConverter, error) {
 	}
 	if content := config.Text("schema.content"); content != "" && schemas {
 		var err error
+		c.room = roomFor(len(content))
 		if c.fixed, err = c.jsonReader.schema([]byte(content)); err != nil {
 			return nil, fmt.Errorf("schema.content: %w", err)
 		}

@@ -126,7 +126,10 @@ func (r *jsonReader) structure(s *connect.Schema, kind jsontext.Kind) (any, erro
 	})
 	for i := 0; i < len(v.Values) && err == nil; i++ {
 		if v.Values[i] == nil {
-			if v.Values[i], err = r.absent(s.Fields[i].Schema); err != nil {
+			if v.Values[i], err = r.absent(s.Fields[i].Schema); err == nil {
+				err = r.fill(s.Fields[i].Name)
+			}
+			if err != nil {
 				err = fmt.Errorf("field %s: %w", s.Fields[i].Name, err)
 			}
 		}

@@ -23,6 +23,8 @@ type jsonReader struct {
 	known cache[string, *connect.Schema]
 	last  opening
 	in    jsontext.Decoder
+	// room is how many bytes may still be filled in for what a record leaves out.
+	room int
 }
 
 // opening is what the last envelope had before its payload. Mostly the next one begins alike, and then its schema need not be read.
@@ -38,6 +40,7 @@ func (r *jsonReader) Read(_ string, b []byte) (connect.Data, error) {
 	if b == nil {
 		return connect.Data{}, nil
 	}
+	r.room = roomFor(len(b))
 	if r.schemas && r.fixed == nil {
 		return r.envelope(b)
 	}
@@ -154,7 +157,7 @@ func (r *jsonReader) value(s *connect.Schema) (any, error) {
 func (r *jsonReader) absent(s *connect.Schema) (any, error) {
 	switch {
 	case s.Default != nil && r.defaults:
-		return s.Default, nil
+		return s.Default, r.fill(s.Default)
 	case s.Optional:
 		return nil, nil
 	}

@@ -32,6 +32,32 @@ func TestWhatKafkaReadsWronglyIsRefused(t *testing.T) {
 	}
 }
 
+// TestWhatIsLeftOutStandsForLittle has records of some kilobytes that were gigabytes for whoever wrote them out.
+func TestWhatIsLeftOutStandsForLittle(t *testing.T) {
+	doubled := `{"type":"int8","default":1}`
+	for range 40 {
+		doubled = `{"type":"array","items":` + doubled + `,"default":[null,null]}`
+	}
+	long := strings.Repeat("x", 50_000)
+	many := func(items, one string, n int) string {
+		return `{"schema":{"type":"array","items":` + items + `},"payload":[` + strings.Repeat(one+",", n) + one + `]}`
+	}
+	for name, c := range map[string]struct {
+		record string
+		ok     bool
+	}{
+		"defaults made of defaults": {many(doubled, "null", 0), false},
+		"a long default, often":     {many(`{"type":"string","default":"`+long+`"}`, "null", 20_000), false},
+		"a long name, often":        {many(`{"type":"struct","fields":[{"type":"int8","optional":true,"field":"`+long+`"}]}`, "{}", 20_000), false},
+		"a long default, seldom":    {many(`{"type":"string","default":"`+long+`"}`, "null", 20), true},
+		"a short name, often":       {many(`{"type":"struct","fields":[{"type":"int8","optional":true,"field":"a"}]}`, "{}", 20_000), true},
+	} {
+		if _, err := newTestJSON(t, nil).Read("t", []byte(c.record)); (err == nil) != c.ok {
+			t.Errorf("%s: %.200v", name, err)
+		}
+	}
+}
+
 func TestNumbersThatAreNoneComeBack(t *testing.T) {
 	c := newTestJSON(t, nil)
 	for _, f := range []float64{math.NaN(), math.Inf(1), math.Inf(-1)} {
