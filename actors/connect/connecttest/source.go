@@ -76,17 +76,24 @@ func (s *Source) start() {
 	go keepPolling(ctx, s.task, s.polled)
 }
 
-func (s *Source) offset(partition connect.Position) (offset connect.Position) {
+func (s *Source) offset(partition connect.Position) connect.Position {
 	kept, ok := s.offsets[string(s.json(partition))]
 	if !ok {
 		return nil
 	}
-	d := json.NewDecoder(strings.NewReader(string(kept)))
-	d.UseNumber()
-	if err := d.Decode(&offset); err != nil {
+	offset, err := Offset(string(kept))
+	if err != nil {
 		s.t.Errorf("connecttest: the offset %s: %v", kept, err)
 	}
 	return offset
+}
+
+// Offset is what a task is given of one that is kept as this JSON.
+func Offset(kept string) (offset connect.Position, err error) {
+	d := json.NewDecoder(strings.NewReader(kept))
+	d.UseNumber()
+	err = d.Decode(&offset)
+	return offset, err
 }
 
 func (s *Source) json(p connect.Position) []byte {
