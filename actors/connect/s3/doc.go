@@ -11,7 +11,7 @@
 //	rotate.interval.ms=3600000
 //
 // An object is called topics/TOPIC/DIRECTORY/TOPIC+PARTITION+OFFSET.EXTENSION, by the offset of its first record. JsonFormat and ByteArrayFormat have a line
-// for each value, which s3.compression.type compresses with gzip or zstd; ParquetFormat needs values with a schema.
+// for each value, which s3.compression.type compresses with gzip or zstd; ParquetFormat needs values with a schema, of 10,000 columns and 100 levels at most.
 //
 // # Each record once
 //
@@ -35,5 +35,6 @@
 // # Reading
 //
 // The source reads what s3-sink wrote into the same topics and partitions, and goes on where it was within an object. An object counts when it, or a later one, was there
-// in two listings, so it takes up to two s3.poll.interval.ms until it is read. Keys and headers of records are not in objects.
+// in two listings, so it takes up to two s3.poll.interval.ms until it is read. Keys and headers of records are not in objects. Parquet is read if it is compressed as
+// the sink can, and has no DELTA_BYTE_ARRAY; an object is checked as a whole before its first row is (parquet_check.go).
 package s3

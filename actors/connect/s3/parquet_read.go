@@ -20,14 +20,22 @@ type rows struct {
 	schema  *connect.Schema
 	columns []func(parquet.Value) any
 	cells   [][]parquet.Value // of one row, by column; what was read of them is cut off
+	left    int64             // rows
+	room    int
+	bytes   int // about, of the rows that were read
 }
 
-func newRows(file io.ReaderAt, size int64) (*rows, error) {
-	f, err := parquet.OpenFile(file, size)
+// newRows refuses a file of which more than room bytes, about, would be in memory at once.
+func newRows(file io.ReaderAt, size int64, room int) (_ *rows, err error) {
+	defer damaged(&err)
+	if err := checkFile(io.NewSectionReader(file, 0, size), room); err != nil {
+		return nil, fmt.Errorf("it cannot be read as Parquet: %w", err)
+	}
+	f, err := parquet.OpenFile(file, size, parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
 	if err != nil {
 		return nil, err
 	}
-	r := &rows{file: parquet.NewReader(f)}
+	r := &rows{file: parquet.NewReader(f), left: f.NumRows(), room: room}
 	if r.schema, err = r.group(f.Schema()); err != nil {
 		return nil, err
 	}
@@ -35,19 +43,34 @@ func newRows(file io.ReaderAt, size int64) (*rows, error) {
 	return r, nil
 }
 
-// read answers io.EOF behind the last row.
-func (r *rows) read() (connect.Data, error) {
-	var one [1]parquet.Row
-	n, err := r.file.ReadRows(one[:])
-	if n == 0 {
-		if err == nil {
-			err = io.ErrNoProgress
-		}
-		return connect.Data{}, err
+// damaged makes an error of a panic, of which the library has many for files whose parts contradict each other.
+func damaged(err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("it cannot be read as Parquet: %v", r)
 	}
+}
+
+// read answers io.EOF behind the last row, and only there.
+func (r *rows) read() (_ connect.Data, err error) {
+	defer damaged(&err)
+	if r.left == 0 {
+		return connect.Data{}, io.EOF
+	}
+	var one [1]parquet.Row
+	if n, err := r.file.ReadRows(one[:]); n == 0 {
+		return connect.Data{}, fmt.Errorf("%d rows are missing: %v", r.left, err) // not wrapped: it may be io.EOF
+	}
+	r.left--
+	size := 0
 	r.cells = make([][]parquet.Value, len(r.columns))
 	for _, v := range one[0] {
 		r.cells[v.Column()] = append(r.cells[v.Column()], v)
+		if size += valueCost; v.Kind() == parquet.ByteArray || v.Kind() == parquet.FixedLenByteArray {
+			size += len(v.ByteArray())
+		}
+	}
+	if r.bytes += size; size > r.room { // all of a list can be one long entry of a dictionary
+		return connect.Data{}, fmt.Errorf("a row has more than %d bytes", r.room)
 	}
 	return connect.Data{Schema: r.schema, Value: r.assemble(0, r.schema, levels{})}, nil
 }
@@ -123,7 +146,9 @@ func (r *rows) node(n parquet.Node) (s *connect.Schema, err error) {
 	case n.Repeated():
 		return nil, errors.New("it is repeated, but neither a list nor a map")
 	case n.Leaf():
-		s = r.leaf(n.Type())
+		if s = r.leaf(n.Type()); s.Name == connect.DecimalName {
+			_, err = scaleOf(s)
+		}
 	default:
 		s, err = r.group(n)
 	}
@@ -135,6 +160,9 @@ func (r *rows) node(n parquet.Node) (s *connect.Schema, err error) {
 
 func (r *rows) group(n parquet.Node) (s *connect.Schema, err error) {
 	fields := n.Fields()
+	if len(fields) == 0 { // a list of these would have no end
+		return nil, errors.New("it has no columns")
+	}
 	if logical := n.Type().LogicalType(); logical != nil && len(fields) == 1 && fields[0].Repeated() {
 		switch inner := fields[0].Fields(); logical.Value.(type) {
 		case *format.ListType:

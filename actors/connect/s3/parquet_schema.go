@@ -1,10 +1,9 @@
 package s3
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"slices"
+	"math/big"
 	"strconv"
 	"time"
 
@@ -19,16 +18,31 @@ const decimalDigits = 38
 // ordered is a group whose fields stay in the order of the schema; parquet.Group sorts them by name.
 type ordered struct {
 	parquet.Group
-	fields []connect.Field
+	places map[string]int // of the fields
 }
 
 func (o ordered) Fields() []parquet.Field {
-	at := func(f parquet.Field) int {
-		return slices.IndexFunc(o.fields, func(c connect.Field) bool { return c.Name == f.Name() })
+	fields := make([]parquet.Field, len(o.places))
+	for _, f := range o.Group.Fields() {
+		fields[o.places[f.Name()]] = f
 	}
-	fields := o.Group.Fields()
-	slices.SortFunc(fields, func(a, b parquet.Field) int { return cmp.Compare(at(a), at(b)) })
 	return fields
+}
+
+// depth is how many groups the deepest column of a schema is in.
+func depth(s *connect.Schema) (n int) {
+	switch s.Type {
+	case connect.TypeStruct:
+		for _, f := range s.Fields {
+			n = max(n, depth(f.Schema))
+		}
+		return 1 + n
+	case connect.TypeArray:
+		return 2 + depth(s.Element)
+	case connect.TypeMap:
+		return 2 + max(depth(s.Key), depth(s.Element))
+	}
+	return 0
 }
 
 // nodeOf is what Parquet calls a schema.
@@ -46,13 +60,16 @@ func requiredNode(s *connect.Schema) (parquet.Node, error) {
 		if len(s.Fields) == 0 {
 			return nil, errors.New("Parquet has no structs without fields")
 		}
-		g := ordered{parquet.Group{}, s.Fields}
-		for _, f := range s.Fields {
+		g := ordered{parquet.Group{}, map[string]int{}}
+		for i, f := range s.Fields {
+			if g.Group[f.Name] != nil {
+				return nil, fmt.Errorf("two fields are called %s", f.Name)
+			}
 			node, err := nodeOf(f.Schema)
 			if err != nil {
 				return nil, fmt.Errorf("the field %s: %w", f.Name, err)
 			}
-			g.Group[f.Name] = node
+			g.Group[f.Name], g.places[f.Name] = node, i
 		}
 		return g, nil
 	case connect.TypeArray:
@@ -72,13 +89,51 @@ func requiredNode(s *connect.Schema) (parquet.Node, error) {
 		}
 		return parquet.Map(key, element), nil
 	}
+	if t, named := logicalTypes[s.Name]; named && t != s.Type {
+		return nil, fmt.Errorf("%s is of type %s, not %s", s.Name, t, s.Type)
+	}
+	if _, err := scaleOf(s); s.Name == connect.DecimalName && err != nil {
+		return nil, err
+	}
 	return leaf(s), nil
+}
+
+// logicalTypes are what schemas with these names have to be.
+var logicalTypes = map[string]connect.Type{
+	connect.DecimalName: connect.TypeBytes, connect.DateName: connect.TypeInt32, connect.TimeName: connect.TypeInt32, connect.TimestampName: connect.TypeInt64,
+}
+
+func scaleOf(s *connect.Schema) (int, error) {
+	scale, err := strconv.Atoi(s.Parameters["scale"])
+	if err != nil || scale < -connect.ScaleMax || scale > connect.ScaleMax {
+		return 0, fmt.Errorf("%q is no scale of a decimal", s.Parameters["scale"])
+	}
+	return scale, nil
+}
+
+// rescaled are the digits of a decimal in a column, which has one scale for all. A number of JSON has that of its text.
+func rescaled(s *connect.Schema, d connect.Decimal) (*big.Int, error) {
+	scale, _ := scaleOf(s)
+	shift := int64(scale) - int64(d.Scale)
+	if shift == 0 || d.Unscaled == nil {
+		return d.Unscaled, nil
+	}
+	if zeros := max(shift, -shift); zeros <= decimalDigits {
+		n, rest := new(big.Int).Exp(big.NewInt(10), big.NewInt(zeros), nil), new(big.Int)
+		if shift > 0 {
+			return n.Mul(d.Unscaled, n), nil
+		}
+		if n.QuoRem(d.Unscaled, n, rest); rest.Sign() == 0 {
+			return n, nil
+		}
+	}
+	return nil, fmt.Errorf("%s does not fit a column with %d digits behind the point", connect.TextOf(d), scale)
 }
 
 func leaf(s *connect.Schema) parquet.Node {
 	switch s.Name {
 	case connect.DecimalName:
-		scale, _ := strconv.Atoi(s.Parameters["scale"])
+		scale, _ := scaleOf(s)
 		return parquet.Decimal(scale, decimalDigits, parquet.ByteArrayType)
 	case connect.DateName:
 		return parquet.Date()
@@ -116,7 +171,8 @@ func cell(s *connect.Schema, v any) (parquet.Value, error) {
 	case []byte:
 		return parquet.ByteArrayValue(v), nil
 	case connect.Decimal:
-		return parquet.ByteArrayValue(connect.TwosComplement(v.Unscaled)), nil
+		n, err := rescaled(s, v)
+		return parquet.ByteArrayValue(connect.TwosComplement(n)), err
 	case time.Time:
 		switch s.Name {
 		case connect.DateName:

@@ -60,7 +60,7 @@ func TestParquetReadsWhatItWrote(t *testing.T) {
 		if err := w.close(); err != nil {
 			t.Fatal(err)
 		}
-		r, err := newRows(bytes.NewReader(b.Bytes()), int64(b.Len()))
+		r, err := newRows(bytes.NewReader(b.Bytes()), int64(b.Len()), pagesMax)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,6 +18,15 @@ var codecs = map[string]compress.Codec{"snappy": &parquet.Snappy, "gzip": &parqu
 // rowGroupMax is how many bytes of rows, about, are kept until their columns are written.
 const rowGroupMax = 8 << 20
 
+// Bounds of a schema, which whoever writes a record chooses. The library panics beyond 255 levels and 65,534 columns.
+const (
+	depthMax   = 100 // a list and a map are two levels
+	columnsMax = 10_000
+)
+
+// finishedPages keeps them until their group of rows is written, in small pieces: each column takes one at least.
+var finishedPages = parquet.NewChunkBufferPool(4 << 10)
+
 // columns writes Parquet: the fields of structs as columns.
 type columns struct {
 	schema *connect.Schema
@@ -30,12 +39,16 @@ func newColumns(w io.Writer, s *connect.Schema, codec string) (*columns, error) 
 	if s == nil || s.Type != connect.TypeStruct {
 		return nil, errors.New("Parquet has columns, so values must be structs with a schema")
 	}
+	if depth(s) > depthMax || leaves(s) > columnsMax {
+		return nil, fmt.Errorf("the schema has more than %d columns, or one that is more than %d levels deep", columnsMax, depthMax)
+	}
 	node, err := requiredNode(s)
 	if err != nil {
 		return nil, err
 	}
 	schema := parquet.NewSchema(cmp.Or(s.Name, "record"), node)
-	writer := parquet.NewGenericWriter[any](w, schema, parquet.Compression(codecs[codec]))
+	page := min(parquet.DefaultPageBufferSize, rowGroupMax/len(schema.Columns())) // the writer takes it for each column at once
+	writer := parquet.NewGenericWriter[any](w, schema, parquet.Compression(codecs[codec]), parquet.PageBufferSize(page), parquet.ColumnPageBuffers(finishedPages))
 	return &columns{schema: s, writer: writer, cells: make([][]parquet.Value, len(schema.Columns()))}, nil
 }
 
@@ -95,7 +108,9 @@ func (c *columns) shred(column int, s *connect.Schema, v any, l levels) (int, er
 		return c.repeat(column, [][]any{list}, []*connect.Schema{s.Element}, l)
 	case connect.TypeMap:
 		keys, values := pairs(v)
-		return c.repeat(column, [][]any{keys, values}, []*connect.Schema{s.Key, s.Element}, l)
+		key := *s.Key
+		key.Optional = false // Parquet has no other
+		return c.repeat(column, [][]any{keys, values}, []*connect.Schema{&key, s.Element}, l)
 	}
 	value, err := cell(s, v)
 	c.cells[column] = append(c.cells[column], value.Level(l.repetition, l.definition, column))

@@ -17,15 +17,19 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-// lineMax bounds a line, in bytes: a few megabytes unpack to one of gigabytes.
-const lineMax = 128 << 20
+// What is in memory of an object, in bytes: a few megabytes unpack to gigabytes.
+const (
+	lineMax   = 128 << 20
+	pagesMax  = 1 << 30 // of Parquet: a page of each column, and a row
+	windowMax = 8 << 20 // of zstd, which is taken at once. The sink has no more, nor has zstd -19. Source: RFC 8878
+)
 
 // reader reads the values of one object; read answers io.EOF behind the last one.
 type reader struct {
 	read    func() (connect.Data, error)
 	cancel  func() // ends what read waits for
 	release []func()
-	bytes   int // of the lines that were read
+	bytes   int // of the values that were read
 }
 
 func (r *reader) close() {
@@ -51,7 +55,7 @@ func (s *store) open(ctx context.Context, o named) (*reader, error) {
 		if strings.HasSuffix(o.extension, ".parquet") {
 			err = r.columns(plain)
 		} else {
-			err = r.lines(plain, o.extension)
+			err = r.lines(plain, o.extension, lineMax)
 		}
 	}
 	if err != nil {
@@ -77,7 +81,7 @@ func (p passing) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (r *reader) lines(body io.Reader, extension string) error {
+func (r *reader) lines(body io.Reader, extension string, most int) error {
 	rest, zipped := strings.CutSuffix(extension, ".gz")
 	rest, zstandard := strings.CutSuffix(rest, ".zst")
 	switch {
@@ -88,7 +92,7 @@ func (r *reader) lines(body io.Reader, extension string) error {
 		}
 		body = z
 	case zstandard:
-		z, err := zstd.NewReader(body, zstd.WithDecoderConcurrency(1))
+		z, err := zstd.NewReader(body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowMax))
 		if err != nil {
 			return err
 		}
@@ -98,7 +102,7 @@ func (r *reader) lines(body io.Reader, extension string) error {
 	json, err := plainJSON()
 	in := bufio.NewReader(body)
 	r.read = func() (connect.Data, error) {
-		line, err := nextLine(in, lineMax)
+		line, err := nextLine(in, most)
 		if err != nil && (err != io.EOF || len(line) == 0) {
 			return connect.Data{}, err
 		}
@@ -136,9 +140,11 @@ func (r *reader) columns(body io.Reader) error {
 	if err != nil {
 		return err
 	}
-	rows, err := newRows(file, size)
-	if err == nil {
-		r.read = rows.read
+	rows, err := newRows(file, size, pagesMax)
+	r.read = func() (connect.Data, error) {
+		d, err := rows.read()
+		r.bytes = rows.bytes
+		return d, err
 	}
 	return err
 }

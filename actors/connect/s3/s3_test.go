@@ -392,6 +392,14 @@ func TestReadingGoesOnAnywhere(t *testing.T) {
 	connecttest.ResumesAnywhere(t, Source, b.config(nil, connect.Config{"record.batch.max.size": "3"}), 12)
 }
 
+func TestAnOffsetFarBehindTheEndOfAnObject(t *testing.T) {
+	b := newBucket(t)
+	b.put(b.sink(connect.Config{"flush.size": "2"}), records(0, 4))
+	if got := b.read(connect.Position{"object": int64(0), "records": int64(1 << 62)}, 2); !slices.Equal(got, numbers(2, 4)) {
+		t.Errorf("read %v", got)
+	}
+}
+
 func TestABucketThatIsNotThere(t *testing.T) {
 	b := newBucket(t)
 	if wrong := Sink.Check(t.Context(), b.config(Sink.Settings, connect.Config{"s3.bucket.name": "other", "flush.size": "1"})); len(wrong["s3.bucket.name"]) != 1 {

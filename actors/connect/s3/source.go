@@ -170,7 +170,7 @@ func hash(p connect.Partition) uint32 {
 	return h.Sum32()
 }
 
-// pollBytes is when no more lines are read at a time, however few they are.
+// pollBytes is when no more values are read at a time, however few they are.
 const pollBytes = 8 << 20
 
 // read goes on with the first object of the queue.
@@ -190,7 +190,9 @@ func (s *source) read(ctx context.Context) ([]connect.Record, error) {
 	}
 	defer context.AfterFunc(ctx, s.open.cancel)()
 	for range skip {
-		if _, err := s.open.read(); err != nil && !errors.Is(err, io.EOF) {
+		if _, err := s.open.read(); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
 			return nil, err
 		}
 	}
