@@ -132,7 +132,7 @@ func plain(s *connect.Schema, v any) (any, error) {
 		// The shortest text is the same number in both widths.
 		return strconv.ParseFloat(strconv.FormatFloat(float64(v), 'g', -1, 32), 64)
 	case connect.Decimal:
-		return v.String(), nil
+		return decimalText(v), nil
 	case time.Time:
 		switch k {
 		case dates:
@@ -147,6 +147,16 @@ func plain(s *connect.Schema, v any) (any, error) {
 		return elements(s.Element, v)
 	}
 	return v, nil
+}
+
+// plainScaleMax is how many zeros are written out. Whoever writes a record chooses the scale, and 1e2000000000 is for the database to refuse.
+const plainScaleMax = 100
+
+func decimalText(d connect.Decimal) string {
+	if d.Scale < -plainScaleMax || d.Scale > plainScaleMax {
+		return connect.TextOf(d) // with an exponent, where that is shorter
+	}
+	return d.String()
 }
 
 func elements(s *connect.Schema, values []any) (any, error) {
@@ -196,7 +206,7 @@ func document(v any) any {
 		}
 		return all
 	case connect.Decimal:
-		return json.Number(v.String())
+		return json.Number(decimalText(v))
 	}
 	return v
 }
