@@ -218,10 +218,11 @@ func (s *source) read(ctx context.Context, target string, response *http.Respons
 	if err != nil {
 		return nil, "", fmt.Errorf("the next page: %w", err)
 	}
-	if page.String() == target {
+	// The URL is kept with the offset, where ${key} stands for a secret: one that an answer names itself would be sent to wherever it says, after a restart.
+	if next = strings.ReplaceAll(page.String(), "${", "$%7B"); next == target {
 		return nil, "", fmt.Errorf("the next page is this page again: response.next has to be null after the last")
 	}
-	return records, page.String(), nil
+	return records, next, nil
 }
 
 func (s *source) record(ctx context.Context, value any) (connect.Record, error) {
