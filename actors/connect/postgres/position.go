@@ -84,7 +84,9 @@ func newPosition(o connect.Position) (position, error) {
 		p.seen, err = newSeen(text)
 	}
 	if text, ok := o["incremental_snapshot"].(string); ok && err == nil {
-		err = json.Unmarshal([]byte(text), &p.incremental)
+		if err = json.Unmarshal([]byte(text), &p.incremental); p.incremental != nil && len(p.incremental.Tables) == 0 {
+			p.incremental = nil // nothing is left of it
+		}
 	}
 	if p.kind == transactionDone || p.kind == "BEGIN" {
 		p.events = 0

@@ -163,7 +163,7 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 		}
 		return err
 	}
-	message, err := pglogrepl.Parse(data)
+	message, err := parse(data)
 	if err != nil {
 		return err
 	}

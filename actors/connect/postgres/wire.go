@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/jackc/pglogrepl"
+
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
 )
 
@@ -14,6 +16,20 @@ type change struct {
 }
 
 var errShort = errors.New("a message of the replication protocol ends early")
+
+// parse reads a message that is not about a row. The library believes the lengths that it reads, and makes room for as many tables as are said to be truncated.
+func parse(message []byte) (_ pglogrepl.Message, err error) {
+	defer func() {
+		if recover() != nil {
+			err = errShort
+		}
+	}()
+	message = message[:len(message):len(message)] // behind it is the next one
+	if pglogrepl.MessageType(message[0]) == pglogrepl.MessageTypeTruncate && uint64(binary.BigEndian.Uint32(message[1:])) > uint64(len(message)) {
+		return nil, errShort
+	}
+	return pglogrepl.Parse(message)
+}
 
 // changeReader keeps what is needed to read changes. The text of all cells of a message is one string.
 type changeReader struct{ before, after []debezium.Cell }
