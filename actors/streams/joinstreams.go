@@ -196,6 +196,7 @@ func (w *waiting[K, A, B, R]) expire(now, behind int64, next receiver[K, R]) {
 	open := [2]bool{}
 	w.first = math.MaxInt64 - max(reach[0], reach[1])
 	for k, row := range w.rows.Scan([]byte{lonelyWaits}, []byte{lonelyTold}) {
+		w.t.check(w.rows, len(k) >= lonelyHead && k[9] <= 1)
 		at, side := int64(binary.BigEndian.Uint64(k[1:])), k[9]
 		if at+reach[side] >= now {
 			w.first = min(w.first, at)

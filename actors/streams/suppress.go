@@ -129,6 +129,7 @@ func (h *held[K, V]) find(key []byte) (c change[V], row state.Row, time uint64, 
 	if !ok {
 		return c, row, 0, false
 	}
+	h.t.check(h.rows, len(at.Value) == 8)
 	time = binary.BigEndian.Uint64(at.Value)
 	row, _ = h.rows.Get(timeRow(time, key))
 	c, err := h.change.Parse(row.Value)
@@ -188,6 +189,7 @@ func (h *held[K, V]) release(next receiver[K, change[V]]) {
 	from := timeRow(uint64(h.first), []byte{heldKey}) // behind the rows that were deleted before
 	h.first = math.MaxInt64
 	for k, row := range h.rows.Scan(from, []byte{heldTime + 1}) {
+		h.t.check(h.rows, len(k) >= 9)
 		if time := int64(binary.BigEndian.Uint64(k[1:])); time > limit && !h.pressed() {
 			h.first = time
 			break

@@ -129,6 +129,13 @@ func (t *Task) fail(err error) {
 	}
 }
 
+// check fails unless a row has the form that its operator gives it. Stores are restored from topics, which others can write to.
+func (t *Task) check(s *state.Store, ours bool) {
+	if !ours {
+		t.fail(fmt.Errorf("store %s has a row that is not of its form: does its changelog belong to something else?", s.Name))
+	}
+}
+
 func (t *Task) rescue(err *error) {
 	switch r := recover().(type) {
 	case nil:
