@@ -128,8 +128,6 @@ func (c *Copy) Add(entry []byte) error {
 	}
 	hash := sha256.Sum256(entry)
 	switch n := l.head.Number; {
-	case n == 0:
-		return bad("it has no number")
 	case n < r.First:
 		return nil
 	case n <= r.Last && c.hashes[n-r.First] != hash:

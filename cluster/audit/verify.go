@@ -152,6 +152,8 @@ func parse(text []byte) (l line, err error) {
 	if err := json.Unmarshal(text, &l); err != nil {
 		return l, err
 	}
-	l.head.Number = l.Number
+	if l.head.Number = l.Number; l.Number == 0 { // which is before all, and would hang on nothing
+		return l, errors.New("it has no number")
+	}
 	return l, nil
 }
