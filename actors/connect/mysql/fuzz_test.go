@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/connecttest"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
@@ -46,6 +47,20 @@ func FuzzStatements(f *testing.F) {
 		}
 		if tx := (transaction{open: true}); tx.statement(text) != (text == "COMMIT" || text == "ROLLBACK") {
 			t.Errorf("%q ends a transaction, or does not", text)
+		}
+	})
+}
+
+// FuzzOffsets has one that was kept, or that somebody has set, and how the catalog describes an ENUM.
+func FuzzOffsets(f *testing.F) {
+	f.Add(`{"file":"b.1","pos":90,"row_events_processed":"3","file_origin":"o","xa_prepared":"X'31',X'',1","snapshot":"INITIAL"}`, `enum('a''b','\\n')`)
+	fuzztest.Run(f, func(t *testing.T, kept, columnType string) {
+		labelsOf(columnType)
+		o, _ := connecttest.Offset(kept)
+		if p, err := newPosition(o); err == nil && o != nil {
+			if again, err := newPosition(p.offset()); err != nil || again != p {
+				t.Errorf("%#v became %#v: %v", p, again, err)
+			}
 		}
 	})
 }
