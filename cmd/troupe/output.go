@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -142,7 +143,7 @@ func writeYAML(w io.Writer, v tabled) error {
 		return err
 	}
 	var doc yaml.Node
-	if err := yaml.Unmarshal(raw, &doc); err != nil {
+	if err := yaml.Unmarshal(notInYAML.ReplaceAllFunc(raw, jsonEscape), &doc); err != nil {
 		return err
 	}
 	blockStyle(&doc)
@@ -154,9 +155,16 @@ func writeYAML(w io.Writer, v tabled) error {
 	return err
 }
 
-// blockStyle takes off the braces and quotes that JSON needs and YAML does not; text that looks like a number keeps its quotes.
+// notInYAML is what JSON may hold as it is, and YAML only as an escape.
+var notInYAML = regexp.MustCompile(`[\x{feff}\x{fffe}\x{ffff}]`)
+
+// blockStyle takes off the braces and quotes that JSON needs and YAML does not; text that looks like a number keeps its quotes. So do lines that begin with white space,
+// of which the library makes a block that cannot be read, and what it takes for ends of lines.
 func blockStyle(n *yaml.Node) {
-	n.Style = 0
+	indented := strings.Contains(n.Value, "\n") && strings.TrimLeft(n.Value, " \t\n") != n.Value
+	if !indented && !strings.ContainsAny(n.Value, "\u2028\u2029") {
+		n.Style = 0
+	}
 	for _, child := range n.Content {
 		blockStyle(child)
 	}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -121,5 +120,5 @@ func cell(b []byte) string {
 	case !utf8.Valid(b):
 		return fmt.Sprintf("%x", b)
 	}
-	return strings.NewReplacer("\n", "\\n", "\r", "\\r", "\t", "\\t").Replace(string(b))
+	return visible(string(b))
 }
