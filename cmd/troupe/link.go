@@ -75,8 +75,10 @@ func (l *link) read() ([]byte, error) {
 	case n < 4 || n > linkAnswerMax:
 		return nil, fmt.Errorf("%w: a length of %d", errNotKafka, n)
 	}
-	body := make([]byte, n)
-	_, err := io.ReadFull(l.conn, body)
+	body, err := io.ReadAll(io.LimitReader(l.conn, int64(n))) // grows with what comes
+	if err == nil && len(body) < int(n) {
+		err = io.ErrUnexpectedEOF
+	}
 	return body, err
 }
 
