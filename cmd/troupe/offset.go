@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -182,7 +183,11 @@ func parseTime(s string, now time.Time) (bound, error) {
 func parseDuration(s string) (time.Duration, error) {
 	if rest, ok := strings.CutSuffix(s, "d"); ok {
 		days, err := strconv.ParseFloat(rest, 64)
-		return time.Duration(days * 24 * float64(time.Hour)), err
+		nanos := days * 24 * float64(time.Hour)
+		if err != nil || !(math.Abs(nanos) < math.MaxInt64) { // also NaN: what it becomes as a whole number depends on the processor
+			return 0, fmt.Errorf("%q is no duration", s)
+		}
+		return time.Duration(nanos), nil
 	}
 	if s == "" || s[len(s)-1] >= '0' && s[len(s)-1] <= '9' {
 		return 0, fmt.Errorf("%q is no duration", s)
