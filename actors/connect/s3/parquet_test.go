@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/big"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -81,5 +82,38 @@ func TestParquetReadsWhatItWrote(t *testing.T) {
 		if _, err := r.read(); !errors.Is(err, io.EOF) {
 			t.Errorf("behind the last row: %v", err)
 		}
+	}
+}
+
+// TestManyPagesPassTheirCheck has two groups of rows, in which columns have several pages, and levels both runs and groups.
+func TestManyPagesPassTheirCheck(t *testing.T) {
+	const count = 9001
+	s := &connect.Schema{Type: connect.TypeStruct, Fields: []connect.Field{
+		{Name: "text", Schema: connect.StringSchema.OrNull()}, {Name: "list", Schema: &connect.Schema{Type: connect.TypeArray, Element: connect.BooleanSchema.OrNull()}},
+	}}
+	row := func(i int) *connect.Struct {
+		r := &connect.Struct{Schema: s, Values: []any{nil, []any{true, nil, false, true}[:i%5]}}
+		if i%3 == 0 && i < count-1000 {
+			r.Values[0] = strings.Repeat("x", i)
+		}
+		return r
+	}
+	var b bytes.Buffer
+	w, _ := newColumns(&b, s, "snappy")
+	for i := range count {
+		if err := w.write(connect.Data{Schema: s, Value: row(i)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.close()
+	r, err := newRows(bytes.NewReader(b.Bytes()), int64(b.Len()), pagesMax)
+	for i := 0; i < count && err == nil; i++ {
+		var d connect.Data
+		if d, err = r.read(); err == nil && !reflect.DeepEqual(d.Value.(*connect.Struct).Values, row(i).Values) {
+			t.Fatalf("row %d came back as %.100s", i, connect.TextOf(d.Value))
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
