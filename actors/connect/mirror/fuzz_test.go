@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/connecttest"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/properties"
 )
@@ -53,6 +54,27 @@ func FuzzFlows(f *testing.F) {
 				t.Errorf("a flow %q", way)
 			}
 			seen[way] = true
+		}
+	})
+}
+
+// FuzzOffsets has one that was kept, and the name of a topic at the source, which is a partition in the settings of a task.
+func FuzzOffsets(f *testing.F) {
+	f.Add(`{"offset":5,"leaderEpoch":2,"topicId":"id","lost":3,"anew":1}`, "a.b.t-1", ".")
+	f.Add(`{"offset":1e99}`, "", "__")
+	fuzztest.Run(f, func(t *testing.T, kept, topic, separator string) {
+		o, _ := connecttest.Offset(kept)
+		p := readPosition(o)
+		if again := readPosition(p.place()); again.offset != p.offset || again.epoch != p.epoch || again.topic != p.topic {
+			t.Errorf("%+v became %+v", p, again)
+		}
+		partitions([]string{topic})
+		if got, err := partitions([]string{topic + "-7"}); topic != "" && (err != nil || got[0] != connect.Partition{Topic: topic, Partition: 7}) {
+			t.Errorf("partition 7 of %q is %v: %v", topic, got, err)
+		}
+		policy, _ := PolicyOf(connect.Config{"replication.policy.separator": separator})
+		if original := policy.Original(topic); !strings.HasSuffix(topic, original) || original == topic && policy.Returns("a", topic) {
+			t.Errorf("%q was %q at first", topic, original)
 		}
 	})
 }
