@@ -2,6 +2,7 @@ package worker
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,6 +47,28 @@ func FuzzLedger(f *testing.F) {
 		var has lease
 		if json.Unmarshal(given, &has) == nil {
 			l.at(has)
+		}
+	})
+}
+
+// FuzzMembers has what two workers say of themselves when they join. Whatever they claim to run, nobody is given what is not wanted, and no two the same.
+func FuzzMembers(f *testing.F) {
+	want := []lease{{TaskID{"a", 0}, "v"}, {TaskID{"a", 1}, "v"}, {TaskID{"b", 0}, "v"}}
+	all, _ := json.Marshal(member{URL: "http://w:1", Host: "h", Running: want, Ending: []lease{{TaskID{"a", 0}, "old"}}})
+	f.Add(all, all)
+	f.Add(all, []byte(`{"url":"::","running":[null]}`))
+	fuzztest.Run(f, func(t *testing.T, first, second []byte) {
+		members := []member{{ID: "1"}, {ID: "2"}}
+		if json.Unmarshal(first, &members[0]) != nil || json.Unmarshal(second, &members[1]) != nil {
+			return
+		}
+		members[1].clientID()
+		given := share(want, members, func(string) bool { return false })
+		both := slices.Concat(given["1"], given["2"])
+		for i, l := range both {
+			if !slices.Contains(want, l) || slices.Contains(both[:i], l) {
+				t.Errorf("given: %v", given)
+			}
 		}
 	})
 }
