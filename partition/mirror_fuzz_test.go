@@ -17,7 +17,7 @@ func FuzzMirroredBatches(f *testing.F) {
 	good := record.EndTxnMarker(5, 1, false, 1, 2000)
 	f.Add([]byte(good), uint8(3))
 	f.Add(append([]byte(good), good...), uint8(1))
-	fuzztest.Run(f, func(t *testing.T, data []byte, times uint8) {
+	fuzztest.Unpacking.Run(f, func(t *testing.T, data []byte, times uint8) {
 		m := replica.NewMachine(replica.Partition{TopicName: "t"}, 0, producer.NewState(producer.Config{}))
 		var out replica.Out
 		m.Lead(replica.Term{Epoch: 1, ISR: []protocol.NodeID{1}, Replicas: []protocol.NodeID{1}, Self: 1, MinISR: 1, Durability: protocol.DurabilityOS}, &protocol.LogConfig{Mirrored: true, Durability: protocol.DurabilityOS}, replica.Log{}, &out)

@@ -22,6 +22,9 @@ type Budget struct {
 // Usual is enough for who makes a struct of every byte, and too little for who believes a length.
 var Usual = Budget{Fixed: 1 << 20, PerByte: 1 << 10}
 
+// Unpacking is for who reaches the codecs of record batches. Their coders come from pools, and have tables, blocks of 4 MiB or a window of 8 whatever the input.
+var Unpacking = Usual.Plus(24 << 20)
+
 // Run is f.Fuzz(target) within the Usual budget.
 func Run(f *testing.F, target any) {
 	f.Helper()

@@ -86,7 +86,7 @@ func FuzzFilter(f *testing.F) {
 		batch, _ := b.Build()
 		f.Add([]byte(batch), uint32(1))
 	}
-	fuzztest.Run(f, func(t *testing.T, in []byte, mask uint32) {
+	fuzztest.Unpacking.Run(f, func(t *testing.T, in []byte, mask uint32) {
 		if size, err := Peek(in); err != nil || size != len(in) {
 			return
 		}

@@ -15,7 +15,7 @@ func FuzzRecordBatch(f *testing.F) {
 		f.Add([]byte(build(f, Options{Codec: c, ProducerID: 3}, kafkaSample())), true)
 	}
 	f.Add([]byte(EndTxnMarker(1, 2, true, 3, 4)), false)
-	fuzztest.Run(f, func(t *testing.T, b []byte, seal bool) {
+	fuzztest.Unpacking.Run(f, func(t *testing.T, b []byte, seal bool) {
 		if seal && len(b) >= HeaderSize { // or nothing but the CRC is ever tested
 			put(BatchLengthAt, 4, int64(len(b)-lengthOverhead))(b)
 			Batch(b).SealCRC()
@@ -53,7 +53,7 @@ func FuzzRecords(f *testing.F) {
 		b := build(f, Options{}, e)
 		f.Add([]byte(b.Payload()), b.NumRecords())
 	}
-	fuzztest.Run(f, func(t *testing.T, records []byte, count int32) {
+	fuzztest.Unpacking.Run(f, func(t *testing.T, records []byte, count int32) {
 		if count <= 0 || count > 10_000 || len(records) == 0 {
 			return
 		}
@@ -84,7 +84,7 @@ func FuzzDecompress(f *testing.F) {
 			f.Add(uint8(c), compressed(f, c, src), uint16(10_000))
 		}
 	}
-	fuzztest.Run(f, func(t *testing.T, codec uint8, src []byte, limit uint16) {
+	fuzztest.Unpacking.Run(f, func(t *testing.T, codec uint8, src []byte, limit uint16) {
 		c := Codec(codec % 6)
 		got, err := Decompress(c, nil, src, int(limit))
 		if len(got) > int(limit)+1 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/pattern"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -74,11 +75,11 @@ func TestAnExpressionFindsNoMoreThanItSays(t *testing.T) {
 		if err := g.Replay(r.Key, r.Value); err != nil || g.regexes[expression] == nil {
 			t.Errorf("%s comes out of the log as %v: %v", expression, g.regexes, err)
 		}
-		if re, err := compile(expression); err != nil || !re.MatchString(c.finds) || re.MatchString(c.not) {
+		if re, err := pattern.Whole(expression); err != nil || !re.MatchString(c.finds) || re.MatchString(c.not) {
 			t.Errorf("%s is %v: %v", expression, re, err)
 		}
 	}
-	if re, err := compile(`a)|(?:.*`); err == nil {
-		t.Errorf("an expression leaves its brackets: %v", re)
+	if !New("g", Config{}).validateRegex(`a)|(?:.*`).Failed() {
+		t.Error("an expression leaves its brackets")
 	}
 }

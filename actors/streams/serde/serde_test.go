@@ -101,7 +101,7 @@ func FuzzParse(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	fuzztest.Run(f, func(t *testing.T, b []byte) {
+	fuzztest.Usual.Plus(2<<20).Run(f, func(t *testing.T, b []byte) { // the libraries believe a length up to 1 MiB
 		writesWhatItReads(t, Protobuf[wrapperspb.BytesValue](), b)
 		writesWhatItReads(t, avro, b)
 		writesWhatItReads(t, MessagePack[order](), b)
