@@ -19,7 +19,7 @@ func FuzzTemplates(f *testing.F) {
 		f.Add(value, `{"count":7}`)
 	}
 	clocks := regexp.MustCompile(`now|millis`)
-	fuzztest.Budget{Fixed: 1 << 20, PerByte: 4 << 10}.Run(f, func(t *testing.T, value, kept string) { // two records, and a dozen bytes make a sentence of other templates
+	fuzztest.Budget{Fixed: 1 << 20, PerByte: 32 << 10}.Run(f, func(t *testing.T, value, kept string) { // two records, and sixteen bytes make a thousand words
 		if valid(value) != nil || programs.MatchString(value) {
 			return
 		}

@@ -2,6 +2,7 @@ package generator
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -95,4 +96,11 @@ func BenchmarkPoll(b *testing.B) {
 		n += len(records)
 	}
 	b.ReportMetric(float64(n)/b.Elapsed().Seconds(), "records/s")
+}
+
+func TestASentenceHasItsWords(t *testing.T) {
+	made := poll(t, start(t, connect.Config{"topic": "t", "rate": "0", "count": "1", "value": "{{sentence 40}}"}, nil))
+	if text := connect.TextOf(made[0].Value.Value); len(strings.Fields(text)) != 40 {
+		t.Error(text)
+	}
 }

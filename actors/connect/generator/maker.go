@@ -1,6 +1,7 @@
 package generator
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"text/template"
@@ -41,7 +42,7 @@ func (m *maker) parse(text string) (*template.Template, error) {
 		"uuid":     f.UUID,
 		"bool":     f.Bool,
 		"word":     f.Word,
-		"sentence": func(words int) string { return f.Sentence(words) },
+		"sentence": m.sentence,
 		"name":     f.Name,
 		"email":    f.Email,
 		"phone":    f.Phone,
@@ -49,6 +50,21 @@ func (m *maker) parse(text string) (*template.Template, error) {
 		"city":     f.City,
 		"country":  f.Country,
 	}).Parse(text)
+}
+
+// wordsMax bounds a sentence.
+const wordsMax = 1000
+
+// sentence has so many words; that of the library has as many as it likes.
+func (m *maker) sentence(words int) (string, error) {
+	if words < 1 || words > wordsMax {
+		return "", fmt.Errorf("a sentence has 1 to %d words, not %d", wordsMax, words)
+	}
+	all := make([]string, words)
+	for i := range all {
+		all[i] = m.faker.LoremIpsumWord()
+	}
+	return strings.Join(all, " ") + ".", nil
 }
 
 func (m *maker) text(t *template.Template) (string, error) {
