@@ -158,7 +158,15 @@ func (s *source) hold(ctx context.Context, name tableName) error {
 	if _, err := s.db.query(ctx, "SELECT 1 FROM "+name.quoted()+" LIMIT 0"); err != nil {
 		return err
 	}
-	made, err := s.db.made(ctx, name)
+	now := s.db
+	if !s.db.mariadb { // MySQL shows its catalog, too, as it was when the transaction began
+		var err error
+		if now, err = dial(ctx, s.task.Config); err != nil {
+			return err
+		}
+		defer now.close()
+	}
+	made, err := now.made(ctx, name)
 	if err == nil && made != s.snapshot.made[name] {
 		err = connect.Retriable(fmt.Errorf("%s was altered or replaced while a snapshot was taken", name))
 	}
