@@ -60,9 +60,8 @@ func quoted(s string) (text string, length int, ok bool) {
 	}
 	for i := 1; i < len(s); i++ {
 		if s[i] == '\'' && !strings.HasPrefix(s[i+1:], "'") {
-			return text, i + 1, true
+			return strings.ReplaceAll(s[1:i], "''", "'"), i + 1, true
 		}
-		text += s[i : i+1]
 		if s[i] == '\'' {
 			i++
 		}

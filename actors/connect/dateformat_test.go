@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +28,7 @@ func TestDatesComeBack(t *testing.T) {
 
 func FuzzDateFormat(f *testing.F) {
 	f.Add("yyyy-MM-dd'T'HH:mm:ssX", "2020-01-02T03:04:05+02:30")
+	f.Add("'"+strings.Repeat("x", 5000)+"'", "") // took the square of its length
 	fuzztest.Run(f, func(t *testing.T, pattern, text string) {
 		if format, err := ParseDateFormat(pattern); err == nil {
 			_, _ = format.Parse(text)

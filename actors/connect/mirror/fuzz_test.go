@@ -41,7 +41,7 @@ func FuzzFlows(f *testing.F) {
 	} {
 		f.Add(two + more)
 	}
-	fuzztest.Run(f, func(t *testing.T, text string) {
+	fuzztest.Budget{Fixed: 4 << 20, PerByte: 20 << 10}.Run(f, func(t *testing.T, text string) { // twenty flows, each with all settings
 		file, err := properties.Map(text)
 		if err != nil || strings.Count(file["clusters"], ",") > 4 { // each pair is a flow
 			return

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"runtime"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -12,16 +11,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 )
 
-// takesLittle fails if do allocates far more than bytes of this size can stand for.
-func takesLittle(t *testing.T, size int, do func()) {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	do()
-	runtime.ReadMemStats(&after)
-	if took := after.TotalAlloc - before.TotalAlloc; took > 64<<20+uint64(size)<<12 {
-		t.Errorf("%d bytes of memory for %d", took, size)
-	}
-}
+// ofASchema is for a schema that is compiled, and for records without fields, which take no bytes.
+var ofASchema = fuzztest.Budget{Fixed: 64 << 20, PerByte: 4 << 10}
 
 // FuzzAvro has a schema of a registry and a record of a topic. What is read goes on, to JSON for example.
 func FuzzAvro(f *testing.F) {
@@ -49,17 +40,15 @@ func FuzzAvro(f *testing.F) {
 		doubled = fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"a","type":%s},{"name":"b","type":"R%d"}]}`, i+1, doubled, i)
 	}
 	f.Add(doubled, []byte{})
-	fuzztest.Run(f, func(t *testing.T, schema string, value []byte) {
-		takesLittle(t, len(schema)+len(value), func() {
-			known, err := newFormat(1, schema)
-			if err != nil {
-				return
-			}
-			c := &converter{read: map[int]*format{1: known}}
-			if d, err := c.Read("t", append([]byte{0, 0, 0, 0, 1}, value...)); err == nil {
-				withSchemas(t).Write("t", d)
-			}
-		})
+	ofASchema.Run(f, func(t *testing.T, schema string, value []byte) {
+		known, err := newFormat(1, schema)
+		if err != nil {
+			return
+		}
+		c := &converter{read: map[int]*format{1: known}}
+		if d, err := c.Read("t", append([]byte{0, 0, 0, 0, 1}, value...)); err == nil {
+			withSchemas(t).Write("t", d)
+		}
 	})
 }
 
@@ -74,24 +63,22 @@ func FuzzProtobuf(f *testing.F) {
 		doubled += fmt.Sprintf("message M%d { M%d a = 1; M%[2]d b = 2; }", i, i+1)
 	}
 	f.Add(doubled+"message M20 {}", []byte{})
-	fuzztest.Run(f, func(t *testing.T, schema string, value []byte) {
-		takesLittle(t, len(schema)+len(value), func() {
-			file, err := protobuf.Compile("a.proto", map[string]string{"a.proto": schema})
-			if err != nil {
-				return
+	ofASchema.Run(f, func(t *testing.T, schema string, value []byte) {
+		file, err := protobuf.Compile("a.proto", map[string]string{"a.proto": schema})
+		if err != nil {
+			return
+		}
+		message, err := protobuf.Find("", file)
+		if err != nil {
+			return
+		}
+		c := &bare{message: message}
+		c.reader, c.unreadable = protobuf.NewReader(message)
+		if d, err := c.Read("t", value); err == nil {
+			withSchemas(t).Write("t", d)
+			if _, err := c.Write("t", d); err != nil {
+				t.Errorf("%s was read and is not written: %v", connect.TextOf(d.Value), err)
 			}
-			message, err := protobuf.Find("", file)
-			if err != nil {
-				return
-			}
-			c := &bare{message: message}
-			c.reader, c.unreadable = protobuf.NewReader(message)
-			if d, err := c.Read("t", value); err == nil {
-				withSchemas(t).Write("t", d)
-				if _, err := c.Write("t", d); err != nil {
-					t.Errorf("%s was read and is not written: %v", connect.TextOf(d.Value), err)
-				}
-			}
-		})
+		}
 	})
 }
