@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -360,4 +361,24 @@ func syncLatency(work string, n int, busy bool) (out [2]float64, err error) {
 		took = append(took, float64(time.Since(start).Microseconds())/1000)
 	}
 	return [2]float64{quantile(took, 0.5), quantile(took, 0.99)}, nil
+}
+
+// ticks are the time of all cores since the machine started: all of it, and that in which its host did not let one run.
+type ticks struct{ all, stolen float64 }
+
+// readTicks reads the first line of /proc/stat: user, nice, system, idle, iowait, irq, softirq, steal.
+func readTicks() (t ticks) {
+	text, _ := os.ReadFile("/proc/stat")
+	if fields := strings.Fields(string(text)); len(fields) > 8 {
+		for _, field := range fields[1:9] {
+			t.stolen, _ = strconv.ParseFloat(field, 64)
+			t.all += t.stolen
+		}
+	}
+	return t
+}
+
+// stolenSince is in percent. A host that holds a machine to a share of processor time stops all of it for the rest of a period: from 1 % on that is the 99th percentile.
+func (t ticks) stolenSince(before ticks) float64 {
+	return 100 * (t.stolen - before.stolen) / max(1, t.all-before.all)
 }

@@ -16,7 +16,7 @@ type line struct {
 }
 
 // unjudged are the metrics that say something about a subject itself.
-var unjudged = []string{"of limit", "of plaintext", "of ten", "of ten deep"}
+var unjudged = []string{"of limit", "of plaintext", "of ten", "of ten deep", "stolen %"}
 
 // lines are the metrics of a row that tell something: a load that goes as fast as it can makes its own latency.
 func (r *report) lines(row string) (out []line) {

@@ -72,7 +72,7 @@ func quantile(values []float64, q float64) float64 {
 
 // metrics come first in a row, in this order; whatever else a row has follows by name.
 var metrics = []string{"MB/s", "of limit", "M records/s", "M records/CPU s", "per s", "CPU s/GB", "CPU us each", "p50 ms", "p99 ms", "p999 ms", "writes ms", "start ms",
-	"made ms", "after kill -9 ms", "RSS MB", "more RSS MB", "idle CPU %"}
+	"made ms", "after kill -9 ms", "RSS MB", "more RSS MB", "idle CPU %", "stolen %"}
 
 // metricsOf are the metrics of a row as they are shown.
 func metricsOf(row map[string][]sample) (out []string) {

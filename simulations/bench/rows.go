@@ -336,12 +336,13 @@ func (r *run) warmEndToEnd(label string, c *client, b *process.Broker) error {
 func (r *run) endToEndRounds(label string, all []pace, brokers ...*process.Broker) error {
 	for round := range r.rounds {
 		for _, p := range all {
+			before := readTicks()
 			got, err := endToEnd(brokers[0], "latency", p.rate, r.span/2, r.span)
 			if err != nil {
 				return err
 			}
 			rss := float64(rssOf(brokers)) / 1e6
-			r.report.add(p.row, label, sample{"p50 ms": got.P50, "p99 ms": got.P99, "p999 ms": got.P999, "RSS MB": rss})
+			r.report.add(p.row, label, sample{"p50 ms": got.P50, "p99 ms": got.P99, "p999 ms": got.P999, "RSS MB": rss, "stolen %": readTicks().stolenSince(before)})
 			r.progress("%s %s round %d/%d: p50 %.2f p99 %.2f p99.9 %.2f ms, RSS %.0f MB", p.row, label, round+1, r.rounds, got.P50, got.P99, got.P999, rss)
 		}
 	}
