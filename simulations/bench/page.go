@@ -45,7 +45,8 @@ func (r *report) better(row, subject, metric string) float64 {
 
 // reasons say why troupe is behind, by how the row begins and the metric, or any. The first that fits counts.
 var reasons = []struct{ row, metric, why string }{
-	{"end to end", "", "from the disk a record waits for a flush, and that for a free core; Kafka does not flush"},
+	{"end to end", "p99 ms", "a record waits for a flush. A virtual machine may also be stopped for the work that its host has with flushes: see what was stolen"},
+	{"end to end", "", "from the disk a record waits for a flush; Kafka does not flush"},
 	{"a live tail", "", "the tail is flushed to the disk that is being read; Kafka does not flush"},
 	{"franz-go producer", "MB/s", "the client is the bound, and changes from minute to minute: compare what each has of the limit"},
 	{"10,000 idle", "more RSS MB", "a goroutine for each; Kafka has a selector, and a heap that was there before"},
