@@ -45,7 +45,7 @@ func (d *decider) deleteTopics(c *protocol.DeleteTopics) *protocol.TopicsDeleted
 func (d *decider) deleteTopic(c *protocol.DeleteTopics, ref protocol.TopicRef, row *protocol.TopicResult, deleted map[protocol.TopicID]bool) {
 	t, ok := d.find(ref)
 	switch {
-	case !ok && ref.Stray:
+	case !ok && ref.Stray && ref.Name == "": // beside a name the id was not looked for, and may be that of a topic
 		d.add(&image.TopicGone{ID: ref.ID})
 	case !ok && !ref.ID.IsZero():
 		row.Fault = fault(protocol.UnknownTopicID, "This server does not host this topic ID.")
