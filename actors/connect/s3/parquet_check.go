@@ -16,8 +16,10 @@ import (
 //
 //	PAR1, row groups of a chunk of pages for each column, footer, its length (4 bytes), PAR1
 
-// valueCost is about what a value takes in memory beside its bytes.
-const valueCost = 32
+// About what is in memory beside the bytes: of a value, and of a struct in a list of the footer, as the chunk of a column is.
+const valueCost, structCost = 32, 512
+
+var errRoom = errors.New("it takes too much memory")
 
 // leafColumn is what the pages of a column are read by.
 type leafColumn struct {
@@ -25,18 +27,18 @@ type leafColumn struct {
 	width                  int // of each value, if they have a fixed length
 }
 
-// checkFile fails if more than room bytes would be in memory at once: a page of each column, its dictionary, and its part of a row.
+// checkFile fails if more than room bytes would be in memory at once: the footer, or a page of each column, its dictionary, and its part of a row.
 func checkFile(file *io.SectionReader, room int) error {
 	var tail [8]byte
 	if _, err := file.ReadAt(tail[:], file.Size()-8); err != nil || string(tail[4:]) != "PAR1" {
 		return errors.New("it does not end with PAR1")
 	}
 	length := int64(binary.LittleEndian.Uint32(tail[:]))
-	if length > min(file.Size()-8, footerMax) {
+	if length > min(file.Size()-8, int64(room)) {
 		return fmt.Errorf("it is said to have a footer of %d bytes", length)
 	}
 	var footer format.FileMetaData
-	if _, err := decodeThrift(io.NewSectionReader(file, file.Size()-8-length, length), 0, &footer); err != nil {
+	if _, err := decodeThrift(io.NewSectionReader(file, file.Size()-8-length, length), 0, room, &footer); err != nil {
 		return fmt.Errorf("its footer: %v", err)
 	}
 	columns, _, err := columnsOf(nil, footer.Schema, leafColumn{}, 0)
@@ -71,9 +73,6 @@ func checkFile(file *io.SectionReader, room int) error {
 	return nil
 }
 
-// footerMax bounds a footer, in bytes. An empty chunk of a column is one byte there, and hundreds in memory.
-const footerMax = 16 << 20
-
 // columnsOf adds those of the first element of a schema, whose children follow it, and answers the elements behind these.
 func columnsOf(all []leafColumn, schema []format.SchemaElement, c leafColumn, depth int) (_ []leafColumn, rest []format.SchemaElement, err error) {
 	if len(schema) == 0 || depth > depthMax {
@@ -98,12 +97,12 @@ func columnsOf(all []leafColumn, schema []format.SchemaElement, c leafColumn, de
 	return all, rest, err
 }
 
-// decodeThrift reads a struct of Thrift, and answers where it ends. It is passed over first: then its lists and texts are known to be there.
-func decodeThrift(file *io.SectionReader, at int64, into any) (end int64, err error) {
+// decodeThrift reads a struct of Thrift, and answers where it ends. It is passed over first: then its lists and texts are known to be there, and to fit in room.
+func decodeThrift(file *io.SectionReader, at int64, room int, into any) (end int64, err error) {
 	var compact thrift.CompactProtocol
 	ahead := io.NewSectionReader(file, at, file.Size()-at)
 	in := bufio.NewReaderSize(ahead, 256)
-	if err := passOver(in, compact.NewReader(in), thrift.STRUCT, 16); err != nil {
+	if err := passOver(in, compact.NewReader(in), thrift.STRUCT, 16, &room); err != nil {
 		return 0, err
 	}
 	read, _ := ahead.Seek(0, io.SeekCurrent)
@@ -112,8 +111,8 @@ func decodeThrift(file *io.SectionReader, at int64, into any) (end int64, err er
 	return at + length, thrift.NewDecoder(compact.NewReader(in)).Decode(into)
 }
 
-// passOver reads a value of the types that Parquet has, no deeper than so many levels.
-func passOver(in *bufio.Reader, r thrift.Reader, t thrift.Type, depth int) (err error) {
+// passOver reads a value of the types that Parquet has, no deeper than so many levels, and takes from room what it would in memory.
+func passOver(in *bufio.Reader, r thrift.Reader, t thrift.Type, depth int, room *int) (err error) {
 	if depth == 0 {
 		return errors.New("it is too deep")
 	}
@@ -127,12 +126,16 @@ func passOver(in *bufio.Reader, r thrift.Reader, t thrift.Type, depth int) (err 
 	case thrift.BINARY:
 		var n int
 		if n, err = r.ReadLength(); err == nil {
+			*room -= n
 			_, err = in.Discard(n)
 		}
 	case thrift.LIST:
 		var list thrift.List
 		for list, err = r.ReadList(); list.Size > 0 && err == nil; list.Size-- {
-			err = passOver(in, r, list.Type, depth-1)
+			if *room -= valueCost; list.Type == thrift.STRUCT {
+				*room -= structCost
+			}
+			err = passOver(in, r, list.Type, depth-1, room)
 		}
 	case thrift.STRUCT:
 		for err == nil {
@@ -141,11 +144,14 @@ func passOver(in *bufio.Reader, r thrift.Reader, t thrift.Type, depth int) (err 
 				break
 			}
 			if f.Type != thrift.TRUE && f.Type != thrift.FALSE { // which are the value too
-				err = passOver(in, r, f.Type, depth-1)
+				err = passOver(in, r, f.Type, depth-1, room)
 			}
 		}
 	default:
 		err = fmt.Errorf("it has a value of type %d", t)
+	}
+	if err == nil && *room < 0 {
+		err = errRoom
 	}
 	return err
 }

@@ -41,7 +41,7 @@ func (p *pageChecker) chunk(file *io.SectionReader, chunk *format.ColumnMetaData
 	p.row, p.longest = 0, 0
 	for at := int64(0); at < pages.Size(); {
 		var h format.PageHeader
-		body, err := decodeThrift(pages, at, &h)
+		body, err := decodeThrift(pages, at, p.room, &h)
 		if err != nil {
 			return 0, err
 		}

@@ -117,3 +117,32 @@ func TestManyPagesPassTheirCheck(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// The footer has the least and the greatest value of each column in each group of rows, however long they are.
+func TestLargeValuesPassTheirCheck(t *testing.T) {
+	s := &connect.Schema{Type: connect.TypeStruct, Fields: []connect.Field{{Name: "text", Schema: connect.StringSchema}}}
+	row := connect.Data{Schema: s, Value: &connect.Struct{Schema: s, Values: []any{strings.Repeat("x", 9<<20)}}} // as 80 values of a megabyte
+	object, _ := asParquet(row, "none")
+	if d, err := firstRow(object); err != nil || !reflect.DeepEqual(d.Value.(*connect.Struct).Values, row.Value.(*connect.Struct).Values) {
+		t.Errorf("%.100s, %v", connect.TextOf(d.Value), err)
+	}
+}
+
+// An empty chunk of a column is one byte of a footer.
+func TestAFooterIsHeldToWhatItTakesInMemory(t *testing.T) {
+	const chunks = 1 << 14
+	object := sealed(nil, []byte("\x49\x1c\x19\xfc\x80\x80\x01"+strings.Repeat("\x00", chunks+2)))
+	if _, err := newRows(bytes.NewReader(object), int64(len(object)), 1<<20); err == nil || !strings.Contains(err.Error(), errRoom.Error()) {
+		t.Error(err)
+	}
+}
+
+func TestPagesWithoutValuesPassTheirCheck(t *testing.T) {
+	d, _ := enveloped(`{"field":"a","type":"string","optional":true},{"field":"b","type":"boolean","optional":true},{"field":"c","type":"array","items":{"type":"int64"}}`, `{"c":[]}`)
+	for codec := range codecs {
+		object, _ := asParquet(d, codec)
+		if back, err := firstRow(object); err != nil || connect.TextOf(back.Value) != connect.TextOf(d.Value) {
+			t.Errorf("%s: %s, %v", codec, connect.TextOf(back.Value), err)
+		}
+	}
+}

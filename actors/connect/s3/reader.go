@@ -20,7 +20,7 @@ import (
 // What is in memory of an object, in bytes: a few megabytes unpack to gigabytes.
 const (
 	lineMax   = 128 << 20
-	pagesMax  = 1 << 30 // of Parquet: a page of each column, and a row
+	pagesMax  = 1 << 30 // of Parquet: its footer; a page of each column, and a row
 	windowMax = 8 << 20 // of zstd, which is taken at once. The sink has no more, nor has zstd -19. Source: RFC 8878
 )
 
