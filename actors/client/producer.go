@@ -183,7 +183,7 @@ func (p *producer) askLater(ctx *actors.Context) {
 func (p *producer) giveUp(ctx *actors.Context, f protocol.Fault, until time.Duration) {
 	for _, q := range p.ready {
 		for q.request == 0 && len(q.records) > 0 && q.records[0].of.deadline <= until {
-			q.sent = 1
+			q.sent = max(q.sent, 1) // a batch that was sent may be in the log: no part of it goes again under another id
 			p.settle(ctx, q, f, -1)
 		}
 	}

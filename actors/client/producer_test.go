@@ -123,6 +123,23 @@ func TestAfterAnUnknownFateAnotherIDGoesOn(t *testing.T) {
 	}
 }
 
+// A batch that may be in the log fails as a whole, or the rest of it would be written again under the next id.
+func TestABatchOfUnknownFateIsGivenUpWhole(t *testing.T) {
+	w := newWriter(t, Production{DeliveryTimeout: time.Second})
+	w.order(1, "a")
+	w.Advance(time.Second / 2)
+	w.order(2, "b")
+	m, _, _ := w.sent()
+	w.answer(m, protocol.RequestTimedOut, -1)
+	w.p.id = protocol.NoProducerID // as after a loss in another partition
+	w.Advance(time.Second / 2)
+	ask := actortest.Take[*protocol.TakeProducerID](t, w.EndTurn())
+	got := actortest.Messages(w.Deliver(&protocol.ProducerIDTaken{Answer: protocol.Answer{ID: ask.ID}, Fault: protocol.Fault{Code: protocol.CoordinatorNotAvailable}}))
+	if len(got) != 2 {
+		t.Errorf("of two orders in one batch %d have failed", len(got))
+	}
+}
+
 func TestBoundsOfAProducer(t *testing.T) {
 	w := newWriter(t, Production{BatchBytes: 200, BufferBytes: 400})
 	w.order(1, "a", "b", "c", "d")
