@@ -124,7 +124,7 @@ func TestSomethingOfAKind(t *testing.T) {
 			}
 			rules.Add(a)
 		}
-		if got := (&Policy{}).DecideAny(rules, Client{Principal: "User:x"}, protocol.ACLWrite, protocol.ACLTopic); got != want {
+		if got := (&Policy{}).MayHaveProducerID(rules, Client{Principal: "User:x"}); got != want {
 			t.Errorf("%q: %v", text, got)
 		}
 	}

@@ -105,8 +105,14 @@ func (p *Policy) Decide(rules *Rules, by Client, want Action) Verdict {
 	return out
 }
 
-// DecideAny reports whether the client may do this to at least one resource of the kind, be there one or not. Source: Authorizer.authorizeByResourceType.
-func (p *Policy) DecideAny(rules *Rules, by Client, what protocol.ACLOperation, of protocol.ACLResource) bool {
+// MayHaveProducerID reports whether the client has the right to one, or any use for one: it may write to some topic (KIP-679).
+func (p *Policy) MayHaveProducerID(rules *Rules, by Client) bool {
+	return p.Decide(rules, by, Action{protocol.ACLIdempotentWrite, protocol.ACLCluster, protocol.ACLClusterName}).Allowed ||
+		p.decideAny(rules, by, protocol.ACLWrite, protocol.ACLTopic)
+}
+
+// decideAny reports whether the client may do this to at least one resource of the kind, be there one or not. Source: Authorizer.authorizeByResourceType.
+func (p *Policy) decideAny(rules *Rules, by Client, what protocol.ACLOperation, of protocol.ACLResource) bool {
 	if p.Decide(rules, by, Action{what, of, "hardcode"}).Allowed { // also a super user, and everybody where the policy is open
 		return true
 	}

@@ -16,10 +16,10 @@ import (
 // toldPause is how long the log hears of no other refusal.
 const toldPause = time.Minute
 
-// decide decides. Who may create in the cluster may create any topic, and who may write to some topic may have a producer id (KIP-679).
+// decide decides. Who may create in the cluster may create any topic.
 func (c *caller) decide(img *image.Image, want acl.Action) acl.Verdict {
 	by := acl.Client{Principal: c.Principal, Address: c.address}
-	if want.Operation == protocol.ACLIdempotentWrite && c.Policy.DecideAny(img.ACLs(), by, protocol.ACLWrite, protocol.ACLTopic) {
+	if want.Operation == protocol.ACLIdempotentWrite && c.Policy.MayHaveProducerID(img.ACLs(), by) {
 		return acl.Verdict{Allowed: true}
 	}
 	if want.Operation == protocol.ACLCreate && want.Resource == protocol.ACLTopic {

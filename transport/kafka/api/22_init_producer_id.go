@@ -64,8 +64,8 @@ func handleInitProducerID(c *Call) {
 		})
 		return
 	}
-	if !c.mayWriteSomething() {
-		fail(c.deniedCluster(protocol.ACLIdempotentWrite).Code)
+	if code := c.deniedProducerID(); code != protocol.None {
+		fail(code)
 		return
 	}
 	c.Conn.Host.Ask(c.Conn.ProducerIDs, &cluster.TakeProducerID{}, producerIDWait, func(reply any, err error) {

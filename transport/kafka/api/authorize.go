@@ -51,10 +51,12 @@ func (c *Call) deniedCluster(what protocol.ACLOperation) protocol.Fault {
 	return protocol.Fault{Code: c.denied(what, protocol.ACLCluster, protocol.ACLClusterName)}
 }
 
-// mayWriteSomething reports whether the client has any use for a producer id (KIP-679).
-func (c *Call) mayWriteSomething() bool {
-	return c.rights == nil || c.may(protocol.ACLIdempotentWrite, protocol.ACLCluster, protocol.ACLClusterName) ||
-		c.rights.DecideAny(c.Conn.Images.Load().ACLs(), c.by, protocol.ACLWrite, protocol.ACLTopic)
+// deniedProducerID is denied for a producer id that belongs to no transactional id.
+func (c *Call) deniedProducerID() protocol.Code {
+	if c.rights == nil || c.rights.MayHaveProducerID(c.Conn.Images.Load().ACLs(), c.by) {
+		return protocol.None
+	}
+	return c.deniedCluster(protocol.ACLIdempotentWrite).Code
 }
 
 // tellDenied tells the log who was refused what, and why. A client that tries again and again is told of once a minute.
