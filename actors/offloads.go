@@ -11,6 +11,7 @@ type Offloads struct {
 }
 
 // Run is Context.Offload, now or in its turn. The actor calls Done when it gets the result, which must not be nil.
+// What still waits when the actor stops is not run, and so has no result that would be refused.
 func (o *Offloads) Run(ctx *Context, work func() any) {
 	if o.running == offloadsAtOnce {
 		o.waiting = append(o.waiting, work)

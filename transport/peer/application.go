@@ -6,12 +6,12 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 )
 
-// FromApplication is how Config.Applications gets what a client asks: with where it came from, which is not for the client to say. To mailboxes it is
-// what it carries.
+// FromApplication is how Config.Applications gets what a client asks: with where it came from, which is not for the client to say. In mailboxes it weighs
+// what its connection is charged for it.
 type FromApplication struct {
 	Question
 	Address netip.Addr // zero if the network has no such addresses
-	bytes   int        // that it came in
+	bytes   int        // 0 without a Door
 }
 
 // Question is all that a client can say. An answer of its making would pass every bound of a mailbox, and could be taken for that of an actor here.

@@ -18,7 +18,7 @@ type End uint8
 const (
 	EndedClosed      End = iota // by the other node, without a reason
 	EndedReset                  // the other process ended, or the network broke the connection
-	EndedSilent                 // nothing was heard for silenceMax
+	EndedSilent                 // nothing was heard for silenceMax, or the other side takes no answers or does not finish a message
 	EndedStopping               // this node stops, or shall have no link there any more
 	EndedReplaced               // the other node connected anew
 	EndedUnreachable            // dialing: nothing was heard

@@ -51,8 +51,8 @@ type cutter struct {
 // ownedFrom is the size in bytes from which a frame has a buffer of its own.
 const ownedFrom = 32 << 10
 
-// cut takes b and calls each with every frame that is whole. body is valid during the call, or as long as each keeps the buffer, if it has one. After an error the
-// connection is useless.
+// cut takes b and calls each with every frame that is whole, and with the number alone of one that is passed over. body is valid during the call, or as
+// long as each keeps the buffer, if it has one. After an error the connection is useless.
 func (c *cutter) cut(b []byte, each func(k kind, body []byte, owned *buffer.Buffer) error) error {
 	if !c.begun {
 		n := min(len(b), len(preface)-len(c.rest))

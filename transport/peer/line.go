@@ -86,7 +86,7 @@ type frame struct {
 	kind   kind
 	number uint64
 	to     string // of a message: the router
-	msg    any
+	msg    any    // nil: of an unknown type, or there was no memory for it
 	raw    []byte // of a greeting
 	cost   int    // of a message of an application: bytes that its tab has for it
 }
@@ -267,7 +267,7 @@ type line struct {
 	inlet *inlet
 	gauge *gauges
 
-	urgent  []byte // frames that wait for nobody: greetings, credits, pings
+	urgent  []byte // frames that wait for nobody: greetings, credits, pings, and that an application gets no answer
 	queue   []outgoing
 	weight  int      // bytes of queue
 	large   [][]byte // messages that are sent in parts: kind and body, or what is left of them
