@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// weightMax bounds what an expression is when its repetitions are written out, in nodes of its tree. [\w.-]{1,249} has 750.
+	// weightMax bounds what an expression is when its repetitions are written out, in nodes of its tree. [\w.-]{1,249} has 500, \pL{1,64} about 5,400.
 	weightMax = 10_000
 	// unicodeMax bounds the classes and ranges beyond ASCII in an expression. Each takes kilobytes or milliseconds to parse, before it can be weighed.
 	unicodeMax = 32
@@ -36,6 +36,9 @@ func Check(expression string) error {
 // weight counts the nodes of a tree, those below a repetition as often as they are repeated; long texts and classes count as several.
 func weight(tree *syntax.Regexp) int {
 	n := 1 + len(tree.Rune)/8
+	if tree.Op == syntax.OpCharClass { // two runes for a range
+		n = 1 + len(tree.Rune)/2/8
+	}
 	for _, sub := range tree.Sub {
 		n += weight(sub)
 	}

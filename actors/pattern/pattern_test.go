@@ -47,7 +47,7 @@ func TestWhatCostsTooMuchIsRefused(t *testing.T) {
 	for i := range 1000 {
 		names = append(names, fmt.Sprintf(`%x\.orders\.eu-west\.v%d`, i*7919, i))
 	}
-	for _, e := range []string{strings.Join(names, "|"), `[\w.-]{1,249}`, `\pL+-\p{Greek}{2,8}`} {
+	for _, e := range []string{strings.Join(names, "|"), `[\w.-]{1,249}`, `\pL+-\p{Greek}{2,8}`, `CN=([\pL\pN ._-]{1,64}),.*`} {
 		if _, err := Whole(e); err != nil {
 			t.Errorf("%.30s: %v", e, err)
 		}
@@ -58,6 +58,7 @@ func TestWhatCostsTooMuchIsRefused(t *testing.T) {
 func FuzzWhole(f *testing.F) {
 	f.Add(`orders\.(eu|us)-\d{1,3}`, "orders.eu-1")
 	f.Add(`(?i)\pL{2}\Qb`, "äÖb")
+	f.Add(`\pL{1,118}`, "ä")
 	fuzztest.Usual.Plus(16<<20).Run(f, func(t *testing.T, expression, name string) { // what weightMax allows
 		whole, err := Whole(expression)
 		if err != nil {
