@@ -34,12 +34,13 @@ func Run(f *testing.F, target any) {
 // Plus is a budget with so many bytes more for every input.
 func (b Budget) Plus(fixed uint64) Budget { return Budget{b.Fixed + fixed, b.PerByte} }
 
-// Run is f.Fuzz(target); an input fails if the process allocates more than b while target has it. Target may be called twice for one input.
+// Run is f.Fuzz(target); an input fails if the process allocates more than b while target has it. Target may be called twice for one input. Under the race
+// detector there is no budget.
 func (b Budget) Run(f *testing.F, target any) {
 	f.Helper()
 	fn := reflect.ValueOf(target)
 	f.Fuzz(reflect.MakeFunc(fn.Type(), func(args []reflect.Value) []reflect.Value {
-		if took, size, ok := b.holds(fn, args); !ok {
+		if took, size, ok := b.holds(fn, args); !ok && !raced {
 			args[0].Interface().(*testing.T).Fatalf("%d bytes of input took %d of memory; the budget is %d and %d for each", size, took, b.Fixed, b.PerByte)
 		}
 		return nil
