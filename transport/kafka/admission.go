@@ -32,7 +32,7 @@ type Admission struct {
 	mu    sync.Mutex
 	all   int                // guarded by mu
 	peers map[netip.Addr]int // guarded by mu
-	next  time.Time          // guarded by mu: when the next connection is due at the creation rate
+	next  time.Duration      // guarded by mu: when the next connection is due at the creation rate
 }
 
 // NewAdmission is that of a node; limits are asked for at every connection, nil for those by default.
@@ -42,7 +42,7 @@ func NewAdmission(limits func() Limits) *Admission {
 			return Limits{Connections: connectionsMaxDefault, PerAddress: connectionsMaxDefault, CreationRate: math.MaxInt32}
 		}
 	}
-	return &Admission{limits: limits, peers: map[netip.Addr]int{}}
+	return &Admission{next: -time.Second, limits: limits, peers: map[netip.Addr]int{}}
 }
 
 // refusal says why a connection was not admitted.
@@ -85,30 +85,28 @@ func (a *Admission) leave(peer netip.Addr) {
 }
 
 // pause is how long to wait before the next connection is accepted.
-func (a *Admission) pause(now time.Time) time.Duration {
+func (a *Admission) pause(now time.Duration) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.next = a.due(now)
-	return max(0, a.next.Sub(now))
+	return max(0, a.next-now)
 }
 
 // atOnce is pause for a connection that cannot wait. One that comes too early takes nobody's turn.
-func (a *Admission) atOnce(now time.Time) bool {
+func (a *Admission) atOnce(now time.Duration) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	due := a.due(now)
-	if due.After(now) {
+	if due > now {
 		return false
 	}
 	a.next = due
 	return true
 }
 
-// due is when one more connection may come. As many as come in one second may come at once. With mu.
-func (a *Admission) due(now time.Time) time.Time {
-	rate, last := max(a.limits().CreationRate, 1), a.next // 0 would be none at all, also for who could change it
-	if earliest := now.Add(-time.Second); last.Before(earliest) {
-		last = earliest
-	}
-	return last.Add(time.Second / time.Duration(rate))
+// due is when one more connection may come. As many as come in one second may come at once. With mu. The clock is the monotonic
+// one: by the other a step back would shut everybody out for as long.
+func (a *Admission) due(now time.Duration) time.Duration {
+	rate := max(a.limits().CreationRate, 1) // 0 would be none at all, also for who could change it
+	return max(a.next, now-time.Second) + time.Second/time.Duration(rate)
 }

@@ -30,7 +30,7 @@ func (d *Door) Enter(peer netip.Addr) (*wire.Memory, error) {
 	if no := d.admission.enter(peer); no != nil {
 		return nil, no
 	}
-	if !d.admission.atOnce(d.server.Clock.Now()) {
+	if !d.admission.atOnce(d.server.Clock.Mono()) {
 		d.admission.leave(peer)
 		return nil, &refusal{"max.connection.creation.rate", "connections come too fast"}
 	}

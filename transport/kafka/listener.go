@@ -156,7 +156,7 @@ func (l *Listener) accept() {
 			continue
 		}
 		l.server.Metrics.ConnectionsAccepted.Add(1)
-		if pause := l.config.Admission.pause(time.Now()); pause > 0 {
+		if pause := l.config.Admission.pause(l.server.Clock.Mono()); pause > 0 {
 			time.Sleep(min(pause, acceptPauseMax))
 		}
 		l.serve(nc)

@@ -141,7 +141,7 @@ func TestOneAddressLeavesConnectionsToOthers(t *testing.T) {
 
 func TestConnectionsComeAtTheirRate(t *testing.T) {
 	a := NewAdmission(func() Limits { return Limits{Connections: 1000, PerAddress: 1000, CreationRate: 10} })
-	now := time.Unix(1000, 0)
+	now := time.Duration(0)
 	var pause time.Duration
 	for range 10 {
 		if pause = a.pause(now); pause > 0 {
@@ -151,7 +151,7 @@ func TestConnectionsComeAtTheirRate(t *testing.T) {
 	if pause = a.pause(now); pause != 100*time.Millisecond {
 		t.Errorf("the eleventh waits %v", pause)
 	}
-	if pause = a.pause(now.Add(time.Hour)); pause != 0 {
+	if pause = a.pause(now + time.Hour); pause != 0 {
 		t.Errorf("after an hour one waits %v", pause)
 	}
 }
