@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/troupe-broker/troupe/actors"
 )
@@ -21,8 +22,13 @@ const (
 
 var quotaKeys = [QuotaKeys]string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate", "connection_creation_rate"}
 
-// String is Kafka's name of the key.
-func (k QuotaKey) String() string { return quotaKeys[k] }
+// String is Kafka's name of the key; the number of one that this release does not know.
+func (k QuotaKey) String() string {
+	if k < 0 || k >= QuotaKeys {
+		return strconv.Itoa(int(k))
+	}
+	return quotaKeys[k]
+}
 
 // QuotaKeyOf finds a key by Kafka's name.
 func QuotaKeyOf(name string) (QuotaKey, bool) {
