@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -40,6 +41,7 @@ func FuzzAvro(f *testing.F) {
 		doubled = fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"a","type":%s},{"name":"b","type":"R%d"}]}`, i+1, doubled, i)
 	}
 	f.Add(doubled, []byte{})
+	f.Add(`{"type":"array","items":"long"}`, bytes.Repeat([]byte{2}, 20<<10)) // blocks of one item
 	ofASchema.Run(f, func(t *testing.T, schema string, value []byte) {
 		known, err := newFormat(1, schema)
 		if err != nil {

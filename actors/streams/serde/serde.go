@@ -38,9 +38,6 @@ func Protobuf[M any, P interface {
 
 // Avro writes values in Avro's binary encoding, by a schema in JSON. Fields of a record are those of T with their name, or with that tag `avro`. The error is that of a
 // schema that is none.
-//
-// The library copies an array for each of its blocks: a record of 20 KB in blocks of two items makes 380 MB of garbage, and one of twice the size four times as much.
-// Who reads the topics of strangers bounds the size of their records.
 func Avro[T any](schema string) (streams.Serde[T], error) {
 	parsed, err := avro.Parse(schema)
 	if err != nil {

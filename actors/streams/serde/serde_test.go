@@ -97,6 +97,7 @@ func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"\x0a\x03tea", "\x04al\x04\x06\x36\x00\x02x", "\x82\xa4user\xa2al\xa5items\x91\x03", "\x81\xa1?\x91\x91\xc0"} {
 		f.Add([]byte(seed))
 	}
+	f.Add(append([]byte{0}, bytes.Repeat([]byte{2}, 20<<10)...)) // an array of Avro in blocks of one item: it is not copied for each
 	avro, err := Avro[order](orderSchema)
 	if err != nil {
 		f.Fatal(err)
