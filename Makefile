@@ -11,14 +11,16 @@ ARCHES  ?= $(shell $(GO) env GOARCH)
 BUILT   := $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
 NFPM    ?= $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
-# seeds of one `make sim`; inputs (or time: Go then fails now and then as it runs out) of every fuzz target, and seeds, in `make test`
+# seeds of one `make sim`; inputs (or time) of every fuzz target, and seeds, in `make test`
 SEEDS     ?= 2000
 FUZZTIME  ?= 500x
 TESTSEEDS ?= 200
+# instead of FUZZTIME: hours of processor for all targets together, with those of earlier runs
+FUZZHOURS ?= 0
 # where fuzz targets are looked for. `make test` has those of cmd run their seeds alone: to instrument the whole binary takes longer than all others together
 FUZZED    ?= actors partition cluster group transport $(if $(filter test,$(MAKECMDGOALS)),,cmd)
 # what tells the fuzzer where it has been: in `make test` our own code, else the libraries too, which are compiled once more for it
-GUIDED    ?= $(if $(filter test,$(MAKECMDGOALS)),-gcflags=$(shell $(GO) list -m)/...=-d=libfuzzer,-fuzz .)
+GUIDED    ?= $(if $(filter test,$(MAKECMDGOALS)),-ours)
 # what the race detector watches: the packages with goroutines. Under it pebble is built with C, which takes longer than all else;
 # the next four have none and compute for minutes, and the example is tested in a process of its own
 UNWATCHED := actors/streams/disk actors/record cluster/raft group/delivery partition/compaction cmd/example
@@ -77,14 +79,8 @@ unit:  ## unit tests
 race:  ## unit tests under the race detector
 	$(GO) test -race $(RACE)
 
-fuzz:  ## every fuzz target for FUZZTIME
-	@mkdir -p bin && for dir in $$(grep -rl --include='*_test.go' '^func Fuzz' $(FUZZED) | xargs -n1 dirname | sort -u); do \
-		$(GO) test -c $(GUIDED) -o bin/fuzz.test ./$$dir || exit 1; \
-		for target in $$(grep -hoP '^func \KFuzz\w+' $$dir/*_test.go); do \
-			echo "$$dir $$target"; \
-			(cd $$dir && $(CURDIR)/bin/fuzz.test -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir $(CURDIR)/bin/corpus/$$dir) || exit 1; \
-		done; \
-	done
+fuzz:  ## every fuzz target for FUZZTIME, or until FUZZHOURS of processor are spent
+	$(GO) run ./simulations/fuzz -each $(FUZZTIME) -hours $(FUZZHOURS) $(GUIDED) $(FUZZED)
 
 tidy:  ## the rules of the house
 	$(GO) test ./simulations/tidy
