@@ -44,6 +44,23 @@ func NoteAdopted(files env.FS, dir string, last int64) error {
 	return ReplaceFile(files, dir, offsetName(last, adoptedSuffix), nil)
 }
 
+// lowerAdopted takes back what NoteAdopted says of segments that were cut off, before any of ours comes in their place. Durable on return.
+func (l *Log) lowerAdopted() error {
+	if !l.isAdopted || l.active == nil {
+		return nil
+	}
+	entries, err := l.files.fs.ReadDir(l.dir)
+	for _, e := range entries {
+		if last, suffix, ok := parseOffsetName(e.Name); ok && suffix == adoptedSuffix && last > l.active.base {
+			if err := l.files.fs.Rename(l.dir+"/"+e.Name, l.dir+"/"+offsetName(l.active.base, adoptedSuffix)); err != nil {
+				return fmt.Errorf("renaming %q: %w", l.dir+"/"+e.Name, err)
+			}
+			return l.syncDir()
+		}
+	}
+	return err
+}
+
 // takeApart gives a file of the log that is about to be cut a copy of its own, of size bytes, if it has another name elsewhere: what was adopted another
 // broker may still read. apart says that there was need to; who has the file open then has the other one. Durable on return.
 func (sh *shared) takeApart(name string, size int64) (apart bool, err error) {

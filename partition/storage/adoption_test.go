@@ -111,3 +111,41 @@ func TestGapsThatKafkaLeftBetweenSegmentsAreNoLostTail(t *testing.T) {
 		})
 	}
 }
+
+// What is written in the place of adopted segments is ours, and a gap in it is a loss.
+func TestWhatIsCutOffIsAdoptedNoLonger(t *testing.T) {
+	for name, cut := range map[string]func(*fixture, int64) error{
+		"truncated": func(x *fixture, at int64) error { return x.l.TruncateTo(at) },
+		"recovered": func(x *fixture, _ int64) error {
+			for _, s := range x.l.all()[1:] {
+				delete(x.fs.node(testDir).names, offsetName(s.base, logSuffix))
+			}
+			x.reopen(testOptions(x.fs))
+			return nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x := newFixture(t)
+			for len(x.l.rolled) < 8 {
+				x.mustAppend(900)
+			}
+			x.flush()
+			if err := NoteAdopted(x.fs, testDir, x.l.active.base); err != nil {
+				t.Fatal(err)
+			}
+			x.reopen(testOptions(x.fs))
+			if err := cut(x, x.l.rolled[0].next-1); err != nil {
+				t.Fatal(err)
+			}
+			for len(x.l.rolled) < 3 {
+				x.mustAppend(900)
+			}
+			x.flush()
+			lost := x.l.rolled[1].base
+			delete(x.fs.node(testDir).names, offsetName(lost, logSuffix))
+			if r := x.reopen(testOptions(x.fs)); x.l.EndOffset() != lost {
+				t.Errorf("ends at %d, behind a gap at %d: %+v", x.l.EndOffset(), lost, r)
+			}
+		})
+	}
+}

@@ -102,6 +102,8 @@ type Log struct {
 	unsettled int8 // of the next RecordsTasks are to do all; see Settled
 	// isPartition says that dir is named after a partition; a journal knows logs by that.
 	isPartition bool
+	// isAdopted says that dir has a file of NoteAdopted.
+	isAdopted bool
 	// published is the highest offset of any Position given out: a truncation below it must be written down first.
 	published int64
 

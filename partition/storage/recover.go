@@ -180,7 +180,7 @@ func (r *recovery) listOne(e env.Entry) error {
 	case suffix == logSuffix:
 		r.segments = append(r.segments, foundSegment{offset, e.Size})
 	case suffix == adoptedSuffix:
-		r.adopted = max(r.adopted, offset)
+		r.adopted, r.isAdopted = max(r.adopted, offset), true
 	case suffix == snapshotSuffix:
 		r.report.Snapshots = append(r.report.Snapshots, offset)
 	case suffix == indexSuffix, suffix == timeIndexSuffix, suffix == txnIndexSuffix:
@@ -482,6 +482,9 @@ func (r *recovery) finish() error {
 		drop++
 	}
 	r.drop(drop)
+	if err := r.lowerAdopted(); err != nil {
+		return err
+	}
 	if err := r.findLostEpochs(); err != nil {
 		return err
 	}

@@ -130,7 +130,7 @@ func (l *Log) truncate(all []*segment, i int, cut format.Position, offset int64)
 		cut.MaxTimestamp, cut.MaxOffset = s.maxTimestamp, s.maxOffset
 		l.durable = cut
 	}
-	return nil
+	return l.lowerAdopted()
 }
 
 // invalidate voids views and running flush tasks. Nothing a running task removes or writes by name happens after it.
