@@ -23,16 +23,8 @@ func FuzzMirroredBatches(f *testing.F) {
 		m.Lead(replica.Term{Epoch: 1, ISR: []protocol.NodeID{1}, Replicas: []protocol.NodeID{1}, Self: 1, MinISR: 1, Durability: protocol.DurabilityOS}, &protocol.LogConfig{Mirrored: true, Durability: protocol.DurabilityOS}, replica.Log{}, &out)
 		end := int64(0)
 		for range times%8 + 1 {
-			batches := append([]byte(nil), data...)
-			for rest := record.Batch(batches); len(rest) >= record.HeaderSize; {
-				size := min(len(rest), record.HeaderSize+int(rest[record.BatchLengthAt+3]))
-				binary.BigEndian.PutUint32(rest[record.BatchLengthAt:], uint32(size-12))
-				rest[record.MagicAt] = record.Magic2
-				rest[:size].SetBaseOffset(end + rest.BaseOffset()&0xffff)
-				rest[:size].SealCRC()
-				end = max(end, rest[:size].NextOffset())
-				rest = rest[size:]
-			}
+			var batches []byte
+			batches, end = sealed(data, end, 0)
 			if _, fault := AdmitMirrored(batches); fault.Failed() {
 				return
 			}
@@ -45,4 +37,20 @@ func FuzzMirroredBatches(f *testing.F) {
 			}
 		}
 	})
+}
+
+// sealed makes batches of any bytes: their lengths, format, epoch and checksums are right, and their offsets rise from end on.
+func sealed(data []byte, end int64, epoch int32) (batches []byte, next int64) {
+	batches = append([]byte(nil), data...)
+	for rest := record.Batch(batches); len(rest) >= record.HeaderSize; {
+		size := min(len(rest), record.HeaderSize+int(rest[record.BatchLengthAt+3]))
+		binary.BigEndian.PutUint32(rest[record.BatchLengthAt:], uint32(size-12))
+		rest[record.MagicAt] = record.Magic2
+		rest[:size].SetBaseOffset(end + rest.BaseOffset()&0xffff)
+		rest[:size].SetLeaderEpoch(epoch)
+		rest[:size].SealCRC()
+		end = max(end, rest[:size].NextOffset())
+		rest = rest[size:]
+	}
+	return batches, end
 }
