@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -20,7 +21,7 @@ type doorRow struct {
 	From  string `json:"from" doc:"from where it can be reached"`
 	Who   string `json:"who" doc:"gets in"`
 	May   string `json:"may" doc:"what they can do then"`
-	State string `json:"state" doc:"ok; readable: others on the way can read along; open: anybody gets in from other machines"`
+	State string `json:"state" doc:"ok; readable: others on the way can read along; guessable: its secret is short; open: anybody gets in from other machines"`
 	Next  string `json:"next,omitempty" doc:"what closes it"`
 }
 
@@ -81,7 +82,7 @@ func (o *startOptions) foresee() (*config.Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.peerSecret = "one that is made"
+	s.peerSecret = "one that is made at the start"
 	worker, err := s.workerSettings(settings) // which writes nothing without a password
 	if err != nil {
 		return nil, err
@@ -91,12 +92,13 @@ func (o *startOptions) foresee() (*config.Broker, error) {
 }
 
 const (
-	doorOK       = "ok"
-	doorReadable = "readable"
-	doorOpen     = "open"
-	anybody      = "anybody"
-	certified    = "who has a certificate of a trusted authority"
-	anyMachine   = "any machine"
+	doorOK        = "ok"
+	doorReadable  = "readable"
+	doorGuessable = "guessable"
+	doorOpen      = "open"
+	anybody       = "anybody"
+	certified     = "who has a certificate of a trusted authority"
+	anyMachine    = "any machine"
 )
 
 func doorsOf(b *config.Broker) (out doorRows) {
@@ -109,10 +111,10 @@ func doorsOf(b *config.Broker) (out doorRows) {
 			r.Who = anybody
 		}
 		encrypted := b.String("peer.security.protocol") == "SSL"
-		out = append(out, r.judged(encrypted, "set peer.secret, the same on all nodes"))
+		out = append(out, r.judged(encrypted, "set peer.secret, the same on all nodes").keptBy(b, "peer.secret"))
 		if b.Peer.Clients != "" {
 			r.Who, r.May = "applications that have the peer.client.secret, as "+b.String("peer.client.principal"), mayClients(b)
-			out = append(out, r.judged(encrypted, ""))
+			out = append(out, r.judged(encrypted, "").keptBy(b, "peer.client.secret"))
 		}
 	}
 	if b.HTTPListener != "" {
@@ -176,6 +178,19 @@ func mayClients(b *config.Broker) string {
 		may += ", and anybody what no ACL is about"
 	}
 	return may
+}
+
+// secretMin is the length, in bytes, below which a secret counts as one that can be guessed. Guesses at peer.listeners are not slowed down: whoever shares an
+// address with a node could keep that out, and whoever is dialed once can guess at home.
+const secretMin = 16
+
+// keptBy is a door that was judged, and has the secret of a setting.
+func (r doorRow) keptBy(b *config.Broker, setting string) doorRow {
+	if r.From != thisMachine && r.State != doorOpen && len(b.String(setting)) < secretMin {
+		next := fmt.Sprintf("%s can be guessed: make one of %d characters or more by chance, with 'openssl rand -hex 16'", setting, secretMin)
+		r.State, r.Next = doorGuessable, strings.TrimSuffix(next+"; "+r.Next, "; ")
+	}
+	return r
 }
 
 // judged gives a door its state.

@@ -33,6 +33,8 @@ func TestSecurityCheck(t *testing.T) {
 		{strangers + "User:ANONYMOUS --set protected.mode=false", exitUnhealthy, []string{"any machine anybody do what ACLs allow; User:ANONYMOUS everything open"}},
 		{"--set peer.listeners=10.0.0.5:9095", exitUnhealthy, []string{"be a node: everything", "set peer.secret"}},
 		{"--set peer.listeners=127.0.0.1:9095 --set peer.secret=a --set peer.client.secret=b", 0, []string{"applications that have the peer.client.secret, as User:applications"}},
+		{"--set peer.listeners=10.0.0.5:9095 --set peer.secret=changeit", 0, []string{"everything guessable", "peer.secret can be guessed", "give it TLS"}},
+		{"--set peer.listeners=10.0.0.5:9095 --set peer.secret=0123456789abcdef --set peer.client.secret=b", 0, []string{"be a node: everything readable", "peer.client.secret can be guessed"}},
 		{"--open", exitUnhealthy, []string{"any machine"}},
 		{"--config " + open, exitUnhealthy, []string{"any machine"}},
 		{"--set connect.enable=true", 0, []string{"connect.listeners http://:8083 this machine anybody run connectors"}},
