@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -55,14 +54,6 @@ func (a *app) definition(args []string) (config connect.Config, err error) {
 		return nil, usage("troupe connect create NAME KEY=VALUE..., or name=NAME in the file", "the connector has no name")
 	}
 	return config, nil
-}
-
-// fileOrInput has all of a file, or of standard input if the name is -.
-func (a *app) fileOrInput(name string) ([]byte, error) {
-	if name == "-" {
-		return io.ReadAll(a.in)
-	}
-	return os.ReadFile(name)
 }
 
 // definitionFile reads JSON or properties.

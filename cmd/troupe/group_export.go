@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,9 +18,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// exportBytesMax bounds the file import reads: a million offsets and more.
-const exportBytesMax = 256 << 20
-
 // exportedRow is one committed offset in a file. The leader epoch is left out: it belongs to the cluster it was committed in, and a
 // consumer elsewhere would take it for a sign that the log was cut.
 type exportedRow struct {
@@ -30,6 +26,13 @@ type exportedRow struct {
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset" doc:"of the next record to read"`
 	Metadata  string `json:"metadata,omitempty" doc:"what the group committed with the offset; not in csv"`
+}
+
+// UnmarshalJSON leaves a number that is not said below zero: 0 is a partition, and an offset.
+func (r *exportedRow) UnmarshalJSON(text []byte) error {
+	type fields exportedRow
+	*r = exportedRow{Partition: -1, Offset: -1}
+	return json.Unmarshal(text, (*fields)(r))
 }
 
 type exportedRows []exportedRow
@@ -108,7 +111,7 @@ func (a *app) groupImport() *cobra.Command {
 	dry := f.Bool("dry-run", false, "show what would be committed and commit nothing")
 	_ = cmd.RegisterFlagCompletionFunc("group", a.completeGroups)
 	return prints(a, cmd, func(ctx context.Context, args []string) (moveRows, error) {
-		raw, err := a.readAll(args[0])
+		raw, err := a.fileOrInput(args[0])
 		if err != nil {
 			return nil, err
 		}
@@ -118,24 +121,6 @@ func (a *app) groupImport() *cobra.Command {
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (moveRows, error) { return a.importOffsets(ctx, c, offsets, *dry) })
 	})
-}
-
-// readAll reads a file, or standard input for "-".
-func (a *app) readAll(name string) ([]byte, error) {
-	in := a.in
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return nil, err
-		}
-		defer f.Close()
-		in = f
-	}
-	raw, err := io.ReadAll(io.LimitReader(in, exportBytesMax+1))
-	if err == nil && len(raw) > exportBytesMax {
-		err = &problem{what: name + " is too large for a file of offsets"}
-	}
-	return raw, err
 }
 
 // parseExported reads JSON, JSON lines or CSV. A group that is given overrules those of the file.
@@ -167,7 +152,7 @@ func parseExported(raw []byte, group string) (rows exportedRows, err error) {
 		case r.Group == "":
 			return nil, usage("--group GROUP", "row %d names no group", i+1)
 		case r.Topic == "" || r.Partition < 0 || r.Offset < 0:
-			return nil, usage("a file that 'troupe group export' wrote", "row %d is no committed offset", i+1)
+			return nil, usage("a file that 'troupe group export' wrote", "row %d is no committed offset: it needs a topic, a partition and an offset", i+1)
 		}
 	}
 	if len(rows) == 0 {

@@ -66,7 +66,7 @@ func firstLine(r io.Reader, where string) (string, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", &problem{what: "cannot read the password", why: err.Error(), exit: exitUsage, cause: err}
 	}
-	if line = strings.TrimRight(line, "\r\n"); line == "" {
+	if line = strings.TrimRight(strings.TrimPrefix(line, byteOrderMark), "\r\n"); line == "" {
 		return "", usage("a line with the password there, or --help", "no password in %s", where)
 	}
 	return line, nil
