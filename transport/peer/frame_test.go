@@ -12,13 +12,14 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
+var messages = protocol.NewTable()
+
 // FuzzFrames: whatever comes, in whatever pieces, is understood in the same way or refused, without a panic, and of a stranger with no more
 // memory than its bytes justify.
 func FuzzFrames(f *testing.F) {
 	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Workers: 1})
-	table := protocol.NewTable()
 	message := append(append(begin(nil, kindMessage), 0, 0, 0, 0, 0, 0, 0, 1, 6), "router"...)
-	message, err := table.Encode(message, &protocol.DescribeGroup{GroupID: "g"}, 0)
+	message, err := messages.Encode(message, &protocol.DescribeGroup{GroupID: "g"}, 0)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -50,7 +51,7 @@ func FuzzFrames(f *testing.F) {
 // understand takes b in pieces of a size.
 func understand(sys *actors.System, b []byte, size int, believed bool) (out []frame, err error) {
 	most := 4*len(b) + 64<<10 // bytes
-	in := &inlet{sys: sys, table: protocol.NewTable(), cut: cutter{max: greetingFrameMax}}
+	in := &inlet{sys: sys, table: messages, cut: cutter{max: greetingFrameMax}}
 	if believed {
 		in.cut.max = frameMax[Control] // whatever the pieces are, and not so much that every run takes long
 	}
