@@ -74,7 +74,7 @@ func newCarrier(self protocol.NodeID, links Links, clock env.Clock) *carrier {
 }
 
 func (c *carrier) deliver(from protocol.NodeID, packet []byte) {
-	if len(packet) > packetMax {
+	if len(packet) > packetMax || !soundPacket(packet) {
 		return
 	}
 	select {
@@ -84,7 +84,7 @@ func (c *carrier) deliver(from protocol.NodeID, packet []byte) {
 }
 
 func (c *carrier) answer(request []byte, done func([]byte)) {
-	if len(request) > exchangeMax {
+	if !soundExchange(request) {
 		done(nil)
 		return
 	}
@@ -156,6 +156,9 @@ func (a *asking) Read(b []byte) (int, error) {
 		answer, err := a.links.Exchange(a.to, a.request.Bytes())
 		if err != nil {
 			return 0, err
+		}
+		if !soundExchange(answer) {
+			return 0, fmt.Errorf("node %d answers with %d bytes that are not what it knows", a.to, len(answer))
 		}
 		a.answer = bytes.NewReader(answer)
 	}

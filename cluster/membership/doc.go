@@ -10,6 +10,7 @@
 //
 //   - A packet is a message, and may be lost.
 //   - A stream is a request and its answer, both whole: memberlist uses streams only to exchange all that two nodes know.
+//   - Either is screened before memberlist gets it, which would believe any length in it (screen.go).
 //   - The name of a node is its node.id. memberlist wants an IP address beside it, which is the same number: it never changes, so no node ever
 //     seems to be two.
 //

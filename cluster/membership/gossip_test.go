@@ -105,7 +105,19 @@ func (s strand) Exchange(to protocol.NodeID, request []byte) ([]byte, error) {
 
 func (w *web) start(t testing.TB, m Member) *Gossip {
 	t.Helper()
-	g, err := Start(Config{Self: m, Links: strand{w, m.Node}, Clock: osenv.New().Clock, Changed: func() {}, Logger: slog.New(slog.DiscardHandler)})
+	return w.startOn(t, m, strand{w, m.Node})
+}
+
+// liar are links on which every answer is the same.
+type liar []byte
+
+func (liar) Send(protocol.NodeID, []byte) {}
+
+func (l liar) Exchange(protocol.NodeID, []byte) ([]byte, error) { return bytes.Clone(l), nil }
+
+func (w *web) startOn(t testing.TB, m Member, links Links) *Gossip {
+	t.Helper()
+	g, err := Start(Config{Self: m, Links: links, Clock: osenv.New().Clock, Changed: func() {}, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,6 +197,30 @@ func TestTheDeadAreForgottenAndComeBack(t *testing.T) {
 		}
 		time.Sleep(settled)
 		w.expect(t, want)
+	})
+}
+
+// The screen knows memberlist's messages by heart: a release of that with others would be passed over in silence.
+func TestAllThatNodesSayPassesTheScreen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := cluster(t, 5)
+		time.Sleep(settled)
+		w.stop(2)
+		time.Sleep(settled)
+		w.end()
+		kinds := map[byte]bool{}
+		for _, b := range w.said.all {
+			if !soundPacket(b) && !soundExchange(b) {
+				t.Fatalf("%q does not pass", b)
+			}
+			if b[0] == kindChecksum {
+				b = b[5:]
+			}
+			kinds[b[0]] = true
+		}
+		if !kinds[kindPushPull] || !kinds[kindCompound] || !kinds[kindNack] {
+			t.Errorf("only these kinds were said: %v", kinds)
+		}
 	})
 }
 
@@ -293,6 +329,9 @@ func FuzzGossip(f *testing.F) {
 	f.Add(said.said.pick(rand.New(rand.NewPCG(1, 1))))
 	f.Add([]byte("\x00\x82\xa5SeqNo\x01\xa4Node\xa11"))                    // a ping
 	f.Add([]byte("\x03\x83\xabIncarnation\x01\xa4Node\xa11\xa4From\xa12")) // a suspicion
+	f.Add([]byte("\x06\x81\xa5Nodes\xce\x00\x10\x00\x00"))                 // an exchange of a million nodes
+	f.Add([]byte("\x06\x81\xacUserStateLen\xce\x01\x00\x00\x00"))
+	f.Add([]byte("\x08\x81\xaaUserMsgLen\xce\x01\x00\x00\x00"))
 	fuzztest.Run(f, func(t *testing.T, message []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			w, _ := cluster(t, 2)
@@ -300,6 +339,7 @@ func FuzzGossip(f *testing.F) {
 			w.at(1).Deliver(0, bytes.Clone(message))
 			w.at(1).Answer(message, func([]byte) {})
 			synctest.Wait()
+			_ = w.startOn(t, Member{Node: 2}, liar(message)).Meet(1)
 		})
 	})
 }
