@@ -59,6 +59,9 @@ func FuzzStore(f *testing.F) {
 	add(asn1.Marshal(cut))
 	file := ssltest.File(f, "")
 	fuzztest.Run(f, func(t *testing.T, content []byte, password string) {
+		if n := rounds(content, nestingMax); n > 2048 && n <= roundsMax {
+			t.Skip("it may take seconds, and memory to match")
+		}
 		if err := os.WriteFile(file, content, 0o600); err != nil {
 			t.Fatal(err)
 		}

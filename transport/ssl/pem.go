@@ -4,7 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"fmt"
+	"errors"
 	"regexp"
 	"strings"
 
@@ -79,8 +79,14 @@ func (s Settings) key(name string, text []byte) (any, error) {
 	case block.Type == "ENCRYPTED PRIVATE KEY" && secret == "":
 		return nil, s.invalid(name, "the key is encrypted", "add its password, "+password)
 	case block.Type == "ENCRYPTED PRIVATE KEY":
-		key, err := decrypt(block.Bytes, secret)
-		if err != nil {
+		var key any
+		err := guarded(block.Bytes, func() (err error) {
+			key, _, err = pkcs8.ParsePrivateKey(block.Bytes, []byte(secret))
+			return err
+		})
+		if errors.Is(err, errDamaged) {
+			return nil, s.invalid(name, "the private key cannot be read: "+err.Error(), "write it anew: openssl pkcs8 -topk8 -in KEY -out NEW")
+		} else if err != nil {
 			return nil, s.invalid(password, "it does not open the key: "+strings.TrimPrefix(err.Error(), "pkcs8: "), "openssl pkey -in FILE -noout tells whether a password is right")
 		}
 		return key, nil
@@ -95,15 +101,4 @@ func (s Settings) key(name string, text []byte) (any, error) {
 		}
 	}
 	return nil, s.invalid(name, "the private key cannot be read", "openssl pkey -in FILE -noout -text shows whether it is damaged; RSA, ECDSA and Ed25519 keys are used")
-}
-
-// decrypt opens a key of PKCS #8. The library panics at lengths that do not fit the cipher, and a file that is read again must not end a broker.
-func decrypt(der []byte, password string) (key any, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("it is damaged: %v", p)
-		}
-	}()
-	key, _, err = pkcs8.ParsePrivateKey(der, []byte(password))
-	return key, err
 }

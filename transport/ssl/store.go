@@ -118,11 +118,16 @@ func (s store) unpack(content []byte) (*tls.Certificate, error) {
 	if other := s.value("ssl.key.password"); other != "" && other != password {
 		return nil, s.invalid("ssl.key.password", "it is another one than that of the store, and PKCS12 has one for both", "leave it out")
 	}
-	key, leaf, chain, err := pkcs12.DecodeChain(content, password)
+	var chain []*x509.Certificate
+	out := &tls.Certificate{}
+	err := guarded(content, func() (err error) {
+		out.PrivateKey, out.Leaf, chain, err = pkcs12.DecodeChain(content, password)
+		return err
+	})
 	if err != nil {
 		return nil, s.undecoded(err)
 	}
-	out := &tls.Certificate{Certificate: [][]byte{leaf.Raw}, PrivateKey: key, Leaf: leaf}
+	out.Certificate = [][]byte{out.Leaf.Raw}
 	for _, c := range chain {
 		out.Certificate = append(out.Certificate, c.Raw)
 	}
@@ -184,7 +189,11 @@ func (s Settings) truststore() (*x509.CertPool, error) {
 	if kind == "PEM" {
 		return s.pool(at.name("location"), content)
 	}
-	trusted, err := pkcs12.DecodeTrustStore(content, s.value(at.name("password")))
+	var trusted []*x509.Certificate
+	err = guarded(content, func() (err error) {
+		trusted, err = pkcs12.DecodeTrustStore(content, s.value(at.name("password")))
+		return err
+	})
 	if err != nil {
 		return nil, at.undecoded(err)
 	}
