@@ -229,9 +229,10 @@ type reader struct {
 }
 
 var (
-	errShort = errors.New("it is cut short")
-	errNull  = errors.New("something is null that must not be")
-	errLong  = errors.New("bytes follow its end")
+	errShort  = errors.New("it is cut short")
+	errNull   = errors.New("something is null that must not be")
+	errLong   = errors.New("bytes follow its end")
+	errString = fmt.Errorf("a string has more than %d bytes", protocol.StringMax)
 )
 
 func (r *reader) fail(err error) {
@@ -275,7 +276,7 @@ func (r *reader) int64() int64 {
 
 func (r *reader) uvarint() int {
 	v, n := binary.Uvarint(r.in)
-	if n <= 0 || v > 1<<31 {
+	if n <= 0 || n > binary.MaxVarintLen32 || v > 1<<31 {
 		r.fail(errShort)
 		return 0
 	}
@@ -311,6 +312,10 @@ func (r *reader) count(size int) int {
 func (r *reader) nullable() *string {
 	n := r.length(false)
 	if n < 0 {
+		return nil
+	}
+	if n > protocol.StringMax {
+		r.fail(errString)
 		return nil
 	}
 	s := string(r.span(n))

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -108,6 +109,7 @@ func FuzzReplay(f *testing.F) {
 	}
 	f.Add([]byte{0, 3, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff})
 	f.Add([]byte{0, 4, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0x0f})
+	f.Add(slices.Concat([]byte{0, 4, 0x81, 0x80, 2}, make([]byte, 1<<15+14), []byte{1, 0})) // a string that the version which is written cannot hold
 	fuzztest.Run(f, func(t *testing.T, value []byte) {
 		g := New(testGroup, testConfig)
 		g.apply(kafkaStable())
