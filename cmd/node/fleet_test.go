@@ -41,6 +41,7 @@ type ship struct {
 	hints  func(changed func()) membership.Hints
 
 	journal int64 // Config.JournalSize
+	loggers *Loggers
 }
 
 func newFleet(t *testing.T, n int) *fleet {
@@ -74,7 +75,7 @@ func (s *ship) boot(expect int) {
 		Settings: settings(s.fleet.t, append([]protocol.ConfigEntry{
 			set("node.id", s.id), set("log.dirs", s.dirs), set("peer.listeners", s.Name+":9"), set("peer.join", strings.Join(all, ",")), set("peer.bootstrap.expect", expect),
 		}, s.more...)...),
-		Logger: p.Logger(func(m string) { s.log = append(s.log, m) }), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure, Hints: s.hints, JournalSize: s.journal,
+		Logger: p.Logger(func(m string) { s.log = append(s.log, m) }), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure, Hints: s.hints, JournalSize: s.journal, Loggers: s.loggers,
 		Ready: func() { s.ready = true }, Failed: func(err error) { s.failed = err },
 	}
 	var stop func()

@@ -4,32 +4,37 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/fuzztest"
+	"github.com/troupe-broker/troupe/simulations/sim"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
 
-// FuzzRequests is a client of Kafka's protocol. Every answer can be read.
+// FuzzRequests is a client of Kafka's protocol. Every answer can be read, and when the client has gone, no memory is held for it.
 func FuzzRequests(f *testing.F) {
 	kinds := requestKinds()
 	for _, names := range requestSeeds {
 		f.Add(fuzztest.Seed(kinds, names), []byte("text"))
 	}
-	ofANode.Run(f, func(t *testing.T, input, text []byte) { playRequests(t, kinds, input, text) })
+	ofANode.Run(f, func(t *testing.T, input, text []byte) {
+		c := playRequests(t, kinds, input, text)
+		if c.wait(time.Second, nil); c.memory.InUse() != 0 && c.restarts == 0 { // a process that is killed gives nothing back
+			t.Errorf("%d bytes of requests are still held", c.memory.InUse())
+		}
+	})
 }
 
-func playRequests(t *testing.T, kinds []fuzztest.Kind, input, text []byte) *victim {
+func playRequests(t *testing.T, kinds []fuzztest.Kind, input, text []byte) *connections {
 	c := &connections{victim: newVictim(t, input, text, kinds), memory: wire.NewMemory(1 << 30)}
 	c.play(c.send)
-	for _, conn := range c.open {
-		conn.Close()
-	}
+	c.send(&hangUp{})
 	c.wait(0, nil)
-	return c.victim
+	return c
 }
 
 var requestSeeds = []string{
@@ -43,9 +48,13 @@ var requestSeeds = []string{
 	"FindCoordinator StreamsGroupHeartbeat/join second StreamsGroupHeartbeat StreamsGroupHeartbeat StreamsGroupTopologyDescriptionUpdate StreamsGroupDescribe OffsetCommit restart minute",
 	"CreateTopics CreatePartitions AlterConfigs IncrementalAlterConfigs DescribeConfigs Produce minute Metadata DescribeTopicPartitions ElectLeaders AlterPartitionAssignments restart",
 	"CreateACLs DescribeACLs AlterClientQuotas DescribeClientQuotas Produce Fetch AlterUserSCRAMCredentials DescribeUserSCRAMCredentials restart DeleteACLs UpdateFeatures",
+	"Produce Fetch/open Produce Fetch Fetch/forget Fetch ListOffsets/time Metadata/name DeleteTopics Fetch Fetch/open hangUp",
+	"FindCoordinator/transaction InitProducerID Produce/transactional EndTxn/abort second Fetch/committed ListOffsets/time FindCoordinator OffsetCommit OffsetFetch/all",
+	"hangUp CreateDelegationToken DescribeDelegationToken RenewDelegationToken restart ExpireDelegationToken minute CreateACLs Produce DescribeCluster/incidents",
+	"ApiVersions DescribeQuorum IncrementalAlterConfigs/logger IncrementalAlterConfigs/broker DescribeConfigs ElectLeaders/all FindCoordinator/share",
 }
 
-// requestKinds are all requests that are served, in their newest versions, and some of them as they are the first time.
+// requestKinds are all requests that are served, in their newest versions, and their variants.
 func requestKinds() []fuzztest.Kind {
 	server := api.NewServer(api.Config{})
 	kinds := slices.Concat(happenings, produces("Produce", func(s *fuzztest.Script, id string) any {
@@ -67,42 +76,72 @@ func requestKinds() []fuzztest.Kind {
 			}})
 		}
 	}
-	for _, first := range []struct {
-		key    kmsg.Key
-		how    string
-		change func(any)
-	}{
-		{kmsg.FindCoordinator, "transaction", as(func(m *kmsg.FindCoordinatorRequest) { m.CoordinatorType = 1 })},
-		{kmsg.InitProducerID, "idempotent", as(func(m *kmsg.InitProducerIDRequest) { m.TransactionalID = nil })},
-		{kmsg.TxnOffsetCommit, "alone", as(func(m *kmsg.TxnOffsetCommitRequest) { m.MemberID, m.Generation = "", -1 })},
-		{kmsg.IncrementalAlterConfigs, "group", as(func(m *kmsg.IncrementalAlterConfigsRequest) {
-			r := &m.Resources[0]
-			r.ResourceType, r.ResourceName, r.Configs[0].Name, r.Configs[0].Value = 32, "g", "share.auto.offset.reset", new("earliest")
-		})},
-		{kmsg.JoinGroup, "new", as(func(m *kmsg.JoinGroupRequest) { m.MemberID = "" })},
-		{kmsg.ConsumerGroupHeartbeat, "join", as(func(m *kmsg.ConsumerGroupHeartbeatRequest) {
-			m.MemberID, m.MemberEpoch, m.Topics = "n", 0, m.Topics[:0]
-		})},
-		{kmsg.ShareGroupHeartbeat, "join", as(func(m *kmsg.ShareGroupHeartbeatRequest) { m.MemberEpoch = 0 })},
-		{kmsg.ShareFetch, "open", as(func(m *kmsg.ShareFetchRequest) {
-			m.ShareSessionEpoch, m.Topics[0].Partitions[0].AcknowledgementBatches = 0, nil
-		})},
-	} {
-		name := first.key.Name()
+	for _, v := range variants {
+		name := v.key.Name()
 		usual := kinds[slices.IndexFunc(kinds, func(k fuzztest.Kind) bool { return k.Name == name })]
-		kinds = append(kinds, fuzztest.Kind{Name: name + "/" + first.how, Make: func(s *fuzztest.Script) any {
+		kinds = append(kinds, fuzztest.Kind{Name: name + "/" + v.how, Make: func(s *fuzztest.Script) any {
 			m := usual.Make(s)
-			first.change(m)
+			v.change(m)
 			return m
 		}})
 	}
-	return append(kinds, fuzztest.Like("StreamsGroupHeartbeat/join", func(m *kmsg.StreamsGroupHeartbeatRequest) {
+	return append(kinds, fuzztest.Like[hangUp]("hangUp", nil), fuzztest.Like("StreamsGroupHeartbeat/join", func(m *kmsg.StreamsGroupHeartbeatRequest) {
 		m.Version, m.MemberEpoch = server.Row(m.Key()).Max, 0
 		m.ActiveTasks, m.StandbyTasks, m.WarmupTasks = m.ActiveTasks[:0], m.StandbyTasks[:0], m.WarmupTasks[:0]
 		s := &m.Topology.Subtopologies[0]
 		s.StateChangelogTopics[0].Configs, s.RepartitionSourceTopics[0].Configs = nil, nil
 	}))
 }
+
+// variants are requests as they are the first time, or for another purpose: several flaws at once would have to meet for one of them.
+var variants = []struct {
+	key    kmsg.Key
+	how    string
+	change func(any)
+}{
+	{kmsg.FindCoordinator, "transaction", as(func(m *kmsg.FindCoordinatorRequest) { m.CoordinatorType = 1 })},
+	{kmsg.InitProducerID, "idempotent", as(func(m *kmsg.InitProducerIDRequest) { m.TransactionalID = nil })},
+	{kmsg.TxnOffsetCommit, "alone", as(func(m *kmsg.TxnOffsetCommitRequest) { m.MemberID, m.Generation = "", -1 })},
+	{kmsg.IncrementalAlterConfigs, "group", as(func(m *kmsg.IncrementalAlterConfigsRequest) {
+		r := &m.Resources[0]
+		r.ResourceType, r.ResourceName, r.Configs[0].Name, r.Configs[0].Value = 32, "g", "share.auto.offset.reset", new("earliest")
+	})},
+	{kmsg.JoinGroup, "new", as(func(m *kmsg.JoinGroupRequest) { m.MemberID = "" })},
+	{kmsg.ConsumerGroupHeartbeat, "join", as(func(m *kmsg.ConsumerGroupHeartbeatRequest) {
+		m.MemberID, m.MemberEpoch, m.Topics = "n", 0, m.Topics[:0]
+	})},
+	{kmsg.ShareGroupHeartbeat, "join", as(func(m *kmsg.ShareGroupHeartbeatRequest) { m.MemberEpoch = 0 })},
+	{kmsg.ShareFetch, "open", as(func(m *kmsg.ShareFetchRequest) {
+		m.ShareSessionEpoch, m.Topics[0].Partitions[0].AcknowledgementBatches = 0, nil
+	})},
+	{kmsg.Fetch, "open", as(func(m *kmsg.FetchRequest) { m.SessionID, m.SessionEpoch = 0, 0 })},
+	{kmsg.Fetch, "forget", as(func(m *kmsg.FetchRequest) {
+		m.Topics, m.ForgottenTopics = nil, []kmsg.FetchRequestForgottenTopic{{Topic: "t", TopicID: m.Topics[0].TopicID, Partitions: []int32{0}}}
+	})},
+	{kmsg.Fetch, "committed", as(func(m *kmsg.FetchRequest) { m.IsolationLevel = 1 })},
+	{kmsg.EndTxn, "abort", as(func(m *kmsg.EndTxnRequest) { m.Commit = false })},
+	{kmsg.ListOffsets, "time", as(func(m *kmsg.ListOffsetsRequest) { m.Topics[0].Partitions[0].Timestamp = sim.Epoch.UnixMilli() })},
+	{kmsg.Metadata, "name", as(func(m *kmsg.MetadataRequest) { m.Topics[0].TopicID, m.AllowAutoTopicCreation = [16]byte{}, true })},
+	{kmsg.OffsetFetch, "all", as(func(m *kmsg.OffsetFetchRequest) {
+		m.Topics, m.Groups[0].Topics, m.Groups[0].MemberID, m.Groups[0].MemberEpoch = nil, nil, nil, -1
+	})},
+	{kmsg.ElectLeaders, "all", as(func(m *kmsg.ElectLeadersRequest) { m.Topics = nil })},
+	{kmsg.FindCoordinator, "share", as(func(m *kmsg.FindCoordinatorRequest) {
+		m.CoordinatorType, m.CoordinatorKeys[0] = 2, "g:AAAAAAAAAAAAAAAAAAAAAQ:0"
+	})},
+	{kmsg.DescribeCluster, "incidents", as(func(m *kmsg.DescribeClusterRequest) { api.AskIncidents(m, "t") })},
+	{kmsg.IncrementalAlterConfigs, "logger", as(func(m *kmsg.IncrementalAlterConfigsRequest) {
+		r := &m.Resources[0]
+		r.ResourceType, r.ResourceName, r.Configs[0].Name, r.Configs[0].Value = 8, "1", "root", new("DEBUG")
+	})},
+	{kmsg.IncrementalAlterConfigs, "broker", as(func(m *kmsg.IncrementalAlterConfigsRequest) {
+		r := &m.Resources[0]
+		r.ResourceType, r.ResourceName, r.Configs[0].Name = 4, "1", "log.retention.ms"
+	})},
+}
+
+// hangUp ends all connections, whatever they wait for. The next ones have the certificate of Who, if that is somebody.
+type hangUp struct{ Who string }
 
 func as[M any](change func(*M)) func(any) { return func(m any) { change(m.(*M)) } }
 
@@ -111,6 +150,8 @@ func usually(m kmsg.Request) {
 	switch m := m.(type) {
 	case *kmsg.CreateTopicsRequest:
 		m.Topics[0].Topic = "v-changelog"
+	case *kmsg.DescribeQuorumRequest:
+		m.Topics[0].Topic = "__cluster_metadata"
 	case *kmsg.CreatePartitionsRequest:
 		m.Topics[0].Count = 3
 	case *kmsg.DeleteTopicsRequest:
@@ -125,6 +166,8 @@ type connections struct {
 	*victim
 	memory *wire.Memory
 	open   []*connection
+	who    string
+	proof  []byte // of the last token
 }
 
 type connection struct {
@@ -135,13 +178,24 @@ type connection struct {
 }
 
 func (c *connections) send(msg any) (answered func() bool) {
-	if p, ok := msg.(*producing); ok {
-		msg = p.Message
+	switch m := msg.(type) {
+	case *hangUp:
+		for _, conn := range c.open {
+			conn.end()
+		}
+		c.open, c.who = nil, m.Who
+		return func() bool { return true }
+	case *producing:
+		msg = m.Message
 		for _, topic := range msg.(*kmsg.ProduceRequest).Topics {
 			for i := range topic.Partitions {
-				topic.Partitions[i].Records = c.batch(p)
+				topic.Partitions[i].Records = c.batch(m)
 			}
 		}
+	case *kmsg.RenewDelegationTokenRequest:
+		m.HMAC = slices.Concat(c.proof, m.HMAC)
+	case *kmsg.ExpireDelegationTokenRequest:
+		m.HMAC = slices.Concat(c.proof, m.HMAC)
 	}
 	conn := c.free()
 	conn.asked = msg.(kmsg.Request)
@@ -157,6 +211,10 @@ func (c *connections) send(msg any) (answered func() bool) {
 		conn.end()
 	}
 	switch m := msg.(type) { // clients count these by themselves
+	case *kmsg.FetchRequest:
+		if m.SessionEpoch >= 0 {
+			c.script.Hear(&kmsg.FetchRequest{SessionEpoch: m.SessionEpoch + 1}, "SessionEpoch")
+		}
 	case *kmsg.ShareFetchRequest:
 		c.script.Hear(&kmsg.ShareFetchRequest{ShareSessionEpoch: m.ShareSessionEpoch + 1}, "ShareSessionEpoch")
 	case *kmsg.ShareAcknowledgeRequest:
@@ -173,6 +231,9 @@ func (c *connections) free() *connection {
 	}
 	conn, process, address := &connection{to: c.node}, c.Process(), netip.MustParseAddrPort("127.0.0.1:9092")
 	conn.Session = c.node.NewSession(api.Peer{Listener: "PLAINTEXT", Local: address, Remote: address}, func() { process.After(0, func() { c.drain(conn) }) })
+	if c.who != "" {
+		conn.Identify(c.who, "")
+	}
 	c.open = append(c.open, conn)
 	return conn
 }
@@ -203,6 +264,9 @@ func (c *connections) drain(conn *connection) {
 	}
 	if err := answer.ReadFrom(body); err != nil {
 		c.t.Fatalf("%T v%d: %v", answer, answer.GetVersion(), err)
+	}
+	if m, ok := answer.(*kmsg.CreateDelegationTokenResponse); ok && m.ErrorCode == 0 {
+		c.proof = m.HMAC
 	}
 	c.hear(answer)
 }

@@ -59,7 +59,9 @@ func newVictim(t *testing.T, input, text []byte, kinds []fuzztest.Kind) *victim 
 		"group.initial.rebalance.delay.ms", "0", "group.streams.initial.rebalance.delay.ms", "0",
 		"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found", "true",
 		"peer.secret", "that of the nodes, long enough", "peer.client.secret", "that of applications, long enough", "peer.client.principal", "User:app",
+		"delegation.token.secret.key", "that of tokens", "audit.dir", "/audit",
 	)
+	v.loggers = NewLoggers("INFO")
 	v.boot(1)
 	v.fleet.ready(v.ship)
 	v.script = fuzztest.NewScript(input, text, kinds, wordsOf(v.create("t", 2).ID, v.create("u-repartition", 1).ID))
@@ -178,7 +180,7 @@ func wordsOf(t, u protocol.TopicID) fuzztest.Words {
 		},
 		"Partition Partitions": {0, 1}, "NumPartitions Count": {1, 3, 0, -1}, "Replicas Node BrokerID": {1, 2}, "ReplicationFactor": {-1, 1}, "Dir": {"/b", "/a"},
 		"Acks": {-1, 1, 0}, "RecordKeys": {"k", "l"}, "LeaderEpoch CurrentLeaderEpoch": {-1, 0, 1}, "Offset FetchOffset StartOffset Before FirstOffset LastOffset": {0, 1, 2},
-		"MaxBytes PartitionMaxBytes MaxRecords BatchSize ResponsePartitionLimit": {1000, 1}, "MinBytes": {1}, "MaxWaitMillis": {100, 5000}, "SessionID": {0}, "ShareSessionEpoch": {1},
+		"MaxBytes PartitionMaxBytes MaxRecords BatchSize ResponsePartitionLimit": {1000, 1}, "MinBytes": {1}, "MaxWaitMillis": {100, 5000}, "SessionID": {0}, "SessionEpoch": {-1, 0}, "ShareSessionEpoch": {1},
 		"TimeoutMillis SessionTimeoutMillis RebalanceTimeoutMillis TransactionTimeoutMillis": {10_000, -1},
 		"Timeout SessionTimeout RebalanceTimeout Deadline Wait Period":                       {10 * time.Second, -1}, "Retention LongerThan Known": {-1},
 
@@ -201,6 +203,8 @@ func wordsOf(t, u protocol.TopicID) fuzztest.Words {
 		"Name User":           {"alice"}, "Mechanism": {1, 2}, "Iterations": {4096}, "Salt SaltedPassword StoredKey ServerKey": {make([]byte, 32), make([]byte, 64)},
 		"Feature Features.Name": {"troupe.version", "metadata.version"}, "Level MaxVersionLevel": {2, 1}, "UpgradeType Way": {1, 2, 3},
 		"Change": {protocol.CreateToken, protocol.RenewToken, protocol.ExpireToken}, "Token.ID": {"token"}, "Owner Requester Renewers": {"User:alice", "User:bob"},
+		"Who": {"User:alice", nil, "User:bob"}, "PrincipalType": {"User"}, "PrincipalName": {"alice", "bob"}, "MaxLifetimeMillis RenewTimeMillis ExpiryPeriodMillis": {30_000, -1},
+		"ClientSoftwareName ClientSoftwareVersion": {"a-1.0"},
 	}
 }
 
