@@ -208,6 +208,8 @@ func TestAllThatNodesSayPassesTheScreen(t *testing.T) {
 		w.stop(2)
 		time.Sleep(settled)
 		w.end()
+		w.said.mu.Lock()
+		defer w.said.mu.Unlock()
 		kinds := map[byte]bool{}
 		for _, b := range w.said.all {
 			if !soundPacket(b) && !soundExchange(b) {
