@@ -83,6 +83,7 @@ func TestSQLSinkEachRecordOnce(t *testing.T) {
 			return all
 		}
 		var taken, retried, kills atomic.Int64
+		tried := func() bool { return kills.Load() > 0 && taken.Load() > 0 && retried.Load() > 0 }
 		life := func(ctx context.Context) (done bool) {
 			s, err := sinkOf(ctx, connect.Config{"connection.url": url, "auto.create": "true"})
 			defer s.Stop()
@@ -96,8 +97,12 @@ func TestSQLSinkEachRecordOnce(t *testing.T) {
 			}
 			for err == nil {
 				var batch []connect.Record
+				most := 300
+				if !tried() { // or a quick server is through before it is killed
+					most = 4
+				}
 				for _, p := range all {
-					more := records(p, next[p], rand.IntN(300))
+					more := records(p, next[p], rand.IntN(most))
 					next[p] += int64(len(more))
 					batch = append(batch, more...)
 				}
@@ -150,7 +155,7 @@ func TestSQLSinkEachRecordOnce(t *testing.T) {
 		if rows != partitions*each || distinct != rows {
 			t.Errorf("%d rows, of which %d are different, want %d", rows, distinct, partitions*each)
 		}
-		if kills.Load() == 0 || taken.Load() == 0 || retried.Load() == 0 {
+		if !tried() {
 			t.Error("nothing happened that could have gone wrong")
 		}
 	})
