@@ -85,7 +85,7 @@ func (s Settings) key(name string, text []byte) (any, error) {
 			return err
 		})
 		if errors.Is(err, errDamaged) {
-			return nil, s.invalid(name, "the private key cannot be read: "+err.Error(), "write it anew: openssl pkcs8 -topk8 -in KEY -out NEW")
+			return nil, s.invalid(name, "the private key cannot be read: "+err.Error(), "take a copy that is whole; a costly one is made cheaper by openssl pkcs8 -topk8 -in KEY -out NEW")
 		} else if err != nil {
 			return nil, s.invalid(password, "it does not open the key: "+strings.TrimPrefix(err.Error(), "pkcs8: "), "openssl pkey -in FILE -noout tells whether a password is right")
 		}
