@@ -22,4 +22,5 @@
 // Decoding never trusts a length. The whole frame is scanned against the shape of its type before anything is allocated: every length
 // is compared with the bytes that remain, integers with the width of their field, the nesting and the memory the result would take
 // with a budget. The library's own limits do not hold (a 5-byte header can make it allocate 16 GiB); after the scan they need not.
+// ScanForeign does the like for what another library is about to decode.
 package codec

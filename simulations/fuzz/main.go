@@ -3,7 +3,7 @@
 //	go run ./simulations/fuzz -each 1m actors transport
 //	go run ./simulations/fuzz -hours 24 .
 //
-// With -hours it goes on until its ledger has so many hours of processor, those of earlier runs included, and gives them to the targets that still find new paths.
+// With -hours it goes on until its ledger has so many hours of processor, those of earlier runs included, and gives more to the targets that still find new paths.
 // A target that fails is left out from then on, and the others go on; Go keeps the input in testdata/fuzz of the package, where it is a test. The exit code is then 1.
 package main
 
