@@ -90,10 +90,11 @@ func (m *Machine) Copy(epoch protocol.LeaderEpoch, from int64, batches []byte, o
 
 // firstOf is the first batch of what the leader sent, if it can come after what ends at next.
 func (m *Machine) firstOf(rest record.Batch, next int64) (record.Batch, error) {
-	if len(rest) < record.HeaderSize || rest.Length() < record.HeaderSize || rest.Length() > len(rest) {
-		return nil, fmt.Errorf("no whole batch at offset %d", next)
+	size, err := record.Peek(rest) // with its magic, which no CRC covers
+	if err != nil {
+		return nil, fmt.Errorf("no whole batch at offset %d: %w", next, err)
 	}
-	b := rest[:rest.Length()]
+	b := rest[:size]
 	switch {
 	case b.ComputeCRC() != b.CRC():
 		return nil, fmt.Errorf("the CRC of the batch at offset %d does not match", b.BaseOffset())
