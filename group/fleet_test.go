@@ -116,7 +116,7 @@ func (n *member) spawn(spec actors.Spec) actors.PID {
 
 func (n *member) listen(p *sim.Process, links map[protocol.NodeID]peer.Changed) {
 	port, err := peer.Listen(n.sys, peer.Config{
-		Self: n.self, Address: n.host.Name + ":9", Net: p.Env().Net, Table: protocol.NewTable(), Metrics: &peer.Metrics{},
+		Self: n.self, Address: n.host.Name + ":9", Net: p.Env().Net, Table: protocol.Table(), Metrics: &peer.Metrics{},
 		Routers:    map[string]actors.PID{protocol.PartitionsRouter: n.spawn(partition.NewRouter(n.table)), protocol.CoordinatorsRouter: n.coordinators},
 		Subscriber: n.sys.Edge("links", func(msg any) { c := msg.(*peer.Changed); links[c.Node] = *c }),
 	})

@@ -10,7 +10,7 @@ import (
 
 // FuzzTable: whatever comes out of a link can be sent on as it is, and be refused with an answer that can be sent back.
 func FuzzTable(f *testing.F) {
-	table := NewTable()
+	table := Table()
 	encode := func(t testing.TB, msg any) []byte {
 		frame, err := table.Encode(nil, msg, 0)
 		if err != nil {

@@ -6,12 +6,17 @@ import (
 	"github.com/troupe-broker/troupe/actors/codec"
 )
 
-// NewTable lists every message that may cross to another node, with its type id. An id is pinned for ever: it is never changed and
+// Table lists every message that may cross to another node, with its type id. An id is pinned for ever: it is never changed and
 // never used again. Fields are added at the end of a struct only. testdata/table.txt holds what was released.
 //
 //	0-15 the runtime   16-63 partitions   64-95 the controller   96-111 hosting   112-127 gossip   128-159 groups
 //	160-175 transactions   176-191 share groups   192-223 the native client   224-255 the controller, too
-func NewTable() *codec.Table {
+func Table() *codec.Table { return table }
+
+// table is made once: that is a tenth of what it costs to start a simulated node.
+var table = newTable()
+
+func newTable() *codec.Table {
 	return codec.NewTable(slices.Concat(ofController(), ofShares(), native(), []codec.Entry{
 		{ID: 16, Message: &Produce{}},
 		{ID: 17, Message: &Produced{}},

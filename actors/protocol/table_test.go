@@ -24,7 +24,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite testdata/table.txt; commit a 
 // (a new field), a file only by lines (a new message): anything else breaks nodes of another release.
 func TestTableIsWhatWasReleased(t *testing.T) {
 	const golden = "testdata/table.txt"
-	table := NewTable()
+	table := Table()
 	var out strings.Builder
 	for _, e := range table.Entries() {
 		msg := filled(e.Message)
@@ -59,7 +59,7 @@ func firstDifference(got, want string) string {
 }
 
 func TestEveryMessageComesBackAsItWas(t *testing.T) {
-	table := NewTable()
+	table := Table()
 	for _, e := range table.Entries() {
 		for _, msg := range []any{e.Message, filled(e.Message)} {
 			frame, err := table.Encode(nil, msg, 0)
@@ -129,7 +129,7 @@ func fill(v reflect.Value, n *int) {
 // TestEveryMessageHasAnID reads the source: a struct that embeds Head or Answer is a message.
 func TestEveryMessageHasAnID(t *testing.T) {
 	listed := map[string]bool{}
-	for _, e := range NewTable().Entries() {
+	for _, e := range Table().Entries() {
 		listed[reflect.TypeOf(e.Message).Elem().Name()] = true
 	}
 	eachType(t, func(file string, spec *ast.TypeSpec) {
@@ -187,7 +187,7 @@ func TestOnlyRelativeTimesCross(t *testing.T) {
 			}
 		}
 	}
-	for _, e := range NewTable().Entries() {
+	for _, e := range Table().Entries() {
 		walk(reflect.TypeOf(e.Message))
 	}
 	if deadlines == 0 {
@@ -217,7 +217,7 @@ func comments(t *testing.T) map[string]string {
 
 // TestEveryCommandIsAnswered: a command that cannot say no would be forgotten by a full mailbox or a lost link.
 func TestEveryCommandIsAnswered(t *testing.T) {
-	for _, e := range NewTable().Entries() {
+	for _, e := range Table().Entries() {
 		if _, command := e.Message.(actors.Command); !command {
 			continue
 		}

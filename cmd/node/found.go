@@ -51,7 +51,7 @@ func FindCluster(e env.Env, c Config, done func(Cluster, error)) (stop func()) {
 	pid, err := system.Spawn(actors.Spec{Name: "founder", New: func() actors.Actor { return f }})
 	if err == nil {
 		f.links, err = peer.Listen(system, peer.Config{
-			Self: f.self, Secret: p.Secret, Address: p.Listener, Net: e.Net, Table: protocol.NewTable(), Metrics: &peer.Metrics{}, Subscriber: pid,
+			Self: f.self, Secret: p.Secret, Address: p.Listener, Net: e.Net, Table: protocol.Table(), Metrics: &peer.Metrics{}, Subscriber: pid,
 			Routers: map[string]actors.PID{protocol.FoundingRouter: pid},
 		})
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/peer"
 )
 
-var table = protocol.NewTable()
+var table = protocol.Table()
 
 // FuzzApplications is a native client, whose commands no handler of Kafka's protocol has looked at.
 func FuzzApplications(f *testing.F) {

@@ -104,7 +104,7 @@ func (n *Node) link(coordinators actors.PID) error {
 		return err
 	}
 	l.peer, err = peer.Listen(n.system, peer.Config{
-		Self: n.self, Secret: p.Secret, Clients: p.Clients, Address: p.Listener, Net: n.env.Net, Table: protocol.NewTable(), Metrics: &l.metrics, Subscriber: l.keeper,
+		Self: n.self, Secret: p.Secret, Clients: p.Clients, Address: p.Listener, Net: n.env.Net, Table: protocol.Table(), Metrics: &l.metrics, Subscriber: l.keeper,
 		Routers: map[string]actors.PID{
 			protocol.ControllerRouter: n.control, protocol.PartitionsRouter: partitions, protocol.ReplicasRouter: l.replication.Feeder,
 			protocol.CoordinatorsRouter: coordinators, protocol.GossipRouter: gossip, protocol.ClientsRouter: l.clients,

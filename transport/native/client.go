@@ -85,7 +85,7 @@ func Join(c Config, ready func()) (*Client, error) {
 	}})
 	if err == nil {
 		out.links, err = peer.Listen(out.system, peer.Config{
-			Self: self, Secret: c.Secret, Net: c.Env.Net, Table: protocol.NewTable(), Subscriber: follower, Metrics: &out.metrics,
+			Self: self, Secret: c.Secret, Net: c.Env.Net, Table: protocol.Table(), Subscriber: follower, Metrics: &out.metrics,
 		})
 	}
 	if err != nil {

@@ -71,7 +71,7 @@ func overTCP(tb testing.TB, id protocol.NodeID, changed func(msg any)) (*actors.
 		tb.Fatal(err)
 	}
 	c := Config{
-		Self: self, Address: "127.0.0.1:0", Net: world.Net, Table: protocol.NewTable(), Routers: map[string]actors.PID{"router": router}, Metrics: &Metrics{},
+		Self: self, Address: "127.0.0.1:0", Net: world.Net, Table: protocol.Table(), Routers: map[string]actors.PID{"router": router}, Metrics: &Metrics{},
 	}
 	if changed != nil {
 		c.Subscriber = sys.Edge("changed", changed)

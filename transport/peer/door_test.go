@@ -84,7 +84,7 @@ func (h *house) pings(f *forger, d time.Duration) {
 // asking is the frame of a message for the router of clients.
 func asking(t testing.TB, number uint64, msg any) []byte {
 	frame := append(binary.BigEndian.AppendUint64(begin(nil, kindMessage), number), byte(len(protocol.ClientsRouter)))
-	frame, err := protocol.NewTable().Encode(append(frame, protocol.ClientsRouter...), msg, 0)
+	frame, err := protocol.Table().Encode(append(frame, protocol.ClientsRouter...), msg, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-var messages = protocol.NewTable()
+var messages = protocol.Table()
 
 // FuzzFrames: whatever comes, in whatever pieces, is understood in the same way or refused, without a panic, and of a stranger with no more
 // memory than its bytes justify.

@@ -41,7 +41,7 @@ func (n *node) boot(t *testing.T, id protocol.NodeID, change func(*Config)) {
 	p := n.Boot()
 	c := Config{
 		Self: Identity{Cluster: "c", Node: id, Directory: "of " + n.Name, Incarnation: [16]byte{byte(p.Life), byte(id)}}, Secret: "s",
-		Address: n.Name + ":9", Net: p.Env().Net, Table: protocol.NewTable(), Metrics: &n.metrics,
+		Address: n.Name + ":9", Net: p.Env().Net, Table: protocol.Table(), Metrics: &n.metrics,
 	}
 	if change != nil {
 		change(&c)

@@ -43,9 +43,12 @@ type field struct {
 
 var widths = map[string]int{"bool": 1, "i8": 1, "i16": 2, "i32": 4, "i64": 8, "f64": 8, "uuid": 16}
 
+// spaced makes words of the punctuation in a layout.
+var spaced = strings.NewReplacer("{", " { ", "}", " } ", ";", " ; ")
+
 // mustLayout parses a layout; a mistake in the text is a bug and panics.
 func mustLayout(text string) layout {
-	p := &layoutParser{words: strings.Fields(strings.NewReplacer("{", " { ", "}", " } ", ";", " ; ").Replace(text))}
+	p := &layoutParser{words: strings.Fields(spaced.Replace(text))}
 	l := p.fields()
 	if len(p.words) > 0 {
 		panic("layout: " + text + ": unexpected " + p.words[0])
