@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"path"
 	"slices"
 	"strings"
@@ -42,6 +43,7 @@ type ship struct {
 
 	journal int64 // Config.JournalSize
 	loggers *Loggers
+	errors  *strings.Builder // gets what is logged as one, if it is there
 }
 
 func newFleet(t *testing.T, n int) *fleet {
@@ -77,6 +79,9 @@ func (s *ship) boot(expect int) {
 		}, s.more...)...),
 		Logger: p.Logger(func(m string) { s.log = append(s.log, m) }), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure, Hints: s.hints, JournalSize: s.journal, Loggers: s.loggers,
 		Ready: func() { s.ready = true }, Failed: func(err error) { s.failed = err },
+	}
+	if s.errors != nil {
+		c.Logger = slog.New(slog.NewMultiHandler(c.Logger.Handler(), slog.NewTextHandler(s.errors, &slog.HandlerOptions{Level: slog.LevelError})))
 	}
 	var stop func()
 	stop = FindCluster(p.Env(), c, func(found Cluster, err error) {

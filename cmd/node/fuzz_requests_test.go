@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/fuzztest"
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/simulations/sim"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
@@ -29,8 +30,8 @@ func FuzzRequests(f *testing.F) {
 	})
 }
 
-func playRequests(t *testing.T, kinds []fuzztest.Kind, input, text []byte) *connections {
-	c := &connections{victim: newVictim(t, input, text, kinds), memory: wire.NewMemory(1 << 30)}
+func playRequests(t *testing.T, kinds []fuzztest.Kind, input, text []byte, more ...protocol.ConfigEntry) *connections {
+	c := &connections{victim: newVictim(t, input, text, kinds, more...), memory: wire.NewMemory(1 << 30)}
 	c.play(c.send)
 	c.send(&hangUp{})
 	c.wait(0, nil)
@@ -79,11 +80,7 @@ func requestKinds() []fuzztest.Kind {
 	for _, v := range variants {
 		name := v.key.Name()
 		usual := kinds[slices.IndexFunc(kinds, func(k fuzztest.Kind) bool { return k.Name == name })]
-		kinds = append(kinds, fuzztest.Kind{Name: name + "/" + v.how, Make: func(s *fuzztest.Script) any {
-			m := usual.Make(s)
-			v.change(m)
-			return m
-		}})
+		kinds = append(kinds, varied(usual, name+"/"+v.how, v.change))
 	}
 	return append(kinds, fuzztest.Like[hangUp]("hangUp", nil), fuzztest.Like("StreamsGroupHeartbeat/join", func(m *kmsg.StreamsGroupHeartbeatRequest) {
 		m.Version, m.MemberEpoch = server.Row(m.Key()).Max, 0
@@ -91,6 +88,14 @@ func requestKinds() []fuzztest.Kind {
 		s := &m.Topology.Subtopologies[0]
 		s.StateChangelogTopics[0].Configs, s.RepartitionSourceTopics[0].Configs = nil, nil
 	}))
+}
+
+func varied(usual fuzztest.Kind, name string, change func(any)) fuzztest.Kind {
+	return fuzztest.Kind{Name: name, Make: func(s *fuzztest.Script) any {
+		m := usual.Make(s)
+		change(m)
+		return m
+	}}
 }
 
 // variants are requests as they are the first time, or for another purpose: several flaws at once would have to meet for one of them.
@@ -189,7 +194,9 @@ func (c *connections) send(msg any) (answered func() bool) {
 		msg = m.Message
 		for _, topic := range msg.(*kmsg.ProduceRequest).Topics {
 			for i := range topic.Partitions {
-				topic.Partitions[i].Records = c.batch(m)
+				if topic.Partitions[i].Records = c.batch(m); m.Mirrored {
+					c.mirror(&topic.Partitions[i], topic.TopicID, m.Gap)
+				}
 			}
 		}
 	case *kmsg.RenewDelegationTokenRequest:

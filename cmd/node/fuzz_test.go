@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 )
 
 // The targets here are for what is behind the decoders: messages that are well-formed and otherwise arbitrary come to a whole node in the simulator, a new one for
-// every input. No actor may panic, no log go offline, and the node must come to rest and be able to start again.
+// every input. No actor may panic, no error be logged, no log go offline, and the node must come to rest and be able to start again.
 
 // ofANode is the budget of a node's start, and of those that a script asks for, with the partitions that cluster.max.partitions lets it make.
 var ofANode = fuzztest.Usual.Plus(96 << 20)
@@ -52,7 +53,7 @@ var happenings = []fuzztest.Kind{
 // given are the fields of answers that later messages repeat.
 var given = []string{"MemberID", "Generation", "MemberEpoch", "ProducerID", "ProducerEpoch", "SessionID"}
 
-func newVictim(t *testing.T, input, text []byte, kinds []fuzztest.Kind) *victim {
+func newVictim(t *testing.T, input, text []byte, kinds []fuzztest.Kind, more ...protocol.ConfigEntry) *victim {
 	v := &victim{ship: newFleet(t, 1).ships[0], t: t, next: map[[2]int64]int32{}}
 	v.journal, v.dirs, v.more = 32<<10, "/a,/b", pairs(
 		"offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1", "cluster.max.partitions", "20",
@@ -61,7 +62,7 @@ func newVictim(t *testing.T, input, text []byte, kinds []fuzztest.Kind) *victim 
 		"peer.secret", "that of the nodes, long enough", "peer.client.secret", "that of applications, long enough", "peer.client.principal", "User:app",
 		"delegation.token.secret.key", "that of tokens", "audit.dir", "/audit",
 	)
-	v.loggers = NewLoggers("INFO")
+	v.more, v.loggers, v.errors = append(v.more, more...), NewLoggers("INFO"), &strings.Builder{}
 	v.boot(1)
 	v.fleet.ready(v.ship)
 	v.script = fuzztest.NewScript(input, text, kinds, wordsOf(v.create("t", 2).ID, v.create("u-repartition", 1).ID))
@@ -97,6 +98,9 @@ func (v *victim) wait(d time.Duration, done func() bool) {
 	}
 	if len(w.Failures()) > 0 {
 		v.t.FailNow() // the fleet tells them
+	}
+	if v.errors.Len() > 0 {
+		v.t.Fatal(v.errors)
 	}
 	for _, err := range []error{v.node.check(), v.node.checkPartitions()} {
 		if err != nil {
@@ -135,7 +139,10 @@ type producing struct {
 	Idempotent, Transactional bool
 	Control, Compressed       bool
 	Millis                    int64
-	RecordKeys                []string
+	RecordKeys                []string // "": none
+	Apart                     int64    // milliseconds from one record to the next
+	Tombstones, Mirrored      bool
+	Gap                       int64 // offsets that a mirrored batch leaves out
 }
 
 // produces are the kinds of batches in a message.
@@ -162,8 +169,15 @@ func (v *victim) batch(p *producing) []byte {
 		o.Codec, _ = record.ParseCodec("snappy")
 	}
 	b := record.NewBuilder(o)
-	for _, key := range p.RecordKeys {
-		b.Append(p.Millis, []byte(key), []byte("value"), nil)
+	at, value := p.Millis, []byte("value")
+	if at == sim.Epoch.UnixMilli() {
+		at = v.node.env.Clock.Now().UnixMilli()
+	}
+	if p.Tombstones {
+		value = nil
+	}
+	for i, key := range p.RecordKeys {
+		b.Append(at+int64(i)*p.Apart, append([]byte(nil), key...), value, nil)
 	}
 	batch, _ := b.Build()
 	return batch
