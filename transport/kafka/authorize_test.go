@@ -209,3 +209,14 @@ func TestSubscriptionsNeedARight(t *testing.T) {
 		t.Errorf("the coordinator does not know whose rights hold for what an expression finds: %+v", m)
 	}
 }
+
+// A broker may be behind the controller, which would delete the topic of an id that nobody had asked the rules about.
+func TestAnIDThatIsNotKnownHereDeletesNothing(t *testing.T) {
+	w := newWorld(t)
+	w.settings.Rights = &acl.Policy{}
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: topicID("just-made")}}
+	if row := ask[*kmsg.DeleteTopicsResponse](w.connect(), 6, req).Topics[0]; protocol.Code(row.ErrorCode) != protocol.UnknownTopicID || len(w.ctl.got) > 0 {
+		t.Errorf("answered by %d, and the controller got %d commands", row.ErrorCode, len(w.ctl.got))
+	}
+}

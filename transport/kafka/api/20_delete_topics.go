@@ -14,6 +14,7 @@ import (
 //   - The answer comes when Metadata no longer shows the topic.
 //   - An id that the metadata does not have, but a log directory of this broker, is a stray (see DescribeLogDirs). Its data is deleted, on
 //     other brokers too, where Kafka knows no such topic.
+//   - With an authorizer any other id that this broker does not know is UNKNOWN_TOPIC_ID at once. The controller may know it already, and asks for no right.
 //
 // Version history:
 //   - v4: flexible; v5: error message and THROTTLING_QUOTA_EXCEEDED (KIP-599); v6: topic ids (KIP-516)
@@ -82,6 +83,9 @@ func (c *Call) deniedDelete(ref protocol.TopicRef, stray bool) protocol.Code {
 		return c.deniedCluster(protocol.ACLAlter).Code
 	}
 	topic := topicByID(c.Conn.Images.Load(), ref.ID)
+	if topic == nil && !ref.ID.IsZero() && c.rights != nil {
+		return protocol.UnknownTopicID
+	}
 	return c.deniedTopic(protocol.ACLDelete, topic, ref.Name)
 }
 
