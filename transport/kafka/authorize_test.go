@@ -220,3 +220,24 @@ func TestAnIDThatIsNotKnownHereDeletesNothing(t *testing.T) {
 		t.Errorf("answered by %d, and the controller got %d commands", row.ErrorCode, len(w.ctl.got))
 	}
 }
+
+// The trail and the incidents keep a name beyond its request, whose memory the next one takes.
+func TestARefusedProduceKeepsTheNameOfItsTopic(t *testing.T) {
+	w := newWorld(t)
+	w.topic("salaries", 1)
+	w.settings.Rights, w.server.Incidents = &acl.Policy{}, &Incidents{}
+	var trail []audit.Entry
+	w.server.Audit = func(e audit.Entry) { trail = append(trail, e) }
+	c, topics := w.connect(), []string{"salaries", "harmless", "whatever"}
+	for _, topic := range topics {
+		ask[*kmsg.ProduceResponse](c, 12, produceRequest(-1, topic, batch(1)))
+	}
+	for i, topic := range topics {
+		if names := trail[i].Attrs[3].Value.Any().([]string); !slices.Equal(names, []string{topic}) {
+			t.Errorf("the trail has %q for %s", names, topic)
+		}
+		if told := w.server.Incidents.About(topic, w.clock.Now()); len(told) != 1 {
+			t.Errorf("%d incidents are about %s", len(told), topic)
+		}
+	}
+}

@@ -172,13 +172,17 @@ func (p *produce) transaction() protocol.Fault {
 
 // produceTopic finds the topic a request names, if the client may write to it.
 func (c *Call) produceTopic(img *image.Image, p *produce, t *produceTopic) (*image.Topic, protocol.Code) {
-	name := viewString(p.name(t))
-	topic, ok := img.Topic(name)
+	topic, ok := img.Topic(viewString(p.name(t)))
 	if p.version >= produceByID {
 		if topic, ok = img.TopicByID(t.id); !ok {
 			return nil, protocol.UnknownTopicID
 		}
+	}
+	var name string // no view: who hears of a refusal keeps it
+	if ok {
 		name = topic.Name
+	} else {
+		name = string(p.name(t))
 	}
 	if code := c.denied(protocol.ACLWrite, protocol.ACLTopic, name); code != protocol.None {
 		return nil, code
