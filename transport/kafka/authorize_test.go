@@ -241,3 +241,18 @@ func TestARefusedProduceKeepsTheNameOfItsTopic(t *testing.T) {
 		}
 	}
 }
+
+// The end of the transaction would have a marker written to the log of a coordinator. Source: KafkaApis.handleAddPartitionsToTxnRequest.
+func TestNoProducerAddsAnInternalTopicToItsTransaction(t *testing.T) {
+	w := newWorld(t)
+	co, _ := w.coordinate(func(msg any) any { return msg.(*protocol.AddPartitions).Failed(protocol.None) })
+	for _, topic := range []string{protocol.TransactionsTopic, protocol.OffsetsTopic} {
+		w.topic(topic, 1)
+		req := kmsg.NewPtrAddPartitionsToTxnRequest()
+		req.TransactionalID, req.Topics = "tx", []kmsg.AddPartitionsToTxnRequestTopic{{Topic: topic, Partitions: []int32{0}}}
+		row := ask[*kmsg.AddPartitionsToTxnResponse](w.connect(), 3, req).Topics[0].Partitions[0]
+		if protocol.Code(row.ErrorCode) != protocol.TopicAuthorizationFailed || len(co.got) > 0 {
+			t.Errorf("%s: answered by %d, and the coordinator got %d commands", topic, row.ErrorCode, len(co.got))
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 //   - v0-3 come from producers, v4+ from brokers that lead partitions: some transactions at once, which they may ask only to be verified.
 //     Our own partitions ask by messages of their own; whoever sends v4+ is taken for another broker.
 //   - One partition that does not exist fails its transaction: it is UNKNOWN_TOPIC_OR_PARTITION, the others OPERATION_NOT_ATTEMPTED.
+//   - No producer adds an internal topic, whose log would get the marker: TOPIC_AUTHORIZATION_FAILED, also without an authorizer.
 //
 // Version history:
 //   - v2: PRODUCER_FENCED (KIP-588); v3: flexible; v4: batches and verification (KIP-890); v5: TRANSACTION_ABORTABLE
@@ -75,7 +76,7 @@ func (c *Call) addPartitions(t *kmsg.AddPartitionsToTxnRequestTransaction, done 
 		known, ok := img.Topic(topic.Topic)
 		refused := denied
 		if !cmd.ByLeader {
-			refused = c.denied(protocol.ACLWrite, protocol.ACLTopic, topic.Topic)
+			refused = c.deniedAdding(topic.Topic)
 		}
 		for _, p := range topic.Partitions {
 			cmd.Partitions = append(cmd.Partitions, protocol.NamedPartition{Topic: topic.Topic, Partition: p})
@@ -119,4 +120,13 @@ func (c *Call) addPartitions(t *kmsg.AddPartitionsToTxnRequestTransaction, done 
 			return m.Code
 		})
 	})
+}
+
+// deniedAdding is denied for a topic that a producer adds to its transaction.
+func (c *Call) deniedAdding(topic string) protocol.Code {
+	if protocol.IsInternal(topic) {
+		c.note(protocol.ACLWrite, protocol.ACLTopic, topic, false)
+		return protocol.TopicAuthorizationFailed
+	}
+	return c.denied(protocol.ACLWrite, protocol.ACLTopic, topic)
 }
