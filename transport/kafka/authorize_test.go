@@ -256,3 +256,33 @@ func TestNoProducerAddsAnInternalTopicToItsTransaction(t *testing.T) {
 		}
 	}
 }
+
+// Source: KafkaApis.handleConsumerGroupDescribe.
+func TestAGroupIsNotDescribedWithTopicsThatTheClientMayNotSee(t *testing.T) {
+	w := newWorld(t)
+	w.topic("orders", 1)
+	w.topic("salaries", 1)
+	w.settings.Rights = &acl.Policy{}
+	for of, name := range map[protocol.ACLResource]string{protocol.ACLGroup: "g", protocol.ACLTopic: "orders"} {
+		w.apply(&image.ACLAdded{ACL: protocol.ACL{
+			Resource: of, Name: name, Pattern: protocol.ACLLiteral, Operation: protocol.ACLDescribe, Principal: "User:ANONYMOUS", Host: "*", Permission: protocol.ACLAllow,
+		}})
+	}
+	f := w.shards(1)
+	for _, x := range []struct {
+		assigned, target string
+		want             protocol.Code
+	}{{"orders", "orders", protocol.None}, {"salaries", "orders", protocol.TopicAuthorizationFailed}, {"orders", "salaries", protocol.TopicAuthorizationFailed}} {
+		f.answers(func(any) any {
+			return &protocol.GroupDescribed{State: "Stable", Members: []protocol.DescribedMember{{
+				Assigned: []protocol.TopicPartitions{{Topic: topicID(x.assigned)}}, Target: []protocol.TopicPartitions{{Topic: topicID(x.target)}},
+			}}}
+		})
+		req := kmsg.NewPtrConsumerGroupDescribeRequest()
+		req.Groups = []string{"g"}
+		g := ask[*kmsg.ConsumerGroupDescribeResponse](w.connect(), 1, req).Groups[0]
+		if told := len(g.Members) > 0 || g.State != ""; protocol.Code(g.ErrorCode) != x.want || told != (x.want == protocol.None) {
+			t.Errorf("has %s, is to get %s: answered by %d with %d members", x.assigned, x.target, g.ErrorCode, len(g.Members))
+		}
+	}
+}

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -11,6 +13,7 @@ import (
 //
 // Behaviour:
 //   - A group of another protocol, or that does not exist, is GROUP_ID_NOT_FOUND. Topics that were deleted are left out of assignments.
+//   - Of a group that has, or is to get, a topic that the client may not describe nothing is told but that.
 //
 // Version history:
 //   - v1: whether a member speaks the classic protocol (KIP-1099)
@@ -53,10 +56,6 @@ func (c *Call) consumerGroup(id string, m *protocol.GroupDescribed, operations b
 		row.ErrorCode, row.ErrorMessage = c.failed(m.Code), textOrNull(m.Reason)
 		return row
 	}
-	row.State, row.Epoch, row.AssignmentEpoch, row.AssignorName = m.State, m.Epoch, m.AssignmentEpoch, m.Protocol
-	if operations {
-		row.AuthorizedOperations = c.allowedOperations(protocol.ACLGroup, id)
-	}
 	img := c.Conn.Images.Load()
 	for i := range m.Members {
 		d := &m.Members[i]
@@ -65,10 +64,21 @@ func (c *Call) consumerGroup(id string, m *protocol.GroupDescribed, operations b
 		member.ClientID, member.ClientHost = d.ClientID, d.ClientHost
 		member.SubscribedTopics, member.SubscribedTopicRegex = d.Topics, &d.Regex
 		member.Assignment, member.TargetAssignment = assignmentOf(img, d.Assigned), assignmentOf(img, d.Target)
+		for _, t := range slices.Concat(member.Assignment.TopicPartitions, member.TargetAssignment.TopicPartitions) {
+			if code := c.denied(protocol.ACLDescribe, protocol.ACLTopic, t.Topic); code != protocol.None {
+				row.Members, row.ErrorCode = nil, c.failed(code)
+				row.ErrorMessage = textOrNull("The group has described topic(s) that the client is not authorized to describe.")
+				return row
+			}
+		}
 		if member.MemberType = memberConsumer; d.Classic {
 			member.MemberType = memberClassic
 		}
 		row.Members = append(row.Members, member)
+	}
+	row.State, row.Epoch, row.AssignmentEpoch, row.AssignorName = m.State, m.Epoch, m.AssignmentEpoch, m.Protocol
+	if operations {
+		row.AuthorizedOperations = c.allowedOperations(protocol.ACLGroup, id)
 	}
 	return row
 }
