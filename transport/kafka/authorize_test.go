@@ -286,3 +286,18 @@ func TestAGroupIsNotDescribedWithTopicsThatTheClientMayNotSee(t *testing.T) {
 		}
 	}
 }
+
+// It ends the transactions of others, and no entry of the controller says so.
+func TestMarkersOfASuperUserAreInTheAuditTrail(t *testing.T) {
+	w := newWorld(t)
+	w.topic("events", 2)
+	w.settings.Rights = &acl.Policy{SuperUsers: map[string]bool{acl.Anonymous: true}}
+	var trail []audit.Entry
+	w.server.Audit = func(e audit.Entry) { trail = append(trail, e) }
+	req := kmsg.NewPtrWriteTxnMarkersRequest()
+	req.Markers = []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 70, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "events", Partitions: []int32{0, 1}}}}}
+	ask[*kmsg.WriteTxnMarkersResponse](w.connect(), 1, req)
+	if len(trail) != 1 || trail[0].Attrs[0].Value.String() != "WriteTxnMarkers" || trail[0].Refused != "" {
+		t.Errorf("the trail has %+v", trail)
+	}
+}

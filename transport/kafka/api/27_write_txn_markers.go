@@ -73,11 +73,13 @@ func (c *Call) logMarkers(req *kmsg.WriteTxnMarkersRequest, out *kmsg.WriteTxnMa
 }
 
 func (c *Call) writeMarker(m *kmsg.WriteTxnMarkersRequestMarker, topic string, number int32, done func(protocol.Code)) {
-	if !c.may(protocol.ACLClusterAction, protocol.ACLCluster, protocol.ACLClusterName) {
-		if denied := c.deniedCluster(protocol.ACLAlter); denied.Failed() {
-			done(denied.Code)
-			return
-		}
+	right := protocol.ACLAlter
+	if c.may(protocol.ACLClusterAction, protocol.ACLCluster, protocol.ACLClusterName) {
+		right = protocol.ACLClusterAction
+	}
+	if denied := c.deniedCluster(right); denied.Failed() {
+		done(denied.Code)
+		return
 	}
 	switch {
 	case m.ProducerID < 0 || m.ProducerEpoch < 0:
