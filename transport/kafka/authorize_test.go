@@ -41,10 +41,12 @@ func TestNobodyIsServedWithoutTheRight(t *testing.T) {
 	secret := w.topic("secret", 1)[0]
 	w.settings.Rights = &acl.Policy{SuperUsers: map[string]bool{"User:admin": true}}
 	asked, trail, due := 0, []string(nil), []protocol.Code(nil)
+	var noted []string
 	w.server.Audit = func(e audit.Entry) {
 		if e.Refused == "User:ANONYMOUS from 127.0.0.1" && e.Event == audit.EventRequest && !e.Attrs[5].Value.Bool() {
 			_, of := rightOf(e)
 			trail, due = append(trail, e.Attrs[0].Value.String()), append(due, acl.Denied(of))
+			noted = e.Attrs[6].Value.Any().([]string)
 		}
 	}
 	for key := range int16(100) {
@@ -57,7 +59,7 @@ func TestNobodyIsServedWithoutTheRight(t *testing.T) {
 			req.SetVersion(version)
 			name(reflect.ValueOf(req).Elem(), "secret")
 			c := w.connect()
-			trail, due = nil, nil
+			trail, due, noted = nil, nil, nil
 			codes := errorCodes(reflect.ValueOf(ask[kmsg.Response](c, version, req)))
 			refused := slices.ContainsFunc(codes, isRefusal)
 			if len(w.ctl.got) > 0 {
@@ -71,6 +73,9 @@ func TestNobodyIsServedWithoutTheRight(t *testing.T) {
 			}
 			if slices.ContainsFunc(codes, func(code protocol.Code) bool { return isRefusal(code) && !slices.Contains(due, code) }) {
 				t.Errorf("%s v%d: %v, for want of what is %v", row.Name, version, codes, due)
+			}
+			if slices.ContainsFunc(codes, func(code protocol.Code) bool { return isRefusal(code) && !slices.Contains(noted, code.Name()) }) {
+				t.Errorf("%s v%d: %v, and the audit trail has %v", row.Name, version, codes, noted)
 			}
 			if len(secret.got) > 0 {
 				t.Fatalf("%s v%d got to the partition: %+v", row.Name, version, secret.got[0])

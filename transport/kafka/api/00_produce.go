@@ -472,6 +472,7 @@ func (p *produce) remember() {
 		t := &p.topics[i]
 		for j := t.first; j < t.past; j++ {
 			part := &p.parts[j]
+			p.call.coded(part.code)
 			if p.call.trace.coded(part.code); !telling(part.code) {
 				continue
 			}

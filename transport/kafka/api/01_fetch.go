@@ -430,6 +430,7 @@ func (f *fetch) respond() {
 	}
 	for i := range f.rows {
 		c.Metrics.failed(keyFetch, int16(f.rows[i].code))
+		f.call.coded(f.rows[i].code)
 		f.call.trace.coded(f.rows[i].code)
 		if t := f.of[i].item.topic; t != nil {
 			f.call.refused(f.rows[i].code, protocol.ACLTopic, t.Name, "")
