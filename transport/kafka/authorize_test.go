@@ -306,3 +306,17 @@ func TestMarkersOfASuperUserAreInTheAuditTrail(t *testing.T) {
 		t.Errorf("the trail has %+v", trail)
 	}
 }
+
+// It is refused without a look at the rules.
+func TestAForgedReplicaIsInTheAuditTrail(t *testing.T) {
+	w := newWorld(t)
+	w.topic("events", 1)
+	var trail []audit.Entry
+	w.server.Audit = func(e audit.Entry) { trail = append(trail, e) }
+	req := fetchRequest("events", 0)
+	req.ReplicaID = 2
+	ask[*kmsg.FetchResponse](w.connect(), 12, req)
+	if len(trail) != 1 || trail[0].Attrs[0].Value.String() != "Fetch" || trail[0].Refused == "" {
+		t.Errorf("the trail has %+v", trail)
+	}
+}

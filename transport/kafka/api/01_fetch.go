@@ -135,6 +135,7 @@ func (f *fetch) refuse(r *fetchRequest) {
 	if times, ok := c.Conn.Metrics.forgedReplicas.due(c.Arrived); ok {
 		c.Conn.Log.Warn("refused a Fetch in the name of a replica", "client", quoted(c.Client), "replica", r.replica, "remote", c.Conn.Peer.Remote, "times", times)
 	}
+	c.note(protocol.ACLClusterAction, protocol.ACLCluster, protocol.ACLClusterName, false) // which Kafka wants for it
 	out := &fetchResponse{conn: c.Conn, version: c.Version}
 	for i := range r.parts {
 		out.parts = append(out.parts, failedPart(r.parts[i].fetchTopicPartition, protocol.Code(c.failed(protocol.TopicAuthorizationFailed))))
