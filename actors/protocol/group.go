@@ -1,7 +1,6 @@
 package protocol
 
 import (
-	"net/netip"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -191,8 +190,9 @@ type HeartbeatConsumer struct {
 	Owned    []TopicPartitions
 	OwnedSet bool
 	// Principal and Address are whose rights say which topics an expression finds; without a principal it finds all.
-	Principal string     `wire:"-"`
-	Address   netip.Addr `wire:"-"`
+	// They go along to the coordinator of another node. What an application says here is overwritten where it comes in.
+	Principal string
+	Address   string
 }
 
 // TopicPartitions are some partitions of one topic.

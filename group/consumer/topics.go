@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"math"
+	"net/netip"
 	"regexp"
 	"regexp/syntax"
 	"slices"
@@ -278,7 +279,11 @@ func (g *Group) match(expression string, img *image.Image, asks *protocol.Heartb
 }
 
 func (g *Group) sees(img *image.Image, who *protocol.HeartbeatConsumer, topic string) bool {
-	return g.cfg.Rights == nil || who.Principal == "" || g.cfg.Rights.Decide(img.ACLs(), acl.Client{Principal: who.Principal, Address: who.Address},
+	if g.cfg.Rights == nil || who.Principal == "" {
+		return true
+	}
+	address, _ := netip.ParseAddr(who.Address) // without one only rules for all hosts count
+	return g.cfg.Rights.Decide(img.ACLs(), acl.Client{Principal: who.Principal, Address: address},
 		acl.Action{Operation: protocol.ACLDescribe, Resource: protocol.ACLTopic, Name: topic}).Allowed
 }
 

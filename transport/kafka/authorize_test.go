@@ -210,7 +210,7 @@ func TestSubscriptionsNeedARight(t *testing.T) {
 	f.answers(func(any) any { return &protocol.ConsumerHeartbeat{MemberID: "m"} })
 	req.SubscribedTopicNames, req.SubscribedTopicRegex = nil, kmsg.StringPtr(".*")
 	ask[*kmsg.ConsumerGroupHeartbeatResponse](w.connect(), 1, req)
-	if m := last[protocol.HeartbeatConsumer](t, f); m.Principal != "User:ANONYMOUS" || !m.Address.IsValid() {
+	if m := last[protocol.HeartbeatConsumer](t, f); m.Principal != "User:ANONYMOUS" || m.Address != "127.0.0.1" {
 		t.Errorf("the coordinator does not know whose rights hold for what an expression finds: %+v", m)
 	}
 }

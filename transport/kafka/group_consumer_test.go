@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"net/netip"
 	"reflect"
 	"testing"
 	"time"
@@ -36,7 +35,7 @@ func TestConsumerGroupHeartbeat(t *testing.T) {
 			t.Errorf("v%d: %+v", version, resp)
 		}
 		want := protocol.HeartbeatConsumer{Member: speaker("group", "m1"), Rack: "rack", RebalanceTimeout: time.Minute, Topics: []string{"two"}, TopicsSet: true,
-			Assignor: "uniform", OwnedSet: true, Principal: "User:ANONYMOUS", Address: netip.MustParseAddr("127.0.0.1")}
+			Assignor: "uniform", OwnedSet: true, Principal: "User:ANONYMOUS", Address: "127.0.0.1"}
 		if version >= 1 {
 			want.Regex, want.RegexSet = "t.*", true
 		}

@@ -102,9 +102,6 @@ func (r *router) deny(ctx *actors.Context, msg any, by *caller) bool {
 		r.tellDenied(ctx, reflect.TypeOf(msg).Elem().Name(), by, wants[at], by.decide(img, wants[at]))
 	}
 	if code == protocol.None {
-		if m, ok := msg.(*protocol.HeartbeatConsumer); ok {
-			m.Principal, m.Address = by.Principal, by.address // for what its expression finds
-		}
 		return false
 	}
 	switch m := msg.(type) {

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -80,4 +81,28 @@ func TestApplicationsNeedRights(t *testing.T) {
 	r := newReader()
 	consume(spawn(t, c.System(), actors.Spec{New: func() actors.Actor { return r }}))
 	r.await(ctx, t, 20)
+}
+
+// Each node coordinates one of the groups, and one node is asked about both.
+func TestAnExpressionFindsWhatApplicationsMaySeeOnWhateverNode(t *testing.T) {
+	a := newApplication(t, troupetest.Nodes(2), troupetest.Set("offsets.topic.num.partitions", "2"),
+		troupetest.Set("super.users", "User:ANONYMOUS"), troupetest.Set("authorizer.class.name", config.StandardAuthorizer))
+	a.cluster.CreateTopic("secret", 1)
+	rule := kadm.NewACLs().Allow("User:applications").AllowHosts("127.0.0.1").Topics("t").Groups("a", "b").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)
+	if r, err := kadm.NewClient(a.kafka).CreateACLs(a.ctx, rule); err != nil || r[0].Err != nil {
+		t.Fatal(r, err)
+	}
+	seen, _ := a.cluster.Node(1).Client().Topic("t")
+	for _, group := range []string{"a", "b"} {
+		got := &protocol.ConsumerHeartbeat{}
+		for ; len(got.Assignment) == 0; time.Sleep(10 * time.Millisecond) {
+			got = a.router(&protocol.HeartbeatConsumer{
+				Member: protocol.Member{GroupID: group, MemberID: "m"}, MemberEpoch: got.MemberEpoch, RebalanceTimeout: time.Minute, Regex: "t|secret", RegexSet: true, OwnedSet: true,
+				Principal: "User:ANONYMOUS", // which is not for it to say
+			}).(*protocol.ConsumerHeartbeat)
+		}
+		if len(got.Assignment) != 1 || got.Assignment[0].Topic != seen.ID {
+			t.Errorf("group %s is given %v, and may see %v", group, got.Assignment, seen.ID)
+		}
+	}
 }

@@ -72,7 +72,8 @@ func (c *caller) correct(now time.Duration, msg any) {
 	case *protocol.FollowRoutes:
 		m.Deadline = min(m.Deadline, now+parkedMax)
 	case *protocol.HeartbeatConsumer:
-		m.ClientHost = "/" + c.requester().Address
+		by := c.requester()
+		m.ClientHost, m.Principal, m.Address = "/"+by.Address, by.Principal, by.Address
 	case *protocol.HeartbeatStreams:
 		m.ClientHost = "/" + c.requester().Address
 	case *protocol.CommitOffsets:

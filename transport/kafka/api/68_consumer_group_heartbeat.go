@@ -39,7 +39,7 @@ func handleConsumerGroupHeartbeat(c *Call) {
 		Member: c.member(req.Group, req.MemberID, req.InstanceID), MemberEpoch: req.MemberEpoch, Rack: text(req.RackID), RebalanceTimeout: -1,
 		Topics: req.SubscribedTopicNames, TopicsSet: req.SubscribedTopicNames != nil,
 		Regex: text(req.SubscribedTopicRegex), RegexSet: req.SubscribedTopicRegex != nil,
-		Assignor: text(req.ServerAssignor), OwnedSet: req.Topics != nil, Principal: c.by.Principal, Address: c.by.Address,
+		Assignor: text(req.ServerAssignor), OwnedSet: req.Topics != nil, Principal: c.by.Principal, Address: c.by.Address.String(),
 	}
 	if req.RebalanceTimeoutMillis >= 0 {
 		cmd.RebalanceTimeout = time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond
