@@ -10,6 +10,10 @@ import (
 // StringMax is the length in bytes of the longest string that Kafka's requests, answers and the records of its coordinators can hold, in compact form too.
 const StringMax = 1<<15 - 1
 
+// NamedMax is how often one request may name a thing whose description can be large. Kafka describes it as often as it is named: a few bytes each time, for
+// an answer that no memory holds. Twice may be by mistake.
+const NamedMax = 2
+
 // TopicID is the identity of one incarnation of a topic (KIP-516). The zero value means "none".
 type TopicID [16]byte
 

@@ -142,8 +142,12 @@ func (s *State) Producers() []protocol.ProducerID {
 	return out
 }
 
+// metadataShort is the length in bytes up to which metadata leaves an answer in proportion to its question.
+const metadataShort = 100
+
 // Fetch answers with the committed positions. The caller has checked the member. A topic that is asked for by an id that is not the one
-// committed has no position: it is another topic.
+// committed has no position: it is another topic. A partition with long metadata that is named more than protocol.NamedMax times is INVALID_REQUEST
+// from then on.
 func (s *State) Fetch(m *protocol.FetchOffsets) *protocol.OffsetsFetched {
 	out := &protocol.OffsetsFetched{Answer: protocol.Answer{ID: m.ID}}
 	if m.All {
@@ -151,6 +155,7 @@ func (s *State) Fetch(m *protocol.FetchOffsets) *protocol.OffsetsFetched {
 		return out
 	}
 	out.Offsets = make([]protocol.CommitOffset, len(m.Wanted))
+	named := map[*entry]int{} // of those with long metadata
 	for i := range m.Wanted {
 		w := &m.Wanted[i]
 		row := nothing(w.Topic, w.Partition)
@@ -158,7 +163,14 @@ func (s *State) Fetch(m *protocol.FetchOffsets) *protocol.OffsetsFetched {
 		if m.RequireStable && s.unstable[place{w.Topic, w.Partition}] > 0 {
 			row.Code = protocol.UnstableOffsetCommit
 		} else if e := s.committed.get(w.Topic, w.Partition); e != nil && !differ(e.rest.topicID, w.TopicID) {
-			row.fill(e)
+			if len(e.rest.metadata) > metadataShort {
+				named[e]++
+			}
+			if named[e] > protocol.NamedMax {
+				row.Code = protocol.InvalidRequest
+			} else {
+				row.fill(e)
+			}
 		}
 		out.Offsets[i] = row.CommitOffset
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -48,6 +49,20 @@ func TestCommitsOfApplicationsAreCheckedLikeOthers(t *testing.T) {
 	m.ProducerID, m.ProducerEpoch = 0, 0
 	if got := a.commit(m); got[0] != protocol.TransactionalIDAuthorizationFailed {
 		t.Errorf("in a transaction that it does not name: %v", got)
+	}
+}
+
+func TestAnAnswerDoesNotGrowByNamingAPartitionOften(t *testing.T) {
+	a := newApplication(t)
+	group, note := protocol.Member{GroupID: "g"}, strings.Repeat("n", 4096)
+	a.commit(protocol.CommitOffsets{Member: group, Generation: -1, ProducerID: protocol.NoProducerID, Retention: -1, Offsets: []protocol.CommitOffset{{Topic: "t", Metadata: note}}})
+	rows := a.router(&protocol.FetchOffsets{Member: group, Generation: -1, Wanted: slices.Repeat([]protocol.WantedOffset{{Topic: "t"}}, 1000)}).(*protocol.OffsetsFetched).Offsets
+	told := 0
+	for _, row := range rows {
+		told += len(row.Metadata)
+	}
+	if told != 2*len(note) || len(rows) != 1000 || rows[1].Metadata != note || rows[2].Code != protocol.InvalidRequest {
+		t.Errorf("%d rows with %d bytes of metadata", len(rows), told)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 //   - A group that does not exist has no offsets and is no error: -1 for what is asked, nothing if all is asked.
 //   - v2+: null topics mean all there are. Groups are asked for at once, each at its coordinator (v8+).
 //   - RequireStable: UNSTABLE_OFFSET_COMMIT for a partition with an offset in an open transaction (KIP-447).
+//   - A partition with long metadata that is named a third time is INVALID_REQUEST (protocol.NamedMax).
 //   - v10: a topic id that is not known is UNKNOWN_TOPIC_ID on each row.
 //   - An offset of another incarnation of the topic is none, also for those who ask by name. Kafka shows them the old one if a commit
 //     meets the deletion of its topic.
