@@ -10,6 +10,7 @@ import (
 )
 
 // DescribeProducers: v0. The producers that have state in a partition, for finding hanging transactions (KIP-664).
+// A partition that is named a third time is INVALID_REQUEST (protocol.NamedMax).
 //
 // Source: ReplicaManager.activeProducerState.
 
@@ -62,6 +63,10 @@ func (c *Call) producersOf(topic string, number int32, done func(kmsg.DescribePr
 	}
 	if code != protocol.None {
 		fail(protocol.Fault{Code: code})
+		return
+	}
+	if c.namedOften(naming{topic, number}) {
+		fail(protocol.Fault{Code: protocol.InvalidRequest})
 		return
 	}
 	c.Conn.Host.Ask(h.PID, &protocol.DescribeProducers{Partition: h.Partition}, timeoutDefault, func(reply any, err error) {

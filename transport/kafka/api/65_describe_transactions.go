@@ -10,6 +10,7 @@ import (
 //
 // Behaviour:
 //   - The start is that of an open transaction, -1 if none is. Kafka names that of the last one, too.
+//   - An id that is named a third time is INVALID_REQUEST (protocol.NamedMax).
 //
 // Source: KafkaApis.handleDescribeTransactionsRequest, TransactionCoordinator.handleDescribeTransactions.
 

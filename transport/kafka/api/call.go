@@ -119,6 +119,8 @@ type Call struct {
 
 	of   protocol.ACLResource // what a coordinator is asked about, for incidents; 0: none is
 	name string
+
+	namings map[naming]int // see namedOften; nil mostly
 }
 
 // task is a call under way.
@@ -155,6 +157,25 @@ func (c *Call) short() bool { return len(c.Body) <= shortMax }
 
 // Large reports whether the answer may take much memory, for which the call has to wait for its turn. It needs no lock.
 func (c *Call) Large() bool { return c.Row.Large && (c.Row.small == nil || !c.Row.small(c)) }
+
+// naming is a group, a transactional id, or a partition of a topic.
+type naming struct {
+	name      string
+	partition int32
+}
+
+// namedOften counts that the request names a thing, and reports whether that is once too often: see protocol.NamedMax. Turns bound how many answers are made
+// at once, not how large one is. Requests without large answers name what they like.
+func (c *Call) namedOften(what naming) bool {
+	if !c.Row.Large {
+		return false
+	}
+	if c.namings == nil {
+		c.namings = map[naming]int{}
+	}
+	c.namings[what]++
+	return c.namings[what] > protocol.NamedMax
+}
 
 // Begin reserves what the call needs of its connection.
 func (c *Call) Begin() {

@@ -29,10 +29,14 @@ type groupCommand interface {
 }
 
 // askGroup sends a command to the coordinator of a group, if the client may, and calls done once, now or later: with its answer, or with that which the
-// command has for a failure.
+// command has for a failure. A group that one request names a third time is INVALID_REQUEST.
 func askGroup[R any](c *Call, id string, cmd groupCommand, wait time.Duration, done func(R)) {
 	if code := c.denied(groupRight(cmd), protocol.ACLGroup, id); code != protocol.None {
 		done(cmd.Failed(code).(R))
+		return
+	}
+	if c.namedOften(naming{name: id}) {
+		done(cmd.Failed(protocol.InvalidRequest).(R))
 		return
 	}
 	c.of, c.name = protocol.ACLGroup, id

@@ -20,6 +20,10 @@ func (c *Call) askTransaction(id string, cmd coordinatorCommand, done func(reply
 		done(cmd.Failed(code))
 		return
 	}
+	if c.namedOften(naming{name: id}) {
+		done(cmd.Failed(protocol.InvalidRequest))
+		return
+	}
 	c.of, c.name = protocol.ACLTransaction, id
 	to, code := c.Conn.Coordinators.Transaction(id)
 	c.askCoordinator(to, code, cmd, done)
