@@ -46,7 +46,9 @@ func rounds(der []byte, levels int) (most float64) {
 		case v.IsCompound:
 			most, numbers = max(most, rounds(v.Bytes, levels-1)), nil
 		case v.Tag == asn1.TagOctetString:
-			most, numbers = max(most, rounds(v.Bytes, levels-1)), []float64{}
+			if numbers = []float64{}; isSequence(v.Bytes) {
+				most = max(most, rounds(v.Bytes, levels-1))
+			}
 		case v.Tag == asn1.TagInteger && numbers != nil:
 			n := 0.0
 			for _, digit := range v.Bytes[:min(len(v.Bytes), 16)] {
@@ -59,4 +61,12 @@ func rounds(der []byte, levels int) (most float64) {
 		}
 	}
 	return most
+}
+
+// isSequence reports whether b is one sequence and no more, which is how PKCS #12 wraps its parts. Other bytes are not looked into: of those that are encrypted,
+// one key in some thousands would seem to have a salt and a cost.
+func isSequence(b []byte) bool {
+	var v asn1.RawValue
+	rest, err := asn1.Unmarshal(b, &v)
+	return err == nil && len(rest) == 0 && v.Tag == asn1.TagSequence
 }

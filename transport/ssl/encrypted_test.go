@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"crypto"
 	"crypto/x509"
+	"encoding/asn1"
 	"encoding/pem"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -33,6 +35,20 @@ func TestTheCostOfAKeyIsSeenInEveryFormat(t *testing.T) {
 	costs(300)(pkcs12.Modern.WithIterations(300).Encode(c.Key, c.Leaf, nil, "secret"))
 	costs(300)(pkcs12.LegacyDES.WithIterations(300).EncodeTrustStore([]*x509.Certificate{c.Leaf}, "secret"))
 	costs(0)(pkcs12.Passwordless.Encode(c.Key, c.Leaf, nil, ""))
+}
+
+// What is encrypted is bytes by chance, and now and then they begin like a salt and a number.
+func TestWhatIsEncryptedIsNotTakenForACost(t *testing.T) {
+	chance, encrypted, costly := rand.NewChaCha8([32]byte{}), make([]byte, 1232), 0 // a key of RSA with 2048 bits
+	for range 100_000 {
+		_, _ = chance.Read(encrypted)
+		if der, _ := asn1.Marshal(encrypted); rounds(der, nestingMax) > roundsMax {
+			costly++
+		}
+	}
+	if costly > 0 {
+		t.Errorf("%d of 100,000 keys", costly)
+	}
 }
 
 func TestWhatWouldTakeLongToOpenIsRefused(t *testing.T) {
