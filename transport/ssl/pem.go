@@ -1,6 +1,7 @@
 package ssl
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -11,8 +12,9 @@ import (
 	"github.com/youmark/pkcs8"
 )
 
-// blocks are the parts of a PEM text whose type ends in a word.
+// blocks are the parts of a PEM text whose type ends in a word. One behind a byte order mark would be passed over in silence.
 func blocks(text []byte, kind string) (out []*pem.Block) {
+	text = bytes.ReplaceAll(text, []byte("\ufeff"), nil)
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if strings.HasSuffix(block.Type, kind) {
 			out = append(out, block)
