@@ -29,7 +29,8 @@ type CreateTopics struct {
 	Topics       []NewTopic
 	ValidateOnly bool
 	Timeout      time.Duration
-	// Auto marks creation through Metadata: a topic that exists is answered as it is, without TopicAlreadyExists.
+	// Auto marks creation through Metadata, or for a streams group: a topic that exists is answered as it is, without TopicAlreadyExists. Only the handler of
+	// Metadata looks at auto.create.topics.enable.
 	Auto bool
 	By   Requester
 	// Strict has what a quota has no room for refused: the client knows THROTTLING_QUOTA_EXCEEDED. Else it is done, and the client waits afterwards.

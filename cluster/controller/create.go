@@ -37,11 +37,7 @@ func (d *decider) createTopics(c *protocol.CreateTopics) *protocol.TopicsCreated
 			row.ID, row.Partitions, row.ReplicationFactor = existing.ID, existing.NumPartitions(), existing.ReplicationFactor()
 			continue
 		}
-		row.Fault = names.check(t.Name)
-		if c.Auto && !row.Failed() && !d.defaults().AutoCreateTopics {
-			row.Fault = fault(protocol.UnknownTopicOrPartition, "This server does not create topics on demand (auto.create.topics.enable is false)")
-		}
-		if row.Failed() {
+		if row.Fault = names.check(t.Name); row.Failed() {
 			continue
 		}
 		d.createTopic(c, t, row)

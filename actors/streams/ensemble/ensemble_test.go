@@ -28,7 +28,7 @@ type house struct {
 }
 
 func newHouse(t *testing.T, nodes int, topics map[string]int) *house {
-	h := &house{t: t, Cluster: troupetest.Start(t, troupetest.Nodes(nodes),
+	h := &house{t: t, Cluster: troupetest.Start(t, troupetest.Nodes(nodes), troupetest.Set("auto.create.topics.enable", "false"), // internal topics are made all the same
 		troupetest.Set("group.streams.initial.rebalance.delay.ms", "0"), troupetest.Set("group.streams.assignment.interval.ms", "0"),
 		troupetest.Set("group.streams.min.session.timeout.ms", "1500"), troupetest.Set("group.streams.session.timeout.ms", "1500"),
 		troupetest.Set("group.streams.min.heartbeat.interval.ms", "200"), troupetest.Set("group.streams.heartbeat.interval.ms", "200"))}

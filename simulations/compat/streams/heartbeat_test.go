@@ -13,7 +13,7 @@ import (
 
 // TestAMemberIsGivenTasksWithTheTopicsTheyNeed: from the first heartbeat of a group until it is deleted, without Kafka Streams.
 func TestAMemberIsGivenTasksWithTheTopicsTheyNeed(t *testing.T) {
-	cluster := troupetest.Start(t, troupetest.Set("group.streams.initial.rebalance.delay.ms", "0"))
+	cluster := troupetest.Start(t, troupetest.Set("auto.create.topics.enable", "false"), troupetest.Set("group.streams.initial.rebalance.delay.ms", "0"))
 	cluster.CreateTopic("in", 3)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...))
 	if err != nil {
