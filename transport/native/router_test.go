@@ -71,6 +71,10 @@ func TestWhatAnApplicationLeavesBehindEnds(t *testing.T) {
 	if h.Advance(time.Minute); h.Waiting() != 0 {
 		t.Error("it still waits")
 	}
+	unanswered := &protocol.Produce{Acks: 0}
+	if tell(unanswered); unanswered.Acks != 1 {
+		t.Error("no answer will end a Produce with acks=0")
+	}
 }
 
 func TestAMemberIsWhereItCameFrom(t *testing.T) {

@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"net/netip"
 	"time"
 
@@ -67,6 +68,8 @@ const parkedMax = time.Minute
 // correct puts right in a message what is not for an application to say, as the handlers of Kafka's requests do.
 func (c *caller) correct(now time.Duration, msg any) {
 	switch m := msg.(type) {
+	case *protocol.Produce:
+		m.Acks = cmp.Or(m.Acks, 1) // a link holds the memory of a question until it is answered
 	case *protocol.FetchRecords:
 		m.Deadline = min(m.Deadline, now+parkedMax)
 	case *protocol.FollowRoutes:
