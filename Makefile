@@ -76,8 +76,8 @@ unit:  ## unit tests
 	$(GO) vet ./...
 	$(GO) test -timeout 30m ./...
 
-race:  ## unit tests under the race detector
-	$(GO) test -race $(RACE)
+race:  ## unit tests under the race detector, and with the checks that are too expensive for production
+	$(GO) test -race -tags invariants $(RACE)
 
 fuzz:  ## every fuzz target for FUZZTIME, or until FUZZHOURS of processor are spent
 	$(GO) run ./simulations/fuzz -each $(FUZZTIME) -hours $(FUZZHOURS) $(GUIDED) $(FUZZED)

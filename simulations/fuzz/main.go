@@ -40,7 +40,7 @@ func main() {
 	flag.StringVar(&o.each, "each", "1m", "what every target gets: a time, or a number of inputs like 500x")
 	flag.Float64Var(&o.hours, "hours", 0, "instead of -each: go on until the ledger has so many hours of processor")
 	flag.IntVar(&o.lanes, "lanes", runtime.GOMAXPROCS(0), "targets at once")
-	flag.BoolVar(&o.ours, "ours", false, "only the module's own code tells the fuzzer where it has been, so that libraries are not compiled once more")
+	flag.BoolVar(&o.ours, "ours", false, "only the module's own code tells the fuzzer where it has been, so that libraries are not compiled once more; without the build tag invariants")
 	flag.StringVar(&o.home, "in", filepath.Join("bin", "fuzz"), "the directory of the corpus and the ledger")
 	flag.Parse()
 	o.roots = flag.Args()

@@ -53,7 +53,7 @@ type shop struct {
 }
 
 func newShop(home string, ours bool) (s *shop, err error) {
-	s = &shop{guided: []string{"-fuzz", "."}, built: map[string]string{}}
+	s = &shop{guided: []string{"-fuzz", ".", "-tags=invariants"}, built: map[string]string{}}
 	if ours {
 		module, err := exec.Command("go", "list", "-m").Output()
 		if err != nil {
