@@ -332,3 +332,17 @@ func TestWhatWouldLetEverybodyInDoesNotStart(t *testing.T) {
 		}
 	}
 }
+
+// Ports are opened as the file says: who took a listener away while running, or gave it a login, was told that it was done.
+func TestListenersAreNotSetWhileRunning(t *testing.T) {
+	stored := entries("listener.security.protocol.map", "PLAINTEXT:SASL_SSL", "listeners", "SASL_SSL://:9094")
+	for _, e := range stored {
+		var invalid *Invalid
+		if err := ValidateDynamicBroker(e.Key, e.Value, false); !errors.As(err, &invalid) || !invalid.Unhonoured {
+			t.Errorf("%s=%s: %v", e.Key, e.Value, err)
+		}
+	}
+	if got := Unhonoured(stored); len(got) != len(stored) {
+		t.Errorf("of those that were stored is said: %v", got)
+	}
+}

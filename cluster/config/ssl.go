@@ -75,7 +75,11 @@ func (b *Broker) checkSSL() error {
 }
 
 // onlyInFile refuses to set over the wire what names files: whoever may alter settings would have the broker open them. Secrets are refused in any case.
+// Nor are ports opened or closed by what is stored, as Kafka's are.
 func onlyInFile(name string, k *Key) error {
+	if k.Name == "listeners" || k.Name == "listener.security.protocol.map" {
+		return unhonoured(name, name+" is read from server.properties alone, and the listeners would stay as they are; change it there, and restart")
+	}
 	if !k.Enforced || k.Sensitive() || !strings.HasPrefix(k.Name, sslPrefix) {
 		return nil
 	}
