@@ -59,8 +59,9 @@ func AdvertisedAs(dynamic []protocol.ConfigEntry, name string) (Listener, bool) 
 	return all[i], true
 }
 
+// protocolOf a listener that the map names twice is the later one. Source: Csv.parseCsvMap.
 func protocolOf(name, protocolMap string) (string, error) {
-	for _, pair := range SplitList(protocolMap) {
+	for _, pair := range slices.Backward(SplitList(protocolMap)) {
 		key, protocol, ok := strings.Cut(pair, ":")
 		if !ok {
 			return "", fmt.Errorf("listener.security.protocol.map: %q is not NAME:PROTOCOL", pair)

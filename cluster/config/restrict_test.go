@@ -346,3 +346,10 @@ func TestListenersAreNotSetWhileRunning(t *testing.T) {
 		t.Errorf("of those that were stored is said: %v", got)
 	}
 }
+
+func TestTheLastProtocolOfAListenerCounts(t *testing.T) {
+	b := broker(t, "listeners", "A://:1", "listener.security.protocol.map", "A:PLAINTEXT,B:PLAINTEXT,A:SASL_SSL")
+	if got := b.Listeners[0].Protocol; got != "SASL_SSL" {
+		t.Errorf("it speaks %s", got)
+	}
+}
