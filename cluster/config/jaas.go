@@ -36,7 +36,8 @@ func ParseJaas(text string) (j Jaas, err error) {
 	return j, nil
 }
 
-// jaasWords splits at white space, = and ;, which are words of their own outside double quotes. A backslash escapes within quotes.
+// jaasWords splits at white space, = and ;, which are words of their own outside quotes, double or single. A backslash escapes within quotes.
+// Comments, as Java has them, count as white space.
 func jaasWords(text string) (words []string, err error) {
 	var word strings.Builder
 	started := false
@@ -49,9 +50,17 @@ func jaasWords(text string) (words []string, err error) {
 	}
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
-		case c == '"':
+		case strings.HasPrefix(text[i:], "/*"):
+			end()
+			comment, _, _ := strings.Cut(text[i+2:], "*/")
+			i += len(comment) + len("/**/") - 1
+		case strings.HasPrefix(text[i:], "//"):
+			end()
+			comment, _, _ := strings.Cut(text[i:], "\n")
+			i += len(comment)
+		case c == '"' || c == '\'':
 			started = true
-			for i++; i < len(text) && text[i] != '"'; i++ {
+			for i++; i < len(text) && text[i] != c; i++ {
 				if text[i] == '\\' && i+1 < len(text) {
 					i++
 				}

@@ -353,3 +353,15 @@ func TestTheLastProtocolOfAListenerCounts(t *testing.T) {
 		t.Errorf("it speaks %s", got)
 	}
 }
+
+// A user who is commented out does not get in, and a password has no quotes around it.
+func TestUsersOfPlainAreThoseThatJavaReads(t *testing.T) {
+	for _, options := range []string{
+		`user_a="x/*y"`, `user_a='x/*y'`, `user_a="x/*y" /*user_b="1" user_c="2" user_d="3"*/`, `/* user_b="1" */ user_a="x/*y"`, "//user_b='1' user_c=\"2\"\n user_a=\"x/*y\"",
+	} {
+		b := Broker{values: Values{Static: entries("listener.name.l.plain.sasl.jaas.config", "org.apache.kafka.common.security.plain.PlainLoginModule required "+options+";")}}
+		if got, err := b.PlainPasswords("L"); err != nil || len(got) != 1 || string(got["a"]) != "x/*y" {
+			t.Errorf("%s: %d users, %q, %v", options, len(got), string(got["a"]), err)
+		}
+	}
+}

@@ -150,7 +150,7 @@ func TestPropertiesOfAJavaClientLogIn(t *testing.T) {
 	h, dir := home{}, t.TempDir()
 	for text, well := range map[string]bool{
 		"sasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\\n  username=\"alice\" password=\"se\\\\\"cret\";\n": true,
-		"sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=o.ScramLoginModule required username=bob password='b';":                                                         false, // quotes are double
+		"sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=o.ScramLoginModule required username=bob password='b';":                                                         true,
 		"sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=o.ScramLoginModule required username=bob password=b;":                                                           true,
 		"sasl.mechanisms=PLAIN\nsasl.username=alice\nsasl.password=wrong":                                                                                               false,
 	} {
