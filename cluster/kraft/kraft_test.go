@@ -2,6 +2,7 @@ package kraft
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -119,6 +120,21 @@ func TestMovesWhatKafka3Wrote(t *testing.T) {
 		if elder, _ := m.Image.Topic("elder"); !slices.Equal(elder.Config, want) {
 			t.Errorf("%s: what only Kafka 3 takes has become %v", c.release, elder.Config)
 		}
+	}
+}
+
+// Kafka keeps passwords in its metadata as they were set. What it does not know, a plug-in's, it takes for one too.
+func TestSecretsThatStayBehindAreNotShown(t *testing.T) {
+	s := replayed(t)
+	s.configs[resource{protocol.ResourceBroker, "1"}] = map[string]string{
+		"listener.name.a.ssl.keystore.password": "geheim", "listener.name.a.plain.sasl.jaas.config": "geheim", "plugin.token": "geheim", "ssl.client.auth": "required",
+	}
+	m, err := s.Move("cluster", self(1), controller.Now{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if said := fmt.Sprint(m.Left); len(m.Left) != 4 || strings.Contains(said, "geheim") || !strings.Contains(said, "ssl.client.auth=required") {
+		t.Error(said)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/controller"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
@@ -162,12 +163,20 @@ func (m *mover) configs(s *State) {
 		for _, op := range r.Ops {
 			one := &protocol.AlterConfigs{Resources: []protocol.AlterResource{{Type: r.Type, Name: r.Name, Ops: []protocol.AlterOp{op}}}}
 			if answer := m.ask(one).(*protocol.ConfigsAltered).Resources[0]; answer.Failed() {
-				m.leave(fmt.Sprintf("%s=%s of %s", op.Key, op.Value, named(r)), answer.Reason)
+				m.leave(fmt.Sprintf("%s=%s of %s", op.Key, shown(r.Type, op.ConfigEntry), named(r)), answer.Reason)
 			} else {
 				m.Settings++
 			}
 		}
 	}
+}
+
+// shown is a value as people may see it: of a broker no secret, nor what may be one. Source: KafkaConfig.maybeSensitive.
+func shown(of protocol.ResourceType, e protocol.ConfigEntry) string {
+	if k, known := config.BrokerKey(e.Key); of == protocol.ResourceBroker && (!known || k.Sensitive()) {
+		return "[hidden]"
+	}
+	return e.Value
 }
 
 // reworded are the settings of a topic or a broker, with those that only Kafka 3 takes in the words of Kafka 4 where it has some.

@@ -37,7 +37,7 @@ var layouts = map[uint32]layout{
 	1:  {"UnregisterBrokerRecord", 0, unregisterBroker, false},
 	2:  {"TopicRecord", 0, topic, false},
 	3:  {"PartitionRecord", 2, partition, true},
-	4:  {"ConfigRecord", 0, config, false},
+	4:  {"ConfigRecord", 0, setting, false},
 	5:  {"PartitionChangeRecord", 2, partitionChange, true},
 	7:  {"FenceBrokerRecord", 0, nil, false},
 	8:  {"UnfenceBrokerRecord", 0, nil, false},
@@ -211,7 +211,7 @@ func partitionChange(s *State, r *kbin.Reader, _ uint32) error {
 	return nil
 }
 
-func config(s *State, r *kbin.Reader, _ uint32) error {
+func setting(s *State, r *kbin.Reader, _ uint32) error {
 	of := resource{protocol.ResourceType(r.Int8()), r.CompactString()}
 	key, value := r.CompactString(), r.CompactNullableString()
 	if value == nil {
