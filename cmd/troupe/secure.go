@@ -43,6 +43,7 @@ type secured struct {
 	hosts      []string // for which the broker's certificate is
 	password   string   // of the first user
 	peerSecret string
+	fresh      bool // dir was not there before this start
 }
 
 // secure makes what is missing for settings that are safe, and returns those that the owner has not set himself.
@@ -55,6 +56,8 @@ func secure(settings *config.Broker) (s *secured, extra []string, err error) {
 			return nil, nil, &problem{what: "the nodes of a cluster share an authority, and this one has none", why: s.dir + " is not there",
 				next: "make it once with troupe cert init " + s.dir + ", and copy that directory to the same place on the other nodes"}
 		}
+		_, err := os.Lstat(s.dir)
+		s.fresh = errors.Is(err, fs.ErrNotExist)
 		if err := makeAuthority(s.dir); err != nil {
 			return nil, nil, err
 		}
@@ -69,6 +72,13 @@ func secure(settings *config.Broker) (s *secured, extra []string, err error) {
 	}
 	more, err := s.workerSettings(settings)
 	return s, append(s.settings(settings), more...), err
+}
+
+// withdraw takes away the directory that a start has made which was then refused: the data may be somebody else's, and Kafka does not start beside it.
+func (s *secured) withdraw() {
+	if s != nil && s.fresh {
+		_ = os.RemoveAll(s.dir) // why the start was refused matters more
+	}
 }
 
 // securedAt is where such a broker has its files, if its settings allow it to be one. Nothing is read or made.

@@ -118,3 +118,26 @@ func TestCertificatesAreRenewed(t *testing.T) {
 		t.Error("not for a new host")
 	}
 }
+
+// Kafka does not start on a directory that has one called secure in it.
+func TestASecureStartThatIsRefusedLeavesNothing(t *testing.T) {
+	data := t.TempDir()
+	if err := os.Mkdir(filepath.Join(data, "orders-0"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(data, "meta.properties"), []byte("version=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\nnode.id=1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(data, "secure")
+	for _, had := range []bool{false, true} {
+		if had {
+			if err := makeAuthority(dir); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, said, code := within(t, 10*time.Second, "", "start --secure --set node.id=1 --set http.listener= --set listeners=SASL_SSL://127.0.0.1:20731 --set log.dirs="+data)
+		if _, err := os.Stat(dir); code == 0 || !strings.Contains(said, "not troupe's") || (err == nil) != had {
+			t.Errorf("there was an authority: %v; there is one: %v; exit %d, %q", had, err == nil, code, said)
+		}
+	}
+}

@@ -99,7 +99,7 @@ func (o *startOptions) settings() (settings *config.Broker, safe *secured, err e
 	}
 	safe, made, err := secure(settings)
 	if err != nil {
-		return nil, nil, err
+		return nil, safe, err
 	}
 	o.set = append(o.set, made...)
 	settings, err = o.read()
@@ -109,13 +109,18 @@ func (o *startOptions) settings() (settings *config.Broker, safe *secured, err e
 // runBroker runs one until ctx ends.
 func (a *app) runBroker(ctx context.Context, o *startOptions) error {
 	signals := hangups()
+	var running atomic.Pointer[node.Node]
 	settings, safe, err := o.settings()
+	defer func() {
+		if running.Load() == nil {
+			safe.withdraw()
+		}
+	}()
 	if err != nil {
 		return err
 	}
 	b := a.newBroker(settings)
 	b.firstUser = safe != nil && safe.password != ""
-	var running atomic.Pointer[node.Node]
 	if e := readEnvironment(os.Environ()); len(e.settings)+len(e.others) > 0 {
 		b.log.Info("variables of the environment", slog.Any("settings", e.names()), slog.Any("passedOver", e.others))
 	}
