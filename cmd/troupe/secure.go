@@ -196,11 +196,12 @@ func hostsOf(settings *config.Broker) []string {
 }
 
 // certify makes the broker's certificate anew if there is none, if it ends soon, or if it is for other hosts. The broker reads it by itself.
+// A host too many counts, too: the renewed certificate would lack it, and a broker that runs takes no such one (ssl.allow.san.changes).
 func (s *secured) certify(now time.Time) error {
 	file := filepath.Join(s.dir, brokerFile)
 	if text, err := os.ReadFile(file); err == nil {
 		if has, err := authority.Read(text, text); err == nil && now.Before(has.Leaf.NotAfter.Add(-renewBefore)) && has.Leaf.CheckSignatureFrom(s.ca.Leaf) == nil &&
-			!slices.ContainsFunc(s.hosts, func(h string) bool { return has.Leaf.VerifyHostname(h) != nil }) {
+			len(has.Leaf.DNSNames)+len(has.Leaf.IPAddresses) == len(s.hosts) && !slices.ContainsFunc(s.hosts, func(h string) bool { return has.Leaf.VerifyHostname(h) != nil }) {
 			return nil
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/transport/ssl"
 	"github.com/troupe-broker/troupe/transport/ssl/authority"
 )
 
@@ -139,5 +141,33 @@ func TestASecureStartThatIsRefusedLeavesNothing(t *testing.T) {
 		if _, err := os.Stat(dir); code == 0 || !strings.Contains(said, "not troupe's") || (err == nil) != had {
 			t.Errorf("there was an authority: %v; there is one: %v; exit %d, %q", had, err == nil, code, said)
 		}
+	}
+}
+
+// A running broker refuses a certificate that lacks a name of the one before, and would show that until it ends.
+func TestARenewedCertificateIsTakenAfterAnAddressHasGone(t *testing.T) {
+	s := &secured{dir: t.TempDir(), hosts: []string{"10.0.0.5", "localhost"}}
+	if err := makeAuthority(s.dir); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(s.read(), s.certify(time.Now())); err != nil {
+		t.Fatal(err)
+	}
+	s.hosts = []string{"localhost"} // at the next start
+	if err := s.certify(time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(s.dir, brokerFile)
+	stores, err := ssl.Open(func(name string) (string, string) {
+		return name, map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": file}[name]
+	}, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(os.Remove(file), s.certify(time.Now())); err != nil { // as before its end
+		t.Fatal(err)
+	}
+	if _, err := stores.Renew(true); err != nil {
+		t.Error(err)
 	}
 }
