@@ -99,6 +99,21 @@ func TestALoginThatFailsSaysWhy(t *testing.T) {
 	}
 }
 
+// A password that has got out is replaced so that it no longer lets anybody in.
+func TestAReplacedPasswordCountsByNoMechanism(t *testing.T) {
+	l, _ := newLiveNode(t, 20_726)
+	for _, c := range []struct{ password, flag string }{{"old", "--mechanism SCRAM-SHA-512"}, {"new", "--replace"}} {
+		if _, stderr, code := within(t, 10*time.Second, c.password+"\n", "user create bob -b "+l.open+" "+c.flag); code != 0 {
+			t.Fatal(stderr)
+		}
+	}
+	for password, want := range map[string]int{"old": exitAuth, "new": 0} {
+		if _, stderr, code := within(t, 10*time.Second, "", "topic list -b "+l.guarded+" --user bob --sasl-mechanism SCRAM-SHA-512 --password "+password); code != want {
+			t.Errorf("the %s password: exit %d, %q", password, code, stderr)
+		}
+	}
+}
+
 // Every range that has an end ends, whatever the log holds.
 func TestRangesWithAnEndEnd(t *testing.T) {
 	l, _ := newLiveNode(t, 20_726)

@@ -77,7 +77,7 @@ func (a *app) userCreate() *cobra.Command {
 	names := f.StringSlice("mechanism", []string{kadm.ScramSha256.String()}, "SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated")
 	iterations := f.Int32("iterations", 4096, "what a guess at the password costs: 4096 to 16384")
 	file := f.String("new-password-file", "", "read the password from the first line of this `FILE`")
-	replace := f.Bool("replace", false, "give a user that exists this password")
+	replace := f.Bool("replace", false, "give a user that exists this password; without --mechanism for all that it has")
 	return prints(a, cmd, func(ctx context.Context, args []string) (userRows, error) {
 		mechanisms, err := scramMechanisms(*names)
 		if err != nil {
@@ -91,10 +91,14 @@ func (a *app) userCreate() *cobra.Command {
 			return nil, err
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (userRows, error) {
-			if !*replace {
-				if err := newUser(ctx, c, args[0], mechanisms); err != nil {
-					return nil, err
-				}
+			switch {
+			case !*replace:
+				err = newUser(ctx, c, args[0], mechanisms)
+			case !f.Changed("mechanism"):
+				mechanisms, err = withThoseOf(ctx, c, args[0], mechanisms)
+			}
+			if err != nil {
+				return nil, err
 			}
 			return setPassword(ctx, c, args[0], password, mechanisms, *iterations)
 		})
@@ -124,6 +128,17 @@ func newUser(ctx context.Context, c *client, name string, mechanisms []kadm.Scra
 		}
 	}
 	return err
+}
+
+// withThoseOf adds the mechanisms that a user has: by one that is left out the old password would still count.
+func withThoseOf(ctx context.Context, c *client, name string, mechanisms []kadm.ScramMechanism) ([]kadm.ScramMechanism, error) {
+	rows, err := listUsers(ctx, c)
+	for _, r := range rows {
+		if m, _ := scramMechanisms([]string{r.Mechanism}); r.User == name && len(m) == 1 && !slices.Contains(mechanisms, m[0]) {
+			mechanisms = append(mechanisms, m[0])
+		}
+	}
+	return mechanisms, err
 }
 
 // setPassword sets one mechanism after the other: a request may name a user once.
