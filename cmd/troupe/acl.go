@@ -257,7 +257,7 @@ func policyOf(ctx context.Context, c *client) (acl.Policy, error) {
 					p.SuperUsers[strings.TrimSpace(user)] = true
 				}
 			case "allow.everyone.if.no.acl.found":
-				p.Open = e.MaybeValue() == "true"
+				p.Open = strings.EqualFold(strings.TrimSpace(e.MaybeValue()), "true")
 			}
 		}
 	}

@@ -1,0 +1,21 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe-broker/troupe/cluster/config"
+)
+
+// The broker reads a Boolean in any case, and describes it as it was written.
+func TestACheckReadsSettingsAsTheBrokerDoes(t *testing.T) {
+	const addr = "127.0.0.1:20731"
+	s, stop := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",
+		"--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=True ")
+	defer stop()
+	s.waitFor(t, `"msg":"ready"`)
+	if out, said, code := within(t, 10*time.Second, "", "acl check eve read topic:t -b "+addr); code != 0 || !strings.Contains(out, " yes ") {
+		t.Errorf("exit %d, %q, %q", code, out, said)
+	}
+}
