@@ -266,10 +266,14 @@ func policyOf(ctx context.Context, c *client) (acl.Policy, error) {
 
 // principalOf is a user as rules name it.
 func principalOf(user string) string {
-	if strings.Contains(user, ":") {
-		return user
+	kind, name, typed := strings.Cut(user, ":")
+	switch {
+	case !typed:
+		return "User:" + user
+	case strings.EqualFold(kind, "User"): // nobody logs in as user:NAME
+		return "User:" + name
 	}
-	return "User:" + user
+	return user
 }
 
 // resourceWords are the kinds of resources as they are typed.

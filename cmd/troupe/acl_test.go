@@ -19,3 +19,12 @@ func TestACheckReadsSettingsAsTheBrokerDoes(t *testing.T) {
 		t.Errorf("exit %d, %q, %q", code, out, said)
 	}
 }
+
+// user:NAME is how quotas and resources name one. A rule for that principal would deny nobody anything.
+func TestAUserIsNamedAsInOtherCommands(t *testing.T) {
+	for typed, want := range map[string]string{"eve": "User:eve", "User:eve": "User:eve", "user:Eve": "User:Eve", "Group:ops": "Group:ops"} {
+		if got := principalOf(typed); got != want {
+			t.Errorf("%s is %s", typed, got)
+		}
+	}
+}
