@@ -119,10 +119,14 @@ func doorsOf(b *config.Broker) (out doorRows) {
 	}
 	if b.HTTPListener != "" {
 		r := doorRow{Door: "http.listener " + b.HTTPListener, From: reach(b.HTTPListener), Who: anybody, May: "see health and metrics, which name topics and groups", State: doorOK}
-		if r.From == anyMachine && b.Bool("protected.mode") {
+		l := config.Listener{Name: config.HTTP, Protocol: b.String("http.security.protocol")}
+		switch {
+		case wantsCertificate(b, l):
+			r.Who = certified
+		case r.From == anyMachine && b.Bool("protected.mode"):
 			r.Who, r.May = "this machine; others for health alone", "see metrics, which name topics and groups"
 		}
-		out = append(out, r.judged(b.String("http.security.protocol") == "SSL", "leave protected.mode on, or have http.listener on localhost"))
+		out = append(out, r.judged(l.Encrypts(), "leave protected.mode on, or have http.listener on localhost"))
 	}
 	return append(out, workerDoors(b)...)
 }

@@ -26,6 +26,7 @@ func TestSecurityCheck(t *testing.T) {
 		{"--set protected.mode=false", exitUnhealthy, []string{"any machine", "open", "start with --secure"}},
 		{"--set protected.mode=false --set listeners=PLAINTEXT://127.0.0.1:9092", 0, []string{"this machine"}},
 		{"--set protected.mode=false --set http.listener=:9644 --set listeners=PLAINTEXT://127.0.0.1:9092", exitUnhealthy, []string{"http.listener :9644", "metrics"}},
+		{"--set http.listener=:9644 --set http.security.protocol=SSL --set ssl.client.auth=required", 0, []string{":9644 any machine " + certified + " see health and metrics"}},
 		{login, 0, []string{"users who log in by SCRAM-SHA-256, SCRAM-SHA-512", "readable", "give it TLS"}},
 		{login + " --set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer --set super.users=User:admin", 0, []string{"what ACLs allow; User:admin everything"}},
 		{strangers + "User:admin", 0, []string{"any machine anybody, as User:ANONYMOUS"}},
