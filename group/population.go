@@ -40,14 +40,22 @@ func (p *place) relisted(k kind, from, to *listing) {
 	}
 }
 
-// admit tells whether a command may found a new coordinator: GroupMaxSizeReached or PolicyViolation, which clients do not take up again, if
-// there are as many as there may be.
-func (p *place) admit(ctx *actors.Context, k kind, m step.Command) protocol.Code {
-	setting, code, founds := groupsMax, protocol.GroupMaxSizeReached, whole.Founds
+// founds reports whether a command makes the coordinator that it names, if there is none.
+func (k kind) founds(m step.Command) bool {
 	if k == transactions {
-		setting, code, founds = idsMax, protocol.PolicyViolation, txn.Founds
+		return txn.Founds(m)
 	}
-	if !founds(m) || p.population.count[k].Load() < p.settings().Int(setting) {
+	return whole.Founds(m)
+}
+
+// admit tells whether a new coordinator may be founded: GroupMaxSizeReached or PolicyViolation, which clients do not take up again, if
+// there are as many as there may be.
+func (p *place) admit(ctx *actors.Context, k kind) protocol.Code {
+	setting, code := groupsMax, protocol.GroupMaxSizeReached
+	if k == transactions {
+		setting, code = idsMax, protocol.PolicyViolation
+	}
+	if p.population.count[k].Load() < p.settings().Int(setting) {
 		return protocol.None
 	}
 	p.refused(ctx, setting)

@@ -189,3 +189,21 @@ func TestDescriptionsOfTopologiesAreLimited(t *testing.T) {
 		t.Errorf("somebody else, who says much: %s", got.Code.Name())
 	}
 }
+
+// A question about what is not there has a coordinator for a moment. Who comes behind it still founds one.
+func TestAQuestionMakesNoRoomForAnotherCoordinator(t *testing.T) {
+	w := newWorld(t, set("group.coordinator.max.groups", "1"), set("transaction.coordinator.max.ids", "1"))
+	w.topic("t", 1)
+	w.commit("one", at("t", 0, 1))
+	w.producer("one")
+	groups, ids := w.coordinator("more"), w.transactions("more")
+	send[*protocol.GroupDescribed](w, groups, &protocol.DescribeGroup{GroupID: "more"})
+	if got := ask[*protocol.OffsetsCommitted](w, groups, committing("more", at("t", 0, 1))); got.Codes[0] != protocol.GroupMaxSizeReached {
+		t.Errorf("a group: %s", got.Codes[0].Name())
+	}
+	send[*protocol.TransactionDescribed](w, ids, &protocol.DescribeTransaction{TransactionalID: "more"})
+	init := &protocol.InitTransactions{TransactionalID: "more", Timeout: time.Minute, ProducerID: -1, ProducerEpoch: -1}
+	if got := ask[*protocol.TransactionsInitialized](w, ids, init); got.Code != protocol.PolicyViolation {
+		t.Errorf("a transactional id: %s", got.Code.Name())
+	}
+}

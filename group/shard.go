@@ -74,6 +74,8 @@ type child struct {
 	away   *absence // it failed, and is to be loaded again
 
 	failures failures
+	// onlyAsked: it was spawned for a question, and nobody has been admitted who would found it.
+	onlyAsked bool
 }
 
 func newShard(p *place, k kind, tp protocol.TopicPartition, of int32, epoch protocol.LeaderEpoch) *shard {
@@ -268,12 +270,19 @@ func (s *shard) pass(ctx *actors.Context, m step.Command) {
 			fail(ctx, m, protocol.CoordinatorNotAvailable)
 			return
 		}
-		if code := s.place.admit(ctx, s.kind, m); code != protocol.None {
+	}
+	founds := (c == nil || c.onlyAsked) && s.kind.founds(m)
+	if founds {
+		if code := s.place.admit(ctx, s.kind); code != protocol.None {
 			fail(ctx, m, code)
 			return
 		}
-		c = s.adopt(ctx, id, s.newState(id))
 	}
+	if c == nil {
+		c = s.adopt(ctx, id, s.newState(id))
+		c.onlyAsked = true
+	}
+	c.onlyAsked = c.onlyAsked && !founds
 	if c.away != nil {
 		if len(c.away.waiting) >= waitingMax {
 			s.place.Metrics.busy()
