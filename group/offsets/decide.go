@@ -124,11 +124,14 @@ func (s *State) tombstone(topic string, partition int32, out *step.Out) {
 // committed is deleted without a record. Source: OffsetMetadataManager.deleteOffsets.
 func (s *State) Delete(m *protocol.DeleteOffsets, subscribed func(topic string) bool, out *step.Out) {
 	done := &protocol.OffsetsDeleted{Answer: protocol.Answer{ID: m.ID}, Codes: make([]protocol.Code, len(m.Offsets))}
+	gone := map[place]bool{} // one record each, however often it is named: every one repeats the name of the group
 	for i, w := range m.Offsets {
 		switch {
 		case subscribed != nil && subscribed(w.Topic):
 			done.Codes[i] = protocol.GroupSubscribedToTopic
+		case gone[place{w.Topic, w.Partition}]:
 		case s.committed.get(w.Topic, w.Partition) != nil || s.isPending(w.Topic, w.Partition):
+			gone[place{w.Topic, w.Partition}] = true
 			s.tombstone(w.Topic, w.Partition, out)
 		}
 	}

@@ -114,7 +114,14 @@ func (g *Group) alter(now step.Now, m *protocol.AlterShares, out *step.Out) {
 	if !g.exists {
 		out.Records = append(out.Records, g.groupRecord(0, 0))
 	}
-	for _, start := range m.Starts {
+	last := map[protocol.TopicPartition]int{} // one record each, however often it is named: every one repeats the name of the group
+	for i, start := range m.Starts {
+		last[start.Partition] = i
+	}
+	for i, start := range m.Starts {
+		if last[start.Partition] != i {
+			continue
+		}
 		next := protocol.ShareState{Partition: start.Partition, StateEpoch: firstEpoch(now), LeaderEpoch: protocol.NoLeaderEpoch, Start: start.Offset}
 		if s := g.states[start.Partition]; s != nil {
 			next.StateEpoch, next.LeaderEpoch = s.StateEpoch+1, s.LeaderEpoch
