@@ -1,9 +1,12 @@
 package group_test
 
 import (
+	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
@@ -39,4 +42,38 @@ func TestAPartitionThatIsNamedOftenHasOneRecord(t *testing.T) {
 	if got := ask[*protocol.SharesDescribed](w, queues, &protocol.DescribeShares{GroupID: queue}); len(got.States) != 1 || got.States[0].Start != 999 {
 		t.Errorf("not where it was moved last: %+v", got)
 	}
+}
+
+// quickly fails the test if f keeps actors busy for seconds, as it does if it takes the product of two lengths and not their sum.
+func quickly(t *testing.T, what string, f func()) {
+	t.Helper()
+	began := time.Now()
+	if f(); time.Since(began) > 2*time.Second {
+		t.Errorf("%s took %v", what, time.Since(began))
+	}
+}
+
+// To list takes no right, and a shard does nothing else meanwhile.
+func TestLongFiltersOfListsAreGoneThroughOnce(t *testing.T) {
+	w := newWorld(t, set("offsets.topic.num.partitions", "1"), set("transaction.state.log.num.partitions", "1"))
+	w.topic("t", 1)
+	groups, ids := w.coordinator("0"), w.transactions("0")
+	for i := range 4000 {
+		send[*protocol.OffsetsCommitted](w, groups, committing(fmt.Sprint(i), at("t", 0, 1)))
+		send[*protocol.TransactionsInitialized](w, ids, &protocol.InitTransactions{TransactionalID: fmt.Sprint(i), Timeout: time.Minute, ProducerID: -1, ProducerEpoch: -1})
+	}
+	w.sim.RunFor(10 * time.Second)
+	one := ask[*protocol.TransactionsListed](w, ids, &protocol.ListTransactions{LongerThan: -1}).Transactions[0]
+	states := append(slices.Repeat([]string{"Emptz"}, 500_000), "Empty")
+	quickly(t, "listing groups", func() {
+		if got := ask[*protocol.GroupsListed](w, groups, &protocol.ListGroups{States: states}); len(got.Groups) != 4000 {
+			t.Errorf("%d groups", len(got.Groups))
+		}
+	})
+	quickly(t, "listing transactions", func() {
+		m := &protocol.ListTransactions{States: states, ProducerIDs: append(slices.Repeat([]protocol.ProducerID{-2}, 500_000), one.ProducerID), LongerThan: -1}
+		if got := ask[*protocol.TransactionsListed](w, ids, m); len(got.Transactions) != 1 || got.Transactions[0] != one {
+			t.Errorf("%d transactions", len(got.Transactions))
+		}
+	})
 }

@@ -17,9 +17,11 @@ func (s *shard) listGroups(ctx *actors.Context, m *protocol.ListGroups) {
 		return
 	}
 	out := &protocol.GroupsListed{Answer: protocol.Answer{ID: m.ID}}
+	inStates := remembered(func(state string) bool { return sameFold(m.States, state) })
+	inTypes := remembered(func(name string) bool { return sameFold(m.Types, name) })
 	for _, id := range slices.Sorted(maps.Keys(s.children)) {
 		l := &s.children[id].listed
-		if l.exists && sameFold(m.States, l.group.State) && sameFold(m.Types, l.group.Type) {
+		if l.exists && inStates(l.group.State) && inTypes(l.group.Type) {
 			out.Groups = append(out.Groups, l.group)
 		}
 	}
@@ -44,13 +46,14 @@ func (s *shard) listTransactions(ctx *actors.Context, m *protocol.ListTransactio
 			out.UnknownStates = append(out.UnknownStates, state)
 		}
 	}
-	now := ctx.Now()
+	now, named := ctx.Now(), s.producersAmong(m.ProducerIDs)
+	inStates := remembered(func(state string) bool { return slices.Contains(m.States, state) })
 	for _, id := range slices.Sorted(maps.Keys(s.children)) {
 		l := &s.children[id].listed
 		switch {
 		case !l.exists:
-		case len(m.States) > 0 && !slices.Contains(m.States, l.state):
-		case len(m.ProducerIDs) > 0 && !slices.Contains(m.ProducerIDs, l.producer):
+		case len(m.States) > 0 && !inStates(l.state):
+		case len(m.ProducerIDs) > 0 && !named[l.producer]:
 		case m.LongerThan >= 0 && now.UnixMilli()-l.start <= m.LongerThan.Milliseconds():
 		case m.Pattern != "" && !wanted.MatchString(id):
 		default:
@@ -58,4 +61,32 @@ func (s *shard) listTransactions(ctx *actors.Context, m *protocol.ListTransactio
 		}
 	}
 	ctx.Send(m.ReplyTo, out)
+}
+
+// remembered asks a filter once about each name: there are few states and types, and a filter may have a million entries.
+func remembered(filter func(string) bool) func(string) bool {
+	known := map[string]bool{}
+	return func(name string) bool {
+		if _, ok := known[name]; !ok {
+			known[name] = filter(name)
+		}
+		return known[name]
+	}
+}
+
+// producersAmong tells of each producer of the shard whether it is one of ids, which may be a million.
+func (s *shard) producersAmong(ids []protocol.ProducerID) map[protocol.ProducerID]bool {
+	if len(ids) == 0 {
+		return nil
+	}
+	named := make(map[protocol.ProducerID]bool, len(s.children))
+	for _, c := range s.children { // in no order: a set
+		named[c.listed.producer] = false
+	}
+	for _, id := range ids {
+		if _, here := named[id]; here {
+			named[id] = true
+		}
+	}
+	return named
 }
