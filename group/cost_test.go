@@ -77,3 +77,40 @@ func TestLongFiltersOfListsAreGoneThroughOnce(t *testing.T) {
 		}
 	})
 }
+
+// speaking is a JoinGroup with very many protocols of its own, and behind them the one that others have.
+func (w *world) speaking(id, instance string) *protocol.JoinGroup {
+	m := w.joining(id, "")
+	common := m.Protocols[0]
+	m.InstanceID, m.Protocols = instance, nil
+	for i := range 50_000 {
+		m.Protocols = append(m.Protocols, protocol.GroupProtocol{Name: fmt.Sprintf("%s%05d", instance, i)})
+	}
+	m.Protocols[0].Metadata = common.Metadata
+	m.Protocols = append(m.Protocols, common)
+	return m
+}
+
+func TestMembersWithVeryManyProtocolsAreLetInQuickly(t *testing.T) {
+	w := newWorld(t)
+	w.topic("t", 1)
+	join := func(m *protocol.JoinGroup) *protocol.GroupJoined {
+		t.Helper()
+		got := ask[*protocol.GroupJoined](w, w.coordinator(m.GroupID), m)
+		if got.Failed() {
+			t.Fatal(got.Code.Name())
+		}
+		return got
+	}
+	send[*protocol.GroupJoined](w, w.coordinator("classic"), w.joining("classic", ""))
+	first := join(w.speaking("classic", "a"))
+	sync := &protocol.SyncGroup{Member: protocol.Member{GroupID: "classic", MemberID: first.Leader}, Generation: first.Generation}
+	if got := ask[*protocol.GroupSynced](w, w.coordinator("classic"), sync); got.Failed() {
+		t.Fatal(got.Code.Name())
+	}
+	quickly(t, "a static member that comes back", func() { join(w.speaking("classic", "a")) })
+
+	w.beat("modern", "m", 0)
+	join(w.speaking("modern", "a"))
+	quickly(t, "a second classic member of a consumer group", func() { join(w.speaking("modern", "b")) })
+}

@@ -33,16 +33,14 @@ func (g *Group) voteWith(old, by *member) string {
 			members[i] = by
 		}
 	}
-	return elect(members, func(name string) bool {
-		votes := g.votes[name]
-		if _, ok := old.metadata(name); ok {
-			votes--
-		}
-		if _, ok := by.metadata(name); ok {
-			votes++
-		}
-		return votes == len(members)
-	})
+	more := map[string]int{} // looked up by name: a member may have a million
+	for _, p := range old.protocols {
+		more[p.Name]--
+	}
+	for _, p := range by.protocols {
+		more[p.Name]++
+	}
+	return elect(members, func(name string) bool { return g.votes[name]+more[name] == len(members) })
 }
 
 func elect(members []*member, shared func(name string) bool) string {

@@ -108,11 +108,19 @@ func (b *beat) identifyClassic() protocol.Code {
 
 // supports reports whether all members that speak the classic protocol have one of these in common.
 func (g *Group) supports(protocols []protocol.GroupProtocol) bool {
-	return slices.ContainsFunc(protocols, func(p protocol.GroupProtocol) bool {
-		return !slices.ContainsFunc(g.order, func(m *member) bool {
-			return m.classic != nil && !slices.ContainsFunc(m.classic.protocols, func(o protocol.GroupProtocol) bool { return o.Name == p.Name })
-		})
-	})
+	votes, members := map[string]int{}, 0 // of a name: how many members have it, up to the first that has not
+	for _, m := range g.order {
+		if m.classic == nil {
+			continue
+		}
+		for _, p := range m.classic.protocols {
+			if votes[p.Name] == members {
+				votes[p.Name]++
+			}
+		}
+		members++
+	}
+	return slices.ContainsFunc(protocols, func(p protocol.GroupProtocol) bool { return votes[p.Name] == members })
 }
 
 // subscriptionOf reads what a member says to the first of its protocols: all say the same topics.
