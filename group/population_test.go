@@ -207,3 +207,22 @@ func TestAQuestionMakesNoRoomForAnotherCoordinator(t *testing.T) {
 		t.Errorf("a transactional id: %s", got.Code.Name())
 	}
 }
+
+// Nor are the ids that were given out, each with the client.id in it, to members that do not come back.
+func TestIDsThatWereGivenOutAreLimited(t *testing.T) {
+	w := newWorld(t, set("group.coordinator.max.member.bytes", "10000"))
+	first := func() protocol.Code {
+		m := w.joining("g", "")
+		m.ClientID, m.RequireKnownMember = strings.Repeat("c", 4000), true
+		return ask[*protocol.GroupJoined](w, w.coordinator("g"), m).Code
+	}
+	for i, want := range []protocol.Code{protocol.MemberIDRequired, protocol.MemberIDRequired, protocol.GroupMaxSizeReached} {
+		if code := first(); code != want {
+			t.Errorf("id %d: %s", i, code.Name())
+		}
+	}
+	w.sim.RunFor(11 * time.Second)
+	if code := first(); code != protocol.MemberIDRequired {
+		t.Errorf("after they were forgotten: %s", code.Name())
+	}
+}

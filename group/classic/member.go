@@ -239,12 +239,23 @@ func (m *member) weight() (n int) {
 	return n
 }
 
-// Weight is the size of all that the members say, and of what their leader assigned to them, in bytes.
+// Weight is the size of all that the members say, of what their leader assigned to them, and of the ids that were given out, in bytes.
 func (g *Group) Weight() (n int) {
 	for _, m := range g.members {
 		n += m.weight() + len(m.assignment)
 	}
+	for id := range g.pending { // in no order: a sum
+		n += len(id)
+	}
 	return n
+}
+
+// IDWeight is the size of the id that a JoinGroup would have given out, in bytes.
+func IDWeight(in *protocol.JoinGroup) int {
+	if in.MemberID != "" || !in.RequireKnownMember {
+		return 0
+	}
+	return len(in.ClientID) + 1 + uuidLength
 }
 
 // Said is the size of what one member says, in bytes.

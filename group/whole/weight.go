@@ -2,6 +2,7 @@ package whole
 
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/group/classic"
 	"github.com/troupe-broker/troupe/group/step"
 	"github.com/troupe-broker/troupe/group/tasks"
 )
@@ -38,7 +39,7 @@ func (g *Group) Adds(m step.Command) (bytes int) {
 		for i := range m.Protocols {
 			bytes += len(m.Protocols[i].Name) + len(m.Protocols[i].Metadata)
 		}
-		return bytes - g.said(m.Member)
+		return bytes + classic.IDWeight(m) - g.said(m.Member)
 	case *protocol.SyncGroup:
 		for i := range m.Assignments {
 			bytes += len(m.Assignments[i].Assignment)
