@@ -96,3 +96,21 @@ func TestAGroupIsMovedWhileASessionLingers(t *testing.T) {
 		t.Errorf("the next member is given %s", got)
 	}
 }
+
+// A share session ends with its connection and in no other way: one whose end is lost would keep its place for good.
+func TestAShareSessionEndsAlthoughAMailboxIsFull(t *testing.T) {
+	q := newQueue(t)
+	q.produce()
+	if got := q.take("m"); got != "[{0 0 1}]" {
+		t.Fatal(got)
+	}
+	n := q.nodes[0]
+	for range actors.MailboxMessages {
+		n.sys.Send(n.groups.Shares(), &protocol.EndShareSession{GroupID: "other", MemberID: "m"})
+	}
+	n.sys.Send(n.groups.Shares(), &protocol.EndShareSession{GroupID: q.id, MemberID: "m"})
+	q.sim.RunFor(time.Second)
+	if got := q.take("next"); got != "[{0 0 2}]" {
+		t.Errorf("the next member is given %s", got)
+	}
+}

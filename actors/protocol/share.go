@@ -239,3 +239,6 @@ type EndShareSession struct {
 	GroupID, MemberID string
 	Connection        actors.PID
 }
+
+// CorrelationID is that of no request. As a reply it passes the bounds of mailboxes: nothing else ends the session, and there is one for each that was asked for.
+func (*EndShareSession) CorrelationID() uint64 { return 0 }
