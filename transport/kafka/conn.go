@@ -199,15 +199,23 @@ func (c *conn) handle() error {
 	}
 }
 
-// await waits until the session takes another frame.
+// await waits until the session takes another frame. Nobody sees the client go meanwhile, and it chooses how long its requests wait: so the connection
+// may be idle here as in read, unless it is a quota that has it wait.
 func (c *conn) await() error {
 	if c.session.Ready() {
 		return nil
 	}
 	began := time.Now()
+	idle := time.NewTimer(c.listener.config.IdleMax)
+	defer idle.Stop()
 	for !c.session.Ready() {
 		select {
 		case <-c.room:
+		case <-idle.C:
+			if c.nothingSent() && !c.session.paused() {
+				return errIdle
+			}
+			idle.Reset(c.listener.config.IdleMax)
 		case <-c.stop:
 			return errStopping
 		}
@@ -246,10 +254,15 @@ func (c *conn) read() (int, error) {
 			return 0, errStopping
 		case why != errIdle:
 			return 0, why
-		case time.Since(time.Unix(0, c.lastSent.Load())) >= c.listener.config.IdleMax: // a connection that only waits for answers is not idle
+		case c.nothingSent(): // a connection that only waits for answers is not idle
 			return 0, errIdle
 		}
 	}
+}
+
+// nothingSent reports that no answer left for as long as a connection may be idle.
+func (c *conn) nothingSent() bool {
+	return time.Since(time.Unix(0, c.lastSent.Load())) >= c.listener.config.IdleMax
 }
 
 // readSome is one read. A silent connection holds no buffer meanwhile: where the kernel does not let us wait without one, the first byte of a request

@@ -486,3 +486,19 @@ func TestProtectedListenersServeTheirMachine(t *testing.T) {
 		asks(t, l)
 	}
 }
+
+// A connection with a full pipeline is not read from, so nobody sees its client go, and a fetch may wait for weeks.
+func TestIdleConnectionEndsWhileItIsNotReadFrom(t *testing.T) {
+	w := newLiveWorld(t, quiet())
+	w.topic("events", 1)
+	nc := dial(t, listen(t, w, ListenerConfig{IdleMax: 200 * time.Millisecond}))
+	req := fetchRequest("events", 0)
+	req.SetVersion(11)
+	req.MaxWaitMillis = 1<<31 - 1
+	_, _ = nc.Write(bytes.Repeat(kmsg.NewRequestFormatter().AppendRequest(nil, req, 1), pipelineRequestsMax))
+	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
+	gone(t, nc)
+	if n := w.server.Metrics.Ends(api.EndedIdle); n != 1 {
+		t.Errorf("%d connections counted", n)
+	}
+}

@@ -76,6 +76,13 @@ func (s *Session) Ready() bool {
 	return s.pipeline.ready() && !s.conn.Failing() && !s.conn.Paused()
 }
 
+// paused reports whether the client waits for a quota.
+func (s *Session) paused() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.conn.Paused()
+}
+
 // Identify is api.Conn.Identify, before the first Handle.
 func (s *Session) Identify(principal, refusal string) { s.conn.Identify(principal, refusal) }
 
