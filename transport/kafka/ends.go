@@ -103,7 +103,7 @@ func (c *conn) explain(end api.End, why error) {
 			limit.do(what, func(more int) { log.Warn("closed a connection that "+what, "remote", remote, "unlogged", more) })
 			return
 		}
-		limit.do(c.peer.String()+" "+kindOf(why), func(more int) {
+		limit.do(c.peer.String()+" "+kindOf(end, why), func(more int) {
 			log.Warn("closed a connection", "reason", why, "client", c.session.Client(), "remote", remote, "unlogged", more)
 		})
 	}
@@ -119,12 +119,13 @@ func (c *conn) remember(end api.End, why error) {
 	if refused := (*RefusedError)(nil); errors.As(why, &refused) {
 		client = refused.Client
 	}
-	c.session.happened(client, incident.Incident{Case: incident.Case{Kind: incident.Ended, What: end.String(), Why: kindOf(why)}, Detail: why.Error()})
+	c.session.happened(client, incident.Incident{Case: incident.Case{Kind: incident.Ended, What: end.String(), Why: kindOf(end, why)}, Detail: why.Error()})
 }
 
 // kindOf names the kind of an error without anything that the peer chose: were its client id, versions, sizes or port part of the key of
 // a log limit, it could fill the log by sending others every time.
-func kindOf(why error) string {
+func kindOf(end api.End, why error) string {
+	var ours *api.EndError
 	var refused *RefusedError
 	var size *wire.FrameSizeError
 	switch {
@@ -132,6 +133,8 @@ func kindOf(why error) string {
 		return "refused " + kmsg.NameForKey(refused.Key)
 	case errors.As(why, &size):
 		return "frame size"
+	case (end == api.EndedTLS || end == api.EndedOther) && !errors.As(why, &ours): // errors of crypto/tls quote the peer
+		return end.String()
 	}
 	for inner := errors.Unwrap(why); inner != nil; inner = errors.Unwrap(why) {
 		why = inner

@@ -132,3 +132,18 @@ func TestNobodyWaitsForTheLastWordsOfTLS(t *testing.T) {
 		t.Errorf("%v", endsOf(&w.server.Metrics))
 	}
 }
+
+// Errors of TLS quote what the client sent.
+func TestAStrangerCannotFillTheLogByHandshakesThatDiffer(t *testing.T) {
+	var log lines
+	w := newLiveWorld(t, slog.New(slog.NewTextHandler(&log, nil)))
+	l := listen(t, w, ListenerConfig{TLS: certificate(t)})
+	for i := range byte(20) {
+		nc := dial(t, l)
+		_, _ = nc.Write([]byte{0x16, 3, 1, 0, 4, 1, 0xff, 0xff, i}) // a hello that is too long
+		gone(t, nc)
+	}
+	if n := strings.Count(log.String(), "closed a connection"); n != 1 {
+		t.Errorf("%d lines: %s", n, log.String())
+	}
+}
