@@ -566,3 +566,27 @@ func TestFetchNamesAbortedTransactions(t *testing.T) {
 		}
 	}
 }
+
+// strangeFetch names n partitions of a topic that is not there, in a session.
+func strangeFetch(topic string, n int, id, epoch int32) *kmsg.FetchRequest {
+	req := fetchRequest(topic, make([]int64, n)...)
+	req.SessionID, req.SessionEpoch, req.MaxWaitMillis = id, epoch, 0
+	return req
+}
+
+// A few bytes in a session are answered with a row for every partition that has an error. Who does not read these is not read from.
+func TestAnswersOfAFetchSessionCountInThePipeline(t *testing.T) {
+	w := newWorld(t)
+	c := w.connect()
+	id := ask[*kmsg.FetchResponse](c, 12, strangeFetch("none", 1000, 0, 0)).SessionID
+	n := int32(1)
+	for ; c.session.Ready(); n++ {
+		c.push(12, strangeFetch("none", 0, id, n))
+	}
+	if id == 0 || n > 400 {
+		t.Errorf("%d answers of 1,000 rows wait, of session %d", n-1, id)
+	}
+	if c.drain(); !c.session.Ready() || c.session.pipeline.bytes != 0 {
+		t.Errorf("%d bytes count after all was sent", c.session.pipeline.bytes)
+	}
+}

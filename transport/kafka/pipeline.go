@@ -8,7 +8,7 @@ import (
 // The bounds of what one connection may have under way. At either the session is not Ready.
 const (
 	pipelineRequestsMax = 512
-	pipelineBytesMax    = 64 << 20 // bytes of requests; one request alone may be larger
+	pipelineBytesMax    = 64 << 20 // bytes of requests, and of the rows of fetches that wait to be sent; one request alone may be larger
 
 	sparesMax = 128 // slots kept for reuse
 )
@@ -100,6 +100,9 @@ func (p *pipeline) answer(c *api.Call, r api.Response) {
 	x.done, x.response = true, r
 	if x.other {
 		p.backlog.add(&p.mine, -1, -x.size)
+	} else if rows, ok := r.(api.Rows); ok {
+		more := rows.RowBytes()
+		x.size, p.bytes = x.size+more, p.bytes+more
 	}
 }
 

@@ -498,5 +498,11 @@ func (f *fetchResponse) Encode(o *wire.Out) {
 	f.appendTo(o, throttle)
 }
 
+// fetchRowBytes is about the size of a fetchedPart.
+const fetchRowBytes = 200
+
+// RowBytes implements Rows.
+func (f *fetchResponse) RowBytes() int { return cap(f.parts) * fetchRowBytes }
+
 // Discard implements Response.
 func (f *fetchResponse) Discard() { f.discard() }

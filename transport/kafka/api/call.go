@@ -50,6 +50,12 @@ type Response interface {
 	Discard()
 }
 
+// Rows is a Response to a request for records whose size the request does not tell: it is about the partitions of a session.
+type Rows interface {
+	// RowBytes is about how much memory it holds until it is encoded.
+	RowBytes() int
+}
+
 // Conn is the state of one connection. For its session's lock.
 type Conn struct {
 	*Server
