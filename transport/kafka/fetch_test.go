@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -588,5 +589,24 @@ func TestAnswersOfAFetchSessionCountInThePipeline(t *testing.T) {
 	}
 	if c.drain(); !c.session.Ready() || c.session.pipeline.bytes != 0 {
 		t.Errorf("%d bytes count after all was sent", c.session.pipeline.bytes)
+	}
+}
+
+// What is not there takes no right to be named. A client goes on without a session, as after an eviction.
+func TestAFetchSessionDoesNotGrowForEver(t *testing.T) {
+	w := newWorld(t)
+	c := w.connect()
+	for _, row := range []struct{ name, partitions int }{{1, 400}, {32_000, 3}} {
+		id := ask[*kmsg.FetchResponse](c, 12, strangeFetch("none", 1, 0, 0)).SessionID
+		var code protocol.Code
+		for n := int32(1); n < 10 && code == protocol.None; n++ {
+			code = protocol.Code(ask[*kmsg.FetchResponse](c, 12, strangeFetch(strings.Repeat(string('a'+n), row.name), row.partitions, id, n)).ErrorCode)
+		}
+		if code != protocol.FetchSessionIDNotFound || w.server.Metrics.FetchSessions.Load() != 0 {
+			t.Errorf("%+v again and again: %s", row, code.Name())
+		}
+	}
+	if got := ask[*kmsg.FetchResponse](c, 12, strangeFetch("none", 2000, 0, 0)); got.SessionID != 0 || len(got.Topics[0].Partitions) != 2000 {
+		t.Errorf("too many at once: session %d", got.SessionID)
 	}
 }

@@ -25,7 +25,7 @@ import (
 //   - read_committed: nothing beyond the last stable offset, and with the records the aborted transactions that have some among them,
 //     ordered by first offset, as some clients expect. For read_uncommitted the list is null.
 //   - Fetch sessions (KIP-227): a session walks only the partitions that something happened to, and answers only those that the
-//     client has something to learn about.
+//     client has something to learn about. Who names many more partitions than there are has no session (sessionStraysMax).
 //   - A consumer that names its rack is sent to a replica there, at once and without records, if replica.selector.class says so
 //     (KIP-392). Any in sync will do: it has all that is committed, and the leader knows where its log starts.
 //   - Who names a rack is served by a follower in sync, too, whatever is configured here, up to the high watermark that it knows. Beyond
@@ -420,7 +420,7 @@ func (f *fetch) respond() {
 	c, set := f.call.Conn, f.set
 	f.unpark()
 	f.answered = true
-	if f.opens && len(set.items) > 0 {
+	if f.opens && len(set.items) > 0 && c.keeps(set) {
 		c.fetches.open(c, set)
 		f.sessionID = set.id
 	}

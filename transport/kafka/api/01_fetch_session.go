@@ -26,6 +26,7 @@ type fetchSet struct {
 	items     map[fetchTopicPartition]*fetchItem
 	order     []*fetchItem // as the client listed them; may hold items that are gone
 	gone      int          // of order
+	weight    int          // of items; see fetchTopicPartition.weight
 	due       []*fetchItem // to look at, fairest first; may hold items that are gone
 	spare     []*fetchItem // what due was before, for reuse
 	parked    *fetch       // the request that waits for one of them
@@ -63,6 +64,7 @@ func (set *fetchSet) put(p *fetchPart) *fetchItem {
 		it = &fetchItem{set: set, sentHigh: -1, sentStart: -1}
 		set.items[p.fetchTopicPartition] = it
 		set.order = append(set.order, it)
+		set.weight += p.weight()
 	}
 	it.fetchPart, it.vain = *p, 0
 	it.makeDue()
@@ -76,11 +78,23 @@ func (it *fetchItem) makeDue() {
 	}
 }
 
+// sessionStraysMax is how many partitions a session may have beyond as many as there are. To name what is not there takes no right.
+const sessionStraysMax = 1000
+
+// weight is for how many partitions one counts in a session: for several if its name is longer than any topic's.
+func (tp *fetchTopicPartition) weight() int { return 1 + len(tp.name)/256 }
+
+// keeps reports whether a set is small enough to be a session.
+func (c *Conn) keeps(set *fetchSet) bool {
+	return set.weight <= c.Images.Load().NumPartitions()+sessionStraysMax
+}
+
 // drop takes an item out of its set.
 func (c *Conn) drop(it *fetchItem) {
 	set := it.set
 	c.disarm(it)
 	delete(set.items, it.fetchTopicPartition)
+	set.weight -= it.weight()
 	it.gone, it.due = true, false
 	if set.gone++; set.gone > len(set.order)/2 {
 		set.order = slices.DeleteFunc(set.order, func(it *fetchItem) bool { return it.gone })
@@ -269,6 +283,10 @@ func (f *fetchConn) resume(c *Conn, r *fetchRequest, byID bool) (*fetchSet, prot
 		if it := set.items[tp]; it != nil {
 			c.drop(it)
 		}
+	}
+	if !c.keeps(set) {
+		f.end(c, set)
+		return nil, protocol.FetchSessionIDNotFound
 	}
 	return set, protocol.None
 }
