@@ -5,10 +5,13 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
 
-// The bounds of what one connection may have under way. At either the session is not Ready.
+// The bounds of what one connection may have under way. At any the session is not Ready.
 const (
 	pipelineRequestsMax = 512
 	pipelineBytesMax    = 64 << 20 // bytes of requests, and of the rows of fetches that wait to be sent; one request alone may be larger
+
+	// pipelineLargeMax bounds the requests that have had their turn (Replies) and wait for actors: their answers count nowhere yet.
+	pipelineLargeMax = 4
 
 	sparesMax = 128 // slots kept for reuse
 )
@@ -20,6 +23,7 @@ type pipeline struct {
 	first uint64  // number of the oldest request
 	past  uint64  // number of the next one
 	bytes int
+	large int // slots that are large and not done
 	spare []*slot
 
 	backlog *Backlog // of the node; nil: nobody shares one
@@ -31,13 +35,14 @@ type slot struct {
 	correlation int32
 	size        int
 	other       bool // no request for records
+	large       bool // its answer may be
 	begun       bool // Handle has run: nobody else uses the call
 	done        bool
 	response    api.Response // nil: nothing is sent
 }
 
 func (p *pipeline) ready() bool {
-	return p.past-p.first < pipelineRequestsMax && (p.bytes < pipelineBytesMax || p.empty()) && p.backlog.room(p.mine)
+	return p.past-p.first < pipelineRequestsMax && (p.bytes < pipelineBytesMax || p.empty()) && p.large < pipelineLargeMax && p.backlog.room(p.mine)
 }
 
 func (p *pipeline) empty() bool { return p.past == p.first }
@@ -84,6 +89,12 @@ func (p *pipeline) find(number uint64) *api.Call {
 	return nil
 }
 
+// turned says that the call has its turn for a large answer.
+func (p *pipeline) turned(c *api.Call) {
+	p.at(c.Number).large = true
+	p.large++
+}
+
 // begun says that Handle is through with the call; its body is no longer valid.
 func (p *pipeline) begun(c *api.Call) {
 	x := p.at(c.Number)
@@ -98,6 +109,9 @@ func (p *pipeline) answer(c *api.Call, r api.Response) {
 		invariant.Check(false, "request %d of key %d was answered twice", c.Number, c.Row.Key)
 	}
 	x.done, x.response = true, r
+	if x.large {
+		p.large--
+	}
 	if x.other {
 		p.backlog.add(&p.mine, -1, -x.size)
 	} else if rows, ok := r.(api.Rows); ok {
@@ -156,5 +170,5 @@ func (p *pipeline) discard() {
 		}
 	}
 	p.backlog.add(&p.mine, -p.mine.requests, -p.mine.bytes)
-	p.slots, p.first, p.bytes = nil, p.past, 0
+	p.slots, p.first, p.bytes, p.large = nil, p.past, 0, 0
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 // Clients that ask for much and do not read hold no more than there is room for, and go when others wait.
@@ -167,5 +169,24 @@ func TestDescribeConfigsAnswersEachResourceOnce(t *testing.T) {
 	}
 	if resp := ask[*kmsg.DescribeConfigsResponse](w.connect(), 4, req); len(resp.Resources) != 2 {
 		t.Errorf("%d resources", len(resp.Resources))
+	}
+}
+
+// The turn of a request ends when it has asked the coordinators, and its answer counts only when it is made.
+func TestFewLargeAnswersOfAConnectionAreWaitedFor(t *testing.T) {
+	w := newWorld(t)
+	w.shards(1).answers(func(any) any { return &protocol.GroupsListed{} })
+	c := w.connect()
+	c.session.gate = &replyGate{all: NewReplies(0), conn: &conn{account: &account{}}}
+	for range 2 {
+		n := 0
+		for ; c.session.Ready(); n++ {
+			c.push(4, kmsg.NewPtrListGroupsRequest())
+		}
+		if n != 4 {
+			t.Errorf("%d lists are being made", n)
+		}
+		w.run()
+		c.drain()
 	}
 }

@@ -119,7 +119,8 @@ func (s *Session) Handle(f wire.Frame) error {
 	work.Begin()
 	call.Prepare()
 	work.End()
-	if s.gate != nil && call.Large() {
+	large := s.gate != nil && call.Large()
+	if large {
 		if err := s.gate.enter(); err != nil {
 			return err
 		}
@@ -130,6 +131,9 @@ func (s *Session) Handle(f wire.Frame) error {
 	defer s.unlock()
 	if s.ended != nil { // Close came between
 		return s.ended
+	}
+	if large {
+		s.pipeline.turned(call)
 	}
 	work.Begin()
 	call.Handle()
