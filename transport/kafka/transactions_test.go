@@ -531,3 +531,20 @@ func TestAnEndTxnThatWasOvertakenEndsItsConnection(t *testing.T) {
 		t.Errorf("the older connection is answered, or goes on: %v", older.err)
 	}
 }
+
+// The shard would take it for a commit outside of any transaction, and ask no coordinator.
+func TestNoOffsetsAreCommittedInTheTransactionOfNoProducer(t *testing.T) {
+	w := newWorld(t)
+	w.topic("events", 1)
+	code := protocol.None
+	co, _ := w.coordinate(refusing(&code))
+	req := kmsg.NewPtrTxnOffsetCommitRequest()
+	req.TransactionalID, req.Group = "tx", "g"
+	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "events", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 11}}}}
+	for _, req.ProducerID = range []int64{-1, -2} {
+		row := ask[*kmsg.TxnOffsetCommitResponse](w.connect(), 5, req).Topics[0].Partitions[0]
+		if protocol.Code(row.ErrorCode) != protocol.InvalidProducerIDMapping || len(co.got) > 0 {
+			t.Errorf("producer %d: answered by %d, and the coordinator got %d commands", req.ProducerID, row.ErrorCode, len(co.got))
+		}
+	}
+}

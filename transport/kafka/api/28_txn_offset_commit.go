@@ -14,6 +14,7 @@ import (
 //   - Offsets of partitions that do not exist are UNKNOWN_TOPIC_OR_PARTITION, the others are committed.
 //   - A row for each partition; what is wrong with the group or the producer is said on every row. The empty group is INVALID_GROUP_ID, though
 //     OffsetCommit takes it; a producer that is fenced is INVALID_PRODUCER_EPOCH, as in Produce.
+//   - A producer id below zero, which would make it a commit outside of any transaction, is INVALID_PRODUCER_ID_MAPPING.
 //
 // Version history:
 //   - v2: leader epochs; older clients take COORDINATOR_LOAD_IN_PROGRESS for fatal and get COORDINATOR_NOT_AVAILABLE
@@ -60,19 +61,20 @@ func handleTxnOffsetCommit(c *Call) {
 		done(cmd.Failed(code))
 		return
 	}
+	if req.Group == "" {
+		done(cmd.Failed(protocol.InvalidGroupID))
+		return
+	}
+	if req.ProducerID < 0 {
+		done(cmd.Failed(protocol.InvalidProducerIDMapping))
+		return
+	}
 	for i := range cmd.Offsets {
-		if req.Group == "" {
-			break
-		}
 		if cmd.Offsets[i].Code == protocol.None {
 			to, code := c.Conn.Coordinators.Group(req.Group)
 			c.askCoordinator(to, code, cmd, done)
 			return
 		}
-	}
-	if req.Group == "" {
-		done(cmd.Failed(protocol.InvalidGroupID))
-		return
 	}
 	done(cmd.Failed(protocol.None)) // nothing to commit
 }
