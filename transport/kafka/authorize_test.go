@@ -320,3 +320,24 @@ func TestAForgedReplicaIsInTheAuditTrail(t *testing.T) {
 		t.Errorf("the trail has %+v", trail)
 	}
 }
+
+// rule adds one about the client of a world.
+func (w *world) rule(permission protocol.ACLPermission, what protocol.ACLOperation, of protocol.ACLResource, name string) {
+	w.apply(&image.ACLAdded{ACL: protocol.ACL{
+		Resource: of, Name: name, Pattern: protocol.ACLLiteral, Operation: what, Principal: acl.Anonymous, Host: "*", Permission: permission,
+	}})
+}
+
+// Source: ControllerApis.deleteTopics.
+func TestATopicThatMayNotBeDescribedIsNotDeletedByName(t *testing.T) {
+	w := newWorld(t)
+	w.topic("salaries", 1)
+	w.settings.Rights = &acl.Policy{}
+	w.rule(protocol.ACLAllow, protocol.ACLDelete, protocol.ACLTopic, "*")
+	w.rule(protocol.ACLDeny, protocol.ACLDescribe, protocol.ACLTopic, "salaries")
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.TopicNames = []string{"salaries"}
+	if row := ask[*kmsg.DeleteTopicsResponse](w.connect(), 5, req).Topics[0]; protocol.Code(row.ErrorCode) != protocol.TopicAuthorizationFailed || len(w.ctl.got) > 0 {
+		t.Errorf("answered by %d, and the controller got %d commands", row.ErrorCode, len(w.ctl.got))
+	}
+}

@@ -12,6 +12,7 @@ import (
 // Behaviour:
 //   - By name, from v6 also by id; both or neither is INVALID_REQUEST, as is a topic that is named twice, be it by name and by id.
 //   - The answer comes when Metadata no longer shows the topic.
+//   - By name it takes the right to describe the topic, too, which that to delete it gives unless a rule denies it.
 //   - An id that the metadata does not have, but a log directory of this broker, is a stray (see DescribeLogDirs). Its data is deleted, on
 //     other brokers too, where Kafka knows no such topic.
 //   - With an authorizer any other id that this broker does not know is UNKNOWN_TOPIC_ID at once. The controller may know it already, and asks for no right.
@@ -85,6 +86,9 @@ func (c *Call) deniedDelete(ref protocol.TopicRef, stray bool) protocol.Code {
 	topic := topicByID(c.Conn.Images.Load(), ref.ID)
 	if topic == nil && !ref.ID.IsZero() && c.rights != nil {
 		return protocol.UnknownTopicID
+	}
+	if ref.Name != "" && c.may(protocol.ACLDelete, protocol.ACLTopic, ref.Name) && !c.may(protocol.ACLDescribe, protocol.ACLTopic, ref.Name) {
+		return c.denied(protocol.ACLDescribe, protocol.ACLTopic, ref.Name)
 	}
 	return c.deniedTopic(protocol.ACLDelete, topic, ref.Name)
 }
