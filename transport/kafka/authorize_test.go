@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/partition"
 )
 
 // open are the requests that need no right, and why.
@@ -338,6 +339,20 @@ func TestATopicThatMayNotBeDescribedIsNotDeletedByName(t *testing.T) {
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.TopicNames = []string{"salaries"}
 	if row := ask[*kmsg.DeleteTopicsResponse](w.connect(), 5, req).Topics[0]; protocol.Code(row.ErrorCode) != protocol.TopicAuthorizationFailed || len(w.ctl.got) > 0 {
+		t.Errorf("answered by %d, and the controller got %d commands", row.ErrorCode, len(w.ctl.got))
+	}
+}
+
+// A directory may be listed as a stray although the metadata has its topic, which the controller would then delete.
+func TestAStrayOfATopicDoesNotChangeWhoMayDeleteIt(t *testing.T) {
+	w := newWorld(t)
+	w.topic("salaries", 1)
+	w.table.SetStrays([]partition.Stray{{Partition: protocol.TopicPartition{Topic: topicID("salaries"), Partition: 3}}})
+	w.settings.Rights = &acl.Policy{}
+	w.rule(protocol.ACLAllow, protocol.ACLAlter, protocol.ACLCluster, protocol.ACLClusterName)
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: topicID("salaries")}}
+	if row := ask[*kmsg.DeleteTopicsResponse](w.connect(), 6, req).Topics[0]; protocol.Code(row.ErrorCode) != protocol.TopicAuthorizationFailed || len(w.ctl.got) > 0 {
 		t.Errorf("answered by %d, and the controller got %d commands", row.ErrorCode, len(w.ctl.got))
 	}
 }

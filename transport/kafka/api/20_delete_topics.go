@@ -80,10 +80,10 @@ func handleDeleteTopics(c *Call) {
 
 // deniedDelete is denied for a topic that is to go. What is left of one that nobody knows is the cluster's.
 func (c *Call) deniedDelete(ref protocol.TopicRef, stray bool) protocol.Code {
-	if stray {
+	topic := topicByID(c.Conn.Images.Load(), ref.ID)
+	if topic == nil && stray {
 		return c.deniedCluster(protocol.ACLAlter).Code
 	}
-	topic := topicByID(c.Conn.Images.Load(), ref.ID)
 	if topic == nil && !ref.ID.IsZero() && c.rights != nil {
 		return protocol.UnknownTopicID
 	}
