@@ -356,3 +356,16 @@ func TestAStrayOfATopicDoesNotChangeWhoMayDeleteIt(t *testing.T) {
 		t.Errorf("answered by %d, and the controller got %d commands", row.ErrorCode, len(w.ctl.got))
 	}
 }
+
+// The right was only asked for by the rows. Source: KafkaApis.handleAddPartitionsToTxnRequest.
+func TestNobodyAddsNoPartitionsInTheNameOfABroker(t *testing.T) {
+	w := newWorld(t)
+	w.settings.Rights = &acl.Policy{}
+	w.rule(protocol.ACLAllow, protocol.ACLWrite, protocol.ACLTransaction, "tx")
+	co, _ := w.coordinate(func(msg any) any { return msg.(*protocol.AddPartitions).Failed(protocol.None) })
+	req := kmsg.NewPtrAddPartitionsToTxnRequest()
+	req.Transactions = []kmsg.AddPartitionsToTxnRequestTransaction{{TransactionalID: "tx"}}
+	if r := ask[*kmsg.AddPartitionsToTxnResponse](w.connect(), 5, req); protocol.Code(r.ErrorCode) != protocol.ClusterAuthorizationFailed || len(co.got) > 0 {
+		t.Errorf("answered by %d, and the coordinator got %d commands", r.ErrorCode, len(co.got))
+	}
+}

@@ -13,7 +13,7 @@ import (
 //
 // Behaviour:
 //   - v0-3 come from producers, v4+ from brokers that lead partitions: some transactions at once, which they may ask only to be verified.
-//     Our own partitions ask by messages of their own; whoever sends v4+ is taken for another broker.
+//     Our own partitions ask by messages of their own; whoever sends v4+ is taken for another broker, and needs CLUSTER_ACTION.
 //   - One partition that does not exist fails its transaction: it is UNKNOWN_TOPIC_OR_PARTITION, the others OPERATION_NOT_ATTEMPTED.
 //   - No producer adds an internal topic, whose log would get the marker: TOPIC_AUTHORIZATION_FAILED, also without an authorizer.
 //
@@ -48,6 +48,11 @@ func handleAddPartitionsToTxn(c *Call) {
 		})
 		return
 	}
+	if denied := c.deniedCluster(protocol.ACLClusterAction); denied.Failed() {
+		out.ErrorCode = c.failed(denied.Code)
+		c.reply(out)
+		return
+	}
 	all := &join{left: 1, done: func() { c.reply(out) }}
 	out.Transactions = make([]kmsg.AddPartitionsToTxnResponseTransaction, len(req.Transactions))
 	for i := range req.Transactions {
@@ -67,14 +72,10 @@ func (c *Call) addPartitions(t *kmsg.AddPartitionsToTxnRequestTransaction, done 
 		VerifyOnly: t.VerifyOnly, ByLeader: c.Version >= addPartitionsBatched,
 	}
 	img := c.Conn.Images.Load()
-	denied := protocol.None // of the whole
-	if cmd.ByLeader {
-		denied = c.deniedCluster(protocol.ACLClusterAction).Code
-	}
 	var missing []protocol.Code // by row: why it cannot be in
 	for _, topic := range t.Topics {
 		known, ok := img.Topic(topic.Topic)
-		refused := denied
+		refused := protocol.None
 		if !cmd.ByLeader {
 			refused = c.deniedAdding(topic.Topic)
 		}
