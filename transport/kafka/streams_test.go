@@ -42,3 +42,19 @@ func TestADescriptionIsForWhoAsksAndMaySeeItsTopics(t *testing.T) {
 	allow(protocol.ACLTopic, "secret")
 	expect(true, protocol.None, 3)
 }
+
+// Source: KafkaApis.handleStreamsGroupHeartbeat.
+func TestNoApplicationHasAnInternalTopic(t *testing.T) {
+	w := newWorld(t)
+	w.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelStreams})
+	for _, topic := range []string{"__consumer_offsets", "__transaction_state", "__share_group_state"} {
+		req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+		req.Group, req.MemberID, req.RebalanceTimeoutMillis = "g", "m", 1000
+		req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
+			{SubtopologyID: "0", SourceTopics: []string{"events"}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: topic}}},
+		}}
+		if r := ask[*kmsg.StreamsGroupHeartbeatResponse](w.connect(), 0, req); protocol.Code(r.ErrorCode) != protocol.StreamsInvalidTopology {
+			t.Errorf("%s: answered by %d", topic, r.ErrorCode)
+		}
+	}
+}

@@ -100,7 +100,7 @@ func (c *Call) wrongTopology(t *protocol.Topology) protocol.Fault {
 	slices.Sort(all)
 	all = slices.Compact(all)
 	for _, name := range all {
-		if _, internal := coordinates(name); internal || !validTopicName(name) {
+		if protocol.IsInternal(name) || !validTopicName(name) {
 			return protocol.Fault{Code: protocol.StreamsInvalidTopology, Reason: "An application cannot have the topic " + name + "."}
 		}
 	}
