@@ -745,3 +745,15 @@ func TestMetadataCreatesSomeTopicsAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// A topic may be deleted between two pages. Source: DescribeTopicPartitionsRequestHandler.
+func TestTheCursorOfATopicThatIsGoneSkipsNothingOfTheNext(t *testing.T) {
+	w := newWorld(t)
+	w.topic("b", 3)
+	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	req.Topics, req.ResponsePartitionLimit = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: "a"}, {Topic: "b"}}, 10
+	req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: "a", Partition: 2}
+	if b := ask[*kmsg.DescribeTopicPartitionsResponse](w.connect(), 0, req).Topics[1]; len(b.Partitions) != 3 {
+		t.Errorf("%d partitions of 3", len(b.Partitions))
+	}
+}

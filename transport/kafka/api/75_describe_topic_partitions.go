@@ -93,7 +93,7 @@ func (c *Call) describeNames(out *kmsg.DescribeTopicPartitionsResponse, img *ima
 				code, row.AuthorizedOperations = protocol.UnknownTopicOrPartition, c.allowedOperations(protocol.ACLTopic, name)
 			}
 			row.ErrorCode = c.failed(code)
-			out.Topics = append(out.Topics, row)
+			out.Topics, from = append(out.Topics, row), 0
 			continue
 		}
 		if room == 0 {
