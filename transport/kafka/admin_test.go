@@ -757,3 +757,17 @@ func TestTheCursorOfATopicThatIsGoneSkipsNothingOfTheNext(t *testing.T) {
 		t.Errorf("%d partitions of 3", len(b.Partitions))
 	}
 }
+
+// Who asks for an id wants no other topic of the same name. Source: KafkaApis.handleTopicMetadataRequest.
+func TestMetadataByIDCreatesNothing(t *testing.T) {
+	w := newWorld(t)
+	w.settings.AutoCreateTopicsEnable = true
+	req := metadataRequest("deleted")
+	req.Topics[0].TopicID = topicID("deleted")
+	for version, want := range map[int16]protocol.Code{11: protocol.InvalidRequest, 12: protocol.UnknownTopicID} {
+		before := len(w.ctl.got)
+		if row := ask[*kmsg.MetadataResponse](w.connect(), version, req).Topics[0]; protocol.Code(row.ErrorCode) != want || len(w.ctl.got) > before {
+			t.Errorf("v%d: answered by %d, and the controller got %d commands", version, row.ErrorCode, len(w.ctl.got)-before)
+		}
+	}
+}

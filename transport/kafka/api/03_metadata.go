@@ -150,7 +150,7 @@ func (c *Call) toCreate(req *kmsg.MetadataRequest, faults map[string]protocol.Co
 	img := c.Conn.Images.Load()
 	for i := range req.Topics {
 		t := &req.Topics[i]
-		if t.Topic == nil || !validTopicName(*t.Topic) {
+		if t.Topic == nil || !protocol.TopicID(t.TopicID).IsZero() || !validTopicName(*t.Topic) {
 			continue
 		}
 		if _, ours := coordinates(*t.Topic); protocol.IsInternal(*t.Topic) && !ours {
