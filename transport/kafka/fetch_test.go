@@ -610,3 +610,17 @@ func TestAFetchSessionDoesNotGrowForEver(t *testing.T) {
 		t.Errorf("too many at once: session %d", got.SessionID)
 	}
 }
+
+// Clients before v6 do not know KAFKA_STORAGE_ERROR, and give up. Source: KafkaApis.handleFetchRequest.
+func TestOldClientsLookForAnotherLeaderWhenALogIsOffline(t *testing.T) {
+	w := newWorld(t)
+	h := w.topic("events", 1)[0].handle
+	broken := *h.View()
+	broken.Err = protocol.KafkaStorageError
+	h.Publish(&broken)
+	for version, want := range map[int16]protocol.Code{5: protocol.NotLeaderOrFollower, 6: protocol.KafkaStorageError} {
+		if row := ask[*kmsg.FetchResponse](w.connect(), version, fetchRequest("events", 0)).Topics[0].Partitions[0]; protocol.Code(row.ErrorCode) != want {
+			t.Errorf("v%d: answered by %d", version, row.ErrorCode)
+		}
+	}
+}

@@ -37,6 +37,7 @@ import (
 //
 // Version history:
 //   - v5: log start offset
+//   - v6: KAFKA_STORAGE_ERROR (KIP-112), which is NOT_LEADER_OR_FOLLOWER before
 //   - v7: fetch sessions (KIP-227)
 //   - v9: leader epochs (KIP-320)
 //   - v11: rack and preferred read replica (KIP-392)
@@ -339,6 +340,9 @@ func abortedIn(view *partition.View, from, upTo int64) ([]abortedTxn, protocol.C
 
 // failed is the row of an item that cannot be read.
 func (f *fetch) failed(it *fetchItem, got *fetched, code protocol.Code, at leaderHint) fetchedPart {
+	if code == protocol.KafkaStorageError && f.call.Version < 6 {
+		code = protocol.NotLeaderOrFollower
+	}
 	got.outcome = fetchedFailed
 	row := failedPart(it.fetchTopicPartition, code)
 	if code != protocol.UnknownTopicOrPartition && code != protocol.UnknownTopicID { // null where there is a log, as in Kafka
