@@ -369,3 +369,27 @@ func TestNobodyAddsNoPartitionsInTheNameOfABroker(t *testing.T) {
 		t.Errorf("answered by %d, and the coordinator got %d commands", r.ErrorCode, len(co.got))
 	}
 }
+
+// Clients name in their exception what the code says. Source: KafkaApis.
+func TestGroupsAndTransactionsAreRefusedBeforeTheirTopics(t *testing.T) {
+	w := newWorld(t)
+	w.topic("secret", 1)
+	w.settings.Rights = &acl.Policy{}
+	for _, x := range []struct {
+		key     kmsg.Key
+		version int16
+		want    protocol.Code
+	}{
+		{kmsg.OffsetCommit, 9, protocol.GroupAuthorizationFailed},
+		{kmsg.ConsumerGroupHeartbeat, 1, protocol.GroupAuthorizationFailed},
+		{kmsg.ShareGroupHeartbeat, 1, protocol.GroupAuthorizationFailed},
+		{kmsg.AddPartitionsToTxn, 3, protocol.TransactionalIDAuthorizationFailed},
+		{kmsg.TxnOffsetCommit, 5, protocol.TransactionalIDAuthorizationFailed},
+	} {
+		req := x.key.Request()
+		name(reflect.ValueOf(req).Elem(), "secret")
+		if codes := errorCodes(reflect.ValueOf(ask[kmsg.Response](w.connect(), x.version, req))); !slices.Contains(codes, x.want) {
+			t.Errorf("%s: %v", x.key.Name(), codes)
+		}
+	}
+}

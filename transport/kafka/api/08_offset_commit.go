@@ -64,13 +64,10 @@ func (c *Call) offsetsOf(req *kmsg.OffsetCommitRequest, cmd *protocol.CommitOffs
 		n += len(req.Topics[i].Partitions)
 	}
 	cmd.Offsets = make([]protocol.CommitOffset, 0, n)
-	img := c.Conn.Images.Load()
+	img, denied := c.Conn.Images.Load(), c.denied(protocol.ACLRead, protocol.ACLGroup, req.Group)
 	for i := range req.Topics {
 		t := &req.Topics[i]
-		topic, unknown := committedTopic(img, t.Topic, t.TopicID, c.Version >= offsetCommitSinceTopicID)
-		if code := c.deniedTopic(protocol.ACLRead, topic, t.Topic); code != protocol.None {
-			topic, unknown = nil, code
-		}
+		topic, unknown := c.committedTopic(img, t.Topic, t.TopicID, c.Version >= offsetCommitSinceTopicID, denied)
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			row := protocol.CommitOffset{Topic: t.Topic, TopicID: t.TopicID, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: protocol.NoLeaderEpoch, Metadata: text(p.Metadata), Code: unknown}
@@ -96,18 +93,23 @@ func means(row *protocol.CommitOffset, topic *image.Topic) {
 	}
 }
 
-// committedTopic is the topic whose offsets are committed, by its id or by its name, or why there is none.
-func committedTopic(img *image.Image, name string, id protocol.TopicID, byID bool) (*image.Topic, protocol.Code) {
+// committedTopic is the topic whose offsets are committed, by its id or by its name, or why there is none. denied is about the whole request, and comes first.
+func (c *Call) committedTopic(img *image.Image, name string, id protocol.TopicID, byID bool, denied protocol.Code) (*image.Topic, protocol.Code) {
+	if denied != protocol.None {
+		return nil, denied
+	}
+	topic, _ := img.Topic(name)
+	unknown := protocol.UnknownTopicOrPartition
 	if byID {
-		if topic := topicByID(img, id); topic != nil {
-			return topic, protocol.None
-		}
-		return nil, protocol.UnknownTopicID
+		topic, unknown = topicByID(img, id), protocol.UnknownTopicID
 	}
-	if topic, ok := img.Topic(name); ok {
-		return topic, protocol.None
+	if code := c.deniedTopic(protocol.ACLRead, topic, name); code != protocol.None {
+		return nil, code
 	}
-	return nil, protocol.UnknownTopicOrPartition
+	if topic == nil {
+		return nil, unknown
+	}
+	return topic, protocol.None
 }
 
 func (c *Call) offsetsCommitted(req *kmsg.OffsetCommitRequest, codes []protocol.Code) {

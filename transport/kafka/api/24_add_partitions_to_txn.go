@@ -72,11 +72,12 @@ func (c *Call) addPartitions(t *kmsg.AddPartitionsToTxnRequestTransaction, done 
 		VerifyOnly: t.VerifyOnly, ByLeader: c.Version >= addPartitionsBatched,
 	}
 	img := c.Conn.Images.Load()
+	denied := c.denied(protocol.ACLWrite, protocol.ACLTransaction, t.TransactionalID)
 	var missing []protocol.Code // by row: why it cannot be in
 	for _, topic := range t.Topics {
 		known, ok := img.Topic(topic.Topic)
-		refused := protocol.None
-		if !cmd.ByLeader {
+		refused := denied
+		if refused == protocol.None && !cmd.ByLeader {
 			refused = c.deniedAdding(topic.Topic)
 		}
 		for _, p := range topic.Partitions {
@@ -105,8 +106,8 @@ func (c *Call) addPartitions(t *kmsg.AddPartitionsToTxnRequestTransaction, done 
 		answer(func(row int) protocol.Code { return cmp.Or(missing[row], protocol.OperationNotAttempted) })
 		return
 	}
-	if t.TransactionalID == "" {
-		answer(func(int) protocol.Code { return protocol.InvalidRequest })
+	if denied != protocol.None || t.TransactionalID == "" {
+		answer(func(int) protocol.Code { return cmp.Or(denied, protocol.InvalidRequest) })
 		return
 	}
 	c.askTransaction(t.TransactionalID, cmd, func(reply any) {

@@ -34,7 +34,8 @@ func handleTxnOffsetCommit(c *Call) {
 	if !c.read(req) {
 		return
 	}
-	cmd := c.txnOffsets(req)
+	denied := cmp.Or(c.denied(protocol.ACLWrite, protocol.ACLTransaction, req.TransactionalID), c.denied(protocol.ACLRead, protocol.ACLGroup, req.Group))
+	cmd := c.txnOffsets(req, denied)
 	done := func(reply any) {
 		m, ok := reply.(*protocol.OffsetsCommitted)
 		if !ok || len(m.Codes) != len(cmd.Offsets) {
@@ -57,8 +58,8 @@ func handleTxnOffsetCommit(c *Call) {
 		}
 		c.reply(out)
 	}
-	if code := cmp.Or(c.denied(protocol.ACLWrite, protocol.ACLTransaction, req.TransactionalID), c.denied(protocol.ACLRead, protocol.ACLGroup, req.Group)); code != protocol.None {
-		done(cmd.Failed(code))
+	if denied != protocol.None {
+		done(cmd.Failed(denied))
 		return
 	}
 	if req.Group == "" {
@@ -80,7 +81,7 @@ func handleTxnOffsetCommit(c *Call) {
 }
 
 // txnOffsets is the command for the group's coordinator.
-func (c *Call) txnOffsets(req *kmsg.TxnOffsetCommitRequest) *protocol.CommitOffsets {
+func (c *Call) txnOffsets(req *kmsg.TxnOffsetCommitRequest, denied protocol.Code) *protocol.CommitOffsets {
 	cmd := &protocol.CommitOffsets{
 		Member:     protocol.Member{GroupID: req.Group, MemberID: req.MemberID, ClientID: c.Client, ClientHost: "/" + c.Conn.Peer.Remote.Addr().Unmap().String()},
 		Generation: req.Generation, TransactionalID: req.TransactionalID, Retention: -1, AddPartition: c.Version >= txnOffsetAdds, Old: c.Version < txnOffsetSinceTopicID,
@@ -92,10 +93,7 @@ func (c *Call) txnOffsets(req *kmsg.TxnOffsetCommitRequest) *protocol.CommitOffs
 	img := c.Conn.Images.Load()
 	for i := range req.Topics {
 		t := &req.Topics[i]
-		topic, unknown := committedTopic(img, t.Topic, t.TopicID, c.Version >= txnOffsetSinceTopicID)
-		if code := c.deniedTopic(protocol.ACLRead, topic, t.Topic); code != protocol.None {
-			topic, unknown = nil, code
-		}
+		topic, unknown := c.committedTopic(img, t.Topic, t.TopicID, c.Version >= txnOffsetSinceTopicID, denied)
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			row := protocol.CommitOffset{Topic: t.Topic, TopicID: t.TopicID, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: protocol.LeaderEpoch(p.LeaderEpoch), Metadata: text(p.Metadata), Code: unknown}

@@ -53,13 +53,20 @@ func handleConsumerGroupHeartbeat(c *Call) {
 		c.consumerHeartbeat(m)
 		return
 	}
-	for _, topic := range req.SubscribedTopicNames {
-		if code := c.denied(protocol.ACLDescribe, protocol.ACLTopic, topic); code != protocol.None {
-			c.consumerHeartbeat(cmd.Failed(code).(*protocol.ConsumerHeartbeat))
-			return
-		}
+	if code := c.deniedSubscription(req.Group, req.SubscribedTopicNames); code != protocol.None {
+		c.consumerHeartbeat(cmd.Failed(code).(*protocol.ConsumerHeartbeat))
+		return
 	}
 	askGroup(c, req.Group, cmd, groupWait, c.consumerHeartbeat)
+}
+
+// deniedSubscription is denied for a member of a group, and then for the topics that it names.
+func (c *Call) deniedSubscription(group string, topics []string) protocol.Code {
+	code := c.denied(protocol.ACLRead, protocol.ACLGroup, group)
+	for i := 0; i < len(topics) && code == protocol.None; i++ {
+		code = c.denied(protocol.ACLDescribe, protocol.ACLTopic, topics[i])
+	}
+	return code
 }
 
 // wrongHeartbeat says why a request is invalid whoever sends it; empty if it is not. What a join must say the group decides.

@@ -34,11 +34,8 @@ func handleShareGroupHeartbeat(c *Call) {
 	if reason := wrongShareHeartbeat(req); reason != "" {
 		fault = protocol.Fault{Code: protocol.InvalidRequest, Reason: reason}
 	}
-	for _, topic := range req.SubscribedTopicNames {
-		if code := c.denied(protocol.ACLDescribe, protocol.ACLTopic, topic); code != protocol.None {
-			fault = protocol.Fault{Code: code}
-			break
-		}
+	if code := c.deniedSubscription(req.GroupID, req.SubscribedTopicNames); code != protocol.None {
+		fault = protocol.Fault{Code: code}
 	}
 	if fault.Failed() {
 		m := cmd.Failed(fault.Code).(*protocol.ConsumerHeartbeat)
