@@ -243,9 +243,12 @@ func (s *shard) command(ctx *actors.Context, m step.Command) {
 	case *protocol.EndOffsets:
 		s.endOffsets(ctx, m)
 	case *protocol.CommitOffsets:
-		if m.ProducerID >= 0 {
+		switch {
+		case m.ProducerID >= 0:
 			s.commitInTransaction(ctx, m)
-		} else {
+		case m.ProducerID != protocol.NoProducerID || m.TransactionalID != "": // groups would take it for a transaction's, which needs no member
+			fail(ctx, m, protocol.InvalidProducerIDMapping)
+		default:
 			s.pass(ctx, m)
 		}
 	default:

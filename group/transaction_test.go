@@ -305,3 +305,15 @@ func TestManyLeadersAddToOneTransaction(t *testing.T) {
 		}
 	}
 }
+
+// Groups let a transaction commit without being a member. One without a producer would do so at once, and with nobody's right to a transactional id.
+func TestACommitIsOfATransactionOrOfNone(t *testing.T) {
+	w := newWorld(t)
+	for id, producer := range map[string]protocol.ProducerID{"tx": protocol.NoProducerID, "": -2} {
+		m := committing("g", offsetsAt(1, 1, 1)...)
+		m.TransactionalID, m.ProducerID = id, producer
+		if code := ask[*protocol.OffsetsCommitted](w, w.coordinator("g"), m).Codes[0]; code != protocol.InvalidProducerIDMapping {
+			t.Errorf("id %q, producer %d: %s", id, producer, code.Name())
+		}
+	}
+}
