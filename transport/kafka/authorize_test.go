@@ -393,3 +393,23 @@ func TestGroupsAndTransactionsAreRefusedBeforeTheirTopics(t *testing.T) {
 		}
 	}
 }
+
+// trail has the audit trail of the world in a list.
+func (w *world) trail() *[]audit.Entry {
+	trail := new([]audit.Entry)
+	w.server.Audit = func(e audit.Entry) { *trail = append(*trail, e) }
+	return trail
+}
+
+// Of an entry beyond audit.LineMax not even the client is written, and a few of them take the room of all that wait.
+func TestEmptyNamesMakeNoLargeEntry(t *testing.T) {
+	w := newWorld(t)
+	w.settings.Rights = &acl.Policy{}
+	trail := w.trail()
+	req := kmsg.NewPtrDeleteRecordsRequest()
+	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Partitions: make([]kmsg.DeleteRecordsRequestTopicPartition, 100_000)}}
+	ask[*kmsg.DeleteRecordsResponse](w.connect(), 2, req)
+	if len(*trail) != 1 || (*trail)[0].Size() > 2<<10 {
+		t.Errorf("%d entries, the first of %d bytes", len(*trail), (*trail)[0].Size())
+	}
+}

@@ -53,7 +53,7 @@ func (c *Call) note(what protocol.ACLOperation, of protocol.ACLResource, name st
 		a.more++
 		return
 	}
-	a.names, a.bytes = append(a.names, name), a.bytes+len(name)
+	a.names, a.bytes = append(a.names, name), a.bytes+len(name)+len(`"",`) // an empty one takes room, too
 }
 
 // Answered says that the answer is complete, and tells the audit trail if the request belongs there.
