@@ -413,3 +413,16 @@ func TestEmptyNamesMakeNoLargeEntry(t *testing.T) {
 		t.Errorf("%d entries, the first of %d bytes", len(*trail), (*trail)[0].Size())
 	}
 }
+
+// Else 12 bytes of a request are 250 of the trail.
+func TestATopicIsNamedOnceForAllItsPartitions(t *testing.T) {
+	w := newWorld(t)
+	trail := w.trail()
+	req := kmsg.NewPtrDeleteRecordsRequest()
+	rows := make([]kmsg.DeleteRecordsRequestTopicPartition, 10_000)
+	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: "orders", Partitions: rows}, {Topic: "salaries", Partitions: rows}}
+	ask[*kmsg.DeleteRecordsResponse](w.connect(), 2, req)
+	if names := (*trail)[0].Attrs[3].Value.Any().([]string); len(*trail) != 1 || !slices.Equal(names, []string{"orders", "salaries"}) {
+		t.Errorf("%d entries, the first with %d names", len(*trail), len(names))
+	}
+}

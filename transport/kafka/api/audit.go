@@ -49,6 +49,9 @@ func (c *Call) note(what protocol.ACLOperation, of protocol.ACLResource, name st
 		c.asked = append(c.asked, asked{what: what, of: of, may: may})
 	}
 	a := &c.asked[at]
+	if may && len(a.names) > 0 && a.names[len(a.names)-1] == name { // asked for each partition
+		return
+	}
 	if !may && a.bytes >= auditRefusedBytesMax {
 		a.more++
 		return
