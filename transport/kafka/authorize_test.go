@@ -1,9 +1,11 @@
 package kafka
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/transport/kafka/sasl"
 )
 
 // open are the requests that need no right, and why.
@@ -424,5 +427,39 @@ func TestATopicIsNamedOnceForAllItsPartitions(t *testing.T) {
 	ask[*kmsg.DeleteRecordsResponse](w.connect(), 2, req)
 	if names := (*trail)[0].Attrs[3].Value.Any().([]string); len(*trail) != 1 || !slices.Equal(names, []string{"orders", "salaries"}) {
 		t.Errorf("%d entries, the first with %d names", len(*trail), len(names))
+	}
+}
+
+// No rule is asked about them, and the controller has an entry only for what it changes.
+func TestRequestsAboutTokensAreInTheAuditTrail(t *testing.T) {
+	w := newWorld(t)
+	w.user("alice", "secret")
+	w.server.Tokens = &sasl.Tokens{Secret: protocol.Secret("of all nodes"), Now: w.clock.Now}
+	w.apply(&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelTokens},
+		&image.TokenSet{DelegationToken: protocol.DelegationToken{ID: "hers", Owner: "User:alice", Max: w.clock.Now().Add(time.Hour).UnixMilli()}})
+	nobody, alice := w.connect(), w.guarded(scramAuthentication())
+	alice.login(2, "SCRAM-SHA-256", "alice", "secret")
+	const notAllowed = " false [DELEGATION_TOKEN_REQUEST_NOT_ALLOWED]"
+	for _, row := range []struct {
+		by   *client
+		req  kmsg.Request
+		want string
+	}{
+		{nobody, &kmsg.CreateDelegationTokenRequest{}, "[User:ANONYMOUS]" + notAllowed},
+		{nobody, &kmsg.RenewDelegationTokenRequest{}, "[]" + notAllowed},
+		{nobody, &kmsg.ExpireDelegationTokenRequest{}, "[]" + notAllowed},
+		{nobody, &kmsg.DescribeDelegationTokenRequest{}, "[]" + notAllowed},
+		{alice, &kmsg.RenewDelegationTokenRequest{HMAC: []byte("a guess")}, "[] false [DELEGATION_TOKEN_NOT_FOUND]"},
+		{alice, &kmsg.ExpireDelegationTokenRequest{HMAC: []byte("a guess")}, "[] false [DELEGATION_TOKEN_NOT_FOUND]"},
+		{alice, &kmsg.ExpireDelegationTokenRequest{HMAC: w.server.Tokens.ProofOf("hers"), ExpiryPeriodMillis: -1}, "[hers] true []"},
+		{alice, &kmsg.CreateDelegationTokenRequest{Renewers: []kmsg.CreateDelegationTokenRequestRenewer{{PrincipalType: "Group"}}}, "[User:alice] true [INVALID_PRINCIPAL_TYPE]"},
+	} {
+		trail := w.trail()
+		ask[kmsg.Response](row.by, 2, row.req)
+		if len(*trail) != 1 {
+			t.Errorf("%T: %d entries, want %s", row.req, len(*trail), row.want)
+		} else if a := (*trail)[0].Attrs; fmt.Sprintf("%v %v %v", a[3].Value, a[5].Value, a[6].Value) != row.want {
+			t.Errorf("%T: %v, want %s", row.req, a, row.want)
+		}
 	}
 }

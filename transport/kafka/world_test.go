@@ -363,7 +363,7 @@ func (c *fakeController) Receive(ctx *actors.Context, msg any) {
 		d := controller.Decide(c.w.img, controller.Now{Self: self}, m)
 		c.w.apply(d.Records...)
 		ctx.Send(m.ReplyTo, d.Answer)
-	case *protocol.ElectLeaders, *protocol.UpdateFeatures, *protocol.ReassignPartitions, *protocol.UnregisterBroker, *protocol.AlterQuotas:
+	case *protocol.ElectLeaders, *protocol.UpdateFeatures, *protocol.ReassignPartitions, *protocol.UnregisterBroker, *protocol.AlterQuotas, *protocol.AlterToken:
 		d := controller.Decide(c.w.img, controller.Now{Self: self}, m)
 		c.w.apply(d.Records...)
 		ctx.Send(d.Head.ReplyTo, d.Answer)

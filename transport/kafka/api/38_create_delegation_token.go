@@ -29,7 +29,8 @@ func handleCreateDelegationToken(c *Call) {
 	if req.OwnerPrincipalName != nil && *req.OwnerPrincipalName != "" {
 		t.Owner = "User:" + *req.OwnerPrincipalName
 	}
-	code := c.tokensOff()
+	off := c.tokensOff()
+	code := off
 	if code == protocol.None && req.OwnerPrincipalType != nil && *req.OwnerPrincipalType != "" && *req.OwnerPrincipalType != "User" {
 		code = protocol.InvalidPrincipalType
 	}
@@ -39,7 +40,9 @@ func handleCreateDelegationToken(c *Call) {
 		}
 		t.Renewers = append(t.Renewers, r.PrincipalType+":"+r.PrincipalName)
 	}
-	if code == protocol.None && t.Owner != t.Requester && c.denied(protocol.ACLCreateTokens, protocol.ACLUser, t.Owner) != protocol.None {
+	if code != protocol.None || t.Owner == t.Requester { // no rule is asked
+		c.note(protocol.ACLCreateTokens, protocol.ACLUser, t.Owner, off == protocol.None && t.Owner == t.Requester)
+	} else if c.denied(protocol.ACLCreateTokens, protocol.ACLUser, t.Owner) != protocol.None {
 		code = protocol.DelegationTokenAuthorizationFailed
 	}
 	done := func(altered *protocol.TokenAltered) {

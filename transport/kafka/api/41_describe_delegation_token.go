@@ -27,6 +27,7 @@ func handleDescribeDelegationToken(c *Call) {
 	}
 	out := kmsg.NewPtrDescribeDelegationTokenResponse()
 	if code := c.tokensOff(); code != protocol.None {
+		c.note(protocol.ACLDescribe, protocol.ACLToken, "", false)
 		out.ErrorCode = c.failed(code)
 		c.reply(out)
 		return

@@ -29,7 +29,7 @@ type asked struct {
 // changes reports whether who does it changes the cluster rather than uses it.
 func changes(what protocol.ACLOperation) bool {
 	switch what {
-	case protocol.ACLCreate, protocol.ACLDelete, protocol.ACLAlter, protocol.ACLAlterConfigs, protocol.ACLClusterAction:
+	case protocol.ACLCreate, protocol.ACLDelete, protocol.ACLAlter, protocol.ACLAlterConfigs, protocol.ACLClusterAction, protocol.ACLCreateTokens:
 		return true
 	}
 	return false

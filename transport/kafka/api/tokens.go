@@ -42,10 +42,13 @@ func (c *Call) provedToken(proof []byte) (id string) {
 // changeToken has a token end earlier or later, and answers with when, in milliseconds since 1970; -1 if it fails.
 func (c *Call) changeToken(change protocol.TokenChange, proof []byte, millis int64, done func(code int16, expiry int64)) {
 	if code := c.tokensOff(); code != protocol.None {
+		c.note(protocol.ACLAlter, protocol.ACLToken, "", false)
 		done(c.failed(code), -1)
 		return
 	}
-	c.alterToken(&protocol.AlterToken{Change: change, Token: protocol.DelegationToken{ID: c.provedToken(proof)}, Period: period(millis)}, func(altered *protocol.TokenAltered) {
+	id := c.provedToken(proof)
+	c.note(protocol.ACLAlter, protocol.ACLToken, id, id != "") // the proof is the right
+	c.alterToken(&protocol.AlterToken{Change: change, Token: protocol.DelegationToken{ID: id}, Period: period(millis)}, func(altered *protocol.TokenAltered) {
 		if altered.Failed() {
 			altered.Token.Expiry = -1
 		}
