@@ -463,3 +463,14 @@ func TestRequestsAboutTokensAreInTheAuditTrail(t *testing.T) {
 		}
 	}
 }
+
+// It is refused without a look at the rules.
+func TestATransactionWithoutIDIsInTheAuditTrail(t *testing.T) {
+	w := newWorld(t)
+	w.topic("events", 1)
+	trail := w.trail()
+	ask[*kmsg.ProduceResponse](w.connect(), 12, produceRequest(-1, "events", transactional(7, 0)))
+	if len(*trail) != 1 || (*trail)[0].Refused == "" || (*trail)[0].Attrs[6].Value.String() != "[TRANSACTIONAL_ID_AUTHORIZATION_FAILED]" {
+		t.Errorf("the trail has %+v", *trail)
+	}
+}

@@ -157,6 +157,7 @@ func (p *produce) transaction() protocol.Fault {
 		switch {
 		case p.parts[i].after != noAfter || len(b) < record.HeaderSize || b.Magic() != record.Magic2 || !b.IsTransactional():
 		case len(p.txnID) == 0:
+			p.call.note(protocol.ACLWrite, protocol.ACLTransaction, "", false)
 			return protocol.Fault{Code: protocol.TransactionalIDAuthorizationFailed, Reason: "a transactional batch in a request without transactional id"}
 		case first == nil:
 			first = b
