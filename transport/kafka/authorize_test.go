@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -472,5 +473,26 @@ func TestATransactionWithoutIDIsInTheAuditTrail(t *testing.T) {
 	ask[*kmsg.ProduceResponse](w.connect(), 12, produceRequest(-1, "events", transactional(7, 0)))
 	if len(*trail) != 1 || (*trail)[0].Refused == "" || (*trail)[0].Attrs[6].Value.String() != "[TRANSACTIONAL_ID_AUTHORIZATION_FAILED]" {
 		t.Errorf("the trail has %+v", *trail)
+	}
+}
+
+// A mirror sends as many as producers do, and changes the cluster as little.
+func TestMirroredBatchesAreAuditedOnlyWhenRefused(t *testing.T) {
+	w := newWorld(t)
+	p := w.topic("events", 1)[0]
+	trail := w.trail()
+	req := produceRequest(-1, "events", batch(1))
+	req.Topics[0].Partitions[0].UnknownTags.Set(record.MirrorTag, make([]byte, 8))
+	ask[*kmsg.ProduceResponse](w.connect(), 12, req)
+	if len(*trail) != 0 || len(p.got) != 1 {
+		t.Errorf("allowed: the partition got %d, the trail has %+v", len(p.got), *trail)
+	}
+	w.settings.Rights, trail = &acl.Policy{}, w.trail()
+	w.apply(&image.ACLAdded{ACL: protocol.ACL{
+		Resource: protocol.ACLTopic, Name: "events", Pattern: protocol.ACLLiteral, Operation: protocol.ACLWrite, Principal: acl.Anonymous, Host: "*", Permission: protocol.ACLAllow,
+	}})
+	ask[*kmsg.ProduceResponse](w.connect(), 12, req)
+	if len(*trail) != 1 || (*trail)[0].Attrs[6].Value.String() != "[CLUSTER_AUTHORIZATION_FAILED]" || len(p.got) != 1 {
+		t.Errorf("refused: the partition got %d, the trail has %+v", len(p.got), *trail)
 	}
 }

@@ -226,7 +226,10 @@ func (p *produce) route(j int, s *Server, topic *image.Topic, now time.Time) pro
 // check validates the batch of a part under the topic's configuration.
 func (p *produce) check(part *producePart, config *protocol.LogConfig, now time.Time) (record.Batch, protocol.Fault) {
 	if part.after != noAfter {
-		fault := p.call.deniedCluster(protocol.ACLClusterAction)
+		var fault protocol.Fault
+		if !p.call.may(protocol.ACLClusterAction, protocol.ACLCluster, protocol.ACLClusterName) { // records that are allowed are not for the audit trail
+			fault = p.call.deniedCluster(protocol.ACLClusterAction)
+		}
 		if !fault.Failed() {
 			part.count, fault = partition.AdmitMirrored(part.records)
 		}
