@@ -496,3 +496,20 @@ func TestMirroredBatchesAreAuditedOnlyWhenRefused(t *testing.T) {
 		t.Errorf("refused: the partition got %d, the trail has %+v", len(p.got), *trail)
 	}
 }
+
+// Who says to be a broker needs no right without an authorizer. Only the markers of __consumer_offsets go through a shard.
+func TestNoLeaderAddsTheLogOfTransactionsToOne(t *testing.T) {
+	w := newWorld(t)
+	co, _ := w.coordinate(func(msg any) any { return msg.(*protocol.AddPartitions).Failed(protocol.None) })
+	for topic, want := range map[string]protocol.Code{protocol.TransactionsTopic: protocol.TopicAuthorizationFailed, protocol.OffsetsTopic: protocol.None} {
+		w.topic(topic, 1)
+		req := kmsg.NewPtrAddPartitionsToTxnRequest()
+		req.Transactions = []kmsg.AddPartitionsToTxnRequestTransaction{{TransactionalID: "tx", Topics: []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: topic, Partitions: []int32{0}}}}}
+		if row := ask[*kmsg.AddPartitionsToTxnResponse](w.connect(), 5, req).Transactions[0].Topics[0].Partitions[0]; protocol.Code(row.ErrorCode) != want {
+			t.Errorf("%s: answered by %d", topic, row.ErrorCode)
+		}
+	}
+	if len(co.got) != 1 {
+		t.Errorf("the coordinator got %d commands", len(co.got))
+	}
+}

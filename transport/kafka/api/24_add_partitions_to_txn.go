@@ -15,7 +15,8 @@ import (
 //   - v0-3 come from producers, v4+ from brokers that lead partitions: some transactions at once, which they may ask only to be verified.
 //     Our own partitions ask by messages of their own; whoever sends v4+ is taken for another broker, and needs CLUSTER_ACTION.
 //   - One partition that does not exist fails its transaction: it is UNKNOWN_TOPIC_OR_PARTITION, the others OPERATION_NOT_ATTEMPTED.
-//   - No producer adds an internal topic, whose log would get the marker: TOPIC_AUTHORIZATION_FAILED, also without an authorizer.
+//   - No producer adds an internal topic, whose log would get the marker: TOPIC_AUTHORIZATION_FAILED, also without an authorizer. Nor does a
+//     broker, but for __consumer_offsets, whose markers go through its shards; Kafka lets it.
 //
 // Version history:
 //   - v2: PRODUCER_FENCED (KIP-588); v3: flexible; v4: batches and verification (KIP-890); v5: TRANSACTION_ABORTABLE
@@ -77,7 +78,7 @@ func (c *Call) addPartitions(t *kmsg.AddPartitionsToTxnRequestTransaction, done 
 	for _, topic := range t.Topics {
 		known, ok := img.Topic(topic.Topic)
 		refused := denied
-		if refused == protocol.None && !cmd.ByLeader {
+		if refused == protocol.None && (!cmd.ByLeader || protocol.IsInternal(topic.Topic) && topic.Topic != protocol.OffsetsTopic) {
 			refused = c.deniedAdding(topic.Topic)
 		}
 		for _, p := range topic.Partitions {
