@@ -5,6 +5,7 @@ import (
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"crypto/sha512"
+	"encoding/base64"
 	"encoding/binary"
 	"hash"
 	"net/netip"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe-broker/troupe/actors/fuzztest"
@@ -494,4 +496,66 @@ func (p *prober) send(version int16, req kmsg.Request) kmsg.Response {
 		}
 	}
 	return resp
+}
+
+// A client may wait as long as a connection may be idle, before each of its messages.
+func TestALoginThatWasBegunEndsWithItsCredential(t *testing.T) {
+	const scram256 = "SCRAM-SHA-256"
+	tokens := &sasl.Tokens{Secret: protocol.Secret("of all nodes")}
+	byPassword := saslClient(scram256, "alice", "secret")
+	byToken := scram.Auth{User: "hers", Pass: base64.StdEncoding.EncodeToString(tokens.ProofOf("hers")), IsToken: true}.AsSha256Mechanism()
+	byPlain := plain.Auth{User: "alice", Pass: "secret"}.AsMechanism()
+	holds := func(w *world, d time.Duration) {
+		w.apply(&image.TokenSet{DelegationToken: protocol.DelegationToken{ID: "hers", Owner: "User:alice", Expiry: w.clock.Now().Add(d).UnixMilli()}})
+	}
+	deleted := func(w *world) {
+		w.apply(&image.ScramCredentialRemoved{User: "alice", Mechanism: protocol.ScramSHA256}, &image.ScramCredentialRemoved{User: "alice", Mechanism: protocol.ScramSHA512})
+	}
+	for what, row := range map[string]struct {
+		by        kgosasl.Mechanism
+		meanwhile func(*world)
+		life      int64 // of the session, in milliseconds; 0: there is none
+	}{
+		"another user":       {byPassword, func(w *world) { w.user("bob", "secret") }, 60_000},
+		"user deleted":       {byPassword, deleted, 0},
+		"password changed":   {byPassword, func(w *world) { w.user("alice", "another") }, 0},
+		"PLAIN, deleted":     {byPlain, deleted, 0},
+		"token taken back":   {byToken, func(w *world) { w.apply(&image.TokenRemoved{ID: "hers"}) }, 0},
+		"token at its end":   {byToken, func(w *world) { w.advance(2 * time.Hour) }, 0},
+		"token to end early": {byToken, func(w *world) { holds(w, time.Second) }, 1000},
+	} {
+		w := newWorld(t)
+		w.user("alice", "secret")
+		holds(w, time.Hour)
+		tokens.Now = w.clock.Now
+		c := w.guarded(&api.Authentication{Mechanisms: []api.Mechanism{
+			{Name: scram256, Begin: sasl.Scram(protocol.ScramSHA256, tokens), SessionMax: time.Minute}, {Name: "PLAIN", Begin: sasl.Plain(nil, nil), SessionMax: time.Minute},
+		}})
+		if r := c.loginSlowly(row.by, func(*world) {}); r.ErrorCode != 0 {
+			t.Fatalf("%s: %+v", what, r)
+		}
+		if r := c.loginSlowly(row.by, row.meanwhile); r.SessionLifetimeMillis != row.life || (r.ErrorCode == 58) != (row.life == 0) {
+			t.Errorf("%s: error %d, a session of %d ms", what, r.ErrorCode, r.SessionLifetimeMillis)
+		}
+	}
+}
+
+// loginSlowly lets something happen before the client's last message, and returns the answer to that.
+func (c *client) loginSlowly(by kgosasl.Mechanism, meanwhile func(*world)) *kmsg.SASLAuthenticateResponse {
+	ask[*kmsg.SASLHandshakeResponse](c, 1, handshake(by.Name()))
+	session, message, err := by.Authenticate(context.Background(), "host")
+	if err == nil && by.Name() != "PLAIN" {
+		_, message, err = session.Challenge(ask[*kmsg.SASLAuthenticateResponse](c, 2, token(message)).SASLAuthBytes)
+	}
+	if err != nil {
+		c.w.t.Fatal(err)
+	}
+	meanwhile(c.w)
+	c.send(2, token(message))
+	r := c.reply()
+	if r == nil {
+		c.w.advance(failureDelay)
+		r = c.reply()
+	}
+	return r.(*kmsg.SASLAuthenticateResponse)
 }

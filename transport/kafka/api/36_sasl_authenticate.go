@@ -18,6 +18,7 @@ import (
 //     connection.failed.authentication.delay.ms; then the connection ends.
 //   - A client that authenticates again must stay who it is, by the mechanism it used. Kafka ends the connection of one that changes the
 //     mechanism without a word.
+//   - A password or a delegation token has to hold when the last message comes, however long ago the conversation began.
 //   - Of a client that is known, or need not be: ILLEGAL_SASL_STATE.
 //   - After SaslHandshake v0 the tokens come and go without requests around them; a failure is then the end of the connection alone.
 //
@@ -83,6 +84,14 @@ func (c *Conn) converse(token []byte) (answer []byte, refusal string) {
 			return nil, "SASL mechanism '" + a.by + "' requested by client is not supported for re-authentication of mechanism '" + a.mechanism + "'"
 		}
 	}
+	img := c.Images.Load()
+	if a.talk == nil {
+		a.talk = a.chosen(img, c.nonce())
+	}
+	scram, _ := a.talk.(*sasl.Conversation)
+	if scram != nil {
+		scram.Recheck(img)
+	}
 	answer, err := a.talk.Step(token)
 	switch {
 	case errors.Is(err, sasl.ErrOther):
@@ -93,7 +102,6 @@ func (c *Conn) converse(token []byte) (answer []byte, refusal string) {
 		return answer, ""
 	}
 	user := a.talk.User()
-	scram, _ := a.talk.(*sasl.Conversation)
 	a.token = scram != nil && scram.ByToken()
 	principal := "User:" + user
 	if a.principal != "" && a.principal != principal {

@@ -45,16 +45,17 @@ const BareToken = -1
 // SaslHandshake may come first. Whatever fails leads to failed, from which nothing leads on. Source: SaslServerAuthenticator.SaslState.
 type authenticator struct {
 	stage     stage
-	talk      sasl.Exchange // while talking
-	by        string        // the mechanism of that
-	bare      bool          // tokens come without a request around them
-	principal string        // who the client is; stays while it authenticates again
-	token     bool          // it said so with a delegation token
-	mechanism string        // by which it said so first
-	life      time.Duration // of what is being shown; 0 is for ever
-	expires   time.Duration // on the monotonic clock; 0 never
-	again     time.Duration // when the last re-authentication began; 0 is none
-	asked     int           // requests before the client was known
+	chosen    sasl.Mechanism // while talking
+	talk      sasl.Exchange  // from the first message of that: the client may wait with it, and is held to the credentials of then
+	by        string         // the mechanism of that
+	bare      bool           // tokens come without a request around them
+	principal string         // who the client is; stays while it authenticates again
+	token     bool           // it said so with a delegation token
+	mechanism string         // by which it said so first
+	life      time.Duration  // of what is being shown; 0 is for ever
+	expires   time.Duration  // on the monotonic clock; 0 never
+	again     time.Duration  // when the last re-authentication began; 0 is none
+	asked     int            // requests before the client was known
 }
 
 // askedMax is how many requests a client may make before it has said who it is; a login takes four to six.
@@ -162,7 +163,7 @@ func (c *Conn) begin(m Mechanism, bare bool) {
 		a.again = c.Clock.Mono()
 	}
 	a.stage, a.bare, a.life = talking, bare, max(0, m.SessionMax)
-	a.talk, a.by = m.Begin(c.Images.Load(), c.nonce()), m.Name
+	a.chosen, a.by = m.Begin, m.Name
 }
 
 // nonce is 192 bits of chance. The node's is the runtime's ChaCha8, which nobody can guess from what it gave before.

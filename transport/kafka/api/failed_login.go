@@ -38,8 +38,11 @@ func (f *few) due(now time.Duration) (leftOut int64, ok bool) {
 // tellFailure logs a login that failed: who it said it was, how, and from where. Called while the conversation is still there.
 func (c *Conn) tellFailure(reason string) {
 	user, mechanism := "", ""
+	if c.auth.stage == talking {
+		mechanism = c.auth.by
+	}
 	if t := c.auth.talk; t != nil {
-		user, mechanism = audit.Legible(t.User()), c.auth.by
+		user = audit.Legible(t.User())
 	}
 	c.auditLogin(user, mechanism, reason)
 	c.Happened("", incident.Incident{Case: incident.Case{Kind: incident.Refused, User: user, What: "login by " + mechanism, Why: reason}})

@@ -60,7 +60,7 @@ const (
 )
 
 // Begin begins a conversation with a client that chose the mechanism. The nonce is ours: printable, without commas, never used before and
-// not to be guessed. Credentials are those of the image, also if they change meanwhile.
+// not to be guessed. Credentials are those of the image, until Recheck.
 func Begin(img *image.Image, mechanism protocol.ScramMechanism, nonce string) *Conversation {
 	return &Conversation{mechanism: mechanism, image: img, own: nonce}
 }
@@ -86,6 +86,20 @@ func (c *Conversation) Until() time.Time {
 
 // ByToken reports whether the client logged in with a delegation token. Such a one gets no other token.
 func (c *Conversation) ByToken() bool { return c.token != nil }
+
+// Recheck holds a conversation that waits for its last message to a newer image: it will fail like a wrong password if its credential or its token
+// has ended or changed meanwhile. Kafka goes by what held at the first message.
+func (c *Conversation) Recheck(img *image.Image) {
+	switch {
+	case c.step != wantsFinal:
+	case c.first.token:
+		c.token = c.tokens.holding(img, c.first.user)
+		c.known = c.known && c.token != nil
+	default:
+		now, ok := img.Scram(c.mechanism, c.first.user)
+		c.known = c.known && ok && hmac.Equal(now.StoredKey, c.credential.StoredKey)
+	}
+}
 
 // Step takes a message and returns the answer. After an error, ErrCredentials or ErrOther, and after Done, there is nothing to come: any
 // further message is an error.

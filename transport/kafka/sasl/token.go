@@ -39,8 +39,13 @@ func (t *Tokens) find(img *image.Image, m protocol.ScramMechanism, id, nonce str
 	if err != nil {
 		return nil, nil
 	}
+	return c, t.holding(img, id)
+}
+
+// holding is the token of an id; nil if there is none, or it has ended.
+func (t *Tokens) holding(img *image.Image, id string) *protocol.DelegationToken {
 	if found, ok := img.Token(id); ok && t.Now().UnixMilli() <= found.Expiry {
-		return c, found
+		return found
 	}
-	return c, nil
+	return nil
 }
