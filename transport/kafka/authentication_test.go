@@ -559,3 +559,23 @@ func (c *client) loginSlowly(by kgosasl.Mechanism, meanwhile func(*world)) *kmsg
 	}
 	return r.(*kmsg.SASLAuthenticateResponse)
 }
+
+// Else a client whose session has ended keeps its connection from being idle for good.
+func TestQuestionsDuringAReauthenticationAreCounted(t *testing.T) {
+	w := newWorld(t)
+	w.user("alice", "secret")
+	c := w.guarded(renewing(10 * time.Second))
+	for range 20 { // each one has its own count
+		c.login(2, "SCRAM-SHA-256", "alice", "secret")
+		w.advance(time.Minute)
+	}
+	ask[*kmsg.SASLHandshakeResponse](c, 1, handshake("SCRAM-SHA-256"))
+	for i := 0; c.err == nil; i++ {
+		if i > 40 {
+			t.Fatal("versions that are not served may be asked for again and again")
+		}
+		c.push(99, versionsRequest())
+		w.run()
+		c.drain()
+	}
+}

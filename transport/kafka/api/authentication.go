@@ -55,7 +55,7 @@ type authenticator struct {
 	life      time.Duration  // of what is being shown; 0 is for ever
 	expires   time.Duration  // on the monotonic clock; 0 never
 	again     time.Duration  // when the last re-authentication began; 0 is none
-	asked     int            // requests before the client was known
+	asked     int            // requests before the client was known, or since it began to say so again
 }
 
 // askedMax is how many requests a client may make before it has said who it is; a login takes four to six.
@@ -109,7 +109,7 @@ func (c *Conn) Admit(row *Row) error {
 	if c.Peer.Authentication == nil {
 		return nil
 	}
-	if c.auth.principal == "" {
+	if c.auth.principal == "" || c.auth.stage == talking {
 		if c.auth.asked++; c.auth.asked > askedMax {
 			return &EndError{EndedLogin, "too many requests came before authentication was complete"}
 		}
@@ -160,7 +160,7 @@ func (c *Conn) asksVersions() bool {
 func (c *Conn) begin(m Mechanism, bare bool) {
 	a := &c.auth
 	if a.stage == known {
-		a.again = c.Clock.Mono()
+		a.again, a.asked = c.Clock.Mono(), 0
 	}
 	a.stage, a.bare, a.life = talking, bare, max(0, m.SessionMax)
 	a.chosen, a.by = m.Begin, m.Name
