@@ -246,3 +246,12 @@ func TestWhatCouldNotBeWrittenIsTriedAgain(t *testing.T) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
+
+// slog has a level of its own, which no entry shows.
+func TestAnEntryKeepsItsLevel(t *testing.T) {
+	e := newEncoder()
+	e.add(Head{}, Entry{Event: "feature finalised", Attrs: []slog.Attr{slog.Int("level", 3)}})
+	if text := e.buf.String(); !strings.HasPrefix(text, `{"event":"feature finalised","level":3,"number":1,`) {
+		t.Error(text)
+	}
+}

@@ -80,7 +80,7 @@ func newEncoder() *encoder {
 	e := &encoder{}
 	e.json = slog.NewJSONHandler(&e.buf, &slog.HandlerOptions{ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
 		switch {
-		case len(groups) == 0 && a.Key == slog.LevelKey:
+		case len(groups) == 0 && a.Key == slog.LevelKey && a.Value.Any() == slog.LevelInfo: // that of write, not an attribute
 			return slog.Attr{}
 		case len(groups) == 0 && a.Key == slog.MessageKey:
 			a.Key = "event"
