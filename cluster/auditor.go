@@ -170,7 +170,7 @@ func (a *auditor) note(ctx *actors.Context, e audit.Entry) {
 	case a.bytes >= auditPendingMax:
 		a.lost++
 	default:
-		a.add(e)
+		a.add(e.Short())
 	}
 }
 

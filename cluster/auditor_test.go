@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -166,4 +167,26 @@ func (f fullFile) WriteAt(b []byte, off int64) (int, error) {
 		return 0, fmt.Errorf("no space")
 	}
 	return f.File.WriteAt(b, off)
+}
+
+// A client.id may have 32 KB, and be another one in each request.
+func TestEntriesThatWaitHoldNoMoreThanTheyCountFor(t *testing.T) {
+	heap := func() int {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int(m.HeapAlloc)
+	}
+	s, before := newStudy(t), heap()
+	for range 3000 {
+		by := protocol.Requester{Client: strings.Repeat("c", protocol.StringMax)}
+		s.Deliver(&noted{Entry: audit.Request{Allowed: true, By: by}.Entry(s.Now())})
+	}
+	if held := heap() - before; held > 2*auditPendingMax {
+		t.Errorf("%d bytes wait", held)
+	}
+	s.run()
+	if text, r := s.text(); r.Last != 3000 || !strings.Contains(text, `"client":"`+strings.Repeat("c", 1024)+`..."`) {
+		t.Errorf("%+v", r)
+	}
 }

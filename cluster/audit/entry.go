@@ -52,10 +52,13 @@ const (
 )
 
 // Size is about how many bytes an entry takes.
-func (e *Entry) Size() (n int) {
-	n = 256 + len(e.Event)
-	for _, a := range e.Attrs {
-		switch v := a.Value; v.Kind() {
+func (e *Entry) Size() int { return 256 + len(e.Event) + sizeOf(e.Attrs) }
+
+func sizeOf(attrs []slog.Attr) (n int) {
+	for _, a := range attrs {
+		switch v := a.Value.Resolve(); v.Kind() {
+		case slog.KindGroup:
+			n += sizeOf(v.Group())
 		case slog.KindString:
 			n += min(len(v.String()), textMax)
 		case slog.KindAny:
@@ -68,6 +71,26 @@ func (e *Entry) Size() (n int) {
 		n += 32
 	}
 	return n
+}
+
+// Short is the entry without what will not be written of its texts: it holds no more memory than Size says.
+func (e Entry) Short() Entry {
+	e.Attrs = short(e.Attrs)
+	return e
+}
+
+func short(attrs []slog.Attr) []slog.Attr {
+	out := make([]slog.Attr, len(attrs))
+	for i, a := range attrs {
+		switch a.Value = a.Value.Resolve(); {
+		case a.Value.Kind() == slog.KindGroup:
+			a.Value = slog.GroupValue(short(a.Value.Group())...)
+		case a.Value.Kind() == slog.KindString && len(a.Value.String()) > textMax:
+			a.Value = slog.StringValue(strings.Clone(a.Value.String()[:textMax+1])) // one more, by which the encoder sees that it was longer
+		}
+		out[i] = a
+	}
+	return out
 }
 
 // encoder turns entries into lines.
