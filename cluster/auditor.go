@@ -195,7 +195,10 @@ func (a *auditor) spells(ctx *actors.Context, client string) bool {
 // sumUp writes how many refusals were not written by themselves.
 func (a *auditor) sumUp(ctx *actors.Context) {
 	for _, client := range slices.Sorted(maps.Keys(a.refusals)) {
-		if more := a.refusals[client].all - a.refusals[client].spelled; more > 0 {
+		switch more := a.refusals[client].all - a.refusals[client].spelled; {
+		case a.bytes >= auditPendingMax:
+			a.lost += more
+		case more > 0:
 			a.add(audit.Entry{Time: ctx.Now(), Event: audit.EventMore, Attrs: []slog.Attr{slog.String("of", client), slog.Int64("times", more)}})
 		}
 	}

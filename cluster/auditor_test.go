@@ -190,3 +190,17 @@ func TestEntriesThatWaitHoldNoMoreThanTheyCountFor(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// They come each minute, for as long as the disk is full.
+func TestSumsOfRefusalsWaitWithinTheBound(t *testing.T) {
+	s := newStudy(t)
+	a := &auditor{refusals: map[string]tally{}}
+	s.Harness = actortest.New(t, a)
+	s.note(audit.EventLogin, "mallory", refusalsMax)
+	a.busy, a.bytes = true, auditPendingMax
+	s.note(audit.EventLogin, "mallory", 7)
+	s.Advance(refusalsEvery)
+	if a.bytes != auditPendingMax || a.lost != 7 {
+		t.Errorf("%d bytes wait, %d entries are lost", a.bytes, a.lost)
+	}
+}
