@@ -18,8 +18,8 @@ const (
 	auditPendingMax, auditPiece = 16 << 20, 1 << 20
 	// auditAgain is how long a trail that could not be written waits.
 	auditAgain = time.Second
-	// Refusals are written one by one up to refusalsMax of a client in refusalsEvery, and refusalsOfAll of all, then counted: who may do nothing must not
-	// be able to push out of the trail what others did. Clients beyond refusersMax are counted as one.
+	// Refusals are written one by one up to refusalsMax of a client in refusalsEvery, and refusalsOfAll of all, then counted: to be refused must not
+	// be a quick way to push out of the trail what others did. Clients beyond refusersMax are counted as one. What is allowed is never summed up (docs/limits.md).
 	refusalsMax   = 100
 	refusalsOfAll = 1000
 	refusalsEvery = time.Minute
