@@ -15,6 +15,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/mysql/packets"
 )
 
 // readBuffer is how much is read of a connection at once.
@@ -60,8 +61,8 @@ func openBinlog(ctx context.Context, config connect.Config, id uint32, at positi
 	}
 	defer context.AfterFunc(ctx, l.close)()
 	l.events = newDecoder(l.mariadb)
-	l.buffer = bufio.NewReaderSize(l.Conn.Conn.Conn, readBuffer)
-	l.packets = packet.NewTLSConn(buffered{l.Conn.Conn.Conn, l.buffer, l.patience}) // which is the one without a buffer of its own
+	l.buffer = bufio.NewReaderSize(l.plain, readBuffer)
+	l.packets = packet.NewTLSConn(packets.Checked(l.plain, buffered{l.plain, l.buffer, l.patience})) // which is the one without a buffer of its own
 
 	dump := binary.LittleEndian.AppendUint32([]byte{0, 0, 0, 0, wire.COM_BINLOG_DUMP}, uint32(at.pos)) // room for the header of the packet
 	dump = append(binary.LittleEndian.AppendUint32(append(dump, 0, 0), id), at.file...)                // no flags

@@ -79,6 +79,9 @@ func (c *connection) made(ctx context.Context, t tableName) (string, error) {
 	return rows[0][0], nil
 }
 
+// scaleMax is that of MariaDB's DECIMAL.
+const scaleMax = 38
+
 // describe reads a table as it is now, with its key in the order of its columns. The answer has no columns if it is gone.
 func (c *connection) describe(ctx context.Context, t tableName) (relation, error) {
 	r, where := relation{tableName: t}, t.where()
@@ -98,6 +101,9 @@ func (c *connection) describe(ctx context.Context, t tableName) (relation, error
 		col := column{name: row[0], kind: row[1], optional: row[3] == "YES", unsigned: strings.Contains(row[2], " unsigned")}
 		col.length, _ = strconv.Atoi(row[4])
 		col.scale, _ = strconv.Atoi(row[5])
+		if col.scale < 0 || col.scale > scaleMax {
+			return r, fmt.Errorf("%s of %s is said to have %d digits behind the point, which no type has", col.name, t, col.scale)
+		}
 		if col.kind == "enum" || col.kind == "set" {
 			col.labels, col.unsigned = labelsOf(row[2]), false
 		}

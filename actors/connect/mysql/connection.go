@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -15,8 +16,10 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/client"
 	wire "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/packet"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/mysql/packets"
 	"github.com/troupe-broker/troupe/actors/env/bounded"
 )
 
@@ -30,6 +33,7 @@ const session = "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', sql_sel
 type connection struct {
 	*client.Conn
 	socket  net.Conn
+	plain   net.Conn // above TLS, if there is that
 	mariadb bool
 }
 
@@ -55,22 +59,40 @@ func dial(ctx context.Context, config connect.Config) (*connection, error) {
 func login(ctx context.Context, config connect.Config, secure *tls.Config) (_ *connection, err error) {
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	c, address := &connection{}, net.JoinHostPort(config.Text("database.hostname"), config.Text("database.port"))
-	if c.socket, err = new(net.Dialer).DialContext(ctx, "tcp", address); err != nil {
+	c := &connection{}
+	if c.socket, err = new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(config.Text("database.hostname"), config.Text("database.port"))); err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, c.close)()
-	dialed := func(context.Context, string, string) (net.Conn, error) { return c.socket, nil }
-	c.Conn, err = client.ConnectWithDialer(ctx, "tcp", address, config.Text("database.user"), config.Text("database.password"), "", dialed, func(conn *client.Conn) error {
+	if err := c.greet(ctx, config, secure); err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// greet logs in over the socket. From then on the library reads only packets that were checked.
+func (c *connection) greet(ctx context.Context, config connect.Config, secure *tls.Config) (err error) {
+	defer garbled(&err)
+	socket := &packets.Login{Conn: c.socket}
+	dialed := func(context.Context, string, string) (net.Conn, error) { return socket, nil }
+	c.Conn, err = client.ConnectWithDialer(ctx, "tcp", "", config.Text("database.user"), config.Text("database.password"), "", dialed, func(conn *client.Conn) error {
 		conn.SetTLSConfig(secure)
 		return nil
 	})
 	if err != nil {
-		c.close()
-		return nil, err
+		return err
 	}
-	c.mariadb = strings.Contains(c.GetServerVersion(), "MariaDB")
-	return c, nil
+	socket.Done, c.plain, c.mariadb = true, c.Conn.Conn.Conn, strings.Contains(c.GetServerVersion(), "MariaDB")
+	c.Conn.Conn = packet.NewTLSConn(packets.Checked(c.plain, bufio.NewReaderSize(c.plain, c.BufferSize))) // which is the one without a buffer of its own
+	return nil
+}
+
+// garbled makes an error of a panic, which is the library's answer to a packet that ends early.
+func garbled(err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("an answer of the server cannot be read: %v", r)
+	}
 }
 
 // trust is what is asked of a server.
@@ -130,20 +152,55 @@ func encryption(config connect.Config) (*tls.Config, error) {
 // close may be called on any goroutine, and ends what waits for the server.
 func (c *connection) close() { c.socket.Close() }
 
-// query has all rows of a statement, as texts; null is empty.
-func (c *connection) query(ctx context.Context, statement string) ([][]string, error) {
+const (
+	// answerMax bounds the bytes that the rows of query take, and is enough for a million tables.
+	answerMax = 256 << 20
+	// columnsRead is the most that anybody reads of such a row.
+	columnsRead = 7
+	// keptMax is how much room for the value of a column the library may keep from row to row.
+	keptMax = 1 << 10
+)
+
+// query has all rows of a statement, as texts; null is empty, and so are the first columnsRead where the server has sent fewer.
+func (c *connection) query(ctx context.Context, statement string) (rows [][]string, err error) {
 	defer context.AfterFunc(ctx, c.close)()
-	result, err := c.Execute(statement)
-	if err != nil || result.Resultset == nil {
+	const sliceSize, stringSize = 24, 16
+	size := 0
+	err = c.execute(statement, func(values []wire.FieldValue) error {
+		row := make([]string, max(len(values), columnsRead))
+		size += sliceSize + stringSize*len(row)
+		for i := range values {
+			row[i] = textOf(values[i].Value())
+			size += len(row[i])
+		}
+		if rows = append(rows, row); size > answerMax {
+			return fmt.Errorf("an answer of more than %d bytes", answerMax)
+		}
+		return nil
+	})
+	if err != nil {
 		return nil, explain(err)
 	}
-	rows := make([][]string, len(result.Values))
-	for i, values := range result.Values {
-		for _, v := range values {
-			rows[i] = append(rows[i], textOf(v.Value()))
-		}
-	}
 	return rows, nil
+}
+
+// execute lends take the rows of a statement as they come. An error that is not the server's own ends the connection, on which the rest of the answer would be.
+func (c *connection) execute(statement string, take func([]wire.FieldValue) error) (err error) {
+	defer func() {
+		if err != nil && answer(err) == 0 {
+			c.close()
+		}
+	}()
+	defer garbled(&err)
+	return c.ExecuteSelectStreaming(statement, new(wire.Result), func(row []wire.FieldValue) error {
+		err := take(row)
+		for i := range row {
+			if cap(row[i].AsString()) > keptMax { // or each column would keep as much as its largest value had
+				row[i] = wire.FieldValue{}
+			}
+		}
+		return err
+	}, nil)
 }
 
 // named has the rows of a statement that shows names and values, as SHOW STATUS does.

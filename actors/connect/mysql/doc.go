@@ -55,5 +55,6 @@
 // # Where things are decided
 //
 // tablemap.go and catalog.go: what a table looks like. cell.go and column.go: what values become. transaction.go: which changes count. position.go: what an offset means.
-// What rows and changes become is in package debezium. The protocol and the formats of the log are read by go-mysql; decoder.go and lengths.go: what it is trusted with.
+// What rows and changes become is in package debezium. The protocol and the formats of the log are read by go-mysql; decoder.go and lengths.go: what it is trusted with;
+// package packets: how much it may read.
 package mysql

@@ -137,6 +137,9 @@ func (s *source) pollSnapshot(ctx context.Context) (out []connect.Record, err er
 			snap.next, snap.tables = nil, snap.tables[1:]
 			continue
 		}
+		if len(row) != len(snap.current.columns) {
+			return nil, fmt.Errorf("a row of the table %s has %d values for %d columns", snap.tables[0], len(row), len(snap.current.columns))
+		}
 		snap.cells = snap.cells[:0]
 		for i := range row {
 			snap.cells = append(snap.cells, snap.current.columns[i].cell(row[i].Value()))
@@ -202,12 +205,12 @@ func (s *source) openTable(ctx context.Context, name tableName) error {
 func (c *connection) each(statement string) iter.Seq2[[]wire.FieldValue, error] {
 	return func(yield func([]wire.FieldValue, error) bool) {
 		left := false
-		err := c.ExecuteSelectStreaming(statement, new(wire.Result), func(row []wire.FieldValue) error {
+		err := c.execute(statement, func(row []wire.FieldValue) error {
 			if left = !yield(row, nil); left {
 				return context.Canceled
 			}
 			return nil
-		}, nil)
+		})
 		if err != nil && !left {
 			yield(nil, err)
 		}
