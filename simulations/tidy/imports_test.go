@@ -47,7 +47,7 @@ var rooms = map[string][]string{
 	"actors/connect/debezium":  {"actors/connect", "actors/pattern"},
 	"actors/connect/postgres":  {"actors/connect", "actors/connect/debezium", "actors/env/bounded"},
 	"actors/connect/mysql":     {"actors/connect", "actors/connect/debezium", "actors/connect/mysql/packets", "actors/env/bounded"},
-	"actors/connect/sql":       {"actors/connect", "actors/env/bounded"},
+	"actors/connect/sql":       {"actors/connect", "actors/connect/mysql/packets", "actors/env/bounded"},
 	"actors/connect/file":      {"actors/connect", "actors/connect/convert", "actors/env/bounded"},
 	"actors/connect/web":       {"actors/connect", "actors/connect/convert"},
 	"actors/connect/s3":        {"actors/connect", "actors/connect/convert", "actors/env/bounded"},

@@ -152,11 +152,10 @@ func openMySQL(u *url.URL) (*sql.DB, error) {
 	c.ParseTime, c.InterpolateParams, c.ClientFoundRows = true, true, true
 	c.MaxAllowedPacket = 0 // what the server takes, so that a larger row is known before the server hangs up
 	c.Params = map[string]string{"time_zone": "'+00:00'", "wait_timeout": strconv.Itoa(int(silenceMax.Seconds())), "sql_mode": "CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')"}
-	connector, err := mysql.NewConnector(c)
-	if err != nil {
+	if _, err := mysql.NewConnector(c); err != nil {
 		return nil, err
 	}
-	return sql.OpenDB(connector), nil
+	return sql.OpenDB(checked{c}), nil
 }
 
 func openSQLite(u *url.URL) (*sql.DB, error) {
