@@ -61,6 +61,7 @@ func address(config connect.Config) (*pgx.ConnConfig, error) {
 		c.RuntimeParams[name] = value
 	}
 	c.RuntimeParams["application_name"] = "troupe " + config.Text("slot.name")
+	c.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {} // or pgx keeps all that a server sends
 	c.DefaultQueryExecMode = pgx.QueryExecModeExec
 	return c, nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -140,6 +141,7 @@ func openPostgres(u *url.URL) (*sql.DB, error) {
 	}
 	config.RuntimeParams["timezone"] = "UTC"
 	config.RuntimeParams["idle_in_transaction_session_timeout"] = strconv.FormatInt(silenceMax.Milliseconds(), 10)
+	config.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {} // or pgx keeps all that a server sends
 	return stdlib.OpenDB(*config), nil
 }
 
