@@ -70,3 +70,12 @@ func TestNonsenseIsAnError(t *testing.T) {
 		c.Parse(rapid.StringMatching(`[-+0-9:. {}(),"\\=>a-z$x]{0,20}`).Draw(t, "text"))
 	})
 }
+
+func TestADomainOfItselfIsOfNoKnownType(t *testing.T) {
+	types := dataTypes{1: {kind: 'd', base: 2}, 2: {kind: 'd', base: 1}, 3: {kind: 'd', base: 4}, 4: {kind: 'd', base: 5}, 5: {name: "int8"}}
+	for oid, want := range map[uint32]bool{1: false, 3: true} {
+		if _, ok := (forms{}).codec(types, oid, -1); ok != want {
+			t.Errorf("type %d is known: %v", oid, ok)
+		}
+	}
+}

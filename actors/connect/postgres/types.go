@@ -44,18 +44,20 @@ var unlisted = map[string]bool{
 	"point": true, "line": true, "lseg": true, "box": true, "path": true, "polygon": true, "circle": true,
 }
 
+// domainDepthMax is how many domains are looked through: a server can say that one is its own base.
+const domainDepthMax = 100
+
 // codec finds how values of a type go into events; false: they do not.
 func (f forms) codec(types dataTypes, oid uint32, modifier int32) (debezium.Codec, bool) {
 	t := types[oid]
-	if t == nil {
-		return f.other()
-	}
-	switch {
-	case t.kind == 'd':
+	for depth := 0; t != nil && t.kind == 'd' && depth < domainDepthMax; depth++ {
 		if t.modifier >= 0 {
 			modifier = t.modifier
 		}
-		return f.codec(types, t.base, modifier)
+		t = types[t.base]
+	}
+	switch {
+	case t == nil || t.kind == 'd':
 	case t.element != 0 && strings.HasPrefix(t.name, "_"):
 		if element := types[t.element]; element != nil && !unlisted[element.name] {
 			if c, ok := f.known(element, modifier); ok {
