@@ -2,6 +2,7 @@ package task
 
 import (
 	"context"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -31,6 +32,12 @@ func (s *Spec) measuring(ctx context.Context, from connect.Source, every time.Du
 func (s *Spec) measure(ctx context.Context, r connect.Retainer) {
 	ctx, cancel := context.WithTimeout(ctx, retainedInterval)
 	defer cancel()
+	defer func() {
+		if p := recover(); p != nil { // a plugin's, which would end the worker here
+			s.Log.Error("measuring how much is kept for this source", "panic", p, "stack", string(debug.Stack()))
+			s.Counters.Retained.Store(nil)
+		}
+	}()
 	bytes, err := r.Retained(ctx)
 	if err != nil || bytes < 0 {
 		s.Log.Debug("nobody knows how much is kept for this source", "err", err)

@@ -40,3 +40,15 @@ func TestWhatIsKeptForASourceIsMeasuredAlsoWhileItPauses(t *testing.T) {
 		eventually(t, "it is measured again", is(bytes))
 	}
 }
+
+type panicker struct{ lingerer }
+
+func (*panicker) Retained(context.Context) (int64, error) { panic("at an answer of its system") }
+
+func TestAPanicInMeasuringEndsNoWorker(t *testing.T) {
+	s := spec(t, fake(t, "out"))
+	s.Counters.Retained.Store(new(int64))
+	if s.measure(t.Context(), &panicker{}); s.Counters.Retained.Load() != nil {
+		t.Error("what was measured before is still told")
+	}
+}
