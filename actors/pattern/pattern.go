@@ -20,17 +20,30 @@ const (
 var unicodeClass = regexp.MustCompile(`\\[pP]|-(?:\\x\{|[^\x00-\x7f])`)
 
 // Check says what is wrong with an expression, as a *syntax.Error: of the code syntax.ErrLarge if it would cost too much.
-func Check(expression string) error {
+func Check(expression string) error { return check(weightMax, expression) }
+
+// CheckAll is Check for a list from somebody who is not trusted with its length: together they may cost what one may, and a node for each byte, so that plain names pass.
+func CheckAll(expressions ...string) error {
+	return check(weightMax+len(strings.Join(expressions, "|")), expressions...)
+}
+
+func check(weightLeft int, expressions ...string) error {
 	const shown = 40
-	large := &syntax.Error{Code: syntax.ErrLarge, Expr: expression[:min(len(expression), shown)]}
-	if len(unicodeClass.FindAllStringIndex(expression, unicodeMax+1)) > unicodeMax {
-		return large
+	unicodeLeft := unicodeMax
+	for _, e := range expressions {
+		large := &syntax.Error{Code: syntax.ErrLarge, Expr: e[:min(len(e), shown)]}
+		if unicodeLeft -= len(unicodeClass.FindAllStringIndex(e, unicodeMax+1)); unicodeLeft < 0 {
+			return large
+		}
+		tree, err := syntax.Parse(e, syntax.Perl)
+		if err != nil {
+			return err
+		}
+		if weightLeft -= weight(tree); weightLeft < 0 {
+			return large
+		}
 	}
-	tree, err := syntax.Parse(expression, syntax.Perl)
-	if err == nil && weight(tree) > weightMax {
-		return large
-	}
-	return err
+	return nil
 }
 
 // weight counts the nodes of a tree, those below a repetition as often as they are repeated; long texts and classes count as several.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,6 +47,12 @@ func TestWhatCostsTooMuchIsRefused(t *testing.T) {
 	var names []string
 	for i := range 1000 {
 		names = append(names, fmt.Sprintf(`%x\.orders\.eu-west\.v%d`, i*7919, i))
+	}
+	if err := CheckAll(slices.Repeat(names, 10)...); err != nil {
+		t.Error(err)
+	}
+	if CheckAll(slices.Repeat([]string{`.{999}`}, 20)...) == nil || CheckAll(slices.Repeat([]string{`[a-ä]`}, 40)...) == nil {
+		t.Error("what is too much for one expression is taken of many")
 	}
 	for _, e := range []string{strings.Join(names, "|"), `[\w.-]{1,249}`, `\pL+-\p{Greek}{2,8}`, `CN=([\pL\pN ._-]{1,64}),.*`} {
 		if _, err := Whole(e); err != nil {
