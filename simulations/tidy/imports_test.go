@@ -45,7 +45,7 @@ var rooms = map[string][]string{
 	"actors/connect/secret":    {"actors/connect", "actors/env/bounded", "actors/pattern", "actors/properties"},
 	"actors/connect/rest":      {"actors/connect", "actors/connect/secret", "actors/connect/task", "actors/connect/worker", "actors/env/bounded", "actors/properties"},
 	"actors/connect/debezium":  {"actors/connect", "actors/pattern"},
-	"actors/connect/postgres":  {"actors/connect", "actors/connect/debezium", "actors/env/bounded"},
+	"actors/connect/postgres":  {"actors/connect", "actors/connect/debezium", "actors/env/bounded", "actors/pattern"},
 	"actors/connect/mysql":     {"actors/connect", "actors/connect/debezium", "actors/connect/mysql/packets", "actors/env/bounded"},
 	"actors/connect/sql":       {"actors/connect", "actors/connect/mysql/packets", "actors/env/bounded"},
 	"actors/connect/file":      {"actors/connect", "actors/connect/convert", "actors/env/bounded"},

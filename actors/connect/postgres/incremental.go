@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/pattern"
 )
 
 // incremental is a snapshot that is taken piece by piece while the log is read, because somebody asked for it by a signal. It is part of the offset.
@@ -92,6 +93,39 @@ type signal struct {
 	Message string `json:"message"`
 }
 
+// Bounds, in bytes of JSON. A signal that goes beyond one is passed over.
+const (
+	signalMax  = 128 << 10 // of its data
+	pendingMax = 400 << 10 // of the tables that are not done: in an offset that can be twice as much, and a topic takes a megabyte
+)
+
+// newSignal reads the data of one.
+func newSignal(data string) (asked signal, err error) {
+	if len(data) > signalMax {
+		return asked, fmt.Errorf("it has more than %d bytes", signalMax)
+	}
+	if err := json.Unmarshal([]byte(data), &asked); data != "" && err != nil {
+		return asked, err
+	}
+	names := slices.Clone(asked.Collections)
+	for _, c := range asked.Conditions {
+		if names = append(names, c.Collection); strings.Contains(c.Filter, "\x00") { // it would end the statement within its message
+			return asked, errors.New("a filter has a NUL character")
+		}
+	}
+	return asked, pattern.CheckAll(connect.SplitList(strings.Join(names, ","))...)
+}
+
+// fits reports whether an offset has room for tables. Each has its filter there, so they are not written all at once.
+func fits(tables []incrementalTable) bool {
+	size := 0
+	for i := 0; i < len(tables) && size <= pendingMax; i++ {
+		text, _ := json.Marshal(tables[i])
+		size += len(text)
+	}
+	return size <= pendingMax
+}
+
 // signaledBy reads a row of the table of signals, whose columns are an id, the type and the data, in this order.
 func (s *source) signaledBy(ctx context.Context, t *table, c *change) error {
 	if len(c.After) < 3 {
@@ -104,12 +138,9 @@ func (s *source) signaledBy(ctx context.Context, t *table, c *change) error {
 // signaled does what a signal asks for. One that makes no sense is logged, and passed over.
 func (s *source) signaled(ctx context.Context, kind, data string) error {
 	log := s.task.Log.With("signal", kind)
-	if data == "null" {
-		data = ""
-	}
-	var asked signal
-	if err := json.Unmarshal([]byte(data), &asked); data != "" && err != nil {
-		log.Warn("a signal whose data is no JSON is passed over", "error", err)
+	asked, err := newSignal(data)
+	if err != nil {
+		log.Warn("a signal whose data makes no sense is passed over", "error", err)
 		return nil
 	}
 	var now incremental
@@ -123,7 +154,10 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 		if err != nil {
 			return err
 		}
-		now.Tables = append(now.Tables, tables...)
+		if now.Tables = append(now.Tables, tables...); !fits(now.Tables) {
+			log.Warn("a signal is passed over, since an offset has no room for so many tables and filters: ask for fewer at a time", "tables", len(now.Tables))
+			return nil
+		}
 	case "stop-snapshot":
 		names, err := debezium.NewPattern(strings.Join(asked.Collections, ","))
 		if err != nil {
@@ -161,16 +195,17 @@ func (s *source) asked(ctx context.Context, asked *signal) (out []incrementalTab
 	}
 	tables, err := listTables(ctx, s.db, &s.wanted, s.task.Config.Bool("publish.via.partition.root"))
 	for _, t := range tables {
-		if !debezium.Matches(names, t.schema+"."+t.name) {
-			continue
+		if debezium.Matches(names, t.schema+"."+t.name) {
+			out = append(out, incrementalTable{Schema: t.schema, Name: t.name, Key: asked.Key})
 		}
-		found := incrementalTable{Schema: t.schema, Name: t.name, Key: asked.Key}
-		for _, c := range asked.Conditions {
-			if p, err := debezium.NewPattern(c.Collection); err == nil && debezium.Matches(p, t.schema+"."+t.name) {
-				found.Filter = c.Filter
+	}
+	for _, c := range asked.Conditions {
+		p, _ := debezium.NewPattern(c.Collection) // nil names no table
+		for i, t := range out {
+			if debezium.Matches(p, t.Schema+"."+t.Name) {
+				out[i].Filter = c.Filter
 			}
 		}
-		out = append(out, found)
 	}
 	return out, err
 }
@@ -187,14 +222,17 @@ func (s *source) readPiece(ctx context.Context) error {
 		return err
 	}
 	if this.Key != "" {
-		r.key = []string{this.Key}
+		r.key = nil // the server also sorts by ctid and the like, but no row would say where the next piece begins
+		if slices.ContainsFunc(r.columns, func(c column) bool { return c.name == this.Key }) {
+			r.key = []string{this.Key}
+		}
 	}
 	rest := &incremental{Tables: now.Tables[1:]}
 	if len(rest.Tables) == 0 {
 		rest = nil
 	}
 	if len(r.key) == 0 {
-		s.task.Log.Warn("a table without a key cannot be read piece by piece: say surrogate-key in the signal", "table", r.id())
+		s.task.Log.Warn("a table without a key cannot be read piece by piece: name one of its columns as surrogate-key in the signal", "table", r.id())
 		s.at.incremental = rest
 		return nil
 	}
@@ -226,10 +264,12 @@ func (s *source) readPiece(ctx context.Context) error {
 	return nil
 }
 
-// senseless reports whether the server refuses a query for what it says: its syntax, names, rights, values or functions.
+// senseless reports whether the server refuses a query for what it says: its syntax, names, rights, values, functions or size. A parameter that is not given is a
+// violation of the protocol to it, which is also what proxies call their troubles.
 func senseless(err error) bool {
 	answer, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && slices.ContainsFunc([]string{"0A", "21", "22", "42", "P0"}, func(class string) bool { return strings.HasPrefix(answer.Code, class) })
+	return ok && (answer.Code == "08P01" && answer.Routine == "exec_bind_message" ||
+		slices.ContainsFunc([]string{"0A", "21", "22", "3F", "42", "54", "P0"}, func(class string) bool { return strings.HasPrefix(answer.Code, class) }))
 }
 
 // selectPiece has the rows behind a key, in the order of keys.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -144,10 +145,15 @@ func tableIsWrittenAnew(t *testing.T, db *process.Postgres) {
 func signalMakesNoSense(t *testing.T, db *process.Postgres) {
 	f := newFollower(t, db, "typo", connect.Config{"signal.data.collection": "public.typo_signals"},
 		"CREATE TABLE typo (id int PRIMARY KEY)", "CREATE TABLE typo_signals (id text PRIMARY KEY, type text, data text)")
-	f.exec(`INSERT INTO typo_signals VALUES ('1', 'execute-snapshot', '{"data-collections": ["public.typo"], "additional-conditions": [{"data-collection": "public.typo", "filter": "di > 0"}]}')`)
-	for id := range int32(2) { // the first may come with the signal
-		f.exec(fmt.Sprintf("INSERT INTO typo VALUES (%d)", id))
-		f.expect(id)
+	var id int32
+	for i, filter := range []string{"di > 0", "id > $1", "nowhere.f(id)", `id > 0\u0000`, "ROW(" + strings.Repeat("1, ", 2000) + "1) IS NULL"} {
+		f.exec(fmt.Sprintf(`INSERT INTO typo_signals VALUES ('%d', 'execute-snapshot',
+			'{"data-collections": ["public.typo"], "additional-conditions": [{"data-collection": "public.typo", "filter": "%s"}]}')`, i, filter))
+		for range 2 { // the first may come with the signal
+			id++
+			f.exec(fmt.Sprintf("INSERT INTO typo VALUES (%d)", id))
+			f.expect(id)
+		}
 	}
 }
 
