@@ -107,12 +107,12 @@ func (o *startOptions) settings() (settings *config.Broker, safe *secured, err e
 }
 
 // runBroker runs one until ctx ends.
-func (a *app) runBroker(ctx context.Context, o *startOptions) error {
+func (a *app) runBroker(ctx context.Context, o *startOptions) (err error) {
 	signals := hangups()
 	var running atomic.Pointer[node.Node]
 	settings, safe, err := o.settings()
 	defer func() {
-		if running.Load() == nil {
+		if running.Load() == nil && !errors.Is(err, node.ErrLocked) { // who was quicker may run by those very files
 			safe.withdraw()
 		}
 	}()
