@@ -22,8 +22,6 @@ import (
 //   - Another broker's id is INVALID_REQUEST: a broker changes its own settings, and those of all under the empty name.
 //   - Broker loggers are INVALID_REQUEST, as in Kafka: only IncrementalAlterConfigs takes them.
 //
-// Skipped: client metrics, which are INVALID_REQUEST.
-//
 // Source: KafkaApis.processLegacyAlterConfigsRequest, ConfigurationControlManager.legacyAlterConfigs.
 
 func handleAlterConfigs(c *Call) {
