@@ -264,6 +264,45 @@ func TestFetchWaitsForMinBytes(t *testing.T) {
 	}
 }
 
+// An answer ends with a whole batch, and with its segment. What that leaves out is there all the same, and no waiting would bring it in.
+func TestFetchDoesNotWaitForMinBytesThatAreThere(t *testing.T) {
+	one := int32(len(batch(1)))
+	for name, tc := range map[string]struct {
+		rolls       bool // a segment for every batch
+		offsets     []int64
+		each, inAll int32 // limits, in bytes
+		waits       bool
+	}{
+		"limit of the partition": {offsets: []int64{0}, each: 2*one - 1, inAll: 1 << 20},
+		"limit of the answer":    {offsets: []int64{0}, each: 1 << 20, inAll: 2*one - 1},
+		"no room for the second": {offsets: []int64{2, 2}, each: 1 << 20, inAll: 2*one - 1},
+		"end of a segment":       {rolls: true, offsets: []int64{0}, each: 1 << 20, inAll: 1 << 20},
+		"end of the log":         {offsets: []int64{2}, each: 1 << 20, inAll: 1 << 20, waits: true},
+	} {
+		w := newWorld(t)
+		w.topic("events", 2, func(c *protocol.LogConfig) {
+			if tc.rolls {
+				c.SegmentBytes = 1
+			}
+		})
+		for i := range 6 {
+			w.produce("events", i%2, 1)
+		}
+		req := fetchRequest("events", tc.offsets...)
+		req.MinBytes, req.MaxBytes = 2*one-1, tc.inAll
+		for i := range tc.offsets {
+			req.Topics[0].Partitions[i].PartitionMaxBytes = tc.each
+		}
+		c := w.connect()
+		c.send(11, req)
+		if waits := c.reply() == nil; waits != tc.waits {
+			t.Errorf("%s: waits %v", name, waits)
+		}
+		w.advance(time.Second)
+		c.reply()
+	}
+}
+
 func TestFetchOfCommittedRecordsStopsAtTheStableOffset(t *testing.T) {
 	w := newWorld(t)
 	parts := w.topic("events", 1)

@@ -16,7 +16,8 @@ import (
 //
 // Behaviour:
 //   - Reads do not pass through the partition's actor: its view says where the bytes are, and they leave by sendfile.
-//   - A request with too little to answer with is parked: every partition without news is asked to say when it has some.
+//   - A request with too little to answer with is parked: every partition without news is asked to say when it has some. A partition that
+//     has more than it can give counts for min.bytes with all the room that it had: batches seldom fill it, and an answer ends with its segment.
 //   - Batches are whole. The first one is sent whatever its size (KIP-74), then none that would pass a limit.
 //   - An answer with batches has a record where there is one below the bound: batches that compaction emptied are stepped over at its
 //     beginning. Where nothing but such batches is left, the last of them is answered, with whatever else there is to answer or when
@@ -70,6 +71,7 @@ type fetch struct {
 	polling   bool // a look at items that are not armed is due
 
 	bytes   int // of records in rows
+	unused  int // bytes of room that partitions left which have more: waiting would not fill it
 	urgent  bool
 	rows    []fetchedPart
 	of      []fetched // what the rows are about
@@ -157,7 +159,7 @@ func (f *fetch) attempt(final bool) {
 		f.withhold()
 		return
 	}
-	f.bytes, f.urgent, f.rows, f.of, f.brokers = 0, false, f.rows[:0], f.of[:0], nil
+	f.bytes, f.unused, f.urgent, f.rows, f.of, f.brokers = 0, 0, false, f.rows[:0], f.of[:0], nil
 	img := f.call.Conn.Images.Load()
 	if f.full {
 		for _, it := range f.set.order {
@@ -166,7 +168,7 @@ func (f *fetch) attempt(final bool) {
 	} else {
 		f.walkDue(img)
 	}
-	if final || f.urgent || f.bytes >= min(f.minBytes, f.maxBytes) {
+	if final || f.urgent || f.bytes+f.unused >= min(f.minBytes, f.maxBytes) {
 		f.respond()
 		return
 	}
@@ -303,14 +305,23 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 	case f.bytes > 0 && span.Len > limit:
 		span.Release()
 		got.outcome = fetchedSkipped
+		f.unused += limit
 	default:
 		got.outcome, got.bound, got.records = fetchedData, view.Bound(it.set.committed), span.NextOffset-it.offset
 		row.records = wire.Range{File: span.File(), Pos: span.Pos, Len: span.Len, Pin: span}
 		if !span.Bare {
-			f.bytes += span.Len
+			f.count(span.Len, limit, span.NextOffset < got.bound)
 		}
 	}
 	return row
+}
+
+// count notes the bytes of a row, which had room for limit; more says that its partition has records behind them.
+func (f *fetch) count(bytes, limit int, more bool) {
+	f.bytes += bytes
+	if more {
+		f.unused += max(0, limit-bytes)
+	}
 }
 
 // nearer is a replica in the reader's rack that it had better read from; NoNode if this one will do.
