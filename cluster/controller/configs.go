@@ -187,6 +187,10 @@ func keyOf(kind protocol.ResourceType, name string) (*config.Key, bool) {
 	return config.BrokerKey(name)
 }
 
+// commitKeys are the settings of brokers by which a leader commits, and by which the controller knows who has all that is committed. With a smaller
+// min.insync.replicas than the controller's a leader commits without those who stay eligible. Source: ConfigurationControlManager.isDisallowedBrokerMinIsrTransition.
+var commitKeys = []string{"log.durability", "min.insync.replicas"}
+
 // checkSettings checks what the resource would have.
 func (d *decider) checkSettings(r protocol.AlterResource, has, will []protocol.ConfigEntry) protocol.Fault {
 	if r.Type == protocol.ResourceTopic {
@@ -210,6 +214,10 @@ func (d *decider) checkSettings(r protocol.AlterResource, has, will []protocol.C
 		}
 		if err := config.ValidateDynamicBroker(e.Key, e.Value, r.Name == ""); err != nil {
 			return brokerFault(err)
+		}
+		if r.Name != "" && slices.Contains(commitKeys, e.Key) {
+			return fault(protocol.InvalidConfig, e.Key+" cannot be set for one broker, whose partitions would then be elected by another value than they commit by; "+
+				"set it for the whole cluster, or for a topic")
 		}
 	}
 	v := d.values()

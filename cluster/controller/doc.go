@@ -56,6 +56,7 @@
 //   - Two new topics of one request that would collide ('.' against '_') are both checked; Kafka checks only against existing ones.
 //   - A user of SCRAM that one request names twice keeps what it has: only the first fault of a user is told.
 //   - An unknown broker setting is refused. Kafka takes it, for plug-ins that we do not have.
+//   - min.insync.replicas and log.durability cannot be set for one broker: leaders and the controller must go by the same.
 //   - APPEND and SUBTRACT start from the default of the table if the key is not set, as in Kafka, not from the broker's value.
 //   - A broker that starts after an unclean shutdown gets new leader epochs for what it leads, in the batch of its registration: what
 //     its log lost was read under the old ones.
