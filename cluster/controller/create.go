@@ -49,11 +49,12 @@ func (d *decider) createTopics(c *protocol.CreateTopics) *protocol.TopicsCreated
 	return out
 }
 
-// countPartitions refuses requests for too many.
+// countPartitions refuses requests for too many. Topics that exist ask for none: applications create theirs at every start, and go on if they are there.
 func (d *decider) countPartitions(topics []protocol.NewTopic) protocol.Fault {
 	total := int64(0)
 	for _, t := range topics {
-		switch {
+		switch _, exists := d.img.Topic(t.Name); {
+		case exists:
 		case len(t.Assignments) > 0:
 			total += int64(len(t.Assignments))
 		case t.Partitions == -1:
