@@ -131,6 +131,10 @@ func (d *decider) settingsOf(r protocol.AlterResource) ([]protocol.ConfigEntry, 
 	return nil, fault(protocol.InvalidRequest, "Unknown resource type "+strconv.Itoa(int(r.Type)))
 }
 
+// valueMax bounds what APPEND makes of a list, in bytes: no longer string comes in a request, or leaves in an answer. Source:
+// ConfigurationControlManager.validateAlterConfig.
+const valueMax = 32767
+
 // alter carries out one operation on sorted entries, which it may change.
 func alter(kind protocol.ResourceType, entries []protocol.ConfigEntry, op protocol.AlterOp) ([]protocol.ConfigEntry, protocol.Fault) {
 	at, found := slices.BinarySearchFunc(entries, op.Key, func(e protocol.ConfigEntry, key string) int { return strings.Compare(e.Key, key) })
@@ -150,7 +154,9 @@ func alter(kind protocol.ResourceType, entries []protocol.ConfigEntry, op protoc
 		if found {
 			before = entries[at].Value
 		}
-		value = alterList(before, op)
+		if value = alterList(before, op); op.Op == protocol.ConfigAppend && len(value) > valueMax {
+			return nil, fault(protocol.InvalidConfig, "The configuration value cannot be added because it exceeds the maximum value size of "+strconv.Itoa(valueMax)+" bytes.")
+		}
 	}
 	if !found {
 		entries = slices.Insert(entries, at, protocol.ConfigEntry{Key: op.Key})
