@@ -359,7 +359,8 @@ func (g *Group) Downgrade() bool {
 	return g.downgrade && len(g.order) > 0 && !slices.ContainsFunc(g.order, func(m *member) bool { return m.classic == nil })
 }
 
-// ClassicMembers are the members as a classic group has them, and the epoch that becomes its generation. What a member was to give up and
+// ClassicMembers are the members as a classic group has them, and the epoch that becomes its generation: that of the target, which those
+// have that are up to date. The group's own has grown with the member that went, and would fence them all. What a member was to give up and
 // may not know of yet is still its own, should the group come back before the rebalance ends in which it says so (Kafka gives it free).
 func (g *Group) ClassicMembers() (generation int32, members []ClassicMember) {
 	for _, m := range g.order {
@@ -375,5 +376,5 @@ func (g *Group) ClassicMembers() (generation int32, members []ClassicMember) {
 	if mutation.Is(mutation.EpochRestarts) {
 		return 1, members
 	}
-	return g.epoch, members
+	return g.targetEpoch, members
 }
