@@ -263,6 +263,18 @@ func FromClassic(groupID string, now step.Now, generation int32, protocolName st
 	return append(records, g.groupRecord(generation, 0), g.targetRecord(generation, now.Wall.UnixMilli())), true
 }
 
+// plainAssignors only share partitions, as the broker can: some clients repeat in the assignment what the member said, and nobody needs it there.
+var plainAssignors = []string{"range", "roundrobin", "sticky", "cooperative-sticky"}
+
+// CustomAssignor reports whether the leader of a classic group tells members more than their partitions, as that of Kafka Streams does. No group of
+// this protocol could go on with that. Source: ConsumerGroup.fromClassicGroup, which makes no exception for the assignors that all clients have.
+func CustomAssignor(protocolName string, members []ClassicMember) bool {
+	return !slices.Contains(plainAssignors, protocolName) && slices.ContainsFunc(members, func(m ClassicMember) bool {
+		var has kmsg.ConsumerMemberAssignment
+		return has.ReadFrom(m.Assignment) == nil && len(has.UserData) > 0
+	})
+}
+
 func (g *Group) fromClassic(c *ClassicMember, generation int32, protocolName string) (*member, bool) {
 	chosen := slices.IndexFunc(c.Protocols, func(p protocol.GroupProtocol) bool { return p.Name == protocolName })
 	if chosen < 0 {

@@ -11,7 +11,7 @@
 //	no members     a group whose log says nothing of members goes by the protocol of the first that joins. If the log has something of
 //	               the other one, that is removed first, and the join is decided then (step.Out.Then).
 //	upgrade        the first member of the consumer protocol that joins a classic group of consumers turns it into a consumer group, with
-//	               all of its members: one append of the tombstone and of the new records.
+//	               all of its members: one append of the tombstone and of the new records. Not if their assignor tells them more than partitions.
 //	downgrade      when the last member of the consumer protocol has gone and others are left, the same happens the other way round.
 //
 // A group that only has offsets has no protocol, and answers as an empty classic one.

@@ -95,6 +95,10 @@ func (g *Group) upgrade(now step.Now, m *protocol.HeartbeatConsumer, out *step.O
 	for _, o := range g.classic.Members() {
 		members = append(members, consumer.ClassicMember(o))
 	}
+	if consumer.CustomAssignor(g.classic.Protocol(), members) {
+		refuseBeat(m, "Cannot upgrade classic group "+g.id+" to consumer group because an unsupported custom assignor is in use.", out)
+		return
+	}
 	records, ok := consumer.FromClassic(g.id, now, g.classic.Generation(), g.classic.Protocol(), members)
 	if !ok {
 		refuseBeat(m, "Cannot upgrade classic group "+g.id+" to consumer group because the embedded consumer protocol is malformed.", out)

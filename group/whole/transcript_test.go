@@ -1,6 +1,7 @@
 package whole
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -125,9 +126,12 @@ func (s *stage) do(words []string) {
 	case "join":
 		says := kmsg.ConsumerMemberMetadata{Topics: []string{arg["topic"]}}
 		s.step(&protocol.JoinGroup{Head: head, Member: who, ProtocolType: "consumer", SessionTimeout: 10 * time.Second, RebalanceTimeout: 10 * time.Second,
-			Protocols: []protocol.GroupProtocol{{Name: "range", Metadata: says.AppendTo(nil)}}})
+			Protocols: []protocol.GroupProtocol{{Name: cmp.Or(arg["assignor"], "range"), Metadata: says.AppendTo(nil)}}})
 	case "sync":
 		has := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "t", Partitions: []int32{0}}}}
+		if data, ok := arg["data"]; ok {
+			has.UserData = []byte(data)
+		}
 		s.step(&protocol.SyncGroup{Head: head, Member: who, Generation: int32(num("generation", 1)),
 			Assignments: []protocol.MemberAssignment{{MemberID: who.MemberID, Assignment: has.AppendTo(nil)}}})
 	case "leave":
