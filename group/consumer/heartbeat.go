@@ -103,6 +103,19 @@ func (g *Group) validate(c *protocol.HeartbeatConsumer) protocol.Fault {
 	return protocol.Fault{}
 }
 
+// Refuses answers a join that no group with these settings would take, and reports whether it did.
+func Refuses(cfg Config, c *protocol.HeartbeatConsumer, out *step.Out) bool {
+	g := New(c.GroupID, cfg)
+	f := g.validate(c)
+	if !f.Failed() {
+		f = g.validateRegex(c.Regex)
+	}
+	if f.Failed() {
+		refuse(out, c, f)
+	}
+	return f.Failed()
+}
+
 // longestName is the length of the longest string in a heartbeat that would go into a record. Those of actors have not come through Kafka's protocol, which bounds them.
 func longestName(c *protocol.HeartbeatConsumer) int {
 	n := max(len(c.MemberID), len(c.InstanceID), len(c.ClientID), len(c.ClientHost), len(c.Rack), len(c.Regex))

@@ -16,6 +16,7 @@ func (g *Group) stepMembers(now step.Now, in step.Command, out *step.Out) {
 	beat, modern := in.(*protocol.HeartbeatConsumer)
 	_, classicJoin := in.(*protocol.JoinGroup)
 	switch joins := classicJoin || modern && beat.MemberEpoch == 0; {
+	case joins && g.refusesJoin(in, out):
 	case g.share != nil && modern:
 		refuseBeat(beat, g.notConsumers(beat), out)
 	case g.share != nil:
@@ -36,6 +37,15 @@ func (g *Group) stepMembers(now step.Now, in step.Command, out *step.Out) {
 		g.membersFor(now, modern && joins, out).Step(now, in, out)
 		g.decided(out)
 	}
+}
+
+// refusesJoin answers a join that is wrong in itself, so that no group changes its protocol for somebody who does not become a member. Source:
+// GroupCoordinatorService.joinGroup, throwIfConsumerGroupHeartbeatRequestIsInvalid.
+func (g *Group) refusesJoin(in step.Command, out *step.Out) bool {
+	if m, ok := in.(*protocol.HeartbeatConsumer); ok && g.consumer == nil && g.Exists() {
+		return consumer.Refuses(g.settings.Consumer(g.id), m, out)
+	}
+	return false
 }
 
 // replaceBy removes what the log has of members, and lets the first of another protocol join then.

@@ -140,6 +140,7 @@ func (s *stage) do(words []string) {
 		m := &protocol.HeartbeatConsumer{Head: head, Member: who, MemberEpoch: int32(num("epoch", 0)), RebalanceTimeout: -1}
 		if m.MemberEpoch == 0 {
 			m.RebalanceTimeout, m.Topics, m.TopicsSet, m.OwnedSet = 10*time.Second, []string{arg["topic"]}, true, true
+			m.Assignor, m.Regex, m.RegexSet = arg["assignor"], arg["regex"], arg["regex"] != ""
 		}
 		s.step(m)
 	case "stream":
