@@ -19,6 +19,11 @@ type Config struct {
 	MaxSize                int           // group.max.size; 0 is no limit
 }
 
+// Allows reports whether a member may have a session so long.
+func (c Config) Allows(session time.Duration) bool {
+	return session >= c.MinSession && session <= c.MaxSession
+}
+
 // state of a group. There is no Dead: a group that is deleted is as one that never was, and its actor says so.
 type state uint8
 

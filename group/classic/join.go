@@ -24,7 +24,7 @@ func (g *Group) join(now step.Now, in *protocol.JoinGroup, out *step.Out) {
 	switch {
 	case in.GroupID == "":
 		out.Answer(in, in.Failed(protocol.InvalidGroupID))
-	case in.SessionTimeout < g.cfg.MinSession || in.SessionTimeout > g.cfg.MaxSession:
+	case !g.cfg.Allows(in.SessionTimeout):
 		out.Answer(in, in.Failed(protocol.InvalidSessionTimeout))
 	case !fits(in):
 		out.Answer(in, in.Failed(protocol.InvalidRequest))

@@ -45,6 +45,10 @@ func (g *Group) refusesJoin(in step.Command, out *step.Out) bool {
 	if m, ok := in.(*protocol.HeartbeatConsumer); ok && g.consumer == nil && g.Exists() {
 		return consumer.Refuses(g.settings.Consumer(g.id), m, out)
 	}
+	if m, ok := in.(*protocol.JoinGroup); ok && g.classic == nil && g.Exists() && !g.settings.Classic().Allows(m.SessionTimeout) {
+		out.Answer(m, m.Failed(protocol.InvalidSessionTimeout))
+		return true
+	}
 	return false
 }
 

@@ -125,7 +125,7 @@ func (s *stage) do(words []string) {
 		s.settings.policy = arg["is"]
 	case "join":
 		says := kmsg.ConsumerMemberMetadata{Topics: []string{arg["topic"]}}
-		s.step(&protocol.JoinGroup{Head: head, Member: who, ProtocolType: "consumer", SessionTimeout: 10 * time.Second, RebalanceTimeout: 10 * time.Second,
+		s.step(&protocol.JoinGroup{Head: head, Member: who, ProtocolType: "consumer", SessionTimeout: time.Duration(num("session", 10_000)) * time.Millisecond, RebalanceTimeout: 10 * time.Second,
 			Protocols: []protocol.GroupProtocol{{Name: cmp.Or(arg["assignor"], "range"), Metadata: says.AppendTo(nil)}}})
 	case "sync":
 		has := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "t", Partitions: []int32{0}}}}
