@@ -62,6 +62,49 @@ func TestNoShareSessionOutlivesItsConnection(t *testing.T) {
 	}
 }
 
+// sharedPartitions has the partitions of one share session.
+type sharedPartitions map[protocol.TopicPartition]bool
+
+func (s sharedPartitions) Receive(ctx *actors.Context, msg any) {
+	if m, ok := msg.(*protocol.ShareFetch); ok {
+		for _, tp := range m.Partitions {
+			s[tp] = true
+		}
+		ctx.Send(m.ReplyTo, m.Failed(protocol.None))
+	}
+}
+
+// TestAShareSessionKeepsAPartitionThatWasRefused has a client hear of a topic before its leader does. It does not name the partitions again.
+func TestAShareSessionKeepsAPartitionThatWasRefused(t *testing.T) {
+	w := newWorld(t)
+	session, id := sharedPartitions{}, protocol.TopicID{0x77}
+	w.server.Coordinators = &directory{pid: w.spawn("shares", session)}
+	c := w.connect()
+	req := kmsg.NewPtrShareFetchRequest()
+	req.GroupID, req.MemberID = kmsg.StringPtr("g"), kmsg.StringPtr("m")
+	refused := func() (rows int) {
+		for _, topic := range ask[*kmsg.ShareFetchResponse](c, 1, req).Topics {
+			rows += len(topic.Partitions)
+		}
+		req.ShareSessionEpoch, req.Topics, req.ForgottenTopicsData = req.ShareSessionEpoch+1, nil, nil
+		return rows
+	}
+	req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: id, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: 0}, {Partition: 1}}}}
+	if first, second := refused(), refused(); first != 2 || second != 2 {
+		t.Errorf("of two partitions %d are refused, and then %d", first, second)
+	}
+	req.ForgottenTopicsData = []kmsg.ShareFetchRequestForgottenTopicsData{{TopicID: id, Partitions: []int32{1}}}
+	if rows := refused(); rows != 1 {
+		t.Errorf("%d are refused when one is forgotten", rows)
+	}
+	w.apply(&image.TopicCreated{ID: id, Name: "late"},
+		&image.PartitionAdded{Topic: id, Partition: 0, Replicas: []protocol.NodeID{1}, ISR: []protocol.NodeID{1}, Leader: 1},
+		&image.PartitionAdded{Topic: id, Partition: 1, Replicas: []protocol.NodeID{1}, ISR: []protocol.NodeID{1}, Leader: 1})
+	if rows := refused(); rows != 0 || len(session) != 1 || !session[protocol.TopicPartition{Topic: id}] {
+		t.Errorf("with the topic %d are refused, and the session has %v", rows, session)
+	}
+}
+
 func TestAConnectionHasFewShareSessions(t *testing.T) {
 	w := newWorld(t)
 	sessions := shareSessions{}

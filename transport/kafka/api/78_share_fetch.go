@@ -17,6 +17,7 @@ import (
 //     their locks end.
 //   - The answer comes when there is anything: MinBytes counts for nothing.
 //   - A share session is one of the connection that opened it, and ends with it: all that the member had by it is available at once.
+//   - A partition that is not known here, or that the client may not read, is refused in every answer of its session, and fetched as soon as it can be.
 //   - What a client is given counts in its quota for fetching, and its connection pauses.
 //
 // Version history:
@@ -32,7 +33,7 @@ func handleShareFetch(c *Call) {
 	if !c.read(req) {
 		return
 	}
-	s := &sharing{call: c, cmd: protocol.ShareFetch{
+	s := &sharing{call: c, fetches: true, cmd: protocol.ShareFetch{
 		Epoch: req.ShareSessionEpoch, MaxRecords: int64(req.MaxRecords), Exact: req.ShareAcquireMode == shareRecordLimit, BatchSize: int64(max(0, req.BatchSize)),
 		MaxBytes: int(max(0, min(req.MaxBytes, c.Conn.Settings().FetchMaxBytes))), Deadline: c.Arrived + timeout(req.MaxWaitMillis), AcksOnly: req.IsRenewAck,
 	}}

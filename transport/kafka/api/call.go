@@ -78,7 +78,7 @@ type Conn struct {
 	produces []*produce // free for reuse
 	begun    map[begunKey]*begun
 	fetches  fetchConn
-	sharers  map[sharer]uint64 // who may have a share session by this connection, and the call that opened it; nil: nobody
+	sharers  map[sharer]shareSession // who may have a share session by this connection; nil: nobody
 	pause    pause
 	told     time.Duration // when the client told its metrics last; 0: never
 }

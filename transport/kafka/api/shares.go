@@ -23,6 +23,15 @@ const sharersMax = 100
 // sharer is who has a share session by a connection.
 type sharer struct{ group, member string }
 
+// refusedMax bounds the partitions that are tried again for one share session. What is refused beyond it has to be named again.
+const refusedMax = 1000
+
+// shareSession is what a connection knows of one.
+type shareSession struct {
+	opened  uint64                    // by this call
+	refused []protocol.TopicPartition // that the client takes for part of it, and the group's actor was not told of; at most refusedMax
+}
+
 // endShares ends the share sessions of a connection that ended, in order.
 func (c *Conn) endShares() {
 	order := func(a, b sharer) int { return strings.Compare(a.group+"\x00"+a.member, b.group+"\x00"+b.member) }
@@ -38,6 +47,8 @@ type sharing struct {
 	cmd  protocol.ShareFetch
 	// wrong are rows that nobody has to be asked for.
 	wrong []protocol.ShareFetchedRow
+	// fetches: what it names becomes part of the session.
+	fetches bool
 }
 
 // ask has the group's actor on this node do what the request says.
@@ -63,15 +74,19 @@ func (s *sharing) ask(group, member *string, done func(*protocol.ShareFetched)) 
 	who := sharer{s.cmd.GroupID, s.cmd.MemberID}
 	if s.cmd.Epoch == 0 && !s.cmd.AcksOnly && len(s.cmd.Acks) == 0 { // else it opens none, and one that is open stays
 		if c.Conn.sharers == nil {
-			c.Conn.sharers = map[sharer]uint64{}
+			c.Conn.sharers = map[sharer]shareSession{}
 		}
-		if c.Conn.sharers[who] = c.Number; len(c.Conn.sharers) > sharersMax {
+		if c.Conn.sharers[who] = (shareSession{opened: c.Number}); len(c.Conn.sharers) > sharersMax {
 			delete(c.Conn.sharers, who)
 			done(s.cmd.Failed(protocol.ShareSessionLimitReached).(*protocol.ShareFetched))
 			return
 		}
 	}
-	opened := c.Conn.sharers[who]
+	session, known := c.Conn.sharers[who]
+	if known && s.fetches && s.cmd.Epoch >= 0 {
+		session.refused = s.retry(session.refused)
+		c.Conn.sharers[who] = session
+	}
 	wait := groupWait + max(0, s.cmd.Deadline-c.Arrived)
 	c.Conn.Host.Ask(shares, &s.cmd, wait, func(reply any, err error) {
 		m, ok := reply.(*protocol.ShareFetched)
@@ -79,7 +94,7 @@ func (s *sharing) ask(group, member *string, done func(*protocol.ShareFetched)) 
 			m = s.cmd.Failed(protocol.CoordinatorNotAvailable).(*protocol.ShareFetched)
 		}
 		ended := s.cmd.Epoch < 0 && m.Code == protocol.None || m.Code == protocol.ShareSessionLimitReached || m.Code == protocol.ShareSessionNotFound
-		if ended && c.Conn.sharers[who] == opened { // no request behind this one opened it again
+		if ended && c.Conn.sharers[who].opened == session.opened { // no request behind this one opened it again
 			delete(c.Conn.sharers, who)
 		}
 		for _, row := range m.Rows {
@@ -114,6 +129,39 @@ func (s *sharing) add(img *image.Image, tp protocol.TopicPartition, acks bool) b
 	}
 	s.wrong = append(s.wrong, row)
 	return false
+}
+
+// retry takes in the partitions that were refused before as if the request named them, and returns those that are refused now. Clients name a partition once in a
+// session, whatever they are told of it: one that this node did not know yet, or that they had no right to yet, would never be fetched.
+func (s *sharing) retry(before []protocol.TopicPartition) (refused []protocol.TopicPartition) {
+	if len(before)+len(s.wrong) == 0 {
+		return nil
+	}
+	open := map[protocol.TopicPartition]bool{} // true: this request has its row
+	for _, tp := range before {
+		open[tp] = false
+	}
+	for _, row := range s.wrong {
+		if _, again := open[row.Partition]; row.Code != protocol.None && (again || len(open) < refusedMax) {
+			if open[row.Partition] = true; !again {
+				before = append(before, row.Partition)
+			}
+		}
+	}
+	for _, tp := range s.cmd.Forgotten {
+		delete(open, tp)
+	}
+	img := s.call.Conn.Images.Load()
+	for _, tp := range before {
+		switch told, wanted := open[tp]; {
+		case !wanted:
+		case !told && s.add(img, tp, false):
+			s.cmd.Partitions = append(s.cmd.Partitions, tp)
+		default:
+			refused = append(refused, tp)
+		}
+	}
+	return refused
 }
 
 // acknowledge takes in what a request says of records. Types that clients do not know yet are for the machine to refuse, but for renewal, which has to be announced.
