@@ -122,7 +122,7 @@ func (h *hoster) reconfigured(t *image.Topic) {
 
 // resolve is the configuration of a topic's logs. Settings were checked when they entered the log.
 func resolve(v config.Values, t *image.Topic) protocol.LogConfig {
-	c, err := config.Resolve(v, t.Config)
+	c, err := config.InForce(v, t.Config)
 	invariant.Check(err == nil, "the settings of topic %q, checked when they were made, do not resolve: %v", t.Name, err)
 	return c
 }

@@ -89,7 +89,7 @@ func (s *sharing) bury(ctx *actors.Context, p *sharePart) {
 
 // write has the letters made, and checked as those of any producer.
 func (s *sharing) write(ctx *actors.Context, p *sharePart, source string, topic *image.Topic) {
-	settings, _ := config.Resolve(s.broker.Values(), topic.Config) // they were checked when they were made
+	settings, _ := config.InForce(s.broker.Values(), topic.Config) // they were checked when they were made
 	out := &shareLetters{of: p, to: protocol.TopicPartition{Topic: topic.ID, Partition: p.tp.Partition % topic.NumPartitions()}}
 	view, dead, copied, now := p.handle.View(), p.dead, s.group.DeadLetters.Copied, ctx.Now()
 	letters := &delivery.Letters{

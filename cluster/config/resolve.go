@@ -10,9 +10,20 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-// Resolve is the configuration of one partition's log: the topic's own settings (sorted by key) over the broker's. The error is an
-// *Invalid; it cannot happen with settings that were checked when they were made.
+// Resolve is InForce for settings that are being made: it also refuses those that contradict each other.
 func Resolve(v Values, overrides []protocol.ConfigEntry) (protocol.LogConfig, error) {
+	c, err := InForce(v, overrides)
+	if err == nil && c.MinCompactionLag > c.MaxCompactionLag {
+		err = &Invalid{Key: "min.compaction.lag.ms", Conflict: true, Reason: fmt.Sprintf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)",
+			c.MinCompactionLag.Milliseconds(), c.MaxCompactionLag.Milliseconds())}
+	}
+	return c, err
+}
+
+// InForce is the configuration of one partition's log: the topic's own settings (sorted by key) over the broker's. The error is an
+// *Invalid; it cannot happen with settings that were checked when they were made. That was beside the defaults of one broker at that
+// time, so they may contradict these: then min.compaction.lag.ms holds against max.compaction.lag.ms.
+func InForce(v Values, overrides []protocol.ConfigEntry) (protocol.LogConfig, error) {
 	r := resolver{values: v, overrides: overrides}
 	policy := r.list("cleanup.policy")
 	c := protocol.LogConfig{
@@ -45,10 +56,6 @@ func Resolve(v Values, overrides []protocol.ConfigEntry) (protocol.LogConfig, er
 	}
 	if r.text("durability") == "os" {
 		c.Durability = protocol.DurabilityOS
-	}
-	if r.err == nil && c.MinCompactionLag > c.MaxCompactionLag {
-		r.err = &Invalid{Key: "min.compaction.lag.ms", Conflict: true, Reason: fmt.Sprintf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)",
-			c.MinCompactionLag.Milliseconds(), c.MaxCompactionLag.Milliseconds())}
 	}
 	return c, r.err
 }

@@ -84,7 +84,7 @@ func (e *electorate) rules(t *image.Topic) *protocol.LogConfig {
 }
 
 func (e *electorate) resolve(t *image.Topic) *protocol.LogConfig {
-	c, err := config.Resolve(e.values, t.Config)
+	c, err := config.InForce(e.values, t.Config)
 	invariant.Check(err == nil, "the settings of topic %q, checked when they were made, cannot be read: %v", t.Name, err)
 	return &c
 }

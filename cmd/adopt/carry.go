@@ -164,7 +164,7 @@ func (a *Adoption) carry(p *part, h *home) (linked, copied int64, left []kraft.L
 		copied += f.size
 	}
 	topic, _ := a.Image.TopicByID(p.tp.Topic)
-	settings, err := config.Resolve(controller.Values(a.Image, a.Node, nil), topic.Config)
+	settings, err := config.InForce(controller.Values(a.Image, a.Node, nil), topic.Config)
 	if err == nil {
 		err = storage.WritePartitionMetadata(h.fs, dir, storage.PartitionMetadata{Topic: p.tp.Topic, TopicName: p.topic})
 	}
