@@ -106,7 +106,9 @@ func (a *auditCopier) EndTurn(ctx *actors.Context) {
 	}
 	a.busy = true
 	if _, ok := a.Routes.Topic(a.Topic); !ok {
-		ctx.Request(a.Controller(), &protocol.CreateTopics{Topics: []protocol.NewTopic{{Name: a.Topic, Partitions: 1, ReplicationFactor: -1}}}, auditCopyWait)
+		// Whatever the brokers' default is: compaction would leave one entry of each node.
+		topic := protocol.NewTopic{Name: a.Topic, Partitions: 1, ReplicationFactor: -1, Configs: []protocol.ConfigEntry{{Key: "cleanup.policy", Value: "delete"}}}
+		ctx.Request(a.Controller(), &protocol.CreateTopics{Topics: []protocol.NewTopic{topic}}, auditCopyWait)
 		return
 	}
 	cursor, upTo := a.Cursor, a.durable
