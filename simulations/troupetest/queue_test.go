@@ -231,6 +231,15 @@ func TestDeadLettersWaitForTheRightToWriteThem(t *testing.T) {
 	}
 }
 
+// TestDeadLettersWhereTopicsAreCompactedByDefault: a letter need not have a key, and none replaces another.
+func TestDeadLettersWhereTopicsAreCompactedByDefault(t *testing.T) {
+	q := newQueue(t, troupetest.Set("log.cleanup.policy", "compact"), troupetest.Set("errors.deadletterqueue.auto.create.topics.enable", "true"))
+	q.must(q.set(config.DeadLettersTopic, "dlq.jobs"))
+	q.fill(1, 1)
+	q.work(q.ctx, 1, func(*kgo.Record) kgo.AckStatus { return kgo.AckReject })
+	q.awaitStart(1)
+}
+
 // TestAGroupIsMovedWhileARecordRests: the rest keeps what the leader knows alive without members, which must not outlast the move.
 func TestAGroupIsMovedWhileARecordRests(t *testing.T) {
 	q := newQueue(t)
