@@ -154,14 +154,13 @@ func (p *producer) EndTurn(ctx *actors.Context) {
 	if p.txn != nil {
 		p.begin(ctx)
 	}
-	if p.id == protocol.NoProducerID && len(p.ready) > 0 {
-		p.ask(ctx)
-		return
-	}
-	ready := p.ready
-	p.ready = nil
-	for _, q := range ready {
-		q.ready = false
+	for len(p.ready) > 0 { // a queue comes again if its batch is given up at once: no answer would bring another turn
+		if p.id == protocol.NoProducerID {
+			p.ask(ctx)
+			return
+		}
+		q := p.ready[0]
+		p.ready, q.ready = p.ready[1:], false
 		p.send(ctx, q)
 	}
 }

@@ -166,6 +166,26 @@ func TestBoundsOfAProducer(t *testing.T) {
 	}
 }
 
+// narrow are routes inside a node, whose topics take batches of 200 bytes.
+type narrow struct{ Routes }
+
+func (narrow) Admit(_ protocol.TopicPartition, batch []byte, _ time.Time) ([]byte, protocol.Fault) {
+	if len(batch) > 200 {
+		return nil, protocol.Fault{Code: protocol.MessageTooLarge}
+	}
+	return batch, protocol.Fault{}
+}
+
+// No answer of a partition is to come, which would bring another turn.
+func TestWhatIsBehindABatchThatIsNotLetInGoesInTheSameTurn(t *testing.T) {
+	w := newWriter(t, Production{BatchBytes: 300})
+	w.p.Routes = narrow{w.p.Routes}
+	w.order(1, string(make([]byte, 300)), "a")
+	if _, _, values := w.sent(); values != "a" {
+		t.Errorf("%q", values)
+	}
+}
+
 // TestRecordsWaitForATopicThatWasJustMade: in their order, also those that come when it is known.
 func TestRecordsWaitForATopicThatWasJustMade(t *testing.T) {
 	w := newWriter(t, Production{})
