@@ -37,6 +37,7 @@
 // acknowledged by all in-sync replicas. What arrives while a partition's batch is under way becomes its next batch: one per partition at
 // a time, so a retry cannot overtake. The producer is idempotent: a producer id, a sequence per partition, and retries of the same
 // sequence until DeliveryTimeout. When it is not known what became of a batch it gave up, the producer goes on under a new id.
+// A batch that is larger than its topic's max.message.bytes is split.
 // Records for a topic that is not known wait for it for two seconds: it may just have been made elsewhere.
 //
 // # Transactions

@@ -71,6 +71,7 @@ type queue struct {
 	request uint64
 	ready   bool
 	waits   bool // for a timer, to try again
+	room    int  // bytes of a batch, if the topic has refused one as too large; else 0
 }
 
 // pending is a record whose fate is not known.
@@ -261,7 +262,7 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 	}
 	if q.sent == 0 {
 		q.use(p.id, p.epoch)
-		q.sent = fill(q.records, p.BatchBytes)
+		q.sent = fill(q.records, cmp.Or(q.room, p.BatchBytes))
 	}
 	batch, memory, err := p.build(q)
 	if err != nil {
@@ -340,8 +341,23 @@ func (p *producer) failed(ctx *actors.Context, q *queue, f protocol.Fault) {
 		}
 		p.settle(ctx, q, f, -1)
 	case refused:
+		if f.Code == protocol.MessageTooLarge && q.sent > 1 {
+			p.split(q)
+			return
+		}
 		p.settle(ctx, q, f, -1)
 	}
+}
+
+// split has the records of a batch that is not in the log go in batches of half its size, and later ones too: only a record that is too large by itself
+// is given up. Source: KIP-126.
+func (p *producer) split(q *queue) {
+	bytes := 0
+	for _, r := range q.records[:q.sent] {
+		bytes += int(r.size)
+	}
+	q.room, q.sent = bytes/2, 0
+	p.wake(q)
 }
 
 // settle ends the batch under way.

@@ -107,6 +107,24 @@ func TestARefusedBatchLeavesItsSequenceToTheNext(t *testing.T) {
 	}
 }
 
+func TestABatchThatIsTooLargeForItsTopicIsSplit(t *testing.T) {
+	w := newWriter(t, Production{})
+	w.order(1, "a", "b", "c", "d")
+	m, _, _ := w.sent()
+	actortest.Expect(t, w.answer(m, protocol.MessageTooLarge, -1))
+	var last []actortest.Effect
+	for i, want := range []string{"ab", "cd"} {
+		m, b, values := w.sent()
+		if values != want || b.BaseSequence() != int32(2*i) {
+			t.Fatalf("%s at %d", values, b.BaseSequence())
+		}
+		last = w.answer(m, protocol.None, int64(2*i))
+	}
+	if r := actortest.Take[*protocol.RecordsProduced](t, last); r.Failed() || r.Records[3].Offset != 3 {
+		t.Errorf("%+v", r)
+	}
+}
+
 func TestAfterAnUnknownFateAnotherIDGoesOn(t *testing.T) {
 	w := newWriter(t, Production{DeliveryTimeout: time.Second, RequestTimeout: 2 * time.Second})
 	w.order(1, "a")

@@ -53,7 +53,7 @@ func TestTransactionsThatWaitAreOne(t *testing.T) {
 	if values != "ab" || b.ProducerEpoch() != 1 || !b.IsTransactional() || m.TransactionalID != "x" || m.TransactionVersion != 2 {
 		t.Fatalf("%s %d %+v", values, b.ProducerEpoch(), m)
 	}
-	end := w.produced(m, protocol.MessageTooLarge)
+	end := w.produced(m, protocol.InvalidRecord)
 	if end.Commit || !end.Bump || end.ProducerEpoch != 1 {
 		t.Fatalf("%+v", end)
 	}
