@@ -46,12 +46,17 @@ func ensure(ctx context.Context, adm *kadm.Client, topic string, ordered bool, p
 	if err == nil {
 		return nil
 	}
-	if !errors.Is(err, kerr.TopicAlreadyExists) {
-		return fmt.Errorf("creating topic %s: %w", topic, err)
+	denied := errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) // also if it is there
+	notMade := fmt.Errorf("creating topic %s: %w", topic, err)
+	if !denied && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return notMade
 	}
 	found, err := adm.ListTopics(ctx, topic)
 	if err == nil {
 		err = found.Error()
+	}
+	if err != nil && denied {
+		return notMade
 	}
 	if err != nil {
 		return fmt.Errorf("looking at topic %s: %w", topic, err)

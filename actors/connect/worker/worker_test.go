@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -473,6 +474,21 @@ func TestWhoLedBeforeWritesNothing(t *testing.T) {
 	}
 	if err := after.write(t.Context(), targetRecord("a", StatePaused)); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAWorkerNeedsNoRightToCreateTopicsThatAreThere(t *testing.T) {
+	h := open(t)
+	h.start().stop(t)
+	h.cluster.ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		h.cluster.KeepControl()
+		resp := r.ResponseKind().(*kmsg.CreateTopicsResponse)
+		resp.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: r.(*kmsg.CreateTopicsRequest).Topics[0].Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code}}
+		return resp, nil, true
+	})
+	h.start().stop(t)
+	if _, err := Start(t.Context(), Config{Settings: connect.Config{"bootstrap.servers": h.brokers[0], "config.storage.topic": "missing"}}); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		t.Errorf("a topic that is not there: %v", err)
 	}
 }
 
