@@ -93,6 +93,11 @@ func (f *flow) away(s side, what string, err error) error {
 func ensure(ctx context.Context, adm cluster, topic string, replicas int64) error {
 	compact := "compact"
 	_, err := adm.CreateTopic(ctx, 1, int16(replicas), map[string]*string{"cleanup.policy": &compact}, topic)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) { // also if it is there
+		if found, unknown := adm.ListTopics(ctx, topic); unknown == nil && found.Has(topic) && found.Error() == nil {
+			return nil
+		}
+	}
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("making topic %s: %w", topic, err)
 	}

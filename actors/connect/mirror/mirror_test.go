@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -278,6 +279,22 @@ func TestHeartbeatsAreWritten(t *testing.T) {
 	w.run("MirrorHeartbeat")
 	if r := w.copies("heartbeats", 0, 2)[1]; string(r.Key) != "\x00\x01A\x00\x01B" || len(r.Value) != 10 {
 		t.Errorf("%q: %q", r.Key, r.Value)
+	}
+}
+
+func TestAMirrorNeedsNoRightToCreateItsTopicsIfTheyAreThere(t *testing.T) {
+	w := newWorld(t)
+	w.topic(w.b, "heartbeats", 1)
+	w.fakes["target"].ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		w.fakes["target"].KeepControl()
+		resp := r.ResponseKind().(*kmsg.CreateTopicsResponse)
+		resp.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: r.(*kmsg.CreateTopicsRequest).Topics[0].Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code}}
+		return resp, nil, true
+	})
+	w.run("MirrorHeartbeat")
+	w.copies("heartbeats", 0, 1)
+	if err := ensure(t.Context(), cluster{Client: kadm.NewClient(w.b)}, "missing", 1); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		t.Errorf("a topic that is not there: %v", err)
 	}
 }
 
