@@ -315,6 +315,15 @@ func TestSaslListeners(t *testing.T) {
 	}
 }
 
+// Who is told that it has no effect leaves it on, and loses records by it.
+func TestUncleanElectionsAreSaidToHaveAnEffect(t *testing.T) {
+	const name = "unclean.leader.election.enable"
+	k, _ := TopicKey(name)
+	if got := broker(t, name, "true").Warnings(); len(got) > 0 || k.Effect() != Enforced {
+		t.Errorf("%v; of a topic: %s", got, k.Effect())
+	}
+}
+
 func TestWarnings(t *testing.T) {
 	b, err := NewBroker(Values{Static: entries("zookeeper.connect", "localhost:2181", "background.threads", "3", "num.io.threads", "3", "num.network.threads", "3", "log.cleaner.threads", "4", "log.retention.houres", "1", "num.partitions", "2")})
 	if err != nil {

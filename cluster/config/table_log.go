@@ -77,7 +77,7 @@ var brokerLogKeys = []Key{
 		Doc: "Default of the topic setting of the same name: largest record in bytes after decompression."},
 	{Name: "min.insync.replicas", Type: Int, Default: "1", Valid: atLeast(1), Update: ClusterWide, Enforced: true,
 		Doc: "Default of the topic setting of the same name: in-sync replicas that acks=all demands."},
-	{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", Update: ClusterWide,
+	{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", Update: ClusterWide, Enforced: true,
 		Doc: "Default of the topic setting of the same name: whether a replica outside the in-sync set may lead."},
 	{Name: "unclean.leader.election.interval.ms", Type: Long, Default: "300000", Valid: atLeast(1),
 		Doc: "Milliseconds between looks for partitions that need an unclean election."},

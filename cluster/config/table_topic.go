@@ -62,7 +62,7 @@ var topicKeys = []Key{
 		Doc: "Milliseconds after which a record becomes due for compaction whatever the dirty ratio."},
 	{Name: "min.cleanable.dirty.ratio", Type: Double, Default: "0.5", Valid: fraction(0, 1), Synonyms: []string{"log.cleaner.min.cleanable.ratio"}, Enforced: true,
 		Doc: "Share of a compacted log that must be new before it is compacted again."},
-	{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", Synonyms: []string{"unclean.leader.election.enable"},
+	{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", Synonyms: []string{"unclean.leader.election.enable"}, Enforced: true,
 		Doc: "Whether a replica outside the in-sync set may lead when no other is left, at the price of acknowledged records."},
 	{Name: "flush.messages", Type: Long, Default: maxLong, Valid: atLeast(1), Synonyms: []string{"log.flush.interval.messages"}, Enforced: true,
 		Doc: "Records after which the log is flushed to disk under durability=os; durability=disk flushes before it acknowledges."},
