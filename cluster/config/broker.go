@@ -347,7 +347,7 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 	case k.Name == "default.replication.factor" && b.Int(k.Name) > 1 && b.String("peer.listeners") == "":
 		return e.Key + "=" + e.Value + " and one node: topics get their other replicas when there are more nodes"
 	case k.Name == "min.insync.replicas" && b.Int(k.Name) > 1 && b.String("peer.listeners") == "":
-		return e.Key + "=" + e.Value + " and one node: records with acks=all are refused"
+		return e.Key + "=" + e.Value + " and one node: records with acks=all are acknowledged with one copy, as long as their partition has one replica"
 	case e.Key != k.Name && k.Enforced && !forSingle(k):
 		return e.Key + " has no effect: " + k.Name + " is for all listeners together"
 	case k.Name == "log.cleaner.threads" && b.Int(k.Name) > 1:

@@ -315,6 +315,13 @@ func TestSaslListeners(t *testing.T) {
 	}
 }
 
+// A partition never needs more replicas in sync than it has (LogConfig.MinISR).
+func TestOneNodeIsNotSaidToRefuseWhatItAcknowledges(t *testing.T) {
+	if got := broker(t, "min.insync.replicas", "2").Warnings(); len(got) != 1 || !strings.Contains(got[0].Text, "acknowledged with one copy") {
+		t.Errorf("%v", got)
+	}
+}
+
 // Who is told that it has no effect leaves it on, and loses records by it.
 func TestUncleanElectionsAreSaidToHaveAnEffect(t *testing.T) {
 	const name = "unclean.leader.election.enable"
