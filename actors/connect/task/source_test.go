@@ -232,7 +232,7 @@ func TestOffsetsDoNotPassARecordThatTheBrokersRefuse(t *testing.T) {
 		})
 		cancel()
 		err := <-ended
-		if tolerance == "none" && (err == nil || !strings.Contains(err.Error(), "raise max.message.bytes") || len(offsets) > 0) || tolerance == "all" && err != nil {
+		if tolerance == "none" && (err == nil || !strings.Contains(err.Error(), "raise max.message.bytes") || !strings.Contains(err.Error(), "lower producer.") || len(offsets) > 0) || tolerance == "all" && err != nil {
 			t.Errorf("errors.tolerance=%s: %v, %v", tolerance, offsets, err)
 		}
 		if n := s.Counters.Records.Load(); tolerance == "all" && n != 5 {
