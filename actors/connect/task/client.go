@@ -105,7 +105,7 @@ const lookAgain = 500 * time.Millisecond
 
 // client has options for a client with such settings, after those that the task itself decides.
 func (s *Spec) client(settings connect.Config, own ...kgo.Opt) ([]kgo.Opt, error) {
-	out, login, wrong := slices.Concat(s.Client, []kgo.Opt{kgo.MetadataMinAge(lookAgain)}, own), connect.Config{}, []error(nil)
+	out, login, wrong := slices.Concat(s.inherited(settings), []kgo.Opt{kgo.MetadataMinAge(lookAgain)}, own), connect.Config{}, []error(nil)
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		value := strings.TrimSpace(settings[name])
 		if logsIn(name) {
@@ -131,6 +131,15 @@ func (s *Spec) client(settings connect.Config, own ...kgo.Opt) ([]kgo.Opt, error
 		out, wrong = append(out, more...), append(wrong, err)
 	}
 	return out, errors.Join(wrong...)
+}
+
+// inherited is what a client has of the worker's. Settings that say who logs in, or whether anybody does, leave it the addresses alone: a later option takes no login
+// away, and the first is the one that is used.
+func (s *Spec) inherited(settings connect.Config) []kgo.Opt {
+	if settings["security.protocol"]+settings["sasl.jaas.config"]+settings["sasl.username"] == "" {
+		return s.Client
+	}
+	return []kgo.Opt{kgo.SeedBrokers(s.Worker.List("bootstrap.servers")...)}
 }
 
 func logsIn(setting string) bool {
