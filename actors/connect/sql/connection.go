@@ -102,17 +102,36 @@ func fromJDBC(u *url.URL) {
 			now.Set(name, value)
 		}
 	}
-	switch mode := strings.ToLower(was.Get("sslMode")); {
-	case schemes[u.Scheme].dialect == postgres && was.Get("ssl") == "true" && now.Get("sslmode") == "":
+	if schemes[u.Scheme].dialect != postgres {
+		if mode := encryptionOfMySQL(u); mode != "" {
+			now.Set("tls", mode)
+		}
+	} else if ssl := was.Get("ssl"); was.Has("ssl") && (ssl == "" || strings.EqualFold(ssl, "true")) && !now.Has("sslmode") {
 		now.Set("sslmode", "verify-full")
-	case strings.HasPrefix(mode, "verify"):
-		now.Set("tls", "true")
-	case mode == "required", mode == "trust", was.Get("useSSL") == "true", was.Get("useSsl") == "true":
-		now.Set("tls", "skip-verify")
-	case mode == "preferred":
-		now.Set("tls", "preferred")
 	}
 	u.RawQuery = now.Encode()
+}
+
+// encryptionOfMySQL is the driver's word for what a URL asks for in the words of any client; "" is none. The driver refuses a mode that nobody knows.
+func encryptionOfMySQL(u *url.URL) string {
+	asked := u.Query()
+	is := func(name string) bool { return strings.EqualFold(asked.Get(name), "true") }
+	use := strings.ToLower(cmp.Or(asked.Get("useSSL"), asked.Get("useSsl")))
+	switch mode := strings.ToLower(cmp.Or(asked.Get("tls"), asked.Get("sslMode"), asked.Get("ssl-mode"))); {
+	case strings.HasPrefix(mode, "verify"):
+		return "true"
+	case mode == "required", mode == "trust":
+		return "skip-verify"
+	case mode == "disabled", mode == "disable", mode == "" && use == "false":
+		return ""
+	case mode != "":
+		return mode
+	case is("verifyServerCertificate"), use == "true" && u.Scheme == "mariadb" && !is("trustServerCertificate"):
+		return "true"
+	case use == "true", is("requireSSL"):
+		return "skip-verify"
+	}
+	return ""
 }
 
 // filesOf are those that pgx reads for a URL. It takes that apart as libpq does, to which a # or a ; means nothing: so u.Query may not have all of them.
@@ -147,7 +166,7 @@ func openPostgres(u *url.URL) (*sql.DB, error) {
 
 func openMySQL(u *url.URL) (*sql.DB, error) {
 	c := mysql.NewConfig()
-	c.Net, c.Addr, c.DBName, c.TLSConfig = "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "3306")), strings.TrimPrefix(u.Path, "/"), u.Query().Get("tls")
+	c.Net, c.Addr, c.DBName, c.TLSConfig = "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "3306")), strings.TrimPrefix(u.Path, "/"), encryptionOfMySQL(u)
 	c.User = u.User.Username()
 	c.Passwd, _ = u.User.Password()
 	c.Logger = &mysql.NopLogger{} // its errors are answers as well
