@@ -43,7 +43,7 @@ func dial(ctx context.Context, config connect.Config) (*connection, error) {
 		return nil, err
 	}
 	c, err := login(ctx, config, secure)
-	if err != nil && config.Text("database.ssl.mode") == "preferred" && strings.Contains(err.Error(), "does not support TLS") {
+	if err != nil && sslMode(config) == "preferred" && strings.Contains(err.Error(), "does not support TLS") {
 		c, err = login(ctx, config, nil)
 	}
 	if err != nil {
@@ -111,9 +111,17 @@ var sslModes = map[string]trust{
 	"disable": inClear, "trust": anybody, "verify-ca": bySigner, "verify-full": byName,
 }
 
+// sslMode is read as Debezium does: a connector that comes from Kafka Connect was not validated here.
+func sslMode(config connect.Config) string {
+	return cmp.Or(strings.ToLower(strings.TrimSpace(config.Text("database.ssl.mode"))), "preferred")
+}
+
 // encryption is nil for none.
 func encryption(config connect.Config) (*tls.Config, error) {
-	mode := sslModes[config.Text("database.ssl.mode")]
+	mode, known := sslModes[sslMode(config)]
+	if !known {
+		return nil, fmt.Errorf("database.ssl.mode is none of %s", strings.Join(slices.Sorted(maps.Keys(sslModes)), ", "))
+	}
 	if mode == inClear {
 		return nil, nil
 	}
