@@ -6,7 +6,8 @@ import "regexp"
 const Hidden = "[hidden]"
 
 // within are passwords inside of other values, between what stands before and behind them: of who logs in by a URL, and in its parameters.
-var within = []*regexp.Regexp{regexp.MustCompile(`(://[^/?#@:\s]*:)([^/?#@\s]+)(@)`), regexp.MustCompile(`(?i)([?&;]password=)([^&;\s]+)()`)}
+// A login ends at the last @: its name and its password may have others.
+var within = []*regexp.Regexp{regexp.MustCompile(`(://[^/?#:\s]*:)([^/?#\s]+)(@)`), regexp.MustCompile(`(?i)([?&;]\w*password=)([^&;\s]+)()`)}
 
 // Masked is a text without the passwords that are in URLs: errors quote them. References say nothing, and stay.
 func Masked(text string) string {
