@@ -3,6 +3,7 @@ package secret
 import (
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,15 +12,19 @@ import (
 // Hider makes references of the values of one configuration again. The zero value knows none.
 type Hider struct{ exact, quoted *strings.Replacer }
 
+// filledIn is what connectors replace in a value, as ${offset} in a URL: errors have only what is around it.
+var filledIn = regexp.MustCompile(`\$\{\w+\}`)
+
 // newHider takes references by their values.
 func newHider(references map[string]string) Hider {
 	forms := map[string]string{}
 	for value, reference := range references {
-		value = strings.TrimSpace(value) // files end in a newline
-		quoted := strconv.Quote(value)
-		for _, form := range []string{value, quoted[1 : len(quoted)-1], url.QueryEscape(value), url.PathEscape(value)} {
-			if len(value) >= hiddenMin {
-				forms[form] = reference
+		for _, value := range filledIn.Split(strings.TrimSpace(value), -1) { // files end in a newline
+			quoted := strconv.Quote(value)
+			for _, form := range []string{value, quoted[1 : len(quoted)-1], url.QueryEscape(value), url.PathEscape(value)} {
+				if len(value) >= hiddenMin {
+					forms[form] = reference
+				}
 			}
 		}
 	}
