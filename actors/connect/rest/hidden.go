@@ -14,7 +14,7 @@ const hidden = secret.Hidden
 
 // telling are the names of settings that are secrets whatever the plugin says: those of Kafka's clients, which every connector can have, and of connectors that
 // are not known here.
-var telling = regexp.MustCompile(`(?i)(password|passwd|secret|token|jaas\.config|keystore\.key|access\.key|api\.key|credentials?)$`)
+var telling = regexp.MustCompile(`(?i)(password|passwd|secret|token|jaas\.config|keystore\.key|key\.pem|access\.key|api\.key|credentials?)$`)
 
 // Telling reports whether a setting is a secret by its name alone.
 func Telling(name string) bool { return telling.MatchString(name) }

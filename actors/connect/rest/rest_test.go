@@ -113,6 +113,9 @@ func TestSecretsAreNotShown(t *testing.T) {
 	expect(t, s, [][3]any{ // nor are those of converters
 		{`PUT /connectors/text/config {"connector.class":"Pipe","value.converter":"Text","value.converter.login":"me:1234"}`, 201, `"value.converter.login":"[hidden]"`},
 	})
+	expect(t, s, [][3]any{ // nor a key by librdkafka's name for it
+		{`PUT /connectors/key/config {"connector.class":"Pipe","source.cluster.ssl.key.pem":"1234"}`, 201, `"source.cluster.ssl.key.pem":"[hidden]"`},
+	})
 	expect(t, s, [][3]any{ // what was hidden from him who asks stays so
 		{`PUT /connector-plugins/Pipe/config/validate {"name":"a","pin":"[hidden]"}`, 200, `"value":{"name":"pin","value":"[hidden]"`},
 	})
