@@ -131,7 +131,7 @@ func (s *server) route(w http.ResponseWriter, r *http.Request) {
 		write(w, failed(http.StatusUnauthorized, "User cannot access the resource."))
 		return
 	}
-	if len(r.URL.Path) > 1 {
+	if len(r.URL.Path) > 1 && strings.HasSuffix(r.URL.EscapedPath(), "/") { // %2F belongs to a name
 		r.URL.Path, r.URL.RawPath = strings.TrimSuffix(r.URL.Path, "/"), strings.TrimSuffix(r.URL.RawPath, "/")
 	}
 	h, pattern := s.mux.Handler(r)
