@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/actors/connect/rest"
 )
 
 func (a *app) profile() *cobra.Command {
@@ -116,10 +118,10 @@ func (a *app) profileShow() *cobra.Command {
 	})
 }
 
-// secretProperties hold what nobody shall read over a shoulder.
-var secretProperties = []string{"sasl.password", "sasl.jaas.config", "ssl.keystore.key", "ssl.key.password", "ssl.keystore.password"}
-
-func isSecret(key string) bool { return slices.Contains(secretProperties, canonical(key)) }
+// isSecret reports whether a property holds what nobody shall read over a shoulder. Files also have those of other programs, as the login to a registry.
+func isSecret(key string) bool {
+	return rest.Telling(key) || strings.HasSuffix(key, "basic.auth.user.info")
+}
 
 func (a *app) profileUse() *cobra.Command {
 	cmd := &cobra.Command{

@@ -118,6 +118,21 @@ func TestProfilesAreSavedShownAndForgotten(t *testing.T) {
 	}
 }
 
+// A file of a client has what others read, too.
+func TestProfilesKnowEverySecretOfAFile(t *testing.T) {
+	h, file := home{"XDG_CONFIG_HOME": t.TempDir()}, filepath.Join(t.TempDir(), "client.properties")
+	for _, name := range []string{"ssl.truststore.password", "ssl.key.pem", "basic.auth.user.info", "schema.registry.ssl.keystore.password"} {
+		if err := os.WriteFile(file, []byte(name+"=sesame"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		h.refuses(t, "profile create p -b h --force --config "+file, "saved in clear")
+		h.must(t, "profile create p -b h --force --store-secrets --config "+file)
+		if out := h.must(t, "profile show p"); strings.Contains(out, "sesame") {
+			t.Error(out)
+		}
+	}
+}
+
 func TestPropertiesThatCannotBeHonoured(t *testing.T) {
 	fakeCluster(t, 23032, "properties", kfake.SeedTopics(1, "here"))
 	h := home{}
