@@ -30,6 +30,8 @@ const (
 type workerClient struct {
 	app *app
 	url string // as the user gave it, or its default
+	// besideBrokers: the flags of TLS are given for brokers, so that they do not say what a worker speaks.
+	besideBrokers bool
 }
 
 // toWorker gives a command the flag that says which worker it is about.
@@ -41,7 +43,11 @@ func (a *app) toWorker(cmd *cobra.Command) *workerClient {
 
 func (w *workerClient) base() string {
 	base := cmp.Or(w.url, w.app.getenv("TROUPE_CONNECT"), defaultWorker)
-	if !strings.Contains(base, "://") {
+	switch {
+	case strings.Contains(base, "://"):
+	case w.app.tls.wanted() && !w.besideBrokers:
+		base = "https://" + base
+	default:
 		base = "http://" + base
 	}
 	return strings.TrimSuffix(base, "/")

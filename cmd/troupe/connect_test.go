@@ -100,6 +100,27 @@ func TestConnectorsAreTalkedAbout(t *testing.T) {
 }
 
 // TestConnectorsAreDefinedInThreeWays: as the interface has it, as settings alone, and as properties; what is typed wins.
+func TestTheFlagsOfTLSCountForAWorker(t *testing.T) {
+	worker := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, _, given := r.BasicAuth(); given && r.TLS == nil {
+			t.Error("the password comes in clear")
+		}
+		_, _ = io.WriteString(w, map[bool]string{true: aStatus, false: "{}"}[strings.HasSuffix(r.URL.Path, "/status")])
+	})
+	open, secure := httptest.NewServer(worker), httptest.NewTLSServer(worker)
+	defer open.Close()
+	defer secure.Close()
+	for line, want := range map[string]int{
+		"connect list --user alice --password sesame --worker " + open.Listener.Addr().String():   exitFailed,
+		"connect list --user alice --password sesame --worker " + secure.Listener.Addr().String(): 0,
+		"why a -b 127.0.0.1:1 --worker " + open.Listener.Addr().String():                          0, // there they are for the brokers
+	} {
+		if _, said, code := command(t, "", line+" --tls-skip-verify"); code != want {
+			t.Errorf("%s: exit %d: %s", line, code, said)
+		}
+	}
+}
+
 func TestConnectorsAreDefinedInThreeWays(t *testing.T) {
 	for _, text := range []string{
 		`{"name":"a","config":{"connector.class":"io.Pipe","size":1}}`, `{"name":"a","connector.class":"io.Pipe","size":"1"}`, "name=a\nconnector.class=io.Pipe\nsize=1\n",

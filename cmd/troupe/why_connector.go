@@ -34,7 +34,7 @@ type connectorFacts struct {
 
 // learnConnector asks for the connector of a name, or for the task NAME-N. It is nil if there is neither, or no worker where nobody has said that there is one.
 func (a *app) learnConnector(ctx context.Context, at *workerClient, name string) (*connectorFacts, error) {
-	w := &workerClient{app: &app{terminal: a.terminal, timeout: a.timeout, tls: a.tls}, url: at.url} // --user is somebody to the brokers, and his password nothing to a worker
+	w := &workerClient{app: &app{terminal: a.terminal, timeout: a.timeout, tls: a.tls}, url: at.url, besideBrokers: true} // --user is somebody to the brokers, and his password nothing to a worker
 	f := &connectorFacts{}
 	err := w.connector(ctx, http.MethodGet, name, "status", nil, &f.Status)
 	if dash := strings.LastIndexByte(name, '-'); missingConnector(err) && dash > 0 {
