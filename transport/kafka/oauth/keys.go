@@ -113,15 +113,16 @@ func (k *Keys) fetch(ctx context.Context) error {
 	return k.take(text)
 }
 
-// take has the public keys of a set count from now on, if it has any.
+// take has the public keys of a set count from now on, if it has any. Keys of a kind that is not known here are left out. Source: RFC 7517, 5.
 func (k *Keys) take(text []byte) error {
-	set := &jose.JSONWebKeySet{}
-	if err := json.Unmarshal(text, set); err != nil {
+	var set struct{ Keys []json.RawMessage }
+	if err := json.Unmarshal(text, &set); err != nil {
 		return fmt.Errorf("it has no JSON Web Key Set: %w", err)
 	}
 	public := &jose.JSONWebKeySet{}
-	for _, key := range set.Keys {
-		if key.IsPublic() && key.Valid() {
+	for _, one := range set.Keys {
+		var key jose.JSONWebKey
+		if key.UnmarshalJSON(one) == nil && key.IsPublic() && key.Valid() {
 			public.Keys = append(public.Keys, key)
 		}
 	}

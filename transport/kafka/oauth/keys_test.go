@@ -1,0 +1,22 @@
+package oauth
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/go-jose/go-jose/v4"
+)
+
+// A provider has keys of many kinds in one set. Source: RFC 7517, 5.
+func TestKeysThatCannotBeReadAreLeftOut(t *testing.T) {
+	known, err := json.Marshal(jose.JSONWebKey{Key: signer(t).Public(), KeyID: "one"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, other := range []string{`{"kty":"OKP","crv":"Ed448","x":"AA"}`, `{"kty":"EC","crv":"secp256k1","x":"AA","y":"AA"}`, `{"kty":"AKP","alg":"ML-DSA-44","pub":"AA"}`} {
+		keys := &Keys{}
+		if err := keys.take([]byte(`{"keys":[` + other + `,` + string(known) + `]}`)); err != nil || len(keys.find("one")) != 1 {
+			t.Errorf("beside %s: %v", other, err)
+		}
+	}
+}
