@@ -122,12 +122,12 @@ func (k *Keys) take(text []byte) error {
 	public := &jose.JSONWebKeySet{}
 	for _, one := range set.Keys {
 		var key jose.JSONWebKey
-		if key.UnmarshalJSON(one) == nil && key.IsPublic() && key.Valid() {
+		if key.UnmarshalJSON(one) == nil && key.IsPublic() && key.Valid() && (key.Use == "" || key.Use == "sig") {
 			public.Keys = append(public.Keys, key)
 		}
 	}
 	if len(public.Keys) == 0 {
-		return errors.New("its JSON Web Key Set has no public key")
+		return errors.New("its JSON Web Key Set has no public key for signatures")
 	}
 	k.current.Store(public)
 	return nil

@@ -2,7 +2,9 @@ package oauth
 
 import (
 	"encoding/json"
+	"errors"
 	"testing"
+	"time"
 
 	"github.com/go-jose/go-jose/v4"
 )
@@ -17,6 +19,21 @@ func TestKeysThatCannotBeReadAreLeftOut(t *testing.T) {
 		keys := &Keys{}
 		if err := keys.take([]byte(`{"keys":[` + other + `,` + string(known) + `]}`)); err != nil || len(keys.find("one")) != 1 {
 			t.Errorf("beside %s: %v", other, err)
+		}
+	}
+}
+
+func TestKeysForEncryptionSignNothing(t *testing.T) {
+	key := signer(t)
+	set, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public(), KeyID: "one", Use: "enc"}, {Key: signer(t).Public(), KeyID: "two"}}})
+	keys := &Keys{}
+	if err := errors.Join(err, keys.take(set)); err != nil {
+		t.Fatal(err)
+	}
+	rules := &Rules{Keys: keys, Subject: "sub", Now: func() time.Time { return now }}
+	for _, id := range []string{"one", ""} {
+		if _, _, err := rules.check(sign(t, jose.ES256, key, id, good())); !errors.Is(err, errKey) {
+			t.Errorf("key %q: %v", id, err)
 		}
 	}
 }
