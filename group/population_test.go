@@ -133,6 +133,78 @@ func TestWhatMembersSayIsLimited(t *testing.T) {
 	}
 }
 
+// Groups have no size by default, and a member has several names of up to 32 KB.
+func TestNamesOfMembersAreLimited(t *testing.T) {
+	long := strings.Repeat("x", 3000)
+	for what, change := range map[string]func(*protocol.Member){
+		"nothing":     func(*protocol.Member) {},
+		"instance id": func(m *protocol.Member) { m.InstanceID = m.MemberID + long },
+		"client.id":   func(m *protocol.Member) { m.ClientID = long },
+	} {
+		for kind, join := range joiners {
+			if kind == "share" && what == "instance id" {
+				continue
+			}
+			w := newWorld(t, set("group.coordinator.max.member.bytes", "10000"))
+			w.topic("t", 1)
+			most, n := 3, 0
+			if what == "nothing" {
+				most = 50
+			}
+			for ; n <= most; n++ {
+				who := protocol.Member{GroupID: fmt.Sprint("g", n), MemberID: fmt.Sprint("m", n)}
+				if change(&who); join(w, who) == protocol.GroupMaxSizeReached {
+					break
+				}
+			}
+			if n == 0 || n > most {
+				t.Errorf("%s groups, %s is long: %d members are let in", kind, what, n)
+			}
+		}
+	}
+}
+
+// joiners let somebody join a group of each kind.
+var joiners = map[string]func(*world, protocol.Member) protocol.Code{
+	"classic": func(w *world, who protocol.Member) protocol.Code {
+		m := w.joining(who.GroupID, "")
+		m.InstanceID, m.ClientID, m.SessionTimeout = who.InstanceID, who.ClientID, 30*time.Minute
+		m.RebalanceTimeout = m.SessionTimeout
+		return ask[*protocol.GroupJoined](w, w.coordinator(who.GroupID), m).Code
+	},
+	"consumer": func(w *world, who protocol.Member) protocol.Code {
+		return ask[*protocol.ConsumerHeartbeat](w, w.coordinator(who.GroupID), &protocol.HeartbeatConsumer{Member: who, TopicsSet: true, OwnedSet: true}).Code
+	},
+	"share": func(w *world, who protocol.Member) protocol.Code {
+		return ask[*protocol.ConsumerHeartbeat](w, w.coordinator(who.GroupID), &protocol.HeartbeatShare{Member: who, TopicsSet: true}).Code
+	},
+	"streams": func(w *world, who protocol.Member) protocol.Code {
+		return ask[*protocol.StreamsHeartbeat](w, w.coordinator(who.GroupID), &protocol.HeartbeatStreams{Member: who, Topology: &protocol.Topology{}}).Code
+	},
+}
+
+// Where there is no room members go on and leave, who is none is told so, and nobody grows.
+func TestMembersGoOnWithoutRoom(t *testing.T) {
+	w := newWorld(t)
+	w.topic("t", 1)
+	epoch := w.beat("g", "m", 0).MemberEpoch
+	w.settings = append(w.settings[:0:0], set("group.coordinator.max.member.bytes", "1"))
+	w.kill()
+	w.sim.RunFor(5 * time.Second)
+	rack := &protocol.HeartbeatConsumer{Member: protocol.Member{GroupID: "g", MemberID: "m"}, MemberEpoch: epoch, Rack: strings.Repeat("r", 3000)}
+	if got := ask[*protocol.ConsumerHeartbeat](w, w.coordinator("g"), rack); got.Code != protocol.GroupMaxSizeReached {
+		t.Errorf("a long rack: %s", got.Code.Name())
+	}
+	if got := w.beat("g", "stranger", 1); got.Code != protocol.UnknownMemberID {
+		t.Errorf("who is no member: %s", got.Code.Name())
+	}
+	for _, epoch := range []int32{epoch, 0, -1} {
+		if got := w.beat("g", "m", epoch); got.Failed() {
+			t.Errorf("epoch %d: %s", epoch, got.Code.Name())
+		}
+	}
+}
+
 // TestTransactionalIDsOfANodeAreLimited: those that exist go on.
 func TestTransactionalIDsOfANodeAreLimited(t *testing.T) {
 	w := newWorld(t, set("transaction.coordinator.max.ids", "2"))

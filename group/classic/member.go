@@ -2,6 +2,7 @@ package classic
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -232,11 +233,8 @@ func (g *Group) validate(memberID, instanceID string) (*member, protocol.Code) {
 }
 
 // weight is the size of what the member says, in bytes.
-func (m *member) weight() (n int) {
-	for i := range m.protocols {
-		n += len(m.protocols[i].Name) + len(m.protocols[i].Metadata)
-	}
-	return n
+func (m *member) weight() int {
+	return step.MemberWeight(m.id, m.instance, m.clientID, m.clientHost) + step.ProtocolsWeight(m.protocols)
 }
 
 // Weight is the size of all that the members say, of what their leader assigned to them, and of the ids that were given out, in bytes.
@@ -250,22 +248,22 @@ func (g *Group) Weight() (n int) {
 	return n
 }
 
-// IDWeight is the size of the id that a JoinGroup would have given out, in bytes.
-func IDWeight(in *protocol.JoinGroup) int {
-	if in.MemberID != "" || !in.RequireKnownMember {
-		return 0
+// Adds is by how many bytes a JoinGroup makes that more. That of a group that is not there yet is asked of an empty Group.
+func (g *Group) Adds(in *protocol.JoinGroup) int {
+	bytes := step.ProtocolsWeight(in.Protocols)
+	if m := g.byID[in.MemberID]; m != nil { // it keeps its names
+		return bytes - step.ProtocolsWeight(m.protocols)
 	}
-	return len(in.ClientID) + 1 + uuidLength
-}
-
-// Said is the size of what one member says, in bytes.
-func (g *Group) Said(who protocol.Member) int {
-	m := g.byID[who.MemberID]
-	if m == nil {
-		m = g.byStatic[who.InstanceID]
+	bytes += step.MemberWeight(in.InstanceID, in.ClientID, in.ClientHost)
+	if in.MemberID != "" { // was given out, and counts already
+		return bytes
 	}
-	if m == nil {
-		return 0
+	if old := g.byStatic[in.InstanceID]; old != nil {
+		bytes -= old.weight()
 	}
-	return m.weight()
+	who := cmp.Or(in.InstanceID, in.ClientID)
+	if in.InstanceID == "" && in.RequireKnownMember {
+		bytes -= len(in.ClientID) // so far only the id has it
+	}
+	return bytes + len(who) + 1 + uuidLength
 }

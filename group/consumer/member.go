@@ -1,10 +1,12 @@
 package consumer
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/group/step"
 )
 
 // Member epochs with a meaning of their own. Source: ConsumerGroupHeartbeatRequest.
@@ -52,14 +54,9 @@ type member struct {
 
 // weight is the size of what the member says, in bytes.
 func (m *member) weight() (n int) {
-	n = len(m.regex) + len(m.rack)
-	for _, name := range m.topics {
-		n += len(name)
-	}
+	n = step.MemberWeight(m.id, m.instanceID, m.clientID, m.clientHost, m.rack, m.regex) + step.TopicsWeight(m.topics)
 	if m.classic != nil {
-		for i := range m.classic.protocols {
-			n += len(m.classic.protocols[i].Name) + len(m.classic.protocols[i].Metadata)
-		}
+		n += step.ProtocolsWeight(m.classic.protocols)
 	}
 	return n
 }
@@ -97,14 +94,28 @@ func (m *member) sameAssignment(o *member) bool {
 // Weight is the size of all that the members say, in bytes. What they are assigned is the coordinator's, and bounded by the topics there are.
 func (g *Group) Weight() int { return g.weight }
 
-// Said is the size of what one member says, in bytes.
-func (g *Group) Said(who protocol.Member) int {
-	m := g.members[who.MemberID]
-	if m == nil {
-		m = g.static[who.InstanceID]
+// Adds is by how many bytes a heartbeat makes that more. That of a group that is not there yet is asked of an empty Group.
+func (g *Group) Adds(c *protocol.HeartbeatConsumer) int { return g.adds(c, nil) }
+
+// JoinAdds is Adds for a member that speaks the classic protocol.
+func (g *Group) JoinAdds(c *protocol.JoinGroup) int {
+	says, _ := subscriptionOf(c.Protocols)
+	as := &protocol.HeartbeatConsumer{Member: c.Member, Topics: says.Topics, TopicsSet: true, RegexSet: true}
+	if says.Rack != nil {
+		as.Rack = *says.Rack
 	}
-	if m == nil {
+	return g.adds(as, &classicMember{protocols: c.Protocols})
+}
+
+func (g *Group) adds(c *protocol.HeartbeatConsumer, classic *classicMember) (bytes int) {
+	b := beat{c: c, known: cmp.Or(g.members[c.MemberID], g.static[c.InstanceID]), classic: classic}
+	switch {
+	case c.MemberEpoch < joinEpoch, b.known == nil && c.MemberEpoch != joinEpoch: // it leaves, or is told that it is no member
 		return 0
+	case b.known != nil:
+		bytes = -b.known.weight()
 	}
-	return m.weight()
+	b.describe()
+	b.next.id = c.MemberID
+	return bytes + b.next.weight()
 }

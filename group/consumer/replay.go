@@ -113,6 +113,7 @@ func (g *Group) memberOrNew(id string) *member {
 	if m == nil {
 		m = &member{id: id, rebalanceTimeout: -1}
 		g.members[id] = m
+		g.weight += m.weight()
 		at, _ := slices.BinarySearchFunc(g.order, id, compareMember)
 		g.order = slices.Insert(g.order, at, m)
 		g.touch(m)
@@ -136,6 +137,7 @@ func (g *Group) removeMember(m *member) {
 	g.left = g.left || g.loaded && m.classic == nil
 	g.setMetadata(m, &member{})
 	g.setCurrent(m, &member{})
+	g.weight -= m.weight()
 	delete(g.members, m.id)
 	at, _ := slices.BinarySearchFunc(g.order, m.id, compareMember)
 	g.order = slices.Delete(g.order, at, at+1)

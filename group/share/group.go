@@ -186,20 +186,20 @@ func (g *Group) Weight() (bytes int) {
 	return bytes
 }
 
-// Said is how many bytes a member has said so far.
-func (g *Group) Said(who protocol.Member) int {
-	if m := g.members[who.MemberID]; m != nil {
-		return m.weight()
+// Adds is by how many bytes a heartbeat makes that more. That of a group that is not there yet is asked of an empty Group.
+func (g *Group) Adds(c *protocol.HeartbeatShare) int {
+	switch m := g.members[c.MemberID]; {
+	case c.MemberEpoch < joinEpoch, m == nil && c.MemberEpoch != joinEpoch: // it leaves, or is told that it is no member
+		return 0
+	case m == nil:
+		return described(c, nil).weight()
+	default:
+		return described(c, m).weight() - m.weight()
 	}
-	return 0
 }
 
 func (m *member) weight() int {
-	bytes := len(m.rack)
-	for _, name := range m.topics {
-		bytes += len(name)
-	}
-	return bytes
+	return step.MemberWeight(m.id, m.clientID, m.clientHost, m.rack) + step.TopicsWeight(m.topics)
 }
 
 // State is Kafka's name of the state. Source: ShareGroup.ShareGroupState.

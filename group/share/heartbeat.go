@@ -57,17 +57,25 @@ func longestName(c *protocol.HeartbeatShare) int {
 	return n
 }
 
-// accept answers who is or becomes a member with what it shall have, if it does not know that.
-func (g *Group) accept(now step.Now, c *protocol.HeartbeatShare, m *member, out *step.Out) {
+// described is the member as it is after a heartbeat; m is nil if it was none before.
+func described(c *protocol.HeartbeatShare, m *member) *member {
 	next := &member{id: c.MemberID, rack: c.Rack, clientID: c.ClientID, clientHost: c.ClientHost}
 	if m != nil {
-		m.sessionEnds = now.Mono + g.cfg.SessionTimeout
 		if next.topics = m.topics; c.Rack == "" {
 			next.rack = m.rack
 		}
 	}
 	if c.TopicsSet {
 		next.topics = slices.Compact(slices.Sorted(slices.Values(c.Topics)))
+	}
+	return next
+}
+
+// accept answers who is or becomes a member with what it shall have, if it does not know that.
+func (g *Group) accept(now step.Now, c *protocol.HeartbeatShare, m *member, out *step.Out) {
+	next := described(c, m)
+	if m != nil {
+		m.sessionEnds = now.Mono + g.cfg.SessionTimeout
 	}
 	epoch, members := g.epoch, g.members
 	if m == nil || !next.same(m) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/group/step"
 )
 
 // Member epochs with a meaning of their own. Source: StreamsGroupHeartbeatRequest.
@@ -77,7 +78,7 @@ func (m *member) sharesAlike(o *member) bool {
 
 // weight is the size of what the member says, in bytes.
 func (m *member) weight() int {
-	bytes := len(m.rack) + len(m.process) + len(m.endpoint.Host) + weightOf(m.tags)
+	bytes := step.MemberWeight(m.id, m.instanceID, m.clientID, m.clientHost, m.rack, m.process, m.endpoint.Host) + weightOf(m.tags)
 	for _, rows := range [][]protocol.TaskOffset{m.offsets, m.endOffsets} {
 		for i := range rows {
 			bytes += rowSize + len(rows[i].Subtopology)
@@ -106,14 +107,16 @@ func (g *Group) Weight() (bytes int) {
 
 // Adds is by how many bytes a heartbeat makes more of what all say. That of a group that is not there yet is asked of an empty Group.
 func (g *Group) Adds(c *protocol.HeartbeatStreams) (bytes int) {
-	if c.Topology != nil {
-		bytes = sizeOf(c.Topology) - sizeOf(g.topology)
-	}
 	b := beat{c: c}
-	if m := g.sender(c.Member); m != nil {
-		b.next = *m
+	switch m := g.sender(c.Member); {
+	case c.MemberEpoch < joinEpoch, m == nil && c.MemberEpoch != joinEpoch: // it leaves, or is told that it is no member
+		return 0
+	case m != nil:
+		b.next, bytes = *m, -m.weight()
 	}
-	bytes -= b.next.weight()
+	if b.next.id = c.MemberID; c.Topology != nil {
+		bytes += sizeOf(c.Topology) - sizeOf(g.topology)
+	}
 	b.describe()
 	b.next.hear(c)
 	return bytes + b.next.weight()
@@ -139,14 +142,6 @@ func sizeOf(t *protocol.Topology) (bytes int) {
 		}
 	}
 	return bytes
-}
-
-// Said is the size of what one member has said, in bytes.
-func (g *Group) Said(who protocol.Member) int {
-	if m := g.sender(who); m != nil {
-		return m.weight()
-	}
-	return 0
 }
 
 // sender is the member that somebody is, or whose place it takes; nil if there is neither.

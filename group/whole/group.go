@@ -61,7 +61,6 @@ type members interface {
 	Listed() protocol.ListedGroup
 	Tombstone() []step.Record
 	Weight() int
-	Said(protocol.Member) int
 }
 
 // New is a group of which nothing is known.

@@ -3,6 +3,8 @@ package whole
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/group/classic"
+	"github.com/troupe-broker/troupe/group/consumer"
+	"github.com/troupe-broker/troupe/group/share"
 	"github.com/troupe-broker/troupe/group/step"
 	"github.com/troupe-broker/troupe/group/tasks"
 )
@@ -36,33 +38,28 @@ func (g *Group) Weight() int {
 func (g *Group) Adds(m step.Command) (bytes int) {
 	switch m := m.(type) {
 	case *protocol.JoinGroup:
-		for i := range m.Protocols {
-			bytes += len(m.Protocols[i].Name) + len(m.Protocols[i].Metadata)
+		if g.consumer != nil {
+			return g.consumer.JoinAdds(m)
 		}
-		return bytes + classic.IDWeight(m) - g.said(m.Member)
+		if g.classic == nil {
+			return new(classic.Group).Adds(m)
+		}
+		return g.classic.Adds(m)
 	case *protocol.SyncGroup:
 		for i := range m.Assignments {
 			bytes += len(m.Assignments[i].Assignment)
 		}
 		return bytes
 	case *protocol.HeartbeatConsumer:
-		if !m.TopicsSet && !m.RegexSet {
-			return 0
+		if g.consumer == nil {
+			return new(consumer.Group).Adds(m)
 		}
-		bytes = len(m.Regex) + len(m.Rack)
-		for _, name := range m.Topics {
-			bytes += len(name)
-		}
-		return bytes - g.said(m.Member)
+		return g.consumer.Adds(m)
 	case *protocol.HeartbeatShare:
-		if !m.TopicsSet {
-			return 0
+		if g.share == nil {
+			return new(share.Group).Adds(m)
 		}
-		bytes = len(m.Rack)
-		for _, name := range m.Topics {
-			bytes += len(name)
-		}
-		return bytes - g.said(m.Member)
+		return g.share.Adds(m)
 	case *protocol.HeartbeatStreams:
 		if g.tasks == nil {
 			return new(tasks.Group).Adds(m)
@@ -72,14 +69,6 @@ func (g *Group) Adds(m step.Command) (bytes int) {
 		if g.tasks != nil {
 			return g.tasks.DescriptionAdds(m)
 		}
-	}
-	return 0
-}
-
-// said is how many bytes a member has said so far.
-func (g *Group) said(who protocol.Member) int {
-	if m := g.members(); m != nil {
-		return m.Said(who)
 	}
 	return 0
 }
