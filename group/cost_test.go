@@ -44,6 +44,33 @@ func TestAPartitionThatIsNamedOftenHasOneRecord(t *testing.T) {
 	}
 }
 
+// held is how many bytes are in use.
+func held() int64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+// They count nowhere, and the connection that brought them may be gone.
+func TestAssignmentsOfWhoDoesNotLeadAreNotKept(t *testing.T) {
+	w := newWorld(t)
+	pid := w.coordinator("g")
+	one := send[*protocol.GroupJoined](w, pid, w.joining("g", ""))
+	follower := ask[*protocol.GroupJoined](w, pid, w.joining("g", ""))
+	if w.sim.RunFor(time.Second); follower.MemberID == follower.Leader {
+		follower = *one
+	}
+	was := held()
+	got := send[*protocol.GroupSynced](w, pid, &protocol.SyncGroup{
+		Member: protocol.Member{GroupID: "g", MemberID: follower.MemberID}, Generation: follower.Generation,
+		Assignments: []protocol.MemberAssignment{{Assignment: make([]byte, 32<<20)}},
+	})
+	if w.sim.RunFor(time.Second); held()-was > 16<<20 || *got != nil {
+		t.Errorf("%d MiB are kept, the answer is %+v", (held()-was)>>20, *got)
+	}
+}
+
 // quickly fails the test if f keeps actors busy for seconds, as it does if it takes the product of two lengths and not their sum.
 func quickly(t *testing.T, what string, f func()) {
 	t.Helper()

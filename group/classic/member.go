@@ -158,7 +158,7 @@ func (g *Group) parkJoin(m *member, in *protocol.JoinGroup, out *step.Out) {
 	if m.join != nil {
 		g.answerJoin(m, m.again(), out)
 	}
-	in.Protocols = nil // copied; the request's buffer may go
+	in.Protocols, in.Reason = nil, "" // copied; the request's buffer may go
 	m.join = in
 	g.joining++
 }

@@ -36,6 +36,7 @@ func (g *Group) sync(now step.Now, in *protocol.SyncGroup, out *step.Out) {
 			g.writing = assigned
 			out.Records = append(out.Records, g.recordOfAssigned(in.Assignments))
 		}
+		in.Assignments = nil // they count nowhere while it waits
 	}
 }
 
