@@ -71,6 +71,29 @@ func TestAssignmentsOfWhoDoesNotLeadAreNotKept(t *testing.T) {
 	}
 }
 
+// An expression of 40 bytes counts for 40 bytes, and may be 200 KB when it is compiled.
+func TestExpressionsAreNotKeptCompiled(t *testing.T) {
+	w := newWorld(t)
+	pid := w.coordinator("g")
+	join := func(i int) {
+		m := &protocol.HeartbeatConsumer{Member: protocol.Member{GroupID: "g", MemberID: fmt.Sprint(i)}, RegexSet: true, OwnedSet: true}
+		m.Regex = strings.Repeat(".{900}", 5) + m.MemberID
+		if got := ask[*protocol.ConsumerHeartbeat](w, pid, m); got.Failed() {
+			t.Fatal(got.Fault)
+		}
+	}
+	for i := range 100 {
+		join(i)
+	}
+	was := held()
+	w.topic("t", 1)
+	w.sim.RunFor(2 * time.Second)
+	if join(100); held()-was > 8<<20 {
+		t.Errorf("%d MiB are kept", (held()-was)>>20)
+	}
+	runtime.KeepAlive(w)
+}
+
 // quickly fails the test if f keeps actors busy for seconds, as it does if it takes the product of two lengths and not their sum.
 func quickly(t *testing.T, what string, f func()) {
 	t.Helper()

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"math"
-	"regexp"
 	"slices"
 	"time"
 
@@ -69,7 +68,6 @@ type regex struct {
 	topics    []string // in order
 	version   int64    // of the image it was resolved with
 	timestamp int64    // when, ms
-	compiled  *regexp.Regexp
 }
 
 var _ step.Machine = (*Group)(nil)

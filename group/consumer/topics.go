@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"net/netip"
-	"regexp"
 	"regexp/syntax"
 	"slices"
 	"time"
@@ -256,19 +255,9 @@ func (g *Group) validateRegex(expression string) protocol.Fault {
 // match lists the topics an expression matches, in order, without those that the member who asks may not describe. An expression in the log that
 // cannot be understood matches nothing. Source: GroupMetadataManager.filterTopicDescribeAuthorizedTopics.
 func (g *Group) match(expression string, img *image.Image, asks *protocol.HeartbeatConsumer) (out []string) {
-	r := g.regexes[expression]
-	var re *regexp.Regexp
-	if r != nil {
-		re = r.compiled
-	}
-	if re == nil {
-		var err error
-		if re, err = pattern.Whole(expression); err != nil {
-			return nil
-		}
-		if r != nil {
-			r.compiled = re
-		}
+	re, err := pattern.Whole(expression) // not kept: it may take ten thousand times the bytes that count for its member
+	if err != nil {
+		return nil
 	}
 	for t := range img.EachTopic {
 		if re.MatchString(t.Name) && g.sees(img, asks, t.Name) {
