@@ -128,6 +128,25 @@ func TestLongFiltersOfListsAreGoneThroughOnce(t *testing.T) {
 	})
 }
 
+// A topology may have 2,500 subtopologies, and a request a million rows.
+func TestALargeTopologyIsNotGoneThroughForEveryRow(t *testing.T) {
+	w := newWorld(t)
+	w.topic("t", 1)
+	join := &protocol.HeartbeatStreams{Member: protocol.Member{GroupID: "s", MemberID: "m"}, Topology: &protocol.Topology{}}
+	for i := range 2500 {
+		join.Topology.Subtopologies = append(join.Topology.Subtopologies, protocol.Subtopology{ID: fmt.Sprint(1000 + i), Sources: []string{"t"}})
+	}
+	if got := ask[*protocol.StreamsHeartbeat](w, w.coordinator("s"), join); got.Failed() {
+		t.Fatal(got.Fault)
+	}
+	quickly(t, "deleting offsets", func() {
+		m := &protocol.DeleteOffsets{GroupID: "s", Offsets: slices.Repeat([]protocol.WantedOffset{{Topic: "u"}}, 400)}
+		if got := ask[*protocol.OffsetsDeleted](w, w.coordinator("s"), m); got.Code != protocol.None {
+			t.Error(got.Code.Name())
+		}
+	})
+}
+
 // speaking is a JoinGroup with very many protocols of its own, and behind them the one that others have.
 func (w *world) speaking(id, instance string) *protocol.JoinGroup {
 	m := w.joining(id, "")

@@ -124,10 +124,14 @@ func (s *State) tombstone(topic string, partition int32, out *step.Out) {
 // committed is deleted without a record. Source: OffsetMetadataManager.deleteOffsets.
 func (s *State) Delete(m *protocol.DeleteOffsets, subscribed func(topic string) bool, out *step.Out) {
 	done := &protocol.OffsetsDeleted{Answer: protocol.Answer{ID: m.ID}, Codes: make([]protocol.Code, len(m.Offsets))}
-	gone := map[place]bool{} // one record each, however often it is named: every one repeats the name of the group
+	gone := map[place]bool{}  // one record each, however often it is named: every one repeats the name of the group
+	read := map[string]bool{} // asked once for each topic: it may take going through a topology
 	for i, w := range m.Offsets {
+		if _, known := read[w.Topic]; !known {
+			read[w.Topic] = subscribed != nil && subscribed(w.Topic)
+		}
 		switch {
-		case subscribed != nil && subscribed(w.Topic):
+		case read[w.Topic]:
 			done.Codes[i] = protocol.GroupSubscribedToTopic
 		case gone[place{w.Topic, w.Partition}]:
 		case s.committed.get(w.Topic, w.Partition) != nil || s.isPending(w.Topic, w.Partition):

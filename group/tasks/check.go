@@ -33,10 +33,20 @@ func (g *Group) CheckCommit(c *protocol.CommitOffsets) protocol.Code {
 	if c.Old {
 		stale = protocol.IllegalGeneration
 	}
+	seen := map[protocol.NamedPartition]bool{} // a million rows may name the same
 	for i := range c.Offsets {
-		if row := &c.Offsets[i]; c.Generation > m.epoch || row.Code == protocol.None && !g.readSince(m, g.nameOf(row), row.Partition, c.Generation) {
+		row := &c.Offsets[i]
+		if c.Generation > m.epoch {
 			return stale
 		}
+		if row.Code != protocol.None {
+			continue
+		}
+		at := protocol.NamedPartition{Topic: g.nameOf(row), Partition: row.Partition}
+		if !seen[at] && !g.readSince(m, at.Topic, at.Partition, c.Generation) {
+			return stale
+		}
+		seen[at] = true
 	}
 	return protocol.None
 }
@@ -54,17 +64,22 @@ func (g *Group) readSince(m *member, topic string, partition, epoch int32) bool 
 		return false
 	}
 	for i := range g.topology.Subtopologies {
-		id := g.topology.Subtopologies[i].ID
-		if !slices.Contains(topicsRead(g.topology, id), topic) {
+		s := &g.topology.Subtopologies[i]
+		if !isRead(s, topic) {
 			continue
 		}
 		for _, h := range []holding{m.assigned, m.revoking} {
-			if since, ok := h[active][task{id, partition}]; ok && epoch >= since {
+			if since, ok := h[active][task{s.ID, partition}]; ok && epoch >= since {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// isRead reports whether a subtopology reads the topic.
+func isRead(s *protocol.Subtopology, topic string) bool {
+	return slices.Contains(s.Sources, topic) || slices.ContainsFunc(s.Repartitions, func(r protocol.InternalTopic) bool { return r.Name == topic })
 }
 
 // CheckFetch says whether the sender may fetch offsets. Source: StreamsGroup.validateOffsetFetch.
@@ -98,7 +113,7 @@ func (g *Group) Subscribed(topic string) bool {
 		return false
 	}
 	for i := range g.topology.Subtopologies {
-		if slices.Contains(topicsRead(g.topology, g.topology.Subtopologies[i].ID), topic) {
+		if isRead(&g.topology.Subtopologies[i], topic) {
 			return true
 		}
 	}

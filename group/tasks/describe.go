@@ -84,7 +84,7 @@ func (g *Group) partitions(t *protocol.Topology, tasks map[task]int32) (out []pr
 	return out
 }
 
-// topicsRead lists what a subtopology reads.
+// topicsRead lists what a subtopology reads, each once.
 func topicsRead(t *protocol.Topology, subtopology string) (out []string) {
 	for i := range t.Subtopologies {
 		if s := &t.Subtopologies[i]; s.ID == subtopology {
@@ -94,5 +94,6 @@ func topicsRead(t *protocol.Topology, subtopology string) (out []string) {
 			}
 		}
 	}
-	return out
+	slices.Sort(out)
+	return slices.Compact(out)
 }

@@ -69,6 +69,14 @@ func TestAnotherTopologyBeginsWithoutTasks(t *testing.T) {
 	s.checkLog()
 }
 
+// Else a heartbeat is answered with 5,000 times the partitions of a topic.
+func TestATopicThatIsNamedOftenIsReadOnce(t *testing.T) {
+	twice := protocol.Subtopology{ID: "0", Sources: []string{"t", "t"}, Repartitions: []protocol.InternalTopic{{Name: "t"}}}
+	if got := topicsRead(&protocol.Topology{Subtopologies: []protocol.Subtopology{twice, twice}}, "0"); len(got) != 1 {
+		t.Errorf("it reads %v", got)
+	}
+}
+
 func TestWhatIsEmptyHasItsWeight(t *testing.T) {
 	const n = 1000
 	of := func(s protocol.Subtopology) *protocol.Topology {
