@@ -20,7 +20,7 @@ const (
 	recordOverhead = 32
 	// indivisibleMax bounds a batch of records that must be in the log together, in bytes: more than the largest request, and much more
 	// than max.message.bytes, which bounds the others.
-	indivisibleMax = 128 << 20
+	indivisibleMax = step.IndivisibleMax
 )
 
 // entry is what one append of a shard is about: records of a child, or the marker that ends a transaction.

@@ -44,6 +44,19 @@ func TestAPartitionThatIsNamedOftenHasOneRecord(t *testing.T) {
 	}
 }
 
+// Nor is it made for many partitions if no batch could hold it.
+func TestRecordsThatAreTooManyAreNotMade(t *testing.T) {
+	w := newWorld(t)
+	m := &protocol.AlterShares{GroupID: strings.Repeat("q", 32_000)}
+	for p := range int32(5000) {
+		m.Starts = append(m.Starts, protocol.ShareStart{Partition: protocol.TopicPartition{Topic: protocol.TopicID{1}, Partition: p}})
+	}
+	pid, code := w.coordinator(m.GroupID), protocol.None
+	if n := allocated(func() { code = ask[*protocol.SharesAltered](w, pid, m).Code }); n > 16<<20 || code != protocol.GroupMaxSizeReached {
+		t.Errorf("%s took %d MiB", code.Name(), n>>20)
+	}
+}
+
 // held is how many bytes are in use.
 func held() int64 {
 	var m runtime.MemStats

@@ -111,12 +111,21 @@ func (g *Group) alter(now step.Now, m *protocol.AlterShares, out *step.Out) {
 		out.Answer(m, m.Failed(protocol.GroupIDNotFound))
 		return
 	}
-	if !g.exists {
-		out.Records = append(out.Records, g.groupRecord(0, 0))
-	}
 	last := map[protocol.TopicPartition]int{} // one record each, however often it is named: every one repeats the name of the group
 	for i, start := range m.Starts {
 		last[start.Partition] = i
+	}
+	named := map[protocol.TopicID]bool{}
+	for _, id := range m.Forget {
+		named[id] = true
+	}
+	forgotten := slices.DeleteFunc(g.partitions(), func(tp protocol.TopicPartition) bool { return !named[tp.Topic] })
+	if int64(len(last)+len(forgotten))*int64(len(g.id)) > step.IndivisibleMax { // as the append would end
+		out.Answer(m, m.Failed(protocol.GroupMaxSizeReached))
+		return
+	}
+	if !g.exists {
+		out.Records = append(out.Records, g.groupRecord(0, 0))
 	}
 	for i, start := range m.Starts {
 		if last[start.Partition] != i {
@@ -128,10 +137,8 @@ func (g *Group) alter(now step.Now, m *protocol.AlterShares, out *step.Out) {
 		}
 		out.Records = append(out.Records, g.stateRecord(&next))
 	}
-	for _, tp := range g.partitions() {
-		if slices.Contains(m.Forget, tp.Topic) {
-			out.Records = append(out.Records, g.forget(tp))
-		}
+	for _, tp := range forgotten {
+		out.Records = append(out.Records, g.forget(tp))
 	}
 	out.Answer(m, m.Failed(protocol.None))
 }

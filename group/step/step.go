@@ -46,6 +46,9 @@ type Command interface {
 // Record is one record of the coordinator's log, key and value in Kafka's format. A nil Value removes (a tombstone).
 type Record struct{ Key, Value []byte }
 
+// IndivisibleMax bounds the records of a step that are not Divisible, in bytes: more is not appended.
+const IndivisibleMax = 128 << 20
+
 // Reply is the answer to a command, whose Sender gets it.
 type Reply struct {
 	Command Command
