@@ -141,6 +141,14 @@ func TestLongFiltersOfListsAreGoneThroughOnce(t *testing.T) {
 	})
 }
 
+func TestAShardDoesNotRepeatAFilter(t *testing.T) {
+	w := newWorld(t)
+	pid, m := w.transactions("0"), &protocol.ListTransactions{States: make([]string, 500_000)}
+	if n := allocated(func() { ask[*protocol.TransactionsListed](w, pid, m) }); n > 4<<20 {
+		t.Errorf("it took %d MiB", n>>20)
+	}
+}
+
 // A topology may have 2,500 subtopologies, and a request a million rows.
 func TestALargeTopologyIsNotGoneThroughForEveryRow(t *testing.T) {
 	w := newWorld(t)

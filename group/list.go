@@ -7,7 +7,6 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/pattern"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/group/txn"
 )
 
 // listGroups answers for all groups of the shard, without asking them. Source: GroupMetadataManager.listGroups.
@@ -41,11 +40,6 @@ func (s *shard) listTransactions(ctx *actors.Context, m *protocol.ListTransactio
 		return
 	}
 	out := &protocol.TransactionsListed{Answer: protocol.Answer{ID: m.ID}}
-	for _, state := range m.States {
-		if !slices.Contains(txn.StateNames, state) {
-			out.UnknownStates = append(out.UnknownStates, state)
-		}
-	}
 	now, named := ctx.Now(), s.producersAmong(m.ProducerIDs)
 	inStates := remembered(func(state string) bool { return slices.Contains(m.States, state) })
 	for _, id := range slices.Sorted(maps.Keys(s.children)) {

@@ -160,7 +160,7 @@ type TransactionsListed struct {
 	Answer
 	Fault
 	Transactions  []ListedTransaction
-	UnknownStates []string
+	UnknownStates []string // not filled: who asks knows the states
 }
 
 // ListedTransaction is one.
