@@ -43,7 +43,7 @@
 //
 //   - Children are spawned for any id that a command names, and retire as soon as nothing of them is in the log and nobody waits: so
 //     "no such group" is decided by the machine of an empty group, not by a second set of rules.
-//   - A child may retire only if the shard has sent it nothing it has not seen: shard and child count messages (retire).
+//   - A child may retire only if the shard has sent it nothing it has not seen: shard and child count messages (retire; recount for those that were refused).
 //   - The internal topics are created on demand, when the first client looks for its coordinator, not when a node starts.
 //   - A coordinator on another node is asked whether it is ready before a client hears of it: nodes see a new internal topic one after the other.
 //   - Actors ask the coordinators and partitions of other nodes as they ask those here, through routers (Config.Reach); what was lost they ask

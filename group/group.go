@@ -52,6 +52,8 @@ func (g *groupActor) Receive(ctx *actors.Context, msg any) {
 	case step.Command:
 		g.seen++
 		g.command(ctx, m)
+	case *recount:
+		g.seen = m.sent
 	case wake:
 		g.woken(ctx)
 		g.weigh()

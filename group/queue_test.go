@@ -97,6 +97,33 @@ func TestAGroupIsMovedWhileASessionLingers(t *testing.T) {
 	}
 }
 
+// noise passes the bounds of a mailbox, and fills it.
+type noise struct{}
+
+func (noise) CorrelationID() uint64 { return 0 }
+
+// What was refused was sent, and is never seen.
+func TestAnActorGoesAlthoughItsMailboxWasFull(t *testing.T) {
+	q := newQueue(t)
+	q.produce()
+	q.take("m")
+	n := q.nodes[0]
+	host := n.groups.Shares()
+	child := actors.NewPID(host.Address(), host.ID()+"/shares/1")
+	for range 2 * actors.MailboxMessages {
+		n.sys.Send(child, noise{})
+	}
+	refusals, alive := n.sys.Stats().Refusals, n.sys.Stats().Actors
+	asked[*protocol.ShareFetched](n, func() (actors.PID, protocol.Code) { return host, protocol.None }, &protocol.ShareFetch{GroupID: q.id, MemberID: "other"})
+	if n.sys.Stats().Refusals == refusals {
+		t.Fatal("the mailbox was not full")
+	}
+	n.sys.Send(host, &protocol.EndShareSession{GroupID: q.id, MemberID: "m"})
+	if q.sim.RunFor(time.Minute); n.sys.Stats().Actors >= alive {
+		t.Error("the actor of the group is still there")
+	}
+}
+
 // A share session ends with its connection and in no other way: one whose end is lost would keep its place for good.
 func TestAShareSessionEndsAlthoughAMailboxIsFull(t *testing.T) {
 	q := newQueue(t)

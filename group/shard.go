@@ -68,7 +68,7 @@ type shard struct {
 type child struct {
 	id     string
 	pid    actors.PID // zero while it is away
-	sent   uint64     // messages that retire counts
+	tally             // of the messages that retire counts
 	under  int        // appends queued or in flight
 	listed listing
 	away   *absence // it failed, and is to be loaded again
@@ -319,13 +319,13 @@ func (s *shard) spawn(ctx *actors.Context, c *child, state coordinator) {
 		}
 		return newTransactionActor(state.(transactionState), common)
 	}
-	c.pid, c.sent = ctx.Spawn(actors.Spec{Name: strconv.Itoa(s.spawned), New: build}), 0
+	c.pid, c.tally = ctx.Spawn(actors.Spec{Name: strconv.Itoa(s.spawned), New: build}), tally{}
 }
 
 // retire ends a child that is nothing any more and has seen all that was sent to it.
 func (s *shard) retire(ctx *actors.Context, m *retire) {
 	c := m.from
-	if s.children[c.id] != c || c.sent != m.seen || c.under > 0 || c.away != nil {
+	if s.children[c.id] != c || c.under > 0 || c.away != nil || !c.agrees(ctx, c.pid, m.seen) {
 		return
 	}
 	delete(s.children, c.id)

@@ -24,9 +24,9 @@ type sharesPlace struct {
 
 // sharedHere is one group. Its actor passes it on and never looks into it.
 type sharedHere struct {
-	id   string
-	pid  actors.PID
-	sent uint64 // messages that leave counts
+	id    string
+	pid   actors.PID
+	tally // of the messages that unshared counts
 }
 
 // unshared asks to end the actor of a group of which there is nothing here any more, unless it was sent more than seen messages.
@@ -75,7 +75,7 @@ func (s *shares) Receive(ctx *actors.Context, msg any) {
 			ctx.Send(at.pid, m)
 		}
 	case *unshared:
-		if at := m.from; s.groups[at.id] == at && at.sent == m.seen {
+		if at := m.from; s.groups[at.id] == at && at.agrees(ctx, at.pid, m.seen) {
 			delete(s.groups, at.id)
 			ctx.Stop(at.pid)
 		}

@@ -81,6 +81,8 @@ func (s *sharing) Receive(ctx *actors.Context, msg any) {
 		if at := s.sessions[m.MemberID]; at != nil && at.connection.Equal(m.Connection) {
 			s.endSession(ctx.Mono(), m.MemberID)
 		}
+	case *recount:
+		s.seen = m.sent
 	case *shareLook:
 		s.looked(ctx, m)
 	case *protocol.ShareOpened:

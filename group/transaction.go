@@ -78,6 +78,8 @@ func (t *transactionActor) Receive(ctx *actors.Context, msg any) {
 	case step.Command:
 		t.seen++
 		t.command(ctx, m)
+	case *recount:
+		t.seen = m.sent
 	case wake:
 		t.woken(ctx)
 	case actors.Started:
