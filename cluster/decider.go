@@ -21,6 +21,8 @@ const (
 	batchMax = 1_000
 	// recordsMax closes an entry; it may exceed the bound by what one command makes (controller.PartitionsPerRequestMax).
 	recordsMax = 20_000
+	// entryBytes closes an entry, too: with what one more command makes it fits into a message between nodes.
+	entryBytes = 16 << 20
 	// entryHead is the bytes before the records of an entry.
 	entryHead = 16 + 8
 )
@@ -83,7 +85,8 @@ func (d *decider) decide(img *image.Image, waiting []actors.Command) (rest []act
 	img, records := d.settle(img, now)
 	img, records = d.tend(img, now, records)
 	taken, registered := 0, false // the offset of its registration is the epoch of a broker: two registrations need two entries
-	for taken < min(len(waiting), batchMax) && len(records) < recordsMax && !registered {
+	size := 0
+	for taken < min(len(waiting), batchMax) && len(records) < recordsMax && size < entryBytes && !registered {
 		m := waiting[taken]
 		_, registered = m.(*protocol.RegisterBroker)
 		waiting[taken] = nil
@@ -95,7 +98,7 @@ func (d *decider) decide(img *image.Image, waiting []actors.Command) (rest []act
 		}
 		if len(decided.Records) > 0 {
 			img, _ = img.Apply(img.MetadataOffset+1, decided.Records)
-			records = append(records, decided.Records...)
+			records, size = append(records, decided.Records...), size+decided.Size
 		}
 		answered = append(answered, answer{m, decided.Head.ReplyTo, decided.Answer, decided.Events})
 	}

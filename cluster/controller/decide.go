@@ -35,6 +35,8 @@ func (n *Now) alive(node protocol.NodeID) bool {
 type Decided struct {
 	// Records to fold, in order; none if nothing changes.
 	Records []image.Record
+	// Size is about that of Records in an entry, in bytes.
+	Size int
 	// Answer is the reply, to be sent to ReplyTo of the command's Head when the records are in force; nil if the command is none of
 	// this package's.
 	Head   protocol.Head
@@ -43,8 +45,22 @@ type Decided struct {
 	Events []Event
 }
 
+// changeMax bounds the records of one command, in bytes. They are in one entry, which must fit into a message between nodes: half of that. Kafka: 10,000
+// records (QuorumController.MAX_RECORDS_PER_USER_OP).
+const changeMax = 64 << 20
+
 // Decide decides one command against an image. It changes neither; what it returns shares memory with the command.
 func Decide(img *image.Image, now Now, command any) Decided {
+	out := decide(img, now, command)
+	out.Size = sizeOf(out.Records, changeMax)
+	if c, ok := command.(protocol.ControllerCommand); ok && out.Size > changeMax {
+		_, answer := c.FailedWith(fault(protocol.PolicyViolation, "This changes too much at once: ask for it in several requests."))
+		return Decided{Head: out.Head, Answer: answer}
+	}
+	return out
+}
+
+func decide(img *image.Image, now Now, command any) Decided {
 	d := &decider{img: img, now: now}
 	switch c := command.(type) {
 	case *protocol.CreateTopics:

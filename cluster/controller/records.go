@@ -49,6 +49,16 @@ func AppendRecords(dst []byte, records []image.Record) ([]byte, error) {
 	return dst, nil
 }
 
+// sizeOf is the bytes of the frames of records; it stops counting beyond limit.
+func sizeOf(records []image.Record, limit int) (bytes int) {
+	var frame []byte
+	for i := 0; i < len(records) && bytes <= limit; i++ {
+		frame, _ = recordTable.Encode(frame[:0], records[i], 0) // AppendRecords tells what is wrong
+		bytes += len(frame)
+	}
+	return bytes
+}
+
 // DecodeRecords reads what AppendRecords wrote. The records share no memory with data. Errors mean damage, or a record of a newer
 // release.
 func DecodeRecords(data []byte) ([]image.Record, error) {
