@@ -60,7 +60,8 @@ func (d *decider) alterResource(r protocol.AlterResource, replace bool) ([]image
 	if !replace {
 		will = slices.Clone(has)
 	}
-	for _, op := range r.Ops {
+	byKey := func(a, b protocol.AlterOp) int { return strings.Compare(a.Key, b.Key) }
+	for _, op := range slices.SortedFunc(slices.Values(r.Ops), byKey) { // so that none of a million has to make room for the next
 		if will, f = alter(r.Type, will, op); f.Failed() {
 			return nil, f
 		}
@@ -131,10 +132,6 @@ func (d *decider) settingsOf(r protocol.AlterResource) ([]protocol.ConfigEntry, 
 	return nil, fault(protocol.InvalidRequest, "Unknown resource type "+strconv.Itoa(int(r.Type)))
 }
 
-// valueMax bounds what APPEND makes of a list, in bytes: no longer string comes in a request, or leaves in an answer. Source:
-// ConfigurationControlManager.validateAlterConfig.
-const valueMax = 32767
-
 // alter carries out one operation on sorted entries, which it may change.
 func alter(kind protocol.ResourceType, entries []protocol.ConfigEntry, op protocol.AlterOp) ([]protocol.ConfigEntry, protocol.Fault) {
 	at, found := slices.BinarySearchFunc(entries, op.Key, func(e protocol.ConfigEntry, key string) int { return strings.Compare(e.Key, key) })
@@ -154,8 +151,8 @@ func alter(kind protocol.ResourceType, entries []protocol.ConfigEntry, op protoc
 		if found {
 			before = entries[at].Value
 		}
-		if value = alterList(before, op); op.Op == protocol.ConfigAppend && len(value) > valueMax {
-			return nil, fault(protocol.InvalidConfig, "The configuration value cannot be added because it exceeds the maximum value size of "+strconv.Itoa(valueMax)+" bytes.")
+		if value = alterList(before, op); op.Op == protocol.ConfigAppend && len(value) > protocol.StringMax {
+			return nil, fault(protocol.InvalidConfig, "The configuration value cannot be added because it exceeds the maximum value size of "+strconv.Itoa(protocol.StringMax)+" bytes.")
 		}
 	}
 	if !found {
@@ -167,15 +164,22 @@ func alter(kind protocol.ResourceType, entries []protocol.ConfigEntry, op protoc
 
 var opNames = [...]string{protocol.ConfigSet: "SET", protocol.ConfigDelete: "DELETE", protocol.ConfigAppend: "APPEND", protocol.ConfigSubtract: "SUBTRACT"}
 
+// alterList appends the items that are not there, or takes out the first one like each.
 func alterList(before string, op protocol.AlterOp) string {
-	list := config.SplitList(before)
-	for _, item := range config.SplitList(op.Value) {
-		at := slices.Index(list, item)
-		switch {
-		case op.Op == protocol.ConfigAppend && at < 0:
+	list, items := config.SplitList(before), config.SplitList(op.Value)
+	times := map[string]int{}
+	if op.Op == protocol.ConfigSubtract {
+		for _, item := range items {
+			times[item]++
+		}
+		return strings.Join(slices.DeleteFunc(list, func(item string) bool { times[item]--; return times[item] >= 0 }), ",")
+	}
+	for _, item := range list {
+		times[item]++
+	}
+	for _, item := range items {
+		if times[item]++; times[item] == 1 {
 			list = append(list, item)
-		case op.Op == protocol.ConfigSubtract && at >= 0:
-			list = slices.Delete(list, at, at+1)
 		}
 	}
 	return strings.Join(list, ",")

@@ -4,12 +4,47 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 func setting(op protocol.ConfigOp, key, value string) protocol.AlterOp {
 	return protocol.AlterOp{Op: op, ConfigEntry: protocol.ConfigEntry{Key: key, Value: value}}
+}
+
+// It takes the right to one group, and raft waits meanwhile.
+func TestManySettingsAreRefusedQuickly(t *testing.T) {
+	img, now := joined(t)
+	keys, items := protocol.AlterResource{Type: protocol.ResourceGroup, Name: "g"}, []string{}
+	for i := range 200_000 {
+		keys.Ops = append(keys.Ops, setting(protocol.ConfigSet, fmt.Sprint(999_999-i), ""))
+	}
+	for i := range 6000 {
+		items = append(items, fmt.Sprint(1000+i))
+	}
+	lists, ops := []protocol.AlterResource{}, []protocol.AlterOp{setting(protocol.ConfigAppend, "streams.rack.aware.assignment.tags", strings.Join(items, ","))}
+	for i := range 100 {
+		lists = append(lists, protocol.AlterResource{Type: protocol.ResourceGroup, Name: fmt.Sprint(i), Ops: ops})
+	}
+	for what, resources := range map[string][]protocol.AlterResource{"keys": {keys}, "items": lists} {
+		began := time.Now()
+		if Decide(img, now, &protocol.AlterConfigs{Resources: resources}); time.Since(began) > 2*time.Second {
+			t.Errorf("many %s took %v", what, time.Since(began))
+		}
+	}
+}
+
+func TestAListDoesNotGrowBeyondAString(t *testing.T) {
+	img, now := joined(t)
+	for i, want := range []protocol.Code{protocol.None, protocol.InvalidConfig} {
+		op := setting(protocol.ConfigAppend, "streams.rack.aware.assignment.tags", strings.Repeat(fmt.Sprint(i), 20_000))
+		d := Decide(img, now, &protocol.AlterConfigs{Resources: []protocol.AlterResource{{Type: protocol.ResourceGroup, Name: "g", Ops: []protocol.AlterOp{op}}}})
+		if got := d.Answer.(*protocol.ConfigsAltered).Resources[0].Code; got != want {
+			t.Errorf("item %d: %s", i, got.Name())
+		}
+		img, _ = img.Apply(img.MetadataOffset+1, d.Records)
+	}
 }
 
 // A message between nodes has 128 MiB at most, and nothing is decided behind an entry that is not committed.
