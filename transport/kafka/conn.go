@@ -337,16 +337,39 @@ func (c *conn) write(o *wire.Out) error {
 
 func (c *conn) writeAll(o *wire.Out) error {
 	at := 0
-	for _, s := range o.Splices {
+	for rest := o.Splices; len(rest) > 0; {
+		n, err := c.writeSmall(o, at, rest)
+		if err != nil {
+			return err
+		}
+		if n > 0 {
+			at, rest = rest[n-1].At, rest[n:]
+			continue
+		}
+		s := rest[0]
 		if err := c.writeBytes(o.Buf[at:s.At], true); err != nil {
 			return err
 		}
-		at = s.At
+		at, rest = s.At, rest[1:]
 		if err := c.writeRange(s.Range); err != nil {
 			return err
 		}
 	}
 	return c.writeBytes(o.Buf[at:], false)
+}
+
+// writeSmall sends by one write the small ranges that rest begins with, and what o has before each from at on. It returns how many.
+func (c *conn) writeSmall(o *wire.Out, at int, rest []wire.Splice) (int, error) {
+	if !rest[0].Small() {
+		return 0, nil
+	}
+	buf := rangeBuffers.Get().(*[rangeBuffer]byte)
+	defer rangeBuffers.Put(buf)
+	b, n, err := o.Gather(buf[:0], at, rest)
+	if err != nil {
+		return 0, err
+	}
+	return n, c.writeBytes(b, false)
 }
 
 // progressed notes that the client takes what is sent to it.

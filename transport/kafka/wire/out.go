@@ -15,6 +15,9 @@ type Range struct {
 	Pin  interface{ Release() } // nil: nothing to release
 }
 
+// Small reports that it is cheaper to copy than to send from its file.
+func (r Range) Small() bool { return r.Len <= copyMax }
+
 // Release gives the file back.
 func (r Range) Release() {
 	if r.Pin != nil {
@@ -31,6 +34,9 @@ type Splice struct {
 // copyMax is the length in bytes up to which a Range is copied into the reply instead of being spliced: one pread is cheaper than
 // ending a write, starting a sendfile and going on, as measured on loopback.
 const copyMax = 32 << 10
+
+// copiedMax is the size of Out.Buf in bytes beyond which nothing more is copied into it: it is held until the client has read it, and counts nowhere.
+const copiedMax = 1 << 20
 
 // Out collects encoded replies: bytes, and in between ranges of files. For one goroutine.
 type Out struct {
@@ -76,7 +82,7 @@ func (e *UnreadableError) Unwrap() error { return e.Err }
 
 // Range appends the bytes of r and takes over its Release.
 func (o *Out) Range(r Range) {
-	if r.Len > copyMax {
+	if !r.Small() || len(o.Buf) > copiedMax {
 		o.Splices = append(o.Splices, Splice{len(o.Buf), r})
 		o.spliced += r.Len
 		return
@@ -97,21 +103,42 @@ func (o *Out) Reset(keep int) {
 	clear(o.Splices)
 	o.Splices, o.spliced, o.Err = o.Splices[:0], 0, nil
 	if o.Buf = o.Buf[:0]; cap(o.Buf) > keep {
-		o.Buf = nil
+		o.Buf, o.Splices = nil, nil
 	}
 }
 
+// Gather appends to dst what leaves from Buf[at] on, up to the end of the last small one of splices that fits into its capacity, and says how many
+// of them that are. splices are those that have not left yet.
+func (o *Out) Gather(dst []byte, at int, splices []Splice) (_ []byte, n int, err error) {
+	for _, s := range splices {
+		if !s.Small() || len(dst)+s.At-at+s.Len > cap(dst) {
+			break
+		}
+		if dst, err = s.appendTo(append(dst, o.Buf[at:s.At]...)); err != nil {
+			break
+		}
+		at, n = s.At, n+1
+	}
+	return dst, n, err
+}
+
 // AppendTo appends everything collected to dst, reading the ranges: for peers without a socket of the kernel's.
-func (o *Out) AppendTo(dst []byte) ([]byte, error) {
+func (o *Out) AppendTo(dst []byte) (_ []byte, err error) {
 	at := 0
 	for _, s := range o.Splices {
-		dst = append(dst, o.Buf[at:s.At]...)
-		at = s.At
-		n := len(dst)
-		dst = append(dst, make([]byte, s.Len)...)
-		if got, err := s.File.ReadAt(dst[n:], s.Pos); got < s.Len {
-			return dst[:n], &UnreadableError{s.Pos, s.Len, err}
+		if dst, err = s.appendTo(append(dst, o.Buf[at:s.At]...)); err != nil {
+			return dst, err
 		}
+		at = s.At
 	}
 	return append(dst, o.Buf[at:]...), o.Err
+}
+
+func (r Range) appendTo(dst []byte) ([]byte, error) {
+	n := len(dst)
+	dst = append(dst, make([]byte, r.Len)...)
+	if got, err := r.File.ReadAt(dst[n:], r.Pos); got < r.Len {
+		return dst[:n], &UnreadableError{r.Pos, r.Len, err}
+	}
+	return dst, nil
 }
