@@ -79,7 +79,7 @@ func (t *Telemetry) Push(instance [16]byte, client string, data []byte, ends boo
 }
 
 func shortened(name string) string {
-	return strings.ToValidUTF8(name[:min(len(name), toldNameMax)], "")
+	return strings.Clone(strings.ToValidUTF8(name[:min(len(name), toldNameMax)], "")) // a part would keep the whole
 }
 
 // forget drops what is too old. Called with mu held.

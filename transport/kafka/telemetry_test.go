@@ -4,8 +4,10 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
@@ -67,6 +69,12 @@ func TestWhatClientsTellIsBounded(t *testing.T) {
 	}
 	if w.advance(toldFor + time.Second); len(told.Metrics()) > 0 {
 		t.Error("what was told long ago is shown")
+	}
+}
+
+func TestAShortenedNameDoesNotKeepTheLongOne(t *testing.T) {
+	if long := strings.Repeat("n", 30_000); unsafe.StringData(shortened(long)) == unsafe.StringData(long) {
+		t.Error("it is a part of it")
 	}
 }
 
