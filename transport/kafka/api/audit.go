@@ -41,14 +41,16 @@ func (c *Call) note(what protocol.ACLOperation, of protocol.ACLResource, name st
 		return
 	}
 	name = audit.Legible(name)
-	at := slices.IndexFunc(c.asked, func(a asked) bool {
-		return a.what == what && a.of == of && a.may == may && (!may || a.bytes < auditNamesBytesMax)
-	})
-	if at < 0 {
-		at = len(c.asked)
+	kind := slices.IndexFunc(c.noting, func(at int) bool { a := &c.asked[at]; return a.what == what && a.of == of && a.may == may })
+	switch {
+	case kind < 0:
+		kind, c.noting = len(c.noting), append(c.noting, 0)
+		fallthrough
+	case may && c.asked[c.noting[kind]].bytes >= auditNamesBytesMax:
+		c.noting[kind] = len(c.asked)
 		c.asked = append(c.asked, asked{what: what, of: of, may: may})
 	}
-	a := &c.asked[at]
+	a := &c.asked[c.noting[kind]]
 	if may && len(a.names) > 0 && a.names[len(a.names)-1] == name { // asked for each partition
 		return
 	}
@@ -77,7 +79,7 @@ func (c *Call) Answered() {
 			Name: c.Row.Name, Operation: a.what, Resource: a.of, Names: a.names, More: a.more, Allowed: a.may, Errors: codes, By: by, Listener: c.Conn.Peer.Listener,
 		}.Entry(c.Conn.Clock.Now()))
 	}
-	c.asked, c.codes = nil, nil
+	c.asked, c.noting, c.codes = nil, nil, nil
 }
 
 // coded keeps an error of the answer to what is audited.

@@ -119,9 +119,10 @@ type Call struct {
 	rights *acl.Policy // in force then; nil: there is no authorizer
 	task   task        // what is under way, for calls answered by messages
 
-	asked []asked         // for the audit trail
-	codes []protocol.Code // of the answer to that
-	trace *Trace          // nil mostly
+	asked  []asked         // for the audit trail
+	noting []int           // the last of each kind among them
+	codes  []protocol.Code // of the answer to that
+	trace  *Trace          // nil mostly
 
 	of   protocol.ACLResource // what a coordinator is asked about, for incidents; 0: none is
 	name string

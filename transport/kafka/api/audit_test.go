@@ -1,0 +1,27 @@
+package api
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/audit"
+)
+
+func TestVeryManyNamesAreNotedQuickly(t *testing.T) {
+	c := &Call{Conn: &Conn{Server: &Server{}}}
+	c.Conn.Audit = func(audit.Entry) {}
+	names := []string{fmt.Sprintf("%0200d", 0), fmt.Sprintf("%0200d", 1)}
+	began := time.Now()
+	for i := range 500_000 {
+		c.note(protocol.ACLDelete, protocol.ACLGroup, names[i%2], true)
+	}
+	noted := 0
+	for _, a := range c.asked {
+		noted += len(a.names)
+	}
+	if took := time.Since(began); took > 2*time.Second || noted != 500_000 {
+		t.Errorf("%d names took %v", noted, took)
+	}
+}
