@@ -13,5 +13,7 @@
 // To allow reading, writing, deleting or altering allows describing, too, and to allow altering settings allows describing them. To deny has no such
 // consequence.
 //
+// For a few deeds a right on the cluster stands for that on any topic: see DecideDeed.
+//
 // Source: KIP-11, KIP-290, KIP-1276; StandardAuthorizerData.
 package acl

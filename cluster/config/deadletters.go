@@ -51,7 +51,7 @@ func (d DeadLetters) Hindrance(b *Broker, rules *acl.Rules, source string, exist
 	if d.Copied {
 		needed[1].Operation = protocol.ACLRead
 	}
-	if !exists && !b.Rights.Decide(rules, by, acl.Action{Operation: protocol.ACLCreate, Resource: protocol.ACLCluster, Name: protocol.ACLClusterName}).Allowed {
+	if !exists && !b.Rights.DecideDeed(rules, by, acl.CreateTopic, d.Topic).Allowed {
 		needed = append(needed, acl.Action{Operation: protocol.ACLCreate, Name: d.Topic})
 	}
 	for _, a := range needed {

@@ -232,12 +232,26 @@ func (a *app) aclCheck() *cobra.Command {
 			}
 			out := verdictRows{}
 			for _, w := range wanted {
-				v := policy.Decide(rules, acl.Client{Principal: w.Principal, Address: from}, acl.Action{Operation: w.Operation, Resource: w.Resource, Name: w.Name})
-				out = append(out, verdictRow{w.Operation.String(), resourceText(w), v.Allowed, v.Why()})
+				out = append(out, verdictOf(&policy, rules, acl.Client{Principal: w.Principal, Address: from}, w))
 			}
 			return out, err
 		})
 	})
+}
+
+// verdictOf says whether the client may do what a rule is about.
+func verdictOf(policy *acl.Policy, rules *acl.Rules, by acl.Client, w protocol.ACL) verdictRow {
+	v, but := policy.Decide(rules, by, acl.Action{Operation: w.Operation, Resource: w.Resource, Name: w.Name}), ""
+	switch {
+	case v.Allowed, w.Resource != protocol.ACLTopic:
+	case w.Operation == protocol.ACLCreate:
+		v = policy.DecideDeed(rules, by, acl.CreateTopic, w.Name)
+	case w.Operation == protocol.ACLDelete:
+		if v = policy.DecideDeed(rules, by, acl.DeleteTopic, w.Name); v.Allowed {
+			but = ", which deletes topics and trims none"
+		}
+	}
+	return verdictRow{w.Operation.String(), resourceText(w), v.Allowed, v.Why() + but}
 }
 
 // policyOf reads what the settings of a broker say about rights.

@@ -347,6 +347,52 @@ func TestATopicThatMayNotBeDescribedIsNotDeletedByName(t *testing.T) {
 	}
 }
 
+// Source: ControllerApis.handleDeleteTopics, which also lets an open cluster count, and heeds no rule about the topic then.
+func TestDeleteOnTheClusterDeletesTopics(t *testing.T) {
+	for _, c := range []struct {
+		name             string
+		open, rule, deny bool
+		want             bool
+	}{{"by a rule", false, true, false, true}, {"denied on the topic", false, true, true, false}, {"no rule about the cluster", true, false, false, false}} {
+		for _, ref := range []kmsg.DeleteTopicsRequestTopic{{Topic: kmsg.StringPtr("salaries")}, {TopicID: topicID("salaries")}} {
+			w := newWorld(t)
+			w.topic("salaries", 1)
+			w.settings.Rights = &acl.Policy{Open: c.open}
+			w.rule(protocol.ACLAllow, protocol.ACLCreate, protocol.ACLTopic, "salaries") // closes it, and does not describe
+			if c.rule {
+				w.rule(protocol.ACLAllow, protocol.ACLDelete, protocol.ACLCluster, protocol.ACLClusterName)
+			}
+			if c.deny {
+				w.rule(protocol.ACLDeny, protocol.ACLDelete, protocol.ACLTopic, "*")
+			}
+			trim := kmsg.NewPtrDeleteRecordsRequest()
+			name(reflect.ValueOf(trim).Elem(), "salaries")
+			if codes := errorCodes(reflect.ValueOf(ask[kmsg.Response](w.connect(), 2, trim))); !slices.Contains(codes, protocol.TopicAuthorizationFailed) {
+				t.Errorf("%s: DeleteRecords: %v", c.name, codes)
+			}
+			req := kmsg.NewPtrDeleteTopicsRequest()
+			req.Topics = []kmsg.DeleteTopicsRequestTopic{ref}
+			if row := ask[*kmsg.DeleteTopicsResponse](w.connect(), 6, req).Topics[0]; (row.ErrorCode == 0) != c.want || (len(w.ctl.got) > 0) != c.want {
+				t.Errorf("%s: answered by %d, and the controller got %d commands", c.name, row.ErrorCode, len(w.ctl.got))
+			}
+		}
+	}
+}
+
+// Source: KafkaApis.handleOffsetForLeaderEpochRequest.
+func TestClusterActionFindsTheEndsOfEpochsAndDescribesNothingElse(t *testing.T) {
+	w := newWorld(t)
+	w.topic("salaries", 1)
+	w.settings.Rights = &acl.Policy{}
+	w.rule(protocol.ACLAllow, protocol.ACLClusterAction, protocol.ACLCluster, protocol.ACLClusterName)
+	for req, want := range map[kmsg.Request]bool{kmsg.NewPtrOffsetForLeaderEpochRequest(): false, kmsg.NewPtrListOffsetsRequest(): true} {
+		name(reflect.ValueOf(req).Elem(), "salaries")
+		if codes := errorCodes(reflect.ValueOf(ask[kmsg.Response](w.connect(), 4, req))); slices.ContainsFunc(codes, isRefusal) != want {
+			t.Errorf("%T: %v", req, codes)
+		}
+	}
+}
+
 // A directory may be listed as a stray although the metadata has its topic, which the controller would then delete.
 func TestAStrayOfATopicDoesNotChangeWhoMayDeleteIt(t *testing.T) {
 	w := newWorld(t)

@@ -16,16 +16,14 @@ import (
 // toldPause is how long the log hears of no other refusal.
 const toldPause = time.Minute
 
-// decide decides. Who may create in the cluster may create any topic.
+// decide decides. Applications delete no topics and ask for no epochs, so to create one is their only deed.
 func (c *caller) decide(img *image.Image, want acl.Action) acl.Verdict {
 	by := acl.Client{Principal: c.Principal, Address: c.address}
 	if want.Operation == protocol.ACLIdempotentWrite && c.Policy.MayHaveProducerID(img.ACLs(), by) {
 		return acl.Verdict{Allowed: true}
 	}
 	if want.Operation == protocol.ACLCreate && want.Resource == protocol.ACLTopic {
-		if v := c.decide(img, acl.Action{Operation: protocol.ACLCreate, Resource: protocol.ACLCluster, Name: protocol.ACLClusterName}); v.Allowed {
-			return v
-		}
+		return c.Policy.DecideDeed(img.ACLs(), by, acl.CreateTopic, want.Name)
 	}
 	return c.Policy.Decide(img.ACLs(), by, want)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
@@ -159,22 +160,13 @@ func (c *Call) toCreate(req *kmsg.MetadataRequest, faults map[string]protocol.Co
 		if _, ok := img.Topic(*t.Topic); ok || !c.may(protocol.ACLDescribe, protocol.ACLTopic, *t.Topic) {
 			continue
 		}
-		if code := c.deniedCreate(*t.Topic); code != protocol.None {
+		if code := c.deniedDeed(acl.CreateTopic, *t.Topic); code != protocol.None {
 			faults[*t.Topic] = code
 			continue
 		}
 		names = append(names, *t.Topic)
 	}
 	return unique(names)
-}
-
-// deniedCreate is denied for a new topic: who may create any needs no rule about its name.
-func (c *Call) deniedCreate(topic string) protocol.Code {
-	if c.may(protocol.ACLCreate, protocol.ACLCluster, protocol.ACLClusterName) {
-		c.note(protocol.ACLCreate, protocol.ACLTopic, topic, true)
-		return protocol.None
-	}
-	return c.denied(protocol.ACLCreate, protocol.ACLTopic, topic)
 }
 
 // unique drops repetitions, keeping the order.

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
@@ -41,7 +42,7 @@ func handleCreateTopics(c *Call) {
 			}
 			continue
 		}
-		if code := c.deniedCreate(t.Topic); code != protocol.None {
+		if code := c.deniedDeed(acl.CreateTopic, t.Topic); code != protocol.None {
 			refused[t.Topic] = true
 			out.Topics = append(out.Topics, c.createdRow(t, protocol.TopicResult{Fault: protocol.Fault{Code: code}}))
 			continue

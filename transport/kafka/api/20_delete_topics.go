@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/partition"
 )
 
@@ -13,6 +14,7 @@ import (
 //   - By name, from v6 also by id; both or neither is INVALID_REQUEST, as is a topic that is named twice, be it by name and by id.
 //   - The answer comes when Metadata no longer shows the topic.
 //   - By name it takes the right to describe the topic, too, which that to delete it gives unless a rule denies it.
+//   - DELETE on the cluster stands for both. Unlike in Kafka only if a rule allows it, not allow.everyone.if.no.acl.found, and no rule denies DELETE on the topic.
 //   - An id that the metadata does not have, but a log directory of this broker, is a stray (see DescribeLogDirs). Its data is deleted, on
 //     other brokers too, where Kafka knows no such topic.
 //   - With an authorizer any other id that this broker does not know is UNKNOWN_TOPIC_ID at once. The controller may know it already, and asks for no right.
@@ -87,10 +89,18 @@ func (c *Call) deniedDelete(ref protocol.TopicRef, stray bool) protocol.Code {
 	if topic == nil && !ref.ID.IsZero() && c.rights != nil {
 		return protocol.UnknownTopicID
 	}
-	if ref.Name != "" && c.may(protocol.ACLDelete, protocol.ACLTopic, ref.Name) && !c.may(protocol.ACLDescribe, protocol.ACLTopic, ref.Name) {
-		return c.denied(protocol.ACLDescribe, protocol.ACLTopic, ref.Name)
+	name := ref.Name
+	if topic != nil {
+		name = topic.Name
 	}
-	return c.deniedTopic(protocol.ACLDelete, topic, ref.Name)
+	if name == "" {
+		return protocol.None
+	}
+	v := c.deedVerdict(acl.DeleteTopic, name)
+	if ref.Name != "" && v.Allowed && !v.ByCluster() && !c.may(protocol.ACLDescribe, protocol.ACLTopic, name) {
+		return c.denied(protocol.ACLDescribe, protocol.ACLTopic, name)
+	}
+	return c.deniedBy(v, protocol.ACLDelete, protocol.ACLTopic, name)
 }
 
 func strayTopics(strays []partition.Stray) map[protocol.TopicID]bool {

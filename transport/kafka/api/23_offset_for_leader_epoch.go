@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/partition"
 )
 
@@ -12,6 +13,7 @@ import (
 // Behaviour:
 //   - The largest epoch that is not above the one asked for, and the offset after its last record; -1 and -1 if there is none.
 //   - UNKNOWN_LEADER_EPOCH, upon which clients ask who leads, from a leader of several replicas that is asked for an epoch after its own.
+//   - CLUSTER_ACTION on the cluster stands for the right to describe the topic.
 //   - Replica ids are ignored: followers here speak another protocol, and the answer changes nothing.
 //
 // Version history:
@@ -40,7 +42,10 @@ func handleOffsetForLeaderEpoch(c *Call) {
 func (c *Call) epochEnd(topic string, p *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
 	row := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 	row.Partition = p.Partition
-	h, code := c.leads(protocol.ACLDescribe, topic, p.Partition)
+	if row.ErrorCode = c.failed(c.deniedDeed(acl.FindEpochEnd, topic)); row.ErrorCode != 0 {
+		return row
+	}
+	h, code := c.Conn.leads(topic, p.Partition)
 	var view *partition.View
 	if code == protocol.None {
 		view = h.View()

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
@@ -128,7 +129,7 @@ func (c *Call) makeInternalTopics(m *protocol.StreamsHeartbeat) {
 	}
 	var denied []string
 	for _, t := range m.Missing {
-		if c.deniedCreate(t.Name) != protocol.None {
+		if c.deniedDeed(acl.CreateTopic, t.Name) != protocol.None {
 			denied = append(denied, t.Name)
 		}
 	}

@@ -25,7 +25,24 @@ func (c *Call) may(what protocol.ACLOperation, of protocol.ACLResource, name str
 
 // denied is the error with which the client hears that it may not do what it asked for; None if it may. The log has it, too.
 func (c *Call) denied(what protocol.ACLOperation, of protocol.ACLResource, name string) protocol.Code {
-	v := c.verdict(what, of, name)
+	return c.deniedBy(c.verdict(what, of, name), what, of, name)
+}
+
+// deedVerdict is verdict for what a right on the cluster may allow, too.
+func (c *Call) deedVerdict(what acl.Deed, topic string) acl.Verdict {
+	if c.rights == nil {
+		return acl.Verdict{Allowed: true}
+	}
+	return c.rights.DecideDeed(c.Conn.Images.Load().ACLs(), c.by, what, topic)
+}
+
+// deniedDeed is denied for that.
+func (c *Call) deniedDeed(what acl.Deed, topic string) protocol.Code {
+	return c.deniedBy(c.deedVerdict(what, topic), what.OnTopic, protocol.ACLTopic, topic)
+}
+
+// deniedBy is denied for what is decided.
+func (c *Call) deniedBy(v acl.Verdict, what protocol.ACLOperation, of protocol.ACLResource, name string) protocol.Code {
 	c.note(what, of, name, v.Allowed)
 	if v.Allowed {
 		return protocol.None
