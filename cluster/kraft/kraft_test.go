@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/controller"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
@@ -135,6 +136,28 @@ func TestSecretsThatStayBehindAreNotShown(t *testing.T) {
 	}
 	if said := fmt.Sprint(m.Left); len(m.Left) != 4 || strings.Contains(said, "geheim") || !strings.Contains(said, "ssl.client.auth=required") {
 		t.Error(said)
+	}
+}
+
+// Kafka takes any text for a host. Such a rule allows nobody, and keeps allow.everyone.if.no.acl.found from opening its resource.
+func TestNoACLStaysBehind(t *testing.T) {
+	s := replayed(t)
+	rule := protocol.ACL{
+		Resource: protocol.ACLToken, Name: "t", Pattern: protocol.ACLLiteral, Principal: "User:a", Host: "pay.example", Operation: protocol.ACLDescribe, Permission: protocol.ACLAllow,
+	}
+	s.acls[[16]byte{1}] = rule
+	m, err := s.Move("cluster", self(1), controller.Now{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := (&acl.Policy{Open: true}).Decide(m.Image.ACLs(), acl.Client{Principal: rule.Principal}, acl.Action{Operation: rule.Operation, Resource: rule.Resource, Name: rule.Name})
+	if v.Allowed || m.ACLs != 9 || len(m.Left) > 0 {
+		t.Errorf("allowed: %v, %s; %d ACLs; left behind: %v", v.Allowed, v.Why(), m.ACLs, m.Left)
+	}
+	rule.Name, rule.Permission = strings.Repeat("t", 5000), protocol.ACLDeny
+	s.acls[[16]byte{1}] = rule
+	if _, err := s.Move("cluster", self(1), controller.Now{}); err == nil {
+		t.Error("it goes on without a rule that denies")
 	}
 }
 

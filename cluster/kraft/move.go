@@ -52,7 +52,9 @@ func (s *State) Move(cluster string, self *protocol.Registration, now controller
 	}
 	m.configs(s)
 	m.users(s)
-	m.acls(s)
+	if err := m.acls(s); err != nil {
+		return nil, err
+	}
 	m.quotas(s)
 	for _, id := range slices.Sorted(maps.Keys(s.Tokens)) {
 		m.apply([]image.Record{&image.TokenSet{DelegationToken: s.Tokens[id]}})
@@ -233,15 +235,22 @@ func (m *mover) users(s *State) {
 	}
 }
 
-func (m *mover) acls(s *State) {
+// acls takes all rules or fails: what one that stayed behind had closed would be open. That holds even for one with the name of a host, which concerns nobody
+// in Kafka and here, but keeps allow.everyone.if.no.acl.found from its resource. So that comes along, although no client could make it.
+func (m *mover) acls(s *State) error {
 	all := &protocol.CreateACLs{ACLs: slices.SortedFunc(maps.Values(s.acls), func(a, b protocol.ACL) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) })}
 	for i, f := range m.ask(all).(*protocol.ACLsCreated).Faults {
-		if f.Failed() {
-			m.leave(fmt.Sprintf("the ACL %+v", all.ACLs[i]), f.Reason)
-		} else {
-			m.ACLs++
+		if m.ACLs++; !f.Failed() {
+			continue
 		}
+		anywhere := all.ACLs[i]
+		anywhere.Host = "*"
+		if f = controller.Decide(m.Image, m.now, &protocol.CreateACLs{ACLs: []protocol.ACL{anywhere}}).Answer.(*protocol.ACLsCreated).Faults[0]; f.Failed() {
+			return fmt.Errorf("the ACL %v cannot come along (%s), and without it clients might do more than before: replace it with kafka-acls.sh", all.ACLs[i], f.Reason)
+		}
+		m.apply([]image.Record{&image.ACLAdded{ACL: all.ACLs[i]}})
 	}
+	return nil
 }
 
 func (m *mover) quotas(s *State) {
