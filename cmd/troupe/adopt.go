@@ -33,6 +33,7 @@ type adoption struct {
 	Left     []leftBehind   `json:"left_behind"`
 	DryRun   bool           `json:"dry_run,omitempty"`
 	Start    string         `json:"start" doc:"the command that runs a broker on it"`
+	Warning  string         `json:"warning,omitempty" doc:"what that command lacks"`
 }
 
 type adoptedTopic struct {
@@ -64,19 +65,24 @@ func (d *adoption) table() [][]string {
 	if d.DryRun {
 		done = "would be adopted"
 	}
-	return append(out, nil,
+	out = append(out, nil,
 		[]string{fmt.Sprintf("%s: broker %d of cluster %s, from %s in %s", done, d.Node, d.Cluster, strings.Join(d.From, ", "), strings.Join(d.To, ", "))},
 		[]string{fmt.Sprintf("%s with %s, %s, %s, %s, %s", count(len(d.Topics), "topic"), count(partitions, "partition"),
 			count(d.Settings, "setting"), count(d.Users, "SCRAM credential"), count(d.ACLs, "ACL"), count(d.Quotas, "quota"))},
 		[]string{fmt.Sprintf("%s linked, %s copied", bytesText(d.Linked), bytesText(d.Copied))},
 		[]string{"start it with: " + d.Start})
+	if d.Warning != "" {
+		out = append(out, []string{"warning: " + d.Warning})
+	}
+	return out
 }
 
 // oldHome is where Kafka's data is: directories, or the file that names them.
 type oldHome struct {
-	dirs  []string
-	file  string // Kafka's server.properties; empty if it was not given
-	apart bool   // it names metadata.log.dir
+	dirs    []string
+	file    string // Kafka's server.properties; empty if it was not given
+	apart   bool   // it names metadata.log.dir
+	guarded bool   // it names an authorizer
 }
 
 func (a *app) adopt() *cobra.Command {
@@ -141,6 +147,8 @@ func findOldHome(args []string) (*oldHome, error) {
 		return nil, &problem{what: "cannot read " + out.file, why: err.Error(), exit: exitUsage}
 	}
 	entries = config.Sort(entries)
+	authorizer, _ := config.Find(entries, "authorizer.class.name")
+	out.guarded = strings.TrimSpace(authorizer) != ""
 	dirs, ok := config.Find(entries, "log.dirs")
 	if !ok {
 		dirs, ok = config.Find(entries, "log.dir")
@@ -187,6 +195,9 @@ func newAdoption(found *adopt.Adoption, from *oldHome, to []string, dry bool) *a
 	out.Start += " --set log.dirs=" + strings.Join(found.LogDirs, ",")
 	if from.apart || found.MetadataDir != found.LogDirs[0] {
 		out.Start += " --set metadata.log.dir=" + found.MetadataDir
+	}
+	if found.ACLs > 0 && !from.guarded {
+		out.Warning = "so started it heeds no ACL, and whoever is let in may do everything: give it the listeners and super.users that Kafka had, and authorizer.class.name=" + config.StandardAuthorizer
 	}
 	return out
 }
