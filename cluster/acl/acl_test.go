@@ -143,6 +143,22 @@ func TestHosts(t *testing.T) {
 	}
 }
 
+func TestEveryHostThatIsAcceptedConcernsSomebody(t *testing.T) {
+	for _, c := range []struct {
+		host, from      string
+		allowed, denied bool
+	}{
+		{"fe80::1%eth0", "fe80::1%eth0", true, true}, {"fe80:0:0:0:0:0:0:1%2", "fe80::1%eth0", false, true}, {"fe80::1%eth0", "fe80::2%eth0", false, false},
+		{"fe80::1", "fe80::1%eth0", true, true}, {"::ffff:10.0.0.0/104", "10.1.2.3", true, true}, {"::ffff:10.0.0.0/104", "11.1.2.3", false, false}, {"::/0", "10.1.2.3", false, false},
+	} {
+		for permission, want := range map[protocol.ACLPermission]bool{protocol.ACLAllow: c.allowed, protocol.ACLDeny: c.denied} {
+			if got := isAbout(&protocol.ACL{Principal: everybody, Host: c.host, Permission: permission}, Client{Address: netip.MustParseAddr(c.from)}); got != want {
+				t.Errorf("%v from %s is about %s: %v", permission, c.host, c.from, got)
+			}
+		}
+	}
+}
+
 func TestFilters(t *testing.T) {
 	name, rules := "ab", NewRules()
 	literal, prefixed, all := anyOf("ab", protocol.ACLLiteral), anyOf("a", protocol.ACLPrefixed), anyOf(every, protocol.ACLLiteral)

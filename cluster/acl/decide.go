@@ -151,20 +151,30 @@ func dominated(a protocol.ACL, denied map[string]protocol.ACLPattern) bool {
 	return false
 }
 
-// isAbout reports whether a rule is about the client.
+// isAbout reports whether a rule is about the client. One that denies holds in every zone: Java calls by a number what has a name here.
 func isAbout(a *protocol.ACL, by Client) bool {
-	return (a.Principal == by.Principal || a.Principal == everybody) && (a.Host == every || within(by.Address, a.Host))
+	if a.Principal != by.Principal && a.Principal != everybody {
+		return false
+	}
+	host := a.Host
+	if a.Permission == protocol.ACLDeny {
+		host, _, _ = strings.Cut(host, "%")
+	}
+	return a.Host == every || within(by.Address, host)
 }
 
 // within reports whether an address is the one of a rule, or in its network.
 func within(at netip.Addr, host string) bool {
-	at = at.Unmap().WithZone("")
+	plain := at.Unmap().WithZone("")
 	if strings.Contains(host, "/") {
 		network, err := netip.ParsePrefix(host)
-		return err == nil && network.Contains(at)
+		if network.Masked().Addr().Is4In6() {
+			plain = netip.AddrFrom16(plain.As16())
+		}
+		return err == nil && network.Contains(plain)
 	}
 	one, err := netip.ParseAddr(host) // not compared as text: there are several for an address of version 6
-	return err == nil && one.Unmap() == at
+	return err == nil && (one.Unmap() == plain || one == at)
 }
 
 // covers reports whether a rule about one operation decides about another.
