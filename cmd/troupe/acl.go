@@ -207,7 +207,7 @@ func (rows verdictRows) table() [][]string {
 func (a *app) aclCheck() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "check USER OPERATION RESOURCE...", Short: "Say whether a user may do something, and which rule says so", Args: argCount(3, -1, "a user, an operation and resources"),
-		Long:    "Say whether a user may do something, and why, by the rules and settings of the brokers as they are." + aclArguments,
+		Long:    "Say whether a user may do something, and why, by the rules and settings of the brokers as they are." + aclArguments + " That is for rules: a check takes whole names.",
 		Example: "  troupe acl check alice write topic:orders --host 10.1.2.3",
 	}
 	host := cmd.Flags().String("host", "127.0.0.1", "the address that the user comes from")
@@ -215,6 +215,9 @@ func (a *app) aclCheck() *cobra.Command {
 		wanted, err := rulesOf(args, "*", protocol.ACLAllow)
 		if err != nil {
 			return nil, err
+		}
+		if at := slices.IndexFunc(args[2:], func(text string) bool { return strings.HasSuffix(text, "*") }); at >= 0 {
+			return nil, usage("whole names; 'troupe acl list' shows the rules", "%q stands for many, and the answer may be another for each", args[2+at])
 		}
 		from, err := netip.ParseAddr(*host)
 		if err != nil {
