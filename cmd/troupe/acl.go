@@ -118,6 +118,7 @@ func (a *app) aclAdd(permission protocol.ACLPermission) *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
+		a.sayIfNoUser(args[0])
 		return withClient(a, ctx, func(ctx context.Context, c *client) (aclRows, error) {
 			req := kmsg.NewPtrCreateACLsRequest()
 			for _, r := range rules {
@@ -223,6 +224,7 @@ func (a *app) aclCheck() *cobra.Command {
 		if err != nil {
 			return nil, usage("--host ADDRESS", "%q is not an address", *host)
 		}
+		a.sayIfNoUser(args[0])
 		return withClient(a, ctx, func(ctx context.Context, c *client) (verdictRows, error) {
 			policy, err := policyOf(ctx, c)
 			if err != nil {
@@ -291,6 +293,13 @@ func principalOf(user string) string {
 		return "User:" + name
 	}
 	return user
+}
+
+// sayIfNoUser warns of a name whose beginning is taken for a type. It is no error: Apache Kafka may have such principals.
+func (a *app) sayIfNoUser(user string) {
+	if kind, _, _ := strings.Cut(principalOf(user), ":"); kind != "User" {
+		a.say("%s is a principal of the type %q, and clients of troupe are all of the type User: the user of that name is User:%[1]s", user, kind)
+	}
 }
 
 // resourceWords are the kinds of resources as they are typed.

@@ -159,6 +159,9 @@ var meanings = []struct{ errors, says, next string }{
 func meaning(i incident.Incident) (says, next string) {
 	right, denied := strings.CutPrefix(i.Why, "no right to ")
 	_, user, _ := strings.Cut(i.User, ":")
+	if principalOf(user) != i.User { // its name has a colon
+		user = i.User
+	}
 	switch {
 	case denied && right == protocol.ACLIdempotentWrite.String(): // which is what a producer hears first, and not what it lacks (KIP-679)
 		return "wants to produce, and has the right to write to no topic", "troupe acl allow " + typed(user, "USER") + " write topic:NAME, if it shall"

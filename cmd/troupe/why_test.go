@@ -161,6 +161,15 @@ func TestWhyAsksTheCluster(t *testing.T) {
 	}
 }
 
+func TestAdviceOnRightsIsAboutWhoWasRefused(t *testing.T) {
+	for _, user := range []string{"User:bob", "User:urn:bob", "User:User:admin"} {
+		_, next := meaning(incident.Incident{Case: incident.Case{Kind: incident.Refused, Of: protocol.ACLTopic, Name: "t", User: user, Why: "no right to READ"}})
+		if principalOf(strings.Fields(next)[3]) != user {
+			t.Errorf("%s: %s", user, next)
+		}
+	}
+}
+
 // What is advised is copied into a shell by somebody who may do everything.
 func TestAdviceOnRightsCanBeTyped(t *testing.T) {
 	for _, c := range []struct {
