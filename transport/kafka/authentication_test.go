@@ -137,7 +137,7 @@ func TestWhoLogsInIsServed(t *testing.T) {
 			if got := c.session.conn.Principal(); got != "User:alice" || c.session.Guarded() {
 				t.Errorf("after: %s", got)
 			}
-			if r := ask[*kmsg.MetadataResponse](c, 9, kmsg.NewPtrMetadataRequest()); len(r.Brokers) != 2 || r.Brokers[0].Port != 19094 {
+			if r := ask[*kmsg.MetadataResponse](c, 9, kmsg.NewPtrMetadataRequest()); len(r.Brokers) != 1 || r.Brokers[0].Port != 19094 {
 				t.Errorf("brokers %+v: a client is told the address it came by", r.Brokers)
 			}
 			ask[*kmsg.ApiVersionsResponse](c, 3, versionsRequest())

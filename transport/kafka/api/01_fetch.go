@@ -331,7 +331,9 @@ func (f *fetch) nearer(t *image.Topic, it *fetchItem, img *image.Image, view *pa
 		return protocol.NoNode
 	}
 	if p, ok := t.Partition(it.partition); ok {
-		return img.Nearest(p, it.partition, f.rack, c.NodeID)
+		if id := img.Nearest(p, it.partition, f.rack, c.NodeID); !c.hidden(c.Peer, img, id) {
+			return id
+		}
 	}
 	return protocol.NoNode
 }

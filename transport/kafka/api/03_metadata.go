@@ -23,6 +23,8 @@ import (
 //   - Who asks for partitions whose leader was just lost is answered when others lead them, half a second later at most: clients ask in the moment in which their
 //     connection breaks, and take what they are told then for good for a while (franz-go for five seconds).
 //   - A broker without advertised address is shown under the address the client itself used to reach it.
+//   - One that lacks the listener of the client is not shown: its replicas are offline, and what it leads is LEADER_NOT_AVAILABLE, where Kafka has
+//     LISTENER_NOT_FOUND from v6. Clients come again after both.
 //
 // Version history:
 //   - v1: controller id, rack, internal flag; v2: cluster id; v4: allow auto creation (KIP-204); v5: offline replicas (KIP-112)
@@ -185,14 +187,17 @@ func unique(names []string) (out []string) {
 func (c *Call) metadata(req *kmsg.MetadataRequest, faults map[string]protocol.Code) {
 	s, img := c.Conn.Server, c.Conn.Images.Load()
 	out := kmsg.NewPtrMetadataResponse()
-	out.ControllerID = int32(img.ControllerID)
+	out.ControllerID = s.controllerFor(c.Conn.Peer, img)
 	out.ClusterID = &img.ClusterID
 	if req.IncludeClusterAuthorizedOperations {
 		out.AuthorizedOperations = c.clusterOperations()
 	}
 	d := describer{call: c, server: s, img: img, operations: req.IncludeTopicAuthorizedOperations, live: map[protocol.NodeID]bool{}}
 	for _, n := range img.LiveNodes() {
-		a := s.address(c.Conn.Peer, n)
+		a, ok := s.address(c.Conn.Peer, n)
+		if !ok {
+			continue
+		}
 		d.live[n.ID] = true
 		out.Brokers = append(out.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(n.ID), Host: a.Host, Port: a.Port, Rack: textOrNull(n.Rack)})
 	}
@@ -325,7 +330,7 @@ func (d *describer) state(t *image.Topic, number int32, p *image.Partition) (lea
 			continue
 		}
 		offline = append(offline, int32(id))
-		if id == d.server.NodeID && leader == id {
+		if leader == id && (id == d.server.NodeID || d.server.hidden(d.call.Conn.Peer, d.img, id)) {
 			leader = protocol.NoNode
 		}
 	}

@@ -163,11 +163,14 @@ func sharePartition(key string) bool {
 func (c *Call) coordinatorRow(key string, id protocol.NodeID, code protocol.Code) kmsg.FindCoordinatorResponseCoordinator {
 	row := kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1, ErrorMessage: new(string)}
 	node, ok := c.Conn.Images.Load().Node(id)
+	var a Address
+	if ok {
+		a, ok = c.Conn.address(c.Conn.Peer, node)
+	}
 	if code == protocol.None && !ok {
 		code = protocol.CoordinatorNotAvailable
 	}
 	if row.ErrorCode = c.failed(code); code == protocol.None {
-		a := c.Conn.address(c.Conn.Peer, node)
 		row.NodeID, row.Host, row.Port = int32(id), a.Host, a.Port
 	}
 	return row

@@ -92,7 +92,10 @@ func (c *Call) quorum(out *kmsg.DescribeQuorumResponse, m *protocol.QuorumDescri
 	img := c.Conn.Images.Load()
 	for _, v := range m.Voters {
 		if n, ok := img.Node(v.Node); ok {
-			a := c.Conn.address(c.Conn.Peer, n)
+			a, ok := c.Conn.address(c.Conn.Peer, n)
+			if !ok {
+				continue
+			}
 			out.Nodes = append(out.Nodes, kmsg.DescribeQuorumResponseNode{NodeID: int32(v.Node),
 				Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Name: c.Conn.Peer.Listener, Host: a.Host, Port: uint16(a.Port)}}})
 		}

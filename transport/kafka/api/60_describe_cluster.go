@@ -13,7 +13,7 @@ import (
 // DescribeCluster: v0-2. The brokers of the cluster and who leads it (KIP-700).
 //
 // Behaviour:
-//   - Brokers are shown under the listener the client came through. Fenced ones only on demand (v2).
+//   - Brokers are shown under the listener the client came through, and not if they lack it. Fenced ones only on demand (v2).
 //   - Which release a broker runs, and the newest level of a cluster that it supports, stand in a tagged field that others pass over: see Release.
 //   - Who names somebody in a tagged field of the request hears in one of the answer what went wrong for it here: see AskIncidents.
 //   - Controllers (endpoint type 2) are not reached through a broker's listener: MISMATCHED_ENDPOINT_TYPE, as in Kafka.
@@ -58,15 +58,15 @@ func handleDescribeCluster(c *Call) {
 		c.reply(out)
 		return
 	}
-	out.ClusterID, out.ControllerID = img.ClusterID, int32(img.ControllerID)
+	out.ClusterID, out.ControllerID = img.ClusterID, c.Conn.controllerFor(c.Conn.Peer, img)
 	if req.IncludeClusterAuthorizedOperations {
 		out.ClusterAuthorizedOperations = c.clusterOperations()
 	}
 	for _, n := range img.Nodes() {
-		if n.Fenced && !req.IncludeFencedBrokers {
+		a, ok := c.Conn.address(c.Conn.Peer, n)
+		if !ok || n.Fenced && !req.IncludeFencedBrokers {
 			continue
 		}
-		a := c.Conn.address(c.Conn.Peer, n)
 		row := kmsg.DescribeClusterResponseBroker{NodeID: int32(n.ID), Host: a.Host, Port: a.Port, Rack: textOrNull(n.Rack), IsFenced: n.Fenced}
 		row.UnknownTags.Set(releaseTag, append(binary.BigEndian.AppendUint16(nil, uint16(max(n.Level, image.LevelFirst))), n.Build...))
 		out.Brokers = append(out.Brokers, row)

@@ -36,7 +36,7 @@ func handleDescribeTopicPartitions(c *Call) {
 	img := c.Conn.Images.Load()
 	d := describer{call: c, server: c.Conn.Server, img: img, live: map[protocol.NodeID]bool{}}
 	for _, n := range img.LiveNodes() {
-		d.live[n.ID] = true
+		_, d.live[n.ID] = c.Conn.address(c.Conn.Peer, n)
 	}
 	room := max(1, min(req.ResponsePartitionLimit, c.Conn.Settings().MaxRequestPartitionSizeLimit))
 	c.describeNames(out, img, &d, names, from, room)

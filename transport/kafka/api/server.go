@@ -169,19 +169,35 @@ func (s *Server) Refusal(key int16) string {
 	return "no such request is known"
 }
 
-// address is where clients of the peer's listener reach a node.
-func (s *Server) address(peer Peer, n *image.Node) Address {
+// address is where clients of the peer's listener reach a node; false if it has only other listeners, whose addresses are not for them.
+// Source: KRaftMetadataCache.getAliveBrokerNodes.
+func (s *Server) address(peer Peer, n *image.Node) (Address, bool) {
 	if n.ID == s.NodeID {
-		return s.ownAddress(peer)
+		return s.ownAddress(peer), true
 	}
 	if l, ok := config.AdvertisedAs(s.Images.Load().BrokerConfig(n.ID), peer.Listener); ok {
-		return Address{l.Host, int32(l.Port)}
+		return Address{l.Host, int32(l.Port)}, true
 	}
 	l, ok := n.Listener(peer.Listener)
-	if !ok && len(n.Listeners) > 0 {
-		l = n.Listeners[0]
+	return Address{l.Host, int32(l.Port)}, ok || len(n.Listeners) == 0
+}
+
+// hidden reports that a node has no address for the peer.
+func (s *Server) hidden(peer Peer, img *image.Image, id protocol.NodeID) bool {
+	n, ok := img.Node(id)
+	if !ok {
+		return false
 	}
-	return Address{l.Host, int32(l.Port)}
+	_, ok = s.address(peer, n)
+	return !ok
+}
+
+// controllerFor is the node to which the peer is to send what is for the controller: this one passes it on if that cannot be reached.
+func (s *Server) controllerFor(peer Peer, img *image.Image) int32 {
+	if s.hidden(peer, img, img.ControllerID) {
+		return int32(s.NodeID)
+	}
+	return int32(img.ControllerID)
 }
 
 // ownAddress is where the peer reaches this node: as configured, or the way it came.
@@ -257,7 +273,10 @@ func (s *Server) addBroker(peer Peer, brokers []brokerAddress, id protocol.NodeI
 	if !ok {
 		return brokers
 	}
-	a := s.address(peer, n)
+	a, ok := s.address(peer, n)
+	if !ok {
+		return brokers
+	}
 	return append(brokers, brokerAddress{id, a.Host, a.Port, n.Rack})
 }
 
