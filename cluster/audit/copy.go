@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -115,6 +116,15 @@ type Copy struct {
 	report Report
 	lines  int
 	hashes [][sha256.Size]byte // of each whole line, from report.First on
+	early  map[uint64]*early   // by number
+}
+
+// early is an entry before the first one of a copy, which came after that: its node has copied again what retention had taken. Then it goes on up to the first.
+type early struct {
+	line int
+	hash [sha256.Size]byte // of the whole line
+	head Head
+	held bool // the next entry has come, and hangs on it
 }
 
 // Add takes the next entry, without its line end. An error is a *Tampered.
@@ -127,10 +137,19 @@ func (c *Copy) Add(entry []byte) error {
 		return bad("%v", err)
 	}
 	hash := sha256.Sum256(entry)
+	if before := c.early[l.head.Number-1]; before != nil {
+		if before.held = before.head.next(l.content) == l.head; !before.held {
+			return bad(wrongHash)
+		}
+	}
 	switch n := l.head.Number; {
-	case n < r.First:
+	case n < r.First && c.early[n] == nil:
+		if c.early == nil {
+			c.early = map[uint64]*early{}
+		}
+		c.early[n] = &early{line: c.lines, hash: hash, head: l.head}
 		return nil
-	case n <= r.Last && c.hashes[n-r.First] != hash:
+	case n < r.First && c.early[n].hash != hash, n >= r.First && n <= r.Last && c.hashes[n-r.First] != hash:
 		return bad("entry %d comes again and is another one: the trail was begun anew, or somebody else writes here", n)
 	case n <= r.Last:
 		return nil
@@ -144,5 +163,13 @@ func (c *Copy) Add(entry []byte) error {
 	return nil
 }
 
-// Report is what was found so far; ErrCut if the noted entry is missing from it.
-func (c *Copy) Report() (Report, error) { return c.report, c.report.witness(c.Noted) }
+// Report is what was found so far; ErrCut if the noted entry is missing from it, a *Tampered if an entry before the first one does not lead up to that.
+func (c *Copy) Report() (Report, error) {
+	for _, n := range slices.Sorted(maps.Keys(c.early)) {
+		if e := c.early[n]; !e.held {
+			why := fmt.Sprintf("entry %d is before the first one, and nothing hangs on it: somebody else writes here, or the node is copying it again just now", n)
+			return c.report, &Tampered{c.Name, e.line, why}
+		}
+	}
+	return c.report, c.report.witness(c.Noted)
+}

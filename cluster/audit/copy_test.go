@@ -68,6 +68,17 @@ func TestACopyHasEveryEntry(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+	if _, err := verify(slices.Concat(once[9:12], once[7:9], once[5:])); err != nil {
+		t.Errorf("those that retention has taken are copied again: %v", err)
+	}
+	for what, entries := range map[string][][]byte{
+		"alone": {changed}, "before the true one": {changed, once[9], once[10], once[11]}, "among true ones": {once[8], changed, once[10], once[11]},
+		"with true ones that do not follow it": {changed, once[11]},
+	} {
+		if _, err := verify(slices.Concat(once[11:], entries)); !errors.As(err, new(*Tampered)) {
+			t.Errorf("one is added below the first, %s: %v", what, err)
+		}
+	}
 	if _, err := verify(once[:len(once)-1]); !errors.Is(err, ErrCut) {
 		t.Errorf("the end is missing: %v", err)
 	}
