@@ -172,6 +172,42 @@ func TestATrailGoesOnAfterACrash(t *testing.T) {
 }
 
 // A client that may alter one topic made entries so long that the end of the trail was not found after a crash, and all of it went.
+// syncedFS notes the files that were opened again and then synced.
+type syncedFS struct {
+	env.FS
+	synced map[string]bool
+}
+
+type syncedFile struct {
+	env.File
+	note func()
+}
+
+func (f syncedFS) Open(name string, write bool) (env.File, error) {
+	file, err := f.FS.Open(name, write)
+	return syncedFile{file, func() { f.synced[name] = true }}, err
+}
+
+func (f syncedFile) Sync() error {
+	f.note()
+	return f.File.Sync()
+}
+
+// What a start finds may be in the page cache alone, as is that it cut a torn end off.
+func TestAFileIsDurableBeforeTheNextBegins(t *testing.T) {
+	d := newDesk(t)
+	trail := d.open(1000)
+	if err := errors.Join(trail.Append(entry(1)), trail.Close()); err != nil {
+		t.Fatal(err)
+	}
+	synced := map[string]bool{}
+	d.fs = syncedFS{d.fs, synced}
+	trail = d.open(1000)
+	if err := errors.Join(trail.Append(entry(2)), trail.Close()); err != nil || len(trail.files) != 2 || !synced[fileName(1)] {
+		t.Errorf("%v; files %v, synced %v", err, trail.files, synced)
+	}
+}
+
 func TestLongEntriesAreCut(t *testing.T) {
 	d := newDesk(t)
 	trail := d.open(1 << 30)

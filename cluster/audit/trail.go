@@ -118,6 +118,11 @@ func (t *Trail) resume(p *part) (torn int64, err error) {
 
 // begin makes the file for the next entry the last one.
 func (t *Trail) begin() error {
+	if t.file != nil { // what resume found, or cut off, may not be durable yet
+		if err := t.file.Sync(); err != nil {
+			return err
+		}
+	}
 	name := fileName(t.head.Number + 1)
 	f, err := t.fs.Create(name)
 	if errors.Is(err, fs.ErrExist) { // from an attempt that failed half way
