@@ -104,6 +104,17 @@ func (f *facts) reasons() (out reasons) {
 		of.refused(f.incidentsOf(protocol.ACLTransaction, f.name), f.now, true)
 		out = append(out, of.of("transaction", f.name)...)
 	}
+	for _, kind := range []struct {
+		of    protocol.ACLResource
+		word  string
+		there bool
+	}{{protocol.ACLGroup, "group", f.group != nil}, {protocol.ACLTopic, "topic", f.topic != nil}, {protocol.ACLTransaction, "transaction", f.transaction != nil}} {
+		if !kind.there { // perhaps because all who would make it are refused
+			var of reasons
+			of.refused(f.incidentsOf(kind.of, f.name), f.now, true)
+			out = append(out, of.of(kind.word, f.name)...)
+		}
+	}
 	if as := f.incidentsOf(0, f.name); len(as)+len(f.member) > 0 {
 		out = append(out, clientReasons(as, f.member, f.now).of("client", f.name)...)
 	}

@@ -54,6 +54,8 @@ func TestReasons(t *testing.T) {
 		{"a group that is well", facts{group: watched(positions{stand(0, "m1", 10, 10, 0)})}, statusOK, []string{"nothing is wrong", "no record waits"}},
 		{"what waits for the next commit is no lag", facts{group: watched(positions{stand(0, "m1", 10, 12, 1)}, positions{stand(0, "m1", 12, 14, 1)}, positions{stand(0, "m1", 14, 16, 1)})},
 			statusOK, []string{"nothing is wrong"}},
+		{"a group that nobody may make", facts{incidents: []incident.Incident{happened(incident.Case{Kind: incident.Refused, Of: protocol.ACLGroup, Name: "g", User: "User:bob", Why: "no right to READ"}, 3)}},
+			statusFail, []string{"turned a client away", "troupe acl allow bob read group:g"}},
 		{"nobody reads", facts{group: with(watched(positions{stand(0, "", 10, 30, 60)}), func(g *groupFacts) { g.later.Members = nil })},
 			statusFail, []string{"has no members", "20 records wait for it, the oldest for 1m0s", "group.id=g"}},
 		{"a record that cannot be handled", facts{group: watched(positions{stand(0, "m1", 50, 90, 300), stand(1, "m1", 50, 90, 20)}, positions{stand(0, "m1", 50, 95, 301), stand(1, "m1", 60, 95, 20)})},
