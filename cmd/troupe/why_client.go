@@ -85,7 +85,7 @@ func clientReasons(of []incident.Incident, member []membership, now time.Time) (
 	out.refused(of, now, false)
 	for _, i := range of {
 		if says := causes[i.Why].says; i.Kind == incident.Rebalanced && i.Why != incident.Joined && says != "" {
-			out.note(statusWarn, fmt.Sprintf("%s, and group %s shared its partitions anew", says, i.Name), "troupe why "+i.Name, often(i, now), i.Detail)
+			out.note(statusWarn, fmt.Sprintf("%s, and group %s shared its partitions anew", says, i.Name), "troupe why "+typed(i.Name, "GROUP"), often(i, now), i.Detail)
 		}
 		if i.Kind != incident.Throttled {
 			continue
@@ -95,7 +95,7 @@ func clientReasons(of []incident.Incident, member []membership, now time.Time) (
 		r.Since = &i.First
 	}
 	for _, m := range member {
-		out.note(statusOK, fmt.Sprintf("is a member of group %s, and reads %s", m.group, cmp.Or(showParts(m.member.Assigned), "nothing")), "troupe why "+m.group, m.member.named())
+		out.note(statusOK, fmt.Sprintf("is a member of group %s, and reads %s", m.group, cmp.Or(showParts(m.member.Assigned), "nothing")), "troupe why "+typed(m.group, "GROUP"), m.member.named())
 	}
 	if len(out) == 0 {
 		out.note(statusOK, "nothing is wrong: it was refused nothing, and did not have to wait", "")

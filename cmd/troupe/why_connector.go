@@ -105,7 +105,7 @@ func (c *connectorFacts) some(out *reasons, status, says, next string, say func(
 
 // failures are what has ended.
 func (c *connectorFacts) failures(out *reasons) {
-	again := "mend that; 'troupe connect restart " + c.Name + " --failed' then starts it at once"
+	again := "mend that; 'troupe connect restart " + typed(c.Name, "NAME") + " --failed' then starts it at once"
 	if c.Connector.State == worker.StateFailed {
 		out.note(statusFail, "the connector has failed, and its tasks stay as they were", again, traceLines(c.Connector.Trace)...)
 	}
@@ -119,7 +119,7 @@ func (c *connectorFacts) failures(out *reasons) {
 		return strings.Contains(line, "_CONVERTER") || strings.Contains(line, "TRANSFORMATION")
 	}) {
 		r.Says = "a task has failed at a record that it cannot convert or transform, and will at each start"
-		r.Next = "mend its converter or transform; or leave such records out: troupe connect config " + c.Name + " --set errors.tolerance=all"
+		r.Next = "mend its converter or transform; or leave such records out: troupe connect config " + typed(c.Name, "NAME") + " --set errors.tolerance=all"
 	}
 }
 
@@ -139,7 +139,7 @@ func (c *connectorFacts) troubles(out *reasons, now time.Time) {
 // rests are the reasons for which nothing runs although nothing has failed.
 func (c *connectorFacts) rests(out *reasons) {
 	const moving = "that takes seconds after a worker has come or gone; if it stays so, the log of the worker that leads says why"
-	switch resume := "troupe connect resume " + c.Name; c.Connector.State {
+	switch resume := "troupe connect resume " + typed(c.Name, "NAME"); c.Connector.State {
 	case worker.StatePaused:
 		out.note(statusWarn, "somebody has paused it: its tasks keep their places and move nothing", resume, c.each(func(t rest.TaskStatus, _ rest.TaskProgress) string { return string(t.State) })...)
 		return
@@ -150,7 +150,7 @@ func (c *connectorFacts) rests(out *reasons) {
 		out.note(statusWarn, "no worker runs the connector at the moment", moving, fmt.Sprintf("it is %s, last on %s", c.Connector.State, cmp.Or(c.Connector.WorkerID, "no worker")))
 	case worker.StateRunning:
 		if len(c.Tasks) == 0 {
-			out.note(statusWarn, "it runs and has no tasks: it has found nothing to move", "see whether its settings select anything: troupe connect config "+c.Name)
+			out.note(statusWarn, "it runs and has no tasks: it has found nothing to move", "see whether its settings select anything: troupe connect config "+typed(c.Name, "NAME"))
 		}
 	}
 	c.some(out, statusWarn, "a task runs nowhere: it waits for a worker, or until the one that had it has stopped it, or it is still starting", moving, func(t rest.TaskStatus, _ rest.TaskProgress) string {
@@ -165,7 +165,7 @@ func (c *connectorFacts) rests(out *reasons) {
 func (c *connectorFacts) pace(out *reasons, now time.Time) {
 	says, next := "it leaves records out (errors.tolerance=all), and keeps them nowhere", "errors.log.enable=true and errors.log.include.messages=true say which; a sink keeps them with errors.deadletterqueue.topic.name"
 	if queue := c.config["errors.deadletterqueue.topic.name"]; queue != "" && c.Type == "sink" {
-		says, next = "it leaves records out (errors.tolerance=all), and writes them to topic "+queue, "troupe consume "+queue
+		says, next = "it leaves records out (errors.tolerance=all), and writes them to topic "+queue, "troupe consume "+typed(queue, "TOPIC")
 	}
 	c.some(out, statusWarn, says, next, func(_ rest.TaskStatus, p rest.TaskProgress) string {
 		if p.LastSkipped == nil {
@@ -176,7 +176,7 @@ func (c *connectorFacts) pace(out *reasons, now time.Time) {
 	})
 	next = "it reads or writes more slowly than its system changes, or catches up: ask again to see which"
 	if c.Type == "sink" {
-		next = "troupe why " + cmp.Or(c.config["consumer.override.group.id"], "connect-"+c.Name) + " says whether it catches up; tasks.max may be as high as there are partitions"
+		next = "troupe why " + typed(cmp.Or(c.config["consumer.override.group.id"], "connect-"+c.Name), "GROUP") + " says whether it catches up; tasks.max may be as high as there are partitions"
 	}
 	c.some(out, statusWarn, "it is behind", next, func(_ rest.TaskStatus, p rest.TaskProgress) string {
 		if p.LagSeconds < connectorLate || p.Snapshot != nil {

@@ -312,7 +312,7 @@ func (g *groupFacts) stuck(out *reasons, m memberRow, parts []pace, moves bool, 
 	}
 	at := fmt.Sprintf("%s:%d", first.Topic, first.Partition)
 	seen := fmt.Sprintf("the record at offset %d of %s waits for %s, and %s behind it; nothing was committed there in %s", *first.Committed, at, showAge(first.Age), count(int(*first.Lag-1), "record"), first.watched.Round(time.Second))
-	peek := fmt.Sprintf("troupe peek %s -t %s shows that record", g.Group, at)
+	peek := fmt.Sprintf("troupe peek %s -t %s shows that record", typed(g.Group, "GROUP"), at)
 	var r *reason
 	if moves {
 		r = out.note(statusFail, "stands still in "+partitionNames(names)+", while the same member gets on in others: it fails at that record again and again", peek+"; 'troupe group seek' goes past it", seen, m.named())

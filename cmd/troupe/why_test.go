@@ -133,6 +133,21 @@ func TestReasons(t *testing.T) {
 	}
 }
 
+func TestNoAdviceHasANameThatAShellObeys(t *testing.T) {
+	const name = "$(reboot)"
+	age := 300.0
+	all := clientReasons([]incident.Incident{{Case: incident.Case{Kind: incident.Rebalanced, Name: name, Why: incident.Left}}}, []membership{{group: name}}, time.Time{})
+	all.heldUp(openRow{Topic: "t", ID: name, Age: &age})
+	g := watched(positions{stand(0, "m1", 50, 90, 300)}, positions{stand(0, "m1", 50, 95, 301)})
+	g.Group = name
+	all = append(all, g.reasons(time.Time{}, nil)...)
+	for _, r := range all {
+		if strings.Contains(r.Next, name) {
+			t.Error(r.Next)
+		}
+	}
+}
+
 // TestWhyAsksTheCluster asks about names of each kind, and of none.
 func TestWhyAsksTheCluster(t *testing.T) {
 	addr := troupeAt(t, 22_000)

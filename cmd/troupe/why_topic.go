@@ -112,7 +112,7 @@ func (t *topicFacts) held(out *reasons) {
 
 // heldUp notes a transaction that readers of committed records wait for.
 func (all *reasons) heldUp(r openRow) {
-	who, next := fmt.Sprintf("producer %d, whose transactional id is %q", r.ProducerID, r.ID), "look at that producer: it has neither committed nor aborted; 'troupe txn describe "+r.ID+"' says when its coordinator will"
+	who, next := fmt.Sprintf("producer %d, whose transactional id is %q", r.ProducerID, r.ID), "look at that producer: it has neither committed nor aborted; 'troupe txn describe "+typed(r.ID, "ID")+"' says when its coordinator will"
 	if r.State == stateHanging {
 		who = fmt.Sprintf("producer %d, of which no coordinator knows: nobody will end it", r.ProducerID)
 		next = fmt.Sprintf("troupe txn abort %s:%d", r.Topic, r.Partition)
