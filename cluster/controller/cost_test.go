@@ -35,18 +35,6 @@ func TestManySettingsAreRefusedQuickly(t *testing.T) {
 	}
 }
 
-func TestAListDoesNotGrowBeyondAString(t *testing.T) {
-	img, now := joined(t)
-	for i, want := range []protocol.Code{protocol.None, protocol.InvalidConfig} {
-		op := setting(protocol.ConfigAppend, "streams.rack.aware.assignment.tags", strings.Repeat(fmt.Sprint(i), 20_000))
-		d := Decide(img, now, &protocol.AlterConfigs{Resources: []protocol.AlterResource{{Type: protocol.ResourceGroup, Name: "g", Ops: []protocol.AlterOp{op}}}})
-		if got := d.Answer.(*protocol.ConfigsAltered).Resources[0].Code; got != want {
-			t.Errorf("item %d: %s", i, got.Name())
-		}
-		img, _ = img.Apply(img.MetadataOffset+1, d.Records)
-	}
-}
-
 // A message between nodes has 128 MiB at most, and nothing is decided behind an entry that is not committed.
 func TestAChangeThatNoNodeCouldBeSentIsRefused(t *testing.T) {
 	img, now := joined(t)

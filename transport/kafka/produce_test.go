@@ -151,7 +151,7 @@ func TestTransactionalProduce(t *testing.T) {
 			}
 			m := p.got[0].(protocol.Produce)
 			id, txnVersion := "", int16(0)
-			if record.Batch(m.Batch).IsTransactional() {
+			if record.Batch(batch).IsTransactional() { // m.Batch was released
 				id, txnVersion = "tx", 1
 				if version >= 12 {
 					txnVersion = 2
