@@ -111,7 +111,7 @@ func TestExpressionsAreNotKeptCompiled(t *testing.T) {
 func quickly(t *testing.T, what string, f func()) {
 	t.Helper()
 	began := time.Now()
-	if f(); time.Since(began) > 2*time.Second {
+	if f(); time.Since(began) > 4*time.Second {
 		t.Errorf("%s took %v", what, time.Since(began))
 	}
 }

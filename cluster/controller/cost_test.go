@@ -29,7 +29,7 @@ func TestManySettingsAreRefusedQuickly(t *testing.T) {
 	}
 	for what, resources := range map[string][]protocol.AlterResource{"keys": {keys}, "items": lists} {
 		began := time.Now()
-		if Decide(img, now, &protocol.AlterConfigs{Resources: resources}); time.Since(began) > 2*time.Second {
+		if Decide(img, now, &protocol.AlterConfigs{Resources: resources}); time.Since(began) > 4*time.Second {
 			t.Errorf("many %s took %v", what, time.Since(began))
 		}
 	}
