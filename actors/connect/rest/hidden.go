@@ -19,24 +19,28 @@ var telling = regexp.MustCompile(`(?i)(password|passwd|secret|token|jaas\.config
 // Telling reports whether a setting is a secret by its name alone.
 func Telling(name string) bool { return telling.MatchString(name) }
 
-// hide is a configuration for people: without what they must not see. References say nothing, and stay.
+// hide is a configuration for people: without what they must not see.
 func (s *server) hide(config connect.Config) connect.Config {
 	out := connect.Config{}
 	for name, value := range config {
-		if value != "" && !secret.Refers(value) && s.isSecret(name) {
-			value = hidden
-		}
-		out[name] = secret.Masked(value)
+		out[name] = Shown(s.Herder.Plugins(), name, value)
 	}
 	return out
 }
 
+// Shown is the value of a setting of a connector without its secrets. References say nothing, and stay unless something stands beside them that could be one.
+func Shown(plugins connect.Plugins, name, value string) string {
+	if !secret.OnlyRefers(value) && isSecret(plugins, name) {
+		return hidden
+	}
+	return secret.Masked(value)
+}
+
 // isSecret reports whether a setting of a connector is one that nobody may see. Its class does not matter: that can be changed, and the setting kept.
-func (s *server) isSecret(name string) bool {
+func isSecret(plugins connect.Plugins, name string) bool {
 	if telling.MatchString(name) {
 		return true
 	}
-	plugins := s.Herder.Plugins()
 	whole := func(own string) bool { return name == own }
 	part := func(own string) bool { return strings.HasSuffix(name, "."+own) } // as value.converter.basic.auth.user.info
 	return slices.ContainsFunc(plugins.Connectors, func(p connect.Plugin) bool { return passwordIn(p.Settings, whole) }) ||

@@ -116,6 +116,9 @@ func TestSecretsAreNotShown(t *testing.T) {
 	expect(t, s, [][3]any{ // nor a key by librdkafka's name for it
 		{`PUT /connectors/key/config {"connector.class":"Pipe","source.cluster.ssl.key.pem":"1234"}`, 201, `"source.cluster.ssl.key.pem":"[hidden]"`},
 	})
+	expect(t, s, [][3]any{ // nor one beside a reference
+		{`PUT /connectors/mixed/config {"connector.class":"Pipe","a.sasl.jaas.config":"M required username='${env:U}' password='1234';"}`, 201, `"a.sasl.jaas.config":"[hidden]"`},
+	})
 	expect(t, s, [][3]any{ // what was hidden from him who asks stays so
 		{`PUT /connector-plugins/Pipe/config/validate {"name":"a","pin":"[hidden]"}`, 200, `"value":{"name":"pin","value":"[hidden]"`},
 	})

@@ -99,6 +99,11 @@ func (p Providers) value(whole string) (string, error) {
 // Refers reports whether a value has a reference.
 func Refers(value string) bool { return reference.MatchString(value) }
 
+// OnlyRefers reports whether a value has nothing beside references.
+func OnlyRefers(value string) bool {
+	return strings.TrimSpace(reference.ReplaceAllString(value, "")) == ""
+}
+
 // Unresolved says by the names of settings why their references have no value.
 type Unresolved map[string]string
 
