@@ -55,6 +55,18 @@ func TestWhyOffsetsCannotBeChangedHasNoSecrets(t *testing.T) {
 	}
 }
 
+func TestWhyOffsetsCannotBeReadHasNoSecrets(t *testing.T) {
+	t.Setenv("HOOK", "s3cret")
+	w := open(t).start("config.providers", "env", "exactly.once.source.support", "enabled")
+	defer w.stop(t)
+	if _, err := w.Create(t.Context(), "a", connect.Config{"connector.class": "steps", "producer.override.bootstrap.servers": "old:${env:HOOK}"}, StateStopped); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := w.Offsets(t.Context(), "a"); err == nil || strings.Contains(err.Error(), "s3cret") || !strings.Contains(err.Error(), "${env:HOOK}") {
+		t.Error(err)
+	}
+}
+
 func TestTasksAreStoredWithTheReferencesOfTheirConnector(t *testing.T) {
 	t.Setenv("PIN", "123")
 	t.Setenv("WORD", "topic")

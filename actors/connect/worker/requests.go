@@ -258,7 +258,11 @@ func (w *Worker) Offsets(ctx context.Context, name string) ([]connect.SourceOffs
 	if err != nil {
 		return nil, err
 	}
-	return task.ReadOffsets(ctx, s)
+	offsets, err := task.ReadOffsets(ctx, s)
+	if err != nil {
+		return nil, refuse(http.StatusInternalServerError, "Failed to read offsets for connector %s: %s", name, s.Hide(err.Error()))
+	}
+	return offsets, nil
 }
 
 // AlterOffsets implements Herder.
