@@ -68,10 +68,11 @@ func (k *Keys) Close() {
 func (k *Keys) run(ctx context.Context, err error) {
 	defer close(k.ended)
 	pause := k.source.Backoff
+	address, _ := url.Parse(k.source.URL)
 	for {
 		wait := k.source.Refresh
 		if err != nil {
-			k.source.Logger.Error("the keys that sign tokens cannot be fetched", slog.String("url", k.source.URL), slog.Any("error", err), slog.Duration("again", pause))
+			k.source.Logger.Error("the keys that sign tokens cannot be fetched", slog.String("url", address.Redacted()), slog.Any("error", err), slog.Duration("again", pause))
 			wait, pause = pause, min(2*pause, k.source.MaxPause)
 		} else {
 			pause = k.source.Backoff

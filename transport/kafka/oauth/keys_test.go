@@ -3,6 +3,8 @@ package oauth
 import (
 	"encoding/json"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,6 +22,17 @@ func TestKeysThatCannotBeReadAreLeftOut(t *testing.T) {
 		if err := keys.take([]byte(`{"keys":[` + other + `,` + string(known) + `]}`)); err != nil || len(keys.find("one")) != 1 {
 			t.Errorf("beside %s: %v", other, err)
 		}
+	}
+}
+
+func TestThePasswordOfAnAddressOfKeysIsNotLogged(t *testing.T) {
+	var said strings.Builder
+	keys, err := OpenKeys(Source{URL: "http://me:sesame@127.0.0.1:1/keys", Backoff: time.Hour, Logger: slog.New(slog.NewTextHandler(&said, nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if keys.Close(); strings.Contains(said.String(), "sesame") || !strings.Contains(said.String(), "127.0.0.1:1/keys") {
+		t.Error(said.String())
 	}
 }
 
