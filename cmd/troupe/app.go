@@ -37,8 +37,8 @@ func (a *app) command() *cobra.Command {
 		Args:          cobra.ArbitraryArgs,
 		RunE:          onlySubcommands,
 
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			a.warnOfSecrets(cmd)
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
+			a.warnOfSecrets(cmd, args)
 			return a.settleFor(cmd)
 		},
 	}

@@ -11,17 +11,32 @@ import (
 )
 
 // warnOfSecrets says which of the secrets on the command line other users of the machine can read there, and how else to give them.
-func (a *app) warnOfSecrets(cmd *cobra.Command) {
+func (a *app) warnOfSecrets(cmd *cobra.Command, args []string) {
+	ofConnect := strings.HasPrefix(cmd.CommandPath(), "troupe connect")
+	if ofConnect {
+		a.warnOfConnectPairs(args)
+	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		switch f.Name {
-		case "password":
+		values, several := f.Value.(pflag.SliceValue)
+		switch {
+		case f.Name == "password":
 			a.say("--password: other users of this machine can read it in the list of processes; --password-file FILE or $TROUPE_PASSWORD keeps it from them")
-		case "property", "set":
-			if values, ok := f.Value.(pflag.SliceValue); ok {
-				a.warnOfPairs(f.Name, values.GetSlice())
-			}
+		case !several:
+		case f.Name == "set" && ofConnect:
+			a.warnOfConnectPairs(values.GetSlice())
+		case f.Name == "set", f.Name == "property":
+			a.warnOfPairs(f.Name, values.GetSlice())
 		}
 	})
+}
+
+// warnOfConnectPairs looks through KEY=VALUE of a connector or a worker.
+func (a *app) warnOfConnectPairs(pairs []string) {
+	for _, pair := range pairs {
+		if name, value, _ := strings.Cut(pair, "="); rest.Shown(a.plugins(), name, value) != value {
+			a.say("%s: other users of this machine can read it in the list of processes; a file, or a reference such as ${env:NAME}, keeps it from them", name)
+		}
+	}
 }
 
 // warnOfPairs looks through KEY=VALUE.
@@ -29,7 +44,7 @@ func (a *app) warnOfPairs(flag string, pairs []string) {
 	for _, pair := range pairs {
 		name, _, _ := strings.Cut(pair, "=")
 		k, ok := config.BrokerKey(name)
-		secret := ok && k.Sensitive() || name == "sasl.password"
+		secret := ok && k.Sensitive() || name == "sasl.password" || flag == "property" && isSecret(name)
 		if strings.HasPrefix(name, config.WorkerPrefix) { // a broker shows none of them
 			secret = rest.Telling(name)
 		}
