@@ -248,6 +248,12 @@ func (a *app) aclCheck() *cobra.Command {
 func verdictOf(policy *acl.Policy, rules *acl.Rules, by acl.Client, w protocol.ACL) verdictRow {
 	v, but := policy.Decide(rules, by, acl.Action{Operation: w.Operation, Resource: w.Resource, Name: w.Name}), ""
 	switch {
+	case w.Operation == protocol.ACLAll: // which no request asks for: a rule that denies one operation does not decide about it
+		for one := protocol.ACLRead; one <= protocol.ACLTwoPhaseCommit && v.Allowed; one++ {
+			if its := policy.Decide(rules, by, acl.Action{Operation: one, Resource: w.Resource, Name: w.Name}); !its.Allowed {
+				v = its
+			}
+		}
 	case v.Allowed, w.Resource != protocol.ACLTopic:
 	case w.Operation == protocol.ACLCreate:
 		v = policy.DecideDeed(rules, by, acl.CreateTopic, w.Name)
