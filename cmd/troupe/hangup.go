@@ -52,7 +52,7 @@ type reloading struct {
 
 // reloader takes over one part of the settings while the broker runs.
 type reloader struct {
-	keys []string // none of which needs a restart
+	keys []string // none of which needs a restart; without any it does not look at the settings, and is carried out also if they are wrong
 	// apply tells what is in force now. What cannot be, in the error, stays as it was.
 	apply func(now *config.Broker) (done []string, err error)
 }
@@ -89,17 +89,20 @@ func (r *reloading) run(ctx context.Context, signals <-chan os.Signal) {
 
 // reload takes over what can be, and says in one line what it did. Settings that are wrong change nothing.
 func (r *reloading) reload() {
-	now, err := r.read()
-	if err != nil {
-		r.log.Error("SIGHUP: the settings are wrong, nothing was changed", slog.Any("err", err))
-		return
-	}
+	now, wrong := r.read()
 	var done, failed []string
 	for _, p := range r.parts {
+		if wrong != nil && len(p.keys) > 0 {
+			continue
+		}
 		news, err := p.apply(now)
 		if done = append(done, news...); err != nil {
 			failed = append(failed, strings.Split(err.Error(), "\n")...)
 		}
+	}
+	if wrong != nil {
+		r.log.Error("SIGHUP: the settings are wrong, nothing was changed by them", slog.Any("err", wrong), list("inForce", done), list("failed", failed))
+		return
 	}
 	r.log.Info("SIGHUP: settings read again", list("inForce", done), list("failed", failed), list("needRestart", r.others(now)))
 }
