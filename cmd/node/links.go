@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
@@ -25,6 +26,9 @@ import (
 // addressesName is the file beside the metadata log that says where the other nodes were last: to learn it from the metadata takes a quorum, which
 // must find itself first. A line is node.id and host:port.
 const addressesName = "peers"
+
+// addressesRest is after how long that file is written again if it could not be.
+const addressesRest = 30 * time.Second
 
 // links are the other nodes as this one reaches them. It implements cluster.Peers.
 type links struct {
@@ -182,9 +186,9 @@ type keeper struct {
 	members map[protocol.NodeID]uint64 // who was there last, to raft
 	image   *image.Image               // newest
 	fs      env.FS
-	text    string // the addresses file as it should be
-	written string // as it was written last
-	writing bool
+	text    string                          // the addresses file as it should be
+	written string                          // as it was written last
+	writing bool                            // or resting after a failure
 	dialed  map[protocol.NodeID]*image.Node // as they were registered when they were linked last
 }
 
@@ -202,6 +206,8 @@ type (
 	followNodes struct{ image *image.Image }
 	// wroteAddresses is the result of writing the addresses file.
 	wroteAddresses struct{ err error }
+	// writeAgain is the end of the rest after that has failed.
+	writeAgain struct{}
 )
 
 // Receive implements actors.Actor.
@@ -227,10 +233,13 @@ func (k *keeper) Receive(ctx *actors.Context, msg any) {
 		k.follow(ctx)
 		k.hear(ctx)
 	case *wroteAddresses:
-		if k.writing = false; m.err != nil {
-			ctx.Logger().Warn("the addresses of the other nodes were not written down", "error", m.err)
+		if k.writing = m.err != nil; k.writing {
+			ctx.Logger().Warn("the addresses of the other nodes were not written down", "error", m.err, "again", addressesRest)
+			ctx.After(addressesRest, writeAgain{})
 		}
 		k.write(ctx)
+	case writeAgain:
+		k.replace(ctx)
 	}
 }
 
@@ -278,9 +287,12 @@ func (k *keeper) follow(ctx *actors.Context) {
 
 // write writes the addresses file if it has changed.
 func (k *keeper) write(ctx *actors.Context) {
-	if k.writing || k.text == k.written {
-		return
+	if !k.writing && k.text != k.written {
+		k.replace(ctx)
 	}
+}
+
+func (k *keeper) replace(ctx *actors.Context) {
 	k.writing, k.written = true, k.text
 	files, content := k.fs, []byte(k.text)
 	ctx.Offload(func() any {
