@@ -25,8 +25,8 @@ type HostConfig struct {
 	Table *Table
 	Clock env.Clock
 
-	// RecoveryThreads per log directory open and delete logs beside each other (num.recovery.threads.per.data.dir); 0 means 2.
-	RecoveryThreads int
+	// RecoveryThreads per log directory open and delete logs beside each other (num.recovery.threads.per.data.dir) as of now; nil means 2.
+	RecoveryThreads func() int
 	// RetentionCheck is log.retention.check.interval.ms; 0 means 5 minutes.
 	RetentionCheck time.Duration
 	// JournalSize is the size in bytes of one of the two files of the flush journal of a log directory; 0 means
@@ -169,17 +169,19 @@ type Host struct {
 
 // NewHost is the Spec of the partition host. It has one child for every partition it hosts and one flusher for every log directory.
 func NewHost(config HostConfig) actors.Spec {
-	orDefault(&config.RecoveryThreads, 2)
 	orDefault(&config.RetentionCheck, 5*time.Minute)
 	orDefault(&config.CheckpointEvery, time.Minute)
 	orDefault(&config.AddPartitionsBackoff, 20*time.Millisecond)
+	if config.RecoveryThreads == nil {
+		config.RecoveryThreads = func() int { return 2 }
+	}
 	if config.ProducerExpiry == nil {
 		config.ProducerExpiry = func() time.Duration { return 24 * time.Hour }
 	}
 	return actors.Spec{Name: "partitions", New: func() actors.Actor { return newHost(config) }}
 }
 
-func orDefault[T int | time.Duration](v *T, value T) {
+func orDefault(v *time.Duration, value time.Duration) {
 	if *v <= 0 {
 		*v = value
 	}

@@ -263,8 +263,8 @@ type openedLogs struct {
 
 // startOpening keeps the directory's recovery threads busy.
 func (h *Host) startOpening(ctx *actors.Context, d *logDir) {
-	for d.opening < h.config.RecoveryThreads && len(d.queue) > 0 {
-		free, chunk := h.config.RecoveryThreads-d.opening, openChunk
+	for threads := h.config.RecoveryThreads(); d.opening < threads && len(d.queue) > 0; {
+		free, chunk := threads-d.opening, openChunk
 		if d.queue[0].create {
 			chunk = createChunk
 		}
@@ -439,7 +439,7 @@ func (h *Host) condemned(m *condemnedLogs) {
 
 func (h *Host) startDeleting(ctx *actors.Context, d *logDir) {
 	h.startCondemning(ctx, d)
-	for d.deleting < h.config.RecoveryThreads && len(d.condemned) > 0 {
+	for d.deleting < h.config.RecoveryThreads() && len(d.condemned) > 0 {
 		n := min(deleteChunk, len(d.condemned))
 		out := &deletedLogs{dir: d, logs: d.condemned[:n:n], errs: make([]error, n)}
 		if d.condemned = d.condemned[n:]; len(d.condemned) == 0 {

@@ -90,7 +90,7 @@ var brokerLogKeys = []Key{
 	{Name: "compression.zstd.level", Type: Int, Default: "3", Valid: between(-131072, 22), Update: ClusterWide,
 		Doc: "Default of the topic setting of the same name: effort of zstd."},
 	{Name: "num.recovery.threads.per.data.dir", Type: Int, Default: "2", Valid: atLeast(1), Update: ClusterWide, Enforced: true,
-		Doc: "Logs of one directory opened or closed beside each other at start and stop."},
+		Doc: "Logs of one directory opened, or deleted, beside each other."},
 	{Name: "log.dir.failure.timeout.ms", Type: Long, Default: "30000", Valid: atLeast(1),
 		Doc: "Milliseconds a broker waits to report a failed directory before it stops."},
 	{Name: "log.initial.task.delay.ms", Type: Long, Default: "30000", Valid: atLeast(0),

@@ -273,7 +273,7 @@ func (n *Node) controller() actors.PID { return n.commands }
 
 func (n *Node) hostConfig() partition.HostConfig {
 	c := partition.HostConfig{
-		Node: n.settings.NodeID, Table: n.table, Clock: n.env.Clock, RecoveryThreads: n.settings.RecoveryThreadsPerDir,
+		Node: n.settings.NodeID, Table: n.table, Clock: n.env.Clock, RecoveryThreads: func() int { return n.inForce().broker.RecoveryThreadsPerDir },
 		RetentionCheck: n.settings.RetentionCheckInterval, CheckpointEvery: n.settings.FlushCheckpointInterval,
 		ProducerExpiry: func() time.Duration { return n.inForce().producerExpiry },
 		OpenFiles:      n.descriptors.openFiles, AdjustLog: n.config.AdjustLog, JournalSize: n.config.JournalSize, Coordinator: n.groups.ReachTransaction,

@@ -128,12 +128,16 @@ func TestDynamicSettingsReachTheHandlers(t *testing.T) {
 	}
 	alter := &protocol.AlterConfigs{Resources: []protocol.AlterResource{{Type: protocol.ResourceBroker, Ops: []protocol.AlterOp{
 		{Op: protocol.ConfigSet, ConfigEntry: protocol.ConfigEntry{Key: "producer.id.expiration.ms", Value: "3600000"}},
+		{Op: protocol.ConfigSet, ConfigEntry: protocol.ConfigEntry{Key: "num.recovery.threads.per.data.dir", Value: "3"}},
 	}}}}
 	if _, err := n.System().AskWait(t.Context(), n.control, alter); err != nil {
 		t.Fatal(err)
 	}
 	if n.apiSettings() == before {
 		t.Error("not resolved again for a new image")
+	}
+	if got := n.hostConfig().RecoveryThreads(); got != 3 {
+		t.Errorf("%d logs are opened beside each other", got)
 	}
 	if got := n.hostConfig().ProducerExpiry(); got != time.Hour {
 		t.Errorf("partitions remember producers for %v", got)
