@@ -27,6 +27,7 @@
 //
 // With keep.offsets=true, and a troupe as the target, copies have the very batches of their topics: offsets, gaps, transactions and times are the same. So groups go on
 // where they are, to the record. Only the ids of producers get a mark. Producers cannot write to a copy until it is promoted (Promote).
+// Retention and cleanup.policy are those of the topic, also where they are defaults of its brokers, unless config.properties.exclude names them.
 //
 // # What goes wrong
 //

@@ -52,16 +52,23 @@ func deal(topics map[string]int, limit int) [][]connect.Partition {
 	return tasks
 }
 
+// lasting are the settings that decide which records stay. A copy that keeps offsets has those of its topic, whichever default they come from.
+var lasting = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"}
+
 // settingsOf are those of a topic that its copy has, too. The others, whose value is nil, are what the target thinks best: also where somebody changed them there.
 // Source: MirrorSourceConnector.targetConfig.
 func (f *flow) settingsOf(source []kadm.Config) map[string]*string {
 	out := map[string]*string{}
 	for _, c := range source {
-		if c.Sensitive || c.Source == kmsg.ConfigSourceStaticBrokerConfig || f.excluded.takes(c.Key) || c.Key == record.MirrorSource {
-			continue
-		}
-		if out[c.Key] = c.Value; c.Source == kmsg.ConfigSourceDefaultConfig && f.config.Text("use.defaults.from") != "source" {
+		switch {
+		case c.Sensitive || f.excluded.takes(c.Key) || c.Key == record.MirrorSource:
+		case f.keeps() && slices.Contains(lasting, c.Key):
+			out[c.Key] = c.Value
+		case c.Source == kmsg.ConfigSourceStaticBrokerConfig:
+		case c.Source == kmsg.ConfigSourceDefaultConfig && f.config.Text("use.defaults.from") != "source":
 			out[c.Key] = nil
+		default:
+			out[c.Key] = c.Value
 		}
 	}
 	return out

@@ -259,6 +259,23 @@ func TestSettingsAndRightsOfCopies(t *testing.T) {
 	}
 }
 
+// Copies have the times of their records: under a shorter retention they would be gone as they come.
+func TestAnExactCopyKeepsWhatItsTopicKeeps(t *testing.T) {
+	text := func(s string) *string { return &s }
+	source := []kadm.Config{
+		{Key: "retention.ms", Value: text("-1"), Source: kmsg.ConfigSourceStaticBrokerConfig}, {Key: "cleanup.policy", Value: text("delete"), Source: kmsg.ConfigSourceDefaultConfig},
+		{Key: "segment.bytes", Value: text("9"), Source: kmsg.ConfigSourceDefaultConfig},
+	}
+	if got := flowOf(t, connect.Config{keepOffsets: "true"}).settingsOf(source); value(got["retention.ms"]) != "-1" || value(got["cleanup.policy"]) != "delete" || got["segment.bytes"] != nil {
+		t.Errorf("%v", got)
+	}
+	for _, config := range []connect.Config{nil, {keepOffsets: "true", "config.properties.exclude": "retention.ms, cleanup.policy"}} {
+		if got := flowOf(t, config).settingsOf(source); got["retention.ms"] != nil || got["cleanup.policy"] != nil {
+			t.Errorf("%v: %v", config, got)
+		}
+	}
+}
+
 func TestGroupsAreCarriedForwardAlone(t *testing.T) {
 	k := followed{map[connect.Partition]history{}, map[string]map[connect.Partition]Checkpoint{}}
 	for _, p := range []Place{{0, 100}, {50, 150}} {
