@@ -106,10 +106,15 @@ func (s *sharing) write(ctx *actors.Context, p *sharePart, source string, topic 
 				return out
 			}
 		}
-		batch, next, _ := letters.Write(dead, part) // neither empty nor compressed
-		out.next = next
-		out.batch, _, out.fault = partition.Admit(&settings, batch, now, record.Unpacking{Large: letters.Large})
-		return out
+		for {
+			batch, next, _ := letters.Write(dead, part) // neither empty nor compressed
+			out.next = next
+			out.batch, _, out.fault = partition.Admit(&settings, batch, now, record.Unpacking{Large: letters.Large})
+			if out.fault.Code != protocol.MessageTooLarge || len(batch) > letters.BytesMax { // not even one letter without a copy fits
+				return out
+			}
+			letters.BytesMax = len(batch) - 1 // it has grown by the topic's compression: a letter less, or the only one without its copy
+		}
 	})
 }
 

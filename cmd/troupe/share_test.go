@@ -1,10 +1,13 @@
 package main
 
 import (
+	"crypto/rand"
+	"encoding/base64"
 	"io"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -26,6 +29,25 @@ func TestAQueueWithDeadLetters(t *testing.T) {
 		if code != 0 || !strings.Contains(strings.Join(strings.Fields(out), " "), step.says) {
 			t.Fatalf("%s: exit %d\n%s%s", step.line, code, out, errs)
 		}
+	}
+}
+
+// What cannot be compressed grows by it.
+func TestADeadLetterThatIsTooLargeOnceCompressedHasNoCopy(t *testing.T) {
+	addr, job := troupeAt(t, 20252), make([]byte, 600_000)
+	rand.Read(job)
+	for _, line := range []string{
+		"topic create dlq.t -c errors.deadletterqueue.group.enable=true -c compression.type=snappy -c max.message.bytes=800330",
+		"group alter g -c share.auto.offset.reset=earliest -c errors.deadletterqueue.topic.name=dlq.t -c errors.deadletterqueue.copy.record.enable=true",
+		"produce t",
+		"consume t --share g -n 1 --ack reject",
+	} {
+		if _, errs, code := (&session{addr: addr}).run(base64.StdEncoding.EncodeToString(job)+"\n", splitWords(line)); code != 0 {
+			t.Fatalf("%s: exit %d\n%s", line, code, errs)
+		}
+	}
+	if out, errs, _ := within(t, 20*time.Second, "", "consume dlq.t -n 1 -o json -b "+addr); len(out) > 1000 || !strings.Contains(out, "rejected") {
+		t.Errorf("the letter has %d bytes; %s", len(out), errs)
 	}
 }
 
