@@ -114,21 +114,24 @@ func fromJDBC(u *url.URL) {
 
 // encryptionOfMySQL is the driver's word for what a URL asks for in the words of any client; "" is none. The driver refuses a mode that nobody knows.
 func encryptionOfMySQL(u *url.URL) string {
-	asked := u.Query()
-	is := func(name string) bool { return strings.EqualFold(asked.Get(name), "true") }
-	use := strings.ToLower(cmp.Or(asked.Get("useSSL"), asked.Get("useSsl")))
-	switch mode := strings.ToLower(cmp.Or(asked.Get("tls"), asked.Get("sslMode"), asked.Get("ssl-mode"))); {
+	asked, _ := url.ParseQuery(strings.ToLower(u.RawQuery))
+	get := func(name string) string { // Connector/J also takes yes and no, MariaDB's 1 and 0
+		return cmp.Or(map[string]string{"yes": "true", "1": "true", "no": "false", "0": "false"}[asked.Get(name)], asked.Get(name))
+	}
+	is := func(name string) bool { return get(name) == "true" }
+	use := get("usessl")
+	switch mode := cmp.Or(get("tls"), get("sslmode"), get("ssl-mode")); {
 	case strings.HasPrefix(mode, "verify"):
 		return "true"
 	case mode == "required", mode == "trust":
 		return "skip-verify"
-	case mode == "disabled", mode == "disable", mode == "" && use == "false":
+	case mode == "disabled", mode == "disable", mode == "false", mode == "" && use == "false":
 		return ""
 	case mode != "":
 		return mode
-	case is("verifyServerCertificate"), use == "true" && u.Scheme == "mariadb" && !is("trustServerCertificate"):
+	case is("verifyservercertificate"), use == "true" && u.Scheme == "mariadb" && !is("trustservercertificate"):
 		return "true"
-	case use == "true", is("requireSSL"):
+	case use == "true", is("requiressl"):
 		return "skip-verify"
 	}
 	return ""
