@@ -4,7 +4,8 @@
 //	packet:  length (3 bytes, the lowest first) sequence (1) body; one of 2²⁴-1 bytes goes on in the next
 //	answer:  OK… count column… row…
 //
-// Neither is asked to compress. Source: the client/server protocol in MySQL's source documentation.
+// Where MariaDB leaves out the columns of a prepared statement, as many rows are held to their bound: connectors have the driver write values into the text instead.
+// Neither library is asked to compress. Source: the client/server protocol in MySQL's source documentation.
 package packets
 
 import (
