@@ -1,7 +1,6 @@
 package group
 
 import (
-	"net/netip"
 	"slices"
 	"time"
 
@@ -207,8 +206,7 @@ func (s *sharing) mayRead(by protocol.Requester, id protocol.TopicID) bool {
 	if s.broker.Rights == nil || by.Principal == "" {
 		return true
 	}
-	who := acl.Client{Principal: by.Principal}
-	who.Address, _ = netip.ParseAddr(by.Address) // without one only rules for all hosts count
+	who := acl.ClientAt(by.Principal, by.Address)
 	topic, known := s.img.TopicByID(id)
 	return !known || s.broker.Rights.Decide(s.img.ACLs(), who, acl.Action{Operation: protocol.ACLRead, Resource: protocol.ACLTopic, Name: topic.Name}).Allowed
 }

@@ -19,6 +19,12 @@ type Client struct {
 	Address   netip.Addr
 }
 
+// ClientAt is a client whose address came as text. Without one only rules for all hosts count.
+func ClientAt(principal, address string) Client {
+	at, _ := netip.ParseAddr(address)
+	return Client{principal, at}
+}
+
 // Action is what a client wants to do to one resource.
 type Action struct {
 	Operation protocol.ACLOperation

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"net/netip"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -45,8 +44,7 @@ func (d DeadLetters) Hindrance(b *Broker, rules *acl.Rules, source string, exist
 		return ""
 	}
 	address, principal, _ := strings.Cut(d.setBy, " ")
-	by := acl.Client{Principal: principal}
-	by.Address, _ = netip.ParseAddr(address) // without one only rules for all hosts count
+	by := acl.ClientAt(principal, address)
 	needed := []acl.Action{{Operation: protocol.ACLWrite, Name: d.Topic}, {Operation: protocol.ACLDescribe, Name: source}}
 	if d.Copied {
 		needed[1].Operation = protocol.ACLRead

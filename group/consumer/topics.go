@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"math"
-	"net/netip"
 	"regexp/syntax"
 	"slices"
 	"time"
@@ -268,11 +267,7 @@ func (g *Group) match(expression string, img *image.Image, asks *protocol.Heartb
 }
 
 func (g *Group) sees(img *image.Image, who *protocol.HeartbeatConsumer, topic string) bool {
-	if g.cfg.Rights == nil || who.Principal == "" {
-		return true
-	}
-	address, _ := netip.ParseAddr(who.Address) // without one only rules for all hosts count
-	return g.cfg.Rights.Decide(img.ACLs(), acl.Client{Principal: who.Principal, Address: address},
+	return g.cfg.Rights == nil || who.Principal == "" || g.cfg.Rights.Decide(img.ACLs(), acl.ClientAt(who.Principal, who.Address),
 		acl.Action{Operation: protocol.ACLDescribe, Resource: protocol.ACLTopic, Name: topic}).Allowed
 }
 
