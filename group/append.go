@@ -18,9 +18,6 @@ const (
 	appendGrace = 5 * time.Second
 	// recordOverhead is more than what a record has around key and value.
 	recordOverhead = 32
-	// indivisibleMax bounds a batch of records that must be in the log together, in bytes: more than the largest request, and much more
-	// than max.message.bytes, which bounds the others.
-	indivisibleMax = step.IndivisibleMax
 )
 
 // entry is what one append of a shard is about: records of a child, or the marker that ends a transaction.
@@ -77,7 +74,7 @@ func (s *shard) flush(ctx *actors.Context) {
 		limit := int(h.View().Config.MaxMessageBytes) - record.HeaderSize
 		s.divide(limit)
 		entries := s.dequeue(s.run(limit))
-		if e := &entries[0]; e.records != nil && e.size() > indivisibleMax {
+		if e := &entries[0]; e.records != nil && e.size() > step.IndivisibleMax {
 			s.settle(ctx, entries, -1, protocol.MessageTooLarge)
 			continue
 		}

@@ -37,7 +37,7 @@
 //	childrenMax       coordinators of one shard: beyond it CoordinatorNotAvailable
 //	population        groups, transactional ids, and what members say, of a node: group.coordinator.max.groups and the like
 //	commitSizeMax     bytes of the records of one offset commit: beyond it InvalidCommitOffsetSize
-//	indivisibleMax    bytes of records that must be in the log together: beyond it GroupMaxSizeReached
+//	IndivisibleMax    bytes of records that must be in the log together (package step): beyond it GroupMaxSizeReached
 //
 // # Non-obvious
 //

@@ -46,7 +46,8 @@ type Command interface {
 // Record is one record of the coordinator's log, key and value in Kafka's format. A nil Value removes (a tombstone).
 type Record struct{ Key, Value []byte }
 
-// IndivisibleMax bounds the records of a step that are not Divisible, in bytes: more is not appended.
+// IndivisibleMax bounds the records of a step that are not Divisible, in bytes: more is not appended. That is more than the largest request, and much
+// more than max.message.bytes, which bounds the batches of the others.
 const IndivisibleMax = 128 << 20
 
 // Reply is the answer to a command, whose Sender gets it.
