@@ -32,7 +32,7 @@ func FuzzSubscriptions(f *testing.F) {
 	f.Add(subscription("t"), assignment("t"), "t|u")
 	f.Add(subscription("u", "t"), assignment("u", "gone", "t", "u"), `[a-z]{1,9}\Q`)
 	input := fuzztest.Seed(kinds, "join/new sync delete-offsets consumer/join consumer/other join/new sync heartbeat second describe restart leave minute")
-	// An expression may be as heavy as actors/pattern lets it be, and is compiled again after a restart.
+	// An expression may be as heavy as actors/pattern lets it be, and is compiled whenever topics are matched against it.
 	fuzztest.Budget{Fixed: 32 << 20, PerByte: 4 << 10}.Run(f, func(t *testing.T, says, has []byte, expression string) {
 		own := maps.Clone(words)
 		own["Protocols.Metadata"], own["Assignment"], own["Regex"] = []any{says}, []any{has}, []any{expression}

@@ -13,7 +13,7 @@ type Row struct {
 	// Min and Max are the versions served, both included. What the lowest versions of Produce get is an answer, not service.
 	Min, Max int16
 	// Large says that an answer can be much larger than its request: such requests wait for their turn (kafka.Replies), unless Call.Large knows
-	// better.
+	// better. They may name a thing protocol.NamedMax times (Call.namedOften).
 	Large bool
 
 	handle   func(*Call)

@@ -19,6 +19,6 @@ type Exchange interface {
 	Until() time.Time
 }
 
-// Mechanism begins exchanges. Credentials are those of the image, also if they change meanwhile. The nonce is ours: printable, without commas, never used
+// Mechanism begins exchanges. Credentials are those of the image, until Conversation.Recheck. The nonce is ours: printable, without commas, never used
 // before and not to be guessed. It may be called on any thread.
 type Mechanism func(img *image.Image, nonce string) Exchange

@@ -31,7 +31,7 @@ type Splice struct {
 	Range
 }
 
-// copyMax is the length in bytes up to which a Range is copied into the reply instead of being spliced: one pread is cheaper than
+// copyMax is the length in bytes up to which a Range is copied, into the reply or by Gather, instead of being sent from its file: one pread is cheaper than
 // ending a write, starting a sendfile and going on, as measured on loopback.
 const copyMax = 32 << 10
 
