@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
@@ -206,6 +207,38 @@ func TestTheTimeOfRequestsIsBounded(t *testing.T) {
 	})
 	if rate > 25 || rate < 1 || waited == 0 || waited > 1000 {
 		t.Errorf("%v requests a second, which waited up to %d ms", rate, waited)
+	}
+}
+
+// lackingGroup is a streams group that lacks a topic.
+type lackingGroup struct{}
+
+func (lackingGroup) Receive(ctx *actors.Context, msg any) {
+	if m, ok := msg.(*protocol.HeartbeatStreams); ok {
+		ctx.Send(m.ReplyTo, &protocol.StreamsHeartbeat{Answer: protocol.Answer{ID: m.ID}, Missing: []protocol.NewTopic{{Name: "g-store-changelog"}}})
+	}
+}
+
+// A pause of minutes would cost a producer its records, and a member its session. Source: DefaultAutoTopicCreationManager.
+func TestNobodyPausesForATopicThatIsMadeInPassing(t *testing.T) {
+	w := newWorld(t)
+	w.finaliseQuotas()
+	w.server.Coordinators = &directory{pid: w.spawn("g", lackingGroup{})}
+	w.ctl.fault, w.ctl.wait = protocol.Fault{Code: protocol.ThrottlingQuotaExceeded}, 3*time.Minute
+	beat := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+	beat.Group, beat.MemberID, beat.MemberEpoch = "g", "m", 2
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "fresh", NumPartitions: 1, ReplicationFactor: 1}}
+	for i, row := range []struct {
+		req     kmsg.Request
+		version int16
+		pauses  bool
+	}{{metadataRequest("fresh"), 9, false}, {beat, 0, false}, {create, 6, true}} {
+		c := w.connect()
+		told, _ := ask[kmsg.Response](c, row.version, row.req).(kmsg.ThrottleResponse).Throttle()
+		if len(w.ctl.got) != i+1 || (told > 0) != row.pauses || c.session.Ready() == row.pauses {
+			t.Errorf("%T: %d commands; told to wait for %d ms, and read from: %v", row.req, len(w.ctl.got), told, c.session.Ready())
+		}
 	}
 }
 

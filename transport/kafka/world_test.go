@@ -320,6 +320,7 @@ type fakeController struct {
 	got   []any
 	fault protocol.Fault
 	mute  bool
+	wait  time.Duration // for which who creates topics is over its quota
 }
 
 func (c *fakeController) Receive(ctx *actors.Context, msg any) {
@@ -329,7 +330,7 @@ func (c *fakeController) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case *protocol.CreateTopics:
 		c.got = append(c.got, m)
-		out := &protocol.TopicsCreated{Answer: protocol.Answer{ID: m.ID}}
+		out := &protocol.TopicsCreated{Answer: protocol.Answer{ID: m.ID}, Wait: c.wait}
 		for _, t := range m.Topics {
 			r := protocol.TopicResult{Name: t.Name, ID: topicID(t.Name), Fault: c.fault, Partitions: max(1, t.Partitions), ReplicationFactor: 1}
 			if !c.fault.Failed() && !m.ValidateOnly {

@@ -18,7 +18,7 @@ import (
 //   - v0: no topics means all. v1+: null means all, an empty list none.
 //   - A topic that does not exist is created at once if the request and auto.create.topics.enable allow it, and the answer shows it
 //     ready to use: Kafka answers UNKNOWN_TOPIC_OR_PARTITION or LEADER_NOT_AVAILABLE first and lets the client come back. So do we beyond
-//     autoCreateMax topics of one request.
+//     autoCreateMax topics of one request, and while controller_mutation_rate has no room. The connection does not pause for that: it carries records, too.
 //   - The partitions of a broker that is fenced are led by nobody: LEADER_NOT_AVAILABLE. Clients come again, and find it when it is back.
 //   - Who asks for partitions whose leader was just lost is answered when others lead them, half a second later at most: clients ask in the moment in which their
 //     connection breaks, and take what they are told then for good for a while (franz-go for five seconds).
@@ -93,7 +93,6 @@ func handleMetadata(c *Call) {
 		all.left++
 		c.Conn.askController(cmd, autoCreateWait, func(reply any, _ protocol.Code) {
 			if m, ok := reply.(*protocol.TopicsCreated); ok {
-				c.Conn.pauseFor(protocol.QuotaMutations, c.Client, m.Wait)
 				for _, t := range m.Topics {
 					if faults[t.Name] = t.Code; t.Code == protocol.ThrottlingQuotaExceeded { // which clients do not expect here
 						faults[t.Name] = protocol.LeaderNotAvailable

@@ -18,6 +18,7 @@ import (
 //   - What the request itself shows to be wrong is refused here, as are names that no topic can have; everything else is for the coordinator.
 //   - Who may not describe a topic of the topology is refused.
 //   - Internal topics that are missing are created with the rights of the client, before it is answered. If it may not create all, none is created, and the answer says so.
+//     Those that controller_mutation_rate has no room for come with a later heartbeat. The connection does not pause for that: the member would lose its session.
 //   - Below level 2 of the cluster there are no streams groups: nodes of the release before would not know them.
 //
 // Version history:
@@ -144,7 +145,6 @@ func (c *Call) makeInternalTopics(m *protocol.StreamsHeartbeat) {
 			explain("They could not be created: " + code.Name() + ".")
 			return
 		}
-		c.Conn.pauseFor(protocol.QuotaMutations, c.Client, created.Wait)
 		var failed []string
 		for _, t := range created.Topics {
 			if t.Failed() {
