@@ -13,7 +13,7 @@ import (
 // clientMetricsKeys are settings of subscriptions to what clients measure (KIP-714). Source: ClientMetricsConfigs.
 var clientMetricsKeys = []Key{
 	{Name: "interval.ms", Type: Int, Default: "300000", Valid: between(100, 3_600_000), Enforced: true,
-		Doc: "Milliseconds between two times that a client tells its metrics."},
+		Doc: "Milliseconds between two times that a client tells its metrics. The shortest of its subscriptions counts, and five minutes at most."},
 	{Name: "match", Type: List, Default: "", Enforced: true,
 		Doc: "Clients that are asked, as client_id=REGEX and the like; all of these must match. Empty: every client."},
 	{Name: "metrics", Type: List, Default: "", Enforced: true,
@@ -52,7 +52,8 @@ type Subscription struct {
 	Metrics  []string // beginnings of names, in order, each once; one that is empty stands for all, none for nothing
 }
 
-// Subscribe adds what one subscription, by its settings, wants of the client with these labels.
+// Subscribe adds what one subscription, by its settings, wants of the client with these labels. s begins as NoSubscription, so no interval is longer than that one.
+// Source: ClientMetricsManager.createClientInstance.
 func (s *Subscription) Subscribe(entries []protocol.ConfigEntry, labels map[string]string) {
 	get := func(name string) value {
 		k, _ := find(clientMetricsTable, name)
@@ -69,14 +70,8 @@ func (s *Subscription) Subscribe(entries []protocol.ConfigEntry, labels map[stri
 			return
 		}
 	}
-	metrics := get("metrics").list
-	if len(metrics) == 0 {
-		return
-	}
-	if every := time.Duration(get("interval.ms").number) * time.Millisecond; len(s.Metrics) == 0 || every < s.Interval {
-		s.Interval = every
-	}
-	s.Metrics = append(s.Metrics, metrics...)
+	s.Interval = min(s.Interval, time.Duration(get("interval.ms").number)*time.Millisecond)
+	s.Metrics = append(s.Metrics, get("metrics").list...)
 	slices.Sort(s.Metrics)
 	if s.Metrics = slices.Compact(s.Metrics); slices.Contains(s.Metrics, "*") || slices.Contains(s.Metrics, "") {
 		s.Metrics = []string{""}

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"math"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,6 +76,32 @@ func TestWhatClientsTellIsBounded(t *testing.T) {
 func TestAShortenedNameDoesNotKeepTheLongOne(t *testing.T) {
 	if long := strings.Repeat("n", 30_000); unsafe.StringData(shortened(long)) == unsafe.StringData(long) {
 		t.Error("it is a part of it")
+	}
+}
+
+// subscribed is what a client is asked for at that address, with these subscriptions, each of which is keys and values.
+func subscribed(t *testing.T, instance [16]byte, from string, subscriptions ...string) *kmsg.GetTelemetrySubscriptionsResponse {
+	w := newWorld(t)
+	for i, settings := range subscriptions {
+		for setting := range strings.FieldsSeq(settings) {
+			key, value, _ := strings.Cut(setting, "=")
+			w.apply(&image.ConfigChanged{Resource: protocol.ResourceMetrics, Name: strconv.Itoa(i), Key: key, Value: value})
+		}
+	}
+	c := w.connect()
+	c.session.conn.Peer.Remote = netip.MustParseAddrPort(from)
+	return ask[*kmsg.GetTelemetrySubscriptionsResponse](c, 0, &kmsg.GetTelemetrySubscriptionsRequest{ClientInstanceID: instance})
+}
+
+// What is told more rarely than toldFor is not shown in between. Source: ClientMetricsManager.createClientInstance.
+func TestTheShortestIntervalCountsAndTheDefaultIsOneOfThem(t *testing.T) {
+	for want, subscriptions := range map[int32][]string{
+		300_000: {"metrics=a interval.ms=3600000"},
+		1000:    {"metrics=a interval.ms=2000", "interval.ms=1000", "metrics=b interval.ms=500 match=client_id=another"},
+	} {
+		if got := subscribed(t, [16]byte{1}, "192.0.2.1:5", subscriptions...); got.PushIntervalMillis != want || !slices.Equal(got.RequestedMetrics, []string{"a"}) {
+			t.Errorf("%q: %q every %d ms", subscriptions, got.RequestedMetrics, got.PushIntervalMillis)
+		}
 	}
 }
 
