@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/google/uuid"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
 
 const (
@@ -122,7 +122,7 @@ func (t *Telemetry) Metrics() []ClientMetric {
 	var out []ClientMetric
 	for id, one := range t.clients {
 		for name, v := range one.values {
-			out = append(out, ClientMetric{one.client, uuid.UUID(id).String(), name, v})
+			out = append(out, ClientMetric{one.client, api.InstanceText(id), name, v})
 		}
 	}
 	slices.SortFunc(out, func(a, b ClientMetric) int {

@@ -46,7 +46,7 @@ func TestWhatClientsTellIsBounded(t *testing.T) {
 		t.Error("garbage is taken")
 	}
 	told.Push([16]byte{1}, "c", gauges(t, map[string][]float64{"latency": {math.NaN(), 3, 7, 5}, "nothing": {math.NaN()}}), false)
-	want := []ClientMetric{{"c", "01000000-0000-0000-0000-000000000000", "latency", 7}}
+	want := []ClientMetric{{"c", "AQAAAAAAAAAAAAAAAAAAAA", "latency", 7}}
 	if got := told.Metrics(); !slices.Equal(got, want) {
 		t.Errorf("%+v", got)
 	}
@@ -101,6 +101,15 @@ func TestTheShortestIntervalCountsAndTheDefaultIsOneOfThem(t *testing.T) {
 	} {
 		if got := subscribed(t, [16]byte{1}, "192.0.2.1:5", subscriptions...); got.PushIntervalMillis != want || !slices.Equal(got.RequestedMetrics, []string{"a"}) {
 			t.Errorf("%q: %q every %d ms", subscriptions, got.RequestedMetrics, got.PushIntervalMillis)
+		}
+	}
+}
+
+// Source: ClientMetricsInstanceMetadata; Uuid.toString, which is how clients show their id.
+func TestClientsAreChosenByWhatKafkaCallsThem(t *testing.T) {
+	for _, match := range []string{"client_instance_id=AQAAAAAAAAAAAAAAAAAAAA", "client_source_address=2001:db8:0:0:0:0:0:1"} {
+		if got := subscribed(t, [16]byte{1}, "[2001:db8::1]:5", "metrics=a match="+match); len(got.RequestedMetrics) != 1 {
+			t.Errorf("%s finds nobody", match)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/base64"
 	"hash/crc32"
 	"strconv"
 	"strings"
@@ -32,6 +33,9 @@ type Telemetry interface {
 	Push(instance [16]byte, client string, metrics []byte, ends bool) bool
 }
 
+// InstanceText is the id of a client as Kafka and its clients show it.
+func InstanceText(instance [16]byte) string { return base64.RawURLEncoding.EncodeToString(instance[:]) }
+
 func handleGetTelemetrySubscriptions(c *Call) {
 	req := kmsg.NewPtrGetTelemetrySubscriptionsRequest()
 	if !c.read(req) {
@@ -57,8 +61,8 @@ func handleGetTelemetrySubscriptions(c *Call) {
 func (c *Call) subscription(instance [16]byte) config.Subscription {
 	s, img := config.NoSubscription(), c.Conn.Images.Load()
 	labels := map[string]string{
-		"client_instance_id": uuid.UUID(instance).String(), "client_id": c.Client, "client_software_name": c.Conn.Software, "client_software_version": c.Conn.SoftwareVersion,
-		"client_source_address": c.Conn.Peer.Remote.Addr().Unmap().String(), "client_source_port": strconv.Itoa(int(c.Conn.Peer.Remote.Port())),
+		"client_instance_id": InstanceText(instance), "client_id": c.Client, "client_software_name": c.Conn.Software, "client_software_version": c.Conn.SoftwareVersion,
+		"client_source_address": hostText(c.Conn.Peer.Remote.Addr())[1:], "client_source_port": strconv.Itoa(int(c.Conn.Peer.Remote.Port())),
 	}
 	for _, name := range img.ClientMetrics() {
 		s.Subscribe(img.ClientMetricsConfig(name), labels)
