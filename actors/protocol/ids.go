@@ -10,6 +10,9 @@ import (
 // StringMax is the length in bytes of the longest string that Kafka's requests, answers and the records of its coordinators can hold, in compact form too.
 const StringMax = 1<<15 - 1
 
+// ElementsMax is how many elements an array may have in a request, and in what consumers say within one. Source: the generated readers of Kafka 4.4.
+const ElementsMax = 1_000_000
+
 // NamedMax is how often one request may name a thing whose description can be large. Kafka describes it as often as it is named: a few bytes each time, for
 // an answer that no memory holds. Twice may be by mistake.
 const NamedMax = 2

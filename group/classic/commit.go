@@ -99,7 +99,7 @@ func (g *Group) readTopics() {
 		g.topics = append(g.topics, topics...)
 	}
 	slices.Sort(g.topics)
-	g.topics, g.topicsKnown = slices.Clip(slices.Compact(g.topics)), true
+	g.topics, g.topicsKnown = slices.Clone(slices.Compact(g.topics)), true // a part would keep the whole
 }
 
 // subscription reads the topics of a ConsumerProtocolSubscription. Whatever its version, it begins as version 0 does: version int16,
@@ -109,7 +109,11 @@ func subscription(in []byte) (topics []string, ok bool) {
 	if version := r.int16(); version < 0 {
 		return nil, false
 	}
-	for range r.count(2) {
+	count := r.count(2)
+	if count > protocol.ElementsMax {
+		return nil, false
+	}
+	for range count {
 		topics = append(topics, r.string())
 		if r.bad != nil {
 			return nil, false

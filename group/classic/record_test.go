@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"os"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -136,6 +137,26 @@ func FuzzReplay(f *testing.F) {
 			t.Errorf("%v\n%s\nis written and reads\n%s", err, hard(g), hard(again))
 		}
 	})
+}
+
+// CVE-2026-111108: a name of nothing takes two bytes in a request, and sixteen in memory.
+func TestASubscriptionHasAMillionTopicsAtMostAndRepetitionsAreNotKept(t *testing.T) {
+	for n, known := range map[int]bool{1_000_000: true, 1_000_001: false} {
+		says := kmsg.ConsumerMemberMetadata{Topics: make([]string, n)}
+		g := &Group{protocolType: consumerType, protocol: new("range")}
+		g.members = append(g.members, &member{protocols: []protocol.GroupProtocol{{Name: "range", Metadata: says.AppendTo(nil)}}})
+		g.readTopics()
+		var with, without runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&with)
+		subscribed := g.Subscribed("t")
+		g.topics = nil
+		runtime.GC()
+		runtime.ReadMemStats(&without)
+		if kept := int64(with.HeapAlloc - without.HeapAlloc); subscribed == known || kept > 8<<20 {
+			t.Errorf("%d names: perhaps subscribed to others %v, %d MiB are kept", n, subscribed, kept>>20)
+		}
+	}
 }
 
 // metadataOf is metadata of an empty group, too.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/mutation"
@@ -125,10 +126,32 @@ func (g *Group) supports(protocols []protocol.GroupProtocol) bool {
 
 // subscriptionOf reads what a member says to the first of its protocols: all say the same topics.
 func subscriptionOf(protocols []protocol.GroupProtocol) (says kmsg.ConsumerMemberMetadata, ok bool) {
-	if len(protocols) == 0 || says.ReadFrom(protocols[0].Metadata) != nil {
+	if len(protocols) == 0 {
+		return says, false
+	}
+	r := kbin.Reader{Src: protocols[0].Metadata} // kmsg makes arrays as long as they are said to be
+	version, topics := r.Int16(), r.ArrayLen()
+	if topics > protocol.ElementsMax {
+		return says, false
+	}
+	for range topics {
+		r.Span(max(0, int(r.Int16())))
+	}
+	r.NullableBytes()
+	if version >= 1 && r.ArrayLen() > protocol.ElementsMax || says.ReadFrom(protocols[0].Metadata) != nil {
 		return says, false
 	}
 	return says, true
+}
+
+// assignmentOf reads what the leader of a classic group gave a member.
+func assignmentOf(in []byte) (has kmsg.ConsumerMemberAssignment, ok bool) {
+	r := kbin.Reader{Src: in}
+	r.Int16() // the version
+	if r.ArrayLen() > protocol.ElementsMax || len(in) > 0 && has.ReadFrom(in) != nil {
+		return has, false
+	}
+	return has, true
 }
 
 // ownedBy is what a subscription says the member owns, as far as it exists.
@@ -270,8 +293,8 @@ var plainAssignors = []string{"range", "roundrobin", "sticky", "cooperative-stic
 // this protocol could go on with that. Source: ConsumerGroup.fromClassicGroup, which makes no exception for the assignors that all clients have.
 func CustomAssignor(protocolName string, members []ClassicMember) bool {
 	return !slices.Contains(plainAssignors, protocolName) && slices.ContainsFunc(members, func(m ClassicMember) bool {
-		var has kmsg.ConsumerMemberAssignment
-		return has.ReadFrom(m.Assignment) == nil && len(has.UserData) > 0
+		has, ok := assignmentOf(m.Assignment)
+		return ok && len(has.UserData) > 0
 	})
 }
 
@@ -281,8 +304,8 @@ func (g *Group) fromClassic(c *ClassicMember, generation int32, protocolName str
 		return nil, false
 	}
 	says, ok := subscriptionOf(c.Protocols[chosen:])
-	var has kmsg.ConsumerMemberAssignment
-	if !ok || len(c.Assignment) > 0 && has.ReadFrom(c.Assignment) != nil {
+	has, given := assignmentOf(c.Assignment)
+	if !ok || !given {
 		return nil, false
 	}
 	m := &member{

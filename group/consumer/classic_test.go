@@ -37,6 +37,23 @@ func TestAnUpgradeKeepsAnAssignmentThatNamesADeletedTopic(t *testing.T) {
 	}
 }
 
+// CVE-2026-111108: arrays within the bytes of a request take eight times their size, too.
+func TestWhatClassicMembersSayHasAMillionElementsAtMost(t *testing.T) {
+	for n, taken := range map[int]bool{1_000_000: true, 1_000_001: false} {
+		topics := kmsg.ConsumerMemberMetadata{Topics: make([]string, n)}
+		owned := kmsg.ConsumerMemberMetadata{Version: 1, Topics: []string{"t"}, UserData: []byte("own"), OwnedPartitions: make([]kmsg.ConsumerMemberMetadataOwnedPartition, n)}
+		given := kmsg.ConsumerMemberAssignment{Topics: make([]kmsg.ConsumerMemberAssignmentTopic, n)}
+		for what, c := range map[string]struct{ says, has []byte }{
+			"topics": {topics.AppendTo(nil), nil}, "owned": {owned.AppendTo(nil), nil}, "given": {new(kmsg.ConsumerMemberMetadata).AppendTo(nil), given.AppendTo(nil)},
+		} {
+			m := ClassicMember{MemberID: "m", Protocols: []protocol.GroupProtocol{{Name: "range", Metadata: c.says}}, Assignment: c.has}
+			if _, ok := FromClassic("g", step.Now{Image: image.Empty()}, 1, "range", []ClassicMember{m}); ok != taken {
+				t.Errorf("%d %s: taken %v", n, what, ok)
+			}
+		}
+	}
+}
+
 func TestAClassicMemberWithANameThatNoRecordCanHoldIsRefused(t *testing.T) {
 	long, says := strings.Repeat("x", protocol.StringMax+1), new(kmsg.ConsumerMemberMetadata).AppendTo(nil)
 	for i, c := range []struct {

@@ -10,11 +10,8 @@ import (
 // ErrMalformed is returned for bytes that are not what the protocol says they are.
 var ErrMalformed = errors.New("malformed request")
 
-// How many elements an array, and how many tagged fields a structure may have. Source: the generated readers of Kafka 4.4.
-const (
-	elementsMax = 1_000_000
-	tagsMax     = 10_000
-)
+// tagsMax is how many tagged fields a structure may have. Source: the generated readers of Kafka 4.4.
+const tagsMax = 10_000
 
 // Reader decodes the primitives of the Kafka protocol from a frame. Every length is checked against what remains before it is
 // used. After the first error it yields zeros and Err reports ErrMalformed, so that decoders check once, at the end. What it
@@ -155,10 +152,10 @@ func (r *Reader) NullableBytes() []byte {
 }
 
 // Array is the number of elements that follow, -1 for null. min is the size of the smallest element in bytes: more elements than
-// what remains could hold, or than elementsMax, are malformed.
+// what remains could hold, or than protocol.ElementsMax, are malformed.
 func (r *Reader) Array(min int) int {
 	n := r.length(false)
-	if n > 0 && (n > len(r.rest)/min || n > elementsMax) {
+	if n > 0 && (n > len(r.rest)/min || n > protocol.ElementsMax) {
 		r.Fail()
 		return -1
 	}
