@@ -260,7 +260,7 @@ func TestZstdWindowIsNotAllocatedOnClaim(t *testing.T) {
 func TestLongRecordsAreWalkedInAWindow(t *testing.T) {
 	for _, c := range allCodecs[1:] {
 		b := raw(t, c, 1, appendRecord(nil, 0, 0, make([]byte, 20<<20), make([]byte, 40<<20), []Header{{"h", make([]byte, 200<<10)}}))
-		var before, after runtime.MemStats
+		var before, after, later runtime.MemStats
 		runtime.ReadMemStats(&before)
 		_, err := Validate(b, Limits{Deep: true})
 		runtime.ReadMemStats(&after)
@@ -269,6 +269,11 @@ func TestLongRecordsAreWalkedInAWindow(t *testing.T) {
 		}
 		if grew := after.TotalAlloc - before.TotalAlloc; grew > 20<<20 {
 			t.Errorf("%s: %d MiB allocated", c, grew>>20)
+		}
+		err = b.EachTime(Unpacking{}, func(int64, int64) error { return nil }) // as ListOffsets does with what is stored
+		runtime.ReadMemStats(&later)
+		if grew := later.TotalAlloc - after.TotalAlloc; err != nil || grew > 20<<20 {
+			t.Errorf("%s: %d MiB allocated to find a time, %v", c, grew>>20, err)
 		}
 	}
 }

@@ -43,8 +43,23 @@ func silent(name string, version int16) bool {
 // right: refused in its answer with the code for that, in the audit trail, and nothing gets to anybody who could do something.
 func TestNobodyIsServedWithoutTheRight(t *testing.T) {
 	w := newWorld(t)
-	secret := w.topic("secret", 1)[0]
 	w.settings.Rights = &acl.Policy{SuperUsers: map[string]bool{"User:admin": true}}
+	nobodyIsServed(t, w)
+}
+
+// NATS's CVE-2026-58251: one way to read passed over what was denied.
+func TestARuleThatDeniesWinsInEveryRequest(t *testing.T) {
+	w := newWorld(t)
+	w.settings.Rights = &acl.Policy{Open: true}
+	for of, name := range map[protocol.ACLResource]string{protocol.ACLTopic: "*", protocol.ACLGroup: "*", protocol.ACLTransaction: "*", protocol.ACLCluster: protocol.ACLClusterName} {
+		w.rule(protocol.ACLAllow, protocol.ACLAll, of, name)
+		w.rule(protocol.ACLDeny, protocol.ACLAll, of, name)
+	}
+	nobodyIsServed(t, w)
+}
+
+func nobodyIsServed(t *testing.T, w *world) {
+	secret := w.topic("secret", 1)[0]
 	asked, trail, due := 0, []string(nil), []protocol.Code(nil)
 	var noted []string
 	w.server.Audit = func(e audit.Entry) {

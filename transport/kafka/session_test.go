@@ -259,6 +259,22 @@ func TestApiVersionsGolden(t *testing.T) {
 	}
 }
 
+// Source: KIP-1242.
+func TestWhoMeantAnotherBrokerIsToldSo(t *testing.T) {
+	w := newWorld(t)
+	for _, c := range []struct {
+		cluster *string
+		node    int32
+		want    int16
+	}{{nil, -1, 0}, {&w.img.ClusterID, 1, 0}, {&w.img.ClusterID, 2, 129}, {new("another"), 1, 129}, {nil, 1, 42}, {&w.img.ClusterID, -1, 42}} {
+		req := versionsRequest()
+		req.ClusterID, req.NodeID = c.cluster, c.node
+		if got := ask[*kmsg.ApiVersionsResponse](w.connect(), 5, req).ErrorCode; got != c.want {
+			t.Errorf("%+v: error %d", c, got)
+		}
+	}
+}
+
 func TestApiVersionsChecksTheSoftware(t *testing.T) {
 	w := newWorld(t)
 	for name, want := range map[string]int16{"librdkafka": 0, "a": 0, "kafka-go.2": 0, "": 42, "-x": 42, "x-": 42, "a b": 42, "x\n": 42, strings.Repeat("x", 300): 42} {
