@@ -17,6 +17,7 @@
 //
 // Who gets what is decided by actors/streams/sticky. Members say how far their stores are; a task that would have more than streams.acceptable.recovery.lag to restore
 // where it should go is a warm-up there first, streams.num.warmup.replicas of them at a time. The heartbeat which says that one has caught up begins a new epoch.
+// streams.rack.aware.assignment.tags has no effect, and nobody is told MISSING_CLIENT_TAGS.
 //
 // # Descriptions
 //
