@@ -53,8 +53,12 @@ const changeMax = 64 << 20
 func Decide(img *image.Image, now Now, command any) Decided {
 	out := decide(img, now, command)
 	out.Size = sizeOf(out.Records, changeMax)
-	if c, ok := command.(protocol.ControllerCommand); ok && out.Size > changeMax {
-		_, answer := c.FailedWith(fault(protocol.PolicyViolation, "This changes too much at once: ask for it in several requests."))
+	refusal := fault(protocol.PolicyViolation, "This changes too much at once: ask for it in several requests.")
+	if out.Size <= changeMax {
+		refusal = checkRoom(img, command, out.Records)
+	}
+	if c, ok := command.(protocol.ControllerCommand); ok && refusal.Failed() {
+		_, answer := c.FailedWith(refusal)
 		return Decided{Head: out.Head, Answer: answer}
 	}
 	return out

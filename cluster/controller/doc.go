@@ -55,6 +55,7 @@
 //     Kafka's, so it is never one of the reserved ids.
 //   - Two new topics of one request that would collide ('.' against '_') are both checked; Kafka checks only against existing ones.
 //   - A user of SCRAM that one request names twice keeps what it has: only the first fault of a user is told.
+//   - A request that would make the metadata too large to be sent to a node is POLICY_VIOLATION in all its rows (checkRoom); one that only validates is not.
 //   - An unknown broker setting is refused. Kafka takes it, for plug-ins that we do not have.
 //   - min.insync.replicas and log.durability cannot be set for one broker: leaders and the controller must go by the same.
 //   - APPEND and SUBTRACT start from the default of the table if the key is not set, as in Kafka, not from the broker's value.

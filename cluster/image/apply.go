@@ -100,6 +100,7 @@ func (f *fold) add(id protocol.TopicID, number int32, p Partition) {
 	p.ISR = share(p.ISR, p.Replicas)
 	(*at).partitions = append((*at).partitions, p)
 	f.img.partitions++
+	f.img.sizes[PartTopics] += partitionSize(&p)
 }
 
 // share returns b if it says the same as a, so that a can be forgotten.
@@ -164,6 +165,7 @@ func (r *TopicCreated) apply(f *fold) {
 	_, byID := f.img.TopicByID(r.ID)
 	invariant.Check(!byName && !byID, "record at metadata offset %d creates topic %q (%v), which exists", f.offset, r.Name, r.ID)
 	f.put(&Topic{Name: r.Name, ID: r.ID, owner: f.mine})
+	f.img.sizes[PartTopics] += topicSize(r.Name)
 	f.img.TopologyOffset = f.offset
 	if strings.ContainsAny(r.Name, "._") {
 		f.img.unified.Set(UnifyCollisions(r.Name), r.Name)
@@ -181,6 +183,11 @@ func (r *TopicDeleted) apply(f *fold) {
 	f.img.topicsByID.Delete(string(r.ID[:]))
 	f.img.unified.Delete(UnifyCollisions(t.Name))
 	f.img.partitions -= int(t.NumPartitions())
+	f.img.sizes[PartTopics] -= topicSize(t.Name)
+	for _, p := range t.EachPartition {
+		f.img.sizes[PartTopics] -= partitionSize(p)
+	}
+	f.img.sizes[PartTopicSettings] -= settingsSize(t.Name, t.Config)
 	f.last = nil
 	f.bury(r.ID)
 	f.delta.TopicsDeleted = append(f.delta.TopicsDeleted, t)
@@ -218,6 +225,7 @@ func (r *PartitionChanged) apply(f *fold) {
 	p := f.ownPartition(r.Topic, r.Partition)
 	invariant.Check(r.PartitionEpoch > p.PartitionEpoch && r.LeaderEpoch >= p.LeaderEpoch, "record at metadata offset %d takes partition %d of %v from epochs %d/%d to %d/%d",
 		f.offset, r.Partition, r.Topic, p.LeaderEpoch, p.PartitionEpoch, r.LeaderEpoch, r.PartitionEpoch)
+	f.img.sizes[PartTopics] += replicaSize * (len(r.Replicas) - len(p.Replicas))
 	replicas := share(r.Replicas, p.Replicas)
 	*p = Partition{
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch, Recovery: r.Recovery,
@@ -239,31 +247,31 @@ func (r *ConfigChanged) apply(f *fold) {
 		t, ok := f.img.Topic(r.Name)
 		invariant.Check(ok, "record at metadata offset %d configures unknown topic %q", f.offset, r.Name)
 		t = f.own(t.ID)
-		t.Config = r.change(t.Config)
+		t.Config = r.change(t.Config, &f.img.sizes[PartTopicSettings])
 		f.delta.TopicConfigs = append(f.delta.TopicConfigs, t.ID)
 	case protocol.ResourceBroker:
-		r.set(f.img.brokers)
+		r.set(f.img.brokers, &f.img.sizes[PartBrokerSettings])
 		f.delta.BrokerConfigs = append(f.delta.BrokerConfigs, r.Name)
 	case protocol.ResourceMetrics:
-		r.set(f.img.told)
+		r.set(f.img.told, &f.img.sizes[PartClientMetrics])
 	case protocol.ResourceGroup:
-		r.set(f.img.groups)
+		r.set(f.img.groups, &f.img.sizes[PartGroupSettings])
 		f.delta.GroupConfigs = append(f.delta.GroupConfigs, r.Name)
 	}
 }
 
 // set changes the settings of one resource; one that has none is not there.
-func (r *ConfigChanged) set(all *btree.Map[string, []protocol.ConfigEntry]) {
+func (r *ConfigChanged) set(all *btree.Map[string, []protocol.ConfigEntry], size *int) {
 	entries, _ := all.Get(r.Name)
-	if entries = r.change(entries); len(entries) == 0 {
+	if entries = r.change(entries, size); len(entries) == 0 {
 		all.Delete(r.Name)
 	} else {
 		all.Set(r.Name, entries)
 	}
 }
 
-// change returns entries, sorted by key, with the record's one key set or removed. The old slice stays as it is.
-func (r *ConfigChanged) change(entries []protocol.ConfigEntry) []protocol.ConfigEntry {
+// change returns entries, sorted by key, with the record's one key set or removed, and adds the difference to size. The old slice stays as it is.
+func (r *ConfigChanged) change(entries []protocol.ConfigEntry, size *int) []protocol.ConfigEntry {
 	i, found := slices.BinarySearchFunc(entries, r.Key, func(e protocol.ConfigEntry, key string) int { return cmp.Compare(e.Key, key) })
 	out := slices.Clone(entries)
 	entry := protocol.ConfigEntry{Key: r.Key, Value: r.Value}
@@ -276,6 +284,7 @@ func (r *ConfigChanged) change(entries []protocol.ConfigEntry) []protocol.Config
 	default:
 		out = slices.Insert(out, i, entry)
 	}
+	*size += settingsSize(r.Name, out) - settingsSize(r.Name, entries)
 	return slices.Clip(out)
 }
 

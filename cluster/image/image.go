@@ -44,6 +44,7 @@ type Image struct {
 	unified    *btree.Map[string, string]          // UnifyCollisions of the names that hold '.' or '_' -> name
 	gone       *btree.Map[int64, protocol.TopicID] // the topics deleted last, at most goneMax, by a number that rises
 	partitions int
+	sizes      Sizes
 }
 
 // goneMax bounds the deleted topics that are remembered, about 25 bytes each in a snapshot. What a broker that was away longer still holds of

@@ -6,7 +6,8 @@ import (
 )
 
 func (r *QuotaChanged) apply(f *fold) {
-	f.img.quotas.Set(r.Entity, r.Key, r.Value)
+	before := f.img.quotas.Set(r.Entity, r.Key, r.Value)
+	f.img.sizes[PartQuotas] += quotaSize(&r.Entity, r.Value) - quotaSize(&r.Entity, before)
 	f.delta.Quotas = true
 }
 

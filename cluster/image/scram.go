@@ -60,12 +60,14 @@ func (m *Image) ScramUsers() (out []string) {
 
 func (r *ScramCredentialSet) apply(f *fold) {
 	c := ScramCredential(*r)
-	f.img.scrams.Set(scramKey(r.Mechanism, r.User), &c)
+	before, _ := f.img.scrams.Set(scramKey(r.Mechanism, r.User), &c)
+	f.img.sizes[PartCredentials] += credentialSize(&c) - credentialSize(before)
 	f.delta.Users = append(f.delta.Users, r.User)
 }
 
 func (r *ScramCredentialRemoved) apply(f *fold) {
-	_, there := f.img.scrams.Delete(scramKey(r.Mechanism, r.User))
+	before, there := f.img.scrams.Delete(scramKey(r.Mechanism, r.User))
 	invariant.Check(there, "record at metadata offset %d removes a %v credential that is not there", f.offset, r.Mechanism)
+	f.img.sizes[PartCredentials] -= credentialSize(before)
 	f.delta.Users = append(f.delta.Users, r.User)
 }

@@ -20,12 +20,14 @@ func (m *Image) EachToken(f func(*protocol.DelegationToken) bool) {
 
 func (r *TokenSet) apply(f *fold) {
 	t := r.DelegationToken
-	f.img.tokens.Set(t.ID, &t)
+	before, _ := f.img.tokens.Set(t.ID, &t)
+	f.img.sizes[PartTokens] += tokenSize(&t) - tokenSize(before)
 }
 
 func (r *TokenRemoved) apply(f *fold) {
-	_, there := f.img.tokens.Delete(r.ID)
+	before, there := f.img.tokens.Delete(r.ID)
 	invariant.Check(there, "record at metadata offset %d removes a delegation token that is not there", f.offset)
+	f.img.sizes[PartTokens] -= tokenSize(before)
 }
 
 func (h *hasher) token(t *protocol.DelegationToken) bool {
