@@ -40,7 +40,9 @@ func (e *entry) size() (bytes int) {
 	return bytes
 }
 
-func recordSize(r *step.Record) (bytes int) { return len(r.Key) + len(r.Value) + recordOverhead }
+func recordSize(r *step.Record) (bytes int) {
+	return len(r.Head) + len(r.Key) + len(r.Value) + recordOverhead
+}
 
 // flight is a batch under way.
 type flight struct {
@@ -172,7 +174,7 @@ func (s *shard) build(now int64, entries []entry) (record.Batch, int64) {
 	b := record.NewBuilder(o)
 	for i := range entries {
 		for _, r := range entries[i].records.records {
-			b.Append(now, r.Key, r.Value, nil)
+			b.Append(now, r.WholeKey(), r.Value, nil)
 		}
 	}
 	batch, err := b.Build()

@@ -231,7 +231,7 @@ func (c *core) replay(f *handed, m *settled) {
 		producer = commit.ProducerID
 	}
 	for i, r := range f.records[:m.count] {
-		if err := c.owner.Replay(r.Key, r.Value, producer, m.offset+int64(i)); err != nil {
+		if err := c.owner.Replay(r.WholeKey(), r.Value, producer, m.offset+int64(i)); err != nil {
 			panic(err) // our own record: what it says is in the log and not in the state
 		}
 	}

@@ -9,6 +9,10 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/group/offsets"
+	"github.com/troupe-broker/troupe/group/share"
+	"github.com/troupe-broker/troupe/group/step"
 )
 
 // allocated is how many bytes f takes, whether it keeps them or not.
@@ -55,6 +59,61 @@ func TestRecordsThatAreTooManyAreNotMade(t *testing.T) {
 	if n := allocated(func() { code = ask[*protocol.SharesAltered](w, pid, m).Code }); n > 16<<20 || code != protocol.GroupMaxSizeReached {
 		t.Errorf("%s took %d MiB", code.Name(), n>>20)
 	}
+}
+
+// Each would keep the log of its shard busy for seconds, and a thousand may be under way.
+func TestALongIDIsNotRepeatedWithoutEnd(t *testing.T) {
+	w := newWorld(t)
+	id, alter := strings.Repeat("g", 32_000), &protocol.AlterShares{GroupID: strings.Repeat("q", 32_000)}
+	if got := ask[*protocol.OffsetsCommitted](w, w.coordinator(id), committing(id, offsetsAt(1, 200, 1)...)); got.Codes[0] != protocol.InvalidCommitOffsetSize {
+		t.Errorf("a commit: %s", got.Codes[0].Name())
+	}
+	for p := range int32(200) {
+		alter.Starts = append(alter.Starts, protocol.ShareStart{Partition: protocol.TopicPartition{Topic: protocol.TopicID{1}, Partition: p}})
+	}
+	if got := ask[*protocol.SharesAltered](w, w.coordinator(alter.GroupID), alter); got.Code != protocol.GroupMaxSizeReached {
+		t.Errorf("moving a share group: %s", got.Code.Name())
+	}
+}
+
+// A group may have something for every partition of the cluster, and all of it goes in one step.
+func TestRecordsOfAGroupShareItsLongID(t *testing.T) {
+	id, now := strings.Repeat("g", 32_000), step.Now{Image: image.Empty(), Rand: func() uint64 { return 1 }}
+	state, queue := offsets.New(id), share.New(id, share.Config{})
+	records := func(what string, want int, decide func(*step.Out)) []step.Record {
+		t.Helper()
+		var out step.Out
+		if n := allocated(func() { decide(&out) }); len(out.Records) != want || n > uint64(want*len(id)/10) {
+			t.Fatalf("%s: %d records took %d KiB", what, len(out.Records), n>>10)
+		}
+		return out.Records
+	}
+	rows, remove := offsetsAt(20, 100, 1), &protocol.DeleteOffsets{}
+	for some := range slices.Chunk(rows, 100) {
+		alter := &protocol.AlterShares{}
+		for _, o := range some {
+			remove.Offsets = append(remove.Offsets, protocol.WantedOffset{Topic: o.Topic, Partition: o.Partition})
+			alter.Starts = append(alter.Starts, protocol.ShareStart{Partition: protocol.TopicPartition{Topic: protocol.TopicID{1}, Partition: int32(o.Offset)}})
+		}
+		want := len(some)
+		for _, r := range records("a commit", want, func(out *step.Out) { state.Commit(now, committing(id, some...), offsets.Config{MetadataMax: 100}, out) }) {
+			if err := state.Replay(r.WholeKey(), r.Value, protocol.NoProducerID, 0); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if !queue.Exists() {
+			want++
+		}
+		for _, r := range records("moving a share group", want, func(out *step.Out) { queue.Step(now, alter, out) }) {
+			if err := queue.Replay(r.WholeKey(), r.Value); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	records("deleting offsets", len(rows), func(out *step.Out) { state.Delete(remove, nil, out) })
+	records("deleting the group", len(rows), state.DeleteAll)
+	records("expiry", len(rows), func(out *step.Out) { state.Expire(step.Now{Wall: time.Unix(1<<32, 0)}, offsets.Expiry{}, out) })
+	records("deleting the share group", len(rows)+1, func(out *step.Out) { out.Records = queue.Tombstone() })
 }
 
 // held is how many bytes are in use.

@@ -187,6 +187,11 @@ func TestACommitBeyondEveryBoundIsRefusedAsSuch(t *testing.T) {
 	w.commit(id, few...)
 	w.kill()
 	w.expectAll(id, few)
+	if got := ask[*protocol.GroupDeleted](w, w.coordinator(id), &protocol.DeleteGroup{GroupID: id}); got.Failed() {
+		t.Errorf("deleting it: %+v", got)
+	}
+	w.kill()
+	w.expect(id, few[99].Topic, 99, -1)
 }
 
 // Actors as clients do not come through Kafka's protocol, which bounds strings. A record with a longer one could not be read again, nor its shard be loaded.

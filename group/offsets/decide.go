@@ -13,7 +13,8 @@ import (
 const retentionMax = 200 * 365 * 24 * time.Hour
 
 // Commit makes the records of a commit and its answer; no offset changes before their Replay. Rows that came with a code keep it and are
-// not committed; a commit over cfg.SizeMax is refused as a whole. The caller has checked the member, and calls Settle when the records were replayed, or are known not to be in the log.
+// not committed; a commit over cfg.SizeMax, or that repeats a long id too often, is refused as a whole.
+// The caller has checked the member, and calls Settle when the records were replayed, or are known not to be in the log.
 func (s *State) Commit(now step.Now, m *protocol.CommitOffsets, cfg Config, out *step.Out) {
 	done := answerFor(m)
 	value := Value{Committed: now.Wall.UnixMilli(), Expires: noExpiry}
@@ -21,23 +22,25 @@ func (s *State) Commit(now step.Now, m *protocol.CommitOffsets, cfg Config, out 
 	if m.Retention >= 0 && !inTxn { // a transaction's has none
 		value.Expires = value.Committed + min(m.Retention, retentionMax).Milliseconds()
 	}
-	size := 0
+	size, rows := 0, 0
 	for i := range m.Offsets {
 		row := &m.Offsets[i]
 		if done.Codes[i] = s.check(row, cfg); done.Codes[i] == protocol.None {
 			value.Metadata = row.Metadata
 			size += keySize(Key{s.group, row.Topic, row.Partition}) + valueSize(&value)
+			rows++
 		}
 	}
-	if cfg.SizeMax > 0 && size > cfg.SizeMax {
+	if cfg.SizeMax > 0 && size > cfg.SizeMax || step.RepeatsTooMuch(s.group, rows) {
 		for i, code := range done.Codes {
 			if code == protocol.None {
 				done.Codes[i] = protocol.InvalidCommitOffsetSize
 			}
 		}
-		size = 0
+		size, rows = 0, 0
 	}
-	buf := make([]byte, 0, size) // of all records together
+	head := s.head()
+	buf := make([]byte, 0, size-rows*len(head)) // of all records together
 	for i := range m.Offsets {
 		if done.Codes[i] != protocol.None {
 			continue
@@ -45,10 +48,10 @@ func (s *State) Commit(now step.Now, m *protocol.CommitOffsets, cfg Config, out 
 		row := &m.Offsets[i]
 		value.Offset, value.LeaderEpoch, value.Metadata, value.TopicID = row.Offset, max(row.LeaderEpoch, protocol.NoLeaderEpoch), row.Metadata, row.TopicID
 		from := len(buf)
-		buf = AppendKey(buf, Key{s.group, row.Topic, row.Partition})
+		buf = appendKeyAfter(buf, head, Key{s.group, row.Topic, row.Partition})
 		mid := len(buf)
 		buf = AppendValue(buf, &value)
-		out.Records = append(out.Records, step.Record{Key: buf[from:mid:mid], Value: buf[mid:len(buf):len(buf)]})
+		out.Records = append(out.Records, step.Record{Head: head, Key: buf[from:mid:mid], Value: buf[mid:len(buf):len(buf)]})
 	}
 	if inTxn {
 		s.underWay++
@@ -114,10 +117,18 @@ func characters(s string) int {
 	return n
 }
 
+// head is the step.Record.Head for the records of one step; nil if the id is short.
+func (s *State) head() []byte {
+	if !step.IsLong(s.group) {
+		return nil
+	}
+	return appendHead(nil, s.group)
+}
+
 // tombstone appends the removal of an offset.
-func (s *State) tombstone(topic string, partition int32, out *step.Out) {
+func (s *State) tombstone(head []byte, topic string, partition int32, out *step.Out) {
 	k := Key{s.group, topic, partition}
-	out.Records = append(out.Records, step.Record{Key: AppendKey(make([]byte, 0, keySize(k)), k)})
+	out.Records = append(out.Records, step.Record{Head: head, Key: appendKeyAfter(make([]byte, 0, keySize(k)-len(head)), head, k)})
 }
 
 // Delete removes positions, but of topics to which a member is subscribed. The caller has checked that the group exists. What was never
@@ -126,6 +137,7 @@ func (s *State) Delete(m *protocol.DeleteOffsets, subscribed func(topic string) 
 	done := &protocol.OffsetsDeleted{Answer: protocol.Answer{ID: m.ID}, Codes: make([]protocol.Code, len(m.Offsets))}
 	gone := map[place]bool{}  // one record each, however often it is named: every one repeats the name of the group
 	read := map[string]bool{} // asked once for each topic: it may take going through a topology
+	head := s.head()
 	for i, w := range m.Offsets {
 		if _, known := read[w.Topic]; !known {
 			read[w.Topic] = subscribed != nil && subscribed(w.Topic)
@@ -136,7 +148,7 @@ func (s *State) Delete(m *protocol.DeleteOffsets, subscribed func(topic string) 
 		case gone[place{w.Topic, w.Partition}]:
 		case s.committed.get(w.Topic, w.Partition) != nil || s.isPending(w.Topic, w.Partition):
 			gone[place{w.Topic, w.Partition}] = true
-			s.tombstone(w.Topic, w.Partition, out)
+			s.tombstone(head, w.Topic, w.Partition, out)
 		}
 	}
 	out.Answer(m, done)
@@ -203,9 +215,10 @@ func (s *State) dropWhere(topics func(string) bool, matches func(*rest, string) 
 	for _, t := range s.pending {
 		gather(t)
 	}
+	head := s.head()
 	for _, p := range all.sorted() {
 		for _, e := range p.sorted() {
-			s.tombstone(p.topic, e.partition, out)
+			s.tombstone(head, p.topic, e.partition, out)
 		}
 	}
 }
@@ -230,7 +243,7 @@ func (s *State) Expire(now step.Now, x Expiry, out *step.Out) (all bool) {
 	if mutation.Is(mutation.ExpireNothing) {
 		return false
 	}
-	wall, made := now.Wall.UnixMilli(), 0
+	wall, made, head := now.Wall.UnixMilli(), 0, s.head()
 	all = !s.HasPending()
 	for _, p := range s.committed.sorted() {
 		if x.Subscribed != nil && x.Subscribed(p.topic) && !mutation.Is(mutation.ExpireSubscribed) {
@@ -242,7 +255,7 @@ func (s *State) Expire(now step.Now, x Expiry, out *step.Out) (all bool) {
 				all = false
 				continue
 			}
-			s.tombstone(p.topic, e.partition, out)
+			s.tombstone(head, p.topic, e.partition, out)
 			made++
 		}
 	}

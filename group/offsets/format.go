@@ -41,11 +41,20 @@ type Value struct {
 }
 
 // AppendKey appends the key of an offset commit. Group and Topic must not be longer than protocol.StringMax.
-func AppendKey(b []byte, k Key) []byte {
-	b = kbin.AppendInt16(b, keyVersion)
-	b = kbin.AppendString(b, k.Group)
+func AppendKey(b []byte, k Key) []byte { return appendKeyAfter(b, nil, k) }
+
+// appendKeyAfter appends what follows head in the key; all of it if head is nil.
+func appendKeyAfter(b, head []byte, k Key) []byte {
+	if head == nil {
+		b = appendHead(b, k.Group)
+	}
 	b = kbin.AppendString(b, k.Topic)
 	return kbin.AppendInt32(b, k.Partition)
+}
+
+// appendHead appends what all keys of a group begin with.
+func appendHead(b []byte, group string) []byte {
+	return kbin.AppendString(kbin.AppendInt16(b, keyVersion), group)
 }
 
 // AppendValue appends v as Kafka 4.3 writes it: version 4, or 1 with an expiry, which knows neither leader epoch nor topic id.

@@ -36,6 +36,7 @@ type Group struct {
 	looked  int64        // TopologyOffset of the topics that hash is compared with
 	asked   subscribers  // of the members; nil: not known since they changed
 	saving  map[protocol.TopicPartition]bool
+	head    []byte        // see step.Record; nil until one needs it
 	retryAt time.Duration // not before: the log did not take a step of ours
 }
 

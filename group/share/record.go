@@ -105,8 +105,17 @@ func (g *Group) memberRecord(m *member) step.Record {
 	return g.record(kindMember, m.id, append(dst, 0))
 }
 
-func (g *Group) forget(tp protocol.TopicPartition) step.Record {
-	return step.Record{Key: key{kind: kindState, group: g.id, partition: tp}.encode()}
+func (g *Group) forget(tp protocol.TopicPartition) step.Record { return g.partitionRecord(tp, nil) }
+
+// partitionRecord is a record of kindState.
+func (g *Group) partitionRecord(tp protocol.TopicPartition, value []byte) step.Record {
+	if !step.IsLong(g.id) {
+		return step.Record{Key: key{kind: kindState, group: g.id, partition: tp}.encode(), Value: value}
+	}
+	if g.head == nil {
+		g.head = kbin.AppendString(kbin.AppendInt16(nil, int16(kindState)), g.id)
+	}
+	return step.Record{Head: g.head, Key: kbin.AppendInt32(kbin.AppendUuid(nil, tp.Topic), tp.Partition), Value: value}
 }
 
 // offsetsMax bounds the offsets in all runs of a state. Every 2^32 of them cost its record some bytes: one run could make it twelve gigabytes.
@@ -139,9 +148,7 @@ func (g *Group) stateRecord(s *protocol.ShareState) step.Record {
 			dst = kbin.AppendUvarint(kbin.AppendUvarint(dst, uint32(min(left, math.MaxUint32))), fate)
 		}
 	}
-	out := g.forget(s.Partition)
-	out.Value = dst
-	return out
+	return g.partitionRecord(s.Partition, dst)
 }
 
 // Replay applies one record of the log. Only what cannot be read is an error, and changes nothing.

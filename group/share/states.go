@@ -120,7 +120,8 @@ func (g *Group) alter(now step.Now, m *protocol.AlterShares, out *step.Out) {
 		named[id] = true
 	}
 	forgotten := slices.DeleteFunc(g.partitions(), func(tp protocol.TopicPartition) bool { return !named[tp.Topic] })
-	if int64(len(last)+len(forgotten))*int64(len(g.id)) > step.IndivisibleMax { // as the append would end
+	tooLarge := int64(len(last)+len(forgotten))*int64(len(g.id)) > step.IndivisibleMax // as the append would end
+	if tooLarge || step.RepeatsTooMuch(g.id, len(last)) {
 		out.Answer(m, m.Failed(protocol.GroupMaxSizeReached))
 		return
 	}

@@ -16,6 +16,7 @@ package step
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -44,7 +45,32 @@ type Command interface {
 }
 
 // Record is one record of the coordinator's log, key and value in Kafka's format. A nil Value removes (a tombstone).
-type Record struct{ Key, Value []byte }
+type Record struct {
+	Key, Value []byte
+	// Head, if there is one, is the beginning of the key, and Key the rest. Records about the partitions of a group with a long id share it: there may be
+	// 200,000 of them, which would be 6 GB with an id of 32 KB in each.
+	Head []byte
+}
+
+// WholeKey is the key as the log has it.
+func (r *Record) WholeKey() []byte {
+	if r.Head == nil {
+		return r.Key
+	}
+	return slices.Concat(r.Head, r.Key)
+}
+
+// IsLong reports whether the id of a group is longer than the name of any topic, which records repeat as well.
+func IsLong(groupID string) bool { return len(groupID) > 255 }
+
+// repeatedMax bounds the bytes that the records of one command take for a long id: a few bytes of a request are not to keep the log of other groups busy for
+// seconds. Kafka refuses all beyond max.message.bytes, 1 MiB.
+const repeatedMax = 4 << 20
+
+// RepeatsTooMuch reports whether a command is to be refused that adds so many records.
+func RepeatsTooMuch(groupID string, records int) bool {
+	return IsLong(groupID) && records > repeatedMax/len(groupID)
+}
 
 // IndivisibleMax bounds the records of a step that are not Divisible, in bytes: more is not appended. That is more than the largest request, and much
 // more than max.message.bytes, which bounds the batches of the others.
