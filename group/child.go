@@ -26,6 +26,7 @@ type core struct {
 	self  *child
 	owner owner
 	rand  func() uint64
+	room  func(bytes int) bool
 
 	out    step.Out
 	busy   bool           // an append of the machine is under way: commands wait
@@ -76,9 +77,9 @@ func newCore(p *place, shard actors.PID, self *child) core {
 
 func (c *core) now(ctx *actors.Context) step.Now {
 	if c.rand == nil {
-		c.rand = ctx.Rand
+		c.rand, c.room = ctx.Rand, func(bytes int) bool { return c.place.hasRoom(ctx, bytes) }
 	}
-	return step.Now{Wall: ctx.Now(), Mono: ctx.Mono(), Rand: c.rand, Image: c.place.Images.Load()}
+	return step.Now{Wall: ctx.Now(), Mono: ctx.Mono(), Rand: c.rand, Image: c.place.Images.Load(), Room: c.room}
 }
 
 // hold keeps a command for later.

@@ -154,7 +154,11 @@ func (g *groupActor) decide(ctx *actors.Context, m step.Command) {
 	switch m := m.(type) {
 	case *protocol.JoinGroup, *protocol.SyncGroup, *protocol.LeaveGroup, *protocol.UpdateDescription: // others add nothing before their records are in the log
 		g.weigh()
-	case *protocol.HeartbeatStreams: // but for offsets, which are not in the log
+	case *protocol.HeartbeatConsumer: // but for what expressions match: it is far more than their requests
+		if g.busy {
+			g.weigh()
+		}
+	case *protocol.HeartbeatStreams: // and for offsets, which are not in the log
 		if m.Offsets != nil || m.EndOffsets != nil {
 			g.weigh()
 		}

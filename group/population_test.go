@@ -23,6 +23,35 @@ func (w *world) entering(id, member string, size int) *protocol.GroupJoined {
 	return ask[*protocol.GroupJoined](w, w.coordinator(id), m)
 }
 
+// A few bytes stand for all names there are, and for those that come.
+func TestWhatExpressionsMatchCountsForTheirMembers(t *testing.T) {
+	w := newWorld(t, set("group.coordinator.max.member.bytes", "8000"))
+	for i := range 10 {
+		w.topic(longTopic(i), 1)
+	}
+	beat := func(id string, epoch int32) *protocol.ConsumerHeartbeat {
+		m := &protocol.HeartbeatConsumer{Member: protocol.Member{GroupID: id, MemberID: "m"}, MemberEpoch: epoch, Regex: "0.*", RegexSet: true, OwnedSet: true}
+		return ask[*protocol.ConsumerHeartbeat](w, w.coordinator(id), m)
+	}
+	first := beat("a", 0)
+	if second, third := beat("b", 0), beat("c", 0); len(first.Assignment) != 10 || len(second.Assignment) != 10 || len(third.Assignment) != 0 {
+		t.Fatalf("%d, %d and %d topics", len(first.Assignment), len(second.Assignment), len(third.Assignment))
+	}
+	for i := range 10 {
+		w.topic(longTopic(10+i), 1)
+	}
+	w.sim.RunFor(2 * time.Second)
+	if got := beat("a", first.MemberEpoch); got.Failed() || len(got.Assignment) != 10 {
+		t.Errorf("without room for more: %d topics, %v", len(got.Assignment), got.Fault)
+	}
+	beat("b", -1)
+	w.topic("other", 1)
+	w.sim.RunFor(2 * time.Second)
+	if got := beat("a", first.MemberEpoch); got.Failed() || len(got.Assignment) != 20 {
+		t.Errorf("with room: %d topics, %v", len(got.Assignment), got.Fault)
+	}
+}
+
 // TestGroupsOfANodeAreLimited: in whatever way they are founded, over all shards; those that exist go on, also after a restart that finds more
 // of them than may be, and after failures, which must not count them twice; what goes makes room.
 func TestGroupsOfANodeAreLimited(t *testing.T) {

@@ -46,6 +46,15 @@ func check(weightLeft int, expressions ...string) error {
 	return nil
 }
 
+// Weight is about the most that a byte of a name takes to be matched, in nodes of the expression; 0 if that cannot be parsed.
+func Weight(expression string) int {
+	tree, err := syntax.Parse(expression, syntax.Perl)
+	if err != nil {
+		return 0
+	}
+	return weight(tree)
+}
+
 // weight counts the nodes of a tree, those below a repetition as often as they are repeated; long texts and classes count as several.
 func weight(tree *syntax.Regexp) int {
 	n := 1 + len(tree.Rune)/8

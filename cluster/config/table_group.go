@@ -20,7 +20,7 @@ var brokerGroupKeys = []Key{
 	{Name: "group.coordinator.max.groups", Type: Int, Default: "100000", Valid: atLeast(1), Update: ClusterWide, Enforced: true,
 		Doc: "Groups that a broker coordinates; whoever would found another one is refused with GROUP_MAX_SIZE_REACHED (no limit in Kafka)."},
 	{Name: "group.coordinator.max.member.bytes", Type: Long, Default: "134217728", Valid: atLeast(1), Update: ClusterWide, Enforced: true,
-		Doc: "Bytes that the members of all groups of a broker may say (their names, subscriptions) and be given by their leaders (assignments); beyond it GROUP_MAX_SIZE_REACHED (no limit in Kafka)."},
+		Doc: "Bytes that the members of all groups of a broker may say (their names, subscriptions, the topics that their expressions match) and be given by their leaders (assignments); beyond it GROUP_MAX_SIZE_REACHED (no limit in Kafka)."},
 	{Name: "group.coordinator.append.linger.ms", Type: Int, Default: "-1", Valid: atLeast(-1),
 		Doc: "Milliseconds the group coordinator collects writes."},
 	{Name: "group.coordinator.threads", Type: Int, Default: "4", Valid: atLeast(1),

@@ -10,11 +10,19 @@ import (
 // Range gives every topic in ranges. Source: RangeAssignor.
 func Range(g *Group) [][]protocol.TopicPartitions {
 	o, load := newOwners(g.Topics), make([]int32, len(g.Members))
+	order, rank := make([]int, len(g.Members)), make([]int, len(g.Members)) // so that ids, which may be long, are not compared for every topic
+	for m := range order {
+		order[m] = m
+	}
+	slices.SortFunc(order, func(a, b int) int { return compareForRange(&g.Members[a], &g.Members[b]) })
+	for i, m := range order {
+		rank[m] = i
+	}
 	for t, members := range subscribers(g) {
 		if len(members) == 0 {
 			continue
 		}
-		slices.SortFunc(members, func(a, b int32) int { return compareForRange(&g.Members[a], &g.Members[b]) })
+		slices.SortFunc(members, func(a, b int32) int { return rank[a] - rank[b] })
 		n, count := len(o[t]), len(members)
 		p := 0
 		for i, m := range members {

@@ -16,6 +16,7 @@ func Uniform(g *Group) [][]protocol.TopicPartitions {
 		u.level()
 	} else {
 		u.subscribers = subscribers(g)
+		u.held = make([][]int32, len(g.Members))
 		u.fill()
 		u.balance()
 	}
@@ -27,6 +28,7 @@ type uniform struct {
 	owner       owners
 	load        []int32   // partitions of each member
 	subscribers [][]int32 // of each topic; only if subscriptions differ
+	held        [][]int32 // partitions of the topic that is being balanced, by member
 }
 
 // keep lets everybody have what it was given and still may have. Of two that were given the same the first has it.
@@ -168,7 +170,10 @@ func (u *uniform) balanceTopic(t int32) (moved bool) {
 	if len(members) < 2 {
 		return false
 	}
-	held := make([][]int32, len(u.g.Members)) // partitions of the topic by member
+	held := u.held
+	for _, m := range members { // nobody else has any
+		held[m] = held[m][:0]
+	}
 	for p, m := range u.owner[t] {
 		held[m] = append(held[m], int32(p))
 	}

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
 
@@ -77,6 +78,68 @@ func TestAThousandMembersOverTenThousandPartitions(t *testing.T) {
 	}
 	if held != 10_000 {
 		t.Errorf("%d partitions in the target", held)
+	}
+}
+
+// manyTopics is a world with topics of one partition.
+func manyTopics(n int) *world {
+	w := newWorld(1)
+	for i := range n {
+		w.topic(i, 1)
+	}
+	return w
+}
+
+func (w *world) joinBy(id, expression string) *protocol.ConsumerHeartbeat {
+	return w.beat(&protocol.HeartbeatConsumer{Member: protocol.Member{MemberID: id}, Regex: expression, RegexSet: true, OwnedSet: true})
+}
+
+// Twelve bytes took seconds for 10,000 topics, in which the worker did nothing for other actors.
+func TestACostlyExpressionIsMatchedInSteps(t *testing.T) {
+	const costly = "(?:.*){1000}"
+	w := manyTopics(1500)
+	if w.joinBy("m", costly); w.g.regexes[costly].resolved {
+		t.Error("all is matched in one step")
+	}
+	w.tick(w.mono + searchPause)
+	w.topic(-1, 1) // behind where the search is
+	w.tick(w.mono + 2*time.Second)
+	if got := len(w.g.members["m"].target); got != 1500 {
+		t.Errorf("%d topics in the target", got)
+	}
+	w.beat(&protocol.HeartbeatConsumer{Member: protocol.Member{MemberID: "m"}, MemberEpoch: w.g.members["m"].epoch, RebalanceTimeout: -1})
+	w.tick(w.mono + 2*time.Second)
+	if got := len(w.g.members["m"].target); got != 1501 {
+		t.Errorf("%d topics in the target after one more was made", got)
+	}
+}
+
+func TestAGroupHasSoManyExpressions(t *testing.T) {
+	w := newWorld(1)
+	for i := range regexesMax {
+		w.replay(w.g.memberRecord(&member{id: fmt.Sprint(i), regex: fmt.Sprint(i)}))
+	}
+	if one, another := w.joinBy("a", "1"), w.joinBy("b", "new"); one.Failed() || another.Code != protocol.GroupMaxSizeReached {
+		t.Errorf("with one of them: %v; with another: %v", one.Fault, another.Fault)
+	}
+}
+
+// Neighbours by id do not have the same expression, as in the middle of a deployment.
+func TestATargetTakesLittleForEachMemberAndTopic(t *testing.T) {
+	const members, topics = 200, 2000
+	w := manyTopics(topics)
+	expressions := []string{".*", "topic.*[1-9]"}
+	w.joinBy("a", expressions[0])
+	w.joinBy("b", expressions[1])
+	for i := range members {
+		w.replay(w.g.memberRecord(&member{id: fmt.Sprintf("%03d", i), regex: expressions[i%2]}))
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	w.g.assign(w.now(), w.g.epoch, &change{}, &step.Out{})
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / (members * topics); each > 2*matchSize {
+		t.Errorf("%d bytes", each)
 	}
 }
 

@@ -52,7 +52,8 @@
 //
 //   - Regular expressions are matched within the heartbeat that brings them, and again when topics or ACLs changed, at most once a second; not by
 //     another thread, at most every ten seconds, nor for ACLs every ten minutes. As in Kafka all who share an expression share what it finds,
-//     which is what the member may describe whose heartbeat it was.
+//     which is what the member may describe whose heartbeat it was. What would be more than searchWork goes on by Tick.
+//   - What expressions match counts in Weight. While there is no room for more, one goes on matching what it did; a new one nothing.
 //   - A heartbeat at epoch 0 that does not say all that a join must say is told UNKNOWN_MEMBER_ID, not INVALID_REQUEST: librdkafka sends one
 //     when it subscribes right after its leave was answered, and takes the latter for fatal; the former makes it join.
 //   - A static member that joins again with its own member id is taken for what it is, and not refused because it has not left.

@@ -57,8 +57,11 @@ type Group struct {
 	retryAt    time.Duration // not before: the log did not take a step of ours
 	sweepAt    time.Duration // no session or revocation ends before this
 	topology   looked
-	left       bool // the step's records removed a member of the consumer protocol
-	downgrade  bool // the last step's did
+	searches   []*search     // that are not over, in the order they began; only the first has found anything
+	searchAt   time.Duration // when they go on
+	finding    int           // bytes by which the records under way make Weight more, for what expressions match
+	left       bool          // the step's records removed a member of the consumer protocol
+	downgrade  bool          // the last step's did
 }
 
 // regex is one regular expression that members subscribe to.
@@ -66,6 +69,7 @@ type regex struct {
 	members   int
 	resolved  bool
 	topics    []string // in order
+	weight    int      // of topics, in bytes
 	version   int64    // of the image it was resolved with
 	timestamp int64    // when, ms
 }

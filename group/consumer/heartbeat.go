@@ -306,7 +306,7 @@ func (b *beat) change() protocol.Fault {
 	}
 	r := reconciliation{g: g, m: next, epoch: targetEpoch, wanted: g.topicIDs(next, ch.resolved), owned: b.c.Owned, ownedSet: b.c.OwnedSet, subscribed: subscribed}
 	if f := r.run(); f.Failed() {
-		g.topology = neverLooked // what look saw is not written
+		g.lookAnew()
 		return f
 	}
 	if isNew || !next.sameAssignment(&b.before) {

@@ -91,10 +91,20 @@ func (m *member) sameAssignment(o *member) bool {
 	return m.epoch == o.epoch && m.previousEpoch == o.previousEpoch && m.state == o.state && m.assigned.equal(o.assigned) && m.revoking.equal(o.revoking)
 }
 
-// Weight is the size of all that the members say, in bytes. What they are assigned is the coordinator's, and bounded by the topics there are.
-func (g *Group) Weight() int { return g.weight }
+// Weight is the size of all that the members say, and that their expressions match, in bytes.
+// What they are assigned is the coordinator's, and bounded by the topics there are.
+func (g *Group) Weight() int {
+	bytes := g.weight + g.finding
+	for _, r := range g.regexes { // in no order: a sum
+		bytes += r.weight + matchSize*r.members*len(r.topics)
+	}
+	if len(g.searches) > 0 {
+		bytes += step.TopicsWeight(g.searches[0].found)
+	}
+	return bytes
+}
 
-// Adds is by how many bytes a heartbeat makes that more. That of a group that is not there yet is asked of an empty Group.
+// Adds is by how many bytes a heartbeat makes that more, without what a new expression matches. That of a group that is not there yet is asked of an empty Group.
 func (g *Group) Adds(c *protocol.HeartbeatConsumer) int { return g.adds(c, nil) }
 
 // JoinAdds is Adds for a member that speaks the classic protocol.
@@ -113,9 +123,9 @@ func (g *Group) adds(c *protocol.HeartbeatConsumer, classic *classicMember) (byt
 	case c.MemberEpoch < joinEpoch, b.known == nil && c.MemberEpoch != joinEpoch: // it leaves, or is told that it is no member
 		return 0
 	case b.known != nil:
-		bytes = -b.known.weight()
+		bytes = -b.known.weight() - matchSize*len(g.matched(b.known.regex, nil))
 	}
 	b.describe()
 	b.next.id = c.MemberID
-	return bytes + b.next.weight()
+	return bytes + b.next.weight() + matchSize*len(g.matched(b.next.regex, nil))
 }

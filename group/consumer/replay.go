@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/group/step"
 )
 
 // Replay applies one record of the log. It is lenient with what compaction leaves of a history: a tombstone of something unknown, a
@@ -76,6 +77,7 @@ func (g *Group) set(k key, src []byte) error {
 		}
 		r := g.regexOrNew(k.name)
 		r.resolved, r.topics, r.version, r.timestamp = true, topics, version, timestamp
+		r.weight = step.TopicsWeight(topics)
 	}
 	return nil
 }
@@ -101,7 +103,7 @@ func (g *Group) remove(k key) {
 		}
 	case kindRegex:
 		if r := g.regexes[k.name]; r != nil {
-			r.resolved, r.topics = false, nil
+			r.resolved, r.topics, r.weight = false, nil, 0
 			g.maybeForget(k.name)
 		}
 	}

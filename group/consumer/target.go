@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/group/assignor"
 	"github.com/troupe-broker/troupe/group/step"
 )
@@ -12,7 +13,7 @@ import (
 // Source: TargetAssignmentBuilder.
 func (g *Group) assign(now step.Now, epoch int32, ch *change, out *step.Out) (mine []protocol.TopicPartitions) {
 	members := g.membersAfter(ch)
-	in := g.assignorInput(members, ch.resolved)
+	in := g.assignorInput(ch, members)
 	assign, ok := assignor.ByName(g.assignorAfter(ch))
 	if !ok {
 		assign = assignor.Uniform
@@ -48,35 +49,42 @@ func (g *Group) membersAfter(ch *change) []*member {
 }
 
 // assignorInput numbers the topics. Members with the same subscription, as most have, share one list.
-func (g *Group) assignorInput(members []*member, resolved []resolution) *assignor.Group {
-	in := &assignor.Group{Members: make([]assignor.Member, len(members))}
-	ids := make([][]protocol.TopicID, len(members))
-	for i, m := range members {
-		if i > 0 && m.regex == members[i-1].regex && slices.Equal(m.topics, members[i-1].topics) {
-			ids[i] = ids[i-1]
-			continue
-		}
-		ids[i] = g.topicIDs(m, resolved)
-		for _, id := range ids[i] {
-			in.Topics = append(in.Topics, assignor.Topic{ID: id})
+func (g *Group) assignorInput(ch *change, members []*member) *assignor.Group {
+	var topics []*image.Topic
+	for _, name := range g.names(ch) {
+		if t, ok := g.img.Topic(name); ok {
+			topics = append(topics, t)
 		}
 	}
-	byID := func(a, b assignor.Topic) int { return compareTopics(a.ID, b.ID) }
-	slices.SortFunc(in.Topics, byID)
-	in.Topics = slices.Compact(in.Topics)
-	for i := range in.Topics {
-		t, _ := g.img.TopicByID(in.Topics[i].ID)
-		in.Topics[i].Partitions = t.NumPartitions()
+	slices.SortFunc(topics, func(a, b *image.Topic) int { return compareTopics(a.ID, b.ID) })
+	in := &assignor.Group{Topics: make([]assignor.Topic, len(topics)), Members: make([]assignor.Member, len(members))}
+	numbers := make(map[string]int32, len(topics))
+	for i, t := range topics {
+		in.Topics[i], numbers[t.Name] = assignor.Topic{ID: t.ID, Partitions: t.NumPartitions()}, int32(i)
+	}
+	with := func(before []int32, names []string) []int32 {
+		if len(names) == 0 {
+			return before
+		}
+		out := slices.Clone(before)
+		for _, name := range names {
+			if n, ok := numbers[name]; ok {
+				out = append(out, n)
+			}
+		}
+		slices.Sort(out)
+		return slices.Compact(out)
+	}
+	matched := map[string][]int32{}
+	for _, expression := range g.regexesInUse(ch) {
+		matched[expression] = with(nil, g.matched(expression, ch.resolved))
 	}
 	for i, m := range members {
 		in.Members[i] = assignor.Member{ID: m.id, InstanceID: m.instanceID, Given: m.target}
-		if i > 0 && len(ids[i]) == len(ids[i-1]) && (len(ids[i]) == 0 || &ids[i][0] == &ids[i-1][0]) {
+		if i > 0 && m.regex == members[i-1].regex && slices.Equal(m.topics, members[i-1].topics) {
 			in.Members[i].Topics = in.Members[i-1].Topics
-			continue
-		}
-		for _, id := range ids[i] {
-			at, _ := slices.BinarySearchFunc(in.Topics, assignor.Topic{ID: id}, byID)
-			in.Members[i].Topics = append(in.Members[i].Topics, int32(at))
+		} else {
+			in.Members[i].Topics = with(matched[m.regex], m.topics)
 		}
 	}
 	return in

@@ -39,13 +39,16 @@ func (g *Group) sessionTimeout(m *member) time.Duration {
 // Deadline is when Tick is wanted.
 func (g *Group) Deadline() time.Duration {
 	at := min(g.assignAt, g.sweepAt)
+	if len(g.searches) > 0 {
+		at = min(at, g.searchAt)
+	}
 	if at == step.Never || len(g.order) == 0 {
 		return step.Never
 	}
 	return max(at, g.retryAt)
 }
 
-// Tick removes members whose time is up, or computes the target.
+// Tick removes members whose time is up, computes the target, or goes on matching topics.
 func (g *Group) Tick(now step.Now, out *step.Out) {
 	g.img = now.Image
 	if now.Mono < g.retryAt {
@@ -65,7 +68,11 @@ func (g *Group) Tick(now step.Now, out *step.Out) {
 		g.assignAt = step.Never
 		if g.epoch > g.targetEpoch && len(g.order) > 0 {
 			g.assign(now, g.epoch, &change{}, out)
+			return
 		}
+	}
+	if len(g.searches) > 0 && now.Mono >= g.searchAt {
+		g.look(now, &change{}, out)
 	}
 }
 
@@ -131,7 +138,7 @@ func (g *Group) Loaded(now step.Now, out *step.Out) {
 // Appended goes on after the records of the last step are in the log.
 func (g *Group) Appended(now step.Now, out *step.Out) {
 	g.downgrade = g.left
-	g.left = false
+	g.left, g.finding = false, 0
 	for _, m := range g.touched {
 		if g.members[m.id] == m {
 			g.begin(now.Mono, m)
@@ -150,7 +157,7 @@ func (g *Group) Appended(now step.Now, out *step.Out) {
 
 // NotAppended goes on after they are not. What the step saw of the topics is forgotten, so that the next one looks again.
 func (g *Group) NotAppended(now step.Now, code protocol.Code, out *step.Out) {
-	g.topology = neverLooked
+	g.lookAnew()
 	g.retryAt = now.Mono + retryPause
 	if g.schedule(now); g.assignAt != step.Never {
 		g.assignAt = max(g.assignAt, g.retryAt)

@@ -14,7 +14,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/pattern"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/incident"
 	"github.com/troupe-broker/troupe/group/step"
@@ -59,7 +58,7 @@ func foundAt(img *image.Image) int64 { return max(img.TopologyOffset, img.ACLOff
 
 // regexesDue reports whether the next heartbeat matches all topics against the expressions again.
 func (g *Group) regexesDue(now step.Now) bool {
-	if len(g.regexes) == 0 || mutation.Is(mutation.RegexOnce) {
+	if len(g.regexes) == 0 || len(g.searches) > 0 || mutation.Is(mutation.RegexOnce) {
 		return false
 	}
 	since := now.Mono - g.topology.regexesAt
@@ -74,18 +73,7 @@ func (g *Group) look(now step.Now, ch *change, out *step.Out) (epoch int32) {
 	if all {
 		seen.regexes, seen.regexesAt = foundAt(now.Image), now.Mono
 	}
-	for _, expression := range g.regexesInUse(ch) {
-		r := g.regexes[expression]
-		if ch.asks == nil || r != nil && r.resolved && !all {
-			continue
-		}
-		topics := g.match(expression, now.Image, ch.asks)
-		if r == nil || !r.resolved || !slices.Equal(topics, r.topics) {
-			ch.resolved = append(ch.resolved, resolution{expression, topics})
-			ch.bump = true
-			out.Records = append(out.Records, g.regexRecord(expression, topics, now.Image.TopologyOffset, now.Wall.UnixMilli()))
-		}
-	}
+	g.resolve(now, ch, all, out)
 	g.forgetRegexes(ch, out)
 	hash := hashTopics(g.names(ch), now.Image)
 	g.topology = seen
@@ -166,20 +154,24 @@ func (g *Group) names(ch *change) []string {
 			gone[name]++
 		}
 	}
-	out := make([]string, 0, len(g.topics))
+	names := make(map[string]bool, len(g.topics)) // a set, as expressions may all match the same
+	add := func(some ...string) {
+		for _, name := range some {
+			names[name] = true
+		}
+	}
 	for name, members := range g.topics {
 		if members > gone[name] {
-			out = append(out, name)
+			add(name)
 		}
 	}
 	if ch.plus != nil {
-		out = append(out, ch.plus.topics...)
+		add(ch.plus.topics...)
 	}
 	for _, expression := range g.regexesInUse(ch) {
-		out = append(out, g.matched(expression, ch.resolved)...)
+		add(g.matched(expression, ch.resolved)...)
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return slices.Sorted(maps.Keys(names))
 }
 
 // matched is what an expression matches: as this step found, or as the log has it.
@@ -241,6 +233,9 @@ func (g *Group) validateRegex(expression string) protocol.Fault {
 	if expression == "" || g.regexes[expression] != nil {
 		return protocol.Fault{}
 	}
+	if len(g.regexes) >= regexesMax {
+		return fault(protocol.GroupMaxSizeReached, "the members of the group have %d different regular expressions, no more are allowed", len(g.regexes))
+	}
 	if _, err := pattern.Whole(expression); err != nil {
 		reason := err.Error()
 		if syntactic := (*syntax.Error)(nil); errors.As(err, &syntactic) {
@@ -249,26 +244,6 @@ func (g *Group) validateRegex(expression string) protocol.Fault {
 		return fault(protocol.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", expression, reason)
 	}
 	return protocol.Fault{}
-}
-
-// match lists the topics an expression matches, in order, without those that the member who asks may not describe. An expression in the log that
-// cannot be understood matches nothing. Source: GroupMetadataManager.filterTopicDescribeAuthorizedTopics.
-func (g *Group) match(expression string, img *image.Image, asks *protocol.HeartbeatConsumer) (out []string) {
-	re, err := pattern.Whole(expression) // not kept: it may take ten thousand times the bytes that count for its member
-	if err != nil {
-		return nil
-	}
-	for t := range img.EachTopic {
-		if re.MatchString(t.Name) && g.sees(img, asks, t.Name) {
-			out = append(out, t.Name)
-		}
-	}
-	return out
-}
-
-func (g *Group) sees(img *image.Image, who *protocol.HeartbeatConsumer, topic string) bool {
-	return g.cfg.Rights == nil || who.Principal == "" || g.cfg.Rights.Decide(img.ACLs(), acl.ClientAt(who.Principal, who.Address),
-		acl.Action{Operation: protocol.ACLDescribe, Resource: protocol.ACLTopic, Name: topic}).Allowed
 }
 
 // MetadataChanged looks whether topics of the group changed. The actor may call it, as it would call Tick, when the image's topics

@@ -32,8 +32,12 @@ type Now struct {
 	Wall  time.Time     // goes into records
 	Mono  time.Duration // deadlines are compared with this
 	Rand  func() uint64
-	Image *image.Image // the cluster's metadata; never nil
+	Image *image.Image         // the cluster's metadata; never nil
+	Room  func(bytes int) bool // see HasRoom; nil: there always is
 }
+
+// HasRoom reports whether the members of the node's groups may weigh so many bytes more.
+func (n *Now) HasRoom(bytes int) bool { return n.Room == nil || n.Room(bytes) }
 
 // Command is a request to a coordinator: one of protocol's that know their answer for a failure.
 type Command interface {
