@@ -55,7 +55,7 @@ func (f *shareFetching) row(tp protocol.TopicPartition) *protocol.ShareFetchedRo
 
 // fetch takes a request of a member: what it says of records first, then what it wants.
 func (s *sharing) fetch(ctx *actors.Context, m *protocol.ShareFetch) {
-	at, code := s.session(m)
+	at, code := s.session(ctx.Mono(), m)
 	if code != protocol.None {
 		ctx.Send(m.ReplyTo, m.Failed(code))
 		return
@@ -66,7 +66,7 @@ func (s *sharing) fetch(ctx *actors.Context, m *protocol.ShareFetch) {
 		s.acknowledge(ctx, f, &m.Acks[i])
 	}
 	if m.Epoch < 0 {
-		s.owe(f, s.inOrder()...)
+		s.owe(f, s.inOrder(func(p *sharePart) bool { return p.version > p.stored })...)
 		s.endSession(ctx.Mono(), m.MemberID)
 	}
 	if m.Epoch == 0 {
@@ -99,6 +99,7 @@ func (s *sharing) acknowledge(ctx *actors.Context, f *shareFetching, acks *proto
 		}
 	}
 	changed, code := p.machine.Acknowledge(&s.config, ctx.Mono(), f.MemberID, acks.Batches)
+	s.watch(p) // a lock that is renewed may end earlier, by a new setting
 	if row.AckCode = code; changed {
 		s.changed(p)
 		s.stirred = true
@@ -269,13 +270,13 @@ func (s *sharing) await(ctx *actors.Context, p *sharePart, offset int64) {
 	}
 	m := &protocol.AwaitRecords{Partition: p.tp, Offset: offset, Committed: s.group.ShareCommitted, Deadline: ctx.Mono() + shareAwait}
 	p.await = ctx.Request(p.handle.PID, m, shareAwait+time.Minute)
+	s.awaits[p.await] = p
 }
 
 // ready lets those who wait look again.
 func (s *sharing) ready(id uint64) {
-	for _, p := range s.parts { // in no order: one at most
-		if p.await == id {
-			p.await, s.stirred = 0, true
-		}
+	if p := s.awaits[id]; p != nil {
+		delete(s.awaits, id)
+		p.await, s.stirred = 0, true
 	}
 }

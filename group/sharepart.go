@@ -28,6 +28,7 @@ type sharePart struct {
 	version, sent, stored uint64 // decided, on its way, and in the coordinator's log
 	under                 bool   // a request to the coordinator is under way, or a rest before the next
 	given, doubted        uint64 // in which records were last given out; and that as it was when some were last taken back
+	unsaved               bool   // it is among sharing.unsaved
 	debts                 []shareDebt
 	burial
 }
@@ -40,7 +41,15 @@ type shareDebt struct {
 
 // busy reports that something is to come of it, also without members. A rest is: who opened the state anew would not know how much of it is left.
 func (p *sharePart) busy() bool {
-	return p.reading || p.under || p.version > p.stored || p.burial.busy() || p.machine != nil && p.machine.Deadline() != delivery.Never
+	return p.reading || p.under || p.version > p.stored || p.burial.busy() || p.deadline() != delivery.Never
+}
+
+// deadline is when its first lock or rest ends; delivery.Never if it has none.
+func (p *sharePart) deadline() time.Duration {
+	if p.machine == nil {
+		return delivery.Never
+	}
+	return p.machine.Deadline()
 }
 
 // paused reports that records were taken back of which their member may never have heard, as that is not stored yet. Nothing is given out until it is: while the
@@ -94,6 +103,7 @@ func (s *sharing) lost(ctx *actors.Context, p *sharePart) bool {
 func (s *sharing) drop(ctx *actors.Context, p *sharePart, code protocol.Code) {
 	delete(s.parts, p.tp)
 	if p.await != 0 {
+		delete(s.awaits, p.await)
 		ctx.Send(p.handle.PID, &protocol.ForgetAwait{ReplyTo: ctx.Self(), ID: p.await})
 	}
 	debts := p.debts
@@ -166,6 +176,7 @@ func (s *sharing) opened(ctx *actors.Context, p *sharePart, m *protocol.ShareOpe
 	p.under, p.state = false, m.State.StateEpoch
 	if m.State.Start >= 0 {
 		p.machine, p.begun, s.stirred = delivery.New(&s.config, ctx.Mono(), &m.State), true, true
+		s.watch(p)
 		s.bury(ctx, p)
 		return
 	}
@@ -227,8 +238,9 @@ func (s *sharing) began(ctx *actors.Context, b *shareBegin) {
 
 // changed notes that a machine decided something.
 func (s *sharing) changed(p *sharePart) {
-	if p.version++; !slices.Contains(s.unsaved, p) {
-		s.unsaved = append(s.unsaved, p)
+	s.watch(p)
+	if p.version++; !p.unsaved {
+		p.unsaved, s.unsaved = true, append(s.unsaved, p)
 	}
 }
 
@@ -273,6 +285,6 @@ func (s *sharing) saved(ctx *actors.Context, p *sharePart, code protocol.Code) {
 	}
 	clear(p.debts[len(left):])
 	if p.debts = left; p.version > p.stored {
-		s.unsaved = append(s.unsaved, p)
+		p.unsaved, s.unsaved = true, append(s.unsaved, p)
 	}
 }

@@ -19,7 +19,8 @@ type shares struct {
 // sharesPlace is what these actors have in common.
 type sharesPlace struct {
 	Config
-	sessions atomic.Int64 // of all groups: group.share.max.share.sessions
+	sessions   atomic.Int64 // of all groups: group.share.max.share.sessions
+	partitions atomic.Int64 // of all their sessions, and their share-partitions: sharePartitionsMax
 }
 
 // sharedHere is one group. Its actor passes it on and never looks into it.
@@ -89,6 +90,9 @@ func (s *shares) Receive(ctx *actors.Context, msg any) {
 }
 
 const (
+	// sharePartitionsMax bounds the partitions of all share sessions of a node and its share-partitions together: a group looks at the former in one turn, and
+	// each of the latter takes 1.5 KB. Beyond it a session that asks for more ends; those that have asked may still open as many. Kafka has no such bound.
+	sharePartitionsMax = 1_000_000
 	// shareRetryWait is how long a share-partition waits before it asks again a coordinator that could not answer.
 	shareRetryWait = 50 * time.Millisecond
 	// shareSaveWait is how long a coordinator may take.

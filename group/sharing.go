@@ -1,7 +1,6 @@
 package group
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -31,14 +30,19 @@ type sharing struct {
 	waiting  []*shareFetching // for records, in the order they came
 	requests map[uint64]*sharePart
 	burials  map[uint64]*sharePart // by the request for their dead letters
+	awaits   map[uint64]*sharePart // by the request to their partition
 	unsaved  []*sharePart          // that have something to say to the coordinator
 	stirred  bool                  // those who wait shall look again
 	restsTo  time.Duration         // they do not before, as it was much work the last time
 	resting  bool                  // until the timer for that
 	trouble  string                // with dead letters, as the log was last told
 
-	timer actors.TimerID
-	due   time.Duration // of the timer; delivery.Never if there is none
+	timer   actors.TimerID
+	due     time.Duration // of the timer; delivery.Never if there is none
+	soonest time.Duration // no lock or rest ends before it. It is kept as they begin: no message is to cost a pass over all share-partitions
+
+	named   int // partitions of all sessions
+	counted int // these and the share-partitions, as sharesPlace.partitions has them
 }
 
 // shareSession is that of one member, and what it waits for.
@@ -51,7 +55,7 @@ type shareSession struct {
 func newSharing(place *sharesPlace, parent actors.PID, self *sharedHere) *sharing {
 	return &sharing{
 		place: place, parent: parent, self: self, parts: map[protocol.TopicPartition]*sharePart{}, sessions: map[string]*shareSession{},
-		requests: map[uint64]*sharePart{}, burials: map[uint64]*sharePart{}, due: delivery.Never,
+		requests: map[uint64]*sharePart{}, burials: map[uint64]*sharePart{}, awaits: map[uint64]*sharePart{}, due: delivery.Never, soonest: delivery.Never,
 	}
 }
 
@@ -165,31 +169,40 @@ func (s *sharing) settle(ctx *actors.Context) {
 	for _, p := range s.unsaved {
 		s.bury(ctx, p)
 		s.save(ctx, p)
+		p.unsaved = false // not before: a burial may change it again
 	}
 	s.unsaved = s.unsaved[:0]
-	at := delivery.Never
-	for _, p := range s.parts { // in no order: only the least counts
-		if p.machine != nil {
-			at = min(at, p.machine.Deadline())
-		}
-	}
-	if at < s.due {
+	s.count(s.named + len(s.parts))
+	if at := s.soonest; at < s.due {
 		if s.due != delivery.Never {
 			ctx.Cancel(s.timer)
 		}
 		s.due, s.timer = at, ctx.After(max(0, at-ctx.Mono()), shareWake{})
 	}
-	if len(s.sessions)+len(s.waiting)+len(s.requests) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(s.parts)), (*sharePart).busy) {
+	if len(s.sessions)+len(s.waiting)+len(s.requests) == 0 && !s.busy() {
 		ctx.Send(s.parent, &unshared{from: s.self, seen: s.seen})
 	}
 }
 
+// busy reports that one of the share-partitions is.
+func (s *sharing) busy() bool {
+	for _, p := range s.parts { // in no order: any
+		if p.busy() {
+			return true
+		}
+	}
+	return false
+}
+
+// count keeps the node's account of what the group has here.
+func (s *sharing) count(partitions int) {
+	s.place.partitions.Add(int64(partitions - s.counted))
+	s.counted = partitions
+}
+
 // expire takes back what was locked for too long, and ends rests.
 func (s *sharing) expire(now time.Duration) {
-	for _, p := range s.inOrder() {
-		if p.machine == nil {
-			continue
-		}
+	for _, p := range s.inOrder(func(p *sharePart) bool { return p.deadline() <= now }) {
 		if p.machine.Overdue(now) {
 			p.doubted = p.given
 		}
@@ -198,20 +211,33 @@ func (s *sharing) expire(now time.Duration) {
 			s.stirred = true
 		}
 	}
+	s.soonest = delivery.Never
+	for _, p := range s.parts { // in no order: only the least counts
+		s.watch(p)
+	}
 }
 
-// inOrder are the share-partitions, in order.
-func (s *sharing) inOrder() []*sharePart {
-	return slices.SortedFunc(maps.Values(s.parts), func(a, b *sharePart) int {
+// watch has the timer set for the locks and rests of a share-partition.
+func (s *sharing) watch(p *sharePart) { s.soonest = min(s.soonest, p.deadline()) }
+
+// inOrder are some of the share-partitions, in order.
+func (s *sharing) inOrder(which func(*sharePart) bool) (out []*sharePart) {
+	for _, p := range s.parts { // the order is made below
+		if which(p) {
+			out = append(out, p)
+		}
+	}
+	slices.SortFunc(out, func(a, b *sharePart) int {
 		if a.tp.Less(b.tp) {
 			return -1
 		}
 		return 1
 	})
+	return out
 }
 
 // session finds or opens the share session of a request, and takes in what that changes.
-func (s *sharing) session(m *protocol.ShareFetch) (*shareSession, protocol.Code) {
+func (s *sharing) session(now time.Duration, m *protocol.ShareFetch) (*shareSession, protocol.Code) {
 	at := s.sessions[m.MemberID]
 	var known *delivery.Session
 	if at != nil {
@@ -226,11 +252,19 @@ func (s *sharing) session(m *protocol.ShareFetch) (*shareSession, protocol.Code)
 			s.place.sessions.Add(1)
 		} else {
 			s.interrupt(at)
+			s.named -= len(at.Partitions)
 		}
 		at = &shareSession{connection: m.Connection}
 		s.sessions[m.MemberID] = at
 	}
-	for _, tp := range at.Take(m) {
+	had := len(at.Partitions)
+	added := at.Take(m)
+	s.named += len(at.Partitions) - had
+	if s.count(s.named + len(s.parts)); s.place.partitions.Load() > sharePartitionsMax && len(added) > 0 && m.Epoch >= 0 {
+		s.endSession(now, m.MemberID)
+		return nil, protocol.ShareSessionLimitReached
+	}
+	for _, tp := range added {
 		// An administrator may have moved the group while it had no members: who saves hears of that. Sessions do not tell whether it had any, as they outlive them.
 		if p := s.parts[tp]; p != nil && p.machine != nil {
 			s.changed(p)
@@ -250,10 +284,11 @@ func (s *sharing) interrupt(at *shareSession) {
 // endSession gives back all that a member has here.
 func (s *sharing) endSession(now time.Duration, member string) {
 	s.interrupt(s.sessions[member])
+	s.named -= len(s.sessions[member].Partitions)
 	delete(s.sessions, member)
 	s.place.sessions.Add(-1)
-	for _, p := range s.inOrder() {
-		if p.machine != nil && p.machine.Release(&s.config, now, member) {
+	for _, p := range s.inOrder(func(p *sharePart) bool { return p.deadline() != delivery.Never }) {
+		if p.machine.Release(&s.config, now, member) {
 			s.changed(p)
 			p.doubted, s.stirred = p.given, true
 		}
@@ -263,7 +298,8 @@ func (s *sharing) endSession(now time.Duration, member string) {
 // end answers everybody: the node stops, or this actor failed.
 func (s *sharing) end(ctx *actors.Context) {
 	s.place.sessions.Add(-int64(len(s.sessions)))
-	for _, p := range s.inOrder() {
+	s.count(0)
+	for _, p := range s.inOrder(func(*sharePart) bool { return true }) {
 		s.drop(ctx, p, protocol.NotLeaderOrFollower)
 	}
 	for _, f := range s.waiting {

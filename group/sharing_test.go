@@ -2,10 +2,12 @@ package group
 
 import (
 	"testing"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/group/delivery"
 )
 
 // TestAFetchIsAnsweredOnce has the actor end while a fetch that is over still stands among those who wait, as it does for as long as the group rests. What the
@@ -19,6 +21,42 @@ func TestAFetchIsAnsweredOnce(t *testing.T) {
 	s.Failed(h.Context(), nil)
 	if got := h.Effects(); len(got) != 1 {
 		t.Errorf("%d answers: %v", len(got), got)
+	}
+}
+
+// Every share-partition brings several messages when it is opened, so a pass over all for each was half a minute for 20,000.
+func TestAMessageTakesNoPassOverAllSharePartitions(t *testing.T) {
+	s := newSharing(&sharesPlace{}, actors.PID{}, &sharedHere{})
+	s.sessions["m"] = &shareSession{}
+	for n := range int32(50_000) {
+		tp := protocol.TopicPartition{Partition: n}
+		s.parts[tp] = &sharePart{tp: tp, under: true, machine: delivery.New(&s.config, 0, &protocol.ShareState{})}
+	}
+	h, began := actortest.New(t, s), time.Now()
+	for _, p := range s.parts {
+		s.ready(1)
+		s.changed(p)
+		if s.settle(h.Context()); time.Since(began) > 10*time.Second {
+			t.Fatal("it takes more than 10 s, where it should take milliseconds")
+		}
+	}
+}
+
+// 2,000 sessions could each name all partitions, for five bytes each.
+func TestThePartitionsOfShareSessionsAreBounded(t *testing.T) {
+	s, at := newSharing(&sharesPlace{}, actors.PID{}, &sharedHere{}), &shareSession{}
+	at.Take(&protocol.ShareFetch{})
+	s.sessions["m"] = at
+	const others = sharePartitionsMax - 1
+	s.place.partitions.Store(others)
+	for i, want := range []protocol.Code{protocol.None, protocol.None, protocol.ShareSessionLimitReached} {
+		m := &protocol.ShareFetch{MemberID: "m", Epoch: int32(1 + i), Partitions: []protocol.TopicPartition{{Partition: int32(i / 2)}}}
+		if _, code := s.session(0, m); code != want {
+			t.Errorf("request %d: %s", i, code.Name())
+		}
+	}
+	if s.settle(actortest.New(t, s).Context()); len(s.sessions) > 0 || s.place.partitions.Load() != others {
+		t.Errorf("%d sessions are left, and %d partitions", len(s.sessions), s.place.partitions.Load()-others)
 	}
 }
 
