@@ -212,7 +212,7 @@ func (c *conn) await() error {
 		select {
 		case <-c.room:
 		case <-idle.C:
-			if c.nothingSent() && !c.session.paused() {
+			if c.nothingSent() && c.session.stuck() {
 				return errIdle
 			}
 			idle.Reset(c.listener.config.IdleMax)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -240,6 +241,30 @@ func TestNobodyPausesForATopicThatIsMadeInPassing(t *testing.T) {
 			t.Errorf("%T: %d commands; told to wait for %d ms, and read from: %v", row.req, len(w.ctl.got), told, c.session.Ready())
 		}
 	}
+}
+
+// The receiver may see its timer before it hears of the sender that the pause is over.
+func TestAClientWhosePauseHasJustEndedIsNotIdle(t *testing.T) {
+	w := newWorld(t)
+	w.finaliseQuotas()
+	w.topic("events", 1)
+	client := w.connect()
+	client.setQuota("user=*", "producer_byte_rate", 1)
+	_ = ask[*kmsg.ProduceResponse](client, 9, produceRequest(1, "events", batch(1)))
+	if client.session.Ready() {
+		t.Fatal("nothing is bounded")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c := &conn{listener: &Listener{config: ListenerConfig{IdleMax: time.Minute}}, session: client.session}
+		ended := make(chan error)
+		go func() { ended <- c.await() }()
+		synctest.Wait()
+		w.advance(time.Hour)
+		client.drain()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A node that stops answers what it has read, also of who would have to wait.

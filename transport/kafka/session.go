@@ -76,11 +76,11 @@ func (s *Session) Ready() bool {
 	return s.pipeline.ready() && !s.conn.Failing() && !s.conn.Paused()
 }
 
-// paused reports whether the client waits for a quota.
-func (s *Session) paused() bool {
+// stuck reports that the session is not Ready, and that no quota has the client wait. Both at one moment: a pause may end at any.
+func (s *Session) stuck() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.conn.Paused()
+	return (!s.pipeline.ready() || s.conn.Failing()) && !s.conn.Paused()
 }
 
 // Identify is api.Conn.Identify, before the first Handle.
