@@ -21,7 +21,7 @@
 //	one frame             socket.request.max.bytes; its memory grows with what arrives; before authentication
 //	                      sasl.server.max.receive.size
 //	one connection        pipelineRequestsMax requests, pipelineBytesMax bytes of them and of the rows of fetches that wait to be sent,
-//	                      pipelineLargeMax large answers that wait for actors; then it is not read from
+//	                      pipelineLargeMax large answers and ShareFetches that wait for actors; then it is not read from
 //	one address           a share of memory and connections that leaves some for others; max.connections.per.ip
 //	all connections       wire.Memory for receive buffers, Admission (max.connections, descriptors, max.connection.creation.rate)
 //	new connections       connection_creation_rate, of one address

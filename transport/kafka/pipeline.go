@@ -10,7 +10,7 @@ const (
 	pipelineRequestsMax = 512
 	pipelineBytesMax    = 64 << 20 // bytes of requests, and of the rows of fetches that wait to be sent; one request alone may be larger
 
-	// pipelineLargeMax bounds the requests that have had their turn (Replies) and wait for actors: their answers count nowhere yet.
+	// pipelineLargeMax bounds the requests that have had their turn (Replies), or are a ShareFetch, and wait for actors: their answers count nowhere yet.
 	pipelineLargeMax = 4
 
 	sparesMax = 128 // slots kept for reuse
@@ -89,7 +89,7 @@ func (p *pipeline) find(number uint64) *api.Call {
 	return nil
 }
 
-// turned says that the call has its turn for a large answer.
+// turned says that the call has its turn for a large answer, or needs none for it.
 func (p *pipeline) turned(c *api.Call) {
 	p.at(c.Number).large = true
 	p.large++

@@ -132,7 +132,7 @@ func (s *Session) Handle(f wire.Frame) error {
 	if s.ended != nil { // Close came between
 		return s.ended
 	}
-	if large {
+	if large || call.Row.LateRows() {
 		s.pipeline.turned(call)
 	}
 	work.Begin()

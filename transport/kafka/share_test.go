@@ -105,6 +105,40 @@ func TestAShareSessionKeepsAPartitionThatWasRefused(t *testing.T) {
 	}
 }
 
+// manyRows answers with a row for each of so many partitions, as the actor of a group does for a session whose partitions others lead.
+type manyRows int
+
+func (n manyRows) Receive(ctx *actors.Context, msg any) {
+	if m, ok := msg.(*protocol.ShareFetch); ok {
+		ctx.Send(m.ReplyTo, &protocol.ShareFetched{Answer: protocol.Answer{ID: m.ID}, Rows: make([]protocol.ShareFetchedRow, n)})
+	}
+}
+
+// A request of some bytes is answered for all partitions of its session, and later than the next is read.
+func TestAnswersToShareFetchesThatWaitAreBounded(t *testing.T) {
+	const rows, rowBytes = 10_000, 100 // at least
+	w := newWorld(t)
+	w.topic("events", 1)
+	w.server.Coordinators = &directory{pid: w.spawn("shares", manyRows(rows))}
+	c := w.connect()
+	first := fetchRequest("events", 0)
+	first.MaxWaitMillis = 1<<31 - 1
+	c.send(11, first) // all others wait behind it
+	req := kmsg.NewPtrShareFetchRequest()
+	req.GroupID, req.MemberID, req.ShareSessionEpoch = kmsg.StringPtr("g"), kmsg.StringPtr("m"), 1
+	taken := 0
+	for c.session.Ready() {
+		for ; c.session.Ready(); taken++ {
+			c.push(1, req)
+		}
+		w.run()
+		c.drain()
+	}
+	if held := taken * rows * rowBytes; held > pipelineBytesMax || held < pipelineBytesMax/4 {
+		t.Errorf("%d answers wait, with %d MiB", taken, held>>20)
+	}
+}
+
 func TestAConnectionHasFewShareSessions(t *testing.T) {
 	w := newWorld(t)
 	sessions := shareSessions{}

@@ -196,6 +196,12 @@ func (p *sharedPart) appendTo(o *wire.Out) {
 	o.NoTags()
 }
 
+// shareRowBytes is about the size of a sharedPart.
+const shareRowBytes = 128
+
+// RowBytes implements Rows.
+func (f *shareFetchResponse) RowBytes() int { return cap(f.parts) * shareRowBytes }
+
 // Discard implements Response.
 func (f *shareFetchResponse) Discard() {
 	for i := range f.parts {

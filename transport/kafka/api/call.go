@@ -50,7 +50,7 @@ type Response interface {
 	Discard()
 }
 
-// Rows is a Response to a Fetch, whose size the request does not tell: it is about the partitions of a session.
+// Rows is a Response to a Fetch or a ShareFetch, whose size the request does not tell: it is about the partitions of a session.
 type Rows interface {
 	// RowBytes is about how much memory it holds until it is encoded.
 	RowBytes() int

@@ -27,6 +27,9 @@ func (r *Row) Records() bool {
 	return r.Key == keyProduce || r.Key == keyFetch || r.Key == keyShareFetch
 }
 
+// LateRows reports that its answer is Rows which an actor makes: how many is not known when the next request is read.
+func (r *Row) LateRows() bool { return r.Key == keyShareFetch }
+
 // The keys that the code names.
 const (
 	keyProduce          = 0
