@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/group/offsets"
@@ -114,6 +115,29 @@ func TestRecordsOfAGroupShareItsLongID(t *testing.T) {
 	records("deleting the group", len(rows), state.DeleteAll)
 	records("expiry", len(rows), func(out *step.Out) { state.Expire(step.Now{Wall: time.Unix(1<<32, 0)}, offsets.Expiry{}, out) })
 	records("deleting the share group", len(rows)+1, func(out *step.Out) { out.Records = queue.Tombstone() })
+}
+
+// What waited for an append is no more work in one message than a mailbox is in one turn.
+func TestHeldCommandsAreDecidedSomeAtATime(t *testing.T) {
+	w := newWorld(t)
+	pid, asked, answered, most := w.coordinator("g"), 2000, 0, 0
+	send[*protocol.ConsumerHeartbeat](w, pid, &protocol.HeartbeatConsumer{Member: protocol.Member{GroupID: "g", MemberID: "m"}, TopicsSet: true, OwnedSet: true})
+	for i := range asked {
+		w.node.System().Ask(pid, &protocol.DescribeGroup{GroupID: "g"}, time.Minute, func(_ any, err error) {
+			if err != nil || i != answered {
+				t.Errorf("answer %d is to command %d: %v", answered, i, err)
+			}
+			answered++
+		})
+	}
+	for answered < asked {
+		before := answered
+		w.sim.Step()
+		most = max(most, answered-before)
+	}
+	if most != actors.TurnMessages {
+		t.Errorf("%d were decided in one message", most)
+	}
 }
 
 // held is how many bytes are in use.

@@ -33,6 +33,7 @@
 //	loadsMax          shards that load beside each other
 //	waitingMax        commands that wait for a shard to load: beyond it CoordinatorLoadInProgress
 //	heldMax           commands a child holds back while records of its machine are under way: beyond it CoordinatorLoadInProgress
+//	resumeMax         of those, what a group decides in one message; the rest follows by a timer
 //	commitsMax        offset commits of one group under way: beyond it CoordinatorLoadInProgress
 //	childrenMax       coordinators of one shard: beyond it CoordinatorNotAvailable
 //	population        groups, transactional ids, and what members say, of a node: group.coordinator.max.groups and the like

@@ -14,14 +14,20 @@ const (
 	// commitSizeMax bounds the records of one offset commit, in bytes: more than the largest request, whose names of groups and topics
 	// they repeat for every partition.
 	commitSizeMax = 128 << 20
+	// resumeMax bounds the held commands that one message decides: as many as one turn takes from a mailbox.
+	resumeMax = actors.TurnMessages
 )
+
+// resumed is the timer by which a group goes on with what it holds. A message to itself would come in the same turn.
+type resumed struct{}
 
 // groupActor is one group. Commands are taken in order; while records of its machine are under way all of them wait but those about
 // offsets, on which nothing is decided that could change meanwhile.
 type groupActor struct {
 	*whole.Group
 	core
-	weight int // bytes of members, as the node's population counts them
+	weight   int  // bytes of members, as the node's population counts them
+	resuming bool // resumed is to come
 
 	// What the machine is told of topics as soon as nothing of it is under way.
 	topicsDeleted []offsets.Topic
@@ -54,7 +60,14 @@ func (g *groupActor) Receive(ctx *actors.Context, msg any) {
 		g.command(ctx, m)
 	case *recount:
 		g.seen = m.sent
+	case resumed:
+		g.resuming = false
+		g.resume(ctx)
 	case wake:
+		if g.resuming { // heartbeats that came in time are yet to be decided; resume sets the timer again
+			g.due = step.Never
+			break
+		}
 		g.woken(ctx)
 		g.weigh()
 	case actors.Started:
@@ -125,7 +138,11 @@ func isDeletion(m step.Command) bool {
 
 // resume takes up what was held back.
 func (g *groupActor) resume(ctx *actors.Context) {
-	for !g.busy && len(g.held) > 0 && !g.mustWait(g.held[0]) {
+	for n := 0; !g.busy && !g.resuming && len(g.held) > 0 && !g.mustWait(g.held[0]); n++ {
+		if g.resuming = n == resumeMax; g.resuming {
+			ctx.After(0, resumed{})
+			break
+		}
 		m := g.held[0]
 		if g.held = g.held[1:]; len(g.held) == 0 {
 			g.held = nil
