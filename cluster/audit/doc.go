@@ -9,6 +9,9 @@
 // before it and of itself without its hash. So nobody can change, remove or insert an entry without making all later ones anew, and whoever
 // noted one hash down (Head) can tell that even this was done, or that the end was cut off.
 //
+// Before a file is dropped an entry names the number with which the next one begins ("first") and the hash with which it ends itself ("follows"): on
+// that the oldest entry hangs from then on.
+//
 // A Cursor reads the trail for who copies it to a topic, and Copy verifies what is there.
 //
 // It touches only actors/env and belongs to one caller at a time.

@@ -26,7 +26,7 @@ type Sink func(Entry)
 const (
 	EventRequest = "request"
 	EventLogin   = "login"
-	// EventDropped comes before the oldest files go: what is before the entry that it names as the first one is no longer to be expected.
+	// EventDropped comes before the oldest file goes: what is before the entry that it names as the first one is no longer to be expected.
 	EventDropped = "oldest entries dropped"
 	EventStart   = "broker started"
 	EventStop    = "broker stopped"

@@ -2,6 +2,8 @@ package audit
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -34,6 +36,8 @@ type Trail struct {
 type part struct {
 	name string
 	size int64
+	end  [sha256.Size]byte // the hash of its last entry, once the next file has begun
+	told bool              // the trail says that it is dropped
 }
 
 // fileName is that of the file that begins with the entry.
@@ -54,7 +58,7 @@ func list(fsys env.FS) (out []part, err error) {
 	entries, err := fsys.ReadDir(".")
 	for _, e := range entries {
 		if _, ok := numberOf(e.Name); ok && !e.IsDir {
-			out = append(out, part{e.Name, e.Size})
+			out = append(out, part{name: e.Name, size: e.Size})
 		}
 	}
 	return out, err
@@ -66,6 +70,11 @@ func Open(fsys env.FS, keep int64) (t *Trail, torn int64, err error) {
 	t = &Trail{fs: fsys, keep: keep, encode: newEncoder()}
 	if t.files, err = list(fsys); err != nil {
 		return nil, 0, err
+	}
+	for i := range len(t.files) - 1 {
+		if t.files[i].end, err = endOf(fsys, t.files[i]); err != nil {
+			return nil, 0, err
+		}
 	}
 	for len(t.files) > 0 {
 		last := len(t.files) - 1
@@ -79,6 +88,21 @@ func Open(fsys env.FS, keep int64) (t *Trail, torn int64, err error) {
 		t.files = t.files[:last]
 	}
 	return t, torn, t.begin()
+}
+
+// endOf is the hash with which a file ends. If it ends with none that is zero, on which no entry hangs: damage must not spare the next file its proof.
+func endOf(fsys env.FS, p part) (hash [sha256.Size]byte, err error) {
+	f, err := fsys.Open(p.name, false)
+	if err != nil {
+		return hash, err
+	}
+	defer f.Close()
+	tail := make([]byte, min(p.size, int64(tailLen)))
+	if n, err := f.ReadAt(tail, p.size-int64(len(tail))); n < len(tail) {
+		return hash, err
+	}
+	hash, _ = hashOf(tail)
+	return hash, nil
 }
 
 // resume finds the head in a file by its last whole line, and cuts off what is behind that. The file stays open if there is one.
@@ -134,6 +158,9 @@ func (t *Trail) begin() error {
 	if err := errors.Join(f.Truncate(0), t.fs.SyncDir(".")); err != nil {
 		return errors.Join(err, f.Close())
 	}
+	if n := len(t.files); n > 0 {
+		t.files[n-1].end = t.head.Hash
+	}
 	err = t.Close()
 	t.file, t.files = f, append(t.files, part{name: name})
 	return err
@@ -141,6 +168,9 @@ func (t *Trail) begin() error {
 
 // Append writes entries and returns when they are durable. After an error none of them is there, and the same can be tried again.
 func (t *Trail) Append(entries ...Entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
 	if t.files[len(t.files)-1].size >= t.keep/parts {
 		if err := t.begin(); err != nil {
 			return err
@@ -148,9 +178,11 @@ func (t *Trail) Append(entries ...Entry) error {
 	}
 	t.encode.buf.Reset()
 	head, old := t.head, t.surplus()
-	if old > 0 && len(entries) > 0 {
-		kept, _ := numberOf(t.files[old].name)
-		head = t.encode.add(head, Entry{Time: entries[0].Time, Event: EventDropped, Attrs: []slog.Attr{slog.Uint64("first", kept)}})
+	for i, p := range t.files[:old] { // an entry for each: after a crash any of those behind them may be the oldest
+		if kept, _ := numberOf(t.files[i+1].name); !p.told {
+			attrs := []slog.Attr{slog.Uint64("first", kept), slog.String("follows", hex.EncodeToString(p.end[:]))}
+			head = t.encode.add(head, Entry{Time: entries[0].Time, Event: EventDropped, Attrs: attrs})
+		}
 	}
 	for _, e := range entries {
 		head = t.encode.add(head, e)
@@ -165,13 +197,21 @@ func (t *Trail) Append(entries ...Entry) error {
 	}
 	t.head = head
 	last.size += int64(t.encode.buf.Len())
-	for range old {
+	t.drop(old)
+	return nil
+}
+
+// drop removes so many of the oldest files, of which the trail has told. After an error the next entry tries again.
+func (t *Trail) drop(n int) {
+	for i := range n {
+		t.files[i].told = true
+	}
+	for range n {
 		if err := t.fs.Remove(t.files[0].name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			break // the next entry tries again
+			return
 		}
 		t.files = t.files[1:]
 	}
-	return nil
 }
 
 // surplus is how many of the oldest files are too much.

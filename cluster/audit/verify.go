@@ -3,6 +3,7 @@ package audit
 import (
 	"bufio"
 	"bytes"
+	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -25,7 +26,10 @@ type Report struct {
 	// Witnessed says that the entry with the hash that the caller had noted is there.
 	Witnessed bool
 
-	kept uint64 // the first entry that the trail itself did not drop
+	kept   uint64 // the first entry that the trail itself did not drop
+	oldest *line  // the one with the number First
+	held   bool   // an entry that tells of dropping answers for that one
+	hashed bool   // such an entry has named a hash
 }
 
 // Tampered says where a trail is not what was written.
@@ -60,6 +64,9 @@ func Verify(fsys env.FS, noted Head) (r Report, err error) {
 	if r.First > max(r.kept, 1) {
 		return r, &Tampered{files[0].name, 1, fmt.Sprintf("entry %d is the first one, and the trail dropped only what was before %d", r.First, max(r.kept, 1))}
 	}
+	if r.First > 1 && !r.held {
+		return r, &Tampered{files[0].name, 1, "it does not hang on an entry that the trail says it has dropped"}
+	}
 	return r, r.witness(noted)
 }
 
@@ -73,9 +80,19 @@ func (r *Report) witness(noted Head) error {
 
 const wrongHash = "its hash is not that of its content and the entry before it"
 
-// continues reports whether an entry hangs on the one before, as far as that is known.
+// continues reports whether an entry hangs on the one before, as far as that is known: for the oldest see holds.
 func (r *Report) continues(l line) bool {
 	return r.First == 0 && l.head.Number != 1 || r.Head.next(l.content) == l.head
+}
+
+// holds reports whether an entry that tells of dropping answers for the oldest one. Those of releases that did not name a hash answer for any that they
+// leave, or may have left at a crash; but not behind one that did, where anybody could have appended them.
+func (r *Report) holds(dropped line) bool {
+	if dropped.Follows == "" {
+		return dropped.First >= r.First && !r.hashed
+	}
+	hash, err := hex.DecodeString(dropped.Follows)
+	return err == nil && len(hash) == sha256.Size && Head{dropped.First - 1, [sha256.Size]byte(hash)}.next(r.oldest.content) == r.oldest.head
 }
 
 // file goes on with the next one.
@@ -115,7 +132,8 @@ func (r *Report) file(fsys env.FS, p part, noted Head) error {
 
 func (r *Report) take(l line, noted Head) {
 	if r.First == 0 {
-		r.First, r.From = l.head.Number, l.Time
+		oldest := l
+		r.First, r.From, r.oldest = l.head.Number, l.Time, &oldest
 	}
 	r.Last, r.To, r.Head = l.head.Number, l.Time, l.head
 	r.Witnessed = r.Witnessed || l.head == noted
@@ -123,17 +141,19 @@ func (r *Report) take(l line, noted Head) {
 	case EventLost:
 		r.Lost += l.Times
 	case EventDropped:
-		r.kept = l.First
+		r.kept, r.held = l.First, r.held || r.holds(l)
+		r.hashed = r.hashed || l.Follows != ""
 	}
 }
 
 // line is an entry as it is read.
 type line struct {
-	Time   time.Time
-	Event  string
-	Number uint64
-	Times  int64  // of EventLost
-	First  uint64 // of EventDropped
+	Time    time.Time
+	Event   string
+	Number  uint64
+	Times   int64  // of EventLost
+	First   uint64 // of EventDropped
+	Follows string // of EventDropped: the hash of the entry before First
 
 	head    Head
 	content []byte // what is hashed
@@ -141,14 +161,10 @@ type line struct {
 
 // parse reads a line with its end.
 func parse(text []byte) (l line, err error) {
-	at := len(text) - tailLen
-	if at < 0 || !bytes.HasPrefix(text[at:], []byte(hashField)) || !bytes.HasSuffix(text, []byte(lineEnd)) {
-		return l, errors.New("it does not end with a hash")
+	if l.head.Hash, err = hashOf(text); err != nil {
+		return l, err
 	}
-	l.content = text[:at]
-	if _, err := hex.Decode(l.head.Hash[:], text[at+len(hashField):len(text)-len(lineEnd)]); err != nil {
-		return l, fmt.Errorf("its hash: %w", err)
-	}
+	l.content = text[:len(text)-tailLen]
 	if err := json.Unmarshal(text, &l); err != nil {
 		return l, err
 	}
@@ -156,4 +172,16 @@ func parse(text []byte) (l line, err error) {
 		return l, errors.New("it has no number")
 	}
 	return l, nil
+}
+
+// hashOf reads the hash at the end of a line.
+func hashOf(text []byte) (hash [sha256.Size]byte, err error) {
+	at := len(text) - tailLen
+	if at < 0 || !bytes.HasPrefix(text[at:], []byte(hashField)) || !bytes.HasSuffix(text, []byte(lineEnd)) {
+		return hash, errors.New("it does not end with a hash")
+	}
+	if _, err := hex.Decode(hash[:], text[at+len(hashField):len(text)-len(lineEnd)]); err != nil {
+		return [sha256.Size]byte{}, fmt.Errorf("its hash: %w", err)
+	}
+	return hash, nil
 }
