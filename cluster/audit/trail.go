@@ -207,6 +207,9 @@ func (t *Trail) drop(n int) {
 		t.files[i].told = true
 	}
 	for range n {
+		if t.fs.SyncDir(".") != nil { // else a power loss could bring back the file before this one, and leave a gap
+			return
+		}
 		if err := t.fs.Remove(t.files[0].name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return
 		}
