@@ -15,7 +15,7 @@ import (
 const (
 	// auditPendingMax bounds the entries that wait for the disk, in bytes; what comes beyond is counted, and the trail says so. So many of them are written
 	// at a time.
-	auditPendingMax, auditPiece = 16 << 20, 1 << 20
+	auditPendingMax, auditPiece = 16 << 20, audit.AppendMax
 	// auditAgain is how long a trail that could not be written waits.
 	auditAgain = time.Second
 	// Refusals are written one by one up to refusalsMax of a client in refusalsEvery, and refusalsOfAll of all, then counted: to be refused must not

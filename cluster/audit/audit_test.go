@@ -171,6 +171,38 @@ func TestATrailGoesOnAfterACrash(t *testing.T) {
 	}
 }
 
+// Zeros are what a power loss leaves, near the end; all else is for Verify to find.
+func TestOnlyWhatAPowerLossCanLeaveIsSetAside(t *testing.T) {
+	for _, c := range []struct {
+		with    byte
+		entries int
+		torn    bool
+	}{{0, 1, true}, {'x', 1, false}, {0, writeMax / textMax, false}} {
+		d := newDesk(t)
+		trail := d.open(1 << 30)
+		d.fill(trail, 2)
+		long := Entry{Attrs: []slog.Attr{slog.String("text", strings.Repeat("x", textMax))}}
+		path := filepath.Join(d.dir, fileName(1))
+		err := trail.Append(slices.Repeat([]Entry{long}, c.entries)...)
+		text, unread := os.ReadFile(path)
+		at := bytes.IndexByte(text, '\n') + 1
+		text[at+3] = c.with
+		if err := errors.Join(err, unread, os.WriteFile(path, text, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		trail, torn, err := Open(d.fs, 1<<30)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(trail.Append(Entry{Event: EventStart, Attrs: []slog.Attr{slog.Int64("torn", torn)}}), trail.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if r, err := Verify(d.fs, Head{}); (err == nil) != c.torn || c.torn && r.Torn != int64(len(text)-at) {
+			t.Errorf("%v: %+v, %v", c, r, err)
+		}
+	}
+}
+
 // A client that may alter one topic made entries so long that the end of the trail was not found after a crash, and all of it went.
 // syncedFS notes the files that were opened again and then synced.
 type syncedFS struct {

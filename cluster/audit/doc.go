@@ -12,6 +12,8 @@
 // Before a file is dropped an entry names the number with which the next one begins ("first") and the hash with which it ends itself ("follows"): on
 // that the oldest entry hangs from then on.
 //
+// What a crash left behind the last whole entry, or from a hole of zeros on, goes at the next start into FILE.POSITION.HASH.torn, byte for byte.
+//
 // A Cursor reads the trail for who copies it to a topic, and Copy verifies what is there.
 //
 // It touches only actors/env and belongs to one caller at a time.

@@ -20,6 +20,12 @@ const (
 	digits = 20
 	// parts is how many files a full trail has, about: the oldest is dropped whole.
 	parts = 10
+	// AppendMax is the Size of entries from which on no further one is given to the same Append.
+	AppendMax = 1 << 20
+	// writeMax is more than these take as lines, where an escape has six bytes for one: only so far from the end can a power loss have left holes.
+	writeMax = 8 * AppendMax
+	// TornSuffix ends the names of files with what a crash left behind the last whole entry. They are not counted, and not dropped.
+	TornSuffix = ".torn"
 )
 
 // Trail appends entries to a directory.
@@ -64,8 +70,8 @@ func list(fsys env.FS) (out []part, err error) {
 	return out, err
 }
 
-// Open goes on with the trail of a directory, or begins one. It keeps about so many bytes, dropping the oldest. What a crash left of an entry that was
-// being written is cut off; torn says how many bytes that were.
+// Open goes on with the trail of a directory, or begins one. It keeps about so many bytes, dropping the oldest. What a crash left of entries that were
+// being written is set aside; torn says how many bytes that were.
 func Open(fsys env.FS, keep int64) (t *Trail, torn int64, err error) {
 	t = &Trail{fs: fsys, keep: keep, encode: newEncoder()}
 	if t.files, err = list(fsys); err != nil {
@@ -105,7 +111,9 @@ func endOf(fsys env.FS, p part) (hash [sha256.Size]byte, err error) {
 	return hash, nil
 }
 
-// resume finds the head in a file by its last whole line, and cuts off what is behind that. The file stays open if there is one.
+// resume finds the head in a file by its last whole line, and sets aside what is behind that. A power loss keeps any sectors of the last write and has zeros
+// for the others, of which no entry has one: so nothing behind the first zero counts. Other damage stays where it is, for Verify to find.
+// The file stays open if there is a head.
 func (t *Trail) resume(p *part) (torn int64, err error) {
 	if t.file, err = t.fs.Open(p.name, true); err != nil {
 		return 0, err
@@ -115,43 +123,67 @@ func (t *Trail) resume(p *part) (torn int64, err error) {
 			err = errors.Join(err, t.Close())
 		}
 	}()
-	tail := make([]byte, min(p.size, 2*LineMax))
+	tail := make([]byte, min(p.size, writeMax+2*LineMax))
 	if n, err := t.file.ReadAt(tail, p.size-int64(len(tail))); n < len(tail) {
 		return 0, err
 	}
-	whole := bytes.LastIndexByte(tail, '\n') + 1
-	if whole == 0 && int64(len(tail)) < p.size {
+	written, recent := len(tail), max(0, len(tail)-writeMax)
+	if zero := bytes.IndexByte(tail[recent:], 0); zero >= 0 {
+		written = recent + zero
+	}
+	whole := bytes.LastIndexByte(tail[:written], '\n') + 1
+	if written-whole > 2*LineMax || whole == 0 && int64(len(tail)) < p.size {
 		return 0, fmt.Errorf("%s does not end with entries, so that nothing can follow it: move the files elsewhere to begin a new trail", p.name)
 	}
-	if torn = int64(len(tail) - whole); torn > 0 {
-		if err := t.file.Truncate(p.size - torn); err != nil {
-			return 0, err
+	if whole > 0 {
+		l, err := parse(tail[bytes.LastIndexByte(tail[:whole-1], '\n')+1 : whole])
+		if err != nil {
+			return 0, fmt.Errorf("the last line of %s is no entry, so that nothing can follow it: %w; move the files elsewhere to begin a new trail", p.name, err)
 		}
+		t.head = l.head
+	}
+	if torn = int64(len(tail) - whole); torn > 0 {
 		p.size -= torn
+		if err := t.setAside(*p, tail[whole:]); err != nil {
+			return 0, fmt.Errorf("setting the torn end of %s aside: %w", p.name, err)
+		}
 	}
-	if whole == 0 {
-		return torn, nil
-	}
-	l, err := parse(tail[bytes.LastIndexByte(tail[:whole-1], '\n')+1 : whole])
+	return torn, t.file.Sync() // else another power loss could mix what was cut off with what is written next
+}
+
+// setAside cuts the open file back to its size, once the rest is durable in a file of its own. That is named by where it was and what it has: a start
+// that ends half way makes the same one again, and none takes the place of another.
+func (t *Trail) setAside(p part, rest []byte) error {
+	sum := sha256.Sum256(rest)
+	f, err := t.create(fmt.Sprintf("%s.%d.%x%s", p.name, p.size, sum[:8], TornSuffix))
 	if err != nil {
-		return torn, fmt.Errorf("the last line of %s is no entry, so that nothing can follow it: %w; move the files elsewhere to begin a new trail", p.name, err)
+		return err
 	}
-	t.head = l.head
-	return torn, nil
+	_, err = f.WriteAt(rest, 0)
+	if err := errors.Join(err, f.Sync(), f.Close(), t.fs.SyncDir(".")); err != nil {
+		return err
+	}
+	return t.file.Truncate(p.size)
+}
+
+// create makes a file, or opens that of an attempt that failed half way.
+func (t *Trail) create(name string) (env.File, error) {
+	f, err := t.fs.Create(name)
+	if errors.Is(err, fs.ErrExist) {
+		return t.fs.Open(name, true)
+	}
+	return f, err
 }
 
 // begin makes the file for the next entry the last one.
 func (t *Trail) begin() error {
-	if t.file != nil { // what resume found, or cut off, may not be durable yet
+	if t.file != nil { // what a failed Append cut off may not be durable yet
 		if err := t.file.Sync(); err != nil {
 			return err
 		}
 	}
 	name := fileName(t.head.Number + 1)
-	f, err := t.fs.Create(name)
-	if errors.Is(err, fs.ErrExist) { // from an attempt that failed half way
-		f, err = t.fs.Open(name, true)
-	}
+	f, err := t.create(name)
 	if err != nil {
 		return err
 	}

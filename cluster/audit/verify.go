@@ -23,6 +23,8 @@ type Report struct {
 	Head        Head
 	// Lost counts what happened and could not be written, as the trail itself says.
 	Lost int64
+	// Torn counts the bytes that starts found behind the last whole entry, as the trail itself says.
+	Torn int64
 	// Witnessed says that the entry with the hash that the caller had noted is there.
 	Witnessed bool
 
@@ -140,6 +142,8 @@ func (r *Report) take(l line, noted Head) {
 	switch l.Event {
 	case EventLost:
 		r.Lost += l.Times
+	case EventStart:
+		r.Torn += l.Torn
 	case EventDropped:
 		r.kept, r.held = l.First, r.held || r.holds(l)
 		r.hashed = r.hashed || l.Follows != ""
@@ -152,6 +156,7 @@ type line struct {
 	Event   string
 	Number  uint64
 	Times   int64  // of EventLost
+	Torn    int64  // of EventStart
 	First   uint64 // of EventDropped
 	Follows string // of EventDropped: the hash of the entry before First
 

@@ -31,6 +31,7 @@ type trailReport struct {
 	From  time.Time `json:"from" doc:"time of the first entry"`
 	To    time.Time `json:"to" doc:"time of the last entry"`
 	Lost  int64     `json:"lost" doc:"what happened and could not be written, as the trail says itself"`
+	Torn  int64     `json:"torn,omitempty" doc:"bytes that starts found behind the last whole entry, as the trail says itself"`
 	Head  string    `json:"head" doc:"number and hash of the last entry: noted elsewhere, it proves later that nothing up to it has changed"`
 }
 
@@ -48,6 +49,9 @@ func (r trailReport) table() [][]string {
 	}
 	if r.Lost > 0 {
 		out = append(out, []string{"lost", fmt.Sprintf("%d that could not be written", r.Lost)})
+	}
+	if r.Torn > 0 {
+		out = append(out, []string{"torn", fmt.Sprintf("%d bytes that starts found behind the last whole entry, as after a crash: see the files *%s in audit.dir", r.Torn, audit.TornSuffix)})
 	}
 	return append(out, []string{"head", r.Head}, nil, []string{"No entry was changed, removed or inserted."})
 }
@@ -80,7 +84,7 @@ func (a *app) auditVerify() *cobra.Command {
 			return r, &problem{what: "the head that was noted proves nothing any more", why: fmt.Sprintf("entry %d was dropped for want of room", head.Number), next: "note a head more often, or raise audit.retention.bytes"}
 		}
 		return trailReport{
-			Dir: args[0], Files: found.Files, First: found.First, Last: found.Last, From: found.From, To: found.To, Lost: found.Lost,
+			Dir: args[0], Files: found.Files, First: found.First, Last: found.Last, From: found.From, To: found.To, Lost: found.Lost, Torn: found.Torn,
 			Head: fmt.Sprintf("%d:%x", found.Head.Number, found.Head.Hash),
 		}, nil
 	})
