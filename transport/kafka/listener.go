@@ -156,9 +156,6 @@ func (l *Listener) accept() {
 			continue
 		}
 		l.server.Metrics.ConnectionsAccepted.Add(1)
-		if pause := l.config.Admission.pause(l.server.Clock.Mono()); pause > 0 {
-			time.Sleep(min(pause, acceptPauseMax))
-		}
 		l.serve(nc)
 	}
 }
@@ -177,6 +174,10 @@ func (l *Listener) serve(nc net.Conn) {
 	}
 	if l.turnAway(nc, peer) {
 		return
+	}
+	// Only now: who was turned away takes no turn of others. Source: ConnectionQuotas.updateListenerMetrics.
+	if pause := l.config.Admission.pause(l.server.Clock.Mono()); pause > 0 {
+		time.Sleep(min(pause, acceptPauseMax))
 	}
 	if no := l.config.Admission.enter(peer); no != nil {
 		l.server.Metrics.Ended(api.EndedRefused)

@@ -287,6 +287,19 @@ func TestNobodyWaitsForANodeThatStops(t *testing.T) {
 	}
 }
 
+// Source: ConnectionQuotas.updateListenerMetrics.
+func TestWhoIsTurnedAwayTakesNoTurnOfOthers(t *testing.T) {
+	w := newLiveWorld(t, quiet())
+	w.apply(&image.QuotaChanged{Entity: protocol.QuotaEntity{Address: protocol.QuotaName{Scope: protocol.QuotaDefault}}, Key: protocol.QuotaConnections, Value: 1e-9})
+	a := NewAdmission(func() Limits { return Limits{Connections: 10, PerAddress: 10, CreationRate: 1} })
+	gone(t, dial(t, listen(t, w, ListenerConfig{Admission: a})))
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.next != NewAdmission(nil).next {
+		t.Errorf("the next connection is due at %v", a.next)
+	}
+}
+
 // Source: KIP-612, ConnectionQuotasTest.
 func TestConnectionsOfAnAddressAreHeldToItsQuota(t *testing.T) {
 	world := func(named float64) (*world, *Listener) {
