@@ -29,25 +29,28 @@ const (
 type lobby struct {
 	memory *wire.Memory // shared by the listeners of a node
 
-	mu      sync.Mutex
-	waiting map[*conn]struct{} // guarded by mu
-	peers   map[netip.Addr]int // guarded by mu
+	mu       sync.Mutex
+	waiting  map[*conn]struct{}   // guarded by mu
+	peers    map[netip.Addr]int   // guarded by mu
+	networks map[netip.Prefix]int // guarded by mu
 }
 
 func newLobby(memory *wire.Memory) *lobby {
-	return &lobby{memory: memory, waiting: map[*conn]struct{}{}, peers: map[netip.Addr]int{}}
+	return &lobby{memory: memory, waiting: map[*conn]struct{}{}, peers: map[netip.Addr]int{}, networks: map[netip.Prefix]int{}}
 }
 
-// enter takes in a new connection. If there are too many one of the address that has the most goes: the oldest of those that have asked
-// the least.
+// enter takes in a new connection. If there are too many one of the network that has the most goes, and there of the address that has: the
+// oldest of those that have asked the least.
 func (b *lobby) enter(c *conn) {
 	b.mu.Lock()
 	b.waiting[c] = struct{}{}
 	b.peers[c.peer]++
+	b.networks[networkOf(c.peer)]++
 	var out *conn
 	if len(b.waiting) > lobbyMax {
 		out = b.worst(lobbySample, func(x, than *conn) bool {
-			return cmp.Or(cmp.Compare(b.peers[than.peer], b.peers[x.peer]), cmp.Compare(x.asked.Load(), than.asked.Load()), x.accepted.Compare(than.accepted)) < 0
+			return cmp.Or(cmp.Compare(b.networks[networkOf(than.peer)], b.networks[networkOf(x.peer)]), cmp.Compare(b.peers[than.peer], b.peers[x.peer]),
+				cmp.Compare(x.asked.Load(), than.asked.Load()), x.accepted.Compare(than.accepted)) < 0
 		})
 	}
 	b.mu.Unlock()
@@ -64,6 +67,10 @@ func (b *lobby) leave(c *conn) {
 	delete(b.waiting, c)
 	if b.peers[c.peer]--; b.peers[c.peer] == 0 {
 		delete(b.peers, c.peer)
+	}
+	network := networkOf(c.peer)
+	if b.networks[network]--; b.networks[network] == 0 {
+		delete(b.networks, network)
 	}
 }
 
