@@ -60,6 +60,8 @@ func (a *Admission) enter(peer netip.Addr) *refusal {
 	limits, has := a.limits(), a.peers[peer]
 	if n, ok := limits.Overrides[peer]; ok {
 		limits.PerAddress = n
+	} else if n, ok := limits.Overrides[peer.WithZone("")]; ok {
+		limits.PerAddress = n
 	}
 	left := limits.Connections - a.all
 	switch {

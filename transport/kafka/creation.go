@@ -21,6 +21,9 @@ func created(s *api.Server, peer netip.Addr) (rate float64, wait time.Duration) 
 		return 0, 0
 	}
 	address := peer.String()
+	if table.Get(protocol.QuotaEntity{Address: quota.Named(quota.Address, address)}, key) == 0 { // one without a zone holds on every link
+		address = peer.WithZone("").String()
+	}
 	rate, ok := table.OfAddress(address)
 	if !ok {
 		return 0, 0
