@@ -239,7 +239,11 @@ func (d *decider) checkSettings(r protocol.AlterResource, has, will []protocol.C
 	default: // that broker has checked them beside its static settings, which are not known here
 		return protocol.Fault{}
 	}
-	if _, err := config.NewBroker(v); err != nil {
+	b, err := config.NewBroker(v)
+	if err == nil {
+		err = b.CheckReachable()
+	}
+	if err != nil {
 		return brokerFault(err)
 	}
 	return protocol.Fault{}
