@@ -137,6 +137,8 @@ func (v *Values) synonyms(names []string) []Synonym {
 func synonym(name, text string, source Source) Synonym {
 	if k, ok := BrokerKey(name); ok && k.Sensitive() {
 		return Synonym{Name: name, Null: true, Source: source}
+	} else if ok {
+		text = k.Shown(text)
 	}
 	return Synonym{Name: name, Value: text, Source: source}
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
 	"sort"
 	"strings"
@@ -61,6 +62,25 @@ type Key struct {
 // Sensitive reports that values are never shown.
 func (k *Key) Sensitive() bool { return k.Type == Password }
 
+// Shown is a value as people may see it: no secret, and of a URL, even one that cannot be read, not the user and password before its host.
+func (k *Key) Shown(text string) string {
+	const hidden = "[hidden]"
+	at := strings.LastIndexByte(text, '@')
+	switch {
+	case k.Sensitive():
+		return hidden
+	case at < 0 || !strings.HasSuffix(k.Name, ".url"):
+		return text
+	}
+	if u, err := url.Parse(text); err == nil && u.User == nil && u.Opaque == "" {
+		return text
+	}
+	if scheme, _, ok := strings.Cut(text[:at], "://"); ok {
+		return scheme + "://" + hidden + text[at:]
+	}
+	return hidden + text[at:]
+}
+
 // Effect is what setting a key does in troupe.
 type Effect string
 
@@ -101,10 +121,7 @@ func (k *Key) restricts(name, text string) error {
 	if err != nil || k.Restricts == "" || k.harmless(v) {
 		return err
 	}
-	if k.Sensitive() {
-		text = "[hidden]"
-	}
-	return unhonoured(k.Name, name+"="+text+" cannot be honoured: "+k.Restricts)
+	return unhonoured(k.Name, name+"="+k.Shown(text)+" cannot be honoured: "+k.Restricts)
 }
 
 // harmless reports whether a value of a key that restricts does not.

@@ -192,10 +192,7 @@ func (k *Key) parse(text string) (value, error) {
 }
 
 func (k *Key) invalid(text, reason string) error {
-	if k.Sensitive() {
-		text = "[hidden]"
-	}
-	return &Invalid{Key: k.Name, Value: text, Reason: reason}
+	return &Invalid{Key: k.Name, Value: k.Shown(text), Reason: reason}
 }
 
 // read fills the field of the key's type; an answer says why it cannot.

@@ -42,9 +42,9 @@ func (a *app) warnOfConnectPairs(pairs []string) {
 // warnOfPairs looks through KEY=VALUE.
 func (a *app) warnOfPairs(flag string, pairs []string) {
 	for _, pair := range pairs {
-		name, _, _ := strings.Cut(pair, "=")
+		name, value, _ := strings.Cut(pair, "=")
 		k, ok := config.BrokerKey(name)
-		secret := ok && k.Sensitive() || name == "sasl.password" || flag == "property" && isSecret(name)
+		secret := ok && (k.Sensitive() || k.Shown(value) != value) || name == "sasl.password" || flag == "property" && isSecret(name)
 		if strings.HasPrefix(name, config.WorkerPrefix) { // a broker shows none of them
 			secret = rest.Telling(name)
 		}
