@@ -6,7 +6,7 @@
 //	Open     reads the stores that the settings name, and refuses what could not work: a file that is not there, a wrong password, a key that
 //	         does not belong to its certificate, a certificate that expired. An *Invalid names the setting, what is wrong, and what to do.
 //	Renew    reads them again when their files have changed. What cannot be used changes nothing: connections that are open go on in any case,
-//	         and new ones get the certificate from before.
+//	         and new ones get the certificate from before. A new trust store counts whatever is wrong with the key store.
 //	Server   is the configuration of a listener, Client that of a connection to be made; both are as the files were read last.
 //
 // # Stores

@@ -3,6 +3,7 @@ package ssl
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -25,9 +26,10 @@ type Stores struct {
 
 // read is what came of the files.
 type read struct {
-	server  *tls.Config // of a listener
-	client  *tls.Config // of connections that are made
-	expires time.Time   // zero: there is no certificate
+	server  *tls.Config      // of a listener
+	client  *tls.Config      // of connections that are made
+	own     *tls.Certificate // nil: there is none
+	expires time.Time        // zero: there is no certificate
 }
 
 // files are those of the stores as they were found; nil: it is not there.
@@ -54,7 +56,11 @@ func Open(s Settings, listener bool) (*Stores, error) {
 		return nil, s.invalid(names, err.Error(), "DEFAULT, or rules as RULE:^CN=(.*?),.*$/$1/L, separated by commas")
 	}
 	out.seen = out.find()
-	now, err := out.read()
+	own, err := s.own()
+	if err != nil {
+		return nil, err
+	}
+	now, err := out.read(own)
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +68,8 @@ func Open(s Settings, listener bool) (*Stores, error) {
 	return out, nil
 }
 
-// Renew reads the stores again if their files have changed since, or in any case. After an error, an *Invalid, everything is as before, and the
-// same files are not tried again.
+// Renew reads the stores again if their files have changed since, or in any case. After an error, an *Invalid, the certificate is as before; so are the
+// authorities, unless it was the key store alone that could not be used. The same files are not tried again.
 func (s *Stores) Renew(always bool) (renewed bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,26 +78,36 @@ func (s *Stores) Renew(always bool) (renewed bool, err error) {
 		return false, nil
 	}
 	s.seen = seen
-	now, err := s.read()
-	if err == nil {
-		err = s.settings.replaces(s.current.Load().client, now.client)
-	}
+	err = s.renew()
 	s.stale.Store(err != nil)
-	if err != nil {
-		return false, err
+	return err == nil, err
+}
+
+// renew takes the authorities also beside the certificate from before: one that was taken out must not be believed for another file's fault. With mu.
+func (s *Stores) renew() error {
+	was := s.current.Load().own
+	own, refused := s.settings.own()
+	if refused == nil {
+		refused = s.settings.replaces(was, own)
 	}
-	s.current.Store(now)
-	return true, nil
+	if refused != nil {
+		own = was
+	}
+	now, err := s.read(own)
+	if err == nil {
+		s.current.Store(now)
+	}
+	return errors.Join(refused, err)
 }
 
 // replaces refuses a certificate that is for somebody else than the one before: then most likely the wrong file was put there.
 // Source: SslFactory.CertificateEntries.ensureCompatible.
-func (s Settings) replaces(was, is *tls.Config) error {
+func (s Settings) replaces(was, is *tls.Certificate) error {
 	const names, alternatives = "ssl.allow.dn.changes", "ssl.allow.san.changes"
-	if len(was.Certificates) == 0 || len(is.Certificates) == 0 {
+	if was == nil || is == nil {
 		return nil
 	}
-	before, after := was.Certificates[0].Leaf, is.Certificates[0].Leaf
+	before, after := was.Leaf, is.Leaf
 	if Name(before) != Name(after) && s.value(names) != "true" {
 		return s.invalid(names, fmt.Sprintf("the new certificate is for %q, the one before for %q", Name(after), Name(before)), "put the right one there, or set "+names+"=true and restart")
 	}
@@ -124,11 +140,17 @@ func (s *Stores) find() (out files) {
 	return out
 }
 
-func (s *Stores) read() (*read, error) {
-	own, err := s.settings.keystore()
-	if err != nil {
+// own is the certificate in the key store, which is valid now; nil if there is none.
+func (s Settings) own() (*tls.Certificate, error) {
+	c, err := s.keystore()
+	if err != nil || c == nil {
 		return nil, err
 	}
+	return c, s.inTime(c, time.Now())
+}
+
+// read puts the trust store and the other settings to a certificate, or to none.
+func (s *Stores) read(own *tls.Certificate) (*read, error) {
 	authorities, err := s.settings.truststore()
 	if err != nil {
 		return nil, err
@@ -138,11 +160,8 @@ func (s *Stores) read() (*read, error) {
 	if err := s.settings.speak(c); err != nil {
 		return nil, err
 	}
-	out := &read{server: c}
+	out := &read{server: c, own: own}
 	if own != nil {
-		if err := s.settings.inTime(own, time.Now()); err != nil {
-			return nil, err
-		}
 		c.Certificates, out.expires = []tls.Certificate{*own}, own.Leaf.NotAfter
 	}
 	out.client = c.Clone()

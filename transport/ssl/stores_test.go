@@ -336,6 +336,30 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	}
 }
 
+// An authority is not believed for longer because something is wrong with the listener's own certificate.
+func TestAuthoritiesAreRenewedBesideABadCertificate(t *testing.T) {
+	ca, foreign := ssltest.Authority(t, "ca"), ssltest.Authority(t, "foreign")
+	for what, text := range map[string]string{"nonsense": "nonsense", "an expired one": expired(t, ca), "one for somebody else": pair(t, ca.Sign(t, "other"))} {
+		own := ca.Sign(t, "broker")
+		store, authorities := own.Keystore(t), ssltest.File(t, ca.Chain()+foreign.Chain())
+		s, err := Open(settings(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store, "ssl.truststore.type": "PEM", "ssl.truststore.location": authorities, "ssl.client.auth": "required"}), true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ssltest.Replace(t, store, text)
+		ssltest.Replace(t, authorities, ca.Chain())
+		if renewed, err := s.Renew(false); renewed || err == nil || !s.Stale() || !s.Client().Certificates[0].Leaf.Equal(own.Leaf) {
+			t.Errorf("%s: %v, %v", what, renewed, err)
+		}
+		for by, let := range map[*ssltest.Certificate]bool{ca: true, foreign: false} {
+			client := &tls.Config{RootCAs: ssltest.Pool(ca), ServerName: "localhost", Certificates: []tls.Certificate{by.Sign(t, "alice").TLS()}}
+			if err := meet(s.Server(), client); (err == nil) != let {
+				t.Errorf("beside %s, a client of %s: %v", what, Name(by.Leaf), err)
+			}
+		}
+	}
+}
+
 func pair(t *testing.T, c *ssltest.Certificate) string { return c.Chain() + c.Private(t) }
 
 func expired(t *testing.T, ca *ssltest.Certificate) string {
