@@ -69,17 +69,22 @@ func Open(s Settings, listener bool) (*Stores, error) {
 }
 
 // Renew reads the stores again if their files have changed since, or in any case. After an error, an *Invalid, the certificate is as before; so are the
-// authorities, unless it was the key store alone that could not be used. The same files are not tried again.
+// authorities, unless it was the key store alone that could not be used. The same files are tried again, and the error is not repeated: a
+// certificate becomes valid, and a file readable, without a change that shows.
 func (s *Stores) Renew(always bool) (renewed bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	seen := s.find()
-	if s.seen.same(seen) && !always {
+	same := s.seen.same(seen) && !always
+	if same && !s.Stale() {
 		return false, nil
 	}
 	s.seen = seen
 	err = s.renew()
 	s.stale.Store(err != nil)
+	if same {
+		return err == nil, nil
+	}
 	return err == nil, err
 }
 

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/youmark/pkcs8"
 	"software.sslmate.com/src/go-pkcs12"
@@ -358,6 +360,26 @@ func TestAuthoritiesAreRenewedBesideABadCertificate(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The clock of an authority may be a little ahead.
+func TestACertificateIsTakenWhenItsTimeHasCome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := ssltest.Authority(t, "ca")
+		store, next := ca.Sign(t, "broker").Keystore(t), ca.Sign(t, "broker", ssltest.Early)
+		s, err := Open(settings(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}), true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ssltest.Replace(t, store, pair(t, next))
+		if renewed, err := s.Renew(false); renewed || err == nil {
+			t.Fatal(renewed, err)
+		}
+		<-time.After(time.Until(next.Leaf.NotBefore))
+		if renewed, err := s.Renew(false); !renewed || err != nil || s.Stale() || !s.Client().Certificates[0].Leaf.Equal(next.Leaf) {
+			t.Error(renewed, err)
+		}
+	})
 }
 
 func pair(t *testing.T, c *ssltest.Certificate) string { return c.Chain() + c.Private(t) }
