@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -113,7 +114,7 @@ func (s Settings) replaces(was, is *tls.Certificate) error {
 		return nil
 	}
 	before, after := was.Leaf, is.Leaf
-	if Name(before) != Name(after) && s.value(names) != "true" {
+	if !strings.EqualFold(Name(before), Name(after)) && s.value(names) != "true" {
 		return s.invalid(names, fmt.Sprintf("the new certificate is for %q, the one before for %q", Name(after), Name(before)), "put the right one there, or set "+names+"=true and restart")
 	}
 	for _, name := range alternativesOf(before) {

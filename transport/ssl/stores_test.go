@@ -382,6 +382,20 @@ func TestACertificateIsTakenWhenItsTimeHasCome(t *testing.T) {
 	})
 }
 
+// Source: SslFactory.CertificateEntries.ensureCompatibleDNs.
+func TestANameInOtherLettersIsTheSame(t *testing.T) {
+	ca := ssltest.Authority(t, "ca")
+	store := ca.Sign(t, "broker").Keystore(t)
+	s, err := Open(settings(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}), true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ssltest.Replace(t, store, pair(t, ca.Sign(t, "Broker")))
+	if renewed, err := s.Renew(false); !renewed || err != nil {
+		t.Error(renewed, err)
+	}
+}
+
 func pair(t *testing.T, c *ssltest.Certificate) string { return c.Chain() + c.Private(t) }
 
 func expired(t *testing.T, ca *ssltest.Certificate) string {
