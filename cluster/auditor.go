@@ -58,7 +58,7 @@ func (m *noted) Refused(actors.Refusal) (actors.PID, any) { return m.auditor, mi
 
 // Refused implements actors.Command.
 func (m *CloseAudit) Refused(actors.Refusal) (actors.PID, any) {
-	return m.ReplyTo, &AuditClosed{Answer: protocol.Answer{ID: m.ID}}
+	return m.ReplyTo, &AuditClosed{protocol.Answer{ID: m.ID}, errors.New("its writer has too much to do, or has stopped")}
 }
 
 // NewAuditor is the actor that writes the trail, which belongs to it. An entry is durable a moment after it was noted, and nobody waits for that.

@@ -106,6 +106,54 @@ func TestALostEntryIsMissed(t *testing.T) {
 	}
 }
 
+// heldTurns runs actors when it is told to.
+type heldTurns struct{ due []actors.Runnable }
+
+func (h *heldTurns) Schedule(a actors.Runnable) { h.due = append(h.due, a) }
+func (h *heldTurns) Turn() int                  { return actors.TurnMessages }
+func (h *heldTurns) Run(work func())            { work() }
+
+func (h *heldTurns) all() {
+	for len(h.due) > 0 {
+		next := h.due[0]
+		h.due = h.due[1:]
+		next.Run()
+	}
+}
+
+// Refusals can fill the mailbox, since they are summed up behind it. What finds no room then is in the count of the trail.
+func TestWhatAFullMailboxTurnsAwayIsCounted(t *testing.T) {
+	s, turns, e := newStudy(t), &heldTurns{}, osenv.New()
+	e.Offload = turns
+	trail, _, err := audit.Open(s.fs, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer trail.Close()
+	system := actors.NewSystem(actors.Config{Env: e, Dispatcher: turns})
+	pid, err := system.Spawn(NewAuditor(trail))
+	if err != nil {
+		t.Fatal(err)
+	}
+	sink := AuditSink(system, pid)
+	for range actors.MailboxMessages + 5 {
+		sink(audit.Entry{Event: audit.EventRequest, Refused: "mallory"})
+	}
+	sink(audit.Entry{Event: "topic deleted"})
+	turns.all()
+	system.Stop(pid)
+	turns.all()
+	if _, r := s.text(); r.Lost != 6 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestATrailThatWasNotEndedSaysSo(t *testing.T) {
+	if _, answer := (&CloseAudit{}).Refused(actors.RefusedOverload); answer.(*AuditClosed).Err == nil {
+		t.Error("all seems to be written")
+	}
+}
+
 func TestATrailEndsWhenAllIsWritten(t *testing.T) {
 	s := newStudy(t)
 	s.note("topic deleted", "", 1)
