@@ -69,7 +69,7 @@ func (c collector) replicas(out chan<- prometheus.Metric, img *image.Image) {
 	behind, underMin, atMin, leaderless := 0, 0, 0, 0
 	for t := range img.EachTopic {
 		for i, p := range t.EachPartition {
-			if p.Leader == protocol.NoNode {
+			if img.Leader(p) == protocol.NoNode { // a partition keeps a leader that is fenced
 				leaderless++
 			}
 			if p.Leader != c.NodeID {

@@ -147,6 +147,16 @@ func TestMetricsShowWhatHappened(t *testing.T) {
 	}
 }
 
+// A partition keeps its last leader in the metadata while that is away.
+func TestAPartitionWhoseLeaderIsFencedIsLeaderless(t *testing.T) {
+	s := sources()
+	img, _ := s.Cluster.Image().Apply(8, []image.Record{&image.PartitionAdded{Partition: 3, Replicas: []protocol.NodeID{1}, Leader: 1, ISR: []protocol.NodeID{1}}})
+	s.Cluster.Image = func() *image.Image { return img }
+	if _, body := get(t, New(Options{Metrics: NewMetrics(s).Handler()}), "/metrics"); !strings.Contains(body, "\ntroupe_partitions_leaderless 2\n") {
+		t.Error(regexp.MustCompile(`(?m)^troupe_partitions_leaderless.*`).FindString(body))
+	}
+}
+
 // TestMetricNamesFollowTheRules guards what dashboards rely on: our prefix, base units, _total on counters and on nothing else.
 func TestMetricNamesFollowTheRules(t *testing.T) {
 	_, body := get(t, New(Options{Metrics: NewMetrics(sources()).Handler()}), "/metrics")
