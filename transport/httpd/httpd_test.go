@@ -157,6 +157,12 @@ func TestAPartitionWhoseLeaderIsFencedIsLeaderless(t *testing.T) {
 	}
 }
 
+func TestFailuresOfFlushesHaveARowBeforeTheFirst(t *testing.T) {
+	if _, body := get(t, New(Options{Metrics: NewMetrics(sources()).Handler()}), "/metrics"); !strings.Contains(body, "\ntroupe_fsync_failures_total{dir=\"/data\"} 0\n") {
+		t.Error("no row at 0, from which an alert could see an increase")
+	}
+}
+
 // TestMetricNamesFollowTheRules guards what dashboards rely on: our prefix, base units, _total on counters and on nothing else.
 func TestMetricNamesFollowTheRules(t *testing.T) {
 	_, body := get(t, New(Options{Metrics: NewMetrics(sources()).Handler()}), "/metrics")

@@ -85,6 +85,9 @@ func NewMetrics(s Sources) *Metrics {
 	m.expands = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_isr_expands_total", Help: "Times that a partition led here had more replicas in sync than before."})
 	m.registry.MustRegister(m.fsync, m.failed, m.cleaned, m.rounds, m.dirty, m.damaged, m.repaired, m.shrinks, m.expands, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collector{s})
 	m.single.MustRegister(single{s})
+	for _, d := range s.Disks {
+		m.failed.WithLabelValues(d.Dir) // a row that begins with the first failure shows no increase, and there may be no second one
+	}
 	return m
 }
 
