@@ -41,6 +41,8 @@ type Flush struct {
 	Journal bool
 	Took    time.Duration
 	Err     error
+	// Lost says that logs go offline for Err: not after a full disk, nor when the segments take what the journal could not.
+	Lost bool
 }
 
 // flusher is the disk worker of one log directory. What is flushed when, and with what, is decided by the plan; the system calls run through Offload.
@@ -184,8 +186,9 @@ func (f *flusher) ended(ctx *actors.Context, m *workEnded) {
 		f.writing = false
 		f.journal.Written(m.err)
 	}
-	if f.observe != nil && m.Way != flushing.Drain && how != flushing.Unsupported {
-		f.observe(Flush{Dir: f.dir, Logs: len(m.Logs), All: m.Way == flushing.SyncAll, Journal: m.Way == flushing.Frame, Took: m.took, Err: m.err})
+	lost := how == flushing.Failed && m.Way != flushing.Frame
+	if f.observe != nil && (m.Way != flushing.Drain || lost) && how != flushing.Unsupported {
+		f.observe(Flush{Dir: f.dir, Logs: len(m.Logs), All: m.Way == flushing.SyncAll, Journal: m.Way == flushing.Frame, Took: m.took, Err: m.err, Lost: lost})
 	}
 	err := m.err
 	switch {

@@ -120,6 +120,9 @@ func TestFlushOfManyLogs(t *testing.T) {
 		if len(results) != flushing.SyncAllFrom || lost != tc.lost || b.faults.syncAlls.Load() != 1 || int(b.faults.syncs.Load()) != tc.syncs || len(b.seen) != tc.seen {
 			t.Errorf("%v: %d results, %d failed, %d syncfs, %d fdatasync, observed %+v", tc.err, len(results), lost, b.faults.syncAlls.Load(), b.faults.syncs.Load(), b.seen)
 		}
+		if b.seen[0].Lost != (tc.err == errDiskBroken) {
+			t.Errorf("%v: observed %+v", tc.err, b.seen)
+		}
 	}
 }
 
@@ -185,7 +188,7 @@ func TestFlushesPassAJournalThatCannotTakeThem(t *testing.T) {
 	}
 	b.deliver(flushes[1:])
 	b.run()
-	if len(b.seen) != 4 || !b.seen[0].Journal || b.seen[0].Err == nil || b.seen[1].Journal || b.seen[2].Journal {
+	if len(b.seen) != 4 || !b.seen[0].Journal || b.seen[0].Err == nil || b.seen[0].Lost || b.seen[1].Journal || b.seen[2].Journal {
 		t.Fatalf("observed %+v", b.seen)
 	}
 
@@ -205,6 +208,9 @@ func TestFailedDrainIsToldToTheHost(t *testing.T) {
 	lost := actortest.Take[*flusherLost](t, b.Deliver(&workEnded{Work: flushing.Work[*flush]{Way: flushing.Drain}, err: errDiskBroken}))
 	if lost.err != errDiskBroken {
 		t.Errorf("%+v", lost)
+	}
+	if len(b.seen) != 1 || !b.seen[0].Lost {
+		t.Errorf("observed %+v", b.seen)
 	}
 	if b.flusher.journal.Fits(1, 10) {
 		t.Error("the journal goes on")

@@ -109,7 +109,8 @@ func sources() Sources {
 func TestMetricsShowWhatHappened(t *testing.T) {
 	m := NewMetrics(sources())
 	m.Flushed(partition.Flush{Dir: "/data", Took: 200 * time.Microsecond})
-	m.Flushed(partition.Flush{Dir: "/data", Took: 30 * time.Millisecond, All: true, Err: errors.New("EIO")})
+	m.Flushed(partition.Flush{Dir: "/data", Took: 30 * time.Millisecond, All: true, Err: errors.New("EIO"), Lost: true})
+	m.Flushed(partition.Flush{Dir: "/data", Took: 30 * time.Millisecond, Err: errors.New("ENOSPC")})
 	m.InSync(true)
 	m.InSync(false)
 	m.InSync(false)

@@ -114,7 +114,7 @@ func (m *Metrics) Flushed(f partition.Flush) {
 		how = "journal"
 	}
 	m.fsync.WithLabelValues(f.Dir, how).Observe(f.Took.Seconds())
-	if f.Err != nil {
+	if f.Lost {
 		m.failed.WithLabelValues(f.Dir).Inc()
 	}
 }
