@@ -196,6 +196,10 @@ func (a *replicaActor) write(ctx *actors.Context) {
 			}
 			return
 		}
+		in := a.handle.Traffic()
+		in.RecordsIn.Add(out.End - out.Begin)
+		in.BatchesIn.Add(int64(len(out.Batches)))
+		in.BytesIn.Add(int64(out.Bytes))
 	}
 	a.machine.Appended(out)
 	a.moved = true

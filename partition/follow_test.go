@@ -32,6 +32,22 @@ func TestFollowerTellsWhatIsFlushed(t *testing.T) {
 	}
 }
 
+// The sum over the nodes is what producers wrote, however many replicas there are.
+func TestWhatAFollowerCopiesIsNoTraffic(t *testing.T) {
+	config := diskConfig()
+	s := newStage(t, config)
+	s.actor.replication.Puller = actors.NewPID("test", "puller")
+	l := leadOf(tp0, config)
+	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
+	s.turn(&lead{HostedPartition: l, config: &config})
+	b := batchOf(producing{records: 3})
+	b.SetLeaderEpoch(4)
+	s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Batches: b}})
+	if in := s.actor.handle.Traffic(); s.actor.log.EndOffset() != 3 || in.RecordsIn.Load()+in.BatchesIn.Load()+in.BytesIn.Load() != 0 {
+		t.Errorf("a log that ends at %d counts %d records, %d batches, %d bytes", s.actor.log.EndOffset(), in.RecordsIn.Load(), in.BatchesIn.Load(), in.BytesIn.Load())
+	}
+}
+
 // A replica that gets no record of a producer, since they were deleted, knows it all the same: a retry that comes when this replica leads is no new batch.
 // Found by the simulator (cluster seed 7003).
 func TestFollowerThatBeginsAnewKnowsTheProducers(t *testing.T) {

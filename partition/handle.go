@@ -51,7 +51,7 @@ func (h *Handle) Publish(v *View) {
 // are counted as offsets: what compaction or an abort takes from a reader counts too. The two halves are written by different threads and
 // lie apart, so that they do not share a line of the cache.
 type Traffic struct {
-	RecordsIn, BatchesIn, BytesIn atomic.Int64 // by the actor alone: what it appended, markers of transactions included
+	RecordsIn, BatchesIn, BytesIn atomic.Int64 // by the actor alone: what it appended as the leader, markers of transactions included
 	_                             [128]byte
 	RecordsOut, BytesOut          atomic.Int64 // by whoever read for a consumer
 }

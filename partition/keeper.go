@@ -108,10 +108,6 @@ func (k *keeper) append(ctx *actors.Context, out *replica.Out) error {
 	k.unflushed += bytes
 	k.snapshotBytes += bytes
 	k.behind += records
-	in := k.handle.Traffic()
-	in.RecordsIn.Add(records)
-	in.BatchesIn.Add(int64(len(out.Batches)))
-	in.BytesIn.Add(bytes)
 	k.touch(ctx)
 	return nil
 }

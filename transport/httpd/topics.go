@@ -59,9 +59,9 @@ var topicRows = []topicRow{
 	{row{"troupe_topic_log_start_offsets", "Sum of the log start offsets of a topic's partitions here.", topicLabel}, false, func(t *topicSums) int64 { return t.start }},
 	{row{"troupe_topic_log_end_offsets", "Sum of the log end offsets of a topic's partitions here.", topicLabel}, false, func(t *topicSums) int64 { return t.end }},
 	{row{"troupe_topic_unstable_offsets", "Offsets that readers of committed records wait for, in partitions led here: a transaction before them is open.", topicLabel}, false, func(t *topicSums) int64 { return t.unstable }},
-	{row{"troupe_topic_records_in_total", "Records appended, markers of transactions included.", topicLabel}, true, func(t *topicSums) int64 { return t.recordsIn }},
-	{row{"troupe_topic_batches_in_total", "Record batches appended.", topicLabel}, true, func(t *topicSums) int64 { return t.batchesIn }},
-	{row{"troupe_topic_bytes_in_total", "Bytes of record batches appended.", topicLabel}, true, func(t *topicSums) int64 { return t.bytesIn }},
+	{row{"troupe_topic_records_in_total", "Records appended to partitions led here, markers of transactions included.", topicLabel}, true, func(t *topicSums) int64 { return t.recordsIn }},
+	{row{"troupe_topic_batches_in_total", "Record batches appended to partitions led here.", topicLabel}, true, func(t *topicSums) int64 { return t.batchesIn }},
+	{row{"troupe_topic_bytes_in_total", "Bytes of record batches appended to partitions led here.", topicLabel}, true, func(t *topicSums) int64 { return t.bytesIn }},
 	{row{"troupe_topic_records_out_total", "Offsets given to consumers.", topicLabel}, true, func(t *topicSums) int64 { return t.recordsOut }},
 	{row{"troupe_topic_bytes_out_total", "Bytes of record batches given to consumers.", topicLabel}, true, func(t *topicSums) int64 { return t.bytesOut }},
 }
