@@ -30,7 +30,13 @@ type topicEntry struct {
 // The slice never grows in place: a longer one replaces the whole value.
 type topicHandles struct {
 	slots []atomic.Pointer[Handle]
-	live  int // slots in use; only the writer looks
+	// traffic is as long as slots, and stays when a partition leaves: a sum that fell would look like a counter that began anew.
+	traffic []atomic.Pointer[Traffic]
+	live    int // slots in use; only the writer looks
+}
+
+func newTopicHandles(size int) *topicHandles {
+	return &topicHandles{slots: make([]atomic.Pointer[Handle], size), traffic: make([]atomic.Pointer[Traffic], size)}
 }
 
 func lessTopic(a, b topicEntry) bool { return string(a.topic[:]) < string(b.topic[:]) }
@@ -69,6 +75,19 @@ func (t *Table) Each(f func(*Handle) bool) {
 	})
 }
 
+// EachTraffic calls f for the partitions of a topic here, and for those that have left while others stayed.
+func (t *Table) EachTraffic(id protocol.TopicID, f func(*Traffic)) {
+	topic, ok := t.published.Load().Get(topicEntry{topic: id})
+	if !ok {
+		return
+	}
+	for i := range topic.traffic {
+		if one := topic.traffic[i].Load(); one != nil {
+			f(one)
+		}
+	}
+}
+
 // Len is the number of partitions hosted here.
 func (t *Table) Len() int { return int(t.hosted.Load()) }
 
@@ -105,15 +124,15 @@ func (t *Table) putTopic(handles []*Handle) {
 	}
 	topic, ok := t.writing.Get(topicEntry{topic: id})
 	if !ok {
-		topic = topicEntry{id, &topicHandles{slots: make([]atomic.Pointer[Handle], size)}}
+		topic = topicEntry{id, newTopicHandles(size)}
 		t.writing.Set(topic)
 	} else if size > len(topic.slots) {
 		topic = topicEntry{id, topic.grow(max(size, 2*len(topic.slots)))}
 		t.writing.Set(topic)
 	}
 	for _, h := range handles {
-		if before := topic.slots[h.Partition.Partition].Load(); before != nil {
-			h.traffic = before.traffic
+		if before := &topic.traffic[h.Partition.Partition]; !before.CompareAndSwap(nil, h.traffic) {
+			h.traffic = before.Load()
 		}
 		if topic.slots[h.Partition.Partition].Swap(h) == nil {
 			topic.live++
@@ -127,9 +146,11 @@ func (t *Table) putTopic(handles []*Handle) {
 }
 
 func (t *topicHandles) grow(size int) *topicHandles {
-	grown := &topicHandles{slots: make([]atomic.Pointer[Handle], size), live: t.live}
+	grown := newTopicHandles(size)
+	grown.live = t.live
 	for i := range t.slots {
 		grown.slots[i].Store(t.slots[i].Load())
+		grown.traffic[i].Store(t.traffic[i].Load())
 	}
 	return grown
 }

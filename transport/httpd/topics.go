@@ -27,7 +27,7 @@ type topicSums struct {
 }
 
 func (t *topicSums) add(h *partition.Handle) {
-	v, traffic := h.View(), h.Traffic()
+	v := h.View()
 	t.partitions++
 	t.start += v.LogStartOffset
 	t.end += v.LogEndOffset
@@ -37,6 +37,9 @@ func (t *topicSums) add(h *partition.Handle) {
 	if v.Log != nil {
 		t.size += v.Log.Size()
 	}
+}
+
+func (t *topicSums) count(traffic *partition.Traffic) {
 	t.recordsIn += traffic.RecordsIn.Load()
 	t.batchesIn += traffic.BatchesIn.Load()
 	t.bytesIn += traffic.BytesIn.Load()
@@ -84,6 +87,7 @@ func (c collector) topics(out chan<- prometheus.Metric) {
 		if t == nil || t.id != h.Partition.Topic {
 			show()
 			t = &topicSums{id: h.Partition.Topic, name: h.TopicName}
+			c.Table.EachTraffic(t.id, t.count)
 		}
 		t.add(h)
 		return true

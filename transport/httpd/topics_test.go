@@ -77,6 +77,32 @@ func TestTopicsAreSumsOfTheirPartitions(t *testing.T) {
 	}
 }
 
+// To Prometheus a counter that falls has begun anew: all that is left of it would be the traffic of one moment.
+func TestCountersOfATopicDoNotFallWhenAPartitionLeaves(t *testing.T) {
+	s := sources()
+	s.Table = partition.NewTable()
+	put := func(number int32) {
+		h := partition.NewHandle(protocol.TopicPartition{Partition: number}, "t", actors.PID{}, &partition.View{Leader: true})
+		s.Table.Put(h)
+		h.Traffic().RecordsIn.Add(10)
+	}
+	server := New(Options{Metrics: NewMetrics(s).Handler()})
+	check := func(want string) {
+		t.Helper()
+		_, body := get(t, server, "/metrics")
+		if got := regexp.MustCompile(`(?m)^troupe_topic_records_in_total.*`).FindString(body); !strings.HasSuffix(got, " "+want) {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+	put(0)
+	put(1)
+	s.Table.Remove(protocol.TopicPartition{Partition: 1})
+	check("20")
+	put(9)
+	put(1) // it comes back
+	check("40")
+}
+
 // TestAScrapeIsBounded has ten thousand partitions, in one topic and in as many.
 func TestAScrapeIsBounded(t *testing.T) {
 	for _, topics := range []int{1, 10_000} {
