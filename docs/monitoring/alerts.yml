@@ -24,12 +24,12 @@ groups:
           summary: "{{ $value }} replicas of {{ $labels.instance }} are offline"
           description: "A log directory has failed, or a log is damaged. The log of the broker says which."
       - alert: TroupeNoController
-        expr: sum(troupe_controller_active) < 1
+        expr: (sum(troupe_controller_active) or vector(0)) < 1  # also when no broker answers
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Nobody leads the metadata"
-          description: "Nothing can change, and no partition gets another leader, until most of the voters are there: troupe cluster quorum."
+          description: "Nothing can change, and no partition gets another leader, until most of the voters are there: troupe cluster quorum. Or no broker answers Prometheus at all."
       - alert: TroupeDiskNearlyFull
         expr: troupe_disk_free_bytes / troupe_disk_total_bytes < 0.1
         for: 5m
