@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 
@@ -15,6 +16,7 @@ type topicFacts struct {
 	name   string
 	parts  []kadm.PartitionDetail // in order
 	there  []int32                // nodes that are
+	silent []int32                // of these, those that do not answer: while most of the voters are away nobody is fenced
 	minISR int                    // min.insync.replicas; 0 if it is not known
 	failed map[int32]string       // by node: a log directory that is offline there, and why
 	open   openRows               // transactions on its partitions
@@ -32,6 +34,8 @@ func (a *app) learnTopic(ctx context.Context, c *client, name string) (*topicFac
 		return nil, t.Err
 	}
 	f := &topicFacts{name: name, parts: t.Partitions.Sorted(), there: meta.Brokers.NodeIDs(), failed: map[int32]string{}}
+	silent := make(chan []int32, 1)
+	go func() { silent <- silentNodes(ctx, c, meta.Brokers) }()
 	if configs, err := c.admin.DescribeTopicConfigs(ctx, name); err == nil { // who may not see them hears less
 		if of, err := configs.On(name, nil); err == nil {
 			for _, one := range of.Configs {
@@ -50,7 +54,23 @@ func (a *app) learnTopic(ctx context.Context, c *client, name string) (*topicFac
 		}
 	}
 	f.open, _ = openTransactions(ctx, c, []chosen{{topic: name}}, -1, a.now())
+	f.silent = <-silent
 	return f, nil
+}
+
+// silentNodes are those of the brokers that take no connection.
+func silentNodes(ctx context.Context, c *client, brokers kadm.BrokerDetails) (out []int32) {
+	answers := make([]chan error, len(brokers))
+	for i, b := range brokers {
+		answers[i] = make(chan error, 1)
+		go func() { answers[i] <- c.dial.try(ctx, net.JoinHostPort(b.Host, decimal(b.Port))) }()
+	}
+	for i, b := range brokers {
+		if <-answers[i] != nil {
+			out = append(out, b.NodeID)
+		}
+	}
+	return out
 }
 
 // reasons is why a topic is as it is.
@@ -79,6 +99,7 @@ func (t *topicFacts) reasons() (out reasons) {
 		}
 	}
 	who := t.absent(missing)
+	t.unanswered(&out)
 	if len(leaderless) > 0 {
 		out.note(statusFail, "nobody can read or write "+t.some(leaderless)+": no replica that was in sync is there", "start the nodes that have them; 'troupe topic elect --unclean' does without the records that only they have", who...)
 	}
@@ -98,6 +119,27 @@ func (t *topicFacts) reasons() (out reasons) {
 		out.note(statusOK, fmt.Sprintf("nothing is wrong: %s, each with a leader and all replicas in sync, and no transaction is open for long", count(len(t.parts), "partition")), "")
 	}
 	return out
+}
+
+// unanswered says what waits for nodes that do not answer, and that the metadata still counts on.
+func (t *topicFacts) unanswered(out *reasons) {
+	var led, followed []int32
+	for _, p := range t.parts {
+		switch {
+		case slices.Contains(t.silent, p.Leader):
+			led = append(led, p.Partition)
+		case p.Leader >= 0 && len(lessNodes(p.ISR, t.silent)) < len(p.ISR):
+			followed = append(followed, p.Partition)
+		}
+	}
+	const next = "start the nodes; nobody takes their place while most of the voters are away: troupe cluster health"
+	seen := "no answer from node " + nodeList(t.silent)
+	if len(led) > 0 {
+		out.note(statusFail, "the leader does not answer in "+t.some(led), next, seen)
+	}
+	if len(followed) > 0 {
+		out.note(statusFail, "a replica that acks=all waits for does not answer in "+t.some(followed), next, seen)
+	}
 }
 
 // held says which transactions keep readers of committed records from going on.
