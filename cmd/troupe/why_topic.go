@@ -19,6 +19,7 @@ type topicFacts struct {
 	silent []int32                // of these, those that do not answer: while most of the voters are away nobody is fenced
 	minISR int                    // min.insync.replicas; 0 if it is not known
 	failed map[int32]string       // by node: a log directory that is offline there, and why
+	adding map[int32]int          // by partition: replicas that a reassignment adds, which min.insync.replicas does not count on
 	open   openRows               // transactions on its partitions
 }
 
@@ -33,7 +34,7 @@ func (a *app) learnTopic(ctx context.Context, c *client, name string) (*topicFac
 	if !ok || t.Err != nil {
 		return nil, t.Err
 	}
-	f := &topicFacts{name: name, parts: t.Partitions.Sorted(), there: meta.Brokers.NodeIDs(), failed: map[int32]string{}}
+	f := &topicFacts{name: name, parts: t.Partitions.Sorted(), there: meta.Brokers.NodeIDs(), failed: map[int32]string{}, adding: map[int32]int{}}
 	silent := make(chan []int32, 1)
 	go func() { silent <- silentNodes(ctx, c, meta.Brokers) }()
 	if configs, err := c.admin.DescribeTopicConfigs(ctx, name); err == nil { // who may not see them hears less
@@ -52,10 +53,29 @@ func (a *app) learnTopic(ctx context.Context, c *client, name string) (*topicFac
 				f.failed[d.Broker] = d.Dir + ": " + d.Err.Error()
 			}
 		}
+		f.learnMoves(ctx, c)
 	}
 	f.open, _ = openTransactions(ctx, c, []chosen{{topic: name}}, -1, a.now())
 	f.silent = <-silent
 	return f, nil
+}
+
+// learnMoves asks which replicas are being added. Who may not ask hears less.
+func (t *topicFacts) learnMoves(ctx context.Context, c *client) {
+	if t.minISR < 2 { // one is always in sync
+		return
+	}
+	moves, err := readMoves(ctx, c)
+	if err != nil {
+		return
+	}
+	for _, topic := range moves.Topics {
+		for _, p := range topic.Partitions {
+			if topic.Topic == t.name {
+				t.adding[p.Partition] = len(p.AddingReplicas)
+			}
+		}
+	}
 }
 
 // silentNodes are those of the brokers that take no connection.
@@ -81,7 +101,7 @@ func (t *topicFacts) reasons() (out reasons) {
 		switch kept := len(p.ISR); {
 		case p.Leader < 0:
 			leaderless = append(leaderless, p.Partition)
-		case t.minISR > 0 && kept < min(t.minISR, len(p.Replicas)):
+		case t.minISR > 0 && kept < min(t.minISR, len(p.Replicas)-t.adding[p.Partition]):
 			refusing = append(refusing, p.Partition)
 		case t.minISR > 1 && kept == t.minISR && kept < len(p.Replicas):
 			edge = append(edge, p.Partition)

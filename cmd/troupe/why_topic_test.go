@@ -18,6 +18,26 @@ func placeTopic(c *kfake.Cluster, nodes []string, parts ...kmsg.MetadataResponse
 	})
 }
 
+func TestWhyDoesNotCountOnAReplicaThatIsBeingAdded(t *testing.T) {
+	const addr = "127.0.0.1:23152"
+	c := fakeCluster(t, 23152, "wall")
+	if _, errs, code := execute(t, addr, "topic alter t --set min.insync.replicas=2"); code != 0 {
+		t.Fatal(errs)
+	}
+	placeTopic(c, []string{addr}, kmsg.MetadataResponseTopicPartition{Replicas: []int32{0, 1}, ISR: []int32{0}})
+	c.ControlKey(int16(kmsg.ListPartitionReassignments), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		moves := req.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
+		moves.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{{
+			Topic: "t", Partitions: []kmsg.ListPartitionReassignmentsResponseTopicPartition{{Replicas: []int32{0, 1}, AddingReplicas: []int32{1}}},
+		}}
+		return moves, nil, true
+	})
+	if out, errs, _ := execute(t, addr, "why t"); strings.Contains(out, "refuses") || !strings.Contains(out, "missing or behind") {
+		t.Error(out, errs)
+	}
+}
+
 // While most of the voters are away nobody is fenced, and the metadata says that all is well.
 func TestWhyTellsOfNodesThatDoNotAnswer(t *testing.T) {
 	const addr = "127.0.0.1:23150"
