@@ -32,6 +32,18 @@ func TestAQueueWithDeadLetters(t *testing.T) {
 	}
 }
 
+func TestWhyIsNotSilentAboutAShareGroup(t *testing.T) {
+	addr := troupeAt(t, 23154)
+	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t", "consume t --share g -n 1"} {
+		if _, errs, code := (&session{addr: addr}).run("one\n", splitWords(line)); code != 0 {
+			t.Fatal(line, errs)
+		}
+	}
+	if out, errs, code := execute(t, addr, "why g"); code != exitNotFound || !strings.Contains(errs, "troupe share describe g") {
+		t.Errorf("exit %d: %s%s", code, out, errs)
+	}
+}
+
 // What cannot be compressed grows by it.
 func TestADeadLetterThatIsTooLargeOnceCompressedHasNoCopy(t *testing.T) {
 	addr, job := troupeAt(t, 20252), make([]byte, 600_000)

@@ -171,7 +171,7 @@ func (a *app) learn(ctx context.Context, c *client, f *facts, look time.Duration
 		exists(&f.group)(a.learnGroup(ctx, c, name, look)),
 	)
 	f.now = a.now()
-	if f.connector != nil || f.group != nil || f.topic != nil || f.transaction != nil || len(f.incidents)+len(f.member) > 0 {
+	if f.connector != nil || f.group != nil || f.topic != nil || f.transaction != nil || len(f.reasons()) > 0 {
 		return nil // what the name does not stand for, or is not shown, is no error
 	}
 	if refused != nil {
@@ -203,7 +203,11 @@ func (a *app) unknownName(ctx context.Context, c *client, name string) error {
 	p := &problem{what: fmt.Sprintf("no group, topic, transactional id, client or connector is called %q", name), next: "troupe group list, or troupe topic list", exit: exitNotFound}
 	ctx, cancel := c.within(ctx)
 	defer cancel()
-	if near := nearest(name, namesIn(ctx, c)); near != "" {
+	names := namesIn(ctx, c)
+	if slices.Contains(names, name) { // it is listed and was not described: a share group
+		return unknownGroup(ctx, c, name)
+	}
+	if near := nearest(name, names); near != "" {
 		p.next = fmt.Sprintf("did you mean %q? 'troupe group list' and 'troupe topic list' show all", near)
 	}
 	return p
