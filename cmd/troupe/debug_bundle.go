@@ -58,7 +58,8 @@ func (a *app) debugBundle() *cobra.Command {
 		if err != nil {
 			return bundle{}, err
 		}
-		web := &http.Client{Transport: &http.Transport{DialContext: open}} // which speaks TLS where it is to
+		wait := a.timeout + time.Duration(max(*seconds, 1))*time.Second                                 // a profile is answered when it is over
+		web := &http.Client{Transport: &http.Transport{DialContext: open, ResponseHeaderTimeout: wait}} // which speaks TLS where it is to
 		defer web.CloseIdleConnections()
 		out := bundle{File: "troupe-" + a.now().UTC().Format("20060102T150405Z") + ".zip"}
 		if len(args) > 0 {
@@ -100,7 +101,7 @@ func (b *bundle) fill(ctx context.Context, to io.Writer, url func(path string) s
 		}
 		path := p.path
 		if p.name == "cpu.pprof" {
-			path = fmt.Sprintf(p.path, seconds)
+			path = fmt.Sprintf(p.path, max(seconds, 1)) // 0 would be 30
 		}
 		var into io.Writer
 		if into, err = archive.CreateHeader(&zip.FileHeader{Name: p.name, Method: zip.Deflate, Modified: now}); err == nil {

@@ -7,10 +7,12 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,6 +20,20 @@ import (
 
 	"github.com/troupe-broker/troupe/cluster/config"
 )
+
+// The system takes connections for a process that hangs.
+func TestABundleDoesNotWaitForEver(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:23156")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	defer time.AfterFunc(20*time.Second, func() { l.Close() }).Stop() // or the test would
+	_, errs, code := execute(t, "127.0.0.1:1", "debug bundle "+filepath.Join(t.TempDir(), "b.zip")+" --seconds 1 --timeout 100ms --http "+l.Addr().String())
+	if code == 0 || !strings.Contains(errs, "timeout") {
+		t.Errorf("exit %d: %s", code, errs)
+	}
+}
 
 // TestNoSecretIsInABundle plants secrets wherever a broker can be told one, and looks for them in all that it writes and that a bundle has (CVE-2026-33558).
 func TestNoSecretIsInABundle(t *testing.T) {
