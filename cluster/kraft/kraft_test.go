@@ -129,12 +129,13 @@ func TestSecretsThatStayBehindAreNotShown(t *testing.T) {
 	s := replayed(t)
 	s.configs[resource{protocol.ResourceBroker, "1"}] = map[string]string{
 		"listener.name.a.ssl.keystore.password": "geheim", "listener.name.a.plain.sasl.jaas.config": "geheim", "plugin.token": "geheim", "ssl.client.auth": "required",
+		"sasl.oauthbearer.jwks.endpoint.url": "https://me:geheim@keys.example/",
 	}
 	m, err := s.Move("cluster", self(1), controller.Now{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if said := fmt.Sprint(m.Left); len(m.Left) != 4 || strings.Contains(said, "geheim") || !strings.Contains(said, "ssl.client.auth=required") {
+	if said := fmt.Sprint(m.Left); len(m.Left) != 5 || strings.Contains(said, "geheim") || !strings.Contains(said, "ssl.client.auth=required") {
 		t.Error(said)
 	}
 }

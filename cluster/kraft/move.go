@@ -175,10 +175,14 @@ func (m *mover) configs(s *State) {
 
 // shown is a value as people may see it: of a broker no secret, nor what may be one. Source: KafkaConfig.maybeSensitive.
 func shown(of protocol.ResourceType, e protocol.ConfigEntry) string {
-	if k, known := config.BrokerKey(e.Key); of == protocol.ResourceBroker && (!known || k.Sensitive()) {
-		return "[hidden]"
+	if of != protocol.ResourceBroker {
+		return e.Value
 	}
-	return e.Value
+	k, known := config.BrokerKey(e.Key)
+	if !known {
+		k = &config.Key{Type: config.Password}
+	}
+	return k.Shown(e.Value)
 }
 
 // reworded are the settings of a topic or a broker, with those that only Kafka 3 takes in the words of Kafka 4 where it has some.
