@@ -41,6 +41,8 @@ type Host struct {
 	shares  actors.PID   // zero until a client of a share group comes
 	ensures []*ensure
 	passed  map[uint64]*ensure // on to the node that coordinates, by request
+
+	measuring int // lags, for other nodes
 }
 
 // topicShards are the shards of one internal topic.
@@ -93,6 +95,11 @@ func (h *Host) Receive(ctx *actors.Context, msg any) {
 		h.ensure(ctx, &ensure{Head: m.Head, kind: k, id: m.Key, wait: m.Wait, remote: true})
 	case *protocol.CoordinatorReady:
 		h.awaited(ctx, m.ID, m.Node)
+	case *protocol.MeasureLags:
+		h.measure(ctx, m)
+	case *measured:
+		h.measuring--
+		ctx.Send(m.ReplyTo, &protocol.LagsMeasured{Answer: protocol.Answer{ID: m.ID}, Lags: m.lags})
 	case *protocol.TopicsCreated:
 		h.created(ctx, m)
 	case actors.RequestTimedOut:

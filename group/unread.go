@@ -18,34 +18,43 @@ const (
 // unread knows the times of the records that groups read next, each as long as no group has read on: a scrape then costs no reading for
 // a group that stands still. It holds what the last round asked for.
 type unread struct {
-	last, now map[position]int64
+	last, now map[protocol.Position]int64
 	buf       []byte
 	reads     int // batches, ever
 }
 
-type position struct {
-	partition protocol.TopicPartition
-	offset    int64
-}
-
 // nextRound forgets what the last round did not ask for.
-func (u *unread) nextRound() { u.last, u.now = u.now, map[position]int64{} }
+func (u *unread) nextRound() { u.last, u.now = u.now, map[protocol.Position]int64{} }
 
 // since is the timestamp (milliseconds) of the first record from offset on; -1 if there is none, or it cannot be read now. It may read
 // from the disk.
 func (u *unread) since(h *partition.Handle, offset int64) int64 {
-	at := position{h.Partition, offset}
-	ts, known := u.now[at]
-	if !known {
-		ts, known = u.last[at]
-	}
-	if !known {
+	at := protocol.Position{Partition: h.Partition, Offset: offset}
+	ts := u.known(at)
+	if ts < 0 {
 		ts = u.read(h.View(), offset)
+		u.keep(at, ts)
 	}
+	return ts
+}
+
+// known is the timestamp at a position if this round or the last has found it, and else -1.
+func (u *unread) known(at protocol.Position) int64 {
+	ts, ok := u.now[at]
+	if !ok {
+		ts, ok = u.last[at]
+	}
+	if !ok {
+		return -1
+	}
+	u.keep(at, ts)
+	return ts
+}
+
+func (u *unread) keep(at protocol.Position, ts int64) {
 	if ts >= 0 {
 		u.now[at] = ts
 	}
-	return ts
 }
 
 func (u *unread) read(v *partition.View, offset int64) int64 {

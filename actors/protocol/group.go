@@ -432,6 +432,38 @@ type OffsetsDeleted struct {
 	Codes []Code
 }
 
+// Position is the offset that somebody reads next in a partition.
+type Position struct {
+	Partition TopicPartition
+	Offset    int64
+}
+
+// MeasureLags asks a node how much waits behind positions in partitions that it leads: the coordinator of a group knows the positions alone. Answered by
+// LagsMeasured.
+type MeasureLags struct {
+	Head
+	Positions []Position
+	// TimesUntil is how long the node may read its logs for the times of the records at the positions; 0: they are not wanted.
+	TimesUntil time.Duration `wire:"left"`
+}
+
+// Refused answers for a node that cannot tell.
+func (m *MeasureLags) Refused(actors.Refusal) (actors.PID, any) {
+	return m.ReplyTo, &LagsMeasured{Answer: Answer{m.ID}}
+}
+
+// LagsMeasured has a row for each position, in their order, or none at all.
+type LagsMeasured struct {
+	Answer
+	Lags []MeasuredLag
+}
+
+// MeasuredLag is what waits behind one position.
+type MeasuredLag struct {
+	Records   int64 // offsets up to the high watermark; -1: the node does not lead the partition
+	Timestamp int64 // of the first of them, in milliseconds; -1: there is none, or it was not read
+}
+
 // AwaitCoordinator asks a node to say when it coordinates a group or a transactional id and its shard has loaded: its image may be older than that of
 // who asks. Answered by CoordinatorReady.
 type AwaitCoordinator struct {

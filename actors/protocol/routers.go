@@ -6,7 +6,7 @@ const (
 	PartitionsRouter = "partitions"
 	// ReplicasRouter takes PullRecords and ReplicaProgress of those who follow partitions that the node leads.
 	ReplicasRouter = "replicas"
-	// CoordinatorsRouter takes the commands for one group or transactional id that the node coordinates, EndOffsets and AwaitCoordinator.
+	// CoordinatorsRouter takes the commands for one group or transactional id that the node coordinates, EndOffsets, AwaitCoordinator and MeasureLags.
 	CoordinatorsRouter = "coordinators"
 	// ControllerRouter is the node's member of the controller.
 	ControllerRouter = "controller"

@@ -68,6 +68,8 @@ func newTable() *codec.Table {
 		{ID: 155, Message: &StreamsDescribed{}},
 		{ID: 156, Message: &UpdateDescription{}},
 		{ID: 157, Message: &DescriptionUpdated{}},
+		{ID: 158, Message: &MeasureLags{}},
+		{ID: 159, Message: &LagsMeasured{}},
 
 		{ID: 160, Message: &InitTransactions{}},
 		{ID: 161, Message: &TransactionsInitialized{}},

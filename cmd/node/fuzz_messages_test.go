@@ -52,7 +52,7 @@ func FuzzPeers(f *testing.F) {
 }
 
 var peerSeeds = []string{
-	"Produce AwaitRecords DescribeProducers PullRecords DeleteRecords AlterPartitions ElectLeaders ReassignPartitions AllocateProducerIDs restart",
+	"Produce MeasureLags AwaitRecords DescribeProducers PullRecords DeleteRecords AlterPartitions ElectLeaders ReassignPartitions AllocateProducerIDs restart",
 	"FetchOffsets second AwaitCoordinator JoinGroup/new SyncGroup HeartbeatGroup CommitOffsets HeartbeatConsumer/join DescribeGroup LeaveGroup DeleteOffsets restart minute DeleteGroup",
 	"FetchOffsets second AlterShares HeartbeatShare OpenShare SaveShare DescribeShares Produce ShareFetch restart minute",
 	"FetchOffsets InitTransactions second InitTransactions AddPartitions CommitOffsets/transactional EndOffsets DescribeTransaction EndTransaction restart minute",

@@ -30,7 +30,16 @@ func (n *Node) conditions() []httpd.Condition {
 		}},
 		{Name: "disk-space", Check: n.checkSpace},
 		{Name: "partitions", Check: n.checkPartitions, Degrades: true},
+		{Name: "controller", Check: n.checkController, Degrades: true},
 	}
+}
+
+// checkController does not make a node unready: without a majority that would take all out of service, and with them what can still be read.
+func (n *Node) checkController() error {
+	if !n.images.InTouch() {
+		return errors.New("not heard: this node is cut off, or half of the voters are away; 'troupe cluster health' says which")
+	}
+	return nil
 }
 
 // checkPartitions names partitions whose logs are offline, or how many there are.
