@@ -32,15 +32,32 @@ func TestAQueueWithDeadLetters(t *testing.T) {
 	}
 }
 
-func TestWhyIsNotSilentAboutAShareGroup(t *testing.T) {
+func TestWhyOfAShareGroup(t *testing.T) {
 	addr := troupeAt(t, 23154)
 	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t", "consume t --share g -n 1"} {
 		if _, errs, code := (&session{addr: addr}).run("one\n", splitWords(line)); code != 0 {
 			t.Fatal(line, errs)
 		}
 	}
-	if out, errs, code := execute(t, addr, "why g"); code != exitNotFound || !strings.Contains(errs, "troupe share describe g") {
+	(&session{addr: addr}).run("two\n", splitWords("produce t"))
+	if out, errs, code := execute(t, addr, "why g"); code != 0 || !strings.Contains(out, "has no members") || !strings.Contains(out, "1 record wait") {
 		t.Errorf("exit %d: %s%s", code, out, errs)
+	}
+	member, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ShareGroup("g"), kgo.ConsumeTopics("t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer member.Close()
+	if err := member.PollFetches(t.Context()).Err(); err != nil {
+		t.Fatal(err)
+	}
+	out, errs, _ := execute(t, addr, "why g --look 1s")
+	advice := regexp.MustCompile(`-> troupe (.*) shows that record`).FindStringSubmatch(out)
+	if advice == nil {
+		t.Fatal(out, errs)
+	}
+	if out, errs, _ := execute(t, addr, advice[1]); out != "two\n" {
+		t.Errorf("%s: %q %s", advice[1], out, errs)
 	}
 }
 

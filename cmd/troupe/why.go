@@ -70,6 +70,7 @@ type facts struct {
 	incidents   []incident.Incident // that concern the name
 	member      []membership        // of groups, by this client id
 	group       *groupFacts
+	share       *shareFacts
 	topic       *topicFacts
 	transaction *txnView
 	connector   *connectorFacts
@@ -94,6 +95,9 @@ func (f *facts) reasons() (out reasons) {
 	if f.group != nil {
 		out = append(out, f.group.reasons(f.now, f.incidentsOf(protocol.ACLGroup, f.name)).of("group", f.name)...)
 	}
+	if f.share != nil {
+		out = append(out, f.share.reasons(f.now, f.incidentsOf(protocol.ACLGroup, f.name)).of("group", f.name)...)
+	}
 	if f.topic != nil {
 		of := f.topic.reasons()
 		of.refused(f.incidentsOf(protocol.ACLTopic, f.name), f.now, true)
@@ -108,7 +112,7 @@ func (f *facts) reasons() (out reasons) {
 		of    protocol.ACLResource
 		word  string
 		there bool
-	}{{protocol.ACLGroup, "group", f.group != nil}, {protocol.ACLTopic, "topic", f.topic != nil}, {protocol.ACLTransaction, "transaction", f.transaction != nil}} {
+	}{{protocol.ACLGroup, "group", f.group != nil || f.share != nil}, {protocol.ACLTopic, "topic", f.topic != nil}, {protocol.ACLTransaction, "transaction", f.transaction != nil}} {
 		if !kind.there { // perhaps because all who would make it are refused
 			var of reasons
 			of.refused(f.incidentsOf(kind.of, f.name), f.now, true)
@@ -129,7 +133,7 @@ func (a *app) why() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "why NAME", Short: "Say why a group, topic, transaction, client or connector is slow, stuck or refused", Args: argCount(1, 1, "one name"), ValidArgsFunction: a.completeAnything,
 		Long: "Say in a few sentences why something is slow, stuck or refused, with what was seen and what to do next; or that nothing is wrong.\n" +
-			"NAME is a consumer group, a topic, a transactional id, a client.id, a user, an address, a connector or its task NAME-N; where it is several of\n" +
+			"NAME is a consumer or share group, a topic, a transactional id, a client.id, a user, an address, a connector or its task NAME-N; where it is several of\n" +
 			"them, each is answered for. A worker that wants a login gets that of its URL, https://NAME:PASSWORD@HOST:PORT, never that of the brokers.\n\n" +
 			"A group that is behind is watched until it has committed twice, to see how fast it reads. What clients were refused, and why groups\n" +
 			"rebalance, brokers of troupe remember for an hour; of Apache Kafka only the rest is known.",
@@ -169,9 +173,10 @@ func (a *app) learn(ctx context.Context, c *client, f *facts, look time.Duration
 		exists(&f.topic)(a.learnTopic(ctx, c, name)),
 		exists(&f.transaction)(a.learnTransaction(ctx, c, name)),
 		exists(&f.group)(a.learnGroup(ctx, c, name, look)),
+		exists(&f.share)(a.learnShare(ctx, c, name, look)),
 	)
 	f.now = a.now()
-	if f.connector != nil || f.group != nil || f.topic != nil || f.transaction != nil || len(f.reasons()) > 0 {
+	if f.connector != nil || f.group != nil || f.share != nil || f.topic != nil || f.transaction != nil || len(f.reasons()) > 0 {
 		return nil // what the name does not stand for, or is not shown, is no error
 	}
 	if refused != nil {
@@ -203,11 +208,7 @@ func (a *app) unknownName(ctx context.Context, c *client, name string) error {
 	p := &problem{what: fmt.Sprintf("no group, topic, transactional id, client or connector is called %q", name), next: "troupe group list, or troupe topic list", exit: exitNotFound}
 	ctx, cancel := c.within(ctx)
 	defer cancel()
-	names := namesIn(ctx, c)
-	if slices.Contains(names, name) { // it is listed and was not described: a share group
-		return unknownGroup(ctx, c, name)
-	}
-	if near := nearest(name, names); near != "" {
+	if near := nearest(name, namesIn(ctx, c)); near != "" {
 		p.next = fmt.Sprintf("did you mean %q? 'troupe group list' and 'troupe topic list' show all", near)
 	}
 	return p

@@ -32,6 +32,12 @@ func watched(looks ...positions) *groupFacts {
 	return g
 }
 
+// queued is share group g, whose member takes t:0, and where it was in a partition of t and is a second later: the first record and how many wait.
+func queued(partition int32, start, waited, next, waits int64) *shareFacts {
+	g := groupInfo{Group: "g", Members: memberRows{{Member: "m1", Assigned: []topicPart{{"t", []int32{0}}}}}}
+	return &shareFacts{shareView{groupInfo: g, Offsets: sharePositions{{"t", partition, next, &waits}}}, sharePositions{{"t", partition, start, &waited}}, time.Second}
+}
+
 // TestReasons goes through what happens to people who run a Kafka: what is seen, and what they are to be told of it.
 func TestReasons(t *testing.T) {
 	now := time.Unix(1_000_000, 0).UTC()
@@ -97,6 +103,12 @@ func TestReasons(t *testing.T) {
 		{"a group between two assignments", facts{group: with(watched(positions{stand(0, "m1", 10, 10, 0)}), func(g *groupFacts) { g.later.State = "PreparingRebalance" })},
 			statusWarn, []string{"shares its partitions anew (PreparingRebalance)"}},
 		{"a partition nobody reads", facts{group: watched(positions{stand(0, "", 10, 20, 60)})}, statusWarn, []string{"none of its members reads: 1 partition: t:0"}},
+
+		{"a queue that is well", facts{share: queued(0, 10, 3, 20, 2)}, statusOK, []string{"nothing is wrong", "2 records not done"}},
+		{"a queue whose record came a moment ago", facts{share: queued(0, 10, 0, 10, 1)}, statusOK, []string{"nothing is wrong"}},
+		{"a queue that is fast", facts{share: queued(0, 0, 2000, 90_000, 2000)}, statusOK, []string{"nothing is wrong"}},
+		{"a queue that is slow", facts{share: queued(0, 0, 2000, 10, 3000)}, statusWarn, []string{"behind by 3000 records", "2000 waited 1s before", "more members"}},
+		{"a queue nobody takes from", facts{share: queued(1, 10, 3, 10, 3)}, statusWarn, []string{"none of its members takes: 1 partition: t:1"}},
 
 		{"a topic that is well", facts{topic: &topicFacts{name: "t", parts: []kadm.PartitionDetail{part(0, 1, 1, 2, 3)}, minISR: 2}}, statusOK, []string{"nothing is wrong: 1 partition"}},
 		{"a topic without leader", facts{topic: &topicFacts{name: "t", parts: []kadm.PartitionDetail{part(0, -1, 2)}, there: []int32{1, 3}, minISR: 2}},
