@@ -15,9 +15,10 @@ import (
 
 // deadLetters takes records to errors.deadletterqueue.topic.name, as they were. Source: KIP-298; DeadLetterQueueReporter.
 type deadLetters struct {
-	topic  string
-	spec   *Spec
-	client *kgo.Client
+	topic   string
+	spec    *Spec
+	client  *kgo.Client
+	batches *batches
 
 	mu  sync.Mutex
 	err error // guarded by mu: the first that could not be written
@@ -35,7 +36,7 @@ func newDeadLetters(s *Spec, topic string) (*deadLetters, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &deadLetters{topic: topic, spec: s, client: client}, nil
+	return &deadLetters{topic: topic, spec: s, client: client, batches: newBatches(client)}, nil
 }
 
 // open makes the topic if it is not there.
@@ -60,7 +61,7 @@ func (d *deadLetters) add(ctx context.Context, r *kgo.Record, f *fault) {
 	if d.spec.Config.Bool("errors.deadletterqueue.context.headers.enable") {
 		letter.Headers = append(letter.Headers, d.context(r, f)...)
 	}
-	d.client.Produce(ctx, letter, func(_ *kgo.Record, err error) {
+	wrote := func(_ *kgo.Record, err error) {
 		if err == nil {
 			d.spec.Counters.DeadLetters.Add(1)
 			return
@@ -70,7 +71,8 @@ func (d *deadLetters) add(ctx context.Context, r *kgo.Record, f *fault) {
 		if d.err == nil {
 			d.err = fmt.Errorf("writing the record at offset %d of %s-%d to the dead letter queue %s: %w", r.Offset, r.Topic, r.Partition, d.topic, err)
 		}
-	})
+	}
+	_ = d.batches.produce(ctx, letter, func() { d.client.Produce(ctx, letter, wrote) }) // flush says that ctx has ended
 }
 
 func (d *deadLetters) context(r *kgo.Record, f *fault) (headers []kgo.RecordHeader) {

@@ -28,7 +28,7 @@ func produce(ctx context.Context, client *kgo.Client, records ...*kgo.Record) (e
 // advised says what to do about errors that do not pass by themselves.
 func advised(err error) error {
 	for known, advice := range map[*kerr.Error]string{
-		kerr.MessageTooLarge:         "if the records are small, lower producer.override.max.request.size to max.message.bytes of the topic; else raise max.message.bytes and that setting, or skip such records with errors.tolerance=all",
+		kerr.MessageTooLarge:         "if the records are small, allow DescribeConfigs on the topic or lower producer.override.max.request.size to its max.message.bytes; else raise max.message.bytes and that setting, or skip such records with errors.tolerance=all",
 		kerr.UnknownTopicOrPartition: "create the topic, or have it created with topic.creation.default.partitions and topic.creation.default.replication.factor",
 		kerr.ProducerFenced:          "another process runs this task by now",
 		kerr.InvalidProducerEpoch:    "another process runs this task by now, or the transaction was open for longer than producer.override.transaction.timeout.ms",

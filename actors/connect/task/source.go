@@ -26,13 +26,14 @@ const (
 // source runs one task of a source. Its goroutine reads; what is written is looked after by another, see keep.
 type source struct {
 	Spec
-	chain  chain
-	from   connect.Source
-	client *kgo.Client
-	topics topics
-	window *window
-	places places
-	asked  chan chan struct{} // wants a commit, and to hear when it is done
+	chain   chain
+	from    connect.Source
+	client  *kgo.Client
+	topics  topics
+	batches *batches
+	window  *window
+	places  places
+	asked   chan chan struct{} // wants a commit, and to hear when it is done
 
 	due  atomic.Bool // it is time for a commit
 	once bool        // in transactions
@@ -117,7 +118,7 @@ func (w *source) prepare() (err error) {
 		return err
 	}
 	w.client, err = kgo.NewClient(options...)
-	w.topics.client, w.topics.seen = w.client, map[string]bool{}
+	w.topics.client, w.topics.seen, w.batches = w.client, map[string]bool{}, newBatches(w.client)
 	return err
 }
 
@@ -256,7 +257,10 @@ func (w *source) send(ctx context.Context, records []connect.Record) error {
 			w.client.Produce(context.WithoutCancel(ctx), out, nil)
 			continue
 		}
-		w.client.Produce(context.WithoutCancel(ctx), out, func(k *kgo.Record, err error) { w.wrote(s, k, err) })
+		wrote := func(k *kgo.Record, err error) { w.wrote(s, k, err) }
+		if err := w.batches.produce(ctx, out, func() { w.client.Produce(context.WithoutCancel(ctx), out, wrote) }); err != nil {
+			return err
+		}
 	}
 	if w.once {
 		if err := w.move(all); err != nil {

@@ -199,9 +199,9 @@ func TestAPartOfAPollIsNotCommitted(t *testing.T) {
 
 // TestOffsetsDoNotPassARecordThatTheBrokersRefuse unless that is tolerated, and then only that record is missing: brokers refuse whole batches.
 func TestOffsetsDoNotPassARecordThatTheBrokersRefuse(t *testing.T) {
-	for tolerance, want := range map[string]string{"none": "[]", "all": "[0 1 2 4 5]"} {
+	for tolerance, want := range map[string]string{"none": "[0 1 2]", "all": "[0 1 2 4 5]"} {
 		s := spec(t, fake(t), "errors.tolerance", tolerance, "topic.creation.default.partitions", "1", "topic.creation.default.max.message.bytes", "2000",
-			"producer.override.linger.ms", "300") // so that all are in one batch
+			"producer.override.linger.ms", "300") // so that all are in one batch, unless the limit of the topic is heeded
 		var all []connect.Record
 		for i := range 6 {
 			value := strconv.Itoa(i)
@@ -232,7 +232,9 @@ func TestOffsetsDoNotPassARecordThatTheBrokersRefuse(t *testing.T) {
 		})
 		cancel()
 		err := <-ended
-		if tolerance == "none" && (err == nil || !strings.Contains(err.Error(), "raise max.message.bytes") || !strings.Contains(err.Error(), "lower producer.") || len(offsets) > 0) || tolerance == "all" && err != nil {
+		offsets, _ = ReadOffsets(t.Context(), s)
+		passed := len(offsets) > 0 && fmt.Sprint(offsets[0].Offset["next"]) > "3"
+		if tolerance == "none" && (err == nil || !strings.Contains(err.Error(), "raise max.message.bytes") || !strings.Contains(err.Error(), "lower producer.") || passed) || tolerance == "all" && err != nil {
 			t.Errorf("errors.tolerance=%s: %v, %v", tolerance, offsets, err)
 		}
 		if n := s.Counters.Records.Load(); tolerance == "all" && n != 5 {
