@@ -80,3 +80,7 @@ func TestDeadLettersThatFitTheirTopicOneByOneAreWritten(t *testing.T) {
 		t.Errorf("after %d letters: %v", s.Counters.DeadLetters.Load(), err)
 	}
 }
+
+func TestARecordMayBeAsLargeAsKafkasProducerTakesIt(t *testing.T) {
+	writeOnce(t, spec(t, fake(t, "out")), []string{string(random(1<<20 - 100))})
+}
