@@ -185,7 +185,7 @@ func (g *group) round(ctx context.Context) error {
 		return fmt.Errorf("what the leader of group %s said makes no sense: %w", g.id, err)
 	}
 	g.told = ""
-	g.hear(joined.MemberID, joined.Generation, asked)
+	g.hear(ctx, joined.MemberID, joined.Generation, asked)
 	g.given(joined.MemberID, a)
 	return nil
 }
@@ -216,20 +216,24 @@ func (g *group) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 		}
 		switch err := kerr.ErrorForCode(joined.ErrorCode); {
 		case errors.Is(err, kerr.MemberIDRequired):
-			g.hear(joined.MemberID, -1, time.Now())
+			g.hear(ctx, joined.MemberID, -1, time.Now())
 		case err != nil:
 			return nil, err
 		default:
-			g.hear(joined.MemberID, joined.Generation, time.Now()) // it was asked long ago maybe, and the session begins with the answer
+			g.hear(ctx, joined.MemberID, joined.Generation, time.Now()) // it was asked long ago maybe, and the session begins with the answer
 			return joined, nil
 		}
 	}
 }
 
-// hear takes what the group says this worker is. It was a member at that time.
-func (g *group) hear(member string, generation int32, at time.Time) {
+// hear takes what the group says this worker is. It was a member at that time. What comes in a round that was given up does not count: lose may have been first, and
+// the worker would stay for ever the member for which it takes nothing.
+func (g *group) hear(round context.Context, member string, generation int32, at time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if round.Err() != nil {
+		return
+	}
 	g.member, g.generation = member, generation
 	if at.After(g.heard) {
 		g.heard = at

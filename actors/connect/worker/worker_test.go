@@ -459,6 +459,48 @@ func TestWhoIsNoMemberHasNothing(t *testing.T) {
 	}
 }
 
+// overheard is a hook of a client that hears of each answer before who asked for it.
+type overheard func(key int16)
+
+func (f overheard) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	f(key)
+}
+
+// alone is the one member of a group, which does nothing by itself.
+func (h *hall) alone(more ...kgo.Opt) *group {
+	client, err := kgo.NewClient(append(more, kgo.SeedBrokers(h.brokers...))...)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.t.Cleanup(client.Close)
+	g := &group{
+		id: "alone", client: client, session: time.Minute, rebalance: time.Minute, generation: -1,
+		self: func() member { return member{} }, given: func(string, assignment) {}, lost: func(string, error) {},
+		lead: func(context.Context, []member) (map[string][]lease, error) { return nil, nil },
+	}
+	if err := g.round(h.t.Context()); err != nil {
+		h.t.Fatal(err)
+	}
+	return g
+}
+
+// TestWhoHasGivenUpIsNotThatMemberAgain by an answer that came in that moment, as when a process thaws: the worker takes nothing that is given to that member.
+func TestWhoHasGivenUpIsNotThatMemberAgain(t *testing.T) {
+	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup} {
+		var armed atomic.Pointer[group]
+		g := open(t).alone(kgo.WithHooks(overheard(func(k int16) {
+			if g := armed.Load(); g != nil && k == key.Int16() {
+				g.lose(errors.New("silence"))
+			}
+		})))
+		armed.Store(g)
+		_ = g.round(t.Context())
+		if id, _ := g.now(); id != "" {
+			t.Errorf("after the answer to %s it is %s again", key.Name(), id)
+		}
+	}
+}
+
 func TestWhoLedBeforeWritesNothing(t *testing.T) {
 	h := open(t)
 	w := h.start()
