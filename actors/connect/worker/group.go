@@ -304,10 +304,11 @@ func (g *group) confirm(ctx context.Context) error {
 	if err == nil {
 		err = kerr.ErrorForCode(answer.ErrorCode)
 	}
-	yes := err == nil || errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration)
+	kept := err == nil || errors.Is(err, kerr.RebalanceInProgress) // a heartbeat of another generation keeps no session
+	yes := kept || errors.Is(err, kerr.IllegalGeneration)
 	g.mu.Lock()
 	same, overtaken, abandon := g.member == r.MemberID, g.joining || g.generation != r.Generation, g.abandon
-	if same && yes && asked.After(g.heard) {
+	if same && kept && asked.After(g.heard) {
 		g.heard = asked
 	}
 	g.mu.Unlock()

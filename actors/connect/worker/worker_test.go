@@ -501,6 +501,15 @@ func TestWhoHasGivenUpIsNotThatMemberAgain(t *testing.T) {
 	}
 }
 
+// TestAHeartbeatOfAnotherGenerationKeepsNoSession, as when the answer to JoinGroup is lost: the brokers end the session all the same.
+func TestAHeartbeatOfAnotherGenerationKeepsNoSession(t *testing.T) {
+	g := open(t).alone()
+	g.generation, g.joining, g.heard = g.generation+1, true, time.Time{}
+	if err := g.confirm(t.Context()); err != nil || !g.heard.IsZero() {
+		t.Errorf("%v; the session counts from %v", err, g.heard)
+	}
+}
+
 func TestWhoLedBeforeWritesNothing(t *testing.T) {
 	h := open(t)
 	w := h.start()
