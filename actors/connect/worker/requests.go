@@ -59,17 +59,31 @@ func (w *Worker) decide(ctx context.Context, records func(*ledger) ([]record, er
 		w.group.rejoin() // which tells who leads
 		return refuse(http.StatusInternalServerError, "Failed to write to config topic; this may be due to a transient error and the request can be safely retried: %v", err)
 	}
-	return w.notes.readBack(ctx)
+	w.unread = true
+	return w.readBack(ctx)
 }
 
-// alone waits until nobody else decides. Whoever it lets in takes one from w.deciding at the end.
+// readBack returns when the ledger has what was decided last. Called by who is alone.
+func (w *Worker) readBack(ctx context.Context) (err error) {
+	if w.unread {
+		err = w.notes.readBack(ctx)
+		w.unread = err != nil
+	}
+	return err
+}
+
+// alone waits until nobody else decides, and all that was decided is read. Whoever it lets in takes one from w.deciding at the end.
 func (w *Worker) alone(ctx context.Context) error {
 	select {
 	case w.deciding <- struct{}{}:
-		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+	err := w.readBack(ctx)
+	if err != nil {
+		<-w.deciding
+	}
+	return err
 }
 
 // Create implements Herder.

@@ -42,6 +42,7 @@ type Worker struct {
 	wake    chan struct{}  // has one when something has changed here
 
 	deciding chan struct{} // has one while somebody changes configurations, from looking to having written
+	unread   bool          // guarded by deciding: who wrote last has not waited until it was read
 
 	mu       sync.Mutex
 	member   string // guarded by mu, as is all that follows

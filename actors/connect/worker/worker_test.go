@@ -673,6 +673,31 @@ func TestWhatWasWrittenIsWaitedForHoweverSlowTheBroker(t *testing.T) {
 	create(t, "a", 1, w)
 }
 
+// TestWhatWasWrittenForWhoWentAwayCountsForTheNextDecision although this worker has not read it yet.
+func TestWhatWasWrittenForWhoWentAwayCountsForTheNextDecision(t *testing.T) {
+	w := open(t).start()
+	defer w.stop(t)
+	w.notes.client.PauseFetchTopics(w.notes.configs)
+	gone, leave := context.WithCancel(t.Context())
+	_ = w.decide(gone, func(*ledger) ([]record, error) {
+		leave()
+		return []record{targetRecord("a", StatePaused)}, nil
+	})
+	stale := func(known *ledger) ([]record, error) {
+		if known.connectors["a"] == nil {
+			t.Error("something is decided without what was written before")
+		}
+		return nil, nil
+	}
+	soon, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	_ = w.decide(soon, stale)
+	w.notes.client.ResumeFetchTopics(w.notes.configs)
+	if err := w.decide(t.Context(), stale); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestAConnectorThatCouldNotBeDeletedKeepsItsStatus since it goes on.
 func TestAConnectorThatCouldNotBeDeletedKeepsItsStatus(t *testing.T) {
 	h := open(t)
