@@ -27,6 +27,8 @@ type core struct {
 	owner owner
 	rand  func() uint64
 	room  func(bytes int) bool
+	// unweighed is by how many bytes the machine weighs more than the node's account says; nil for those that never ask for room.
+	unweighed func() int
 
 	out    step.Out
 	busy   bool           // an append of the machine is under way: commands wait
@@ -77,7 +79,7 @@ func newCore(p *place, shard actors.PID, self *child) core {
 
 func (c *core) now(ctx *actors.Context) step.Now {
 	if c.rand == nil {
-		c.rand, c.room = ctx.Rand, func(bytes int) bool { return c.place.hasRoom(ctx, bytes) }
+		c.rand, c.room = ctx.Rand, func(bytes int) bool { return c.place.hasRoom(ctx, c.unweighed()+bytes) }
 	}
 	return step.Now{Wall: ctx.Now(), Mono: ctx.Mono(), Rand: c.rand, Image: c.place.Images.Load(), Room: c.room}
 }

@@ -36,7 +36,7 @@ type groupActor struct {
 
 func newGroupActor(state *whole.Group, c core) *groupActor {
 	g := &groupActor{Group: state, core: c}
-	g.owner = g
+	g.owner, g.unweighed = g, func() int { return g.Weight() - g.weight }
 	return g
 }
 

@@ -52,6 +52,26 @@ func TestWhatExpressionsMatchCountsForTheirMembers(t *testing.T) {
 	}
 }
 
+// The expression takes several steps, and what it matches more than half of the room.
+func TestWhatASearchHasFoundCountsOnce(t *testing.T) {
+	w := newWorld(t, set("group.coordinator.max.member.bytes", "20000"))
+	m := &protocol.HeartbeatConsumer{Member: protocol.Member{GroupID: "g", MemberID: "m"}, Regex: "0(?:.*){1000}", RegexSet: true, OwnedSet: true}
+	made := 0
+	for _, c := range []struct{ topics, want int }{{55, 55}, {60, 60}, {80, 60}} {
+		for ; made < c.topics; made++ {
+			w.topic(longTopic(made), 1)
+		}
+		var got *protocol.ConsumerHeartbeat
+		for range 3 {
+			w.sim.RunFor(2 * time.Second)
+			got = ask[*protocol.ConsumerHeartbeat](w, w.coordinator("g"), m)
+		}
+		if got.Failed() || len(got.Assignment) != c.want {
+			t.Errorf("%d of %d topics, want %d; %v", len(got.Assignment), c.topics, c.want, got.Fault)
+		}
+	}
+}
+
 // TestGroupsOfANodeAreLimited: in whatever way they are founded, over all shards; those that exist go on, also after a restart that finds more
 // of them than may be, and after failures, which must not count them twice; what goes makes room.
 func TestGroupsOfANodeAreLimited(t *testing.T) {

@@ -98,8 +98,9 @@ func (g *Group) Weight() int {
 	for _, r := range g.regexes { // in no order: a sum
 		bytes += r.weight + matchSize*r.members*len(r.topics)
 	}
-	if len(g.searches) > 0 {
-		bytes += step.TopicsWeight(g.searches[0].found)
+	if len(g.searches) > 0 { // what it finds is to take the place of what the expression matches
+		s := g.searches[0]
+		bytes += max(0, step.TopicsWeight(s.found)-step.TopicsWeight(g.matched(s.expression, nil)))
 	}
 	return bytes
 }

@@ -46,7 +46,7 @@ func (g *Group) resolve(now step.Now, ch *change, all bool, out *step.Out) {
 	for work := searchWork; len(g.searches) > 0 && work > 0; {
 		s := g.searches[0]
 		done := g.match(s, now.Image, &work)
-		if !done && now.HasRoom(step.TopicsWeight(s.found)) {
+		if !done && now.HasRoom(0) { // what it has found is in Weight
 			return
 		}
 		g.searches = slices.Delete(g.searches, 0, 1)
@@ -58,7 +58,7 @@ func (g *Group) resolve(now step.Now, ch *change, all bool, out *step.Out) {
 			continue
 		}
 		more := max(0, matchesWeight(s.found, r.members)-matchesWeight(r.topics, r.members))
-		if !done || more > 0 && !now.HasRoom(g.finding+more) {
+		if !done || more > 0 && !now.HasRoom(more) {
 			continue
 		}
 		g.finding += more

@@ -36,7 +36,7 @@ type Now struct {
 	Room  func(bytes int) bool // see HasRoom; nil: there always is
 }
 
-// HasRoom reports whether the members of the node's groups may weigh so many bytes more.
+// HasRoom reports whether the members of the node's groups may weigh so many bytes more than they do, with the machine that asks as it is now.
 func (n *Now) HasRoom(bytes int) bool { return n.Room == nil || n.Room(bytes) }
 
 // Command is a request to a coordinator: one of protocol's that know their answer for a failure.
