@@ -77,6 +77,32 @@ func TestALongIDIsNotRepeatedWithoutEnd(t *testing.T) {
 	}
 }
 
+// One step may write a record for every member, and three if their sessions end together.
+func TestAGroupWithALongIDHasFewMembers(t *testing.T) {
+	w := newWorld(t)
+	for kind, join := range map[string]func(protocol.Member) protocol.Code{
+		"consumer": func(m protocol.Member) protocol.Code {
+			return ask[*protocol.ConsumerHeartbeat](w, w.coordinator(m.GroupID), &protocol.HeartbeatConsumer{Member: m, TopicsSet: true, OwnedSet: true}).Code
+		},
+		"share": func(m protocol.Member) protocol.Code {
+			return ask[*protocol.ConsumerHeartbeat](w, w.coordinator(m.GroupID), &protocol.HeartbeatShare{Member: m, TopicsSet: true}).Code
+		},
+		"streams": func(m protocol.Member) protocol.Code {
+			return ask[*protocol.StreamsHeartbeat](w, w.coordinator(m.GroupID), &protocol.HeartbeatStreams{Member: m, Topology: &protocol.Topology{}}).Code
+		},
+	} {
+		id := fmt.Sprintf("%*s", protocol.StringMax, kind)
+		for i := range 128 {
+			if code := join(protocol.Member{GroupID: id, MemberID: fmt.Sprint(i)}); code != protocol.None {
+				t.Fatalf("%s, member %d: %s", kind, i, code.Name())
+			}
+		}
+		if code := join(protocol.Member{GroupID: id, MemberID: "more"}); code != protocol.GroupMaxSizeReached {
+			t.Errorf("%s, one more: %s", kind, code.Name())
+		}
+	}
+}
+
 // A group may have something for every partition of the cluster, and all of it goes in one step.
 func TestRecordsOfAGroupShareItsLongID(t *testing.T) {
 	id, now := strings.Repeat("g", 32_000), step.Now{Image: image.Empty(), Rand: func() uint64 { return 1 }}

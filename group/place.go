@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/group/consumer"
 	"github.com/troupe-broker/troupe/group/offsets"
 	"github.com/troupe-broker/troupe/group/share"
+	"github.com/troupe-broker/troupe/group/step"
 	"github.com/troupe-broker/troupe/group/tasks"
 	"github.com/troupe-broker/troupe/partition"
 )
@@ -70,13 +71,18 @@ func (p *place) Classic() classic.Config {
 	}
 }
 
+// maxSize is how many members a group may have in which each has records of its own: one that joins or leaves can have one written for all.
+func (p *place) maxSize(setting, groupID string) int {
+	return min(int(p.settings().Int(setting)), step.RepeatsMax(groupID))
+}
+
 // Consumer implements whole.Settings.
 func (p *place) Consumer(groupID string) consumer.Config {
 	b := p.settings()
 	own := config.ResolveGroup(b, p.Images.Load().GroupConfig(groupID))
 	return consumer.Config{
 		SessionTimeout: own.ConsumerSession, HeartbeatInterval: own.ConsumerHeartbeat,
-		MaxSize: int(b.Int("group.consumer.max.size")), Assignors: b.List("group.consumer.assignors"),
+		MaxSize: p.maxSize("group.consumer.max.size", groupID), Assignors: b.List("group.consumer.assignors"),
 		RegexRefresh: b.Duration("group.consumer.regex.refresh.interval.ms"), NoClassic: p.migrates("disabled"), Rights: b.Rights,
 	}
 }
@@ -84,7 +90,7 @@ func (p *place) Consumer(groupID string) consumer.Config {
 // Share implements whole.Settings.
 func (p *place) Share(groupID string) share.Config {
 	own := config.ResolveGroup(p.settings(), p.Images.Load().GroupConfig(groupID))
-	return share.Config{SessionTimeout: own.ShareSession, HeartbeatInterval: own.ShareHeartbeat, MaxSize: int(p.settings().Int("group.share.max.size"))}
+	return share.Config{SessionTimeout: own.ShareSession, HeartbeatInterval: own.ShareHeartbeat, MaxSize: p.maxSize("group.share.max.size", groupID)}
 }
 
 // Tasks implements whole.Settings.
@@ -93,7 +99,7 @@ func (p *place) Tasks(groupID string) tasks.Config {
 	return tasks.Config{
 		SessionTimeout: own.StreamsSession, HeartbeatInterval: own.StreamsHeartbeat, InitialDelay: own.StreamsInitialDelay, AssignmentInterval: own.StreamsAssignmentInterval,
 		OffsetInterval: own.StreamsOffsetInterval, AcceptableLag: own.StreamsAcceptableLag, Standbys: int(own.StreamsStandbys), Warmups: int(own.StreamsWarmups),
-		MaxSize: int(p.settings().Int("group.streams.max.size")),
+		MaxSize: p.maxSize("group.streams.max.size", groupID),
 	}
 }
 

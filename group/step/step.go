@@ -72,8 +72,14 @@ func IsLong(groupID string) bool { return len(groupID) > 255 }
 const repeatedMax = 4 << 20
 
 // RepeatsTooMuch reports whether a command is to be refused that adds so many records.
-func RepeatsTooMuch(groupID string, records int) bool {
-	return IsLong(groupID) && records > repeatedMax/len(groupID)
+func RepeatsTooMuch(groupID string, records int) bool { return records > RepeatsMax(groupID) }
+
+// RepeatsMax is how many records with the id a command may add.
+func RepeatsMax(groupID string) int {
+	if !IsLong(groupID) {
+		return math.MaxInt
+	}
+	return repeatedMax / len(groupID)
 }
 
 // IndivisibleMax bounds the records of a step that are not Divisible, in bytes: more is not appended. That is more than the largest request, and much
