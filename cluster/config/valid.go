@@ -280,6 +280,9 @@ func ValidateDynamicBroker(name, text string, clusterWide bool) error {
 	if k.Sensitive() {
 		return unhonoured(name, name+" is a secret, and what is set while running is kept and copied as it stands; set it in server.properties, in a file that only the broker's user can read")
 	}
+	if n, err := strconv.Atoi(strings.TrimSpace(text)); name == "max.connections" && err == nil && n == 0 { // Kafka exempts the listener between brokers
+		return unhonoured(name, name+" cannot be 0 while running: no listener is exempt, so nobody could connect any more, not even to take it back")
+	}
 	return ValidateBroker(name, text)
 }
 
