@@ -227,7 +227,13 @@ func (d *decider) place(out *replicaSets, existing [][]protocol.NodeID, count, f
 	case len(out.live) == 0:
 		return impossible("All brokers are currently fenced or in controlled shutdown.")
 	}
-	out.sets = placement.Place(placement.Request{Topic: out.topic, Existing: existing, Count: count, ReplicationFactor: factor, Nodes: candidates(nodes)})
+	r := placement.Request{Topic: out.topic, Existing: existing, Count: count, ReplicationFactor: factor, Nodes: candidates(nodes)}
+	for _, n := range nodes {
+		if !out.live[n.ID] {
+			r.Fenced = append(r.Fenced, n.ID)
+		}
+	}
+	out.sets = placement.Place(r)
 	for _, set := range out.sets {
 		if !slices.ContainsFunc(set, func(id protocol.NodeID) bool { return out.live[id] }) {
 			return impossible("All brokers are currently fenced or in controlled shutdown.")

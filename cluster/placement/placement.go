@@ -2,9 +2,10 @@
 //
 // It decides by rendezvous hashing (highest random weight): every partition ranks the nodes by a hash of topic, partition and node.
 // So the same nodes always give the same answer, on every node and in any order; a node that joins takes over the partitions that
-// rank it high, one that leaves gives away its own, and the others stay. On top of the ranking stand three rules, in this order:
+// rank it high, one that leaves gives away its own, and the others stay. On top of the ranking stand four rules, in this order:
 //
 //   - replicas of a partition are on different nodes, and on as many racks as there are;
+//   - fenced nodes come after all others, so every partition has a replica on one that is not, if there is one;
 //   - no node gets more than its share of a topic's replicas, rounded up, while others have room: plain rendezvous puts three
 //     partitions on one of three nodes in one of nine cases;
 //   - among equals the highest ranked wins.
@@ -44,7 +45,8 @@ type Request struct {
 	Existing          [][]protocol.NodeID // replicas of the partitions that are there, preferred leader first
 	Count             int
 	ReplicationFactor int
-	Nodes             []Node // in any order, without duplicates; at least ReplicationFactor
+	Nodes             []Node            // in any order, without duplicates; at least ReplicationFactor
+	Fenced            []protocol.NodeID // those of them that cannot lead now
 }
 
 // Place answers with the replicas of each partition, preferred leader first.
@@ -65,7 +67,7 @@ type candidate struct {
 	rank              uint64 // for the partition at hand
 	leaders, replicas int
 	inRack            int // replicas of the partition at hand in this node's rack
-	chosen            bool
+	chosen, fenced    bool
 }
 
 type placer struct {
@@ -80,7 +82,7 @@ func newPlacer(r Request) *placer {
 	p := &placer{topic: r.Topic, factor: r.ReplicationFactor, left: r.Count, nodes: make([]candidate, len(r.Nodes))}
 	total := r.Count * r.ReplicationFactor
 	for i, n := range r.Nodes {
-		p.nodes[i].Node = n
+		p.nodes[i].Node, p.nodes[i].fenced = n, slices.Contains(r.Fenced, n.ID)
 		for _, replicas := range r.Existing {
 			at := slices.Index(replicas, n.ID)
 			if at >= 0 {
@@ -157,6 +159,7 @@ func (p *placer) best(picks, slack int) *candidate {
 func (p *placer) prefer(a, b *candidate, must bool) int {
 	return cmp.Or(
 		cmp.Compare(a.inRack, b.inRack),
+		compareBool(a.fenced, b.fenced),
 		compareBool(p.room(a) == 0, p.room(b) == 0),
 		compareBool(must && p.room(a) < p.left, must && p.room(b) < p.left),
 		cmp.Compare(b.rank, a.rank),
