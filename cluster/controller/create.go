@@ -270,7 +270,7 @@ func (d *decider) assigned(t *protocol.NewTopic, out *replicaSets) protocol.Faul
 
 // checkAssignment checks the replicas somebody chose for one partition.
 func (d *decider) checkAssignment(replicas []protocol.NodeID, factor, partition int, out *replicaSets) protocol.Fault {
-	if f := d.checkReplicas(replicas); f.Failed() {
+	if f := d.checkReplicas(replicas, nil); f.Failed() {
 		return f
 	}
 	if len(replicas) != factor {
@@ -283,14 +283,18 @@ func (d *decider) checkAssignment(replicas []protocol.NodeID, factor, partition 
 	return protocol.Fault{}
 }
 
-// checkReplicas checks that brokers can have the replicas of one partition. Source: ReplicationControlManager.validateManualPartitionAssignment.
-func (d *decider) checkReplicas(replicas []protocol.NodeID) protocol.Fault {
+// checkReplicas checks that brokers can have the replicas of one partition, which some have already. These may keep theirs when they are cordoned, unlike in
+// Kafka: else of two cordoned brokers with one partition neither could be emptied by itself. Source: ReplicationControlManager.validateManualPartitionAssignment (4.4).
+func (d *decider) checkReplicas(replicas, have []protocol.NodeID) protocol.Fault {
 	if len(replicas) == 0 {
 		return misassigned("an empty replica list")
 	}
 	for i, id := range replicas {
 		if _, ok := d.img.Node(id); !ok {
 			return misassigned("broker %d, but no such broker is registered", id)
+		}
+		if d.img.Cordoned(id) && !slices.Contains(have, id) {
+			return misassigned("broker %d, but all its log directories are cordoned", id)
 		}
 		if slices.Contains(replicas[:i], id) {
 			return misassigned("the broker %d more than once", id)

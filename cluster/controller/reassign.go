@@ -64,7 +64,7 @@ func (d *decider) reassign(e *electorate, r *protocol.Reassignment, keepFactor b
 				"it would take an unclean leader election.", r.Topic, r.Partition))
 		}
 	} else {
-		if f := d.checkReplicas(r.Replicas); f.Failed() {
+		if f := d.checkReplicas(r.Replicas, p.Replicas); f.Failed() {
 			return f
 		}
 		if has := len(p.Replicas) - len(p.Removing()); keepFactor && has != len(r.Replicas) {
