@@ -2,6 +2,7 @@ package acl
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -80,12 +81,28 @@ func (r *Rules) Each(f func(protocol.ACL) bool) {
 
 // Selected are the rules that a filter selects, in order.
 func (r *Rules) Selected(by protocol.ACLFilter) (out []protocol.ACL) {
-	for a := range r.Each {
+	among, _ := r.among(by)
+	for a := range among {
 		if selects(by, a) {
 			out = append(out, a)
 		}
 	}
 	return out
+}
+
+// Cost is how many rules Selected looks at.
+func (r *Rules) Cost(by protocol.ACLFilter) int {
+	_, count := r.among(by)
+	return count
+}
+
+// among are the rules that a filter may select: those of its resource, if it names one.
+func (r *Rules) among(by protocol.ACLFilter) (_ iter.Seq[protocol.ACL], count int) {
+	if by.Resource == protocol.ACLAnyResource || by.Name == nil || by.Pattern == protocol.ACLMatch {
+		return r.Each, r.count
+	}
+	same, _ := r.named.Get(key(by.Resource, *by.Name))
+	return slices.Values(same), len(same)
 }
 
 // CheckFilter says what is wrong with a filter: a number that this release does not know may mean less than everything. Source:

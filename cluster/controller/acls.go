@@ -15,6 +15,10 @@ const (
 	aclsMax = 100_000
 	// aclTextMax bounds each text of a rule, in bytes. Names of groups and transactional ids have no bound of their own.
 	aclTextMax = 4096
+	// aclsSeenMax bounds the rules that the filters of one request look at, as raft waits meanwhile, and aclsNamedMax those in its answer. The filter that goes
+	// beyond one of them is the last. Kafka has no such bounds.
+	aclsSeenMax  = 200 * aclsMax
+	aclsNamedMax = 2 * aclsMax
 )
 
 // createACLs decides CreateAcls, each rule by itself. One that is there is there. Source: AclControlManager.createAcls, AclApis.handleCreateAcls.
@@ -81,13 +85,18 @@ func isHost(host string) bool {
 // deleteACLs decides DeleteAcls. What several filters select each of them names. Source: AclControlManager.deleteAcls.
 func (d *decider) deleteACLs(c *protocol.DeleteACLs) *protocol.ACLsDeleted {
 	out := &protocol.ACLsDeleted{Answer: protocol.Answer{ID: c.ID}}
-	rules := d.img.ACLs().Copy()
+	rules, seen, named := d.img.ACLs().Copy(), 0, 0
 	for _, by := range c.Filters {
-		if f := acl.CheckFilter(by); f.Failed() {
+		f := acl.CheckFilter(by)
+		if !f.Failed() && (seen >= aclsSeenMax || named >= aclsNamedMax) {
+			f = fault(protocol.PolicyViolation, "The filters before this one went through too many ACLs: ask for it in another request.")
+		}
+		if f.Failed() {
 			out.Filters = append(out.Filters, protocol.DeletedACLs{Fault: f})
 			continue
 		}
 		selected := d.img.ACLs().Selected(by)
+		seen, named = seen+d.img.ACLs().Cost(by), named+len(selected)
 		for _, a := range selected {
 			if rules.Remove(a) {
 				d.add(&image.ACLRemoved{ACL: a})

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -44,6 +46,40 @@ func TestRulesAreMadeAndTakenAway(t *testing.T) {
 	}
 	if img, _ = img.Apply(5, d.Records); img.ACLs().Len() != 0 {
 		t.Error("there are rules left")
+	}
+}
+
+// Raft waits while a request is decided, and its answer is in memory as a whole.
+func TestFiltersOfOneRequestAreBounded(t *testing.T) {
+	img, now := joined(t)
+	records := []image.Record{&image.FeatureLevelSet{Name: image.LevelFeature, Level: image.LevelACLs}}
+	all := protocol.ACLFilter{Resource: protocol.ACLTopic, Pattern: protocol.ACLAnyPattern, Operation: protocol.ACLAnyOperation, Permission: protocol.ACLAnyPermission}
+	none, each := all, []protocol.ACLFilter{}
+	none.Operation = protocol.ACLWrite
+	for i := range 10_000 {
+		a, by := protocol.ACL{Resource: protocol.ACLTopic, Name: fmt.Sprint(i), Pattern: protocol.ACLLiteral, Operation: protocol.ACLRead, Permission: protocol.ACLAllow}, all
+		by.Name = &a.Name
+		records, each = append(records, &image.ACLAdded{ACL: a}), append(each, by)
+	}
+	img, _ = img.Apply(3, records)
+	for _, c := range []struct {
+		what             string
+		filters          []protocol.ACLFilter
+		refused, removed int
+	}{
+		{"each rule by its name", each, 0, 10_000},
+		{"all rules again and again", slices.Repeat([]protocol.ACLFilter{all}, 30), 10, 10_000},
+		{"no rule again and again", slices.Repeat([]protocol.ACLFilter{none}, 2010), 10, 0},
+	} {
+		d, refused := Decide(img, now, &protocol.DeleteACLs{Filters: c.filters}), 0
+		for _, row := range d.Answer.(*protocol.ACLsDeleted).Filters {
+			if row.Code == protocol.PolicyViolation {
+				refused++
+			}
+		}
+		if refused != c.refused || len(d.Records) != c.removed {
+			t.Errorf("%s: %d filters are refused, %d rules removed", c.what, refused, len(d.Records))
+		}
 	}
 }
 
