@@ -25,7 +25,8 @@
 //
 // # What is remembered
 //
-// Client ids are chosen by clients. A Book forgets who was idle for as long as its Window, by which nothing is lost, and holds bookMax names at most.
+// Client ids are chosen by clients. A Book forgets who was idle for as long as its Window, by which no Rate loses anything, and holds bookMax names at most.
+// Mutations keep theirs for an hour.
 //
 // Source: KIP-13, KIP-55, KIP-124, KIP-257, KIP-546, KIP-599, KIP-612; ClientQuotaManager, Rate, TokenBucket, QuotaUtils.
 package quota

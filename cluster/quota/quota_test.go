@@ -177,6 +177,18 @@ func TestABucketIsOverdrawnOnce(t *testing.T) {
 }
 
 // Who chooses a new client.id for every request costs a bounded amount of memory, and who was idle is forgotten without a difference.
+func TestADebtOutlastsTheWindow(t *testing.T) {
+	m := NewMutations(NewWindow(11, time.Second))
+	debtor, other := Limit{Rate: 1, Shared: Share{User: "a"}}, Limit{Rate: 1, Shared: Share{User: "b"}}
+	m.Count(debtor, 0, 311, true)
+	for now := time.Duration(0); now < time.Minute; now += time.Second {
+		m.Count(other, now, 1, true)
+	}
+	if wait := m.Count(debtor, time.Minute, 1, true); wait != 4*time.Minute {
+		t.Errorf("a minute into a wait of five: %v", wait)
+	}
+}
+
 func TestBooksAreBounded(t *testing.T) {
 	var b Book[Share, Rate]
 	for i := range 3 * bookMax {
