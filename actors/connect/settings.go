@@ -149,9 +149,12 @@ func (s *Setting) check(value string, set bool) error {
 	return nil
 }
 
+// Hidden stands for a secret, as in Kafka Connect. It is a word of the REST interface: a configuration that comes back with it keeps its secret.
+const Hidden = "[hidden]"
+
 func (s *Setting) shown(value string) string {
 	if s.Type == Password {
-		return "[hidden]"
+		return Hidden
 	}
 	return value
 }

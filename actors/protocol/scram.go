@@ -34,16 +34,17 @@ func (m ScramMechanism) String() string {
 // Secret is what nobody may read in a log, a transcript or an answer: however it is printed it is [hidden].
 type Secret []byte
 
-const hidden = "[hidden]"
+// Hidden stands for a secret wherever a broker shows one, as in Kafka. Source: Password.HIDDEN.
+const Hidden = "[hidden]"
 
 // Format implements fmt.Formatter for every verb.
-func (Secret) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, hidden) }
+func (Secret) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, Hidden) }
 
 // LogValue implements slog.LogValuer.
-func (Secret) LogValue() slog.Value { return slog.StringValue(hidden) }
+func (Secret) LogValue() slog.Value { return slog.StringValue(Hidden) }
 
 // MarshalJSON implements json.Marshaler.
-func (Secret) MarshalJSON() ([]byte, error) { return []byte(`"` + hidden + `"`), nil }
+func (Secret) MarshalJSON() ([]byte, error) { return []byte(`"` + Hidden + `"`), nil }
 
 // AlterScramCredentials asks the controller to set and to remove credentials of users (KIP-554).
 type AlterScramCredentials struct {

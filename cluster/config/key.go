@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sort"
 	"strings"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 // Type is a key's type, numbered as in DescribeConfigs (ConfigDef.Type, KIP-569).
@@ -64,11 +66,10 @@ func (k *Key) Sensitive() bool { return k.Type == Password }
 
 // Shown is a value as people may see it: no secret, and of a URL, even one that cannot be read, not the user and password before its host.
 func (k *Key) Shown(text string) string {
-	const hidden = "[hidden]"
 	at := strings.LastIndexByte(text, '@')
 	switch {
 	case k.Sensitive():
-		return hidden
+		return protocol.Hidden
 	case at < 0 || !strings.HasSuffix(k.Name, ".url"):
 		return text
 	}
@@ -76,9 +77,9 @@ func (k *Key) Shown(text string) string {
 		return text
 	}
 	if scheme, _, ok := strings.Cut(text[:at], "://"); ok {
-		return scheme + "://" + hidden + text[at:]
+		return scheme + "://" + protocol.Hidden + text[at:]
 	}
-	return hidden + text[at:]
+	return protocol.Hidden + text[at:]
 }
 
 // Effect is what setting a key does in troupe.

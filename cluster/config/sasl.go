@@ -112,7 +112,7 @@ func (b *Broker) PlainPasswords(listener string) (out map[string]protocol.Secret
 	}
 	j, err := ParseJaas(text)
 	if err != nil {
-		return nil, &Invalid{Key: key, Value: "[hidden]", Reason: err.Error()}
+		return nil, &Invalid{Key: key, Value: protocol.Hidden, Reason: err.Error()}
 	}
 	if j.Module != "PlainLoginModule" {
 		return nil, nil // it is about another mechanism

@@ -20,9 +20,6 @@ type Event struct {
 // eventsMax bounds the lines of one command; the last one says how many are left out.
 const eventsMax = 1000
 
-// hidden stands for a value that is not shown.
-const hidden = "[hidden]"
-
 // Events describes the records of one command, decided against the image. Settings of a topic that is created stand in its line.
 func Events(img *image.Image, by protocol.Requester, records []image.Record) []Event {
 	t := &teller{img: img, created: map[string]int{}, grown: map[protocol.TopicID]int{}}
@@ -169,7 +166,7 @@ func (t *teller) before(r *image.ConfigChanged) []protocol.ConfigEntry {
 // shownValue hides what is sensitive, and what nobody knows.
 func shownValue(kind protocol.ResourceType, key, value string) string {
 	if k, ok := keyOf(kind, key); !ok || k.Sensitive() {
-		return hidden
+		return protocol.Hidden
 	}
 	return value
 }

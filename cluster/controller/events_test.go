@@ -24,7 +24,7 @@ func TestEventsOfOneCommandAreBounded(t *testing.T) {
 }
 
 func TestEventsHideWhatIsSensitive(t *testing.T) {
-	for key, want := range map[string]string{"retention.ms": "1", "ssl.key.password": hidden, "what.nobody.knows": hidden} {
+	for key, want := range map[string]string{"retention.ms": "1", "ssl.key.password": protocol.Hidden, "what.nobody.knows": protocol.Hidden} {
 		kind := protocol.ResourceBroker
 		if key == "retention.ms" {
 			kind = protocol.ResourceTopic

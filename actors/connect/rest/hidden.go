@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 )
 
-const hidden = secret.Hidden
+const hidden = connect.Hidden
 
 // telling are the names of settings that are secrets whatever the plugin says: those of Kafka's clients, which every connector can have, and of connectors that
 // are not known here.

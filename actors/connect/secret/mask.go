@@ -3,10 +3,9 @@ package secret
 import (
 	"regexp"
 	"strings"
-)
 
-// Hidden stands for a secret, as in Kafka.
-const Hidden = "[hidden]"
+	"github.com/troupe-broker/troupe/actors/connect"
+)
 
 // within find passwords inside of other values: of who logs in by a URL, and in its parameters.
 // A login ends at the last @: its name and its password may have others.
@@ -19,7 +18,7 @@ func Masked(text string) string {
 		done := 0
 		for _, at := range places.FindAllStringSubmatchIndex(reference.ReplaceAllStringFunc(text, blanked), -1) {
 			if !OnlyRefers(text[at[2]:at[3]]) {
-				out.WriteString(text[done:at[2]] + Hidden)
+				out.WriteString(text[done:at[2]] + connect.Hidden)
 				done = at[3]
 			}
 		}

@@ -138,7 +138,7 @@ func report(class string, settings connect.Settings, config connect.Config, wron
 		}
 		out := Validated{Setting: s, Recommended: []string{}, Errors: []string{}, Shown: s.Visible == nil || s.Visible(config)}
 		if set && s.Type == connect.Password {
-			value = "[hidden]"
+			value = connect.Hidden
 		}
 		if set {
 			out.Value = &value
