@@ -91,17 +91,16 @@ func (w *worker) commit() error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(w.member.seat.ctx, endWait)
 	defer cancel()
-	for _, t := range w.tasks {
-		w.log(t)
+	var failed unwritten
+	if w.AtLeastOnce { // results first: a changelog stays, and may say that one was told, so that the record which comes again makes none
+		failed = w.flush(ctx)
 	}
-	if err := w.client.Flush(ctx); err != nil {
-		return fmt.Errorf("writing what was made: %w", or(context.Cause(ctx), err))
+	if failed.err == nil {
+		for _, t := range w.tasks {
+			w.log(t)
+		}
+		failed = w.flush(ctx)
 	}
-	w.promised.Wait() // Flush does not wait for a record that the client refused before it was buffered
-	w.mu.Lock()
-	failed := w.unwritten
-	w.unwritten = unwritten{}
-	w.mu.Unlock()
 	if failed.refused() {
 		return w.fail(failed.by, failed.err)
 	} else if failed.err != nil {
@@ -115,6 +114,17 @@ func (w *worker) commit() error {
 	w.stats.Commits.Add(1)
 	w.stats.Committing.Add(int64(time.Since(began)))
 	return err
+}
+
+// flush waits until the fate of all records is known, and returns the first that could not be written since the last commit.
+func (w *worker) flush(ctx context.Context) unwritten {
+	if err := w.client.Flush(ctx); err != nil {
+		return unwritten{err: fmt.Errorf("writing what was made: %w", or(context.Cause(ctx), err))}
+	}
+	w.promised.Wait() // Flush does not wait for a record that the client refused before it was buffered
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.unwritten
 }
 
 // log writes the changes of a task's stores to the changelogs.
