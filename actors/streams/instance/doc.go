@@ -57,6 +57,7 @@
 //   - After an error the topics of global tables are read anew. Meanwhile tasks go on with the rows that were there.
 //   - Stores that cannot be restored, since their changelog has something else, say, hold up their task alone. It is tried again and again; the log and State say why.
 //   - So do stores on a disk that is full, until there is room; then they read from the changelogs what they have missed. The worker that finds it out joins the group again. At Start it is an error.
+//   - A task never goes back behind the offsets of the group. While a partition that it reads is said to end before them it does not begin; the log and State say so.
 //   - Topics that are missing, and joined topics with different numbers of partitions, are errors of Start.
 //   - An instance that dies is replaced when the group misses it: after 45 s, or what streams.session.timeout.ms of a streams group says, and kgo.SessionTimeout in
 //     Config.Client for a classic one. One that stops is at once.

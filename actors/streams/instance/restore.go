@@ -81,11 +81,29 @@ func (r *restorer) measure(ctx context.Context, cl *kgo.Client) error {
 		return err
 	}
 	ends, err := lastStable.find(ctx, cl, sources)
+	if err != nil {
+		return err
+	}
 	r.bounds = map[partition]bounds{}
 	for _, p := range sources {
 		r.bounds[p] = bounds{starts[p], ends[p], committed[p]}
+		if at := committed[p].offset; at > ends[p] {
+			if err := reaches(ctx, cl, p, at); err != nil {
+				return err
+			}
+		}
 	}
-	return err
+	return nil
+}
+
+// reaches says why not if a partition ends before the offset of the group. That may lie in a transaction which is open, after a reset to the end, say.
+func reaches(ctx context.Context, cl *kgo.Client, p partition, offset int64) error {
+	ends, err := highWatermark.find(ctx, cl, []partition{p})
+	if err != nil || ends[p] >= offset {
+		return err
+	}
+	return fmt.Errorf("partition %d of %s is said to end at %d, and the group is at %d: that passes if its leader was replaced; if it has lost records, move the offsets of the group, or reset the application",
+		p.number, p.topic, ends[p], offset)
 }
 
 // replay reads the changelogs to where they end now; that of a copy goes on for ever. Whoever had the task before has flushed what he committed by the time that the group

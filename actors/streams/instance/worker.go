@@ -164,8 +164,8 @@ func (w *worker) sort(fetches kgo.Fetches) (err error) {
 		l.end = max(l.end, f.LastStableOffset)
 		l.grow(len(f.Records))
 		for _, r := range f.Records {
-			if l.from >= 0 && r.Offset < l.next {
-				continue // it was here before
+			if r.Offset < l.next {
+				continue // it was here before, or with who had the task: the client goes back to the start if a leader lacks an offset
 			}
 			if l.from < 0 {
 				l.from = r.Offset
