@@ -73,7 +73,9 @@ func (w *worker) wrote(t *work, store string) func(*kgo.Record, error) {
 		defer w.mu.Unlock()
 		switch {
 		case err != nil && w.unwritten.err == nil:
-			w.unwritten = unwritten{t, fmt.Errorf("writing to topic %s: %w", r.Topic, err)}
+			w.unwritten = unwritten{by: t, err: fmt.Errorf("writing to topic %s: %w", r.Topic, err)}
+		case err != nil && w.unwritten.by != t:
+			w.unwritten.shared = true
 		case err == nil && store != "":
 			if w.logged[t] == nil {
 				w.logged[t] = logged{}
@@ -102,7 +104,7 @@ func (w *worker) commit() error {
 		failed = w.flush(ctx)
 	}
 	if failed.refused() {
-		return w.fail(failed.by, failed.err)
+		return w.blame(failed)
 	} else if failed.err != nil {
 		return failed.err
 	}
@@ -125,6 +127,27 @@ func (w *worker) flush(ctx context.Context) unwritten {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.unwritten
+}
+
+// blame ends the task whose record was refused. The brokers refuse whole batches: if these were of several tasks, all do the same again with batches of their own.
+func (w *worker) blame(failed unwritten) error {
+	if w.apart = failed.shared && !w.apart; w.apart {
+		return w.abort()
+	}
+	return w.fail(failed.by, failed.err)
+}
+
+// separate ends the batches of a task, if tasks write apart. What is refused is left to the commit.
+func (w *worker) separate() error {
+	if !w.apart {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(w.member.seat.ctx, endWait)
+	defer cancel()
+	if failed := w.flush(ctx); !failed.refused() {
+		return failed.err
+	}
+	return nil
 }
 
 // log writes the changes of a task's stores to the changelogs.

@@ -47,6 +47,7 @@ type worker struct {
 	open        bool // something happened since the last commit
 	sent        bool // and records were written for it
 	behind      bool // a task had more to do when the time was over
+	apart       bool // no batch has records of two tasks: one was refused, and nobody knows for whose sake
 	last        time.Time
 	shown       time.Time
 	purged      time.Time
@@ -63,8 +64,9 @@ type logged map[string]int64
 
 // unwritten says why a record of a task was not written.
 type unwritten struct {
-	by  *work
-	err error
+	by     *work
+	err    error
+	shared bool // records of other tasks were not written either
 }
 
 // refused reports whether the brokers would say the same again.
@@ -120,6 +122,9 @@ func (w *worker) turn(fetches kgo.Fetches) error {
 		}
 		if t.processed > before {
 			t.busy += time.Since(began)
+		}
+		if err := w.separate(); err != nil {
+			return err
 		}
 	}
 	if now := time.Now(); !now.Before(deadline) {
