@@ -170,6 +170,17 @@ func TestUnreadableRecordsGoWhereTheyAreSent(t *testing.T) {
 	}
 }
 
+func TestAPanicOfPoisonEndsItsTaskAndNotTheProcess(t *testing.T) {
+	brokers, b, failures := cluster(t), streams.New("numbers"), make(chan error, 10)
+	streams.To(streams.From(b, streams.Topic[string, int64]{Name: words.Name}), counts)
+	poison := func(*streams.RecordError, *streams.Input) (*streams.Output, error) { panic("not that one") }
+	start(t, b, Config{Brokers: brokers, Poison: poison, OnFailure: func(err error) { failures <- err }})
+	say(t, brokers, "no number")
+	if e, _ := errors.AsType[*streams.RecordError](<-failures); e == nil || e.Topic != words.Name || !strings.Contains(e.Error(), "not that one") {
+		t.Errorf("it failed with %v", e)
+	}
+}
+
 func TestMissingTopicsAreNamed(t *testing.T) {
 	b := streams.New("app")
 	streams.To(streams.From(b, streams.Topic[string, string]{Name: "nowhere"}), streams.Topic[string, string]{Name: "neither"})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -231,7 +232,7 @@ func (w *worker) process(t *work, deadline time.Time) error {
 func (w *worker) took(t *work, in *streams.Input, out []streams.Output, err error) error {
 	var e *streams.RecordError
 	if errors.As(err, &e) && e.Unread {
-		dead, fatal := w.Poison(e, in)
+		dead, fatal := w.poison(e, in)
 		if err = fatal; fatal == nil {
 			w.Log.Warn("a record cannot be read, and is left out", "task", t.taskID.String(), "err", e)
 			w.stats.Unread.Add(1)
@@ -249,6 +250,16 @@ func (w *worker) took(t *work, in *streams.Input, out []streams.Output, err erro
 		}
 	}
 	return nil
+}
+
+// poison asks Config.Poison, which is a function of the application like the others.
+func (w *worker) poison(e *streams.RecordError, in *streams.Input) (dead *streams.Output, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = &streams.RecordError{Topic: e.Topic, Partition: e.Partition, Offset: e.Offset, Err: fmt.Errorf("panic: %v", p), Stack: debug.Stack()}
+		}
+	}()
+	return w.Poison(e, in)
 }
 
 func (w *worker) fail(t *work, err error) error {
