@@ -108,7 +108,7 @@ func (f *shareFacts) reasons(now time.Time, of []incident.Incident) (out reasons
 	if still := f.still(); len(still) > 0 && f.watched > 0 {
 		at := fmt.Sprintf("%s:%d", still[0].Topic, still[0].Partition)
 		out.note(statusWarn, "is not done with the first record of "+still.names()+": a member holds it, or gives it back again and again",
-			fmt.Sprintf("troupe consume %s -p %d --from %d -n 1 shows that record; it is given up after share.delivery.count.limit deliveries", still[0].Topic, still[0].Partition, still[0].Start),
+			fmt.Sprintf("troupe consume %s -p %d -o %d -n 1 shows that record; it is given up after share.delivery.count.limit deliveries", still[0].Topic, still[0].Partition, still[0].Start),
 			fmt.Sprintf("the record at offset %d of %s was not acknowledged in %s", still[0].Start, at, watched), count(int(still[0].waits()), "record")+" there not done")
 	}
 	if len(orphans) > 0 {
