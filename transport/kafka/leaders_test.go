@@ -68,6 +68,15 @@ func TestAFencedBrokerLeadsNobody(t *testing.T) {
 			t.Errorf("fenced %v: %s", fenced, got)
 		}
 	}
+	counted := map[kmsg.Key]int64{}
+	w.server.Metrics.EachError(func(key, code int16, times int64) {
+		if code == int16(protocol.LeaderNotAvailable) {
+			counted[kmsg.Key(key)] = times
+		}
+	})
+	if counted[kmsg.Metadata] != 1 || counted[kmsg.DescribeTopicPartitions] != 1 {
+		t.Errorf("LEADER_NOT_AVAILABLE was answered once by each, and is counted so: %v", counted)
+	}
 }
 
 // A replica that ceased to lead sends clients to the next leader before the image in force names it.

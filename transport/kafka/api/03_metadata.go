@@ -316,7 +316,7 @@ func (d *describer) partition(row *kmsg.MetadataResponseTopicPartition, t *image
 	row.Partition, row.Leader, row.LeaderEpoch = number, int32(leader), int32(p.LeaderEpoch)
 	row.Replicas, row.ISR, row.OfflineReplicas = numbers(p.Replicas), numbers(p.ISR), offline
 	if leader == protocol.NoNode {
-		row.ErrorCode = int16(protocol.LeaderNotAvailable)
+		row.ErrorCode = d.call.failed(protocol.LeaderNotAvailable)
 	}
 }
 

@@ -124,7 +124,7 @@ func (d *describer) described(t *image.Topic, number int32) kmsg.DescribeTopicPa
 	// Nullable in the schema, but Kafka always sends lists and its own AdminClient fails on null.
 	row.EligibleLeaderReplicas, row.LastKnownELR = append([]int32{}, numbers(p.ELR())...), append([]int32{}, numbers(p.LastKnownELR())...)
 	if leader == protocol.NoNode {
-		row.ErrorCode = int16(protocol.LeaderNotAvailable)
+		row.ErrorCode = d.call.failed(protocol.LeaderNotAvailable)
 	}
 	return row
 }
