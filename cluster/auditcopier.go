@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	// auditCopyPiece is about how many bytes of entries are under way to the topic, and how many a batch has.
+	// auditCopyPiece is about how many bytes of entries are under way to the topic.
 	auditCopyPiece = 256 << 10
+	// auditCopyBatch holds a piece, its last line and what records cost beside their bytes. Of two batches the second could be written and the first given up.
+	auditCopyBatch = 2 * (auditCopyPiece + audit.LineMax)
 	// auditCopyWait bounds the making of the topic, and one attempt to write to it.
 	auditCopyWait = 30 * time.Second
 )
@@ -63,7 +65,7 @@ type auditCopier struct {
 func (a *auditCopier) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case actors.Started:
-		a.producer = ctx.Spawn(client.Produce(client.Production{Routes: a.Routes, BatchBytes: auditCopyPiece, DeliveryTimeout: auditCopyWait}))
+		a.producer = ctx.Spawn(client.Produce(client.Production{Routes: a.Routes, BatchBytes: auditCopyBatch, DeliveryTimeout: auditCopyWait}))
 	case TrailGrew:
 		a.durable = max(a.durable, m.Last)
 	case *protocol.TopicsCreated:
