@@ -47,13 +47,18 @@ func OpenCursor(fsys env.FS, last uint64) *Cursor {
 func (c *Cursor) Copied() uint64 { return c.copied }
 
 // Read returns entries behind those that were copied, without their line ends: about so many bytes, and none behind upTo, which must be durable. Those that the trail
-// has dropped meanwhile are left out. last is for Done. The lines are the caller's.
+// has dropped meanwhile are left out, like those that are missing from its files. last is for Done. The lines are the caller's.
 func (c *Cursor) Read(upTo uint64, size int) (lines [][]byte, last uint64, err error) {
 	if c.file == "" || c.at != c.copied+1 {
 		if err := c.find(); err != nil {
 			return nil, 0, err
 		}
 	}
+	return c.read(upTo, size)
+}
+
+// read is Read from where the cursor stands.
+func (c *Cursor) read(upTo uint64, size int) (lines [][]byte, last uint64, err error) {
 	f, err := c.fs.Open(c.file, false)
 	if err != nil {
 		c.file = ""
@@ -62,6 +67,9 @@ func (c *Cursor) Read(upTo uint64, size int) (lines [][]byte, last uint64, err e
 	defer f.Close()
 	for in := bufio.NewReader(io.NewSectionReader(f, c.pos, math.MaxInt64-c.pos)); c.at <= upTo && size > 0; c.at++ {
 		line, err := in.ReadBytes('\n')
+		if errors.Is(err, io.EOF) && len(lines) == 0 && c.next() { // find would come back to this file for ever if its end is missing
+			return c.read(upTo, size)
+		}
 		if err != nil { // the next file has the next entry
 			if c.file = ""; !errors.Is(err, io.EOF) {
 				return nil, 0, err
@@ -91,6 +99,17 @@ func (c *Cursor) find() error {
 	c.file, c.pos = files[max(0, behind-1)].name, 0
 	c.at, _ = numberOf(c.file)
 	return nil
+}
+
+// next goes to the beginning of the file behind this one, if it finds any.
+func (c *Cursor) next() bool {
+	files, _ := list(c.fs) // find tells of an error
+	i := slices.IndexFunc(files, func(p part) bool { return p.name > c.file })
+	if i >= 0 {
+		c.file, c.pos = files[i].name, 0
+		c.at, _ = numberOf(c.file)
+	}
+	return i >= 0
 }
 
 // Done says that all entries up to last are elsewhere. After an error only the next start does not know that.

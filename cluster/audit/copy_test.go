@@ -87,6 +87,45 @@ func TestACopyHasEveryEntry(t *testing.T) {
 	}
 }
 
+// Who cuts entries off a file must not keep those of all later files from the copy.
+func TestACopyGoesOnBehindEntriesThatAreMissing(t *testing.T) {
+	fsys, err := osenv.New().OpenFS(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fsys.Close()
+	trail, _, err := Open(fsys, 10<<10)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer trail.Close()
+	for range 3 { // a file each
+		if err := trail.Append(slices.Repeat([]Entry{{Time: time.Unix(1, 0), Event: "e"}}, 10)...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f, err := fsys.Open(fileName(1), true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(f.Truncate(trail.files[0].size/2), f.Close(), fsys.Remove(fileName(11))); err != nil {
+		t.Fatal(err)
+	}
+	cursor, copied := OpenCursor(fsys, 30), 0
+	for range 10 {
+		lines, last, err := cursor.Read(30, 1<<20)
+		if copied += len(lines); err == nil && len(lines) > 0 {
+			err = cursor.Done(last)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if cursor.Copied() != 30 || copied != 15 {
+		t.Errorf("%d entries of the 15 that are left, up to %d of 30", copied, cursor.Copied())
+	}
+}
+
 func FuzzEntry(f *testing.F) {
 	e := newEncoder()
 	e.add(Head{}, Entry{Time: time.Unix(1, 0), Event: EventLost})
