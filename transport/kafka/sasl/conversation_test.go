@@ -238,6 +238,21 @@ func TestUnknownUsersLookLikeWrongPasswords(t *testing.T) {
 	}
 }
 
+// Source: ScramFormatter.secureRandomBytes.
+func TestUnknownUsersHaveSaltsLikeThoseOfKafkasTools(t *testing.T) {
+	img, _ := image.Empty().Apply(0, []image.Record{credential(t, sha256Alg, "alice", "secret", "k3v9q0zt7m2xw8c1n5hb4dj6r", 4096)})
+	sizes := map[int]bool{}
+	for i := range 200 {
+		salt := string(nobody(img, sha256Alg, "unknown-"+strconv.Itoa(i)).Salt)
+		if sizes[len(salt)] = true; strings.Trim(salt, "0123456789abcdefghijklmnopqrstuvwxyz") != "" {
+			t.Fatalf("no tool of Kafka makes the salt %q", salt)
+		}
+	}
+	if !sizes[25] || !sizes[26] || sizes[27] {
+		t.Errorf("most of their salts have 25 or 26 digits; these have %v", sizes)
+	}
+}
+
 // FuzzConversation: no two messages whatever get in without the password, and of the right last message not a byte can be another one.
 func FuzzConversation(f *testing.F) {
 	img, key := people(f), salted(f, sha256Alg, "secret", "salt of alice 256", 4096)

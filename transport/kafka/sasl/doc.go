@@ -14,7 +14,8 @@
 //     own (CVE-2024-56128); who logs in is who is authorised (CVE-2017-12610). The client's nonce may come twice before ours: so it does from librdkafka
 //     before 2.6.1, which is the kcat of many systems and which Kafka 4 refuses.
 //   - A user that is not there is answered like a wrong password, after the same work: with a salt that is always the same for this
-//     name and cannot be told from a real one, and with the iterations that others have. Kafka refuses such a user at its first message.
+//     name and of the kind that the first user has, and with the iterations that others have. Who has a salt of another kind, by another
+//     tool, can be told from it. Kafka refuses such a user at its first message.
 //   - What a message may say stands in the grammar of RFC 5802. An attribute that comes twice, a mandatory extension: all are failed
 //     logins. Extensions that nobody knows are part of what is proved, and mean nothing.
 //   - Messages are bounded by tokenMax, before anything is made of them.

@@ -1,11 +1,13 @@
 package sasl
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/binary"
 	"hash"
+	"math/big"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -50,19 +52,30 @@ const (
 // same one's for a name: a number that no user or only one has would tell who exists.
 func nobody(img *image.Image, m protocol.ScramMechanism, user string) *image.ScramCredential {
 	out := &image.ScramCredential{User: user, Mechanism: m, Iterations: iterations}
-	size, secret := saltSize, []byte(nil)
+	size, secret, digits := saltSize, []byte(nil), false
 	if first, ok := img.ScramFrom(m, ""); ok {
 		secret = append(append(secret, first.StoredKey...), first.ServerKey...)
 		like, _ := img.ScramFrom(m, lot(mac(m, secret, []byte("like "+user))))
-		size, out.Iterations = len(first.Salt), like.Iterations
+		size, digits, out.Iterations = len(first.Salt), isNumber(first.Salt), like.Iterations
 	}
 	for n := uint64(0); len(out.Salt) < size; n++ {
 		out.Salt = append(out.Salt, mac(m, secret, binary.BigEndian.AppendUint64([]byte("salt "+user), n))...)
 	}
-	out.Salt = out.Salt[:size]
+	if out.Salt = out.Salt[:size]; digits {
+		n := new(big.Int).SetBytes(out.Salt)
+		out.Salt = n.Rsh(n, uint(8*size-numberBits)).Append(nil, 36)
+	}
 	out.StoredKey = mac(m, secret, []byte("stored "+user))
 	out.ServerKey = mac(m, secret, []byte("server "+user))
 	return out
+}
+
+// numberBits is the size of the number that Kafka's Admin client writes to base 36 for a salt. Source: ScramFormatter.secureRandomBytes.
+const numberBits = 130
+
+// isNumber reports whether a salt looks like one of these, beside which bytes by chance would stand out.
+func isNumber(salt []byte) bool {
+	return 8*len(salt) >= numberBits && len(salt) <= 26 && len(bytes.Trim(salt, "0123456789abcdefghijklmnopqrstuvwxyz")) == 0
 }
 
 // lot is a name to draw a user with: four letters.
