@@ -3,6 +3,7 @@ package httpd
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -36,12 +37,6 @@ type Sources struct {
 	Lags   func(ctx context.Context, limit int) (rows []group.Lag, leftOut int)
 	// Cluster tells of the other nodes; the zero value shows nothing.
 	Cluster Cluster
-}
-
-// Disk is one log directory.
-type Disk struct {
-	Dir   string
-	Space func() (available, total int64, err error) // bytes
 }
 
 // Certificate is what a listener shows its clients.
@@ -83,6 +78,10 @@ func NewMetrics(s Sources) *Metrics {
 	m.repaired = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_logs_repaired_total", Help: "Of these, logs that are whole again by what other replicas have."})
 	m.shrinks = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_isr_shrinks_total", Help: "Times that a partition led here had fewer replicas in sync than before."})
 	m.expands = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_isr_expands_total", Help: "Times that a partition led here had more replicas in sync than before."})
+	s.Disks = slices.Clone(s.Disks)
+	for i, d := range s.Disks {
+		s.Disks[i] = d.timely()
+	}
 	m.registry.MustRegister(m.fsync, m.failed, m.cleaned, m.rounds, m.dirty, m.damaged, m.repaired, m.shrinks, m.expands, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collector{s})
 	m.single.MustRegister(single{s})
 	for _, d := range s.Disks {
@@ -222,7 +221,7 @@ func (c collector) disks(out chan<- prometheus.Metric) {
 	for _, d := range c.Disks {
 		free, total, err := d.Space()
 		if err != nil {
-			continue // the directory is gone; its partitions are offline and say so
+			continue // the directory is gone, and its partitions say so; or it does not answer
 		}
 		row{"troupe_disk_free_bytes", "Bytes available to the broker on the file system of a log directory.", []string{"dir"}}.gauge(out, float64(free), d.Dir)
 		row{"troupe_disk_total_bytes", "Bytes of the file system of a log directory.", []string{"dir"}}.gauge(out, float64(total), d.Dir)
