@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -127,7 +128,12 @@ func (s store) unpack(content []byte) (*tls.Certificate, error) {
 	if err != nil {
 		return nil, s.undecoded(err)
 	}
-	out.Certificate = [][]byte{out.Leaf.Raw}
+	chain = slices.Insert(chain, 0, out.Leaf)
+	// The library takes the first certificate for that of the key; keytool writes entries as they came, also an authority before it.
+	if i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return belongs(out.PrivateKey, c) }); i > 0 {
+		out.Leaf = chain[i]
+		chain = slices.Concat(chain[i:], chain[:i])
+	}
 	for _, c := range chain {
 		out.Certificate = append(out.Certificate, c.Raw)
 	}
@@ -144,15 +150,23 @@ func (s store) undecoded(err error) error {
 
 // fits checks that the key is the certificate's.
 func (s Settings) fits(name string, c *tls.Certificate) error {
-	key, ok := c.PrivateKey.(crypto.Signer)
-	if !ok {
+	if _, ok := c.PrivateKey.(crypto.Signer); !ok {
 		return s.invalid(name, fmt.Sprintf("a key of type %T cannot sign", c.PrivateKey), "use an RSA, ECDSA or Ed25519 key")
 	}
-	public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
-	if !ok || !public.Equal(c.Leaf.PublicKey) {
+	if !belongs(c.PrivateKey, c.Leaf) {
 		return s.invalid(name, "the key does not belong to the certificate of "+Name(c.Leaf)+", which is the first", "put the key and its own certificate there, those of authorities behind it")
 	}
 	return nil
+}
+
+// belongs reports whether a key signs for a certificate.
+func belongs(key crypto.PrivateKey, c *x509.Certificate) bool {
+	signer, ok := key.(crypto.Signer)
+	if !ok {
+		return false
+	}
+	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
+	return ok && public.Equal(c.PublicKey)
 }
 
 // inTime checks that a certificate is valid now.

@@ -1,0 +1,35 @@
+package ssl
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"strings"
+	"testing"
+
+	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
+)
+
+// keytool writes entries as they came: an authority that was imported before the key stands first.
+func TestTheCertificateOfAKeyNeedNotBeTheFirstInPKCS12(t *testing.T) {
+	ca := ssltest.Authority(t, "ca")
+	c := ca.Sign(t, "broker")
+	open := func(others ...*x509.Certificate) (*Stores, error) {
+		der, err := pkcs12.Modern.Encode(c.Key, ca.Leaf, others, "changeit")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return Open(settings(map[string]string{"ssl.keystore.location": ssltest.File(t, string(der)), "ssl.keystore.password": "changeit"}), true)
+	}
+	if _, err := open(ca.Sign(t, "other").Leaf); err == nil || !strings.Contains(err.Error(), "does not belong") {
+		t.Errorf("no certificate is that of the key: %v", err)
+	}
+	s, err := open(c.Leaf, ca.Leaf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := meet(s.Server(), &tls.Config{RootCAs: ssltest.Pool(ca), ServerName: "localhost"}); err != nil || !s.Expires().Equal(c.Leaf.NotAfter) {
+		t.Errorf("until %v: %v", s.Expires(), err)
+	}
+}
