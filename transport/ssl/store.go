@@ -203,13 +203,22 @@ func (s Settings) truststore() (*x509.CertPool, error) {
 	if kind == "PEM" {
 		return s.pool(at.name("location"), content)
 	}
+	return at.trusted(content)
+}
+
+// trusted reads the authorities in PKCS12.
+func (s store) trusted(content []byte) (*x509.CertPool, error) {
+	password := s.value(s.name("password"))
 	var trusted []*x509.Certificate
-	err = guarded(content, func() (err error) {
-		trusted, err = pkcs12.DecodeTrustStore(content, s.value(at.name("password")))
+	err := guarded(content, func() (err error) {
+		trusted, err = pkcs12.DecodeTrustStore(content, password)
+		if err != nil && strings.Contains(err.Error(), "no MAC in data") { // it has no password, and Java does not mind one
+			trusted, err = pkcs12.DecodeTrustStore(content, "")
+		}
 		return err
 	})
 	if err != nil {
-		return nil, at.undecoded(err)
+		return nil, s.undecoded(err)
 	}
 	pool := x509.NewCertPool()
 	for _, c := range trusted {

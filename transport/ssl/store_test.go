@@ -33,3 +33,21 @@ func TestTheCertificateOfAKeyNeedNotBeTheFirstInPKCS12(t *testing.T) {
 		t.Errorf("until %v: %v", s.Expires(), err)
 	}
 }
+
+// So is cacerts since Java 18, whose password has been changeit in everybody's settings.
+func TestATrustStoreWithoutAPasswordTakesAny(t *testing.T) {
+	ca := ssltest.Authority(t, "ca")
+	read := func(e *pkcs12.Encoder) (*x509.CertPool, error) {
+		der, err := e.EncodeTrustStore([]*x509.Certificate{ca.Leaf}, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return settings(map[string]string{"ssl.truststore.location": ssltest.File(t, string(der)), "ssl.truststore.password": "changeit"}).truststore()
+	}
+	if pool, err := read(pkcs12.Passwordless); err != nil || !pool.Equal(ssltest.Pool(ca)) {
+		t.Errorf("without a password: %v", err)
+	}
+	if _, err := read(pkcs12.Modern); err == nil {
+		t.Error("one whose password is empty is opened by another")
+	}
+}
