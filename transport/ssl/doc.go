@@ -19,6 +19,8 @@
 //   - Go speaks TLS 1.3 with all of its three suites or not at all, so ssl.cipher.suites names all of them or none.
 //   - Clients resume no sessions: one that is no longer trusted since the trust store was replaced would be let in by what it showed before.
 //   - ssl.client.auth without a trust store is refused. Java would take every certificate of any public authority.
+//   - PKCS12 with a key is refused as a trust store. Java believes the key's own certificate and those marked as trusted, not the authorities in the key's
+//     chain; the library does not tell these apart.
 //
 // Source: DefaultSslEngineFactory, SslFactory; KIP-651 (PEM), KIP-684 (client certificates on SASL_SSL listeners).
 package ssl

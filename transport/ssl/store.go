@@ -217,7 +217,10 @@ func (s store) trusted(content []byte) (*x509.CertPool, error) {
 		}
 		return err
 	})
-	if err != nil {
+	if err != nil && hasKey(content, password) {
+		next := "export each certificate that is to be believed, by keytool -exportcert -rfc -alias NAME -keystore " + s.location() + ", into one file; name that, with the type PEM and no password"
+		return nil, s.invalid(s.name("location"), s.location()+" holds a private key, and a key store is not read as a trust store", next)
+	} else if err != nil {
 		return nil, s.undecoded(err)
 	}
 	pool := x509.NewCertPool()
@@ -225,6 +228,14 @@ func (s store) trusted(content []byte) (*x509.CertPool, error) {
 		pool.AddCert(c)
 	}
 	return pool, nil
+}
+
+// hasKey reports whether PKCS12 is a key store.
+func hasKey(content []byte, password string) bool {
+	return guarded(content, func() error {
+		_, _, _, err := pkcs12.DecodeChain(content, password)
+		return err
+	}) == nil
 }
 
 // pool reads the authorities in PEM.

@@ -3,6 +3,7 @@ package ssl
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"strings"
 	"testing"
 
@@ -49,5 +50,14 @@ func TestATrustStoreWithoutAPasswordTakesAny(t *testing.T) {
 	}
 	if _, err := read(pkcs12.Modern); err == nil {
 		t.Error("one whose password is empty is opened by another")
+	}
+}
+
+func TestATrustStoreWithAKeyIsSaidToHaveOne(t *testing.T) {
+	ca := ssltest.Authority(t, "ca")
+	_, err := settings(map[string]string{"ssl.truststore.location": p12(t, ca.Sign(t, "broker"), ca, "x"), "ssl.truststore.password": "x"}).truststore()
+	var invalid *Invalid
+	if !errors.As(err, &invalid) || !strings.Contains(invalid.What, "private key") || !strings.Contains(invalid.Next, "-exportcert") {
+		t.Error(err)
 	}
 }
