@@ -88,6 +88,8 @@ func (s Settings) key(name string, text []byte) (any, error) {
 		})
 		if errors.Is(err, errDamaged) {
 			return nil, s.invalid(name, "the private key cannot be read: "+err.Error(), "take a copy that is whole; a costly one is made cheaper by openssl pkcs8 -topk8 -in KEY -out NEW")
+		} else if err != nil && strings.Contains(err.Error(), "supported") { // the library has no marker for it
+			return nil, s.invalid(name, "the key is encrypted in a way that is not read: "+strings.TrimPrefix(err.Error(), "pkcs8: "), "convert it: openssl pkcs8 -topk8 -v2 aes-256-cbc -in KEY -out NEW")
 		} else if err != nil {
 			return nil, s.invalid(password, "it does not open the key: "+strings.TrimPrefix(err.Error(), "pkcs8: "), "openssl pkey -in FILE -noout tells whether a password is right")
 		}
