@@ -323,6 +323,22 @@ func TestAFullMailboxEndsTheLease(t *testing.T) {
 	}
 }
 
+// The end moves: whoever reads next would begin behind what was written meanwhile, and behind what was delivered and not acknowledged.
+func TestTheEndAtWhichAGroupBeginsIsCommitted(t *testing.T) {
+	s := newStage(t, Consumption{Members: []actors.PID{alice}, Latest: true})
+	s.beat(take[*protocol.HeartbeatConsumer](s), 1, 0)
+	s.do(&protocol.OffsetsFetched{Answer: protocol.Answer{ID: take[*protocol.FetchOffsets](s).ID}, Offsets: []protocol.CommitOffset{{Topic: "t", Offset: -1}}})
+	s.do(&protocol.RecordsFetched{Answer: protocol.Answer{ID: take[*protocol.FetchRecords](s).ID}, Offset: 77, Next: 77})
+	commit := take[*protocol.CommitOffsets](s)
+	if commit.Offsets[0].Offset != 77 {
+		t.Errorf("%+v", commit.Offsets)
+	}
+	s.do(&protocol.OffsetsCommitted{Answer: protocol.Answer{ID: commit.ID}, Codes: []protocol.Code{protocol.None}})
+	if s.last = s.Advance(time.Second); count[*protocol.CommitOffsets](s) != 0 {
+		t.Error("committed again")
+	}
+}
+
 func TestWithoutAnOffsetItBeginsWhereItWasTold(t *testing.T) {
 	for _, latest := range []bool{false, true} {
 		s := newStage(t, Consumption{Members: []actors.PID{alice}, Latest: latest})

@@ -96,6 +96,10 @@ func (c *consumer) begin(ctx *actors.Context, o *owned, offset int64) {
 	case !o.begun:
 		o.begun = true
 		o.lane.begin(offset)
+		if c.Latest { // the end moves on: who reads next would pass over what lies between
+			o.clean = -1
+			c.commit(ctx)
+		}
 	case offset < o.delivered:
 		by := o.by
 		c.revoked(ctx, o, true)

@@ -25,7 +25,7 @@
 //   - Credit: never more than Credit records, or CreditBytes and one record, are delivered to an actor and not acknowledged, over all its
 //     partitions. An actor that is slow gets less; nothing piles up but one read per partition.
 //   - At least once: what was acknowledged is committed, soon, and before the partition is given up; what was not is delivered again, to
-//     whoever reads the partition next. Nothing is committed that was not acknowledged.
+//     whoever reads the partition next. No record is committed that was not acknowledged, but those before the end at which Latest begins.
 //   - In good order a partition is delivered to nobody else before its actor acknowledged, released, or let RevokeWait pass. Nobody can
 //     promise that to a member the coordinator has fenced (it was not heard of for a session): it loses its partitions with Lost set,
 //     and what it acknowledges from then on is not committed.

@@ -17,7 +17,7 @@ type credit struct{ records, bytes int }
 // Offsets below acked are done, out is delivered and not acknowledged, buffer is read and not delivered, position is read next.
 type lane struct {
 	committed int64 // by this group, as far as is known; -1: nothing
-	clean     int64 // what committing would change nothing up to: committed, or where the lane began
+	clean     int64 // what committing would change nothing up to: committed, or where the lane began unless that was the end
 	acked     int64
 	delivered int64
 	position  int64
