@@ -216,6 +216,29 @@ func TestARevocationDoesNotWaitForEver(t *testing.T) {
 	}
 }
 
+// Nothing else would deliver: the partition that stays has a read in hand, and nothing out that could be acknowledged.
+func TestTheCreditOfAPartitionThatIsTakenAwayGoesToTheOthers(t *testing.T) {
+	for name, end := range map[string]func(*stage, *protocol.Delivered){
+		"its time is over":      func(s *stage, _ *protocol.Delivered) { s.last = s.Advance(time.Second) },
+		"its transaction fails": func(s *stage, d *protocol.Delivered) { s.do(&decided{done: []*protocol.Delivered{d}}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStage(t, Consumption{Members: []actors.PID{alice}, Credit: 3, RevokeWait: time.Second})
+			_, fetch := s.owns()
+			s.brings(fetch, 4)
+			d := take[*protocol.Delivered](s)
+			s.last = s.Advance(time.Second)
+			s.beat(take[*protocol.HeartbeatConsumer](s), 1, 1) // partition 1 in the place of 0
+			s.do(&protocol.OffsetsFetched{Answer: protocol.Answer{ID: take[*protocol.FetchOffsets](s).ID}, Offsets: []protocol.CommitOffset{{Topic: "t", Offset: 20}}})
+			s.brings(take[*protocol.FetchRecords](s), 4)
+			end(s, d)
+			if d := take[*protocol.Delivered](s); d.Partition.Partition != 1 || d.From != 20 {
+				t.Errorf("%+v", d)
+			}
+		})
+	}
+}
+
 func TestAFencedConsumerBeginsAnew(t *testing.T) {
 	s := newStage(t, Consumption{Members: []actors.PID{alice}})
 	_, fetch := s.owns()

@@ -163,6 +163,7 @@ func (c *consumer) renew(ctx *actors.Context, o *owned) {
 	c.withdraw(o)
 	if o.phase == revoking {
 		c.settle(ctx, o)
+		c.pump(ctx, by) // no read of this partition will use the credit that came back
 		return
 	}
 	if c.assignTo(o, by); o.exact {

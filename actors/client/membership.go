@@ -246,6 +246,7 @@ func (c *consumer) expire(ctx *actors.Context, o *owned) {
 	if o.phase == revoking {
 		o.drop(&c.crew[o.by].credit)
 		c.settle(ctx, o)
+		c.pump(ctx, o.by)
 	}
 }
 
