@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -58,7 +59,8 @@ func (s Consumption) withDefaults() Consumption {
 func Consume(s Consumption) actors.Spec {
 	s = s.withDefaults()
 	// Its actors may acknowledge every record by itself, and none of that may be refused: an acknowledgement is not sent again.
-	return actors.Spec{Messages: actors.MailboxMessages + 2*s.Credit*len(s.Members), New: func() actors.Actor { return newConsumer(s) }}
+	// All that has a weight are reads, one for each partition, which no bound refuses: one of bytes would refuse the rest in their place.
+	return actors.Spec{Messages: actors.MailboxMessages + 2*s.Credit*len(s.Members), Bytes: math.MaxInt, New: func() actors.Actor { return newConsumer(s) }}
 }
 
 func newConsumer(s Consumption) *consumer {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 )
@@ -328,6 +329,27 @@ func TestWhatAnActorAcknowledgedBeforeItsEndIsCommitted(t *testing.T) {
 	if commit := take[*protocol.CommitOffsets](s); commit.Offsets[0].Offset != 12 {
 		t.Errorf("committed %+v", commit.Offsets)
 	}
+}
+
+// standstill runs no actor.
+type standstill struct{}
+
+func (standstill) Schedule(actors.Runnable) {}
+func (standstill) Turn() int                { return 1 }
+
+// Neither is sent again: credit would be lost, and the records of a delivery that did not arrive be acknowledged with the next.
+func TestReadsDoNotCrowdOutWhatActorsSay(t *testing.T) {
+	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Dispatcher: standstill{}, OnDeadLetter: func(_ actors.PID, msg any) { t.Errorf("%T is lost", msg) }})
+	pid, err := sys.Spawn(Consume(Consumption{Routes: &paths{}, Members: []actors.PID{alice}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	read := &protocol.RecordsFetched{Batches: make([]byte, 1<<20)}
+	for range 100 { // partitions
+		sys.Send(pid, read)
+	}
+	sys.Send(pid, &protocol.Acknowledge{})
+	sys.Send(pid, &protocol.DeliveryRefused{})
 }
 
 func TestAFullMailboxEndsTheLease(t *testing.T) {
