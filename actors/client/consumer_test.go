@@ -384,6 +384,25 @@ func TestTheEndAtWhichAGroupBeginsIsCommitted(t *testing.T) {
 	}
 }
 
+// Records under a lease that the actor has not heard of would find it without its state.
+func TestAnAssignmentThatDidNotArriveIsMadeAgain(t *testing.T) {
+	s := newStage(t, Consumption{Members: []actors.PID{alice}})
+	at, fetch := s.owns()
+	m, ok := any(at).(actors.Refusable)
+	if !ok {
+		t.Fatal("a full mailbox drops it in silence")
+	}
+	_, refused := m.Refused(actors.RefusedOverload)
+	s.do(refused)
+	if s.brings(fetch, 4); count[*protocol.Delivered](s) != 0 {
+		t.Error("delivered under that lease")
+	}
+	s.last = s.Advance(retryWait)
+	if again := take[*protocol.PartitionAssigned](s); again.Offset != 10 {
+		t.Errorf("%+v", again)
+	}
+}
+
 func TestWithoutAnOffsetItBeginsWhereItWasTold(t *testing.T) {
 	for _, latest := range []bool{false, true} {
 		s := newStage(t, Consumption{Members: []actors.PID{alice}, Latest: latest})

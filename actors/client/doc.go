@@ -64,7 +64,8 @@
 //     then give it to another.
 //   - Leases, not epochs, tell late acknowledgements: a partition may come back, or change hands among the consumer's own actors, within
 //     one member epoch.
-//   - A Delivered that a full mailbox refused ends the lease, because those sent after it may have arrived.
+//   - A Delivered that a full mailbox refused ends the lease, because those sent after it may have arrived; so does a PartitionAssigned.
+//     The PartitionRevoked may find that mailbox full, too: a new PartitionAssigned says as well that the lease before is over.
 //   - Offsets that went into transactions are committed by nothing else, or an older one could come last. Where the group is only its coordinator knows
 //     then, and only when the transaction is over: until then its partitions are given to no other actor.
 //   - A Transact may be refused before its producer sees it, and the next one not: a consumer lets nobody commit what lies behind a gap.

@@ -52,6 +52,11 @@ type PartitionAssigned struct {
 	Offset      int64
 }
 
+// Refused tells the consumer that the actor has not heard of the lease.
+func (m *PartitionAssigned) Refused(actors.Refusal) (actors.PID, any) {
+	return m.Consumer, &DeliveryRefused{Lease: m.Lease}
+}
+
 // Delivered brings records of one partition, in order, to the actor that has the lease. They count against its credit until they are
 // acknowledged. An actor that does not take them (mailbox full) loses the lease: the records that follow could otherwise overtake them.
 type Delivered struct {
@@ -76,7 +81,7 @@ func (m *Delivered) Refused(actors.Refusal) (actors.PID, any) {
 	return m.Consumer, &DeliveryRefused{Lease: m.Lease}
 }
 
-// DeliveryRefused says that Delivered did not arrive.
+// DeliveryRefused says that Delivered or PartitionAssigned did not arrive.
 type DeliveryRefused struct{ Lease }
 
 // Acknowledge says that an actor is done with every record of the partition before Next: they will be committed, and are credit again.
