@@ -132,7 +132,7 @@ type owned struct {
 	lease    uint64 // 0: none
 	fetch    uint64 // under way
 	waits    bool   // for a timer, to fetch again
-	strict   bool   // the leader is asked: a follower does not have what is read next
+	strict   bool   // the leader is asked: a follower does not have what is read next, or did not give it; while both fail they take turns
 	deadline time.Duration
 }
 
@@ -261,7 +261,7 @@ func (c *consumer) timedOut(ctx *actors.Context, m actors.RequestTimedOut) {
 	default:
 		if o := c.fetches[m.ID]; o != nil {
 			delete(c.fetches, m.ID)
-			o.fetch = 0
+			o.fetch, o.strict = 0, !o.strict
 			c.read(ctx, o)
 		}
 	}

@@ -445,6 +445,25 @@ func TestOutOfRangeBeginsAgainUnderALeaseThatFits(t *testing.T) {
 	}
 }
 
+// A follower never says that an offset is beyond the end, and its disk may fail while the leader's does not.
+func TestWhatAFollowerDoesNotAnswerTheLeaderIsAsked(t *testing.T) {
+	for _, code := range []protocol.Code{protocol.OffsetNotAvailable, protocol.KafkaStorageError, protocol.None} { // None: no answer
+		s := newStage(t, Consumption{Members: []actors.PID{alice}})
+		_, fetch := s.owns()
+		for _, follower := range []bool{false, true} { // and back, for the leader may be the one that is away
+			wait := fetchWait + answerGrace
+			if code != protocol.None {
+				s.do(fetch.Failed(code))
+				wait = retryWait
+			}
+			s.last = s.Advance(wait)
+			if fetch = take[*protocol.FetchRecords](s); fetch.Follower != follower || fetch.Offset != 10 {
+				t.Errorf("after %s: %+v", code.Name(), fetch)
+			}
+		}
+	}
+}
+
 // TestAConsumerOutlivesItsCoordinator: the node ends with a heartbeat of the consumer under way.
 func TestAConsumerOutlivesItsCoordinator(t *testing.T) {
 	s := newStage(t, Consumption{Members: []actors.PID{alice}})

@@ -63,6 +63,7 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 	case m.Code == protocol.CorruptMessage:
 		c.end(ctx, protocol.Fault{Code: m.Code, Reason: o.topic + ": " + m.Reason})
 	case m.Failed():
+		o.strict = !o.strict && m.Code != protocol.ThrottlingQuotaExceeded // Source: FetchCollector.handleInitializeErrors
 		c.readLater(ctx, o)
 	default:
 		c.arrived(ctx, o, m)
