@@ -312,8 +312,20 @@ func (c *consumer) leave(ctx *actors.Context) {
 	}
 }
 
-// stopping does in a hurry what leave does in good order: nobody waits for the answers.
 func (c *consumer) stopping(ctx *actors.Context) {
+	c.hurry(ctx)
+	c.over = true
+	c.tell(ctx, protocol.Fault{})
+}
+
+// damaged ends because a partition cannot be read.
+func (c *consumer) damaged(ctx *actors.Context, o *owned, why string) {
+	c.hurry(ctx)
+	c.end(ctx, protocol.Fault{Code: protocol.CorruptMessage, Reason: o.topic + ": " + why})
+}
+
+// hurry does at once what leave does in good order: nobody waits for the answers.
+func (c *consumer) hurry(ctx *actors.Context) {
 	shard, code := c.Routes.Coordinator(c.Group)
 	if code == protocol.None && (c.epoch > 0 || c.beating != 0) {
 		if m := c.commitRequest(); m != nil {
@@ -324,8 +336,6 @@ func (c *consumer) stopping(ctx *actors.Context) {
 		bye.ReplyTo = ctx.Self()
 		ctx.Send(shard, bye)
 	}
-	c.over = true
-	c.tell(ctx, protocol.Fault{})
 }
 
 // end tells everybody and stops.

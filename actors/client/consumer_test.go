@@ -464,6 +464,22 @@ func TestWhatAFollowerDoesNotAnswerTheLeaderIsAsked(t *testing.T) {
 	}
 }
 
+// Or its partitions, also those that are whole, would be nobody's for a session.
+func TestAConsumerThatFindsDamageCommitsAndLeaves(t *testing.T) {
+	for _, damage := range []protocol.RecordsFetched{{Fault: protocol.Fault{Code: protocol.CorruptMessage}}, {Batches: []byte("half")}} {
+		s := newStage(t, Consumption{Members: []actors.PID{alice}})
+		_, fetch := s.owns()
+		s.brings(fetch, 4)
+		damage.ID = take[*protocol.FetchRecords](s).ID
+		s.do(ack(take[*protocol.Delivered](s)))
+		s.do(&damage)
+		if take[*protocol.CommitOffsets](s).Offsets[0].Offset != 14 || take[*protocol.HeartbeatConsumer](s).MemberEpoch != leavingEpoch ||
+			take[*protocol.ConsumerEnded](s).Code != protocol.CorruptMessage {
+			t.Errorf("%+v", s.last)
+		}
+	}
+}
+
 // TestAConsumerOutlivesItsCoordinator: the node ends with a heartbeat of the consumer under way.
 func TestAConsumerOutlivesItsCoordinator(t *testing.T) {
 	s := newStage(t, Consumption{Members: []actors.PID{alice}})

@@ -61,7 +61,7 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 		o.position = c.reset() // retention was faster; what is out goes on
 		c.read(ctx, o)
 	case m.Code == protocol.CorruptMessage:
-		c.end(ctx, protocol.Fault{Code: m.Code, Reason: o.topic + ": " + m.Reason})
+		c.damaged(ctx, o, m.Reason)
 	case m.Failed():
 		o.strict = !o.strict && m.Code != protocol.ThrottlingQuotaExceeded // Source: FetchCollector.handleInitializeErrors
 		c.readLater(ctx, o)
@@ -74,7 +74,7 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 func (c *consumer) arrived(ctx *actors.Context, o *owned, m *protocol.RecordsFetched) {
 	records, err := decode(m.Batches, m.Offset, m.Aborted)
 	if err != nil {
-		c.end(ctx, protocol.Fault{Code: protocol.CorruptMessage, Reason: o.topic + ": " + err.Error()})
+		c.damaged(ctx, o, err.Error())
 		return
 	}
 	if o.position < 0 {
