@@ -480,6 +480,37 @@ func TestAConsumerThatFindsDamageCommitsAndLeaves(t *testing.T) {
 	}
 }
 
+// packed is a small batch of one record that unpacks to more than 64 MiB.
+func packed(t *testing.T, base int64) []byte {
+	b := record.NewBuilder(record.Options{Codec: record.Zstd})
+	b.Append(1, nil, make([]byte, 64<<20), nil)
+	out, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	out.SetBaseOffset(base)
+	return out
+}
+
+// A topic with a larger max.message.bytes takes such batches, and hundreds of them fit into one read.
+func TestLargeBatchesAreUnpackedOneByOne(t *testing.T) {
+	read := protocol.RecordsFetched{Offset: 10, Next: 12, Batches: append(packed(t, 10), batch(t, 11, record.Options{}, "a")...)}
+	s := newStage(t, Consumption{Members: []actors.PID{alice}, CreditBytes: 1 << 30})
+	_, fetch := s.owns()
+	read.ID = fetch.ID
+	if s.do(&read); count[*protocol.Delivered](s) != 1 {
+		t.Fatalf("%+v", take[*protocol.ConsumerEnded](s))
+	}
+	if d := take[*protocol.Delivered](s); len(d.Records) != 1 || d.Next != 11 || take[*protocol.FetchRecords](s).Offset != 11 {
+		t.Errorf("%d records, up to %d", len(d.Records), d.Next)
+	}
+	h := actortest.New(t, &holder{Reader{Routes: &paths{}}, Cursor{Next: 10}})
+	read.ID = actortest.Take[*protocol.FetchRecords](t, h.Start()).ID
+	if m := actortest.Take[*protocol.FetchRecords](t, h.Deliver(&read)); m.Offset != 11 {
+		t.Errorf("a Reader goes on at %d", m.Offset)
+	}
+}
+
 // TestAConsumerOutlivesItsCoordinator: the node ends with a heartbeat of the consumer under way.
 func TestAConsumerOutlivesItsCoordinator(t *testing.T) {
 	s := newStage(t, Consumption{Members: []actors.PID{alice}})

@@ -72,7 +72,7 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 
 // arrived takes an answer that is no failure.
 func (c *consumer) arrived(ctx *actors.Context, o *owned, m *protocol.RecordsFetched) {
-	records, err := decode(m.Batches, m.Offset, m.Aborted)
+	records, rest, err := decode(m.Batches, m.Offset, m.Aborted)
 	if err != nil {
 		c.damaged(ctx, o, err.Error())
 		return
@@ -84,7 +84,7 @@ func (c *consumer) arrived(ctx *actors.Context, o *owned, m *protocol.RecordsFet
 		c.give(ctx, o)
 	}
 	o.strict = false
-	o.lane.fetched(records, m.Next)
+	o.lane.fetched(records, min(m.Next, rest))
 	c.pump(ctx, o.by)
 	c.read(ctx, o)
 	c.commitSoon(ctx)

@@ -1,29 +1,34 @@
 package client
 
 import (
+	"math"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
-// decompressedMax bounds what one batch may unpack to, in bytes.
-const decompressedMax = 64 << 20
+// decodedMax bounds the records that are taken out of one read, in bytes, but for their last batch: that may unpack to as much as a broker lets in.
+const decodedMax = 64 << 20
 
 // decode takes the records at or after from out of what a fetch brought: no control records and, if aborted transactions are named,
-// none of theirs. The records alias batches. An error of package record if they cannot be read.
+// none of theirs. The records alias batches. rest is the offset from which on they were left to another read; math.MaxInt64 if none were.
+// An error of package record if they cannot be read.
 // Source: CompletedFetch.nextFetchedRecord, consumeAbortedTransactionsUpTo.
-func decode(batches []byte, from int64, aborted []protocol.AbortedTransaction) (out []protocol.Record, err error) {
+func decode(batches []byte, from int64, aborted []protocol.AbortedTransaction) (out []protocol.Record, rest int64, err error) {
 	var open []protocol.ProducerID // of aborted transactions whose marker is still to come
-	for len(batches) > 0 {
+	for bytes := 0; len(batches) > 0; {
 		size, err := record.Peek(batches)
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		if size > len(batches) {
-			return nil, record.ErrShort
+			return nil, 0, record.ErrShort
 		}
 		b := record.Batch(batches[:size])
+		if bytes >= decodedMax {
+			return out, b.BaseOffset(), nil
+		}
 		batches = batches[size:]
 		for len(aborted) > 0 && aborted[0].FirstOffset <= b.LastOffset() {
 			open = append(open, aborted[0].ProducerID)
@@ -39,16 +44,20 @@ func decode(batches []byte, from int64, aborted []protocol.AbortedTransaction) (
 		if b.IsTransactional() && slices.Contains(open, id) {
 			continue
 		}
+		n := len(out)
 		if out, err = appendRecords(out, b, from); err != nil {
-			return nil, err
+			return nil, 0, err
+		}
+		for ; n < len(out); n++ {
+			bytes += out[n].Size()
 		}
 	}
-	return out, nil
+	return out, math.MaxInt64, nil
 }
 
 // appendRecords appends the records of one batch. They keep the decoder's memory, so each batch has its own.
 func appendRecords(out []protocol.Record, b record.Batch, from int64) ([]protocol.Record, error) {
-	err := b.Each(&record.Decoder{Limit: decompressedMax}, func(r record.Record) error {
+	err := b.Each(&record.Decoder{}, func(r record.Record) error {
 		if r.Offset < from {
 			return nil
 		}

@@ -94,11 +94,11 @@ func (r *Reader) fetched(ctx *actors.Context, c *Cursor, m *protocol.RecordsFetc
 	case c.outside:
 		c.Next, c.outside = m.Offset, false
 	default:
-		var err error
-		if records, err = decode(m.Batches, m.Offset, m.Aborted); err != nil {
+		decoded, rest, err := decode(m.Batches, m.Offset, m.Aborted)
+		if err != nil {
 			return c, nil, protocol.Fault{Code: protocol.CorruptMessage, Reason: err.Error()}
 		}
-		c.Next, c.Dry = m.Next, m.Next == m.Offset
+		records, c.Next, c.Dry = decoded, min(m.Next, rest), m.Next == m.Offset
 	}
 	c.busy = false
 	return c, records, protocol.Fault{}

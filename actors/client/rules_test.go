@@ -197,7 +197,7 @@ func TestAbortedRecordsAreLeftOut(t *testing.T) {
 		{[]protocol.AbortedTransaction{{ProducerID: 1, FirstOffset: 0}, {ProducerID: 2, FirstOffset: 2}}, 0, "def"},
 	} {
 		got := ""
-		records, err := decode(log, c.from, c.aborted)
+		records, _, err := decode(log, c.from, c.aborted)
 		for _, r := range records {
 			if got += string(r.Value); len(r.Headers) != 1 || string(r.Headers[0].Value) != string(r.Value) {
 				t.Errorf("headers of %s: %v", r.Value, r.Headers)
@@ -207,7 +207,7 @@ func TestAbortedRecordsAreLeftOut(t *testing.T) {
 			t.Errorf("%v from %d: %q, %v", c.aborted, c.from, got, err)
 		}
 	}
-	if _, err := decode(log[:len(log)-1], 0, nil); err == nil {
+	if _, _, err := decode(log[:len(log)-1], 0, nil); err == nil {
 		t.Error("half a batch was read")
 	}
 }
@@ -216,7 +216,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte(record.EndTxnMarker(1, 0, false, 0, 1)), int64(0))
 	f.Add(make([]byte, 100), int64(3))
 	fuzztest.Run(f, func(t *testing.T, b []byte, from int64) {
-		records, _ := decode(b, from, []protocol.AbortedTransaction{{ProducerID: 1}})
+		records, _, _ := decode(b, from, []protocol.AbortedTransaction{{ProducerID: 1}})
 		for _, r := range records {
 			if r.Offset < from {
 				t.Fatal(r.Offset)
