@@ -72,7 +72,12 @@ type queue struct {
 	ready   bool
 	waits   bool // for a timer, to try again
 	room    int  // bytes of a batch, if the topic has refused one as too large; else 0
+	// roomUntil is when larger ones may be tried again.
+	roomUntil time.Duration
 }
+
+// roomWait is how long batches stay small after one was too large: max.message.bytes may be raised.
+const roomWait = time.Minute
 
 // pending is a record whose fate is not known.
 type pending struct {
@@ -323,6 +328,9 @@ func (p *producer) produced(ctx *actors.Context, q *queue, m *protocol.Produced)
 		return
 	}
 	q.appended(q.sent)
+	if len(q.records) > q.sent && ctx.Mono() >= q.roomUntil { // while the leader is known to answer: a batch of unknown fate cannot be split
+		q.room = 0
+	}
 	if p.txn != nil {
 		p.txn.ends[q.tp] = m.BaseOffset + int64(q.sent)
 	}
@@ -342,21 +350,21 @@ func (p *producer) failed(ctx *actors.Context, q *queue, f protocol.Fault) {
 		p.settle(ctx, q, f, -1)
 	case refused:
 		if f.Code == protocol.MessageTooLarge && q.sent > 1 {
-			p.split(q)
+			p.split(ctx, q)
 			return
 		}
 		p.settle(ctx, q, f, -1)
 	}
 }
 
-// split has the records of a batch that is not in the log go in batches of half its size, and later ones too: only a record that is too large by itself
+// split has the records of a batch that is not in the log go in batches of half its size, and later ones for a while: only a record that is too large by itself
 // is given up. Source: KIP-126.
-func (p *producer) split(q *queue) {
+func (p *producer) split(ctx *actors.Context, q *queue) {
 	bytes := 0
 	for _, r := range q.records[:q.sent] {
 		bytes += int(r.size)
 	}
-	q.room, q.sent = bytes/2, 0
+	q.room, q.roomUntil, q.sent = bytes/2, ctx.Mono()+roomWait, 0
 	p.wake(q)
 }
 

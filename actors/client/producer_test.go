@@ -125,6 +125,25 @@ func TestABatchThatIsTooLargeForItsTopicIsSplit(t *testing.T) {
 	}
 }
 
+// max.message.bytes may have been raised, and one small batch at a time is slow.
+func TestBatchesThatWereSplitGrowAgain(t *testing.T) {
+	w := newWriter(t, Production{})
+	w.order(1, "a", "b")
+	m, _, _ := w.sent()
+	w.answer(m, protocol.MessageTooLarge, -1)
+	for i := range 2 {
+		m, _, _ = w.sent()
+		w.answer(m, protocol.None, int64(i))
+	}
+	w.Advance(time.Hour)
+	w.order(2, "c", "d", "e")
+	m, _, _ = w.sent()
+	w.answer(m, protocol.None, 2)
+	if _, b, values := w.sent(); values != "de" || b.BaseSequence() != 3 {
+		t.Errorf("%s at %d", values, b.BaseSequence())
+	}
+}
+
 func TestAfterAnUnknownFateAnotherIDGoesOn(t *testing.T) {
 	w := newWriter(t, Production{DeliveryTimeout: time.Second, RequestTimeout: 2 * time.Second})
 	w.order(1, "a")
