@@ -77,6 +77,25 @@ func TestWhatAnApplicationLeavesBehindEnds(t *testing.T) {
 	}
 }
 
+// standstill runs no actor.
+type standstill struct{}
+
+func (standstill) Schedule(actors.Runnable) {}
+func (standstill) Turn() int                { return 1 }
+
+// Clients are told what changed: of a leader that came with an image that was missed they would never hear.
+func TestABusyRouterMissesNoImage(t *testing.T) {
+	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Dispatcher: standstill{}, OnDeadLetter: func(_ actors.PID, msg any) { t.Errorf("%T is lost", msg) }})
+	pid, err := sys.Spawn(NewRouter("router", nowhere{}, false, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range actors.MailboxMessages {
+		sys.Send(pid, &protocol.FetchRecords{})
+	}
+	sys.Send(pid, ImageChanged{Image: image.Empty()})
+}
+
 func TestAMemberIsWhereItCameFrom(t *testing.T) {
 	_, tell := routed(t)
 	said := protocol.Member{GroupID: "g", MemberID: "m", ClientHost: "/elsewhere"}

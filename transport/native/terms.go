@@ -21,7 +21,7 @@ const Listener = "peer"
 type Terms struct {
 	Principal string      // type:name; peer.client.principal
 	Policy    *acl.Policy // nil: they may do everything
-	// Image is the one in force. The router's own may be older: a mailbox that is full takes no ImageChanged.
+	// Image is the one in force. The router's own may be older: ImageChanged waits in its mailbox.
 	Image func() *image.Image
 	Usage Usage
 
