@@ -26,7 +26,8 @@
 // # When something ends
 //
 //   - A node: what it was asked is answered by the link, and asked again of the next leader or coordinator, as soon as the client hears of it. A
-//     batch keeps its sequence, so none is appended twice. If it was the node that tells where leaders are, another one does.
+//     batch keeps its sequence, so none is appended twice. If it was the node that tells where leaders are, another one does; likewise if that one
+//     is cut off from the others, which shows when it has had no news for 30 s and another node has some.
 //   - All nodes: actors wait, producers for their DeliveryTimeout. Links are dialed until somebody answers.
 //   - The client in good order (Close): its consumers leave their groups. In any other way they are members that are not heard of any more, whose
 //     partitions go to others after the session timeout.

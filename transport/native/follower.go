@@ -29,6 +29,8 @@ type follower struct {
 	addresses map[protocol.NodeID]string // that the links were told
 	asking    uint64                     // FollowRoutes under way; 0: none
 	waits     bool                       // for askAgain
+	checking  uint64                     // FollowRoutes under way to another node than the home; 0: none
+	checked   protocol.NodeID            // that node
 }
 
 type askAgain struct{}
@@ -47,17 +49,21 @@ func (f *follower) Receive(ctx *actors.Context, msg any) {
 		if m.ID == f.asking {
 			f.asking = 0
 			f.followed(ctx, m)
+		} else if m.ID == f.checking {
+			f.compare(ctx, m)
 		}
 	case actors.RequestTimedOut:
-		f.asking = 0
-		f.later(ctx)
+		if m.ID == f.asking {
+			f.asking = 0
+			f.later(ctx)
+		}
 	case askAgain:
 		f.waits = false
 		f.ask(ctx)
 	}
 }
 
-// changed takes a node that came or went. The home is kept as long as it is there; what was asked of one that went is answered by its link.
+// changed takes a node that came or went. The home is kept as long as it is there, and not behind (check); what was asked of one that went is answered by its link.
 func (f *follower) changed(ctx *actors.Context, m *peer.Changed) {
 	now := *f.known.Load()
 	now.linked = maps.Clone(now.linked)
@@ -98,13 +104,38 @@ func (f *follower) followed(ctx *actors.Context, m *protocol.RoutesFollowed) {
 		f.later(ctx)
 		return
 	}
-	f.known.Store(f.known.Load().learn(m))
+	before := f.known.Load()
+	if f.known.Store(before.learn(m)); m.Offset <= before.offset {
+		f.check(ctx)
+	}
 	f.link(m.Nodes)
 	if f.ready != nil {
 		f.ready()
 		f.ready = nil
 	}
 	f.ask(ctx)
+}
+
+// check asks another node whether there really is no news: a home that is cut off from the others hears none.
+func (f *follower) check(ctx *actors.Context) {
+	now := f.known.Load()
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(now.linked)), func(n protocol.NodeID) bool { return n == now.home })
+	if len(others) > 0 {
+		f.checked = others[ctx.Rand()%uint64(len(others))]
+		to, _ := now.router(f.checked)
+		f.checking = ctx.Request(to, &protocol.FollowRoutes{Known: now.offset, Deadline: ctx.Mono(), Rack: f.rack}, followGrace)
+	}
+}
+
+// compare makes that node the home if it knows more.
+func (f *follower) compare(ctx *actors.Context, m *protocol.RoutesFollowed) {
+	f.checking = 0
+	now := *f.known.Load()
+	if _, linked := now.linked[f.checked]; linked && !m.Failed() && m.Offset > now.offset {
+		now.home, f.asking = f.checked, 0
+		f.known.Store(&now)
+		f.followed(ctx, m)
+	}
 }
 
 // link keeps links to the nodes there are.
