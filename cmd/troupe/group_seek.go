@@ -104,11 +104,11 @@ func (t seekTarget) place(r *moveRow, at kadm.ListedOffsets) {
 	case t.kind == boundOffset:
 		r.to(t.n)
 	case t.kind == boundTime:
-		offset := offsetIn(at, r.Topic, r.Partition)
-		if offset < 0 {
-			offset = r.end
+		if offset := offsetIn(at, r.Topic, r.Partition); offset >= 0 { // for a time behind all records the client library gives the end
+			r.to(offset)
+		} else {
+			r.fail(missingIn(at, r.Topic, r.Partition))
 		}
-		r.to(offset)
 	default:
 		r.to(r.start)
 	}

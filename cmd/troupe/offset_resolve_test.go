@@ -1,0 +1,42 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// refuseOffsets has a cluster answer with an error in each row when it is asked for the offsets of some timestamps.
+func refuseOffsets(c *kfake.Cluster, which func(timestamp int64) bool) {
+	c.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		req, resp := r.(*kmsg.ListOffsetsRequest), r.ResponseKind().(*kmsg.ListOffsetsResponse)
+		if !slices.ContainsFunc(req.Topics[0].Partitions, func(p kmsg.ListOffsetsRequestTopicPartition) bool { return which(p.Timestamp) }) {
+			return nil, nil, false
+		}
+		topic := kmsg.ListOffsetsResponseTopic{Topic: req.Topics[0].Topic}
+		for _, p := range req.Topics[0].Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.UnknownServerError.Code, Offset: -1})
+		}
+		resp.Topics = append(resp.Topics, topic)
+		return resp, nil, true
+	})
+}
+
+// An offset that a broker could not look up was taken for the end of the log: trim deleted all, and seek skipped all.
+func TestATimeThatCannotBeLookedUpIsNotTheEnd(t *testing.T) {
+	const addr = "127.0.0.1:25610"
+	cluster := fakeCluster(t, 25610, "fake")
+	fill(t, addr, 10, 0, 1)
+	refuseOffsets(cluster, func(timestamp int64) bool { return timestamp >= 0 })
+	for _, line := range []string{"group seek g -t t --to @1", "share offsets s -t t --to @1 --dry-run", "consume t -o @1 --exit-at-end", "topic trim t --to @1 --yes"} {
+		if out, errs, code := execute(t, addr, line); code != exitFailed || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
+			t.Errorf("%s: exit %d\n%s%s", line, code, out, errs)
+		}
+	}
+	lowAre(t, addr, "a trim that failed", [2]int64{0, 0})
+}
