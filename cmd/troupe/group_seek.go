@@ -78,7 +78,7 @@ func (t seekTarget) placeAll(ctx context.Context, c *client, rows moveRows, dry 
 		for _, r := range rows {
 			topics.Add(r.Topic)
 		}
-		if at, err = c.admin.ListOffsetsAfterMilli(ctx, t.at.UnixMilli(), topics.Topics()...); err != nil {
+		if at, err = c.admin.ListOffsetsAfterMilli(ctx, t.timestamp(), topics.Topics()...); err != nil {
 			return shardError(err)
 		}
 	}

@@ -39,6 +39,9 @@ type bound struct {
 	at   time.Time
 }
 
+// timestamp is the time of b as brokers take it. Those below zero are no times to them (-1 is the end of the log), and no record is older than 1970.
+func (b bound) timestamp() int64 { return max(0, b.at.UnixMilli()) }
+
 // offsetRange is what to consume of each partition: from until to, exclusive.
 type offsetRange struct {
 	from, to bound

@@ -50,7 +50,7 @@ func resolve(ctx context.Context, c *client, topics []string, partitions []int32
 	at := map[bound]kadm.ListedOffsets{}
 	for _, b := range []bound{r.from, r.to} {
 		if b.kind == boundTime && at[b] == nil {
-			if at[b], err = c.admin.ListOffsetsAfterMilli(ctx, b.at.UnixMilli(), topics...); err == nil {
+			if at[b], err = c.admin.ListOffsetsAfterMilli(ctx, b.timestamp(), topics...); err == nil {
 				err = at[b].Error() // or it would count as a time behind all records
 			}
 			if err != nil {

@@ -27,6 +27,22 @@ func refuseOffsets(c *kfake.Cluster, which func(timestamp int64) bool) {
 	})
 }
 
+// Timestamps below zero are no times for a broker: -1 is the end of the log, and most are errors.
+func TestATimeBefore1970IsBeforeAllRecords(t *testing.T) {
+	addr := troupeAt(t, 25611)
+	fill(t, addr, 10, 0, 1)
+	for _, at := range []string{"-36500d", "1026-05-01", "1969-12-31T23:59:59.999Z"} {
+		var moved moveRows
+		if errs, code := runJSON(t, addr, "group seek g -t t --to "+at, &moved); code != 0 || maybe(moved[0].After) != "0" {
+			t.Errorf("seek to %s: exit %d: %s", at, code, errs)
+		}
+		if _, errs, code := execute(t, addr, "topic trim t --yes --to "+at); code != 0 {
+			t.Errorf("trim to %s: exit %d: %s", at, code, errs)
+		}
+		lowAre(t, addr, at, [2]int64{0, 0})
+	}
+}
+
 // An offset that a broker could not look up was taken for the end of the log: trim deleted all, and seek skipped all.
 func TestATimeThatCannotBeLookedUpIsNotTheEnd(t *testing.T) {
 	const addr = "127.0.0.1:25610"

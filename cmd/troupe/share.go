@@ -242,7 +242,7 @@ func shareMoves(ctx context.Context, c *client, name string, selected []chosen, 
 		for _, r := range rows {
 			names.Add(r.Topic)
 		}
-		if at, err = c.admin.ListOffsetsAfterMilli(ctx, target.at.UnixMilli(), names.Topics()...); err != nil {
+		if at, err = c.admin.ListOffsetsAfterMilli(ctx, target.timestamp(), names.Topics()...); err != nil {
 			return nil, shardError(err)
 		}
 	}

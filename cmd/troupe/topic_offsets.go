@@ -129,7 +129,7 @@ func parseQuestion(s string, now time.Time) (question, error) {
 		return question{}, usage("--at start, end, stable, max-timestamp, -1h or 2026-05-01T10:00:00Z", "%q is no offset and no time", s)
 	}
 	return question{name: at.at.UTC().Format(time.RFC3339), byTime: true, ask: func(ctx context.Context, c *kadm.Client, t []string) (kadm.ListedOffsets, error) {
-		return c.ListOffsetsAfterMilli(ctx, at.at.UnixMilli(), t...)
+		return c.ListOffsetsAfterMilli(ctx, at.timestamp(), t...)
 	}}, nil
 }
 
