@@ -238,8 +238,11 @@ func rowAt(group, topic string, partition int32, committed kadm.OffsetResponses,
 	if o, ok := committed.Lookup(topic, partition); ok && o.At >= 0 {
 		r.Before = &o.At
 	}
-	if r.end < 0 {
+	switch {
+	case r.end < 0:
 		r.fail(missingIn(end, topic, partition))
+	case r.start < 0:
+		r.fail(missingIn(start, topic, partition))
 	}
 	return r
 }

@@ -27,6 +27,15 @@ func refuseOffsets(c *kfake.Cluster, which func(timestamp int64) bool) {
 	})
 }
 
+// -1 was committed, with which a group goes where its auto.offset.reset says: to the end, by default.
+func TestAGroupIsNotMovedToAStartThatIsNotKnown(t *testing.T) {
+	const addr = "127.0.0.1:25612"
+	refuseOffsets(fakeCluster(t, 25612, "fake"), func(timestamp int64) bool { return timestamp == -2 })
+	if out, errs, code := execute(t, addr, "group seek g -t t --to earliest"); code != exitFailed || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
+		t.Errorf("exit %d\n%s%s", code, out, errs)
+	}
+}
+
 // Timestamps below zero are no times for a broker: -1 is the end of the log, and most are errors.
 func TestATimeBefore1970IsBeforeAllRecords(t *testing.T) {
 	addr := troupeAt(t, 25611)
