@@ -190,6 +190,11 @@ func judgeOpen(ctx context.Context, c *client, rows openRows) error {
 			return noTransactions(shardError(err))
 		}
 	}
+	for _, t := range described {
+		if t.Err != nil && !errors.Is(t.Err, kerr.TransactionalIDNotFound) {
+			return fmt.Errorf("transactional id %q: %w", t.TxnID, t.Err)
+		}
+	}
 	for i := range rows {
 		r := &rows[i]
 		r.State = stateHanging
