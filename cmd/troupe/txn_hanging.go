@@ -137,6 +137,26 @@ func openTransactions(ctx context.Context, c *client, selected []chosen, broker 
 	if len(ask) == 0 {
 		return openRows{}, nil
 	}
+	rows, bad := openOn(ctx, c, ask, now)
+	bad = errors.Join(bad, judgeOpen(ctx, c, rows))
+	if !slices.ContainsFunc(rows, func(r openRow) bool { return r.State == stateHanging }) {
+		return rows, bad
+	}
+	// One that ended between the two questions is not known to its coordinator either, and a marker for it would abort its producer's next one.
+	still, err := openOn(ctx, c, ask, now)
+	if err != nil {
+		return rows, errors.Join(bad, err)
+	}
+	return slices.DeleteFunc(rows, func(r openRow) bool { return r.State == stateHanging && !slices.ContainsFunc(still, r.is) }), bad
+}
+
+// is reports whether two rows are about one transaction.
+func (r openRow) is(other openRow) bool {
+	return r.Topic == other.Topic && r.Partition == other.Partition && r.Start == other.Start
+}
+
+// openOn asks the leaders of partitions which transactions are open there.
+func openOn(ctx context.Context, c *client, ask kadm.TopicsSet, now time.Time) (openRows, error) {
 	described, err := c.admin.DescribeProducers(ctx, ask)
 	bad := noTransactions(shardError(err))
 	rows := openRows{}
@@ -153,7 +173,7 @@ func openTransactions(ctx context.Context, c *client, selected []chosen, broker 
 	slices.SortFunc(rows, func(x, y openRow) int {
 		return cmp.Or(comparePart(x.Topic, x.Partition, y.Topic, y.Partition), cmp.Compare(x.Start, y.Start))
 	})
-	return rows, errors.Join(bad, judgeOpen(ctx, c, rows))
+	return rows, bad
 }
 
 func openOf(p kadm.DescribedProducer, now time.Time) openRow {

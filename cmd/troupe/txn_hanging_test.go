@@ -8,6 +8,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// It is open when the partition is asked, and over when the coordinator is. A marker would hit the producer's next one.
+func TestATransactionThatHasJustEndedDoesNotHang(t *testing.T) {
+	const addr = "127.0.0.1:25614"
+	fakeCluster(t, 25614, "fake").ControlKey(int16(kmsg.DescribeProducers), func(req kmsg.Request) (kmsg.Response, error, bool) { // once
+		resp := req.ResponseKind().(*kmsg.DescribeProducersResponse)
+		resp.Topics = []kmsg.DescribeProducersResponseTopic{{Topic: "t", Partitions: []kmsg.DescribeProducersResponseTopicPartition{{
+			ActiveProducers: []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{{ProducerID: 7}},
+		}}}}
+		return resp, nil, true
+	})
+	if rows, errs, code := open(t, addr, "txn abort t:0 --dry-run"); code != exitNotFound {
+		t.Errorf("exit %d: %+v %s", code, rows, errs)
+	}
+}
+
 func TestATransactionDoesNotHangBecauseItsCoordinatorFails(t *testing.T) {
 	const addr = "127.0.0.1:25613"
 	cluster := fakeCluster(t, 25613, "fake")
