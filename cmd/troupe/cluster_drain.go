@@ -23,7 +23,7 @@ type drained struct {
 
 type drainedNode struct {
 	ID     int32  `json:"id"`
-	Result string `json:"result" doc:"empty, removed, open or, with --dry-run, would be emptied; nothing if that failed"`
+	Result string `json:"result" doc:"empty, removed, open or, with --dry-run, would be emptied or open; nothing if that failed"`
 
 	state string // of the node, before
 	next  string // what to do then
@@ -77,7 +77,7 @@ func (a *app) clusterDrain() *cobra.Command {
 	how := moveFlags(cmd.Flags())
 	return prints(a, cmd, func(ctx context.Context, args []string) (drained, error) {
 		if *undo {
-			return a.open(ctx, args)
+			return a.open(ctx, args, how.dry)
 		}
 		return a.drain(ctx, args, how, false)
 	})
@@ -155,7 +155,7 @@ func (d *drained) settle(ctx context.Context, c *client, forget bool) error {
 }
 
 // open lets nodes get new replicas again.
-func (a *app) open(ctx context.Context, nodes []string) (out drained, err error) {
+func (a *app) open(ctx context.Context, nodes []string, dry bool) (out drained, err error) {
 	ids, err := nodeIDs(nodes)
 	if err != nil {
 		return out, err
@@ -165,11 +165,13 @@ func (a *app) open(ctx context.Context, nodes []string) (out drained, err error)
 		for _, id := range ids {
 			out.Nodes = append(out.Nodes, drainedNode{ID: int32(id), state: nodeReady})
 		}
-		if err := cordon(ctx, c, out.Nodes, false); err != nil {
-			return out, err
+		if out.DryRun = dry; !dry {
+			if err := cordon(ctx, c, out.Nodes, false); err != nil {
+				return out, err
+			}
 		}
 		for i := range out.Nodes {
-			out.Nodes[i].Result, out.Nodes[i].next = nodeOpen, "troupe cluster rebalance gives it its share"
+			out.Nodes[i].Result, out.Nodes[i].next = wouldBe(nodeOpen, dry), "troupe cluster rebalance gives it its share"
 		}
 		return out, nil
 	})
