@@ -30,7 +30,7 @@ func (a *app) clusterRemoveNode() *cobra.Command {
 	}
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
 	dry := cmd.Flags().Bool("dry-run", false, "show what would be lost and remove nothing")
-	return prints(a, cmd, func(ctx context.Context, args []string) (none removedNode, err error) {
+	return prints(a, cmd, func(ctx context.Context, args []string) (none *removedNode, err error) { // a pointer: node 0 is something to print
 		id, err := nodeID(args[0])
 		if err != nil {
 			return none, err
@@ -41,13 +41,19 @@ func (a *app) clusterRemoveNode() *cobra.Command {
 		}
 		defer c.Close()
 		row, err := removable(ctx, c, id)
-		if row.DryRun = *dry; err != nil || *dry {
-			return row, c.explain(err)
+		if err != nil {
+			return none, c.explain(err)
+		}
+		if row.DryRun = *dry; *dry {
+			return &row, nil
 		}
 		if err := a.confirm(*yes, row.plan()); err != nil {
 			return none, err
 		}
-		return row, c.explain(unregister(ctx, c, row.ID))
+		if err := unregister(ctx, c, row.ID); err != nil {
+			return none, c.explain(err)
+		}
+		return &row, nil
 	})
 }
 
