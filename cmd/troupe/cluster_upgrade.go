@@ -18,7 +18,7 @@ type upgrade struct {
 	Level  int16         `json:"level" doc:"that the cluster has finalised: troupe.version"`
 	Newest int16         `json:"newest_level" doc:"that every node supports"`
 	Nodes  []upgradeNode `json:"nodes"`
-	Result string        `json:"result" doc:"finalised, nothing to finalise or, with --dry-run, would be finalised"`
+	Result string        `json:"result" doc:"finalised, nothing to finalise or, with --dry-run, would be finalised; empty if that failed"`
 }
 
 type upgradeNode struct {
@@ -55,8 +55,12 @@ func (a *app) clusterUpgrade() *cobra.Command {
 	return prints(a, cmd, func(ctx context.Context, _ []string) (upgrade, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (upgrade, error) {
 			u, err := readLevels(ctx, c)
-			if u.Result = levelIsNewest; err != nil || u.Newest <= u.Level {
-				return u, err
+			if err != nil {
+				return upgrade{}, err
+			}
+			if u.Newest <= u.Level {
+				u.Result = levelIsNewest
+				return u, nil
 			}
 			if err := finalise(ctx, c, u.Newest, *dry); err != nil {
 				return u, err
