@@ -18,7 +18,7 @@ type logMove struct {
 	Bytes     int64  `json:"bytes"`
 	From      string `json:"from"`
 	To        string `json:"to"`
-	Done      string `json:"done" doc:"moved; empty if it failed, or nobody knows"`
+	Done      string `json:"done" doc:"moved, or 'would be moved' with --dry-run; empty if it failed, or nobody knows"`
 	Error     string `json:"error,omitempty"`
 	DryRun    bool   `json:"dry_run,omitempty"`
 }
@@ -28,7 +28,7 @@ type logMoves []logMove
 func (all logMoves) table() [][]string {
 	out := [][]string{{"TOPIC", "PARTITION", "SIZE", "FROM", "TO", "RESULT"}}
 	for _, m := range all {
-		out = append(out, []string{m.Topic, decimal(m.Partition), bytesText(m.Bytes), m.From, m.To, cmp.Or(m.Error, wouldBe(m.Done, m.DryRun))})
+		out = append(out, []string{m.Topic, decimal(m.Partition), bytesText(m.Bytes), m.From, m.To, cmp.Or(m.Error, m.Done)})
 	}
 	return out
 }
@@ -55,7 +55,7 @@ func (a *app) clusterMoveLogs() *cobra.Command {
 		defer c.Close()
 		planned, err := planLogMoves(ctx, c, *broker, topics, *from, *to)
 		for i := 0; *dry && i < len(planned); i++ {
-			planned[i].Done, planned[i].DryRun = "moved", true
+			planned[i].Done, planned[i].DryRun = wouldBe("moved", true), true
 		}
 		if err == nil && len(planned) == 0 {
 			a.say("nothing has to move")

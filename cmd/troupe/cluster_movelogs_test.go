@@ -61,6 +61,7 @@ func TestLogsMoveBetweenDirectories(t *testing.T) {
 	run("", "cluster move-logs t --broker 1 --to /nowhere", exitNotFound, "has no log directory /nowhere")
 	run("", "cluster move-logs --broker 1 --to "+two, exitUsage, "topics or --from")
 	run("", "cluster move-logs --broker 1 --from "+one+" --to "+two+" --dry-run", 0, "would be moved")
+	run("", "cluster move-logs t --broker 1 --to "+two+" --dry-run -o jsonl", 0, `"done":"would be moved"`)
 	run("", "cluster move-logs t --broker 1 --to "+two, 0, "moved")
 	run("", "cluster move-logs t --broker 1 --to "+two, 0, "nothing has to move")
 	run("one more\n", "produce t -q", 0, "")

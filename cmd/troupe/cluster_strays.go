@@ -84,7 +84,7 @@ type deletedStrays []deletedStray
 func (rows deletedStrays) table() [][]string {
 	out := [][]string{append(strayHead(), "RESULT")}
 	for _, r := range rows {
-		out = append(out, append(r.cells(), outcome(r.Done, r.Error, r.DryRun)))
+		out = append(out, append(r.cells(), outcome(r.Done, r.Error, false)))
 	}
 	return out
 }
@@ -107,7 +107,7 @@ func (a *app) clusterDeleteStrays() *cobra.Command {
 		defer c.Close()
 		rows, err := findStrays(ctx, c, ids)
 		for i := range rows {
-			rows[i].Done, rows[i].DryRun = "deleted", *dry
+			rows[i].Done, rows[i].DryRun = wouldBe("deleted", *dry), *dry
 		}
 		if err != nil || len(rows) == 0 || *dry {
 			return rows, c.explain(err)

@@ -87,6 +87,7 @@ func TestStraysAreListedAndDeleted(t *testing.T) {
 	}{
 		{"cluster logdirs", 0, []string{"orders", id, "0 3", "2.0 MiB", "delete-strays"}, 2},
 		{"cluster delete-strays --dry-run", 0, []string{id, "would be deleted"}, 2},
+		{"cluster delete-strays --dry-run -o jsonl", 0, []string{id, `"done":"would be deleted"`}, 2},
 		{"cluster delete-strays", exitUsage, []string{"2 partitions of topic orders (id " + id + ", 2.0 MiB) in " + dir + " of broker", "--yes"}, 2},
 		{"cluster delete-strays AAAAAAAAAAAAAAAAAAAABg --yes", exitNotFound, []string{"AAAAAAAAAAAAAAAAAAAABg"}, 2},
 		{"cluster delete-strays " + id + " --yes", 0, []string{id, "deleted"}, 0},
