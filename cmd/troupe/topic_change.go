@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/cluster/config"
 )
 
 // changeRow says what became of one topic or other resource.
@@ -222,9 +224,12 @@ func alterFlags(cmd *cobra.Command, keys keysFor) (set, unset *[]string) {
 func describeAlterations(configs []kadm.AlterConfig) string {
 	var parts []string
 	for _, c := range configs {
-		if c.Op == kadm.DeleteConfig {
+		switch k, known := config.BrokerKey(c.Name); {
+		case c.Op == kadm.DeleteConfig:
 			parts = append(parts, "unset "+c.Name)
-		} else {
+		case known:
+			parts = append(parts, "set "+c.Name+"="+k.Shown(*c.Value))
+		default:
 			parts = append(parts, "set "+c.Name+"="+*c.Value)
 		}
 	}
