@@ -21,6 +21,8 @@ func (a *app) warnOfSecrets(cmd *cobra.Command, args []string) {
 		switch {
 		case f.Name == "password":
 			a.say("--password: other users of this machine can read it in the list of processes; --password-file FILE or $TROUPE_PASSWORD keeps it from them")
+		case f.Name == "add-config": // it adds to --set
+			a.warnOfPairs(f.Name, f.Value.(kafkaList).of.GetSlice())
 		case !several:
 		case f.Name == "set" && ofConnect:
 			a.warnOfConnectPairs(values.GetSlice())

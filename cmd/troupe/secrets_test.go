@@ -18,6 +18,7 @@ func TestSecretsOnTheCommandLineAreSaid(t *testing.T) {
 		{"start --set listener.name.a.ssl.keystore.password=geheim --set num.partitions=many", "--set listener.name.a.ssl.keystore.password: other users"},
 		{"config docs retention.ms --password-file " + t.TempDir(), ""},
 		{"config docs retention.ms -X client.id=x", ""},
+		{"config alter nothing --add-config a=b,ssl.key.password=geheim", "ssl.key.password: other users"},
 		{"config docs retention.ms -X ssl.key.pem=geheim", "--property ssl.key.pem: other users"},
 		{"connect create a database.password=geheim --worker 127.0.0.1:1", "database.password: other users"},
 		{"connect validate a http.headers.authorization=geheim --worker 127.0.0.1:1", "http.headers.authorization: other users"},
