@@ -86,10 +86,13 @@ func (a *app) certIssue() *cobra.Command {
 			}
 		}
 		made, err := s.ca.Issue(args[0], *hosts, time.Now())
+		if err == nil {
+			err = writeIssued(file, made)
+		}
 		if err != nil {
 			return r, err
 		}
-		return certOf(file, made), writeIssued(file, made)
+		return certOf(file, made), nil
 	})
 }
 
@@ -99,8 +102,21 @@ func writeIssued(file string, c *authority.Issued) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(file+".new", append(c.Chain(), private...), 0o600); err != nil {
+	if err := writeSecret(file+".new", append(c.Chain(), private...)); err != nil {
 		return err
 	}
 	return os.Rename(file+".new", file)
+}
+
+// writeSecret makes a file that only its owner can read. One that is there would keep its owner and its rights, and may be a link.
+func writeSecret(file string, text []byte) error {
+	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	return errors.Join(err, f.Close())
 }

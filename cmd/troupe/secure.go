@@ -145,7 +145,7 @@ func makeAuthority(dir string) error {
 		name string
 		text []byte
 	}{{signingFile, private}, {peersFile, []byte(rand.Text() + "\n")}, {adminFile, []byte(admin)}, {adminSecretFile, []byte(password + "\n")}, {authorityFile, ca.Chain()}} { // the last one says that all are there
-		if err := os.WriteFile(filepath.Join(dir, f.name), f.text, 0o600); err != nil {
+		if err := writeSecret(filepath.Join(dir, f.name), f.text); err != nil {
 			return err
 		}
 	}
