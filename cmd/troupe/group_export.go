@@ -145,14 +145,20 @@ func parseExported(raw []byte, group string) (rows exportedRows, err error) {
 	if err != nil {
 		return nil, usage("a file that 'troupe group export' wrote", "these are no exported offsets: %v", err)
 	}
+	offsets := map[exportedRow]int64{}
 	for i := range rows {
 		r := &rows[i]
 		r.Group = cmp.Or(group, r.Group)
+		where := exportedRow{Group: r.Group, Topic: r.Topic, Partition: r.Partition}
+		other, twice := offsets[where]
+		offsets[where] = r.Offset
 		switch {
 		case r.Group == "":
 			return nil, usage("--group GROUP", "row %d names no group", i+1)
 		case r.Topic == "" || r.Partition < 0 || r.Offset < 0:
 			return nil, usage("a file that 'troupe group export' wrote", "row %d is no committed offset: it needs a topic, a partition and an offset", i+1)
+		case twice && other != r.Offset:
+			return nil, usage("one row for each partition of a group; with --group a file of one group", "row %d puts group %q at %d of %s partition %d, and an earlier one at %d", i+1, r.Group, r.Offset, r.Topic, r.Partition, other)
 		}
 	}
 	if len(rows) == 0 {
