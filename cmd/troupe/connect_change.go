@@ -159,14 +159,16 @@ func (a *app) connectCreate() *cobra.Command {
 			return nil, errors.Join(wrong...)
 		}
 		name, want := config["name"], worker.State(strings.ToUpper(target[0]))
-		if *replace {
-			want = w.wanted(ctx, name)
-			err = w.connector(ctx, http.MethodPut, name, "config", config, nil)
-		} else {
+		put := *replace && want == worker.StateRunning // which makes one that is not there, but only to run
+		if !put {
 			err = w.ask(ctx, http.MethodPost, []string{"connectors"}, "", map[string]any{"name": name, "config": config, "initial_state": want}, nil)
 		}
 		if p, ok := err.(*problem); ok && strings.Contains(p.what, "already exists") {
-			p.next = "--replace gives it this configuration"
+			p.next, put = "--replace gives it this configuration", *replace
+		}
+		if put {
+			want = w.wanted(ctx, name)
+			err = w.connector(ctx, http.MethodPut, name, "config", config, nil)
 		}
 		if err != nil {
 			return nil, err

@@ -99,6 +99,21 @@ func TestConnectorsAreTalkedAbout(t *testing.T) {
 	}
 }
 
+// PUT of a configuration makes a connector that runs.
+func TestANewConnectorHasItsStateWithReplaceToo(t *testing.T) {
+	const paused = `{"name":"a","connector":{"state":"PAUSED"},"tasks":[{"id":0,"state":"PAUSED"}]}`
+	for post, puts := range map[string]bool{`!201` + anInfo: false, `!409{"error_code":409,"message":"Connector a already exists"}`: true} {
+		addr, sent := workerAt(t, map[string]string{
+			"PUT /connector-plugins/Pipe/config/validate": noErrors, "POST /connectors": post, "PUT /connectors/a/config": anInfo,
+			"GET /connectors/a": anInfo, "GET /connectors/a/status": paused,
+		})
+		_, stderr, code := command(t, "", "connect create a connector.class=Pipe --replace --state paused --worker "+addr)
+		if _, put := sent["PUT /connectors/a/config"]; code != 0 || put != puts || !strings.Contains(sent["POST /connectors"], `"initial_state":"PAUSED"`) {
+			t.Errorf("exit %d, %s: %v", code, stderr, sent)
+		}
+	}
+}
+
 // TestConnectorsAreDefinedInThreeWays: as the interface has it, as settings alone, and as properties; what is typed wins.
 func TestTheFlagsOfTLSCountForAWorker(t *testing.T) {
 	worker := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
