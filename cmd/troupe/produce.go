@@ -295,7 +295,6 @@ func (run *production) pump(ctx, sending context.Context, c *client) error {
 	}
 	items := make(chan item, 256)
 	go func() {
-		defer close(items)
 		for {
 			r, err := run.source.next()
 			select {
