@@ -200,6 +200,9 @@ type production struct {
 }
 
 func (a *app) newProduction(p *produceFlags, args []string) (*production, error) {
+	if p.delivery <= 0 {
+		return nil, usage("--delivery-timeout 1m", "%s is no time to wait", p.delivery)
+	}
 	run := &production{app: a, flags: p, began: time.Now()}
 	if len(args) > 0 {
 		run.topic = args[0]

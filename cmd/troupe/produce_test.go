@@ -9,6 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// It panicked.
+func TestADeliveryTimeoutIsAboveZero(t *testing.T) {
+	fakeCluster(t, 25619, "fake")
+	if _, errs, code := execute(t, "127.0.0.1:25619", "produce t --delivery-timeout 0"); code != exitUsage {
+		t.Errorf("exit %d: %s", code, errs)
+	}
+}
+
 // interrupter is an input without end. It interrupts a production while that hands its first record to the client, and has the second only then.
 type interrupter struct {
 	ctx    context.Context
