@@ -131,15 +131,18 @@ func (a *app) aclAdd(permission protocol.ACLPermission) *cobra.Command {
 			if err != nil {
 				return nil, err
 			}
+			var added []protocol.ACL
 			for i, r := range resp.Results {
 				if failed := aclError(r.ErrorCode, r.ErrorMessage); failed != nil {
 					err = errors.Join(err, fmt.Errorf("%v: %w", rules[i], failed))
+				} else {
+					added = append(added, rules[i])
 				}
 			}
-			if err != nil {
+			if len(added) == 0 {
 				return nil, err
 			}
-			return rowsOf(rules), nil
+			return rowsOf(added), err
 		})
 	})
 }
