@@ -82,7 +82,8 @@ type FS interface {
 	Stat(name string) (Entry, error)
 	// SyncDir makes the entries of the directory durable ("." is the root).
 	SyncDir(name string) error
-	// SyncAll makes everything written so far through this FS durable at once (syncfs), or returns ErrUnsupported.
+	// SyncAll makes everything written so far through this FS durable at once (syncfs), or returns ErrUnsupported: also once it has failed,
+	// after which only the Sync of a file tells what became of that.
 	SyncAll() error
 	// Lock takes the exclusive lock named name, held until the Closer is closed or the process ends. ErrLocked if it is held.
 	Lock(name string) (io.Closer, error)

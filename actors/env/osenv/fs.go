@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/troupe-broker/troupe/actors/env"
@@ -19,6 +20,9 @@ import (
 type rooted struct {
 	root *os.Root
 	dir  *os.File // the directory itself, for syncfs and statfs
+
+	syncing sync.Mutex // held during syncfs
+	failed  error      // of a syncfs; guarded by syncing
 }
 
 // openFS opens dir, creating it and what is missing above it durably.
@@ -46,7 +50,7 @@ func lookFS(dir string) (env.FS, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("opening directory %q: %w", dir, err), root.Close())
 	}
-	return &rooted{root, self}, nil
+	return &rooted{root: root, dir: self}, nil
 }
 
 // mkdirAll is os.MkdirAll that makes each new entry durable.
@@ -154,7 +158,20 @@ func (r *rooted) SyncDir(name string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-func (r *rooted) SyncAll() error { return syncAll(r.dir) }
+// SyncAll is not tried again after an error, nor beside another one. Linux tells one syncfs of dir that a write-back has failed, of whichever file, and calls
+// the pages clean: the next one would succeed, also for records that the first was not asked about. Each file still tells its own sync.
+func (r *rooted) SyncAll() error {
+	r.syncing.Lock()
+	defer r.syncing.Unlock()
+	if r.failed != nil {
+		return fmt.Errorf("%w since %s", env.ErrUnsupported, r.failed.Error())
+	}
+	err := syncAll(r.dir)
+	if !errors.Is(err, env.ErrUnsupported) {
+		r.failed = err
+	}
+	return err
+}
 
 func (r *rooted) Space() (available, total int64, err error) { return space(r.dir) }
 

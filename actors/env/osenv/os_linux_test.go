@@ -11,6 +11,25 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 )
 
+// Linux tells of a failed write-back by one syncfs, whichever file it was of. The next one finds nothing to write, and would call that durable.
+func TestNoSyncAllSucceedsAfterOneHasFailed(t *testing.T) {
+	f, dir := open(t)
+	broken, err := os.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	broken.Close()
+	r := f.(*rooted)
+	r.dir, broken = broken, r.dir
+	if err := f.SyncAll(); err == nil || errors.Is(err, env.ErrUnsupported) {
+		t.Errorf("the one that fails: %v", err)
+	}
+	r.dir = broken
+	if err := f.SyncAll(); !errors.Is(err, env.ErrUnsupported) {
+		t.Errorf("the next one: %v", err)
+	}
+}
+
 // A JVM locks by fcntl, of which flock knows nothing on Linux.
 func TestLockHeedsThatOfAJVM(t *testing.T) {
 	f, dir := open(t)
