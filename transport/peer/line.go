@@ -38,7 +38,7 @@ var (
 
 const (
 	// tickInterval is how often a connection is looked at. A ping goes out after an interval in which one direction was silent, so each
-	// carries something every second one. Bulk data counts: where an eighth of the window takes longer than silenceMax, no link stays.
+	// carries something every second one. A frame of a node may take as long as its bytes keep coming; that of an application has to be whole.
 	tickInterval = time.Second
 	// silentTicks without a sound end a connection. They are counted, not timed: a process that stood still, or had no processor, finds what
 	// came meanwhile before it blames the other side.
@@ -107,6 +107,8 @@ type inlet struct {
 	greeted  bool
 	believed atomic.Bool
 	tab      *tab // written before believed
+	// coming says that bytes of a node have come since the last tick, if only of a frame that is not whole: records are not sent in parts.
+	coming atomic.Bool
 }
 
 // Received implements env.Receiver.
@@ -116,6 +118,9 @@ func (in *inlet) Received(b []byte) {
 	}
 	in.bytes.Add(int64(len(b)))
 	a, err := in.understand(b)
+	if in.cut.tab == nil {
+		in.coming.Store(true)
+	}
 	if len(a.frames) > 0 {
 		in.sys.Send(in.to, a)
 	}
@@ -439,7 +444,8 @@ func (l *line) tick(ctx *actors.Context, greeted bool) (dead bool) {
 	if l.conn == nil {
 		return false
 	}
-	if l.silent++; l.heard && greeted {
+	coming := l.inlet.coming.Swap(false)
+	if l.silent++; (l.heard || coming) && greeted {
 		l.silent = 0
 	}
 	if greeted && !(l.heard && l.said) {

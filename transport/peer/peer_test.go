@@ -275,6 +275,58 @@ func TestSmallMessagesPassALargeOne(t *testing.T) {
 	}
 }
 
+// packets is a network on which what is written arrives a little at a time, as on a real one.
+type (
+	packets    struct{ env.Net }
+	packetConn struct{ env.Conn }
+)
+
+func (n packets) Listen(address string, accept func(env.Conn)) (env.Listener, error) {
+	return n.Net.Listen(address, func(c env.Conn) { accept(packetConn{c}) })
+}
+
+func (n packets) Dial(address string, limit time.Duration, done func(env.Conn, error)) {
+	n.Net.Dial(address, limit, func(c env.Conn, err error) {
+		if err == nil {
+			c = packetConn{c}
+		}
+		done(c, err)
+	})
+}
+
+func (c packetConn) Write(b []byte) (written bool) {
+	for packet := range slices.Chunk(b, 64<<10) {
+		written = c.Conn.Write(packet)
+	}
+	return written
+}
+
+// Records are not sent in parts. Those that took longer than silenceMax ended their lane, each time they were sent.
+func TestAFrameThatIsStillComingIsNoSilence(t *testing.T) {
+	w, inPackets := sim.NewWorld(1, nil), func(c *Config) { c.Net = packets{c.Net} }
+	a, b := start(t, w, 1, inPackets), start(t, w, 2, inPackets)
+	w.Wire(a.Host, b.Host).Bandwidth, w.Wire(b.Host, a.Host).Bandwidth = 1<<20, 1<<20
+	a.links.Connect(2, "n2:9")
+	w.RunFor(time.Second)
+	records := make([]byte, 6<<20)
+	b.route = func(ctx *actors.Context, msg any) {
+		switch m := msg.(type) {
+		case *protocol.Produce:
+			ctx.Send(m.ReplyTo, &protocol.Produced{Answer: protocol.Answer{ID: m.ID}})
+		case *protocol.PullRecords:
+			ctx.Send(m.ReplyTo, &protocol.RecordsPulled{Answer: protocol.Answer{ID: m.ID}, Partitions: []protocol.PulledPartition{{Batches: records}}})
+		}
+	}
+	pulled := a.ask(&b.self, &protocol.PullRecords{})
+	if w.RunFor(10 * time.Second); len(*pulled) != 1 || (*pulled)[0].(*protocol.RecordsPulled).Size() != len(records) {
+		t.Errorf("an answer did not arrive: %d lanes ended", a.metrics.Lost.Load())
+	}
+	produced := a.ask(&b.self, &protocol.Produce{Acks: 1, Batch: records})
+	if w.RunFor(10 * time.Second); codeOf(t, produced) != protocol.None || a.metrics.Lost.Load() != 0 {
+		t.Errorf("a message is answered %v, and %d lanes ended", codeOf(t, produced), a.metrics.Lost.Load())
+	}
+}
+
 func TestAQueueThatIsFullRefuses(t *testing.T) {
 	w, a, b := linked(t)
 	w.Wire(a.Host, b.Host).Cut = true
