@@ -39,6 +39,7 @@ type following struct {
 	copyPause time.Duration
 	asks      bool          // the leader will be told again where the log ends
 	gap       bool          // what came last from the leader does not go on where the log ends
+	paused    bool          // nothing comes from the leader until it is told again where the log ends
 	gaveWay   time.Duration // when this replica asked last to count for nothing, on the monotonic clock
 	// begunIn is the last epoch whose leader said where the log begins, and what it knows of the producers before.
 	begunIn protocol.LeaderEpoch
@@ -123,7 +124,7 @@ func (a *replicaActor) follow(ctx *actors.Context) {
 		Forgot: a.forgot(),
 	}}
 	ctx.Send(a.replication.Puller, m)
-	a.told, a.fed, a.gap = protocol.ReplicaPosition{}, unfed, false
+	a.told, a.fed, a.gap, a.paused = protocol.ReplicaPosition{}, unfed, false, false
 }
 
 // forgot reports whether the leader has to say what producers there were: the log is empty where others are not, and has no snapshot of them.
@@ -149,7 +150,7 @@ func (a *replicaActor) replicate(ctx *actors.Context, msg any) {
 		if m.epoch != a.machine.Epoch() {
 			return
 		}
-		if a.asks = false; a.cutting == nil && a.ending == serving && !a.machine.Leads() && (a.gap || m.end == a.log.EndOffset()) {
+		if a.asks = false; a.cutting == nil && a.ending == serving && !a.machine.Leads() && (a.gap || a.paused || m.end == a.log.EndOffset()) {
 			a.follow(ctx)
 		}
 	case *progressed:
@@ -247,6 +248,10 @@ func (a *replicaActor) copyLater(ctx *actors.Context, err error) {
 		ctx.Logger().Warn("records of the leader are not taken, and asked for again until they are", slog.String("partition", a.handle.Partition.String()), slog.Any("error", err))
 	}
 	a.giveWay(ctx, err)
+	if !a.replication.Puller.IsZero() {
+		a.paused = true
+		ctx.Send(a.replication.Puller, &pause{from: ctx.Self(), tp: a.handle.Partition})
+	}
 	a.askLater(ctx)
 }
 

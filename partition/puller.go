@@ -54,6 +54,12 @@ type (
 		leader protocol.NodeID // NoNode: it follows nobody any more
 		at     protocol.PullPosition
 	}
+	// pause says that a follower could not take what it was brought. Nothing that comes behind is of use to it, until its next follow.
+	pause struct {
+		control
+		from actors.PID
+		tp   protocol.TopicPartition
+	}
 	// progress is what a follower has that is its leader's too.
 	progress struct {
 		control
@@ -83,6 +89,7 @@ type followed struct {
 	at        protocol.PullPosition     // where it will be with everything it was brought
 	unsettled []brought                 // in order
 	has       *protocol.ReplicaPosition // as said last; nil before the logs are known to agree
+	paused    bool
 }
 
 // brought are records that a follower was given at once.
@@ -126,6 +133,8 @@ func (p *puller) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case *follow:
 		p.follow(m)
+	case *pause:
+		p.pause(m)
 	case *progress:
 		p.progressed(m)
 	case *protocol.RecordsPulled:
@@ -212,6 +221,15 @@ func (p *puller) follow(m *follow) {
 	}
 }
 
+// pause has the leader send nothing for a follower. What that passes over would never be settled, and leave no room for the others.
+func (p *puller) pause(m *pause) {
+	if f := p.followed[m.tp]; f != nil && f.from.Equal(m.from) && !f.paused {
+		s := p.streams.get(f.leader)
+		s.settle(f, math.MaxInt64)
+		f.paused, s.news = true, append(s.news, protocol.PullPosition{Partition: m.tp, Gone: true})
+	}
+}
+
 func (p *puller) progressed(m *progress) {
 	f := p.followed[m.at.Partition]
 	if f == nil || !f.from.Equal(m.from) || f.at.LeaderEpoch != m.at.LeaderEpoch {
@@ -280,7 +298,7 @@ func (s *stream) ended(id uint64, failed bool) {
 // all are the positions of everything that is followed at a node, and what of it the logs are known to agree in.
 func (p *puller) all(node protocol.NodeID) (out []protocol.PullPosition, progress []protocol.ReplicaPosition) {
 	for _, f := range p.followed {
-		if f.leader == node {
+		if f.leader == node && !f.paused {
 			out = append(out, f.at)
 		}
 	}
@@ -325,7 +343,7 @@ func (p *puller) answered(ctx *actors.Context, m *protocol.RecordsPulled) {
 	for i := range m.Partitions {
 		part := &m.Partitions[i]
 		f := p.followed[part.Partition]
-		if f == nil || f.at.LeaderEpoch != part.LeaderEpoch {
+		if f == nil || f.paused || f.at.LeaderEpoch != part.LeaderEpoch {
 			continue
 		}
 		if n := len(part.Batches); n > 0 {

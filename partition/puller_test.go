@@ -36,6 +36,59 @@ func TestFollowersBehindWaitForTheDisk(t *testing.T) {
 	}
 }
 
+// What a follower on a full disk passed over counted as on its way to the disk until the follower asked again, up to copyRetryMax later. So long the followers
+// on the other disks of the node got nothing from that leader.
+func TestAFollowerThatTakesNothingHoldsUpNoOthers(t *testing.T) {
+	config := diskConfig()
+	s := newStage(t, config)
+	s.actor.replication.Puller = actors.NewPID("test", "puller")
+	h := actortest.New(t, NewPuller(PullerConfig{Node: 1, Reach: func(protocol.NodeID, string) actors.PID { return actors.NewPID("2", "feeder") }}).New())
+	var question *protocol.PullRecords
+	named := false // the leader knows the follower
+	pass := func(msgs ...any) {
+		for ; len(msgs) > 0; msgs = msgs[1:] {
+			switch m := msgs[0].(type) {
+			case *pulled:
+				msgs = append(msgs, actortest.Messages(s.turn(m))...)
+			case *protocol.PullRecords:
+				for _, at := range m.Partitions {
+					named = !at.Gone
+				}
+				question = m
+			case *protocol.ReplicaProgress:
+			default:
+				msgs = append(msgs, actortest.Messages(append(h.Deliver(m), h.EndTurn()...))...)
+			}
+		}
+	}
+	l := leadOf(tp0, config)
+	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
+	pass(actortest.Messages(s.turn(&lead{HostedPartition: l, config: &config}))...)
+	s.faults.fail(&s.faults.write, errDiskFull)
+	large := batchOf(producing{value: strings.Repeat("v", behindPulledMax)})
+	large.SetLeaderEpoch(4)
+	for from := range int64(2 * pulledBytesMax / behindPulledMax) {
+		id := question.ID
+		large.SetBaseOffset(from)
+		pass(&protocol.RecordsPulled{Answer: protocol.Answer{ID: id}, Partitions: []protocol.PulledPartition{{Partition: tp0, LeaderEpoch: 4, From: from, Batches: large}}})
+		if question.ID == id {
+			t.Fatalf("after %d answers the leader is asked no more", from+1)
+		}
+	}
+	if question.MaxBytes != behindPulledMax || named {
+		t.Errorf("there is room for %d; the leader goes on sending: %v", question.MaxBytes, named)
+	}
+
+	// It asks again also if it has taken something meanwhile that was on its way.
+	s.faults.fail(&s.faults.write, nil)
+	large.SetBaseOffset(0)
+	pass(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Batches: large}})
+	pass(actortest.Messages(append(s.Advance(copyRetry), s.EndTurn()...))...)
+	if !named || len(question.Partitions) != 1 || question.Partitions[0].End != 1 {
+		t.Errorf("after its pause the leader is told %+v", question.Partitions)
+	}
+}
+
 // A leader that is cut off from the controller hears from its followers that it was replaced. When that was lost with a link it went on coordinating groups.
 func TestAReplacedLeaderIsToldUntilItHasHeard(t *testing.T) {
 	leader, replica := actors.NewPID("2", "feeder"), actors.NewPID("1", "replica")
