@@ -192,7 +192,7 @@ func finishDir(fsys env.FS, starts []format.PartitionOffset, positions []format.
 	if err := storage.WritePositions(fsys, positions); err != nil {
 		return err
 	}
-	return fsys.SyncAll() // index files are trusted after a clean stop
+	return storage.SyncLogs(fsys, positions) // index files are trusted after a clean stop
 }
 
 func (h *Host) dirClosed(ctx *actors.Context, m *dirClosed) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -139,6 +140,19 @@ func TestCleanStopLeavesNothingToScan(t *testing.T) {
 		t.Errorf("a duplicate across a clean stop is answered %+v", out)
 	}
 	w.appended(h, producing{pid: 5, sequence: 10}, 10)
+}
+
+// So it is on macOS, and on Linux before 5.8.
+func TestAStopIsCleanWithoutSyncfs(t *testing.T) {
+	w := newWorld(t)
+	w.appended(w.led(tp0, osConfig()), producing{pid: 5}, 0)
+	w.faults.fail(&w.faults.syncAll, env.ErrUnsupported)
+	if err := w.stop(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(w.path, ".kafka_cleanshutdown")); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // A duplicate must not be acknowledged before its original is: here the original waits for a disk that takes its time.

@@ -223,7 +223,7 @@ func (h *home) settle() error {
 	})
 	slices.SortFunc(h.starts, byPartition)
 	slices.SortFunc(h.compacted, byPartition)
-	if err := h.sync(); err != nil {
+	if err := storage.SyncLogs(h.fs, h.positions); err != nil {
 		return err
 	}
 	err := storage.WritePositions(h.fs, h.positions)
@@ -237,20 +237,6 @@ func (h *home) settle() error {
 		err = storage.WriteCleanShutdown(h.fs, storage.CleanShutdown{BrokerEpoch: -1, DirectoryID: h.id})
 	}
 	return err
-}
-
-// sync makes the names durable that the logs consist of; the files are.
-func (h *home) sync() error {
-	err := h.fs.SyncAll()
-	if !errors.Is(err, env.ErrUnsupported) {
-		return err
-	}
-	for _, p := range h.positions {
-		if err := h.fs.SyncDir(storage.DirName(p.Partition)); err != nil {
-			return err
-		}
-	}
-	return h.fs.SyncDir(".")
 }
 
 // finish makes the directories a node's: the one with the metadata log last, without which the others do not start.

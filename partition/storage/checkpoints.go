@@ -49,6 +49,39 @@ func ReadOffsets(files env.FS, name string) ([]format.PartitionOffset, error) {
 	return entries, nil
 }
 
+// SyncLogs makes all files of closed logs durable, and their names: at once, or one by one where the system cannot do that. Blocks.
+func SyncLogs(files env.FS, logs []format.PartitionPosition) error {
+	if err := files.SyncAll(); !errors.Is(err, env.ErrUnsupported) {
+		return err
+	}
+	for _, l := range logs {
+		if err := syncFilesOf(files, DirName(l.Partition)); err != nil {
+			return err
+		}
+	}
+	return files.SyncDir(".")
+}
+
+func syncFilesOf(files env.FS, dir string) error {
+	entries, err := files.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if e.IsDir {
+			continue
+		}
+		f, err := files.Open(dir+"/"+e.Name, false)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return files.SyncDir(dir)
+}
+
 // WritePositions replaces the positions checkpoint of a log directory. 10,000 entries are 880 KB and one sync.
 func WritePositions(files env.FS, entries []format.PartitionPosition) error {
 	return ReplaceFile(files, ".", PositionsName, format.EncodePositions(entries))

@@ -292,7 +292,7 @@ func (l *Log) firstBase() int64 {
 }
 
 // Close ends the log. With clean it first makes everything durable and writes the indexes, so that Position is then the end of the
-// log and the next Open with Clean scans nothing; the caller syncs the log directory as a whole (FS.SyncAll) before it writes the
+// log and the next Open with Clean scans nothing; the caller syncs the log directory as a whole (SyncLogs) before it writes the
 // marker of the clean shutdown. No flush task may be running. Blocks.
 func (l *Log) Close(clean bool) error {
 	var err error

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -245,7 +244,7 @@ func TestSpaceAndSyncAll(t *testing.T) {
 	if err != nil || available <= 0 || available > total {
 		t.Errorf("space %d of %d, %v", available, total, err)
 	}
-	if err := f.SyncAll(); (runtime.GOOS == "linux" && err != nil) || (err != nil && !errors.Is(err, env.ErrUnsupported)) {
+	if err := f.SyncAll(); err != nil && !errors.Is(err, env.ErrUnsupported) {
 		t.Error(err)
 	}
 }

@@ -3,6 +3,7 @@ package osenv
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"runtime"
 
@@ -49,8 +50,19 @@ func (f *file) Sync() error {
 	return pathError("fdatasync", f.f, err)
 }
 
-// syncAll flushes the file system of dir. Linux reports write-back errors through it since 5.8.
+// syncfsTells reports whether syncfs of a release of Linux says that a write-back has failed. Source: syncfs(2).
+func syncfsTells(release string) bool {
+	var major, minor int
+	_, _ = fmt.Sscanf(release, "%d.%d", &major, &minor)
+	return major > 5 || major == 5 && minor >= 8
+}
+
+// syncAll flushes the file system of dir, unless that would succeed whatever the disk did.
 func syncAll(dir *os.File) error {
+	var system unix.Utsname
+	if unix.Uname(&system) != nil || !syncfsTells(unix.ByteSliceToString(system.Release[:])) {
+		return env.ErrUnsupported
+	}
 	err := uninterrupted(func() error { return unix.Syncfs(int(dir.Fd())) })
 	return pathError("syncfs", dir, err)
 }

@@ -14,6 +14,9 @@ import (
 // Linux tells of a failed write-back by one syncfs, whichever file it was of. The next one finds nothing to write, and would call that durable.
 func TestNoSyncAllSucceedsAfterOneHasFailed(t *testing.T) {
 	f, dir := open(t)
+	if errors.Is(f.SyncAll(), env.ErrUnsupported) {
+		t.Skip("Linux before 5.8")
+	}
 	broken, err := os.Open(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -27,6 +30,14 @@ func TestNoSyncAllSucceedsAfterOneHasFailed(t *testing.T) {
 	r.dir = broken
 	if err := f.SyncAll(); !errors.Is(err, env.ErrUnsupported) {
 		t.Errorf("the next one: %v", err)
+	}
+}
+
+func TestSyncfsIsNotBelievedBeforeItTellsOfErrors(t *testing.T) {
+	for release, want := range map[string]bool{"4.18.0-553.el8.x86_64": false, "5.4.0-216-generic": false, "": false, "5.8.0": true, "5.15.0-1": true, "6.1.0-37-amd64": true} {
+		if syncfsTells(release) != want {
+			t.Errorf("%q: not %v", release, want)
+		}
 	}
 }
 
