@@ -331,15 +331,9 @@ func TestWhatAnActorAcknowledgedBeforeItsEndIsCommitted(t *testing.T) {
 	}
 }
 
-// standstill runs no actor.
-type standstill struct{}
-
-func (standstill) Schedule(actors.Runnable) {}
-func (standstill) Turn() int                { return 1 }
-
 // Neither is sent again: credit would be lost, and the records of a delivery that did not arrive be acknowledged with the next.
 func TestReadsDoNotCrowdOutWhatActorsSay(t *testing.T) {
-	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Dispatcher: standstill{}, OnDeadLetter: func(_ actors.PID, msg any) { t.Errorf("%T is lost", msg) }})
+	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Dispatcher: actortest.Standstill{}, OnDeadLetter: func(_ actors.PID, msg any) { t.Errorf("%T is lost", msg) }})
 	pid, err := sys.Spawn(Consume(Consumption{Routes: &paths{}, Members: []actors.PID{alice}}))
 	if err != nil {
 		t.Fatal(err)

@@ -77,15 +77,9 @@ func TestWhatAnApplicationLeavesBehindEnds(t *testing.T) {
 	}
 }
 
-// standstill runs no actor.
-type standstill struct{}
-
-func (standstill) Schedule(actors.Runnable) {}
-func (standstill) Turn() int                { return 1 }
-
 // Clients are told what changed: of a leader that came with an image that was missed they would never hear.
 func TestABusyRouterMissesNoImage(t *testing.T) {
-	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Dispatcher: standstill{}, OnDeadLetter: func(_ actors.PID, msg any) { t.Errorf("%T is lost", msg) }})
+	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Dispatcher: actortest.Standstill{}, OnDeadLetter: func(_ actors.PID, msg any) { t.Errorf("%T is lost", msg) }})
 	pid, err := sys.Spawn(NewRouter("router", nowhere{}, false, nil))
 	if err != nil {
 		t.Fatal(err)
