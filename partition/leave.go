@@ -16,6 +16,7 @@ import (
 // the marker that lets the next start trust all that. Answered by LogsClosed; the system is shut down after that. Without it the
 // next start recovers as after a crash.
 type CloseLogs struct {
+	control
 	protocol.Head
 	// BrokerEpoch of the node, for the marker (KIP-966).
 	BrokerEpoch protocol.BrokerEpoch

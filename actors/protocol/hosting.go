@@ -31,6 +31,9 @@ type HostedPartition struct {
 	Removing []NodeID // those that go when it is done
 }
 
+// CorrelationID lets it pass a mailbox that the partitions of a large node have filled: a change is said once. The controller bounds those under way.
+func (*HostPartitions) CorrelationID() uint64 { return 0 }
+
 // Refused answers for a host that is gone.
 func (m *HostPartitions) Refused(actors.Refusal) (actors.PID, any) {
 	return m.ReplyTo, &PartitionsHosted{Answer: Answer{m.ID}}
