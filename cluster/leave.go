@@ -22,6 +22,9 @@ const (
 // there is nobody, or after leaveMax. The node must serve until then. Source: BrokerLifecycleManager, controlled shutdown.
 type Leave struct{ protocol.Head }
 
+// CorrelationID lets it pass a full mailbox; it is sent once.
+func (*Leave) CorrelationID() uint64 { return 0 }
+
 // Left answers Leave.
 type Left struct{ protocol.Answer }
 
