@@ -157,6 +157,11 @@ type (
 	found struct{ connect } // without an address: nowhere
 )
 
+// CorrelationID lets an address pass a mailbox that the connections of strangers have filled, as unasked does: nobody says it again.
+func (connect) CorrelationID() uint64 { return 0 }
+func (seek) CorrelationID() uint64    { return 0 }
+func (moved) CorrelationID() uint64   { return 0 }
+
 // greetingsMax bounds the connections that have not said yet whose they are. The next one takes the place of another: see lobby.
 const greetingsMax = 128
 
