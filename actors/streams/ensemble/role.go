@@ -2,6 +2,7 @@ package ensemble
 
 import (
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors"
@@ -106,7 +107,8 @@ func (m *member) located(ctx *actors.Context, a *protocol.OffsetsFetched) {
 		if slices.Contains(m.roles, r) && !slices.ContainsFunc(its, func(o protocol.CommitOffset) bool { return o.Code != protocol.None }) {
 			ctx.Logger().Debug("a task begins", "application", m.topology.Name, "task", r.String(), "epoch", m.wantedAt, "offsets", its)
 			t := m.newTask(ctx.Self(), r, its)
-			r.pid = ctx.Spawn(actors.Spec{New: func() actors.Actor { return t }})
+			// All that has a weight are reads, one for each partition, which no bound refuses: one of bytes would refuse finish and drop in their place.
+			r.pid = ctx.Spawn(actors.Spec{Bytes: math.MaxInt, New: func() actors.Actor { return t }})
 		}
 	}
 	m.locateLater(ctx)
