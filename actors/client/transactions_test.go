@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -100,6 +101,17 @@ func TestOnlyAFencedProducerEnds(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	}
+}
+
+// It is told once, and may well be the actor that records are delivered to.
+func TestABusyOwnerHearsThatItsProducerEnded(t *testing.T) {
+	sys := actors.NewSystem(actors.Config{Env: osenv.New(), Dispatcher: actortest.Standstill{}, OnDeadLetter: func(_ actors.PID, msg any) { t.Errorf("%T is lost", msg) }})
+	owner, err := sys.Spawn(actors.Spec{Messages: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	sys.Send(owner, &protocol.Delivered{})
+	sys.Send(owner, &protocol.ProducerEnded{})
 }
 
 // TestNothingBehindAGapIsCommitted: a transaction that was lost on its way takes those after it along, and all is delivered again from where the group is.

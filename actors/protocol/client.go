@@ -263,6 +263,9 @@ type ProducerEnded struct {
 	TransactionalID string
 }
 
+// CorrelationID lets it pass a full mailbox; it is sent once.
+func (*ProducerEnded) CorrelationID() uint64 { return 0 }
+
 // TakeProducerID asks a node for a producer id that nobody had before. Answered by ProducerIDTaken.
 type TakeProducerID struct{ Head }
 
