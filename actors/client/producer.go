@@ -131,7 +131,7 @@ func (p *producer) Receive(ctx *actors.Context, msg any) {
 		} else if q := p.requests[m.ID]; q != nil {
 			delete(p.requests, m.ID)
 			q.request = 0
-			p.failed(ctx, q, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "the partition did not answer in time"})
+			p.failed(ctx, q, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "the partition did not answer in time"}, q.failed)
 		}
 	case againDue:
 		m.q.waits = false
@@ -271,7 +271,7 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 	}
 	batch, memory, err := p.build(q)
 	if err != nil {
-		p.failed(ctx, q, protocol.Fault{Code: protocol.InvalidRecord, Reason: err.Error()})
+		p.failed(ctx, q, protocol.Fault{Code: protocol.InvalidRecord, Reason: err.Error()}, q.unsent)
 		return
 	}
 	leader, code := p.Routes.Leader(q.tp)
@@ -282,7 +282,7 @@ func (p *producer) send(ctx *actors.Context, q *queue) {
 	}
 	if fault.Failed() {
 		memory.Release()
-		p.failed(ctx, q, fault)
+		p.failed(ctx, q, fault, q.unsent)
 		return
 	}
 	m := &protocol.Produce{Partition: q.tp, LeaderEpoch: protocol.NoLeaderEpoch, Acks: -1, Deadline: ctx.Mono() + p.RequestTimeout, Batch: admitted, Release: memory}
@@ -324,7 +324,7 @@ func fill(records []pending, bytesMax int) int {
 
 func (p *producer) produced(ctx *actors.Context, q *queue, m *protocol.Produced) {
 	if m.Failed() {
-		p.failed(ctx, q, m.Fault)
+		p.failed(ctx, q, m.Fault, q.failed)
 		return
 	}
 	q.appended(q.sent)
@@ -338,8 +338,8 @@ func (p *producer) produced(ctx *actors.Context, q *queue, m *protocol.Produced)
 }
 
 // failed tries the batch again or gives it up.
-func (p *producer) failed(ctx *actors.Context, q *queue, f protocol.Fault) {
-	switch q.sequence.failed(f.Code, ctx.Mono() >= q.records[0].of.deadline || p.txn != nil && p.txn.fault.Failed()) {
+func (p *producer) failed(ctx *actors.Context, q *queue, f protocol.Fault, judge func(code protocol.Code, late bool) verdict) {
+	switch judge(f.Code, ctx.Mono() >= q.records[0].of.deadline || p.txn != nil && p.txn.fault.Failed()) {
 	case again:
 		q.waits = true
 		ctx.After(retryWait, againDue{q})

@@ -107,6 +107,22 @@ func TestARefusedBatchLeavesItsSequenceToTheNext(t *testing.T) {
 	}
 }
 
+// The log of a topic that was just made may not be open yet.
+func TestABatchThatWaitedForItsLeaderIsSplitToo(t *testing.T) {
+	w := newWriter(t, Production{})
+	routes := w.p.Routes.(*paths)
+	routes.leader = protocol.NotLeaderOrFollower
+	w.order(1, "a", "b")
+	w.EndTurn()
+	routes.leader = protocol.None
+	w.Advance(retryWait)
+	m, _, _ := w.sent()
+	actortest.Expect(t, w.answer(m, protocol.MessageTooLarge, -1))
+	if _, b, values := w.sent(); values != "a" || b.ProducerID() != 5 {
+		t.Errorf("%s of producer %d", values, b.ProducerID())
+	}
+}
+
 func TestABatchThatIsTooLargeForItsTopicIsSplit(t *testing.T) {
 	w := newWriter(t, Production{})
 	w.order(1, "a", "b", "c", "d")

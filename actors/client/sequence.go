@@ -42,6 +42,11 @@ func (s *sequence) failed(code protocol.Code, late bool) verdict {
 		return lost // the log and this producer do not agree about what was appended
 	}
 	s.uncertain = s.uncertain || !neverAppended(code)
+	return s.unsent(code, late)
+}
+
+// unsent is failed for an attempt that did not leave the producer: whatever its code, it has put nothing into the log.
+func (s *sequence) unsent(code protocol.Code, late bool) verdict {
 	switch {
 	case code.Retriable() && code != protocol.CorruptMessage && !late:
 		return again
