@@ -439,6 +439,37 @@ func TestOutOfRangeBeginsAgainUnderALeaseThatFits(t *testing.T) {
 	}
 }
 
+// A group that stays beyond the end passes over what is written until the log gets there.
+func TestAGroupFollowsALogThatWentBack(t *testing.T) {
+	for _, underWay := range []bool{false, true} { // a commit of the log before
+		s := newStage(t, Consumption{Members: []actors.PID{alice}})
+		_, fetch := s.owns()
+		s.brings(fetch, 4)
+		fetch = take[*protocol.FetchRecords](s)
+		var before *protocol.CommitOffsets
+		if underWay {
+			s.do(ack(take[*protocol.Delivered](s)))
+			s.last = s.Advance(s.c.CommitEvery)
+			before = take[*protocol.CommitOffsets](s)
+		}
+		for range 2 { // the follower and the leader
+			s.do(fetch.Failed(protocol.OffsetOutOfRange))
+			fetch = take[*protocol.FetchRecords](s)
+		}
+		s.do(&protocol.RecordsFetched{Answer: protocol.Answer{ID: fetch.ID}, Offset: 5, Next: 5})
+		if underWay {
+			s.do(before.Failed(protocol.None))
+		}
+		s.last = s.Advance(s.c.CommitEvery)
+		commit := take[*protocol.CommitOffsets](s)
+		s.do(commit.Failed(protocol.None))
+		s.do(&protocol.StopConsuming{})
+		if r := take[*protocol.PartitionRevoked](s); commit.Offsets[0].Offset != 5 || r.Committed != 5 {
+			t.Errorf("%+v, %+v", commit.Offsets, r)
+		}
+	}
+}
+
 // A follower never says that an offset is beyond the end, and its disk may fail while the leader's does not.
 func TestWhatAFollowerDoesNotAnswerTheLeaderIsAsked(t *testing.T) {
 	for _, code := range []protocol.Code{protocol.OffsetNotAvailable, protocol.KafkaStorageError, protocol.None} { // None: no answer

@@ -107,6 +107,7 @@ func (c *consumer) begin(ctx *actors.Context, o *owned, offset int64) {
 		c.withdraw(o)
 		c.assignTo(o, by)
 		o.lane.begin(offset)
+		o.clean = -1 // the group may be beyond it, and would pass over what is written there
 	default:
 		o.position = offset
 	}

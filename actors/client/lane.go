@@ -111,10 +111,7 @@ func (l *lane) skips(from, to int64) bool {
 }
 
 // dirty reports that something is acknowledged and still to be committed by the consumer itself.
-func (l *lane) dirty() bool { return l.acked > l.clean && !l.exact }
+func (l *lane) dirty() bool { return l.acked != l.clean && !l.exact }
 
-// kept says that everything below offset is committed.
-func (l *lane) kept(offset int64) {
-	l.committed = max(l.committed, offset)
-	l.clean = max(l.clean, offset)
-}
+// kept says that the group is at offset. After the log has gone back that may be before where it was, or beyond acked: a commit was under way.
+func (l *lane) kept(offset int64) { l.committed, l.clean = offset, offset }

@@ -118,7 +118,7 @@ func (c *consumer) decided(ctx *actors.Context, m *decided) {
 		switch {
 		case o == nil || o.lease != d.Number:
 		case m.committed:
-			o.kept(min(d.Next, o.delivered))
+			o.kept(max(o.acked, min(d.Next, o.delivered)))
 			c.acknowledged(ctx, &protocol.Acknowledge{Lease: d.Lease, Next: d.Next})
 		default:
 			o.exact = true
