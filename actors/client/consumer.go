@@ -318,10 +318,10 @@ func (c *consumer) stopping(ctx *actors.Context) {
 	c.tell(ctx, protocol.Fault{})
 }
 
-// damaged ends because a partition cannot be read.
-func (c *consumer) damaged(ctx *actors.Context, o *owned, why string) {
+// unreadable ends because a partition is damaged, or may not be read.
+func (c *consumer) unreadable(ctx *actors.Context, o *owned, code protocol.Code, why string) {
 	c.hurry(ctx)
-	c.end(ctx, protocol.Fault{Code: protocol.CorruptMessage, Reason: o.topic + ": " + why})
+	c.end(ctx, protocol.Fault{Code: code, Reason: o.topic + ": " + why})
 }
 
 // hurry does at once what leave does in good order: nobody waits for the answers.

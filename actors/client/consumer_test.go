@@ -505,6 +505,16 @@ func TestAConsumerThatFindsDamageCommitsAndLeaves(t *testing.T) {
 	}
 }
 
+// To describe a topic is enough to be given its partitions.
+func TestAConsumerThatMayNotReadSaysSoAndLeaves(t *testing.T) {
+	s := newStage(t, Consumption{Members: []actors.PID{alice}})
+	_, fetch := s.owns()
+	s.do(fetch.Failed(protocol.TopicAuthorizationFailed))
+	if take[*protocol.ConsumerEnded](s).Code != protocol.TopicAuthorizationFailed || take[*protocol.HeartbeatConsumer](s).MemberEpoch != leavingEpoch {
+		t.Errorf("%+v", s.last)
+	}
+}
+
 // packed is a small batch of one record that unpacks to more than 64 MiB.
 func packed(t *testing.T, base int64) []byte {
 	b := record.NewBuilder(record.Options{Codec: record.Zstd})

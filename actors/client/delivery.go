@@ -1,6 +1,8 @@
 package client
 
 import (
+	"cmp"
+
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
@@ -60,8 +62,8 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 		}
 		o.position = c.reset() // retention was faster; what is out goes on
 		c.read(ctx, o)
-	case m.Code == protocol.CorruptMessage:
-		c.damaged(ctx, o, m.Reason)
+	case m.Code == protocol.CorruptMessage || m.Code == protocol.TopicAuthorizationFailed:
+		c.unreadable(ctx, o, m.Code, cmp.Or(m.Reason, "it cannot be read"))
 	case m.Failed():
 		o.strict = !o.strict && m.Code != protocol.ThrottlingQuotaExceeded // Source: FetchCollector.handleInitializeErrors
 		c.readLater(ctx, o)
@@ -74,7 +76,7 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 func (c *consumer) arrived(ctx *actors.Context, o *owned, m *protocol.RecordsFetched) {
 	records, rest, err := decode(m.Batches, m.Offset, m.Aborted)
 	if err != nil {
-		c.damaged(ctx, o, err.Error())
+		c.unreadable(ctx, o, protocol.CorruptMessage, err.Error())
 		return
 	}
 	if o.position < 0 {
