@@ -64,7 +64,7 @@ func Consume(s Consumption) actors.Spec {
 }
 
 func newConsumer(s Consumption) *consumer {
-	c := &consumer{Consumption: s.withDefaults(), full: true, fetches: map[uint64]*owned{}, undecided: map[protocol.TopicPartition]bool{}}
+	c := &consumer{Consumption: s.withDefaults(), full: true, fetches: map[uint64]*owned{}, undecided: map[protocol.TopicPartition][]actors.PID{}}
 	for _, pid := range c.Members {
 		if c.crew.find(pid) >= 0 {
 			continue
@@ -104,8 +104,8 @@ type consumer struct {
 	rows        []*owned
 	offsets     []protocol.CommitOffset
 	commitTimer actors.TimerID
-	// undecided are partitions with offsets in a transaction that may yet be committed: until it has ended nobody knows where the group is.
-	undecided map[protocol.TopicPartition]bool
+	// undecided are partitions with offsets in a transaction that may yet be committed, and the producers of these: until then nobody knows where the group is.
+	undecided map[protocol.TopicPartition][]actors.PID
 }
 
 // askersMax bounds those who wait for the end; others are answered at once that it is on its way.

@@ -15,7 +15,7 @@ func (c *consumer) locate(ctx *actors.Context) {
 	c.wanted = c.wanted[:0]
 	m := &protocol.FetchOffsets{Member: c.member(), Generation: c.epoch, RequireStable: true}
 	for _, o := range c.owned {
-		if o.phase == locating && !c.undecided[o.tp] {
+		if o.phase == locating && len(c.undecided[o.tp]) == 0 {
 			c.wanted = append(c.wanted, o)
 			m.Wanted = append(m.Wanted, protocol.WantedOffset{Topic: o.topic, Partition: o.tp.Partition, TopicID: o.tp.Topic})
 		}

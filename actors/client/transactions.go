@@ -285,7 +285,7 @@ func (p *producer) endTransactions(ctx *actors.Context, f protocol.Fault) {
 // settle tells those who asked for transactions, and the consumers of what they were made of, what became of them.
 func settle(ctx *actors.Context, group []*protocol.Transact, f protocol.Fault) {
 	for _, w := range consumersOf(group) {
-		ctx.Send(w.consumer, &decided{done: w.done, committed: !f.Failed()})
+		ctx.Send(w.consumer, &decided{producer: ctx.Self(), done: w.done, committed: !f.Failed()})
 	}
 	for _, m := range group {
 		if !m.ReplyTo.IsZero() { // who is done with records need not know: they come again

@@ -141,11 +141,26 @@ func TestNothingBehindAGapIsCommitted(t *testing.T) {
 	if s.last = s.Advance(retryWait); count[*protocol.FetchOffsets](s) != 0 {
 		t.Error("it is asked where the group is while that is undecided")
 	}
-	s.do(&decided{done: got, committed: true})
+	s.do(&decided{producer: bob, done: got, committed: true})
 	find := take[*protocol.FetchOffsets](s)
 	s.do(&protocol.OffsetsFetched{Answer: protocol.Answer{ID: find.ID}, Offsets: []protocol.CommitOffset{{Topic: "t", Offset: 10 + 2*deliverMax}}})
 	if at := take[*protocol.PartitionAssigned](s); at.Offset != 10+2*deliverMax || at.Number == got[0].Number {
 		t.Errorf("%+v", at)
+	}
+}
+
+// Offsets that are still on their way to the coordinator do not keep it from saying where the group was: what they stand for would be copied twice.
+func TestOneProducerDoesNotDecideForAnother(t *testing.T) {
+	s := newStage(t, Consumption{Members: []actors.PID{alice}})
+	_, fetch := s.owns()
+	s.brings(fetch, 4)
+	done := []*protocol.Delivered{take[*protocol.Delivered](s)}
+	s.do(&within{Head: protocol.Head{ReplyTo: bob, ID: 7}, done: done, name: "x", id: 5, epoch: 1})
+	other := newTransactor(t)
+	settle(other.Context(), []*protocol.Transact{{Done: done}}, protocol.Fault{Code: protocol.UnknownMemberID})
+	s.do(actortest.Take[*decided](t, other.Effects()))
+	if s.last = s.Advance(retryWait); count[*protocol.FetchOffsets](s) != 0 {
+		t.Error("it is asked where the group is while that is undecided")
 	}
 }
 

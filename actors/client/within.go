@@ -53,6 +53,7 @@ func (m *Written) Commit(ctx *actors.Context, routes Routes, who protocol.Member
 // decided tells a consumer that a transaction is over in which its actors were done with something, or would have been.
 type decided struct {
 	protocol.Answer // no mailbox refuses it
+	producer        actors.PID
 	done            []*protocol.Delivered
 	committed       bool
 }
@@ -103,7 +104,9 @@ func (c *consumer) commitWithin(ctx *actors.Context, m *within) {
 	}
 	for _, d := range m.done {
 		c.find(d.Partition).exact = true
-		c.undecided[d.Partition] = true
+		if by := c.undecided[d.Partition]; !slices.ContainsFunc(by, m.ReplyTo.Equal) {
+			c.undecided[d.Partition] = append(by, m.ReplyTo)
+		}
 	}
 	ctx.Send(shard, out)
 }
@@ -111,7 +114,10 @@ func (c *consumer) commitWithin(ctx *actors.Context, m *within) {
 // decided takes what was committed as acknowledged, and has the rest delivered again.
 func (c *consumer) decided(ctx *actors.Context, m *decided) {
 	for _, d := range m.done {
-		delete(c.undecided, d.Partition)
+		by := slices.DeleteFunc(c.undecided[d.Partition], m.producer.Equal)
+		if c.undecided[d.Partition] = by; len(by) == 0 {
+			delete(c.undecided, d.Partition)
+		}
 	}
 	for _, d := range m.done {
 		o := c.find(d.Partition)
