@@ -245,7 +245,7 @@ func (p *producer) steered(ctx *actors.Context, request uint64, f protocol.Fault
 		p.id, p.epoch = id, epoch
 		t.stage = ready
 		p.decided(ctx)
-	case t.stage == committing:
+	case t.stage == committing && f.Code != protocol.TransactionalIDAuthorizationFailed: // which no coordinator has said: an attempt before may be committed
 		t.stage, t.fault = aborting, f
 		p.steer(ctx)
 	case t.stage == aborting:

@@ -164,6 +164,19 @@ func TestOneProducerDoesNotDecideForAnother(t *testing.T) {
 	}
 }
 
+// The answer to a commit is lost, and its repetition is not let through. If the right came back, what was committed would be written again.
+func TestACommitOfUnknownFateIsNotTakenForAborted(t *testing.T) {
+	w := newTransactor(t)
+	w.transact(1, "a")
+	m, _, _ := w.sent()
+	w.produced(m, protocol.None)
+	again := actortest.Take[*protocol.EndTransaction](t, w.Advance(coordinatorWait))
+	last := w.Deliver(again.Failed(protocol.TransactionalIDAuthorizationFailed))
+	if ended := actortest.Take[*protocol.ProducerEnded](t, last); ended.Code != protocol.TransactionalIDAuthorizationFailed {
+		t.Errorf("%+v", ended)
+	}
+}
+
 // TestAMemberByItselfIsAskedLast: it hears where its records end, and its offsets decide like a consumer's.
 func TestAMemberByItselfIsAskedLast(t *testing.T) {
 	for _, code := range []protocol.Code{protocol.None, protocol.UnknownMemberID} {

@@ -249,14 +249,15 @@ func (m *Transact) Refused(why actors.Refusal) (actors.PID, any) {
 	return m.ReplyTo, m.Failed(Fault{Code: codeOf(why)})
 }
 
-// Transacted answers Transact. Without a Fault it is committed, whatever node dies from then on; with PRODUCER_FENCED nobody here knows.
+// Transacted answers Transact. Without a Fault it is committed, whatever node dies from then on. If the producer has ended (ProducerEnded), as with
+// PRODUCER_FENCED, nobody here knows.
 type Transacted struct {
 	Answer
 	Fault
 }
 
 // ProducerEnded tells the owner of a transactional producer that it will write nothing any more, since a newer one has its TransactionalID
-// (PRODUCER_FENCED), or the broker does not give it one.
+// (PRODUCER_FENCED), or the broker does not let it have one.
 type ProducerEnded struct {
 	Fault
 	Producer        actors.PID
