@@ -24,7 +24,8 @@ type Sink interface {
 	// *RecordError blames one record, which is tolerated or not as errors.tolerance says, and the others are put again; any other error ends the task.
 	Put(ctx context.Context, records []Record) error
 	// Flush makes last what was put. Its answer has the offsets that may be committed, each that of the next record to come, by the records' Original; nil stands
-	// for everything put. After an error that wraps ErrRetriable it is called again; any other ends the task.
+	// for everything put. One that is further than the last Put without an error is not committed. After an error that wraps ErrRetriable it is called again; any
+	// other ends the task.
 	Flush(ctx context.Context) (map[Partition]int64, error)
 	// Close takes partitions away. Flush was called before, unless the task failed or the partitions are lost already.
 	Close(ctx context.Context, partitions []Partition) error

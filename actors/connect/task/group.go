@@ -137,10 +137,10 @@ func (w *sink) flush(ctx context.Context) error {
 		at := has.next
 		if offsets != nil {
 			given, ok := offsets[p]
-			if !ok {
+			if !ok || given > at { // it got there in a Put that failed, and may not be able to begin at any offset before
 				continue
 			}
-			at = min(at, given)
+			at = given
 		}
 		if at < 0 {
 			continue

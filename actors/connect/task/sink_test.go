@@ -471,6 +471,36 @@ func TestATaskThatIsStoppedDoesNotCommitWhatItCouldNotPut(t *testing.T) {
 	}
 }
 
+// ahead is a sink that can begin only at offset 4 of each partition, as s3-sink can where an object ends.
+type ahead struct{ *table }
+
+func (ahead) Flush(context.Context) (map[connect.Partition]int64, error) {
+	return map[connect.Partition]int64{{Topic: "in"}: 4, {Topic: "in", Partition: 1}: 4, {Topic: "in", Partition: 2}: 4}, nil
+}
+
+// TestNoOffsetIsCommittedThatASinkHasNotNamed, which may have got further in a Put that failed than in the last one that did not.
+func TestNoOffsetIsCommittedThatASinkHasNotNamed(t *testing.T) {
+	client := fake(t, "in")
+	fill(t, client, "in", 0, 5)
+	to := newTable()
+	to.fail = func(call int, _ []connect.Record) error {
+		if call > 1 {
+			return connect.Retriable(errors.New("a part of it is written"))
+		}
+		return nil
+	}
+	s := spec(t, client, "topics", "in", "consumer.override.max.poll.records", "2")
+	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return ahead{to} }}
+	stop := running(t, s)
+	eventually(t, "a second attempt", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return to.calls > 1 })
+	if err := stop(); err != nil {
+		t.Fatal(err)
+	}
+	if committed, err := ReadOffsets(t.Context(), s); err != nil || len(committed) > 0 {
+		t.Errorf("committed is %v, %v", committed, err)
+	}
+}
+
 // TestASinkWaitsForItsTopic that is not there yet.
 func TestASinkWaitsForItsTopic(t *testing.T) {
 	client := fake(t)
