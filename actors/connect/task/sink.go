@@ -137,7 +137,7 @@ func (w *sink) prepare() (options []kgo.Opt, err error) {
 	w.most = int(cmp.Or(settings.Int("max.poll.records"), 500))
 	own := []kgo.Opt{
 		kgo.ConsumerGroup(groupOf(&w.Spec)), kgo.InstanceID(instanceOf(&w.Spec)), kgo.Balancers(kgo.CooperativeStickyBalancer()), kgo.DisableAutoCommit(), kgo.RebalanceTimeout(5 * time.Minute),
-		kgo.FetchMaxWait(fetchWait),
+		kgo.FetchMaxWait(fetchWait), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.OnPartitionsAssigned(w.moved(came)), kgo.OnPartitionsRevoked(w.moved(revoked)), kgo.OnPartitionsLost(w.moved(lost)),
 		kgo.AdjustFetchOffsetsFn(w.starts),
 	}

@@ -524,6 +524,28 @@ func TestASinkWaitsForItsTopic(t *testing.T) {
 	}
 }
 
+// TestASinkThatLostItsPlaceBeginsAtTheEarliestOffset: what the partition has now may be other records, with any timestamps.
+func TestASinkThatLostItsPlaceBeginsAtTheEarliestOffset(t *testing.T) {
+	for override, want := range map[string]kgo.Offset{"": kgo.NewOffset().AtStart(), "latest": kgo.NewOffset().AtEnd()} {
+		w := &sink{Spec: spec(t, fake(t, "in"), "topics", "in").filled()}
+		if override != "" {
+			with(w.Config, "consumer.override.auto.offset.reset", override)
+		}
+		options, err := w.prepare()
+		if err != nil {
+			t.Fatal(err)
+		}
+		client, err := kgo.NewClient(append(options, kgo.ConsumeTopics())...) // so that it joins no group
+		if err != nil {
+			t.Fatal(err)
+		}
+		if start, reset := client.OptValue(kgo.ConsumeStartOffset), client.OptValue(kgo.ConsumeResetOffset); start != want || reset != want {
+			t.Errorf("auto.offset.reset=%s: it begins at %v, and anew at %v", override, start, reset)
+		}
+		client.Close()
+	}
+}
+
 // TestASinkThatItsGroupRefusesFails since it would wait for ever.
 func TestASinkThatItsGroupRefusesFails(t *testing.T) {
 	kafka, client := cluster(t, "in")
