@@ -45,12 +45,15 @@ func (w *source) inRounds() bool { return w.chain.all && !w.once }
 // writeRound settles the records that wait, unless ctx ends.
 func (w *source) writeRound(ctx context.Context) {
 	all := w.round.take()
+	var told sync.WaitGroup
+	told.Add(len(all))
 	for i := range all {
-		w.client.Produce(ctx, all[i].record, func(_ *kgo.Record, err error) { all[i].err = err })
+		w.client.Produce(ctx, all[i].record, func(_ *kgo.Record, err error) { all[i].err = err; told.Done() })
 	}
 	if len(all) == 0 || w.client.Flush(ctx) != nil {
 		return
 	}
+	told.Wait() // Flush does not, for what the producer has refused at once
 	// While the producer learns of a topic it may send a part of a round ahead. What has overtaken by that comes twice, so that the last record of a key is the newest.
 	rewritten := map[connect.Partition]bool{}
 	for _, a := range all {

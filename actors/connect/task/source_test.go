@@ -246,6 +246,25 @@ func TestOffsetsDoNotPassARecordThatTheBrokersRefuse(t *testing.T) {
 	}
 }
 
+// TestARecordWithoutATopicIsNotWritten, of which the producer may tell after it was flushed.
+func TestARecordWithoutATopicIsNotWritten(t *testing.T) {
+	s := spec(t, fake(t), "errors.tolerance", "all")
+	for range 20 {
+		polls := 0
+		s.Plugin = connect.Plugin{Source: func() connect.Source {
+			return sourceOf(func() ([]connect.Record, error) {
+				if polls++; polls > 1 {
+					return nil, errors.New("the end")
+				}
+				return []connect.Record{{Value: connect.Data{Value: "x"}}}, nil
+			})
+		}}
+		if err := Run(t.Context(), s); s.Counters.Records.Load() > 0 {
+			t.Fatalf("it counts as written: %v", err)
+		}
+	}
+}
+
 // TestARefusedBatchIsNotOvertaken by what is read while its records are written again.
 func TestARefusedBatchIsNotOvertaken(t *testing.T) {
 	const batch = 300
