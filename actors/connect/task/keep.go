@@ -27,22 +27,16 @@ func (s *Spec) grace() time.Duration {
 	return cmp.Or(s.Worker.Millis("task.shutdown.graceful.timeout.ms"), 5*time.Second)
 }
 
-// outlive is a context that ends some time after ctx does, so that what has begun can be finished; or at once if the cause is ErrLost.
-func outlive(ctx context.Context, by time.Duration) (context.Context, context.CancelFunc) {
-	late, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
-		if errors.Is(context.Cause(ctx), ErrLost) {
-			cancel()
-		} else {
-			time.AfterFunc(by, cancel)
-		}
-	})
+// outlive is a context that ends the grace after ctx does, so that what has begun can be finished; or as soon as the task is lost.
+func (s *Spec) outlive(ctx context.Context) (context.Context, context.CancelFunc) {
+	late, cancel := context.WithCancel(s.Lost)
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(s.grace(), cancel) })
 	return late, func() { stop(); cancel() }
 }
 
 // keeping starts the goroutine that looks after what is written. stop ends it, and has it finish what is on its way.
 func (w *source) keeping(ctx context.Context) (stop func()) {
-	ctx, cancel := outlive(ctx, w.grace())
+	ctx, cancel := w.outlive(ctx)
 	end, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)

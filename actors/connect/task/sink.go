@@ -60,7 +60,7 @@ func runSink(ctx context.Context, s Spec) error {
 	if err != nil {
 		return err
 	}
-	late, cancel := outlive(ctx, s.grace())
+	late, cancel := s.outlive(ctx)
 	defer cancel()
 	w.to = s.Plugin.Sink()
 	defer w.to.Stop()

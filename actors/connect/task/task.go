@@ -3,7 +3,6 @@ package task
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -31,6 +30,8 @@ type Spec struct {
 	// Mine is asked by a source that runs exactly once when all who ran before are fenced, and before it reads offsets: an error ends the task, and is what keeps
 	// two workers that both believe to have it from fencing each other for ever. nil: it is. Source: Worker.ExactlyOnceSourceTaskBuilder (postProducerCheck).
 	Mine func(context.Context) error
+	// Lost ends when a task that was told to end may run elsewhere soon, or does already: it finishes nothing then. nil: that never happens.
+	Lost context.Context
 	// Offsets is what all sources of the worker share; sinks need none.
 	Offsets *Offsets
 	// Pause stops and resumes the task while it runs; nil: nobody does.
@@ -72,9 +73,6 @@ func (p *Pause) get() (bool, <-chan struct{}) {
 	return p.on, p.changed
 }
 
-// ErrLost is why the context of a task ends that may run elsewhere soon, or does already: it finishes nothing.
-var ErrLost = errors.New("the task is no longer this worker's")
-
 // Run runs a task until ctx ends, and then answers nil, or until it fails. Nothing of it is left then: it may be run again at once, here or elsewhere.
 func Run(ctx context.Context, s Spec) error {
 	s = s.filled()
@@ -92,6 +90,9 @@ func Run(ctx context.Context, s Spec) error {
 func (s Spec) filled() Spec {
 	if s.Pause == nil {
 		s.Pause = &Pause{}
+	}
+	if s.Lost == nil {
+		s.Lost = context.Background()
 	}
 	if s.Turned == nil {
 		s.Turned = func(bool) {}

@@ -24,6 +24,7 @@ type taskUnit struct {
 	counters task.Counters
 	failed   atomic.Bool
 	lost     atomic.Bool // the group has given the lease to somebody else already
+	abandon  func()      // takes away the time that a task has to finish what it does
 }
 
 // begin starts a task, if the topics have it as the leader saw it; otherwise that comes soon. Called with mu held.
@@ -32,7 +33,8 @@ func (w *Worker) begin(l lease) {
 	if e == nil {
 		return
 	}
-	u := &taskUnit{}
+	lost, abandon := context.WithCancel(context.Background())
+	u := &taskUnit{abandon: abandon}
 	u.restarts = restartsOf(e.applied, w.Settings)
 	plugin, _ := w.Config.Plugins.Connector(e.applied["connector.class"])
 	var hide secret.Hider
@@ -47,7 +49,7 @@ func (w *Worker) begin(l lease) {
 			return err
 		}
 		s.Task = settingsOf(s.Plugin).Filled(own)
-		s.ID, s.Pause, s.Counters = l.Task, &u.pause, &u.counters
+		s.ID, s.Pause, s.Counters, s.Lost = l.Task, &u.pause, &u.counters, lost
 		s.Log = s.Log.With("task", l.Task)
 		s.Used = func(topic string) { w.used(l.TaskID, topic) }
 		s.Mine = func(ctx context.Context) error { return w.mine(ctx, l) }

@@ -270,7 +270,8 @@ func (w *Worker) lost(id string, reason error) {
 	w.resign()
 	for _, u := range w.tasks {
 		u.lost.Store(true)
-		u.stop(task.ErrLost)
+		u.stop(nil)
+		u.abandon()
 	}
 	w.arrange()
 }

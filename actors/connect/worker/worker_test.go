@@ -231,6 +231,13 @@ func eventually(t *testing.T, what string, is func() bool) {
 
 func all(string, string) bool { return true }
 
+// learn gives a worker without connectors one more class of them.
+func (i *inmate) learn(p connect.Plugin) {
+	i.Worker.mu.Lock()
+	defer i.Worker.mu.Unlock()
+	i.Config.Plugins.Connectors = append(i.Config.Plugins.Connectors, p)
+}
+
 // create has the leader, whichever it is, make a connector with tasks.
 func create(t *testing.T, name string, tasks int, among ...*inmate) {
 	t.Helper()
@@ -431,6 +438,37 @@ func TestAWorkerThatTheGroupGaveUpStopsAndComesBack(t *testing.T) {
 	if took := time.Since(began); took > w.group.session/2 {
 		t.Errorf("it noticed after %v", took)
 	}
+}
+
+// busy is a sink that works for as long as it is allowed to.
+type busy struct {
+	connect.Sink
+	works *atomic.Bool
+}
+
+func (b busy) Start(ctx context.Context, _ connect.SinkTask) error {
+	b.works.Store(true)
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func (b busy) Stop() { b.works.Store(false) }
+
+func TestATaskThatIsStoppingHasNoGraceWhenItsWorkerIsLost(t *testing.T) {
+	w := open(t).start("task.shutdown.graceful.timeout.ms", "3600000")
+	defer w.stop(t)
+	var works atomic.Bool
+	w.learn(connect.Plugin{Class: "busy", Sink: func() connect.Sink { return busy{works: &works} }})
+	if _, err := w.Create(t.Context(), "a", connect.Config{"connector.class": "busy", "topics": "in"}, StateRunning); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "it works", works.Load)
+	if err := w.Turn(t.Context(), "a", StateStopped); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "it is told to stop", func() bool { return len(w.self().Ending) == 1 })
+	w.group.lose(errNoMember)
+	eventually(t, "it has stopped", func() bool { return !works.Load() })
 }
 
 // TestWhoIsNoMemberHasNothing asks at once, long before a heartbeat would tell.
