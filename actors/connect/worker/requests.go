@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/task"
@@ -57,6 +59,9 @@ func (w *Worker) decide(ctx context.Context, records func(*ledger) ([]record, er
 	}
 	if err := o.write(ctx, out...); err != nil {
 		w.group.rejoin() // which tells who leads
+		if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
+			return err // no refusal, which would be tried again
+		}
 		return refuse(http.StatusInternalServerError, "Failed to write to config topic; this may be due to a transient error and the request can be safely retried: %v", err)
 	}
 	w.unread = true
