@@ -160,13 +160,15 @@ func (w *Worker) retask(ctx context.Context, s task.Spec, config connect.Config,
 	if err != nil || !once {
 		return err
 	}
-	return w.fence(ctx, s, len(tasks))
+	return w.fence(ctx, s)
 }
 
 // fence shuts out all tasks from before the last commit, when no member has one any more: who is left then only believes to be a member. Source: KIP-618.
-func (w *Worker) fence(ctx context.Context, s task.Spec, tasks int) error {
+func (w *Worker) fence(ctx context.Context, s task.Spec) error {
+	committed := int64(-1)
 	unfenced := func(known *ledger) int {
 		if e := known.find(s.Connector); e != nil && e.unfenced() {
+			committed = e.committed
 			return e.count
 		}
 		return 0
@@ -183,10 +185,11 @@ func (w *Worker) fence(ctx context.Context, s task.Spec, tasks int) error {
 		}
 	}
 	return w.decide(ctx, func(known *ledger) ([]record, error) {
-		if e := known.find(s.Connector); e == nil || !e.unfenced() {
+		e := known.find(s.Connector)
+		if e == nil || !e.unfenced() || e.committed != committed { // for a later commit nobody was shut out
 			return nil, nil
 		}
-		return []record{fencingRecord(s.Connector, tasks)}, nil
+		return []record{fencingRecord(s.Connector, len(e.tasks))}, nil
 	})
 }
 

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,4 +27,25 @@ func TestAConnectorWhoseTasksAreTooLargeFails(t *testing.T) {
 		e, _ := w.known("a")
 		return e.status.State == StateFailed && strings.Contains(e.status.Trace, kerr.MessageTooLarge.Message)
 	})
+}
+
+// TestTheTasksThatBeginAreCountedForTheNextFencing, also by a unit that would have made others, and whose configuration is not the connector's any more.
+func TestTheTasksThatBeginAreCountedForTheNextFencing(t *testing.T) {
+	h := open(t)
+	w := h.start("exactly.once.source.support", "enabled")
+	defer w.stop(t)
+	create(t, "a", 1, w)
+	eventually(t, "one runs", func() bool { e, _ := w.known("a"); return h.count(all) == 1 && e.status.State == StateRunning })
+	three := slices.Repeat([]connect.Config{{"v": "1"}}, 3)
+	if err := w.decide(t.Context(), func(*ledger) ([]record, error) { return taskRecords("a", three), nil }); err != nil {
+		t.Fatal(err)
+	}
+	former := connect.Config{"connector.class": "steps", "v": "0"}
+	s, _, err := w.spec("a", former)
+	if err == nil {
+		err = w.retask(t.Context(), s, former, three[:2])
+	}
+	if e, _ := w.known("a"); err != nil || e.unfenced() || e.count != 3 {
+		t.Errorf("3 tasks may run, and %d could be shut out next time (%v, %v)", e.count, e.unfenced(), err)
+	}
 }
