@@ -22,21 +22,26 @@ func (w *Worker) lead(ctx context.Context, members []member) (map[string][]lease
 	if w.office != nil && w.office.over.Load() {
 		w.resign()
 	}
-	o := w.office
+	o, had := w.office, w.office != nil
 	w.mu.Unlock()
-	if o == nil {
+	if !had {
 		var err error
 		if o, err = takeOffice(ctx, &w.Config); err != nil {
 			return nil, err
 		}
 	}
-	err := w.notes.catchUp(ctx, w.notes.configs)
+	if err := w.notes.catchUp(ctx, w.notes.configs); err != nil {
+		if !had {
+			o.leave() // what was written under the last one may not be known
+		}
+		return nil, err
+	}
 	s := w.plan()
 	s.members, s.given = members, share(s.want, members, func(connector string) bool { return s.held[connector] })
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.office, w.shared = o, s
-	return s.given, err
+	return s.given, nil
 }
 
 // plan is what there is to share now.

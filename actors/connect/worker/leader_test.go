@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
@@ -47,5 +48,25 @@ func TestTheTasksThatBeginAreCountedForTheNextFencing(t *testing.T) {
 	}
 	if e, _ := w.known("a"); err != nil || e.unfenced() || e.count != 3 {
 		t.Errorf("3 tasks may run, and %d could be shut out next time (%v, %v)", e.count, e.unfenced(), err)
+	}
+}
+
+// TestWhoHasNotCaughtUpTakesNoOffice: the write that ended the last one may be in the topic all the same.
+func TestWhoHasNotCaughtUpTakesNoOffice(t *testing.T) {
+	h := open(t)
+	w := h.start()
+	defer w.stop(t)
+	h.cluster.ControlKey(kmsg.ListOffsets.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		h.cluster.KeepControl()
+		resp := r.ResponseKind().(*kmsg.ListOffsetsResponse)
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: w.notes.configs, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: kerr.UnknownServerError.Code}}}}
+		return resp, nil, true
+	})
+	w.office.over.Store(true)
+	_, err := w.lead(t.Context(), []member{w.self()})
+	w.Worker.mu.Lock()
+	defer w.Worker.mu.Unlock()
+	if err == nil || w.leads() {
+		t.Errorf("it leads: %v; %v", w.leads(), err)
 	}
 }
