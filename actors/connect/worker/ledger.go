@@ -35,15 +35,16 @@ type entry struct {
 	fenced int64
 	count  int
 
-	status   Activity
-	statuses map[int]Activity
-	topics   map[string]bool
+	status      Activity
+	statuses    map[int]Activity
+	generations map[int]int32 // of the group, in which statuses were said
+	topics      map[string]bool
 }
 
 func (l *ledger) entry(name string) *entry {
 	e := l.connectors[name]
 	if e == nil {
-		e = &entry{committed: -1, fenced: -1, written: map[int]connect.Config{}, statuses: map[int]Activity{}, topics: map[string]bool{}}
+		e = &entry{committed: -1, fenced: -1, written: map[int]connect.Config{}, statuses: map[int]Activity{}, generations: map[int]int32{}, topics: map[string]bool{}}
 		if l.connectors == nil {
 			l.connectors = map[string]*entry{}
 		}
@@ -219,18 +220,20 @@ func (l *ledger) tell(key string, value []byte) error {
 			delete(l.entry(name).topics, topic)
 		}
 	} else if name, ok := strings.CutPrefix(key, connectorStatusKey); ok {
-		l.entry(name).status, err = activity(value)
+		l.entry(name).status, _, err = activity(value)
 	} else if id, ok := strings.CutPrefix(key, taskStatusKey); ok {
 		var task TaskID
 		var a Activity
+		var generation int32
 		if task, err = parseTask(id); err == nil {
-			a, err = activity(value)
+			a, generation, err = activity(value)
 		}
 		if err == nil {
-			l.entry(task.Connector).statuses[task.Task] = a
+			l.entry(task.Connector).hear(task.Task, a, generation)
 		}
 		if err == nil && value == nil {
 			delete(l.entry(task.Connector).statuses, task.Task)
+			delete(l.entry(task.Connector).generations, task.Task)
 		}
 	}
 	if err != nil {
@@ -239,13 +242,21 @@ func (l *ledger) tell(key string, value []byte) error {
 	return nil
 }
 
-func activity(value []byte) (Activity, error) {
+func activity(value []byte) (a Activity, generation int32, err error) {
 	var s status
 	if value == nil {
-		return Activity{}, nil
+		return Activity{}, 0, nil
 	}
-	err := json.Unmarshal(value, &s)
-	return s.activity(), err
+	err = json.Unmarshal(value, &s)
+	return s.activity(), s.Generation, err
+}
+
+// hear takes the status of a task, unless a worker says that it has stopped what a later one has by now. Source: KafkaStatusBackingStore.readTaskStatus.
+func (e *entry) hear(task int, a Activity, generation int32) {
+	if has, ok := e.statuses[task]; ok && a.State == StateUnassigned && a.WorkerID != has.WorkerID && generation <= e.generations[task] {
+		return
+	}
+	e.statuses[task], e.generations[task] = a, generation
 }
 
 // goal is what a connector should be doing.

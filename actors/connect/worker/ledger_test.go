@@ -145,6 +145,29 @@ func TestCompactionLeavesNoHalfTasks(t *testing.T) {
 	}
 }
 
+func TestWhoSaysLateThatATaskHasStoppedHidesNoSuccessor(t *testing.T) {
+	l := &ledger{}
+	for i, step := range []struct {
+		worker     string
+		generation int32
+		said, want State
+	}{
+		{"two", 5, StateRunning, StateRunning},
+		{"one", 4, StateUnassigned, StateRunning},
+		{"two", 5, StateUnassigned, StateUnassigned},
+		{"two", 6, StateRunning, StateRunning},
+		{"one", 7, StateUnassigned, StateUnassigned},
+		{"two", 8, StatePaused, StatePaused},
+		{"one", 7, StateUnassigned, StatePaused},
+		{"one", 1, StateRunning, StateRunning}, // the group has begun anew
+	} {
+		r := activityRecord(taskStatusKey+"a-0", Activity{State: step.said, WorkerID: step.worker}, step.generation)
+		if err := l.tell(r.key, r.value); err != nil || l.entry("a").statuses[0].State != step.want {
+			t.Errorf("step %d: %+v, %v", i, l.entry("a").statuses[0], err)
+		}
+	}
+}
+
 func TestDeletedConnectorsAreForgotten(t *testing.T) {
 	l := golden(t)
 	for _, r := range l.connectors["lines"].forgotten("lines") {
@@ -179,7 +202,7 @@ func TestNonsenseInTopicsChangesNothing(t *testing.T) {
 
 func TestAFailureOfAnyLengthFitsIntoARecord(t *testing.T) {
 	r := activityRecord("k", Activity{State: StateFailed, Trace: "why" + strings.Repeat("\x00", 2<<20) + "when"}, 1)
-	if a, err := activity(r.value); len(r.value) > 1<<18 || !strings.HasPrefix(a.Trace, "why") || !strings.HasSuffix(a.Trace, "when") {
+	if a, _, err := activity(r.value); len(r.value) > 1<<18 || !strings.HasPrefix(a.Trace, "why") || !strings.HasSuffix(a.Trace, "when") {
 		t.Errorf("%d bytes, %v", len(r.value), err)
 	}
 }
