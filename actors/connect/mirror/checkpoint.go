@@ -60,6 +60,11 @@ func (f *flow) readers(ctx context.Context, source cluster) ([]string, error) {
 		return nil, nil
 	}
 	offsets := source.FetchManyOffsets(ctx, names...)
+	for _, g := range names {
+		if err := offsets[g].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.GroupAuthorizationFailed) {
+			return nil, f.away(atSource, "asking how far group "+g+" is", err)
+		}
+	}
 	names = slices.DeleteFunc(names, func(g string) bool {
 		return !slices.ContainsFunc(slices.Collect(maps.Keys(offsets[g].Fetched)), f.topics.takes)
 	})

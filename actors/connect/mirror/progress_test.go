@@ -101,6 +101,24 @@ func TestOfAPartitionThatDoesNotAnswerNobodyKnowsWhatIsMissing(t *testing.T) {
 	}
 }
 
+// TestAGroupThatDoesNotAnswerIsNotLeftBehind, unless it is none of the mirror's business.
+func TestAGroupThatDoesNotAnswerIsNotLeftBehind(t *testing.T) {
+	for answer, fails := range map[*kerr.Error]bool{kerr.UnknownServerError: true, kerr.GroupAuthorizationFailed: false, kerr.GroupIDNotFound: false} {
+		w := newWorld(t)
+		w.topic(w.a, "orders", 1)
+		w.commit(w.a, "shop", "orders", 0)
+		w.fakes["source"].ControlKey(int16(kmsg.OffsetFetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			w.fakes["source"].KeepControl()
+			resp := r.ResponseKind().(*kmsg.OffsetFetchResponse)
+			resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: "shop", ErrorCode: answer.Code}}
+			return resp, nil, true
+		})
+		if err := Login(reach).Carry(t.Context(), sourceSettings.Filled(w.config)); (err != nil) != fails {
+			t.Errorf("%s: %v", answer.Message, err)
+		}
+	}
+}
+
 // TestACopyWithTheSameOffsetsLacksTheMarkerOfATransaction, and before that nothing, though it is further than what is committed.
 func TestACopyWithTheSameOffsetsLacksTheMarkerOfATransaction(t *testing.T) {
 	w := newWorld(t)
