@@ -399,6 +399,30 @@ func TestATopicThatCouldNotBeMadeAtOnceGetsItsTasks(t *testing.T) {
 	}
 }
 
+// TestATopicWhoseSettingsAreNotToldIsNotOneWithoutAny: its copy would not be compacted, or not be promoted.
+func TestATopicWhoseSettingsAreNotToldIsNotOneWithoutAny(t *testing.T) {
+	w := newWorld(t)
+	w.topic(w.a, "orders", 1)
+	w.topic(w.b, "A.payments", 1)
+	for _, fake := range w.fakes {
+		fake.ControlKey(int16(kmsg.DescribeConfigs), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			resp := r.ResponseKind().(*kmsg.DescribeConfigsResponse)
+			for _, of := range r.(*kmsg.DescribeConfigsRequest).Resources {
+				resp.Resources = append(resp.Resources, kmsg.DescribeConfigsResponseResource{ResourceType: of.ResourceType, ResourceName: of.ResourceName, ErrorCode: kerr.UnknownServerError.Code})
+			}
+			return resp, nil, true
+		})
+	}
+	if _, err := Login(reach).sourceTasks(t.Context(), sourceSettings.Filled(w.config), 1); !errors.Is(err, kerr.UnknownServerError) {
+		t.Errorf("making the copy: %v", err)
+	}
+	w.config[keepOffsets] = "true"
+	if err := Login(reach).Promote(t.Context(), w.config); !errors.Is(err, kerr.UnknownServerError) {
+		t.Errorf("promoting: %v", err)
+	}
+}
+
 // TestAPromotionThatFailedHalfWayCanBeFinished has a topic that is no copy any more, with a transaction of the source that is still open, and one of the target.
 func TestAPromotionThatFailedHalfWayCanBeFinished(t *testing.T) {
 	w := newWorld(t)

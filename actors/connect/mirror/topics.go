@@ -112,8 +112,10 @@ func describe(ctx context.Context, adm cluster, topics []string) (map[string][]k
 	described, err := adm.DescribeTopicConfigs(ctx, topics...)
 	out := map[string][]kadm.Config{}
 	for _, d := range described {
-		if d.Err == nil { // who was deleted a moment ago has none
+		if d.Err == nil {
 			out[d.Name] = d.Configs
+		} else if err == nil && !errors.Is(d.Err, kerr.UnknownTopicOrPartition) { // who was deleted a moment ago has none
+			err = fmt.Errorf("topic %s: %w", d.Name, d.Err)
 		}
 	}
 	return out, err
