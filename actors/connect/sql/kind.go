@@ -53,9 +53,9 @@ var named = map[string]meaning{
 	connect.TimestampName: {timestamps, nil},
 
 	"io.debezium.time.Date":                 {dates, since(24 * time.Hour)},
-	"io.debezium.time.Time":                 {times, since(time.Millisecond)},
-	"io.debezium.time.MicroTime":            {times, since(time.Microsecond)},
-	"io.debezium.time.NanoTime":             {times, since(time.Nanosecond)},
+	"io.debezium.time.Time":                 {times, span(time.Millisecond)},
+	"io.debezium.time.MicroTime":            {times, span(time.Microsecond)},
+	"io.debezium.time.NanoTime":             {times, span(time.Nanosecond)},
 	"io.debezium.time.Timestamp":            {timestamps, since(time.Millisecond)},
 	"io.debezium.time.MicroTimestamp":       {timestamps, since(time.Microsecond)},
 	"io.debezium.time.NanoTimestamp":        {timestamps, since(time.Nanosecond)},
@@ -89,6 +89,22 @@ func since(unit time.Duration) func(any) (any, error) {
 			return time.Unix(n*int64(unit/time.Second), 0).UTC(), nil
 		}
 		return time.Unix(n/perSecond, n%perSecond*int64(unit)).UTC(), nil
+	}
+}
+
+// span makes text of numbers that count units since midnight. They may be negative, and more than a day.
+func span(unit time.Duration) func(any) (any, error) {
+	return func(v any) (any, error) {
+		t, err := since(unit)(v)
+		if err != nil {
+			return nil, err
+		}
+		zero := time.Unix(0, 0).UTC()
+		d, sign := t.(time.Time).Sub(zero), ""
+		if d < 0 {
+			d, sign = d.Abs(), "-"
+		}
+		return fmt.Sprintf("%s%02d%s", sign, d/time.Hour, zero.Add(d).Format(":04:05.999999999")), nil
 	}
 }
 

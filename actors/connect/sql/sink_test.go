@@ -335,6 +335,19 @@ func TestEventsOfDebeziumAreUnwrapped(t *testing.T) {
 	f.want("db_public_people", "2 eve")
 }
 
+// TestATimeOfDebeziumDoesNotGoRoundTheClock: those of MySQL are spans, and a day of PostgreSQL ends at 24:00:00.
+func TestATimeOfDebeziumDoesNotGoRoundTheClock(t *testing.T) {
+	for want, d := range map[string]time.Duration{
+		"00:00:00": 0, "09:05:01.25": 9*time.Hour + 301250*time.Millisecond, "24:00:00": 24 * time.Hour, "100:00:00": 100 * time.Hour, "-00:30:00.5": -1800500 * time.Millisecond,
+	} {
+		for name, v := range map[string]any{"Time": int32(d.Milliseconds()), "MicroTime": d.Microseconds(), "NanoTime": d.Nanoseconds()} {
+			if got, err := plain(&connect.Schema{Name: "io.debezium.time." + name}, v); got != want || err != nil {
+				t.Errorf("%s: %s became %v, %v", name, want, got, err)
+			}
+		}
+	}
+}
+
 func TestUpdatesChangeWhatIsThere(t *testing.T) {
 	f := newFixture(t, connect.Config{"pk.mode": "record_key"})
 	s := f.sink()
