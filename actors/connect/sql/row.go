@@ -149,7 +149,7 @@ func (m *mapper) layout(ctx context.Context, r *connect.Record, value *connect.S
 	if value != nil {
 		id.value = value.Schema
 	}
-	if l := m.layouts[id]; l != nil {
+	if l := m.layouts[id]; l != nil && (m.pkMode != "record_key" || r.Key.Value != nil) { // key refuses one that is null
 		return l, nil
 	}
 	table := strings.ReplaceAll(m.format, "${topic}", r.Topic)

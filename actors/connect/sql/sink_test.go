@@ -270,6 +270,20 @@ func TestAKeyWithoutFieldsIsAnErrorOfItsRecord(t *testing.T) {
 	}
 }
 
+// TestAKeyThatIsNullIsAnErrorOfItsRecord also behind others of its schemas. SQLite would give it a number.
+func TestAKeyThatIsNullIsAnErrorOfItsRecord(t *testing.T) {
+	f := newFixture(t, connect.Config{"insert.mode": "upsert", "pk.mode": "record_key"})
+	s := f.sink()
+	f.open(s)
+	f.tolerant = true
+	null := record(1, 7, "bob")
+	null.Key.Value = nil
+	f.put(s, record(0, 1, "ann"), null)
+	if f.want("people", "1 ann"); !slices.Equal(f.reported, []int64{1}) {
+		t.Errorf("reported: %v", f.reported)
+	}
+}
+
 func TestAUniqueColumnMayChangeHandsInOneBatch(t *testing.T) {
 	f := newFixture(t, connect.Config{"insert.mode": "upsert", "pk.mode": "record_key", "auto.create": "false"})
 	if _, err := f.db.Exec("CREATE TABLE people (id INTEGER PRIMARY KEY, name TEXT UNIQUE)"); err != nil {
