@@ -234,6 +234,11 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 			return err
 		}
 	}
+	for _, i := range r.at {
+		if c := h.columns[i]; c.kind != timestamps && c.kind != dates { // its rows would leave no mark
+			return fmt.Errorf("the type of the column %s, which timestamp.column.name names, is none of TIMESTAMP, DATETIME and DATE", c.name)
+		}
+	}
 	r.heading = h
 	return nil
 }

@@ -192,6 +192,18 @@ func TestATableWithoutTheColumnOfTheModeIsNotRead(t *testing.T) {
 	}
 }
 
+// TestAColumnThatHasNoTimesIsNotReadByThem: its rows would leave no mark, and come again and again.
+func TestAColumnThatHasNoTimesIsNotReadByThem(t *testing.T) {
+	for _, mode := range []string{timestamp, both} {
+		s := newOrigin(t, connect.Config{"mode": mode}, "CREATE TABLE a (id INTEGER PRIMARY KEY, changed TEXT)", "INSERT INTO a VALUES (1, '2024-01-01 00:00:00')").source()
+		for try := range 2 {
+			if records, err := s.Poll(t.Context()); err == nil || len(records) > 0 {
+				t.Errorf("%s, try %d: %d records, %v", mode, try+1, len(records), err)
+			}
+		}
+	}
+}
+
 func TestALimitDoesNotEndBetweenRowsWithEqualTimes(t *testing.T) {
 	f := newOrigin(t, connect.Config{"mode": "timestamp", "query.suffix": "LIMIT 2", "batch.max.rows": "10"}, "CREATE TABLE a (id INTEGER PRIMARY KEY, changed TIMESTAMP)",
 		"INSERT INTO a VALUES (1, '2024-01-01 00:00:00'), (2, '2024-01-01 00:00:01'), (3, '2024-01-01 00:00:01'), (4, '2024-01-01 00:00:02')")
