@@ -215,9 +215,9 @@ func TestALimitDoesNotEndBetweenRowsWithEqualTimes(t *testing.T) {
 	}
 }
 
-// TestRowsAreReadOnceHoweverSQLiteHasTheirTimes, which are texts to it: strftime has zeros at their ends, and JavaScript a T.
+// TestRowsAreReadOnceHoweverSQLiteHasTheirTimes, which are texts to it: strftime has zeros at their ends, JavaScript a T, and Go a zone.
 func TestRowsAreReadOnceHoweverSQLiteHasTheirTimes(t *testing.T) {
-	for _, at := range []string{"2024-01-01 00:00:10.500", "2024-01-01 00:00:10.000", "2024-01-01T00:00:10", "2024-01-01T00:00:10.050Z"} {
+	for _, at := range []string{"2024-01-01 00:00:10.500", "2024-01-01 00:00:10.000", "2024-01-01T00:00:10", "2024-01-01T00:00:10.050Z", "2024-01-01 00:00:10+00:00", "2024-01-01 00:00:10.50+00:00"} {
 		f := newOrigin(t, connect.Config{"mode": both, "batch.max.rows": "1"}, "CREATE TABLE a (id INTEGER PRIMARY KEY, changed TIMESTAMP)", fmt.Sprintf("INSERT INTO a VALUES (1, '%s'), (2, '%[1]s')", at))
 		if got := slices.Concat(f.poll(f.source(), 1), f.poll(f.source(), 3)); len(got) != 2 || got[0] == got[1] {
 			t.Errorf("%s: %q", at, got)

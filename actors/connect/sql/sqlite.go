@@ -39,7 +39,9 @@ var lite = &dialect{
 	},
 	// 2024-01-01T00:00:01.500Z is greater than 2024-01-01 00:00:01.5, and would be behind its own mark for ever.
 	sorted: func(at string) string {
-		return fmt.Sprintf("(replace(substr(%[1]s, 1, 19), 'T', ' ') || rtrim(substr(%[1]s, 20), '.0Z'))", at)
+		rest := "substr(" + at + ", 20)" // a part of a second, and a zone
+		fraction := fmt.Sprintf("substr(%[1]s, 1, length(%[1]s) - length(ltrim(%[1]s, '.0123456789')))", rest)
+		return fmt.Sprintf("(replace(substr(%s, 1, 19), 'T', ' ') || rtrim(%s, '.0'))", at, fraction)
 	},
 	wall:     []string{"DATETIME", "TIMESTAMP"},
 	tables:   "SELECT '', name, type = 'view' FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite_%'",
