@@ -64,7 +64,7 @@ func describe(ctx context.Context, db *pgx.Conn, schema, name string) (relation,
 			JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.number WHERE k.place <= i.indnkeyatts ORDER BY k.place)
 		FROM pg_index i JOIN pg_class c ON c.oid = i.indrelid
 		WHERE i.indrelid = to_regclass($1) AND i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL
-			AND NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = i.indrelid AND a.attnum = ANY(i.indkey::int2[]) AND NOT a.attnotnull)
+			AND NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = i.indrelid AND a.attnum = ANY((i.indkey::int2[])[0:i.indnkeyatts - 1]) AND NOT a.attnotnull)
 		ORDER BY c.relreplident = 'i' AND i.indisreplident DESC, i.indisprimary DESC, i.indexrelid LIMIT 1`, table)
 	if err != nil {
 		return r, explain(err)

@@ -81,6 +81,21 @@ func (f *follower) poll() (ids []int32) {
 	return ids
 }
 
+// records reads at least so many.
+func (f *follower) records(n int) (all []connect.Record) {
+	f.t.Helper()
+	for end := time.Now().Add(20 * time.Second); len(all) < n; {
+		records, err := f.source.Poll(f.t.Context())
+		if err != nil || time.Now().After(end) {
+			f.t.Fatalf("%d records of %d: %v", len(all), n, err)
+		}
+		if all = append(all, records...); len(records) > 0 {
+			f.offset = records[len(records)-1].SourceOffset
+		}
+	}
+	return all
+}
+
 // expect reads these rows, and no others between them.
 func (f *follower) expect(want ...int32) {
 	f.t.Helper()
@@ -227,6 +242,18 @@ func untouchedValuesStay(t *testing.T, db *process.Postgres) {
 	f.exec("UPDATE toasted SET n = 0")
 	pass()
 	f.exec("DO $$ BEGIN ASSERT (SELECT n = 0 FROM copied); END $$")
+}
+
+// includedIsNoPartOfTheKey, and so may be null.
+func includedIsNoPartOfTheKey(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "covering", nil, "CREATE TABLE covering (id int, v text, PRIMARY KEY (id) INCLUDE (v))", "INSERT INTO covering VALUES (1)",
+		"CREATE TABLE covering_not (id int, n int NOT NULL, v int, UNIQUE (n, v))", "INSERT INTO covering_not VALUES (2, 2)")
+	f.exec("INSERT INTO covering VALUES (3)")
+	for i, r := range f.records(3) {
+		if got, want := connect.TextOf(r.Key.Value), []string{"Struct{id=1}", "null", "Struct{id=3}"}[i]; got != want {
+			t.Errorf("the key is %s, want %s", got, want)
+		}
+	}
 }
 
 // piecesAreBounded in bytes, and the next one begins where one was cut.
