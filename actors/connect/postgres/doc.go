@@ -44,7 +44,8 @@
 //
 // Its rows come in pieces of about 8 MiB at most, as events with op r, none of them older than the changes in front of it. stop-snapshot, pause-snapshot and resume-snapshot do what they
 // say. No table of the database is written to. A table whose filter the server refuses is passed over, with an error in the log. A filter is SQL that runs as
-// database.user: who may send signals has the rights of that role. A surrogate-key is the name of a column. A signal is passed over, with a warning, if its data has
+// database.user: who may send signals has the rights of that role. A surrogate-key is the name of a column by which rows are read; records keep their keys.
+// A signal is passed over, with a warning, if its data has
 // more than 128 KiB, if its regular expressions are none or cost too much, or if the tables that wait would have more than 400 KiB with their filters: they are in the offset.
 //
 // # What goes wrong

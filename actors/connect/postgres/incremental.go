@@ -32,14 +32,15 @@ type incrementalTable struct {
 	Schema string `json:"schema"`
 	Name   string `json:"name"`
 	Filter string `json:"filter,omitempty"` // a condition of SQL
-	Key    string `json:"key,omitempty"`    // a column that tells rows apart, in place of the key
+	Key    string `json:"key,omitempty"`    // a column that tells rows apart, by which they are read in place of the key
 }
 
 // piece are rows that wait.
 type piece struct {
 	until pglogrepl.LSN
 	table *table
-	key   []string // columns
+	order []string // columns by which rows are read
+	key   []string // those by which a change is found among them
 	rows  []connect.Record
 	bytes int            // of their texts
 	at    map[string]int // of rows, by their keys
@@ -221,6 +222,7 @@ func (s *source) readPiece(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	own := r // records have the key that changes have
 	if this.Key != "" {
 		r.key = nil // the server also sorts by ctid and the like, but no row would say where the next piece begins
 		if slices.ContainsFunc(r.columns, func(c column) bool { return c.name == this.Key }) {
@@ -236,11 +238,14 @@ func (s *source) readPiece(ctx context.Context) error {
 		s.at.incremental = rest
 		return nil
 	}
-	t, err := s.shape(ctx, r)
+	t, err := s.shape(ctx, own)
 	if err != nil {
 		return err
 	}
-	p := &piece{table: t, key: r.key, at: map[string]int{}, next: rest, read: time.Now()}
+	p := &piece{table: t, order: r.key, key: own.key, at: map[string]int{}, next: rest, read: time.Now()}
+	if len(p.key) == 0 {
+		p.key = p.order
+	}
 	limit := int(s.task.Config.Int("incremental.snapshot.chunk.size"))
 	if s.pieceRows > 0 {
 		limit = min(limit, s.pieceRows)
@@ -311,8 +316,8 @@ func (s *source) fill(ctx context.Context, p *piece, query string, after []strin
 		cells, text, ends = scanRow(values[:len(values)-1], cells[:0], text[:0], ends[:0])
 		var record connect.Record
 		record, err = s.run.Row(p.table.Table, cells, debezium.FromSignal)
-		last = keyTexts(p.table, p.key, cells)
-		p.at[joined(last)] = len(p.rows)
+		last = keyTexts(p.table, p.order, cells)
+		p.at[joined(keyTexts(p.table, p.key, cells))] = len(p.rows)
 		p.rows, p.bytes = append(p.rows, record), p.bytes+len(text)
 	}
 	if _, closed := rows.Close(); err == nil {

@@ -256,6 +256,18 @@ func includedIsNoPartOfTheKey(t *testing.T, db *process.Postgres) {
 	}
 }
 
+// surrogateKeysNoRecord. The filter deletes a row that its query still sees, of which the log has the primary key alone.
+func surrogateKeysNoRecord(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "proxy", connect.Config{"signal.data.collection": "public.proxy_signals", "snapshot.mode": "no_data", "incremental.snapshot.chunk.size": "2"},
+		"CREATE TABLE proxy (id int PRIMARY KEY, n int)", "INSERT INTO proxy VALUES (1, 30), (2, 20), (3, 10)", "CREATE TABLE proxy_signals (id text PRIMARY KEY, type text, data text)",
+		"CREATE FUNCTION meanwhile() RETURNS bool LANGUAGE sql AS 'DELETE FROM proxy WHERE id = 3; SELECT true'")
+	f.exec(`INSERT INTO proxy_signals VALUES ('s', 'execute-snapshot',
+		'{"data-collections": ["public.proxy"], "surrogate-key": "n", "additional-conditions": [{"data-collection": "public.proxy", "filter": "meanwhile()"}]}')`)
+	if got := fmt.Sprint(briefly(f.records(5))); got != "[cs d3 tombstone r2 r1]" {
+		t.Error(got)
+	}
+}
+
 // piecesAreBounded in bytes, and the next one begins where one was cut.
 func piecesAreBounded(t *testing.T, db *process.Postgres) {
 	f := newFollower(t, db, "heavy", connect.Config{"signal.data.collection": "public.heavy_signals", "snapshot.mode": "no_data"},
