@@ -44,6 +44,7 @@ type piece struct {
 	rows  []connect.Record
 	bytes int            // of their texts
 	at    map[string]int // of rows, by their keys
+	seen  *seen          // by the query; nil: it had no rows
 	next  *incremental   // what is to be done once they are in topics
 	read  time.Time
 }
@@ -309,7 +310,7 @@ func (s *source) fill(ctx context.Context, p *piece, query string, after []strin
 	for err == nil && !p.full() && rows.NextRow() {
 		values := rows.Values()
 		if len(p.rows) == 0 {
-			if err = s.upToDate(string(values[len(values)-1])); err != nil {
+			if p.seen, err = s.upToDate(string(values[len(values)-1])); err != nil {
 				break
 			}
 		}
@@ -331,12 +332,12 @@ func (s *source) fill(ctx context.Context, p *piece, query string, after []strin
 }
 
 // upToDate takes what a query has seen, as txid_current_snapshot says it.
-func (s *source) upToDate(text string) error {
+func (s *source) upToDate(text string) (*seen, error) {
 	visible, err := newSeen(text + "@0/0")
 	if err == nil && !s.recent.seenBy(visible) {
 		err = errTooEarly
 	}
-	return err
+	return visible, err
 }
 
 // endOfLog is the place behind everything that the server has to send. What is behind it can be seen already where synchronous_commit is off: then rows are newer than
@@ -362,9 +363,9 @@ func keyTexts(t *table, key []string, cells []debezium.Cell) (out []string) {
 // joined is another text for other values.
 func joined(values []string) string { return fmt.Sprintf("%q", values) }
 
-// outdated leaves out what a change has touched.
-func (p *piece) outdated(t *table, c *change) {
-	if p == nil || t.id() != p.table.id() {
+// outdated leaves out what a change has touched, unless the query has seen its transaction: then the row is no older, and has the large values that an update lacks.
+func (p *piece) outdated(txID uint32, t *table, c *change) {
+	if p == nil || t.id() != p.table.id() || p.seen.has(txID) {
 		return
 	}
 	for _, cells := range [][]debezium.Cell{c.Before, c.After} { // an update of the key has both

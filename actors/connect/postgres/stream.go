@@ -148,7 +148,7 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 			s.run.Recount(t.Table, &c.Change)
 			return nil
 		}
-		s.piece.outdated(t, &c)
+		s.piece.outdated(s.at.txID, t, &c)
 		if op == debezium.OpCreate && t.id() == s.wanted.signals {
 			if err := s.signaledBy(ctx, t, &c); err != nil {
 				return err

@@ -268,6 +268,21 @@ func surrogateKeysNoRecord(t *testing.T, db *process.Postgres) {
 	}
 }
 
+// pieceKeepsWhatItHasSeen: the update comes from the log while the row waits, and lacks the large value.
+func pieceKeepsWhatItHasSeen(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "ahead", connect.Config{"signal.data.collection": "public.ahead_signals", "snapshot.mode": "no_data", "max.batch.size": "1"},
+		"CREATE TABLE ahead (id int PRIMARY KEY, n int, v text)", "ALTER TABLE ahead ALTER v SET STORAGE EXTERNAL", "INSERT INTO ahead VALUES (1, 1, repeat('v', 3000)), (2, 1, '')",
+		"CREATE TABLE ahead_signals (id text PRIMARY KEY, type text, data text)")
+	f.exec(`INSERT INTO ahead_signals VALUES ('s', 'execute-snapshot', '{"data-collections": ["public.ahead"]}'); UPDATE ahead SET n = 2 WHERE id = 1`)
+	records := f.records(3)
+	if got := fmt.Sprint(briefly(records)); got != "[cs u1 r1 r2]" {
+		t.Fatal(got)
+	}
+	if row := after(records[2]); row.Get("n") != int32(2) || row.Get("v") != strings.Repeat("v", 3000) {
+		t.Errorf("%.80s", connect.TextOf(row))
+	}
+}
+
 // piecesAreBounded in bytes, and the next one begins where one was cut.
 func piecesAreBounded(t *testing.T, db *process.Postgres) {
 	f := newFollower(t, db, "heavy", connect.Config{"signal.data.collection": "public.heavy_signals", "snapshot.mode": "no_data"},
