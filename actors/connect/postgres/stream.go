@@ -155,8 +155,13 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 			}
 		}
 		s.stream.out, err = s.run.Change(s.stream.out, t.Table, &c.Change)
-		if errors.Is(err, debezium.ErrOutdated) {
-			if t, err = s.shape(ctx, t.relation); err == nil {
+		for _, anyLabel := range []bool{false, true} { // the label is a new one, or else one that the catalog has no more
+			if !errors.Is(err, debezium.ErrOutdated) {
+				break
+			}
+			r := t.relation
+			r.anyLabel = anyLabel
+			if t, err = s.shape(ctx, r); err == nil {
 				s.stream.tables[c.relation] = t
 				s.stream.out, err = s.run.Change(s.stream.out, t.Table, &c.Change)
 			}

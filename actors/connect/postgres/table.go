@@ -25,6 +25,7 @@ type relation struct {
 	columns      []column
 	key          []string // columns that tell rows apart; none: nothing does
 	partitioned  bool     // its rows are in its parts
+	anyLabel     bool     // the log has labels of enumerated types that were renamed since
 }
 
 func (r *relation) id() string { return r.schema + "." + r.name }
@@ -47,8 +48,10 @@ type table struct {
 // shaped is for rows with the columns of r, in that order.
 func (s *source) shaped(r relation) *table {
 	columns := make([]debezium.Column, len(r.columns))
+	forms := s.forms
+	forms.anyLabel = r.anyLabel
 	for i, c := range r.columns {
-		read, ok := s.forms.codec(s.types, c.oid, c.modifier)
+		read, ok := forms.codec(s.types, c.oid, c.modifier)
 		if !ok {
 			continue
 		}

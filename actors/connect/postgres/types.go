@@ -28,6 +28,7 @@ type forms struct {
 	decimal, time, interval, binary, hstore string
 	moneyDigits                             int
 	unknown                                 bool // include.unknown.datatypes
+	anyLabel                                bool // no setting: see relation
 }
 
 func newForms(config connect.Config) forms {
@@ -80,6 +81,9 @@ func (f forms) other() (debezium.Codec, bool) {
 }
 
 func (f forms) known(t *dataType, modifier int32) (debezium.Codec, bool) {
+	if t.kind == 'e' && f.anyLabel {
+		return debezium.Labelled(debezium.EnumName, t.labels), true
+	}
 	if t.kind == 'e' {
 		return enumerated(t.labels), true
 	}

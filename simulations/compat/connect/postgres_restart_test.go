@@ -283,6 +283,16 @@ func pieceKeepsWhatItHasSeen(t *testing.T, db *process.Postgres) {
 	}
 }
 
+// labelIsRenamed before the change that has it is read.
+func labelIsRenamed(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "label", nil, "CREATE TYPE color AS ENUM ('gray')", "CREATE TABLE label (id int PRIMARY KEY, c color)", "INSERT INTO label VALUES (1, 'gray')")
+	f.expect(1)
+	f.exec("INSERT INTO label VALUES (2, 'gray'); ALTER TYPE color RENAME VALUE 'gray' TO 'grey'", "INSERT INTO label VALUES (3, 'grey')")
+	if r := f.records(2); after(r[0]).Get("c") != "gray" || after(r[1]).Get("c") != "grey" {
+		t.Error(connect.TextOf(after(r[0])), connect.TextOf(after(r[1])))
+	}
+}
+
 // piecesAreBounded in bytes, and the next one begins where one was cut.
 func piecesAreBounded(t *testing.T, db *process.Postgres) {
 	f := newFollower(t, db, "heavy", connect.Config{"signal.data.collection": "public.heavy_signals", "snapshot.mode": "no_data"},
