@@ -32,6 +32,17 @@ func loadTypes(ctx context.Context, db *pgx.Conn) (dataTypes, error) {
 	return types, explain(rows.Err())
 }
 
+// keep adds the enumerated types and domains that were dropped since before, and their arrays: the log may still have values of them. Other types are let go, since
+// every temporary table has two.
+func (types dataTypes) keep(before dataTypes) {
+	own := func(t *dataType) bool { return t != nil && (t.kind == 'e' || t.kind == 'd') }
+	for oid, t := range before {
+		if types[oid] == nil && (own(t) || own(before[t.element])) {
+			types[oid] = t
+		}
+	}
+}
+
 // ownTypes is where the numbers of types begin that a database has not had from the start, and that can change.
 const ownTypes = 16384
 

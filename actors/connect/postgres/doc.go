@@ -59,6 +59,8 @@
 // The log does not have a large value that an update did not touch, unless the table has REPLICA IDENTITY FULL. Events have unavailable.value.placeholder for it. Where the type
 // has no room for that, as in numerics and arrays of floats, they have a zero or a null, and a header __troupe.unavailable with the name of the field.
 //
+// The log has types by their numbers. One that was dropped before the connector has last connected is unknown to it, also in older changes.
+//
 // Where only other databases of the server change, the slot moves on all the same.
 //
 // # Where things are decided

@@ -168,6 +168,7 @@ func (s *source) shape(ctx context.Context, r relation) (*table, error) {
 		if err != nil {
 			return nil, err
 		}
+		types.keep(s.types)
 		s.types = types
 	}
 	return s.shaped(r), nil

@@ -51,6 +51,7 @@ func TestPostgresFaults(t *testing.T) {
 	t.Run("a surrogate key", func(t *testing.T) { surrogateKeysNoRecord(t, db) })
 	t.Run("a piece that is ahead of the log", func(t *testing.T) { pieceKeepsWhatItHasSeen(t, db) })
 	t.Run("a label that is renamed", func(t *testing.T) { labelIsRenamed(t, db) })
+	t.Run("a type that is replaced", func(t *testing.T) { typeIsReplaced(t, db) })
 	t.Run("pieces of large rows", func(t *testing.T) { piecesAreBounded(t, db) })
 }
 

@@ -293,6 +293,16 @@ func labelIsRenamed(t *testing.T, db *process.Postgres) {
 	}
 }
 
+// typeIsReplaced, which is how a label is removed. The log has nothing of the table being written anew.
+func typeIsReplaced(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "retyped", nil, "CREATE TYPE was AS ENUM ('a', 'b')", "CREATE TABLE retyped (id int PRIMARY KEY, c was, l was[])", "INSERT INTO retyped VALUES (1, 'a', '{a}')")
+	f.expect(1)
+	f.exec("UPDATE retyped SET c = 'b', l = '{b}'; CREATE TYPE less AS ENUM ('b'); ALTER TABLE retyped ALTER c TYPE less USING c::text::less, DROP l; DROP TYPE was")
+	if got := connect.TextOf(after(f.records(1)[0])); got != "Struct{id=1,c=b,l=[b]}" {
+		t.Error(got)
+	}
+}
+
 // piecesAreBounded in bytes, and the next one begins where one was cut.
 func piecesAreBounded(t *testing.T, db *process.Postgres) {
 	f := newFollower(t, db, "heavy", connect.Config{"signal.data.collection": "public.heavy_signals", "snapshot.mode": "no_data"},
