@@ -1,7 +1,9 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -135,13 +137,19 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tables, err := listTables(ctx, s.db, &s.wanted, config.Bool("publish.via.partition.root"))
+	list := func() ([]tableName, error) {
+		tables, err := listTables(ctx, s.db, &s.wanted, config.Bool("publish.via.partition.root"))
+		return slices.DeleteFunc(tables, func(t tableName) bool { return only != nil && !debezium.Matches(only, t.schema+"."+t.name) }), err
+	}
+	tables, err := list()
 	if err != nil {
 		return err
 	}
-	tables = slices.DeleteFunc(tables, func(t tableName) bool { return only != nil && !debezium.Matches(only, t.schema+"."+t.name) })
 	if s.snapshot, err = newSnapshot(ctx, s.db, tables); err != nil {
 		return err
+	}
+	if now, err := list(); err != nil || !slices.Equal(now, tables) { // their rows would be passed over in the log, too
+		return cmp.Or(err, connect.Retriable(errors.New("tables were made while a snapshot began")))
 	}
 	s.snapshot.at.signals = s.at.signals
 	s.at = s.snapshot.at

@@ -52,6 +52,7 @@ func TestPostgresFaults(t *testing.T) {
 	t.Run("a piece that is ahead of the log", func(t *testing.T) { pieceKeepsWhatItHasSeen(t, db) })
 	t.Run("a label that is renamed", func(t *testing.T) { labelIsRenamed(t, db) })
 	t.Run("a type that is replaced", func(t *testing.T) { typeIsReplaced(t, db) })
+	t.Run("a table that is made while a snapshot begins", func(t *testing.T) { tableIsMadeMeanwhile(t, db) })
 	t.Run("pieces of large rows", func(t *testing.T) { piecesAreBounded(t, db) })
 }
 

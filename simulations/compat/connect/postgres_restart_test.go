@@ -303,6 +303,31 @@ func typeIsReplaced(t *testing.T, db *process.Postgres) {
 	}
 }
 
+// tableIsMadeMeanwhile by a migration for whose lock the snapshot waits.
+func tableIsMadeMeanwhile(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "young", nil, "CREATE TABLE young (id int PRIMARY KEY)", "INSERT INTO young VALUES (1)")
+	f.expect(1)
+	f.source.Stop()
+	await := func(condition string) string {
+		return "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'young'::regclass AND " + condition + ") LOOP PERFORM pg_sleep(0.01); END LOOP; END $$"
+	}
+	migrated := make(chan error)
+	go func() {
+		migrated <- db.Exec("BEGIN", "LOCK young", await("NOT granted"), "CREATE TABLE younger AS SELECT 2 AS id", "COMMIT")
+	}()
+	f.exec(await("granted AND mode = 'AccessExclusiveLock'"))
+	f.source = postgres.Plugin.Source()
+	err := f.source.Start(t.Context(), connect.SourceTask{Config: postgres.Plugin.Settings.Filled(f.config), Offset: func(connect.Position) connect.Position { return nil }, Log: silent})
+	if err := <-migrated; err != nil {
+		t.Fatal(err)
+	}
+	if errors.Is(err, connect.ErrRetriable) {
+		f.start(nil)
+	}
+	f.exec("INSERT INTO young VALUES (3)")
+	f.expect(1, 2, 3)
+}
+
 // piecesAreBounded in bytes, and the next one begins where one was cut.
 func piecesAreBounded(t *testing.T, db *process.Postgres) {
 	f := newFollower(t, db, "heavy", connect.Config{"signal.data.collection": "public.heavy_signals", "snapshot.mode": "no_data"},
