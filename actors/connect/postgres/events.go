@@ -47,7 +47,7 @@ func (s *source) logical(lsn pglogrepl.LSN, m *pglogrepl.LogicalDecodingMessage)
 	done := m.Transactional && s.done(lsn, debezium.OpMessage)
 	if !m.Transactional {
 		s.since(0)
-		s.at.lsn, s.at.commit, s.at.kind = lsn, lsn, kinds[debezium.OpMessage]
+		s.at.lsn, s.at.commit, s.at.kind, s.at.snapshotLast = lsn, lsn, kinds[debezium.OpMessage], false
 	}
 	if s.stream.passed || !s.messages.Has(m.Prefix) || s.run.Skipped[debezium.OpMessage] {
 		return

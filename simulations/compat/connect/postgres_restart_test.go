@@ -328,6 +328,21 @@ func tableIsMadeMeanwhile(t *testing.T, db *process.Postgres) {
 	f.expect(1, 2, 3)
 }
 
+// messageComesOnce that is of no transaction, and the first thing behind a snapshot.
+func messageComesOnce(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "said", nil, "CREATE TABLE said (id int PRIMARY KEY)", "INSERT INTO said VALUES (1)")
+	f.expect(1)
+	f.exec("SELECT pg_logical_emit_message(false, 'p', 'x')", "SELECT txid_current()") // which has the log flushed
+	if r := f.records(1)[0]; r.Topic != "t.message" {
+		t.Fatal(r.Topic)
+	}
+	f.start(f.offset)
+	f.exec("INSERT INTO said VALUES (2)")
+	if r := (cdcTask{t, f.source}).until("t.public.said"); len(r) != 1 {
+		t.Errorf("%s comes first", r[0].Topic)
+	}
+}
+
 // piecesAreBounded in bytes, and the next one begins where one was cut.
 func piecesAreBounded(t *testing.T, db *process.Postgres) {
 	f := newFollower(t, db, "heavy", connect.Config{"signal.data.collection": "public.heavy_signals", "snapshot.mode": "no_data"},
