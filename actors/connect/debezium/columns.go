@@ -35,6 +35,7 @@ type keyRule struct {
 type editRule struct {
 	columns Pattern
 	edit    func(any) any
+	fitted  bool // to the length of the column. Source: MaskStrings.
 	about   map[string]string
 }
 
@@ -95,7 +96,7 @@ func newEdit(name string) (editRule, error) {
 		if algorithm == nil {
 			return editRule{}, fmt.Errorf("the hash %q is not known: MD5, SHA-256, SHA-384 and SHA-512 are", m[2])
 		}
-		return editRule{edit: func(v any) any { return hashed(v, algorithm(), m[3], m[1] == "") }, about: map[string]string{"masked": "true"}}, nil
+		return editRule{edit: func(v any) any { return hashed(v, algorithm(), m[3], m[1] == "") }, fitted: true, about: map[string]string{"masked": "true"}}, nil
 	}
 	return editRule{}, nil
 }
@@ -132,9 +133,13 @@ func (r *columnRules) key(table string, key []string) []string {
 	return key
 }
 
-func (r *columnRules) edit(column string) (func(any) any, map[string]string) {
+func (r *columnRules) edit(column string, characters int) (func(any) any, map[string]string) {
 	for _, rule := range r.edits {
-		if Matches(rule.columns, column) {
+		switch {
+		case !Matches(rule.columns, column):
+		case rule.fitted && characters > 0:
+			return func(v any) any { return truncated(rule.edit(v), characters) }, rule.about
+		default:
 			return rule.edit, rule.about
 		}
 	}

@@ -30,6 +30,7 @@ type Column struct {
 	Default     any
 	Unavailable any  // in place of a value that the log does not have
 	Mistakable  bool // that could be a value: a zero, say
+	Characters  int  // that a text may have; 0: its type does not say
 	Type        string
 	About       map[string]string // what TypeParameters says of it
 }
@@ -99,7 +100,7 @@ func (r *Run) column(table string, c Column) (field, *connect.Schema, map[string
 	if c.Optional {
 		f.fallback = nil
 	}
-	edit, about := r.columns.edit(table + "." + c.Name)
+	edit, about := r.columns.edit(table+"."+c.Name, c.Characters)
 	if f.edit = edit; edit == nil && r.columns.typed(table, c.Name, c.Type) {
 		about = c.About
 	}

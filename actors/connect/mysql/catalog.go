@@ -104,6 +104,9 @@ func (c *connection) describe(ctx context.Context, t tableName) (relation, error
 		if col.scale < 0 || col.scale > scaleMax {
 			return r, fmt.Errorf("%s of %s is said to have %d digits behind the point, which no type has", col.name, t, col.scale)
 		}
+		if col.kind == "char" || col.kind == "varchar" {
+			fmt.Sscanf(row[2], col.kind+"(%d)", &col.characters)
+		}
 		if col.kind == "enum" || col.kind == "set" {
 			col.labels, col.unsigned = labelsOf(row[2]), false
 		}

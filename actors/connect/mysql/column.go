@@ -29,6 +29,7 @@ type column struct {
 	kind               string // as data_type in the catalog: int, varchar; "": one of the server's own, which nobody is to see
 	optional, unsigned bool
 	length             int      // digits of a decimal number, bits, bytes of BINARY
+	characters         int      // of CHAR and VARCHAR
 	scale              int      // digits behind the point, also of seconds
 	labels             []string // of ENUM and SET
 	charset            string   // of texts in the log
@@ -54,7 +55,7 @@ func (f forms) column(c column) debezium.Column {
 	if c.kind != "decimal" { // the log has lengths in other units than the catalog
 		maps.DeleteFunc(about, func(key, _ string) bool { return strings.HasSuffix(key, ".length") || strings.HasSuffix(key, ".scale") })
 	}
-	return debezium.Column{Codec: f.codec(c), Name: c.name, Optional: c.optional, Type: name, About: about}
+	return debezium.Column{Codec: f.codec(c), Name: c.name, Optional: c.optional, Characters: c.characters, Type: name, About: about}
 }
 
 // whole are the codecs of whole numbers, with a sign and without.

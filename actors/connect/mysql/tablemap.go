@@ -68,6 +68,7 @@ func mapped(m *replication.TableMapEvent, now relation, charsets map[uint64]stri
 		if _, known := encodings[c.charset]; !known {
 			return r, fmt.Errorf("the column %s of %s has the character set %s, which cannot be read: name the table in table.exclude.list", name, r, c.charset)
 		}
+		c.characters = characters(c, m.ColumnMeta[i])
 		if hidden.MatchString(name) {
 			c.kind = ""
 		}
@@ -105,6 +106,18 @@ func typed(name string, kind byte, meta uint16) column {
 		c.kind = blobSizes[meta] + c.kind
 	}
 	return c
+}
+
+// characterSizes are the most bytes that one takes, where that is more than one.
+var characterSizes = map[string]int{
+	"utf8mb4": 4, "utf8mb3": 3, "utf8": 3, "ucs2": 2, "utf16": 4, "utf16le": 4, "utf32": 4,
+	"sjis": 2, "cp932": 2, "ujis": 3, "eucjpms": 3, "euckr": 2, "gb2312": 2, "gbk": 2, "gb18030": 4, "big5": 2,
+}
+
+// characters are those of a CHAR or VARCHAR, of which the log has the bytes. The two highest bits of a CHAR's are inverted, and within its type.
+func characters(c column, meta uint16) int {
+	size := map[string]uint16{"varchar": meta, "char": ^meta&0x3000>>4 | meta&0xff}[c.kind]
+	return int(size) / max(1, characterSizes[c.charset])
 }
 
 // collation is that of the n-th column that has one: the log has either a list, or the most frequent one and pairs for the others. The library does not count vectors.

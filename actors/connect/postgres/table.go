@@ -61,6 +61,9 @@ func (s *source) shaped(r relation) *table {
 		}
 		if t := s.types[c.oid]; t != nil {
 			columns[i].Type, columns[i].About = t.name, typeParameters(t.name, c)
+			if (t.name == "varchar" || t.name == "bpchar") && c.modifier >= 4 {
+				columns[i].Characters = int(c.modifier) - 4
+			}
 		}
 	}
 	return &table{r, s.run.Table(r.schema, r.name, columns, r.key, s.sourceOf(r.schema, r.name))}

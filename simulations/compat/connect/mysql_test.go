@@ -73,6 +73,7 @@ func TestMySQL(t *testing.T) {
 	eachMySQL(t, func(t *testing.T, m mysqlServer) {
 		t.Run("events are Debezium's", func(t *testing.T) { eventsOfMySQL(t, m) })
 		t.Run("values are the same by snapshot and log", func(t *testing.T) { sameBothWays(t, m) })
+		t.Run("a hash of a short column", func(t *testing.T) { hashFitsBothWays(t, m) })
 		t.Run("it goes on anywhere", func(t *testing.T) { goesOnAnywhere(t, m) })
 		t.Run("a snapshot among writers", func(t *testing.T) { snapshotAmongWriters(t, m) })
 		t.Run("a snapshot that is interrupted", func(t *testing.T) { snapshotInterrupted(t, m) })
@@ -169,6 +170,20 @@ var hardValues = [][3]string{
 
 func after(r connect.Record) *connect.Struct {
 	return r.Value.Value.(*connect.Struct).Get("after").(*connect.Struct)
+}
+
+// hashFitsBothWays: the log has the lengths of columns in bytes.
+func hashFitsBothWays(t *testing.T, m mysqlServer) {
+	run, config := m.database(t, "hashed", connect.Config{"column.mask.hash.v2.MD5.with.salt.salt": "hashed.a.*"})
+	const insert = "INSERT INTO a VALUES ('x', 'x', 'x', 'x', 'x')"
+	run("CREATE TABLE a (a varchar(5), b char(3) CHARACTER SET latin1, c char(4) CHARACTER SET utf8mb3, d char(65), e text); " + insert)
+	s := connecttest.StartSource(t, mysql.Plugin, config)
+	run(insert)
+	for _, r := range s.Read(2) {
+		if got := connect.TextOf(after(r)); got != "Struct{a=e52cf,b=e52,c=e52c,d=e52cf713193460fea2740c8638c0770c,e=e52cf713193460fea2740c8638c0770c}" {
+			t.Error(got)
+		}
+	}
 }
 
 func sameBothWays(t *testing.T, m mysqlServer) {

@@ -54,6 +54,7 @@ func TestPostgresFaults(t *testing.T) {
 	t.Run("a type that is replaced", func(t *testing.T) { typeIsReplaced(t, db) })
 	t.Run("a table that is made while a snapshot begins", func(t *testing.T) { tableIsMadeMeanwhile(t, db) })
 	t.Run("a message behind a snapshot", func(t *testing.T) { messageComesOnce(t, db) })
+	t.Run("a hash of a short column", func(t *testing.T) { hashFitsItsColumn(t, db) })
 	t.Run("pieces of large rows", func(t *testing.T) { piecesAreBounded(t, db) })
 }
 

@@ -343,6 +343,18 @@ func messageComesOnce(t *testing.T, db *process.Postgres) {
 	}
 }
 
+// hashFitsItsColumn, as with Debezium.
+func hashFitsItsColumn(t *testing.T, db *process.Postgres) {
+	f := newFollower(t, db, "hashed", connect.Config{"column.mask.hash.v2.MD5.with.salt.salt": "public.hashed.[abc]"},
+		"CREATE TABLE hashed (a varchar(5), b char(1), c text)", "INSERT INTO hashed VALUES ('x', 'x', 'x')")
+	f.exec("INSERT INTO hashed VALUES ('x', 'x', 'x')")
+	for _, r := range f.records(2) {
+		if got := connect.TextOf(after(r)); got != "Struct{a=e52cf,b=e,c=e52cf713193460fea2740c8638c0770c}" {
+			t.Error(got)
+		}
+	}
+}
+
 // piecesAreBounded in bytes, and the next one begins where one was cut.
 func piecesAreBounded(t *testing.T, db *process.Postgres) {
 	f := newFollower(t, db, "heavy", connect.Config{"signal.data.collection": "public.heavy_signals", "snapshot.mode": "no_data"},
