@@ -26,6 +26,7 @@ var unwrapPlugin = connect.TransformPlugin{
 		{Name: "drop.fields.header.name", Type: connect.Text, Importance: connect.Low, Doc: "A header with a list of fields that the row goes without."},
 		{Name: "drop.fields.from.key", Type: connect.Boolean, Default: "false", Importance: connect.Low, Doc: "Whether the key goes without them too."},
 		{Name: "drop.fields.keep.schema.compatible", Type: connect.Boolean, Default: "true", Importance: connect.Low, Doc: "Whether only optional fields go."},
+		defaultsSetting,
 	},
 	New: newUnwrap,
 }
@@ -35,6 +36,7 @@ type unwrap struct {
 	dropFromKey, dropAll    bool
 	fields, headers         []metadata
 	rewrite                 bool
+	nulls                   defaults
 	known, optional         remembered[*connect.Schema]
 }
 
@@ -52,6 +54,7 @@ func newUnwrap(config connect.Config) (connect.Transform, error) {
 		known:   remembered[*connect.Schema]{}, optional: remembered[*connect.Schema]{},
 	}
 	c.rewrite = c.mode == "rewrite" || c.mode == "rewrite-with-tombstone"
+	c.nulls = defaults(c.rewrite) && defaultsOf(config)
 	return c.apply, nil
 }
 
@@ -118,7 +121,7 @@ func (c *unwrap) row(e event, row connect.Data, deleted bool) (connect.Data, err
 		return row, err
 	}
 	schema, _ := c.known.of(e.envelope.Schema, func() (*connect.Schema, error) { return c.schema(e, s.Schema), nil })
-	values := defaults(c.rewrite).all(s)
+	values := c.nulls.all(s)
 	if c.rewrite {
 		values = append(values, fmt.Sprint(deleted))
 	}
