@@ -140,8 +140,13 @@ func (c *converter) known(id int) (*format, error) {
 	return newFormat(id, text.Schema)
 }
 
+// plainNumber has the library read a kind of time as it was written: fromAvro would take it for microseconds.
+func plainNumber(logicalType string) avro.CustomType {
+	return avro.CustomType{LogicalType: logicalType, AvroType: "long"}
+}
+
 func newFormat(id int, text string) (*format, error) {
-	parsed, err := avro.Parse(text)
+	parsed, err := avro.Parse(text, plainNumber("local-timestamp-millis"), plainNumber("timestamp-nanos"), plainNumber("local-timestamp-nanos"))
 	if err != nil {
 		return nil, fmt.Errorf("schema %d: %w", id, err)
 	}

@@ -119,6 +119,17 @@ func TestSchemasOfConfluentsConverterAreRead(t *testing.T) {
 	}
 }
 
+func TestTimesThatConnectLacksKeepTheirUnits(t *testing.T) {
+	registry := srfake.New()
+	defer registry.Close()
+	for i, kind := range []string{"time-micros", "timestamp-micros", "timestamp-nanos", "local-timestamp-millis", "local-timestamp-micros", "local-timestamp-nanos"} {
+		registry.SeedSchema(kind, 1, i+1, sr.Schema{Schema: `{"type":"record","name":"V","fields":[{"name":"at","type":["null",{"type":"long","logicalType":"` + kind + `"}]}]}`})
+		if d, err := start(t, registry.URL(), nil).Read("t", []byte{0, 0, 0, 0, byte(i + 1), 2, 14}); err != nil || d.Value.(*connect.Struct).Values[0] != int64(7) {
+			t.Errorf("%s: %s, %v", kind, connect.TextOf(d.Value), err)
+		}
+	}
+}
+
 func TestARegistryThatIsIllIsAskedAgain(t *testing.T) {
 	registry := srfake.New()
 	defer registry.Close()
