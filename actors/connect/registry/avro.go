@@ -18,6 +18,7 @@ var Avro = connect.ConverterPlugin{
 	Settings: append(connect.Settings{
 		{Name: "schema.registry.url", Type: connect.List, Required: true, Importance: connect.High, Doc: "URLs of the registry."},
 		{Name: "auto.register.schemas", Type: connect.Boolean, Default: "true", Doc: "Whether new schemas are registered; otherwise they have to be there."},
+		{Name: "ignore.default.for.nullables", Type: connect.Boolean, Default: "false", Doc: "Write null as it is, not the default of its field."},
 	}, login...),
 	New: newAvro,
 }
@@ -26,6 +27,7 @@ var Avro = connect.ConverterPlugin{
 type converter struct {
 	registry *sr.Client
 	register bool
+	nulls    bool   // ignore.default.for.nullables
 	suffix   string // of subjects
 	written  map[writing]*format
 	read     map[int]*format
@@ -47,7 +49,10 @@ type format struct {
 
 func newAvro(config connect.Config, isKey bool) (connect.Converter, error) {
 	client, err := newClient(config)
-	return &converter{registry: client, register: config.Bool("auto.register.schemas"), suffix: suffix(isKey), written: map[writing]*format{}, read: map[int]*format{}, ids: map[[2]string]int{}}, err
+	return &converter{
+		registry: client, register: config.Bool("auto.register.schemas"), nulls: config.Bool("ignore.default.for.nullables"), suffix: suffix(isKey),
+		written: map[writing]*format{}, read: map[int]*format{}, ids: map[[2]string]int{},
+	}, err
 }
 
 func (c *converter) Write(topic string, d connect.Data) ([]byte, error) {
@@ -65,7 +70,7 @@ func (c *converter) Write(topic string, d connect.Data) ([]byte, error) {
 		}
 		remember(c.written, writing{topic, d.Schema}, f)
 	}
-	value, err := toAvro(d.Schema, d.Value)
+	value, err := toAvro(d.Schema, d.Value, c.nulls)
 	if err != nil {
 		return nil, err
 	}

@@ -130,6 +130,20 @@ func TestTimesThatConnectLacksKeepTheirUnits(t *testing.T) {
 	}
 }
 
+func TestNullIsWrittenIfDefaultsAreIgnored(t *testing.T) {
+	registry := srfake.New()
+	defer registry.Close()
+	row := &connect.Schema{Type: connect.TypeStruct, Name: "Row", Fields: []connect.Field{
+		{Name: "a", Schema: &connect.Schema{Type: connect.TypeInt32, Optional: true, Default: int32(5)}}, {Name: "b", Schema: &connect.Schema{Type: connect.TypeInt32, Default: int32(6)}},
+	}}
+	rows := connect.Data{Schema: &connect.Schema{Type: connect.TypeArray, Element: row}, Value: []any{connect.NewStruct(row)}}
+	for ignore, want := range map[string][]byte{"false": {2, 0, 10, 12, 0}, "true": {2, 2, 12, 0}} {
+		if b, err := start(t, registry.URL(), connect.Config{"ignore.default.for.nullables": ignore}).Write("t", rows); err != nil || !bytes.HasSuffix(b, want) {
+			t.Errorf("%s: %v, %v", ignore, b, err)
+		}
+	}
+}
+
 func TestARegistryThatIsIllIsAskedAgain(t *testing.T) {
 	registry := srfake.New()
 	defer registry.Close()

@@ -81,7 +81,7 @@ func recordSchema(n *avro.SchemaNode, s *connect.Schema) error {
 		f := avro.SchemaField{Name: field.Name}
 		switch v := field.Schema.Default; {
 		case v != nil && logical[field.Schema.Name] == "": // the others have no form that every reader of Avro takes
-			if f.Default, err = toAvro(field.Schema, v); err != nil {
+			if f.Default, err = toAvro(field.Schema, v, false); err != nil {
 				return fmt.Errorf("the default of field %s: %w", field.Name, err)
 			}
 			f.HasDefault = true

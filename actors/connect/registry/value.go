@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-// toAvro has a value as the library writes it.
-func toAvro(s *connect.Schema, v any) (_ any, err error) {
+// toAvro has a value as the library writes it. With nulls, a field that may be null is so in spite of its default.
+func toAvro(s *connect.Schema, v any, nulls bool) (_ any, err error) {
 	switch v := v.(type) {
 	case time.Time:
 		if s.Name == connect.TimeName {
@@ -25,32 +25,32 @@ func toAvro(s *connect.Schema, v any) (_ any, err error) {
 	case []any:
 		all := make([]any, len(v))
 		for i := range v {
-			if all[i], err = toAvro(s.Element, v[i]); err != nil {
+			if all[i], err = toAvro(s.Element, v[i], nulls); err != nil {
 				return nil, err
 			}
 		}
 		return all, nil
 	case map[string]any:
 		if s.Key.Optional {
-			return entries(s, v)
+			return entries(s, v, nulls)
 		}
 		m := make(map[string]any, len(v))
 		for key, value := range v {
-			if m[key], err = toAvro(s.Element, value); err != nil {
+			if m[key], err = toAvro(s.Element, value, nulls); err != nil {
 				return nil, err
 			}
 		}
 		return m, nil
 	case map[any]any:
-		return entries(s, v)
+		return entries(s, v, nulls)
 	case *connect.Struct:
 		m := make(map[string]any, len(v.Values))
 		for i, field := range v.Schema.Fields {
 			value := v.Values[i]
-			if value == nil {
+			if value == nil && (!nulls || !field.Schema.Optional) {
 				value = field.Schema.Default
 			}
-			if m[field.Name], err = toAvro(field.Schema, value); err != nil {
+			if m[field.Name], err = toAvro(field.Schema, value, nulls); err != nil {
 				return nil, fmt.Errorf("field %s: %w", field.Name, err)
 			}
 		}
@@ -59,14 +59,14 @@ func toAvro(s *connect.Schema, v any) (_ any, err error) {
 	return v, nil
 }
 
-func entries[K comparable](s *connect.Schema, v map[K]any) (any, error) {
+func entries[K comparable](s *connect.Schema, v map[K]any, nulls bool) (any, error) {
 	all := make([]any, 0, len(v))
 	for _, key := range connect.SortedKeys(v) {
-		k, err := toAvro(s.Key, key)
+		k, err := toAvro(s.Key, key, nulls)
 		if err != nil {
 			return nil, err
 		}
-		value, err := toAvro(s.Element, v[key])
+		value, err := toAvro(s.Element, v[key], nulls)
 		if err != nil {
 			return nil, err
 		}
