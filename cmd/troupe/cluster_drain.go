@@ -241,6 +241,15 @@ func planDrain(ctx context.Context, c *client, ids []protocol.NodeID) (planned m
 	if err != nil {
 		return nil, nil, err
 	}
+	switch hidden, err := hiddenTopics(ctx, c); {
+	case err != nil:
+		return nil, nil, err
+	case hidden > 0:
+		return nil, nil, &problem{
+			what: "cannot empty node " + nodeList(convertNodes[int32](ids)), why: "this user may not describe " + count(hidden, "topic") + ", whose replicas would stay where they are",
+			next: "a user who may describe all topics, internal ones too", exit: exitAuth,
+		}
+	}
 	target := l.placement()
 	placement.Vacate(target, ids, s.nodes.candidates(ids...))
 	if stuck := l.left(target, ids...); len(stuck) > 0 {

@@ -15,6 +15,8 @@ type removedNode struct {
 	ID     int32 `json:"id"`
 	Only   int   `json:"partitions_lost" doc:"partitions whose only replica is on the node"`
 	DryRun bool  `json:"dry_run,omitempty"`
+
+	hidden int // topics of which Only knows nothing
 }
 
 func (n removedNode) table() [][]string {
@@ -43,6 +45,9 @@ func (a *app) clusterRemoveNode() *cobra.Command {
 		row, err := removable(ctx, c, id)
 		if err != nil {
 			return none, c.explain(err)
+		}
+		if row.hidden > 0 {
+			a.say("more partitions may be lost than are counted: this user may not describe %s", count(row.hidden, "topic"))
 		}
 		if row.DryRun = *dry; *dry {
 			return &row, nil
@@ -82,7 +87,8 @@ func removable(ctx context.Context, c *client, id int32) (none removedNode, err 
 	case s.nodes[i].State != nodeFenced:
 		return none, &problem{what: fmt.Sprintf("node %d is alive", id), next: "stop it first; some seconds later 'troupe cluster nodes' shows it as fenced"}
 	}
-	return removedNode{ID: id, Only: s.nodes[i].only}, nil
+	hidden, err := hiddenTopics(ctx, c)
+	return removedNode{ID: id, Only: s.nodes[i].only, hidden: hidden}, err
 }
 
 func unregister(ctx context.Context, c *client, id int32) error {

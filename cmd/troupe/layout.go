@@ -82,6 +82,41 @@ func readPlaces(ctx context.Context, c *client, topics []string, moves *kmsg.Lis
 	return l, nil
 }
 
+// hiddenTopics counts the topics that are in no layout, because the user may not describe them.
+func hiddenTopics(ctx context.Context, c *client) (n int, _ error) {
+	ask := kmsg.NewPtrMetadataRequest()
+	for _, name := range everyTopic(ctx, c) {
+		ask.Topics = append(ask.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	got, err := ask.RequestWith(ctx, c)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range got.Topics {
+		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			n++
+		}
+	}
+	return n, nil
+}
+
+// everyTopic names topics by requests that want rights on the cluster alone. Who may not list them all (KIP-1142) learns of those on nodes that answer.
+func everyTopic(ctx context.Context, c *client) (names []string) {
+	ask := kmsg.NewPtrListConfigResourcesRequest()
+	ask.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeTopic)}
+	if got, err := ask.RequestWith(ctx, c); err == nil && got.ErrorCode == 0 && got.Version >= 1 {
+		for _, r := range got.ConfigResources {
+			names = append(names, r.Name)
+		}
+		return names
+	}
+	for at := range sizesOf(ctx, c, nil) {
+		names = append(names, at.topic)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // names are the topics in order.
 func (l layout) names() []string { return slices.Sorted(maps.Keys(l.topics)) }
 
