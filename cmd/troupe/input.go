@@ -25,7 +25,7 @@ func (a *app) fileOrInput(name string) ([]byte, error) {
 		defer f.Close()
 		in = f
 	}
-	raw, err := io.ReadAll(io.LimitReader(in, inputBytesMax+1))
+	raw, err := awaitInput(a.terminal, func() ([]byte, error) { return io.ReadAll(io.LimitReader(in, inputBytesMax+1)) })
 	if err == nil && len(raw) > inputBytesMax {
 		err = &problem{what: fmt.Sprintf("%s has more than %d MiB", name, inputBytesMax>>20)}
 	}

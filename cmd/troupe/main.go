@@ -16,6 +16,7 @@ func main() {
 
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, t terminal, args []string) int {
+	t.interrupted = ctx.Done()
 	a := &app{terminal: t}
 	root := a.command()
 	root.SetArgs(args)

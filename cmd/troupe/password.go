@@ -21,7 +21,7 @@ func (a *app) newPassword(file string) (string, error) {
 	}
 	in, ok := a.terminalInput()
 	if !ok {
-		return firstLine(a.in, "standard input")
+		return awaitInput(a.terminal, func() (string, error) { return firstLine(a.in, "standard input") })
 	}
 	first, err := a.typed(in, "Password: ")
 	if err != nil {
@@ -44,8 +44,12 @@ func (a *app) terminalInput() (*os.File, bool) {
 }
 
 func (a *app) typed(in *os.File, prompt string) (string, error) {
+	fd := int(in.Fd())
+	if before, err := term.GetState(fd); err == nil {
+		defer term.Restore(fd, before) // a read that is left behind does not turn the echo on again
+	}
 	_, _ = io.WriteString(a.err, prompt)
-	b, err := term.ReadPassword(int(in.Fd()))
+	b, err := awaitInput(a.terminal, func() ([]byte, error) { return term.ReadPassword(fd) })
 	a.say("")
 	return string(b), err
 }

@@ -2,6 +2,8 @@ package main
 
 import (
 	"bufio"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -20,6 +22,7 @@ type terminal struct {
 	colour                bool
 	getenv                func(string) string
 	clock                 func() time.Time // nil is the system's
+	interrupted           <-chan struct{}  // closed by Ctrl-C
 }
 
 func hostTerminal() terminal {
@@ -51,6 +54,28 @@ func (t terminal) say(format string, args ...any) {
 	io.WriteString(t.err, visibleBut(fmt.Sprintf(format+"\n", args...), "\n\t"))
 }
 
+// awaitInput is what read returns, or context.Canceled at an interrupt. A signal that is caught ends no read: that is left to the end of the process.
+func awaitInput[T any](t terminal, read func() (T, error)) (none T, _ error) {
+	select {
+	case <-t.interrupted:
+		return none, context.Canceled
+	default:
+	}
+	var got T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		got, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return got, err
+	case <-t.interrupted:
+		return none, context.Canceled
+	}
+}
+
 // confirm lets a person agree to what a command will destroy. yes is the value of --yes.
 func (t terminal) confirm(yes bool, plan string) error {
 	if yes {
@@ -60,7 +85,11 @@ func (t terminal) confirm(yes bool, plan string) error {
 		return &problem{what: "refused: this would " + plan, why: "there is no terminal to ask on", next: "add --yes, or --dry-run to see what would happen", exit: exitUsage}
 	}
 	fmt.Fprintf(t.err, "This will %s.\nGo on? [y/N] ", visible(plan))
-	line, _ := bufio.NewReader(t.in).ReadString('\n')
+	line, err := awaitInput(t, func() (string, error) { return bufio.NewReader(t.in).ReadString('\n') })
+	if errors.Is(err, context.Canceled) {
+		t.say("")
+		return err
+	}
 	switch strings.ToLower(strings.TrimSpace(line)) {
 	case "y", "yes":
 		return nil
