@@ -22,12 +22,12 @@ func (a *app) warnOfSecrets(cmd *cobra.Command, args []string) {
 		case f.Name == "password":
 			a.say("--password: other users of this machine can read it in the list of processes; --password-file FILE or $TROUPE_PASSWORD keeps it from them")
 		case f.Name == "add-config": // it adds to --set
-			a.warnOfPairs(f.Name, f.Value.(kafkaList).of.GetSlice())
+			a.warnOfPairs(cmd, f.Name, f.Value.(kafkaList).of.GetSlice())
 		case !several:
 		case f.Name == "set" && ofConnect:
 			a.warnOfConnectPairs(values.GetSlice())
 		case f.Name == "set", f.Name == "property":
-			a.warnOfPairs(f.Name, values.GetSlice())
+			a.warnOfPairs(cmd, f.Name, values.GetSlice())
 		}
 	})
 }
@@ -42,7 +42,7 @@ func (a *app) warnOfConnectPairs(pairs []string) {
 }
 
 // warnOfPairs looks through KEY=VALUE.
-func (a *app) warnOfPairs(flag string, pairs []string) {
+func (a *app) warnOfPairs(cmd *cobra.Command, flag string, pairs []string) {
 	for _, pair := range pairs {
 		name, value, _ := strings.Cut(pair, "=")
 		k, ok := config.BrokerKey(name)
@@ -51,7 +51,18 @@ func (a *app) warnOfPairs(flag string, pairs []string) {
 			secret = rest.Telling(name)
 		}
 		if secret {
-			a.say("--%s %s: other users of this machine can read it in the list of processes; --config FILE keeps it from them", flag, name)
+			a.say("--%s %s: other users of this machine can read it in the list of processes%s", flag, name, fileAdvice(cmd, flag))
 		}
 	}
+}
+
+// fileAdvice names the flag of a file that takes what flag does; nothing if cmd has none.
+func fileAdvice(cmd *cobra.Command, flag string) string {
+	switch path := cmd.CommandPath(); {
+	case flag == "property" && cmd.LocalFlags().Lookup("config") != nil:
+		return "; --command-config FILE keeps it from them"
+	case flag == "property", path == "troupe start", path == "troupe security check":
+		return "; --config FILE keeps it from them"
+	}
+	return ""
 }

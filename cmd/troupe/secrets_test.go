@@ -8,6 +8,21 @@ import (
 	"testing"
 )
 
+func TestAFileIsAdvisedWhereItWouldBeRead(t *testing.T) {
+	for line, want := range map[string]string{
+		"start --set num.partitions=many --set ssl.key.password=geheim":          "; --config FILE keeps it from them",
+		"security check --set num.partitions=many --set ssl.key.password=geheim": "; --config FILE keeps it from them",
+		"config docs retention.ms -X sasl.password=geheim":                       "; --config FILE keeps it from them",
+		"topic alter t -X sasl.password=geheim":                                  "; --command-config FILE keeps it from them",
+		"config alter nothing --set ssl.key.password=geheim":                     "",
+		"dev --nodes 0 --set ssl.key.password=geheim":                            "",
+	} {
+		if _, errs, _ := (home{}).run(line); !strings.Contains(errs, "list of processes"+want+"\n") {
+			t.Errorf("%s: %q", line, errs)
+		}
+	}
+}
+
 func TestSecretsOnTheCommandLineAreSaid(t *testing.T) {
 	for _, c := range []struct {
 		line string
