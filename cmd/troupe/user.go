@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -77,7 +78,7 @@ func (a *app) userCreate() *cobra.Command {
 	names := f.StringSlice("mechanism", []string{kadm.ScramSha256.String()}, "SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated")
 	iterations := f.Int32("iterations", 4096, "what a guess at the password costs: 4096 to 16384")
 	file := f.String("new-password-file", "", "read the password from the first line of this `FILE`")
-	replace := f.Bool("replace", false, "give a user that exists this password; without --mechanism for all that it has")
+	replace := f.Bool("replace", false, "give a user that exists this password; without --mechanism for all that it has, without --iterations at those that it has")
 	return prints(a, cmd, func(ctx context.Context, args []string) (userRows, error) {
 		mechanisms, err := scramMechanisms(*names)
 		if err != nil {
@@ -91,16 +92,27 @@ func (a *app) userCreate() *cobra.Command {
 			return nil, err
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (userRows, error) {
-			switch {
-			case !*replace:
+			var has map[kadm.ScramMechanism]int32
+			if *replace {
+				has, err = iterationsOf(ctx, c, args[0])
+			} else {
 				err = newUser(ctx, c, args[0], mechanisms)
-			case !f.Changed("mechanism"):
-				mechanisms, err = withThoseOf(ctx, c, args[0], mechanisms)
 			}
 			if err != nil {
 				return nil, err
 			}
-			return setPassword(ctx, c, args[0], password, mechanisms, *iterations)
+			if len(has) > 0 && !f.Changed("mechanism") { // by one that is left out the old password would still count
+				mechanisms = slices.Sorted(maps.Keys(has))
+			}
+			var wanted []kadm.UpsertSCRAM
+			for _, m := range mechanisms {
+				one := kadm.UpsertSCRAM{User: args[0], Mechanism: m, Iterations: *iterations, Password: password}
+				if has[m] > 0 && !f.Changed("iterations") {
+					one.Iterations = has[m]
+				}
+				wanted = append(wanted, one)
+			}
+			return setPasswords(ctx, c, wanted)
 		})
 	})
 }
@@ -130,28 +142,29 @@ func newUser(ctx context.Context, c *client, name string, mechanisms []kadm.Scra
 	return err
 }
 
-// withThoseOf adds the mechanisms that a user has: by one that is left out the old password would still count.
-func withThoseOf(ctx context.Context, c *client, name string, mechanisms []kadm.ScramMechanism) ([]kadm.ScramMechanism, error) {
+// iterationsOf has the mechanisms of a user, and what a guess costs by each.
+func iterationsOf(ctx context.Context, c *client, name string) (map[kadm.ScramMechanism]int32, error) {
 	rows, err := listUsers(ctx, c)
+	out := map[kadm.ScramMechanism]int32{}
 	for _, r := range rows {
-		if m, _ := scramMechanisms([]string{r.Mechanism}); r.User == name && len(m) == 1 && !slices.Contains(mechanisms, m[0]) {
-			mechanisms = append(mechanisms, m[0])
+		if m, _ := scramMechanisms([]string{r.Mechanism}); r.User == name && len(m) == 1 {
+			out[m[0]] = r.Iterations
 		}
 	}
-	return mechanisms, err
+	return out, err
 }
 
-// setPassword sets one mechanism after the other: a request may name a user once.
-func setPassword(ctx context.Context, c *client, name, password string, mechanisms []kadm.ScramMechanism, iterations int32) (rows userRows, _ error) {
-	for _, m := range mechanisms {
-		done, err := c.admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: name, Mechanism: m, Iterations: iterations, Password: password}})
+// setPasswords sets one mechanism after the other: a request may name a user once.
+func setPasswords(ctx context.Context, c *client, wanted []kadm.UpsertSCRAM) (rows userRows, _ error) {
+	for _, one := range wanted {
+		done, err := c.admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{one})
 		if err == nil {
-			err = userError(done[name])
+			err = userError(done[one.User])
 		}
 		if err != nil {
-			return rows, fmt.Errorf("user %q: %w", name, err)
+			return rows, fmt.Errorf("user %q: %w", one.User, err)
 		}
-		rows = append(rows, userRow{name, m.String(), iterations})
+		rows = append(rows, userRow{one.User, one.Mechanism.String(), one.Iterations})
 	}
 	return rows, nil
 }
