@@ -178,10 +178,15 @@ func removeACLs(ctx context.Context, c *client, rules []protocol.ACL) (aclRows, 
 	for _, r := range resp.Results {
 		err = errors.Join(err, aclError(r.ErrorCode, r.ErrorMessage))
 		for _, m := range r.MatchingACLs {
-			gone = append(gone, protocol.ACL{
+			rule := protocol.ACL{
 				Resource: protocol.ACLResource(m.ResourceType), Name: m.ResourceName, Pattern: protocol.ACLPattern(m.ResourcePatternType),
 				Principal: m.Principal, Host: m.Host, Operation: protocol.ACLOperation(m.Operation), Permission: protocol.ACLPermission(m.PermissionType),
-			})
+			}
+			if failed := aclError(m.ErrorCode, m.ErrorMessage); failed != nil {
+				err = errors.Join(err, fmt.Errorf("%v: %w", rule, failed))
+			} else {
+				gone = append(gone, rule)
+			}
 		}
 	}
 	if err == nil && len(gone) == 0 {
