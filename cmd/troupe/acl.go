@@ -162,7 +162,37 @@ func (a *app) aclRemove() *cobra.Command {
 	})
 }
 
+// removeACLs takes rules away. A literal name that ends in *, as other tools make them, is listed like a prefix: it is meant where no prefix is there.
 func removeACLs(ctx context.Context, c *client, rules []protocol.ACL) (aclRows, error) {
+	gone, err := deleteACLs(ctx, c, rules)
+	var literal []protocol.ACL
+	for _, r := range rules {
+		if r.Pattern == protocol.ACLPrefixed && !slices.ContainsFunc(gone, func(g protocol.ACL) bool { return sameSubject(r, g) }) {
+			r.Name, r.Pattern = r.Name+"*", protocol.ACLLiteral
+			literal = append(literal, r)
+		}
+	}
+	if err == nil && len(literal) > 0 {
+		literal, err = deleteACLs(ctx, c, literal)
+		gone = append(gone, literal...)
+	}
+	switch {
+	case len(gone) == 0 && err != nil:
+		return nil, err
+	case len(gone) == 0:
+		err = &problem{what: "there is no such rule", next: "troupe acl list"}
+	}
+	return rowsOf(gone), err
+}
+
+// sameSubject reports whether two rules differ in nothing but host and permission.
+func sameSubject(x, y protocol.ACL) bool {
+	x.Host, x.Permission = y.Host, y.Permission
+	return x == y
+}
+
+// deleteACLs deletes the rules that have the same subject as one of these, and returns them.
+func deleteACLs(ctx context.Context, c *client, rules []protocol.ACL) ([]protocol.ACL, error) {
 	req := kmsg.NewPtrDeleteACLsRequest()
 	for _, r := range rules {
 		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
@@ -189,10 +219,7 @@ func removeACLs(ctx context.Context, c *client, rules []protocol.ACL) (aclRows, 
 			}
 		}
 	}
-	if err == nil && len(gone) == 0 {
-		err = &problem{what: "there is no such rule", next: "troupe acl list"}
-	}
-	return rowsOf(gone), err
+	return gone, err
 }
 
 // verdictRow says whether somebody may do something.
