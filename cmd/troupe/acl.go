@@ -153,18 +153,26 @@ func (a *app) aclRemove() *cobra.Command {
 		Long:    "Take rules away that are about this user, operation and resource, from whatever host. What is gone is printed." + aclArguments,
 		Example: "  troupe acl remove alice read topic:orders-*",
 	}
+	dry := cmd.Flags().Bool("dry-run", false, "show what would be taken away and take nothing")
 	return prints(a, cmd, func(ctx context.Context, args []string) (aclRows, error) {
 		rules, err := rulesOf(args, "*", protocol.ACLAnyPermission)
 		if err != nil {
 			return nil, err
 		}
-		return withClient(a, ctx, func(ctx context.Context, c *client) (aclRows, error) { return removeACLs(ctx, c, rules) })
+		if *dry {
+			a.say(dryRunNote)
+		}
+		return withClient(a, ctx, func(ctx context.Context, c *client) (aclRows, error) { return removeACLs(ctx, c, rules, *dry) })
 	})
 }
 
 // removeACLs takes rules away. A literal name that ends in *, as other tools make them, is listed like a prefix: it is meant where no prefix is there.
-func removeACLs(ctx context.Context, c *client, rules []protocol.ACL) (aclRows, error) {
-	gone, err := deleteACLs(ctx, c, rules)
+func removeACLs(ctx context.Context, c *client, rules []protocol.ACL, dry bool) (aclRows, error) {
+	take := deleteACLs
+	if dry {
+		take = findACLs
+	}
+	gone, err := take(ctx, c, rules)
 	var literal []protocol.ACL
 	for _, r := range rules {
 		if r.Pattern == protocol.ACLPrefixed && !slices.ContainsFunc(gone, func(g protocol.ACL) bool { return sameSubject(r, g) }) {
@@ -173,7 +181,7 @@ func removeACLs(ctx context.Context, c *client, rules []protocol.ACL) (aclRows, 
 		}
 	}
 	if err == nil && len(literal) > 0 {
-		literal, err = deleteACLs(ctx, c, literal)
+		literal, err = take(ctx, c, literal)
 		gone = append(gone, literal...)
 	}
 	switch {
@@ -189,6 +197,14 @@ func removeACLs(ctx context.Context, c *client, rules []protocol.ACL) (aclRows, 
 func sameSubject(x, y protocol.ACL) bool {
 	x.Host, x.Permission = y.Host, y.Permission
 	return x == y
+}
+
+// findACLs is what deleteACLs would return.
+func findACLs(ctx context.Context, c *client, rules []protocol.ACL) ([]protocol.ACL, error) {
+	all, err := listACLs(ctx, c)
+	return slices.DeleteFunc(all, func(one protocol.ACL) bool {
+		return !slices.ContainsFunc(rules, func(r protocol.ACL) bool { return sameSubject(r, one) })
+	}), err
 }
 
 // deleteACLs deletes the rules that have the same subject as one of these, and returns them.

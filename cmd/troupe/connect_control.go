@@ -94,11 +94,16 @@ func (a *app) connectOffsets() *cobra.Command {
 	reset := cmd.Flags().Bool("reset", false, "forget all, so that the connector begins anew")
 	file := cmd.Flags().String("restore", "", "move it to the offsets in this `FILE`; - is standard input")
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
+	dry := cmd.Flags().Bool("dry-run", false, "show the offsets that --reset would forget, or --restore set, and change nothing")
 	return prints(a, cmd, func(ctx context.Context, names []string) (o connectorOffsets, err error) {
 		name := names[0]
 		switch {
 		case *reset && *file != "":
 			return o, usage("one of them", "--reset and --restore exclude each other")
+		case *dry:
+			if a.say(dryRunNote); *file != "" {
+				return a.offsetsFile(*file)
+			}
 		case *reset:
 			if err = a.confirm(*yes, "have "+name+" forget how far it is, and begin anew"); err == nil {
 				err = w.connector(ctx, http.MethodDelete, name, "offsets", nil, nil)

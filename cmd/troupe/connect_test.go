@@ -45,6 +45,14 @@ const (
 		`"errors":["Invalid value x for configuration mode: String must be one of: in, out"],"visible":true}}]}`
 )
 
+// The refusal of --reset without a terminal advises it.
+func TestADryRunMovesNoConnector(t *testing.T) {
+	addr, sent := workerAt(t, map[string]string{"GET /connectors/a/offsets": `{"offsets":[{"partition":{"file":"f"},"offset":{"at":7}}]}`})
+	if out, errs, code := (home{}).run("connect offsets a --reset --dry-run --worker " + addr); code != 0 || len(sent) != 1 || !strings.Contains(out, `{"at":7}`) {
+		t.Errorf("exit %d, %v\n%s%s", code, sent, out, errs)
+	}
+}
+
 func TestConnectorsAreTalkedAbout(t *testing.T) {
 	good, _ := workerAt(t, map[string]string{
 		"GET /connectors?expand=info&expand=status": `{"a":{"info":` + anInfo + `,"status":` + aStatus + `}}`,

@@ -21,7 +21,8 @@
 //
 // Standard output is data, standard error is everything else. What a command prints is one Go type: `-o table|json|jsonl|yaml` are
 // views of it and `-o help` prints its shape, without running the command. Colours and progress appear only on terminals. Commands
-// that destroy show what they will do, ask on a terminal, want --yes in scripts and take --dry-run.
+// that destroy show what they will do, ask on a terminal, want --yes in scripts and take --dry-run. Those that take away what one
+// command gives back (acl remove, quota remove, profile delete) do not ask.
 //
 // An error says what failed, why, and what to try next (see problem). Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not found,
 // 4 unhealthy, 5 refused for lack of rights, 124 timed out, 130 interrupted.

@@ -136,6 +136,7 @@ func (a *app) quotaRemove() *cobra.Command {
 		Long:    "Take quotas away: those that are named, or all that are about exactly these. What is gone is printed." + quotaArguments,
 		Example: "  troupe quota remove user:alice\n  troupe quota remove 'user:*' client:batch request_percentage",
 	}
+	dry := cmd.Flags().Bool("dry-run", false, "show what would be taken away and take nothing")
 	return prints(a, cmd, func(ctx context.Context, args []string) (quotaRows, error) {
 		whom, names, err := whomOf(args)
 		for _, name := range names {
@@ -155,6 +156,10 @@ func (a *app) quotaRemove() *cobra.Command {
 			rows = slices.DeleteFunc(rows, func(r quotaRow) bool { return len(names) > 0 && !slices.Contains(names, r.Quota) })
 			if len(rows) == 0 {
 				return nil, &problem{what: whomText(whom) + " has no such quota", next: "troupe quota list"}
+			}
+			if *dry {
+				a.say(dryRunNote)
+				return rows, nil
 			}
 			var ops []kadm.AlterClientQuotaOp
 			for _, r := range rows {

@@ -76,6 +76,9 @@ func awaitInput[T any](t terminal, read func() (T, error)) (none T, _ error) {
 	}
 }
 
+// dryRunNote is said where what is printed does not show that it is one.
+const dryRunNote = "a dry run: nothing is changed"
+
 // confirm lets a person agree to what a command will destroy. yes is the value of --yes.
 func (t terminal) confirm(yes bool, plan string) error {
 	if yes {
