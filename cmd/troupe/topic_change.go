@@ -252,6 +252,9 @@ func (a *app) topicAlter() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
+		if *partitions < 0 {
+			return nil, usage("--partitions N, more than there are", "--partitions %d is no number of partitions", *partitions)
+		}
 		if len(configs) == 0 && *partitions == 0 {
 			return nil, usage("--set KEY=VALUE, --unset KEY or --partitions N", "nothing to alter")
 		}
