@@ -240,10 +240,7 @@ func (a *app) describedConnection(cmd *cobra.Command) (savedProfile, error) {
 			p[canonical(e.Key)] = e.Value
 		}
 	}
-	secure, login := a.tls.wanted(), a.sasl.user != ""
-	if protocol := p["security.protocol"]; secure || login {
-		p["security.protocol"] = securityProtocol(secure || strings.HasSuffix(protocol, "SSL"), login || strings.HasPrefix(protocol, "SASL_"))
-	}
+	flagged := a.tls.wanted() || a.sasl.user != "" // flags count beside any security.protocol
 	if p["bootstrap.servers"] == "" {
 		return nil, usage("troupe profile create NAME -b HOST:PORT", "which brokers?")
 	}
@@ -251,7 +248,13 @@ func (a *app) describedConnection(cmd *cobra.Command) (savedProfile, error) {
 	if _, err := s.apply([]layer{file, typed}); err != nil {
 		return nil, err
 	}
-	return p, s.finish()
+	if err := s.finish(); err != nil {
+		return nil, err
+	}
+	if flagged {
+		p["security.protocol"] = securityProtocol(a.tls.wanted(), a.sasl.user != "")
+	}
+	return p, nil
 }
 
 // flagProperties are the flags that were given, as the properties they stand for.

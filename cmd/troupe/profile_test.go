@@ -45,6 +45,16 @@ func (h home) reaches(t *testing.T, line, topic string) {
 	}
 }
 
+func TestAProfileSpeaksAsItsFlagsDo(t *testing.T) {
+	h := home{"TROUPE_PROFILES": filepath.Join(t.TempDir(), "profiles.yaml")}
+	for _, flags := range []string{"--user a -X ssl.truststore.location=ca.pem", "--tls-ca ca.pem -X sasl.username=a", "--user a -X security.protocol=sasl_ssl"} {
+		h.must(t, "profile create p --force -b localhost:1 "+flags)
+		if out := h.must(t, "profile list"); !strings.Contains(out, "SASL_SSL") {
+			t.Errorf("%s:\n%s", flags, out)
+		}
+	}
+}
+
 func TestWhatNamesTheBrokersHasOneOrder(t *testing.T) {
 	at := map[string]string{}
 	for i, name := range []string{"flag", "override", "file", "named", "env", "used"} {
