@@ -31,7 +31,7 @@ var clientProperties = []property{
 	{[]string{"sasl.mechanism", "sasl.mechanisms"}, "--sasl-mechanism", toFlag("sasl-mechanism")},
 	{[]string{"sasl.jaas.config"}, "--user and --password, of a PlainLoginModule or ScramLoginModule", (*settler).setJaas},
 	{[]string{"sasl.username"}, "--user", toFlag("user")},
-	{[]string{"sasl.password"}, "--password", toFlag("password")},
+	{[]string{"sasl.password"}, "--password", (*settler).setPassword},
 	{[]string{passwordFileProperty}, "--password-file", toFlag("password-file")},
 	{[]string{"ssl.truststore.location", "ssl.ca.location"}, "--tls-ca", toFlag("tls-ca")},
 	{[]string{"ssl.truststore.certificates", "ssl.ca.pem"}, "trust the authorities in this PEM text", toStore("ssl.truststore.certificates")},
@@ -244,7 +244,14 @@ func (s *settler) setJaas(v string) error {
 	if err := s.flag("user", who.user); err != nil || s.cmd.Flags().Changed("user") {
 		return err // the password is not that of another user
 	}
-	return s.flag("password", who.secret)
+	return s.setPassword(who.secret)
+}
+
+func (s *settler) setPassword(v string) error {
+	if s.cmd.Flags().Changed("password-file") {
+		return nil
+	}
+	return s.flag("password", v)
 }
 
 func (s *settler) setIsolation(v string) error {
