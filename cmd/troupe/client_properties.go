@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -269,10 +270,14 @@ func (s *settler) setReset(v string) error {
 	switch {
 	case at == "" && s.cmd.Name() == "consume":
 		return fmt.Errorf("cannot be honoured: earliest and latest can")
-	case s.cmd.Flags().Changed("tail"):
+	case s.cmd.Flags().Changed("tail"), s.cmd.Name() != "consume":
 		return nil
 	}
-	return s.flagOn("consume", "offset", at)
+	f := s.cmd.Flags().Lookup("offset") // bench consume has none
+	if f == nil || f.Changed && slices.ContainsFunc(f.Value.(pflag.SliceValue).GetSlice(), func(v string) bool { return !isOutputFormat(v) }) {
+		return nil
+	}
+	return f.Value.Set(at)
 }
 
 // finish makes what was set agree with security.protocol, as the Java client does: without SASL in it nobody logs in, without SSL nothing of

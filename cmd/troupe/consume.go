@@ -81,11 +81,15 @@ func (a *app) consume() *cobra.Command {
 	return cmd
 }
 
+func isOutputFormat(word string) bool {
+	return slices.Contains(strings.Split(outputFormats, "|"), word)
+}
+
 // splitOutput takes the output formats out of what -o was given: the two languages share no word.
 func (f *consumeFlags) splitOutput() error {
 	var offsets []string
 	for _, v := range f.offsets {
-		if slices.Contains(strings.Split(outputFormats, "|"), v) {
+		if isOutputFormat(v) {
 			f.output = v
 		} else {
 			offsets = append(offsets, v)
