@@ -176,8 +176,8 @@ func (m *member) start(ctx context.Context, c *client, mine map[topicPartition]b
 		if !mine[topicPartition{a.topic, a.partition}] {
 			continue
 		}
-		if o, ok := committed.Lookup(a.topic, a.partition); ok && o.At >= 0 {
-			a.from = o.At // -o only says where a group begins that has committed nothing
+		if o, ok := committed.Lookup(a.topic, a.partition); ok && o.At >= a.start {
+			a.from = o.At // -o only says where a group begins that has committed nothing, or an offset that is gone
 		}
 		parts = append(parts, a)
 	}
