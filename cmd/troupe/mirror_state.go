@@ -3,12 +3,14 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -70,6 +72,9 @@ func (s *station) latest(ctx context.Context, topic string) (map[string][]byte, 
 	}
 	from, left := map[int32]kgo.Offset{}, map[int32]int64{}
 	for _, o := range ends[topic] {
+		if o.Err != nil && !errors.Is(o.Err, kerr.UnknownTopicOrPartition) {
+			return nil, fmt.Errorf("reading topic %s: %w", topic, o.Err)
+		}
 		if o.Err == nil && o.Offset > 0 {
 			from[o.Partition], left[o.Partition] = kgo.NewOffset().AtStart(), o.Offset
 		}
@@ -145,8 +150,8 @@ func (s *station) turn(ctx context.Context, to worker.State) error {
 		}
 	}
 	for {
-		group, err := adm.DescribeGroups(ctx, s.Worker["group.id"])
-		if err == nil && len(group[s.Worker["group.id"]].Members) == 0 {
+		groups, err := adm.DescribeGroups(ctx, s.Worker["group.id"])
+		if g := groups[s.Worker["group.id"]]; err == nil && (g.Err == nil || errors.Is(g.Err, kerr.GroupIDNotFound)) && len(g.Members) == 0 {
 			return nil // nobody is there to run it
 		}
 		runs, err := s.activities(ctx)
