@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -22,7 +23,7 @@ Users that the copy lacks are listed, and do not count for that.
 type promotion struct {
 	Source  string        `json:"source"`
 	Target  string        `json:"target"`
-	Unknown string        `json:"unknown,omitempty" doc:"why nobody knows what is missing: the source is away"`
+	Unknown string        `json:"unknown,omitempty" doc:"why nobody knows what is missing: the source is away, or does not tell where a group is"`
 	Records []missingPart `json:"records"`
 	Groups  []mirrorGroup `json:"groups" doc:"those that are not where they would go on"`
 	Users   mirrorUsers   `json:"users"`
@@ -79,8 +80,8 @@ func (p promotion) sentence() string {
 // lacking is what is not at the target. Of a source that is away it has each partition.
 func lacking(f mirror.Flow, p *mirror.Progress) promotion {
 	out := promotion{Source: f.Source, Target: f.Target, Records: []missingPart{}, Groups: []mirrorGroup{}}
-	if p.SourceAway != nil {
-		out.Unknown = p.SourceAway.Error()
+	if away := cmp.Or(p.SourceAway, p.GroupAway); away != nil {
+		out.Unknown = away.Error()
 	}
 	for _, part := range p.Partitions {
 		if part.Missing != 0 || part.Lost+part.Anew > 0 {

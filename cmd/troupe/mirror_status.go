@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -116,8 +117,8 @@ func atOffset(n int64) *int64 {
 
 func mirrorViewOf(f mirror.Flow, p *mirror.Progress) mirrorView {
 	v := mirrorView{Source: f.Source, Target: f.Target, Topics: []mirrorTopic{}, Groups: []mirrorGroup{}, Activities: []activity{}}
-	if p.SourceAway != nil {
-		v.Away = p.SourceAway.Error()
+	if away := cmp.Or(p.SourceAway, p.GroupAway); away != nil {
+		v.Away = away.Error()
 	}
 	for _, part := range p.Partitions {
 		if len(v.Topics) == 0 || v.Topics[len(v.Topics)-1].Topic != part.Topic {

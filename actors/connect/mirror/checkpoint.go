@@ -48,28 +48,34 @@ func (l Login) checkpointTasks(ctx context.Context, config connect.Config, limit
 
 // readers are the groups of the source that have offsets for a topic that is copied, sorted. Source: MirrorCheckpointConnector.findConsumerGroups.
 func (f *flow) readers(ctx context.Context, source cluster) ([]string, error) {
+	names, offsets, err := f.readersAndOffsets(ctx, source)
+	for _, g := range slices.Sorted(maps.Keys(offsets)) {
+		if err := offsets[g].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.GroupAuthorizationFailed) {
+			return nil, f.away(atSource, "asking how far group "+g+" is", err)
+		}
+	}
+	return names, err
+}
+
+// readersAndOffsets also has the answers about all groups that were asked for, with the errors of those that may be readers, too.
+func (f *flow) readersAndOffsets(ctx context.Context, source cluster) ([]string, kadm.FetchOffsetsResponses, error) {
 	listed, err := source.ListGroups(ctx)
 	if err != nil {
-		return nil, f.away(atSource, "asking for its groups", err)
+		return nil, nil, f.away(atSource, "asking for its groups", err)
 	}
 	names := slices.DeleteFunc(listed.Groups(), func(g string) bool {
 		kind := listed[g].ProtocolType
 		return kind != "consumer" && kind != "" || !f.groups.takes(g)
 	})
 	if len(names) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	offsets := source.FetchManyOffsets(ctx, names...)
-	for _, g := range names {
-		if err := offsets[g].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.GroupAuthorizationFailed) {
-			return nil, f.away(atSource, "asking how far group "+g+" is", err)
-		}
-	}
 	names = slices.DeleteFunc(names, func(g string) bool {
 		return !slices.ContainsFunc(slices.Collect(maps.Keys(offsets[g].Fetched)), f.topics.takes)
 	})
 	slices.Sort(names)
-	return names, nil
+	return names, offsets, nil
 }
 
 // watchGroups looks for new groups.

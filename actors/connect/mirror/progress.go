@@ -20,6 +20,8 @@ import (
 type Progress struct {
 	// SourceAway says why the source cannot be asked; nil if it can. Without it nobody knows what is missing.
 	SourceAway error
+	// GroupAway says of the first group whose offsets the source does not tell why not. Groups may lack such ones.
+	GroupAway  error
 	Partitions []PartitionProgress // by topic and partition, without heartbeats
 	Groups     []GroupProgress     // by group, topic and partition; of groups that are followed
 }
@@ -221,14 +223,19 @@ func (f *flow) groupProgress(ctx context.Context, p pair, out *Progress) error {
 	if err != nil {
 		return f.away(atTarget, "reading checkpoints", err)
 	}
-	var up kadm.FetchOffsetsResponses
+	up := kadm.FetchOffsetsResponses{}
 	if out.SourceAway == nil {
-		groups, err := f.readers(ctx, p.source)
+		groups, all, err := f.readersAndOffsets(ctx, p.source)
 		if err != nil {
 			return err
 		}
-		up = p.source.FetchManyOffsets(ctx, groups...)
+		for _, g := range slices.Sorted(maps.Keys(all)) {
+			if err := all[g].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) && out.GroupAway == nil {
+				out.GroupAway = plainly(f.away(atSource, "asking where group "+g+" is", err))
+			}
+		}
 		for _, g := range groups {
+			up[g] = all[g]
 			k.checkpoints(f, g, up[g].Fetched)
 		}
 	}
