@@ -31,10 +31,14 @@ func (a *app) runMirror(ctx context.Context, flows []mirror.Flow, resume bool) e
 		if err := configureMirror(starting, w, f, resume); err != nil {
 			return err
 		}
-		switch wanted, _ := w.Wanted(f.Connectors[0]["name"]); wanted {
-		case worker.StateStopped:
+		switch wanted, _ := w.Wanted(f.Connectors[0]["name"]); {
+		case resume && (wanted == worker.StateStopped || wanted == worker.StatePaused): // another process leads
+			if err := a.resumeMirror(starting, f); err != nil {
+				return err
+			}
+		case wanted == worker.StateStopped:
 			a.say("%s was stopped by 'troupe mirror promote', and stays so; --resume has it go on", arrow(f))
-		case worker.StatePaused:
+		case wanted == worker.StatePaused:
 			a.say("%s is paused, and stays so; 'troupe mirror resume' has it go on", arrow(f))
 		}
 		log.Info("ready", "mirror", arrow(f), "copies", f.Enabled)
@@ -50,6 +54,16 @@ func (a *app) runMirror(ctx context.Context, flows []mirror.Flow, resume bool) e
 		err = errors.Join(err, w.Stop(stopping))
 	}
 	return err
+}
+
+// resumeMirror has a flow go on, whoever runs it.
+func (a *app) resumeMirror(ctx context.Context, f mirror.Flow) error {
+	s, err := a.station(f)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return s.turn(ctx, worker.StateRunning)
 }
 
 func (a *app) mirrorWorker(ctx context.Context, f mirror.Flow, log *slog.Logger) (*worker.Worker, error) {

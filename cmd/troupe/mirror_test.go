@@ -70,6 +70,20 @@ func TestAMirrorIsPromoted(t *testing.T) {
 	stop()
 }
 
+// Promotion ends no process, so that the one which is to resume does not lead.
+func TestAMirrorIsResumedBesideItsLeader(t *testing.T) {
+	from, _, clusters, run := mirrored(t, 25_774)
+	run("topic create orders -p 1 -b "+from.open, 0)
+	first, stop := startServer(t, strings.Fields("mirror"+clusters)...)
+	defer stop()
+	first.waitFor(t, `"msg":"ready"`)
+	run("mirror promote"+clusters, 0)
+	second, stopSecond := startServer(t, strings.Fields("mirror --resume"+clusters)...)
+	defer stopSecond()
+	second.waitFor(t, `"msg":"ready"`)
+	run("mirror pause"+clusters, 0, "paused") // which one that is stopped refuses
+}
+
 // TestACopyWithTheSameOffsetsIsPromoted: nobody can write to it before, and everybody after.
 func TestACopyWithTheSameOffsetsIsPromoted(t *testing.T) {
 	from, to, clusters, run := mirrored(t, 24_020)
