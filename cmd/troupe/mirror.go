@@ -73,6 +73,8 @@ func (m *mirrorFlags) flows(args []string) ([]mirror.Flow, error) {
 	switch {
 	case len(args) > 0 && m.from+m.to != "":
 		return nil, usage(next, "both a file and --from or --to")
+	case len(args) > 0 && (m.exact || !slices.Equal(m.topics, []string{".*"})):
+		return nil, usage("topics=... or keep.offsets=true in the file", "both a file and --topics or --keep-offsets")
 	case len(args) > 0:
 		text, err := os.ReadFile(args[0])
 		if err != nil {

@@ -18,6 +18,8 @@ func TestMirrorsThatMakeNoSenseAreRefused(t *testing.T) {
 		"mirror /not/there":                     "no such file",
 		"mirror --from x:1":                     "a mirror has two clusters",
 		"mirror " + file + " --from x:1":        "both a file",
+		"mirror promote --topics a " + file:     "both a file",
+		"mirror promote --keep-offsets " + file: "both a file",
 		"mirror status":                         "a mirror has two clusters",
 		"mirror promote " + file:                "--cluster b|c",
 		"mirror --from a:1 --to b:1 --topics (": "no expression",
