@@ -39,7 +39,8 @@ func (a *app) connectLoad(ctx context.Context, b *benchFlags) (*client, error) {
 		return nil, err
 	}
 	opts = append(opts, kgo.MaxBufferedRecords(benchBufferedMax), kgo.ProducerLinger(b.linger))
-	return a.connect(ctx, append(opts, a.options...)...) // what -X says about it is stronger
+	opts = append(opts, kgo.RecordDeliveryTimeout(max(a.timeout, time.Second)+b.linger)) // or a write waits for room in the buffer for ever
+	return a.connect(ctx, append(opts, a.options...)...)                                 // what -X says about it is stronger
 }
 
 func (a *app) measureProduce(ctx context.Context, b *benchFlags, topic string) (benchResult, error) {
