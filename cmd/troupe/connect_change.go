@@ -26,23 +26,21 @@ alone, or properties, as connect-standalone takes them; by KEY=VALUE; or by both
 
 'troupe connect plugins' lists the classes, and 'troupe connect plugins CLASS' what each can be set to.`
 
-// definition is a connector as its creator describes it.
-func (a *app) definition(args []string) (config connect.Config, err error) {
+// definition is a connector as its creator describes it, and the state in which a file has it begin, if one does.
+func (a *app) definition(args []string) (config connect.Config, state string, err error) {
 	typed, config := connect.Config{}, connect.Config{}
 	for _, arg := range args {
 		key, value, pair := strings.Cut(arg, "=")
 		info, missing := os.Stat(arg)
 		switch {
 		case arg == "-" || missing == nil && !info.IsDir():
-			read, err := a.definitionFile(arg)
-			if err != nil {
-				return nil, err
+			if config, state, err = a.definitionFile(arg); err != nil {
+				return nil, "", err
 			}
-			config = read
 		case pair && key != "":
 			typed[key] = value
 		case strings.ContainsAny(arg, "/.") || typed["name"] != "":
-			return nil, usage("troupe connect create NAME|FILE [KEY=VALUE...]", "%q is neither a file nor KEY=VALUE", arg)
+			return nil, "", usage("troupe connect create NAME|FILE [KEY=VALUE...]", "%q is neither a file nor KEY=VALUE", arg)
 		default:
 			typed["name"] = arg
 		}
@@ -51,36 +49,36 @@ func (a *app) definition(args []string) (config connect.Config, err error) {
 		config[key] = value
 	}
 	if config["name"] == "" {
-		return nil, usage("troupe connect create NAME KEY=VALUE..., or name=NAME in the file", "the connector has no name")
+		return nil, "", usage("troupe connect create NAME KEY=VALUE..., or name=NAME in the file", "the connector has no name")
 	}
-	return config, nil
+	return config, state, nil
 }
 
 // definitionFile reads JSON or properties.
-func (a *app) definitionFile(name string) (config connect.Config, err error) {
+func (a *app) definitionFile(name string) (config connect.Config, state string, err error) {
 	text, err := a.fileOrInput(name)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
 		var whole rest.Created
 		var bare rest.Config
 		if err := json.Unmarshal(text, &whole); err != nil || whole.Config == nil {
 			if err := json.Unmarshal(text, &bare); err != nil {
-				return nil, usage(`{"name": …, "config": {…}}, or the settings alone`, "%s is no connector in JSON: %v", name, err)
+				return nil, "", usage(`{"name": …, "config": {…}}, or the settings alone`, "%s is no connector in JSON: %v", name, err)
 			}
-			return bare.Set(), nil
+			return bare.Set(), "", nil
 		}
 		config = whole.Config.Set()
 		if whole.Name != "" {
 			config["name"] = whole.Name
 		}
-		return config, nil
+		return config, string(whole.InitialState), nil
 	}
 	if config, err = properties.Map(string(text)); err != nil {
-		return nil, usage("", "%s: %v", name, err)
+		return nil, "", usage("", "%s: %v", name, err)
 	}
-	return config, nil
+	return config, state, nil
 }
 
 // check says what is wrong with a configuration, setting by setting. What the worker does not answer by itself is left to who makes the connector.
@@ -143,11 +141,14 @@ func (a *app) connectCreate() *cobra.Command {
 	state := cmd.Flags().String("state", "running", "begin as running, paused or stopped")
 	completeWords(cmd, "state", "running", "paused", "stopped")
 	return prints(a, cmd, func(ctx context.Context, args []string) (connectorRows, error) {
-		target, err := oneOf("state", []string{*state}, "running", "paused", "stopped")
+		config, initial, err := a.definition(args)
 		if err != nil {
 			return nil, err
 		}
-		config, err := a.definition(args)
+		if initial != "" && !cmd.Flags().Changed("state") {
+			*state = strings.ToLower(initial)
+		}
+		target, err := oneOf("state", []string{*state}, "running", "paused", "stopped")
 		if err != nil {
 			return nil, err
 		}

@@ -222,7 +222,7 @@ func (a *app) connectValidate() *cobra.Command {
 	}
 	w := a.toWorker(cmd)
 	return prints(a, cmd, func(ctx context.Context, args []string) (rows checkedSettings, err error) {
-		config, err := a.definition(args)
+		config, _, err := a.definition(args)
 		if err != nil {
 			return nil, err
 		}

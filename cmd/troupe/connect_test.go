@@ -53,6 +53,16 @@ func TestADryRunMovesNoConnector(t *testing.T) {
 	}
 }
 
+func TestAConnectorBeginsAsItsFileSays(t *testing.T) {
+	for flags, want := range map[string]string{"": "STOPPED", " --state paused": "PAUSED"} {
+		addr, sent := workerAt(t, map[string]string{"PUT /connector-plugins/Pipe/config/validate": noErrors})
+		(&session{}).run(`{"name":"a","initial_state":"STOPPED","config":{"connector.class":"io.Pipe"}}`, splitWords("connect create - --worker "+addr+flags))
+		if got := sent["POST /connectors"]; !strings.Contains(got, `"initial_state":"`+want+`"`) {
+			t.Errorf("%q: %s", flags, got)
+		}
+	}
+}
+
 func TestConnectorsAreTalkedAbout(t *testing.T) {
 	good, _ := workerAt(t, map[string]string{
 		"GET /connectors?expand=info&expand=status": `{"a":{"info":` + anInfo + `,"status":` + aStatus + `}}`,

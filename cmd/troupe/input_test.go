@@ -14,7 +14,7 @@ func TestWhatWindowsSavesIsReadAlike(t *testing.T) {
 	if rows, err := parseExported(raw, ""); err != nil || rows[0].Group != "g" {
 		t.Errorf("offsets: %#v, %v", rows, err)
 	}
-	if config, err := saved(`{"name": "n"}`).definitionFile("-"); err != nil || config["name"] != "n" {
+	if config, _, err := saved(`{"name": "n"}`).definitionFile("-"); err != nil || config["name"] != "n" {
 		t.Errorf("a connector: %q, %v", config, err)
 	}
 	if password, err := firstLine(saved("secret").in, "-"); err != nil || password != "secret" {
