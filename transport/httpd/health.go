@@ -24,7 +24,7 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case verbose && ready:
 		text(w, http.StatusOK, report+"ready\n")
-	case degraded:
+	case degraded && ready:
 		text(w, http.StatusOK, report+"ready, but for the above\n")
 	case ready:
 		text(w, http.StatusOK, "ok\n")

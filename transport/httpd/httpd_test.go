@@ -56,6 +56,9 @@ func TestReadinessIsAllConditionsByName(t *testing.T) {
 	check("/livez", 200, "ok\n")
 	check("/readyz", 503, notReady)
 	check("/startupz", 503, notReady)
+	broken.Store(true) // what only degrades makes nobody ready
+	check("/readyz", 503, "[+]listeners ok\n[-]log-recovery: 3 of 7 logs\n[!]partitions: 1 offline\nnot ready\n")
+	broken.Store(false)
 	recovered.Store(true)
 	check("/readyz?verbose", 200, "[+]listeners ok\n[+]log-recovery ok\n[+]partitions ok\nready\n")
 	broken.Store(true)
