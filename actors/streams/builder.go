@@ -13,13 +13,14 @@ type Builder struct {
 	name    string
 	nodes   []*node
 	specs   map[string]state.Spec
-	globals []string // topics
+	owned   map[string]bool // stores in which a step keeps its rows
+	globals []string        // topics
 	errs    []error
 }
 
 // New begins an application. Its name is that of its consumer group, and what the names of its internal topics begin with (Kafka's application.id).
 func New(name string) *Builder {
-	b := &Builder{name: name, specs: map[string]state.Spec{}}
+	b := &Builder{name: name, specs: map[string]state.Spec{}, owned: map[string]bool{}}
 	if name == "" {
 		b.fail("an application needs a name: it is that of its consumer group")
 	}
@@ -80,10 +81,21 @@ func children[K, V any](t *Task, n *node) receiver[K, V] {
 	}
 }
 
-// store gives a node a store. Nodes with the same store are in the same task.
+const twoStores = "there are two stores with the name %q: each needs its own, since it names a topic"
+
+// store gives a node a store in which no other step keeps its rows.
 func (b *Builder) store(n *node, s state.Spec) {
+	if b.owned[s.Name] && b.specs[s.Name] == s {
+		b.fail(twoStores, s.Name)
+	}
+	b.owned[s.Name] = true
+	b.share(n, s)
+}
+
+// share gives a node a store that others may have, too. Nodes with the same store are in the same task.
+func (b *Builder) share(n *node, s state.Spec) {
 	if has, ok := b.specs[s.Name]; ok && has != s {
-		b.fail("there are two stores with the name %q: each needs its own, since it names a topic", s.Name)
+		b.fail(twoStores, s.Name)
 	}
 	if s.Name == "" {
 		b.fail("%s needs a name for its store: it names the changelog topic", n.does)

@@ -69,7 +69,7 @@ func (j foreignJoin[K, A, F, B, R]) build(serde []Serde[R]) *Table[K, R] {
 
 	noting, telling := step(b, "note subscriptions", j.note, subscriptions.at), step(b, "tell subscribers", j.tell, j.b.at)
 	b.store(noting, state.Spec{Name: j.subscribers()})
-	b.store(telling, state.Spec{Name: j.subscribers()})
+	b.share(telling, state.Spec{Name: j.subscribers()})
 	b.together(noting, j.b.at)
 	answering := func(at *node) *Stream[K, reference[B]] {
 		return &Stream[K, reference[B]]{b: b, at: at, key: j.a.key, value: references(j.b.value)}

@@ -56,12 +56,13 @@ func joinStreams[K, A, B, R any](a *Stream[K, A], b *Stream[K, B], w JoinWindow,
 	}
 	left := joinOne(a, b.value, pairing{mine, theirs, w.before, w.after, allA, 0}, l, join)
 	right := joinOne(b, a.value, pairing{theirs, mine, w.after, w.before, allB, 1}, l, func(y *B, x *A) R { return join(x, y) })
-	for _, at := range []*node{left, right} {
-		a.b.store(at, w.spec(mine))
-		a.b.store(at, w.spec(theirs))
-		if l.store != "" {
-			a.b.store(at, state.Spec{Name: l.store})
-		}
+	specs := []state.Spec{w.spec(mine), w.spec(theirs)}
+	if l.store != "" {
+		specs = append(specs, state.Spec{Name: l.store})
+	}
+	for _, spec := range specs {
+		a.b.store(left, spec)
+		a.b.share(right, spec)
 	}
 	a.b.together(left, right)
 	at := step(a.b, "join "+name, func(_ *Task, next receiver[K, R]) receiver[K, R] { return next }, left, right)

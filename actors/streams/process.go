@@ -152,7 +152,7 @@ func Process[K, V, K2, V2 any](s *Stream[K, V], name string, start func(c *Conte
 		return func(r Record[K, V]) { t.fail(process(r)) }
 	}, s.at)
 	for _, st := range stores {
-		s.b.store(at, st.spec())
+		s.b.share(at, st.spec())
 	}
 	return &Stream[K2, V2]{b: s.b, at: at, key: Default[K2](), value: Default[V2](), moved: true}
 }
