@@ -43,7 +43,13 @@ type node struct {
 	global   string  // the topic of the global table it looks into
 	internal bool    // that topic is a repartition topic
 	beside   []*node // nodes whose records it needs those of the same keys of
+	newOnly  bool    // of the changes of a table it does not look at what a key had
 	start    func(t *Task)
+}
+
+// tellsOld reports whether anybody looks at the old values of the changes that a node gives.
+func (n *node) tellsOld() bool {
+	return slices.ContainsFunc(n.children, func(c *node) bool { return !c.newOnly })
 }
 
 func (b *Builder) add(does string, parents ...*node) *node {

@@ -65,7 +65,7 @@ func Reduce[K, V, R any](g Grouped[K, V, R], store string, reduce func(V, V) V) 
 	})
 }
 
-// Aggregate adds each value to a result that begins as the zero of its type. serde says how the store has it, its Default unless given.
+// Aggregate adds each value to a result that begins as the zero of its type, and that add may change in place. serde says how the store has it, its Default unless given.
 func Aggregate[K, V, R, A any](g Grouped[K, V, R], store string, add func(A, V) A, serde ...Serde[A]) *Table[R, A] {
 	if g.windows.kind == sessionWindows {
 		g.stream.b.fail("store %q aggregates sessions, which grow together: use AggregateSessions, which says how", store)
@@ -92,8 +92,10 @@ func aggregate[K, V, R, A any](g Grouped[K, V, R], does, store string, value Ser
 	case sessionWindows:
 		spec.Kind, spec.Retention = state.Session, g.windows.retention()
 	}
-	at := step(s.b, does+" "+store, func(t *Task, next receiver[R, change[A]]) receiver[K, V] {
+	var at *node
+	at = step(s.b, does+" "+store, func(t *Task, next receiver[R, change[A]]) receiver[K, V] {
 		a := &aggregator[K, V, R, A]{rows: openRows(t, store, s.key, value), Grouped: g, fold: f, next: next}
+		a.tellsOld = at.tellsOld()
 		into := a.intoKey
 		switch g.windows.kind {
 		case timeWindows:
@@ -150,7 +152,7 @@ func (a *aggregator[K, V, R, A]) give(r *Record[K, V], start, end, timestamp int
 func (a *aggregator[K, V, R, A]) intoKey(r *Record[K, V], key []byte) {
 	old, timestamp, had := a.get(key)
 	timestamp = max(timestamp, r.Timestamp)
-	c := change[A]{new: a.add(old, had, r.Value), old: old, has: true, had: had}
+	c := change[A]{new: a.add(a.lend(old, had), had, r.Value), old: old, has: true, had: had}
 	a.set(key, c.new, timestamp)
 	a.give(r, 0, 0, timestamp, c)
 }
@@ -183,7 +185,7 @@ func (a *aggregator[K, V, R, A]) window(key []byte, start int64) (w result[A]) {
 
 // update adds a record to a window that had w.
 func (a *aggregator[K, V, R, A]) update(r *Record[K, V], key []byte, start int64, w result[A]) {
-	a.put(r, key, start, max(w.timestamp, r.Timestamp), change[A]{new: a.add(w.value, w.has, r.Value), old: w.value, has: true, had: w.has && !w.copied})
+	a.put(r, key, start, max(w.timestamp, r.Timestamp), change[A]{new: a.add(a.lend(w.value, w.has), w.has, r.Value), old: w.value, has: true, had: w.has && !w.copied})
 }
 
 func (a *aggregator[K, V, R, A]) put(r *Record[K, V], key []byte, start, timestamp int64, c change[A]) {

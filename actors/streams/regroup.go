@@ -53,12 +53,14 @@ func CountTable[K, V any](g Regrouped[K, V], store string) *Table[K, int64] {
 func AggregateTable[K, V, A any](g Regrouped[K, V], store string, add, subtract func(A, V) A, serde ...Serde[A]) *Table[K, A] {
 	value := givenOrDefault(serde)
 	s := g.stream.gathered(store)
-	at := step(s.b, "aggregate "+store, func(t *Task, next receiver[K, change[A]]) receiver[K, change[V]] {
+	var at *node
+	at = step(s.b, "aggregate "+store, func(t *Task, next receiver[K, change[A]]) receiver[K, change[V]] {
 		rows := openRows(t, store, s.key, value)
+		rows.tellsOld = at.tellsOld()
 		return func(r Record[K, change[V]]) {
 			key := rows.encode(r.Key)
 			old, timestamp, had := rows.get(key)
-			c := change[A]{new: old, old: old, has: had || r.Value.has, had: had}
+			c := change[A]{new: rows.lend(old, had), old: old, has: had || r.Value.has, had: had}
 			if r.Value.had && had {
 				c.new = subtract(c.new, r.Value.old)
 			}

@@ -16,9 +16,9 @@ func (a *aggregator[K, V, R, A]) intoSession(r *Record[K, V], key []byte) {
 	for i, s := range near {
 		now.start, now.end = min(now.start, s.start), max(now.end, s.end)
 		if i == 0 {
-			now.value, has = s.value, true
+			now.value, has = a.lend(s.value, true), true
 		} else {
-			now.value = a.merge(now.value, s.value)
+			now.value = a.merge(now.value, a.lend(s.value, true))
 		}
 	}
 	if now.end < max(a.Latest(), r.Timestamp)-a.windows.open() {

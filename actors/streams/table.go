@@ -74,6 +74,7 @@ type rows[K, V any] struct {
 	key        Serde[K]
 	value      Serde[V]
 	kbuf, vbuf []byte // scratch
+	tellsOld   bool   // see node
 }
 
 func openRows[K, V any](t *Task, store string, key Serde[K], value Serde[V]) *rows[K, V] {
@@ -103,6 +104,14 @@ func (r *rows[K, V]) parse(row state.Row, ok bool) (V, int64, bool) {
 	return recall(r.t, r.Store, &r.value, row.Value), row.Timestamp, true
 }
 
+// lend returns a value for a function of the application, which may change a map or what a pointer points to in place: a copy, if it is told as the old one afterwards.
+func (r *rows[K, V]) lend(value V, has bool) V {
+	if !has || !r.tellsOld {
+		return value
+	}
+	return recall(r.t, r.Store, &r.value, r.bytes(value))
+}
+
 // recall reads what a store has, or ends the task.
 func recall[T any](t *Task, in *state.Store, s *Serde[T], b []byte) T {
 	v, err := s.Parse(b)
@@ -124,6 +133,7 @@ func Updates[K, V any](t *Table[K, V]) *Stream[K, V] {
 			next(out)
 		}
 	}, t.at)
+	at.newOnly = true
 	return &Stream[K, V]{b: t.b, at: at, key: t.key, value: t.value}
 }
 
