@@ -26,14 +26,17 @@ func (a *aggregator[K, V, R, A]) intoSession(r *Record[K, V], key []byte) {
 		return
 	}
 	now.value = a.add(now.value, has, r.Value)
+	c := change[A]{new: now.value, has: true}
 	if now.start < now.end {
 		for _, s := range near {
 			a.DeleteAt(key, state.At{Time: s.end, Extra: s.start}, s.end)
 			a.give(r, s.start, s.end, s.end, change[A]{old: s.value, had: true})
 		}
+	} else if has { // the same session, of one moment
+		c.old, c.had = near[0].value, true
 	}
 	a.SetAt(key, state.At{Time: now.end, Extra: now.start}, a.bytes(now.value), now.end)
-	a.give(r, now.start, now.end, now.end, change[A]{new: now.value, has: true})
+	a.give(r, now.start, now.end, now.end, c)
 }
 
 // sessions are those of a key that a record at a time belongs to, by their ends.
