@@ -1,8 +1,9 @@
 package streams
 
 import (
+	"bytes"
 	"encoding/binary"
-	"math"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/streams/state"
@@ -96,7 +97,9 @@ func joinOne[K, V, W, A, B, R any](s *Stream[K, V], other Serde[W], p pairing, l
 			mine.SetAt(key, at, mine.bytes(r.Value), r.Timestamp)
 			now := max(mine.Latest(), theirs.Latest())
 			if r.Timestamp == now {
-				alone.expire(now, min(mine.Latest(), theirs.Latest()), next)
+				var latest [2]int64
+				latest[p.side], latest[1-p.side] = mine.Latest(), theirs.Latest()
+				alone.expire(now, latest, next)
 			}
 			var found []place[W]
 			for at, row := range theirs.Between(key, r.Timestamp-p.before, r.Timestamp+p.after) {
@@ -115,7 +118,6 @@ func joinOne[K, V, W, A, B, R any](s *Stream[K, V], other Serde[W], p pairing, l
 				alone.put(lonelyTold, key, at, p.side, nil)
 				next(with(r, r.Key, join(&r.Value, nil)))
 			default:
-				alone.first = min(alone.first, at.Time)
 				alone.put(lonelyWaits, key, at, p.side, mine.bytes(r.Value))
 			}
 		}
@@ -142,7 +144,7 @@ type waiting[K, A, B, R any] struct {
 	lonely[K, A, B, R]
 	t     *Task
 	rows  *state.Store
-	first int64 // no record is from before; 0 while nobody has looked
+	first [2][2]int64 // by fate and side: no row is from before; 0 while nobody has looked
 }
 
 func (l lonely[K, A, B, R]) in(t *Task) *waiting[K, A, B, R] {
@@ -167,6 +169,7 @@ func lonelyKey(fate byte, key []byte, at state.At, side byte) []byte {
 }
 
 func (w *waiting[K, A, B, R]) put(fate byte, key []byte, at state.At, side byte, value []byte) {
+	w.first[fate][side] = min(w.first[fate][side], at.Time)
 	w.rows.Set(lonelyKey(fate, key, at, side), value, at.Time)
 }
 
@@ -185,59 +188,53 @@ func (w *waiting[K, A, B, R]) meets(key []byte, at state.At, side byte) bool {
 	return true
 }
 
-// expire gives the records that nothing can come for any more. Both stores are at least as late as behind.
+// expire gives the records that nothing can come for any more, and forgets those that nobody finds any more. latest is that of the store of each side.
 // Source: KStreamKStreamJoin.emitNonJoinedOuterRecords.
-func (w *waiting[K, A, B, R]) expire(now, behind int64, next receiver[K, R]) {
-	reach := [2]int64{w.window.after + w.window.grace, w.window.before + w.window.grace}
-	if w.rows == nil || w.first+min(reach[0], reach[1]) >= now {
+func (w *waiting[K, A, B, R]) expire(now int64, latest [2]int64, next receiver[K, R]) {
+	if w.rows == nil {
 		return
 	}
-	var over []Record[K, R]
-	var gone [][]byte
-	open := [2]bool{}
-	w.first = math.MaxInt64 - max(reach[0], reach[1])
-	for k, row := range w.rows.Scan([]byte{lonelyWaits}, []byte{lonelyTold}) {
-		w.t.check(w.rows, len(k) >= lonelyHead && k[9] <= 1)
-		at, side := int64(binary.BigEndian.Uint64(k[1:])), k[9]
-		if at+reach[side] >= now {
-			w.first = min(w.first, at)
-			if open[side] = true; open[0] && open[1] {
-				break
-			}
-			continue
+	for side, time := range latest {
+		for _, told := range w.before(lonelyTold, byte(side), time-w.window.spec("").Retention) {
+			w.rows.Delete(told.Key, told.Timestamp)
 		}
-		over, gone = append(over, w.record(k[lonelyHead:], row, at, side)), append(gone, append([]byte{}, k...))
 	}
-	w.forget(behind - w.window.spec("").Retention)
-	for i, r := range over {
-		w.rows.Delete(gone[i], r.Timestamp)
-		gone[i][0] = lonelyTold
-		w.rows.Set(gone[i], nil, r.Timestamp)
-		next(r)
-	}
-}
-
-// forget drops what is known of records from before a time, which nobody finds any more.
-func (w *waiting[K, A, B, R]) forget(until int64) {
-	var gone [][]byte
-	for k := range w.rows.Scan([]byte{lonelyTold}, binary.BigEndian.AppendUint64([]byte{lonelyTold}, uint64(max(0, until)))) {
-		gone = append(gone, append([]byte{}, k...))
-	}
-	for _, k := range gone {
-		w.rows.Delete(k, until)
+	over := append(w.before(lonelyWaits, 0, now-w.window.after-w.window.grace), w.before(lonelyWaits, 1, now-w.window.before-w.window.grace)...)
+	slices.SortFunc(over, func(x, y state.Change) int { return bytes.Compare(x.Key, y.Key) })
+	for _, row := range over {
+		side := row.Key[9]
+		w.rows.Delete(row.Key, row.Timestamp)
+		row.Key[0], w.first[lonelyTold][side] = lonelyTold, min(w.first[lonelyTold][side], row.Timestamp)
+		w.rows.Set(row.Key, nil, row.Timestamp)
+		next(w.record(row.Key[lonelyHead:], row.Value, row.Timestamp, side))
 	}
 }
 
-func (w *waiting[K, A, B, R]) record(k []byte, row state.Row, at int64, side byte) Record[K, R] {
+// before returns copies of the rows of one fate and side from before a time, which the caller deletes. Each side goes by itself: the other may be silent for ever.
+func (w *waiting[K, A, B, R]) before(fate, side byte, until int64) (out []state.Change) {
+	from := w.first[fate][side]
+	if from >= until {
+		return nil
+	}
+	w.first[fate][side] = until
+	for k, row := range w.rows.Scan(binary.BigEndian.AppendUint64([]byte{fate}, uint64(from)), binary.BigEndian.AppendUint64([]byte{fate}, uint64(until))) {
+		if w.t.check(w.rows, len(k) >= lonelyHead && k[9] <= 1); k[9] == side {
+			out = append(out, state.Change{Key: bytes.Clone(k), Value: bytes.Clone(row.Value), Timestamp: int64(binary.BigEndian.Uint64(k[1:]))})
+		}
+	}
+	return out
+}
+
+func (w *waiting[K, A, B, R]) record(k, value []byte, at int64, side byte) Record[K, R] {
 	key, err := w.key.Parse(k)
 	w.t.fail(err)
 	r := Record[K, R]{Key: key, Timestamp: at}
 	if side == 0 {
-		v, err := w.a.Parse(row.Value)
+		v, err := w.a.Parse(value)
 		w.t.fail(err)
 		r.Value = w.join(&v, nil)
 	} else {
-		v, err := w.b.Parse(row.Value)
+		v, err := w.b.Parse(value)
 		w.t.fail(err)
 		r.Value = w.join(nil, &v)
 	}
