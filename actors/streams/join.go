@@ -61,7 +61,11 @@ func joinTables[K, A, B, R any](a *Table[K, A], b *Table[K, B], allA, allB bool,
 	left := joinSide(a, b, !allA, both)
 	right := joinSide(b, a, !allB, func(y *B, x *A) (R, bool) { return both(x, y) })
 	at := step(a.b, "join tables", func(_ *Task, next receiver[K, change[R]]) receiver[K, change[R]] { return next }, left, right)
-	return &Table[K, R]{b: a.b, at: at, key: a.key, value: Default[R](), windows: a.windows, view: func(t *Task) getter[K, R] {
+	windows := a.windows
+	if windows.kind != noWindows && b.windows.wait() > windows.wait() { // Source: GraphGraceSearchUtil
+		windows = b.windows
+	}
+	return &Table[K, R]{b: a.b, at: at, key: a.key, value: Default[R](), windows: windows, view: func(t *Task) getter[K, R] {
 		getA, getB := a.view(t), b.view(t)
 		return func(key K) (R, int64, bool) {
 			x, atA, okA := getA(key)

@@ -35,11 +35,7 @@ func UntilWindowCloses[K, V any](t *Table[Windowed[K], V], name string, bound ..
 	if t.windows.kind == noWindows {
 		t.b.fail("suppressing %q until its windows close needs a table of windows: use In when grouping", name)
 	}
-	wait := t.windows.open()
-	if t.windows.kind != timeWindows {
-		wait++ // a record at their very end is still in time
-	}
-	return suppress(t, suppression[Windowed[K], V]{store: name + suppressed, wait: wait, final: true, due: func(r *Record[Windowed[K], change[V]]) int64 { return r.Key.End }}, bound)
+	return suppress(t, suppression[Windowed[K], V]{store: name + suppressed, wait: t.windows.wait(), final: true, due: func(r *Record[Windowed[K], change[V]]) int64 { return r.Key.End }}, bound)
 }
 
 // UntilTimeLimit holds back what a table says about a key for so long after the first change that was not told yet, and then tells the last. Versioned tables are refused.

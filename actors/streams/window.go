@@ -78,6 +78,14 @@ func (w Windows) open() int64 {
 	return w.grace
 }
 
+// wait is how long after the end of a window its result is final.
+func (w Windows) wait() int64 {
+	if w.kind == slidingWindows || w.kind == sessionWindows {
+		return w.open() + 1 // a record at their very end is still in time
+	}
+	return w.open()
+}
+
 // end is that of a window of a fixed size.
 func (w Windows) end(start int64) int64 { return start + w.size }
 
