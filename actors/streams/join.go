@@ -12,7 +12,7 @@ func LeftJoinTable[K, V, T, R any](s *Stream[K, V], t *Table[K, T], name string,
 
 // Source: KStreamKTableJoinProcessor.
 func joinTable[K, V, T, R any](s *Stream[K, V], table *Table[K, T], name string, all bool, join func(V, *T) R) *Stream[K, R] {
-	s = s.gathered(name)
+	s = s.gatheredFor(name, all)
 	at := step(s.b, "join "+name, func(t *Task, next receiver[K, R]) receiver[K, V] {
 		get := table.asOf(t)
 		return func(r Record[K, V]) {

@@ -46,7 +46,7 @@ func OuterJoin[K, A, B, R any](a *Stream[K, A], b *Stream[K, B], w JoinWindow, n
 }
 
 func joinStreams[K, A, B, R any](a *Stream[K, A], b *Stream[K, B], w JoinWindow, name string, allA, allB bool, join func(*A, *B) R) *Stream[K, R] {
-	a, b = a.gathered(name+"-left"), b.gathered(name+"-right")
+	a, b = a.gatheredFor(name+"-left", allA), b.gatheredFor(name+"-right", allB)
 	l := lonely[K, A, B, R]{key: a.key, a: a.value, b: b.value, window: w, join: join}
 	mine, theirs := name+"-this-join-store", name+"-other-join-store"
 	if allB {

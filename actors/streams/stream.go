@@ -41,15 +41,15 @@ func To[K, V any](s *Stream[K, V], topic Topic[K, V]) {
 	if topic.Name == "" {
 		s.b.fail("a topic to write needs a name")
 	}
-	sink(s, topic.filled(), false)
+	sink(s, topic.filled(), false, true)
 }
 
-func sink[K, V any](s *Stream[K, V], topic Topic[K, V], internal bool) {
+func sink[K, V any](s *Stream[K, V], topic Topic[K, V], internal, keyless bool) {
 	n := s.b.add("write "+topic.Name, s.at)
 	n.sink, n.internal = topic.Name, internal
 	n.start = func(t *Task) {
 		t.receivers[n.id] = receiver[K, V](func(r Record[K, V]) {
-			if internal && r.NoKey {
+			if r.NoKey && !keyless {
 				t.drop()
 				return
 			}
@@ -62,22 +62,30 @@ func sink[K, V any](s *Stream[K, V], topic Topic[K, V], internal bool) {
 // Repartition sends a stream through a topic of the application's own, APPLICATION-NAME-repartition, so that records of one key are in one task
 // again. Grouping and joins do that by themselves where keys have changed. Records without a key end there.
 func Repartition[K, V any](s *Stream[K, V], name string) *Stream[K, V] {
+	return repartition(s, name, false)
+}
+
+// repartition with keyless takes records without a key along.
+func repartition[K, V any](s *Stream[K, V], name string, keyless bool) *Stream[K, V] {
 	topic := Topic[K, V]{Name: s.b.name + "-" + name + "-repartition", Key: s.key, Value: s.value}
 	for _, n := range s.b.nodes {
 		if n.source == topic.Name {
 			s.b.fail("two steps repartition under the name %q: give each its own", name)
 		}
 	}
-	sink(s, topic, true)
+	sink(s, topic, true, keyless)
 	return &Stream[K, V]{b: s.b, at: source(s.b, topic, true), key: s.key, value: s.value}
 }
 
 // gathered has the records of one key in one task.
-func (s *Stream[K, V]) gathered(name string) *Stream[K, V] {
+func (s *Stream[K, V]) gathered(name string) *Stream[K, V] { return s.gatheredFor(name, false) }
+
+// gatheredFor is gathered for a join, which with all takes records without a key, too. Source: KIP-962; InternalStreamsBuilder.rewriteRepartitionNodes.
+func (s *Stream[K, V]) gatheredFor(name string, all bool) *Stream[K, V] {
 	if !s.moved {
 		return s
 	}
-	return Repartition(s, name)
+	return repartition(s, name, all)
 }
 
 // With says how keys and values are written in internal topics and stores from here on, where that is not to be their Default.
