@@ -97,7 +97,7 @@ func JSON[T any]() Serde[T] {
 func Default[T any]() Serde[T] {
 	var zero T
 	var s any
-	switch z := any(zero).(type) {
+	switch any(zero).(type) {
 	case string:
 		s = String
 	case []byte:
@@ -110,10 +110,13 @@ func Default[T any]() Serde[T] {
 		s = Int
 	case float64:
 		s = Float64
-	case interface{ serde() any }:
-		s = z.serde()
 	default:
-		return JSON[T]()
+		if w, ok := any(&zero).(interface{ serde() any }); ok {
+			s = w.serde()
+		}
 	}
-	return s.(Serde[T])
+	if own, ok := s.(Serde[T]); ok { // not of a structure that has the method from a windowed key in it
+		return own
+	}
+	return JSON[T]()
 }
