@@ -71,7 +71,7 @@ func joinTables[K, A, B, R any](a *Table[K, A], b *Table[K, B], allA, allB bool,
 			x, atA, okA := getA(key)
 			y, atB, okB := getB(key)
 			r, ok := both(pointer(x, okA), pointer(y, okB))
-			return r, max(atA, atB), ok
+			return r, timeIf(ok, max(atA, atB)), ok
 		}
 	}}
 }

@@ -81,8 +81,8 @@ func suppress[K, V any](from *Table[K, V], s suppression[K, V], bound []Bound) *
 	out.at, out.view = at, func(t *Task) getter[K, V] {
 		get, h := from.view(t), &held[K, V]{t: t, rows: t.stores[s.store], key: from.key, change: changes(from.value)}
 		return func(key K) (V, int64, bool) {
-			if c, row, _, ok := h.find(h.encode(key)); ok {
-				return c.old, row.Timestamp, c.had
+			if c, _, ok := h.find(h.encode(key)); ok {
+				return c.old, state.None, c.had // the timestamp that is kept is that of the new value
 			}
 			return get(key)
 		}
@@ -120,17 +120,17 @@ func timeRow(time uint64, key []byte) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte{heldTime}, time), key[1:]...)
 }
 
-func (h *held[K, V]) find(key []byte) (c change[V], row state.Row, time uint64, ok bool) {
+func (h *held[K, V]) find(key []byte) (c change[V], time uint64, ok bool) {
 	at, ok := h.rows.Get(key)
 	if !ok {
-		return c, row, 0, false
+		return c, 0, false
 	}
 	h.t.check(h.rows, len(at.Value) == 8)
 	time = binary.BigEndian.Uint64(at.Value)
-	row, _ = h.rows.Get(timeRow(time, key))
+	row, _ := h.rows.Get(timeRow(time, key))
 	c, err := h.change.Parse(row.Value)
 	h.t.fail(err)
-	return c, row, time, true
+	return c, time, true
 }
 
 // count looks how many keys the task has begun with.
@@ -151,7 +151,7 @@ func (h *held[K, V]) pressed() bool { return h.full() && h.bound.early }
 
 func (h *held[K, V]) hold(r *Record[K, change[V]]) {
 	key, c := h.encode(r.Key), r.Value
-	was, _, time, ok := h.find(key)
+	was, time, ok := h.find(key)
 	if ok {
 		c.old, c.had = was.old, was.had
 	} else {

@@ -22,6 +22,14 @@ type Table[K, V any] struct {
 // getter returns the value of a key and its timestamp.
 type getter[K, V any] func(key K) (value V, timestamp int64, ok bool)
 
+// timeIf is the timestamp for a getter: a row that is not there has none.
+func timeIf(ok bool, timestamp int64) int64 {
+	if !ok {
+		return state.None
+	}
+	return timestamp
+}
+
 // TableFrom reads a topic as a table: a record replaces what its key had, one without a value deletes it. Records without a key end there.
 func TableFrom[K, V any](b *Builder, topic Topic[K, V], store string) *Table[K, V] {
 	return ToTable(From(b, topic), store)
@@ -171,7 +179,7 @@ func derive[K, V, V2 any](from *Table[K, V], does string, value Serde[V2], to fu
 			if ok {
 				out, ok = to(key, v)
 			}
-			return out, timestamp, ok
+			return out, timeIf(ok, timestamp), ok
 		}
 	}}
 	if from.past != nil {
