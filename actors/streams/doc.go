@@ -43,6 +43,7 @@
 //   - Windows whose end belongs to them (sliding, session) are told by UntilWindowCloses when the time is past that end, and so once.
 //   - Records without a value are in no windowed aggregate, as in none without windows.
 //   - A join by a foreign key tells that a row is gone only if it was there, and with the timestamp of what deleted it.
+//   - What a suppression has held back is told without headers, and so is a record that has waited for a partner in vain.
 //   - A row of a global table that cannot be read ends the tasks that ask for it, when they do; the table goes on.
 //   - After a version that came out of order the changelog gets the newest one again, so that compaction leaves that.
 //   - A deletion in a versioned table that has the timestamp of the row it deletes is remembered: no older version brings the key back.

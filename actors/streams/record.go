@@ -15,7 +15,7 @@ type Record[K, V any] struct {
 // Time is the timestamp.
 func (r Record[K, V]) Time() time.Time { return time.UnixMilli(r.Timestamp) }
 
-// Header is a header of a record. Records made of a record keep its headers.
+// Header is a header of a record. Records made of a record keep its headers, unless they have waited in a store: for a suppression, or for a partner that did not come.
 type Header struct {
 	Key   string
 	Value []byte

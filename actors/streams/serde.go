@@ -92,7 +92,7 @@ func JSON[T any]() Serde[T] {
 	}
 }
 
-// Default is the serde of a type where nobody names one: that above for strings, bytes and numbers, SessionWindowed for windowed keys, JSON for
+// Default is the serde of a type where nobody names one: that above for string, []byte, int, int32, int64 and float64, SessionWindowed for windowed keys, JSON for
 // everything else.
 func Default[T any]() Serde[T] {
 	var zero T
