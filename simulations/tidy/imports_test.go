@@ -19,6 +19,7 @@ var upstairs = map[string]string{
 // Rule of thumb behind the table: a folder's root owns the mailboxes and imports its sub-packages, never the other way round.
 var rooms = map[string][]string{
 	"actors":            {"actors/env", "actors/invariant", "actors/mutation"},
+	"actors/batches":    {},
 	"actors/buffer":     {"actors/invariant"},
 	"actors/env":        {},
 	"actors/invariant":  {},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
@@ -103,12 +104,9 @@ func (s *Spec) overrides(kind string) connect.Config {
 // lookAgain is how soon a client that lost a broker asks again who leads.
 const lookAgain = 500 * time.Millisecond
 
-// requestMax is Java's max.request.size. kgo has less, and would refuse records that topics take by default.
-const requestMax = 1 << 20
-
 // client has options for a client with such settings, after those that the task itself decides.
 func (s *Spec) client(settings connect.Config, own ...kgo.Opt) ([]kgo.Opt, error) {
-	out, login, wrong := slices.Concat(s.inherited(settings), []kgo.Opt{kgo.MetadataMinAge(lookAgain), kgo.ProducerBatchMaxBytes(requestMax)}, own), connect.Config{}, []error(nil)
+	out, login, wrong := slices.Concat(s.inherited(settings), []kgo.Opt{kgo.MetadataMinAge(lookAgain), kgo.ProducerBatchMaxBytes(batches.RequestMax)}, own), connect.Config{}, []error(nil)
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		value := strings.TrimSpace(settings[name])
 		if logsIn(name) {

@@ -11,14 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/batches"
 )
 
 // deadLetters takes records to errors.deadletterqueue.topic.name, as they were. Source: KIP-298; DeadLetterQueueReporter.
 type deadLetters struct {
-	topic   string
-	spec    *Spec
-	client  *kgo.Client
-	batches *batches
+	topic  string
+	spec   *Spec
+	client *kgo.Client
+
+	adding  sync.Mutex    // not mu: the gate waits for promises, which take that
+	batches *batches.Gate // guarded by adding
 
 	mu  sync.Mutex
 	err error // guarded by mu: the first that could not be written
@@ -36,7 +40,7 @@ func newDeadLetters(s *Spec, topic string) (*deadLetters, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &deadLetters{topic: topic, spec: s, client: client, batches: newBatches(client)}, nil
+	return &deadLetters{topic: topic, spec: s, client: client, batches: batches.NewGate(client)}, nil
 }
 
 // open makes the topic if it is not there.
@@ -72,7 +76,9 @@ func (d *deadLetters) add(ctx context.Context, r *kgo.Record, f *fault) {
 			d.err = fmt.Errorf("writing the record at offset %d of %s-%d to the dead letter queue %s: %w", r.Offset, r.Topic, r.Partition, d.topic, err)
 		}
 	}
-	_ = d.batches.produce(ctx, letter, func() { d.client.Produce(ctx, letter, wrote) }) // flush says that ctx has ended
+	d.adding.Lock()
+	defer d.adding.Unlock()
+	_ = d.batches.Produce(ctx, letter, func() { d.client.Produce(ctx, letter, wrote) }) // flush says that ctx has ended
 }
 
 func (d *deadLetters) context(r *kgo.Record, f *fault) (headers []kgo.RecordHeader) {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
@@ -284,7 +285,7 @@ func (w *sink) deliver(ctx, late context.Context, records []*kgo.Record) error {
 			return cmp.Or(late.Err(), fmt.Errorf("the record at offset %d of %s-%d: %w", raw.Offset, raw.Topic, raw.Partition, f))
 		}
 		if keep {
-			bytes += size(raw)
+			bytes += batches.Size(raw)
 			w.batch = append(w.batch, r)
 		}
 	}

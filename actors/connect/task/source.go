@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/mutation"
 )
@@ -30,7 +31,7 @@ type source struct {
 	from    connect.Source
 	client  *kgo.Client
 	topics  topics
-	batches *batches
+	batches *batches.Gate
 	window  *window
 	places  places
 	asked   chan chan struct{} // wants a commit, and to hear when it is done
@@ -118,7 +119,7 @@ func (w *source) prepare() (err error) {
 		return err
 	}
 	w.client, err = kgo.NewClient(options...)
-	w.topics.client, w.topics.seen, w.batches = w.client, map[string]bool{}, newBatches(w.client)
+	w.topics.client, w.topics.seen, w.batches = w.client, map[string]bool{}, batches.NewGate(w.client)
 	return err
 }
 
@@ -232,7 +233,7 @@ func (w *source) send(ctx context.Context, records []connect.Record) error {
 			s.record = connect.Record{SourcePartition: r.SourcePartition, SourceOffset: r.SourceOffset}
 		}
 		if out != nil {
-			s.bytes += size(out)
+			s.bytes += batches.Size(out)
 		}
 		all = append(all, s)
 		if err := w.window.add(ctx, s); err != nil {
@@ -258,7 +259,7 @@ func (w *source) send(ctx context.Context, records []connect.Record) error {
 			continue
 		}
 		wrote := func(k *kgo.Record, err error) { w.wrote(s, k, err) }
-		if err := w.batches.produce(ctx, out, func() { w.client.Produce(context.WithoutCancel(ctx), out, wrote) }); err != nil {
+		if err := w.batches.Produce(ctx, out, func() { w.client.Produce(context.WithoutCancel(ctx), out, wrote) }); err != nil {
 			return err
 		}
 	}
@@ -273,14 +274,6 @@ func (w *source) send(ctx context.Context, records []connect.Record) error {
 
 // overhead is what a record takes beside its bytes, roughly.
 const overhead = 256
-
-func size(r *kgo.Record) int64 {
-	n := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		n += len(h.Key) + len(h.Value)
-	}
-	return int64(n)
-}
 
 // make has the record for the topic, or nil if there is none: it was left out, or it cannot be made and that is tolerated.
 func (w *source) make(ctx context.Context, r connect.Record) (*kgo.Record, error) {
@@ -305,7 +298,7 @@ func (w *source) make(ctx context.Context, r connect.Record) (*kgo.Record, error
 func (w *source) wrote(s *sent, k *kgo.Record, err error) {
 	if err == nil {
 		w.Counters.Records.Add(1)
-		w.Counters.Bytes.Add(size(k))
+		w.Counters.Bytes.Add(batches.Size(k))
 		w.Counters.late.Store(time.Now().UnixMilli() - cmp.Or(s.happened, k.Timestamp.UnixMilli()))
 		s.record.Topic, s.record.Partition, s.record.Offset = k.Topic, k.Partition, k.Offset
 	} else {

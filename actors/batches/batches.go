@@ -1,0 +1,85 @@
+// Package batches keeps those of a producer of franz-go within max.message.bytes of their topics. Kafka's producer splits one that is refused, and that one gives its records up; so
+// where a topic takes less than the producer would put together, that is given no more at a time than fits. kgo.ProducerBatchMaxBytesFn would refuse a record that fits only when it is compressed.
+package batches
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// What a batch, a record in it and a header of that take at most beside their bytes. Source: DefaultRecordBatch, DefaultRecord.
+const batchFrame, recordFrame, headerFrame = 61, 36, 10
+
+// RequestMax is Java's max.request.size, in bytes. kgo has less, and would refuse records that topics take by default.
+const RequestMax = 1 << 20
+
+// Gate is what all records of one producer go through. One goroutine at a time may use it.
+type Gate struct {
+	client *kgo.Client
+	topics map[string]*load
+}
+
+// load is what the producer may have for a topic, in bytes.
+type load struct {
+	limit int64 // 0: the topic is not there before its first record is
+	given int64 // since the producer was last flushed for it
+}
+
+// NewGate returns that of a producer.
+func NewGate(client *kgo.Client) *Gate {
+	return &Gate{client: client, topics: map[string]*load{}}
+}
+
+// Produce calls give, which gives the record to the producer, when it cannot make a batch too large; or ctx ends first, which is the error.
+func (g *Gate) Produce(ctx context.Context, r *kgo.Record, give func()) error {
+	l := g.topics[r.Topic]
+	if l == nil {
+		l = &load{limit: g.limit(ctx, r.Topic)}
+		g.topics[r.Topic] = l
+	}
+	bytes := Size(r) + recordFrame + headerFrame*int64(len(r.Headers))
+	if l.given > 0 && batchFrame+l.given+bytes > l.limit {
+		if g.client.Flush(ctx) != nil || ctx.Err() != nil { // a refusal ends a source's, and nothing is to overtake that record
+			return context.Cause(ctx)
+		}
+		if l.given = 0; l.limit == 0 {
+			l.limit = cmp.Or(g.limit(ctx, r.Topic), math.MaxInt64)
+		}
+	}
+	l.given += bytes
+	give()
+	return nil
+}
+
+// Size is the bytes of a record's key, value and headers.
+func Size(r *kgo.Record) int64 {
+	n := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		n += len(h.Key) + len(h.Value)
+	}
+	return int64(n)
+}
+
+// limit is 0 for a topic that is not there. There is none if the producer keeps to it by itself, or the brokers do not tell it.
+func (g *Gate) limit(ctx context.Context, topic string) int64 {
+	described, _ := kadm.NewClient(g.client).DescribeTopicConfigs(ctx, topic) // who may not see it can still write
+	own, _ := g.client.OptValue(kgo.ProducerBatchMaxBytes).(int32)
+	for _, d := range described {
+		if errors.Is(d.Err, kerr.UnknownTopicOrPartition) {
+			return 0
+		}
+		for _, c := range d.Configs {
+			if n, err := strconv.ParseInt(c.MaybeValue(), 10, 32); c.Key == "max.message.bytes" && err == nil && n < int64(own) {
+				return n
+			}
+		}
+	}
+	return math.MaxInt64
+}
