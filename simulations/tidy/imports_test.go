@@ -32,7 +32,7 @@ var rooms = map[string][]string{
 	"actors/client":     {"actors", "actors/buffer", "actors/invariant", "actors/protocol", "actors/record"},
 	"actors/streams":    {"actors/mutation", "actors/streams/state"},
 
-	"actors/streams/instance": {"actors/streams", "actors/streams/reset", "actors/streams/state", "actors/streams/sticky"}, // nothing of a broker: it runs with any
+	"actors/streams/instance": {"actors/batches", "actors/streams", "actors/streams/reset", "actors/streams/state", "actors/streams/sticky"}, // nothing of a broker: it runs with any
 	"actors/streams/sticky":   {},
 	"actors/streams/ensemble": {"actors", "actors/client", "actors/mutation", "actors/protocol", "actors/streams", "actors/streams/state"},
 	"actors/streams/reset":    {},

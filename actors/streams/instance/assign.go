@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/streams/sticky"
 )
 
@@ -16,7 +17,7 @@ func (w *worker) connect(ctx context.Context) (err error) {
 	w.sweep(time.Now()) // also while there are no brokers: stores that stay open are taken for as fresh as the changelogs
 	w.tasks, w.of, w.paused, w.logged = map[taskID]*work{}, map[partition]*work{}, map[partition]bool{}, map[*work]logged{}
 	options := slices.Concat([]kgo.Opt{
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait), kgo.RecordPartitioner(partitioner),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait), kgo.RecordPartitioner(partitioner), kgo.ProducerBatchMaxBytes(batches.RequestMax),
 	}, w.options)
 	if !w.AtLeastOnce {
 		w.transaction = w.topology.Name + "-" + unique()
@@ -36,6 +37,7 @@ func (w *worker) connect(ctx context.Context) (err error) {
 		w.client.Close()
 		return err
 	}
+	w.batches = batches.NewGate(w.client)
 	m := w.member
 	m.coordinator, m.seat, m.found = &coordinator{client: w.client, group: w.topology.Name}, newSeat(), found
 	w.door.seat.Store(m.seat)

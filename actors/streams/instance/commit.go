@@ -54,11 +54,19 @@ func (w *worker) write(t *work, o *streams.Output) error {
 	if t.wrote == nil {
 		t.wrote = w.wrote(t, "")
 	}
-	w.promised.Add(1)
-	w.client.Produce(context.Background(), r, t.wrote)
-	w.sent = true
+	w.produce(r, t.wrote)
 	w.stats.Written.Add(1)
 	return nil
+}
+
+// produce waits until the producer has room for a record. The promise hears of it in any case.
+func (w *worker) produce(r *kgo.Record, promise func(*kgo.Record, error)) {
+	w.sent = true
+	w.promised.Add(1)
+	ctx := context.Background()
+	if err := w.batches.Produce(ctx, r, func() { w.client.Produce(ctx, r, promise) }); err != nil {
+		promise(r, err)
+	}
 }
 
 // wrote remembers what became of a record. That of a changelog has a store.
@@ -158,11 +166,9 @@ func (w *worker) log(t *work) {
 	for name, s := range t.task.Stores() {
 		promise, topic := w.wrote(t, name), t.part.Changelog(name)
 		for c := range s.Changes() {
-			w.sent = true
 			r := spare.Get().(*kgo.Record)
 			*r = kgo.Record{Topic: topic, Partition: t.partition, Key: c.Key, Value: c.Value, Timestamp: time.UnixMilli(c.Timestamp)}
-			w.promised.Add(1)
-			w.client.Produce(context.Background(), r, promise)
+			w.produce(r, promise)
 		}
 	}
 }

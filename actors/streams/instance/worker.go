@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/streams"
 )
 
@@ -40,6 +41,7 @@ type worker struct {
 	member      *member
 	beside      sync.WaitGroup // what ends with the member's seat
 	client      *kgo.Client
+	batches     *batches.Gate
 	can         abilities
 	transaction string // its id; empty: at least once
 	tasks       map[taskID]*work
