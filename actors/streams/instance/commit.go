@@ -59,11 +59,11 @@ func (w *worker) write(t *work, o *streams.Output) error {
 	return nil
 }
 
-// produce waits until the producer has room for a record. The promise hears of it in any case.
+// produce waits until the producer has room for a record, or the seat has ended. The promise hears of it in any case.
 func (w *worker) produce(r *kgo.Record, promise func(*kgo.Record, error)) {
 	w.sent = true
 	w.promised.Add(1)
-	ctx := context.Background()
+	ctx := w.member.seat.ctx
 	if err := w.batches.Produce(ctx, r, func() { w.client.Produce(ctx, r, promise) }); err != nil {
 		promise(r, err)
 	}
@@ -261,7 +261,7 @@ func (w *worker) settle() error {
 // abort gives up what is not committed, and has it done again.
 func (w *worker) abort() error {
 	if w.AtLeastOnce { // at least once: what was written stays, and comes again
-		return errors.Join(w.client.Flush(context.Background()), w.again())
+		return errors.Join(w.client.Flush(w.member.seat.ctx), w.again())
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), endWait)
 	defer cancel()

@@ -2,8 +2,10 @@ package instance
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"sync"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/streams/sticky"
 )
@@ -54,6 +56,19 @@ func newSeat() *seat {
 	s := &seat{freed: make(chan struct{}, 1)}
 	s.ctx, s.end = context.WithCancelCause(context.Background())
 	return s
+}
+
+// outlast ends the seat so long after ctx is done, and with it whatever the worker still waits for. It returns when the seat has ended.
+func (s *seat) outlast(ctx context.Context, by time.Duration) {
+	select {
+	case <-s.ctx.Done():
+	case <-ctx.Done():
+	}
+	select {
+	case <-s.ctx.Done():
+	case <-time.After(by):
+		s.end(fmt.Errorf("the application was stopped %v ago, and the brokers have not taken what it made", by))
+	}
 }
 
 func (s *seat) stand(as standing) {

@@ -88,6 +88,7 @@ func (w *worker) run(ctx context.Context) error {
 		return err
 	}
 	defer w.disconnect()
+	w.beside.Go(func() { w.member.seat.outlast(ctx, endWait) })
 	for w.last = time.Now(); ctx.Err() == nil; {
 		if err := w.turn(w.poll(ctx)); err != nil {
 			w.door.state.Store(&WorkerState{Trouble: err.Error()}) // now: leaving may take long
