@@ -60,7 +60,7 @@ func (g *globals) run(ctx context.Context, options []kgo.Opt) error {
 }
 
 // ends are those of the partitions that have records. They are the high watermarks, since what is committed may lie behind a transaction that is still open.
-func (g *globals) ends(ctx context.Context, adm *kadm.Client) (map[partition]int64, error) {
+func (g *globals) ends(ctx context.Context, adm *kadm.Client) (map[partition]span, error) {
 	ends, err := adm.ListEndOffsets(ctx, g.topics...)
 	if err = errors.Join(err, ends.Error()); err != nil {
 		return nil, err
@@ -69,10 +69,10 @@ func (g *globals) ends(ctx context.Context, adm *kadm.Client) (map[partition]int
 	if err = errors.Join(err, starts.Error()); err != nil {
 		return nil, err
 	}
-	out := map[partition]int64{}
+	out := map[partition]span{}
 	ends.Each(func(end kadm.ListedOffset) {
 		if start, _ := starts.Lookup(end.Topic, end.Partition); start.Offset < end.Offset {
-			out[partition{end.Topic, end.Partition}] = end.Offset
+			out[partition{end.Topic, end.Partition}] = span{start.Offset, end.Offset}
 		}
 	})
 	return out, nil

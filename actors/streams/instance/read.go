@@ -2,26 +2,48 @@ package instance
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+const (
+	// silenceMost is after how long without records catchUp looks whether any are left.
+	silenceMost = time.Second
+	// fetchByName is the last version of Fetch that names its topics.
+	fetchByName = 12
+)
+
+// span is the offsets of a partition that are still to be read; end is exclusive.
+type span struct{ next, end int64 }
 
 // reader is a client for catchUp. It reads what is committed, and the markers of transactions too: the last offset of a partition may be one.
 func reader(options []kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat(options, []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords()})...)
 }
 
-// catchUp gives take what cl reads until nothing is left before the ends, which are exclusive. A partition that has come to its end is deleted from left before take is called.
-func catchUp(ctx context.Context, cl *kgo.Client, left map[partition]int64, take func(kgo.Fetches) error) error {
+// catchUp gives take what cl reads until nothing is left before the ends. A partition that has come to its end is deleted from left before take is called.
+func catchUp(ctx context.Context, cl *kgo.Client, left map[partition]span, take func(kgo.Fetches) error) error {
 	for len(left) > 0 {
-		fetches := cl.PollFetches(ctx)
+		patient, cancel := context.WithTimeout(ctx, silenceMost)
+		fetches := cl.PollFetches(patient)
+		cancel()
+		if errs := fetches.Errors(); ctx.Err() == nil && len(errs) == 1 && errs[0].Topic == "" && errors.Is(errs[0].Err, context.DeadlineExceeded) { // and nothing else
+			fetches = nil
+			maps.DeleteFunc(left, func(p partition, s span) bool { return emptied(ctx, cl, p, s) })
+		}
 		if err := fetches.Err(); err != nil {
 			return err
 		}
 		fetches.EachPartition(func(f kgo.FetchTopicPartition) {
-			if p, n := (partition{f.Topic, f.Partition}), len(f.Records); n > 0 && f.Records[n-1].Offset+1 >= left[p] {
+			if p, n := (partition{f.Topic, f.Partition}), len(f.Records); n > 0 && f.Records[n-1].Offset+1 >= left[p].end {
 				delete(left, p)
+			} else if n > 0 {
+				left[p] = span{f.Records[n-1].Offset + 1, left[p].end}
 			}
 		})
 		if err := take(fetches); err != nil {
@@ -29,4 +51,28 @@ func catchUp(ctx context.Context, cl *kgo.Client, left map[partition]int64, take
 		}
 	}
 	return nil
+}
+
+// emptied reports whether the leader of a partition shows that compaction has left no record in a span. The client passes over empty batches, and does not say how far it has come.
+func emptied(ctx context.Context, cl *kgo.Client, p partition, s span) bool {
+	leader, epoch, err := cl.PartitionLeader(p.topic, p.number)
+	for err == nil && leader >= 0 && s.next < s.end {
+		req, row := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+		row.Partition, row.CurrentLeaderEpoch, row.FetchOffset, row.PartitionMaxBytes = p.number, epoch, s.next, 64<<10
+		req.Topics = []kmsg.FetchRequestTopic{{Topic: p.topic, Partitions: []kmsg.FetchRequestTopicPartition{row}}}
+		resp, err := cl.Broker(int(leader)).Request(ctx, upTo{req, fetchByName})
+		if err != nil {
+			return false
+		}
+		topics := resp.(*kmsg.FetchResponse).Topics
+		if len(topics) != 1 || len(topics[0].Partitions) != 1 {
+			return false
+		}
+		f, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: s.next}, &topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+		if f.Err != nil || len(f.Records) > 0 || next <= s.next {
+			return false
+		}
+		s.next = next
+	}
+	return s.next >= s.end
 }

@@ -143,8 +143,8 @@ func (r *restorer) replay(ctx context.Context, cl *kgo.Client) (err error) {
 	}
 }
 
-// seek has cl read the changelogs from where the stores are, and returns the ends of those that have more.
-func (r *restorer) seek(ctx context.Context, cl *kgo.Client) (left map[partition]int64, err error) {
+// seek has cl read the changelogs from where the stores are, and returns what is left of those that have more.
+func (r *restorer) seek(ctx context.Context, cl *kgo.Client) (left map[partition]span, err error) {
 	logs := map[partition]string{}
 	for _, s := range r.part.Stores {
 		logs[partition{r.part.Changelog(s.Name), r.partition}] = s.Name
@@ -157,7 +157,7 @@ func (r *restorer) seek(ctx context.Context, cl *kgo.Client) (left map[partition
 	if r.ends, err = highWatermark.find(ctx, cl, all); err != nil {
 		return nil, err
 	}
-	from, left := map[string]map[int32]kgo.Offset{}, map[partition]int64{}
+	from, left := map[string]map[int32]kgo.Offset{}, map[partition]span{}
 	for p, store := range logs {
 		if noted := r.noted(p.topic); noted > r.ends[p] {
 			return nil, fmt.Errorf("topic %s is said to end at %d, and ended at %d when the task committed last: that passes if its leader was replaced; if it has lost records, reset the application", p.topic, r.ends[p], noted)
@@ -167,7 +167,7 @@ func (r *restorer) seek(ctx context.Context, cl *kgo.Client) (left map[partition
 			return nil, fmt.Errorf("topic %s ends at %d, and the store has what was there up to %d: the topic was made anew; remove the store, or reset the application", p.topic, r.ends[p], has)
 		}
 		if r.logged[store] = max(has, starts[p]); r.logged[store] < r.ends[p] { // retention may have left nothing
-			left[p] = r.ends[p]
+			left[p] = span{r.logged[store], r.ends[p]}
 		}
 		if _, behind := left[p]; behind || r.role != sticky.Active {
 			from[p.topic] = map[int32]kgo.Offset{p.number: kgo.NewOffset().At(r.logged[store])}
