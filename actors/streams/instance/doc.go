@@ -53,6 +53,7 @@
 //   - A record that cannot be read ends its task, unless Config.Poison leaves it out (streams.Skip) or puts it elsewhere (streams.DeadLetter).
 //   - An error or a panic in a function of the application ends the task: its partitions wait, the others go on, and the log says which record it was. With
 //     Config.RetryAfter it is tried again: the cause may pass. Nothing that the task did since the last commit remains. So it is with a record that the brokers refuse, since it is too large, say.
+//   - The client knows no time after April 2262. A record with such a timestamp is read as one that has none, which Config.Poison is asked about; a result with one ends its task.
 //   - Records may have 1 MiB. Batches are kept within max.message.bytes of their topics if the application may read that setting, as it was when the worker first wrote there.
 //   - Config.Poison is not asked about global tables: a row that cannot be read ends the tasks that need it, until a later record replaces it and they are tried again.
 //   - After an error the topics of global tables are read anew. Meanwhile tasks go on with the rows that were there.

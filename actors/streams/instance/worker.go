@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"runtime/debug"
 	"sync"
 	"time"
@@ -26,6 +27,8 @@ const (
 	abortWait = 5 * time.Second
 	// lookAtClock is after how many records the time is looked at.
 	lookAtClock = 64
+	// timestampMax is the last that the client can read and write, in milliseconds: it counts in nanoseconds.
+	timestampMax = math.MaxInt64 / int64(time.Millisecond)
 )
 
 // worker has the tasks of one member of the group. One goroutine does all of it but restoring, and being heard by the group.
@@ -192,6 +195,9 @@ func (w *worker) sort(fetches kgo.Fetches) (err error) {
 
 func input(r *kgo.Record) streams.Input {
 	in := streams.Input{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
+	if r.Timestamp.Nanosecond()%int(time.Millisecond) != 0 { // it was after timestampMax, and has overflowed
+		in.Timestamp = -1
+	}
 	for _, h := range r.Headers {
 		in.Headers = append(in.Headers, streams.Header(h))
 	}
@@ -248,6 +254,9 @@ func (w *worker) took(t *work, in *streams.Input, out []streams.Output, err erro
 		return w.fail(t, err)
 	}
 	for i := range out {
+		if o := &out[i]; o.Timestamp > timestampMax {
+			return w.fail(t, fmt.Errorf("a record for topic %s has the timestamp %d, which in milliseconds is after the year 2262", o.Topic, o.Timestamp))
+		}
 		if err := w.write(t, &out[i]); err != nil {
 			return err
 		}
