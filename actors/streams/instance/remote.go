@@ -127,6 +127,11 @@ func (i *Instance) lookElsewhere(ctx context.Context, id taskID, look func(state
 }
 
 func (i *Instance) fetch(ctx context.Context, endpoint string, e *excerpt) error {
+	for _, rows := range e.Rows { // the answer has them again, and they may be more than excerptMost
+		for key := range rows {
+			rows[key] = nil
+		}
+	}
 	body, _ := json.Marshal(e) // of strings, bytes and numbers
 	// The endpoint is what another member has said: it chooses a host and no more, also not by a redirect.
 	to := url.URL{Scheme: "http", Host: endpoint, Path: "/rows"}
