@@ -65,6 +65,8 @@
 //     Config.Client for a classic one. One that stops is at once.
 //   - When a topic that the application reads or writes is deleted, its instances leave the group, say so, and go on when it is there again; they follow one that grows unless that takes other internal
 //     topics. When one of its own is deleted they do not go on: it needs a Reset.
+//   - What is made within a CommitInterval, which may be all that the producer holds, must be written within TransactionTimeout, or it is aborted and made again and again, as with Kafka Streams.
+//     Under a tight quota say a longer one.
 //   - Without brokers an instance waits, and begins again where it was.
 //
 // # Non-obvious
