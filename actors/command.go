@@ -6,6 +6,13 @@ type Command interface{ SetHead(replyTo PID, id uint64) }
 // Reply is a message that answers a Command.
 type Reply interface{ CorrelationID() uint64 }
 
+// Unrefused is embedded in a message that no full mailbox may turn away, since nobody says it again. It passes the bounds as a Reply to nothing asked
+// (see Context.Request), so who embeds it says what bounds their number. In a message that crosses to other nodes it is tagged `wire:"-"`.
+type Unrefused struct{}
+
+// CorrelationID is that of no request.
+func (Unrefused) CorrelationID() uint64 { return 0 }
+
 // Refusable is a message that must be answered even by a mailbox that cannot take it. Refused builds that answer.
 type Refusable interface {
 	Refused(why Refusal) (to PID, answer any)

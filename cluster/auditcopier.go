@@ -31,10 +31,10 @@ type AuditCopy struct {
 }
 
 // TrailGrew tells the copier the last entry that is durable. It begins with the first one of these.
-type TrailGrew struct{ Last uint64 }
-
-// CorrelationID lets it pass a full mailbox: there is one for each write of the auditor.
-func (TrailGrew) CorrelationID() uint64 { return 0 }
+type TrailGrew struct {
+	Last             uint64
+	actors.Unrefused // there is one for each write of the auditor
+}
 
 type (
 	// trailRead is the next piece.

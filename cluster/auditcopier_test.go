@@ -37,7 +37,7 @@ func TestAPieceOfTheTrailIsOneBatch(t *testing.T) {
 	s.run()
 	copier := actortest.New(t, NewAuditCopier(AuditCopy{Topic: "audit", Cursor: audit.OpenCursor(s.fs, entries), Routes: auditRoutes{}}).New())
 	child := copier.Start()[0].(actortest.Spawned)
-	copier.Deliver(TrailGrew{entries})
+	copier.Deliver(TrailGrew{Last: entries})
 	copier.EndTurn()
 	piece := actortest.Take[*protocol.ProduceRecords](t, copier.RunOffload())
 	if len(piece.Records) == entries {

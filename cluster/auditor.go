@@ -67,10 +67,10 @@ func NewAuditor(trail *audit.Trail) actors.Spec {
 }
 
 // FollowTrail has the auditor tell somebody TrailGrew, now and after every write.
-type FollowTrail struct{ By actors.PID }
-
-// CorrelationID lets it pass a full mailbox; it is sent once.
-func (FollowTrail) CorrelationID() uint64 { return 0 }
+type FollowTrail struct {
+	By               actors.PID
+	actors.Unrefused // it is sent once
+}
 
 func newAuditor(trail *audit.Trail) *auditor {
 	return &auditor{trail: trail, durable: trail.Head().Number, refusals: map[string]tally{}}
@@ -106,7 +106,7 @@ func (a *auditor) Receive(ctx *actors.Context, msg any) {
 		a.note(ctx, m.Entry)
 	case FollowTrail:
 		a.follower = m.By
-		ctx.Send(a.follower, TrailGrew{a.durable})
+		ctx.Send(a.follower, TrailGrew{Last: a.durable})
 	case missed:
 		a.lost++
 	case refusalsOver:
@@ -213,7 +213,7 @@ func (a *auditor) written(ctx *actors.Context, err error) {
 		}
 		a.writing, a.busy, a.failing, a.durable = nil, false, false, a.trail.Head().Number
 		if !a.follower.IsZero() {
-			ctx.Send(a.follower, TrailGrew{a.durable})
+			ctx.Send(a.follower, TrailGrew{Last: a.durable})
 		}
 		return
 	}

@@ -20,10 +20,10 @@ const (
 // Leave tells the controller of a node that it is about to stop: before that, others take over. If it leads raft, another member does; what it leads is led
 // by those who are in sync, and it is in no in-sync set that has others. Answered by Left when that is in force here and clients could hear of it, or when
 // there is nobody, or after leaveMax. The node must serve until then. Source: BrokerLifecycleManager, controlled shutdown.
-type Leave struct{ protocol.Head }
-
-// CorrelationID lets it pass a full mailbox; it is sent once.
-func (*Leave) CorrelationID() uint64 { return 0 }
+type Leave struct {
+	protocol.Head
+	actors.Unrefused // it is sent once
+}
 
 // Left answers Leave.
 type Left struct{ protocol.Answer }

@@ -34,7 +34,6 @@ type LinkChanged struct {
 	Gone bool
 	// Taken says, for people, that the other node has a link with another process that claims to be this node; empty: it does not.
 	Taken string
-}
 
-// CorrelationID lets it pass a full mailbox: it is said once, and a node that is taken for gone stays fenced.
-func (*LinkChanged) CorrelationID() uint64 { return 0 }
+	actors.Unrefused // a node that is taken for gone would stay fenced; there is one for each change of a link
+}

@@ -12,11 +12,8 @@ import (
 )
 
 // control is embedded in what host, shards and children say to each other. A full mailbox must not refuse it, as its sender waits for the
-// outcome; by the way of a reply to nothing asked it passes the bounds. Its number is bounded by what a child may have under way.
-type control struct{}
-
-// CorrelationID is that of no request. See actors.Context.Request.
-func (control) CorrelationID() uint64 { return 0 }
+// outcome. Its number is bounded by what a child may have under way.
+type control = actors.Unrefused
 
 // To the host.
 type (

@@ -7,12 +7,9 @@ import (
 )
 
 // control is embedded in the messages between a host, its partitions and its flushers. A full mailbox must not refuse them, as their
-// senders wait for the outcome; by the way of a reply to nothing asked they pass the bounds. Their number is bounded: of every kind a
+// senders wait for the outcome. Their number is bounded: of every kind a
 // partition has one under way, of lead as many as the controller sends, of saveStart purgesMax.
-type control struct{}
-
-// CorrelationID is that of no request. See actors.Context.Request.
-func (control) CorrelationID() uint64 { return 0 }
+type control = actors.Unrefused
 
 // From the host to a partition.
 type (

@@ -52,10 +52,10 @@ func (m *Written) Commit(ctx *actors.Context, routes Routes, who protocol.Member
 
 // decided tells a consumer that a transaction is over in which its actors were done with something, or would have been.
 type decided struct {
-	protocol.Answer // no mailbox refuses it
-	producer        actors.PID
-	done            []*protocol.Delivered
-	committed       bool
+	actors.Unrefused // there is one for each transaction
+	producer         actors.PID
+	done             []*protocol.Delivered
+	committed        bool
 }
 
 // consumersOf sorts what transactions are done with by consumer.

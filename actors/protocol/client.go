@@ -262,10 +262,9 @@ type ProducerEnded struct {
 	Fault
 	Producer        actors.PID
 	TransactionalID string
-}
 
-// CorrelationID lets it pass a full mailbox; it is sent once.
-func (*ProducerEnded) CorrelationID() uint64 { return 0 }
+	actors.Unrefused `wire:"-"` // it is sent once
+}
 
 // TakeProducerID asks a node for a producer id that nobody had before. Answered by ProducerIDTaken.
 type TakeProducerID struct{ Head }

@@ -12,6 +12,8 @@ type HostPartitions struct {
 	Drop           []TopicPartition // deleted topics: stop the actor, remove the directory
 	Gone           []TopicID        // topics deleted before: remove the directories that a crash, or a disk that was away, left behind
 	Moved          []TopicPartition // like Drop, but the partition is on other nodes now, and may come back
+
+	actors.Unrefused `wire:"-"` // by a mailbox that the partitions of a large node have filled; the controller bounds those under way
 }
 
 // HostedPartition makes the local replica leader or follower, or gives an existing one a new configuration, ISR or epoch.
@@ -30,9 +32,6 @@ type HostedPartition struct {
 	Adding   []NodeID // those of Replicas that a reassignment is adding; see LogConfig.MinISR
 	Removing []NodeID // those that go when it is done
 }
-
-// CorrelationID lets it pass a mailbox that the partitions of a large node have filled: a change is said once. The controller bounds those under way.
-func (*HostPartitions) CorrelationID() uint64 { return 0 }
 
 // Refused answers for a host that is gone.
 func (m *HostPartitions) Refused(actors.Refusal) (actors.PID, any) {

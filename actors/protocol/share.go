@@ -238,7 +238,6 @@ type ShareFetchedRow struct {
 type EndShareSession struct {
 	GroupID, MemberID string
 	Connection        actors.PID
-}
 
-// CorrelationID is that of no request. As a reply it passes the bounds of mailboxes: nothing else ends the session, and there is one for each that was asked for.
-func (*EndShareSession) CorrelationID() uint64 { return 0 }
+	actors.Unrefused `wire:"-"` // nothing else ends the session; there is one for each that was asked for
+}

@@ -33,9 +33,9 @@ func NewRouter(name string, routes client.Routes, rackAware bool, terms *Terms) 
 
 // ImageChanged tells a router of the image in force, and what changed with it.
 type ImageChanged struct {
-	protocol.Answer // no mailbox refuses it: clients would never hear of what changed with it
-	Image           *image.Image
-	Delta           image.Delta
+	actors.Unrefused // clients would never hear of what changed with it
+	Image            *image.Image
+	Delta            image.Delta
 }
 
 type router struct {

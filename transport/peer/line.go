@@ -55,12 +55,9 @@ const (
 	urgentMax = 64 << 10
 )
 
-// unasked makes a message one that no mailbox refuses (see actors.Reply): its number is bounded elsewhere, by the window or by the changes of
+// unasked makes a message one that no mailbox refuses: its number is bounded elsewhere, by the window or by the changes of
 // a connection.
-type unasked struct{}
-
-// CorrelationID implements actors.Reply.
-func (unasked) CorrelationID() uint64 { return 0 }
+type unasked = actors.Unrefused
 
 // What the actor of a connection hears of it.
 type (

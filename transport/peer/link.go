@@ -233,7 +233,10 @@ func (l *link) sought(ctx *actors.Context, s Sought) {
 type (
 	redial struct{}
 	tick   struct{}
-	moved  struct{ address string }
+	moved  struct {
+		unasked
+		address string
+	}
 	// opened is a connection that was dialed or accepted.
 	opened struct {
 		unasked
@@ -353,7 +356,7 @@ func (l *link) greet(ctx *actors.Context, f frame) {
 		return
 	}
 	if done && l.node == protocol.NoNode {
-		ctx.Send(l.hub, found{connect{l.greeting.peer.Node, l.address}})
+		ctx.Send(l.hub, found{connect{node: l.greeting.peer.Node, address: l.address}})
 		l.sought(ctx, Sought{Address: l.address, Node: l.greeting.peer.Node})
 		l.parting = errStopping
 		return

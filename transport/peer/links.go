@@ -111,7 +111,7 @@ func (l *Links) Address() string { return l.listener.Address() }
 // Connect keeps a link to a node from now on: it is dialed until it answers, and again whenever the link ends. Called again it changes the
 // address, at once if there is no link.
 func (l *Links) Connect(node protocol.NodeID, address string) {
-	l.sys.Send(l.hub, connect{node, address})
+	l.sys.Send(l.hub, connect{node: node, address: address})
 }
 
 // Seek finds out which node is at an address, for as long as it takes, and keeps a link to it from then on. Nothing comes of the node's own address.
@@ -145,22 +145,19 @@ func (l *Links) Stats() (out []Stats) {
 
 type (
 	connect struct {
+		unasked // as all addresses are: the connections of strangers may fill a mailbox, and nobody says it again
 		node    protocol.NodeID
 		address string
 	}
 	disconnect struct{ node protocol.NodeID }
 	seek       struct {
+		unasked
 		address string
 		once    bool
 	}
 	// found is a node that was sought, or that came by itself and can be reached.
 	found struct{ connect } // without an address: nowhere
 )
-
-// CorrelationID lets an address pass a mailbox that the connections of strangers have filled, as unasked does: nobody says it again.
-func (connect) CorrelationID() uint64 { return 0 }
-func (seek) CorrelationID() uint64    { return 0 }
-func (moved) CorrelationID() uint64   { return 0 }
 
 // greetingsMax bounds the connections that have not said yet whose they are. The next one takes the place of another: see lobby.
 const greetingsMax = 128
@@ -231,7 +228,7 @@ func (h *hub) connect(ctx *actors.Context, m connect) {
 	table := *h.links.routes.Load()
 	if r := table[m.node]; r != nil {
 		for _, pid := range r.lane {
-			ctx.Send(pid, moved{m.address})
+			ctx.Send(pid, moved{address: m.address})
 		}
 		return
 	}
@@ -334,7 +331,7 @@ func (h *hub) claimed(ctx *actors.Context, m claim) {
 	if g.behind = len(replaced); g.behind == 0 {
 		ctx.Send(m.by, admitted{tab: g.tab})
 	}
-	h.found(ctx, connect{m.peer.Node, m.peer.Reached}) // whoever has a link here is answered by one
+	h.found(ctx, connect{node: m.peer.Node, address: m.peer.Reached}) // whoever has a link here is answered by one
 }
 
 // enter finds room for an application.

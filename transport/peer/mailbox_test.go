@@ -21,6 +21,6 @@ func TestABusyHubOrLinkMissesNoAddress(t *testing.T) {
 	l := &Links{sys: sys, hub: pid}
 	l.Connect(2, "there:1")
 	l.Seek("there:1")
-	sys.Send(pid, found{connect{2, "there:1"}})
-	sys.Send(pid, moved{"there:1"})
+	sys.Send(pid, found{connect{node: 2, address: "there:1"}})
+	sys.Send(pid, moved{address: "there:1"})
 }

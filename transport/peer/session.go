@@ -157,7 +157,7 @@ func (s *session) greet(ctx *actors.Context, f frame) {
 	case done && s.greeting.seeking:
 		s.greeting.welcome()
 		s.speak()
-		ctx.Send(s.hub, found{connect{s.greeting.peer.Node, s.greeting.peer.Reached}})
+		ctx.Send(s.hub, found{connect{node: s.greeting.peer.Node, address: s.greeting.peer.Reached}})
 	case done:
 		ctx.Send(s.hub, claim{ctx.Self(), s.greeting.peer, s.lane})
 	}
