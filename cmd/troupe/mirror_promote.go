@@ -153,8 +153,9 @@ func (s *station) promote(ctx context.Context, wait time.Duration) (*mirror.Prog
 	}
 	p, err := s.progress(ctx)
 	if err == nil && p.SourceAway == nil {
-		if err = s.login.Carry(ctx, s.Connectors[2]); err == nil {
-			p, err = s.progress(ctx)
+		carried := s.login.Carry(ctx, s.Connectors[2])
+		if p, err = s.progress(ctx); err == nil && p.GroupAway == nil { // which is told as what may be missing
+			err = carried
 		}
 	}
 	if err != nil {

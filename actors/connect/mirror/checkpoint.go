@@ -46,12 +46,13 @@ func (l Login) checkpointTasks(ctx context.Context, config connect.Config, limit
 	return tasks, err
 }
 
-// readers are the groups of the source that have offsets for a topic that is copied, sorted. Source: MirrorCheckpointConnector.findConsumerGroups.
+// readers are the groups of the source that have offsets for a topic that is copied, sorted; they come with the error of one that does not answer.
+// Source: MirrorCheckpointConnector.findConsumerGroups.
 func (f *flow) readers(ctx context.Context, source cluster) ([]string, error) {
 	names, offsets, err := f.readersAndOffsets(ctx, source)
 	for _, g := range slices.Sorted(maps.Keys(offsets)) {
 		if err := offsets[g].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.GroupAuthorizationFailed) {
-			return nil, f.away(atSource, "asking how far group "+g+" is", err)
+			return names, f.away(atSource, "asking how far group "+g+" is", err)
 		}
 	}
 	return names, err

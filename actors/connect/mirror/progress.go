@@ -302,12 +302,11 @@ func (l Login) Carry(ctx context.Context, config connect.Config) error {
 	if t.flow, t.clusters, err = l.both(checkpointSettings.Filled(config)); err != nil {
 		return err
 	}
-	if t.mine, err = t.readers(ctx, t.clusters.source); err == nil {
-		err = t.catchUp(ctx)
-	}
-	if err != nil {
+	var away error // of one group: the others are carried all the same
+	t.mine, away = t.readers(ctx, t.clusters.source)
+	if err = t.catchUp(ctx); err != nil {
 		return err
 	}
 	t.checkpoint(ctx, time.Now())
-	return t.carry(ctx)
+	return errors.Join(t.carry(ctx), away)
 }
