@@ -190,6 +190,7 @@ func (t *checkpointTask) catchUp(ctx context.Context) error {
 	if err != nil {
 		return t.away(t.syncsAt(), "reading offset syncs", err)
 	}
+	t.revise(t.flow)
 	return nil
 }
 

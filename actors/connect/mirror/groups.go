@@ -23,6 +23,19 @@ func (k *followed) note(c Checkpoint) {
 	k.last[c.Group][c.Partition] = c
 }
 
+// revise forgets checkpoints of copies that were made anew since, or have lost their ends. No new one would be further than they are, and a group would be carried
+// there as soon as the copy is long enough again, past records that it has not read.
+func (k *followed) revise(f *flow) {
+	for p, h := range k.histories {
+		remote := connect.Partition{Topic: f.policy.Remote(f.source, p.Topic), Partition: p.Partition}
+		for _, last := range k.last {
+			if c, ok := last[remote]; ok && h.skips(c.Place) {
+				delete(last, remote)
+			}
+		}
+	}
+}
+
 // checkpoints are what is new of a group with these offsets at the source. Source: MirrorCheckpointTask.checkpointsForGroup.
 func (k *followed) checkpoints(f *flow, group string, offsets kadm.OffsetResponses) (out []Checkpoint) {
 	for _, o := range offsets.Sorted() {

@@ -273,6 +273,30 @@ func TestGroupsGoOnAtTheTarget(t *testing.T) {
 	}
 }
 
+// TestACheckpointOfACopyThatWasMadeAnewIsNotCarried: offset 10 of the source was at 10 in the old copy, and is the first of the new one.
+func TestACheckpointOfACopyThatWasMadeAnewIsNotCarried(t *testing.T) {
+	w := newWorld(t)
+	w.topic(w.a, "orders", 1)
+	w.write("orders", 0, 0, 30)
+	w.commit(w.a, "shop", "orders", 10)
+	w.topic(w.b, "A.orders", 1)
+	for range 20 {
+		w.must(w.b.ProduceSync(t.Context(), &kgo.Record{Topic: "A.orders"}).FirstErr())
+	}
+	old, anew := &kgo.Record{Topic: "A.checkpoints.internal"}, &kgo.Record{Topic: "mm2-offset-syncs.B.internal"}
+	old.Key, old.Value = Checkpoint{"shop", connect.Partition{Topic: "A.orders"}, Place{10, 10}, ""}.record()
+	anew.Key, anew.Value = OffsetSync{connect.Partition{Topic: "orders"}, Place{10, 0}}.record()
+	for cl, r := range map[*kgo.Client]*kgo.Record{w.b: old, w.a: anew} {
+		w.topic(cl, r.Topic, 1)
+		w.must(cl.ProduceSync(t.Context(), r).FirstErr())
+	}
+	w.run("MirrorCheckpoint")
+	w.until("the group is at the target", func() bool { return w.at("shop", "A.orders") >= 0 })
+	if at := w.at("shop", "A.orders"); at != 0 {
+		t.Errorf("the group misses %d records", at)
+	}
+}
+
 func TestHeartbeatsAreWritten(t *testing.T) {
 	w := newWorld(t)
 	w.config["emit.heartbeats.interval.seconds"] = "0"

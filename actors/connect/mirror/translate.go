@@ -36,6 +36,11 @@ func (h history) translate(up int64) (down int64, ok bool) {
 	return 0, false
 }
 
+// skips reports whether a group that goes on at a place misses a record that is known: one that it has not read at the source is before it at the target.
+func (h history) skips(at Place) bool {
+	return slices.ContainsFunc(h, func(p Place) bool { return p.Up >= at.Up && p.Down < at.Down })
+}
+
 // pace decides which places of a partition are written to the topic of offset syncs at once, and which when offsets are committed next.
 // Source: OffsetSyncWriter.PartitionState, which writes one behind each gap of the source, too: so for every transaction there.
 type pace struct {
