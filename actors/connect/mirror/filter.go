@@ -37,7 +37,7 @@ func anyOf(list []string) (*regexp.Regexp, error) {
 func apart(a, b filter, ofA, ofB []string) bool {
 	for _, x := range ofA {
 		for _, y := range ofB {
-			if !differ(x, y) && !(literal(x) && !b.takes(x)) && !(literal(y) && !a.takes(y)) {
+			if !differ(x, y) && !b.spares(x) && !a.spares(y) {
 				return false
 			}
 		}
@@ -51,7 +51,8 @@ func differ(x, y string) bool {
 	return !strings.HasPrefix(p, q) && !strings.HasPrefix(q, p)
 }
 
-func literal(expression string) bool {
-	_, whole := regexp.MustCompile(expression).LiteralPrefix()
-	return whole
+// spares reports whether an expression stands for one name, which is not taken.
+func (f filter) spares(expression string) bool {
+	name, whole := regexp.MustCompile(expression).LiteralPrefix()
+	return whole && !f.takes(name)
 }

@@ -346,6 +346,7 @@ func TestFilesOfMirrorMakerAreRead(t *testing.T) {
 		"one cluster":                    {connect.Config{"clusters": "east"}, "at least two"},
 		"round and round":                {connect.Config{"west->east.enabled": "true", "west->east.topics": ".*", "replication.policy.class": "IdentityReplicationPolicy"}, "for ever"},
 		"round and round, by a name":     {connect.Config{"west->east.enabled": "true", "west->east.topics": "o.*", "replication.policy.class": "IdentityReplicationPolicy"}, "for ever"},
+		"round and round, by a dot":      {connect.Config{"west->east.enabled": "true", "west->east.topics": `a\.b`, "east->west.topics": `a\.b`, "replication.policy.class": "IdentityReplicationPolicy"}, "for ever"},
 		"not round":                      {connect.Config{"west->east.enabled": "true", "west->east.topics": "bills.*", "replication.policy.class": "IdentityReplicationPolicy"}, ""},
 		"both ways, with other names":    {connect.Config{"west->east.enabled": "true"}, ""},
 		"an expression Go does not know": {connect.Config{"west->east.enabled": "true", "west->east.topics": "(?!a).*"}, "look-ahead"},
