@@ -48,6 +48,7 @@
 //   - Offset syncs come with every offset.lag.max records and with each commit of offsets, not behind each gap of the source too: that would be one a transaction.
 //   - More is remembered of where older records went, so groups that are behind are translated more exactly.
 //   - Single connectors copy bytes as they are. In Kafka Connect key.converter, value.converter and header.converter have to say so, or keys and values become JSON.
+//   - An empty replication.policy.separator is refused. Where topics keep their names it is a dot.
 //   - Expressions have no look-ahead.
 //
 // Rules are pure, each in its file: names in policy.go, what is copied and made in plan.go, where to go on in resume.go, offsets of groups in translate.go and

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -30,6 +31,9 @@ func PolicyOf(c connect.Config) (Policy, error) {
 		p.identity = true
 	default:
 		return p, fmt.Errorf("replication.policy.class=%s cannot be honoured: DefaultReplicationPolicy and IdentityReplicationPolicy can", class)
+	}
+	if separator, set := c["replication.policy.separator"]; set && separator == "" && !p.identity {
+		return p, errors.New("an empty replication.policy.separator cannot be honoured: replication.policy.class=IdentityReplicationPolicy keeps the names of topics")
 	}
 	if p.internal = p.separator; strings.EqualFold(c.Text("replication.policy.internal.topic.separator.enabled"), "false") {
 		p.internal = "."

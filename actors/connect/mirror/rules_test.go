@@ -348,6 +348,8 @@ func TestFilesOfMirrorMakerAreRead(t *testing.T) {
 		"round and round, by a name":     {connect.Config{"west->east.enabled": "true", "west->east.topics": "o.*", "replication.policy.class": "IdentityReplicationPolicy"}, "for ever"},
 		"round and round, by a dot":      {connect.Config{"west->east.enabled": "true", "west->east.topics": `a\.b`, "east->west.topics": `a\.b`, "replication.policy.class": "IdentityReplicationPolicy"}, "for ever"},
 		"not round":                      {connect.Config{"west->east.enabled": "true", "west->east.topics": "bills.*", "replication.policy.class": "IdentityReplicationPolicy"}, ""},
+		"no separator":                   {connect.Config{"replication.policy.separator": ""}, "IdentityReplicationPolicy"},
+		"no separator, and no need":      {connect.Config{"replication.policy.separator": "", "replication.policy.class": "IdentityReplicationPolicy"}, ""},
 		"both ways, with other names":    {connect.Config{"west->east.enabled": "true"}, ""},
 		"an expression Go does not know": {connect.Config{"west->east.enabled": "true", "west->east.topics": "(?!a).*"}, "look-ahead"},
 	} {
