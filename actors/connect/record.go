@@ -16,6 +16,8 @@ type Record struct {
 	Key, Value Data
 	Headers    []Header
 	Timestamp  int64 // milliseconds since 1970; 0 from a source: when it is written
+	// Stamped says that Timestamp is that of a record in a topic: then 0 is a time too, and -1 is none.
+	Stamped bool
 
 	// Offset is where a sink's record stands in its partition, and Original that partition, whatever transforms have made of Topic: offsets are given back by it.
 	// Source: KIP-793.
@@ -27,6 +29,14 @@ type Record struct {
 	// SourcePartition names the part of a system that a source's record comes from, a table or a file, and SourceOffset how to go on behind the record. Both
 	// are kept as JSON, so numbers come back as json.Number. A record without them moves no offset.
 	SourcePartition, SourceOffset Position
+}
+
+// Timed reports whether a record has a timestamp.
+func (r *Record) Timed() bool {
+	if r.Stamped {
+		return r.Timestamp != -1
+	}
+	return r.Timestamp != 0
 }
 
 // Position is a map of JSON values, as Kafka Connect keeps partitions and offsets of sources.

@@ -286,7 +286,7 @@ func (w *source) make(ctx context.Context, r connect.Record) (*kgo.Record, error
 		out, f = w.chain.write(ctx, r)
 	}
 	switch {
-	case f == nil && r.Timestamp != 0:
+	case f == nil && (r.Timestamp != 0 || r.Stamped):
 		out.Timestamp = time.UnixMilli(r.Timestamp)
 	case f != nil && !w.chain.take(ctx, f, w.chain.about(r)...):
 		return nil, fmt.Errorf("a record for topic %s from %v, at %v, %w", r.Topic, r.SourcePartition, r.SourceOffset, f)

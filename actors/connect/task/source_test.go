@@ -246,6 +246,23 @@ func TestOffsetsDoNotPassARecordThatTheBrokersRefuse(t *testing.T) {
 	}
 }
 
+func TestATimestampOfZeroThatARecordHadIsKept(t *testing.T) {
+	client := fake(t, "out")
+	s, polls := spec(t, client), 0
+	s.Plugin = connect.Plugin{Source: func() connect.Source {
+		return sourceOf(func() ([]connect.Record, error) {
+			if polls++; polls > 1 {
+				return nil, errors.New("the end")
+			}
+			return []connect.Record{{Topic: "out", Value: connect.Data{Value: "x"}, Stamped: true}, {Topic: "out", Value: connect.Data{Value: "y"}}}, nil
+		})
+	}}
+	_ = Run(t.Context(), s)
+	if got := records(t, client, "out", 2); got[0].Timestamp.UnixMilli() != 0 || got[1].Timestamp.UnixMilli() == 0 {
+		t.Errorf("the records are of %v and %v", got[0].Timestamp, got[1].Timestamp)
+	}
+}
+
 // TestARecordWithoutATopicIsNotWritten, of which the producer may tell after it was flushed.
 func TestARecordWithoutATopicIsNotWritten(t *testing.T) {
 	s := spec(t, fake(t), "errors.tolerance", "all")

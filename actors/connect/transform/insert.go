@@ -50,7 +50,7 @@ var insertions = []struct {
 		return r.Offset, nil
 	}},
 	{"timestamp.field", timestampSchema, func(r *connect.Record) (any, error) {
-		if r.Timestamp == 0 {
+		if !r.Timed() {
 			return nil, nil
 		}
 		return time.UnixMilli(r.Timestamp).UTC(), nil

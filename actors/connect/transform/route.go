@@ -109,7 +109,7 @@ var timestampRouterPlugin = connect.TransformPlugin{
 		topic := config.Text("topic.format")
 		format, err := connect.ParseDateFormat(config.Text("timestamp.format"))
 		return func(r connect.Record) (connect.Record, bool, error) {
-			if r.Timestamp == 0 {
+			if !r.Timed() {
 				return r, true, errors.New("Timestamp missing on record")
 			}
 			r.Topic = strings.NewReplacer("${topic}", r.Topic, "${timestamp}", format.Format(time.UnixMilli(r.Timestamp))).Replace(topic)
