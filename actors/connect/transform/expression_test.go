@@ -36,6 +36,7 @@ func TestExpressions(t *testing.T) {
 		{"jq", connect.Config{"filter": ".a > 4"}, `t {"a":5,"d":12.5,"p":2.5,"s":null}`},
 		{"jq", connect.Config{"filter": ".zz"}, ""},
 		{"jq", connect.Config{"value": "{total: (.a * .p), $topic, at: $timestamp, big: 12345678901234567890}"}, `t {"at":1,"big":12345678901234567000,"topic":"t","total":12.5}`},
+		{"jq", connect.Config{"value": `"{\"n\": [7, -1.5, 1e2]}" | fromjson`}, `t {"n":[7,-1.5,100]}`},
 		{"jq", connect.Config{"value": "select(.a > 5)"}, ""},
 		{"jq", connect.Config{"value": ".a, .p"}, "more than one result"},
 		{"jq", connect.Config{"value": ".a.b"}, "expected an object"},

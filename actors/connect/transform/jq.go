@@ -2,6 +2,7 @@ package transform
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/big"
@@ -123,6 +124,12 @@ func fromJQ(v any) any {
 	switch v := v.(type) {
 	case int:
 		return int64(v)
+	case json.Number: // of fromjson
+		if n, err := v.Int64(); err == nil {
+			return n
+		}
+		f, _ := v.Float64() // infinite if it is too large
+		return f
 	case *big.Int:
 		f, _ := new(big.Float).SetInt(v).Float64()
 		return f
