@@ -112,9 +112,10 @@ func (c *replaceField) change(d connect.Data) (connect.Data, error) {
 	if d.Schema == nil {
 		m, err := mapOf(d, "field replacement")
 		changed := make(map[string]any, len(m))
-		for field, v := range m {
-			if name, ok := c.name(field); ok {
-				changed[name] = v
+		for _, field := range connect.SortedKeys(m) { // of two with one name it is always the same that stays: one that was renamed
+			name, ok := c.name(field)
+			if _, taken := changed[name]; ok && (!taken || name != field) {
+				changed[name] = m[field]
 			}
 		}
 		return connect.Data{Value: changed}, err
@@ -123,8 +124,23 @@ func (c *replaceField) change(d connect.Data) (connect.Data, error) {
 	if err != nil {
 		return d, err
 	}
-	chosen, err := c.known.of(s.Schema, func() (selection, error) { return choose(s.Schema, c.name), nil })
-	return chosen.of(s, c.nulls), err
+	chosen, err := c.known.of(s.Schema, func() (selection, error) { return c.choose(s.Schema) })
+	if err != nil {
+		return d, err
+	}
+	return chosen.of(s, c.nulls), nil
+}
+
+// choose refuses two fields with one name. Source: SchemaBuilder.field.
+func (c *replaceField) choose(s *connect.Schema) (selection, error) {
+	chosen, taken := choose(s, c.name), map[string]bool{}
+	for _, field := range chosen.schema.Fields {
+		if taken[field.Name] {
+			return chosen, fmt.Errorf("Cannot create field because of field name duplication %s", field.Name)
+		}
+		taken[field.Name] = true
+	}
+	return chosen, nil
 }
 
 // choose has the fields that name keeps.

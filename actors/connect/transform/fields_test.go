@@ -1,0 +1,24 @@
+package transform
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+)
+
+func TestAFieldThatIsRenamedToAnothersName(t *testing.T) {
+	const class, schema = kafkaClasses + "ReplaceField$Value", `{"type":"struct","fields":[{"type":"int32","field":"a"},{"type":"int32","field":"b"}]}`
+	for renames, want := range map[string]string{"a:b": `t {"b":1}`, "b:a": `t {"a":2}`, "a:c,b:c": `t {"c":2}`} {
+		config := connect.Config{"renames": renames}
+		for range 100 { // the order of a map is another one each time
+			if got := express(t, class, config, testRecord{Topic: "t", Value: []byte(`{"schema":null,"payload":{"a":1,"b":2}}`)}); got != want {
+				t.Errorf("%s: %s, want %s", renames, got, want)
+				break
+			}
+		}
+		if got := express(t, class, config, testRecord{Topic: "t", Value: []byte(`{"schema":` + schema + `,"payload":{"a":1,"b":2}}`)}); !strings.Contains(got, "duplication") {
+			t.Errorf("%s, with a schema: %s", renames, got)
+		}
+	}
+}
