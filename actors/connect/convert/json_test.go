@@ -183,6 +183,14 @@ func BenchmarkJSON(b *testing.B) {
 	}
 }
 
+func TestWhatBeginsWithAPointIsNoNumber(t *testing.T) {
+	for _, text := range []string{".5", ".100", ".-5"} {
+		if d := Literal(text); d.Value != text {
+			t.Errorf("%s is %v", text, d.Value)
+		}
+	}
+}
+
 func FuzzLiterals(f *testing.F) {
 	f.Add(`{"a":[1,2.5,null],"b":"\"x"}`)
 	f.Add(`[1e-99999,2019-08-23T14:34:54.346Z]`)

@@ -224,7 +224,7 @@ var (
 
 // numberLiteral has the smallest type that holds the number.
 func numberLiteral(word string) (connect.Data, error) {
-	if strings.Trim(word, "0123456789+-.eE") != "" {
+	if strings.Trim(word, "0123456789+-.eE") != "" || word[0] == '.' {
 		return connect.Data{}, errNoLiteral
 	}
 	d, err := parseDecimal(word)
