@@ -21,7 +21,7 @@
 //
 // Files are those of the worker that runs the task: with several workers a task can move to where the file is not. The source then waits for it.
 //
-// A line counts when it ends; the last one of a file also when another has taken the file's name, and nothing was written for five seconds. Lines that are written to
+// A line counts when it ends; the last one of a file also when another has taken the file's name, and nothing was written for five seconds since. Lines that are written to
 // the old file later than that are lost, as are those of a file that was deleted or compressed before it was read. The source then goes on with the oldest file that was
 // written to since.
 //

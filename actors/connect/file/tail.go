@@ -44,6 +44,7 @@ type tail struct {
 	file    *os.File // nil: there is none yet
 	head    head
 	written time.Time // to the file, when it was read last; zero: nobody knows
+	named   time.Time // when no other file had its name last; zero: that was never seen
 	at      int64     // where rest begins
 	rest    []byte    // read, and not given yet
 }
@@ -111,7 +112,7 @@ func (t *tail) close() {
 	if t.file != nil {
 		t.file.Close()
 	}
-	t.file, t.head, t.at, t.rest = nil, nil, 0, nil
+	t.file, t.head, t.named, t.at, t.rest = nil, nil, time.Time{}, 0, nil
 }
 
 // line is the next one, without what ends it; ok is false if there is none yet.
@@ -187,9 +188,10 @@ func (t *tail) successor(now time.Time) string {
 		return ""
 	}
 	if named, err := os.Stat(t.path); err != nil || os.SameFile(info, named) {
+		t.named = now
 		return ""
 	}
-	if now.Sub(info.ModTime()) < farewell {
+	if now.Sub(info.ModTime()) < farewell || now.Sub(t.named) < farewell {
 		return ""
 	}
 	paths := append(t.rotated(), t.path)
