@@ -148,7 +148,8 @@ type named struct {
 	extension string
 }
 
-var names = regexp.MustCompile(`(?:^|/)([^/+]+)\+(\d+)\+(\d+)(\.[a-z0-9.]+)$`)
+// names end in whatever format.bytearray.extension says.
+var names = regexp.MustCompile(`(?:^|/)([^/+]+)\+(\d+)\+(\d+)([^/]*)$`)
 
 // parseName is false for objects that the sink did not write.
 func parseName(key string) (named, bool) {

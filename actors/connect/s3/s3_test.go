@@ -184,6 +184,18 @@ func TestWhatWasWrittenIsReadInItsOrder(t *testing.T) {
 	}
 }
 
+func TestObjectsAreReadWhateverTheirNamesEndIn(t *testing.T) {
+	for _, extension := range []string{"", ".TXT", ".ld-json", "_raw"} {
+		b := newBucket(t)
+		s := b.sink(connect.Config{"format.class": "ByteArrayFormat", "format.bytearray.extension": extension, "flush.size": "1"})
+		b.put(s, []connect.Record{{Topic: "t", Original: zero, Value: connect.Data{Value: "x"}}})
+		b.safe(s, 1)
+		if values := b.read(nil, 1); !slices.Equal(values, []string{"x"}) {
+			t.Errorf("of %v comes %v", b.keys(), values)
+		}
+	}
+}
+
 func TestATaskThatBeginsAgainReplacesWhatWasNotCommitted(t *testing.T) {
 	b := newBucket(t)
 	settings := connect.Config{"flush.size": "7", "rotate.interval.ms": "5000", "partitioner.class": "io.confluent.connect.storage.partitioner.FieldPartitioner", "partition.field.name": "kind"}
