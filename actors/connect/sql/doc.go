@@ -65,5 +65,8 @@
 // PostgreSQL stores no NUL characters in text, MySQL neither infinity nor NaN; such a record is to blame. Times are stored in UTC; decimals keep all their
 // digits, in SQLite as text.
 //
+// A time in SQLite that ends in a zone, as +02:00, has that zone in its record; but a Z counts as none, so db.timezone is to be UTC for such times. Which rows are new is
+// found by what the clocks show: timestamp.column.name needs times of one zone, that of db.timezone.
+//
 // While rows of an SQLite database are read nobody can write to it, unless it has journal_mode=WAL.
 package sql

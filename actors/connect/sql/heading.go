@@ -215,8 +215,8 @@ func (r *reading) moment(v any) (any, error) {
 			}
 		}
 	}
-	if r.wall != nil {
-		t = time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), r.wall)
+	if r.wall != nil && t.Location() == time.UTC { // as drivers have times without a zone; in SQLite any may have one
+		t = showing(t, r.wall)
 	}
 	switch r.unit {
 	case time.Microsecond:
@@ -225,6 +225,11 @@ func (r *reading) moment(v any) (any, error) {
 		return t.UnixNano(), nil
 	}
 	return t.UTC(), nil
+}
+
+// showing is when the clocks of a zone show what those of t's do.
+func showing(t time.Time, zone *time.Location) time.Time {
+	return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), zone)
 }
 
 // instant is the time that a value of moment stands for.

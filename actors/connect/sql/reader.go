@@ -333,8 +333,7 @@ func (r *reader) changed() (expression, indexed string, stored func(time.Time) a
 	wall := r.heading.columns[r.at[0]].wall
 	return expression, indexed, func(t time.Time) any {
 		if t = t.UTC(); wall != nil {
-			t = t.In(wall)
-			t = time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), time.UTC)
+			t = showing(t.In(wall), time.UTC)
 		}
 		v, _ := r.dialect.bind(t) // what came out of the database goes in
 		return v
@@ -358,18 +357,23 @@ func (r *reader) scan() (*found, error) {
 		}
 		f.mark.id, f.mark.numbered = n, true
 	}
+	for _, i := range r.at {
+		v := values[i]
+		if t, ok := v.(time.Time); ok && columns[i].wall != nil { // queries compare what clocks show, whatever zone is written behind it
+			v = showing(t, time.UTC)
+		}
+		v, _ = columns[i].value(v) // its error follows
+		if t, ok := columns[i].instant(v); ok {
+			f.mark.at = t
+			break
+		}
+	}
 	for i, c := range columns {
 		v, err := c.value(values[i])
 		if err != nil {
 			return nil, fmt.Errorf("the column %s: %w", c.name, err)
 		}
 		values[i] = v
-	}
-	for _, i := range r.at {
-		if t, ok := columns[i].instant(values[i]); ok {
-			f.mark.at = t
-			break
-		}
 	}
 	return f, nil
 }

@@ -225,6 +225,14 @@ func TestRowsAreReadOnceHoweverSQLiteHasTheirTimes(t *testing.T) {
 	}
 }
 
+func TestATimeOfSQLiteKeepsTheZoneThatItIsWrittenWith(t *testing.T) {
+	for _, at := range []string{"2024-01-01 12:00:00+02:00", "2024-01-01T05:00:00-05:00", "2024-01-01 10:00:00+00:00", "2024-01-01 11:00:00"} {
+		f := newOrigin(t, connect.Config{"mode": both, "db.timezone": "Europe/Berlin", "batch.max.rows": "1"},
+			"CREATE TABLE a (id INTEGER PRIMARY KEY, changed TIMESTAMP)", fmt.Sprintf("INSERT INTO a VALUES (1, '%s'), (2, '%[1]s')", at))
+		equal(t, slices.Concat(f.poll(f.source(), 1), f.poll(f.source(), 3)), "db-a 1 2024-01-01 10:00:00 +0000 UTC", "db-a 2 2024-01-01 10:00:00 +0000 UTC")
+	}
+}
+
 func TestRowsOfAnHourThatComesTwiceAreAllRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newOrigin(t, connect.Config{"mode": "timestamp+incrementing", "db.timezone": "Europe/Berlin", "batch.max.rows": "10"},
