@@ -71,6 +71,15 @@ func TestNonsenseIsAnError(t *testing.T) {
 	})
 }
 
+// TestANumericThatIsRoundedToHundredsIsWhole has numeric(5,-2), which there is since PostgreSQL 15.
+func TestANumericThatIsRoundedToHundredsIsWhole(t *testing.T) {
+	c, _ := forms{decimal: "precise"}.codec(dataTypes{1: {name: "numeric"}}, 1, (5<<16|-2&0x7ff)+4)
+	v, err := c.Parse("9999900")
+	if got := fmt.Sprint(c.Schema.Parameters, v, err); got != "map[connect.decimal.precision:7 scale:0] 9999900 <nil>" {
+		t.Errorf("%.100s", got)
+	}
+}
+
 func TestADomainOfItselfIsOfNoKnownType(t *testing.T) {
 	types := dataTypes{1: {kind: 'd', base: 2}, 2: {kind: 'd', base: 1}, 3: {kind: 'd', base: 4}, 4: {kind: 'd', base: 5}, 5: {name: "int8"}}
 	for oid, want := range map[uint32]bool{1: false, 3: true} {

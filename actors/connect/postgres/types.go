@@ -102,7 +102,9 @@ func (f forms) known(t *dataType, modifier int32) (debezium.Codec, bool) {
 		if modifier < 4 {
 			return debezium.Numeric(f.decimal, 0, 0), true
 		}
-		return debezium.Numeric(f.decimal, int((modifier-4)>>16), int((modifier-4)&0x7ff)), true
+		// The scale has 11 bits and a sign. Avro and Parquet know no negative one: it stands for more digits before the point.
+		digits, scale := int((modifier-4)>>16), int((modifier-4)<<21>>21)
+		return debezium.Numeric(f.decimal, digits-min(scale, 0), max(scale, 0)), true
 	case "money":
 		return money(f.decimal, f.moneyDigits), true
 	case "bytea":
