@@ -45,6 +45,7 @@
 // Its rows come in pieces of about 8 MiB at most, as events with op r, none of them older than the changes in front of it. stop-snapshot, pause-snapshot and resume-snapshot do what they
 // say. No table of the database is written to. A table whose filter the server refuses is passed over, with an error in the log. A filter is SQL that runs as
 // database.user: who may send signals has the rights of that role. A surrogate-key is the name of a column by which rows are read; records keep their keys.
+// Its values have to be unique and not null, as with Debezium: otherwise rows are missing.
 // A signal is passed over, with a warning, if its data has
 // more than 128 KiB, if its regular expressions are none or cost too much, or if the tables that wait would have more than 400 KiB with their filters: they are in the offset.
 //
@@ -58,6 +59,9 @@
 //
 // The log does not have a large value that an update did not touch, unless the table has REPLICA IDENTITY FULL. Events have unavailable.value.placeholder for it. Where the type
 // has no room for that, as in numerics and arrays of floats, they have a zero or a null, and a header __troupe.unavailable with the name of the field.
+//
+// Money is read with two digits behind the point, whatever lc_monetary the database has: where that has none or three, ¥1234 and 1.234 KWD are 12.34 in events.
+// money.fraction.digits is the scale of their schema, and moves no point.
 //
 // The log has types by their numbers. One that was dropped before the connector has last connected is unknown to it, also in older changes.
 //

@@ -30,6 +30,8 @@
 // A transform that does not understand a record returns an error, which errors.tolerance decides about. Fields are asked for by name: one that is missing is an
 // error where the record has a schema, and null where it has none, as in Kafka Connect.
 //
+// To jq a tombstone is null, of which {id} makes a value: if . == null then . else {id} end keeps it. cel sets no field of a tombstone.
+//
 // Regular expressions are Go's (RE2): without look-around and references back, in return for a time that grows with the text alone.
 //
 // # Where Debezium's two differ here
