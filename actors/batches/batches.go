@@ -28,7 +28,7 @@ type Gate struct {
 
 // load is what the producer may have for a topic, in bytes.
 type load struct {
-	limit int64 // 0: the topic is not there before its first record is
+	limit int64 // 0: not known before the first record is written, which may make the topic
 	given int64 // since the producer was last flushed for it
 }
 
@@ -67,19 +67,20 @@ func Size(r *kgo.Record) int64 {
 	return int64(n)
 }
 
-// limit is 0 for a topic that is not there. There is none if the producer keeps to it by itself, or the brokers do not tell it.
+// limit is 0 for a topic that is not there, or if the question fails. There is none if the producer keeps to it by itself, or may not see it.
 func (g *Gate) limit(ctx context.Context, topic string) int64 {
-	described, _ := kadm.NewClient(g.client).DescribeTopicConfigs(ctx, topic) // who may not see it can still write
+	described, failed := kadm.NewClient(g.client).DescribeTopicConfigs(ctx, topic)
 	own, _ := g.client.OptValue(kgo.ProducerBatchMaxBytes).(int32)
 	for _, d := range described {
-		if errors.Is(d.Err, kerr.UnknownTopicOrPartition) {
-			return 0
-		}
+		failed = cmp.Or(failed, d.Err)
 		for _, c := range d.Configs {
 			if n, err := strconv.ParseInt(c.MaybeValue(), 10, 32); c.Key == "max.message.bytes" && err == nil && n < int64(own) {
 				return n
 			}
 		}
+	}
+	if failed != nil && !errors.Is(failed, kerr.TopicAuthorizationFailed) { // who may not see it can still write
+		return 0
 	}
 	return math.MaxInt64
 }

@@ -51,16 +51,18 @@ func TestRecordsThatFitTheirTopicOneByOneAreWritten(t *testing.T) {
 			writeOnce(t, s, texts)
 		})
 	}
-	t.Run("not there at first", func(t *testing.T) {
-		brokers, client := cluster(t)
-		s := spec(t, client, "topic.creation.default.partitions", "1", "topic.creation.default.max.message.bytes", "2000", "producer.override.linger.ms", "60000")
-		brokers.ControlKey(kmsg.DescribeConfigs.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			answer := r.ResponseKind().(*kmsg.DescribeConfigsResponse)
-			answer.Resources = []kmsg.DescribeConfigsResponseResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "out", ErrorCode: kerr.UnknownTopicOrPartition.Code}}
-			return answer, nil, true
+	for name, first := range map[string]*kerr.Error{"not there at first": kerr.UnknownTopicOrPartition, "not told at first": kerr.UnknownServerError} {
+		t.Run(name, func(t *testing.T) {
+			brokers, client := cluster(t)
+			s := spec(t, client, "topic.creation.default.partitions", "1", "topic.creation.default.max.message.bytes", "2000", "producer.override.linger.ms", "60000")
+			brokers.ControlKey(kmsg.DescribeConfigs.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				answer := r.ResponseKind().(*kmsg.DescribeConfigsResponse)
+				answer.Resources = []kmsg.DescribeConfigsResponseResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "out", ErrorCode: first.Code}}
+				return answer, nil, true
+			})
+			writeOnce(t, s, texts)
 		})
-		writeOnce(t, s, texts)
-	})
+	}
 }
 
 func TestDeadLettersThatFitTheirTopicOneByOneAreWritten(t *testing.T) {
