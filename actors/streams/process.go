@@ -144,11 +144,18 @@ func (v *View[K, V]) All() iter.Seq2[K, V] {
 	}
 }
 
-// Process is for what the other steps cannot do. For each task start is called once: it may set timers, and returns what takes the records. Both may emit
-// records; an error ends the task, and nothing of what was not committed remains. Processors that name one store share it.
+// Process is for what the other steps cannot do. For each task start is called once: it may set timers, and returns what takes the records. These may emit
+// records, start itself may not; an error ends the task, and nothing of what was not committed remains. Processors that name one store share it.
 func Process[K, V, K2, V2 any](s *Stream[K, V], name string, start func(c *Context, emit func(Record[K2, V2])) func(Record[K, V]) error, stores ...Named) *Stream[K2, V2] {
 	at := step(s.b, name, func(t *Task, next receiver[K2, V2]) receiver[K, V] {
-		process := start(&Context{t}, next)
+		started := false
+		process := start(&Context{t}, func(r Record[K2, V2]) {
+			if !started { // it would be no result of any step, and come again after each abort
+				panic("processor " + name + " emits a record while it starts: only its timers and what takes the records can")
+			}
+			next(r)
+		})
+		started = true
 		return func(r Record[K, V]) { t.fail(process(r)) }
 	}, s.at)
 	for _, st := range stores {
