@@ -150,7 +150,7 @@ func hoppingModel(t *rapid.T, b *Builder, span func(string) int64) (*Stream[stri
 
 // sessionModel: a session is closed when the gap and the grace have passed since its end. Nothing is added to it then, and no such session begins.
 func sessionModel(t *rapid.T, b *Builder, span func(string) int64) (*Stream[string, string], model) {
-	gap, grace, open, now := max(1, span("gap")), span("grace"), map[Windowed[string]]string{}, int64(0)
+	gap, grace, open, now := span("gap"), span("grace"), map[Windowed[string]]string{}, int64(0)
 	return ofWindows(folded(t, In(GroupByKey(either(b)), Session(millis(gap)).Grace(millis(grace))))), func(_ bool, r line) (out []line) {
 		if !r.whole() {
 			return nil

@@ -50,8 +50,8 @@ func (w Windows) check() error {
 	switch {
 	case w.kind == noWindows:
 		return fmt.Errorf("windows are made by Tumbling, Hopping, Sliding or Session")
-	case w.size <= 0 || w.kind == timeWindows && w.advance <= 0 || w.grace < 0:
-		return fmt.Errorf("windows have a size of at least 1 ms, and a grace that is not negative")
+	case w.size < 0 || w.size == 0 && w.kind != sessionWindows || w.kind == timeWindows && w.advance <= 0 || w.grace < 0:
+		return fmt.Errorf("windows have a size of at least 1 ms, and neither their grace nor the gap of sessions is negative")
 	case w.advance > w.size:
 		return fmt.Errorf("windows of %d ms that begin every %d ms leave records out", w.size, w.advance)
 	}

@@ -86,7 +86,7 @@ func TestSlidingWindowsAreAllSetsOfNeighbours(t *testing.T) {
 
 func TestSessionsEndWhereNothingFollows(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		gap, all, want := rapid.Int64Range(1, 10).Draw(t, "gap"), events(t, "events"), map[Windowed[string]]int64{}
+		gap, all, want := rapid.Int64Range(0, 10).Draw(t, "gap"), events(t, "events"), map[Windowed[string]]int64{}
 		inOrder := slices.SortedFunc(slices.Values(all), func(a, b event) int { return int(a.time - b.time) })
 		open := map[string]Windowed[string]{}
 		for _, e := range inOrder {
