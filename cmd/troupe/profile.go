@@ -232,7 +232,7 @@ func (a *app) describedConnection(cmd *cobra.Command) (savedProfile, error) {
 	p := savedProfile{}
 	for _, l := range []layer{file, typed, {entries: savedProfile(a.flagProperties(cmd)).entries()}} {
 		for _, e := range l.entries {
-			if strings.HasSuffix(e.Key, ".location") || e.Key == passwordFileProperty {
+			if e.Value != "" && (strings.HasSuffix(e.Key, ".location") || e.Key == passwordFileProperty) {
 				if e.Value, err = filepath.Abs(e.Value); err != nil {
 					return nil, err
 				}

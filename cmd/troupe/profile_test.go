@@ -55,6 +55,15 @@ func TestAProfileSpeaksAsItsFlagsDo(t *testing.T) {
 	}
 }
 
+func TestAProfileMakesNoPathOfAnEmptyLocation(t *testing.T) {
+	h := home{"TROUPE_PROFILES": filepath.Join(t.TempDir(), "profiles.yaml")}
+	h.must(t, "profile create p -b localhost:1 -X ssl.truststore.location= -X sasl.password.file=")
+	here, _ := os.Getwd()
+	if out := h.must(t, "profile show p"); strings.Contains(out, here) {
+		t.Error(out)
+	}
+}
+
 func TestWhatNamesTheBrokersHasOneOrder(t *testing.T) {
 	at := map[string]string{}
 	for i, name := range []string{"flag", "override", "file", "named", "env", "used"} {
