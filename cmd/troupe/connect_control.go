@@ -40,6 +40,12 @@ func (a *app) connectRestart() *cobra.Command {
 			part = fmt.Sprintf("tasks/%d/restart", *task)
 		}
 		told, err := each(names, func(name string) (string, error) {
+			if *task >= 0 && *failed { // the restart of one task has no onlyFailed
+				var s rest.TaskStatus
+				if err := w.connector(ctx, http.MethodGet, name, fmt.Sprintf("tasks/%d/status", *task), nil, &s); err != nil || s.State != worker.StateFailed {
+					return name, err
+				}
+			}
 			return name, w.connector(ctx, http.MethodPost, name, part, nil, nil)
 		})
 		var rows connectorRows

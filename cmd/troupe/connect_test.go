@@ -53,6 +53,19 @@ func TestADryRunMovesNoConnector(t *testing.T) {
 	}
 }
 
+func TestOneTaskIsRestartedOnlyIfItHasFailed(t *testing.T) {
+	const restart = "POST /connectors/a/tasks/0/restart"
+	for state, want := range map[string]bool{"RUNNING": false, "FAILED": true} {
+		addr, sent := workerAt(t, map[string]string{
+			"GET /connectors/a": anInfo, "GET /connectors/a/status": aStatus, "GET /connectors/a/tasks/0/status": `{"id":0,"state":"` + state + `"}`, restart: `!204`,
+		})
+		_, stderr, code := command(t, "", "connect restart a --task 0 --failed --worker "+addr)
+		if _, restarted := sent[restart]; code != 0 || restarted != want {
+			t.Errorf("%s: exit %d, %s: %v", state, code, stderr, sent)
+		}
+	}
+}
+
 func TestAConnectorBeginsAsItsFileSays(t *testing.T) {
 	for flags, want := range map[string]string{"": "STOPPED", " --state paused": "PAUSED"} {
 		addr, sent := workerAt(t, map[string]string{"PUT /connector-plugins/Pipe/config/validate": noErrors})
