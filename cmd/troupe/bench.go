@@ -49,7 +49,7 @@ func (b *benchFlags) registerLoad(cmd *cobra.Command, rate int64, linger time.Du
 	b.registerTime(f)
 	f.Int64Var(&b.rate, "rate", rate, "`RECORDS` a second; 0 is as fast as possible")
 	f.IntVar(&b.size, "size", 1024, "`BYTES` of a record's value: random letters")
-	f.DurationVar(&b.warm, "warmup", time.Second, "do not count this long at the beginning")
+	f.DurationVar(&b.warm, "warmup", time.Second, "do not count this long at the beginning; with -n only if it is given")
 	f.StringVar(&b.acks, "acks", "all", "who must have a record: all (in-sync replicas), leader or none")
 	f.StringVarP(&b.codec, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
 	f.Int32Var(&b.batchBytes, "max-message-bytes", produceBatchBytesDefault, "largest batch to send, in `bytes` before compression")
@@ -61,8 +61,11 @@ func (b *benchFlags) registerLoad(cmd *cobra.Command, rate int64, linger time.Du
 	completeWords(cmd, "compression", "none", "gzip", "snappy", "lz4", "zstd")
 }
 
-// check refuses what makes no sense; low is the smallest value the bench can do with, in bytes.
-func (b *benchFlags) check(low int) error {
+// check settles the warm-up and refuses what makes no sense; low is the smallest value the bench can do with, in bytes.
+func (b *benchFlags) check(f *pflag.FlagSet, low int) error {
+	if b.num > 0 && !f.Changed("warmup") { // all of them may be written within it
+		b.warm = 0
+	}
 	switch {
 	case b.rate < 0 || b.rate > 1e9:
 		return usage("--rate 1000, or 0 for as fast as possible", "--rate %d", b.rate)
@@ -83,7 +86,7 @@ func (a *app) benchProduce() *cobra.Command {
 	}
 	b.registerLoad(cmd, 0, benchLinger)
 	return prints(a, cmd, func(ctx context.Context, args []string) (benchResult, error) {
-		if err := b.check(1); err != nil {
+		if err := b.check(cmd.Flags(), 1); err != nil {
 			return benchResult{}, err
 		}
 		return a.onBenchTopic(ctx, b, args, func(topic string) (benchResult, error) { return a.measureProduce(ctx, b, topic) })
@@ -104,7 +107,7 @@ func (a *app) benchEndToEnd() *cobra.Command {
 		if b.rate == 0 {
 			return benchResult{}, usage("--rate 1000; bench produce finds out how much is possible", "e2e wants a rate")
 		}
-		if err := b.check(benchStampSize); err != nil {
+		if err := b.check(cmd.Flags(), benchStampSize); err != nil {
 			return benchResult{}, err
 		}
 		return a.onBenchTopic(ctx, b, args, func(topic string) (benchResult, error) { return a.measureEndToEnd(ctx, b, topic) })
@@ -121,7 +124,7 @@ func (a *app) benchConsume() *cobra.Command {
 	b.registerTime(cmd.Flags())
 	committed := cmd.Flags().Bool("committed", false, "leave out records of open and aborted transactions (read_committed)")
 	return prints(a, cmd, func(ctx context.Context, args []string) (benchResult, error) {
-		if err := b.check(0); err != nil {
+		if err := b.check(cmd.Flags(), 0); err != nil {
 			return benchResult{}, err
 		}
 		return a.measureConsume(ctx, b, args[0], *committed)
