@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -45,7 +46,12 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 	if err != nil {
 		return err
 	}
-	c, err := a.connect(ctx, opts...)
+	var refused atomic.Pointer[error] // said by the loop: a command of --exec may be writing to standard error just now
+	c, err := a.connect(ctx, append(opts, kgo.ShareAckCallback(func(_ *kgo.Client, all kgo.ShareAckResults) {
+		if err := all.Error(); err != nil {
+			refused.Store(&err)
+		}
+	}))...)
 	if err != nil {
 		return err
 	}
@@ -85,6 +91,9 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 		}
 		if err := c.flushAcks(ctx); err != nil {
 			return c.explain(err)
+		}
+		if err := refused.Swap(nil); err != nil {
+			a.say("the broker has not taken what was said of some records, which may come again: %v", *err)
 		}
 	}
 	return errors.Join(out.print.end(), ctx.Err())
