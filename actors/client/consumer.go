@@ -17,7 +17,7 @@ type Consumption struct {
 	Topics []string
 	// Members are the actors that share what the consumer owns; MembersMax at most. One that has ended, or ends, gets nothing.
 	Members []actors.PID
-	// Latest begins at the end of partitions for which the group has no offset, and commits that place; else it begins at their start.
+	// Latest begins at the end of partitions for which the group has no offset, and commits that place before it delivers; else it begins at their start.
 	Latest bool
 	// ReadCommitted leaves out the records of transactions that are aborted or undecided.
 	ReadCommitted bool

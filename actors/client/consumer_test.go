@@ -378,6 +378,31 @@ func TestTheEndAtWhichAGroupBeginsIsCommitted(t *testing.T) {
 	}
 }
 
+// A transaction would end the consumer's own commits, and may fail: the next member would begin at the end again, behind what was delivered.
+func TestNothingIsDeliveredBeforeTheGroupHasItsBeginning(t *testing.T) {
+	s := newStage(t, Consumption{Members: []actors.PID{alice}, Latest: true, CommitEvery: time.Hour})
+	s.beat(take[*protocol.HeartbeatConsumer](s), 1, 0, 1)
+	s.do(&protocol.OffsetsFetched{Answer: protocol.Answer{ID: take[*protocol.FetchOffsets](s).ID}, Offsets: []protocol.CommitOffset{{Offset: -1}, {Offset: -1}}})
+	var commit *protocol.CommitOffsets
+	for _, m := range actortest.Messages(s.last) {
+		s.do(&protocol.RecordsFetched{Answer: protocol.Answer{ID: m.(*protocol.FetchRecords).ID}, Offset: 77, Next: 77})
+		if commit == nil {
+			commit = take[*protocol.CommitOffsets](s) // of the first partition alone
+		}
+	}
+	if s.brings(take[*protocol.FetchRecords](s), 4); count[*protocol.Delivered](s) != 0 {
+		t.Fatal("delivered, and the group has no place in the second partition")
+	}
+	s.do(commit.Failed(protocol.None))
+	if commit = take[*protocol.CommitOffsets](s); commit.Offsets[0].Partition != 1 || commit.Offsets[0].Offset != 77 {
+		t.Fatalf("%+v", commit.Offsets)
+	}
+	s.do(commit.Failed(protocol.None))
+	if d := take[*protocol.Delivered](s); d.Partition.Partition != 1 || d.From != 77 {
+		t.Errorf("%+v", d)
+	}
+}
+
 // Records under a lease that the actor has not heard of would find it without its state.
 func TestAnAssignmentThatDidNotArriveIsMadeAgain(t *testing.T) {
 	s := newStage(t, Consumption{Members: []actors.PID{alice}})

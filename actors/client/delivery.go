@@ -100,7 +100,7 @@ func (c *consumer) begin(ctx *actors.Context, o *owned, offset int64) {
 		o.begun = true
 		o.lane.begin(offset)
 		if c.Latest { // the end moves on: who reads next would pass over what lies between
-			o.clean = -1
+			o.clean, o.unplaced = -1, true
 			c.commit(ctx)
 		}
 	case offset < o.delivered:
@@ -122,7 +122,7 @@ func (c *consumer) pump(ctx *actors.Context, by int) {
 		h.turn = (h.turn + 1) % n
 		o := c.owned[h.turn]
 		idle++
-		if o.by != by || o.phase != reading || !o.opened || o.lease == 0 || len(o.buffer) == 0 {
+		if o.by != by || o.phase != reading || !o.opened || o.unplaced || o.lease == 0 || len(o.buffer) == 0 {
 			continue
 		}
 		idle = 0

@@ -24,6 +24,7 @@ type lane struct {
 	out       []unacknowledged
 	buffer    []protocol.Record
 	exact     bool // offsets are committed in transactions, and only there is known where the group is
+	unplaced  bool // it began at the end, which is not committed yet: nothing is delivered, or a transaction could keep that from ever being
 }
 
 // unacknowledged is a record that was delivered.
@@ -114,4 +115,4 @@ func (l *lane) skips(from, to int64) bool {
 func (l *lane) dirty() bool { return l.acked != l.clean && !l.exact }
 
 // kept says that the group is at offset. After the log has gone back that may be before where it was, or beyond acked: a commit was under way.
-func (l *lane) kept(offset int64) { l.committed, l.clean = offset, offset }
+func (l *lane) kept(offset int64) { l.committed, l.clean, l.unplaced = offset, offset, false }

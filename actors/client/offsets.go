@@ -156,7 +156,10 @@ func (c *consumer) committed(ctx *actors.Context, m *protocol.OffsetsCommitted) 
 	for i, o := range c.rows {
 		switch code := m.Codes[i]; {
 		case code == protocol.None:
-			o.kept(c.offsets[i].Offset)
+			held := o.unplaced && len(o.buffer) > 0
+			if o.kept(c.offsets[i].Offset); held {
+				c.pump(ctx, o.by)
+			}
 		case Fences(code):
 			c.fenced(ctx)
 			return
@@ -172,6 +175,8 @@ func (c *consumer) committed(ctx *actors.Context, m *protocol.OffsetsCommitted) 
 	}
 	if again {
 		c.commitFailed(ctx)
+	} else if slices.ContainsFunc(c.owned, func(o *owned) bool { return o.unplaced }) { // it began while this commit was under way
+		c.commit(ctx)
 	}
 	for _, o := range slices.Clone(c.owned) {
 		if o.phase == revoking && !(again && o.dirty()) {
