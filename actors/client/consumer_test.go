@@ -514,6 +514,27 @@ func TestWhatAFollowerDoesNotAnswerTheLeaderIsAsked(t *testing.T) {
 	}
 }
 
+// nearby are routes with a link to a follower, and none to the leader.
+type nearby struct{ *paths }
+
+func (nearby) Reader(_ protocol.TopicPartition, follower bool) (actors.PID, protocol.Code) {
+	if follower {
+		return partitions, protocol.None
+	}
+	return actors.PID{}, protocol.LeaderNotAvailable
+}
+
+func TestALeaderThatCannotBeAskedHasHadItsTurn(t *testing.T) {
+	s := newStage(t, Consumption{Members: []actors.PID{alice}})
+	s.c.Routes = nearby{s.paths}
+	_, fetch := s.owns()
+	s.do(fetch.Failed(protocol.OffsetNotAvailable))
+	s.last = append(s.Advance(retryWait), s.Advance(retryWait)...)
+	if fetch = take[*protocol.FetchRecords](s); !fetch.Follower || fetch.Offset != 10 {
+		t.Errorf("%+v", fetch)
+	}
+}
+
 // Or its partitions, also those that are whole, would be nobody's for a session.
 func TestAConsumerThatFindsDamageCommitsAndLeaves(t *testing.T) {
 	for _, damage := range []protocol.RecordsFetched{{Fault: protocol.Fault{Code: protocol.CorruptMessage}}, {Batches: []byte("half")}} {

@@ -21,6 +21,7 @@ func (c *consumer) read(ctx *actors.Context, o *owned) {
 	follower := o.position >= 0 && !o.strict // only the leader knows where a partition begins and ends
 	reader, code := c.Routes.Reader(o.tp, follower)
 	if code != protocol.None {
+		o.strict = false // a leader that cannot be asked has had its turn
 		c.readLater(ctx, o)
 		return
 	}
