@@ -29,6 +29,7 @@ type transactions struct {
 	fault    protocol.Fault       // why group cannot be committed; of a producer that is over, why
 	deadline time.Duration        // for commits
 	request  uint64               // to the coordinator; 0: none
+	attempts int                  // to have it end group
 	waits    bool                 // for steerDue
 }
 
@@ -147,7 +148,7 @@ func (p *producer) done(ctx *actors.Context, f protocol.Fault) {
 		t.placed = nil
 		return
 	}
-	if t.stage = committing; t.fault.Failed() {
+	if t.stage, t.attempts = committing, 0; t.fault.Failed() {
 		t.stage = aborting
 	}
 	p.steer(ctx)
@@ -206,7 +207,7 @@ func (p *producer) steer(ctx *actors.Context) {
 		p.steerLater(ctx)
 		return
 	}
-	t.request = ctx.Request(shard, m, coordinatorWait)
+	t.request, t.attempts = ctx.Request(shard, m, coordinatorWait), t.attempts+1
 }
 
 func (p *producer) steerLater(ctx *actors.Context) {
@@ -245,7 +246,7 @@ func (p *producer) steered(ctx *actors.Context, request uint64, f protocol.Fault
 		p.id, p.epoch = id, epoch
 		t.stage = ready
 		p.decided(ctx)
-	case t.stage == committing && f.Code != protocol.TransactionalIDAuthorizationFailed: // which no coordinator has said: an attempt before may be committed
+	case t.stage == committing && !t.doubts(f.Code):
 		t.stage, t.fault = aborting, f
 		p.steer(ctx)
 	case t.stage == aborting:
@@ -255,6 +256,11 @@ func (p *producer) steered(ctx *actors.Context, request uint64, f protocol.Fault
 		ctx.Logger().Error("a producer of transactions ended", "transactional.id", p.TransactionalID, "code", f.Code.Name(), "reason", f.Reason)
 		p.endTransactions(ctx, f)
 	}
+}
+
+// doubts reports whether the refusal of a commit leaves it open that an attempt before was committed: no coordinator has said it, or one that has forgotten the producer.
+func (t *transactions) doubts(code protocol.Code) bool {
+	return code == protocol.TransactionalIDAuthorizationFailed || code == protocol.InvalidProducerIDMapping && t.attempts > 1
 }
 
 // decided answers for the transaction that has ended, or has its parts tried by themselves.

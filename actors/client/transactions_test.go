@@ -177,6 +177,25 @@ func TestACommitOfUnknownFateIsNotTakenForAborted(t *testing.T) {
 	}
 }
 
+// The answer to a commit is lost, and when it can be repeated the coordinator has forgotten the transactional id.
+func TestACommitThatNobodyRemembersIsNotTakenForAborted(t *testing.T) {
+	for _, repeated := range []bool{false, true} {
+		w := newTransactor(t)
+		w.transact(1, "a")
+		m, _, _ := w.sent()
+		end := w.produced(m, protocol.None)
+		if repeated {
+			end = actortest.Take[*protocol.EndTransaction](t, w.Advance(coordinatorWait))
+		}
+		last := w.Deliver(end.Failed(protocol.InvalidProducerIDMapping))
+		if repeated {
+			actortest.Take[*protocol.ProducerEnded](t, last)
+		} else if actortest.Take[*protocol.EndTransaction](t, last).Commit {
+			t.Error("a commit that was refused is asked for again")
+		}
+	}
+}
+
 // TestAMemberByItselfIsAskedLast: it hears where its records end, and its offsets decide like a consumer's.
 func TestAMemberByItselfIsAskedLast(t *testing.T) {
 	for _, code := range []protocol.Code{protocol.None, protocol.UnknownMemberID} {
