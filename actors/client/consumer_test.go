@@ -346,6 +346,15 @@ func TestReadsDoNotCrowdOutWhatActorsSay(t *testing.T) {
 	sys.Send(pid, &protocol.DeliveryRefused{})
 }
 
+// Who is told that it has ended would not ask again.
+func TestABusyConsumerIsNotSaidToHaveEnded(t *testing.T) {
+	for why, fails := range map[actors.Refusal]bool{actors.RefusedOverload: true, actors.RefusedStopped: false, actors.RefusedUnknown: false} {
+		if _, m := (&protocol.StopConsuming{}).Refused(why); m.(*protocol.ConsumerEnded).Failed() != fails {
+			t.Errorf("%v: %+v", why, m)
+		}
+	}
+}
+
 func TestAFullMailboxEndsTheLease(t *testing.T) {
 	s := newStage(t, Consumption{Members: []actors.PID{alice}})
 	_, fetch := s.owns()

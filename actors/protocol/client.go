@@ -110,9 +110,13 @@ type PartitionRevoked struct {
 // StopConsuming asks a consumer to give everything back in good order, to leave its group and to end. Answered by ConsumerEnded.
 type StopConsuming struct{ Head }
 
-// Refused answers for a consumer that is gone.
-func (m *StopConsuming) Refused(actors.Refusal) (actors.PID, any) {
-	return m.ReplyTo, &ConsumerEnded{Answer: Answer{m.ID}}
+// Refused answers for a consumer that is gone. One that is too busy has not ended: THROTTLING_QUOTA_EXCEEDED, and it is to be asked again.
+func (m *StopConsuming) Refused(why actors.Refusal) (actors.PID, any) {
+	out := &ConsumerEnded{Answer: Answer{m.ID}}
+	if why == actors.RefusedOverload {
+		out.Fault = Fault{Code: codeOf(why), Reason: "the consumer is too busy, and has not ended yet"}
+	}
+	return m.ReplyTo, out
 }
 
 // ConsumerEnded tells the actors of a consumer that it is over, and answers StopConsuming. Code is None if it was asked to.

@@ -56,7 +56,11 @@ type (
 // Receive implements actors.Actor.
 func (m *member) Receive(ctx *actors.Context, msg any) {
 	if stop, ok := msg.(*protocol.StopConsuming); ok && (m.over || len(m.askers) == askersMax) {
-		ctx.Send(stop.Refused(actors.RefusedStopped))
+		why := actors.RefusedOverload
+		if m.over {
+			why = actors.RefusedStopped
+		}
+		ctx.Send(stop.Refused(why))
 		return
 	}
 	if m.over {
