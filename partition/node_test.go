@@ -155,6 +155,22 @@ func TestAStopIsCleanWithoutSyncfs(t *testing.T) {
 	}
 }
 
+// A checkpoint goes on naming a stray that somebody has removed.
+func TestAStopWithoutSyncfsPassesOverALogThatIsGone(t *testing.T) {
+	w := newWorld(t)
+	w.appended(w.led(tp0, osConfig()), producing{}, 0)
+	if err := errors.Join(w.stop(), os.RemoveAll(filepath.Join(w.path, storage.DirName(tp0)))); err != nil {
+		t.Fatal(err)
+	}
+	w.start()
+	other := protocol.TopicPartition{Topic: tp0.Topic, Partition: 1}
+	w.appended(w.led(other, osConfig()), producing{}, 0)
+	w.faults.fail(&w.faults.syncAll, env.ErrUnsupported)
+	if err := w.stop(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // A duplicate must not be acknowledged before its original is: here the original waits for a disk that takes its time.
 func TestDuplicateWaitsForItsOriginal(t *testing.T) {
 	w := newWorld(t)

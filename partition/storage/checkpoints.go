@@ -64,7 +64,9 @@ func SyncLogs(files env.FS, logs []format.PartitionPosition) error {
 
 func syncFilesOf(files env.FS, dir string) error {
 	entries, err := files.ReadDir(dir)
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // only a checkpoint knows of it
+	} else if err != nil {
 		return err
 	}
 	for _, e := range entries {
