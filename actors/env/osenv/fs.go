@@ -178,7 +178,7 @@ func (r *rooted) Space() (available, total int64, err error) { return space(r.di
 func (r *rooted) Close() error { return errors.Join(r.dir.Close(), r.root.Close()) }
 
 // Lock takes flock on the file, which is created if need be and left behind: removing a lock file is a race. The holder's pid is in it
-// for people.
+// for people, if there is room.
 func (r *rooted) Lock(name string) (io.Closer, error) {
 	f, err := r.root.OpenFile(filepath.FromSlash(name), os.O_RDWR|os.O_CREATE, fileMode)
 	if err != nil {
@@ -192,7 +192,12 @@ func (r *rooted) Lock(name string) (io.Closer, error) {
 	}
 	pid := fmt.Appendf(nil, "%d\n", os.Getpid())
 	_, err = f.WriteAt(pid, 0)
-	if err = errors.Join(err, f.Truncate(int64(len(pid)))); err != nil {
+	if err == nil {
+		err = f.Truncate(int64(len(pid)))
+	}
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		_ = f.Truncate(0) // or it would name the holder before
+	} else if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil // closing the file gives up the lock

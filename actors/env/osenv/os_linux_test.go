@@ -41,6 +41,25 @@ func TestSyncfsIsNotBelievedBeforeItTellsOfErrors(t *testing.T) {
 	}
 }
 
+// Where a file system copies on write even the old pid cannot be replaced without room, and a broker is to start there.
+func TestALockNeedsNoRoom(t *testing.T) {
+	f, err := lookFS("/dev")
+	if err != nil {
+		t.Skip(err)
+	}
+	defer f.Close()
+	if _, err := f.Stat("full"); err != nil {
+		t.Skip(err)
+	}
+	held, err := f.Lock("full")
+	if errors.Is(err, env.ErrLocked) {
+		t.Skip("this test runs elsewhere, too")
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	held.Close()
+}
+
 // A JVM locks by fcntl, of which flock knows nothing on Linux.
 func TestLockHeedsThatOfAJVM(t *testing.T) {
 	f, dir := open(t)
