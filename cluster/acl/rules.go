@@ -13,13 +13,13 @@ import (
 
 // Rules are all there are. Not safe for concurrent change; a Copy costs nothing until one of the two changes.
 type Rules struct {
-	// named has the rules about one name of one kind of resource, whatever their pattern, in order. The slices never change.
-	named *btree.Map[string, []protocol.ACL]
+	// named has the rules about one name of one kind of resource, whatever their pattern, in order.
+	named *btree.Map[string, pages]
 	count int
 }
 
 // NewRules are none.
-func NewRules() *Rules { return &Rules{named: btree.NewMap[string, []protocol.ACL](0)} }
+func NewRules() *Rules { return &Rules{named: btree.NewMap[string, pages](0)} }
 
 // Copy has the same rules.
 func (r *Rules) Copy() *Rules { return &Rules{r.named.Copy(), r.count} }
@@ -34,11 +34,11 @@ func key(of protocol.ACLResource, name string) string { return string(rune(of)) 
 func (r *Rules) Add(a protocol.ACL) bool {
 	k := key(a.Resource, a.Name)
 	same, _ := r.named.Get(k)
-	i, found := slices.BinarySearchFunc(same, a, compare)
+	page, i, found := same.find(a)
 	if found {
 		return false
 	}
-	r.named.Set(k, slices.Insert(slices.Clone(same), i, a))
+	r.named.Set(k, same.with(page, i, a))
 	r.count++
 	return true
 }
@@ -47,16 +47,16 @@ func (r *Rules) Add(a protocol.ACL) bool {
 func (r *Rules) Remove(a protocol.ACL) bool {
 	k := key(a.Resource, a.Name)
 	same, _ := r.named.Get(k)
-	i, found := slices.BinarySearchFunc(same, a, compare)
+	page, i, found := same.find(a)
 	if !found {
 		return false
 	}
 	r.count--
-	if len(same) == 1 {
+	if same = same.without(page, i); len(same) == 0 {
 		r.named.Delete(k)
 		return true
 	}
-	r.named.Set(k, slices.Delete(slices.Clone(same), i, i+1))
+	r.named.Set(k, same)
 	return true
 }
 
@@ -69,14 +69,7 @@ func compare(a, b protocol.ACL) int {
 
 // Each calls f for every rule, in order of resource, until it returns false: for a := range rules.Each.
 func (r *Rules) Each(f func(protocol.ACL) bool) {
-	r.named.Scan(func(_ string, same []protocol.ACL) bool {
-		for _, a := range same {
-			if !f(a) {
-				return false
-			}
-		}
-		return true
-	})
+	r.named.Scan(func(_ string, same pages) bool { return same.each(f) })
 }
 
 // Selected are the rules that a filter selects, in order.
@@ -102,7 +95,7 @@ func (r *Rules) among(by protocol.ACLFilter) (_ iter.Seq[protocol.ACL], count in
 		return r.Each, r.count
 	}
 	same, _ := r.named.Get(key(by.Resource, *by.Name))
-	return slices.Values(same), len(same)
+	return func(f func(protocol.ACL) bool) { same.each(f) }, same.count()
 }
 
 // CheckFilter says what is wrong with a filter: a number that this release does not know may mean less than everything. Source:
@@ -154,7 +147,7 @@ func (r *Rules) concerning(of protocol.ACLResource, name string, f func([]protoc
 	kind, more := key(of, ""), true
 	for pivot, again := name, true; again && more; {
 		again = false
-		r.named.Descend(kind+pivot, func(k string, same []protocol.ACL) bool {
+		r.named.Descend(kind+pivot, func(k string, same pages) bool {
 			at, ok := strings.CutPrefix(k, kind)
 			if !ok {
 				return false
@@ -163,20 +156,28 @@ func (r *Rules) concerning(of protocol.ACLResource, name string, f func([]protoc
 				pivot, again = name[:common], true
 				return false
 			}
-			if len(at) < len(name) { // only those with a prefix
-				i, _ := slices.BinarySearchFunc(same, protocol.ACLPrefixed, func(a protocol.ACL, p protocol.ACLPattern) int { return cmp.Compare(a.Pattern, p) })
-				same = same[i:]
+			for _, page := range same {
+				if len(at) < len(name) { // only those with a prefix
+					page = page[literals(page):]
+				}
+				more = more && (len(page) == 0 || f(page))
 			}
-			more = len(same) == 0 || f(same)
 			return more
 		})
 	}
 	if same, ok := r.named.Get(kind + every); ok && more && name != every {
-		i, _ := slices.BinarySearchFunc(same, protocol.ACLPrefixed, func(a protocol.ACL, p protocol.ACLPattern) int { return cmp.Compare(a.Pattern, p) })
-		if i > 0 {
-			f(same[:i])
+		for _, page := range same {
+			if n := literals(page); n == 0 || !f(page[:n]) {
+				return
+			}
 		}
 	}
+}
+
+// literals is how many of the rules about one name have no prefix: they come first.
+func literals(same []protocol.ACL) int {
+	n, _ := slices.BinarySearchFunc(same, protocol.ACLPrefixed, func(a protocol.ACL, p protocol.ACLPattern) int { return cmp.Compare(a.Pattern, p) })
+	return n
 }
 
 func commonLen(a, b string) (n int) {
