@@ -83,6 +83,22 @@ func TestDeadLettersThatFitTheirTopicOneByOneAreWritten(t *testing.T) {
 	}
 }
 
+// The producer refuses it before it has taken it, and its Flush does not wait until it has said so.
+func TestADeadLetterBeyondTheBufferIsNotTakenForWritten(t *testing.T) {
+	s := spec(t, fake(t, "dead"), "producer.override.buffer.memory", "2000")
+	for range 50 {
+		d, err := newDeadLetters(&s, "dead")
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.add(t.Context(), &kgo.Record{Topic: "in", Value: make([]byte, 3000)}, nil)
+		err = d.flush(t.Context())
+		if d.client.Close(); !errors.Is(err, kerr.MessageTooLarge) {
+			t.Fatal(err)
+		}
+	}
+}
+
 func TestARecordMayBeAsLargeAsKafkasProducerTakesIt(t *testing.T) {
 	writeOnce(t, spec(t, fake(t, "out")), []string{string(random(1<<20 - 100))})
 }

@@ -20,6 +20,7 @@ type deadLetters struct {
 	topic  string
 	spec   *Spec
 	client *kgo.Client
+	room   int64 // of the producer, in bytes
 
 	adding  sync.Mutex    // not mu: the gate waits for promises, which take that
 	batches *batches.Gate // guarded by adding
@@ -40,7 +41,7 @@ func newDeadLetters(s *Spec, topic string) (*deadLetters, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &deadLetters{topic: topic, spec: s, client: client, batches: batches.NewGate(client)}, nil
+	return &deadLetters{topic: topic, spec: s, client: client, room: room, batches: batches.NewGate(client)}, nil
 }
 
 // open makes the topic if it is not there.
@@ -75,6 +76,10 @@ func (d *deadLetters) add(ctx context.Context, r *kgo.Record, f *fault) {
 		if d.err == nil {
 			d.err = fmt.Errorf("writing the record at offset %d of %s-%d to the dead letter queue %s: %w", r.Offset, r.Topic, r.Partition, d.topic, err)
 		}
+	}
+	if batches.Size(letter) > d.room { // the producer would say so later, and its Flush not wait for that
+		wrote(letter, kerr.MessageTooLarge)
+		return
 	}
 	d.adding.Lock()
 	defer d.adding.Unlock()
