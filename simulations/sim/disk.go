@@ -71,6 +71,8 @@ type inode struct {
 	cache, medium image
 	// ghost marks pages whose write-back failed: the kernel calls them clean, the medium does not have them. Nil mostly.
 	ghost []bool
+	// untold says that a SyncAll has made ghosts, of which the next Sync of the file is still to tell.
+	untold bool
 
 	// Of a directory.
 	entries map[string]*inode // as processes see it

@@ -179,6 +179,22 @@ func TestFailedSyncLosesItsPages(t *testing.T) {
 	}
 }
 
+func TestAfterAFailedSyncAllEachFileTellsOfItself(t *testing.T) {
+	h, _, f := newTestDisk(t, 1)
+	clean := create(t, f, "clean", "x")
+	must(t, clean.Sync())
+	dirty := create(t, f, "dirty", "x")
+	h.Disk.Inject(&Rule{Op: OpSyncAll, Pattern: "*", Times: 1, Effect: EIO})
+	if first, next := f.SyncAll(), f.SyncAll(); !errors.Is(first, syscall.EIO) || !errors.Is(next, env.ErrUnsupported) {
+		t.Fatalf("%v, then %v", first, next)
+	}
+	must(t, clean.Sync())
+	if err := dirty.Sync(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("sync: %v", err)
+	}
+	must(t, dirty.Sync())
+}
+
 func TestSpaceRunsOutInTheMiddleOfAWrite(t *testing.T) {
 	h, _, f := newTestDisk(t, 1)
 	file := create(t, f, "a", "x")

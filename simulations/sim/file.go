@@ -120,10 +120,13 @@ func (h *file) Truncate(size int64) error {
 // Sync implements env.File.
 func (h *file) Sync() error {
 	return h.op(OpSync, 0, func(n int) error {
-		if n < 0 {
+		untold := h.n.untold
+		if h.n.untold = false; n < 0 {
 			h.n.failSync()
-		} else {
-			h.n.sync()
+			return nil
+		}
+		if h.n.sync(); untold {
+			return syscall.EIO
 		}
 		return nil
 	})

@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"syscall"
 
 	"github.com/troupe-broker/troupe/actors/env"
@@ -19,6 +20,7 @@ type filesystem struct {
 	p      *Process // nil: the simulator itself
 	root   *inode
 	prefix string
+	doubts bool // a SyncAll has failed
 }
 
 // op carries out one operation under the rules: do has the effect and returns the error.
@@ -265,7 +267,11 @@ func (f *filesystem) OpenDurable(name string) (env.DurableFile, error) {
 
 // SyncAll implements env.FS: everything on the disk, as syncfs does.
 func (f *filesystem) SyncAll() error {
+	if f.doubts {
+		return env.ErrUnsupported
+	}
 	return f.opSized(OpSyncAll, ".", 0, func(n int) error {
+		f.doubts = n < 0
 		f.d.root.walk("", func(_ string, node *inode) {
 			switch {
 			case node.dir && n >= 0:
@@ -274,6 +280,7 @@ func (f *filesystem) SyncAll() error {
 				node.sync()
 			case !node.dir:
 				node.failSync()
+				node.untold = slices.Contains(node.ghost, true)
 			}
 		})
 		return nil
