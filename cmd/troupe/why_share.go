@@ -121,6 +121,9 @@ func (f *shareFacts) reasons(now time.Time, of []incident.Incident) (out reasons
 		}
 		out.note(statusWarn, "is behind by "+count(int(waits), "record"), "start more members: any number of them take records of the same partition", seen)
 	}
+	if slices.ContainsFunc(f.Offsets, func(p sharePosition) bool { return p.Lag == nil }) {
+		out.note(statusWarn, "may be behind: the brokers do not say how many records wait in all of its partitions", "troupe share describe "+name)
+	}
 	if len(out) == 0 {
 		out.note(statusOK, fmt.Sprintf("nothing is wrong: %s, and %s not done", count(len(f.Members), "member"), count(int(waits), "record")), "")
 	}

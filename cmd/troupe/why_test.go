@@ -108,6 +108,7 @@ func TestReasons(t *testing.T) {
 		{"a queue whose record came a moment ago", facts{share: queued(0, 10, 0, 10, 1)}, statusOK, []string{"nothing is wrong"}},
 		{"a queue that is fast", facts{share: queued(0, 0, 2000, 90_000, 2000)}, statusOK, []string{"nothing is wrong"}},
 		{"a queue that is slow", facts{share: queued(0, 0, 2000, 10, 3000)}, statusWarn, []string{"behind by 3000 records", "2000 waited 1s before", "more members"}},
+		{"a queue whose lag is not told", facts{share: func() *shareFacts { f := queued(0, 10, 0, 10, 0); f.Offsets[0].Lag = nil; return f }()}, statusWarn, []string{"do not say"}},
 		{"a queue nobody takes from", facts{share: queued(1, 10, 3, 10, 3)}, statusWarn, []string{"none of its members takes: 1 partition: t:1"}},
 
 		{"a topic that is well", facts{topic: &topicFacts{name: "t", parts: []kadm.PartitionDetail{part(0, 1, 1, 2, 3)}, minISR: 2}}, statusOK, []string{"nothing is wrong: 1 partition"}},
