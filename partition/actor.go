@@ -274,7 +274,7 @@ func (a *replicaActor) wake(ctx *actors.Context) {
 	}
 }
 
-// flushed takes the result of a flush.
+// flushed takes the result of a flush. With one that is put off the snapshot that waits for it is refused.
 func (a *replicaActor) flushed(ctx *actors.Context, m *flushed) {
 	a.flushing = false
 	if a.ending == failed {
@@ -288,6 +288,8 @@ func (a *replicaActor) flushed(ctx *actors.Context, m *flushed) {
 	if done {
 		a.machine.Flushed(a.log.FlushedOffset())
 		a.moved = true
+	} else if !a.flushing && a.snapshot != nil && !a.snapshot.writing { // what waits for it may be what frees the disk: retention, a deletion, a move
+		a.snapshotSaved(ctx, &snapshotSaved{m.err})
 	}
 	a.answerRound(ctx, a.machine.HighWatermark())
 	if a.reporting {

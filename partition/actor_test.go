@@ -442,6 +442,41 @@ func TestFullDiskAtFlushIsTriedAgain(t *testing.T) {
 	}
 }
 
+// A snapshot of the producers waits for a flush. What waits for the snapshot may be what makes room for that flush.
+func TestARefusedFlushHoldsUpNothingThatFreesTheDisk(t *testing.T) {
+	for name, msg := range map[string]any{"retention": nil, "deletion": dropLog{why: topicDeleted}, "move or stop": closeLog{why: movesAway}} {
+		t.Run(name, func(t *testing.T) {
+			config := diskConfig()
+			config.SegmentBytes, config.RetentionTime = 100, time.Millisecond
+			s := newStage(t, config)
+			refuse := func(effects []actortest.Effect) {
+				for _, m := range actortest.Messages(effects) {
+					if f, ok := m.(*flush); ok {
+						s.turn(&flushed{task: f.task, err: storage.ErrRefused})
+					}
+				}
+			}
+			m, _ := s.message(1, producing{pid: 4})
+			s.flush(s.turn(m))
+			m, _ = s.message(2, producing{pid: 4, sequence: 1})
+			refuse(s.turn(m))
+			if s.turn(housekeep{retain: true}); s.actor.snapshot == nil || s.actor.snapshot.writing {
+				t.Fatalf("no snapshot waits: %+v", s.actor.snapshot)
+			}
+			if msg != nil {
+				refuse(s.turn(msg))
+			}
+			refuse(append(s.Advance(flushRetry), s.EndTurn()...))
+			if start := s.actor.handle.View().LogStartOffset; msg == nil && start != 1 {
+				t.Errorf("the log starts at %d", start)
+			}
+			if msg != nil && s.actor.ending != closed {
+				t.Error("the actor keeps its log")
+			}
+		})
+	}
+}
+
 func TestFlushErrorStopsTheActor(t *testing.T) {
 	s := newStage(t, diskConfig())
 	m, _ := s.message(1, producing{})
