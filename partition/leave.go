@@ -144,14 +144,14 @@ type dirClosed struct {
 // finish writes the checkpoints of a directory and, if every log in it is closed clean, the marker.
 func (h *Host) finish(ctx *actors.Context, d *logDir) {
 	h.leaving.dirs++
-	starts, positions := h.logStarts(d, nil), h.positions(d)
+	starts, watermarks, positions := h.logStarts(d, nil), h.watermarks(d), h.positions(d)
 	unclean, fsys, unread := h.unclean(d), d.fs, d.err
 	unrecovered := !d.clean && !h.strays // the stop came before any log was opened: the journal may be all there is of some records
 	marker := storage.CleanShutdown{BrokerEpoch: int64(h.leaving.by.BrokerEpoch), DirectoryID: d.id}
 	ctx.Offload(func() any {
 		err := unread // then the checkpoints stay as they are: what they hold may be all there is
 		if err == nil {
-			err = finishDir(fsys, starts, positions)
+			err = finishDir(fsys, starts, watermarks, positions)
 		}
 		switch {
 		case err != nil:
@@ -179,13 +179,18 @@ func (h *Host) unclean(d *logDir) int {
 	return n
 }
 
-func finishDir(fsys env.FS, starts []format.PartitionOffset, positions []format.PartitionPosition) error {
+func finishDir(fsys env.FS, starts, watermarks []format.PartitionOffset, positions []format.PartitionPosition) error {
 	recovery := make([]format.PartitionOffset, len(positions))
 	for i, p := range positions {
 		recovery[i] = format.PartitionOffset{Partition: p.Partition, Offset: p.Position.Offset}
 	}
 	if err := storage.WriteOffsets(fsys, storage.LogStartsName, starts); err != nil {
 		return err
+	}
+	if len(watermarks) > 0 {
+		if err := storage.WriteOffsets(fsys, storage.HighWatermarksName, watermarks); err != nil {
+			return err
+		}
 	}
 	if err := storage.WriteOffsets(fsys, storage.RecoveryPointsName, recovery); err != nil {
 		return err

@@ -171,6 +171,24 @@ func TestAStopWithoutSyncfsPassesOverALogThatIsGone(t *testing.T) {
 	}
 }
 
+// With too few in sync the high watermark does not move: what the start does not know to be committed nobody can read.
+func TestAStopKeepsTheHighWatermark(t *testing.T) {
+	w := newWorld(t)
+	lead := leadOf(tp0, diskConfig())
+	lead.Replicas = []protocol.NodeID{1, 2}
+	w.hosts(lead)
+	w.appended(w.table.Get(tp0), producing{}, 0)
+	if err := w.stop(); err != nil {
+		t.Fatal(err)
+	}
+	w.start()
+	lead.New, lead.LeaderEpoch, lead.Config.MinInsyncReplicas = false, 4, 2
+	w.hosts(lead)
+	if got := read(t, w.table.Get(tp0).View(), 0, false); len(got) != 1 {
+		t.Errorf("read %v", got)
+	}
+}
+
 // A duplicate must not be acknowledged before its original is: here the original waits for a disk that takes its time.
 func TestDuplicateWaitsForItsOriginal(t *testing.T) {
 	w := newWorld(t)
