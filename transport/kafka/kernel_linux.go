@@ -109,6 +109,7 @@ func (k *kernelConn) sendFile(c *conn, r wire.Range) (sent bool, err error) {
 			return true, &wire.UnreadableError{Pos: r.Pos, Len: r.Len, Err: io.ErrUnexpectedEOF}
 		}
 		r.Pos, r.Len = r.Pos+int64(n), r.Len-n
+		c.progressed()
 		c.listener.server.Metrics.BytesSent.Add(int64(n))
 	}
 	return true, nil
