@@ -102,7 +102,10 @@ func (k *kernelConn) sendFile(c *conn, r wire.Range) (sent bool, err error) {
 			return true, err
 		}
 		n, err := k.sendSome(file, r.Pos, min(r.Len, sendFileMax))
-		if err != nil {
+		if !sent && (errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS)) { // not from this file system; see sendfile(2)
+			return false, nil
+		}
+		if sent = true; err != nil {
 			return true, err
 		}
 		if n == 0 {

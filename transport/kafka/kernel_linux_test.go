@@ -68,3 +68,8 @@ func TestWhoTakesRecordsBySendfileReads(t *testing.T) {
 		t.Error("the client counts as one that has taken nothing")
 	}
 }
+
+// Of a file system that cannot splice, sendfile says what it says of a directory.
+func TestWhatSendfileDoesNotTakeIsCopied(t *testing.T) {
+	sendRange(t, ".")
+}
