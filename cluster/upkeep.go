@@ -41,7 +41,7 @@ func (d *decider) tend(img *image.Image, now controller.Now, records []image.Rec
 			}
 			add(more, "nodes that joined get their share")
 		}
-		if len(more) == 0 {
+		if len(records) == 0 { // else the offset is not that of this image: what is committed under it may have more
 			d.grownFrom = img.MetadataOffset
 		}
 	}
