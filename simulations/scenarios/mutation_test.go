@@ -13,6 +13,7 @@ var survivors = map[mutation.Mutation]string{
 	mutation.DrainAlone:           "it takes a sync that fails, or a power loss, in the moment between a drain and a sync beside it",
 	mutation.StrangeEpochAgrees:   "it takes two leaders with tails of their own at the same offsets, and the older one back in the lead",
 	mutation.ProgressOfAnyEpoch:   "a word of a follower has to be under way while its leader is replaced, cut and elected again",
+	mutation.AnswerOfAnyQuestion:  "a refusal has to be overtaken by another decision and the next question; TestAnAnswerIsNotThatToTheNextQuestion of partition/replica finds it",
 	mutation.WatermarkAfterShrink: "after every decision the feeder says again how far followers are, which moves the high watermark, too",
 }
 
