@@ -103,7 +103,7 @@ func (d *Disk) surviveFile(c Crash, name string, n *inode) {
 	n.medium = image{pages, size}
 	n.medium.cut()
 	n.cache = image{slices.Clone(n.medium.pages), n.medium.size}
-	n.ghost, n.untold = nil, false
+	n.ghost = nil
 	if lost {
 		d.world.Trace.Printf("%s: %s had %d dirty pages, survives with %d bytes", d.name, name, len(dirty), size)
 	}

@@ -71,8 +71,9 @@ type inode struct {
 	cache, medium image
 	// ghost marks pages whose write-back failed: the kernel calls them clean, the medium does not have them. Nil mostly.
 	ghost []bool
-	// untold says that a SyncAll has made ghosts, of which the next Sync of the file is still to tell.
-	untold bool
+	// untold is the process whose SyncAll has made ghosts, of which its next Sync of the file is still to tell. A later one hears nothing, as when the
+	// kernel has let go of the file.
+	untold *Process
 
 	// Of a directory.
 	entries map[string]*inode // as processes see it

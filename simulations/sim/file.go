@@ -120,8 +120,8 @@ func (h *file) Truncate(size int64) error {
 // Sync implements env.File.
 func (h *file) Sync() error {
 	return h.op(OpSync, 0, func(n int) error {
-		untold := h.n.untold
-		if h.n.untold = false; n < 0 {
+		untold := h.n.untold != nil && h.n.untold == h.f.p
+		if h.n.untold = nil; n < 0 {
 			h.n.failSync()
 			return nil
 		}

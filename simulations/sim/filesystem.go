@@ -279,8 +279,9 @@ func (f *filesystem) SyncAll() error {
 			case !node.dir && n >= 0:
 				node.sync()
 			case !node.dir:
-				node.failSync()
-				node.untold = slices.Contains(node.ghost, true)
+				if node.failSync(); slices.Contains(node.ghost, true) {
+					node.untold = f.p
+				}
 			}
 		})
 		return nil
