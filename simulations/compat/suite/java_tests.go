@@ -216,7 +216,7 @@ func metadataQuorum(j *tools) error {
 // reassign has the tool set a throttle, and take it away when all is done: by what it set the topic is described.
 func reassign(j *tools) error {
 	const class = "reassign.ReassignPartitionsCommand"
-	if err := j.create("moved", 1); err != nil {
+	if _, err := j.broker("TopicCommand", "--create", "--topic", "moved", "--replica-assignment", "1"); err != nil { // also where there are more brokers
 		return err
 	}
 	dir, err := os.MkdirTemp("", "reassign")
