@@ -13,6 +13,13 @@ import (
 	"github.com/troupe-broker/troupe/actors/streams"
 )
 
+// uncompressed can be shared by clients, unlike kgo.ProducerBatchCompression: each of them writes to the list of that option.
+type uncompressed struct{}
+
+func (uncompressed) Compress(_ *bytes.Buffer, src []byte, _ ...kgo.CompressFlag) ([]byte, kgo.CompressionCodecType) {
+	return src, kgo.CodecNone
+}
+
 // TestARefusedRecordDoesNotEndTheTasksThatShareItsBatch: the brokers refuse all of it, and that of another task is first.
 func TestARefusedRecordDoesNotEndTheTasksThatShareItsBatch(t *testing.T) {
 	for name, atLeastOnce := range map[string]bool{"exactly once": false, "at least once": true} {
@@ -35,7 +42,7 @@ func TestARefusedRecordDoesNotEndTheTasksThatShareItsBatch(t *testing.T) {
 			streams.To(streams.From(b, streams.Topic[string, string]{Name: "two"}), names)
 			config.AtLeastOnce, config.CommitInterval, config.TransactionTimeout = atLeastOnce, 10*time.Minute, 15*time.Minute
 			w := byHand(t, b, config)
-			w.options = append(w.options, kgo.ManualFlushing(), kgo.ProducerBatchCompression(kgo.NoCompression()))
+			w.options = append(w.options, kgo.ManualFlushing(), kgo.WithCompressor(uncompressed{}))
 			if err := w.connect(t.Context()); err != nil {
 				t.Fatal(err)
 			}
