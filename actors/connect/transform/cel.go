@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
@@ -81,8 +82,8 @@ func compile(env *cel.Env, config connect.Config, setting string, want *cel.Type
 		return nil, nil
 	}
 	ast, issues := env.Compile(text)
-	if issues.Err() != nil {
-		return nil, fmt.Errorf("%s: %w", setting, issues.Err())
+	if all := issues.Errors(); len(all) > 0 { // the first alone: each of a hundred would show the text again
+		return nil, fmt.Errorf("%s: %s", setting, all[0].ToDisplayString(common.NewTextSource(text)))
 	}
 	if t := ast.OutputType(); !want.IsExactType(cel.DynType) && !t.IsExactType(want) && !t.IsExactType(cel.DynType) {
 		return nil, fmt.Errorf("%s: the expression is of type %s, not %s", setting, t, want)
