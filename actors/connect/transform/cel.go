@@ -81,7 +81,10 @@ func compile(env *cel.Env, config connect.Config, setting string, want *cel.Type
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
-	ast, issues := env.Compile(text)
+	ast, issues := env.Parse(text) // Compile spells out all errors to see whether there are any
+	if len(issues.Errors()) == 0 {
+		ast, issues = env.Check(ast)
+	}
 	if all := issues.Errors(); len(all) > 0 { // the first alone: each of a hundred would show the text again
 		return nil, fmt.Errorf("%s: %s", setting, all[0].ToDisplayString(common.NewTextSource(text)))
 	}
