@@ -3,6 +3,7 @@ package transform
 import (
 	"encoding/json"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -28,21 +29,40 @@ func FuzzTransforms(f *testing.F) {
 			}
 		}
 	}
-	f.Add("cel", []byte(`{"filter": "value.a > 4", "topic": "topic + 'x'", "set.b": "[value.a, {'k': null}]"}`), []byte(`{"schema":null,"payload":{"a":5}}`))
 	f.Add("jq", []byte(`{"filter": ".a > 4", "value": "{b: [.a, $topic]}"}`), []byte(`{}`))
 	fuzztest.Run(f, func(t *testing.T, class string, config, value []byte) {
-		g, data, plugins := golden{Transform: class, Predicate: class}, dataConverter(t), connect.Plugins{Transforms: All, Predicates: Predicates}
-		plugin, transforms := plugins.Transform(class)
-		if _, decides := plugins.Predicate(class); !transforms && !decides || json.Unmarshal(config, &g.Config) != nil {
-			return
-		}
-		if plugin.Class == jqPlugin.Class { // its steps are bounded, but not what one of them allocates
-			plugin.New(g.Config)
-			return
-		}
-		if _, err := data.Read("t", value); err == nil {
-			g.Record = testRecord{Topic: "t", Timestamp: 1, Key: value, Value: value, Headers: []testHeader{{"h", value}}}
-			g.ask(t, data)
+		if plugin, _ := (connect.Plugins{Transforms: All}).Transform(class); plugin.Class != celPlugin.Class {
+			tryTransform(t, class, config, value)
 		}
 	})
+}
+
+// FuzzCEL has a budget of its own: the lexer of the library, which is ANTLR's, keeps no states for characters beyond ASCII, and takes 4 to 5 KB for each.
+func FuzzCEL(f *testing.F) {
+	f.Add([]byte(`{"filter": "value.a > 4", "topic": "topic + 'x'", "set.b": "[value.a, {'k': null}]"}`), []byte(`{"schema":null,"payload":{"a":5}}`))
+	fuzztest.Budget{Fixed: 1 << 20, PerByte: 8 << 10}.Run(f, func(t *testing.T, config, value []byte) { tryTransform(t, "cel", config, value) })
+}
+
+// Each error shows the line that it is in.
+func TestOfManyErrorsInAnExpressionTheFirstIsTold(t *testing.T) {
+	_, err := newCEL(connect.Config{"filter": strings.Repeat("# ", 200)})
+	if err == nil || strings.Count(err.Error(), "ERROR") != 1 {
+		t.Errorf("%.500v", err)
+	}
+}
+
+func tryTransform(t *testing.T, class string, config, value []byte) {
+	g, data, plugins := golden{Transform: class, Predicate: class}, dataConverter(t), connect.Plugins{Transforms: All, Predicates: Predicates}
+	plugin, transforms := plugins.Transform(class)
+	if _, decides := plugins.Predicate(class); !transforms && !decides || json.Unmarshal(config, &g.Config) != nil {
+		return
+	}
+	if plugin.Class == jqPlugin.Class { // its steps are bounded, but not what one of them allocates
+		plugin.New(g.Config)
+		return
+	}
+	if _, err := data.Read("t", value); err == nil {
+		g.Record = testRecord{Topic: "t", Timestamp: 1, Key: value, Value: value, Headers: []testHeader{{"h", value}}}
+		g.ask(t, data)
+	}
 }
