@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/batches"
 )
 
 const (
@@ -263,7 +265,7 @@ type meterPrinter struct{ *meter }
 
 func (p meterPrinter) print(r *kgo.Record) error {
 	at := p.since()
-	p.note(at, at, int(recordSize(r)))
+	p.note(at, at, int(batches.Size(r)))
 	return nil
 }
 func (p meterPrinter) flush() error { return nil }

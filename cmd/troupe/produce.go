@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/batches"
 )
 
 const (
@@ -350,7 +352,7 @@ func (run *production) send(ctx context.Context, c *client, r *kgo.Record) error
 		r.Partition = run.flags.partition
 	}
 	r.Headers = append(r.Headers, run.headers...)
-	size := recordSize(r)
+	size := batches.Size(r)
 	c.Produce(ctx, r, func(r *kgo.Record, err error) {
 		if ctx.Err() != nil && err != nil {
 			err = context.Cause(ctx)
@@ -358,14 +360,6 @@ func (run *production) send(ctx context.Context, c *client, r *kgo.Record) error
 		run.done(n, size, r, err)
 	})
 	return nil
-}
-
-func recordSize(r *kgo.Record) int64 {
-	n := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		n += len(h.Key) + len(h.Value)
-	}
-	return int64(n)
 }
 
 // done is called once for every record.
