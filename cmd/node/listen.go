@@ -1,10 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"syscall"
 )
@@ -33,6 +35,47 @@ func listen(ctx context.Context, setting, host string, port int) (out []net.List
 		return nil, errors.Join(err, closeAll(out))
 	}
 	return out, nil
+}
+
+// errBound ends a listen between bind(2) and listen(2).
+var errBound = errors.New("bound")
+
+// tryPort fails as listen would. It binds the port and does not listen, so nobody who waits for the port finds it open.
+func tryPort(ctx context.Context, setting, host string, port int) error {
+	return eachAddress(ctx, setting, host, port, func(address string) (net.Addr, error) {
+		at, err := net.ResolveTCPAddr("tcp", address)
+		if err != nil {
+			return nil, err
+		}
+		config := net.ListenConfig{Control: func(network, _ string, socket syscall.RawConn) error {
+			var refused error
+			err := socket.Control(func(fd uintptr) { refused = syscall.Bind(int(fd), sockaddr(network, at)) })
+			return cmp.Or(err, os.NewSyscallError("bind", refused), errBound)
+		}}
+		if _, err := config.Listen(ctx, "tcp", address); !errors.Is(err, errBound) {
+			return nil, err
+		}
+		return at, nil
+	})
+}
+
+// sockaddr is an address as the kernel takes it for a socket of the network tcp4 or tcp6.
+func sockaddr(network string, at *net.TCPAddr) syscall.Sockaddr {
+	if network == "tcp4" {
+		out := &syscall.SockaddrInet4{Port: at.Port}
+		copy(out.Addr[:], at.IP.To4())
+		return out
+	}
+	out := &syscall.SockaddrInet6{Port: at.Port}
+	if !at.IP.IsUnspecified() {
+		copy(out.Addr[:], at.IP)
+	}
+	if zone, err := strconv.ParseUint(at.Zone, 10, 32); err == nil {
+		out.ZoneId = uint32(zone)
+	} else if link, err := net.InterfaceByName(at.Zone); err == nil {
+		out.ZoneId = uint32(link.Index)
+	}
+	return out
 }
 
 // eachAddress calls open for every address that host stands for: all of the machine's if it is empty, both loopbacks for localhost,

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"syscall"
@@ -49,5 +50,46 @@ func TestAnAddressThatCannotBeIsSaid(t *testing.T) {
 		l.Close()
 	} else if !errors.Is(err, syscall.EADDRNOTAVAIL) {
 		t.Errorf("a failed listen left something open: %v", err)
+	}
+}
+
+// Whoever waits for the port of a broker, as a script or a probe of Kubernetes does, would go on at a port that is open for a moment.
+func TestAPortThatIsTriedLetsNobodyIn(t *testing.T) {
+	tried := make(chan error, 1)
+	go func() {
+		var err error
+		for i := 0; i < 20_000 && err == nil; i++ {
+			err = tryPort(t.Context(), "listeners", []string{"127.0.0.1", "localhost"}[i%2], 20613)
+		}
+		tried <- err
+	}()
+	for len(tried) == 0 {
+		conn, err := net.Dial("tcp", "127.0.0.1:20613")
+		if err == nil {
+			conn.Close()
+		}
+		if !errors.Is(err, syscall.ECONNREFUSED) {
+			t.Errorf("the port was open: %v", err)
+			break
+		}
+	}
+	if err := <-tried; err != nil {
+		t.Error(err)
+	}
+}
+
+func TestTryingAPortFindsWhatListeningWould(t *testing.T) {
+	hosts := []string{"", "0.0.0.0", "::", "127.0.0.1", "127.0.0.2", "::1", "::ffff:127.0.0.1", "localhost", "192.0.2.1", "2001:db8::1"}
+	for _, other := range hosts {
+		taken, _ := listen(t.Context(), "listeners", other, 20614) // none, if this machine has no such address
+		for _, host := range hosts {
+			got := tryPort(t.Context(), "listeners", host, 20614)
+			open, want := listen(t.Context(), "listeners", host, 20614)
+			closeAll(open)
+			if fmt.Sprint(got) != fmt.Sprint(want) {
+				t.Errorf("%q beside %q: got %v, want %v", host, other, got, want)
+			}
+		}
+		closeAll(taken)
 	}
 }

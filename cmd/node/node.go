@@ -98,12 +98,8 @@ func tryPorts(ctx context.Context, c *Config) error {
 		return nil
 	}
 	b := c.Settings
-	try := func(setting, host string, port int) error {
-		open, err := listen(ctx, setting, host, port)
-		return errors.Join(err, closeAll(open))
-	}
 	for _, l := range b.Listeners {
-		if err := try("listeners", l.Host, int(l.Port)); err != nil {
+		if err := tryPort(ctx, "listeners", l.Host, int(l.Port)); err != nil {
 			return err
 		}
 	}
@@ -119,7 +115,7 @@ func tryPorts(ctx context.Context, c *Config) error {
 		if err != nil {
 			return &ListenError{l[0], l[1], err}
 		}
-		if err := try(l[0], host, port); err != nil {
+		if err := tryPort(ctx, l[0], host, port); err != nil {
 			return err
 		}
 	}
