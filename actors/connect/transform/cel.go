@@ -10,10 +10,13 @@ import (
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common"
+	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
 	"cel.dev/cel-go/ext"
+	"cel.dev/cel-go/parser"
+	expr "google.golang.org/genproto/googleapis/api/expr/v1alpha1"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
@@ -81,17 +84,45 @@ func compile(env *cel.Env, config connect.Config, setting string, want *cel.Type
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
-	ast, issues := env.Parse(text) // Compile spells out all errors to see whether there are any
-	if len(issues.Errors()) == 0 {
-		ast, issues = env.Check(ast)
+	source := common.NewTextSource(text)
+	parsed, err := parseCEL(env, source)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", setting, err)
 	}
-	if all := issues.Errors(); len(all) > 0 { // the first alone: each of a hundred would show the text again
-		return nil, fmt.Errorf("%s: %s", setting, all[0].ToDisplayString(common.NewTextSource(text)))
+	checked, issues := env.Check(parsed)
+	if err := firstOf(issues.Errors(), source); err != nil {
+		return nil, fmt.Errorf("%s: %w", setting, err)
 	}
-	if t := ast.OutputType(); !want.IsExactType(cel.DynType) && !t.IsExactType(want) && !t.IsExactType(cel.DynType) {
+	if t := checked.OutputType(); !want.IsExactType(cel.DynType) && !t.IsExactType(want) && !t.IsExactType(cel.DynType) {
 		return nil, fmt.Errorf("%s: the expression is of type %s, not %s", setting, t, want)
 	}
-	return env.Program(ast, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(celCost))
+	return env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(celCost))
+}
+
+// parseCEL is env.Parse by the library's other parser, which an Env cannot be told to use. ANTLR's lexer takes some kilobytes for each character beyond ASCII,
+// and again for each string before it that does not end.
+func parseCEL(env *cel.Env, source common.Source) (*cel.Ast, error) {
+	p, err := parser.NewParser(parser.EnablePrattParser(true), parser.Macros(env.Macros()...), parser.EnableOptionalSyntax(true))
+	if err != nil {
+		return nil, err
+	}
+	tree, faults := p.Parse(source)
+	if err := firstOf(faults.GetErrors(), source); err != nil {
+		return nil, err
+	}
+	parsed, err := ast.ToProto(tree)
+	if err != nil {
+		return nil, err
+	}
+	return cel.ParsedExprToAstWithSource(&expr.ParsedExpr{Expr: parsed.GetExpr(), SourceInfo: parsed.GetSourceInfo()}, source), nil
+}
+
+// firstOf is the first error alone: each of a hundred would show the text again.
+func firstOf(all []*common.Error, source common.Source) error {
+	if len(all) == 0 {
+		return nil
+	}
+	return errors.New(all[0].ToDisplayString(source))
 }
 
 func (c *celTransform) apply(r connect.Record) (connect.Record, bool, error) {

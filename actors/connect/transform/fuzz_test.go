@@ -37,11 +37,13 @@ func FuzzTransforms(f *testing.F) {
 	})
 }
 
-// FuzzCEL has a budget of its own: the lexer of the library, which is ANTLR's, keeps no states for characters beyond ASCII, and takes 4 to 5 KB for each.
-// A long run goes beyond it: behind a string that does not end the lexer reads them again, which is not bounded.
 func FuzzCEL(f *testing.F) {
-	f.Add([]byte(`{"filter": "value.a > 4", "topic": "topic + 'x'", "set.b": "[value.a, {'k': null}]"}`), []byte(`{"schema":null,"payload":{"a":5}}`))
-	fuzztest.Budget{Fixed: 1 << 20, PerByte: 8 << 10}.Run(f, func(t *testing.T, config, value []byte) { tryTransform(t, "cel", config, value) })
+	value := []byte(`{"schema":null,"payload":{"a":5}}`)
+	f.Add([]byte(`{"filter": "value.a > 4", "topic": "topic + 'x'", "set.b": "[value.a, {'k': null}]"}`), value)
+	f.Add([]byte(`{"filter": "topic == '`+strings.Repeat("ä", 2000)+`'"}`), value)
+	f.Add([]byte(`{"filter": "`+strings.Repeat(`\\'''ä`, 200)+`"}`), value) // strings that do not end
+	f.Add([]byte(`{"filter": "has(value.a) && [value.?b.orValue(1)].all(x, x > 0)"}`), value)
+	fuzztest.Run(f, func(t *testing.T, config, value []byte) { tryTransform(t, "cel", config, value) })
 }
 
 // Each error shows the line that it is in.
