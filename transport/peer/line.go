@@ -356,12 +356,12 @@ func (l *line) fill(ctx *actors.Context, greeted bool, encode encoder) {
 	b := append(l.buf[:0], l.urgent...)
 	l.urgent = l.urgent[:0]
 	b = l.part(b)
-	for greeted && len(l.queue) > 0 && l.credit > 0 && len(b) < batch[l.lane] {
+	for full := len(b) + batch[l.lane]; greeted && len(l.queue) > 0 && l.credit > 0 && len(b) < full; { // a part alone is as large as a batch
 		at, o := len(b), l.pop()
 		if m, ok := o.msg.(actors.Sized); ok {
 			b = slices.Grow(b, m.Size()+headRoom)
 		}
-		if b = encode(ctx, b, o); len(b)-at-4 > frameMax[l.lane] {
+		if b = encode(ctx, b, o); l.isLarge(b[at:]) {
 			l.large = append(l.large, append([]byte(nil), b[at+4:]...))
 			b = b[:at]
 		}
@@ -370,6 +370,17 @@ func (l *line) fill(ctx *actors.Context, greeted bool, encode encoder) {
 	if l.buf = b; len(b) == 0 {
 		l.buf = l.part(b) // of a message that has just turned out to be large
 	}
+}
+
+// isLarge reports whether a frame, which begins with its length, has to be sent in parts.
+func (l *line) isLarge(frame []byte) bool { return len(frame)-4 > frameMax[l.lane] }
+
+// unsent is what is left of the large messages, in bytes.
+func (l *line) unsent() (bytes int) {
+	for _, rest := range l.large {
+		bytes += len(rest)
+	}
+	return bytes
 }
 
 // part appends the next part of a large message, if the other side has room.

@@ -129,6 +129,10 @@ func (l *link) encode(ctx *actors.Context, dst []byte, o outgoing) []byte {
 		l.refuse(ctx, p, actors.RefusedUnknown)
 		return dst
 	}
+	if l.isLarge(b[at:]) && l.unsent() >= actors.MailboxBytes { // only now is its size known
+		l.refuse(ctx, p, actors.RefusedOverload)
+		return dst
+	}
 	if _, ok := o.msg.(actors.Command); ok {
 		to, answer := p.Refused(actors.RefusedLost)
 		if lost, ok := answer.(actors.Reply); ok && !to.IsZero() {
