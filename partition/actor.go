@@ -105,7 +105,7 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 // EndTurn writes what the turn collected, publishes what it changed and answers what that allows.
 func (a *replicaActor) EndTurn(ctx *actors.Context) {
 	a.begin()
-	if a.cutting != nil {
+	if a.cutting != nil || a.ending == closed { // the log is not the actor's
 		return
 	}
 	a.write(ctx)
@@ -268,7 +268,7 @@ func (a *replicaActor) arm(ctx *actors.Context) {
 func (a *replicaActor) wake(ctx *actors.Context) {
 	a.timerAt = 0
 	a.moved = true
-	if a.flushAt != 0 && a.flushAt <= ctx.Mono() {
+	if a.flushAt != 0 && a.flushAt <= ctx.Mono() && a.ending != closed {
 		a.flushAt = 0
 		a.flush(ctx)
 	}

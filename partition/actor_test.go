@@ -533,3 +533,16 @@ func TestTimerRemembersWhoWaits(t *testing.T) {
 		t.Errorf("answered %+v", got)
 	}
 }
+
+// A log that is being closed belongs to who closes it. The flush that a full disk put off was tried again meanwhile.
+func TestALogThatIsBeingClosedIsNotFlushed(t *testing.T) {
+	s := newStage(t, diskConfig())
+	m, _ := s.message(1, producing{})
+	f := actortest.Take[*flush](t, s.turn(m))
+	s.turn(closeLog{why: stopping})
+	s.turn(&flushed{task: f.task, err: storage.ErrRefused})
+	if s.actor.ending != closed || s.Offloads() != 1 {
+		t.Fatalf("the log is not being closed: %v, %d offloads", s.actor.ending, s.Offloads())
+	}
+	actortest.Expect(t, append(s.Advance(time.Minute), s.EndTurn()...))
+}
