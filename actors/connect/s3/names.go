@@ -151,10 +151,10 @@ type named struct {
 // names end in whatever format.bytearray.extension says.
 var names = regexp.MustCompile(`(?:^|/)([^/+]+)\+(\d+)\+(\d+)([^/]*)$`)
 
-// parseName is false for objects that the sink did not write.
+// parseName is false for objects that the sink did not write, such as those of keys and of headers that Confluent's puts beside the values.
 func parseName(key string) (named, bool) {
 	m := names.FindStringSubmatch(key)
-	if m == nil {
+	if m == nil || strings.HasPrefix(m[4], ".keys.") || strings.HasPrefix(m[4], ".headers.") {
 		return named{}, false
 	}
 	partition, err := strconv.ParseInt(m[2], 10, 32)

@@ -505,3 +505,22 @@ func TestWhatAServerSendsTakesBoundedMemory(t *testing.T) {
 		t.Errorf("a line: %v", err)
 	}
 }
+
+// Confluent's sink writes them beside the values with store.kafka.keys and store.kafka.headers.
+func TestObjectsOfKeysAndHeadersAreNoValues(t *testing.T) {
+	b := newBucket(t)
+	s, err := newStore(b.config(Sink.Settings, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, key := range []string{"0.headers.json", "0.json", "0.keys.json", "1.headers.json", "1.json", "1.keys.json"} {
+		o := &object{store: s, key: "topics/t/partition=0/t+0+000000000" + key}
+		fmt.Fprintf(o, "\"%d\"\n", i)
+		if err := o.complete(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if values := b.read(nil, 2); !slices.Equal(values, []string{"1", "4"}) {
+		t.Errorf("read %q", values)
+	}
+}
