@@ -135,11 +135,20 @@ func (r *rooted) ReadDir(name string) ([]env.Entry, error) {
 			continue // removed meanwhile
 		}
 		if err != nil {
-			return nil, err
+			return nil, r.explainLink(path.Join(name, base), err)
 		}
 		entries = append(entries, e)
 	}
 	return entries, nil
+}
+
+// explainLink says of a name that cannot be looked at that it is a symbolic link, if it is one.
+func (r *rooted) explainLink(name string, err error) error {
+	to, noLink := r.root.Readlink(filepath.FromSlash(name))
+	if noLink != nil {
+		return err
+	}
+	return fmt.Errorf("%q is a symbolic link to %q, which is not followed: put what it stands for in its place, or remove it: %w", name, to, err)
 }
 
 func (r *rooted) Stat(name string) (env.Entry, error) {

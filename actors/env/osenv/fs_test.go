@@ -323,3 +323,14 @@ func TestDurableWritesAreSeenByOthers(t *testing.T) {
 		}
 	}
 }
+
+// It may be the directory of a partition that somebody has put on another disk: to pass over it would be to lose that.
+func TestALinkThatLeadsOutIsNamedInAListing(t *testing.T) {
+	f, dir := open(t)
+	if err := os.Symlink(t.TempDir(), filepath.Join(dir, "orders-0")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.ReadDir("."); err == nil || !strings.Contains(err.Error(), `"orders-0" is a symbolic link`) {
+		t.Errorf("got %v", err)
+	}
+}
