@@ -290,6 +290,9 @@ func TestACheckpointOfACopyThatWasMadeAnewIsNotCarried(t *testing.T) {
 		w.topic(cl, r.Topic, 1)
 		w.must(cl.ProduceSync(t.Context(), r).FirstErr())
 	}
+	if p := w.progress(); len(p.Groups) != 1 || p.Groups[0].Down != 0 {
+		t.Errorf("it is said to go on there: %+v", p.Groups)
+	}
 	w.run("MirrorCheckpoint")
 	w.until("the group is at the target", func() bool { return w.at("shop", "A.orders") >= 0 })
 	if at := w.at("shop", "A.orders"); at != 0 {

@@ -223,6 +223,7 @@ func (f *flow) groupProgress(ctx context.Context, p pair, out *Progress) error {
 	if err != nil {
 		return f.away(atTarget, "reading checkpoints", err)
 	}
+	k.revise(f)
 	up := kadm.FetchOffsetsResponses{}
 	if out.SourceAway == nil {
 		groups, all, err := f.readersAndOffsets(ctx, p.source)
