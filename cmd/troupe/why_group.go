@@ -175,6 +175,8 @@ func (g *groupFacts) empty(out *reasons, sum groupLag, of []incident.Incident, n
 		if sum.Age != nil {
 			waits += ", the oldest for " + showAge(sum.Age)
 		}
+	} else if sum.Unknown > 0 {
+		waits = "how many records wait for it is not known for " + count(sum.Unknown, "partition")
 	}
 	out.note(status, "has no members: nobody reads for it", "start its consumers, with group.id="+g.Group+"; if they run, their logs say why they do not join", append([]string{waits}, rebalances(of, now)...)...)
 }

@@ -90,16 +90,19 @@ func (rows sharePositions) names() string {
 // reasons is why a share group is as it is.
 func (f *shareFacts) reasons(now time.Time, of []incident.Incident) (out reasons) {
 	var waits, waited, done int64
-	var orphans sharePositions
+	var orphans, untold sharePositions
 	for _, p := range f.Offsets {
 		was := f.was(p)
 		waits, waited, done = waits+p.waits(), waited+was.waits(), done+p.Start-was.Start
 		if p.waits() > 0 && !f.read(p) {
 			orphans = append(orphans, p)
 		}
+		if p.Lag == nil {
+			untold = append(untold, p)
+		}
 	}
 	if f.idle() {
-		(&groupFacts{groupInfo: f.groupInfo}).empty(&out, groupLag{Lag: waits}, of, now)
+		(&groupFacts{groupInfo: f.groupInfo}).empty(&out, groupLag{Lag: waits, Unknown: len(untold)}, of, now)
 		out.refused(of, now, true)
 		return out
 	}
@@ -121,7 +124,7 @@ func (f *shareFacts) reasons(now time.Time, of []incident.Incident) (out reasons
 		}
 		out.note(statusWarn, "is behind by "+count(int(waits), "record"), "start more members: any number of them take records of the same partition", seen)
 	}
-	if slices.ContainsFunc(f.Offsets, func(p sharePosition) bool { return p.Lag == nil }) {
+	if len(untold) > 0 {
 		out.note(statusWarn, "may be behind: the brokers do not say how many records wait in all of its partitions", "troupe share describe "+name)
 	}
 	if len(out) == 0 {

@@ -64,6 +64,8 @@ func TestReasons(t *testing.T) {
 			statusFail, []string{"turned a client away", "troupe acl allow bob read group:g"}},
 		{"nobody reads", facts{group: with(watched(positions{stand(0, "", 10, 30, 60)}), func(g *groupFacts) { g.later.Members = nil })},
 			statusFail, []string{"has no members", "20 records wait for it, the oldest for 1m0s", "group.id=g"}},
+		{"nobody reads a partition without leader", facts{group: with(watched(positions{{Topic: "t", End: -1}}), func(g *groupFacts) { g.later.Members = nil })},
+			statusWarn, []string{"has no members", "not known for 1 partition"}},
 		{"a record that cannot be handled", facts{group: watched(positions{stand(0, "m1", 50, 90, 300), stand(1, "m1", 50, 90, 20)}, positions{stand(0, "m1", 50, 95, 301), stand(1, "m1", 60, 95, 20)})},
 			statusFail, []string{"stands still in 1 partition: t:0", "the same member gets on in others", "offset 50 of t:0 waits for 5m1s", "44 records behind it", "client c1", "troupe peek g -t t:0"}},
 		{"a member that does nothing", facts{group: watched(positions{stand(0, "m1", 50, 90, 300), stand(2, "m2", 50, 90, 20)}, positions{stand(0, "m1", 50, 95, 301), stand(2, "m2", 60, 95, 20)})},
@@ -109,6 +111,7 @@ func TestReasons(t *testing.T) {
 		{"a queue that is fast", facts{share: queued(0, 0, 2000, 90_000, 2000)}, statusOK, []string{"nothing is wrong"}},
 		{"a queue that is slow", facts{share: queued(0, 0, 2000, 10, 3000)}, statusWarn, []string{"behind by 3000 records", "2000 waited 1s before", "more members"}},
 		{"a queue whose lag is not told", facts{share: func() *shareFacts { f := queued(0, 10, 0, 10, 0); f.Offsets[0].Lag = nil; return f }()}, statusWarn, []string{"do not say"}},
+		{"nor that of a queue without members", facts{share: &shareFacts{shareView: shareView{Offsets: sharePositions{{Topic: "t"}}}}}, statusWarn, []string{"has no members", "not known for 1 partition"}},
 		{"a queue nobody takes from", facts{share: queued(1, 10, 3, 10, 3)}, statusWarn, []string{"none of its members takes: 1 partition: t:1"}},
 
 		{"a topic that is well", facts{topic: &topicFacts{name: "t", parts: []kadm.PartitionDetail{part(0, 1, 1, 2, 3)}, minISR: 2}}, statusOK, []string{"nothing is wrong: 1 partition"}},
