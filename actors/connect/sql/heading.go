@@ -49,7 +49,7 @@ func (d *dialect) heading(name string, types []*sql.ColumnType, required []strin
 			r.wall = s.zone
 		}
 		if r.kind == decimals {
-			r.decimal(t, s.numeric)
+			r.decimal(t.DecimalSize, s.numeric)
 		}
 		if r.kind == timestamps {
 			r.unit = map[string]time.Duration{"micros_long": time.Microsecond, "nanos_long": time.Nanosecond}[s.granularity]
@@ -78,8 +78,11 @@ func (h *heading) find(setting string, names ...string) (at []int, err error) {
 
 // decimal decides by numeric.mapping what a number of many digits is. One without a fixed number of them behind the point has no schema as a Decimal: it is
 // text, unless it may be a float. Source: io.confluent.connect.jdbc.source.JdbcSourceConnectorConfig.NumericMapping.
-func (r *reading) decimal(t *sql.ColumnType, mapping string) {
-	precision, scale, fixed := t.DecimalSize()
+func (r *reading) decimal(size func() (precision, scale int64, fixed bool), mapping string) {
+	precision, scale, fixed := size()
+	if scale >= 1<<10 { // a negative one of PostgreSQL, whose 11 bits pgx reads without their sign: it stands for more digits before the point
+		precision, scale = precision+1<<11-scale, 0
+	}
 	r.scale = int32(scale)
 	fits := func(digits int64) bool {
 		return fixed && scale == 0 && precision < digits && mapping != "none"

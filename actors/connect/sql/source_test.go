@@ -181,6 +181,17 @@ func TestTimesOfDay(t *testing.T) {
 	}
 }
 
+// TestANumericThatIsRoundedToHundredsIsWhole has numeric(5,-2) of PostgreSQL, as pgx tells it.
+func TestANumericThatIsRoundedToHundredsIsWhole(t *testing.T) {
+	for mapping, want := range map[string]string{"none": "connect.Decimal 9999900", "best_fit": "int32 9999900"} {
+		r := reading{kind: decimals}
+		r.decimal(func() (int64, int64, bool) { return 5, -2 & 0x7ff, true }, mapping)
+		if v, err := r.value("9999900"); err != nil || fmt.Sprintf("%T %[1]v", v) != want {
+			t.Errorf("%s: %.50s, %v", mapping, fmt.Sprintf("%T %[1]v", v), err)
+		}
+	}
+}
+
 func TestATableWithoutTheColumnOfTheModeIsNotRead(t *testing.T) {
 	for _, mode := range []string{incrementing, timestamp} {
 		s := newOrigin(t, connect.Config{"mode": mode}, "CREATE TABLE a (n INTEGER)", "INSERT INTO a VALUES (1)").source()
