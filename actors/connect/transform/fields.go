@@ -124,23 +124,26 @@ func (c *replaceField) change(d connect.Data) (connect.Data, error) {
 	if err != nil {
 		return d, err
 	}
-	chosen, err := c.known.of(s.Schema, func() (selection, error) { return c.choose(s.Schema) })
+	chosen, err := c.known.of(s.Schema, func() (selection, error) {
+		chosen := choose(s.Schema, c.name)
+		return chosen, distinct(chosen.schema)
+	})
 	if err != nil {
 		return d, err
 	}
 	return chosen.of(s, c.nulls), nil
 }
 
-// choose refuses two fields with one name. Source: SchemaBuilder.field.
-func (c *replaceField) choose(s *connect.Schema) (selection, error) {
-	chosen, taken := choose(s, c.name), map[string]bool{}
-	for _, field := range chosen.schema.Fields {
+// distinct refuses two fields with one name. Source: SchemaBuilder.field.
+func distinct(s *connect.Schema) error {
+	taken := map[string]bool{}
+	for _, field := range s.Fields {
 		if taken[field.Name] {
-			return chosen, fmt.Errorf("Cannot create field because of field name duplication %s", field.Name)
+			return fmt.Errorf("Cannot create field because of field name duplication %s", field.Name)
 		}
 		taken[field.Name] = true
 	}
-	return chosen, nil
+	return nil
 }
 
 // choose has the fields that name keeps.

@@ -7,6 +7,21 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
+func TestAFieldThatIsFlattenedToAnothersName(t *testing.T) {
+	const class, payload = kafkaClasses + "Flatten$Value", `,"payload":{"user_id":1,"user":{"id":2}}}`
+	const schema = `{"type":"struct","fields":[{"type":"int32","field":"user_id"},{"type":"struct","field":"user","fields":[{"type":"int32","field":"id"}]}]}`
+	config := connect.Config{"delimiter": "_"}
+	for range 100 { // the order of a map is another one each time
+		if got := express(t, class, config, testRecord{Topic: "t", Value: []byte(`{"schema":null` + payload)}); got != `t {"user_id":1}` {
+			t.Error(got)
+			break
+		}
+	}
+	if got := express(t, class, config, testRecord{Topic: "t", Value: []byte(`{"schema":` + schema + payload)}); !strings.Contains(got, "duplication") {
+		t.Errorf("with a schema: %s", got)
+	}
+}
+
 func TestAFieldThatIsRenamedToAnothersName(t *testing.T) {
 	const class, schema = kafkaClasses + "ReplaceField$Value", `{"type":"struct","fields":[{"type":"int32","field":"a"},{"type":"int32","field":"b"}]}`
 	for renames, want := range map[string]string{"a:b": `t {"b":1}`, "b:a": `t {"a":2}`, "a:c,b:c": `t {"c":2}`} {

@@ -35,7 +35,10 @@ func (c flatten) change(d connect.Data) (connect.Data, error) {
 	schema, err := c.known.of(s.Schema, func() (*connect.Schema, error) {
 		flat := s.Schema.Clone()
 		flat.Fields, flat.Default = nil, nil
-		return flat, c.schema(flat, "", s.Schema, false)
+		if err := c.schema(flat, "", s.Schema, false); err != nil {
+			return nil, err
+		}
+		return flat, distinct(flat)
 	})
 	if err != nil {
 		return d, err
@@ -44,11 +47,11 @@ func (c flatten) change(d connect.Data) (connect.Data, error) {
 }
 
 func (c flatten) free(flat map[string]any, prefix string, m map[string]any) {
-	for name, v := range m {
-		if inner, ok := v.(map[string]any); ok {
+	for _, name := range connect.SortedKeys(m) { // of two with one name it is always the same that stays: user_id, not the id in user
+		if inner, ok := m[name].(map[string]any); ok {
 			c.free(flat, prefix+name+c.delimiter, inner)
 		} else {
-			flat[prefix+name] = v
+			flat[prefix+name] = m[name]
 		}
 	}
 }
