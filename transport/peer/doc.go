@@ -18,9 +18,9 @@
 //     does not know of it. It has another secret (Config.Clients), with which nobody can say to be a node. How many of them are let in, and what
 //     they may hold, says Config.Door.
 //   - Deadlines cross as the time that is left (actors/codec), after waiting here: what a message took to travel is all they lose.
-//   - A lane is in order, also from one connection to the next: what comes late comes never. The two lanes of a link overtake one another. What
-//     needs an order across them carries epochs or positions. Only a message that is too large for a frame is overtaken in its lane: it goes in parts,
-//     between the others.
+//   - What a lane brings to a router is in order, also from one connection to the next: what comes late comes never. The two lanes of a link overtake one another. What
+//     needs an order across them carries epochs or positions. What is too large for a frame goes in parts, and meanwhile messages to other routers,
+//     and answers, pass it.
 //
 // Each lane is a connection with an actor at either end (link, session), so that heartbeats never stand behind records. Bytes are cut and
 // decoded where they arrive, beside the actors. Both directions have a window of bytes, which the reader gives back as it takes them: queues

@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-// Lane is one of the two connections of a link. Messages of one lane stay in order; the lanes overtake one another.
+// Lane is one of the two connections of a link. Messages of one lane to one router stay in order; the lanes overtake one another.
 type Lane uint8
 
 const (
@@ -262,6 +262,20 @@ type outgoing struct {
 	weight int        // bytes
 }
 
+// router is where a message goes at the other end; empty for an answer.
+func (o outgoing) router() string {
+	if o.to.IsZero() {
+		return ""
+	}
+	return o.to.ID()
+}
+
+// inParts is a message that is too large for a frame. Those to the same router wait for it, others pass.
+type inParts struct {
+	router string
+	rest   []byte // of its kind and body
+}
+
 // line is one connection and what waits for it, as the actor has them.
 type line struct {
 	lane  Lane
@@ -271,9 +285,9 @@ type line struct {
 
 	urgent  []byte // frames that wait for nobody: greetings, credits, pings, and that an application gets no answer
 	queue   []outgoing
-	weight  int      // bytes of queue
-	large   [][]byte // messages that are sent in parts: kind and body, or what is left of them
-	buf     []byte   // what is being written
+	weight  int // bytes of queue
+	large   []inParts
+	buf     []byte // what is being written
 	writing bool
 	parting error // set: the connection ends when everything urgent is written
 	credit  int   // bytes that the other side still takes
@@ -321,8 +335,10 @@ func (l *line) push(o outgoing) bool {
 	return true
 }
 
-func (l *line) pop() outgoing {
-	o := l.queue[0]
+// pop takes a message out of the queue: the first, unless those before it wait for a large one.
+func (l *line) pop(i int) outgoing {
+	o := l.queue[i]
+	copy(l.queue[1:], l.queue[:i])
 	l.queue[0] = outgoing{}
 	if len(l.queue) == 1 {
 		l.queue = l.queue[:0] // keeps its memory
@@ -356,13 +372,14 @@ func (l *line) fill(ctx *actors.Context, greeted bool, encode encoder) {
 	b := append(l.buf[:0], l.urgent...)
 	l.urgent = l.urgent[:0]
 	b = l.part(b)
-	for full := len(b) + batch[l.lane]; greeted && len(l.queue) > 0 && l.credit > 0 && len(b) < full; { // a part alone is as large as a batch
-		at, o := len(b), l.pop()
+	full := len(b) + batch[l.lane] // a part alone is as large as a batch
+	for i := l.next(0); greeted && i < len(l.queue) && l.credit > 0 && len(b) < full; i = l.next(i) {
+		at, o := len(b), l.pop(i)
 		if m, ok := o.msg.(actors.Sized); ok {
 			b = slices.Grow(b, m.Size()+headRoom)
 		}
-		if b = encode(ctx, b, o); l.isLarge(b[at:]) {
-			l.large = append(l.large, append([]byte(nil), b[at+4:]...))
+		if b = encode(ctx, b, o); len(b)-at-4 > frameMax[l.lane] {
+			l.large = append(l.large, inParts{o.router(), slices.Clone(b[at+4:])})
 			b = b[:at]
 		}
 		l.credit -= max(0, len(b)-at-headSize)
@@ -372,15 +389,12 @@ func (l *line) fill(ctx *actors.Context, greeted bool, encode encoder) {
 	}
 }
 
-// isLarge reports whether a frame, which begins with its length, has to be sent in parts.
-func (l *line) isLarge(frame []byte) bool { return len(frame)-4 > frameMax[l.lane] }
-
-// unsent is what is left of the large messages, in bytes.
-func (l *line) unsent() (bytes int) {
-	for _, rest := range l.large {
-		bytes += len(rest)
+// next is the first place in the queue, from the given one on, of a message that may go; the length of the queue if there is none. Answers wait for nothing.
+func (l *line) next(from int) int {
+	for from < len(l.queue) && slices.ContainsFunc(l.large, func(m inParts) bool { return m.router != "" && m.router == l.queue[from].router() }) {
+		from++
 	}
-	return bytes
+	return from
 }
 
 // part appends the next part of a large message, if the other side has room.
@@ -389,14 +403,14 @@ func (l *line) part(dst []byte) []byte {
 		return dst
 	}
 	k, n := kindPart, partMax
-	if rest := len(l.large[0]); rest <= n {
+	if rest := len(l.large[0].rest); rest <= n {
 		k, n = kindLastPart, rest
 	}
 	at := len(dst)
-	dst = finish(append(begin(dst, k), l.large[0][:n]...), at)
+	dst = finish(append(begin(dst, k), l.large[0].rest[:n]...), at)
 	l.credit -= n
-	if l.large[0] = l.large[0][n:]; k == kindLastPart {
-		l.large = l.large[1:]
+	if l.large[0].rest = l.large[0].rest[n:]; k == kindLastPart {
+		l.large = slices.Delete(l.large, 0, 1)
 	}
 	return dst
 }

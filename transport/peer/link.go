@@ -129,10 +129,6 @@ func (l *link) encode(ctx *actors.Context, dst []byte, o outgoing) []byte {
 		l.refuse(ctx, p, actors.RefusedUnknown)
 		return dst
 	}
-	if l.isLarge(b[at:]) && l.unsent() >= actors.MailboxBytes { // only now is its size known
-		l.refuse(ctx, p, actors.RefusedOverload)
-		return dst
-	}
 	if _, ok := o.msg.(actors.Command); ok {
 		to, answer := p.Refused(actors.RefusedLost)
 		if lost, ok := answer.(actors.Reply); ok && !to.IsZero() {
@@ -180,7 +176,7 @@ func (l *link) end(ctx *actors.Context, err error) {
 	clear(l.asked)
 	l.gauge.unanswered.Store(0)
 	for len(l.queue) > 0 {
-		o := l.pop()
+		o := l.pop(0)
 		l.refuse(ctx, &actors.Parcel{To: o.to, Msg: o.msg}, actors.RefusedUnknown)
 	}
 	if l.node == protocol.NoNode && (l.once || why.End == EndedSelf || why.End == EndedStopping) {

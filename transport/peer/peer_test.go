@@ -55,7 +55,7 @@ func (n *node) boot(t *testing.T, id protocol.NodeID, change func(*Config)) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Routers, c.Applications = map[string]actors.PID{"router": router}, router
+	c.Routers, c.Applications = map[string]actors.PID{"router": router, "other": router}, router
 	c.Subscriber = n.sys.Edge("changes", func(msg any) {
 		if s, ok := msg.(*Sought); ok {
 			n.sought = append(n.sought, *s)
