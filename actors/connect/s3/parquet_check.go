@@ -25,6 +25,7 @@ var errRoom = errors.New("it takes too much memory")
 type leafColumn struct {
 	repetition, definition int // the highest levels
 	width                  int // of each value, if they have a fixed length
+	booleans               bool
 }
 
 // checkFile fails if more than room bytes would be in memory at once: the footer, or a page of each column, its dictionary, and its part of a row.
@@ -85,7 +86,7 @@ func columnsOf(all []leafColumn, schema []format.SchemaElement, c leafColumn, de
 		c.definition++
 	}
 	if e.Type.Valid && e.NumChildren.V == 0 {
-		c.width = max(0, int(e.TypeLength.V))
+		c.width, c.booleans = max(0, int(e.TypeLength.V)), e.Type.V == format.Boolean
 		all = append(all, c)
 	}
 	for i := int32(0); i < e.NumChildren.V && err == nil; i++ {

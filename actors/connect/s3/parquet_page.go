@@ -99,7 +99,7 @@ func (p *pageChecker) page(h *format.PageHeader, b []byte, values int) (err erro
 	} else if h.Type == format.DictionaryPage && encoding == format.PlainDictionary {
 		encoding = format.Plain
 	}
-	if err := cmp.Or(err, checkRuns(repetition, levelBits(p.repetition), values), checkRuns(definition, levelBits(p.definition), values), checkValues(encoding, b, values)); err != nil {
+	if err := cmp.Or(err, checkRuns(repetition, levelBits(p.repetition), values), checkRuns(definition, levelBits(p.definition), values), p.checkValues(encoding, b, values)); err != nil {
 		return err
 	}
 	return p.count(repetition, values)
@@ -153,11 +153,14 @@ func (p *pageChecker) unpacked(b []byte, size int) (_ []byte, err error) {
 
 var errMore = errors.New("a page has more than its header says")
 
-func checkValues(encoding format.Encoding, b []byte, values int) error {
+func (c leafColumn) checkValues(encoding format.Encoding, b []byte, values int) error {
 	switch encoding {
 	case format.Plain, format.ByteStreamSplit:
 		return nil
-	case format.RLE: // booleans, behind their length
+	case format.RLE: // behind their length
+		if !c.booleans { // the library would read numbers of no bits, and no length
+			return errors.New("values that are no booleans are encoded as RLE")
+		}
 		return checkRuns(b[min(4, len(b)):], 1, values)
 	case format.PlainDictionary, format.RLEDictionary:
 		if len(b) == 0 {
