@@ -84,13 +84,12 @@ func compile(env *cel.Env, config connect.Config, setting string, want *cel.Type
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
-	source := common.NewTextSource(text)
-	parsed, err := parseCEL(env, source)
+	parsed, err := parseCEL(env, common.NewTextSource(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", setting, err)
 	}
 	checked, issues := env.Check(parsed)
-	if err := firstOf(issues.Errors(), source); err != nil {
+	if err := firstOf(issues.Errors()); err != nil {
 		return nil, fmt.Errorf("%s: %w", setting, err)
 	}
 	if t := checked.OutputType(); !want.IsExactType(cel.DynType) && !t.IsExactType(want) && !t.IsExactType(cel.DynType) {
@@ -107,7 +106,7 @@ func parseCEL(env *cel.Env, source common.Source) (*cel.Ast, error) {
 		return nil, err
 	}
 	tree, faults := p.Parse(source)
-	if err := firstOf(faults.GetErrors(), source); err != nil {
+	if err := firstOf(faults.GetErrors()); err != nil {
 		return nil, err
 	}
 	parsed, err := ast.ToProto(tree)
@@ -117,12 +116,15 @@ func parseCEL(env *cel.Env, source common.Source) (*cel.Ast, error) {
 	return cel.ParsedExprToAstWithSource(&expr.ParsedExpr{Expr: parsed.GetExpr(), SourceInfo: parsed.GetSourceInfo()}, source), nil
 }
 
-// firstOf is the first error alone: each of a hundred would show the text again.
-func firstOf(all []*common.Error, source common.Source) error {
+// firstOf is the first error and its place. The library would draw a line under the text, in a time that grows with the square of its length.
+func firstOf(all []*common.Error) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return errors.New(all[0].ToDisplayString(source))
+	if at := all[0].Location; at.Line() > 0 {
+		return fmt.Errorf("line %d, column %d: %s", at.Line(), at.Column()+1, all[0].Message)
+	}
+	return errors.New(all[0].Message)
 }
 
 func (c *celTransform) apply(r connect.Record) (connect.Record, bool, error) {

@@ -46,10 +46,9 @@ func FuzzCEL(f *testing.F) {
 	fuzztest.Run(f, func(t *testing.T, config, value []byte) { tryTransform(t, "cel", config, value) })
 }
 
-// Each error shows the line that it is in.
 func TestOfManyErrorsInAnExpressionTheFirstIsTold(t *testing.T) {
-	_, err := newCEL(connect.Config{"filter": strings.Repeat("# ", 200)})
-	if err == nil || strings.Count(err.Error(), "ERROR") != 1 {
+	_, err := newCEL(connect.Config{"filter": "1 +\n 2 " + strings.Repeat("# ", 200)})
+	if err == nil || !strings.HasPrefix(err.Error(), "filter: line 2, column 4: ") || strings.Count(err.Error(), "column") != 1 {
 		t.Errorf("%.500v", err)
 	}
 }
