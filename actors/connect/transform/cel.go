@@ -11,6 +11,7 @@ import (
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common"
 	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
@@ -34,6 +35,23 @@ var celPlugin = connect.TransformPlugin{
 
 // celCost bounds what an expression does with one record, in the language's own units: about one for an operation, and one for ten characters of a text.
 const celCost = 1_000_000
+
+// untypedCost charges for the sum of two texts whose type was not known when the expression was compiled, as that of any field is not.
+// The library counts such a call as one operation.
+type untypedCost struct{}
+
+func (untypedCost) CallCost(function, overload string, _ []ref.Val, result ref.Val) *uint64 {
+	if function != operators.Add || overload != "" {
+		return nil
+	}
+	switch made := result.(type) {
+	case types.String:
+		return new(uint64(1 + len(made)/10))
+	case types.Bytes:
+		return new(uint64(1 + len(made)/10))
+	}
+	return nil
+}
 
 type celTransform struct {
 	filter, topic cel.Program // nil: none
@@ -95,7 +113,7 @@ func compile(env *cel.Env, config connect.Config, setting string, want *cel.Type
 	if t := checked.OutputType(); !want.IsExactType(cel.DynType) && !t.IsExactType(want) && !t.IsExactType(cel.DynType) {
 		return nil, fmt.Errorf("%s: the expression is of type %s, not %s", setting, t, want)
 	}
-	return env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(celCost))
+	return env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostTracking(untypedCost{}), cel.CostLimit(celCost))
 }
 
 // parseCEL is env.Parse by the library's other parser, which an Env cannot be told to use. ANTLR's lexer takes some kilobytes for each character beyond ASCII,

@@ -33,6 +33,9 @@ func TestExpressions(t *testing.T) {
 		{"cel", connect.Config{"set.total": "double(value.a) * value.p", "set.a": "'x'", "set.s": "null"}, `t {"a":"x","d":12.5,"p":2.5,"s":null,"total":12.5}`},
 		{"cel", connect.Config{"filter": "[0,1,2,3,4,5,6,7,8,9].all(a, [0,1,2,3,4,5,6,7,8,9].all(b, [0,1,2,3,4,5,6,7,8,9].all(c, [0,1,2,3,4,5,6,7,8,9].all(d, " +
 			"[0,1,2,3,4,5,6,7,8,9].all(e, [0,1,2,3,4,5,6,7,8,9].all(f, a + b + c + d + e + f + value.a > 0))))))"}, "cost limit"},
+		{"cel", connect.Config{"filter": "[dyn(topic)]" + strings.Repeat(".map(x, x + x)", 25) + ".size() > 0"}, "cost limit"}, // as if it were known to be a text
+		{"cel", connect.Config{"filter": "[dyn(bytes(topic))]" + strings.Repeat(".map(x, x + x)", 25) + ".size() > 0"}, "cost limit"},
+		{"cel", connect.Config{"filter": "[dyn(topic)]" + strings.Repeat(".map(x, x + x)", 20) + ".size() > 1"}, ""},
 		{"jq", connect.Config{"filter": ".a > 4"}, `t {"a":5,"d":12.5,"p":2.5,"s":null}`},
 		{"jq", connect.Config{"filter": ".zz"}, ""},
 		{"jq", connect.Config{"value": "{total: (.a * .p), $topic, at: $timestamp, big: 12345678901234567890}"}, `t {"at":1,"big":12345678901234567000,"topic":"t","total":12.5}`},
