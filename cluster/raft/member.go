@@ -222,8 +222,14 @@ func (m *Member) Step(message []byte) error {
 
 // send gives a message to another member. Raft passes over a snapshot that does not name the one who gets it: who joined since the last was
 // written gets one of now.
+//
+// While raft looks where a member is, it repeats its message for every heartbeat that is answered, and many wait behind a large one. So a large
+// entry is left out of that: the answer tells the place all the same, and then it is sent once.
 func (m *Member) send(msg *raftpb.Message) {
 	m.promised(msg)
+	if msg.GetType() == raftpb.MsgApp && len(msg.Entries) > 0 && len(msg.Entries[0].Data) > messageBytesMax && m.probes(msg.GetTo()) {
+		msg.Entries = nil
+	}
 	if msg.GetType() == raftpb.MsgSnap {
 		m.sent = append(m.sent, sentSnapshot{msg.GetTo(), m.ticks + snapshotTicks})
 		if !belongs(msg.GetSnapshot().GetMetadata().GetConfState(), msg.GetTo()) {

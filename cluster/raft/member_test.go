@@ -38,6 +38,7 @@ type node struct {
 	state  []byte
 	work   []func() any
 	mail   [][]byte
+	mailed int // bytes, ever
 	failed error
 
 	stepping bool
@@ -59,7 +60,7 @@ func (n *node) Offload(work func() any)  { n.work = append(n.work, work) }
 func (n *node) Fail(err error)           { n.failed = err }
 func (n *node) Send(member uint64, m []byte) {
 	if to := n.group.members[member]; to != nil && member != n.group.cut {
-		to.mail = append(to.mail, m)
+		to.mail, to.mailed = append(to.mail, m), to.mailed+len(m)
 	}
 }
 

@@ -66,6 +66,14 @@ func (m *Member) match(id uint64) (match uint64) {
 	return match
 }
 
+// probes reports whether a leader has yet to find out where the log of a member ends.
+func (m *Member) probes(id uint64) (yes bool) {
+	m.node.WithProgress(func(other uint64, _ raft.ProgressType, p tracker.Progress) {
+		yes = yes || other == id && p.State == tracker.StateProbe
+	})
+	return yes
+}
+
 func (m *Member) active(id uint64) bool {
 	silent := m.Silent(id)
 	return silent >= 0 && silent < ElectionTicks
