@@ -24,3 +24,20 @@ func TestALargeEntryIsNotSentAgainForEachHeartbeat(t *testing.T) {
 		t.Errorf("it has %d of %d bytes, and was sent %d", len(behind.state), len(leader.state), behind.mailed)
 	}
 }
+
+func TestLargeEntriesDoNotPileUpBeforeASlowMember(t *testing.T) {
+	g := newGroup(t, 3)
+	leader := g.leader()
+	slow := g.members[leader.id%3+1]
+	g.cut = slow.id%3 + 1
+	const bound = inflightMax * messageBytesMax
+	entry := make([]byte, bound/16)
+	for range 18 {
+		if err := leader.Propose(entry); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if slow.mailed < bound || slow.mailed > bound+len(entry) {
+		t.Errorf("%d bytes are on their way to a member that has answered for none", slow.mailed)
+	}
+}

@@ -33,6 +33,7 @@ const (
 	appliedBytesMax    = 64 << 20  // of entries handed over at a time
 	uncommittedMax     = 256 << 20
 	inflightMax        = 256
+	inflightBytesMax   = inflightMax * messageBytesMax // of entries that a member has not answered for; the last message may exceed it
 	entriesPerSnapshot = 8192
 	bytesPerSnapshot   = 20 << 20
 	segmentBytes       = 8 << 20
@@ -134,7 +135,7 @@ func (m *Member) start() error {
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: m.cfg.ID, ElectionTick: ElectionTicks, HeartbeatTick: heartbeatTicks, Storage: m.memory, Applied: m.applied,
 		AsyncStorageWrites: true, MaxSizePerMsg: messageBytesMax, MaxCommittedSizePerReady: appliedBytesMax,
-		MaxUncommittedEntriesSize: uncommittedMax, MaxInflightMsgs: inflightMax, CheckQuorum: true, PreVote: true,
+		MaxUncommittedEntriesSize: uncommittedMax, MaxInflightMsgs: inflightMax, MaxInflightBytes: inflightBytesMax, CheckQuorum: true, PreVote: true,
 		DisableProposalForwarding: true, // what one leader decided must not be proposed by the next, which knows more
 		StepDownOnRemoval:         true,
 		Logger:                    logger{m.cfg.Logger},
