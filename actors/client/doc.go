@@ -71,7 +71,8 @@
 //   - A Transact may be refused before its producer sees it, and the next one not: a consumer lets nobody commit what lies behind a gap.
 //   - The rules (lane, crew, isolation, partitioner, sequence) send nothing and wait for nothing, and are tested as such.
 //
-// Not done: regular expressions as subscriptions, compression, commits with metadata.
+// Not done: regular expressions as subscriptions, compression, commits with metadata; leader epochs (KIP-320), so where a log has lost records that were read,
+// those written in their place may be passed over (docs/promises.md).
 //
 // Source: KIP-848, KIP-98, KIP-447, KIP-890; TransactionManager, ConsumerMembershipManager, CompletedFetch, BuiltInPartitioner, RecordAccumulator of Kafka 4.3.
 package client
