@@ -46,6 +46,7 @@ func (w Windows) Grace(d time.Duration) Windows {
 	return w
 }
 
+// check refuses sliding windows of no size, too: Kafka Streams builds them, and fails at the first record. Source: KStreamSlidingWindowAggregate.createWindows, TimeWindow.
 func (w Windows) check() error {
 	switch {
 	case w.kind == noWindows:
