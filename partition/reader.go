@@ -137,6 +137,12 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 		offset = at.Offset
 	case offset < 0:
 		return fail(protocol.OffsetOutOfRange)
+	case m.LastEpoch != nil:
+		if end, ok := v.diverges(*m.LastEpoch, offset); ok {
+			out = m.Failed(protocol.OffsetOutOfRange)
+			out.DivergingEnd = &end
+			return out, 0
+		}
 	}
 	span, code := v.Fetch(offset, int(min(max(m.MaxBytes, 0), readBytesMax)), m.Committed)
 	if code != protocol.None {
@@ -147,6 +153,7 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 	if span.Len == 0 {
 		return out, max(offset, v.Bound(m.Committed))
 	}
+	out.LastEpoch = new(v.epochAt(span.NextOffset - 1))
 	if span.Bare { // a gap
 		out.Next = span.NextOffset
 		return out, 0

@@ -252,6 +252,16 @@ func (v *View) EpochEnd(epoch protocol.LeaderEpoch) (protocol.LeaderEpoch, int64
 	return protocol.LeaderEpoch(end), offset
 }
 
+// diverges reports whether a consumer has read, up to offset and in epoch, what this log has lost, and from where on. A replica that is behind, or has a
+// tail that it will cut, must not say so: it takes a committed record of a later epoch, or a leader that knows that nothing comes after its end.
+func (v *View) diverges(epoch protocol.LeaderEpoch, offset int64) (int64, bool) {
+	_, end := v.EpochEnd(epoch)
+	if end < 0 || end >= offset {
+		return 0, false
+	}
+	return end, end < v.HighWatermark || offset > v.LogEndOffset && v.Beyond() == protocol.OffsetOutOfRange
+}
+
 // Size is the bytes of the log on disk.
 func (v *View) Size() int64 {
 	if v.Log == nil {

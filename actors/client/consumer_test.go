@@ -112,6 +112,8 @@ func (s *stage) owns() (*protocol.PartitionAssigned, *protocol.FetchRecords) {
 	return take[*protocol.PartitionAssigned](s), take[*protocol.FetchRecords](s)
 }
 
+const broughtEpoch protocol.LeaderEpoch = 3
+
 // brings answers a fetch with n records.
 func (s *stage) brings(m *protocol.FetchRecords, n int) {
 	s.t.Helper()
@@ -124,7 +126,7 @@ func (s *stage) brings(m *protocol.FetchRecords, n int) {
 		s.t.Fatal(err)
 	}
 	out.SetBaseOffset(m.Offset)
-	s.do(&protocol.RecordsFetched{Answer: protocol.Answer{ID: m.ID}, Offset: m.Offset, Next: m.Offset + int64(n), Batches: out})
+	s.do(&protocol.RecordsFetched{Answer: protocol.Answer{ID: m.ID}, Offset: m.Offset, Next: m.Offset + int64(n), Batches: out, LastEpoch: new(broughtEpoch)})
 }
 
 func ack(d *protocol.Delivered) *protocol.Acknowledge {
@@ -500,6 +502,37 @@ func TestAGroupFollowsALogThatWentBack(t *testing.T) {
 		s.do(&protocol.StopConsuming{})
 		if r := take[*protocol.PartitionRevoked](s); commit.Offsets[0].Offset != 5 || r.Committed != 5 {
 			t.Errorf("%+v, %+v", commit.Offsets, r)
+		}
+	}
+}
+
+func TestAConsumerGoesBackToWhereTheLogsPart(t *testing.T) {
+	for _, x := range []struct{ acknowledged, want int64 }{{14, 12}, {11, 11}} {
+		s := newStage(t, Consumption{Members: []actors.PID{alice}})
+		at, fetch := s.owns()
+		if fetch.LastEpoch == nil || *fetch.LastEpoch != 0 {
+			t.Fatalf("the epoch of the group's offset is not sent: %+v", fetch)
+		}
+		s.brings(fetch, 4)
+		d := take[*protocol.Delivered](s)
+		fetch = take[*protocol.FetchRecords](s)
+		s.do(&protocol.Acknowledge{Lease: d.Lease, Next: x.acknowledged})
+		s.last = s.Advance(s.c.CommitEvery)
+		commit := take[*protocol.CommitOffsets](s)
+		if *fetch.LastEpoch != broughtEpoch || commit.Offsets[0].LeaderEpoch != broughtEpoch {
+			t.Errorf("%+v, %+v", fetch, commit.Offsets)
+		}
+		s.do(commit.Failed(protocol.None))
+		lost := fetch.Failed(protocol.OffsetOutOfRange)
+		lost.DivergingEnd = new(int64(12))
+		s.do(lost)
+		again, fetch := take[*protocol.PartitionAssigned](s), take[*protocol.FetchRecords](s)
+		if again.Offset != x.want || again.Number == at.Number || !take[*protocol.PartitionRevoked](s).Lost || fetch.Offset != x.want || fetch.LastEpoch != nil {
+			t.Errorf("%+v", s.last)
+		}
+		s.last = s.Advance(s.c.CommitEvery)
+		if row := take[*protocol.CommitOffsets](s).Offsets[0]; row.Offset != x.want || row.LeaderEpoch != protocol.NoLeaderEpoch {
+			t.Errorf("%+v", row)
 		}
 	}
 }

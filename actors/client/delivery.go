@@ -25,7 +25,9 @@ func (c *consumer) read(ctx *actors.Context, o *owned) {
 		c.readLater(ctx, o)
 		return
 	}
-	m := &protocol.FetchRecords{Partition: o.tp, Offset: o.position, MaxBytes: c.FetchBytes, Committed: c.ReadCommitted, Deadline: ctx.Mono() + fetchWait, Follower: follower}
+	m := &protocol.FetchRecords{
+		Partition: o.tp, Offset: o.position, LastEpoch: o.epoch, MaxBytes: c.FetchBytes, Committed: c.ReadCommitted, Deadline: ctx.Mono() + fetchWait, Follower: follower,
+	}
 	o.fetch = ctx.Request(reader, m, fetchWait+answerGrace)
 	c.fetches[o.fetch] = o
 }
@@ -53,6 +55,8 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 	o.fetch = 0
 	switch {
 	case o.phase != reading:
+	case m.DivergingEnd != nil:
+		c.diverged(ctx, o, *m.DivergingEnd)
 	case m.Code == protocol.OffsetOutOfRange && o.position >= 0 && !o.strict:
 		o.strict = true
 		c.read(ctx, o)
@@ -61,7 +65,7 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 			c.readLater(ctx, o)
 			return
 		}
-		o.position = c.reset() // retention was faster; what is out goes on
+		o.position, o.epoch = c.reset(), nil // retention was faster; what is out goes on
 		c.read(ctx, o)
 	case m.Code == protocol.CorruptMessage || m.Code == protocol.TopicAuthorizationFailed:
 		c.unreadable(ctx, o, m.Code, cmp.Or(m.Reason, "it cannot be read"))
@@ -86,15 +90,16 @@ func (c *consumer) arrived(ctx *actors.Context, o *owned, m *protocol.RecordsFet
 	if !o.opened {
 		c.give(ctx, o)
 	}
-	o.strict = false
+	if o.strict = false; m.Next > m.Offset {
+		o.epoch = m.LastEpoch
+	}
 	o.lane.fetched(records, min(m.Next, rest))
 	c.pump(ctx, o.by)
 	c.read(ctx, o)
 	c.commitSoon(ctx)
 }
 
-// begin is told where a partition begins or ends. Where that lies behind what was delivered, the log is not what it was (an unclean
-// election): the lease cannot go on.
+// begin is told where a partition begins or ends.
 func (c *consumer) begin(ctx *actors.Context, o *owned, offset int64) {
 	switch {
 	case !o.begun:
@@ -105,15 +110,34 @@ func (c *consumer) begin(ctx *actors.Context, o *owned, offset int64) {
 			c.commit(ctx)
 		}
 	case offset < o.delivered:
-		by := o.by
-		c.revoked(ctx, o, true)
-		c.withdraw(o)
-		c.assignTo(o, by)
-		o.lane.begin(offset)
-		o.clean = -1 // the group may be beyond it, and would pass over what is written there
+		c.goBack(ctx, o, offset)
 	default:
 		o.position = offset
 	}
+}
+
+// diverged is told that the log has lost what was read from end on. Source: KIP-320; SubscriptionState.maybeCompleteValidation.
+func (c *consumer) diverged(ctx *actors.Context, o *owned, end int64) {
+	if len(c.undecided[o.tp]) > 0 { // a transaction may yet move the group: from where that is then, it is found again
+		c.renew(ctx, o)
+		return
+	}
+	ctx.Logger().Warn("a log has lost records that a native consumer had read", "group", c.Group, "topic", o.topic, "partition", o.tp.Partition, "from", end, "to", o.position)
+	c.goBack(ctx, o, min(end, o.acked))
+	c.give(ctx, o)
+	c.read(ctx, o)
+	c.pump(ctx, o.by)
+	c.commitSoon(ctx)
+}
+
+// goBack begins again before what was delivered, under another lease: the log is not what it was (an unclean election).
+func (c *consumer) goBack(ctx *actors.Context, o *owned, offset int64) {
+	by := o.by
+	c.revoked(ctx, o, true)
+	c.withdraw(o)
+	c.assignTo(o, by)
+	o.lane.begin(offset)
+	o.clean = -1 // the group may be beyond it, and would pass over what is written there
 }
 
 // pump delivers to one actor what its credit allows, its partitions by turns.

@@ -29,6 +29,8 @@
 //   - In good order a partition is delivered to nobody else before its actor acknowledged, released, or let RevokeWait pass. Nobody can
 //     promise that to a member the coordinator has fenced (it was not heard of for a session): it loses its partitions with Lost set,
 //     and what it acknowledges from then on is not committed.
+//   - Where a log loses records that were read (an unclean election, a power loss with durability=os), the lease ends with Lost set, and the next
+//     begins where the logs part, or before it with what was not acknowledged. Reads and commits carry the leader epoch for that (KIP-320).
 //   - An actor that ends hands its partitions to the others of the same consumer; with the last of them the consumer leaves the group.
 //
 // # Producing
@@ -71,8 +73,8 @@
 //   - A Transact may be refused before its producer sees it, and the next one not: a consumer lets nobody commit what lies behind a gap.
 //   - The rules (lane, crew, isolation, partitioner, sequence) send nothing and wait for nothing, and are tested as such.
 //
-// Not done: regular expressions as subscriptions, compression, commits with metadata; leader epochs (KIP-320), so where a log has lost records that were read,
-// those written in their place may be passed over (docs/promises.md).
+// Not done: regular expressions as subscriptions, compression, commits with metadata. A Reader knows no leader epochs: where a log has lost
+// records that it read, it passes over those written in their place (docs/promises.md).
 //
 // Source: KIP-848, KIP-98, KIP-447, KIP-890; TransactionManager, ConsumerMembershipManager, CompletedFetch, BuiltInPartitioner, RecordAccumulator of Kafka 4.3.
 package client

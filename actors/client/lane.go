@@ -21,6 +21,7 @@ type lane struct {
 	acked     int64
 	delivered int64
 	position  int64
+	epoch     *protocol.LeaderEpoch // of what was read last, and so no earlier than that of anything before position; nil: not known
 	out       []unacknowledged
 	buffer    []protocol.Record
 	exact     bool // offsets are committed in transactions, and only there is known where the group is
@@ -36,6 +37,14 @@ type unacknowledged struct {
 // begin starts at an offset.
 func (l *lane) begin(offset int64) {
 	*l = lane{committed: l.committed, clean: offset, acked: offset, delivered: offset, position: offset, exact: l.exact}
+}
+
+// lastEpoch is what a commit says of the record before its offset.
+func (l *lane) lastEpoch() protocol.LeaderEpoch {
+	if l.epoch == nil {
+		return protocol.NoLeaderEpoch
+	}
+	return *l.epoch
 }
 
 // fetched takes what was read; next is where to read on. The buffer must be empty: one read at a time.

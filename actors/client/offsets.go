@@ -49,7 +49,7 @@ func (c *consumer) located(ctx *actors.Context, m *protocol.OffsetsFetched) {
 	case !m.Failed() && len(m.Offsets) == len(c.wanted):
 		for i, o := range c.wanted {
 			if row := &m.Offsets[i]; o.phase == locating && row.Code == protocol.None {
-				c.place(ctx, o, row.Offset)
+				c.place(ctx, o, row.Offset, row.LeaderEpoch)
 			}
 		}
 	}
@@ -68,7 +68,7 @@ func (c *consumer) locateAgain(ctx *actors.Context, o *owned) {
 }
 
 // place begins at an offset of the group or, if that is -1, where the reader says that the partition begins or ends.
-func (c *consumer) place(ctx *actors.Context, o *owned, offset int64) {
+func (c *consumer) place(ctx *actors.Context, o *owned, offset int64, epoch protocol.LeaderEpoch) {
 	o.phase = reading
 	if offset < 0 && o.begun {
 		o.lane.begin(o.acked) // nothing was ever committed
@@ -82,7 +82,9 @@ func (c *consumer) place(ctx *actors.Context, o *owned, offset int64) {
 		return
 	}
 	o.lane.committed, o.begun = offset, true
-	o.lane.begin(offset)
+	if o.lane.begin(offset); epoch >= 0 {
+		o.epoch = &epoch
+	}
 	c.give(ctx, o)
 	c.read(ctx, o)
 }
@@ -125,7 +127,7 @@ func (c *consumer) commitRequest() *protocol.CommitOffsets {
 	for _, o := range c.owned {
 		if o.dirty() {
 			c.rows = append(c.rows, o)
-			c.offsets = append(c.offsets, protocol.CommitOffset{Topic: o.topic, TopicID: o.tp.Topic, Partition: o.tp.Partition, Offset: o.acked, LeaderEpoch: protocol.NoLeaderEpoch})
+			c.offsets = append(c.offsets, protocol.CommitOffset{Topic: o.topic, TopicID: o.tp.Topic, Partition: o.tp.Partition, Offset: o.acked, LeaderEpoch: o.lastEpoch()})
 		}
 	}
 	if len(c.rows) == 0 {

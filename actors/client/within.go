@@ -89,7 +89,7 @@ func (c *consumer) commitWithin(ctx *actors.Context, m *within) {
 			from = out.Offsets[at].Offset
 		} else {
 			at = len(out.Offsets)
-			out.Offsets = append(out.Offsets, protocol.CommitOffset{Topic: o.topic, TopicID: o.tp.Topic, Partition: o.tp.Partition, LeaderEpoch: protocol.NoLeaderEpoch})
+			out.Offsets = append(out.Offsets, protocol.CommitOffset{Topic: o.topic, TopicID: o.tp.Topic, Partition: o.tp.Partition, LeaderEpoch: o.lastEpoch()})
 		}
 		if o.skips(from, d.From) {
 			ctx.Send(m.Refused(actors.RefusedUnknown))

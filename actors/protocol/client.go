@@ -143,6 +143,9 @@ type FetchRecords struct {
 	Committed bool          // read_committed
 	Deadline  time.Duration `wire:"left"`
 	Follower  bool          // a follower in sync may answer (KIP-392), with what it knows to be committed
+	// LastEpoch is that of the record before Offset, or of a later one that was read; nil if it is not known. By it a log finds that it is no longer
+	// the one that was read (KIP-320).
+	LastEpoch *LeaderEpoch
 }
 
 // Failed is the answer with code.
@@ -164,6 +167,10 @@ type RecordsFetched struct {
 	Batches []byte
 	// Aborted transactions with records in Batches, ordered by FirstOffset; of a read_committed fetch only.
 	Aborted []AbortedTransaction
+	// LastEpoch is that of the record before Next; nil if Next is Offset.
+	LastEpoch *LeaderEpoch
+	// DivergingEnd comes with OffsetOutOfRange if the log has lost what was read from there on. It lies before Offset.
+	DivergingEnd *int64
 }
 
 // Size is what the message weighs in a mailbox.

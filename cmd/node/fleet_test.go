@@ -128,10 +128,11 @@ func (f *fleet) one(ships ...*ship) string {
 }
 
 // create makes a topic by way of a ship, one partition on each live node, and returns it.
-func (s *ship) create(name string, partitions int32) *protocol.TopicResult {
+func (s *ship) create(name string, partitions int32, settings ...protocol.ConfigEntry) *protocol.TopicResult {
 	s.fleet.t.Helper()
 	var row *protocol.TopicResult
-	s.node.System().Ask(s.node.controller(), &protocol.CreateTopics{Topics: []protocol.NewTopic{{Name: name, Partitions: partitions, ReplicationFactor: -1}}}, 0, func(reply any, err error) {
+	topic := protocol.NewTopic{Name: name, Partitions: partitions, ReplicationFactor: -1, Configs: settings}
+	s.node.System().Ask(s.node.controller(), &protocol.CreateTopics{Topics: []protocol.NewTopic{topic}}, 0, func(reply any, err error) {
 		if err == nil {
 			row = &reply.(*protocol.TopicsCreated).Topics[0]
 		}
