@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -154,7 +155,8 @@ func (s *station) promote(ctx context.Context, wait time.Duration) (*mirror.Prog
 	p, err := s.progress(ctx)
 	if err == nil && p.SourceAway == nil {
 		carried := s.login.Carry(ctx, s.Connectors[2])
-		if p, err = s.progress(ctx); err == nil && p.GroupAway == nil { // which is told as what may be missing
+		p, err = s.progress(ctx)
+		if err == nil && (p.GroupAway == nil || !errors.Is(carried, mirror.ErrGroupAway)) { // that is told as what may be missing
 			err = carried
 		}
 	}

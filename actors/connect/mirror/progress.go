@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -295,6 +296,9 @@ func (f *flow) standing(ctx context.Context, target cluster, k followed, up kadm
 	return nil
 }
 
+// ErrGroupAway marks an error of Carry that is only about what the source does not tell of groups: the target has refused nothing.
+var ErrGroupAway = errors.New("not all groups were carried")
+
 // Carry has all groups be where they go on at the target, as far as they have no members there: what MirrorCheckpointConnector does in intervals, now.
 func (l Login) Carry(ctx context.Context, config connect.Config) error {
 	t := &checkpointTask{login: l, log: slog.Default()}
@@ -309,5 +313,8 @@ func (l Login) Carry(ctx context.Context, config connect.Config) error {
 		return err
 	}
 	t.checkpoint(ctx, time.Now())
-	return errors.Join(t.carry(ctx), away)
+	if err = t.carry(ctx); err != nil || away == nil {
+		return errors.Join(err, away)
+	}
+	return fmt.Errorf("%w: %w", ErrGroupAway, away)
 }
