@@ -113,6 +113,55 @@ func TestAQuietFileIsNotLeftAsSoonAsItIsRotated(t *testing.T) {
 	})
 }
 
+func TestAFileThatIsRotatedBeforeItsEndIsReachedIsNotLeftAtOnce(t *testing.T) {
+	tailing(t, func(t *testing.T, path string, _ func() *connecttest.Source) {
+		appendTo(t, path, "1\n")
+		quiet(t, path, time.Hour)
+		behind := &tail{path: path}
+		defer behind.close()
+		if _, ok, err := behind.line(); !ok {
+			t.Fatal(err)
+		}
+		rename(t, path, path+".1")
+		appendTo(t, path, "")
+		if next := behind.successor(time.Now()); next != "" {
+			t.Errorf("it goes on with %s", next)
+		}
+		if next := behind.successor(time.Now().Add(farewell)); next != path {
+			t.Errorf("later it goes on with %q", next)
+		}
+	})
+}
+
+// TestFilesThatWereRotatedBeforeShareTheirSeconds, or a source that is behind would not catch up with files that are rotated often.
+func TestFilesThatWereRotatedBeforeShareTheirSeconds(t *testing.T) {
+	tailing(t, func(t *testing.T, path string, _ func() *connecttest.Source) {
+		for _, ending := range []string{".3", ".2", ""} {
+			appendTo(t, path+ending, "1\n")
+			quiet(t, path+ending, time.Hour)
+		}
+		behind := &tail{path: path}
+		defer behind.close()
+		goOn := func(from string, after time.Duration, want string) {
+			t.Helper()
+			time.Sleep(after)
+			if err := behind.open(from); err != nil {
+				t.Fatal(err)
+			}
+			if next := behind.successor(time.Now()); next != want {
+				t.Errorf("behind %s comes %q, want %q", from, next, want)
+			}
+		}
+		goOn(path+".3", 0, "")
+		goOn(path+".3", farewell, path+".2")
+		rename(t, path, path+".1")
+		appendTo(t, path, "")
+		goOn(path+".2", 0, path+".1")
+		goOn(path+".1", 0, "")
+		goOn(path+".1", farewell, path)
+	})
+}
+
 func TestRotatedFilesAreReadToTheirEnds(t *testing.T) {
 	tailing(t, func(t *testing.T, path string, start func() *connecttest.Source) {
 		appendTo(t, path, "1\n2\n")

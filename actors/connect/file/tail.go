@@ -44,9 +44,13 @@ type tail struct {
 	file    *os.File // nil: there is none yet
 	head    head
 	written time.Time // to the file, when it was read last; zero: nobody knows
-	named   time.Time // when no other file had its name last; zero: that was never seen
 	at      int64     // where rest begins
 	rest    []byte    // read, and not given yet
+
+	// heir is a file that was seen to have the name at that time: all before it had lost the name by then, and share one farewell. With one each, a source that is
+	// behind would never catch up with files that are rotated often.
+	heir      fs.FileInfo // nil: none was seen
+	inherited time.Time
 }
 
 // resume opens the file that was read up to position. sum is "" if nobody knows how it began. If it is gone, the one is opened that came after it.
@@ -89,6 +93,9 @@ func (t *tail) after(written time.Time) string {
 
 func (t *tail) open(path string) (err error) {
 	t.close()
+	if path == t.path {
+		t.heir = nil
+	}
 	if t.file, err = bounded.Open(path); err != nil {
 		t.file = nil
 		return err
@@ -112,7 +119,7 @@ func (t *tail) close() {
 	if t.file != nil {
 		t.file.Close()
 	}
-	t.file, t.head, t.named, t.at, t.rest = nil, nil, time.Time{}, 0, nil
+	t.file, t.head, t.at, t.rest = nil, nil, 0, nil
 }
 
 // line is the next one, without what ends it; ok is false if there is none yet.
@@ -187,11 +194,14 @@ func (t *tail) successor(now time.Time) string {
 	if err != nil {
 		return ""
 	}
-	if named, err := os.Stat(t.path); err != nil || os.SameFile(info, named) {
-		t.named = now
+	named, err := os.Stat(t.path)
+	if err != nil || os.SameFile(info, named) {
 		return ""
 	}
-	if now.Sub(info.ModTime()) < farewell || now.Sub(t.named) < farewell {
+	if t.heir == nil || os.SameFile(info, t.heir) {
+		t.heir, t.inherited = named, now
+	}
+	if now.Sub(info.ModTime()) < farewell || now.Sub(t.inherited) < farewell {
 		return ""
 	}
 	paths := append(t.rotated(), t.path)
