@@ -187,6 +187,20 @@ func TestRotatedFilesAreReadToTheirEnds(t *testing.T) {
 	})
 }
 
+func TestLinesThatAreLeftOutAreNotTheEndOfARotatedFile(t *testing.T) {
+	tailing(t, func(t *testing.T, path string, _ func() *connecttest.Source) {
+		appendTo(t, path, "1\n")
+		s := connecttest.StartSource(t, Source, connect.Config{"file": path, "topic": "t", "format": "json", "errors.tolerance": "all"})
+		expect(t, s, "1")
+		rename(t, path, path+".1")
+		appendTo(t, path, "4\n")
+		expect(t, s) // for all that the source knows it was written to just now
+		appendTo(t, path+".1", strings.Repeat(strings.Repeat("x", pollBytes/8)+"\n", 9)+"2\n3\n")
+		quiet(t, path+".1", time.Hour)
+		expect(t, s, "2", "3", "4")
+	})
+}
+
 func TestFilesBehindOneThatIsGoneAreRead(t *testing.T) {
 	tailing(t, func(t *testing.T, path string, start func() *connecttest.Source) {
 		write := func(path, text string, since time.Duration) {

@@ -64,7 +64,8 @@ func (s *source) Poll(ctx context.Context) (records []connect.Record, err error)
 	} else if cut {
 		s.log.Warn("the file was cut, and is read from its start, behind what is left in a copy of it", "file", s.tail.path)
 	}
-	for began := s.tail.at; len(records) < s.batch && s.tail.at-began < pollBytes; {
+	began := s.tail.at
+	for len(records) < s.batch && s.tail.at-began < pollBytes {
 		line, ok, err := s.tail.line()
 		if err != nil {
 			return nil, err
@@ -76,7 +77,7 @@ func (s *source) Poll(ctx context.Context) (records []connect.Record, err error)
 			return nil, err
 		}
 	}
-	if len(records) > 0 {
+	if s.tail.at != began { // also if all lines were left out: the file may have more
 		return records, nil
 	}
 	if next := s.tail.successor(time.Now()); next != "" {
