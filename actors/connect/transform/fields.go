@@ -176,7 +176,11 @@ var valueToKeyPlugin = connect.TransformPlugin{
 	},
 	New: func(config connect.Config) (connect.Transform, error) {
 		c := valueToKey{nulls: defaultsOf(config), known: remembered[*connect.Schema]{}}
-		for _, field := range config.List("fields") {
+		fields := config.List("fields")
+		for i, field := range fields {
+			if slices.Contains(fields[:i], field) { // Source: ConfigDef.parseValue.
+				continue
+			}
 			path, err := parsePath(config, field)
 			if err != nil {
 				return nil, err

@@ -22,6 +22,18 @@ func TestAFieldThatIsFlattenedToAnothersName(t *testing.T) {
 	}
 }
 
+func TestAFieldThatIsNamedTwiceIsInTheKeyOnce(t *testing.T) {
+	apply, err := valueToKeyPlugin.New(valueToKeyPlugin.Settings.Filled(connect.Config{"fields": "b,a,b"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	schema := &connect.Schema{Type: connect.TypeStruct, Fields: []connect.Field{{Name: "a", Schema: connect.StringSchema}, {Name: "b", Schema: connect.StringSchema}}}
+	r, _, err := apply(connect.Record{Value: connect.Data{Schema: schema, Value: &connect.Struct{Schema: schema, Values: []any{"1", "2"}}}})
+	if got := connect.TextOf(r.Key.Value); got != "Struct{b=2,a=1}" {
+		t.Error(got, err)
+	}
+}
+
 func TestAFieldThatIsRenamedToAnothersName(t *testing.T) {
 	const class, schema = kafkaClasses + "ReplaceField$Value", `{"type":"struct","fields":[{"type":"int32","field":"a"},{"type":"int32","field":"b"}]}`
 	for renames, want := range map[string]string{"a:b": `t {"b":1}`, "b:a": `t {"a":2}`, "a:c,b:c": `t {"c":2}`} {
