@@ -34,6 +34,35 @@ func TestAFieldThatIsNamedTwiceIsInTheKeyOnce(t *testing.T) {
 	}
 }
 
+func TestAFieldOfAnEventThatIsAddedUnderAnothersName(t *testing.T) {
+	row := &connect.Schema{Type: connect.TypeStruct}
+	var values []any
+	for _, name := range []string{"id", "aggregatetype", "aggregateid", "payload", "op", deletedField} {
+		row.Fields, values = append(row.Fields, connect.Field{Name: name, Schema: connect.StringSchema}), append(values, "x")
+	}
+	envelope := &connect.Schema{Type: connect.TypeStruct, Name: "t.Envelope", Fields: []connect.Field{{Name: "after", Schema: row}, {Name: "op", Schema: connect.StringSchema}}}
+	event := connect.Data{Schema: envelope, Value: &connect.Struct{Schema: envelope, Values: []any{&connect.Struct{Schema: row, Values: values}, "c"}}}
+	for _, x := range []struct {
+		plugin connect.TransformPlugin
+		config connect.Config
+	}{
+		{unwrapPlugin, connect.Config{"add.fields": "op", "add.fields.prefix": ""}},
+		{unwrapPlugin, connect.Config{"delete.tombstone.handling.mode": "rewrite"}},
+		{outboxPlugin, connect.Config{"table.fields.additional.placement": "op:envelope:payload"}},
+		{outboxPlugin, connect.Config{"table.fields.additional.placement": "op:envelope:id,id:envelope"}},
+	} {
+		apply, err := x.plugin.New(x.plugin.Settings.Filled(x.config))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 2 { // schemas are remembered
+			if r, _, err := apply(connect.Record{Value: event}); err == nil || !strings.Contains(err.Error(), "duplication") {
+				t.Errorf("%v: %s, %v", x.config, connect.TextOf(r.Value.Value), err)
+			}
+		}
+	}
+}
+
 func TestAFieldThatIsRenamedToAnothersName(t *testing.T) {
 	const class, schema = kafkaClasses + "ReplaceField$Value", `{"type":"struct","fields":[{"type":"int32","field":"a"},{"type":"int32","field":"b"}]}`
 	for renames, want := range map[string]string{"a:b": `t {"b":1}`, "b:a": `t {"a":2}`, "a:c,b:c": `t {"c":2}`} {

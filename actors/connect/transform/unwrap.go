@@ -120,7 +120,10 @@ func (c *unwrap) row(e event, row connect.Data, deleted bool) (connect.Data, err
 	if err != nil {
 		return row, err
 	}
-	schema, _ := c.known.of(e.envelope.Schema, func() (*connect.Schema, error) { return c.schema(e, s.Schema), nil })
+	schema, err := c.known.of(e.envelope.Schema, func() (*connect.Schema, error) { return c.schema(e, s.Schema) })
+	if err != nil {
+		return row, err
+	}
 	values := c.nulls.all(s)
 	if c.rewrite {
 		values = append(values, fmt.Sprint(deleted))
@@ -133,7 +136,7 @@ func (c *unwrap) row(e event, row connect.Data, deleted bool) (connect.Data, err
 	return connect.Data{Schema: schema, Value: &connect.Struct{Schema: schema, Values: values}}, nil
 }
 
-func (c *unwrap) schema(e event, row *connect.Schema) *connect.Schema {
+func (c *unwrap) schema(e event, row *connect.Schema) (*connect.Schema, error) {
 	s := row.Clone()
 	s.Optional = false
 	if c.rewrite {
@@ -144,7 +147,7 @@ func (c *unwrap) schema(e event, row *connect.Schema) *connect.Schema {
 			s.Fields = append(s.Fields, connect.Field{Name: m.name, Schema: c.orNull(d.Schema)})
 		}
 	}
-	return s
+	return s, distinct(s)
 }
 
 func (c *unwrap) freeRow(e event, row connect.Data, deleted bool) (connect.Data, error) {
