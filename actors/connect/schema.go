@@ -119,6 +119,18 @@ func (s *Schema) OrNull() *Schema {
 	return c
 }
 
+// CheckNames refuses two fields with one name; it does not look into them. Source: SchemaBuilder.field.
+func (s *Schema) CheckNames() error {
+	taken := map[string]bool{}
+	for _, field := range s.Fields {
+		if taken[field.Name] {
+			return fmt.Errorf("Cannot create field because of field name duplication %s", field.Name)
+		}
+		taken[field.Name] = true
+	}
+	return nil
+}
+
 // partsMax bounds a schema from outside. Where types have names, a kilobyte describes millions of fields: each has two of the one before.
 const partsMax = 50_000
 

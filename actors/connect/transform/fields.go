@@ -126,24 +126,12 @@ func (c *replaceField) change(d connect.Data) (connect.Data, error) {
 	}
 	chosen, err := c.known.of(s.Schema, func() (selection, error) {
 		chosen := choose(s.Schema, c.name)
-		return chosen, distinct(chosen.schema)
+		return chosen, chosen.schema.CheckNames()
 	})
 	if err != nil {
 		return d, err
 	}
 	return chosen.of(s, c.nulls), nil
-}
-
-// distinct refuses two fields with one name. Source: SchemaBuilder.field.
-func distinct(s *connect.Schema) error {
-	taken := map[string]bool{}
-	for _, field := range s.Fields {
-		if taken[field.Name] {
-			return fmt.Errorf("Cannot create field because of field name duplication %s", field.Name)
-		}
-		taken[field.Name] = true
-	}
-	return nil
 }
 
 // choose has the fields that name keeps.

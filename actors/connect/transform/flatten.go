@@ -38,7 +38,7 @@ func (c flatten) change(d connect.Data) (connect.Data, error) {
 		if err := c.schema(flat, "", s.Schema, false); err != nil {
 			return nil, err
 		}
-		return flat, distinct(flat)
+		return flat, flat.CheckNames()
 	})
 	if err != nil {
 		return d, err

@@ -217,7 +217,7 @@ func (c *outbox) value(row connect.Data, by string) (connect.Data, error) {
 	schema := c.known[key]
 	if schema == nil {
 		schema = &connect.Schema{Type: connect.TypeStruct, Name: strings.TrimSuffix(row.Schema.Name, "Value") + by + ".Value", Version: int(n), Fields: fields}
-		if err := distinct(schema); err != nil {
+		if err := schema.CheckNames(); err != nil {
 			return connect.Data{}, err
 		}
 		if len(c.known) >= rememberedMax {

@@ -147,7 +147,7 @@ func (c *unwrap) schema(e event, row *connect.Schema) (*connect.Schema, error) {
 			s.Fields = append(s.Fields, connect.Field{Name: m.name, Schema: c.orNull(d.Schema)})
 		}
 	}
-	return s, distinct(s)
+	return s, s.CheckNames()
 }
 
 func (c *unwrap) freeRow(e event, row connect.Data, deleted bool) (connect.Data, error) {
