@@ -144,6 +144,9 @@ func (r *jsonReader) build(j *jsonSchema) (_ *connect.Schema, err error) {
 				return nil, fmt.Errorf("field %s: %w", j.Fields[i].Field, err)
 			}
 		}
+		if err := s.CheckNames(); err != nil {
+			return nil, err
+		}
 	}
 	if s.Key, err = r.build(j.Keys); err != nil {
 		return nil, err

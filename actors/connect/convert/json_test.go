@@ -32,6 +32,13 @@ func TestWhatKafkaReadsWronglyIsRefused(t *testing.T) {
 	}
 }
 
+func TestASchemaWithAFieldTwiceIsRefused(t *testing.T) {
+	const record = `{"schema":{"type":"struct","fields":[{"type":"int8","field":"a"},{"type":"int8","optional":true,"field":"a"}]},"payload":{"a":1}}`
+	if d, err := newTestJSON(t, nil).Read("t", []byte(record)); err == nil || !strings.Contains(err.Error(), "duplication") {
+		t.Error(connect.TextOf(d.Value), err)
+	}
+}
+
 // TestWhatIsLeftOutStandsForLittle has records of some kilobytes that were gigabytes for whoever wrote them out.
 func TestWhatIsLeftOutStandsForLittle(t *testing.T) {
 	doubled := `{"type":"int8","default":1}`
