@@ -224,6 +224,9 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 		return nil
 	}
 	r.heading, r.id, r.at = nil, nil, nil // a heading without the columns of the mode would have all rows asked for
+	if err := h.schema.CheckNames(); err != nil {
+		return fmt.Errorf("%w: give one of these columns of the query another name with AS", err)
+	}
 	if r.mode == incrementing || r.mode == both {
 		if r.id, err = h.find("incrementing.column.name", r.idName); err != nil {
 			return err

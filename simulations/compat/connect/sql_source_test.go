@@ -5,12 +5,14 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	connectsql "github.com/troupe-broker/troupe/actors/connect/sql"
+	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 // readerOf starts the one task of a source.
@@ -90,6 +92,27 @@ func TestSQLSourceTypes(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestSQLSourceRefusesTwoColumnsOfOneName: a join can have them.
+func TestSQLSourceRefusesTwoColumnsOfOneName(t *testing.T) {
+	db, err := process.StartPostgres("127.0.0.1:23448", nil)
+	if err != nil {
+		t.Skipf("no PostgreSQL: %v", err)
+	}
+	defer db.Remove()
+	s, err := readerOf(t, connect.Config{"connection.url": db.URL("postgres"), "mode": "bulk", "query": "SELECT * FROM (SELECT 1 AS id) a, (SELECT 2 AS id) b", "topic.prefix": "t"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Stop()
+	records, err := s.Poll(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "duplication id") {
+		t.Error(err)
+	}
+	for _, r := range records {
+		t.Error(connect.TextOf(r.Value.Value))
+	}
 }
 
 // TestSQLSourceEachRowOnce reads rows while they are written and the server is killed. The offset of the last record is kept with the records, as exactly-once
