@@ -37,14 +37,22 @@ var plain = map[string]debezium.Codec{
 	"tsvector": debezium.NamedText(tsvectorName),
 }
 
-// money reads what the server writes with lc_monetary=C: -$1,234.50.
-func money(mode string, digits int) debezium.Codec {
+// money reads what the server writes with lc_monetary=C: -$1,234.50. Stored is a whole number of the smallest unit, so the point is in the wrong place where the
+// database has another number of digits behind it than two: that is point. digits is the scale of the schema.
+func money(mode string, digits, point int) debezium.Codec {
 	c := debezium.Numeric(mode, 1, digits)
 	if mode == "precise" {
 		c.Schema.Parameters = map[string]string{"scale": strconv.Itoa(digits)}
 	}
 	inner := c.Parse
-	c.Parse = func(s string) (any, error) { return inner(strings.NewReplacer("$", "", ",", "").Replace(s)) }
+	c.Parse = func(s string) (any, error) {
+		d, err := connect.ParseDecimal(strings.NewReplacer("$", "", ",", "").Replace(s), 2)
+		if err != nil {
+			return nil, err
+		}
+		d.Scale = int32(point)
+		return inner(d.String())
+	}
 	return c
 }
 

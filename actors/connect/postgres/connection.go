@@ -20,9 +20,10 @@ import (
 // readBuffer is how much is read of a connection at once.
 const readBuffer = 256 << 10
 
-// written is how the server has to write values for the codecs to read them, whatever its own settings are.
+// written is how the server has to write values for the codecs to read them, whatever its own settings are. lc_monetary is not among them: who set it
+// while he connects could not ask any more what it was (plainMoney).
 var written = map[string]string{
-	"datestyle": "ISO", "timezone": "UTC", "intervalstyle": "postgres", "bytea_output": "hex", "extra_float_digits": "3", "lc_monetary": "C", "client_encoding": "UTF8",
+	"datestyle": "ISO", "timezone": "UTC", "intervalstyle": "postgres", "bytea_output": "hex", "extra_float_digits": "3", "client_encoding": "UTF8",
 	"statement_timeout": "0", "idle_in_transaction_session_timeout": "0",
 }
 
@@ -88,6 +89,21 @@ func dial(ctx context.Context, config connect.Config) (*pgx.Conn, error) {
 	return conn, nil
 }
 
+// moneyPointMax is the most digits that the server gives money behind the point. Source: cash_out.
+const moneyPointMax = 10
+
+// plainMoney has a connection write money as the codec reads it, and answers how many digits it had behind the point until then.
+func plainMoney(ctx context.Context, db *pgx.Conn) (point int, err error) {
+	if err := db.QueryRow(ctx, "SELECT scale('0'::money::numeric)").Scan(&point); err != nil {
+		return 0, explain(err)
+	}
+	if point < 0 || point > moneyPointMax {
+		return 0, fmt.Errorf("the server says that money has %d digits behind the point", point)
+	}
+	_, err = db.Exec(ctx, "SET lc_monetary = 'C'")
+	return point, explain(err)
+}
+
 // dialReplication opens one for the replication protocol.
 func dialReplication(ctx context.Context, config connect.Config) (*connection, error) {
 	c, err := address(config)
@@ -95,7 +111,7 @@ func dialReplication(ctx context.Context, config connect.Config) (*connection, e
 		return nil, err
 	}
 	out := &connection{}
-	c.RuntimeParams["replication"] = "database"
+	c.RuntimeParams["replication"], c.RuntimeParams["lc_monetary"] = "database", "C"
 	c.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
 		out.buffer = bufio.NewReaderSize(r, readBuffer)
 		return pgproto3.NewFrontend(out.buffer, w)

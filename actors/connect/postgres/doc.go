@@ -60,8 +60,9 @@
 // The log does not have a large value that an update did not touch, unless the table has REPLICA IDENTITY FULL. Events have unavailable.value.placeholder for it. Where the type
 // has no room for that, as in numerics and arrays of floats, they have a zero or a null, and a header __troupe.unavailable with the name of the field.
 //
-// Money is read with two digits behind the point, whatever lc_monetary the database has: where that has none or three, ¥1234 and 1.234 KWD are 12.34 in events.
-// money.fraction.digits is the scale of their schema, and moves no point.
+// Money has its point where lc_monetary has it for database.user, after database.initial.statements: ¥1234 is 1234, and 1.234 KWD is 1.234. money.fraction.digits
+// is the scale of its schema, unless that would cut digits off: Debezium rounds then. In filters of signals, and as text in values of unknown types (arrays of money), it
+// has two digits behind the point all the same: both amounts are $12.34 there.
 //
 // The log has types by their numbers. One that was dropped before the connector has last connected is unknown to it, also in older changes.
 //

@@ -61,7 +61,7 @@ var settings = slices.Concat(connect.Settings{
 	{Name: "message.prefix.include.list", Type: connect.List, Valid: debezium.ValidPattern, Group: "Events", Doc: "Regular expressions for the prefixes of logical decoding messages to read; all without it."},
 	{Name: "message.prefix.exclude.list", Type: connect.List, Valid: debezium.ValidPattern, Group: "Events", Doc: "Those for prefixes not to read."},
 
-	{Name: "money.fraction.digits", Type: connect.Int, Default: "2", Valid: connect.AtLeast(0), Importance: connect.Low, Group: "Values", Doc: "How many digits money has behind the point."},
+	{Name: "money.fraction.digits", Type: connect.Int, Default: "2", Valid: connect.AtLeast(0), Importance: connect.Low, Group: "Values", Doc: "How many digits money has behind the point in events, unless it has more in the database."},
 	{Name: "time.precision.mode", Type: connect.Text, Default: "adaptive", Valid: connect.OneOf("adaptive", "adaptive_time_microseconds", "connect", "isostring", "microseconds", "nanoseconds"), Group: "Values", Doc: "What times become."},
 	{Name: "interval.handling.mode", Type: connect.Text, Default: "numeric", Valid: connect.OneOf("numeric", "string"), Group: "Values", Doc: "What intervals become: microseconds, or text as ISO 8601 has it."},
 	{Name: "hstore.handling.mode", Type: connect.Text, Default: "json", Valid: connect.OneOf("json", "map"), Group: "Values", Doc: "What hstore becomes."},

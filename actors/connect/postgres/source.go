@@ -165,6 +165,9 @@ func (s *source) reconnect(ctx context.Context) (err error) {
 	if s.db, err = dial(ctx, s.task.Config); err != nil {
 		return err
 	}
+	if s.forms.moneyPoint, err = plainMoney(ctx, s.db); err != nil {
+		return err
+	}
 	s.types, err = loadTypes(ctx, s.db)
 	return err
 }

@@ -27,6 +27,7 @@ type dataTypes map[uint32]*dataType
 type forms struct {
 	decimal, time, interval, binary, hstore string
 	moneyDigits                             int
+	moneyPoint                              int  // no setting: the digits that money has behind the point in the database
 	unknown                                 bool // include.unknown.datatypes
 	anyLabel                                bool // no setting: see relation
 }
@@ -106,7 +107,7 @@ func (f forms) known(t *dataType, modifier int32) (debezium.Codec, bool) {
 		digits, scale := int((modifier-4)>>16), int((modifier-4)<<21>>21)
 		return debezium.Numeric(f.decimal, digits-min(scale, 0), max(scale, 0)), true
 	case "money":
-		return money(f.decimal, f.moneyDigits), true
+		return money(f.decimal, max(f.moneyDigits, f.moneyPoint), f.moneyPoint), true
 	case "bytea":
 		return debezium.Binary(f.binary, func(s string) ([]byte, error) {
 			digits, ok := strings.CutPrefix(s, `\x`)
