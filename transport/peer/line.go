@@ -321,7 +321,7 @@ func (l *line) close() {
 	if l.writing {
 		l.buf = nil // it is still the connection's
 	}
-	l.conn, l.inlet, l.parting = nil, nil, nil
+	l.conn, l.inlet, l.parting, l.large = nil, nil, nil, nil
 }
 
 // push adds a message to the queue; false if that is at its bound.
