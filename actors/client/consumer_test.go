@@ -117,16 +117,27 @@ const broughtEpoch protocol.LeaderEpoch = 3
 // brings answers a fetch with n records.
 func (s *stage) brings(m *protocol.FetchRecords, n int) {
 	s.t.Helper()
-	b := record.NewBuilder(record.Options{})
-	for range n {
-		b.Append(1, nil, []byte("v"), nil)
+	s.bringsOf(m, n, broughtEpoch)
+}
+
+// bringsOf answers a fetch with a batch of n records for each of the epochs.
+func (s *stage) bringsOf(m *protocol.FetchRecords, n int, epochs ...protocol.LeaderEpoch) {
+	s.t.Helper()
+	answer := &protocol.RecordsFetched{Answer: protocol.Answer{ID: m.ID}, Offset: m.Offset, Next: m.Offset}
+	for _, epoch := range epochs {
+		b := record.NewBuilder(record.Options{})
+		for range n {
+			b.Append(1, nil, []byte("v"), nil)
+		}
+		out, err := b.Build()
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		out.SetBaseOffset(answer.Next)
+		out.SetLeaderEpoch(int32(epoch))
+		answer.Batches, answer.Next, answer.LastEpoch = append(answer.Batches, out...), out.NextOffset(), &epoch
 	}
-	out, err := b.Build()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	out.SetBaseOffset(m.Offset)
-	s.do(&protocol.RecordsFetched{Answer: protocol.Answer{ID: m.ID}, Offset: m.Offset, Next: m.Offset + int64(n), Batches: out, LastEpoch: new(broughtEpoch)})
+	s.do(answer)
 }
 
 func ack(d *protocol.Delivered) *protocol.Acknowledge {
@@ -503,6 +514,45 @@ func TestAGroupFollowsALogThatWentBack(t *testing.T) {
 		if r := take[*protocol.PartitionRevoked](s); commit.Offsets[0].Offset != 5 || r.Committed != 5 {
 			t.Errorf("%+v, %+v", commit.Offsets, r)
 		}
+	}
+}
+
+// librdkafka and franz-go order positions by their epochs first: from a later one than that of its records they would not move the group.
+func TestACommitHasTheEpochOfTheRecordBeforeIt(t *testing.T) {
+	for next, want := range map[int64]protocol.LeaderEpoch{11: 1, 12: 1, 13: 2, 14: 2, 15: 5, 16: 5} {
+		for _, transaction := range []bool{false, true} {
+			s := newStage(t, Consumption{Members: []actors.PID{alice}, Credit: int(next - 10)})
+			_, fetch := s.owns()
+			s.bringsOf(fetch, 2, 1, 2, 5)
+			if d := take[*protocol.Delivered](s); transaction {
+				s.do(&within{Head: protocol.Head{ReplyTo: bob, ID: 7}, done: []*protocol.Delivered{d}, name: "x", id: 5, epoch: 1})
+			} else {
+				s.do(ack(d))
+				s.last = s.Advance(s.c.CommitEvery)
+			}
+			if row := take[*protocol.CommitOffsets](s).Offsets[0]; row.Offset != next || row.LeaderEpoch != want {
+				t.Errorf("offset %d with epoch %d, want %d with %d", row.Offset, row.LeaderEpoch, next, want)
+			}
+		}
+	}
+}
+
+// What was read and not acknowledged may be of other epochs when it is read again. With too early a one the log would seem to have lost it.
+func TestEpochsOfWhatIsReadAgainAreForgotten(t *testing.T) {
+	s := newStage(t, Consumption{Members: []actors.PID{alice}})
+	at, fetch := s.owns()
+	s.bringsOf(fetch, 2, 1, 2)
+	s.do(&protocol.Acknowledge{Lease: at.Lease, Next: 11})
+	s.do(&protocol.DeliveryRefused{Lease: at.Lease})
+	s.last = s.Advance(retryWait)
+	if fetch = take[*protocol.FetchRecords](s); fetch.Offset != 11 || *fetch.LastEpoch != 1 {
+		t.Errorf("offset %d with epoch %d", fetch.Offset, *fetch.LastEpoch)
+	}
+	s.bringsOf(fetch, 1, 5)
+	fetch = take[*protocol.FetchRecords](s)
+	s.do(&protocol.RecordsFetched{Answer: protocol.Answer{ID: fetch.ID}, Offset: 12, Next: 20, LastEpoch: new(protocol.LeaderEpoch(6))}) // a gap
+	if next := take[*protocol.FetchRecords](s); *fetch.LastEpoch != 5 || *next.LastEpoch != 6 {
+		t.Errorf("epochs %d and %d", *fetch.LastEpoch, *next.LastEpoch)
 	}
 }
 

@@ -25,8 +25,9 @@ func (c *consumer) read(ctx *actors.Context, o *owned) {
 		c.readLater(ctx, o)
 		return
 	}
-	m := &protocol.FetchRecords{
-		Partition: o.tp, Offset: o.position, LastEpoch: o.epoch, MaxBytes: c.FetchBytes, Committed: c.ReadCommitted, Deadline: ctx.Mono() + fetchWait, Follower: follower,
+	m := &protocol.FetchRecords{Partition: o.tp, Offset: o.position, MaxBytes: c.FetchBytes, Committed: c.ReadCommitted, Deadline: ctx.Mono() + fetchWait, Follower: follower}
+	if epoch := o.epochs.before(o.position); epoch >= 0 && o.position >= 0 {
+		m.LastEpoch = &epoch
 	}
 	o.fetch = ctx.Request(reader, m, fetchWait+answerGrace)
 	c.fetches[o.fetch] = o
@@ -65,7 +66,7 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 			c.readLater(ctx, o)
 			return
 		}
-		o.position, o.epoch = c.reset(), nil // retention was faster; what is out goes on
+		o.position = c.reset() // retention was faster; what is out goes on
 		c.read(ctx, o)
 	case m.Code == protocol.CorruptMessage || m.Code == protocol.TopicAuthorizationFailed:
 		c.unreadable(ctx, o, m.Code, cmp.Or(m.Reason, "it cannot be read"))
@@ -90,10 +91,9 @@ func (c *consumer) arrived(ctx *actors.Context, o *owned, m *protocol.RecordsFet
 	if !o.opened {
 		c.give(ctx, o)
 	}
-	if o.strict = false; m.Next > m.Offset {
-		o.epoch = m.LastEpoch
-	}
-	o.lane.fetched(records, min(m.Next, rest))
+	next := min(m.Next, rest)
+	o.strict, o.epochs = false, o.epochs.read(m, o.acked, next)
+	o.lane.fetched(records, next)
 	c.pump(ctx, o.by)
 	c.read(ctx, o)
 	c.commitSoon(ctx)

@@ -71,7 +71,7 @@
 //   - Offsets that went into transactions are committed by nothing else, or an older one could come last. Where the group is only its coordinator knows
 //     then, and only when the transaction is over: until then its partitions are given to no other actor.
 //   - A Transact may be refused before its producer sees it, and the next one not: a consumer lets nobody commit what lies behind a gap.
-//   - The rules (lane, crew, isolation, partitioner, sequence) send nothing and wait for nothing, and are tested as such.
+//   - The rules (lane, history, crew, isolation, partitioner, sequence) send nothing and wait for nothing, and are tested as such.
 //
 // Not done: regular expressions as subscriptions, compression, commits with metadata. A Reader knows no leader epochs: where a log has lost
 // records that it read, it passes over those written in their place (docs/promises.md).

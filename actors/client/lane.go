@@ -21,7 +21,7 @@ type lane struct {
 	acked     int64
 	delivered int64
 	position  int64
-	epoch     *protocol.LeaderEpoch // of what was read last, and so no earlier than that of anything before position; nil: not known
+	epochs    history // from the record before acked up to position
 	out       []unacknowledged
 	buffer    []protocol.Record
 	exact     bool // offsets are committed in transactions, and only there is known where the group is
@@ -37,14 +37,6 @@ type unacknowledged struct {
 // begin starts at an offset.
 func (l *lane) begin(offset int64) {
 	*l = lane{committed: l.committed, clean: offset, acked: offset, delivered: offset, position: offset, exact: l.exact}
-}
-
-// lastEpoch is what a commit says of the record before its offset.
-func (l *lane) lastEpoch() protocol.LeaderEpoch {
-	if l.epoch == nil {
-		return protocol.NoLeaderEpoch
-	}
-	return *l.epoch
 }
 
 // fetched takes what was read; next is where to read on. The buffer must be empty: one read at a time.
@@ -112,7 +104,7 @@ func (l *lane) drop(c *credit) {
 		c.bytes += u.bytes
 	}
 	l.out, l.buffer = nil, nil
-	l.delivered, l.position = l.acked, l.acked
+	l.delivered, l.position, l.epochs = l.acked, l.acked, l.epochs.only(l.acked)
 }
 
 // skips reports whether something between two offsets is delivered and not acknowledged.

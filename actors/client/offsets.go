@@ -82,9 +82,8 @@ func (c *consumer) place(ctx *actors.Context, o *owned, offset int64, epoch prot
 		return
 	}
 	o.lane.committed, o.begun = offset, true
-	if o.lane.begin(offset); epoch >= 0 {
-		o.epoch = &epoch
-	}
+	o.lane.begin(offset)
+	o.epochs = history{{epoch, offset}}
 	c.give(ctx, o)
 	c.read(ctx, o)
 }
@@ -127,7 +126,7 @@ func (c *consumer) commitRequest() *protocol.CommitOffsets {
 	for _, o := range c.owned {
 		if o.dirty() {
 			c.rows = append(c.rows, o)
-			c.offsets = append(c.offsets, protocol.CommitOffset{Topic: o.topic, TopicID: o.tp.Topic, Partition: o.tp.Partition, Offset: o.acked, LeaderEpoch: o.lastEpoch()})
+			c.offsets = append(c.offsets, protocol.CommitOffset{Topic: o.topic, TopicID: o.tp.Topic, Partition: o.tp.Partition, Offset: o.acked, LeaderEpoch: o.epochs.before(o.acked)})
 		}
 	}
 	if len(c.rows) == 0 {

@@ -89,13 +89,14 @@ func (c *consumer) commitWithin(ctx *actors.Context, m *within) {
 			from = out.Offsets[at].Offset
 		} else {
 			at = len(out.Offsets)
-			out.Offsets = append(out.Offsets, protocol.CommitOffset{Topic: o.topic, TopicID: o.tp.Topic, Partition: o.tp.Partition, LeaderEpoch: o.lastEpoch()})
+			out.Offsets = append(out.Offsets, protocol.CommitOffset{Topic: o.topic, TopicID: o.tp.Topic, Partition: o.tp.Partition})
 		}
 		if o.skips(from, d.From) {
 			ctx.Send(m.Refused(actors.RefusedUnknown))
 			return
 		}
 		out.Offsets[at].Offset = max(from, min(d.Next, o.delivered))
+		out.Offsets[at].LeaderEpoch = o.epochs.before(out.Offsets[at].Offset)
 	}
 	shard, code := c.Routes.Coordinator(c.Group)
 	if code != protocol.None {

@@ -143,7 +143,7 @@ type FetchRecords struct {
 	Committed bool          // read_committed
 	Deadline  time.Duration `wire:"left"`
 	Follower  bool          // a follower in sync may answer (KIP-392), with what it knows to be committed
-	// LastEpoch is that of the record before Offset, or of a later one that was read; nil if it is not known. By it a log finds that it is no longer
+	// LastEpoch is that of the record before Offset, or of the next where there is none; nil if it is not known. By it a log finds that it is no longer
 	// the one that was read (KIP-320).
 	LastEpoch *LeaderEpoch
 }
