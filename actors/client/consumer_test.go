@@ -577,11 +577,14 @@ func TestAConsumerGoesBackToWhereTheLogsPart(t *testing.T) {
 		lost.DivergingEnd = new(int64(12))
 		s.do(lost)
 		again, fetch := take[*protocol.PartitionAssigned](s), take[*protocol.FetchRecords](s)
-		if again.Offset != x.want || again.Number == at.Number || !take[*protocol.PartitionRevoked](s).Lost || fetch.Offset != x.want || fetch.LastEpoch != nil {
+		if again.Offset != x.want || again.Number == at.Number || !take[*protocol.PartitionRevoked](s).Lost || fetch.Offset != x.want {
 			t.Errorf("%+v", s.last)
 		}
+		if fetch.LastEpoch == nil || *fetch.LastEpoch != broughtEpoch {
+			t.Errorf("it would not notice if the next leader had still less: %+v", fetch)
+		}
 		s.last = s.Advance(s.c.CommitEvery)
-		if row := take[*protocol.CommitOffsets](s).Offsets[0]; row.Offset != x.want || row.LeaderEpoch != protocol.NoLeaderEpoch {
+		if row := take[*protocol.CommitOffsets](s).Offsets[0]; row.Offset != x.want || row.LeaderEpoch != broughtEpoch {
 			t.Errorf("%+v", row)
 		}
 	}

@@ -104,13 +104,13 @@ func (c *consumer) begin(ctx *actors.Context, o *owned, offset int64) {
 	switch {
 	case !o.begun:
 		o.begun = true
-		o.lane.begin(offset)
+		o.lane.begin(offset, protocol.NoLeaderEpoch)
 		if c.Latest { // the end moves on: who reads next would pass over what lies between
 			o.clean, o.unplaced = -1, true
 			c.commit(ctx)
 		}
 	case offset < o.delivered:
-		c.goBack(ctx, o, offset)
+		c.goBack(ctx, o, offset, protocol.NoLeaderEpoch)
 	default:
 		o.position = offset
 	}
@@ -123,7 +123,8 @@ func (c *consumer) diverged(ctx *actors.Context, o *owned, end int64) {
 		return
 	}
 	ctx.Logger().Warn("a log has lost records that a native consumer had read", "group", c.Group, "topic", o.topic, "partition", o.tp.Partition, "from", end, "to", o.position)
-	c.goBack(ctx, o, min(end, o.acked))
+	offset := min(end, o.acked)
+	c.goBack(ctx, o, offset, o.epochs.before(offset)) // the next leader may have still less
 	c.give(ctx, o)
 	c.read(ctx, o)
 	c.pump(ctx, o.by)
@@ -131,12 +132,12 @@ func (c *consumer) diverged(ctx *actors.Context, o *owned, end int64) {
 }
 
 // goBack begins again before what was delivered, under another lease: the log is not what it was (an unclean election).
-func (c *consumer) goBack(ctx *actors.Context, o *owned, offset int64) {
+func (c *consumer) goBack(ctx *actors.Context, o *owned, offset int64, epoch protocol.LeaderEpoch) {
 	by := o.by
 	c.revoked(ctx, o, true)
 	c.withdraw(o)
 	c.assignTo(o, by)
-	o.lane.begin(offset)
+	o.lane.begin(offset, epoch)
 	o.clean = -1 // the group may be beyond it, and would pass over what is written there
 }
 

@@ -34,9 +34,9 @@ type unacknowledged struct {
 	bytes  int
 }
 
-// begin starts at an offset.
-func (l *lane) begin(offset int64) {
-	*l = lane{committed: l.committed, clean: offset, acked: offset, delivered: offset, position: offset, exact: l.exact}
+// begin starts at an offset, behind a record of epoch; NoLeaderEpoch if that is not known.
+func (l *lane) begin(offset int64, epoch protocol.LeaderEpoch) {
+	*l = lane{committed: l.committed, clean: offset, acked: offset, delivered: offset, position: offset, epochs: history{{epoch, offset}}, exact: l.exact}
 }
 
 // fetched takes what was read; next is where to read on. The buffer must be empty: one read at a time.

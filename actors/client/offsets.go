@@ -71,7 +71,7 @@ func (c *consumer) locateAgain(ctx *actors.Context, o *owned) {
 func (c *consumer) place(ctx *actors.Context, o *owned, offset int64, epoch protocol.LeaderEpoch) {
 	o.phase = reading
 	if offset < 0 && o.begun {
-		o.lane.begin(o.acked) // nothing was ever committed
+		o.lane.begin(o.acked, o.epochs.before(o.acked)) // nothing was ever committed
 		c.give(ctx, o)
 		c.read(ctx, o)
 		return
@@ -82,8 +82,7 @@ func (c *consumer) place(ctx *actors.Context, o *owned, offset int64, epoch prot
 		return
 	}
 	o.lane.committed, o.begun = offset, true
-	o.lane.begin(offset)
-	o.epochs = history{{epoch, offset}}
+	o.lane.begin(offset, epoch)
 	c.give(ctx, o)
 	c.read(ctx, o)
 }

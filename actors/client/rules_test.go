@@ -27,7 +27,7 @@ func TestALaneKeepsOrderAndCredit(t *testing.T) {
 		whole := credit{1 + rng.IntN(8), 1 + rng.IntN(600)}
 		left := whole
 		var l lane
-		l.begin(int64(rng.IntN(5)))
+		l.begin(int64(rng.IntN(5)), protocol.NoLeaderEpoch)
 		log, expect := l.position, l.position // offsets up to log exist; expect is the next one to be delivered
 		gaps := map[int64]bool{}
 		for range 200 {
@@ -88,7 +88,7 @@ func TestALaneKeepsOrderAndCredit(t *testing.T) {
 func TestAcknowledgedMarkersAreCommittedToo(t *testing.T) {
 	c := credit{10, 1000}
 	var l lane
-	l.begin(5)
+	l.begin(5, protocol.NoLeaderEpoch)
 	if l.dirty() {
 		t.Error("where it began is not worth a commit")
 	}
@@ -110,7 +110,7 @@ func TestAcknowledgedMarkersAreCommittedToo(t *testing.T) {
 func TestNobodyGetsMoreThanWasDelivered(t *testing.T) {
 	c := credit{1, 1000}
 	var l lane
-	l.begin(0)
+	l.begin(0, protocol.NoLeaderEpoch)
 	l.fetched(recordsAt(0, 1, 2), 3)
 	l.deliver(&c, 10)
 	l.acknowledge(3, &c)
