@@ -162,6 +162,20 @@ func TestFilesThatWereRotatedBeforeShareTheirSeconds(t *testing.T) {
 	})
 }
 
+func TestAFileThatIsRotatedWhileItsLinesWaitIsNotLeftAtOnce(t *testing.T) {
+	tailing(t, func(t *testing.T, path string, start func() *connecttest.Source) {
+		appendTo(t, path, "1\n")
+		quiet(t, path, time.Hour)
+		s := start()
+		time.Sleep(2 * farewell) // nobody takes the line
+		rename(t, path, path+".1")
+		appendTo(t, path, "")
+		s.Rest(farewell / 5)
+		appendTo(t, path+".1", "2\n") // its program has not noticed yet
+		expect(t, s, "2")
+	})
+}
+
 func TestRotatedFilesAreReadToTheirEnds(t *testing.T) {
 	tailing(t, func(t *testing.T, path string, start func() *connecttest.Source) {
 		appendTo(t, path, "1\n2\n")
