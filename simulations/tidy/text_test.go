@@ -33,6 +33,8 @@ func TestOnePackageDocPerPackage(t *testing.T) {
 // marks are words that promise work instead of doing it. They are spelt in pieces so that this file does not find itself.
 var marks = regexp.MustCompile(`\b(` + "TO" + "DO|FIX" + "ME|X" + "XX" + `)\b`)
 
+var conflictMarks = regexp.MustCompile(`(?m)^(<{7}|>{7}) `)
+
 func TestNoMarks(t *testing.T) {
 	tr := load(t)
 	for _, f := range tr.files {
@@ -50,6 +52,9 @@ func TestNoMarks(t *testing.T) {
 func reportMarks(t *testing.T, name string, b []byte) {
 	for _, at := range marks.FindAllIndex(b, -1) {
 		t.Errorf("%s:%d: %s: do it, or say what is not done and why", name, 1+lines(b[:at[0]]), b[at[0]:at[1]])
+	}
+	if at := conflictMarks.FindIndex(b); at != nil {
+		t.Errorf("%s:%d: a conflict of a merge is not resolved", name, 1+lines(b[:at[0]]))
 	}
 }
 
