@@ -58,7 +58,6 @@ var shapes = []struct{ fields, payload, want string }{
 	{price, `{"a":1.500}`, "a=1.50"},
 	{price, `{"a":1.505}`, "does not fit"},
 	{price, `{"a":1e99999}`, "does not fit"},
-	{`{"field":"a","type":"int8"},{"field":"a","type":"string","optional":true}`, `{"a":1}`, "two fields"},
 	{`{"field":"a","type":"string","name":"org.apache.kafka.connect.data.Timestamp"}`, `{"a":"x"}`, "not string"},
 	{`{"field":"a","optional":true,` + strings.Repeat(`"type":"array","items":{`, 130) + `"type":"int8"` + strings.Repeat("}", 131), `{}`, "levels deep"},
 }
@@ -76,6 +75,24 @@ func TestWhatParquetMakesOfRecords(t *testing.T) {
 		if got := fmt.Sprint(err); err != nil && !strings.Contains(got, c.want) || err == nil && !strings.Contains(connect.TextOf(d.Value), c.want) {
 			t.Errorf("%s: %s, %v; want %s", c.payload, connect.TextOf(d.Value), err, c.want)
 		}
+	}
+}
+
+func TestParquetHasNoNameTwice(t *testing.T) {
+	d, err := enveloped(`{"field":"first","type":"int8"},{"field":"other","type":"int8"}`, `{"first":1,"other":2}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	object, err := asParquet(d, "none")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if row, err := firstRow(bytes.ReplaceAll(object, []byte("other"), []byte("first"))); err == nil || !strings.Contains(err.Error(), "duplication first") {
+		t.Errorf("read: %s, %v", connect.TextOf(row.Value), err)
+	}
+	d.Schema.Fields[1].Name = "first"
+	if _, err := asParquet(d, "none"); err == nil || !strings.Contains(err.Error(), "two fields") {
+		t.Errorf("written: %v", err)
 	}
 }
 

@@ -189,7 +189,7 @@ func (r *rows) group(n parquet.Node) (s *connect.Schema, err error) {
 		}
 		s.Fields = append(s.Fields, connect.Field{Name: f.Name(), Schema: field})
 	}
-	return s, nil
+	return s, s.CheckNames()
 }
 
 func (r *rows) leaf(t parquet.Type) *connect.Schema {
