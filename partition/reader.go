@@ -153,9 +153,8 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 	if span.Len == 0 {
 		return out, max(offset, v.Bound(m.Committed))
 	}
-	out.LastEpoch = new(v.epochAt(span.NextOffset - 1))
 	if span.Bare { // a gap
-		out.Next = span.NextOffset
+		out.Next, out.LastEpoch = span.NextOffset, new(v.epochAt(span.NextOffset-1))
 		return out, 0
 	}
 	out.Batches = make([]byte, span.Len)

@@ -72,7 +72,7 @@ func TestAReaderPassesEmptiedBatches(t *testing.T) {
 	}
 	v.HighWatermark = m.end
 	out, _ = Read(&v, &protocol.FetchRecords{MaxBytes: 1})
-	if out.Failed() || len(out.Batches) != 0 || out.Next != m.end {
+	if out.Failed() || len(out.Batches) != 0 || out.Next != m.end || out.LastEpoch == nil {
 		t.Errorf("%+v, want nothing up to %d", out, m.end)
 	}
 }

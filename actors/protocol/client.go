@@ -167,7 +167,7 @@ type RecordsFetched struct {
 	Batches []byte
 	// Aborted transactions with records in Batches, ordered by FirstOffset; of a read_committed fetch only.
 	Aborted []AbortedTransaction
-	// LastEpoch is that of the record before Next; nil if Next is Offset.
+	// LastEpoch is that of the record before Next where there are no Batches to tell it, in a gap; else nil.
 	LastEpoch *LeaderEpoch
 	// DivergingEnd comes with OffsetOutOfRange if the log has lost what was read from there on. It lies before Offset.
 	DivergingEnd *int64
