@@ -119,7 +119,11 @@ func (c *conn) remember(end api.End, why error) {
 	if refused := (*RefusedError)(nil); errors.As(why, &refused) {
 		client = refused.Client
 	}
-	c.session.happened(client, incident.Incident{Case: incident.Case{Kind: incident.Ended, What: end.String(), Why: kindOf(end, why)}, Detail: why.Error()})
+	detail := why.Error()
+	if what := untold(why); what != "" && end == api.EndedTLS {
+		detail = "a connection that " + what
+	}
+	c.session.happened(client, incident.Incident{Case: incident.Case{Kind: incident.Ended, What: end.String(), Why: kindOf(end, why)}, Detail: detail})
 }
 
 // kindOf names the kind of an error without anything that the peer chose: were its client id, versions, sizes or port part of the key of

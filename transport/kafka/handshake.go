@@ -176,7 +176,12 @@ func untold(why error) string {
 		}
 		return "did not begin with a TLS handshake: this listener speaks TLS; set security.protocol=SSL in the client, or SASL_SSL if it logs in"
 	case errors.As(why, &alert) && alert.Op == "remote error":
-		return "whose client broke the TLS handshake off (" + alert.Err.Error() + "): does it trust who signed this listener's certificate (ssl.truststore.location), and is that for the name by which it came?"
+		return "its client broke off in the TLS handshake (" + alert.Err.Error() + "): " + askTrust
+	case errors.As(why, &alert) && alert.Op == "local error" && alert.Err.Error() == "tls: bad record MAC":
+		// OpenSSL refuses a certificate in clear, when TLS 1.3 already expects ciphertext. crypto/tls exports no value for this alert.
+		return "sent in the TLS handshake what cannot be decrypted, as librdkafka and others on OpenSSL do when they refuse a certificate: " + askTrust
 	}
 	return ""
 }
+
+const askTrust = "does it trust who signed this listener's certificate (ssl.truststore.location, ssl.ca.location), and is that for the name by which it came?"

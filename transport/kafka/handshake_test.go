@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"strings"
@@ -15,6 +16,11 @@ import (
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
+
+// deaf is a connection on which nothing comes.
+type deaf struct{ net.Conn }
+
+func (deaf) Read([]byte) (int, error) { return 0, io.EOF }
 
 // What a stranger can send to a TLS port costs a bounded time and a bounded memory, and is explained where it is a mistake.
 func TestHandshakesAreBounded(t *testing.T) {
@@ -36,6 +42,10 @@ func TestHandshakesAreBounded(t *testing.T) {
 		{"Kafka in plaintext", ListenerConfig{}, func(nc net.Conn) { _, _ = nc.Write([]byte("\x00\x00\x00\x20\x00\x12\x00\x03")) }, "set security.protocol=SSL in the client"},
 		{"HTTP", ListenerConfig{}, func(nc net.Conn) { _, _ = nc.Write([]byte("GET / HTTP/1.1\r\n\r\n")) }, "began with an HTTP request"},
 		{"a client that does not trust it", ListenerConfig{}, func(nc net.Conn) { _ = tls.Client(nc, &tls.Config{ServerName: "localhost"}).Handshake() }, "does it trust who signed this listener's certificate"},
+		{"OpenSSL that does not trust it", ListenerConfig{}, func(nc net.Conn) {
+			_ = tls.Client(deaf{nc}, &tls.Config{ServerName: "localhost"}).Handshake()
+			_, _ = nc.Write([]byte("\x15\x03\x03\x00\x02\x02\x30")) // unknown_ca, not encrypted
+		}, "does it trust who signed this listener's certificate"},
 	} {
 		t.Run(row.what, func(t *testing.T) {
 			t.Parallel()
