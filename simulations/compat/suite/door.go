@@ -24,13 +24,7 @@ func (o *options) saslDoor() (d door) {
 	if o.against == "kafka" {
 		d.votes = o.loopback(1)
 	}
-	if o.nodes == 1 {
-		d.addrs = []string{o.loopback(2)}
-		return d
-	}
-	for i := range o.nodes {
-		d.addrs = append(d.addrs, o.loopback(loopbackCluster+3*o.nodes+i))
-	}
+	d.addrs = o.further(0)
 	return d
 }
 

@@ -52,6 +52,29 @@ func readExpected(name string) ([]expectation, error) {
 	return parseExpected(string(raw))
 }
 
+// expected is the list of a suite, with what NAME-secure.txt says otherwise for -secure, NAME-cluster.txt for three brokers or more, and NAME-secure-cluster.txt for both.
+func (o *options) expected(name string) (list []expectation, err error) {
+	names := []string{name}
+	if o.secure {
+		names = append(names, name+"-secure")
+	}
+	if o.nodes >= 3 {
+		for _, name := range names {
+			names = append(names, name+"-cluster")
+		}
+	}
+	for _, name := range names {
+		otherwise, err := readExpected(name)
+		if err != nil {
+			return nil, fmt.Errorf("expected/%s.txt: %w", name, err)
+		}
+		for _, e := range otherwise {
+			list = append(slices.DeleteFunc(list, func(before expectation) bool { return before.test == e.test }), e)
+		}
+	}
+	return list, nil
+}
+
 func parseExpected(text string) (out []expectation, err error) {
 	seen := map[string]bool{}
 	lines := bufio.NewScanner(strings.NewReader(text))

@@ -133,9 +133,9 @@ func (s *kgoSuite) run(ctx context.Context, t *target, only *regexp.Regexp) ([]r
 		return s.patiently(ctx, t, kgoTests, only, env)
 	}
 	// Only its tests of SCRAM can log in, so the others show a certificate.
-	plain := append(env, "KGO_SEEDS="+strings.Join(t.plain, ","), "KGO_TEST_SCRAM_SEEDS="+t.secure.unencrypted)
+	plain := append(env, "KGO_SEEDS="+strings.Join(t.plain, ","), "KGO_TEST_SCRAM_SEEDS="+strings.Join(t.secure.unencrypted, ","))
 	results, err := s.patiently(ctx, t, kgoWithoutTLS, only, plain)
-	secure := []string{"KGO_SEEDS=" + t.secure.certified, fmt.Sprintf("KGO_TEST_TLS=ca:%s,cert:%s,key:%[2]s", t.secure.file("ca.pem"), t.secure.file(secureUser+".pem"))}
+	secure := []string{"KGO_SEEDS=" + strings.Join(t.secure.certified, ","), fmt.Sprintf("KGO_TEST_TLS=ca:%s,cert:%s,key:%[2]s", t.secure.file("ca.pem"), t.secure.file(secureUser+".pem"))}
 	more, failed := s.patiently(ctx, t, slices.DeleteFunc(slices.Clone(kgoTests), func(name string) bool { return slices.Contains(kgoWithoutTLS, name) }), only, secure)
 	return append(results, more...), errors.Join(err, failed)
 }

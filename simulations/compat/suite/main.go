@@ -84,8 +84,11 @@ func parse(args []string) (*options, error) {
 	if err == nil && o.against == "kafka" && o.nodes > 1 {
 		err = fmt.Errorf("-nodes %d: of Apache Kafka one broker is started", o.nodes)
 	}
-	if err == nil && o.secure && (o.against == "kafka" || o.nodes > 1 || o.accept) {
-		err = errors.New("-secure is for one node of troupe, and for the lists as they are")
+	if err == nil && o.secure && o.against == "kafka" {
+		err = errors.New("-secure is for troupe")
+	}
+	if err == nil && o.accept && (o.secure || o.nodes > 1) {
+		err = errors.New("-accept writes the lists of one broker in plaintext: what is otherwise with -secure or -nodes is written by hand")
 	}
 	if err == nil && o.cache == "" {
 		var home string
@@ -148,12 +151,9 @@ func (o *options) run(ctx context.Context) (scores []score, err error) {
 
 // one runs a suite. Its error is about this command; what is wrong with the suite or the broker is in the score.
 func (o *options) one(ctx context.Context, s suite, dir string) (score, error) {
-	list, err := readExpected(s.name())
-	if err == nil && o.secure {
-		list, err = securely(s.name(), list)
-	}
+	list, err := o.expected(s.name())
 	if err != nil {
-		return score{}, fmt.Errorf("expected/%s.txt: %w", s.name(), err)
+		return score{}, err
 	}
 	sc := score{Suite: s.name(), About: s.about(), Against: o.against, Trouble: missing(s)}
 	sc.Lacks = len(sc.Trouble) > 0
@@ -197,9 +197,9 @@ func (o *options) measure(ctx context.Context, s suite, dir string, only *regexp
 	if err != nil {
 		return nil, err
 	}
-	secure := &secured{login: o.loopback(2), certified: o.loopback(3), unencrypted: o.loopback(loopbackCluster), dir: filepath.Join(dir, "secure")}
+	secure := o.secured(filepath.Join(dir, "secure"))
 	if d, ok := s.(doorSuite); o.secure {
-		if subjects[0], err = secure.close(subjects[0]); err != nil {
+		if err := secure.close(subjects); err != nil {
 			return nil, err
 		}
 	} else if ok {
@@ -232,7 +232,11 @@ func (o *options) subjects(ctx context.Context) ([]process.Subject, error) {
 		return []process.Subject{process.Kafka(jars, o.loopback(0), o.loopback(1), "-Xms256m", "-Xmx1g")}, err
 	}
 	if o.nodes > 1 {
-		return process.Members(o.binary, o.nodes, o.port+loopbackCluster), nil
+		members := process.Members(o.binary, o.nodes, o.port+loopbackCluster)
+		for i, m := range members {
+			members[i] = m.With(map[string]string{"broker.rack": fmt.Sprint("RACK", i+1)}) // the names that librdkafka's tests assume
+		}
+		return members, nil
 	}
 	return []process.Subject{process.Troupe(o.binary, o.loopback(0), o.loopback(1))}, nil
 }

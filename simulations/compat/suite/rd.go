@@ -56,7 +56,8 @@ func (s *rdSuite) about() string {
 func (s *rdSuite) settings() map[string]string {
 	out := map[string]string{
 		"num.partitions": "4", "group.initial.rebalance.delay.ms": "3000",
-		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", everyoneMay: "true",
+		"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+		"authorizer.class.name":  "org.apache.kafka.metadata.authorizer.StandardAuthorizer", everyoneMay: "true",
 	}
 	for k, v := range s.mode.settings {
 		out[k] = v
@@ -175,6 +176,9 @@ func (s *rdSuite) environment(t *target) ([]string, error) {
 	env := slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "CI=") || strings.HasPrefix(kv, "TEST") })
 	env = append(env, "RDKAFKA_TEST_CONF="+conf, "LD_LIBRARY_PATH=../src:../src-cpp", "TEST_KAFKA_VERSION="+rdKafkaVersion,
 		"KAFKA_PATH="+kafka, "BROKERS="+strings.Join(t.plain, ","))
+	if t.secure != nil {
+		env = append(env, t.secure.rdEnvironment()...)
+	}
 	return append(env, s.mode.env...), nil
 }
 

@@ -105,6 +105,17 @@ func (o *options) loopback(n int) string { return fmt.Sprintf("127.0.0.1:%d", o.
 
 const loopbackCluster = 4
 
+// further are the addresses of the nth listener that brokers have beside their plain one, from 0 on: one of each broker.
+func (o *options) further(n int) (out []string) {
+	if o.nodes == 1 {
+		return []string{o.loopback(2 + n)}
+	}
+	for i := range o.nodes {
+		out = append(out, o.loopback(loopbackCluster+(3+n)*o.nodes+i))
+	}
+	return out
+}
+
 // fresh starts brokers on empty directories under dir. A process that listens on an address of theirs already would be tested in its place,
 // and is refused.
 func fresh(subjects []process.Subject, dir string, settings map[string]string) (*target, error) {
