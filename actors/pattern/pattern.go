@@ -39,7 +39,7 @@ func check(weightLeft int, expressions ...string) error {
 		if err != nil {
 			return err
 		}
-		if weightLeft -= weight(tree); weightLeft < 0 {
+		if weightLeft -= weight(tree, false); weightLeft < 0 {
 			return large
 		}
 	}
@@ -52,22 +52,25 @@ func Weight(expression string) int {
 	if err != nil {
 		return 0
 	}
-	return weight(tree)
+	return weight(tree, false)
 }
 
 // weight counts the nodes of a tree, those below a repetition as often as they are repeated; long texts and classes count as several.
-func weight(tree *syntax.Regexp) int {
-	n := 1 + len(tree.Rune)/8
-	if tree.Op == syntax.OpCharClass { // two runes for a range
+// Each character of a text becomes an instruction. That is cheap for one that had to be sent, and not for its copies: in a tree that is repeated it is a node.
+func weight(tree *syntax.Regexp, repeated bool) int {
+	n, times := 1+len(tree.Rune)/8, 1
+	switch {
+	case tree.Op == syntax.OpCharClass: // two runes for a range
 		n = 1 + len(tree.Rune)/2/8
+	case tree.Op == syntax.OpLiteral && repeated:
+		n = len(tree.Rune)
+	case tree.Op == syntax.OpRepeat:
+		times = max(1, tree.Min, tree.Max) // the parser allows 1,000 in all where they are nested
 	}
 	for _, sub := range tree.Sub {
-		n += weight(sub)
+		n += weight(sub, repeated || times > 1)
 	}
-	if tree.Op == syntax.OpRepeat {
-		n *= max(1, tree.Min, tree.Max) // the parser allows 1,000 in all where they are nested
-	}
-	return n
+	return n * times
 }
 
 // Whole matches the names that one of the expressions matches from end to end; of no expression, only the empty name. The groups of the first

@@ -37,6 +37,7 @@ func TestNamesMatchAsAWhole(t *testing.T) {
 func TestWhatCostsTooMuchIsRefused(t *testing.T) {
 	for _, e := range []string{
 		strings.Repeat(`[a-z]{1000}`, 2900), strings.Repeat(`.?`, 16_000), strings.Repeat(`\pL`, 10_000), `\pL{900}`,
+		`(` + strings.Repeat("F", 3000) + `){22}`, `((` + strings.Repeat("F", 3000) + `)x?){22,}`,
 		`(?i)` + strings.Repeat(`[B-\x{1E942}]`, 2000), `(?i)` + strings.Repeat("[B-\U0001E942]", 2000),
 	} {
 		var wrong *syntax.Error
