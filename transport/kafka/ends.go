@@ -99,7 +99,7 @@ func (c *conn) explain(end api.End, why error) {
 			log.Warn("closed a connection that began with "+what, "remote", remote, "unlogged", more)
 		})
 	default:
-		if what := untold(why); what != "" && end == api.EndedTLS {
+		if what := untold(end, why); what != "" {
 			limit.do(what, func(more int) { log.Warn("closed a connection that "+what, "remote", remote, "unlogged", more) })
 			return
 		}
@@ -120,7 +120,7 @@ func (c *conn) remember(end api.End, why error) {
 		client = refused.Client
 	}
 	detail := why.Error()
-	if what := untold(why); what != "" && end == api.EndedTLS {
+	if what := untold(end, why); what != "" {
 		detail = "a connection that " + what
 	}
 	c.session.happened(client, incident.Incident{Case: incident.Case{Kind: incident.Ended, What: end.String(), Why: kindOf(end, why)}, Detail: detail})

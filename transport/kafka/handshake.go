@@ -166,10 +166,11 @@ func (c *conn) identify(shown []*x509.Certificate) error {
 }
 
 // untold says what is behind a TLS handshake that failed, where the error alone does not.
-func untold(why error) string {
+func untold(end api.End, why error) string {
 	var header tls.RecordHeaderError
 	var alert *net.OpError
 	switch {
+	case end != api.EndedTLS:
 	case errors.As(why, &header):
 		if what := foreign(header.RecordHeader[:]); what != "" {
 			return "began with " + what
