@@ -96,6 +96,7 @@ type Node struct {
 	told        *kafka.Telemetry
 	audit       auditing
 	flight      flight
+	writers     writers
 	traces      *otlp.Exporter         // nil: there is no tracing.endpoint
 	passwords   sync.Mutex             // one is salted at a time
 	signers     map[string]*oauth.Keys // of tokens, by where they are found
@@ -320,7 +321,7 @@ func (n *Node) recovered(tp protocol.TopicPartition, r storage.Recovered) {
 
 func (n *Node) becameReady() {
 	n.ready.Store(true)
-	n.env.Offload.Run(n.noteBoot)
+	n.writers.run(n.env.Offload, n.noteBoot)
 	n.copyAudit()
 	img := n.images.Load()
 	for _, w := range config.Unhonoured(slices.Concat(img.DefaultBrokerConfig(), img.BrokerConfig(n.settings.NodeID))) {
@@ -378,7 +379,7 @@ func (n *Node) CloseLogs(timeout time.Duration, done func(error)) {
 
 // Release gives up the directories. The actors have ended.
 func (n *Node) Release() error {
-	n.flight.land()
+	n.writers.close()
 	return closeDirectories(n.dirs)
 }
 

@@ -20,10 +20,8 @@ const (
 
 // flight writes the flight recorder's recording down when something fails.
 type flight struct {
-	mu      sync.Mutex
-	next    time.Duration // guarded by mu, monotonic: nothing is written before
-	landed  bool          // guarded by mu: the directory is given up
-	writing sync.WaitGroup
+	mu   sync.Mutex
+	next time.Duration // guarded by mu, monotonic: nothing is written before
 }
 
 // actorFailed hears of every panic.
@@ -40,28 +38,18 @@ func (n *Node) saveFlight(why string) {
 	f, now := &n.flight, n.env.Clock.Mono()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if n.settings.Int("flight.recorder.deliveries") == 0 || !n.ready.Load() || f.landed || now < f.next {
+	if n.settings.Int("flight.recorder.deliveries") == 0 || !n.ready.Load() || now < f.next {
 		return
 	}
 	f.next = now + flightEvery
 	recording := n.system.Recording()
-	f.writing.Add(1)
-	n.env.Offload.Run(func() {
-		defer f.writing.Done()
+	n.writers.run(n.env.Offload, func() {
 		if err := storage.ReplaceFile(n.metadata.fs, ".", flightName, fmt.Appendf(nil, "%s\n\n%v", why, recording)); err != nil {
 			n.log.Warn("what actors did before the failure cannot be written down", slog.Any("error", err))
 			return
 		}
 		n.log.Error("what actors did before the failure is written down", slog.String("file", path.Join(n.metadata.path, flightName)))
 	})
-}
-
-// land waits for a recording that is being written; none is afterwards.
-func (f *flight) land() {
-	f.mu.Lock()
-	f.landed = true
-	f.mu.Unlock()
-	f.writing.Wait()
 }
 
 // savedFlight is the recording of the last failure, also of an earlier life of the node.
