@@ -168,6 +168,8 @@ func meaning(i incident.Incident) (says, next string) {
 	case denied:
 		resource := resourceText(protocol.ACL{Resource: i.Of, Name: i.Name})
 		return fmt.Sprintf("has no right to %s %s %q", right, strings.ToLower(i.Of.String()), i.Name), fmt.Sprintf("troupe acl allow %s %s %s, if it shall", typed(user, "USER"), strings.ToLower(right), typed(resource, "RESOURCE"))
+	case i.Kind == incident.Ended && i.What == api.EndedTLS.String():
+		return "did not get through the TLS handshake", "check its security.protocol and its certificates; 'troupe doctor' tries a handshake"
 	case i.Kind == incident.Ended:
 		return "was cut off by the broker (" + i.What + ")", "a client of a release that the broker speaks with: 'troupe doctor' shows its versions"
 	case strings.HasPrefix(i.What, "login"):

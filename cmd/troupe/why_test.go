@@ -194,6 +194,12 @@ func TestWhyAsksTheCluster(t *testing.T) {
 	}
 }
 
+func TestAdviceOnAHandshakeIsAboutCertificates(t *testing.T) {
+	if _, next := meaning(incident.Incident{Case: incident.Case{Kind: incident.Ended, What: "tls"}}); !strings.Contains(next, "certificates") {
+		t.Error(next)
+	}
+}
+
 func TestAdviceOnRightsIsAboutWhoWasRefused(t *testing.T) {
 	for _, user := range []string{"User:bob", "User:urn:bob", "User:User:admin"} {
 		_, next := meaning(incident.Incident{Case: incident.Case{Kind: incident.Refused, Of: protocol.ACLTopic, Name: "t", User: user, Why: "no right to READ"}})
