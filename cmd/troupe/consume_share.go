@@ -47,7 +47,8 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 		return err
 	}
 	var refused atomic.Pointer[error] // said by the loop: a command of --exec may be writing to standard error just now
-	c, err := a.connect(ctx, append(opts, kgo.ShareAckCallback(func(_ *kgo.Client, all kgo.ShareAckResults) {
+	var taker shareTaker
+	c, err := a.connect(ctx, append(opts, kgo.WithHooks(&taker), kgo.ShareAckCallback(func(_ *kgo.Client, all kgo.ShareAckResults) {
 		if err := all.Error(); err != nil {
 			refused.Store(&err)
 		}
@@ -63,15 +64,12 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 		out.print = &executor{a, ctx, c, f}
 	}
 	for last := time.Now(); !out.full && ctx.Err() == nil && (!f.atEnd || time.Since(last) < memberPatience); {
-		wait, cancel := context.WithTimeout(ctx, time.Second)
-		fetches := c.PollFetches(wait)
-		cancel()
-		if err := fetchError(fetches); err != nil && ctx.Err() == nil && !healing(err) {
+		records, err := taker.next(ctx, c.Client)
+		if err != nil && ctx.Err() == nil && !healing(err) {
 			return errors.Join(c.explain(err), out.print.end())
 		}
 		var printed []*kgo.Record
-		for iter := fetches.RecordIter(); !iter.Done(); last = time.Now() {
-			r := iter.Next()
+		for _, r := range records {
 			if out.full {
 				r.Ack(kgo.AckRelease)
 				continue
@@ -82,6 +80,7 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 			if f.exec == "" { // a command has answered for its own
 				printed = append(printed, r)
 			}
+			last = time.Now()
 		}
 		if err := out.print.flush(); err != nil {
 			return err // closing gives them back
