@@ -180,6 +180,27 @@ func TestShutdownSaysWhoIsLeft(t *testing.T) {
 	shutdown(t, s)
 }
 
+// The work may be writing a file in a directory that is given up after the shutdown.
+func TestShutdownWaitsForOffloadedWork(t *testing.T) {
+	s := NewSystem(Config{Env: newRealEnv()})
+	begun, block := make(chan struct{}), make(chan struct{})
+	mustSpawn(t, s, spec("writer", func(ctx *Context, msg any) {
+		if _, ok := msg.(Started); ok {
+			ctx.Offload(func() any { close(begun); <-block; return nil })
+		}
+	}))
+	<-begun
+	s.StopAll()
+	<-s.drained
+	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+	defer cancel()
+	if err := s.Shutdown(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "offloaded") {
+		t.Errorf("%v", err)
+	}
+	close(block)
+	shutdown(t, s)
+}
+
 // TestIdlePoolDoesNothing: synctest.Wait returns only when every goroutine is blocked, and fails the test if one never blocks.
 func TestIdlePoolDoesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

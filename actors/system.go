@@ -58,6 +58,7 @@ type System struct {
 	edges        atomic.Uint64
 	asks         asks
 	recorder     recorder
+	working      sync.WaitGroup // offloaded work, which may outlive its actor
 
 	spawning sync.Mutex // held while protoactor builds its side of newborn
 	newborn  *cell      // guarded by spawning
@@ -254,14 +255,21 @@ func (s *System) Retire(ctx context.Context, keep PID) error {
 	}
 }
 
-// Shutdown stops every actor, waits until the last is gone and ends the pool. An actor that does not end keeps the pool alive:
-// Shutdown then returns the error of ctx and says how many are left.
+// Shutdown stops every actor, waits until the last is gone and all that they offloaded has ended, and ends the pool. An actor or work that does not end
+// keeps the pool alive: Shutdown then returns the error of ctx and says what is left.
 func (s *System) Shutdown(ctx context.Context) error {
 	s.StopAll()
 	select {
 	case <-s.drained:
 	case <-ctx.Done():
 		return fmt.Errorf("%d actors still running: %w", s.Stats().Actors, context.Cause(ctx))
+	}
+	worked := make(chan struct{})
+	go func() { s.working.Wait(); close(worked) }()
+	select {
+	case <-worked:
+	case <-ctx.Done():
+		return fmt.Errorf("offloaded work still running: %w", context.Cause(ctx))
 	}
 	if s.pool != nil {
 		s.pool.close()

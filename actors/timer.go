@@ -180,7 +180,9 @@ type offloaded struct {
 
 func (c *cell) offload(work func() any) {
 	done := &offloaded{}
+	c.sys.working.Add(1)
 	c.sys.config.Env.Offload.Run(func() {
+		defer c.sys.working.Done()
 		defer func() {
 			if p := recover(); p != nil {
 				done.panicked = &Failure{Actor: c.self, Panic: p, Stack: debug.Stack()}
