@@ -72,6 +72,9 @@ const (
 	rdTestMax = 30 * time.Minute
 	// rdParallel is told to the tests, which multiply their time limits by 1 + a third of it.
 	rdParallel = "-p6"
+	// rdBlocked is the test that comes with a certificate instead of a login. It has a JoinGroup wait for 10 s and gives other requests 3 s: a login that
+	// falls due meanwhile times out behind it, with Apache Kafka 4.4.0 too.
+	rdBlocked = "0093"
 )
 
 // rdWork is one process: the tests of one number, or one sub-test of one of them.
@@ -178,8 +181,9 @@ func (s *rdSuite) environment(t *target) ([]string, error) {
 		"KAFKA_PATH="+kafka, "BROKERS="+strings.Join(t.plain, ","))
 	if t.secure != nil {
 		env = append(env, t.secure.rdEnvironment()...)
+		err = os.WriteFile(filepath.Join(t.work, rdBlocked+".conf"), t.secure.rdCertified(), 0o644)
 	}
-	return append(env, s.mode.env...), nil
+	return append(env, s.mode.env...), err
 }
 
 // process runs one number and returns a result for each of the mode's tests that it stands for.
@@ -190,6 +194,10 @@ func (s *rdSuite) process(ctx context.Context, env []string, dir string, w rdWor
 	// Through stdbuf, for a runner that ends itself with abort would lose what it has not yet written.
 	cmd := exec.CommandContext(ctx, "stdbuf", append([]string{"-oL", "./test-runner", rdParallel}, s.mode.args...)...)
 	cmd.Dir, cmd.Env = s.dir, append(slices.Clone(env), "TESTS="+w.number)
+	own := filepath.Join(dir, w.number+".conf")
+	if _, err := os.Stat(own); err == nil {
+		cmd.Env = append(cmd.Env, "RDKAFKA_TEST_CONF="+own)
+	}
 	if w.sub != "" {
 		cmd.Env = append(cmd.Env, "SUBTESTS=do_test_"+w.sub)
 	}

@@ -84,6 +84,12 @@ func (s *secured) rdEnvironment() []string {
 	}
 }
 
+// rdCertified are librdkafka's settings for the listener where a certificate says who a client is.
+func (s *secured) rdCertified() []byte {
+	return fmt.Appendf(nil, "bootstrap.servers=%s\nsecurity.protocol=SSL\nssl.ca.location=%s\nssl.key.location=%s\nssl.certificate.location=%[3]s\n",
+		strings.Join(s.certified, ","), s.file("ca.pem"), s.file(secureUser+".pem"))
+}
+
 // everyoneMay is set by a suite whose tests make rules, and count them.
 const everyoneMay = "allow.everyone.if.no.acl.found"
 
