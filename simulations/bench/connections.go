@@ -19,7 +19,7 @@ const (
 )
 
 func (r *run) connectionsRow() error {
-	return r.each(r.plain(), rolling, func(v variant, b *process.Broker, c *client) error {
+	return r.each(r.variants(false), rolling, func(v variant, b *process.Broker, c *client) error {
 		before := b.RSS()
 		idle, err := greetAll(b.Addr, idleConns)
 		defer func() { closeAll(idle) }()
@@ -29,7 +29,7 @@ func (r *run) connectionsRow() error {
 		time.Sleep(r.span)
 		r.report.add("10,000 idle connections", v.label, sample{"idle CPU %": 100 * idleCPU(b), "more RSS MB": float64(b.RSS()-before) / 1e6})
 		if v.Name == "troupe" { // Apache Kafka leaves them waiting
-			if err := r.refuse(b, c, idle); err != nil {
+			if err := r.refuse(v.label, b, c, idle); err != nil {
 				return err
 			}
 		}
@@ -65,7 +65,7 @@ func closeAll(conns []net.Conn) {
 }
 
 // refuse lets those that the broker has be all that it may have, and has many more come. Each must be closed without an answer, and the first ones still be served.
-func (r *run) refuse(b *process.Broker, c *client, served []net.Conn) error {
+func (r *run) refuse(label string, b *process.Broker, c *client, served []net.Conn) error {
 	limit := func(op kmsg.IncrementalAlterConfigOp) error {
 		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
@@ -93,7 +93,7 @@ func (r *run) refuse(b *process.Broker, c *client, served []net.Conn) error {
 		}
 		closeAll(wave)
 	}
-	r.report.add("20,000 connections above the limit", "troupe", sample{"refused in ms": float64(time.Since(began).Milliseconds()), "more RSS MB": float64(b.RSS()-before) / 1e6})
+	r.report.add("20,000 connections above the limit", label, sample{"refused in ms": float64(time.Since(began).Milliseconds()), "more RSS MB": float64(b.RSS()-before) / 1e6})
 	for _, nc := range served {
 		if err := greet(nc); err != nil {
 			return fmt.Errorf("a connection from before the flood: %w", err)

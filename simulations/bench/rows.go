@@ -53,9 +53,9 @@ var rows = []struct {
 	{"huge", "100,000 partitions: making, idle, recovery", (*run).hugeRow},
 }
 
-// rolling keeps the logs of a load small: segments of the sink's size, removed promptly, so that pages stay warm for everybody.
+// rolling keeps the logs of a load small: segments of the sink's size, removed promptly and from the start, so that pages stay warm for everybody.
 var rolling = map[string]string{"log.segment.bytes": fmt.Sprint(segmentBytes), "log.retention.bytes": fmt.Sprint(keepSegments * segmentBytes),
-	"log.retention.check.interval.ms": "500", "log.segment.delete.delay.ms": "0"}
+	"log.retention.check.interval.ms": "500", "log.segment.delete.delay.ms": "0", "log.initial.task.delay.ms": "500"}
 
 // atOnce lets a group form without waiting for more members.
 var atOnce = map[string]string{"group.initial.rebalance.delay.ms": "0"}
@@ -223,7 +223,7 @@ func (r *run) manyRow() error {
 
 func (r *run) fetchRow() error {
 	settings := map[string]string{"fetch.max.bytes": fmt.Sprint(64 << 20)}
-	return r.each(r.plain(), settings, func(v variant, b *process.Broker, c *client) error {
+	return r.each(r.variants(false), settings, func(v variant, b *process.Broker, c *client) error {
 		load, err := store(c, "stored")
 		if err == nil {
 			err = r.fetchRounds(v.label, b, load)

@@ -105,7 +105,7 @@ func (r *run) tlsRow() error {
 		listeners := "PLAINTEXT://" + v.Addr + ",SSL://" + secureAddr
 		settings := map[string]string{
 			"listeners": listeners, "advertised.listeners": listeners, "ssl.keystore.type": "PEM", "ssl.keystore.location": keystore, "fetch.max.bytes": fmt.Sprint(64 << 20),
-			"log.retention.check.interval.ms": "500", "log.segment.delete.delay.ms": "0",
+			"log.retention.check.interval.ms": "500", "log.segment.delete.delay.ms": "0", "log.initial.task.delay.ms": "500",
 		}
 		if v.Name == "kafka" {
 			settings["listeners"], settings["listener.security.protocol.map"] = listeners+",CONTROLLER://"+kafkaVotes, "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL"
