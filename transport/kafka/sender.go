@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"sync"
 	"time"
 
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
@@ -16,6 +17,11 @@ var atOnce = func() <-chan time.Time {
 	close(ticks)
 	return ticks
 }()
+
+// firstBuffer is the size in bytes of the buffer that a sender borrows to begin with: who asks something small now and then leaves no garbage.
+const firstBuffer = 2 << 10
+
+var firstBuffers = sync.Pool{New: func() any { return new([firstBuffer]byte) }}
 
 // wake has the sender look at the session. Safe on any thread.
 func (c *conn) wake() {
@@ -34,7 +40,10 @@ func (c *conn) send() {
 		}
 	}()
 	defer c.recovered()
+	first := firstBuffers.Get().(*[firstBuffer]byte)
+	defer firstBuffers.Put(first)
 	var o wire.Out
+	o.Buf = first[:0]
 	defer o.Reset(0)
 	look := atOnce
 	if time.Since(time.Unix(0, c.lastSent.Load())) < restAfter {

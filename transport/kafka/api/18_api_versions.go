@@ -57,6 +57,7 @@ func handleApiVersions(c *Call) {
 		c.reply(out)
 		return
 	}
+	out.ApiKeys = make([]kmsg.ApiVersionsResponseApiKey, 0, len(c.Conn.table))
 	for _, r := range c.Conn.table {
 		if c.Conn.offered(r) {
 			out.ApiKeys = append(out.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: r.Key, MinVersion: r.Min, MaxVersion: r.Max})
