@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +28,7 @@ const (
 type owners struct {
 	mu     sync.Mutex
 	of     [groupPartitions]int // number of members that hold it
+	held   [groupMembers]int    // number of partitions that it holds
 	shared int                  // partitions that had two owners at once, over all time
 	change time.Time
 
@@ -69,12 +71,13 @@ func (o *owners) kept() (n int, pause time.Duration) {
 	return n, pause
 }
 
-func (o *owners) assigned(partitions []int32, by int) {
+func (o *owners) assigned(member int, partitions []int32, by int) {
 	if len(partitions) == 0 {
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.held[member] += by * len(partitions)
 	for _, p := range partitions {
 		if o.of[p] += by; o.of[p] > 1 {
 			o.shared++
@@ -84,10 +87,13 @@ func (o *owners) assigned(partitions []int32, by int) {
 	o.change = time.Now()
 }
 
-// settled is when the last change was, once every partition has one owner.
-func (o *owners) settled() (time.Time, bool) {
+// settled is when the last change was, once every partition has one owner and every member, but for the first ones that are gone, has some.
+func (o *owners) settled(gone int) (time.Time, bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if slices.Contains(o.held[gone:], 0) {
+		return time.Time{}, false
+	}
 	for _, n := range o.of {
 		if n != 1 {
 			return time.Time{}, false
@@ -96,14 +102,14 @@ func (o *owners) settled() (time.Time, bool) {
 	return o.change, true
 }
 
-// await returns the time from begin until every partition had its one owner and kept it for a second.
-func (o *owners) await(begin time.Time) (time.Duration, error) {
+// await returns the time from begin until the group had settled, and stayed so for a second.
+func (o *owners) await(begin time.Time, gone int) (time.Duration, error) {
 	for deadline := begin.Add(settleMax); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		if at, ok := o.settled(); ok && at.After(begin) && time.Since(at) > time.Second {
+		if at, ok := o.settled(gone); ok && at.After(begin) && time.Since(at) > time.Second {
 			return at.Sub(begin), nil
 		}
 	}
-	return 0, fmt.Errorf("the partitions had not one owner each after %v", settleMax)
+	return 0, fmt.Errorf("the group had not settled after %v", settleMax)
 }
 
 // membersResult is how long a group needs, in milliseconds.
@@ -129,12 +135,12 @@ func members(b *process.Broker, topic, group string, next bool) (out membersResu
 		}
 		wg.Wait()
 	}()
-	told := func(by int) func(context.Context, *kgo.Client, map[string][]int32) {
-		return func(_ context.Context, _ *kgo.Client, m map[string][]int32) { o.assigned(m[topic], by) }
+	told := func(member, by int) func(context.Context, *kgo.Client, map[string][]int32) {
+		return func(_ context.Context, _ *kgo.Client, m map[string][]int32) { o.assigned(member, m[topic], by) }
 	}
 	for i := range clients {
 		opts := []kgo.Opt{kgo.SeedBrokers(b.Addr), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
-			kgo.OnPartitionsAssigned(told(1)), kgo.OnPartitionsRevoked(told(-1)), kgo.OnPartitionsLost(told(-1)),
+			kgo.OnPartitionsAssigned(told(i, 1)), kgo.OnPartitionsRevoked(told(i, -1)), kgo.OnPartitionsLost(told(i, -1)),
 			kgo.FetchMaxWait(5 * time.Second)}
 		if next {
 			opts = append(opts, kgo.ServerSideBalancer())
@@ -159,7 +165,7 @@ func members(b *process.Broker, topic, group string, next bool) (out membersResu
 			}
 		}()
 	}
-	took, err := o.await(begin)
+	took, err := o.await(begin, 0)
 	if err != nil {
 		return out, err
 	}
@@ -176,7 +182,7 @@ func members(b *process.Broker, topic, group string, next bool) (out membersResu
 	for i := range groupLeavers {
 		go clients[i].LeaveGroup()
 	}
-	if took, err = o.await(begin); err != nil {
+	if took, err = o.await(begin, groupLeavers); err != nil {
 		return out, err
 	}
 	out.Leave, out.Shared = float64(took.Milliseconds()), o.shared
@@ -195,6 +201,9 @@ func trickle(ctx context.Context, writer *kgo.Client) {
 }
 
 func (r *run) membersRow() error {
+	const row = "100 members over 300 partitions"
+	r.report.Notes[row] = "the times are until each partition has one member and each member some. Classic members hear of a change by their next heartbeat, every 500 ms: " +
+		"with either broker they take a multiple of that, by chance."
 	return r.each(r.plain(), atOnce, func(v variant, b *process.Broker, c *client) error {
 		if err := c.ready("shared", groupPartitions); err != nil {
 			return err
@@ -208,7 +217,7 @@ func (r *run) membersRow() error {
 				if err != nil {
 					return err
 				}
-				r.report.add("100 members over 300 partitions", v.label+" "+p.name, sample{"join ms": got.Join, "ten leave ms": got.Leave, "shared": float64(got.Shared), "kept": float64(got.Kept), "pause of kept ms": got.Pause})
+				r.report.add(row, v.label+" "+p.name, sample{"join ms": got.Join, "ten leave ms": got.Leave, "shared": float64(got.Shared), "kept": float64(got.Kept), "pause of kept ms": got.Pause})
 				r.progress("members %s %s round %d/%d: join %.0f ms, ten leave %.0f ms, %d partitions with two owners, %d kept theirs and were read at most %.0f ms apart", v.label, p.name, round+1, r.rounds,
 					got.Join, got.Leave, got.Shared, got.Kept, got.Pause)
 			}

@@ -47,6 +47,7 @@ func (r *report) better(row, subject, metric string) float64 {
 var reasons = []struct{ row, metric, why string }{
 	{"end to end", "p99 ms", "a record waits for a flush. A virtual machine may also be stopped for the work that its host has with flushes: see what was stolen"},
 	{"end to end", "", "from the disk a record waits for a flush; Kafka does not flush"},
+	{"fetch", "", "both leave the bytes to sendfile. The machine's limit changes from minute to minute by more than they differ"},
 	{"a live tail", "", "the tail is flushed to the disk that is being read; Kafka does not flush"},
 	{"franz-go producer", "MB/s", "the client is the bound, and changes from minute to minute: compare what each has of the limit"},
 	{"10,000 idle", "more RSS MB", "a goroutine for each; Kafka has a selector, and a heap that was there before"},
@@ -62,16 +63,19 @@ func (l line) verdict() string {
 			return r.why
 		}
 	}
+	if l.metric == "MB/s" && l.os >= 1 {
+		return "from the disk every batch waits for a flush; Kafka does not flush"
+	}
 	return "**behind, and nobody has said why**"
 }
 
 // page is all rows in Markdown.
 func (r *report) page() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Side by side with Apache Kafka\n\nMade by `make side-by-side`, on any machine. This one: %s, shared by brokers and clients. The peer is %s; it acknowledges from the page cache. "+
+	fmt.Fprintf(&b, "# Side by side with Apache Kafka\n\nMade by `make side-by-side`, on any machine. This one: %s, shared by brokers and clients. The peer is %s; it acknowledges from the page cache, or, flushing, with `flush.messages=1`. "+
 		"One writer that syncs 4 KiB at a time takes %.2f ms (p99 %.2f), beside a busy core %.2f (%.2f). Commit %s.\n\n", r.Machine, r.Peer, r.Sync[0], r.Sync[1], r.SyncBusy[0], r.SyncBusy[1], r.commits())
 	b.WriteString("![How many times better than Apache Kafka](summary.svg)\n\nMedians, with the lowest and the highest round. Each name leads to a picture; all figures are in [bench.json](bench.json).\n\n")
-	b.WriteString("| | | troupe, disk | troupe, page cache | Apache Kafka | where troupe is behind |\n|---|---|--:|--:|--:|---|\n")
+	b.WriteString("| | | troupe, disk | troupe, page cache | Apache Kafka | the same, flushing | where troupe is behind |\n|---|---|--:|--:|--:|--:|---|\n")
 	var others []string
 	for _, row := range r.Order {
 		subjects := r.Rows[row]
@@ -82,7 +86,8 @@ func (r *report) page() string {
 		name := fmt.Sprintf("[%s](%s)", row, fileOf(row))
 		for _, l := range r.lines(row) {
 			disk := cell(slices.Concat(subjects["troupe"], subjects["troupe disk"]), l.metric)
-			fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s |\n", name, l.metric, disk, cell(subjects["troupe os"], l.metric), cell(subjects["kafka"], l.metric), l.verdict())
+			fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %s |\n", name, l.metric, disk, cell(subjects["troupe os"], l.metric), cell(subjects["kafka"], l.metric),
+				cell(subjects[flushingKafka], l.metric), l.verdict())
 			name = ""
 		}
 	}

@@ -67,6 +67,9 @@ type variant struct {
 	settings map[string]string
 }
 
+// flushingKafka is the label of Apache Kafka when it, too, acknowledges from the disk.
+const flushingKafka = "kafka flush.messages=1"
+
 // variants are the brokers that every produce row compares.
 func (r *run) variants(flushing bool) []variant {
 	out := []variant{
@@ -76,7 +79,7 @@ func (r *run) variants(flushing bool) []variant {
 	if r.kafka != nil {
 		out = append(out, variant{"kafka", *r.kafka, nil})
 		if flushing {
-			out = append(out, variant{"kafka flush.messages=1", *r.kafka, map[string]string{"log.flush.interval.messages": "1"}})
+			out = append(out, variant{flushingKafka, *r.kafka, map[string]string{"log.flush.interval.messages": "1"}})
 		}
 	}
 	return r.wanted(out)
