@@ -269,7 +269,7 @@ func (s *System) Shutdown(ctx context.Context) error {
 	select {
 	case <-worked:
 	case <-ctx.Done():
-		return fmt.Errorf("offloaded work still running: %w", context.Cause(ctx))
+		return fmt.Errorf("waiting for offloaded work: %w", context.Cause(ctx))
 	}
 	if s.pool != nil {
 		s.pool.close()
