@@ -228,7 +228,8 @@ func TestReadmeShowsTheLists(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := regexp.MustCompile(`(?m)^ *\| ([^|]+) \| (\d+) \| (\d+) \| (\d+) \|`).FindAllStringSubmatch(string(readme), -1)
+	_, table, _ := strings.Cut(string(readme), "| tests |")
+	rows := regexp.MustCompile(`(?m)^ *\| ([^|]+) \| (\d+) \| (\d+) \| (\d+) \|`).FindAllStringSubmatch(table, -1)
 	suites := []string{"java", "java-apps", "franz-go", "franz-go-chaos", "librdkafka", "librdkafka-idempotent", "librdkafka-consumer", "librdkafka-noautocreate",
 		"librdkafka-sockem", "kcat", "readers", "answers"}
 	if len(rows) != len(suites) || len(suites) != len(suiteNames()) {
