@@ -13,6 +13,9 @@ import (
 // ackWords are the values of --ack.
 var ackWords = map[string]kgo.AckStatus{"accept": kgo.AckAccept, "release": kgo.AckRelease, "reject": kgo.AckReject}
 
+// strictWait is how long a member that takes a counted number of records waits at a broker that has none. It asks one broker at a time: what the others have waits as long.
+const strictWait = 50 * time.Millisecond
+
 // shareOptions are what consumeFlags ask of a member of a share group.
 func (f *consumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
 	switch _, ok := ackWords[f.ack]; {
@@ -32,9 +35,9 @@ func (f *consumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
 	}
 	opts = append(opts, kgo.ShareGroup(f.share))
 	if f.exec != "" { // none is to wait here for a command while other members are idle
-		opts = append(opts, kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
+		opts = append(opts, kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(strictWait))
 	} else if f.num > 0 { // none that is not printed is to be taken
-		opts = append(opts, kgo.ShareMaxRecords(int32(min(f.num, 500))), kgo.ShareMaxRecordsStrict())
+		opts = append(opts, kgo.ShareMaxRecords(int32(min(f.num, 500))), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(strictWait))
 	}
 	return opts, nil
 }
