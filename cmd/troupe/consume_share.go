@@ -34,10 +34,12 @@ func (f *consumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
 		return nil, err
 	}
 	opts = append(opts, kgo.ShareGroup(f.share))
-	if f.exec != "" { // none is to wait here for a command while other members are idle
-		opts = append(opts, kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(strictWait))
-	} else if f.num > 0 { // none that is not printed is to be taken
-		opts = append(opts, kgo.ShareMaxRecords(int32(min(f.num, 500))), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(strictWait))
+	most := min(f.num, 500) // none that is not printed is to be taken
+	if f.exec != "" {
+		most = 1 // none is to wait here for a command while other members are idle
+	}
+	if most > 0 {
+		opts = append(opts, kgo.ShareMaxRecords(int32(most)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(strictWait))
 	}
 	return opts, nil
 }
