@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/eventstream"
-	cmap "github.com/orcaman/concurrent-map"
 	"github.com/troupe-broker/troupe/actors/env"
 )
 
@@ -76,25 +74,16 @@ type System struct {
 	drained  chan struct{} // closed when the last actor has left a closed system
 }
 
-// oneShard keeps protoactor's registry small: it makes 1024 maps of SHARD_COUNT shards each, 2.8 MiB with the default of 32.
-var oneShard sync.Once
-
 // NewSystem makes a system without actors.
 func NewSystem(config Config) *System {
-	oneShard.Do(func() { cmap.SHARD_COUNT = 1 })
 	s := &System{config: config, clock: config.Env.Clock, log: config.Logger, top: map[*cell]uint64{}, failures: map[*actor.PID]*Failure{}, drained: make(chan struct{})}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	s.recorder.max = config.Recorded
 	s.defaults = &limits{MailboxMessages, MailboxBytes}
-	s.proto = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
-	// A fresh event stream drops protoactor's own dead-letter handler, which starts a goroutine and a real timer per burst.
-	s.proto.EventStream = eventstream.NewEventStream()
+	s.proto = newProtoSystem(config.Address)
 	s.proto.EventStream.Subscribe(s.undeliverable)
-	if config.Address != "" {
-		s.proto.ProcessRegistry.Address = config.Address
-	}
 	s.props = actor.PropsFromProducer(func() actor.Actor { return s.newborn }, actor.WithMailbox(func() actor.Mailbox { return s.newborn }))
 	s.ids.Store(config.Env.Rand.Uint64() >> 24) // so that an answer to an earlier life of this node matches nothing
 	s.asks.open = map[uint64]*ask{}

@@ -66,7 +66,7 @@ var rootFree = []string{"partition", "cluster", "group"}
 // only says which packages alone may import a module of others, with the replacement.
 var only = []struct{ module, importers, instead string }{
 	{"github.com/asynkron/protoactor-go", "actors", "use package actors"},
-	{"github.com/orcaman/concurrent-map", "actors", "it is there for one setting of protoactor-go"},
+	{"github.com/orcaman/concurrent-map", "actors cmd/troupe", "it only sizes the registry of protoactor-go"},
 	{"go.etcd.io/raft", "cluster/raft", "use package cluster/raft"},
 	{"github.com/hashicorp/memberlist", "cluster/membership", "use package cluster/membership"},
 	{"github.com/vmihailenco/msgpack", "actors/codec actors/streams/serde", "use package actors/codec; the other one is for the records of applications"},
