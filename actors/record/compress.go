@@ -92,7 +92,9 @@ func zstded(dst, src []byte, level int) []byte {
 		}
 	}
 	out := e.EncodeAll(src, dst)
-	zstdWriters[speed].Put(e)
+	if reusable(Zstd) {
+		zstdWriters[speed].Put(e)
+	}
 	return out
 }
 

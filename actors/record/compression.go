@@ -171,5 +171,7 @@ func (s *stream) close() {
 	if r, ok := s.r.(interface{ close() }); ok {
 		r.close()
 	}
-	streams[s.codec].Put(s)
+	if reusable(s.codec) {
+		streams[s.codec].Put(s)
+	}
 }

@@ -134,7 +134,9 @@ func unzstd(dst, src []byte, bound, limit int) ([]byte, error) {
 	room := min(bound, limit+zstdBlockMax)
 	dst = slices.Grow(dst, room)
 	out, err := d.DecodeAll(src, dst[:len(dst):len(dst)+room])
-	zstdWholes.Put(d)
+	if reusable(Zstd) {
+		zstdWholes.Put(d)
+	}
 	switch {
 	case errors.Is(err, zstd.ErrDecoderSizeExceeded) && bound > limit, len(out)-len(dst) > limit:
 		return dst, ErrTooLarge

@@ -28,6 +28,7 @@ var (
 // grants lists, per package or file, what the bans spare and why. An entry nobody needs any more fails the test.
 var grants = []struct{ where, what, why string }{
 	{"actors/record", "sync", "pools of compression coders (sync.Pool only)"},
+	{"actors/record/reuse.go", "time.Now", "detects a synctest bubble; no result depends on it"},
 	{"cluster/membership/carrier.go", "net", "memberlist wants streams and addresses of these types; nothing is opened"},
 	{"cluster/membership/carrier.go", "chan", "memberlist takes what arrives from channels"},
 	{"cluster/membership/carrier.go", "select", "a full channel loses hints instead of blocking who brings them"},
