@@ -172,6 +172,9 @@ func (s *System) drain() {
 	if s.closed && s.alive == 0 && !s.empty {
 		s.empty = true
 		close(s.drained)
+		if s.pool != nil { // the workers also end if Shutdown is never called, or has given up
+			go func() { s.working.Wait(); s.pool.close() }()
+		}
 	}
 }
 
