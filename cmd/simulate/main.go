@@ -83,7 +83,7 @@ func parse(args []string) (options, error) {
 	f.BoolVar(&o.trace, "trace", false, "print everything that happens (with -seed)")
 	f.BoolVar(&o.mutations, "mutations", false, "plant every known bug in turn and print how soon it is found")
 	f.StringVar(&o.mutation, "mutation", "", "plant this bug")
-	f.StringVar(&o.scenario, "scenario", "swarm", "what to run: swarm, storage, raft, or the name of a directed scenario")
+	f.StringVar(&o.scenario, "scenario", "swarm", "what to run: all, swarm, storage, raft, or the name of a directed scenario")
 	f.BoolVar(&o.verbose, "v", false, "print what each seed drew and saw")
 	f.IntVar(&o.workers, "j", runtime.GOMAXPROCS(0), "processes")
 	f.BoolVar(&o.child, "child", false, "run as one of several processes: machine-readable lines (internal)")

@@ -67,7 +67,7 @@ func (s Scenario) guards(id string) bool { return slices.Contains(bugID.FindAllS
 
 // Named finds a scenario by its name, or by the id of a bug that it is after.
 func Named(name string) (Scenario, error) {
-	all := All()
+	all := append(All(), Scenario{"all", "every scenario in turn, chosen by the seed", inTurn})
 	i := slices.IndexFunc(all, func(s Scenario) bool { return s.Name == name || s.guards(name) })
 	if i < 0 {
 		var names []string

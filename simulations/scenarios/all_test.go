@@ -1,0 +1,26 @@
+package scenarios
+
+import "testing"
+
+func TestSeedsOfCICoverEveryScenarioAndAreMostlyMultiNode(t *testing.T) {
+	const seeds = 200 // TESTSEEDS in the Makefile
+	runs := map[string]int{}
+	for seed := uint64(1); seed <= seeds; seed++ {
+		runs[scenarioOfSeed(seed).Name]++
+	}
+	for _, s := range All() {
+		if runs[s.Name] == 0 {
+			t.Errorf("no seed runs %s", s.Name)
+		}
+	}
+	multiNode := 0
+	for _, name := range []string{"cluster", "failover", "applications", "streams", "raft", "links", "replicated"} {
+		multiNode += runs[name]
+	}
+	for _, d := range replicated {
+		multiNode += runs[d.name]
+	}
+	if multiNode <= seeds/2 {
+		t.Errorf("only %d of %d seeds always have several nodes", multiNode, seeds)
+	}
+}
