@@ -319,7 +319,7 @@ func TestRealFileSystem(t *testing.T) {
 func TestWriteSample(t *testing.T) {
 	dir := os.Getenv("TROUPE_SAMPLE_LOG")
 	if dir == "" {
-		t.Skip("TROUPE_SAMPLE_LOG is not set")
+		dir = t.TempDir()
 	}
 	files, err := osenv.New().OpenFS(dir)
 	if err != nil {

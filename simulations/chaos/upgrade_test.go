@@ -1,28 +1,26 @@
 package chaos
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-// TestARollingUpgradeLosesNothing restarts three nodes one after the other with a newer release, and finalises its level. OLDER is the binary they begin with;
-// without it that is the same build, which then supports the level before.
+// TestARollingUpgradeLosesNothing restarts three nodes one after the other with a newer release, and finalises its level. OLDER is the binary they begin with.
 func TestARollingUpgradeLosesNothing(t *testing.T) {
-	dir := t.TempDir()
+	older, dir := need.PreviousRelease(t), t.TempDir()
 	newer, err := process.Build(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	port := intEnv("UPGRADE_PORT", 21840)
-	c, err := process.StartCluster(cmp.Or(os.Getenv("OLDER"), newer), dir, 3, port, map[string]string{"min.insync.replicas": "2"})
+	c, err := process.StartCluster(older, dir, 3, port, map[string]string{"min.insync.replicas": "2"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,8 +49,7 @@ func TestARollingUpgradeLosesNothing(t *testing.T) {
 		}
 		troupe("", "cluster", "health", "--wait", "1m")
 	}
-	// A controller from before there were levels did not note those of nodes that registered with it: they count once they have started again.
-	if out := troupe("", "cluster", "upgrade"); !strings.Contains(out, "finalised") && os.Getenv("OLDER") == "" {
+	if out := troupe("", "cluster", "upgrade"); !strings.Contains(out, "finalised") {
 		t.Error(out)
 	}
 	if out := troupe("", "consume", "t", "-e"); strings.Count(out, "before-") != 3 || strings.Count(out, "without-") != 3 {
@@ -63,10 +60,7 @@ func TestARollingUpgradeLosesNothing(t *testing.T) {
 // TestClientsDoNotNoticeAnUpgrade has each node go from OLDER to this build, back, which it may as long as nothing is finalised, and forth again, while clients
 // of every kind work. None is shown an error; how long they wait is shown.
 func TestClientsDoNotNoticeAnUpgrade(t *testing.T) {
-	older, starts := os.Getenv("OLDER"), 0
-	if older == "" {
-		t.Skip("NOT CHECKED: OLDER names no binary of an earlier release")
-	}
+	older, starts := need.PreviousRelease(t), 0
 	dir, port := t.TempDir(), intEnv("UPGRADE_PORT", 21840)
 	newer, err := process.Build(dir)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -42,7 +43,7 @@ func eachRelease(t *testing.T, test func(*testing.T, release)) {
 		dirs = append(dirs, jars)
 	}
 	if len(dirs) == 0 {
-		t.Skip(`KAFKA_JARS=DIR names the jars of Apache Kafka to do this with, or KAFKA_RELEASES="3.3.2 3.9.2" its releases`)
+		dirs = []string{need.KafkaJars(t)}
 	}
 	for _, dir := range dirs {
 		found, _ := filepath.Glob(dir + "/kafka_2.13-*.jar")

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -185,14 +186,9 @@ func TestLargeRecords(t *testing.T) {
 	}
 }
 
-// TestKcat: list, produce with every codec and read back, through librdkafka. Fails, rather than skips, only where CI promises kcat.
+// TestKcat: list, produce with every codec and read back, through librdkafka.
 func TestKcat(t *testing.T) {
-	if _, err := exec.LookPath("kcat"); err != nil {
-		if os.Getenv("COMPAT_REQUIRE") != "" {
-			t.Fatal("kcat is not installed and COMPAT_REQUIRE is set")
-		}
-		t.Skip("NOT CHECKED: kcat is not installed on this machine")
-	}
+	need.Programs(t, "kcat")
 	start(t, nil)
 	var input bytes.Buffer
 	for i := range records() {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -43,10 +44,7 @@ const newAddr = "127.0.0.1:23503"
 // TestConsumersMoveWhileKafkaRuns: MirrorMaker copies a topic from Apache Kafka, and the group that read it there until it was at the end reads
 // here what is written to Kafka from then on. It takes a JVM, Kafka's jars and those of MirrorMaker.
 func TestConsumersMoveWhileKafkaRuns(t *testing.T) {
-	jars, mirrorJars := os.Getenv("KAFKA_JARS"), os.Getenv("MIRROR_JARS")
-	if jars == "" || mirrorJars == "" {
-		t.Skip("KAFKA_JARS=DIR and MIRROR_JARS=DIR name the jars of Apache Kafka and of its connect-mirror to do this with")
-	}
+	jars, mirrorJars := need.KafkaJars(t), need.MirrorMakerJars(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	for _, s := range []process.Subject{process.Kafka(jars, homeAddr, votesAddr, "-Xmx512m"), process.Troupe(binary, newAddr, "127.0.0.1:23504")} {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -13,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/simulations/process"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
@@ -32,9 +31,7 @@ func TestOthersComeByTLS(t *testing.T) {
 		input.Write(append(line(i), '\n'))
 	}
 	t.Run("librdkafka", func(t *testing.T) {
-		if _, err := exec.LookPath("kcat"); err != nil {
-			t.Skip("NOT CHECKED: kcat is not installed on this machine")
-		}
+		need.Programs(t, "kcat")
 		with := []string{"-b", secure, "-t", "by-kcat", "-X", "security.protocol=ssl", "-X", "ssl.ca.location=" + trust,
 			"-X", "ssl.certificate.location=" + ssltest.File(t, alice.Chain()), "-X", "ssl.key.location=" + ssltest.File(t, alice.Private(t))}
 		kcat(t, input.Bytes(), append(with, "-P")...)
@@ -43,13 +40,7 @@ func TestOthersComeByTLS(t *testing.T) {
 		}
 	})
 	t.Run("Apache Kafka", func(t *testing.T) {
-		if os.Getenv("KAFKA_JARS") == "" {
-			t.Skip("NOT CHECKED: KAFKA_JARS names no directory of Apache Kafka's jars")
-		}
-		jars, err := process.KafkaJars(t.Context(), os.Getenv("KAFKA_JARS"), "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		jars := need.KafkaJars(t)
 		user(t, "alice", "secret")
 		properties := ssltest.File(t, "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\nssl.truststore.type=PEM\nssl.truststore.location="+trust+
 			"\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"alice\" password=\"secret\";\n")

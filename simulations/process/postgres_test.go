@@ -1,16 +1,17 @@
-package process
+package process_test
 
 import (
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/simulations/internal/need"
+	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 func TestPostgresKeepsWhatWasCommittedThroughKillAndStop(t *testing.T) {
-	if _, err := postgresPrograms(); err != nil {
-		t.Skip(err)
-	}
+	need.Postgres(t)
 	began := time.Now()
-	p, err := StartPostgres("127.0.0.1:23400", map[string]string{"max_connections": "20"})
+	p, err := process.StartPostgres("127.0.0.1:23400", map[string]string{"max_connections": "20"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -58,8 +58,12 @@ func Troupe(binary, addr, http string) Subject {
 	}}
 }
 
-// Build compiles cmd/troupe into dir and returns the binary.
+// Build compiles cmd/troupe into dir and returns the binary. If TROUPE_BINARY is set it returns that binary instead,
+// so that the tests of one run share a build.
 func Build(dir string) (string, error) {
+	if built := os.Getenv("TROUPE_BINARY"); built != "" {
+		return built, nil
+	}
 	binary := filepath.Join(dir, "troupe")
 	if out, err := exec.Command("go", "build", "-o", binary, "github.com/troupe-broker/troupe/cmd/troupe").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building troupe: %w\n%s", err, out)

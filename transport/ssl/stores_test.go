@@ -90,7 +90,7 @@ func TestStoresAreRead(t *testing.T) {
 func TestStoresOfKeytoolAreRead(t *testing.T) {
 	keytool, err := exec.LookPath("keytool")
 	if err != nil {
-		t.Skip("no keytool")
+		t.Skip("needs keytool: run by make test-full")
 	}
 	dir := t.TempDir()
 	run := func(args ...string) string {

@@ -3,6 +3,7 @@ package file
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,11 +11,19 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-// TestAFullDiskLeavesNoHalfLines needs a small file system of its own: mount -t tmpfs -o size=64k tmpfs DIR, and TROUPE_TEST_SMALL_DISK=DIR.
+// TestAFullDiskLeavesNoHalfLines runs itself again in a mount namespace, on a file system of 64 KiB.
 func TestAFullDiskLeavesNoHalfLines(t *testing.T) {
 	dir := os.Getenv("TROUPE_TEST_SMALL_DISK")
 	if dir == "" {
-		t.Skip("TROUPE_TEST_SMALL_DISK names no directory on a file system of 64 KiB")
+		if out, err := exec.Command("unshare", "-rm", "true").CombinedOutput(); err != nil {
+			t.Skipf("no mount namespace: %v %s", err, out)
+		}
+		const script = `mount -t tmpfs -o size=64k tmpfs "$0" && TROUPE_TEST_SMALL_DISK="$0" exec "$@"`
+		inner := exec.Command("unshare", "-rm", "sh", "-c", script, t.TempDir(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		if out, err := inner.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
 	}
 	path, ballast := filepath.Join(dir, "out"), filepath.Join(dir, "ballast")
 	defer os.Remove(path)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/simulations/wire"
 )
@@ -23,6 +24,11 @@ func TestMain(m *testing.M) { os.Exit(wire.Main(m.Run)) }
 //
 //	NETWORK_SPAN=30m NETWORK_NODES=5 NETWORK_FAULT=4s go test ./simulations/chaos/network -v -count 1 -timeout 1h
 func TestNothingIsLostWhateverBreaks(t *testing.T) {
+	need.Programs(t, "kcat")
+	jars := os.Getenv("KAFKA_JARS")
+	if os.Getenv(need.LevelVariable) == need.Full {
+		jars = need.KafkaJars(t)
+	}
 	net, err := wire.New(0, 0)
 	if err != nil {
 		t.Skip("NOT CHECKED ON THIS MACHINE: what a broken network does to real brokers and their clients:", err)
@@ -34,7 +40,7 @@ func TestNothingIsLostWhateverBreaks(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg := Config{
-		Binary: binary, Jars: os.Getenv("KAFKA_JARS"), Dir: dir, Nodes: number("NETWORK_NODES", 3), Span: span("NETWORK_SPAN", 40*time.Second), Fault: span("NETWORK_FAULT", time.Second),
+		Binary: binary, Jars: jars, Dir: dir, Nodes: number("NETWORK_NODES", 3), Span: span("NETWORK_SPAN", 40*time.Second), Fault: span("NETWORK_FAULT", time.Second),
 		Seed: uint64(number("NETWORK_SEED", 1)), Progress: t.Logf,
 		Only: strings.FieldsFunc(os.Getenv("NETWORK_ONLY"), func(r rune) bool { return r == ',' }),
 		Settings: map[string]string{

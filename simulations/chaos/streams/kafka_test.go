@@ -2,7 +2,6 @@ package streams_test
 
 import (
 	"log/slog"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -10,15 +9,13 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 // TestWithApacheKafka has one application go by each protocol there, with copies, and then with another topology, which Kafka does not take into a streams group that it knows.
 func TestWithApacheKafka(t *testing.T) {
-	jars := os.Getenv("KAFKA_JARS")
-	if jars == "" {
-		t.Skip("KAFKA_JARS=DIR names the jars of Apache Kafka to do this with")
-	}
+	jars := need.KafkaJars(t)
 	const addr = "127.0.0.1:24861"
 	settings := brisk(long)
 	settings["offsets.topic.num.partitions"], settings["transaction.state.log.num.partitions"], settings["group.initial.rebalance.delay.ms"] = "1", "1", "0"

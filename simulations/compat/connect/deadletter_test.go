@@ -11,13 +11,14 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/file"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
 // TestDeadLettersAreThoseOfKafkaConnect compares what each worker makes of one bad record.
 func TestDeadLettersAreThoseOfKafkaConnect(t *testing.T) {
 	if !*ask {
-		t.Skip("it needs Kafka Connect: -args -ask-kafka-connect")
+		need.Java(t)
 	}
 	brokers := troupetest.Start(t).Bootstrap()
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.AllowAutoTopicCreation(), kgo.ConsumeTopics("dead-theirs", "dead-ours"), kgo.MetadataMinAge(100*time.Millisecond))

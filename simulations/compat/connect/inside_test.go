@@ -1,9 +1,11 @@
 package connect_test
 
 import (
+	"cmp"
 	"database/sql"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -18,7 +20,7 @@ import (
 // worker, leaders of partitions and coordinators. Its tasks run on the others, any of which can be asked and told; it gets its share when it is back. Each row is in its topic once.
 func TestTheWorkersOfNodesAreOneGroup(t *testing.T) {
 	const tasks, patience = 6, time.Minute
-	kills := sizeOf(t, "CONNECT_NODE_KILLS")
+	kills, _ := strconv.Atoi(cmp.Or(os.Getenv("CONNECT_NODE_KILLS"), "1"))
 	binary, err := built()
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/connecttest"
 	"github.com/troupe-broker/troupe/actors/connect/mysql"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -30,20 +31,25 @@ type mysqlServer struct {
 func eachMySQL(t *testing.T, test func(*testing.T, mysqlServer)) {
 	const addr = "127.0.0.1:23580"
 	settings := map[string]string{"binlog-row-metadata": "FULL", "character-set-server": "utf8mb4", "sql-mode": "", "max-allowed-packet": "256M", "innodb-flush-log-at-trx-commit": "2"}
-	run := func(flavor string, start func() (*process.MariaDB, error), missing func(*testing.T, ...any)) {
+	run := func(flavor string, start func() (*process.MariaDB, error)) {
 		t.Run(flavor, func(t *testing.T) {
+			if flavor == "mariadb" {
+				need.MariaDB(t)
+			}
 			db, err := start()
 			if err != nil {
-				missing(t, err)
+				t.Fatal(err)
 			}
 			defer db.Remove()
 			test(t, mysqlServer{db, flavor})
 		})
 	}
-	run("mariadb", func() (*process.MariaDB, error) { return process.StartMariaDB(addr, settings) }, (*testing.T).Skip)
+	run("mariadb", func() (*process.MariaDB, error) { return process.StartMariaDB(addr, settings) })
 	if mysqld := os.Getenv("MYSQLD"); mysqld != "" {
 		settings["gtid-mode"], settings["enforce-gtid-consistency"] = "ON", "ON"
-		run("mysql", func() (*process.MariaDB, error) { return process.StartMySQL(mysqld, addr, settings) }, (*testing.T).Fatal)
+		run("mysql", func() (*process.MariaDB, error) { return process.StartMySQL(mysqld, addr, settings) })
+	} else {
+		t.Run("mysql", func(t *testing.T) { t.Skip("MYSQLD does not name a MySQL server") })
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -35,9 +36,10 @@ type bank struct {
 // for each kill at least, and the moves also go through an application of package streams into the table totals, which is killed like the others.
 func TestPostgresToPostgresOnce(t *testing.T) {
 	kills, _ := strconv.Atoi(os.Getenv("PIPELINE_KILLS"))
+	need.Postgres(t)
 	pg, err := process.StartPostgres("127.0.0.1:23510", nil)
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	defer pg.Remove()
 	if err := pg.Exec("CREATE TABLE moves (id BIGSERIAL PRIMARY KEY, account INT, amount INT)", "CREATE TABLE accounts (id INT PRIMARY KEY, balance BIGINT)"); err != nil {
@@ -54,11 +56,11 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 	}, pg.URL("postgres"), "bank.public.", "ON CONFLICT (id) DO UPDATE SET balance = accounts.balance + EXCLUDED.balance"}.copiedOnce(t, cmp.Or(kills, 8), kills > 0)
 }
 
-// TestMySQLToMySQLOnce is the same with mysql-cdc, if PIPELINE_KILLS is set.
+// TestMySQLToMySQLOnce is the same with mysql-cdc, and 4 kills by default.
 func TestMySQLToMySQLOnce(t *testing.T) {
 	kills, _ := strconv.Atoi(os.Getenv("PIPELINE_KILLS"))
 	if kills == 0 {
-		t.Skip("PIPELINE_KILLS is not set")
+		kills = 4
 	}
 	eachMySQL(t, func(t *testing.T, m mysqlServer) {
 		run, config := m.database(t, "bank", connect.Config{"connector.class": "mysql-cdc", "table.include.list": "bank.moves,bank.accounts"})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -137,9 +138,10 @@ func (l *ledger) mustPass(ctx context.Context, err error) {
 // TestEachChangeOfPostgresCountsOnce has clients change rows in transactions that overlap, while a task reads, is ended at any place and begun again, and the database is
 // killed.
 func TestEachChangeOfPostgresCountsOnce(t *testing.T) {
+	need.Postgres(t)
 	db, err := process.StartPostgres("127.0.0.1:23420", map[string]string{"wal_writer_delay": "5ms", "logical_decoding_work_mem": "64kB"})
 	if err != nil {
-		t.Skipf("no PostgreSQL: %v", err)
+		t.Fatal(err)
 	}
 	defer db.Remove()
 	const rows, writers = 300, 4

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/connecttest"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -31,10 +32,11 @@ func withLocales(t *testing.T, names ...string) {
 }
 
 func TestMoneyHasTheDigitsOfItsDatabase(t *testing.T) {
+	need.Postgres(t)
 	withLocales(t, "ja_JP", "ar_KW")
 	db, err := process.StartPostgres("127.0.0.1:23447", map[string]string{"wal_writer_delay": "5ms"})
 	if err != nil {
-		t.Skipf("no PostgreSQL: %v", err)
+		t.Fatal(err)
 	}
 	defer db.Remove()
 	for _, c := range []struct{ name, locale, setting, value, amount, want string }{

@@ -7,15 +7,17 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 // TestPostgresKeepsItsPlaceIfTheFirstPollFails has the database killed between Start and Poll. The task then goes on at the offset that it was given, not where
 // the slot is, which has changes again that are in topics already.
 func TestPostgresKeepsItsPlaceIfTheFirstPollFails(t *testing.T) {
+	need.Postgres(t)
 	pg, err := process.StartPostgres("127.0.0.1:23510", nil)
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	defer pg.Remove()
 	exec := func(statement string) {

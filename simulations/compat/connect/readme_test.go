@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -20,9 +21,10 @@ func TestTheReadmePutsATableOnATopic(t *testing.T) {
 	if len(commands) != 3 {
 		t.Fatalf("these are not three commands: %q", commands)
 	}
+	need.Postgres(t)
 	pg, err := process.StartPostgres("127.0.0.1:23750", nil)
 	if err != nil {
-		t.Skipf("no PostgreSQL: %v", err)
+		t.Fatal(err)
 	}
 	defer pg.Remove()
 	if err := pg.Exec("CREATE DATABASE shop"); err != nil {

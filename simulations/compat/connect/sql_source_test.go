@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	connectsql "github.com/troupe-broker/troupe/actors/connect/sql"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -96,9 +97,10 @@ func TestSQLSourceTypes(t *testing.T) {
 
 // TestSQLSourceRefusesTwoColumnsOfOneName: a join can have them.
 func TestSQLSourceRefusesTwoColumnsOfOneName(t *testing.T) {
+	need.Postgres(t)
 	db, err := process.StartPostgres("127.0.0.1:23448", nil)
 	if err != nil {
-		t.Skipf("no PostgreSQL: %v", err)
+		t.Fatal(err)
 	}
 	defer db.Remove()
 	s, err := readerOf(t, connect.Config{"connection.url": db.URL("postgres"), "mode": "bulk", "query": "SELECT * FROM (SELECT 1 AS id) a, (SELECT 2 AS id) b", "topic.prefix": "t"}, nil)

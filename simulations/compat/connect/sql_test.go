@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	connectsql "github.com/troupe-broker/troupe/actors/connect/sql"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -45,10 +46,15 @@ var servers = map[string]struct {
 func eachServer(t *testing.T, test func(t *testing.T, server string, d database, url string, db *sql.DB)) {
 	for _, name := range slices.Sorted(maps.Keys(servers)) {
 		t.Run(name, func(t *testing.T) {
+			if name == "MariaDB" {
+				need.MariaDB(t)
+			} else {
+				need.Postgres(t)
+			}
 			s := servers[name]
 			d, err := s.start()
 			if err != nil {
-				t.Skip(err)
+				t.Fatal(err)
 			}
 			defer d.Remove()
 			db, err := s.query(d)

@@ -7,13 +7,14 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/file"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
 // TestAWorkerOfKafkaConnectIsTakenOver: ours has its group and its topics, and its connectors go on where they were.
 func TestAWorkerOfKafkaConnectIsTakenOver(t *testing.T) {
 	if !*ask {
-		t.Skip("it needs Kafka Connect: -args -ask-kafka-connect")
+		need.Java(t)
 	}
 	brokers := troupetest.Start(t).Bootstrap()
 	at, stop := startKafkaConnect(t, brokers)

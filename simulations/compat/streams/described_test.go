@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
@@ -19,7 +20,7 @@ import (
 // TestKafkasToolShowsTheTopologyThatKafkaStreamsHas: the application's own words are the oracle. The broker that the tool asks has been started anew, and has asked again.
 func TestKafkasToolShowsTheTopologyThatKafkaStreamsHas(t *testing.T) {
 	if !*askKafkaStreams {
-		t.Skip("it needs Kafka Streams: -args -ask-kafka-streams")
+		need.Java(t)
 	}
 	cache, _ := os.UserCacheDir() // jars has failed if there is none
 	library := jars(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -82,7 +83,7 @@ func copies(t *testing.T, brokers []string, members int) (active, standby int) {
 // TestKafkaStreamsCountsExactlyThoughAnInstanceIsKilled: the broker makes the topics between the tasks, and shares the tasks and their copies among the instances.
 func TestKafkaStreamsCountsExactlyThoughAnInstanceIsKilled(t *testing.T) {
 	if !*askKafkaStreams {
-		t.Skip("it needs Kafka Streams: -args -ask-kafka-streams")
+		need.Java(t)
 	}
 	cluster := troupetest.Start(t, troupetest.Set("group.streams.num.standby.replicas", "1"), troupetest.Set("group.streams.min.session.timeout.ms", "6000"),
 		troupetest.Set("group.streams.session.timeout.ms", "6000"))

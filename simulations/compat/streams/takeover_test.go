@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -38,7 +39,7 @@ func counter() *streams.Builder {
 // Java stopped.
 func TestAnApplicationOfKafkaStreamsIsTakenOver(t *testing.T) {
 	if !*askKafkaStreams {
-		t.Skip("it needs Kafka Streams: -args -ask-kafka-streams")
+		need.Java(t)
 	}
 	cluster := troupetest.Start(t)
 	cluster.CreateTopic("in", 2)

@@ -42,7 +42,8 @@ func main() {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	if !o.accept && slices.ContainsFunc(scores, func(s score) bool { return !s.ok() && !(o.quick && s.Lacks) }) {
+	optional := o.quick && os.Getenv("CI") != "true"
+	if !o.accept && slices.ContainsFunc(scores, func(s score) bool { return !s.ok() && !(optional && s.Lacks) }) {
 		os.Exit(1)
 	}
 }
@@ -61,7 +62,7 @@ func parse(args []string) (*options, error) {
 	f.IntVar(&o.count, "count", 1, "how many times franz-go-chaos runs its tests")
 	f.IntVar(&o.nodes, "nodes", 1, "how many brokers of troupe are the cluster that is tested; several listen on ports after those four")
 	only := f.String("only", "", "only tests whose whole name matches this expression")
-	f.BoolVar(&o.quick, "quick", false, "the quick tests of "+quickSuites+" instead; what the machine lacks is named, and fails nothing")
+	f.BoolVar(&o.quick, "quick", false, "the quick tests of "+quickSuites+" instead; what the machine lacks is named, and fails only with CI=true")
 	f.BoolVar(&o.secure, "secure", false, "clients of java, kcat, franz-go and librdkafka come by TLS, say who they are, and are held to ACLs")
 	f.BoolVar(&o.accept, "accept", false, "write the expected lists of this tree anew; run in the root of the tree")
 	f.BoolVar(&o.keep, "keep", false, "keep the data directories and say where")

@@ -1,0 +1,116 @@
+// Package need declares what a test requires besides Go. A test that calls it, directly or through a function of its
+// own package, belongs to `make test-full`: simulations/internal/testrun finds those calls in the source.
+//
+// These functions skip a test only when a program is not installed. An installed server that does not start must fail
+// the test.
+package need
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/troupe-broker/troupe/simulations/process"
+)
+
+const (
+	// LevelVariable is set by the test runner. With plain `go test` it is unset, and tests use what is installed.
+	LevelVariable = "TROUPE_TEST_LEVEL"
+	// Basic is the level of `make test`.
+	Basic = "basic"
+	// Full is the level of `make test-full`.
+	Full = "full"
+)
+
+// Programs skips the test unless all the programs are in PATH.
+func Programs(t testing.TB, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if os.Getenv(LevelVariable) == Basic {
+			t.Skipf("needs %s: run by make test-full", filepath.Base(name))
+		}
+		if _, err := exec.LookPath(name); err != nil {
+			t.Skipf("%s is not installed", name)
+		}
+	}
+}
+
+// Postgres skips the test unless a PostgreSQL server is installed.
+func Postgres(t testing.TB) {
+	t.Helper()
+	debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres") // not in PATH
+	Programs(t, append(debian, "postgres")[0])
+}
+
+// MariaDB skips the test unless a MariaDB server is installed.
+func MariaDB(t testing.TB) {
+	t.Helper()
+	Programs(t, "mariadbd")
+}
+
+// Java skips the test unless it may download jars with Maven and run them, which only the full level allows.
+func Java(t testing.TB) {
+	t.Helper()
+	if os.Getenv(LevelVariable) != Full {
+		t.Skip("needs Java and Apache Kafka's jars: run by make test-full")
+	}
+	Programs(t, "java", "javac", "mvn")
+}
+
+// KafkaJars returns the directory of Apache Kafka's broker, clients and tools: KAFKA_JARS, or a cached download.
+func KafkaJars(t testing.TB) string {
+	t.Helper()
+	if jars := os.Getenv("KAFKA_JARS"); jars != "" {
+		return jars
+	}
+	Java(t)
+	jars, err := process.KafkaJars(t.Context(), "", cacheDir("java"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return jars
+}
+
+// MirrorMakerJars returns the directory of MirrorMaker 2: MIRROR_JARS, or a cached download.
+func MirrorMakerJars(t testing.TB) string {
+	t.Helper()
+	if jars := os.Getenv("MIRROR_JARS"); jars != "" {
+		return jars
+	}
+	Java(t)
+	jars, err := process.KafkaAppJars(t.Context(), cacheDir("java-apps"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return jars
+}
+
+// PreviousRelease returns the binary of the previous release, which OLDER names.
+func PreviousRelease(t testing.TB) string {
+	t.Helper()
+	older := os.Getenv("OLDER")
+	if older == "" {
+		t.Skip("needs the previous release: run by make test-full")
+	}
+	return older
+}
+
+// Download fetches Apache Kafka's jars, if Maven is installed. The test runner calls it first: several packages share
+// the jars, and some run in a network namespace without a route to the outside.
+func Download(ctx context.Context) error {
+	if _, err := exec.LookPath("mvn"); err != nil {
+		return nil // the tests report it
+	}
+	_, err := process.KafkaJars(ctx, "", cacheDir("java"))
+	return err
+}
+
+func cacheDir(name string) string {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = os.TempDir()
+	}
+	return filepath.Join(cache, "troupe-suites", name)
+}
