@@ -1,26 +1,42 @@
-# Verbs of the project. `make help` lists them.
+# `make help` lists the targets.
 
 GO      ?= go
 VERSION ?= 0.1.0-dev
 COMMIT  := $(shell git rev-parse --short=12 HEAD 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)
-BUILD   := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
+# noconnect leaves Connect out of the binary
+TAGS    ?=
+BUILD   := $(GO) build -tags '$(TAGS)' -ldflags '$(LDFLAGS)'
+
+# One set of build flags for every target, so that each package is compiled once.
+export CGO_ENABLED := 0
+export GOFLAGS     := $(sort $(shell $(GO) env GOFLAGS) -trimpath -buildvcs=false)
+
+# Tools and earlier releases are built once, into CACHE.
+CACHE    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/troupe-suites
+GOLANGCI := $(CACHE)/tools/v2.16.0/golangci-lint
+APIDIFF  := $(CACHE)/tools/v0.0.0-20261211212107-2c960c75c82f/apidiff
+RELEASES := $(foreach commit,48bb784 97e47132,$(CACHE)/releases/$(commit)/troupe)
+
+# `go test` with a report of the skips. TOTALS names a file that collects the summary lines.
+TESTRUN   = TROUPE_BINARY='$(CURDIR)/bin/troupe' $(GO) run ./simulations/internal/testrun -totals '$(TOTALS)'
+TESTFLAGS := -vet=off -count=1 -timeout 20m
 
 # what `make dist` builds for; when the files in its packages say that they were made; what packs them
 ARCHES  ?= $(shell $(GO) env GOARCH)
 BUILT   := $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
 NFPM    ?= $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
-# seeds of one `make sim`; inputs (or time) of every fuzz target, and seeds, in `make test`
+# simulator seeds of `make sim` and of `make test-full`
 SEEDS     ?= 2000
-FUZZTIME  ?= 500x
 TESTSEEDS ?= 200
-# instead of FUZZTIME: hours of processor for all targets together, with those of earlier runs
+SCENARIO  ?= all
+# inputs (or time) for each fuzz target; or CPU-hours for all targets together, earlier runs included
+FUZZTIME  ?= 500x
 FUZZHOURS ?= 0
-# where fuzz targets are looked for. `make test` has those of cmd run their seeds alone: to instrument the whole binary takes longer than all others together
-FUZZED    ?= actors partition cluster group transport $(if $(filter test,$(MAKECMDGOALS)),,cmd)
-# what tells the fuzzer where it has been: in `make test` our own code, else the libraries too, which are compiled once more for it
-GUIDED    ?= $(if $(filter test,$(MAKECMDGOALS)),-ours)
+FUZZED    ?= actors partition cluster group transport cmd
+# -ours instruments only this module, which saves compiling the libraries again
+GUIDED    ?=
 # what the race detector watches: the packages with goroutines. Under it pebble is built with C, which takes longer than all else;
 # the next four have none and compute for minutes, and the example is tested in a process of its own
 UNWATCHED := actors/streams/disk actors/record cluster/raft group/delivery partition/compaction cmd/example
@@ -36,13 +52,16 @@ VULNDB    ?= https://vuln.go.dev
 SUITES    ?= java,java-apps,franz-go,franz-go-chaos,kcat,librdkafka,librdkafka-idempotent,librdkafka-consumer,librdkafka-noautocreate,librdkafka-sockem,readers,answers
 OUT       ?= bin/suites
 
-.PHONY: help dist-one build run test unit race fuzz tidy sim bench side-by-side hostile suites monitoring vulnerabilities sbom quick dist clean bin/troupe
+.PHONY: help build run test test-full unit integration race lint compat tidy sim fuzz mutations chaos hostile
+.PHONY: suites quick bench side-by-side monitoring vulnerabilities sbom dist dist-one clean bin/troupe
+# Tests of different targets use the same ports.
+.NOTPARALLEL:
 
-help:  ## list the verbs
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "make %-6s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help:  ## list the targets
+	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: bin/troupe  ## bin/troupe and bin/simulate
-	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o bin/simulate ./cmd/simulate  # without a version: the same bytes from the same code
+	$(GO) build -o bin/simulate ./cmd/simulate  # without a version: the same bytes from the same code
 
 bin/troupe:
 	$(BUILD) -o bin/troupe ./cmd/troupe
@@ -65,28 +84,58 @@ dist-one:
 		$(NFPM) package --config .ci/dist/nfpm.yaml --packager $$kind --target dist/ || exit 1; \
 	done
 
-run: build  ## a broker on localhost:9092
+run: bin/troupe  ## a broker on localhost:9092
 	bin/troupe dev
 
-# As the binary is built, so that every package is compiled once for all of them.
-unit fuzz quick tidy: export CGO_ENABLED = 0
-unit fuzz quick tidy: export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+test: bin/troupe  ## the tests that need only Go
+	$(TESTRUN) -- $(TESTFLAGS) $$($(GO) list ./... | grep -v /simulations/internal/releases)
 
-unit:  ## unit tests
+unit: test
+
+test-full: SEEDS = $(TESTSEEDS)
+test-full: SUITES = java
+test-full: sim quick suites race integration  ## the rest: simulator seeds, other clients, race detector, databases
+
+integration: bin/troupe $(lastword $(RELEASES))  ## the tests that need databases, kcat, Java or the previous release
+	OLDER='$(lastword $(RELEASES))' $(TESTRUN) -full -- $(TESTFLAGS)
+
+race: bin/troupe  ## tests under the race detector, with the assertions that are too expensive for production
+	$(TESTRUN) -- $(TESTFLAGS) -race -tags invariants $(RACE)
+
+lint: $(GOLANGCI)  ## go vet on all files, golangci-lint on those added after 97e47132
 	$(GO) vet ./...
-	$(GO) test -timeout 30m ./...
+	.ci/lint $(GOLANGCI)
 
-race:  ## unit tests under the race detector, and with the checks that are too expensive for production
-	$(GO) test -race -tags invariants $(RACE)
+compat: bin/troupe $(APIDIFF) $(RELEASES)  ## programs and data of earlier releases still work
+	APIDIFF='$(APIDIFF)' TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) ./simulations/internal/releases
+
+$(CACHE)/tools/%/golangci-lint:
+	GOBIN=$(@D) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$*
+
+$(CACHE)/tools/%/apidiff:
+	GOBIN=$(@D) $(GO) install golang.org/x/exp/cmd/apidiff@$*
+
+$(CACHE)/releases/%/troupe:
+	@git cat-file -e $* || { echo "release $* is not in this clone: run git fetch --unshallow" >&2; exit 1; }
+	mkdir -p $(@D)/src && git archive $* | tar -x -C $(@D)/src
+	$(GO) build -C $(@D)/src -ldflags '-s -w' -o $@ ./cmd/troupe
+
+mutations:  ## mutation testing of the simulator and of Connect's workers
+	$(GO) test -count=1 -timeout 3h -tags 'mutate invariants' -v -run MutationsAreKilled \
+		./simulations/scenarios ./actors/connect/worker
+
+chaos: bin/troupe  ## long runs of kills and network faults against real processes
+	CHAOS_KILLS=100 CLUSTER_KILLS=30 CONTROLLER_KILLS=30 NETWORK_SPAN=30m TROUPE_BINARY='$(CURDIR)/bin/troupe' \
+		$(GO) test -count=1 -timeout 3h -p 1 -v ./simulations/chaos/...
 
 fuzz:  ## every fuzz target for FUZZTIME, or until FUZZHOURS of processor are spent
 	$(GO) run ./simulations/fuzz -each $(FUZZTIME) -hours $(FUZZHOURS) $(GUIDED) $(FUZZED)
 
-tidy:  ## the rules of the house
+tidy:  ## layering, banned calls and size limits
 	$(GO) test ./simulations/tidy
 
-sim: build  ## SEEDS simulated nodes with power failures, torn writes and I/O errors
-	bin/simulate --seeds 1..$(SEEDS)
+sim: build  ## SEEDS simulator runs over every scenario, or one SCENARIO; every tenth twice, to check determinism
+	bin/simulate --scenario $(SCENARIO) --seeds 1..$(SEEDS) --again 10
 
 bench: build  ## the machine's limit, Apache Kafka and troupe side by side
 	$(GO) run ./simulations/bench -troupe bin/troupe
@@ -114,8 +163,3 @@ quick: build  ## the quick tests of those suites: kcat and franz-go
 
 clean:
 	rm -rf bin dist
-
-test: build race fuzz  ## everything that must hold; ends with the summary of the unit tests
-	bin/simulate --seeds 1..$(TESTSEEDS) --again 1
-	$(MAKE) --no-print-directory quick
-	$(MAKE) --no-print-directory unit
