@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -67,14 +68,20 @@ type carrier struct {
 	clock   env.Clock
 	packets chan *memberlist.Packet
 	streams chan net.Conn
+	flushed chan struct{} // see flush
+	pings   recentPings
+	stopped atomic.Bool
 }
 
 func newCarrier(self protocol.NodeID, links Links, clock env.Clock) *carrier {
-	return &carrier{self, links, clock, make(chan *memberlist.Packet, packetsMax), make(chan net.Conn, requestsMax)}
+	return &carrier{
+		self: self, links: links, clock: clock, flushed: make(chan struct{}, 1),
+		packets: make(chan *memberlist.Packet, packetsMax), streams: make(chan net.Conn, requestsMax),
+	}
 }
 
 func (c *carrier) deliver(from protocol.NodeID, packet []byte) {
-	if len(packet) > packetMax || !soundPacket(packet) {
+	if c.stopped.Load() || len(packet) > packetMax || !soundPacket(packet) {
 		return
 	}
 	select {
@@ -84,7 +91,7 @@ func (c *carrier) deliver(from protocol.NodeID, packet []byte) {
 }
 
 func (c *carrier) answer(request []byte, done func([]byte)) {
-	if !soundExchange(request) {
+	if c.stopped.Load() || !soundExchange(request) {
 		done(nil)
 		return
 	}
@@ -103,6 +110,16 @@ func (c *carrier) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 
 // WriteTo implements memberlist.Transport.
 func (c *carrier) WriteTo(b []byte, address string) (time.Time, error) {
+	c.pings.note(b) // before stopped is read, so that a ping either fails here or is acknowledged by Shutdown
+	if c.stopped.Load() {
+		if address == injector.String() {
+			select {
+			case c.flushed <- struct{}{}:
+			default:
+			}
+		}
+		return c.clock.Now(), net.ErrClosed
+	}
 	node, err := nodeAt(address)
 	if err == nil {
 		c.links.Send(node, bytes.Clone(b))
@@ -122,8 +139,19 @@ func (c *carrier) DialTimeout(address string, _ time.Duration) (net.Conn, error)
 // StreamCh implements memberlist.Transport.
 func (c *carrier) StreamCh() <-chan net.Conn { return c.streams }
 
-// Shutdown implements memberlist.Transport. What comes later is lost.
-func (c *carrier) Shutdown() error { return nil }
+// injector is the sender of the carrier's own packets. No node has this address.
+var injector = &net.UnixAddr{Name: "carrier:0"}
+
+// inject queues a packet of the carrier's own.
+func (c *carrier) inject(packet []byte) {
+	c.packets <- &memberlist.Packet{Buf: packet, From: injector, Timestamp: c.clock.Now()}
+}
+
+// flush waits until memberlist has read all packets of a stopped carrier: it queues a ping and waits for the ack.
+func (c *carrier) flush() {
+	c.inject(numbered(kindPing, 0))
+	<-c.flushed
+}
 
 // written is what one side of a stream has to say, at most exchangeMax bytes.
 type written struct{ bytes.Buffer }

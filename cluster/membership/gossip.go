@@ -56,7 +56,8 @@ func Start(c Config) (*Gossip, error) {
 	l.ProbeInterval, l.ProbeTimeout, l.GossipInterval = probeInterval, probeTimeout, gossipInterval
 	l.DisableTcpPings = true // a stream takes the same way as a packet
 	l.EnableCompression = false
-	l.Logger = slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug) // whatever goes wrong with hints is nobody's trouble
+	handler := untilStopped{c.Logger.Handler(), &g.carrier.stopped}
+	l.Logger = slog.NewLogLogger(handler, slog.LevelDebug) // whatever goes wrong with hints is nobody's trouble
 	var err error
 	if g.list, err = memberlist.Create(l); err != nil {
 		return nil, fmt.Errorf("beginning to gossip: %w", err)
@@ -139,7 +140,9 @@ func (g *Gossip) replace(node protocol.NodeID, by ...Member) {
 	}
 	members := slices.Replace(slices.Clone(g.Members()), at, end, by...)
 	g.members.Store(&members)
-	g.config.Changed()
+	if !g.carrier.stopped.Load() { // memberlist does not cancel its suspicion timers
+		g.config.Changed()
+	}
 }
 
 // delegate tells memberlist what this node says of itself.

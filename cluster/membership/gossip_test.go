@@ -164,7 +164,6 @@ func (w *web) end() {
 	for node := range w.nodes {
 		w.stop(node)
 	}
-	time.Sleep(time.Minute) // until the last probe under way has given up
 }
 
 // settled is long enough for everybody to hear everything: what the packets miss comes with the exchanges that memberlist makes every 30 seconds.
@@ -282,7 +281,7 @@ func TestDamagedGossipEndsNobody(t *testing.T) {
 }
 
 func TestTheNumberOfMembersIsBounded(t *testing.T) {
-	g := &Gossip{config: Config{Changed: func() {}}}
+	g := &Gossip{carrier: &carrier{}, config: Config{Changed: func() {}}}
 	g.members.Store(&[]Member{})
 	node := func(i int) *memberlist.Node {
 		return &memberlist.Node{Name: fmt.Sprint(i), Addr: addressOf(protocol.NodeID(i)).IP}
