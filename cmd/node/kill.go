@@ -18,6 +18,9 @@ func (n *Node) Kill() error {
 	if n.httpd != nil {
 		errs = append(errs, n.httpd.Close(now))
 	}
+	for _, keys := range n.signers {
+		keys.Close()
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), undoTimeout)
 	defer cancel()
 	return errors.Join(append(errs, n.system.Shutdown(ctx), n.Release())...)
