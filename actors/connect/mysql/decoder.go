@@ -9,11 +9,7 @@ import (
 
 	wire "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
-	"github.com/shopspring/decimal"
 )
-
-// The library writes the decimal numbers in JSON as that package does, and has no setting of its own for it.
-func init() { decimal.MarshalJSONWithoutQuotes = true }
 
 // decoder reads the events of one connection. The library believes the lengths that it reads. Where that ends in a panic, it becomes an error; where it would end the
 // process, by taking all memory or all stack, they are checked before (lengths.go).
@@ -108,11 +104,22 @@ func (e event) rows(m *replication.RowsEvent) (_ [][]any, err error) {
 			return nil, err
 		}
 	}
-	if err := e.checkDocuments(m); err != nil {
+	raw, err := e.checkDocuments(m)
+	if err != nil {
 		return nil, err
 	}
 	if m.DecodeData(e.rowsAt, e.body) != nil {
 		return nil, errRows
+	}
+	for r, row := range raw {
+		for i, v := range row {
+			if text, ok := m.Rows[r][i].(string); ok && m.Table.ColumnType[i] == wire.MYSQL_TYPE_JSON {
+				document, _ := v.([]byte)
+				if m.Rows[r][i], err = unquoteDecimals(text, document); err != nil {
+					return nil, errRows
+				}
+			}
+		}
 	}
 	return m.Rows, nil
 }
@@ -128,26 +135,27 @@ func lacks(bitmap []byte, bits uint64) bool {
 }
 
 // checkDocuments looks at the values of MySQL's type JSON. They are found by reading the rows as if these were BLOBs, which are stored alike.
-func (e event) checkDocuments(m *replication.RowsEvent) error {
+// It returns the rows read that way, or nil if the table has no JSON column.
+func (e event) checkDocuments(m *replication.RowsEvent) ([][]any, error) {
 	for i, kind := range m.Table.ColumnType { // a CHAR is read as the type in its high byte, two bits of which belong to the length
 		if kind == wire.MYSQL_TYPE_STRING && byte(m.Table.ColumnMeta[i]>>8)|0x30 == wire.MYSQL_TYPE_JSON {
-			return errors.New("a column of type CHAR is said to be JSON")
+			return nil, errors.New("a column of type CHAR is said to be JSON")
 		}
 	}
 	if m.Table.JsonColumnCount() == 0 {
-		return nil
+		return nil, nil
 	}
 	raw, table := *m, *m.Table
 	raw.Table, table.ColumnType = &table, bytes.ReplaceAll(table.ColumnType, []byte{wire.MYSQL_TYPE_JSON}, []byte{wire.MYSQL_TYPE_BLOB})
 	if raw.DecodeData(e.rowsAt, e.body) != nil {
-		return errRows
+		return nil, errRows
 	}
 	for _, row := range raw.Rows {
 		for i, v := range row {
 			if b, _ := v.([]byte); m.Table.ColumnType[i] == wire.MYSQL_TYPE_JSON && len(b) > 0 && spend(b[0], b[1:], len(b), documentDepthMax) < 0 {
-				return errors.New("a value of type JSON has itself as a part, or other parts than it has bytes for")
+				return nil, errors.New("a value of type JSON has itself as a part, or other parts than it has bytes for")
 			}
 		}
 	}
-	return nil
+	return raw.Rows, nil
 }
