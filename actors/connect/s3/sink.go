@@ -295,4 +295,5 @@ func (s *sink) Stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	s.Close(ctx, slices.Collect(maps.Keys(s.partitions)))
+	s.store.close()
 }

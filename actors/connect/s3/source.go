@@ -223,4 +223,7 @@ func (s *source) close() {
 }
 
 // Stop implements connect.Source.
-func (s *source) Stop() { s.close() }
+func (s *source) Stop() {
+	s.close()
+	s.store.close()
+}

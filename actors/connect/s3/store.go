@@ -38,6 +38,7 @@ const answerMax = 16 << 20
 type store struct {
 	client  *minio.Core // whose answers end at answerMax
 	objects *minio.Core // for reading these, which have any size
+	pool    *http.Transport
 	bucket  string
 	timeout time.Duration // of one request; a server that says nothing for longer is asked again
 }
@@ -57,15 +58,23 @@ func newStore(config connect.Config) (*store, error) {
 		options.Creds = credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{}})
 	}
 	s := &store{bucket: config.Text("s3.bucket.name"), timeout: 5 * time.Minute}
-	if options.Transport, err = minio.DefaultTransport(options.Secure); err != nil {
+	if s.pool, err = minio.DefaultTransport(options.Secure); err != nil {
 		return nil, err
 	}
+	options.Transport = s.pool
 	if s.objects, err = minio.NewCore(u.Host, options); err != nil {
 		return nil, err
 	}
 	options.Transport = bounded.Answers(options.Transport, answerMax)
 	s.client, err = minio.NewCore(u.Host, options)
 	return s, err
+}
+
+// close ends the idle connections and their goroutines. s is nil if the task did not start.
+func (s *store) close() {
+	if s != nil {
+		s.pool.CloseIdleConnections()
+	}
 }
 
 // do makes one request. An error is marked as one that may pass, unless the server refused for good.
@@ -93,6 +102,7 @@ func check(ctx context.Context, config connect.Config) map[string][]string {
 	if err != nil {
 		return map[string][]string{"store.url": {err.Error()}}
 	}
+	defer s.close()
 	s.timeout = 10 * time.Second
 	there := false
 	err = s.ask(ctx, "looking", func(ctx context.Context) (err error) {

@@ -53,6 +53,9 @@ type client struct {
 
 func newClient(config connect.Config) *client {
 	c := &client{headers: http.Header{"User-Agent": {"troupe"}}}
+	if shared, ok := http.DefaultTransport.(*http.Transport); ok {
+		c.http.Transport = shared.Clone() // close must not end the application's connections
+	}
 	c.http.Timeout = time.Duration(config.Int("http.timeout")) * time.Second
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	for _, header := range config.List("http.headers.additional") {
@@ -68,7 +71,11 @@ func newClient(config connect.Config) *client {
 // origin has the scheme, too: the same host without TLS is everybody on the way there.
 func origin(u *url.URL) string { return u.Scheme + "://" + u.Host }
 
-func (c *client) close() { c.http.CloseIdleConnections() }
+func (c *client) close() {
+	if c.http.Transport != nil {
+		c.http.CloseIdleConnections()
+	}
+}
 
 // refusal is what a server says that does not want a request as it is.
 type refusal struct {
