@@ -6,7 +6,9 @@ COMMIT  := $(shell git rev-parse --short=12 HEAD 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)
 # noconnect leaves Connect out of the binary
 TAGS    ?=
-BUILD   := $(GO) build -tags '$(TAGS)' -ldflags '$(LDFLAGS)'
+# Less garbage collection in the compiler saves about a quarter of its CPU time.
+FASTGO  := GOGC=400 $(GO)
+BUILD   := $(FASTGO) build -tags '$(TAGS)' -ldflags '$(LDFLAGS)'
 
 # One set of build flags for every target, so that each package is compiled once.
 export CGO_ENABLED := 0
@@ -14,13 +16,13 @@ export GOFLAGS     := $(sort $(shell $(GO) env GOFLAGS) -trimpath -buildvcs=fals
 
 # Tools and earlier releases are built once, into CACHE.
 CACHE    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/troupe-suites
-GOLANGCI := $(CACHE)/tools/v2.16.0/golangci-lint
+GOLANGCI := $(CACHE)/tools/v2.12.2/bin/golangci-lint
 APIDIFF  := $(CACHE)/tools/v0.0.0-20261211212107-2c960c75c82f/apidiff
 RELEASES := $(foreach commit,48bb784 97e47132,$(CACHE)/releases/$(commit)/troupe)
 
 # `go test` with a report of the skips. TOTALS names a file that collects the summary lines.
-TESTRUN   = TROUPE_BINARY='$(CURDIR)/bin/troupe' $(GO) run ./simulations/internal/testrun -totals '$(TOTALS)'
-TESTFLAGS := -vet=off -count=1 -timeout 20m
+TESTRUN   = TROUPE_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/internal/testrun -totals '$(TOTALS)'
+TESTFLAGS := -vet=off -count=1 -timeout 20m -exec 'env -u GOGC'
 
 # what `make dist` builds for; when the files in its packages say that they were made; what packs them
 ARCHES  ?= $(shell $(GO) env GOARCH)
@@ -61,7 +63,7 @@ help:  ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: bin/troupe  ## bin/troupe and bin/simulate
-	$(GO) build -o bin/simulate ./cmd/simulate  # without a version: the same bytes from the same code
+	$(FASTGO) build -o bin/simulate ./cmd/simulate  # without a version: the same bytes from the same code
 
 bin/troupe:
 	$(BUILD) -o bin/troupe ./cmd/troupe
@@ -100,25 +102,27 @@ integration: bin/troupe $(lastword $(RELEASES))  ## the tests that need database
 	OLDER='$(lastword $(RELEASES))' $(TESTRUN) -full -- $(TESTFLAGS)
 
 race: bin/troupe  ## tests under the race detector, with the assertions that are too expensive for production
-	$(TESTRUN) -- $(TESTFLAGS) -race -tags invariants $(RACE)
+	$(TESTRUN) -- $(TESTFLAGS) -race -gcflags=all=-dwarf=false -tags invariants $(RACE)
 
 lint: $(GOLANGCI)  ## go vet on all files, golangci-lint on those added after 97e47132
-	$(GO) vet ./...
-	.ci/lint $(GOLANGCI)
+	$(FASTGO) vet ./...
+	GOGC=400 .ci/lint $(GOLANGCI)
 
 compat: bin/troupe $(APIDIFF) $(RELEASES)  ## programs and data of earlier releases still work
 	APIDIFF='$(APIDIFF)' TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) ./simulations/internal/releases
 
-$(CACHE)/tools/%/golangci-lint:
-	GOBIN=$(@D) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$*
+# The conda-forge package, where micromamba is installed, saves minutes of compiling.
+$(CACHE)/tools/v%/bin/golangci-lint:
+	command -v micromamba >/dev/null && micromamba create -qy -p $(CACHE)/tools/v$* -c conda-forge golangci-lint=$* || \
+		GOBIN=$(@D) $(FASTGO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$*
 
 $(CACHE)/tools/%/apidiff:
-	GOBIN=$(@D) $(GO) install golang.org/x/exp/cmd/apidiff@$*
+	GOBIN=$(@D) $(FASTGO) install golang.org/x/exp/cmd/apidiff@$*
 
 $(CACHE)/releases/%/troupe:
 	@git cat-file -e $* || { echo "release $* is not in this clone: run git fetch --unshallow" >&2; exit 1; }
 	mkdir -p $(@D)/src && git archive $* | tar -x -C $(@D)/src
-	$(GO) build -C $(@D)/src -ldflags '-s -w' -o $@ ./cmd/troupe
+	$(FASTGO) build -C $(@D)/src -ldflags '-s -w' -o $@ ./cmd/troupe
 
 mutations:  ## mutation testing of the simulator and of Connect's workers
 	$(GO) test -count=1 -timeout 3h -tags 'mutate invariants' -v -run MutationsAreKilled \
