@@ -353,8 +353,9 @@ func (h *Host) hostPartitions(ctx *actors.Context, m *protocol.HostPartitions) {
 	r := &request{replyTo: m.ReplyTo, id: m.ID, left: 1}
 	if m.MetadataOffset >= h.offset && h.leaving == nil {
 		h.offset = m.MetadataOffset
-		for i := range m.Host {
-			h.lead(ctx, &m.Host[i], r)
+		replicas := m.Hosted(h.config.Node)
+		for i := range replicas {
+			h.lead(ctx, &replicas[i], r)
 		}
 		for _, tp := range m.Drop {
 			h.drop(ctx, tp, topicDeleted, r)

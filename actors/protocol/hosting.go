@@ -14,6 +14,11 @@ type HostPartitions struct {
 	Moved          []TopicPartition // like Drop, but the partition is on other nodes now, and may come back
 
 	actors.Unrefused `wire:"-"` // by a mailbox that the partitions of a large node have filled; the controller bounds those under way
+
+	// Lead lists partitions that the receiving node leads, in addition to Host. It is not sent to other nodes.
+	//
+	// Deprecated: Use Host, with Leader set.
+	Lead []LeadPartition `wire:"-"`
 }
 
 // HostedPartition makes the local replica leader or follower, or gives an existing one a new configuration, ISR or epoch.
