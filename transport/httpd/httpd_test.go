@@ -191,7 +191,7 @@ func TestMetricNamesFollowTheRules(t *testing.T) {
 func TestDebugIsForThisMachineOnly(t *testing.T) {
 	s := New(Options{Node: func() any { return 1 }})
 	for from, want := range map[string]int{"127.0.0.1:5": 200, "[::1]:5": 200, "[::ffff:127.0.0.1]:5": 200, "192.0.2.1:5": 403, "[2001:db8::1]:5": 403} {
-		for _, path := range []string{"/debug/node", "/debug/pprof/symbol", "/debug/pprof/"} {
+		for _, path := range []string{"/debug/node", "/debug/pprof/symbol", "/debug/pprof/", "/debug/pprof/cmdline"} {
 			w, r := httptest.NewRecorder(), httptest.NewRequest("GET", path, nil)
 			r.RemoteAddr, r.Host = from, "localhost:9644"
 			s.http.Handler.ServeHTTP(w, r)
@@ -217,7 +217,7 @@ func TestDebugIsNotForPagesAndProxies(t *testing.T) {
 		{"localhost:9644", "X-Forwarded-For", "192.0.2.1", 403}, {"localhost:9644", "X-Forwarded-Host", "a", 403}, {"localhost:9644", "X-Forwarded-Proto", "https", 403},
 		{"localhost:9644", "Forwarded", "for=192.0.2.1", 403}, {"localhost:9644", "Via", "1.1 proxy", 403}, {"localhost:9644", "X-Real-IP", "192.0.2.1", 403},
 	} {
-		for _, path := range []string{"/debug/node", "/debug/pprof/", "/debug/pprof/symbol"} {
+		for _, path := range []string{"/debug/node", "/debug/pprof/", "/debug/pprof/symbol", "/debug/pprof/cmdline"} {
 			w, r := httptest.NewRecorder(), httptest.NewRequest("GET", path, nil)
 			r.RemoteAddr, r.Host = "127.0.0.1:5", c.host
 			if c.header != "" {
@@ -228,11 +228,6 @@ func TestDebugIsNotForPagesAndProxies(t *testing.T) {
 				t.Errorf("%s of host %q with %s: %s: %d, want %d", path, c.host, c.header, c.value, w.Code, c.want)
 			}
 		}
-	}
-	w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/debug/pprof/cmdline", nil)
-	r.RemoteAddr, r.Host = "127.0.0.1:5", "localhost"
-	if s.http.Handler.ServeHTTP(w, r); w.Code != 404 {
-		t.Errorf("the command line, which may hold secrets: %d", w.Code)
 	}
 	for _, path := range []string{"/livez", "/metrics"} { // probes come by any name
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", path, nil)

@@ -249,7 +249,17 @@ func (c collector) connections(out chan<- prometheus.Metric) {
 	row{name: "troupe_connections", help: "Kafka connections open."}.gauge(out, float64(k.Connections.Load()))
 	row{name: "troupe_connections_accepted_total", help: "Kafka connections accepted."}.counter(out, float64(k.ConnectionsAccepted.Load()))
 	ended := row{"troupe_connections_ended_total", "Kafka connections that ended, by the reason.", []string{"reason"}}
-	k.EachEnd(func(e api.End, n int64) { ended.counter(out, float64(n), e.String()) })
+	var broken int64
+	k.EachEnd(func(e api.End, n int64) {
+		ended.counter(out, float64(n), e.String())
+		if e != api.EndedByClient && e != api.EndedIdle && e != api.EndedStopping && e != api.EndedRefused {
+			broken += n
+		}
+	})
+	row{name: "troupe_connections_refused_total", help: "Kafka connections refused by a connection limit."}.
+		counter(out, float64(k.Ends(api.EndedRefused)))
+	row{name: "troupe_connections_broken_total", help: "Kafka connections that the broker closed after an error."}.
+		counter(out, float64(broken))
 	row{name: "troupe_authentications_total", help: "Clients of SASL listeners that said who they are."}.counter(out, float64(k.Authentications.Load()))
 	row{name: "troupe_authentications_failed_total", help: "Clients of SASL listeners that failed to."}.counter(out, float64(k.AuthenticationsFailed.Load()))
 	row{name: "troupe_authorizations_denied_total", help: "Times that a client asked for something it has no right to."}.counter(out, float64(k.Denied.Load()))

@@ -77,6 +77,7 @@ func New(o Options) *Server {
 		}
 	}
 	mux.HandleFunc("GET /debug/pprof/", onlyLocal(pprof.Index))
+	mux.HandleFunc("GET /debug/pprof/cmdline", onlyLocal(cmdline))
 	mux.HandleFunc("GET /debug/pprof/profile", onlyLocal(pprof.Profile))
 	mux.HandleFunc("GET /debug/pprof/symbol", onlyLocal(pprof.Symbol))
 	mux.HandleFunc("GET /debug/pprof/trace", onlyLocal(pprof.Trace))
