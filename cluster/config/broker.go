@@ -42,6 +42,7 @@ type Broker struct {
 	ConnectionsMaxIdle       time.Duration // -1: never
 	MaxConnections           int
 	AddressLimits            map[netip.Addr]int // max.connections.per.ip.overrides; never changed
+	HostLimits               map[string]int     // its entries with host names, unresolved; never changed
 	FetchMaxBytes            int
 	FetchSessionSlots        int
 
@@ -146,7 +147,7 @@ func (b *Broker) sockets() {
 	b.SocketRequestMaxBytes = int(b.Int("socket.request.max.bytes"))
 	b.ConnectionsMaxIdle = b.Duration("connections.max.idle.ms")
 	b.MaxConnections = int(b.Int("max.connections"))
-	b.AddressLimits, _ = ParseAddressLimits(SplitList(b.String("max.connections.per.ip.overrides"))) // checked like any other
+	b.AddressLimits, b.HostLimits, _ = parseOverrides(b.String("max.connections.per.ip.overrides")) // validated
 	b.FetchMaxBytes = int(b.Int("fetch.max.bytes"))
 	b.FetchSessionSlots = int(b.Int("max.incremental.fetch.session.cache.slots"))
 }

@@ -147,13 +147,13 @@ func splitHostPort(text string) (host string, port int32, err error) {
 // leave the limit out before it came to the exceptions. Source: KafkaConfig.validateValues.
 func (b *Broker) CheckReachable() error {
 	const key = "max.connections.per.ip"
-	if b.Int(key) == 0 && len(b.AddressLimits) == 0 {
+	if b.Int(key) == 0 && len(b.AddressLimits)+len(b.HostLimits) == 0 {
 		return &Invalid{Key: key, Value: "0", Reason: "Without " + key + ".overrides nobody could connect any more, not even to take it back"}
 	}
 	return nil
 }
 
-// ParseAddressLimits reads a value of max.connections.per.ip.overrides. Kafka takes names of hosts as well, and looks them up once.
+// ParseAddressLimits reads the entries of max.connections.per.ip.overrides that have an IP address.
 func ParseAddressLimits(items []string) (map[netip.Addr]int, error) {
 	out := map[netip.Addr]int{}
 	for _, item := range items {

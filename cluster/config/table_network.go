@@ -47,7 +47,7 @@ var brokerNetworkKeys = []Key{
 	{Name: "max.connections.per.ip", Type: Int, Default: maxInt, Valid: atLeast(0), Update: ClusterWide, Enforced: true,
 		Doc: "Connections held at once from one address."},
 	{Name: "max.connections.per.ip.overrides", Type: String, Default: "", Valid: addressLimits, Update: ClusterWide, Enforced: true,
-		Doc: "Exceptions from max.connections.per.ip, as address:number separated by commas; names of hosts are not taken."},
+		Doc: "Exceptions from max.connections.per.ip, as address:number or hostname:number separated by commas."},
 	{Name: "max.connection.creation.rate", Type: Int, Default: maxInt, Valid: atLeast(0), Update: ClusterWide, Enforced: true,
 		Doc: "Connections accepted per second."},
 	{Name: "connections.max.idle.ms", Type: Long, Default: "600000", Enforced: true,

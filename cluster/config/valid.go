@@ -127,8 +127,8 @@ var (
 		_, err := parseListeners(v.text)
 		return err == nil
 	}}
-	addressLimits = Valid{Rule: "a list of address:number", ok: func(v value) bool {
-		_, err := ParseAddressLimits(SplitList(v.text))
+	addressLimits = Valid{Rule: "a list of address:number or hostname:number", ok: func(v value) bool {
+		_, _, err := parseOverrides(v.text)
 		return err == nil
 	}}
 	addresses = Valid{Rule: "host:port separated by commas", ok: func(v value) bool {

@@ -108,6 +108,7 @@ type Node struct {
 	failed atomic.Pointer[error] // why the node cannot go on
 
 	certificates certificates
+	overrides    *overrides
 	unwatch      context.CancelFunc // of the certificates; nil before they are watched
 
 	http    []net.Listener
@@ -136,6 +137,7 @@ type resolved struct {
 // Config.Failed that they will not be. On an error nothing is left open.
 func Build(e env.Env, c Config) (*Node, error) {
 	n := &Node{config: c, settings: c.Settings, env: e, log: c.Logger, began: e.Clock.Mono(), table: partition.NewTable(), images: cluster.NewImages(), broken: make(chan error, 1)}
+	n.overrides = newOverrides()
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
 	}
@@ -253,6 +255,7 @@ func (n *Node) spawnCluster() (err error) {
 	n.images.OnChange(func(delta image.Delta) {
 		n.system.Send(coordinators, group.ImageChanged(delta))
 		n.links.follow(n.images.Load(), delta)
+		n.overrides.notify()
 	})
 	// Their addresses are there before they are: what the controller begins asks for them, and may do so before Spawn has returned.
 	controller, courier := cluster.NewController(n.controllerConfig()), cluster.NewCourier(n.settings.NodeID, n.images, n.links, func() actors.PID { return n.control })

@@ -133,6 +133,7 @@ func (n *Node) serve(ctx context.Context, ready <-chan struct{}) error {
 		n.traces = otlp.Start(otlp.Config{Endpoint: to, Cluster: n.id.cluster, Version: n.config.Version, Node: int32(n.id.node), Logger: n.log})
 		n.server.Traces = n.traces.Take
 	}
+	n.overrides.resolve(ctx, n.images.Broker().HostLimits, n.log)
 	for _, l := range n.settings.Listeners {
 		if err := n.serveKafka(ctx, l, n.bounds); err != nil {
 			return err
@@ -142,6 +143,7 @@ func (n *Node) serve(ctx context.Context, ready <-chan struct{}) error {
 	watching, unwatch := context.WithCancel(context.WithoutCancel(ctx))
 	n.unwatch = unwatch
 	go n.certificates.watch(watching, n.log)
+	go n.overrides.watch(watching, n.images.Broker, n.log)
 	return nil
 }
 
@@ -216,7 +218,7 @@ func (n *Node) newBounds() bounds {
 		b := n.inForce().broker
 		return kafka.Limits{
 			Connections: min(b.MaxConnections, room), PerAddress: int(b.Int("max.connections.per.ip")),
-			CreationRate: int(b.Int("max.connection.creation.rate")), Overrides: b.AddressLimits,
+			CreationRate: int(b.Int("max.connection.creation.rate")), Overrides: n.overrides.limits(b),
 		}
 	})}
 }
