@@ -248,6 +248,7 @@ func (c *Controller) open() {
 	cfg := raft.Config{
 		ID: id, Former: formerID(c.cfg.Node), Voters: []uint64{id}, Join: c.cfg.Join, Incarnation: c.cfg.Incarnation, FS: c.cfg.FS, Files: c.cfg.Files, Dir: metadataDir,
 		SnapshotBytes: c.settings.MetadataSnapshotBytes, Logger: c.ctx.Logger().With("actor", "controller"),
+		KeepFormer: func() bool { return c.broker.image.Level() < image.LevelReplication },
 	}
 	c.ctx.Offload(func() any {
 		member, found, err := raft.Open(cfg, c)
@@ -401,11 +402,7 @@ func (c *Controller) Snapshot() []byte {
 
 // encode is the state of raft's group: the records that rebuild an image.
 func encode(img *image.Image) ([]byte, error) {
-	var records []image.Record
-	for r := range img.Records {
-		records = append(records, r)
-	}
-	return controller.AppendRecords(nil, records)
+	return controller.AppendRecords(nil, controller.Snapshot(img))
 }
 
 // Found begins the metadata log in files, where there is none, with an image: what the one node of a cluster finds that starts with this directory.id. Blocks.

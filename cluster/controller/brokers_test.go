@@ -14,7 +14,7 @@ func TestAnEarlierClusterIsRaisedByTheBrokerThatJoins(t *testing.T) {
 	})
 	r := &protocol.Registration{Node: 1, Incarnation: [16]byte{1}}
 	first := Lead(img, Now{Self: 1}, "c", r)
-	if want := (&image.FeatureLevelSet{Name: "group.version", Level: 1}); len(first) != 4 || !reflect.DeepEqual(first[0], want) {
+	if want := (&image.FeatureLevelSet{Name: "group.version", Level: 1}); len(first) != 3 || !reflect.DeepEqual(first[0], want) {
 		t.Errorf("%+v", first)
 	}
 	img, _ = img.Apply(2, first)

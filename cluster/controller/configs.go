@@ -69,7 +69,8 @@ func (d *decider) alterResource(r protocol.AlterResource, replace bool) ([]image
 	if f := d.checkSettings(r, has, will); f.Failed() {
 		return nil, f
 	}
-	return difference(r, has, will), protocol.Fault{}
+	records := difference(r, has, will)
+	return records, checkLevel(d.img, records...)
 }
 
 // checkOps refuses requests that do not make sense whatever the resource.

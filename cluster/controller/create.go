@@ -124,6 +124,15 @@ func (d *decider) createTopic(c *protocol.CreateTopics, t *protocol.NewTopic, ro
 	if row.Fault = bad; row.Failed() {
 		return
 	}
+	records := []image.Record{&image.TopicCreated{Name: t.Name, ID: replicas.topic}}
+	if replicas.wanted > 0 {
+		records = append(records, &image.ReplicasWanted{Topic: replicas.topic, Factor: replicas.wanted})
+	}
+	topic := protocol.AlterResource{Type: protocol.ResourceTopic, Name: t.Name}
+	records = append(records, difference(topic, nil, settings)...)
+	if row.Fault = checkLevel(d.img, records...); row.Failed() {
+		return
+	}
 	if row.Fault = d.mutate(c.By, c.Strict, len(replicas.sets)); row.Failed() {
 		return
 	}
@@ -132,13 +141,7 @@ func (d *decider) createTopic(c *protocol.CreateTopics, t *protocol.NewTopic, ro
 		return
 	}
 	row.ID = replicas.topic
-	d.add(&image.TopicCreated{Name: t.Name, ID: row.ID})
-	if replicas.wanted > 0 {
-		d.add(&image.ReplicasWanted{Topic: row.ID, Factor: replicas.wanted})
-	}
-	for _, e := range settings {
-		d.add(&image.ConfigChanged{Resource: protocol.ResourceTopic, Name: t.Name, Key: e.Key, Value: e.Value})
-	}
+	d.add(records...)
 	d.addPartitions(replicas, 0)
 }
 
@@ -165,12 +168,8 @@ func (d *decider) checkTopicSettings(settings []protocol.ConfigEntry) protocol.F
 	if err := config.ValidateTopic(settings); err != nil {
 		return fault(protocol.InvalidConfig, err.Error())
 	}
-	resolved, err := config.Resolve(d.values(), settings)
-	if err != nil {
+	if _, err := config.Resolve(d.values(), settings); err != nil {
 		return fault(protocol.InvalidConfig, err.Error())
-	}
-	if resolved.Mirrored { // a leader that does not know them would give their records other offsets
-		return d.img.Lacks(image.LevelMirrors, "mirror.source")
 	}
 	return protocol.Fault{}
 }

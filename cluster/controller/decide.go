@@ -57,6 +57,9 @@ func Decide(img *image.Image, now Now, command any) Decided {
 	if out.Size <= changeMax {
 		refusal = checkRoom(img, command, out.Records)
 	}
+	if !refusal.Failed() {
+		refusal = checkLevel(img, out.Records...)
+	}
 	if c, ok := command.(protocol.ControllerCommand); ok && refusal.Failed() {
 		_, answer := c.FailedWith(refusal)
 		return Decided{Head: out.Head, Answer: answer}

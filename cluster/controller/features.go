@@ -8,12 +8,17 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
-// initial are the features that a cluster begins with, and one from before there were levels is given: each as new as it is finished, none lowered.
+// initial are the features of a cluster that has no level record; none is lowered. A new cluster starts at the newest
+// level. Existing data stays at the first, so that the release that wrote it can open it until the operator finalises.
 func initial(img *image.Image) (out []image.Record) {
 	if img.Feature(image.LevelFeature) > 0 {
 		return nil // what was finalised is changed by UpdateFeatures alone
 	}
-	for _, f := range image.Features(image.SupportedLevel(false)) {
+	level := image.LevelFirst
+	if img.ClusterID == "" {
+		level = image.SupportedLevel(false)
+	}
+	for _, f := range image.Features(level) {
 		if f.Recorded() && img.Feature(f.Name) < f.Max {
 			out = append(out, &image.FeatureLevelSet{Name: f.Name, Level: f.Max})
 		}

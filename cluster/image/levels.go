@@ -33,6 +33,8 @@ const (
 	LevelStreams = LevelACLs
 	// LevelMirrors brings topics that take the log of another cluster, with their offsets.
 	LevelMirrors = LevelACLs
+	// LevelReplication brings clusters of several brokers, and replica moves between brokers and log directories.
+	LevelReplication = LevelACLs
 	// LevelNext is being built: it brings nothing yet, and nodes support it with unstable.feature.versions.enable only.
 	LevelNext int16 = 3
 

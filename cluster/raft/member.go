@@ -57,6 +57,9 @@ type Config struct {
 	// bytesPerSnapshot. Every entriesPerSnapshot entries it happens anyway.
 	SnapshotBytes int64
 	Logger        *slog.Logger
+	// KeepFormer reports whether snapshot files must still name a sole voter by Former, so that the earlier release
+	// can elect itself after a rollback. It is called on the member's turn. Nil means false.
+	KeepFormer func() bool
 }
 
 // ErrDropped is what Propose answers when this member does not lead, or cannot take a proposal now: it is surely not in the log.

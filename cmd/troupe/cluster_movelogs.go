@@ -3,12 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // logMove is a replica that moves to another log directory of its broker.
@@ -102,6 +104,12 @@ func (a *app) moveLogs(ctx context.Context, c *client, broker int32, all logMove
 	answers, err := c.admin.AlterBrokerReplicaLogDirs(asking, broker, kadm.AlterReplicaLogDirsReq{all[0].To: set})
 	if err != nil {
 		return err
+	}
+	if err := answers[all[0].Topic][all[0].Partition].Err; errors.Is(err, kerr.UnsupportedVersion) {
+		return &problem{
+			what: "the cluster's feature level does not allow moves between log directories",
+			next: "troupe cluster upgrade", exit: exitFailed,
+		}
 	}
 	there, err := a.awaitLogMoves(ctx, c, broker, set, all[0].To)
 	if err != nil {
