@@ -38,6 +38,7 @@ type settingDoc struct {
 	Valid    string   `json:"valid,omitempty" doc:"what values it takes"`
 	Update   string   `json:"update" doc:"when it can be changed"`
 	Effect   string   `json:"effect" doc:"enforced, no effect (accepted and described), or refused if it restricts somebody"`
+	Enforced bool     `json:"enforced" doc:"whether effect is enforced; deprecated, use effect"`
 	Synonyms []string `json:"synonyms,omitempty" doc:"settings of the broker that give its value if it is not set, strongest first"`
 	Doc      string   `json:"doc"`
 
@@ -91,6 +92,7 @@ func (d settingDoc) rows() [][]string {
 
 func docOf(k *config.Key, scope string) settingDoc {
 	d := settingDoc{Key: k.Name, Scope: scope, Type: k.Type.String(), Valid: k.Valid.Rule, Effect: string(k.Effect()), Doc: k.Documentation()}
+	d.Enforced = k.Enforced
 	for _, s := range k.Synonyms {
 		if s != k.Name {
 			d.Synonyms = append(d.Synonyms, s)

@@ -59,8 +59,7 @@ func (a *app) consume() *cobra.Command {
 	fs.BoolVarP(&f.json, "json", "J", false, "print a JSON object a line that produce -J reads without loss")
 	fs.Int64VarP(&f.num, "num", "n", 0, "stop after this many records")
 	fs.BoolVarP(&f.atEnd, "exit-at-end", "e", false, "stop where the partitions ended when the command began")
-	fs.Int64Var(&f.tail, "tail", -1, "begin `N` records before the end of each partition")
-	fs.Lookup("tail").DefValue = "0" // so that help shows no default
+	tail := addTailFlag(cmd, &f.tail)
 	fs.Int32SliceVarP(&f.partitions, "partitions", "p", nil, "only these partitions")
 	fs.StringVar(&f.grep, "grep", "", "only records whose key, value or headers match this `REGEX`")
 	fs.BoolVarP(&f.regex, "regex", "r", false, "the topics are regular expressions, each matching whole names")
@@ -77,7 +76,7 @@ func (a *app) consume() *cobra.Command {
 	completeWords(cmd, "protocol", protocolClassic, protocolConsumer)
 	completeWords(cmd, "output", "value", "table", "json", "jsonl", "yaml", "help")
 	completeWords(cmd, "offset", "start", "end", "table", "json", "jsonl", "yaml", "help")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error { return a.runConsume(cmd.Context(), f, args) }
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return a.runConsume(cmd.Context(), f, tail.take(args)) }
 	return cmd
 }
 
