@@ -1,0 +1,181 @@
+package releases
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/simulations/process"
+)
+
+// Offsets from the first port of a deployment. Brokers take the first nine, as process.Members assigns them.
+const (
+	kafkaPort   = 0
+	httpPort    = 2
+	saslPort    = 9
+	workerPort  = 12
+	counterPort = 13
+	portsEach   = 20
+)
+
+var deployments atomic.Int32
+
+// deployment is a cluster and the processes around it. Its directories and ports outlive a change of version.
+type deployment struct {
+	version
+	t           *testing.T
+	ctx         context.Context
+	dir         string
+	port, nodes int
+	settings    map[string]string
+	cluster     *process.Cluster
+	apps        []*process.Broker
+	admin       *kadm.Client
+}
+
+func deploy(t *testing.T, v version, nodes int, authorizer bool) *deployment {
+	// Compile before the deadline starts: with a cold build cache it takes minutes.
+	release(t, level2).counter(t)
+	current(t).counter(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	t.Cleanup(cancel)
+	d := &deployment{t: t, ctx: ctx, dir: t.TempDir(), nodes: nodes, port: 26000 + portsEach*int(deployments.Add(1)%40)}
+	d.settings = map[string]string{
+		"log.cleaner.backoff.ms": "100", "group.initial.rebalance.delay.ms": "0",
+		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3",
+		"sasl.enabled.mechanisms": "SCRAM-SHA-256", "default.replication.factor": fmt.Sprint(nodes),
+	}
+	if authorizer {
+		d.settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+		d.settings["super.users"] = "User:ANONYMOUS"
+	}
+	d.start(v)
+	t.Cleanup(func() {
+		for _, p := range slices.Concat(d.apps, d.cluster.Brokers) {
+			if t.Failed() {
+				t.Logf("log of %s:\n%s", p.Name, p.Tail())
+			}
+		}
+		d.end((*process.Broker).Kill)
+	})
+	return d
+}
+
+func (d *deployment) addr(offset int) string { return fmt.Sprint("127.0.0.1:", d.port+offset) }
+
+func (d *deployment) start(v version) {
+	brokers := process.Members(v.binary, d.nodes, d.port)
+	if d.nodes == 1 {
+		brokers[0] = process.Troupe(v.binary, d.addr(kafkaPort), d.addr(httpPort))
+	}
+	for i, b := range brokers {
+		listeners := "PLAINTEXT://" + b.Addr + ",SASL_PLAINTEXT://" + d.addr(saslPort+i)
+		brokers[i].Command = func(dir string, settings map[string]string) (*exec.Cmd, error) {
+			cmd, err := b.With(map[string]string{"listeners": listeners}).Command(dir, settings)
+			if err == nil {
+				cmd.Env = environment()
+			}
+			return cmd, err
+		}
+	}
+	cluster, err := process.StartAll(brokers, d.dir, d.settings)
+	check(d.t, err)
+	d.version, d.cluster, d.admin = v, cluster, kadm.NewClient(d.client())
+	d.await("number of brokers", d.nodes, func() (any, error) {
+		all, err := d.admin.ListBrokers(d.ctx)
+		return len(all), err
+	})
+}
+
+// startApp starts a process that serves HTTP on the given port.
+func (d *deployment) startApp(name string, port int, cmd *exec.Cmd) *process.Broker {
+	command := func(string, map[string]string) (*exec.Cmd, error) { return cmd, nil }
+	subject := process.Subject{Name: name, Addr: d.addr(port), Command: command}
+	app, err := process.Start(subject, filepath.Join(d.dir, name), nil)
+	check(d.t, err)
+	d.apps = append(d.apps, app)
+	return app
+}
+
+// end stops or kills all processes, the brokers last.
+func (d *deployment) end(how func(*process.Broker)) {
+	for _, group := range [][]*process.Broker{d.apps, d.cluster.Brokers} {
+		var ending sync.WaitGroup
+		for _, p := range group {
+			ending.Go(func() { how(p) })
+		}
+		ending.Wait()
+	}
+	d.apps, d.cluster.Brokers = nil, nil
+}
+
+func (d *deployment) client(opts ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append([]kgo.Opt{
+		kgo.SeedBrokers(d.addr(kafkaPort)), kgo.MetadataMinAge(50 * time.Millisecond), kgo.UnknownTopicRetries(-1),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	}, opts...)...)
+	check(d.t, err)
+	d.t.Cleanup(client.Close)
+	return client
+}
+
+// cli prepares a command line that runs against the cluster.
+func (d *deployment) cli(line string) *exec.Cmd {
+	return d.command(d.ctx, line+" -b "+d.addr(kafkaPort))
+}
+
+// await polls until get returns a value that prints like want.
+func (d *deployment) await(what string, want any, get func() (any, error)) {
+	d.t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		got, err := get()
+		if err == nil && fmt.Sprint(got) == fmt.Sprint(want) {
+			return
+		}
+		if time.Now().After(deadline) {
+			d.t.Fatalf("%s, with %s: got %v (error: %v), want %v", what, d.binary, got, err, want)
+		}
+	}
+}
+
+// request sends an HTTP request and returns the response with its body.
+func (d *deployment) request(method string, port int, path, body string) (*http.Response, string) {
+	d.t.Helper()
+	request, err := http.NewRequestWithContext(d.ctx, method, "http://"+d.addr(port)+path, strings.NewReader(body))
+	check(d.t, err)
+	request.Header.Set("Content-Type", "application/json")
+	request.Close = true
+	response, err := http.DefaultClient.Do(request)
+	check(d.t, err)
+	defer func() { _ = response.Body.Close() }()
+	text, err := io.ReadAll(response.Body)
+	check(d.t, err)
+	return response, string(text)
+}
+
+func (d *deployment) get(port int, path string) string {
+	d.t.Helper()
+	_, body := d.request("GET", port, path, "")
+	return body
+}
+
+func decode[T any](t *testing.T, text string) (value T) {
+	t.Helper()
+	if err := json.Unmarshal([]byte(text), &value); err != nil {
+		t.Fatalf("%v in %q", err, text)
+	}
+	return value
+}

@@ -1,0 +1,118 @@
+package releases
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+)
+
+const (
+	level1 = "48bb784"
+	level2 = "97e47132"
+	latest = level2
+)
+
+// version is a release or the current tree.
+type version struct{ binary, source string }
+
+func current(t *testing.T) version { return version{variable(t, "TROUPE_BINARY"), "../../.."} }
+
+func release(t *testing.T, commit string) version {
+	dir := filepath.Join(variable(t, "TROUPE_RELEASES"), commit)
+	return version{filepath.Join(dir, "troupe"), filepath.Join(dir, "src")}
+}
+
+func variable(t *testing.T, name string) string {
+	value := os.Getenv(name)
+	if value == "" {
+		t.Skip("run by make compat")
+	}
+	return value
+}
+
+var (
+	scratch  string   // a directory that all tests share
+	counters sync.Map // version to a function that builds testdata/counter once
+)
+
+func TestMain(m *testing.M) {
+	var err error
+	if scratch, err = os.MkdirTemp("", "releases-"); err != nil {
+		panic(err)
+	}
+	defer func() { _ = os.RemoveAll(scratch) }()
+	m.Run()
+}
+
+// counter returns the binary of testdata/counter, built against the source of v.
+func (v version) counter(t *testing.T) string {
+	main, err := filepath.Abs("testdata/counter/main.go")
+	check(t, err)
+	build, _ := counters.LoadOrStore(v, sync.OnceValues(func() (string, error) {
+		dir, err := os.MkdirTemp(scratch, "")
+		binary := filepath.Join(dir, "counter")
+		if err == nil {
+			_, err = output(exec.Command("go", "build", "-C", v.source, "-ldflags=-s", "-o", binary, main))
+		}
+		return binary, err
+	}))
+	binary, err := build.(func() (string, error))()
+	check(t, err)
+	return binary
+}
+
+// command prepares a run of the binary. Arguments are separated by spaces.
+func (v version) command(ctx context.Context, line string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, v.binary, strings.Fields(line)...)
+	cmd.Env = environment()
+	return cmd
+}
+
+// environment hides the user's profiles, and TROUPE_ variables, which a broker reads as settings.
+func environment() []string { return []string{"HOME=" + scratch} }
+
+// output returns the standard output of cmd. An error includes its standard error.
+func output(cmd *exec.Cmd) (string, error) {
+	out, err := cmd.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("%s: %w\n%s", cmd, err, exit.Stderr)
+	}
+	return string(out), err
+}
+
+func run(t *testing.T, cmd *exec.Cmd) string {
+	t.Helper()
+	out, err := output(cmd)
+	check(t, err)
+	return out
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func readFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	check(t, err)
+	return string(text)
+}
+
+// lines returns the lines of text that are neither empty nor comments.
+func lines(text string) (out []string) {
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			out = append(out, line)
+		}
+	}
+	return out
+}
