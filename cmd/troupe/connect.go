@@ -1,3 +1,5 @@
+//go:build !noconnect
+
 package main
 
 import (
@@ -5,6 +7,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 )
+
+// withConnect reports whether this binary includes Connect.
+const withConnect = true
 
 func (a *app) connectors() *cobra.Command {
 	return a.runsWorker(noun("connect", "Move data between topics and other systems", a.connectList(), a.connectCreate(), a.connectValidate(), a.connectShow(), a.connectStatus(), a.connectConfig(),

@@ -1,3 +1,5 @@
+//go:build !noconnect
+
 package main
 
 import (

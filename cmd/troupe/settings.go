@@ -38,6 +38,9 @@ func brokerSettings(file string, environ, flags []string) (*config.Broker, error
 	if bad := checkSettings(entries, err); bad != nil {
 		return nil, bad
 	}
+	if !withConnect && b.Bool("connect.enable") {
+		return nil, connectMissing("connect.enable=true")
+	}
 	return b, nil
 }
 
