@@ -23,6 +23,7 @@ RELEASES := $(foreach commit,48bb784 97e47132,$(CACHE)/releases/$(commit)/troupe
 # `go test` with a report of the skips. TOTALS names a file that collects the summary lines.
 TESTRUN   = TROUPE_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/internal/testrun -totals '$(TOTALS)'
 TESTFLAGS := -vet=off -count=1 -timeout 20m -exec 'env -u GOGC'
+RACEFLAGS := -race -gcflags=all=-dwarf=false -tags invariants
 
 # what `make dist` builds for; when the files in its packages say that they were made; what packs them
 ARCHES  ?= $(shell $(GO) env GOARCH)
@@ -55,7 +56,7 @@ SUITES    ?= java,java-apps,franz-go,franz-go-chaos,kcat,librdkafka,librdkafka-i
 OUT       ?= bin/suites
 
 .PHONY: help build run test test-full unit integration race lint compat tidy sim fuzz mutations chaos hostile
-.PHONY: suites quick bench side-by-side monitoring vulnerabilities sbom dist dist-one clean bin/troupe
+.PHONY: prebuild suites quick bench side-by-side monitoring vulnerabilities sbom dist dist-one clean bin/troupe
 # Tests of different targets use the same ports.
 .NOTPARALLEL:
 
@@ -96,13 +97,17 @@ unit: test
 
 test-full: SEEDS = $(TESTSEEDS)
 test-full: SUITES = java
-test-full: sim quick suites race integration  ## the rest: simulator seeds, other clients, race detector, databases
+test-full: integration quick suites sim race  ## the rest: simulator seeds, other clients, race detector, databases
 
 integration: bin/troupe $(lastword $(RELEASES))  ## the tests that need databases, kcat, Java or the previous release
 	OLDER='$(lastword $(RELEASES))' $(TESTRUN) -full -- $(TESTFLAGS)
 
 race: bin/troupe  ## tests under the race detector, with the assertions that are too expensive for production
-	$(TESTRUN) -- $(TESTFLAGS) -race -gcflags=all=-dwarf=false -tags invariants $(RACE)
+	$(TESTRUN) -- $(TESTFLAGS) $(RACEFLAGS) $(RACE)
+
+# Compiles what compat and race need. CI does it at low priority while other tests wait for their servers.
+prebuild: $(APIDIFF) $(firstword $(RELEASES))
+	CGO_ENABLED=1 $(FASTGO) list -export -test -deps $(RACEFLAGS) $(RACE) >/dev/null
 
 lint: $(GOLANGCI)  ## go vet on all files, golangci-lint on those added after 97e47132
 	$(FASTGO) vet ./...
