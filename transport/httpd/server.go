@@ -7,13 +7,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/pprof"
 	"net/netip"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/cluster/audit"
+	"github.com/troupe-broker/troupe/transport/internal/profiles"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
@@ -76,11 +76,11 @@ func New(o Options) *Server {
 			mux.HandleFunc(method+" /debug/log-level", onlyLocal(s.logLevels))
 		}
 	}
-	mux.HandleFunc("GET /debug/pprof/", onlyLocal(pprof.Index))
+	mux.HandleFunc("GET /debug/pprof/", onlyLocal(profiles.Index))
 	mux.HandleFunc("GET /debug/pprof/cmdline", onlyLocal(cmdline))
-	mux.HandleFunc("GET /debug/pprof/profile", onlyLocal(pprof.Profile))
-	mux.HandleFunc("GET /debug/pprof/symbol", onlyLocal(pprof.Symbol))
-	mux.HandleFunc("GET /debug/pprof/trace", onlyLocal(pprof.Trace))
+	mux.HandleFunc("GET /debug/pprof/profile", onlyLocal(profiles.Profile))
+	mux.HandleFunc("GET /debug/pprof/symbol", onlyLocal(profiles.Symbol))
+	mux.HandleFunc("GET /debug/pprof/trace", onlyLocal(profiles.Trace))
 	mux.HandleFunc("GET /{$}", index)
 	s.http = &http.Server{
 		Handler: mux, ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerBytes, IdleTimeout: idleTimeout, WriteTimeout: answerTimeout, ConnState: new(Crowd).Changed,
