@@ -21,7 +21,7 @@ APIDIFF  := $(CACHE)/tools/v0.0.0-20261211212107-2c960c75c82f/apidiff
 RELEASES := $(foreach commit,48bb784 97e47132,$(CACHE)/releases/$(commit)/troupe)
 
 # `go test` with a report of the skips. TOTALS names a file that collects the summary lines.
-TESTRUN   = TROUPE_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/internal/testrun -totals '$(TOTALS)'
+TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/internal/testrun -totals '$(TOTALS)'
 TESTFLAGS := -vet=off -count=1 -timeout 20m -exec 'env -u GOGC'
 RACEFLAGS := -race -gcflags=all=-dwarf=false -tags invariants
 
@@ -134,7 +134,7 @@ mutations:  ## mutation testing of the simulator and of Connect's workers
 		./simulations/scenarios ./actors/connect/worker
 
 chaos: bin/troupe  ## long runs of kills and network faults against real processes
-	CHAOS_KILLS=100 CLUSTER_KILLS=30 CONTROLLER_KILLS=30 NETWORK_SPAN=30m TROUPE_BINARY='$(CURDIR)/bin/troupe' \
+	CHAOS_KILLS=100 CLUSTER_KILLS=30 CONTROLLER_KILLS=30 NETWORK_SPAN=30m TEST_BINARY='$(CURDIR)/bin/troupe' \
 		$(GO) test -count=1 -timeout 3h -p 1 -v ./simulations/chaos/...
 
 fuzz:  ## every fuzz target for FUZZTIME, or until FUZZHOURS of processor are spent

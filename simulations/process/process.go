@@ -58,10 +58,10 @@ func Troupe(binary, addr, http string) Subject {
 	}}
 }
 
-// Build compiles cmd/troupe into dir and returns the binary. If TROUPE_BINARY is set it returns that binary instead,
+// Build compiles cmd/troupe into dir and returns the binary. If TEST_BINARY is set it returns that binary instead,
 // so that the tests of one run share a build.
 func Build(dir string) (string, error) {
-	if built := os.Getenv("TROUPE_BINARY"); built != "" {
+	if built := os.Getenv("TEST_BINARY"); built != "" {
 		return built, nil
 	}
 	binary := filepath.Join(dir, "troupe")

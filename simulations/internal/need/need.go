@@ -17,7 +17,7 @@ import (
 
 const (
 	// LevelVariable is set by the test runner. With plain `go test` it is unset, and tests use what is installed.
-	LevelVariable = "TROUPE_TEST_LEVEL"
+	LevelVariable = "TEST_LEVEL"
 	// Basic is the level of `make test`.
 	Basic = "basic"
 	// Full is the level of `make test-full`.

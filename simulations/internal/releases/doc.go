@@ -1,7 +1,7 @@
 // Package releases tests that the current tree is compatible with earlier releases. Run it with `make compat`, which
 // sets these variables; without them the tests skip:
 //
-//	TROUPE_BINARY    the binary built from the current tree
+//	TEST_BINARY      the binary built from the current tree
 //	TROUPE_RELEASES  a directory with <commit>/troupe and <commit>/src for each release
 //	APIDIFF          the binary of golang.org/x/exp/cmd/apidiff
 //

@@ -21,7 +21,7 @@ const (
 // version is a release or the current tree.
 type version struct{ binary, source string }
 
-func current(t *testing.T) version { return version{variable(t, "TROUPE_BINARY"), "../../.."} }
+func current(t *testing.T) version { return version{variable(t, "TEST_BINARY"), "../../.."} }
 
 func release(t *testing.T, commit string) version {
 	dir := filepath.Join(variable(t, "TROUPE_RELEASES"), commit)
