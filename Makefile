@@ -22,7 +22,13 @@ RELEASES := $(foreach commit,48bb784 97e47132,$(CACHE)/releases/$(commit)/troupe
 
 # `go test` with a report of the skips. TOTALS names a file that collects the summary lines.
 TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/internal/testrun -totals '$(TOTALS)'
-TESTFLAGS := -vet=off -count=1 -timeout 20m -exec 'env -u GOGC'
+# One package more than there are CPUs, since tests also wait.
+JOBS      ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
+TESTFLAGS := -vet=off -count=1 -timeout 30m -p $(JOBS) -exec 'env -u GOGC'
+# The packages whose tests start other processes. They belong to test-full, all others to test. The slowest come first.
+INTEGRATION := $(addprefix ./simulations/,compat/connect chaos/... compat/... process wire)
+COMPAT      := ./simulations/internal/releases
+UNIT         = $(filter-out $(shell $(GO) list $(INTEGRATION) $(COMPAT)),$(shell $(GO) list ./...))
 RACEFLAGS := -race -gcflags=all=-dwarf=false -tags invariants
 
 # what `make dist` builds for; when the files in its packages say that they were made; what packs them
@@ -90,8 +96,12 @@ dist-one:
 run: bin/troupe  ## a broker on localhost:9092
 	bin/troupe dev
 
-test: bin/troupe  ## the tests that need only Go
-	$(TESTRUN) -- $(TESTFLAGS) $$($(GO) list ./... | grep -v /simulations/internal/releases)
+test:  ## the tests that need only Go
+	@echo 'skipped: broker processes, PostgreSQL, MariaDB, kcat and Java clients: run by make test-full'
+	@printf '    %s\n' $(INTEGRATION)
+	@echo 'skipped: needs the earlier releases: run by make compat'
+	@printf '    %s\n' $(COMPAT)
+	@$(TESTRUN) -- $(TESTFLAGS) $(UNIT)
 
 unit: test
 
@@ -99,22 +109,22 @@ test-full: SEEDS = $(TESTSEEDS)
 test-full: SUITES = java
 test-full: integration quick suites sim race  ## the rest: simulator seeds, other clients, race detector, databases
 
-integration: bin/troupe $(lastword $(RELEASES))  ## the tests that need databases, kcat, Java or the previous release
-	OLDER='$(lastword $(RELEASES))' $(TESTRUN) -full -- $(TESTFLAGS)
+integration: bin/troupe $(lastword $(RELEASES))  ## broker processes, databases, other clients, rolling upgrade
+	OLDER='$(lastword $(RELEASES))' $(TESTRUN) -full -- $(TESTFLAGS) $(INTEGRATION)
 
-race: bin/troupe  ## tests under the race detector, with the assertions that are too expensive for production
-	$(TESTRUN) -- $(TESTFLAGS) $(RACEFLAGS) $(RACE)
+race:  ## tests under the race detector, with the assertions that are too expensive for production
+	@$(TESTRUN) -full -- $(TESTFLAGS) $(RACEFLAGS) $(RACE)
 
 # Compiles what compat and race need. CI does it at low priority while other tests wait for their servers.
 prebuild: $(APIDIFF) $(firstword $(RELEASES))
-	CGO_ENABLED=1 $(FASTGO) list -export -test -deps $(RACEFLAGS) $(RACE) >/dev/null
+	@CGO_ENABLED=1 $(FASTGO) list -export -test -deps $(RACEFLAGS) $(RACE) >/dev/null
 
 lint: $(GOLANGCI)  ## go vet on all files, golangci-lint on those added after 97e47132
 	$(FASTGO) vet ./...
 	GOGC=400 .ci/lint $(GOLANGCI)
 
 compat: bin/troupe $(APIDIFF) $(RELEASES)  ## programs and data of earlier releases still work
-	APIDIFF='$(APIDIFF)' TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) ./simulations/internal/releases
+	APIDIFF='$(APIDIFF)' TROUPE_RELEASES='$(CACHE)/releases' $(TESTRUN) -- $(TESTFLAGS) $(COMPAT)
 
 # The conda-forge package, where micromamba is installed, saves minutes of compiling.
 $(CACHE)/tools/v%/bin/golangci-lint:

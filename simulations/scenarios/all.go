@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// scenarioOfSeed gives even seeds to the general scenarios in turn, and odd seeds to the directed ones.
+// scenarioOfSeed gives even seeds to all scenarios in turn, and odd seeds to the general ones with several nodes.
 func scenarioOfSeed(seed uint64) Scenario {
 	all := All()
-	general := len(all) - len(slices.Concat(directed, replicated))
-	group := all[:general]
 	if seed%2 == 1 {
-		group = all[general:]
+		all = slices.DeleteFunc(all, func(s Scenario) bool { return !slices.Contains(multiNode, s.Name) })
 	}
-	return group[seed/2%uint64(len(group))]
+	return all[seed/2%uint64(len(all))]
 }
+
+var multiNode = []string{"cluster", "failover", "applications", "streams", "replicated"}
 
 func inTurn(seed uint64, trace io.Writer) *Result {
 	s := scenarioOfSeed(seed)

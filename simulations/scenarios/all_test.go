@@ -13,14 +13,14 @@ func TestSeedsOfCICoverEveryScenarioAndAreMostlyMultiNode(t *testing.T) {
 			t.Errorf("no seed runs %s", s.Name)
 		}
 	}
-	multiNode := 0
-	for _, name := range []string{"cluster", "failover", "applications", "streams", "raft", "links", "replicated"} {
-		multiNode += runs[name]
+	clusters := 0
+	for _, name := range multiNode {
+		clusters += runs[name]
 	}
 	for _, d := range replicated {
-		multiNode += runs[d.name]
+		clusters += runs[d.name]
 	}
-	if multiNode <= seeds/2 {
-		t.Errorf("only %d of %d seeds always have several nodes", multiNode, seeds)
+	if clusters <= seeds/2 {
+		t.Errorf("only %d of %d seeds always have several nodes", clusters, seeds)
 	}
 }

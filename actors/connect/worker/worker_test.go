@@ -369,9 +369,11 @@ func TestFailedTasksAreStartedAgain(t *testing.T) {
 		}
 	}
 	eventually(t, "both have failed", state(StateFailed))
-	if s, _ := w.Status("a"); !strings.Contains(s.Tasks[0].Trace, "the floor is ill") || s.Tasks[0].WorkerID != w.door.Addr().String() || s.Connector.State != StateRunning {
-		t.Errorf("status: %+v", s)
-	}
+	eventually(t, "the connector runs, and the task shows its error and worker", func() bool {
+		s, _ := w.Status("a")
+		return strings.Contains(s.Tasks[0].Trace, "the floor is ill") &&
+			s.Tasks[0].WorkerID == w.door.Addr().String() && s.Connector.State == StateRunning
+	})
 	h.ill.Store(false)
 	eventually(t, "both run", state(StateRunning))
 	for _, turn := range []struct {

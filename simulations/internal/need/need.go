@@ -1,5 +1,5 @@
-// Package need declares what a test requires besides Go. A test that calls it, directly or through a function of its
-// own package, belongs to `make test-full`: simulations/internal/testrun finds those calls in the source.
+// Package need declares what a test requires besides Go. Such tests belong in the packages that the Makefile lists
+// under INTEGRATION.
 //
 // These functions skip a test only when a program is not installed. An installed server that does not start must fail
 // the test.
@@ -18,8 +18,6 @@ import (
 const (
 	// LevelVariable is set by the test runner. With plain `go test` it is unset, and tests use what is installed.
 	LevelVariable = "TEST_LEVEL"
-	// Basic is the level of `make test`.
-	Basic = "basic"
 	// Full is the level of `make test-full`.
 	Full = "full"
 )
@@ -28,9 +26,6 @@ const (
 func Programs(t testing.TB, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		if os.Getenv(LevelVariable) == Basic {
-			t.Skipf("needs %s: run by make test-full", filepath.Base(name))
-		}
 		if _, err := exec.LookPath(name); err != nil {
 			t.Skipf("%s is not installed", name)
 		}
@@ -54,7 +49,7 @@ func MariaDB(t testing.TB) {
 func Java(t testing.TB) {
 	t.Helper()
 	if os.Getenv(LevelVariable) != Full {
-		t.Skip("needs Java and Apache Kafka's jars: run by make test-full")
+		t.Skip("needs Java and Apache Kafka's jars: run make integration")
 	}
 	Programs(t, "java", "javac", "mvn")
 }
@@ -92,7 +87,7 @@ func PreviousRelease(t testing.TB) string {
 	t.Helper()
 	older := os.Getenv("OLDER")
 	if older == "" {
-		t.Skip("needs the previous release: run by make test-full")
+		t.Skip("needs the previous release: run make integration")
 	}
 	return older
 }

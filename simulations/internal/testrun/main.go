@@ -2,8 +2,8 @@
 //
 //	testrun [-full] [-totals FILE] -- [flags of go test] [packages]
 //
-// With -full it runs the tests that need more than Go (see package need), and no others. With CI=true it fails on a
-// skip, unless .ci/allowed-skips lists the test or the test is left to `make test-full`.
+// With -full the tests may use more than Go (see package need). With CI=true a skip fails the run, unless
+// .ci/allowed-skips lists the test.
 package main
 
 import (
@@ -21,7 +21,7 @@ import (
 const allowlistFile = ".ci/allowed-skips"
 
 func main() {
-	full := flag.Bool("full", false, "run only the tests that need more than Go")
+	full := flag.Bool("full", false, "let the tests download and run Java programs")
 	totals := flag.String("totals", "", "append the summary line to this `file`")
 	flag.Parse()
 	failed, err := run(*full, *totals, flag.Args())
@@ -38,19 +38,13 @@ func run(full bool, totals string, args []string) (failed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	fullTests, err := findFullTests(os.DirFS("."))
-	if err != nil {
-		return false, err
-	}
-	policy := skipPolicy{strict: os.Getenv("CI") == "true", allowed: parseAllowlist(string(allowlist))}
-	level := need.Basic
+	policy := skipPolicy{strict: os.Getenv("CI") == "true", full: full, allowed: parseAllowlist(string(allowlist))}
+	level := ""
 	if full {
 		if err := need.Download(context.Background()); err != nil {
 			return false, err
 		}
-		level, args = need.Full, slices.Concat(args, selectionArgs(fullTests))
-	} else {
-		policy.deferred = fullTests
+		level = need.Full
 	}
 	r := newReport(os.Stdout, policy)
 	if err := goTest(r, level, args); err != nil {

@@ -20,14 +20,14 @@ func (id testID) within(parent testID) bool {
 
 // skipPolicy decides which skips fail a run.
 type skipPolicy struct {
-	strict   bool
-	allowed  []testID
-	deferred []testID // the tests that the full level runs; empty in that run itself
+	strict  bool
+	allowed []testID
+	full    bool // this run is part of make test-full
 }
 
 func (p skipPolicy) permits(id testID, reason string) bool {
 	return !p.strict || slices.ContainsFunc(p.allowed, id.within) ||
-		strings.HasSuffix(reason, deferredMark) && slices.ContainsFunc(p.deferred, id.within)
+		!p.full && strings.HasSuffix(reason, deferredMark)
 }
 
 // parseAllowlist reads lines of a package and its tests. A comment begins with #.

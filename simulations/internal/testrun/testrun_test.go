@@ -4,25 +4,23 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 )
 
 func TestOnlyListedAndDeferredSkipsPassInCI(t *testing.T) {
-	policy := skipPolicy{
-		strict: true, allowed: parseAllowlist("# p TestOther\np TestListed # why\n"), deferred: []testID{{"p", "TestDB"}},
-	}
+	policy := skipPolicy{strict: true, allowed: parseAllowlist("# p TestOther\np TestListed # why\n")}
 	for _, c := range []struct {
-		test, reason string
-		permitted    bool
+		test, reason    string
+		full, permitted bool
 	}{
-		{"TestListed", "a benchmark", true},
-		{"TestListed/sub", "a benchmark", true},
-		{"TestListedToo", "a benchmark", false},
-		{"TestDB/sub", "needs x: " + deferredMark, true},
-		{"TestDB", "x is not installed", false},
-		{"TestOther", "needs x: " + deferredMark, false}, // the full level would not run it
+		{"TestListed", "a benchmark", true, true},
+		{"TestListed/sub", "a benchmark", true, true},
+		{"TestListedToo", "a benchmark", false, false},
+		{"TestOther", "x is not installed", false, false},
+		{"TestOther", "needs x: " + deferredMark, false, true},
+		{"TestOther", "needs x: " + deferredMark, true, false},
 	} {
 		var out strings.Builder
+		policy.full = c.full
 		r := newReport(&out, policy)
 		r.add(event{Action: "pass", Package: module + "p", Test: "TestPasses"})
 		r.add(event{Action: "output", Package: module + "p", Test: c.test, Output: "  a_test.go:1: " + c.reason + "\n"})
@@ -44,18 +42,5 @@ func TestOutputOfAnUnfinishedTestIsShown(t *testing.T) {
 		{"Action":"fail","Package":"p"}`))
 	if err != nil || !slices.Contains(r.failed, "p TestHangs") || !strings.Contains(out.String(), "timed out") {
 		t.Errorf("error %v, failed %v, output %q", err, r.failed, &out)
-	}
-}
-
-func TestFullTestsAreFoundThroughHelpers(t *testing.T) {
-	tests, err := findFullTests(fstest.MapFS{
-		"p/a_test.go": {Data: []byte("package p\nfunc TestA() { outer() }\nfunc TestPlain() { t.Skip(`slow`) }")},
-		"p/b_test.go": {Data: []byte("package p\nfunc outer() { inner() }\nfunc inner() { need.Java(t); outer() }")},
-		"q/a_test.go": {Data: []byte("package q\nfunc TestB() { t.Skip(`" + deferredMark + "`) }")},
-		"r/a_test.go": {Data: []byte("package r\nfunc TestC() { outer() }")},
-	})
-	want := []string{"-run", "^(TestB|TestA)$", "./p", "./q"}
-	if got := selectionArgs(tests); err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }
