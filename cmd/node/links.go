@@ -278,7 +278,7 @@ func (k *keeper) follow(ctx *actors.Context) {
 	}
 	for _, s := range k.peer.Stats() {
 		if _, ok := k.image.Node(s.Node); !ok && s.Lane == peer.Control && !s.Up {
-			k.peer.Disconnect(s.Node)
+			k.peer.Prune(s.Node)
 		}
 	}
 	k.text, k.dialed = text.String(), dialed

@@ -123,6 +123,10 @@ func (l *Links) Look(address string) { l.sys.Send(l.hub, seek{address: address, 
 // Disconnect ends the link to a node.
 func (l *Links) Disconnect(node protocol.NodeID) { l.sys.Send(l.hub, disconnect{node}) }
 
+// Prune ends the link to a node unless that node is connected to this one. Such a node needs the link in return, and
+// nothing would create it again while its connection lasts.
+func (l *Links) Prune(node protocol.NodeID) { l.sys.Send(l.hub, prune{node}) }
+
 // Close ends all links and closes the port. What is unanswered is refused.
 func (l *Links) Close() error {
 	l.sys.Stop(l.hub)
@@ -150,6 +154,7 @@ type (
 		address string
 	}
 	disconnect struct{ node protocol.NodeID }
+	prune      struct{ node protocol.NodeID }
 	seek       struct {
 		unasked
 		address string
@@ -169,6 +174,15 @@ type hub struct {
 	lobby    lobby
 	sessions map[string]*guest // by id of the actor
 	lines    map[End]*logLine
+	closing  []*closingLink // at most one per node
+}
+
+// closingLink is a control lane that was told to stop. The next link to its node waits until it has: otherwise the
+// subscriber could hear that the new link is up, then that the old one is down, and consider the node unreachable.
+type closingLink struct {
+	pid  actors.PID
+	node protocol.NodeID
+	next *connect // nil: no new link is wanted
 }
 
 // guest is a session as the hub knows it.
@@ -197,6 +211,8 @@ func (h *hub) Receive(ctx *actors.Context, msg any) {
 		h.found(ctx, m.connect)
 	case disconnect:
 		h.disconnect(ctx, m.node)
+	case prune:
+		h.prune(ctx, m.node)
 	case *opened:
 		h.accept(ctx, m.conn)
 	case claim:
@@ -206,6 +222,7 @@ func (h *hub) Receive(ctx *actors.Context, msg any) {
 			h.Door.Unproved(addressOf(m.remote))
 		}
 	case actors.Terminated:
+		h.linkClosed(ctx, m.Who)
 		if g := h.sessions[m.Who.ID()]; g != nil {
 			delete(h.sessions, m.Who.ID())
 			h.lobby.leave(g)
@@ -224,7 +241,29 @@ func (h *hub) found(ctx *actors.Context, m connect) {
 	}
 }
 
+// postpone sets what follows the closing link to a node, and reports whether there is such a link.
+func (h *hub) postpone(node protocol.NodeID, next *connect) bool {
+	i := slices.IndexFunc(h.closing, func(c *closingLink) bool { return c.node == node })
+	if i >= 0 {
+		h.closing[i].next = next
+	}
+	return i >= 0
+}
+
+// linkClosed starts the link, if any, that waited for the end of an actor.
+func (h *hub) linkClosed(ctx *actors.Context, pid actors.PID) {
+	if i := slices.IndexFunc(h.closing, func(c *closingLink) bool { return c.pid.Equal(pid) }); i >= 0 {
+		next := h.closing[i].next
+		if h.closing = slices.Delete(h.closing, i, i+1); next != nil {
+			h.connect(ctx, *next)
+		}
+	}
+}
+
 func (h *hub) connect(ctx *actors.Context, m connect) {
+	if h.postpone(m.node, &m) {
+		return
+	}
 	table := *h.links.routes.Load()
 	if r := table[m.node]; r != nil {
 		for _, pid := range r.lane {
@@ -244,9 +283,21 @@ func (h *hub) connect(ctx *actors.Context, m connect) {
 	h.links.routes.Store(&table)
 }
 
+func (h *hub) prune(ctx *actors.Context, node protocol.NodeID) {
+	for _, g := range h.sessions {
+		if g.admitted && g.peer.Node == node {
+			return
+		}
+	}
+	h.disconnect(ctx, node)
+}
+
 func (h *hub) disconnect(ctx *actors.Context, node protocol.NodeID) {
+	h.postpone(node, nil)
 	table := maps.Clone(*h.links.routes.Load())
 	if r := table[node]; r != nil {
+		h.closing = append(h.closing, &closingLink{pid: r.lane[Control], node: node})
+		ctx.Watch(r.lane[Control]) // in case it has already ended
 		delete(table, node)
 		h.links.routes.Store(&table)
 		for _, pid := range r.lane {
