@@ -25,8 +25,8 @@ TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/inter
 # One package more than there are CPUs, since tests also wait.
 JOBS      ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 TESTFLAGS := -vet=off -count=1 -timeout 30m -p $(JOBS) -exec 'env -u GOGC'
-# The packages whose tests start other processes. They belong to test-full, all others to test. The slowest come first.
-INTEGRATION := $(addprefix ./simulations/,compat/connect chaos/... compat/... process wire)
+# The tests that start other processes or simulate whole clusters belong to test-full. The slowest come first.
+INTEGRATION := $(addprefix ./simulations/,compat/connect scenarios chaos/... compat/... process wire)
 COMPAT      := ./simulations/internal/releases
 UNIT         = $(filter-out $(shell $(GO) list $(INTEGRATION) $(COMPAT)),$(shell $(GO) list ./...))
 RACEFLAGS := -race -gcflags=all=-dwarf=false -tags invariants
@@ -97,7 +97,7 @@ run: bin/troupe  ## a broker on localhost:9092
 	bin/troupe dev
 
 test:  ## the tests that need only Go
-	@echo 'skipped: broker processes, PostgreSQL, MariaDB, kcat and Java clients: run by make test-full'
+	@echo 'skipped: simulated clusters, broker processes, PostgreSQL, MariaDB, kcat, Java: run by make test-full'
 	@printf '    %s\n' $(INTEGRATION)
 	@echo 'skipped: needs the earlier releases: run by make compat'
 	@printf '    %s\n' $(COMPAT)
@@ -111,6 +111,7 @@ test-full: integration quick suites sim race  ## the rest: simulator seeds, othe
 
 integration: bin/troupe $(lastword $(RELEASES))  ## broker processes, databases, other clients, rolling upgrade
 	OLDER='$(lastword $(RELEASES))' $(TESTRUN) -full -- $(TESTFLAGS) $(INTEGRATION)
+	$(TESTRUN) -full -- $(TESTFLAGS) -tags noconnect -run Noconnect ./cmd/troupe
 
 race:  ## tests under the race detector, with the assertions that are too expensive for production
 	@$(TESTRUN) -full -- $(TESTFLAGS) $(RACEFLAGS) $(RACE)
