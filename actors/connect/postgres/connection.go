@@ -168,5 +168,5 @@ func explain(err error) error {
 
 func isConnect(err error) bool {
 	var failed *pgconn.ConnectError
-	return errors.As(err, &failed) || pgconn.SafeToRetry(err)
+	return errors.As(err, &failed) || pgconn.SafeToRetry(err) || errors.Is(err, pgconn.ErrConnClosed)
 }
