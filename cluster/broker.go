@@ -172,6 +172,7 @@ func (b *broker) publish(current bool) (out []done) {
 
 // handOver tells the host what the newest image changes here: what ceases apart from what begins, as only that is waited for without a bound.
 func (b *broker) handOver() {
+	b.cfg.Images.recovery.Store(b.image.Level() >= image.LevelRecovery)
 	next := &change{image: b.image, delta: b.delta, answers: b.answers}
 	b.changes = append(b.changes, next)
 	if b.handed == nil {

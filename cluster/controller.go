@@ -60,6 +60,11 @@ type Config struct {
 	// Failed is called once if the controller cannot go on: its storage failed, or belongs to another cluster. The node must end. It
 	// must not block.
 	Failed func(error)
+
+	// ShutDownBy is that of protocol.Registration.
+	ShutDownBy [16]byte
+	// Replicas takes protocol.DescribeReplicaLogs for this node. Zero: logs are not compared before elections.
+	Replicas actors.PID
 }
 
 // NewController describes the controller actor of a node.
@@ -88,6 +93,7 @@ type Controller struct {
 
 	broker    *broker
 	registrar *registrar
+	surveyor  *surveyor
 	decider   *decider                 // nil while this node does not lead
 	leader    uint64                   // member that does, as raft says; 0 is nobody
 	former    uint64                   // the last that did
@@ -120,6 +126,7 @@ func (c *Controller) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case actors.Started:
 		c.ctx, c.broker, c.registrar = ctx, newBroker(&c.cfg, ctx), newRegistrar(&c.cfg, ctx)
+		c.surveyor = newSurveyor(c)
 		c.open()
 	case *opened:
 		c.begin(m)
@@ -166,6 +173,9 @@ func (c *Controller) Receive(ctx *actors.Context, msg any) {
 		c.registrar.beat(c.broker)
 	case *protocol.PartitionsHosted:
 		c.broker.hosted(m)
+	case *protocol.ReplicaLogsDescribed:
+		c.surveyor.described(m)
+	case surveyDue:
 	case late:
 		m.late = true
 	case actors.RequestTimedOut:
@@ -212,6 +222,9 @@ func (c *Controller) EndTurn(*actors.Context) {
 }
 
 func (c *Controller) timedOut(m actors.RequestTimedOut) {
+	if c.surveyor.ended(m.ID) {
+		return
+	}
 	if m.ID == c.registrar.asking {
 		c.registrar.timedOut()
 		return
@@ -344,6 +357,7 @@ func (c *Controller) Lead(leader, _ uint64) {
 	case 0:
 	case MemberID(c.cfg.Directory):
 		c.decider = &decider{
+			surveyor:  c.surveyor,
 			mutations: quota.NewMutations(c.settings.QuotaWindow("controller.quota")),
 			cfg:       &c.cfg, ctx: c.ctx, member: c.member, number: c.number, sessions: newSessions(c), self: c.registrar.registration,
 			upkeep: upkeep{balanceEvery: time.Duration(c.settings.Int("leader.imbalance.check.interval.seconds")) * time.Second},

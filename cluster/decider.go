@@ -49,6 +49,7 @@ type decider struct {
 
 	self      *protocol.Registration
 	sessions  *sessions
+	surveyor  *surveyor
 	mutations *quota.Mutations
 	upkeep
 	held []done // answers that other brokers do not have in force yet
@@ -76,7 +77,7 @@ func (d *decider) propose(img *image.Image, waiting []actors.Command) (rest []ac
 		}
 		d.phase = serving
 	}
-	return d.decide(img, waiting)
+	return d.decideSurveyed(img, waiting)
 }
 
 // decide decides waiting commands and proposes what follows from them as one entry.
@@ -114,10 +115,14 @@ func (d *decider) decide(img *image.Image, waiting []actors.Command) (rest []act
 // now is what a decision takes from the world.
 func (d *decider) now() controller.Now {
 	mono := d.ctx.Mono()
-	return controller.Now{
+	now := controller.Now{
 		Wall: d.ctx.Now(), Rand: d.ctx.Rand, Static: d.cfg.Static, Self: d.cfg.Node, Mutations: d.mutations, Mono: mono,
 		Alive: func(n protocol.NodeID) bool { return d.sessions.alive(mono, n) },
 	}
+	if !d.cfg.Replicas.IsZero() {
+		now.Logs = d.surveyor.logs
+	}
+	return now
 }
 
 // settle fences brokers and lets them in, and has others lead what these led: in one entry, but for what is over recordsMax. That follows in the next.
@@ -145,6 +150,7 @@ func (d *decider) settle(img *image.Image, now controller.Now) (*image.Image, []
 // itself wants it proposes again in a later turn.
 func (d *decider) append(records []image.Record, answers []answer) error {
 	d.number++
+	d.settled = d.settled && !slices.ContainsFunc(records, needsElection)
 	head := make([]byte, 0, entryHead+64+48*len(records))
 	head = binary.BigEndian.AppendUint64(append(head, d.cfg.Incarnation[:]...), d.number)
 	data, err := controller.AppendRecords(head, records)

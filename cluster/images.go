@@ -15,6 +15,8 @@ type Images struct {
 	current atomic.Pointer[inForce]
 	inTouch atomic.Bool
 	observe func(image.Delta)
+
+	recovery atomic.Bool
 }
 
 type inForce struct {
@@ -64,3 +66,6 @@ func (i *Images) store(m *image.Image, b *config.Broker, changed image.Delta) {
 		i.observe(changed)
 	}
 }
+
+// RecoveryEnabled reports whether the cluster is at image.LevelRecovery. It is set before the first log is opened.
+func (i *Images) RecoveryEnabled() bool { return i.recovery.Load() }

@@ -136,6 +136,8 @@ func (f *feeder) Receive(ctx *actors.Context, msg any) {
 		f.pull(ctx, m)
 	case *protocol.ReplicaProgress:
 		f.progressed(ctx, m)
+	case *protocol.DescribeReplicaLogs:
+		ctx.Send(m.ReplyTo, f.describeLogs(m))
 	case *grown:
 		f.grown(ctx, m)
 	case *readOut:

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/truncation"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -43,6 +44,9 @@ type following struct {
 	gaveWay   time.Duration // when this replica asked last to count for nothing, on the monotonic clock
 	// begunIn is the last epoch whose leader said where the log begins, and what it knows of the producers before.
 	begunIn protocol.LeaderEpoch
+
+	matchedEpoch, uncleanEpoch protocol.LeaderEpoch // see truncation.Request
+	conflict                   bool                 // it has refused a truncation, and has not matched a leader since
 }
 
 // unfed is what the feeder knows of a new leader. That its log is empty is news, too: followers may have asked before it was there.
@@ -58,6 +62,7 @@ type cut struct {
 	done  bool   // the log is cut, whatever err says of the producers
 	err   error
 	revived
+	verdict truncation.Verdict
 }
 
 // assign takes a decision of the controller about this replica: configuration, in-sync set, who leads in which epoch.
@@ -85,12 +90,13 @@ func (a *replicaActor) assign(ctx *actors.Context, m *lead) {
 
 // take gives the replica its role.
 func (a *replicaActor) take(p *protocol.HostedPartition) {
-	a.decided, a.unhurried = p.PartitionEpoch, unhurried(p)
+	a.decided, a.unhurried, a.uncleanEpoch = p.PartitionEpoch, unhurried(p), p.UncleanEpoch
 	out := a.out
 	if out == nil {
 		out = new(replica.Out) // nobody waits for an answer yet
 	}
 	if p.Leader == a.node {
+		a.matchedEpoch, a.conflict = p.LeaderEpoch, false
 		t := termOf(a.node, p, a.config)
 		if !a.machine.Leads() || p.LeaderEpoch != a.machine.Epoch() {
 			t = a.handle.doubt.Load().Inherit(t)
@@ -178,13 +184,14 @@ func (a *replicaActor) pulled(ctx *actors.Context, m *pulled) {
 			a.machine.Heard(m.LeaderEpoch, m.HighWatermark)
 			a.publish()
 		}
-		a.cut(ctx, &cut{to: a.common(m.DivergingEpoch, m.DivergingEnd)})
+		a.truncateToLeader(ctx, m, &cut{to: a.common(m.DivergingEpoch, m.DivergingEnd)})
 	case m.Code == protocol.OffsetOutOfRange:
-		a.cut(ctx, &cut{to: m.DivergingEnd, anew: true, known: m.Producers})
+		a.truncateToLeader(ctx, m, &cut{to: m.DivergingEnd, anew: true, known: m.Producers})
 	case m.Code != protocol.None: // the leader does not lead yet, or cannot read: nothing that happens there has to bring this replica to its mind again
 		a.askLater(ctx)
 	case a.goesBack(m.Batches):
-		a.cut(ctx, &cut{to: a.common(protocol.LeaderEpoch(record.Batch(m.Batches).LeaderEpoch()), m.From)})
+		epoch := protocol.LeaderEpoch(record.Batch(m.Batches).LeaderEpoch())
+		a.truncateToLeader(ctx, m, &cut{to: a.common(epoch, m.From)})
 		m.Release()
 	default:
 		if err := a.copy(ctx, m); err != nil && a.ending == serving {
@@ -229,6 +236,7 @@ func (a *replicaActor) copy(ctx *actors.Context, m *pulled) error {
 		a.copyPause = 0
 	}
 	a.machine.Heard(m.LeaderEpoch, m.HighWatermark)
+	a.matchedEpoch, a.conflict = m.LeaderEpoch, false
 	if start := min(m.LogStart, a.machine.HighWatermark()); start > a.log.StartOffset() && len(a.starts) == 0 {
 		a.starts = append(a.starts, startMove{before: start})
 	}
@@ -297,8 +305,12 @@ func (a *replicaActor) cut(ctx *actors.Context, c *cut) {
 		a.askLater(ctx)
 		return
 	}
-	if hw := a.machine.HighWatermark(); c.to < hw && !c.anew {
-		ctx.Logger().Error("the leader lacks records that were committed: they are cut off here too", "partition", a.handle.Partition.String(), "from", c.to, "committed", hw)
+	hw := a.machine.HighWatermark()
+	invariant.Check(c.anew || max(c.to, a.log.StartOffset()) >= hw || c.verdict == truncation.Keep ||
+		mutation.Is(mutation.TruncateCommitted), "%v: truncating to %d, high watermark %d", a.handle.Partition, c.to, hw)
+	if c.verdict == truncation.Keep {
+		ctx.Logger().Error("data loss: truncating below the high watermark to match the leader",
+			"topic", a.handle.TopicName, "partition", a.handle.Partition.String(), "from", c.to, "highWatermark", hw)
 	}
 	invariant.Sometimes("partition: a follower's log begins anew", c.anew)
 	invariant.Sometimes("partition: a follower's log is cut", !c.anew && c.to < a.log.EndOffset())
@@ -368,6 +380,10 @@ func (a *replicaActor) wasCut(ctx *actors.Context, c *cut) {
 			a.begunIn = c.epoch
 		}
 		a.machine.Truncated(a.log.StartOffset(), a.log.EndOffset(), c.producers)
+		if c.verdict == truncation.Keep { // after a restart the old high watermark would claim uncommitted records
+			a.publish()
+			a.report(ctx)
+		}
 	}
 	a.moved = true
 	held := a.held

@@ -73,6 +73,17 @@ type HostConfig struct {
 	OnOffline   func(protocol.TopicPartition, protocol.Fault)
 	OnRecovered func(protocol.TopicPartition, storage.Recovered)
 	OnCleaned   func(Cleaned)
+
+	// Incarnation identifies this process in the proof of a clean shutdown.
+	Incarnation [16]byte
+	// Level3 reports, on any goroutine, whether the cluster has finalised feature level 3; nil means false.
+	Level3 func() bool
+	// Reach returns a router of another node, or zero without a link; nil: there are no other nodes.
+	Reach func(node protocol.NodeID, router string) actors.PID
+	// ScrubRate is log.scrub.rate, SetAsideBytes log.set.aside.bytes.
+	ScrubRate, SetAsideBytes int64
+	// ScrubEvery is log.scrub.interval.ms, RecoveryTimeout leader.recovery.timeout.ms.
+	ScrubEvery, RecoveryTimeout time.Duration
 }
 
 // Dir is one log directory. Name is for people, ID its directory.id.
@@ -288,6 +299,7 @@ func (h *Host) start(ctx *actors.Context) {
 		d.place = &place{
 			dir: d.name, fs: d.fs, files: storage.NewFiles(d.fs, h.config.OpenFiles), host: ctx.Self(), flusher: pid, node: h.config.Node,
 			producerExpiry: h.config.ProducerExpiry, inTouch: h.config.InTouch, replication: h.config.Replication, system: ctx.System(), onDamage: h.config.OnDamage,
+			level3: h.config.Level3,
 			coordinators: verification.Coordinators{
 				Find: h.config.Coordinator, Verify: h.config.VerifyTransactions,
 				Backoff: h.config.AddPartitionsBackoff, BackoffMax: h.config.AddPartitionsBackoffMax,

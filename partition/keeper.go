@@ -73,6 +73,7 @@ type place struct {
 	// producerExpiry is how long an idle producer is remembered, as of now. Any goroutine.
 	producerExpiry func() time.Duration
 	inTouch        func() bool // of HostConfig
+	level3         func() bool // of HostConfig
 }
 
 // ending says why a log takes nothing any more.

@@ -148,6 +148,7 @@ func (h *Host) finish(ctx *actors.Context, d *logDir) {
 	unclean, fsys, unread := h.unclean(d), d.fs, d.err
 	unrecovered := !d.clean && !h.strays // the stop came before any log was opened: the journal may be all there is of some records
 	marker := storage.CleanShutdown{BrokerEpoch: int64(h.leaving.by.BrokerEpoch), DirectoryID: d.id}
+	prove, incarnation := d.place.atLevel3() && h.config.Reach != nil, h.config.Incarnation
 	ctx.Offload(func() any {
 		err := unread // then the checkpoints stay as they are: what they hold may be all there is
 		if err == nil {
@@ -158,7 +159,9 @@ func (h *Host) finish(ctx *actors.Context, d *logDir) {
 		case unclean > 0:
 			err = fmt.Errorf("%d logs could not be closed clean", unclean)
 		case !unrecovered:
-			err = storage.WriteCleanShutdown(fsys, marker)
+			if err = storage.WriteCleanShutdown(fsys, marker); err == nil && prove {
+				err = storage.WriteShutdownProof(fsys, incarnation)
+			}
 		}
 		return &dirClosed{d, err}
 	})

@@ -180,7 +180,7 @@ func newReplicaActor(p *place, o *opening, l *openLog) *replicaActor {
 	handle.Dir = p.dir
 	handle.doubt.Store(o.doubt)
 	a := &replicaActor{
-		following: following{committed: o.hw, begunIn: protocol.NoLeaderEpoch},
+		following: following{committed: o.hw, begunIn: protocol.NoLeaderEpoch, matchedEpoch: protocol.NoLeaderEpoch},
 		keeper:    keeper{place: p, handle: handle, config: o.config, log: l.log, producers: l.producers, snapshotBytes: l.replayed, snapshotAt: l.snapshotAt, unnamed: !l.recovered.Named},
 		machine:   replica.NewMachine(replica.Partition{TopicPartition: o.tp, TopicName: o.lead.TopicName}, l.log.StartOffset(), l.producers),
 	}

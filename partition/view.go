@@ -54,7 +54,8 @@ type View struct {
 	// FlushedOffset is on this replica's stable storage, exclusive.
 	FlushedOffset int64
 
-	inTouch func() bool // of HostConfig
+	inTouch  func() bool // of HostConfig
+	conflict bool        // the replica has refused to truncate committed records
 }
 
 // Certain reports whether the log is all committed and all there is: see protocol.UntilCertain.

@@ -138,6 +138,13 @@ const (
 	TaskGivenUnreleased
 	JoinedApart
 	SilentMemberStays
+	IgnoreLogGaps
+	RepairDiscardsCopy
+	BootstrapAgain
+	TrustRestarted
+	TruncateCommitted
+	UncleanByOrder
+	NoSetAside
 	count
 )
 
@@ -273,6 +280,13 @@ var Table = []Entry{
 	{TaskGivenUnreleased, "task-given-unreleased", "a task is given to a member before another one has given it up"},
 	{JoinedApart, "joined-apart", "repartition topics that are joined get different numbers of partitions"},
 	{SilentMemberStays, "silent-member-stays", "the session of a member of a streams group never ends"},
+	{IgnoreLogGaps, "ignore-log-gaps", "a log with a missing segment opens and serves"},
+	{RepairDiscardsCopy, "repair-discards-copy", "repair deletes the intact batches behind a corrupt one"},
+	{BootstrapAgain, "bootstrap-again", "a node that lost its metadata log bootstraps a second cluster"},
+	{TrustRestarted, "trust-restarted", "a restarted replica leads without a comparison of logs"},
+	{TruncateCommitted, "truncate-committed", "a follower truncates committed records to match any leader"},
+	{UncleanByOrder, "unclean-by-order", "an unclean election takes the first replica, not the longest log"},
+	{NoSetAside, "no-set-aside", "records truncated after an unclean election are deleted"},
 }
 
 // Streamed reports whether the bug is one of the tasks of streams applications, of what runs them, or of their groups.

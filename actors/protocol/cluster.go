@@ -22,6 +22,8 @@ type Registration struct {
 	Agreed []ConfigEntry
 	Build  string // the release it runs, for people
 	Level  int16  // the newest level of a cluster that it supports (image.Level); 0 if it is from before there were levels
+	// ShutDownBy is the incarnation whose clean shutdown left the logs as they are; zero if there is no proof of one.
+	ShutDownBy [16]byte
 }
 
 // RegisterBroker asks the controller to take a broker into the cluster. It may be asked again and again: an incarnation is registered once.

@@ -36,6 +36,8 @@ type HostedPartition struct {
 	Leader   NodeID
 	Adding   []NodeID // those of Replicas that a reassignment is adding; see LogConfig.MinISR
 	Removing []NodeID // those that go when it is done
+	// UncleanEpoch is the leader epoch of the last unclean election, or 0.
+	UncleanEpoch LeaderEpoch
 }
 
 // Refused answers for a host that is gone.

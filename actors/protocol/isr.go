@@ -21,6 +21,9 @@ type InSyncChange struct {
 	// cut off what is damaged, and follow. ISR and PartitionEpoch say nothing then. Refused with EligibleLeadersNotAvailable if nobody else is live and has all
 	// that is committed.
 	Unfit bool
+	// Conflict, with Unfit, says that the leader is the unfit one: it lacks records below the high watermark of Node.
+	// It needs feature level 3.
+	Conflict bool
 }
 
 // InSyncReplica is a member of an in-sync set, in the life that the leader knows it by: one that has started anew since may have lost records

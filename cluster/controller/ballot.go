@@ -12,7 +12,8 @@ import (
 // ballot is one partition under decision: how it shall be, and what that follows from. Invariants of what it decides:
 //
 //   - The in-sync set is never empty, and the leader is in it. Its last members stay when they are not live, and lead when they are back.
-//   - Without a leader (NoNode) there is nobody who has what is committed: the one member of the set lost it. Only an unclean election helps.
+//   - The leader is not unverified. Without a leader (NoNode) the logs of unverified replicas are to be compared
+//     (recovery.go); if there are none, the last member has lost its data and only an unclean election helps.
 //   - The leader epoch rises with every leader, when a leader may have lost its tail, and when a replica leaves: if that comes back it begins anew, and must
 //     not be taken for what it was.
 type ballot struct {
@@ -26,7 +27,7 @@ type ballot struct {
 
 func (e *electorate) open(t *image.Topic, number int32, p *image.Partition) *ballot {
 	b := &ballot{PartitionChanged: changeOf(t.ID, number, p), electorate: e, was: p, settings: e.rules(t)}
-	if p.Leader != protocol.NoNode {
+	if p.Leader != protocol.NoNode || len(p.Unverified()) > 0 {
 		b.whole = slices.Concat(p.ISR, p.ELR())
 	}
 	return b
@@ -38,12 +39,13 @@ func (e *electorate) open(t *image.Topic, number int32, p *image.Partition) *bal
 // Nobody leaves for those who were not heard of: after a power failure all brokers look live that were live before, and who is back first must not give
 // way to one that never comes.
 func (b *ballot) elect() {
-	if live := b.among(b.ISR); len(live) > 0 && b.Leader != protocol.NoNode {
+	if live := b.among(b.ISR); len(live) > 0 && len(b.whole) > 0 {
 		if slices.ContainsFunc(live, b.heard) {
 			b.ISR = live
 		}
-	} else if !b.promote(b.among(b.whole)) && (b.settings.UncleanLeaderElection || mutation.Is(mutation.ElectAnyone)) {
-		b.electUnclean()
+	} else if !b.promote(b.among(b.whole)) &&
+		(b.settings.UncleanLeaderElection && b.logs == nil || mutation.Is(mutation.ElectAnyone)) {
+		b.electFirst()
 	}
 }
 
@@ -53,24 +55,34 @@ func (b *ballot) admit(set []protocol.InSyncReplica) {
 	for _, r := range set {
 		asked = append(asked, r.Node)
 	}
+	b.Unverified = without(b.Unverified, without(asked, b.ISR...)...) // they have caught up with the leader
 	b.ISR, b.whole = b.inOrder(asked), append(b.whole, asked...)
 	b.elect()
 }
 
-// electUnclean has a live replica lead with what it has, which may be nothing, and reports whether there is one. A member of the in-sync set comes last: it
-// is live and does not lead, so its data is gone.
+// electUnclean makes a live replica the leader with what it has, and reports whether there is one.
 func (b *ballot) electUnclean() bool {
+	if b.logs == nil {
+		return b.electFirst()
+	}
+	return b.electLongest(b.survey())
+}
+
+// electFirst is the unclean election without a comparison of logs. A member of the ISR comes last: it is live and does
+// not lead, so its data is gone.
+func (b *ballot) electFirst() bool {
 	outside := b.among(without(b.Replicas, b.ISR...))
 	if !b.promote(outside) && !b.promote(b.among(b.ISR)) {
 		return false
 	}
 	b.whole, b.LeaderEpoch = nil, b.was.LeaderEpoch+1 // also if it is the same: it may have lost everything
+	b.UncleanEpoch = b.LeaderEpoch
 	return true
 }
 
 // prefer has the preferred replica lead, if it is live and in sync.
 func (b *ballot) prefer() bool {
-	if b.Leader == protocol.NoNode || !b.live[b.Replicas[0]] || !slices.Contains(b.ISR, b.Replicas[0]) {
+	if b.Leader == protocol.NoNode || !slices.Contains(b.among(b.ISR), b.Replicas[0]) {
 		return false
 	}
 	b.Leader = b.Replicas[0]
@@ -104,17 +116,21 @@ func (b *ballot) lose(node protocol.NodeID, everything bool) {
 // close brings leader, epoch and eligible replicas in line with the in-sync set. It returns the record of what changed, or nil.
 func (b *ballot) close() image.Record {
 	b.finish()
-	if b.Leader != protocol.NoNode {
-		b.Leader = b.leader()
-	}
-	if b.Leader != b.was.Leader || len(without(b.was.Replicas, b.Replicas...)) > 0 && !mutation.Is(mutation.EpochOutlivesReplica) {
-		b.LeaderEpoch = b.was.LeaderEpoch + 1
-	}
 	b.ELR = nil
 	if len(b.ISR) < b.settings.MinISR(b.Replicas, b.Adding) || mutation.Is(mutation.EligibleForEver) {
 		b.ELR = b.inOrder(without(b.whole, b.ISR...))
 	}
+	b.Unverified = where(b.inOrder(b.Unverified), func(id protocol.NodeID) bool {
+		return slices.Contains(b.whole, id) && (slices.Contains(b.ISR, id) || slices.Contains(b.ELR, id))
+	})
+	if b.Leader != protocol.NoNode || len(b.whole) > 0 {
+		b.Leader = b.leader()
+	}
+	if b.Leader != b.was.Leader || len(without(b.was.Replicas, b.Replicas...)) > 0 && !mutation.Is(mutation.EpochOutlivesReplica) {
+		b.LeaderEpoch = max(b.LeaderEpoch, b.was.LeaderEpoch+1)
+	}
 	if b.LeaderEpoch == b.was.LeaderEpoch && slices.Equal(b.ISR, b.was.ISR) && slices.Equal(b.ELR, b.was.ELR()) &&
+		slices.Equal(b.Unverified, b.was.Unverified()) &&
 		slices.Equal(b.Replicas, b.was.Replicas) && slices.Equal(b.Adding, b.was.Adding()) && slices.Equal(b.Removing, b.was.Removing()) {
 		return nil
 	}
@@ -137,22 +153,26 @@ func (b *ballot) count() {
 // leader is the one there is, if it is live and in sync; else the first who is, and was heard of if one was; else, of those in sync, the one there is or
 // the first.
 func (b *ballot) leader() protocol.NodeID {
-	stays := slices.Contains(b.ISR, b.Leader)
+	verified := without(b.ISR, b.Unverified...)
+	stays := slices.Contains(verified, b.Leader)
 	if stays && b.live[b.Leader] {
 		return b.Leader
 	}
 	if live := b.among(b.ISR); len(live) > 0 {
 		return live[max(0, slices.IndexFunc(live, b.heard))]
 	}
+	if b.awaitsRecovery() {
+		return protocol.NoNode
+	}
 	if stays {
 		return b.Leader
 	}
-	return b.inOrder(b.ISR)[0]
+	return b.inOrder(verified)[0]
 }
 
-// among are the live ones of some replicas, the preferred first.
+// among are the live and verified ones of some replicas, the preferred first.
 func (b *ballot) among(some []protocol.NodeID) []protocol.NodeID {
-	return b.liveOf(b.inOrder(some))
+	return b.liveOf(b.inOrder(without(some, b.Unverified...)))
 }
 
 // inOrder are some replicas in the order of all.

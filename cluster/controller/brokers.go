@@ -39,7 +39,8 @@ func register(img *image.Image, now *Now, r *protocol.Registration, fenced bool)
 	}}
 	before, ok := img.Node(r.Node)
 	next, _ := img.Apply(img.MetadataOffset+1, out)
-	back := &returned{newElectorate(next, now), r, ok && before.Member != 0 && before.Member != r.Member}
+	proven := r.ShutDownBy != [16]byte{} && r.ShutDownBy == before.Incarnation
+	back := &returned{newElectorate(next, now), r, ok && before.Member != 0 && before.Member != r.Member, proven}
 	for t := range next.EachTopic {
 		for i, p := range t.EachPartition {
 			if !slices.Contains(p.ISR, r.Node) && !slices.Contains(p.ELR(), r.Node) {
@@ -58,6 +59,7 @@ type returned struct {
 	*electorate
 	broker    *protocol.Registration
 	elsewhere bool // it has another directory: its logs would begin anew, empty, and nobody would be told
+	proven    bool // its logs are as its last incarnation left them in a clean shutdown
 }
 
 // to is what its return changes about a partition that it was in sync with.
@@ -71,6 +73,9 @@ func (b *returned) to(t *image.Topic, number int32, p *image.Partition) image.Re
 	v, node := b.open(t, number, p), b.broker.Node
 	if b.elsewhere || !b.broker.Clean && v.settings.Durability == protocol.DurabilityOS && !mutation.Is(mutation.LostTailStays) {
 		v.lose(node, b.elsewhere)
+	}
+	if !b.proven {
+		v.suspect(node)
 	}
 	v.elect()
 	if v.Leader == node && !mutation.Is(mutation.EpochOutlivesLeader) {

@@ -25,6 +25,9 @@ type Now struct {
 	Mono      time.Duration // for these
 	// Alive reports whether the process of another registered broker was heard of just now. Nil: none was.
 	Alive func(protocol.NodeID) bool
+	// Logs returns what the replicas of a leaderless partition have reported, and has the others requested.
+	// Nil: logs are not compared, as below image.LevelRecovery.
+	Logs func(protocol.TopicPartition, *image.Partition) Survey
 }
 
 func (n *Now) alive(node protocol.NodeID) bool {

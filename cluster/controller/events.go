@@ -112,6 +112,8 @@ func (t *teller) election(r *image.PartitionChanged) {
 	switch {
 	case !ok || r.Leader == p.Leader:
 		return
+	case len(r.Unverified)+len(p.Unverified()) > 0 && r.UncleanEpoch == p.UncleanEpoch():
+		return // a comparison of logs begins or ends
 	case r.Leader == protocol.NoNode:
 		text = "a partition has no leader: the last broker in sync came back without its data"
 	case p.Leader != protocol.NoNode && slices.Contains(slices.Concat(p.ISR, p.ELR()), r.Leader):

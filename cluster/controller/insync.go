@@ -77,7 +77,10 @@ func (d *decider) withdraw(e *electorate, node protocol.NodeID, c *protocol.InSy
 		return fault(protocol.InvalidRequest, fmt.Sprintf("node %d is no replica", node))
 	}
 	b := e.open(t, c.Partition.Partition, p)
-	if !slices.ContainsFunc(b.among(without(b.whole, node)), e.heard) {
+	if c.Conflict {
+		return d.conflict(b, node)
+	}
+	if !slices.ContainsFunc(b.liveOf(without(b.whole, node)), e.heard) {
 		return fault(protocol.EligibleLeadersNotAvailable, "no other replica has all that is committed")
 	}
 	b.lose(node, false)

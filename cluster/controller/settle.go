@@ -21,6 +21,7 @@ func Settle(img *image.Image, now Now, most int) (out []image.Record, more bool)
 			}
 			b := e.open(t, i, p)
 			b.elect()
+			b.recover()
 			change := b.close()
 			if change == nil {
 				continue
@@ -49,10 +50,18 @@ type electorate struct {
 	common *protocol.LogConfig // settings of topics without any of their own; nil until asked for
 	topic  *image.Topic        // the last one that has some, with them
 	own    *protocol.LogConfig
+
+	registered func(protocol.NodeID) bool
+	logs       func(protocol.TopicPartition, *image.Partition) Survey // nil: logs are not compared
 }
 
 func newElectorate(img *image.Image, now *Now) *electorate {
-	return &electorate{live: liveIn(img), heard: now.alive, values: Values(img, now.Self, now.Static)}
+	e := &electorate{live: liveIn(img), heard: now.alive, values: Values(img, now.Self, now.Static)}
+	e.registered = func(id protocol.NodeID) bool { _, ok := img.Node(id); return ok }
+	if img.Level() >= image.LevelRecovery {
+		e.logs = now.Logs
+	}
+	return e
 }
 
 // liveIn are the brokers that may lead and be in sync.
@@ -96,5 +105,5 @@ func (e *electorate) settled(p *image.Partition) bool {
 			return false
 		}
 	}
-	return p.Leader != protocol.NoNode && len(p.ELR()) == 0 && !p.Moving()
+	return p.Leader != protocol.NoNode && len(p.ELR())+len(p.Unverified()) == 0 && !p.Moving()
 }

@@ -216,7 +216,8 @@ func (r *PartitionAdded) apply(f *fold) {
 	}
 	f.add(r.Topic, r.Partition, Partition{
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch, Recovery: r.Recovery,
-		Replicas: r.Replicas, ISR: isr, rare: rareOf(r.Adding, r.Removing, r.ELR, r.LastKnownELR),
+		Replicas: r.Replicas, ISR: isr,
+		rare: rareOf(rare{r.Adding, r.Removing, r.ELR, r.LastKnownELR, r.Unverified, r.UncleanEpoch}),
 	})
 	f.delta.Partitions = append(f.delta.Partitions, protocol.TopicPartition{Topic: r.Topic, Partition: r.Partition})
 }
@@ -229,16 +230,17 @@ func (r *PartitionChanged) apply(f *fold) {
 	replicas := share(r.Replicas, p.Replicas)
 	*p = Partition{
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch, Recovery: r.Recovery,
-		Replicas: replicas, ISR: share(r.ISR, replicas), rare: rareOf(r.Adding, r.Removing, r.ELR, r.LastKnownELR),
+		Replicas: replicas, ISR: share(r.ISR, replicas),
+		rare: rareOf(rare{r.Adding, r.Removing, r.ELR, r.LastKnownELR, r.Unverified, r.UncleanEpoch}),
 	}
 	f.delta.Partitions = append(f.delta.Partitions, protocol.TopicPartition{Topic: r.Topic, Partition: r.Partition})
 }
 
-func rareOf(adding, removing, elr, lastKnownELR []protocol.NodeID) *rare {
-	if len(adding)+len(removing)+len(elr)+len(lastKnownELR) == 0 {
+func rareOf(r rare) *rare {
+	if len(r.adding)+len(r.removing)+len(r.elr)+len(r.lastKnownELR)+len(r.unverified) == 0 && r.uncleanEpoch == 0 {
 		return nil
 	}
-	return &rare{adding: adding, removing: removing, elr: elr, lastKnownELR: lastKnownELR}
+	return new(r)
 }
 
 func (r *ConfigChanged) apply(f *fold) {

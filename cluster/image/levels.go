@@ -35,10 +35,12 @@ const (
 	LevelMirrors = LevelACLs
 	// LevelReplication brings clusters of several brokers, and replica moves between brokers and log directories.
 	LevelReplication = LevelACLs
+	// LevelRecovery brings elections that compare logs, and the repair of a log from any replica.
+	LevelRecovery int16 = 3
 	// LevelNext is being built: it brings nothing yet, and nodes support it with unstable.feature.versions.enable only.
-	LevelNext int16 = 3
+	LevelNext int16 = 4
 
-	levelNewest = LevelACLs // that is finished: new clusters begin with it
+	levelNewest = LevelRecovery // that is finished: new clusters begin with it
 )
 
 // SupportedLevel is the newest level that this build supports; unstable: also what is being built.

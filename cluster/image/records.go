@@ -85,6 +85,9 @@ type PartitionAdded struct {
 	Recovery       Recovery
 	// The rest is empty except during reassignment or below min.insync.replicas.
 	Adding, Removing, ELR, LastKnownELR []protocol.NodeID
+	// See Partition.Unverified and Partition.UncleanEpoch.
+	Unverified   []protocol.NodeID
+	UncleanEpoch protocol.LeaderEpoch
 }
 
 // PartitionChanged is a partition as it stands after a change of leader, ISR, ELR or replicas (PartitionChangeRecord, but whole
@@ -99,6 +102,9 @@ type PartitionChanged struct {
 	ISR                                 []protocol.NodeID
 	Recovery                            Recovery
 	Adding, Removing, ELR, LastKnownELR []protocol.NodeID
+	// See Partition.Unverified and Partition.UncleanEpoch.
+	Unverified   []protocol.NodeID
+	UncleanEpoch protocol.LeaderEpoch
 }
 
 // ConfigChanged sets one key of a topic (by name), broker (by id; "" is the cluster-wide default) or group (by id) or, with Null, removes it

@@ -63,6 +63,7 @@ func (t *Topic) records(yield func(Record) bool) bool {
 			Topic: t.ID, Partition: i, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 			Replicas: p.Replicas, ISR: p.ISR, Recovery: p.Recovery,
 			Adding: rare.adding, Removing: rare.removing, ELR: rare.elr, LastKnownELR: rare.lastKnownELR,
+			Unverified: rare.unverified, UncleanEpoch: rare.uncleanEpoch,
 		})
 		return more
 	})
@@ -182,6 +183,12 @@ func (h *hasher) topic(t *Topic) {
 	t.EachPartition(func(_ int32, p *Partition) bool {
 		h.numbers(int64(p.Leader), int64(p.LeaderEpoch), int64(p.PartitionEpoch), int64(p.Recovery))
 		rare := p.less()
+		if rare.uncleanEpoch != 0 { // without it the hash is that of earlier releases
+			h.numbers(int64(rare.uncleanEpoch))
+		}
+		for _, id := range rare.unverified {
+			h.numbers(int64(id))
+		}
 		for _, set := range [][]protocol.NodeID{p.Replicas, p.ISR, rare.adding, rare.removing, rare.elr, rare.lastKnownELR} {
 			h.numbers(int64(len(set)))
 			for _, id := range set {

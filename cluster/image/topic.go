@@ -94,7 +94,18 @@ type Partition struct {
 }
 
 // rare is what most partitions do not have.
-type rare struct{ adding, removing, elr, lastKnownELR []protocol.NodeID }
+type rare struct {
+	adding, removing, elr, lastKnownELR, unverified []protocol.NodeID
+	uncleanEpoch                                    protocol.LeaderEpoch
+}
+
+// Unverified lists the members of the ISR and ELR whose logs may have been rolled back while their broker was down. They
+// lead only after a comparison of logs. It is empty below LevelRecovery.
+func (p *Partition) Unverified() []protocol.NodeID { return p.less().unverified }
+
+// UncleanEpoch is the leader epoch of the last unclean election, or 0. Followers may truncate committed records of
+// earlier epochs.
+func (p *Partition) UncleanEpoch() protocol.LeaderEpoch { return p.less().uncleanEpoch }
 
 // Adding lists the replicas a reassignment adds; they are in Replicas too.
 func (p *Partition) Adding() []protocol.NodeID { return p.less().adding }
@@ -123,5 +134,6 @@ func (p *Partition) Equal(o *Partition) bool {
 	a, b := p.less(), o.less()
 	return p.Leader == o.Leader && p.LeaderEpoch == o.LeaderEpoch && p.PartitionEpoch == o.PartitionEpoch && p.Recovery == o.Recovery &&
 		slices.Equal(p.Replicas, o.Replicas) && slices.Equal(p.ISR, o.ISR) && slices.Equal(a.adding, b.adding) &&
-		slices.Equal(a.removing, b.removing) && slices.Equal(a.elr, b.elr) && slices.Equal(a.lastKnownELR, b.lastKnownELR)
+		slices.Equal(a.removing, b.removing) && slices.Equal(a.elr, b.elr) && slices.Equal(a.lastKnownELR, b.lastKnownELR) &&
+		slices.Equal(a.unverified, b.unverified) && a.uncleanEpoch == b.uncleanEpoch
 }

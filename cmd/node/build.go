@@ -226,6 +226,7 @@ func (n *Node) spawn() (err error) {
 		}
 		hosts.Replication = n.links.replication
 	}
+	n.configureRecovery(&hosts)
 	if n.host, err = n.system.Spawn(partition.NewHost(hosts)); err != nil {
 		return err
 	}
@@ -302,7 +303,7 @@ func (n *Node) controllerConfig() cluster.Config {
 		Audit: n.audit.sink, Build: n.config.Version, Level: image.SupportedLevel(n.settings.Bool("unstable.feature.versions.enable")),
 	}
 	if n.links != nil {
-		c.Peers = n.links
+		c.Peers, c.Replicas, c.ShutDownBy = n.links, n.links.replication.Feeder, n.shutDownBy()
 	}
 	for _, l := range n.settings.Listeners {
 		for _, a := range n.settings.Advertised {

@@ -1,0 +1,54 @@
+package protocol
+
+import "github.com/troupe-broker/troupe/actors"
+
+// DescribeReplicaLogs is the controller's request for the state of a broker's logs before an election. It goes to
+// ReplicasRouter and needs feature level 3. Source: GetReplicaLogInfo of KIP-966.
+type DescribeReplicaLogs struct {
+	Head
+	Partitions []TopicPartition
+}
+
+// Refused implements actors.Refusable.
+func (m *DescribeReplicaLogs) Refused(actors.Refusal) (actors.PID, any) {
+	return m.ReplyTo, &ReplicaLogsDescribed{Answer: Answer{m.ID}}
+}
+
+// ReplicaLogsDescribed is the response to DescribeReplicaLogs. Logs that the broker has not opened yet are left out.
+type ReplicaLogsDescribed struct {
+	Answer
+	Incarnation [16]byte
+	Logs        []ReplicaLog
+}
+
+// ReplicaLog is the state of one replica's log. Invariant: Start <= HighWatermark <= End.
+type ReplicaLog struct {
+	Partition TopicPartition
+	// Offline says that the log cannot be used. The fields below are then unset.
+	Offline bool
+	// LeaderEpoch is the newest epoch that the replica knows. It fetches from no earlier leader.
+	LeaderEpoch LeaderEpoch
+	// HighWatermark is a lower bound: after a crash it comes from the last checkpoint.
+	Start, HighWatermark, End int64
+	// Epochs are those of the records in the log, oldest first.
+	Epochs []EpochStart
+	// Conflict says that the replica has refused to truncate committed records for its last leader.
+	Conflict bool
+}
+
+// EpochStart is the first offset of a leader epoch in a log.
+type EpochStart struct {
+	Epoch  LeaderEpoch
+	Offset int64
+}
+
+// EpochBefore returns the leader epoch of the record before an offset, or NoLeaderEpoch.
+func (l *ReplicaLog) EpochBefore(offset int64) LeaderEpoch {
+	epoch := NoLeaderEpoch
+	for _, e := range l.Epochs {
+		if e.Offset < offset {
+			epoch = e.Epoch
+		}
+	}
+	return epoch
+}

@@ -1,0 +1,47 @@
+package partition
+
+import (
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/truncation"
+)
+
+// truncateToLeader begins the truncation that a response of the leader calls for, unless it would lose committed records.
+func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *pulled, c *cut) {
+	hw := a.machine.HighWatermark()
+	r := truncation.Request{
+		To: c.to, Start: a.log.StartOffset(), HighWatermark: hw, End: a.log.EndOffset(),
+		CommittedEpoch: protocol.LeaderEpoch(a.log.Epochs().At(hw - 1)), MatchedEpoch: a.matchedEpoch,
+		UncleanEpoch: a.uncleanEpoch,
+		LossAccepted: !a.atLevel3() && (a.config.UncleanLeaderElection || a.config.Durability == protocol.DurabilityOS),
+	}
+	if c.anew { // the logs cannot be compared, and what the leader has committed is fetched again
+		r.To = max(c.to, m.HighWatermark)
+	}
+	if c.verdict = truncation.Judge(r); c.verdict == truncation.Refuse {
+		a.reportConflict(ctx, r)
+		return
+	}
+	a.cut(ctx, c)
+}
+
+// reportConflict keeps the log, and has the controller compare the replicas. It repeats with every retry of the fetch.
+func (a *replicaActor) reportConflict(ctx *actors.Context, r truncation.Request) {
+	next := "run troupe cluster upgrade, so that the controller can elect the most complete log"
+	if a.atLevel3() {
+		next = "the controller elects the most complete log; check troupe cluster health"
+		ctx.Send(a.replication.Feeder, &alterISR{from: ctx.Self(), change: protocol.InSyncChange{
+			Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), Unfit: true, Conflict: true,
+		}})
+	}
+	if !a.conflict {
+		ctx.Logger().Error("the leader is missing committed records: refusing to truncate this replica",
+			"topic", a.handle.TopicName, "partition", a.handle.Partition.String(), "leader", a.machine.Leader(),
+			"from", r.To, "highWatermark", r.HighWatermark, "next", next)
+	}
+	a.conflict, a.moved = true, true
+	a.askLater(ctx)
+}
+
+// atLevel3 reports whether the cluster has finalised feature level 3.
+func (p *place) atLevel3() bool { return p.level3 != nil && p.level3() }

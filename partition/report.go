@@ -1,0 +1,30 @@
+package partition
+
+import (
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
+
+// describeLogs responds to the controller from the published views. It reads no file.
+func (f *feeder) describeLogs(m *protocol.DescribeReplicaLogs) *protocol.ReplicaLogsDescribed {
+	out := &protocol.ReplicaLogsDescribed{Answer: protocol.Answer{ID: m.ID}, Incarnation: f.incarnation}
+	for _, tp := range m.Partitions {
+		if h := f.table.Get(tp); h != nil {
+			out.Logs = append(out.Logs, describeLog(tp, h.View()))
+		}
+	}
+	return out
+}
+
+func describeLog(tp protocol.TopicPartition, v *View) protocol.ReplicaLog {
+	if v.Err != protocol.None {
+		return protocol.ReplicaLog{Partition: tp, Offline: true}
+	}
+	l := protocol.ReplicaLog{
+		Partition: tp, LeaderEpoch: v.LeaderEpoch, Conflict: v.conflict,
+		Start: v.LogStartOffset, HighWatermark: v.HighWatermark, End: v.LogEndOffset,
+	}
+	for _, e := range v.Log.Epochs().Before(l.End).All() {
+		l.Epochs = append(l.Epochs, protocol.EpochStart{Epoch: protocol.LeaderEpoch(e.Epoch), Offset: e.StartOffset})
+	}
+	return l
+}
