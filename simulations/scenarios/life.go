@@ -87,7 +87,9 @@ func (l *life) build(c broker.Config, err error) {
 func (l *life) failed(err error) {
 	w := l.node.run.world
 	w.Trace.Printf("%s cannot go on: %v", l.node.host.Name, err)
-	if !l.troubled() && !l.process.Dead() {
+	if l.node.refused != nil {
+		l.node.refused(err)
+	} else if !l.troubled() && !l.process.Dead() {
 		w.Fail("without a fault: the node cannot go on: %v", err)
 	}
 	l.process.After(0, func() { l.node.dropped(l.process.Exit()) })

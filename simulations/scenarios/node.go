@@ -31,6 +31,9 @@ type node struct {
 	rotNext        int  // bits to rot while the node is down
 	newDisk        bool // comes while the node is down
 	livesBefore    int  // the last one, of any node, that began before this one got its disk
+
+	overrides map[string]string // of its settings
+	refused   func(error)       // if set, is told why a process exits, which is then no violation
 }
 
 func newNode(r *run, id protocol.NodeID) *node {

@@ -1,6 +1,8 @@
 package scenarios
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,6 +46,10 @@ func (n *node) settings() []protocol.ConfigEntry {
 	if most := plan.Clients.GroupMax; most > 0 {
 		size := strconv.Itoa(most)
 		entries = append(entries, protocol.ConfigEntry{Key: "group.max.size", Value: size}, protocol.ConfigEntry{Key: "group.consumer.max.size", Value: size})
+	}
+	for _, key := range slices.Sorted(maps.Keys(n.overrides)) {
+		entries = slices.DeleteFunc(entries, func(e protocol.ConfigEntry) bool { return e.Key == key })
+		entries = append(entries, protocol.ConfigEntry{Key: key, Value: n.overrides[key]})
 	}
 	return config.Sort(entries)
 }

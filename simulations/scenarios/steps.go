@@ -35,6 +35,21 @@ func (l *life) checkStep() {
 	l.changed = l.changed[:0]
 }
 
+// traceStep is checkStep without the checks.
+func (l *life) traceStep() {
+	if l.broker == nil {
+		return
+	}
+	if img := l.broker.Images().Load(); img != l.image {
+		l.traceImage(l.image, img)
+		l.image = img
+	}
+	for _, h := range l.changed {
+		l.traceView(h.Partition, h.View())
+	}
+	l.changed = l.changed[:0]
+}
+
 // noteChanged hears of every view.
 func (l *life) noteChanged(h *partition.Handle) {
 	if last := len(l.changed) - 1; last < 0 || l.changed[last] != h {
