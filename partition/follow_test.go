@@ -190,6 +190,7 @@ func TestACutKeepsTheProducersOfDeletedRecords(t *testing.T) {
 	saved := &startSaved{start: actortest.Take[*saveStart](t, s.EndTurn()).start}
 	l := leadOf(tp0, config)
 	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{2}
+	l.UncleanEpoch = 4
 	s.turn(&lead{HostedPartition: l, config: &config})
 	diverges := &pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, From: 4, Diverges: true, DivergingEpoch: 3, DivergingEnd: 3}}
 	if s.turn(diverges); s.actor.cutting != nil {

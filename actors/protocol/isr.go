@@ -24,6 +24,8 @@ type InSyncChange struct {
 	// Conflict, with Unfit, says that the leader is the unfit one: it lacks records below the high watermark of Node.
 	// It needs feature level 3.
 	Conflict bool
+	// Retained, with Unfit, says that the log is offline after an I/O error and stays as it is.
+	Retained bool
 }
 
 // InSyncReplica is a member of an in-sync set, in the life that the leader knows it by: one that has started anew since may have lost records

@@ -80,10 +80,18 @@ func (d *decider) withdraw(e *electorate, node protocol.NodeID, c *protocol.InSy
 	if c.Conflict {
 		return d.conflict(b, node)
 	}
-	if !slices.ContainsFunc(b.liveOf(without(b.whole, node)), e.heard) {
+	cached, others := b.settings.Durability == protocol.DurabilityOS, without(b.whole, node)
+	if cached && b.Leader != protocol.NoNode {
+		others = b.among(others) // an unverified one may be offline itself
+	}
+	if !slices.ContainsFunc(b.liveOf(others), e.heard) {
 		return fault(protocol.EligibleLeadersNotAvailable, "no other replica has all that is committed")
 	}
-	b.lose(node, false)
+	if cached && c.Retained && b.logs != nil {
+		b.suspect(node) // it stays in the ELR: if the others lose power, it has the last copy
+	} else {
+		b.lose(node, false)
+	}
 	b.elect()
 	b.LeaderEpoch = p.LeaderEpoch + 1
 	d.add(b.close())

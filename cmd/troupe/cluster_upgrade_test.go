@@ -20,19 +20,19 @@ func TestALevelIsFinalisedOnce(t *testing.T) {
 	}
 	s, stop := begin("false")
 	s.waitFor(t, "ready")
-	upgraded("", 2, levelIsNewest)
+	upgraded("", 3, levelIsNewest)
 	stop()
 	s, stop = begin("true")
 	s.waitFor(t, "ready")
-	upgraded(" --dry-run", 2, levelWouldBe)
-	upgraded("", 3, levelFinalised)
-	upgraded("", 3, levelIsNewest)
-	if out, errs, code := execute(t, addr, "cluster upgrade"); code != 0 || !strings.Contains(out, "up to 3") {
+	upgraded(" --dry-run", 3, levelWouldBe)
+	upgraded("", 4, levelFinalised)
+	upgraded("", 4, levelIsNewest)
+	if out, errs, code := execute(t, addr, "cluster upgrade"); code != 0 || !strings.Contains(out, "up to 4") {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 	stop()
 	s, stop = begin("false")
-	s.waitFor(t, "the cluster has finalised troupe.version 3")
+	s.waitFor(t, "the cluster has finalised troupe.version 4")
 	if code := stop(); code == 0 {
 		t.Error("a build that does not know the cluster's level ended as if all were well")
 	}

@@ -43,7 +43,7 @@ func TestARollingUpgradeLosesNothing(t *testing.T) {
 		troupe(fmt.Sprintf("before-%d\n", i), "produce", "t")
 		c.StopOne(i)
 		troupe(fmt.Sprintf("without-%d\n", i), "produce", "t")
-		c.Replace(i, s.With(map[string]string{"unstable.feature.versions.enable": "true"}))
+		c.Replace(i, s)
 		if err := c.Start(i); err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +67,7 @@ func TestClientsDoNotNoticeAnUpgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	replaced := Strike{"upgrade", Stopped.Strike, func(c *process.Cluster, node int) error {
-		next := process.Members(newer, 3, port)[node].With(map[string]string{"unstable.feature.versions.enable": "true"})
+		next := process.Members(newer, 3, port)[node]
 		if starts/3 == 1 {
 			next = process.Members(older, 3, port)[node]
 		}
