@@ -1,0 +1,35 @@
+package storage
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+)
+
+func noError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestSetAsideSurvivesTruncationAndPowerLoss(t *testing.T) {
+	x := newFixture(t)
+	x.mustAppend(slices.Repeat([]int{400}, 12)...)
+	noError(t, x.l.SetAside(5))
+	noError(t, x.l.TruncateTo(5))
+	disk := x.fs.powerLoss(keepNone, 512)
+	copies, err := SetAsideCopies(disk)
+	noError(t, err)
+	entries, err := disk.ReadDir(copies[0].Dir)
+	noError(t, err)
+	var kept []byte
+	for _, e := range entries {
+		b, err := ReadFile(disk, copies[0].Dir+"/"+e.Name)
+		noError(t, err)
+		kept = append(kept, b...)
+	}
+	if want := slices.Concat(x.model[2:]...); !bytes.Equal(kept, want) {
+		t.Fatalf("%d bytes were set aside, want %d", len(kept), len(want))
+	}
+}
