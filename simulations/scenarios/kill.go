@@ -21,6 +21,9 @@ func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 	defer mutation.Set(mutation.None)
 	all := All()
 	switch {
+	case m >= mutation.IgnoreLogGaps && m <= mutation.NoSetAside:
+		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "operator" })
+		seedsMax *= len(operatorFaults)
 	case m.Shared():
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "shares" })
 		seedsMax *= replicatedSeeds

@@ -32,6 +32,7 @@ type operator struct {
 	refused map[*node]error // why a process exited, until the fix is applied
 	victim  *node           // the only node whose disk may be wiped
 	written int
+	read    int64
 	story   []string // the steps so far, for violations
 }
 
@@ -61,7 +62,7 @@ func Operator(seed uint64, trace io.Writer) *Result {
 	o.count("operator: " + fault.name)
 	out := &Result{
 		Scenario: "operator", Seed: seed, Hash: o.world.Trace.Hash(), Steps: o.world.Steps(), Virtual: o.world.Now(),
-		Acked: o.stage.Acked, Lives: o.lives, Seen: o.seen, Drawn: strings.Join(o.story, "; "),
+		Acked: o.stage.Acked, Read: o.read, Lives: o.lives, Seen: o.seen, Drawn: strings.Join(o.story, "; "),
 	}
 	for _, v := range o.world.Failures() {
 		out.Violations = append(out.Violations, fmt.Sprintf("%s: %s [%s]", fault.name, v, out.Drawn))

@@ -45,11 +45,14 @@ func (n *node) leads(key protocol.TopicPartition) bool {
 	return n.ready() && v != nil && v.Leader
 }
 
-func (o *operator) leader(key protocol.TopicPartition) *node {
-	if i := slices.IndexFunc(o.nodes, func(n *node) bool { return n.leads(key) }); i >= 0 {
-		return o.nodes[i]
+// leader is the node that leads in the latest epoch, or nil.
+func (o *operator) leader(key protocol.TopicPartition) (latest *node) {
+	for _, n := range o.nodes {
+		if n.leads(key) && (latest == nil || n.view(key).LeaderEpoch > latest.view(key).LeaderEpoch) {
+			latest = n
+		}
 	}
-	return nil
+	return latest
 }
 
 // checkCopies requires an intact copy of each record in some file. No fault touches all copies, so the cluster has
@@ -121,6 +124,7 @@ func (o *operator) checkServed(n *node, t *trackedTopic, p *kmsg.FetchResponseTo
 				o.fail("node %d serves %s@%d with aborted=%v", n.id, t.name, r.offset, aborted)
 			}
 		}
+		o.read++
 		next, rest = b.NextOffset(), rest[size:]
 	}
 	return next

@@ -34,6 +34,7 @@ var operatorFaults = []struct {
 	{name: "change addresses", play: (*operator).changeAddresses},
 	{name: "corrupt all replicas", play: (*operator).corruptAllReplicas},
 	{name: "unclean election", play: (*operator).electUnclean, spareNodes: 1},
+	{name: "stale majority", play: (*operator).startStaleMajority},
 }
 
 // onOneNode changes one path on a stopped node. target maps each file to a candidate path, or to "" for none;
@@ -111,6 +112,25 @@ func (o *operator) corruptFile(name string, _ diskFiles) {
 	o.note("byte %d of %d", at, len(b))
 	b[at] ^= 1 << o.draw.IntN(8)
 	o.restore(o.victim, name, diskFiles{name: b})
+}
+
+// startStaleMajority restores a node from a snapshot and starts it with a node that was down during the last writes.
+// The only intact copy of those writes returns after the recovery timeout.
+func (o *operator) startStaleMajority() {
+	o.victim = o.nodes[0]
+	lagging, intact := o.nodes[1], o.nodes[2]
+	old := o.files(o.victim, anyFile)
+	o.stop(lagging)
+	o.writeSome()
+	o.sleep(o.draw.Duration(0, 500*time.Millisecond))
+	o.stopAtLeast(o.victim, intact)
+	o.note("restore %d", o.victim.id)
+	o.restore(o.victim, ".", old)
+	o.start(o.victim)
+	o.start(lagging)
+	o.sleep(3 * recoveryTimeout)
+	o.probe()
+	o.start(intact)
 }
 
 // swapDisks starts two nodes with each other's disks. Both must refuse, and work once the disks are swapped back.

@@ -45,6 +45,10 @@ func TestStreams(t *testing.T) {
 	each(t, "streams", 5)
 }
 
+func TestOperator(t *testing.T) {
+	each(t, "operator", 2*uint64(len(operatorFaults)))
+}
+
 func TestLogDirs(t *testing.T) {
 	each(t, "log-dirs", 10)
 	moved := 0
