@@ -2,11 +2,13 @@ package partition
 
 import (
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/truncation"
+	"github.com/troupe-broker/troupe/partition/storage"
 )
 
-// truncateToLeader begins the truncation that a response of the leader calls for, unless it would lose committed records.
+// truncateToLeader begins the truncation that the leader's response calls for, unless it would lose committed records.
 func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *pulled, c *cut) {
 	hw := a.machine.HighWatermark()
 	r := truncation.Request{
@@ -15,6 +17,8 @@ func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *pulled, c *cut) 
 		UncleanEpoch: a.uncleanEpoch,
 		LossAccepted: !a.atLevel3() && (a.config.UncleanLeaderElection || a.config.Durability == protocol.DurabilityOS),
 	}
+	missed := a.machine.Epoch() - protocol.LeaderEpoch(a.log.Epochs().At(r.End-1))
+	r.Overlooked = a.atLevel3() && missed > protocol.RecoveryEpochGap/2 && m.HighWatermark <= c.to
 	if c.anew { // the logs cannot be compared, and what the leader has committed is fetched again
 		r.To = max(c.to, m.HighWatermark)
 	}
@@ -35,12 +39,24 @@ func (a *replicaActor) reportConflict(ctx *actors.Context, r truncation.Request)
 		}})
 	}
 	if !a.conflict {
-		ctx.Logger().Error("the leader is missing committed records: refusing to truncate this replica",
+		ctx.Logger().Error("the leader lacks records that may be committed: refusing to truncate this replica",
 			"topic", a.handle.TopicName, "partition", a.handle.Partition.String(), "leader", a.machine.Leader(),
 			"from", r.To, "highWatermark", r.HighWatermark, "next", next)
 	}
 	a.conflict, a.moved = true, true
 	a.askLater(ctx)
+}
+
+// setAside keeps the records that a truncation removes, as its verdict requires. It blocks.
+func (c *cut) setAside(log *storage.Log) error {
+	if c.verdict == truncation.Discard || mutation.Is(mutation.NoSetAside) {
+		return nil
+	}
+	err := log.SetAside(max(c.to, log.StartOffset()))
+	if c.verdict == truncation.KeepIfPossible && isRefusal(err) {
+		return nil
+	}
+	return err
 }
 
 // atLevel3 reports whether the cluster has finalised feature level 3.

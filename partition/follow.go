@@ -329,6 +329,9 @@ func (a *replicaActor) cut(ctx *actors.Context, c *cut) {
 func (a *replicaActor) startCut(ctx *actors.Context) {
 	c, log, logger := a.cutting, a.log, ctx.Logger()
 	ctx.Offload(func() any {
+		if c.err = c.setAside(log); c.err != nil {
+			return c
+		}
 		if c.anew {
 			c.err = log.Restart(c.to, c.known)
 		} else if c.err = keepProducers(log, c.to, logger); c.err == nil {

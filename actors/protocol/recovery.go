@@ -2,6 +2,11 @@ package protocol
 
 import "github.com/troupe-broker/troupe/actors"
 
+// RecoveryEpochGap is added to the leader epoch when logs are compared without some replica. If a restored voter has
+// rolled the metadata back, that replica may have records of the next epochs, and reusing one would hide that the logs
+// diverge. The gap also tells the replica that it was left out.
+const RecoveryEpochGap LeaderEpoch = 1000
+
 // DescribeReplicaLogs is the controller's request for the state of a broker's logs before an election. It goes to
 // ReplicasRouter and needs feature level 3. Source: GetReplicaLogInfo of KIP-966.
 type DescribeReplicaLogs struct {

@@ -112,6 +112,8 @@ func (t *teller) election(r *image.PartitionChanged) {
 	switch {
 	case !ok || r.Leader == p.Leader:
 		return
+	case r.LeaderEpoch-p.LeaderEpoch > protocol.RecoveryEpochGap && r.UncleanEpoch == p.UncleanEpoch():
+		text = "a leader was elected without comparing all replicas: if a disk was restored, records may be missing"
 	case len(r.Unverified)+len(p.Unverified()) > 0 && r.UncleanEpoch == p.UncleanEpoch():
 		return // a comparison of logs begins or ends
 	case r.Leader == protocol.NoNode:

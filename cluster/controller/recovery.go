@@ -17,10 +17,6 @@ type Survey struct {
 	Expired bool
 }
 
-// epochGap is added to the leader epoch of an election that a replica missed. If a restored voter has rolled the
-// metadata back, that replica may have records of the next epochs; reusing one would hide that the logs diverge.
-const epochGap = 1000
-
 // AwaitsLogs reports whether a command is an unclean election for which a live replica has yet to report its log.
 func AwaitsLogs(img *image.Image, now Now, command any) (awaits bool) {
 	c, ok := command.(*protocol.ElectLeaders)
@@ -111,7 +107,11 @@ func (b *ballot) witnessed(s Survey) bool {
 	expected := where(b.Replicas, b.registered)
 	members := where(expected, func(id protocol.NodeID) bool { return slices.Contains(b.whole, id) })
 	responded := where(members, func(id protocol.NodeID) bool { return s.Logs[id] != nil })
-	return len(s.online(members)) > 0 && len(responded) >= min(2, len(members)) &&
+	required := min(2, len(members))
+	if len(without(s.online(members), b.complete(s)...)) > 0 {
+		required = len(members) // a broker was rolled back, and with it perhaps the metadata that names the members
+	}
+	return len(s.online(members)) > 0 && len(responded) >= required &&
 		(s.Expired || len(s.online(expected)) == len(expected))
 }
 
@@ -131,15 +131,20 @@ func (b *ballot) covers(a, other *protocol.ReplicaLog) bool {
 	return givenUp || b.contains(a, other, other.HighWatermark)
 }
 
+// complete returns the replicas that have every record which any replica knows to be committed.
+func (b *ballot) complete(s Survey) []protocol.NodeID {
+	online := s.online(b.Replicas)
+	return where(online, func(id protocol.NodeID) bool {
+		return !slices.ContainsFunc(online, func(o protocol.NodeID) bool { return !b.covers(s.Logs[id], s.Logs[o]) })
+	})
+}
+
 // electComplete elects a log that has every committed record. It reports false if there is none: the logs diverge.
 //
 // The highest epoch alone would be wrong. A leader commits records of earlier epochs without writing one of its own, so
 // a replica outside the ISR can end with an uncommitted record of a later epoch than the last committed one.
 func (b *ballot) electComplete(s Survey) bool {
-	online := s.online(b.Replicas)
-	complete := where(online, func(id protocol.NodeID) bool {
-		return !slices.ContainsFunc(online, func(o protocol.NodeID) bool { return !b.covers(s.Logs[id], s.Logs[o]) })
-	})
+	complete := b.complete(s)
 	if len(complete) == 0 {
 		return false
 	}
@@ -148,9 +153,11 @@ func (b *ballot) electComplete(s Survey) bool {
 	candidates := without(members, deficient...)
 	if len(candidates) == 0 {
 		candidates = complete
-	} else if own := s.Logs[candidates[0]]; len(members) == 1 { // no second member vouches for it
+	} else { // a log that extends the best one competes if no second member vouches for that, or if it disputes it
+		own := s.Logs[s.longest(candidates)]
 		candidates = append(candidates, where(complete, func(id protocol.NodeID) bool {
-			return b.contains(s.Logs[id], own, own.End) && s.Logs[id].Start >= own.Start
+			l := s.Logs[id]
+			return (len(members) == 1 || l.Conflict) && b.contains(l, own, own.End) && l.Start >= own.Start
 		})...)
 	}
 	leader := s.longest(candidates)
@@ -160,7 +167,8 @@ func (b *ballot) electComplete(s Survey) bool {
 		return b.contains(s.Logs[id], best, best.End)
 	}), leader))
 	b.whole, b.Unverified = append(without(b.whole, deficient...), leader), without(b.Unverified, b.ISR...)
-	if len(deficient) == 0 && slices.ContainsFunc(online, func(id protocol.NodeID) bool { return s.Logs[id].Conflict }) {
+	disputes := func(id protocol.NodeID) bool { return s.Logs[id].Conflict }
+	if len(deficient) == 0 && !best.Conflict && slices.ContainsFunc(s.online(b.Replicas), disputes) {
 		b.UncleanEpoch = b.LeaderEpoch // nothing was missing after all, so the follower may truncate and fetch again
 	}
 	invariant.Sometimes("controller: logs are compared to elect a leader", true)
@@ -190,7 +198,7 @@ func (b *ballot) install(s Survey, leader protocol.NodeID) {
 		b.LeaderEpoch = max(b.LeaderEpoch, l.EpochBefore(l.End)+1)
 	}
 	if len(b.Unverified) > 0 && len(s.online(b.Replicas)) < len(b.Replicas) {
-		b.LeaderEpoch += epochGap
+		b.LeaderEpoch += protocol.RecoveryEpochGap
 	}
 }
 

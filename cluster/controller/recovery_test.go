@@ -102,6 +102,7 @@ func TestElectionsAfterAFullCrash(t *testing.T) {
 		"equal logs":                     {3, [3]string{"|11", "|11", "|11"}, 1, 1, 1},
 		"a restored leader":              {3, [3]string{"1|", "1|11", "1|11"}, 2, 2, 2},
 		"two members suffice":            {3, [3]string{"1|", "", "1|11"}, none, 3, 3},
+		"unless one was rolled back":     {3, [3]string{"1|", "", "11|1"}, none, none, 3},
 		"one of two members does not":    {2, [3]string{"1|", "", "1|11"}, none, none, 3},
 		"an offline member":              {2, [3]string{"offline", "1|1", "1|"}, none, 2, 2},
 		"a later uncommitted epoch":      {2, [3]string{"1|1", "1|1", "1|2"}, 1, 1, 1},

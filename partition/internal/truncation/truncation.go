@@ -20,6 +20,9 @@ type Request struct {
 	MatchedEpoch protocol.LeaderEpoch
 	// UncleanEpoch is the leader epoch of the last unclean election, or 0.
 	UncleanEpoch protocol.LeaderEpoch
+	// Overlooked says that logs were compared without this one, and that the leader has committed nothing beyond To.
+	// Electing this log would then lose nothing, and it may have committed records above its checkpoint.
+	Overlooked bool
 	// LossAccepted says that the topic allows data loss and the feature level has no way to report a conflict.
 	LossAccepted bool
 }
@@ -50,6 +53,8 @@ func Judge(r Request) Verdict {
 		return Refuse
 	case from < r.HighWatermark:
 		return Keep
+	case r.Overlooked && !unclean && r.MatchedEpoch == protocol.NoLeaderEpoch:
+		return Refuse
 	case unclean || r.MatchedEpoch == protocol.NoLeaderEpoch:
 		return KeepIfPossible
 	}

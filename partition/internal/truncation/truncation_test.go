@@ -10,6 +10,7 @@ func TestJudge(t *testing.T) {
 		"an uncommitted tail":                 {Request{To: 20, MatchedEpoch: 3}, Discard},
 		"a tail after a restart":              {Request{To: 20, MatchedEpoch: -1}, KeepIfPossible},
 		"a tail after an unclean election":    {Request{To: 20, UncleanEpoch: 4}, KeepIfPossible},
+		"a tail that no election saw":         {Request{To: 20, MatchedEpoch: -1, Overlooked: true}, Refuse},
 		"nothing":                             {Request{To: 30, MatchedEpoch: -1}, Discard},
 		"only deleted records were committed": {Request{To: 5, Start: 20}, Discard},
 		"a committed record":                  {Request{To: 19}, Refuse},
