@@ -25,11 +25,18 @@ func (m *Member) admit(msg *raftpb.Message) error {
 		if snapshot.GetIndex() < m.applied {
 			return fmt.Errorf("member %d says that this one was removed, as of entry %d, which is old news", from, snapshot.GetIndex())
 		}
-		m.fail(fmt.Errorf("%w: the others go on without it; to bring the machine back, let it join with empty log directories", ErrRemoved))
+		m.fail(fmt.Errorf("%w: to rejoin with its partitions, move %s out of the log directory and start with --join",
+			ErrRemoved, m.cfg.Dir))
 		return ErrRemoved
 	case t == raftpb.MsgHeartbeat && msg.GetCommit() > m.stored():
 		// A leader tells a member only of entries that this one has acknowledged.
-		m.fail(fmt.Errorf("%w: it acknowledged entry %d and ends at %d; remove the node from the cluster, and let it join with empty log directories", ErrLost, msg.GetCommit(), m.stored()))
+		m.fail(fmt.Errorf("%w: it acknowledged entry %d and ends at %d", ErrLost, msg.GetCommit(), m.stored()))
+		return ErrLost
+	case t == raftpb.MsgHeartbeat && m.superseded(msg):
+		m.fail(fmt.Errorf("%w: it names this node as the only voter, but member %d leads", ErrLost, from))
+		return ErrLost
+	case t == raftpb.MsgApp && m.diverges(msg):
+		m.fail(fmt.Errorf("%w, or that of another voter: leader %d has different committed entries", ErrLost, from))
 		return ErrLost
 	case m.applied == 0 && (t == raftpb.MsgVote || t == raftpb.MsgPreVote):
 		return fmt.Errorf("member %d wants a vote, and this one does not know the group yet", from)

@@ -24,6 +24,7 @@ type quorumState struct {
 	Commit   uint64          `json:"commit,omitempty"` // up to here the log is committed, if it reaches so far; see Member.store
 	Member   uint64          `json:"member,omitempty"` // whose directory this is
 	Position format.Position `json:"position"`
+	CRC      uint32          `json:"crc,omitempty"` // see checksum; earlier releases ignore it and write none
 }
 
 // write puts entries that raft wants stored into the page cache, in order. On a full disk they wait: raft must not lose any, so the
@@ -150,7 +151,7 @@ func decodeConfChange(e *raftpb.Entry) (raftpb.ConfChangeI, error) {
 const positionEvery = 256
 
 func (m *Member) quorumState() quorumState {
-	return quorumState{m.hard.term, m.hard.vote, m.hard.commit, m.cfg.ID, m.log.Position()}
+	return quorumState{m.hard.term, m.hard.vote, m.hard.commit, m.cfg.ID, m.log.Position(), 0}
 }
 
 // flushed is the result of the work that makes what was written durable.
@@ -200,6 +201,8 @@ func (m *Member) Done(result any) {
 	case *snapshotWritten:
 		m.snapshoting = false
 		m.snapshotted(r)
+	case *refilled:
+		m.refill = m.refill || !r.complete
 	case *rewritten:
 		m.rewriting = false
 		m.rewrote(r)

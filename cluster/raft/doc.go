@@ -29,6 +29,7 @@
 //	<20-digit index>-<10-digit term>.checkpoint   snapshots of the metadata; the newest intact one is where a start begins
 //	quorum-state                            whose directory this is, term and vote, a commit index, and a position below which the log is
 //	                                        known to be durable
+//	reserve-<n>                             disk space for elections on a full disk
 //
 // A record's value is one byte of entry type followed by the entry's data, so that tools that read Kafka's segments read these too.
 // A snapshot is a magic number, the CRC32C of the rest, and the protobuf of raftpb.Snapshot. The first one, at index 1, founds the group: it

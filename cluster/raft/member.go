@@ -60,6 +60,8 @@ type Config struct {
 	// KeepFormer reports whether snapshot files must still name a sole voter by Former, so that the earlier release
 	// can elect itself after a rollback. It is called on the member's turn. Nil means false.
 	KeepFormer func() bool
+	// Reserve keeps disk space in Dir that is released when the disk is full.
+	Reserve bool
 }
 
 // ErrDropped is what Propose answers when this member does not lead, or cannot take a proposal now: it is surely not in the log.
@@ -113,6 +115,7 @@ type Member struct {
 	gone      goneLeader
 	early     *raftpb.Message // see wasAsked; it came at tick earlyAt
 	earlyAt   uint64
+	cold      coldStart
 
 	applied     uint64
 	current     uint64 // how far the log was committed when the member found a leader, after the start or a time without one; 0 until it is told
@@ -124,6 +127,7 @@ type Member struct {
 	ticks       uint64         // since the start
 	sent        []sentSnapshot // to members that are behind
 	complained  bool           // it was said that the disk is full
+	refill      bool           // the reserve is incomplete
 	failed      bool
 }
 
@@ -167,6 +171,7 @@ func (m *Member) Tick() {
 	}
 	m.full = false
 	m.ticks++
+	m.manageSpace()
 	m.node.Tick()
 	m.sent = slices.DeleteFunc(m.sent, func(s sentSnapshot) bool {
 		if m.ticks < s.until {
@@ -175,6 +180,7 @@ func (m *Member) Tick() {
 		m.node.ReportSnapshot(s.to, raft.SnapshotFailure)
 		return true
 	})
+	m.endColdStart()
 	m.stand()
 	m.absent()
 	m.askIndex()
@@ -216,6 +222,10 @@ func (m *Member) Step(message []byte) error {
 		m.pump()
 		return err
 	}
+	if m.holdPreVote(msg) {
+		m.pump()
+		return nil
+	}
 	m.wasAsked(msg)
 	if err := m.node.Step(msg); err != nil {
 		return fmt.Errorf("stepping %v from %d: %w", msg.GetType(), msg.GetFrom(), err)
@@ -230,6 +240,12 @@ func (m *Member) Step(message []byte) error {
 // While raft looks where a member is, it repeats its message for every heartbeat that is answered, and many wait behind a large one. So a large
 // entry is left out of that: the answer tells the place all the same, and then it is sent once.
 func (m *Member) send(msg *raftpb.Message) {
+	if t := msg.GetType(); m.complained && (t == raftpb.MsgPreVote || t == raftpb.MsgVote) {
+		return // the others would elect a leader that cannot write
+	}
+	if msg.GetType() == raftpb.MsgPreVote {
+		m.cold.granted = nil
+	}
 	m.promised(msg)
 	if msg.GetType() == raftpb.MsgApp && len(msg.Entries) > 0 && len(msg.Entries[0].Data) > messageBytesMax && m.probes(msg.GetTo()) {
 		msg.Entries = nil
@@ -299,6 +315,7 @@ func (m *Member) pump() {
 	for !m.failed && m.node.HasReady() {
 		ready := m.node.Ready()
 		if s := ready.SoftState; s != nil && s.Lead != m.leader {
+			m.cold = coldStart{over: true}
 			if m.leader = s.Lead; m.Leading() {
 				m.barrier = m.last
 			}

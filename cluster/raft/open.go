@@ -42,6 +42,7 @@ func Open(cfg Config, fx Effects) (*Member, Recovered, error) {
 		cfg.SnapshotBytes = bytesPerSnapshot
 	}
 	m := &Member{cfg: cfg, fx: fx, memory: raft.NewMemoryStorage(), heard: map[uint64]uint64{}}
+	m.releaseReserve()
 	recovered, err := m.recover()
 	if err == nil {
 		err = m.start()
@@ -49,6 +50,7 @@ func Open(cfg Config, fx Effects) (*Member, Recovered, error) {
 	if err != nil {
 		return nil, recovered, fmt.Errorf("opening the metadata log in %q: %w", cfg.Dir, err)
 	}
+	m.refill = cfg.Reserve && !fillReserve(cfg.FS, cfg.Dir)
 	return m, recovered, nil
 }
 
@@ -83,6 +85,8 @@ func (m *Member) recover() (Recovered, error) {
 	if m.log, out.Log, err = storage.Open(options); err != nil {
 		return out, err
 	}
+	m.hard = hardState{max(state.Term, meta.GetTerm()), state.Vote, state.Commit}
+	m.durable = m.hard
 	if err := m.load(int64(meta.GetIndex())+1, meta.GetTerm()); err != nil {
 		return out, err
 	}
@@ -90,8 +94,6 @@ func (m *Member) recover() (Recovered, error) {
 		return out, err
 	}
 	m.recorded = state.Position.Offset
-	m.hard = hardState{max(state.Term, meta.GetTerm()), state.Vote, state.Commit}
-	m.durable = m.hard
 	hard := m.hard
 	hard.commit = max(meta.GetIndex(), min(hard.commit, m.last)) // quorum-state is written before the log is synced
 	return out, m.memory.SetHardState(&raftpb.HardState{Term: &hard.term, Vote: &hard.vote, Commit: &hard.commit})
@@ -103,7 +105,8 @@ func (m *Member) recognise(state quorumState, s *raftpb.SnapshotMetadata) error 
 	if state.Member == m.cfg.ID || state.Member == 0 && (s.GetIndex() == 0 || belongs(s.GetConfState(), m.cfg.ID)) {
 		return nil
 	}
-	return fmt.Errorf("it was written in another directory, by raft member %d of %v, and here is %d; put it back where it was", state.Member, s.GetConfState().GetVoters(), m.cfg.ID)
+	return fmt.Errorf("%w: it was written in another directory, by raft member %d of %v, and here is %d",
+		ErrLost, state.Member, s.GetConfState().GetVoters(), m.cfg.ID)
 }
 
 // errNoSnapshot is what a group is not founded over, and what nobody joins with: the member did begin once.
@@ -197,11 +200,13 @@ func (m *Member) load(first int64, term uint64) error {
 		return m.log.Restart(first, nil)
 	}
 	m.noteChanges(entries)
+	m.catchUp(entries)
 	return m.memory.Append(entries)
 }
 
 // writeQuorumState makes term and vote durable. Blocks.
 func writeQuorumState(files env.FS, dir string, s quorumState) error {
+	s.CRC = s.checksum()
 	raw, err := json.Marshal(s)
 	if err != nil {
 		return err
@@ -221,6 +226,9 @@ func readQuorumState(files env.FS, dir string) (s quorumState, err error) {
 	}
 	if err := json.Unmarshal(raw, &s); err != nil {
 		return s, fmt.Errorf("%w: %s: %w", storage.ErrCorrupt, quorumStateName, err)
+	}
+	if s.CRC != 0 && s.CRC != s.checksum() {
+		return s, fmt.Errorf("%w: %s: wrong checksum", storage.ErrCorrupt, quorumStateName)
 	}
 	return s, nil
 }

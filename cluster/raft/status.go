@@ -41,8 +41,8 @@ func (m *Member) Status() Status {
 	return s
 }
 
-// Knows reports, on a leader, whether a member has some of the log, so that it can be made a voter.
-func (m *Member) Knows(id uint64) bool { return m.match(id) > 0 }
+// Knows reports, on a leader, whether a member is active and has some of the log, so that it can be made a voter.
+func (m *Member) Knows(id uint64) bool { return m.match(id) > 0 && m.active(id) }
 
 // Voters are the members that vote, as of now. Not to be changed.
 func (m *Member) Voters() []uint64 { return m.conf.Voters }

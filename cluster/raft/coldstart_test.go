@@ -1,0 +1,66 @@
+package raft
+
+import (
+	"errors"
+	"os"
+	"testing"
+)
+
+// backup copies the directory of a member, and returns the function that restarts the member from the copy.
+func (n *node) backup() (restore func()) {
+	dir := n.group.t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(n.dir)); err != nil {
+		n.group.t.Fatal(err)
+	}
+	return func() { n.dir = dir; n.open() }
+}
+
+// staleMajority returns a restarted group in which only member 3 has the committed entry "a".
+func staleMajority(t *testing.T) *group {
+	g := newGroup(t, 3)
+	g.strangers = true
+	one, two := g.members[1].backup(), g.members[2].backup()
+	if err := g.leader().Propose([]byte("a")); err != nil {
+		t.Fatal(err)
+	}
+	g.tick(2)
+	g.cut = 3
+	for range 3 * ElectionTicks { // until it leads no more
+		g.members[3].Tick()
+		g.settle()
+	}
+	one()
+	two()
+	return g
+}
+
+func TestColdStartElectsTheMostCompleteLog(t *testing.T) {
+	g := staleMajority(t)
+	g.cut = 0
+	g.members[3].open()
+	g.members[1].check(g.members[1].node.Campaign())
+	if leader := g.leader(); leader.id != 3 {
+		t.Errorf("member %d leads without the committed entry", leader.id)
+	}
+}
+
+func TestMemberDetectsThatAStaleMajorityForkedTheLog(t *testing.T) {
+	g := staleMajority(t)
+	g.leader()
+	g.cut = 0
+	g.tick(3)
+	if err := g.members[3].failed; !errors.Is(err, ErrLost) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestFounderWithAStaleQuorumStateDoesNotLeadAlone(t *testing.T) {
+	g := grown(t, 3)
+	n := g.members[1]
+	if err := writeQuorumState(n.cfg.FS, n.cfg.Dir, quorumState{Term: 1, Member: 1}); err != nil {
+		t.Fatal(err)
+	}
+	if n.open(); len(n.Voters()) == 1 {
+		t.Error("it is the only voter again")
+	}
+}
