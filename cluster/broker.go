@@ -109,7 +109,8 @@ func (b *broker) restore(index uint64, records []image.Record) error {
 // belongs is the error if the metadata is not that of the node's cluster, or of a newer one than its build knows.
 func (b *broker) belongs() error {
 	if id := b.image.ClusterID; id != "" && id != b.cfg.ClusterID {
-		return fmt.Errorf("the metadata log belongs to cluster %s, meta.properties says %s: the directories come from different clusters; put back the right ones", id, b.cfg.ClusterID)
+		return fmt.Errorf("the metadata log belongs to cluster %s, meta.properties says %s: %w",
+			id, b.cfg.ClusterID, ErrClusterID)
 	}
 	if reason := b.image.TooOld(b.cfg.Level); reason != "" {
 		return fmt.Errorf("%w: %s", ErrNotTaken, reason)
@@ -176,7 +177,11 @@ func (b *broker) handOver() {
 	next := &change{image: b.image, delta: b.delta, answers: b.answers}
 	b.changes = append(b.changes, next)
 	if b.handed == nil {
-		next.beginning = b.ctx.Request(b.cfg.Host, everything(b.cfg.Node, b.cfg.Static, next.image), hostingMax)
+		hosts := everything(b.cfg.Node, b.cfg.Static, next.image)
+		if b.cfg.KeepUnassigned {
+			hosts.Moved = nil
+		}
+		next.beginning = b.ctx.Request(b.cfg.Host, hosts, hostingMax)
 	} else {
 		hosts := hosting(b.cfg.Node, b.cfg.Static, b.handed, next.image, next.delta)
 		if len(hosts.Drop)+len(hosts.Gone)+len(hosts.Moved) > 0 {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -25,6 +26,9 @@ const (
 	// metadataDir is the directory of the metadata log in its log directory. Kafka's name.
 	metadataDir = "__cluster_metadata-0"
 )
+
+// ErrClusterID is in the error of a node whose metadata log and meta.properties name different clusters.
+var ErrClusterID = errors.New("the directories come from different clusters; put back the right ones")
 
 // Config of a node's controller.
 type Config struct {
@@ -65,6 +69,10 @@ type Config struct {
 	ShutDownBy [16]byte
 	// Replicas takes protocol.DescribeReplicaLogs for this node. Zero: logs are not compared before elections.
 	Replicas actors.PID
+	// Former is that of protocol.Registration.
+	Former []uint64
+	// KeepUnassigned keeps the logs found at the start whose partitions are assigned to other nodes.
+	KeepUnassigned bool
 }
 
 // NewController describes the controller actor of a node.
@@ -198,7 +206,8 @@ func (c *Controller) EndTurn(*actors.Context) {
 	if c.failure != nil || c.member == nil {
 		return
 	}
-	current := c.member.Current()
+	c.registrar.stalled = c.member.Stalled()
+	current := c.member.Current() && !c.member.Stalled()
 	if d := c.decider; d != nil {
 		rest, answered, err := d.propose(c.broker.image, c.waiting)
 		if err != nil {
@@ -262,6 +271,7 @@ func (c *Controller) open() {
 		ID: id, Former: formerID(c.cfg.Node), Voters: []uint64{id}, Join: c.cfg.Join, Incarnation: c.cfg.Incarnation, FS: c.cfg.FS, Files: c.cfg.Files, Dir: metadataDir,
 		SnapshotBytes: c.settings.MetadataSnapshotBytes, Logger: c.ctx.Logger().With("actor", "controller"),
 		KeepFormer: func() bool { return c.broker.image.Level() < image.LevelReplication },
+		Reserve:    true,
 	}
 	c.ctx.Offload(func() any {
 		member, found, err := raft.Open(cfg, c)

@@ -35,6 +35,7 @@ type registrar struct {
 	refused time.Duration // since when on the monotonic clock; 0: it was not
 	told    int64         // Applied of the last heartbeat
 	leaving bool          // the node is about to stop
+	stalled bool          // its metadata is frozen on a full disk; without heartbeats the controller fences it
 	// taken are the nodes that take another process for this one, with what they say, and displacedFor how long there have been such.
 	taken        map[protocol.NodeID]string
 	displacedFor time.Duration
@@ -44,6 +45,7 @@ func newRegistrar(cfg *Config, ctx *actors.Context) *registrar {
 	return &registrar{cfg: cfg, ctx: ctx, hint: protocol.NoNode, taken: map[protocol.NodeID]string{}, registration: &protocol.Registration{
 		Node: cfg.Node, Incarnation: cfg.Incarnation, Member: MemberID(cfg.Directory), Rack: cfg.Rack, Listeners: cfg.Listeners, Peer: cfg.Peer, Clean: cfg.Clean,
 		Agreed: config.Agreed(cfg.Static), Build: cfg.Build, Level: cfg.Level, ShutDownBy: cfg.ShutDownBy,
+		Former: cfg.Former,
 	}}
 }
 
@@ -57,7 +59,7 @@ func (r *registrar) registered(b *broker) bool {
 func (r *registrar) beat(b *broker) {
 	to := b.controller()
 	switch {
-	case to == r.cfg.Node:
+	case to == r.cfg.Node, r.stalled:
 	case r.registered(b):
 		r.heartbeat(b, to)
 	case r.asking == 0:

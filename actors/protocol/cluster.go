@@ -24,6 +24,8 @@ type Registration struct {
 	Level  int16  // the newest level of a cluster that it supports (image.Level); 0 if it is from before there were levels
 	// ShutDownBy is the incarnation whose clean shutdown left the logs as they are; zero if there is no proof of one.
 	ShutDownBy [16]byte
+	// Former are the member ids that it had with the same partition data, before its metadata log was replaced.
+	Former []uint64
 }
 
 // RegisterBroker asks the controller to take a broker into the cluster. It may be asked again and again: an incarnation is registered once.

@@ -40,7 +40,8 @@ func register(img *image.Image, now *Now, r *protocol.Registration, fenced bool)
 	before, ok := img.Node(r.Node)
 	next, _ := img.Apply(img.MetadataOffset+1, out)
 	proven := r.ShutDownBy != [16]byte{} && r.ShutDownBy == before.Incarnation
-	back := &returned{newElectorate(next, now), r, ok && before.Member != 0 && before.Member != r.Member, proven}
+	back := &returned{newElectorate(next, now), r, ok && before.Member != 0 && before.Member != r.Member, proven,
+		ok && slices.Contains(r.Former, before.Member)}
 	for t := range next.EachTopic {
 		for i, p := range t.EachPartition {
 			if !slices.Contains(p.ISR, r.Node) && !slices.Contains(p.ELR(), r.Node) {
@@ -60,6 +61,7 @@ type returned struct {
 	broker    *protocol.Registration
 	elsewhere bool // it has another directory: its logs would begin anew, empty, and nobody would be told
 	proven    bool // its logs are as its last incarnation left them in a clean shutdown
+	rejoined  bool // it is elsewhere only because its metadata log was replaced
 }
 
 // to is what its return changes about a partition that it was in sync with.
@@ -71,8 +73,10 @@ type returned struct {
 // It is fenced until it is ready, so others who are in sync go on without it.
 func (b *returned) to(t *image.Topic, number int32, p *image.Partition) image.Record {
 	v, node := b.open(t, number, p), b.broker.Node
-	if b.elsewhere || !b.broker.Clean && v.settings.Durability == protocol.DurabilityOS && !mutation.Is(mutation.LostTailStays) {
-		v.lose(node, b.elsewhere)
+	// The log of a rejoined broker may be stale too. It counts if it can be compared, or if there is no other.
+	gone := b.elsewhere && (!b.rejoined || b.logs == nil && len(p.Replicas) > 1)
+	if gone || !b.broker.Clean && v.settings.Durability == protocol.DurabilityOS && !mutation.Is(mutation.LostTailStays) {
+		v.lose(node, gone)
 	}
 	if !b.proven {
 		v.suspect(node)

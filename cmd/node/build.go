@@ -163,22 +163,15 @@ func Build(e env.Env, c Config) (*Node, error) {
 
 // open opens log.dirs and, if that is elsewhere, metadata.log.dir.
 func (n *Node) open() error {
-	paths := append([]string(nil), n.settings.LogDirs...)
-	at := -1
-	for i, p := range paths {
-		if p == n.settings.MetadataLogDir {
-			at = i
-		}
-	}
-	if at < 0 {
-		at = len(paths)
-		paths = append(paths, n.settings.MetadataLogDir)
-	}
+	paths, at := directoryPaths(n.settings.LogDirs, n.settings.MetadataLogDir)
 	dirs, id, err := openDirectories(n.env, paths, n.settings.NodeID, n.config.Cluster)
 	if err != nil {
 		return err
 	}
 	n.dirs, n.id, n.metadata = dirs, id, dirs[at]
+	if err := n.prepareMetadata(); err != nil {
+		return errors.Join(err, closeDirectories(dirs))
+	}
 	n.intact = !slices.ContainsFunc(n.logDirs(), func(d *directory) bool { return !storage.Intact(d.fs, n.env.Boot) })
 	return nil
 }
@@ -298,7 +291,8 @@ func (n *Node) hostConfig() partition.HostConfig {
 func (n *Node) controllerConfig() cluster.Config {
 	c := cluster.Config{
 		Node: n.settings.NodeID, ClusterID: n.id.cluster, Directory: n.metadata.meta.DirectoryID, Rack: n.settings.Rack, Static: n.settings.Values().Static, FS: n.metadata.fs,
-		Files: storage.NewFiles(n.metadata.fs, metadataFilesMax), Host: n.host, Images: n.images, Ready: n.becameReady, Failed: n.fail,
+		Files: storage.NewFiles(n.metadata.fs, metadataFilesMax), Host: n.host, Images: n.images, Ready: n.becameReady,
+		Failed: n.controllerFailed, Former: n.metadata.formerMembers(),
 		Clean: n.intact, Incarnation: n.self.Incarnation, Peer: n.self.Reached, Join: n.metadata.meta.Joined,
 		Audit: n.audit.sink, Build: n.config.Version, Level: image.SupportedLevel(n.settings.Bool("unstable.feature.versions.enable")),
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/transport/peer"
 )
 
@@ -84,11 +83,11 @@ func belongs(e env.Env, b *config.Broker) (bool, error) {
 		if err != nil {
 			return false, fmt.Errorf("directory %q: %w", path, err)
 		}
-		meta, err := storage.Whose(files)
-		if err = errors.Join(err, files.Close()); err != nil {
+		d := directory{fs: files}
+		if err = errors.Join(d.look(), files.Close()); err != nil {
 			return false, fmt.Errorf("directory %q: %w", path, err)
 		}
-		if meta.ClusterID != "" {
+		if d.meta.ClusterID != "" {
 			return true, nil
 		}
 	}

@@ -35,7 +35,15 @@ const (
 // Start runs a node: it builds it, serves health and metrics, waits until clients can be served, and then listens for them. It returns
 // when they can connect. Errors: *ListenError, *config.Invalid, *ssl.Invalid, ErrLocked, ErrForeign, those of the file system and of recovery. On an error everything
 // is stopped again.
-func Start(ctx context.Context, e env.Env, c Config) (_ *Node, err error) {
+func Start(ctx context.Context, e env.Env, c Config) (*Node, error) {
+	n, err := startOnce(ctx, e, c)
+	if errors.Is(err, ErrRejoin) {
+		return startOnce(ctx, e, c)
+	}
+	return n, err
+}
+
+func startOnce(ctx context.Context, e env.Env, c Config) (_ *Node, err error) {
 	ready := make(chan struct{})
 	also := c.Ready
 	c.Ready = func() {

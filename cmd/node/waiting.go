@@ -50,12 +50,14 @@ func (n *Node) sayNotReady() {
 			unlinked = append(unlinked, fmt.Sprintf("node %d at %s", node, address))
 		}
 	}
-	if len(unlinked) == 0 {
+	if n.images.InTouch() {
 		n.log.Info(errNotReady.Error(), "linked", linked)
 		return
 	}
 	slices.Sort(unlinked)
-	n.log.Info("waiting for the cluster: most of the nodes that vote on its metadata must be there", "linked", linked, "missing", unlinked, "next", "start the missing nodes")
+	n.log.Info("waiting for the cluster: no metadata quorum; a majority of the voters must run with their metadata",
+		"linked", linked, "missing", unlinked,
+		"next", "start the missing nodes; if most voters have lost their data, see troupe cluster recover --help")
 }
 
 // sayWaiting is the timer of a node that belongs to no cluster yet.

@@ -204,6 +204,9 @@ func warnOfReaders(log *slog.Logger, settings *config.Broker) {
 
 // startFailure says what, why and what next for the ways in which a start fails.
 func startFailure(err error, settings *config.Broker) error {
+	if p := metadataFailure(err, settings); p != nil {
+		return p
+	}
 	var listen *node.ListenError
 	var secure *ssl.Invalid
 	var setting *config.Invalid
@@ -230,9 +233,6 @@ func startFailure(err error, settings *config.Broker) error {
 			next: "look at both with troupe debug log dump --brief DIR, and move the one that is older out of its log directory; nothing was changed"}
 	case errors.Is(err, node.ErrNotOurs):
 		return &problem{what: "this data is not troupe's", why: err.Error(), next: "an empty directory: --set log.dirs=DIR; nothing was changed", cause: err}
-	case errors.Is(err, raft.ErrLost):
-		return &problem{what: "this node's data is older than what it told its cluster", why: err.Error(), cause: err,
-			next: "an empty --set log.dirs=DIR, with --join HOST:PORT of another node: it gets its replicas from the others"}
 	case errors.Is(err, cluster.ErrNotTaken), errors.Is(err, raft.ErrRemoved):
 		return &problem{what: "this node cannot be part of its cluster", why: err.Error(), next: "troupe cluster nodes, with -b of another node, shows who is there", cause: err}
 	case errors.Is(err, node.ErrAudit):

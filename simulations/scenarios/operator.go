@@ -193,6 +193,7 @@ func (o *operator) applyFixes() {
 		case n != o.victim:
 			o.fail("node %d has an intact disk and exits: %v", n.id, err)
 		case is(syscall.ENOSPC): // space has been freed
+		case is(broker.ErrRejoin): // broker.Start does this by itself
 		case is(broker.ErrMissing):
 			o.note("give up the missing directory of %d", n.id)
 			o.forgetMissingDirectory(n, err)

@@ -1,0 +1,87 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/cluster"
+	"github.com/troupe-broker/troupe/cluster/raft"
+	"github.com/troupe-broker/troupe/partition/storage"
+)
+
+var (
+	// ErrIdentity is in the error of a used directory whose meta.properties is missing or corrupt.
+	ErrIdentity = errors.New("cannot identify the directory")
+	// ErrDirectoryList is in the error of a directory whose directories-checkpoint is corrupt.
+	ErrDirectoryList = errors.New("cannot tell whether all directories are mounted")
+)
+
+const (
+	// formerName is the file with the earlier values of directory.id, one a line. Losing it is safe: the controller
+	// then takes the node's replicas for lost.
+	formerName = "former-ids-checkpoint"
+	// formerMax bounds that list; the oldest id is dropped.
+	formerMax = 32
+)
+
+// look reads the identity of the directory, and changes nothing.
+func (d *directory) look() (err error) {
+	if d.meta, err = storage.Whose(d.fs); err != nil || d.meta.ClusterID == "" {
+		return d.unidentified(err)
+	}
+	if d.siblings, err = storage.ReadSiblings(d.fs); errors.Is(err, storage.ErrCorrupt) {
+		return fmt.Errorf("%w: %w", ErrDirectoryList, err)
+	} else if err != nil {
+		return err
+	}
+	text, err := storage.ReadFile(d.fs, formerName)
+	if d.former = strings.Fields(string(text)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// unidentified adds ErrIdentity to the result of storage.Whose if a node has used the directory.
+func (d *directory) unidentified(whose error) error {
+	if errors.Is(whose, storage.ErrCorrupt) {
+		return fmt.Errorf("%w: %w", ErrIdentity, whose)
+	}
+	_, err := d.fs.Stat(storage.SiblingsName)
+	used := err == nil
+	if !used && whose == nil {
+		has, err := raft.List(d.fs, cluster.MetadataDir)
+		if err != nil {
+			return err
+		}
+		used = has != raft.Contents{}
+	}
+	if _, err := storage.ReadMetaProperties(d.fs); used && errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: meta.properties is missing, so %w", ErrIdentity, ErrNotOurs)
+	}
+	return whose
+}
+
+// renew gives the directory of the metadata log a new directory.id, and so the node a new member id in the quorum. It
+// returns the subdirectory for the old log. After a crash, the other directories still know this one by a former id.
+func (d *directory) renew(e env.Env, all []*directory) (aside string, err error) {
+	d.former = append(d.former[max(0, len(d.former)+1-formerMax):], d.meta.DirectoryID)
+	if err := storage.ReplaceFile(d.fs, ".", formerName, []byte(strings.Join(d.former, "\n")+"\n")); err != nil {
+		return "", err
+	}
+	d.meta.DirectoryID, d.meta.Joined = NewID(e.Rand), true
+	if err := storage.WriteMetaProperties(d.fs, d.meta); err != nil {
+		return "", err
+	}
+	return "before-" + d.meta.DirectoryID, mark(e, all, identity{d.meta.ClusterID, d.meta.NodeID}, true)
+}
+
+// formerMembers returns the member ids that the node had with the same partition data.
+func (d *directory) formerMembers() (members []uint64) {
+	for _, id := range d.former {
+		members = append(members, cluster.MemberID(id))
+	}
+	return members
+}
