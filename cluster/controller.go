@@ -368,6 +368,7 @@ func (c *Controller) Lead(leader, _ uint64) {
 	case MemberID(c.cfg.Directory):
 		c.decider = &decider{
 			surveyor:  c.surveyor,
+			voters:    int(c.settings.Int("controller.quorum.size")),
 			mutations: quota.NewMutations(c.settings.QuotaWindow("controller.quota")),
 			cfg:       &c.cfg, ctx: c.ctx, member: c.member, number: c.number, sessions: newSessions(c), self: c.registrar.registration,
 			upkeep: upkeep{balanceEvery: time.Duration(c.settings.Int("leader.imbalance.check.interval.seconds")) * time.Second},

@@ -43,6 +43,7 @@ type decider struct {
 	ctx     *actors.Context
 	member  *raft.Member
 	phase   phase
+	voters  int    // controller.quorum.size
 	number  uint64 // of the proposal made last by this process
 	entry   *entry // proposed and not yet committed; nil is none
 	settled bool   // all partitions have the leaders they can have; else more follows
@@ -193,7 +194,8 @@ func (d *decider) members(img *image.Image) {
 		return
 	}
 	now := d.ctx.Mono()
-	voters, learners := controller.Quorum(img, d.cfg.Node, d.member.Voters(), func(n protocol.NodeID) bool { return d.sessions.lost(now, n) }, d.member.Knows)
+	lost := func(n protocol.NodeID) bool { return d.sessions.lost(now, n) }
+	voters, learners := controller.QuorumOf(d.voters, img, d.cfg.Node, d.member.Voters(), lost, d.member.Knows)
 	if err := d.member.ChangeMembers(voters, learners); err != nil && !errors.Is(err, raft.ErrDropped) {
 		d.ctx.Logger().Error("the voters of the metadata cannot be changed", "voters", voters, "learners", learners, "error", err)
 	}

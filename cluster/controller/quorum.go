@@ -7,44 +7,63 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
-// VotersMax is how many nodes vote on the metadata: one of three may be missing. More voters wait for more disks.
+// VotersMax is the default of controller.quorum.size: one of three voters may fail.
 const VotersMax = 3
 
-// Quorum decides who shall vote on the metadata and who shall only learn it, by their members of raft, given who votes now. All registered nodes learn.
-// From VotersMax nodes on so many vote; with fewer one does, for of two none could be missing. A voter goes when there is another to take its place and it
-// is not registered any more, also because its node came back with another directory, or is lost; who takes a place must be able to, which is what
-// ready says. self is the node that leads.
-func Quorum(img *image.Image, self protocol.NodeID, now []uint64, lost func(protocol.NodeID) bool, ready func(member uint64) bool) (voters, learners []uint64) {
-	var keep, next, all []uint64
+// Quorum is QuorumOf for the default size.
+func Quorum(img *image.Image, self protocol.NodeID, now []uint64,
+	lost func(protocol.NodeID) bool, ready func(member uint64) bool,
+) (voters, learners []uint64) {
+	return QuorumOf(VotersMax, img, self, now, lost, ready)
+}
+
+// QuorumOf chooses the voters of the metadata quorum, given the current ones and the leader self. All other registered
+// nodes are learners. The number of voters is odd and at most size.
+//
+// A voter is replaced if it is lost or no longer registered, or to spread the voters over more racks. Its replacement
+// must be unfenced and ready. Racks are ignored while a voter is fenced, so that a live voter never gives way to it.
+func QuorumOf(size int, img *image.Image, self protocol.NodeID, now []uint64,
+	lost func(protocol.NodeID) bool, ready func(member uint64) bool,
+) (voters, learners []uint64) {
+	var keep, fenced, next, all []uint64
+	racks := map[uint64]string{}
 	for _, n := range img.Nodes() {
 		if n.Member == 0 {
 			continue
 		}
-		all = append(all, n.Member)
+		all, racks[n.Member] = append(all, n.Member), n.Rack
 		switch votes := slices.Contains(now, n.Member); {
 		case n.ID == self:
 			keep = slices.Insert(keep, 0, n.Member)
+		case votes && !lost(n.ID) && n.Fenced:
+			fenced = append(fenced, n.Member)
 		case votes && !lost(n.ID):
 			keep = append(keep, n.Member)
 		case !votes && !n.Fenced && ready(n.Member):
 			next = append(next, n.Member)
 		}
 	}
-	size := 1
-	if len(all) >= VotersMax {
-		size = VotersMax
+	if voters = slices.Concat(keep, fenced, next); len(fenced) == 0 {
+		alternateRacks(voters, racks)
 	}
-	voters = append(keep, next...)
-	for _, m := range now { // rather one that is lost than too few
-		if len(voters) < size && !slices.Contains(voters, m) {
+	for _, m := range now { // a lost voter is better than a smaller quorum
+		if !slices.Contains(voters, m) {
 			voters = append(voters, m)
 		}
 	}
-	if len(voters) < VotersMax {
-		size = 1
-	}
-	voters = slices.Sorted(slices.Values(voters[:size]))
+	size = min(size, len(all), len(voters))
+	voters = slices.Sorted(slices.Values(voters[:max(1, size-1+size%2)]))
 	learners = slices.DeleteFunc(all, func(m uint64) bool { return slices.Contains(voters, m) })
 	slices.Sort(learners)
 	return voters, learners
+}
+
+// alternateRacks puts the first member of every rack before the second of any, and so on. Otherwise the order stays.
+func alternateRacks(members []uint64, racks map[uint64]string) {
+	seen, rank := map[string]int{}, map[uint64]int{}
+	for _, m := range members {
+		rank[m] = seen[racks[m]]
+		seen[racks[m]]++
+	}
+	slices.SortStableFunc(members, func(a, b uint64) int { return rank[a] - rank[b] })
 }
