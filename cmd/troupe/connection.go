@@ -194,7 +194,8 @@ func (l layer) stranger(name string) error {
 
 // offline are the commands that talk to no broker, by their paths, and those of the tab key, which settle in silence: a profile that cannot
 // be read does not stop them.
-var offline = []string{cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd, "version", "dev", "start", "connect", "mirror", "adopt", "debug", "audit", "cert", "profile", "completion", "help", "security", "config docs"}
+var offline = []string{cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd, "version", "dev", "start", "connect", "mirror", "adopt", "debug", "audit", "cert", "profile", "completion", "help", "security", "config docs",
+	"cluster recover"}
 
 // settleFor is settle before cmd runs, unless it talks to no broker or only prints its shape.
 func (a *app) settleFor(cmd *cobra.Command) error {
