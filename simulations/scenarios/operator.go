@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
-	"github.com/troupe-broker/troupe/cluster/raft"
+	"github.com/troupe-broker/troupe/cluster"
 	broker "github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/simulations/sim"
@@ -26,14 +26,18 @@ const (
 // client, so it knows exactly which records are committed. After the first violation its steps do nothing.
 type operator struct {
 	*run
-	draw    *sim.Stream
-	topics  []*trackedTopic
-	conns   map[*node]*blockingConn
-	refused map[*node]error // why a process exited, until the fix is applied
-	victim  *node           // the only node whose disk may be wiped
-	written int
-	read    int64
-	story   []string // the steps so far, for violations
+	draw     *sim.Stream
+	topics   []*trackedTopic
+	conns    map[*node]*blockingConn
+	refused  map[*node]error // why a process exited, until the fix is applied
+	victim   *node           // the only node whose disk may be wiped
+	snapshot diskFiles       // of the victim, some writes before the fault
+	written  int
+	read     int64
+	story    []string // the steps so far, for violations
+
+	lagging     bool // a node was down during the last writes
+	clientsWait bool // until the cluster is healthy
 }
 
 // Operator checks that, while one intact copy of a committed record exists, the cluster neither destroys it nor
@@ -190,14 +194,20 @@ func (o *operator) applyFixes() {
 		}
 		is := func(target error) bool { return errors.Is(err, target) }
 		switch {
+		case is(broker.ErrRejoin): // broker.Start starts again by itself
 		case n != o.victim:
 			o.fail("node %d has an intact disk and exits: %v", n.id, err)
 		case is(syscall.ENOSPC): // space has been freed
-		case is(broker.ErrRejoin): // broker.Start does this by itself
+		case is(broker.ErrIdentity), is(cluster.ErrClusterID):
+			o.note("restore meta.properties of %d", n.id)
+			o.restoreInEachDirectory(n, "meta.properties", o.snapshot)
+		case is(broker.ErrDirectoryList):
+			o.note("delete %s of %d", storage.SiblingsName, n.id)
+			o.restoreInEachDirectory(n, storage.SiblingsName, nil)
 		case is(broker.ErrMissing):
 			o.note("give up the missing directory of %d", n.id)
 			o.forgetMissingDirectory(n, err)
-		case slices.ContainsFunc(fixedByEmptyDisk, is):
+		case is(broker.ErrForeign), is(broker.ErrNotOurs):
 			o.note("wipe %d", n.id)
 			n.host.Disk.Replace()
 			o.victim = nil
@@ -208,5 +218,3 @@ func (o *operator) applyFixes() {
 		o.start(n)
 	}
 }
-
-var fixedByEmptyDisk = []error{broker.ErrForeign, broker.ErrNotOurs, raft.ErrLost, storage.ErrCorrupt}

@@ -132,6 +132,9 @@ func (o *operator) checkServed(n *node, t *trackedTopic, p *kmsg.FetchResponseTo
 
 // probe reads from every node and may write to every leader. The cluster is degraded, so requests may fail.
 func (o *operator) probe() {
+	if o.clientsWait {
+		return
+	}
 	write := o.draw.Chance(0.3)
 	for _, n := range o.nodes[:3] {
 		for _, t := range o.topics {

@@ -86,3 +86,9 @@ func (o *operator) withTopicNames(name string) string {
 	}
 	return name
 }
+
+func (o *operator) restoreInEachDirectory(n *node, file string, from diskFiles) {
+	for dir := range strings.SplitSeq(o.plan.LogDirs, ",") {
+		o.restore(n, path.Join(dir[1:], file), from)
+	}
+}

@@ -37,27 +37,26 @@ var operatorFaults = []struct {
 	{name: "stale majority", play: (*operator).startStaleMajority},
 }
 
-// onOneNode changes one path on a stopped node. target maps each file to a candidate path, or to "" for none;
-// change also gets an earlier snapshot of the disk.
-func onOneNode(change func(o *operator, name string, old diskFiles), target func(string) string) func(*operator) {
+// onOneNode changes one path on a stopped node. target maps each file to a candidate path, or to "" for none.
+func onOneNode(change func(o *operator, name string), target func(string) string) func(*operator) {
 	return func(o *operator) {
 		o.victim = o.nodes[0]
 		if o.draw.Chance(0.3) {
 			o.stop(o.victim)
 		}
 		o.note("snapshot %d", o.victim.id)
-		old := o.files(o.victim, anyFile)
+		o.snapshot = o.files(o.victim, anyFile)
 		o.start(o.victim)
 		o.await(o.unhealthy)
 		o.work()
-		if o.draw.Chance(0.25) { // the victim then has one of only two copies
+		if o.lagging = o.draw.Chance(0.25); o.lagging { // the victim then has one of only two copies
 			o.stop(o.nodes[1])
 			o.note("write")
 			o.writeSome()
 		}
 		o.stopAtLeast(o.victim)
 		if o.ok() {
-			change(o, o.drawPath(target), old)
+			change(o, o.drawPath(target))
 		}
 		o.startAll()
 	}
@@ -88,22 +87,38 @@ func (o *operator) drawPath(target func(string) string) string {
 	return name
 }
 
-func (o *operator) deletePath(name string, _ diskFiles) { o.restore(o.victim, name, nil) }
+func (o *operator) deletePath(name string) { o.restore(o.victim, name, nil) }
 
-func (o *operator) rollBack(name string, old diskFiles) { o.restore(o.victim, name, old) }
+// rollBack restores a path from the snapshot. If that includes the metadata log, the victim and a lagging node can
+// form a majority that knows nothing of the last writes. The guarantee then holds only if the controller waits for
+// every replica, or clients wait for the third node (docs/recovery.md); the seed draws which.
+func (o *operator) rollBack(name string) {
+	o.restore(o.victim, name, o.snapshot)
+	if !o.lagging || name != "." && name != "one" {
+		return
+	}
+	if o.clientsWait = o.draw.Chance(0.5); o.clientsWait {
+		o.note("clients wait")
+		return
+	}
+	o.note("no recovery timeout")
+	for _, n := range o.nodes {
+		n.overrides["leader.recovery.timeout.ms"] = "2147483647"
+	}
+}
 
-func (o *operator) clonePath(name string, _ diskFiles) {
+func (o *operator) clonePath(name string) {
 	o.restore(o.victim, name, o.files(o.nodes[1], anyFile))
 }
 
-func (o *operator) truncateFile(name string, _ diskFiles) {
+func (o *operator) truncateFile(name string) {
 	b := o.files(o.victim, anyFile)[name]
 	size := o.draw.IntN(max(len(b), 1)) * o.draw.IntN(2)
 	o.note("%d of %d bytes remain", size, len(b))
 	o.restore(o.victim, name, diskFiles{name: b[:size]})
 }
 
-func (o *operator) corruptFile(name string, _ diskFiles) {
+func (o *operator) corruptFile(name string) {
 	b := o.files(o.victim, anyFile)[name]
 	if len(b) == 0 {
 		b = []byte{0}
@@ -117,15 +132,15 @@ func (o *operator) corruptFile(name string, _ diskFiles) {
 // startStaleMajority restores a node from a snapshot and starts it with a node that was down during the last writes.
 // The only intact copy of those writes returns after the recovery timeout.
 func (o *operator) startStaleMajority() {
-	o.victim = o.nodes[0]
+	o.victim, o.lagging = o.nodes[0], true
 	lagging, intact := o.nodes[1], o.nodes[2]
-	old := o.files(o.victim, anyFile)
+	o.snapshot = o.files(o.victim, anyFile)
 	o.stop(lagging)
 	o.writeSome()
 	o.sleep(o.draw.Duration(0, 500*time.Millisecond))
 	o.stopAtLeast(o.victim, intact)
 	o.note("restore %d", o.victim.id)
-	o.restore(o.victim, ".", old)
+	o.rollBack(".")
 	o.start(o.victim)
 	o.start(lagging)
 	o.sleep(3 * recoveryTimeout)
