@@ -34,6 +34,7 @@ import (
 //     that falls out of sync sends its readers back to the leader; in Kafka they stay, and lag with it. Who names none always reads from
 //     the leader, so that it hears of a new one at once.
 //   - Who has a quota gets no more than there is room for in it, and nothing while there is none: an answer without partitions that says how long to wait.
+//   - Replica id -2 reads the local replica in any role (debugging.go).
 //   - A forged follower (replica id of 0 or more) is refused: replicas here speak another protocol (CVE-2018-1288).
 //
 // Version history:
@@ -62,6 +63,7 @@ type fetch struct {
 	full      bool  // answers every partition
 	opens     bool  // opens a session with its answer
 	rack      string
+	debugging bool // see debuggingReplica
 	answered  bool
 	minBytes  int
 	wants     int // bytes at most
@@ -104,6 +106,7 @@ func handleFetch(c *Call) {
 	}
 	f := &fetch{call: c, rack: r.rack, deadline: c.Arrived + time.Duration(max(0, r.maxWaitMs))*time.Millisecond}
 	f.wants, f.minBytes = int(max(0, min(r.maxBytes, c.Conn.Settings().FetchMaxBytes))), int(r.minBytes)
+	f.debugging = r.replica == debuggingReplica
 	byID := c.Version >= fetchByID
 	if r.replica >= 0 {
 		f.refuse(&r)
@@ -258,13 +261,15 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 	if code == protocol.None {
 		got.handle, at, code = s.leaderOf(topic, it.partition)
 	}
-	if code == protocol.NotLeaderOrFollower && f.rack != "" {
+	if code == protocol.NotLeaderOrFollower && f.debugging {
+		got.handle, code = s.replicaOf(topic, it.partition)
+	} else if code == protocol.NotLeaderOrFollower && f.rack != "" {
 		got.handle, code = s.followerOf(topic, it.partition)
 	}
 	if code != protocol.None {
 		return f.failed(it, got, code, at)
 	}
-	view := got.handle.View()
+	view := f.view(got.handle)
 	if code = view.Check(it.leaderEpoch); f.rack != "" {
 		code = view.CheckReader(it.leaderEpoch)
 	}
@@ -316,6 +321,13 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 	return row
 }
 
+func (f *fetch) view(h *partition.Handle) *partition.View {
+	if f.debugging {
+		return debuggingView(h.View())
+	}
+	return h.View()
+}
+
 // count notes the bytes of a row, which had room for limit; more says that its partition has records behind them.
 func (f *fetch) count(bytes, limit int, more bool) {
 	f.bytes += bytes
@@ -326,6 +338,9 @@ func (f *fetch) count(bytes, limit int, more bool) {
 
 // nearer is a replica in the reader's rack that it had better read from; NoNode if this one will do.
 func (f *fetch) nearer(t *image.Topic, it *fetchItem, img *image.Image, view *partition.View) protocol.NodeID {
+	if f.debugging {
+		return protocol.NoNode
+	}
 	c := f.call.Conn
 	if f.rack == "" || !view.Leader || !c.Settings().RackAware || it.offset < max(view.LogStartOffset, view.CommonStart) || it.offset > view.HighWatermark {
 		return protocol.NoNode

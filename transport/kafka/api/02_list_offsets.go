@@ -19,6 +19,7 @@ import (
 //   - The highest timestamp is that of the first record which has it, among those that a reader may read: Kafka may name one below the
 //     log start, and with read_committed none while it lies in an open transaction. Markers have timestamps, and count, as in Kafka.
 //   - Only leaders answer, also consumers that read from followers (KIP-392): where a follower's log starts and ends is its own affair.
+//   - The exception is replica id -2, which reads the local replica in any role (debugging.go).
 //   - "Latest" is not answered while a new leader may not know all that is committed (KIP-207): OFFSET_NOT_AVAILABLE, below v5
 //     LEADER_NOT_AVAILABLE.
 //
@@ -75,7 +76,7 @@ func (l *listOffsets) prepare(c *Call) {
 			p := &t.Partitions[j]
 			at, code := nowhere, protocol.InvalidRequest
 			if asked[key{t.Topic, p.Partition}] == 1 {
-				at, code = c.listOffset(t.Topic, p, req.IsolationLevel == 1)
+				at, code = c.listOffset(req, t.Topic, p)
 			}
 			row := kmsg.NewListOffsetsResponseTopicPartition()
 			row.Partition, row.ErrorCode = p.Partition, c.failed(code)
@@ -102,24 +103,29 @@ func handleListOffsets(c *Call) {
 
 var nowhere = partition.Position{Offset: -1, Timestamp: -1, LeaderEpoch: protocol.NoLeaderEpoch}
 
-func (c *Call) listOffset(topic string, p *kmsg.ListOffsetsRequestTopicPartition, committed bool) (partition.Position, protocol.Code) {
+func (c *Call) listOffset(req *kmsg.ListOffsetsRequest, topic string, p *kmsg.ListOffsetsRequestTopicPartition) (
+	partition.Position, protocol.Code,
+) {
 	ts := p.Timestamp
 	if ts < 0 && (-ts >= int64(len(timestampSince)) || -ts < 0 || c.Version < timestampSince[-ts]) {
 		return nowhere, protocol.UnsupportedVersion
+	}
+	epoch := protocol.NoLeaderEpoch
+	if c.Version >= 4 {
+		epoch = protocol.LeaderEpoch(p.CurrentLeaderEpoch)
+	}
+	if req.ReplicaID == debuggingReplica {
+		return c.listReplicaOffset(topic, p.Partition, epoch, ts)
 	}
 	h, code := c.leads(protocol.ACLDescribe, topic, p.Partition)
 	if code != protocol.None {
 		return nowhere, code
 	}
 	view := h.View()
-	epoch := protocol.NoLeaderEpoch
-	if c.Version >= 4 {
-		epoch = protocol.LeaderEpoch(p.CurrentLeaderEpoch)
-	}
 	if code := view.Check(epoch); code != protocol.None {
 		return nowhere, code
 	}
-	at, code := lookUp(view, c.Conn.Unpacking, ts, committed)
+	at, code := lookUp(view, c.Conn.Unpacking, ts, req.IsolationLevel == 1)
 	if code == protocol.OffsetNotAvailable && c.Version < 5 {
 		code = protocol.LeaderNotAvailable
 	}
