@@ -25,6 +25,8 @@ type Metrics struct {
 	DeadLetters, DeadLetterFailures atomic.Int64
 	// Loaded counts records read at loading; Unknown those of kinds that are passed over, Damaged those that cannot be understood.
 	Loaded, Unknown, Damaged [kinds]atomic.Int64
+	// TransactionTimeouts counts the transactions that were aborted at their timeout.
+	TransactionTimeouts atomic.Int64
 }
 
 // Gauges count coordinators by state.
@@ -78,6 +80,12 @@ func (m *Metrics) appended(k kind, records int) {
 func (m *Metrics) reloaded() {
 	if m != nil {
 		m.Reloads.Add(1)
+	}
+}
+
+func (m *Metrics) timedOut() {
+	if m != nil {
+		m.TransactionTimeouts.Add(1)
 	}
 }
 

@@ -67,6 +67,7 @@ func (t *transactionActor) Receive(ctx *actors.Context, msg any) {
 		t.marked(ctx, m.ID, m.Code)
 	case *settled:
 		t.settle(ctx, m)
+		t.reportTimeout(ctx)
 		t.resume(ctx)
 	case *protocol.OffsetsEnded:
 		t.marked(ctx, m.ID, m.Code)
@@ -117,6 +118,15 @@ func (t *transactionActor) resume(ctx *actors.Context) {
 		t.stepInto(ctx, m)
 	}
 	t.finish(ctx)
+}
+
+// reportTimeout logs and counts an abort at the transaction timeout, once it is committed.
+func (t *transactionActor) reportTimeout(ctx *actors.Context) {
+	if timeout, ok := t.TakeTimeout(); ok {
+		ctx.Logger().Info("aborted a transaction that exceeded transaction.timeout.ms",
+			"transactional_id", t.self.id, "timeout", timeout.String())
+		t.place.Metrics.timedOut()
+	}
 }
 
 // appended implements owner.

@@ -28,6 +28,7 @@ type world struct {
 	settings []protocol.ConfigEntry
 	panics   int // that the test expects
 	ready    bool
+	logger   *slog.Logger // for the next boot; nil is the default
 }
 
 func newWorld(t *testing.T, settings ...protocol.ConfigEntry) *world {
@@ -67,6 +68,9 @@ func (w *world) boot() {
 	logger := slog.New(slog.DiscardHandler)
 	if testing.Verbose() {
 		logger = slog.New(slog.NewTextHandler(os.Stderr, nil))
+	}
+	if w.logger != nil {
+		logger = w.logger
 	}
 	w.node, err = node.Build(w.process.Env(), node.Config{
 		Settings: b, Version: "test", Logger: logger, Dispatcher: w.process.Dispatcher(), OnDeliver: w.process.OnDeliver,

@@ -62,6 +62,7 @@ type Transaction struct {
 	idCode      protocol.Code // why there is none, during one resume
 
 	endAt    time.Duration // the transaction outlives its timeout
+	overdue  bool          // see TakeTimeout
 	expireAt time.Duration
 	backoff  time.Duration // nothing is decided by ourselves before
 }
@@ -197,7 +198,7 @@ func (t *Transaction) Appended(now step.Now, out *step.Out) {
 // NotAppended is told that what was decided is not in the log. A completion is tried again; who waited for an end that did not come to
 // be is answered. See step.Machine.
 func (t *Transaction) NotAppended(now step.Now, code protocol.Code, out *step.Out) {
-	t.drafted = false
+	t.drafted, t.overdue = false, false
 	t.draft = hard{}
 	t.backoff = now.Mono + RetryMax/10
 	if !t.hard.preparing() {
@@ -272,12 +273,19 @@ func (t *Transaction) Tick(now step.Now, out *step.Out) {
 		switch {
 		case t.hard.status == Ongoing && t.endAt <= now.Mono && !t.asked:
 			t.fence(now, out)
+			t.overdue = t.drafted
 		case t.hard.idle() && t.expireAt <= now.Mono && len(t.parked) == 0:
 			out.Records = append(out.Records, step.Record{Key: t.key})
 			t.draft, t.draftLast, t.drafted = hard{}, noEpoch, true
 		}
 	}
 	t.proceed(now, out)
+}
+
+// TakeTimeout reports, once, that a transaction was aborted at its timeout. Call it after Appended.
+func (t *Transaction) TakeTimeout() (timeout time.Duration, ok bool) {
+	ok, t.overdue = t.overdue, false
+	return time.Duration(t.hard.timeout) * time.Millisecond, ok
 }
 
 // Deadline is when Tick is wanted. See step.Machine.

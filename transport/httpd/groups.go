@@ -41,6 +41,8 @@ func (c collector) groups(out chan<- prometheus.Metric) {
 	row{name: "troupe_coordinator_reloads_total", help: "Coordinators, and shards of them, that were read anew from the log after a failure."}.counter(out, float64(m.Reloads.Load()))
 	row{name: "troupe_coordinator_refusals_total", help: "Groups, transactional ids and members refused because of a limit of the broker."}.counter(out, float64(m.Refused.Load()))
 	row{name: "troupe_coordinator_busy_total", help: "Commands refused because very many waited for the same coordinator; clients send them again."}.counter(out, float64(m.Busy.Load()))
+	row{name: "troupe_transaction_timeouts_total", help: "Transactions aborted at their timeout."}.counter(out,
+		float64(m.TransactionTimeouts.Load()))
 	row{name: "troupe_share_dead_letters_total", help: "Dead letters that share groups have written for records of partitions led here."}.counter(out, float64(m.DeadLetters.Load()))
 	row{name: "troupe_share_dead_letter_failures_total", help: "Attempts to write dead letters that failed; their records wait, and the log says why."}.counter(out, float64(m.DeadLetterFailures.Load()))
 	of := func(name, help string) row { return row{name, help, []string{"topic"}} }
