@@ -64,6 +64,9 @@ func (s *stage) run(command string) {
 	case "widen": // what the controller does by itself
 		s.fold(Grow(s.img, s.now))
 		return
+	case "replace":
+		s.fold(Replace(s.img, s.now))
+		return
 	case "fill":
 		records, full := Fill(s.img, s.now)
 		if s.fold(records); full {
