@@ -32,6 +32,7 @@ func (d *decider) tend(img *image.Image, now controller.Now, records []image.Rec
 	mono := d.ctx.Mono()
 	if mono >= d.growAt && img.MetadataOffset != d.grownFrom {
 		d.growAt = mono + growEvery
+		add(controller.Replace(img, now), "reassigning the replicas of removed nodes")
 		more := controller.Grow(img, now)
 		add(more, "partitions get more replicas")
 		if len(more) == 0 {

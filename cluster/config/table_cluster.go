@@ -83,7 +83,8 @@ var brokerClusterKeys = []Key{
 	{Name: "leader.imbalance.per.broker.percentage", Type: Int, Default: "10", Enforced: true,
 		Doc: "Percentage of the partitions a broker is to lead that others may lead."},
 	{Name: "auto.replica.rebalance.enable", Type: Boolean, Default: "true", Update: ClusterWide, Enforced: true,
-		Doc: "Whether a node that joins with nothing gets its share of the replicas and leaders by itself (not in Kafka)."},
+		Doc: "Whether a node that joins with nothing gets its share of the replicas and leaders by itself, " +
+			"and the replicas of a removed node move to other nodes (not in Kafka)."},
 	{Name: "replica.rebalance.pending", Type: Boolean, Default: "false", Update: PerBroker, Enforced: true,
 		Doc: "Whether a running broker is being given its share of the replicas: the controller sets it when a node joins with nothing, and takes it away when that is done or somebody moves replicas (not in Kafka)."},
 	{Name: "replica.move.rate", Type: Long, Default: "8388608", Valid: atLeast(64 << 10), Update: ClusterWide, Enforced: true,
