@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -106,7 +107,8 @@ func viewOf(t kadm.DescribedTransaction, now time.Time) txnView {
 		txnRow:        txnRow{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator},
 		ProducerEpoch: t.ProducerEpoch, TimeoutMillis: t.TimeoutMillis, Partitions: partsOf(t.Topics),
 	}
-	if t.StartTimestamp > 0 {
+	// The coordinator keeps the start time after the transaction has ended.
+	if t.StartTimestamp > 0 && (t.State == "Ongoing" || strings.HasPrefix(t.State, "Prepare")) {
 		started := time.UnixMilli(t.StartTimestamp).UTC()
 		age := max(0, now.Sub(started).Seconds())
 		v.Started, v.Age = &started, &age
