@@ -26,7 +26,7 @@ func (a *app) connect(ctx context.Context, more ...kgo.Opt) (*client, error) {
 		return nil, err
 	}
 	opts := []kgo.Opt{
-		kgo.SeedBrokers(dial.seeds...),
+		kgo.SeedBrokers(dial.responsive...),
 		kgo.Dialer(dial.Dial),
 		kgo.ClientID("troupe"),
 		kgo.SoftwareNameAndVersion("troupe", softwareVersion(version)),
@@ -67,6 +67,7 @@ func (a *app) reach(ctx context.Context) (*dialer, sasl.Mechanism, error) {
 	if err := dial.probe(ctx); err != nil {
 		return nil, nil, err
 	}
+	dial.responsive = dial.responsiveSeeds(ctx, min(dialTimeout, a.timeout))
 	return dial, auth, a.greet(ctx, dial, auth)
 }
 

@@ -70,8 +70,9 @@ func withPort(addr string) (string, error) {
 // dialer opens connections for the Kafka client and remembers why the last one to each address failed: the client library reports
 // a failure long after, and by then without the address or the layer.
 type dialer struct {
-	seeds []string
-	open  func(ctx context.Context, network, addr string) (net.Conn, error)
+	seeds      []string
+	responsive []string // see responsiveSeeds
+	open       func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	mu     sync.Mutex
 	failed map[string]error

@@ -18,7 +18,7 @@ import (
 func (a *app) greet(ctx context.Context, dial *dialer, auth sasl.Mechanism) error {
 	ctx, cancel := context.WithTimeout(ctx, min(dialTimeout, a.timeout))
 	defer cancel()
-	for _, addr := range dial.seeds {
+	for _, addr := range dial.responsive {
 		conn, err := dial.Dial(ctx, "tcp", addr)
 		if err != nil {
 			continue
