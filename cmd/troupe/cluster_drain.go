@@ -108,7 +108,7 @@ func (a *app) drain(ctx context.Context, nodes []string, how *moveOptions, forge
 	}
 	defer c.Close()
 	for round := range drainsMax {
-		planned, found, err := planDrain(ctx, c, ids)
+		planned, found, err := planDrain(ctx, c, ids, round > 0)
 		if err != nil {
 			return out, c.explain(err)
 		}
@@ -142,6 +142,8 @@ func (d *drained) settle(ctx context.Context, c *client, forget bool) error {
 		n := &d.Nodes[i]
 		n.Result = nodeEmpty
 		switch {
+		case n.state == nodeRemoved:
+			n.Result = nodeRemoved
 		case forget && n.state == nodeFenced:
 			if err := unregister(ctx, c, n.ID); err != nil {
 				return err
@@ -221,26 +223,34 @@ func nodeID(text string) (int32, error) {
 	return int32(id), nil
 }
 
-// planDrain is what has to move for nodes to have nothing, and the nodes.
-func planDrain(ctx context.Context, c *client, ids []protocol.NodeID) (planned moves, found []drainedNode, err error) {
+// planDrain is what has to move for nodes to have nothing, and the nodes. again says that an earlier plan has found
+// them: a removed node leaves no trace once it is empty.
+func planDrain(ctx context.Context, c *client, ids []protocol.NodeID, again bool) (
+	planned moves, found []drainedNode, err error,
+) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	s, err := surveyCluster(ctx, c)
 	if err != nil {
 		return nil, nil, err
 	}
+	l, err := readLayout(ctx, c, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	removed := s.removedNodes(l)
 	for _, id := range ids {
 		i := slices.IndexFunc(s.nodes, func(n clusterNode) bool { return n.ID == int32(id) })
+		if i < 0 && (again || slices.Contains(removed, int32(id))) {
+			found = append(found, drainedNode{ID: int32(id), state: nodeRemoved})
+			continue
+		}
 		if i < 0 {
 			return nil, nil, &problem{what: fmt.Sprintf("no node %d", id), next: "troupe cluster nodes", exit: exitNotFound}
 		}
 		found = append(found, drainedNode{ID: int32(id), state: s.nodes[i].State})
 	}
 	s.nodes.ask(ctx, c)
-	l, err := readLayout(ctx, c, nil)
-	if err != nil {
-		return nil, nil, err
-	}
 	switch hidden, err := hiddenTopics(ctx, c); {
 	case err != nil:
 		return nil, nil, err
@@ -258,7 +268,14 @@ func planDrain(ctx context.Context, c *client, ids []protocol.NodeID) (planned m
 			next: "add a node first, or have fewer replicas: troupe topic reassign TOPIC --replication N",
 		}
 	}
-	return l.movesTo(ctx, c, target), found, nil
+	placement.Vacate(target, convertNodes[protocol.NodeID](removed), s.nodes.candidates(ids...))
+	planned = slices.DeleteFunc(l.movesTo(ctx, c, target), func(m move) bool {
+		now := l.parts[topicPartition{m.Topic, m.Partition}].replicas
+		unrelated := len(lessNodes(now, convertNodes[int32](ids))) == len(now)
+		return unrelated && len(lessNodes(now, removed)) < len(now)
+	})
+	planned, err = planned.feasible(l, removed)
+	return planned, found, err
 }
 
 // candidates are the nodes that can be given replicas, but for some.

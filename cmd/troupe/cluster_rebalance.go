@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/placement"
 )
 
@@ -12,7 +13,9 @@ func (a *app) clusterRebalance() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rebalance", Short: "Give every node its share of the replicas and leaders", Args: argCount(0, 0, "no arguments"),
 		Long: "Move replicas until every node has its share of each topic and of all together, on as many racks as there are, and each leads its share. As little moves\n" +
-			"as that takes, while clients read and write. Nodes that are not there, or were drained, keep what they have.",
+			"as that takes, while clients read and write. " +
+			"Nodes that are not there, or were drained, keep what they have.\n" +
+			"The replicas of removed nodes move to the others.",
 		Example: "  troupe cluster rebalance --dry-run\n  troupe cluster rebalance --at-once 5 --throttle 50000000",
 	}
 	how := moveFlags(cmd.Flags())
@@ -22,7 +25,7 @@ func (a *app) clusterRebalance() *cobra.Command {
 			return nil, err
 		}
 		defer c.Close()
-		planned, err := planRebalance(ctx, c)
+		planned, err := a.planRebalance(ctx, c)
 		if err != nil || how.dry {
 			return planned, c.explain(err)
 		}
@@ -30,7 +33,7 @@ func (a *app) clusterRebalance() *cobra.Command {
 	})
 }
 
-func planRebalance(ctx context.Context, c *client) (moves, error) {
+func (a *app) planRebalance(ctx context.Context, c *client) (moves, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	s, err := surveyCluster(ctx, c)
@@ -42,7 +45,12 @@ func planRebalance(ctx context.Context, c *client) (moves, error) {
 	if err != nil {
 		return nil, err
 	}
-	target := l.placement()
+	target, removed := l.placement(), s.removedNodes(l)
+	placement.Vacate(target, convertNodes[protocol.NodeID](removed), s.nodes.candidates())
 	placement.Spread(target, s.nodes.candidates())
-	return l.movesTo(ctx, c, target), nil
+	planned, err := l.movesTo(ctx, c, target).feasible(l, removed)
+	if err != nil { // the other partitions still move
+		a.report(ctx, err)
+	}
+	return planned, nil
 }

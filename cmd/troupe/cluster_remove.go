@@ -27,7 +27,9 @@ func (a *app) clusterRemoveNode() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove-node ID", Short: "Forget a node that does not come back", Args: argCount(1, 1, oneNode),
 		Long: "Remove a node from the metadata of the cluster. It must be stopped: one that runs would register again. Its vote on the metadata goes to another.\n" +
-			"Nobody can read the partitions whose only replica it has, and its data stays on its disk. 'troupe cluster decommission' gives others copies first.",
+			"Nobody can read the partitions whose only replica it has, and its data stays on its disk. " +
+			"'troupe cluster decommission' gives others copies first.\n" +
+			"Its other replicas are reassigned as soon as a node is free for them (auto.replica.rebalance.enable).",
 		Example: "  troupe cluster remove-node 3 --dry-run\n  troupe cluster remove-node 3",
 	}
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")

@@ -79,7 +79,7 @@ func (f *reassignFlags) plan(ctx context.Context, c *client, topics []string) (m
 			}
 		}
 	}
-	target := l.placement()
+	target, removed := l.placement(), []int32(nil)
 	switch {
 	case len(f.replicas) > 0:
 		for _, t := range target {
@@ -88,7 +88,12 @@ func (f *reassignFlags) plan(ctx context.Context, c *client, topics []string) (m
 			}
 		}
 	case len(f.nodes)+f.replication > 0:
-		if err := f.place(ctx, c, l, target); err != nil {
+		s, err := surveyCluster(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		removed = s.removedNodes(l)
+		if err := f.place(ctx, c, s, l, target); err != nil {
 			return nil, err
 		}
 	case f.cancel:
@@ -100,19 +105,22 @@ func (f *reassignFlags) plan(ctx context.Context, c *client, topics []string) (m
 		}
 	}
 	planned := l.movesTo(ctx, c, target)
-	return slices.DeleteFunc(planned, func(m move) bool { return len(f.partitions) > 0 && !slices.Contains(f.partitions, m.Partition) }), nil
+	planned, err = slices.DeleteFunc(planned, func(m move) bool {
+		return len(f.partitions) > 0 && !slices.Contains(f.partitions, m.Partition)
+	}).feasible(l, removed)
+	if err != nil {
+		return nil, err
+	}
+	return planned, nil
 }
 
 // place has the topics on the nodes that may have them, with as many replicas as they shall have.
-func (f *reassignFlags) place(ctx context.Context, c *client, l layout, target []placement.Topic) error {
-	s, err := surveyCluster(ctx, c)
-	if err != nil {
-		return err
-	}
+func (f *reassignFlags) place(ctx context.Context, c *client, s survey, l layout, target []placement.Topic) error {
 	if len(f.nodes) == 0 { // else somebody says which
 		s.nodes.ask(ctx, c)
 	}
-	nodes, leaving := s.nodes.candidates(), []protocol.NodeID(nil)
+	removed := s.removedNodes(l)
+	nodes, leaving := s.nodes.candidates(), convertNodes[protocol.NodeID](removed)
 	if len(f.nodes) > 0 {
 		nodes = slices.DeleteFunc(nodes, func(n placement.Node) bool { return !slices.Contains(f.nodes, int32(n.ID)) })
 		for _, n := range s.nodes {
@@ -128,12 +136,13 @@ func (f *reassignFlags) place(ctx context.Context, c *client, l layout, target [
 		return &problem{what: fmt.Sprintf("%d replicas want as many nodes, and there are %d", f.replication, len(nodes)), next: "troupe cluster nodes", exit: exitUsage}
 	}
 	if f.replication > 0 {
+		demoteRemoved(target, removed)
 		placement.Resize(target, f.replication, nodes)
 	}
+	placement.Vacate(target, leaving, nodes)
 	if len(f.nodes) == 0 {
 		return nil
 	}
-	placement.Vacate(target, leaving, nodes)
 	if stuck := l.left(target, leaving...); len(stuck) > 0 {
 		return &problem{what: "there are more replicas than nodes " + nodeList(f.nodes) + " of " + partitionNames(stuck), next: "fewer replicas, with --replication N, or more nodes", exit: exitUsage}
 	}
