@@ -25,25 +25,22 @@ func (a *app) clusterHealth() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "health", Short: "Say whether every node, partition and replica is well", Args: argCount(0, 0, "no arguments"),
 		Long: "Look at the cluster as a whole: nodes, who agrees on the metadata, leaders, replicas in sync, what moves, room on the disks. The exit code is 4 unless all\n" +
-			"is well. With --wait it waits for that: before the next node is restarted, for one. 'troupe doctor' shows the way of a client to each node.",
+			"is well. With --wait it waits for that: before the next node is restarted, for one. " +
+			"'troupe doctor' shows the way of a client to each node." +
+			"\n\nWarnings about redundancy (replication factor 1, a single voter) do not change the exit code.",
 		Example: "  troupe cluster health\n  troupe cluster health --wait 5m && ssh b systemctl restart troupe",
 	}
 	wait := cmd.Flags().Duration("wait", 0, "wait so long for all to be well")
 	return prints(a, cmd, func(ctx context.Context, _ []string) (findings, error) {
-		c, err := a.connect(ctx)
-		if err != nil {
-			return nil, err
-		}
-		defer c.Close()
 		for began := time.Now(); ; {
-			found, err := examineCluster(ctx, c)
-			ill := len(found) - found.count(statusOK)
+			h, err := withClient(a, ctx, examineCluster)
+			found, ill := slices.Concat(h.findings, h.advice), len(h.findings)-h.findings.count(statusOK)
 			if err == nil && ill == 0 {
 				return found, nil
 			}
-			if time.Since(began) >= *wait {
+			if code := exitCode(ctx, err); time.Since(began) >= *wait || code == exitUsage || code == exitAuth {
 				if err != nil {
-					return found, c.explain(err)
+					return found, err
 				}
 				return found, &problem{what: "the cluster is not well: " + count(ill, "finding"), exit: exitUnhealthy}
 			}
@@ -57,36 +54,37 @@ func (a *app) clusterHealth() *cobra.Command {
 }
 
 // examineCluster looks at the cluster as a whole.
-func examineCluster(ctx context.Context, c *client) (findings, error) {
-	ctx, cancel := c.within(ctx)
-	defer cancel()
+func examineCluster(ctx context.Context, c *client) (h health, _ error) {
 	s, err := surveyCluster(ctx, c)
 	if err != nil {
-		return nil, err
+		return health{}, err
 	}
-	h := &health{where: "cluster " + s.info.ClusterID}
+	h.where = "cluster " + s.info.ClusterID
 	gone := h.nodes(ctx, c, s.nodes)
 	h.quorum(s.quorum, s.quorumErr)
 	moves := kmsg.NewPtrListPartitionReassignmentsResponse()
 	if controller := s.info.Controller; controller >= 0 && !slices.Contains(gone, controller) { // else nothing moves
 		if moves, err = readMoves(ctx, c); err != nil {
-			return nil, err
+			return health{}, err
 		}
 	}
 	l, err := readPlaces(ctx, c, nil, moves)
 	if err != nil {
-		return nil, err
+		return health{}, err
 	}
+	h.redundancy(s, l)
 	l.without(gone)
+	h.offlineReplicas(ctx, c, s.nodes, gone, l)
 	h.partitions(ctx, c, l)
 	h.disks(ctx, c)
-	return h.findings, nil
+	return h, nil
 }
 
 // health collects findings about a cluster.
 type health struct {
 	where    string
 	findings findings
+	advice   findings // see advise
 }
 
 func (h *health) note(check, status, detail, next string) {
@@ -136,7 +134,7 @@ func (h *health) quorum(q clusterQuorum, err error) {
 	const check = "metadata"
 	if err != nil {
 		if !errors.Is(err, kerr.ClusterAuthorizationFailed) && !errors.Is(err, kerr.UnsupportedVersion) {
-			h.note(check, statusFail, "nobody says who leads it: "+explain(err).Error(), "troupe cluster quorum")
+			h.note(check, statusFail, "nobody says who leads it: "+explain(err).Error(), quorumAdvice)
 		}
 		return
 	}
@@ -152,7 +150,8 @@ func (h *health) quorum(q clusterQuorum, err error) {
 	}
 	switch {
 	case q.Leader < 0:
-		h.note(check, statusFail, "nobody leads it: nothing can change until most of the voters are there", "troupe cluster quorum")
+		h.note(check, statusFail, "nobody leads it: nothing can change until most of the voters are there",
+			quorumAdvice)
 	case len(silent) > 0:
 		h.note(check, statusWarn, fmt.Sprintf("node %d leads it and does not hear of voter %s, of %d", q.Leader, nodeList(silent), voters), "troupe cluster quorum")
 	default:
@@ -176,9 +175,15 @@ func (h *health) partitions(ctx context.Context, c *client, l layout) {
 			away = append(away, at)
 		}
 	}
-	h.some(leaderless, "leaders", statusFail, "every partition has one", "nobody can read or write", "start the nodes that have them: troupe topic describe TOPIC; troupe topic elect --unclean does without their records")
-	h.some(refusing(ctx, c, l, behind), "writes", statusFail, "every partition takes acks=all", "fewer in sync than min.insync.replicas: refused with acks=all are", "start the nodes that have them")
-	h.some(behind, "replicas", statusWarn, "all in sync", "a replica is missing or behind:", "it catches up by itself if its node is there")
+	h.some(leaderless, "leaders", statusFail, "every partition has one", "nobody can read or write", leaderAdvice)
+	aside := ""
+	if len(leaderless) > 0 {
+		aside = ", except for leaderless partitions"
+	}
+	h.some(refusing(ctx, c, l, behind), "writes", statusFail, "every partition takes acks=all"+aside,
+		"fewer in sync than min.insync.replicas: refused with acks=all are", "start the nodes that have them")
+	h.some(behind, "replicas", statusWarn, "all in sync"+aside,
+		"a replica is missing or behind:", "it catches up by itself if its node is there")
 	if len(moving) > 0 {
 		h.note("moving", statusOK, partitionNames(moving), "")
 	}

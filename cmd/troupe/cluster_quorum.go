@@ -41,7 +41,8 @@ func (q clusterQuorum) table() [][]string {
 	}
 	state := "epoch " + decimal(q.Epoch) + ", agreed up to offset " + decimal(q.HighWatermark)
 	if q.Leader < 0 {
-		state = "nobody leads: metadata cannot change until most of the voters are there"
+		state = "nobody leads: metadata cannot change until most of the voters are there; " +
+			"if they are lost for good: troupe cluster recover --help"
 	}
 	return append(out, nil, []string{state})
 }

@@ -214,9 +214,13 @@ func (m *move) measure(sizes replicaSizes) {
 // without takes nodes out that the metadata still counts on.
 func (l layout) without(gone []int32) {
 	for at, p := range l.parts {
-		if p.isr = lessNodes(p.isr, gone); slices.Contains(gone, p.leader) {
-			p.leader = -1
-		}
-		l.parts[at] = p
+		l.parts[at] = p.without(gone)
 	}
+}
+
+func (p placed) without(gone []int32) placed {
+	if p.isr = lessNodes(p.isr, gone); slices.Contains(gone, p.leader) {
+		p.leader = -1
+	}
+	return p
 }

@@ -121,7 +121,8 @@ func (t *topicFacts) reasons() (out reasons) {
 	who := t.absent(missing)
 	t.unanswered(&out)
 	if len(leaderless) > 0 {
-		out.note(statusFail, "nobody can read or write "+t.some(leaderless)+": no replica that was in sync is there", "start the nodes that have them; 'troupe topic elect --unclean' does without the records that only they have", who...)
+		out.note(statusFail, "nobody can read or write "+t.some(leaderless)+
+			": no live replica is known to have all committed records", leaderAdvice, who...)
 	}
 	if len(refusing) > 0 {
 		out.note(statusFail, fmt.Sprintf("refuses acks=all (NOT_ENOUGH_REPLICAS) in %s: fewer replicas are in sync than min.insync.replicas, %d", t.some(refusing), t.minISR),
