@@ -21,6 +21,8 @@ type election struct {
 	Result    string  `json:"result" doc:"'would be ...' with --dry-run; empty if it failed"`
 	Error     string  `json:"error,omitempty"`
 	DryRun    bool    `json:"dry_run,omitempty"`
+
+	Candidates []electionCandidate `json:"candidates,omitempty" doc:"with --unclean: the logs before the election"`
 }
 
 type elections []election
@@ -33,15 +35,17 @@ func (all elections) table() [][]string {
 	for _, e := range all {
 		out = append(out, []string{e.Topic, decimal(e.Partition), decimal(e.Leader), nodeList(e.Replicas), nodeList(e.ISR), outcome(e.Result, e.Error, false)})
 	}
-	return out
+	return append(out, all.candidateRows()...)
 }
 
 func (a *app) topicElect() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "elect [TOPIC...]", Short: "Have the preferred replicas lead, or any replica where nobody can",
+		Use: "elect [TOPIC...]", Short: "Run a preferred or unclean leader election",
 		Long: "Have the first replica of each partition lead again, where another one does: of these topics, or of all. Nothing is copied and nothing lost. Brokers do so by\n" +
 			"themselves, too (auto.leader.rebalance.enable).\n\n" +
-			"With --unclean partitions without a leader get any replica that is there, with the records that it has: those that only others have are lost.",
+			"With --unclean a partition without a leader gets the live replica with the highest last leader epoch,\n" +
+			"then the highest log end (below feature level 3: any live replica). Records that it lacks are lost.\n" +
+			"--dry-run lists each candidate and what it would lose.",
 		Example: "  troupe topic elect --dry-run\n  troupe topic elect orders --unclean", ValidArgsFunction: a.completeTopics,
 	}
 	f := cmd.Flags()
@@ -63,7 +67,8 @@ func (a *app) topicElect() *cobra.Command {
 			return planned, c.explain(err)
 		}
 		if *unclean {
-			plan := fmt.Sprintf("give %s any leader that is there; records that it does not have are lost", count(len(planned), "partition"))
+			plan := "run an unclean election for " + count(len(planned), "partition") +
+				"; records that the new leader lacks are lost (--dry-run shows them)"
 			if err := a.confirm(*yes, plan); err != nil {
 				return nil, err
 			}
@@ -74,9 +79,9 @@ func (a *app) topicElect() *cobra.Command {
 
 // planElections are the partitions that want another leader.
 func planElections(ctx context.Context, c *client, topics []string, partitions []int32, unclean bool) (elections, error) {
-	ctx, cancel := c.within(ctx)
+	bounded, cancel := c.within(ctx)
 	defer cancel()
-	l, err := readLayout(ctx, c, topics)
+	l, err := readLayout(bounded, c, topics)
 	if err != nil {
 		return nil, err
 	}
@@ -100,6 +105,9 @@ func planElections(ctx context.Context, c *client, topics []string, partitions [
 				out = append(out, e)
 			}
 		}
+	}
+	if unclean {
+		out.inspect(ctx, newReplicaReader(c, l))
 	}
 	return out, nil
 }
