@@ -14,7 +14,7 @@ import (
 
 func (a *app) cluster() *cobra.Command {
 	return noun("cluster", "See how the nodes of a cluster are, and move what they have", a.clusterInfo(), a.clusterHealth(), a.clusterNodes(), a.clusterQuorum(),
-		a.clusterRecover(),
+		a.clusterRecover(), a.clusterVerify(),
 		a.clusterUpgrade(), a.clusterDrain(), a.clusterRebalance(), a.clusterDecommission(), a.clusterRemoveNode(), a.clusterLogDirs(), a.clusterMoveLogs(), a.clusterDeleteStrays())
 }
 
