@@ -42,9 +42,12 @@
 //	leader-epoch-checkpoint   text: version 0, the number of entries, "epoch startOffset" a line. The only file beside .log that
 //	                   cannot be rebuilt from the whole log once compaction has removed the first batch of an epoch.
 //
+//	txnindex-checkpoint  text, from feature level 3: version 0, then "base entries CRC-32C" for each .txnindex. Open
+//	                   has an index rebuilt that does not begin with those entries. The log opens without this file.
+//
 //	lowered-position   text: version 0, "count offset start segment bytes aborted reset", CRC-32C in hex. Ours; see TruncateTo.
 //
-//	partition.metadata text: version, topic id and, not Kafka's, the quoted topic name. For people and tools only: the directory's name decides.
+//	partition.metadata text: version, topic id and, not Kafka's, the quoted topic name. Another topic's id is ErrCorrupt.
 //	                   Written once there has been data for a while, without a sync: a crash may leave it empty.
 //
 // A log that moves in from another log directory is <topic id>-<partition>-future, and then -whole; see Future. An empty
@@ -73,6 +76,9 @@
 //	                   that lacks one of them is refused.
 //
 //	adoption-checkpoint  text, for people: a directory that has it and no meta.properties is taking over Apache Kafka's data (BeginAdoption).
+//
+//	set-aside/<topic id>-<partition>.<sequence>/  segment files with what a repair or the truncation of committed
+//	                   records took out of a log; see SetAsidePolicy.
 //
 //	flush-journal-0, -1   what small flushes made durable before the segment files were synced; see Journal; format.Frame draws a frame.
 //
@@ -111,10 +117,22 @@
 // disk while a later segment did. Whoever rewrites segments (compaction) therefore keeps the last batch of each, emptied if need be.
 // Kafka does not: see NoteAdopted.
 //
+// Below Position, Open reads the end of each rolled segment, which must be the base of the next. The first segment of a
+// replicated log must not begin above the checkpointed log start. A tail with intact batches behind corrupt ones is
+// refused (ErrTail) or set aside, not deleted.
+//
+// # Repair
+//
+// Repair works on the files, so neither log needs to open. NewPatch finds a Hole: the offsets between two intact
+// batches, and the bytes that lie there. Other replicas serve ReadIntact, and Patch.Add stages the batches whose leader
+// epochs prove that this log had them. With the log closed, Install writes the segment again around the staged batches
+// and renames it into place: a crash leaves the old file or the new one. If no copy exists, an operator accepts the
+// Loss. Source: "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018).
+//
 // # Reading
 //
 // Bytes this process appended were checked before. Bytes found at Open are checked once, by the first reader, before they are served
-// (View.Locate); that a byte rots on the disk after it was checked and evicted from memory shows only in View.Scrub.
+// (View.Locate); that a byte rots on the disk after it was checked and evicted from memory shows only in a scrub.
 //
 // Two ways to look: Locate finds whatever batches there are, LocateRecords, for those who read records, steps over the ones that compaction
 // emptied.

@@ -36,6 +36,13 @@ type Options struct {
 	// Clean says that the marker of a clean shutdown was there: Checkpoint is then the end of the log and nothing is scanned.
 	Clean bool
 
+	// Replicas is the replication factor, for the checks that only the log of a topic partition gets; otherwise 0.
+	Replicas int
+	// KeepTail makes Open fail with ErrTail instead of truncating intact batches.
+	KeepTail bool
+	// Previous is the last View of the log, if this process had it open: all of that must still be there.
+	Previous *View
+
 	// Replay is called by Open for every batch that ends at or after ReplayFrom, in order: the batches producer state needs beyond
 	// its snapshot. The batch is valid during the call. An error ends Open.
 	Replay     func(record.Batch) error
@@ -76,6 +83,8 @@ type shared struct {
 	deleted     atomic.Bool
 	// replacements counts the changes of Replace.
 	replacements atomic.Uint64
+	// txnSumsWritten is the checksum of the lines in the checkpoint of the transaction indexes.
+	txnSumsWritten atomic.Uint32
 	// mu guards the derived files and the removal of segments between a running FlushTask and the actor, which may truncate the log
 	// at the same time: whoever writes or removes checks truncations under it.
 	mu sync.Mutex

@@ -234,8 +234,8 @@ func (v *View) readError(err error) error {
 		return ErrStale
 	case errors.Is(err, errGone):
 		return fmt.Errorf("%w: retention removed the segment", ErrOutOfRange)
-	case v.damaged != nil && !Passing(err) && (!errors.As(err, &c) || path.Ext(c.File) == logSuffix):
-		v.damaged(err)
+	case v.damaged != nil && !Passing(err) && (!errors.As(err, &c) || path.Ext(c.File) == logSuffix || c.InTxnIndex()):
+		v.damaged(v.missingFile(err))
 	}
 	return err
 }

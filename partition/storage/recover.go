@@ -60,6 +60,7 @@ type recovery struct {
 	indexStored bool
 
 	hasEpochs, hasLowered bool
+	hasTxnSums            bool
 	loaded                format.Epochs // what the epoch checkpoint holds
 	swaps                 []foundSegment
 }
@@ -70,6 +71,9 @@ type recovery struct {
 func Open(o Options) (*Log, Recovered, error) {
 	r := &recovery{Log: newLog(o), o: o}
 	if err := r.run(); err != nil {
+		for _, s := range r.all() {
+			s.file.forget()
+		}
 		return nil, r.report, fmt.Errorf("opening log %q: %w", o.Dir, err)
 	}
 	if len(r.report.Notes) > 0 || r.report.TruncatedBytes > 0 {
@@ -90,7 +94,15 @@ func (r *recovery) run() error {
 	if err := r.findEpochs(); err != nil {
 		return err
 	}
-	if r.isClean() {
+	clean := r.isClean()
+	if err := r.checkComplete(clean); err != nil {
+		return err
+	}
+	wrongFrom, err := r.checkTxnSums()
+	if err != nil {
+		return err
+	}
+	if clean {
 		err = r.openClean()
 	} else {
 		err = r.openUnclean()
@@ -102,6 +114,9 @@ func (r *recovery) run() error {
 		return err
 	}
 	if err := r.finish(); err != nil {
+		return err
+	}
+	if err := r.loadTxnSums(wrongFrom); err != nil {
 		return err
 	}
 	if r.o.Replay == nil {
@@ -167,6 +182,8 @@ func (r *recovery) listOne(e env.Entry) error {
 		return r.discard(e.Name)
 	case e.Name == epochsName:
 		r.hasEpochs = true
+	case e.Name == txnSumsName:
+		r.hasTxnSums = true
 	case e.Name == loweredName:
 		r.hasLowered = true
 	case e.Name == partitionMetadataName:
@@ -395,7 +412,7 @@ func (r *recovery) findEpochs() error {
 		}
 		r.epochs, r.loaded = e, e
 	}
-	if p := r.position; p != nil && r.epochs.Before(p.Offset).Last() < p.Epoch {
+	if p := r.position; p != nil && p.Epoch >= 0 && r.epochs.Before(p.Offset).Last() != p.Epoch {
 		r.note("%s lacks epoch %d: scanning everything", epochsName, p.Epoch)
 		r.scanAll, r.epochs = true, format.Epochs{}
 	}

@@ -38,7 +38,13 @@ func (r *recovery) openUnclean() error {
 			Reason: fmt.Sprintf("ends at offset %d, below the durable offset %d", r.end, p.Offset),
 		}
 	}
+	if v := r.o.Previous; v != nil && r.end < v.next {
+		return r.active.corrupt(&damage{r.active.size, fmt.Sprintf("the log ended at offset %d", v.end)}, r.end)
+	}
 	if bad != nil {
+		if err := r.guardTail(after, bad); err != nil {
+			return err
+		}
 		if err := r.cutTail(after, bad); err != nil {
 			return err
 		}
@@ -51,6 +57,9 @@ func (r *recovery) openUnclean() error {
 func (r *recovery) openEmpty() error {
 	if p := r.position; p != nil && p.Offset > r.o.StartOffset {
 		return &Corruption{File: r.dir, Offset: r.o.StartOffset, Reason: fmt.Sprintf("no segment, with durable offset %d", p.Offset)}
+	}
+	if v := r.o.Previous; v != nil && v.end > r.o.StartOffset {
+		return &Corruption{File: r.dir, Offset: v.start, Reason: "all segments are missing"}
 	}
 	r.startAt(r.o.StartOffset)
 	r.report.AbortedFrom = r.end

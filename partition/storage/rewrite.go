@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 
 	"github.com/troupe-broker/troupe/actors/env"
@@ -180,6 +181,7 @@ func (w *Rewrite) Finish(aborted []format.AbortedTxn) (*Replacement, error) {
 	// Until the files have their names the segment lives off what it has open and in memory.
 	s.index.Store(&w.x)
 	s.aborted.Store(int32(len(aborted)))
+	s.abortedSum = crc32.Checksum(txns, castagnoli)
 	s.pending.Store(r)
 	s.synced = true
 	if _, err := s.file.install(w.f); err != nil {

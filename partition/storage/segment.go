@@ -36,6 +36,8 @@ type segment struct {
 	cold *cold
 	// aborted is the number of entries in the .txnindex file.
 	aborted atomic.Int32
+	// abortedSum is the CRC-32C of those entries. It belongs to the actor.
+	abortedSum uint32
 	// lastAborted is at least the offset of the last marker in that file, so that whoever reads behind it need not look; 0 while nobody
 	// knows. A reader sets it only if it is 0: the actor's own is never older than what a reader finds.
 	lastAborted atomic.Int64

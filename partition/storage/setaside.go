@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -79,17 +80,17 @@ func (l *Log) SetAside(from int64) error {
 		}
 		parts = append(parts, part)
 	}
-	return l.setAside(parts)
+	return l.setAside(parts, logSuffix)
 }
 
-func (sh *shared) setAside(parts []excerpt) error {
+func (sh *shared) setAside(parts []excerpt, suffix string) error {
 	if len(parts) == 0 {
 		return nil
 	}
 	fsys := sh.files.fs
 	dir, err := nextSetAside(fsys, sh.dir)
 	if err == nil {
-		if err = copyExcerpts(fsys, dir, parts); err != nil {
+		if err = copyExcerpts(fsys, dir, parts, suffix); err != nil {
 			_ = fsys.RemoveAll(dir) // incomplete, and the log still has everything
 		}
 	}
@@ -100,12 +101,12 @@ func (sh *shared) setAside(parts []excerpt) error {
 	return nil
 }
 
-func copyExcerpts(fsys env.FS, dir string, parts []excerpt) error {
+func copyExcerpts(fsys env.FS, dir string, parts []excerpt, suffix string) error {
 	if err := fsys.Mkdir(dir); err != nil {
 		return err
 	}
 	for _, part := range parts {
-		if err := part.copyTo(fsys, path.Join(dir, offsetName(part.base, logSuffix))); err != nil {
+		if err := part.copyTo(fsys, path.Join(dir, offsetName(part.base, suffix))); err != nil {
 			return err
 		}
 	}
@@ -126,4 +127,56 @@ func (e excerpt) copyTo(fsys env.FS, name string) error {
 		err = to.Sync()
 	}
 	return errors.Join(err, to.Close())
+}
+
+// SetAsideLog durably moves the directory of a closed log, if there is one, to the set-aside folder. Blocks.
+func SetAsideLog(o Options) error {
+	if _, err := o.FS.Stat(o.Dir); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	dir, err := nextSetAside(o.FS, o.Dir)
+	if err == nil {
+		err = o.FS.Rename(o.Dir, dir)
+	}
+	if err != nil {
+		return fmt.Errorf("setting aside %q: %w", o.Dir, err)
+	}
+	newLog(o).log.Warn("records were set aside", "log", o.Dir, "from", o.StartOffset, "copy", dir)
+	return errors.Join(o.FS.SyncDir(setAsideName), o.FS.SyncDir("."))
+}
+
+// SetAsidePolicy says which copies are deleted.
+type SetAsidePolicy struct {
+	// MaxBytes bounds the folder. The oldest copies go first, but never the newest one, nor those that are Needed.
+	MaxBytes int64
+	Needed   map[protocol.TopicPartition]bool
+	// Deleted topics lose all their copies.
+	Deleted map[protocol.TopicID]bool
+}
+
+// Prune applies the policy to a log directory, and returns the copies that it deleted. Blocks.
+func (p SetAsidePolicy) Prune(fsys env.FS) (deleted []string, err error) {
+	copies, err := SetAsideCopies(fsys)
+	total := int64(0)
+	for _, c := range slices.Backward(copies) {
+		if !p.Deleted[c.Partition.Topic] {
+			entries, err := fsys.ReadDir(c.Dir)
+			if err != nil {
+				return deleted, err
+			}
+			newest := total == 0
+			for _, e := range entries {
+				total += e.Size
+			}
+			if newest || total <= p.MaxBytes || p.Needed[c.Partition] {
+				continue
+			}
+		}
+		invariant.Check(path.Dir(c.Dir) == setAsideName, "%q is deleted as a set-aside copy", c.Dir)
+		if err := fsys.RemoveAll(c.Dir); err != nil {
+			return deleted, err
+		}
+		deleted = append(deleted, c.Dir)
+	}
+	return deleted, err
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 func noError(t testing.TB, err error) {
@@ -31,5 +33,25 @@ func TestSetAsideSurvivesTruncationAndPowerLoss(t *testing.T) {
 	}
 	if want := slices.Concat(x.model[2:]...); !bytes.Equal(kept, want) {
 		t.Fatalf("%d bytes were set aside, want %d", len(kept), len(want))
+	}
+}
+
+func TestPruneKeepsTheNewestAndTheNeededCopies(t *testing.T) {
+	x := newFixture(t)
+	x.mustAppend(400)
+	for range 3 {
+		noError(t, x.l.SetAside(0))
+	}
+	for i, policy := range []SetAsidePolicy{
+		{Needed: map[protocol.TopicPartition]bool{x.l.tp: true}},
+		{MaxBytes: 2 * x.l.Size()},
+		{},
+		{MaxBytes: 1 << 20, Deleted: map[protocol.TopicID]bool{x.l.tp.Topic: true}},
+	} {
+		_, err := policy.Prune(x.fs)
+		left, _ := SetAsideCopies(x.fs)
+		if err != nil || len(left) != 3-i || len(left) > 0 && left[0].sequence != i+1 {
+			t.Fatalf("policy %d leaves %v: %v", i, left, err)
+		}
 	}
 }

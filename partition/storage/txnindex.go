@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"sort"
 
@@ -60,12 +61,14 @@ func (l *Log) appendAborted(s *segment, t format.AbortedTxn) error {
 		}
 	}
 	// What a failed write left behind is overwritten by the next one, and counted by nobody.
-	if _, err := f.WriteAt(t.AppendTo(nil), count*format.AbortedSize); err != nil {
+	entry := t.AppendTo(nil)
+	if _, err := f.WriteAt(entry, count*format.AbortedSize); err != nil {
 		return fmt.Errorf("writing %q: %w", name, err)
 	}
 	if s.aborted.Add(1) == 1 {
 		l.dirChanges++
 	}
+	s.abortedSum = crc32.Update(s.abortedSum, castagnoli, entry)
 	s.lastAborted.Store(t.LastOffset)
 	l.abortedDirty = append(l.abortedDirty, s)
 	return nil
@@ -98,6 +101,9 @@ func (l *Log) RebuildAborted(from int64, txns []format.AbortedTxn) error {
 			continue
 		}
 		n, err := s.abortedBefore(from)
+		if s.base >= from {
+			n = 0 // whatever a corrupt entry says
+		}
 		if err == nil || errors.Is(err, ErrCorrupt) {
 			err = l.cutAborted(s, n)
 		}
@@ -123,6 +129,7 @@ func (s *segment) abortedBefore(end int64) (n int32, err error) {
 // cutAborted keeps the first n entries of the index of s, durably.
 func (l *Log) cutAborted(s *segment, n int32) error {
 	s.aborted.Store(n)
+	s.abortedSum = 0
 	f, err := l.files.fs.Open(s.path(txnIndexSuffix), true)
 	if errors.Is(err, fs.ErrNotExist) && n == 0 {
 		return nil
@@ -132,6 +139,9 @@ func (l *Log) cutAborted(s *segment, n int32) error {
 	}
 	defer f.Close()
 	if err := f.Truncate(int64(n) * format.AbortedSize); err != nil {
+		return err
+	}
+	if s.abortedSum, err = s.sumAborted(n); err != nil {
 		return err
 	}
 	return f.Sync()
