@@ -56,6 +56,7 @@ func (h *Host) walk(ctx *actors.Context, w walkStep) {
 	}
 	*cursor = protocol.TopicPartition{}
 	ctx.After(every, w)
+	h.prune.due = true
 	for _, d := range h.dirs {
 		d.due = d.due || d.changed // also what could not be written the last time
 	}

@@ -59,4 +59,10 @@
 //
 // The host owns the per-directory checkpoints (recovery points, log starts, the clean shutdown marker); a partition owns what is
 // in its own directory, through its storage.Log.
+//
+// # Corrupt logs
+//
+// Opening a log, reading it and the background scrub (scrub.go) report corruption to the host. It patches the log with
+// batches of any other replica (patch.go); failing that, the replica leaves the ISR, sets its log aside and fetches it
+// again (repair.go). Corruption beyond the checkpoint gets one round of patching before it counts as a torn tail.
 package partition

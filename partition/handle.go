@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/replica"
 )
@@ -23,6 +24,7 @@ type Handle struct {
 	future  atomic.Pointer[Future]        // the host's
 	doubt   atomic.Pointer[replica.Doubt] // of the last question about who is in sync; it passes to the next Handle of the partition
 	traffic *Traffic
+	fs      env.FS        // of Dir
 	watch   func(*Handle) // of the Table; nil mostly
 }
 

@@ -142,6 +142,9 @@ type hosted struct {
 	restarts    int
 	failedAt    time.Duration // monotonic
 	repairing
+	// previous is the last view of a log that was closed for a repair, until it opens.
+	previous *storage.View
+	lastHole *storage.Hole // patched last
 }
 
 // request is a HostPartitions that is not answered yet.
@@ -176,11 +179,17 @@ type Host struct {
 	move    *move     // to another log directory; nil: none is under way
 	wanting []*hosted // come next; each is there once
 	pace    throttle  // of all moves
+
+	patchRequests map[uint64]*patching // by request id
+	patchJobs     actors.Offloads
+	scrub         scrubbing
+	prune         pruning
 }
 
 // NewHost is the Spec of the partition host. It has one child for every partition it hosts and one flusher for every log directory.
 func NewHost(config HostConfig) actors.Spec {
 	orDefault(&config.RetentionCheck, 5*time.Minute)
+	orDefault(&config.ScrubEvery, 24*time.Hour)
 	orDefault(&config.CheckpointEvery, time.Minute)
 	orDefault(&config.AddPartitionsBackoff, 20*time.Millisecond)
 	if config.RecoveryThreads == nil {
@@ -201,8 +210,9 @@ func orDefault(v *time.Duration, value time.Duration) {
 func newHost(config HostConfig) *Host {
 	h := &Host{
 		config: config, configs: map[protocol.LogConfig]*protocol.LogConfig{}, offset: -1, former: map[protocol.TopicPartition]uint32{},
-		pace:       throttle{rate: config.FutureRate},
-		partitions: btree.NewBTreeGOptions(func(a, b *hosted) bool { return a.tp.Less(b.tp) }, btree.Options{NoLocks: true}),
+		patchRequests: map[uint64]*patching{},
+		pace:          throttle{rate: config.FutureRate},
+		partitions:    btree.NewBTreeGOptions(func(a, b *hosted) bool { return a.tp.Less(b.tp) }, btree.Options{NoLocks: true}),
 	}
 	for _, d := range config.Dirs {
 		h.dirs = append(h.dirs, &logDir{name: d.Name, id: d.ID, fs: d.FS, left: map[protocol.TopicPartition]bool{}})
@@ -231,12 +241,12 @@ func (h *Host) Receive(ctx *actors.Context, msg any) {
 		h.positioned(ctx, m)
 	case *saveStart:
 		h.saveStart(m)
-	case *damaged:
-		h.damaged(ctx, m)
-	case withdraw:
-		h.withdraw(ctx, m.p)
-	case *isrAltered:
-		h.withdrew(ctx, m)
+	case *damaged, withdraw, *isrAltered, patchStep, *protocol.IntactFetched, actors.RequestTimedOut:
+		h.repairing(ctx, m)
+	case scrubPass, scrubStep, scrubbed:
+		h.scrubbing(ctx, m)
+	case pruned:
+		h.prune.running = false
 	case *checkpointed:
 		h.checkpointed(ctx, m)
 	case *logClosed:
@@ -289,6 +299,7 @@ func (h *Host) EndTurn(ctx *actors.Context) {
 		h.startCheckpoint(ctx, d)
 		h.startJournal(ctx, d)
 	}
+	h.startPruning(ctx)
 	h.leave(ctx)
 }
 
@@ -308,6 +319,7 @@ func (h *Host) start(ctx *actors.Context) {
 	}
 	h.startWalks(ctx)
 	h.startCleaner(ctx)
+	h.planScrub(ctx, min(scrubDelay, h.config.ScrubEvery))
 }
 
 // scanAll reads the directories, once there is metadata to hold them against: a node whose metadata cannot be read leaves its directories as
@@ -370,6 +382,7 @@ func (h *Host) hostPartitions(ctx *actors.Context, m *protocol.HostPartitions) {
 			h.lead(ctx, &replicas[i], r)
 		}
 		for _, tp := range m.Drop {
+			h.prune.topicDeleted(tp.Topic)
 			h.drop(ctx, tp, topicDeleted, r)
 		}
 		for _, tp := range m.Moved {
@@ -553,7 +566,8 @@ func (h *Host) spawn(ctx *actors.Context, p *hosted, o *opened) {
 	p.handle, p.state, p.leads = a.handle, serves, 0
 	p.closedClean = false
 	p.showFuture(nil)
-	h.repaired(p, a)
+	h.repaired(ctx, p, a)
+	p.start = min(p.start, a.log.StartOffset()) // if the checkpoint was wrong
 	p.moveTo(&positioned{position: a.log.Position(), start: a.log.StartOffset(), hw: p.hw})
 	h.change(ctx, p.dir)
 	if h.config.OnRecovered != nil {

@@ -263,6 +263,9 @@ func (k *keeper) naming(ctx *actors.Context) func() {
 // report tells the host how far the log is durable. A flush that ran already when the housekeep came leaves a rest for the next one.
 func (k *keeper) report(ctx *actors.Context) {
 	k.reporting = false
+	if save := k.txnIndexCheckpoint(k.log, ctx.Logger()); save != nil {
+		ctx.Offload(func() any { save(); return nil })
+	}
 	p := k.position(ctx)
 	ctx.Send(k.host, &p)
 	if k.log.FlushedOffset() < k.log.EndOffset() {

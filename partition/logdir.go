@@ -276,14 +276,16 @@ func (h *Host) startOpening(ctx *actors.Context, d *logDir) {
 				d.tookJournal(p)
 				continue
 			}
+			if p.remedy.refetch != nil {
+				p.lowered = p.successor()
+			}
 			jobs = append(jobs, opening{
 				tp: p.tp, lead: p.lead, config: p.config, create: p.create, newer: p.create && h.mayHide(d, p.tp),
 				clean: d.clean && p.incarnation == 0 || p.closedClean, checkpoint: p.known, start: p.start, hw: p.committed(), journal: p.journal, lowered: p.lowered,
 				incarnation: p.incarnation + 1, doubt: p.doubt(),
+				remedy: p.remedy, previous: p.previous, keepTail: h.canPatch(p) && !p.remedy.tornTail,
 			})
-			if p.reopens {
-				jobs[len(jobs)-1].damage = p.damage
-			}
+			p.remedy.patch = nil // installed once, also if the log must be opened again
 		}
 		if d.queue = d.queue[n:]; len(d.queue) == 0 {
 			d.queue = nil
@@ -377,6 +379,7 @@ func (h *Host) dropRemains(ctx *actors.Context, gone []protocol.TopicID, r *requ
 	topics := make(map[protocol.TopicID]bool, len(gone))
 	for _, id := range gone {
 		topics[id] = true
+		h.prune.topicDeleted(id)
 	}
 	for _, d := range h.dirs {
 		for _, f := range d.sorted() {

@@ -35,7 +35,9 @@ type opening struct {
 
 	incarnation int            // that it will be
 	doubt       *replica.Doubt // of the one before; may be nil
-	damage      error          // the log is cut before this, for nobody relies on the replica; nil: it is not
+	remedy
+	previous *storage.View // for storage.Options, as is keepTail
+	keepTail bool
 }
 
 // opened is its result: an actor that nobody has met, or why there is none.
@@ -146,7 +148,16 @@ func openOne(p *place, logger *slog.Logger, o *opening) (l openLog, err error) {
 	options := storage.Options{
 		Dir: storage.DirName(o.tp), Config: *o.config, FS: p.fs, Files: p.files, Checkpoint: o.checkpoint, StartOffset: o.start,
 		Clean: o.clean, Unsaved: o.incarnation > 1, DeferSync: true, Journal: o.journal, Logger: logger, Lowered: o.lowered,
-		Damaged: func(err error) { p.system.Send(p.host, &damaged{err, o.tp, o.incarnation}) },
+		Damaged:  func(err error) { p.system.Send(p.host, &damaged{err, o.tp, o.incarnation}) },
+		Replicas: len(o.lead.Replicas), KeepTail: o.keepTail, Previous: o.previous,
+	}
+	if o.refetch != nil {
+		return openToRefetch(options, o)
+	}
+	if o.patch != nil {
+		if err := o.patch.Install(); err != nil { // the corruption is found again
+			logger.Warn("cannot install a patch", "partition", o.tp.String(), "error", err)
+		}
 	}
 	if o.create {
 		l.log, err = storage.Create(options)
@@ -154,16 +165,13 @@ func openOne(p *place, logger *slog.Logger, o *opening) (l openLog, err error) {
 	if !o.create || errors.Is(err, fs.ErrExist) { // it exists if an earlier attempt to create it found the disk full
 		l.log, l.recovered, err = storage.Open(options)
 	}
-	if o.damage != nil && (errors.Is(err, storage.ErrCorrupt) || errors.Is(err, fs.ErrNotExist)) {
-		l.log, err = beginAnew(options)
-	}
 	if err != nil {
 		return l, err
 	}
-	l.revived, err = restoreProducers(l.log, &l.recovered, logger)
-	if o.damage != nil && (err == nil || errors.Is(err, storage.ErrCorrupt)) {
-		l.revived, err = cutDamage(l.log, o.damage, logger)
+	if o.txnIndexes {
+		l.recovered.AbortedFrom = 0
 	}
+	l.revived, err = restoreProducers(l.log, &l.recovered, logger)
 	if err != nil {
 		_ = l.log.Close(false) // only lets go of its files
 		return l, err
@@ -171,13 +179,16 @@ func openOne(p *place, logger *slog.Logger, o *opening) (l openLog, err error) {
 	if o.config.Durability == protocol.DurabilityOS && !l.recovered.Clean {
 		l.producers.Distrust()
 	}
+	if save := p.txnIndexCheckpoint(l.log, logger); save != nil {
+		save()
+	}
 	return l, nil
 }
 
 // newReplicaActor is the actor of an open log, with a View that can be served from at once.
 func newReplicaActor(p *place, o *opening, l *openLog) *replicaActor {
 	handle := NewHandle(o.tp, o.lead.TopicName, actors.PID{}, &View{LeaderEpoch: protocol.NoLeaderEpoch})
-	handle.Dir = p.dir
+	handle.Dir, handle.fs = p.dir, p.fs
 	handle.doubt.Store(o.doubt)
 	a := &replicaActor{
 		following: following{committed: o.hw, begunIn: protocol.NoLeaderEpoch, matchedEpoch: protocol.NoLeaderEpoch},

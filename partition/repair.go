@@ -2,20 +2,25 @@ package partition
 
 import (
 	"errors"
+	"io/fs"
 	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/invariant"
+	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
-// A replica that cannot read a batch of its log gets it from another one. What it has counts for others as long as the controller says so: it could be
-// made leader with what is left while it repairs. So the host first asks that it count for nothing (protocol.InSyncChange.Unfit), which also makes another
-// replica the leader. The leader epoch rises with that, and the replica hears of the new one only when its log was cut before the damage and opened again:
-// nobody relied, in that epoch, on what it had before. Then it follows like one that was away. While nobody else is in sync it stays as it is: the damaged
-// batch cannot be read, all others can.
+// A replica with a corrupt or missing batch first tries to patch its log with the batches of other replicas (patch.go).
+// That removes nothing, so it needs neither a leader nor the controller.
+//
+// If that fails, or below feature level 3, it sets its log aside from the corruption on and fetches it from the leader.
+// It must not be elected with what is left, so the host first withdraws it from the ISR (InSyncChange.Unfit). That
+// raises the leader epoch, and the replica learns the new one only after the truncation: in that epoch nothing relied
+// on what it had before. While the controller refuses, an open log serves its other batches and patching is retried.
 //
 // A replica whose disk fails asks the same, as it would have to lead when nobody sees that it cannot. It stays offline until the node restarts: from the disk
 // nothing can be expected, and what it holds may be all there is one day.
@@ -34,6 +39,18 @@ type repairing struct {
 	// reopens says that the actor ends to have its log cut; refill is where the log ended then, and is to end again.
 	reopens bool
 	refill  int64
+	remedy  remedy // with reopens
+
+	patching      *patching
+	indispensable bool // the controller has refused: no other replica is known to have all committed records
+}
+
+// remedy is what the next opening of a log does about its corruption. At most one field is set.
+type remedy struct {
+	patch      *storage.Patch
+	refetch    error // the log is set aside from this corruption on; the replica has withdrawn
+	tornTail   bool  // no replica could repair the tail, which is set aside
+	txnIndexes bool  // they are rebuilt
 }
 
 type (
@@ -50,6 +67,23 @@ type (
 // errRepair ends an actor whose log is to be cut.
 var errRepair = errors.New("a damaged batch is fetched again from another replica")
 
+func (h *Host) repairing(ctx *actors.Context, msg any) {
+	switch m := msg.(type) {
+	case *damaged:
+		h.damaged(ctx, m)
+	case withdraw:
+		h.withdraw(ctx, m.p)
+	case *isrAltered:
+		h.withdrew(ctx, m)
+	case patchStep:
+		h.patchStep(ctx, m)
+	case *protocol.IntactFetched:
+		h.intactFetched(ctx, m)
+	case actors.RequestTimedOut:
+		h.intactFetched(ctx, &protocol.IntactFetched{Answer: protocol.Answer{ID: m.ID}})
+	}
+}
+
 // damaged takes the word of a reader.
 func (h *Host) damaged(ctx *actors.Context, m *damaged) {
 	p, ok := h.partitions.Get(&hosted{tp: m.tp})
@@ -63,13 +97,21 @@ func (h *Host) damaged(ctx *actors.Context, m *damaged) {
 		}
 		return
 	}
+	if found.InTxnIndex() {
+		if p.damage == nil {
+			ctx.Logger().Error("rebuilding a corrupt transaction index", "topic", p.lead.TopicName, "error", found)
+			h.countDamage()
+			h.reopenWith(ctx, p, remedy{txnIndexes: true})
+		}
+		return
+	}
 	if errors.As(p.damage, &before) {
 		if found.Offset < before.Offset {
 			p.damage = found
 		}
 		return
 	}
-	next := "the batch cannot be read until retention removes it, for no other replica is in sync"
+	next := p.repairAdvice()
 	if backed {
 		next = "it is fetched again from another replica"
 	}
@@ -80,11 +122,24 @@ func (h *Host) damaged(ctx *actors.Context, m *damaged) {
 
 // mend begins the repair of a replica: one that serves, or one that cannot because of its log or the disk.
 func (h *Host) mend(ctx *actors.Context, p *hosted, damage error) {
-	if p.damage == nil && errors.Is(damage, storage.ErrCorrupt) && h.config.OnDamage != nil {
-		h.config.OnDamage(false)
+	corrupt := errors.Is(damage, storage.ErrCorrupt)
+	if p.damage == nil && corrupt && !errors.Is(damage, storage.ErrTail) {
+		h.countDamage()
 	}
 	p.damage = damage
+	if corrupt && h.canPatch(p) || errors.Is(damage, storage.ErrTail) {
+		p.patching = &patching{p: p}
+		h.findHole(ctx, p.patching)
+		ctx.After(withdrawAgain, withdraw{p}) // another replica leads during a long repair
+		return
+	}
 	h.withdraw(ctx, p)
+}
+
+func (h *Host) countDamage() {
+	if h.config.OnDamage != nil {
+		h.config.OnDamage(false)
+	}
 }
 
 // withdraw asks the controller that a replica count for nothing.
@@ -94,6 +149,9 @@ func (h *Host) withdraw(ctx *actors.Context, p *hosted) {
 	}
 	if len(p.lead.Replicas) < 2 || !errors.Is(p.damage, storage.ErrCorrupt) && !slices.Contains(p.lead.ISR, h.config.Node) {
 		return // there is nobody, or nobody relies on it
+	}
+	if errors.Is(p.damage, storage.ErrTail) || p.state == serves && p.patching.promising() {
+		return
 	}
 	var c *storage.Corruption
 	if p.state == serves && errors.As(p.damage, &c) && c.Offset < p.handle.View().LogStartOffset { // retention was faster; if not, the next reader says so
@@ -116,6 +174,7 @@ func (h *Host) withdrew(ctx *actors.Context, m *isrAltered) {
 	}
 	held := p.held
 	p.asked, p.held = false, false
+	p.indispensable = m.code == protocol.EligibleLeadersNotAvailable
 	if p.agreed, p.agreedIn = m.code == protocol.None, m.epoch; !p.agreed {
 		ctx.After(withdrawAgain, withdraw{p})
 	}
@@ -135,32 +194,59 @@ func (h *Host) repairs(ctx *actors.Context, p *hosted) bool {
 	case p.asked:
 		p.held = true
 		return true
-	case !p.agreed || p.lead.LeaderEpoch <= p.agreedIn:
-		return false
-	}
-	if p.agreed = false; p.lead.Leader == h.config.Node || !errors.Is(p.damage, storage.ErrCorrupt) { // it leads after an unclean election: there was nobody else
-		return false
-	}
-	ctx.Logger().Warn("a damaged log is cut and fetched again", slog.String("topic", p.lead.TopicName), slog.String("partition", p.tp.String()),
-		slog.Int64("leader", int64(p.lead.Leader)), slog.Any("damage", p.damage))
-	p.reopens = true
-	if p.state == serves {
-		p.refill = p.handle.View().LogEndOffset
-		ctx.Send(p.handle.PID, failLog{err: errRepair})
+	case p.patching.installable():
+		patch := p.patching.patch
+		ctx.Logger().Warn("patching a corrupt log", "topic", p.lead.TopicName, "partition", p.tp.String(),
+			"from", patch.Hole.From, "until", patch.Next())
+		p.start, p.lastHole = max(p.start, patch.StartOffset()), new(patch.Hole)
+		h.reopenWith(ctx, p, remedy{patch: patch})
 		return true
+	case !p.agreed || p.lead.LeaderEpoch <= p.agreedIn || p.patching.promising():
+		return false
 	}
-	p.state = opens
-	h.reopen(ctx, &reopen{p})
+	if p.agreed = false; slices.Contains(p.lead.ISR, h.config.Node) || !errors.Is(p.damage, storage.ErrCorrupt) {
+		return false // an unclean election has put it back into the ISR, or the disk has failed
+	}
+	ctx.Logger().Warn("setting a corrupt log aside to fetch it again",
+		slog.String("topic", p.lead.TopicName), slog.String("partition", p.tp.String()),
+		slog.Int64("leader", int64(p.lead.Leader)), slog.Any("damage", p.damage))
+	h.reopenWith(ctx, p, remedy{refetch: p.damage})
 	return true
 }
 
-// repaired is called when a log was cut and opened.
-func (h *Host) repaired(p *hosted, a *replicaActor) {
-	if p.reopens {
-		a.refill = max(p.refill, 1)
-		p.repairing = repairing{}
-		delete(p.dir.found, p.tp) // a directory that was missing
+// reopenWith closes the log if it is open, and opens it with a remedy.
+func (h *Host) reopenWith(ctx *actors.Context, p *hosted, r remedy) {
+	invariant.Check(r.refetch == nil || p.lead.LeaderEpoch > p.agreedIn && p.lead.Leader != h.config.Node,
+		"%v is truncated for a repair without having withdrawn", p.tp)
+	p.reopens, p.remedy = true, r
+	if p.state == serves {
+		p.refill = p.handle.View().LogEndOffset
+		ctx.Send(p.handle.PID, failLog{err: errRepair})
+		return
 	}
+	p.state = opens
+	h.reopen(ctx, &reopen{p})
+}
+
+// repaired is called when a log has opened.
+func (h *Host) repaired(ctx *actors.Context, p *hosted, a *replicaActor) {
+	if !p.reopens {
+		if p.patching != nil && !p.asked { // it is of the log before; the next reader begins again
+			p.repairing = repairing{}
+		}
+		p.patching = nil
+		return
+	}
+	if p.remedy.refetch != nil {
+		a.refill = max(p.refill, 1)
+	} else if !errors.Is(p.damage, storage.ErrTail) {
+		a.reportRepaired(ctx)
+	}
+	if !p.remedy.txnIndexes { // there may be more corruption behind what was repaired
+		h.queueScrub(ctx, p)
+	}
+	p.repairing, p.previous = repairing{}, nil
+	delete(p.dir.found, p.tp) // a directory that was missing
 }
 
 // refilled is called when the log has grown by what its leader sent.
@@ -169,42 +255,61 @@ func (a *replicaActor) refilled(ctx *actors.Context) {
 		return
 	}
 	a.refill = 0
+	a.reportRepaired(ctx)
+}
+
+func (a *replicaActor) reportRepaired(ctx *actors.Context) {
 	ctx.Logger().Warn("a damaged log is whole again", slog.String("topic", a.handle.TopicName), slog.String("partition", a.handle.Partition.String()))
 	if a.onDamage != nil {
 		a.onDamage(true)
 	}
 }
 
-// beginAnew replaces a log that cannot even be opened by an empty one.
-func beginAnew(o storage.Options) (*storage.Log, error) {
-	if err := deleteLog(o.FS, nil, o.Dir); err != nil {
-		return nil, err
+// openToRefetch opens the log of a replica that has withdrawn, without what lies at or after the corruption. If that
+// part cannot be separated, the whole log is set aside. So is a compacted one: the leader may have removed the
+// tombstones for its older records.
+func openToRefetch(options storage.Options, o *opening) (l openLog, err error) {
+	options.KeepTail, options.Previous = false, nil
+	if c := (*storage.Corruption)(nil); errors.As(o.refetch, &c) && !o.config.Compact {
+		if l.log, l.recovered, err = storage.Open(options); err == nil {
+			if err = l.truncateAt(c, options.Logger); err == nil {
+				return l, nil
+			}
+			options.Lowered = max(options.Lowered, l.log.Position().Lowered+1)
+			_ = l.log.Close(false) // only releases its files
+		}
+		if !errors.Is(err, storage.ErrCorrupt) && !errors.Is(err, fs.ErrNotExist) {
+			return l, err
+		}
 	}
-	o.Checkpoint, o.Journal = nil, nil
-	return storage.Create(o)
+	if mutation.Is(mutation.RepairDiscardsCopy) {
+		err = deleteLog(options.FS, nil, options.Dir)
+	} else {
+		err = storage.SetAsideLog(options)
+	}
+	if err != nil {
+		return l, err
+	}
+	l = openLog{}
+	if l.log, err = storage.Create(options); err == nil {
+		l.revived, err = reviveProducers(l.log, options.Logger)
+	}
+	return l, err
 }
 
-// cutDamage ends a log before what is damaged, and before whatever else the producers cannot be restored from. If the place cannot even be found the whole
-// segment goes, or the whole log.
-func cutDamage(log *storage.Log, damage error, logger *slog.Logger) (revived, error) {
-	for {
-		start, c := log.StartOffset(), (*storage.Corruption)(nil)
-		err := error(storage.ErrCorrupt)
-		if errors.As(damage, &c) {
-			if err = log.TruncateTo(max(c.Offset, start)); errors.Is(err, storage.ErrCorrupt) {
-				err = log.TruncateTo(max(c.Segment, start))
-			}
-		}
-		if errors.Is(err, storage.ErrCorrupt) {
-			err = log.Restart(start, nil)
-		}
-		if err != nil {
-			return revived{}, err
-		}
-		producers, err := reviveProducers(log, logger)
-		if !errors.Is(err, storage.ErrCorrupt) || log.EndOffset() == start {
-			return producers, err
-		}
-		damage = err
+func (l *openLog) truncateAt(c *storage.Corruption, logger *slog.Logger) (err error) {
+	offset := max(c.Offset, l.log.StartOffset())
+	if !mutation.Is(mutation.RepairDiscardsCopy) {
+		err = l.log.SetAside(offset)
 	}
+	if err == nil {
+		err = l.log.TruncateTo(offset)
+	}
+	if err == nil {
+		l.revived, err = restoreProducers(l.log, &l.recovered, logger)
+	}
+	if err == nil && l.log.Config().Durability == protocol.DurabilityOS && !l.recovered.Clean {
+		l.producers.Distrust()
+	}
+	return err
 }

@@ -10,10 +10,13 @@ import (
 //
 // There is no way for protocol.ForgetAwait: whoever waits on another node does so by FetchRecords (NewReader), and the reader here parks.
 func NewRouter(table *Table) actors.Spec {
-	return actors.Spec{Name: "partition-router", New: func() actors.Actor { return &router{table} }}
+	return actors.Spec{Name: "partition-router", New: func() actors.Actor { return &router{table: table} }}
 }
 
-type router struct{ table *Table }
+type router struct {
+	table *Table
+	reads int // for FetchIntact, running
+}
 
 // Receive implements actors.Actor.
 func (r *router) Receive(ctx *actors.Context, msg any) {
@@ -26,6 +29,11 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 		r.pass(ctx, m.Partition, m)
 	case *protocol.DescribeProducers:
 		r.pass(ctx, m.Partition, m)
+	case *protocol.FetchIntact:
+		r.fetchIntact(ctx, m)
+	case intactRead:
+		r.reads--
+		ctx.Send(m.to, m.response)
 	case actors.Refusable:
 		ctx.Send(m.Refused(actors.RefusedUnknown))
 	}

@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"log/slog"
+
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -84,8 +86,12 @@ func (k *keeper) close(ctx *actors.Context) {
 	if k.unnamed && k.nameAtClose && log.EndOffset() > 0 {
 		name = k.naming(ctx)
 	}
+	save := k.txnIndexCheckpoint(log, ctx.Logger())
 	ctx.Offload(func() any {
 		name()
+		if save != nil {
+			save()
+		}
 		out.err = closeClean(log, producers)
 		out.position, out.start = log.Position(), log.StartOffset()
 		return out
@@ -102,4 +108,17 @@ func closeClean(log *storage.Log, producers []byte) error {
 		return nil
 	}
 	return writeSnapshot(log, end, producers)
+}
+
+// txnIndexCheckpoint returns the blocking work of updating that file, or nil. The log works without it.
+func (p *place) txnIndexCheckpoint(log *storage.Log, logger *slog.Logger) func() {
+	save := log.TxnIndexCheckpoint()
+	if save == nil || !p.atLevel3() {
+		return nil
+	}
+	return func() {
+		if err := save(); err != nil {
+			logger.Warn("cannot update txnindex-checkpoint", "dir", log.Dir(), "error", err)
+		}
+	}
 }

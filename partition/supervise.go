@@ -57,6 +57,7 @@ func (h *Host) terminated(ctx *actors.Context, m actors.Terminated) {
 		h.drops--
 		h.doom(ctx, p)
 	case p.state == serves && p.reopens:
+		p.previous = p.log.View()
 		p.state = opens
 		h.reopen(ctx, &reopen{p})
 	case p.state == serves && m.Cause != nil:
@@ -140,12 +141,16 @@ func (h *Host) quiesced(ctx *actors.Context, m *quiesced) {
 // giveUp leaves a partition offline until the node restarts, or its log is made whole. It stays in the Table, where everybody can see why. If others have
 // it, one of them leads.
 func (h *Host) giveUp(ctx *actors.Context, p *hosted, err error) {
-	if p.incarnation > 0 {
+	corrupt := errors.Is(err, storage.ErrCorrupt)
+	if corrupt {
+		err = fmt.Errorf("%w; %s", err, p.repairAdvice())
+	}
+	if p.incarnation > 0 && (!corrupt || !p.reopens) {
 		ctx.Send(p.dir.place.flusher, keepJournal{})
 		p.dir.suspected, p.dir.changed, p.dir.due = true, true, true
 	}
 	h.takeOffline(ctx, p, err)
-	if p.reopens { // it was made whole, and still cannot be used
+	if p.remedy.refetch != nil { // it was truncated or replaced, and still cannot be used
 		err = errors.New(err.Error())
 	}
 	p.repairing = repairing{}
@@ -175,7 +180,7 @@ func (h *Host) takeOffline(ctx *actors.Context, p *hosted, err error) {
 	v := &View{Err: fault.Code, Reason: fault.Reason, Config: p.config, LeaderEpoch: p.lead.LeaderEpoch}
 	doubt := p.doubt()
 	p.handle = NewHandle(p.tp, p.lead.TopicName, actors.PID{}, v)
-	p.handle.Dir = p.dir.name
+	p.handle.Dir, p.handle.fs = p.dir.name, p.dir.fs
 	p.handle.doubt.Store(doubt)
 	h.fresh = append(h.fresh, p.handle)
 	h.lost = append(h.lost, p.handle)
