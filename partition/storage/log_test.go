@@ -221,7 +221,7 @@ func TestLogReturnsWhatWasAppended(t *testing.T) {
 	}
 }
 
-func TestLogSurvivesCleanRestartUnread(t *testing.T) {
+func TestCleanRestartReadsOnlyTheEndsOfRolledSegments(t *testing.T) {
 	x := newFixture(t)
 	for range 30 {
 		x.mustAppend(100, 200)
@@ -239,7 +239,7 @@ func TestLogSurvivesCleanRestartUnread(t *testing.T) {
 		return 0, nil
 	}
 	r := x.reopen(o)
-	if !r.Clean || r.Batches > 0 || reads > 0 || len(r.Notes) > 0 {
+	if !r.Clean || r.Batches > 0 || reads != x.l.Segments()-1 || len(r.Notes) > 0 {
 		t.Fatalf("a clean start read %d times: %+v", reads, r)
 	}
 	x.check()
