@@ -69,6 +69,7 @@ type inode struct {
 
 	// Of a file.
 	cache, medium image
+	reserved      int64 // bytes; see file.Reserve
 	// ghost marks pages whose write-back failed: the kernel calls them clean, the medium does not have them. Nil mostly.
 	ghost []bool
 	// untold is the process whose SyncAll has made ghosts, of which its next Sync of the file is still to tell. A later one hears nothing, as when the
@@ -268,6 +269,7 @@ func (n *inode) walk(name string, f func(name string, n *inode)) {
 // Used counts the bytes of all pages.
 func (d *Disk) Used() (bytes int64) {
 	d.root.walk("", func(_ string, n *inode) {
+		bytes += n.reserved
 		for _, p := range n.cache.pages {
 			if p != nil {
 				bytes += pageSize

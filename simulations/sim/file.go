@@ -70,13 +70,19 @@ func (h *file) WritevAt(bufs [][]byte, off int64) (n int64, err error) {
 	return n, err
 }
 
-// Reserve implements env.File. Blocks are not simulated.
-func (h *file) Reserve(int64, int64) error { return nil }
+// Reserve implements env.File. Reserved blocks are simulated only until the first write to a file.
+func (h *file) Reserve(_, length int64) error {
+	if d := h.f.d; len(h.n.cache.pages) == 0 && (d.Capacity == 0 || d.Used()+length <= d.Capacity) {
+		h.n.reserved = length
+	}
+	return nil
+}
 
 // put writes as much as the space allows.
 func (h *file) put(b []byte, off int64) (int, error) {
 	d := h.f.d
 	d.world.Trace.Bytes(b)
+	h.n.reserved = 0
 	fit := len(b)
 	if d.Capacity > 0 {
 		fit = h.fitting(len(b), off)
