@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"testing"
+
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 // backup copies the directory of a member, and returns the function that restarts the member from the copy.
@@ -62,5 +64,13 @@ func TestFounderWithAStaleQuorumStateDoesNotLeadAlone(t *testing.T) {
 	}
 	if n.open(); len(n.Voters()) == 1 {
 		t.Error("it is the only voter again")
+	}
+}
+
+func TestOnlyVoterDetectsAnotherLeader(t *testing.T) {
+	n := newGroup(t, 1).leader()
+	heartbeat := &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(2)), Term: new(n.Status().Term)}
+	if err := n.admit(heartbeat); !errors.Is(err, ErrLost) {
+		t.Errorf("got %v", err)
 	}
 }

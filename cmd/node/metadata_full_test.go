@@ -26,3 +26,14 @@ func TestVoterWithAFullDiskDoesNotBlockTheOthers(t *testing.T) {
 	c.ready(full)
 	c.same()
 }
+
+func TestNodeStartsOnAFullDisk(t *testing.T) {
+	f := newFleet(t, 1)
+	s := f.ships[0]
+	for range 5 { // the first start, and one for each file of the reserve
+		s.boot(1)
+		f.ready(s)
+		s.Process().Kill()
+		s.Disk.Capacity = s.Disk.Used()
+	}
+}

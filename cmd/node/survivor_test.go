@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/storage"
 )
 
 // recoverInto rebuilds the cluster on a stopped node, or follows the given one, and returns the new cluster id.
@@ -61,4 +62,22 @@ func TestRecoveryFromStaleMetadataFencesOldVotersAndKeepsEveryRecord(t *testing.
 	c.ready(c.ships...)
 	c.whole()
 	c.votes(c.ships[1])
+}
+
+func TestRecoveredNodeKeepsAReplicaThatItsMetadataAssignsElsewhere(t *testing.T) {
+	f := newFleet(t, 2)
+	for _, s := range f.ships {
+		s.boot(2)
+	}
+	f.ready(f.ships...)
+	s := f.ships[0]
+	moved := protocol.TopicPartition{Topic: s.create("t", 2).ID}
+	if s.node.Table().Get(moved) != nil {
+		moved.Partition = 1
+	}
+	s.Process().Kill()
+	s.noError(s.Disk.Inspect("logs").Mkdir(storage.DirName(moved)))
+	s.recoverInto("")
+	s.boot(0)
+	f.until("a stray", func() bool { return s.ready && len(s.node.Table().Strays()) == 1 })
 }
