@@ -12,7 +12,7 @@
 //
 // A partition is led by a live member of its in-sync set, and live ones alone are in the set, wherever it has one. Whatever changes which brokers are live
 // is followed by Settle, in the same entry: fencing, letting in, controlled shutdown. Leaders ask for other sets with AlterPartitions. If no member is live
-// the set stays as it is, with its leader: whoever of it is back first leads. So a partition with one replica never changes when its broker comes and goes.
+// the set stays as it is, with its leader: the first verified member to return leads. So a partition with one replica never changes when its broker comes and goes.
 //
 // A replica that cannot read its log asks to be taken out by itself, with a new leader epoch (withdraw): what it cuts off then is relied on by nobody.
 //
@@ -20,6 +20,13 @@
 // sync is live. They are no longer eligible once enough are in sync, or min.insync.replicas is made smaller, or a crash took back what they had.
 //
 // A crash takes back the end of logs of durability=os, and nothing that counted of those of durability=disk: a member of the latter stays one.
+//
+// # Comparing logs
+//
+// A disk can be rolled back while its broker is down. So from image.LevelRecovery on, a member of the ISR or ELR that
+// restarts without proof of a clean shutdown is unverified until a leader adds it to the ISR again. If no verified
+// member is live, the partition loses its leader, the replicas report their logs (Now.Logs), and recovery.go elects one
+// that has every committed record. A follower that refuses to truncate starts the same election.
 //
 // # Who has a partition
 //
