@@ -155,10 +155,13 @@ func (k *keeper) hear(ctx *actors.Context) {
 	}
 	linked := map[protocol.NodeID]bool{k.node: true}
 	for _, s := range k.peer.Stats() {
-		linked[s.Node] = true
+		linked[s.Node] = linked[s.Node] || s.Up
 	}
 	var next *membership.Member // the first after the one looked at last, or else the first
 	for _, m := range k.hints.Members() {
+		if n := k.dialed[m.Node]; n != nil && n.Peer == m.Address {
+			continue // its link dials that address
+		}
 		if !linked[m.Node] && m.Address != "" && (next == nil || next.Node <= k.looked && m.Node > k.looked) {
 			next = &m
 		}

@@ -55,8 +55,8 @@ type link struct {
 	line
 	node    protocol.NodeID // NoNode: whoever is at the address; then the hub is told, and the link ends
 	address string
-	hub     actors.PID // of such a link
-	once    bool       // such a link ends with the first attempt
+	hub     actors.PID
+	once    bool // such a link ends with the first attempt
 
 	phase    phase
 	greeting *greeting
@@ -187,6 +187,9 @@ func (l *link) end(ctx *actors.Context, err error) {
 		return
 	}
 	l.tell(ctx, Changed{Node: l.node, End: why.End, Why: why.Reason})
+	if l.node != protocol.NoNode && why.End != EndedStopping {
+		ctx.Send(l.hub, linkFailed{l.node, l.address})
+	}
 	if atOnce {
 		l.pause = redialSoon
 		ctx.Send(ctx.Self(), redial{})
@@ -285,9 +288,10 @@ func (l *link) Receive(ctx *actors.Context, msg any) {
 		}
 		ctx.After(tickInterval, tick{})
 	case moved:
-		l.address, l.pause = m.address, 0
-		if l.phase == apart {
-			l.dial(ctx)
+		l.move(ctx, m.address)
+	case located:
+		if l.phase != together && l.address != m.address {
+			l.move(ctx, m.address)
 		}
 	case actors.Stopping:
 		if l.phase != apart {
@@ -300,6 +304,14 @@ func (l *link) Receive(ctx *actors.Context, msg any) {
 func (l *link) EndTurn(ctx *actors.Context) {
 	if l.flush(ctx, l.phase == together, l.encode); l.parted() {
 		l.end(ctx, l.parting)
+	}
+}
+
+// move sets the address for the next attempt, which starts at once if the link is waiting for it.
+func (l *link) move(ctx *actors.Context, address string) {
+	l.address, l.pause = address, 0
+	if l.phase == apart {
+		l.dial(ctx)
 	}
 }
 
@@ -356,7 +368,7 @@ func (l *link) greet(ctx *actors.Context, f frame) {
 		return
 	}
 	if done && l.node == protocol.NoNode {
-		ctx.Send(l.hub, found{connect{node: l.greeting.peer.Node, address: l.address}})
+		ctx.Send(l.hub, located{connect{node: l.greeting.peer.Node, address: l.address}})
 		l.sought(ctx, Sought{Address: l.address, Node: l.greeting.peer.Node})
 		l.parting = errStopping
 		return

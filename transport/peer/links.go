@@ -115,6 +115,7 @@ func (l *Links) Connect(node protocol.NodeID, address string) {
 }
 
 // Seek finds out which node is at an address, for as long as it takes, and keeps a link to it from then on. Nothing comes of the node's own address.
+// A node seeks at every address of a name that has several.
 func (l *Links) Seek(address string) { l.sys.Send(l.hub, seek{address: address}) }
 
 // Look is Seek with one attempt, of which nobody hears if it fails: for addresses that may be wrong.
@@ -160,7 +161,7 @@ type (
 		address string
 		once    bool
 	}
-	// found is a node that was sought, or that came by itself and can be reached.
+	// found is a node that came by itself and can be reached.
 	found struct{ connect } // without an address: nowhere
 )
 
@@ -204,9 +205,11 @@ func (h *hub) Receive(ctx *actors.Context, msg any) {
 	case connect:
 		h.connect(ctx, m)
 	case seek:
-		l := newLink(h.Config, protocol.NoNode, m.address, Control, &gauges{})
-		l.hub, l.once = ctx.Self(), m.once
-		ctx.Spawn(actors.Spec{New: func() actors.Actor { return l }})
+		h.seek(ctx, m)
+	case located:
+		h.located(ctx, m)
+	case linkFailed:
+		h.linkFailed(ctx, m)
 	case found:
 		h.found(ctx, m.connect)
 	case disconnect:
@@ -234,7 +237,7 @@ func (h *hub) Receive(ctx *actors.Context, msg any) {
 	}
 }
 
-// found links a node that was sought or came by itself, unless it is linked or cannot be reached.
+// found links a node that came by itself, unless it is linked or cannot be reached.
 func (h *hub) found(ctx *actors.Context, m connect) {
 	if m.address != "" && (*h.links.routes.Load())[m.node] == nil {
 		h.connect(ctx, m)
@@ -276,6 +279,7 @@ func (h *hub) connect(ctx *actors.Context, m connect) {
 		g := &gauges{}
 		r.gauge[lane] = g
 		l := newLink(h.Config, m.node, m.address, lane, g)
+		l.hub = ctx.Self()
 		r.lane[lane] = ctx.Spawn(actors.Spec{New: func() actors.Actor { return l }})
 	}
 	table = maps.Clone(table)

@@ -71,9 +71,10 @@ func (l listener) serve(config *tls.Config, accept func(env.Conn)) {
 
 // Dial implements env.Net.
 func (n TCP) Dial(address string, limit time.Duration, done func(env.Conn, error)) {
+	name, address := splitResolved(address)
 	dial := (&net.Dialer{}).DialContext
 	if n.Client != nil {
-		dial = (&tls.Dialer{Config: n.Client()}).DialContext
+		dial = (&tls.Dialer{Config: withServerName(n.Client(), name)}).DialContext
 	} else if n.Sockets != nil {
 		dial = n.Sockets.DialContext
 	}
