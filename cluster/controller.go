@@ -108,6 +108,7 @@ type Controller struct {
 	gone      map[protocol.NodeID]bool // nodes whose process is no more, as the links say
 	leaving   *leaving                 // the node is about to stop
 
+	unheard    time.Duration // how long the node has been out of touch with the controller
 	successors successors
 	number     uint64           // of the last proposal of deciders that resigned
 	waiting    []actors.Command // to be decided here, or until it is known who decides
@@ -145,14 +146,7 @@ func (c *Controller) Receive(ctx *actors.Context, msg any) {
 		}
 		ctx.After(c.tick, ticked{})
 	case beat:
-		c.resign()
-		c.registrar.beat(c.broker)
-		interval := c.settings.Duration("broker.heartbeat.interval.ms")
-		if err := c.registrar.displaced(c.broker, interval); err != nil {
-			c.Fail(err)
-			return
-		}
-		ctx.After(interval, beat{})
+		c.heartbeat()
 	case *protocol.MemberMessage:
 		c.step(m)
 	case *LinkChanged:
@@ -228,6 +222,19 @@ func (c *Controller) EndTurn(*actors.Context) {
 	c.registrar.applied(c.broker)
 	c.handedOver()
 	c.succeed()
+}
+
+// heartbeat does what is due in every broker.heartbeat.interval.ms.
+func (c *Controller) heartbeat() {
+	c.resign()
+	c.registrar.beat(c.broker)
+	interval := c.settings.Duration("broker.heartbeat.interval.ms")
+	if err := c.registrar.displaced(c.broker, interval); err != nil {
+		c.Fail(err)
+		return
+	}
+	c.checkIsolation(interval)
+	c.ctx.After(interval, beat{})
 }
 
 func (c *Controller) timedOut(m actors.RequestTimedOut) {

@@ -16,7 +16,8 @@ type Images struct {
 	inTouch atomic.Bool
 	observe func(image.Delta)
 
-	recovery atomic.Bool
+	recovery  atomic.Bool
+	isolation atomic.Uint64 // counts the starts and ends of isolation
 }
 
 type inForce struct {

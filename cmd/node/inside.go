@@ -29,6 +29,7 @@ func (n *Node) conditions() []httpd.Condition {
 			return nil
 		}},
 		{Name: "disk-space", Check: n.checkSpace},
+		{Name: "peer-network", Check: n.checkIsolation},
 		{Name: "partitions", Check: n.checkPartitions, Degrades: true},
 		{Name: "controller", Check: n.checkController, Degrades: true},
 	}

@@ -210,6 +210,9 @@ func (p *produce) route(j int, s *Server, topic *image.Topic, now time.Time) pro
 		p.hint(part, s, code, leader)
 		return protocol.Fault{Code: code}
 	}
+	if p.call.redirected() && s.replaceable(topic, part.partition) {
+		return protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: redirectReason}
+	}
 	view := h.View()
 	if code := view.Check(protocol.NoLeaderEpoch); code != protocol.None {
 		p.hint(part, s, code, leader)
@@ -436,7 +439,7 @@ func uncertain(f protocol.Fault) protocol.Fault {
 
 // expire answers for partitions that kept silent.
 func (p *produce) expire(now time.Duration) {
-	if p.pending == 0 || now < p.deadline+produceGrace {
+	if p.pending == 0 || now < p.deadline+produceGrace && !p.stranded() {
 		return
 	}
 	for j := range p.parts {

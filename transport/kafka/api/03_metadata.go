@@ -192,6 +192,7 @@ func (c *Call) metadata(req *kmsg.MetadataRequest, faults map[string]protocol.Co
 		out.AuthorizedOperations = c.clusterOperations()
 	}
 	d := describer{call: c, server: s, img: img, operations: req.IncludeTopicAuthorizedOperations, live: map[protocol.NodeID]bool{}}
+	d.redirect = c.redirected()
 	for _, n := range img.LiveNodes() {
 		a, ok := s.address(c.Conn.Peer, n)
 		if !ok {
@@ -211,6 +212,9 @@ func (c *Call) metadata(req *kmsg.MetadataRequest, faults map[string]protocol.Co
 		})
 	} else {
 		out.Topics = c.named(req, img, &d, faults)
+	}
+	if d.withheld {
+		c.hangUpSoon()
 	}
 	c.reply(out)
 }
@@ -282,6 +286,8 @@ type describer struct {
 	server     *Server
 	img        *image.Image
 	operations bool
+	redirect   bool // see redirect.go
+	withheld   bool // this broker did not name itself as a leader
 	live       map[protocol.NodeID]bool
 	slab       []kmsg.MetadataResponseTopicPartition
 }
@@ -324,6 +330,9 @@ func (d *describer) partition(row *kmsg.MetadataResponseTopicPartition, t *image
 // Such a log leads nobody; Kafka's controller hears of it and has it led elsewhere, or by none.
 func (d *describer) state(t *image.Topic, number int32, p *image.Partition) (leader protocol.NodeID, offline []int32) {
 	leader = d.img.Leader(p)
+	if d.redirect && leader == d.server.NodeID && d.server.replaceable(t, number) {
+		leader, d.withheld = protocol.NoNode, true
+	}
 	for _, id := range p.Replicas {
 		if d.live[id] && (id != d.server.NodeID || !d.server.broken(t, number)) {
 			continue

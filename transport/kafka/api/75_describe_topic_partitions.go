@@ -34,7 +34,7 @@ func handleDescribeTopicPartitions(c *Call) {
 		return
 	}
 	img := c.Conn.Images.Load()
-	d := describer{call: c, server: c.Conn.Server, img: img, live: map[protocol.NodeID]bool{}}
+	d := describer{call: c, server: c.Conn.Server, img: img, live: map[protocol.NodeID]bool{}, redirect: c.redirected()}
 	for _, n := range img.LiveNodes() {
 		_, d.live[n.ID] = c.Conn.address(c.Conn.Peer, n)
 	}
