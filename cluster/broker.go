@@ -50,6 +50,8 @@ type broker struct {
 	ready     bool           // the cluster has let this broker in
 	applied   int64          // offset of the newest that is in force with everything it hosts here; -1 before the first
 	leader    uint64         // member that leads raft, as far as this node knows; 0 is nobody
+
+	proposed []protocol.ConfigEntry // static settings that wait for the other nodes, as last logged
 }
 
 // change is a step to a new image. It is in force when everything that ceases here with it has ceased, and what begins has begun or had its
@@ -256,12 +258,14 @@ func unusable(answer any, f protocol.PartitionFault) {
 func (b *broker) takeEffect(c *change) {
 	b.published = c.image
 	values := controller.Values(b.published, b.cfg.Node, b.cfg.Static)
-	if b.settings == nil || !slices.Equal(values.Default, b.values.Default) || !slices.Equal(values.Dynamic, b.values.Dynamic) {
+	if b.settings == nil || !slices.Equal(values.Default, b.values.Default) || !slices.Equal(values.Dynamic, b.values.Dynamic) ||
+		!slices.Equal(values.Static, b.values.Static) {
 		settings, err := config.NewBroker(values)
 		invariant.Check(err == nil, "the settings of broker %d that fit cannot be read: %v", b.cfg.Node, err)
 		b.settings, b.values = settings, values
 	}
 	b.reportUnfit(values)
+	b.reportProposed()
 	b.cfg.Images.store(b.published.WithController(b.controller()), b.settings, c.delta)
 	if self, _ := b.published.Node(b.cfg.Node); !b.ready && !self.Fenced {
 		b.ready = true
@@ -283,6 +287,24 @@ func (b *broker) reportUnfit(fitting config.Values) {
 		b.ctx.Logger().Error("dynamic settings have no effect, as they do not go with those that this broker was started with", slog.Any("keys", keys))
 	}
 	b.unfit = keys
+}
+
+// reportProposed logs each static setting that starts or stops waiting for the other nodes.
+func (b *broker) reportProposed() {
+	proposed := b.published.ProposedConfig(b.cfg.Node)
+	for _, e := range proposed {
+		if agreed, _ := config.Find(b.published.AgreedConfig(), e.Key); !slices.Contains(b.proposed, e) {
+			b.ctx.Logger().Warn("a setting keeps the cluster's value until all nodes have the new one",
+				"key", e.Key, "cluster", agreed, "configured", e.Value,
+				"next", "restart the other nodes with the new value, one at a time")
+		}
+	}
+	for _, e := range b.proposed {
+		if !slices.Contains(proposed, e) {
+			b.ctx.Logger().Info("all nodes now agree on a setting", "key", e.Key, "value", e.Value)
+		}
+	}
+	b.proposed = proposed
 }
 
 // release lets answers go.

@@ -25,7 +25,8 @@ func hosting(self protocol.NodeID, static []protocol.ConfigEntry, from, to *imag
 			h.reconfigured(t)
 		}
 	}
-	if slices.Contains(d.BrokerConfigs, "") || slices.Contains(d.BrokerConfigs, image.BrokerResource(self)) {
+	if slices.Contains(d.BrokerConfigs, "") || slices.Contains(d.BrokerConfigs, image.BrokerResource(self)) ||
+		slices.Contains(d.BrokerConfigs, image.AgreedResource) {
 		to.EachTopic(func(t *image.Topic) bool { h.reconfigured(t); return true })
 	}
 	slices.SortFunc(h.out.Host, func(a, b protocol.HostedPartition) int {

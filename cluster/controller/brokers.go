@@ -25,6 +25,7 @@ func Lead(img *image.Image, now Now, clusterID string, self *protocol.Registrati
 	switch {
 	case !ok || before.Incarnation != self.Incarnation:
 		out = append(append(out, register(img, &now, self, false)...), joins(img, &now, self)...)
+		out = withAgreed(img, now, out, self.Node, self.Agreed)
 	case before.Fenced:
 		out = append(out, &image.BrokerChanged{Node: self.Node, Epoch: before.Epoch})
 	}
@@ -99,6 +100,7 @@ func (d *decider) registerBroker(c *protocol.RegisterBroker) *protocol.BrokerReg
 	if before, ok := d.img.Node(c.Broker.Node); !ok || before.Incarnation != c.Broker.Incarnation {
 		d.add(register(d.img, &d.now, &c.Broker, true)...)
 		d.add(joins(d.img, &d.now, &c.Broker)...)
+		d.records = withAgreed(d.img, d.now, d.records, c.Broker.Node, c.Broker.Agreed)
 	}
 	return out
 }
@@ -120,13 +122,17 @@ func (d *decider) stranger(c *protocol.RegisterBroker) protocol.Fault {
 			return fault(protocol.DuplicateBrokerRegistration, fmt.Sprintf("the directory of the metadata log is that of node %d: a directory cannot be copied to another node", n.ID))
 		}
 	}
+	if d.img.Level() >= image.LevelRecovery {
+		return protocol.Fault{} // the node uses the cluster's values: see withAgreed
+	}
 	for i, own := range config.Agreed(d.now.Static) {
 		if i >= len(r.Agreed) || own == r.Agreed[i] {
 			continue
 		}
 		if _, decided := config.Find(d.img.DefaultBrokerConfig(), own.Key); !decided {
 			return fault(protocol.InvalidConfig, fmt.Sprintf("%s is %s on broker %d and %s on broker %d, and must be the same on all: "+
-				"give all nodes the same value, or set it once for the whole cluster", own.Key, r.Agreed[i].Value, r.Node, own.Value, d.now.Self))
+				"give all nodes the same value; to change it node by node, first run 'troupe cluster upgrade'",
+				own.Key, r.Agreed[i].Value, r.Node, own.Value, d.now.Self))
 		}
 	}
 	return protocol.Fault{}
@@ -148,6 +154,7 @@ func (d *decider) unregisterBroker(c *protocol.UnregisterBroker) *protocol.Broke
 				d.add(&image.ConfigChanged{Resource: protocol.ResourceBroker, Name: image.BrokerResource(n.ID), Key: e.Key, Null: true})
 			}
 		}
+		d.records = withAgreed(d.img, d.now, d.records, n.ID, nil)
 	}
 	return out
 }

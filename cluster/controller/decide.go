@@ -127,6 +127,7 @@ func (d *decider) add(records ...image.Record) { d.records = append(d.records, r
 
 // Values are the settings in force on a node: its own (static) under those of the cluster and of the node that img has, as far as they fit.
 func Values(img *image.Image, node protocol.NodeID, static []protocol.ConfigEntry) config.Values {
+	static = Static(img, static)
 	return config.Values{Static: static, Default: img.DefaultBrokerConfig(), Dynamic: img.BrokerConfig(node)}.Fitting()
 }
 

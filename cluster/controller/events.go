@@ -137,6 +137,9 @@ func (t *teller) move(r *image.PartitionChanged) {
 }
 
 func (t *teller) config(r *image.ConfigChanged) {
+	if r.Resource == protocol.ResourceBroker && r.Name == image.AgreedResource && len(t.img.AgreedConfig()) == 0 {
+		return // the values in force are recorded for the first time
+	}
 	if at, ok := t.created[r.Name]; ok && r.Resource == protocol.ResourceTopic {
 		t.events[at].Attrs = append(t.events[at].Attrs, slog.String(r.Key, shownValue(r.Resource, r.Key, r.Value)))
 		return

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
@@ -41,6 +42,9 @@ func (d *decider) updateFeatures(c *protocol.UpdateFeatures) *protocol.FeaturesU
 		if u.Name == image.LevelFeature {
 			records = append(records, d.comesWith(u.Level)...)
 		}
+	}
+	if d.img.Level() < image.LevelRecovery {
+		records = withAgreed(d.img, d.now, records, d.now.Self, config.Agreed(d.now.Static))
 	}
 	if !c.ValidateOnly {
 		d.add(records...)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/controller"
 	"github.com/troupe-broker/troupe/partition"
 )
 
@@ -32,6 +33,7 @@ type shownSetting struct {
 func (n *Node) shownSettings() []shownSetting {
 	img, out := n.images.Load(), []shownSetting{}
 	values := config.Values{Static: n.settings.Values().Static, Default: img.DefaultBrokerConfig(), Dynamic: img.BrokerConfig(n.settings.NodeID)}
+	values.Static = controller.Static(img, values.Static)
 	for _, e := range config.DescribeBroker(values, nil) {
 		if e.Source == config.DefaultSource {
 			continue

@@ -83,7 +83,8 @@ func wantedKeys(names []string) []string {
 // values are the settings of this broker by source.
 func (s *Server) values() config.Values {
 	img := s.Images.Load()
-	return config.Values{Static: s.Static, Default: img.DefaultBrokerConfig(), Dynamic: img.BrokerConfig(s.NodeID)}
+	static := controller.Static(img, s.Static)
+	return config.Values{Static: static, Default: img.DefaultBrokerConfig(), Dynamic: img.BrokerConfig(s.NodeID)}
 }
 
 // describe lists the settings of a resource.
