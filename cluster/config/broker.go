@@ -354,7 +354,7 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 	case k.Name == "log.cleaner.threads" && b.Int(k.Name) > 1:
 		return e.Key + "=" + e.Value + " is as 1: one log is compacted at a time"
 	}
-	return ""
+	return b.Peer.unfinished(k.Name)
 }
 
 // Unhonoured says which settings, stored while running by a version that took them, would be refused now. They stay as they were, without

@@ -12,6 +12,28 @@ type Peer struct {
 	Clients  string   // the secret of applications; empty: they are let in only where there is no Secret
 	Join     []string // host:port of other nodes, perhaps its own among them
 	Expect   int      // empty nodes that found a cluster; 0: none do
+
+	// During a rolling change a node accepts more than it connects with. It never falls back when it connects.
+	Accepted       string // a second secret; empty: none
+	SecretOptional bool   // nodes without a secret are accepted
+	Mixed          bool   // both TLS and plaintext are accepted
+}
+
+// Authenticates reports whether a node needs a secret to connect.
+func (p Peer) Authenticates() bool { return p.Secret != "" && !p.SecretOptional }
+
+// unfinished returns the warning for a setting that should only be set during a rolling change, or nothing.
+func (p Peer) unfinished(key string) string {
+	const next = "; remove it when all nodes have the new "
+	switch {
+	case key == "peer.secret.accepted" && p.Accepted != "":
+		return key + " lets nodes connect with a second secret" + next + "peer.secret"
+	case key == "peer.secret.required" && p.SecretOptional:
+		return key + "=false lets anyone who reaches peer.listeners connect as a node" + next + "peer.secret"
+	case key == "peer.security.protocol.mixed" && p.Mixed:
+		return key + " lets nodes connect in plaintext, without a certificate" + next + "peer.security.protocol"
+	}
+	return ""
 }
 
 // peer reads and checks the settings that concern other nodes.
@@ -21,6 +43,8 @@ func (b *Broker) peer() error {
 		Clients: b.String("peer.client.secret"),
 		Expect:  int(b.Int("peer.bootstrap.expect")),
 	}
+	p.Accepted, p.SecretOptional = b.String("peer.secret.accepted"), !b.Bool("peer.secret.required")
+	p.Mixed = b.Bool("peer.security.protocol.mixed")
 	b.Peer = p
 	switch {
 	case p.Listener == "" && (p.Reached != "" || len(p.Join) > 0 || p.Expect > 1):
@@ -31,6 +55,12 @@ func (b *Broker) peer() error {
 		return &Invalid{Key: "peer.client.secret", Reason: "Without a peer.secret whoever reaches peer.listeners may say to be a node: give the nodes one, too"}
 	case p.Clients != "" && p.Clients == p.Secret:
 		return &Invalid{Key: "peer.client.secret", Reason: "Applications would know the secret of the nodes, and could say to be one: it must not be that of peer.secret"}
+	case p.Clients != "" && p.Clients == p.Accepted:
+		return &Invalid{Key: "peer.secret.accepted",
+			Reason: "It must differ from peer.client.secret, or applications could connect as nodes"}
+	case p.SecretOptional && (p.Clients != "" || b.Rights != nil && elsewhere(p.Listener)):
+		return unhonoured("peer.secret.required", "peer.secret.required=false would let anyone bypass "+
+			"peer.client.secret and the authorizer: add those after peer.secret is required on all nodes")
 	case b.Rights != nil && p.Secret == "" && elsewhere(p.Listener):
 		return unhonoured("authorizer.class.name", "authorizer.class.name cannot be honoured: whoever reaches peer.listeners may say to be a node, and needs no right; add peer.secret=SECRET, the same on all nodes")
 	case len(p.Join) == 0 && p.Expect > 1:
@@ -49,8 +79,12 @@ func (b *Broker) peer() error {
 // ProtectPeers refuses, as protected.mode wants it, a node to which anybody on the network could say to be another one. Unlike a client that is turned away he would
 // need no login and no right.
 func (b *Broker) ProtectPeers() error {
-	if b.Peer.Listener == "" || b.Peer.Secret != "" || !elsewhere(b.Peer.Listener) || !b.Bool("protected.mode") {
+	if b.Peer.Listener == "" || b.Peer.Authenticates() || !elsewhere(b.Peer.Listener) || !b.Bool("protected.mode") {
 		return nil
+	}
+	if b.Peer.Secret != "" {
+		return unhonoured("protected.mode", "peer.secret.required=false lets anyone who reaches peer.listeners "+
+			"connect as a node: remove it, or keep --open until all nodes have the peer.secret")
 	}
 	return unhonoured("protected.mode", "Whoever reaches peer.listeners may say to be a node, and do everything: add peer.secret=SECRET, the same on all nodes, or, in a network that you trust, --open")
 }

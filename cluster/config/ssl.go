@@ -26,8 +26,8 @@ func (b *Broker) Encrypted() (out []Listener) {
 	if l := (Listener{Name: HTTP, Protocol: b.String("http.security.protocol")}); l.Encrypts() && b.HTTPListener != "" {
 		out = append(out, l)
 	}
-	if l := (Listener{Name: Peers, Protocol: b.String("peer.security.protocol")}); l.Encrypts() && b.Peer.Listener != "" {
-		out = append(out, l)
+	if b.Peer.Listener != "" && (b.Peer.Mixed || b.String("peer.security.protocol") == "SSL") {
+		out = append(out, Listener{Name: Peers, Protocol: "SSL"})
 	}
 	return out
 }
@@ -60,6 +60,9 @@ func (b *Broker) checkSSL() error {
 	const between = "security.inter.broker.protocol"
 	if text := b.String(between); strings.HasSuffix(text, "SSL") && b.Peer.Listener != "" && b.String("peer.security.protocol") == "PLAINTEXT" {
 		return unhonoured(between, between+"="+text+" cannot be honoured: nodes reach each other by peer.listeners, in plaintext; set peer.security.protocol=SSL on all of them")
+	}
+	if text := b.String(between); strings.HasSuffix(text, "SSL") && b.Peer.Mixed {
+		return unhonoured(between, between+"="+text+" cannot be honoured with peer.security.protocol.mixed=true")
 	}
 	encrypted := b.Encrypted()
 	for i, l := range encrypted {

@@ -72,11 +72,16 @@ func demands(session *tls.Config) bool {
 }
 
 // between is the network by which nodes reach each other: the plain one, or with TLS if the settings say so.
-func (c certificates) between(plain env.Net) env.Net {
-	if s := c.of(config.Peers); s != nil {
-		return osenv.TCP{Server: s.Server(), Client: s.Client}
+func (c certificates) between(plain env.Net, b *config.Broker) env.Net {
+	s := c.of(config.Peers)
+	if s == nil {
+		return plain
 	}
-	return plain
+	network := osenv.TCP{Server: s.Server(), Mixed: b.Peer.Mixed}
+	if b.String("peer.security.protocol") == "SSL" {
+		network.Client = s.Client
+	}
+	return network
 }
 
 // sources are for metrics.

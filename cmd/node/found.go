@@ -51,7 +51,7 @@ func FindCluster(e env.Env, c Config, done func(Cluster, error)) (stop func()) {
 	if err == nil {
 		f.links, err = peer.Listen(system, peer.Config{
 			Self: f.self, Secret: p.Secret, Address: p.Listener, Net: e.Net, Table: protocol.Table(), Metrics: &peer.Metrics{}, Subscriber: pid,
-			Routers: map[string]actors.PID{protocol.FoundingRouter: pid},
+			Routers: map[string]actors.PID{protocol.FoundingRouter: pid}, Accepted: acceptedSecrets(p),
 		})
 	}
 	if err != nil {

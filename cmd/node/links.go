@@ -113,6 +113,7 @@ func (n *Node) link(coordinators actors.PID) error {
 			protocol.ControllerRouter: n.control, protocol.PartitionsRouter: partitions, protocol.ReplicasRouter: l.replication.Feeder,
 			protocol.CoordinatorsRouter: coordinators, protocol.GossipRouter: gossip, protocol.ClientsRouter: l.clients,
 		},
+		Accepted:     acceptedSecrets(p),
 		Applications: l.outside, Door: door{n, kafka.NewDoor(n.server, n.bounds.admission, n.bounds.memory)},
 	})
 	if err != nil {
@@ -127,6 +128,17 @@ func (n *Node) link(coordinators actors.PID) error {
 		l.peer.Seek(address)
 	}
 	return nil
+}
+
+// acceptedSecrets returns peer.Config.Accepted.
+func acceptedSecrets(p config.Peer) (out []string) {
+	if p.Accepted != "" {
+		out = append(out, p.Accepted)
+	}
+	if p.SecretOptional {
+		out = append(out, "")
+	}
+	return out
 }
 
 // close gives up the port for other nodes. There may be no links.

@@ -60,7 +60,7 @@ func startOnce(ctx context.Context, e env.Env, c Config) (_ *Node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	e.Net = certificates.between(e.Net)
+	e.Net = certificates.between(e.Net, c.Settings)
 	if err := tryPorts(ctx, &c); err != nil {
 		return nil, err
 	}

@@ -47,3 +47,24 @@ func TestSettingsChangeWhenAllNodesAgree(t *testing.T) {
 	c.restartWith(last, change...)
 	expect("agreed", 2, 1)
 }
+
+func TestThePeerSecretIsIntroducedAndRotatedNodeByNode(t *testing.T) {
+	c := newCopies(t, "logs")
+	for _, round := range [][]string{
+		{"peer.secret.accepted", "old"},
+		{"peer.secret", "old", "peer.secret.accepted", "", "peer.secret.required", "false"},
+		{"peer.secret.required", "true"},
+		{"peer.secret.accepted", "new"},
+		{"peer.secret", "new", "peer.secret.accepted", "old"},
+		{"peer.secret.accepted", ""},
+	} {
+		for _, s := range c.ships {
+			c.restartWith(s, round...)
+			c.until("all nodes linked", func() bool {
+				return !slices.ContainsFunc(c.ships, func(s *ship) bool { return len(s.node.links.Linked()) < 2 })
+			})
+			c.produce(1)
+		}
+	}
+	c.same()
+}

@@ -107,11 +107,19 @@ func doorsOf(b *config.Broker) (out doorRows) {
 	}
 	if b.Peer.Listener != "" {
 		r := doorRow{Door: "peer.listeners " + b.Peer.Listener, From: reach(b.Peer.Listener), Who: "who has the peer.secret", May: "be a node: everything", State: doorOK}
-		if b.String("peer.secret") == "" {
+		if !b.Peer.Authenticates() {
 			r.Who = anybody
 		}
-		encrypted := b.String("peer.security.protocol") == "SSL"
-		out = append(out, r.judged(encrypted, "set peer.secret, the same on all nodes").keptBy(b, "peer.secret"))
+		encrypted := b.String("peer.security.protocol") == "SSL" && !b.Peer.Mixed
+		next := "set peer.secret, the same on all nodes"
+		if b.Peer.SecretOptional {
+			next += ", then remove peer.secret.required=false"
+		}
+		out = append(out, r.judged(encrypted, next).keptBy(b, "peer.secret"))
+		if b.Peer.Accepted != "" {
+			r.Who = "nodes with peer.secret.accepted"
+			out = append(out, r.judged(encrypted, "").keptBy(b, "peer.secret.accepted"))
+		}
 		if b.Peer.Clients != "" {
 			r.Who, r.May = "applications that have the peer.client.secret, as "+b.String("peer.client.principal"), mayClients(b)
 			out = append(out, r.judged(encrypted, "").keptBy(b, "peer.client.secret"))

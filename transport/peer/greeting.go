@@ -66,7 +66,8 @@ type greeting struct {
 	dialed  bool
 	wanted  protocol.NodeID // the node that was dialed; NoNode: whoever is there
 
-	seeking bool // of an accepted connection: the dialer only wants to know who is there
+	accepted []string // of an accepted connection: Config.Accepted
+	seeking  bool     // of an accepted connection: the dialer only wants to know who is there
 
 	heard int      // messages of the other side so far
 	lane  Lane     // of an accepted connection: what the dialer asked for
@@ -145,7 +146,7 @@ func (g *greeting) judge(p *proof) error {
 	if !g.dialed {
 		by = "dialer"
 	}
-	if want := g.sign(by); !hmac.Equal(want[:], p.MAC[:]) || g.shut() {
+	if !g.verify(by, p) || g.shut() {
 		return g.refuse(&EndError{EndedSecret, g.unproved()})
 	}
 	if err := g.self.meet(&g.peer); err != nil {
@@ -156,6 +157,19 @@ func (g *greeting) judge(p *proof) error {
 			fmt.Sprintf("node %d was looked for and node %d answers: its address is out of date", g.wanted, g.peer.Node)})
 	}
 	return nil
+}
+
+// verify checks a proof against each secret. The one that matches is used for the rest of the greeting.
+func (g *greeting) verify(side string, p *proof) bool {
+	trial := *g
+	for _, secret := range append([]string{string(g.secret)}, g.accepted...) {
+		trial.secret = []byte(secret)
+		if want := trial.sign(side); hmac.Equal(want[:], p.MAC[:]) {
+			g.secret = trial.secret
+			return true
+		}
+	}
+	return false
 }
 
 // client reports whether the dialer is an application.
@@ -174,7 +188,8 @@ func (g *greeting) unproved() string {
 	case g.client():
 		return "the application has another secret than the nodes expect of it: give it their peer.client.secret, not their peer.secret"
 	}
-	return "the two nodes have different secrets: give all nodes of a cluster the same peer.secret"
+	return "the two nodes have different secrets: give all nodes of a cluster the same peer.secret; " +
+		"to change it node by node, use peer.secret.accepted"
 }
 
 // welcome is the acceptor's last word.

@@ -34,6 +34,8 @@ type Config struct {
 	// Subscriber, if any, hears of every Changed and Sought.
 	Subscriber actors.PID
 	Metrics    *Metrics
+	// Accepted are further secrets that other nodes may connect with; the empty string accepts those without one.
+	Accepted []string
 }
 
 // Links are all links of a node, and its port for other nodes.

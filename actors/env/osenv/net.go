@@ -24,6 +24,7 @@ type TCP struct {
 	Server  *tls.Config        // of accepted connections; nil: plaintext
 	Client  func() *tls.Config // of the next one that is dialed; nil: plaintext
 	Sockets Sockets            // for plaintext; nil: those of the operating system
+	Mixed   bool               // with Server: plaintext connections are accepted too
 }
 
 // Sockets stand in for those of the operating system, with the functions of package net. Their addresses are *net.TCPAddr.
@@ -43,7 +44,7 @@ func (n TCP) Listen(address string, accept func(env.Conn)) (env.Listener, error)
 		return nil, err
 	}
 	l := listener{ln}
-	go l.serve(n.Server, accept)
+	go l.serve(n.Server, n.Mixed, accept)
 	return l, nil
 }
 
@@ -53,7 +54,7 @@ type listener struct{ net.Listener }
 func (l listener) Address() string { return l.Addr().String() }
 
 // serve accepts until the listener is closed.
-func (l listener) serve(config *tls.Config, accept func(env.Conn)) {
+func (l listener) serve(config *tls.Config, mixed bool, accept func(env.Conn)) {
 	for {
 		nc, err := l.Accept()
 		switch {
@@ -61,6 +62,8 @@ func (l listener) serve(config *tls.Config, accept func(env.Conn)) {
 			return
 		case err != nil:
 			time.Sleep(acceptPause)
+		case config != nil && mixed:
+			accept(newConn(newMixedConn(nc, config)))
 		case config != nil:
 			accept(newConn(tls.Server(nc, config)))
 		default:

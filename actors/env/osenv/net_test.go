@@ -36,7 +36,12 @@ func (e *ear) Closed(err error)  { e.closed <- err; close(e.got) }
 func TestBytesTravelThere(t *testing.T) {
 	certificate, pool := selfSigned(t)
 	for name, n := range map[string]TCP{
-		"plaintext": {},
+		"plaintext":                     {},
+		"plaintext to a mixed listener": {Server: &tls.Config{}, Mixed: true},
+		"TLS to a mixed listener": {
+			Server: &tls.Config{Certificates: []tls.Certificate{certificate}}, Mixed: true,
+			Client: func() *tls.Config { return &tls.Config{RootCAs: pool} },
+		},
 		"TLS, each side proving who it is": {
 			Server: &tls.Config{Certificates: []tls.Certificate{certificate}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: pool},
 			Client: func() *tls.Config {
@@ -79,6 +84,30 @@ func TestBytesTravelThere(t *testing.T) {
 				t.Errorf("closed here, and heard %v", err)
 			}
 		})
+	}
+}
+
+func TestAResolvedAddressIsVerifiedByItsName(t *testing.T) {
+	certificate, pool := selfSigned(t)
+	n := TCP{Server: &tls.Config{Certificates: []tls.Certificate{certificate}}}
+	n.Client = func() *tls.Config { return &tls.Config{RootCAs: pool} }
+	l, err := n.Listen("127.0.0.1:0", func(c env.Conn) { c.Receive(newEar()) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = l.Close() }()
+	resolved, dialed := make(chan []string), make(chan error)
+	n.Resolve(l.Address(), time.Minute, func(found []string) { resolved <- found })
+	for address, valid := range map[string]bool{(<-resolved)[0]: true, "other.test/" + l.Address(): false} {
+		n.Dial(address, time.Minute, func(c env.Conn, err error) {
+			if err == nil {
+				c.Close()
+			}
+			dialed <- err
+		})
+		if err := <-dialed; (err == nil) != valid {
+			t.Errorf("%s: %v", address, err)
+		}
 	}
 }
 
