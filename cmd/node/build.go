@@ -97,7 +97,6 @@ type Node struct {
 	audit       auditing
 	flight      flight
 	writers     writers
-	redirects   redirects
 	traces      *otlp.Exporter         // nil: there is no tracing.endpoint
 	passwords   sync.Mutex             // one is salted at a time
 	signers     map[string]*oauth.Keys // of tokens, by where they are found
@@ -210,7 +209,8 @@ func (n *Node) spawn() (err error) {
 		LogDirs: n.apiDirs(), Coordinators: n.groups, FetchSlots: kafka.NewFetchSlots(n.settings.FetchSessionSlots), LoginFailures: &kafka.LoginFailures{}, Tokens: n.tokens(),
 		Usage: kafka.NewUsage(n.settings.QuotaWindow("quota")), Incidents: &n.incidents, Telemetry: n.told,
 		AwaitSuccessors: func(done func()) { n.system.Ask(n.control, &cluster.AwaitSuccessors{}, 0, func(any, error) { done() }) },
-		LargeBatches:    &sync.Mutex{}, Loggers: n.loggers(), Logger: n.log, Audit: n.audit.sink, Redirect: n.redirect,
+		LargeBatches:    &sync.Mutex{}, Loggers: n.loggers(), Logger: n.log, Audit: n.audit.sink,
+		Isolation: &redirects{node: n},
 	})
 	n.metrics = httpd.NewMetrics(n.sources())
 	hosts := n.hostConfig()

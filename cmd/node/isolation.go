@@ -10,11 +10,11 @@ import (
 )
 
 // An isolated node cannot tell a network partition, in which its clients must leave, from the power loss of the other
-// nodes, in which it must keep serving. Its clients can: each is redirected for redirectFor, and one that still comes
-// back has found no other leader and is served. That repeats, as the network may change and clients may share a name.
+// nodes, in which it must keep serving. Its clients can: a stalled one is redirected for redirectFor; if it comes
+// back it has found no other leader and is served. That repeats, as clients may share a name.
 const (
 	redirectFor   = 10 * time.Second
-	redirectEvery = time.Minute
+	redirectEvery = 30 * time.Second
 	// redirectedMax bounds the clients that are remembered. Further ones share one schedule.
 	redirectedMax = 100_000
 )
@@ -24,35 +24,37 @@ type redirectedClient struct {
 	id   uint64 // hash of client.id
 }
 
-// redirects is the schedule of each client. It is safe for concurrent use.
+// redirects is the schedule of each client. It implements api.Isolation.
 type redirects struct {
+	node      *Node
 	mu        sync.Mutex
 	isolation uint64                             // that began belongs to
 	began     map[redirectedClient]time.Duration // monotonic
 }
 
-func (r *redirects) due(isolation uint64, client redirectedClient, now time.Duration) bool {
+// Isolated implements api.Isolation.
+func (r *redirects) Isolated() bool {
+	_, isolated := r.node.images.Isolation()
+	return isolated
+}
+
+// Redirect implements api.Isolation.
+func (r *redirects) Redirect(host netip.Addr, clientID string, stalled bool) bool {
+	client, now := redirectedClient{host, xxhash.Sum64String(clientID)}, r.node.env.Clock.Mono()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.isolation != isolation {
+	if isolation, _ := r.node.images.Isolation(); r.isolation != isolation {
 		r.isolation, r.began = isolation, map[redirectedClient]time.Duration{}
 	}
 	if _, known := r.began[client]; !known && len(r.began) >= redirectedMax {
 		client = redirectedClient{}
 	}
-	if began, known := r.began[client]; !known || now-began >= redirectEvery {
+	began, known := r.began[client]
+	if stalled && (!known || now-began >= redirectEvery) {
 		r.began[client] = now
+		return true
 	}
-	return now-r.began[client] < redirectFor
-}
-
-// redirect implements api.Config.Redirect.
-func (n *Node) redirect(host netip.Addr, clientID string) bool {
-	isolation, isolated := n.images.Isolation()
-	if !isolated {
-		return false
-	}
-	return n.redirects.due(isolation, redirectedClient{host, xxhash.Sum64String(clientID)}, n.env.Clock.Mono())
+	return known && now-began < redirectFor
 }
 
 // checkIsolation makes an isolated node unready.

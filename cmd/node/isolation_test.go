@@ -71,8 +71,11 @@ func TestAnIsolatedLeaderRedirectsClients(t *testing.T) {
 	}
 	c.expectRedirect(leader, true)
 	c.world.RunFor(redirectFor)
+	c.answer(c.fetch(leader, 0, 1, "", 3*time.Second))
 	c.expectRedirect(leader, false) // the client has found no other leader
 	c.world.RunFor(redirectEvery)
+	c.expectRedirect(leader, false) // it reads to the end and does not wait there
+	c.answer(c.fetch(leader, 0, 1, "", 3*time.Second))
 	c.expectRedirect(leader, true)
 	for _, s := range c.ships {
 		if err := s.node.checkIsolation(); (err != nil) != (s == leader) {
@@ -91,6 +94,7 @@ func TestTheLastNodeRedirectsNoClient(t *testing.T) {
 	one.Process().Kill()
 	another.Process().Kill()
 	c.world.RunFor(20 * time.Second)
+	c.answer(c.fetch(leader, 0, 1, "", 3*time.Second))
 	c.expectRedirect(leader, false)
 	if err := leader.node.checkIsolation(); err != nil {
 		t.Error(err)

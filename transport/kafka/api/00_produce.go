@@ -210,7 +210,7 @@ func (p *produce) route(j int, s *Server, topic *image.Topic, now time.Time) pro
 		p.hint(part, s, code, leader)
 		return protocol.Fault{Code: code}
 	}
-	if p.call.redirected() && s.replaceable(topic, part.partition) {
+	if p.call.stalledOn(topic, part.partition) {
 		return protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: redirectReason}
 	}
 	view := h.View()

@@ -65,7 +65,6 @@ type fetch struct {
 	rack      string
 	debugging bool // see debuggingReplica
 	answered  bool
-	redirect  bool // see redirect.go
 	minBytes  int
 	wants     int // bytes at most
 	maxBytes  int // of these, with the quota as it is
@@ -114,14 +113,15 @@ func handleFetch(c *Call) {
 		return
 	}
 	fetches := &c.Conn.fetches
-	if f.redirect = c.redirected(); f.redirect && fetches.sessions[r.sessionID] != nil {
-		fetches.end(c.Conn, fetches.sessions[r.sessionID]) // a session would skip its idle partitions
+	isolated := c.Conn.isolated()
+	if isolated && fetches.sessions[r.sessionID] != nil {
+		fetches.end(c.Conn, fetches.sessions[r.sessionID]) // a session would skip its idle partitions: see redirect.go
 	}
 	if r.sessionEpoch == 0 || r.sessionEpoch == -1 { // full: 0 to open a session, -1 without one
 		if set := fetches.sessions[r.sessionID]; set != nil {
 			fetches.end(c.Conn, set)
 		}
-		f.full, f.opens = true, r.sessionEpoch == 0 && c.Version >= 7 && !f.redirect
+		f.full, f.opens = true, r.sessionEpoch == 0 && c.Version >= 7 && !isolated
 		f.set = newFetchSet(&r, byID)
 	} else {
 		set, code := fetches.resume(c.Conn, &r, byID)
@@ -309,7 +309,7 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 	switch {
 	case code != protocol.None:
 		return f.failed(it, got, code, at)
-	case span.Len == 0 && f.redirect && s.replaceable(topic, it.partition):
+	case span.Len == 0 && f.call.stalledOn(topic, it.partition):
 		return f.failed(it, got, protocol.NotLeaderOrFollower, leaderHint{})
 	case span.Len == 0:
 		got.outcome, got.bound = fetchedNothing, it.offset
@@ -321,6 +321,7 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 		got.outcome, got.bound, got.records = fetchedData, view.Bound(it.set.committed), span.NextOffset-it.offset
 		row.records = wire.Range{File: span.File(), Pos: span.Pos, Len: span.Len, Pin: span}
 		if !span.Bare {
+			f.call.progressOn(topic, it.partition)
 			f.count(span.Len, limit, span.NextOffset < got.bound)
 		}
 	}

@@ -81,6 +81,8 @@ type Conn struct {
 	sharers  map[sharer]shareSession // who may have a share session by this connection; nil: nobody
 	pause    pause
 	told     time.Duration // when the client told its metrics last; 0: never
+
+	stall stall
 }
 
 // NewConn makes the state of a new connection.

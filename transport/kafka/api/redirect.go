@@ -1,28 +1,64 @@
 package api
 
 import (
+	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
 )
 
-// A broker that is isolated from the controller sends clients away from partitions that another broker may lead:
+// A broker that is isolated from the controller commits nothing to partitions that another broker may lead. A client
+// that keeps writing to them, or waiting at their end, is stalled and gets redirected:
 //
 //   - Produce gets NOT_LEADER_OR_FOLLOWER; one that already waits for the ISR gets REQUEST_TIMED_OUT.
 //   - Fetch gets the records that are committed here, then NOT_LEADER_OR_FOLLOWER.
 //   - Metadata names no leader, and then the connection is closed: librdkafka asks no other broker while it has one.
 
+// Isolation decides which clients are redirected. It is safe for concurrent use.
+type Isolation interface {
+	// Isolated reports whether other brokers may have replaced this one without its knowledge.
+	Isolated() bool
+	// Redirect reports whether a client is being redirected. Only a call with stalled starts a redirection.
+	Redirect(host netip.Addr, clientID string, stalled bool) bool
+}
+
 const (
+	// stallMax is how long a connection may make no progress. Tools that read to the end and exit need less.
+	stallMax       = 2 * time.Second
 	redirectReason = "the broker cannot reach the controller and may no longer be the leader"
 	// redirectLinger is the time that a Metadata response has to leave before its connection is closed.
 	redirectLinger = 100 * time.Millisecond
 )
 
+// stall is since when a connection has made no progress, on the monotonic clock; 0 if it has.
+type stall struct{ since atomic.Int64 }
+
+func (s *Server) isolated() bool { return s.Isolation != nil && s.Isolation.Isolated() }
+
+// stalledOn notes a request that depends on new commits to a partition, and reports whether to refuse it.
+func (c *Call) stalledOn(t *image.Topic, number int32) bool {
+	if !c.Conn.isolated() || !c.Conn.replaceable(t, number) {
+		return false
+	}
+	now := int64(c.Conn.Clock.Mono())
+	c.Conn.stall.since.CompareAndSwap(0, now)
+	stalled := time.Duration(now-c.Conn.stall.since.Load()) >= stallMax
+	return c.Conn.Isolation.Redirect(c.Conn.Peer.Remote.Addr(), c.Client, stalled)
+}
+
+// progressOn notes that the client has read records of a partition.
+func (c *Call) progressOn(t *image.Topic, number int32) {
+	if c.Conn.stall.since.Load() != 0 && c.Conn.replaceable(t, number) {
+		c.Conn.stall.since.Store(0)
+	}
+}
+
 // redirected reports whether the client is being sent to other brokers.
 func (c *Call) redirected() bool {
-	return c.Conn.Redirect != nil && c.Conn.Redirect(c.Conn.Peer.Remote.Addr(), c.Client)
+	return c.Conn.isolated() && c.Conn.Isolation.Redirect(c.Conn.Peer.Remote.Addr(), c.Client, false)
 }
 
 // replaceable reports whether another broker is eligible to lead a partition.
@@ -40,7 +76,7 @@ func (c *Call) hangUpSoon() {
 
 // stranded reports whether the request of a redirected client waits for a partition that another broker may lead.
 func (p *produce) stranded() bool {
-	if p.acks != -1 || !p.call.redirected() {
+	if p.acks != -1 || !p.call.Conn.isolated() {
 		return false
 	}
 	s := p.call.Conn.Server
@@ -48,7 +84,7 @@ func (p *produce) stranded() bool {
 		if p.parts[j].answered {
 			continue
 		}
-		if t, ok := s.Images.Load().TopicByID(h.Partition.Topic); ok && s.replaceable(t, h.Partition.Partition) {
+		if t, ok := s.Images.Load().TopicByID(h.Partition.Topic); ok && p.call.stalledOn(t, h.Partition.Partition) {
 			return true
 		}
 	}

@@ -40,8 +40,8 @@ type Config struct {
 	Settings   func() *Settings  // as of now; called once a request
 	// AwaitSuccessors calls done once, soon and on any thread, when others lead what the Lost nodes of the image led, or do not for too long; nil if nobody is ever Lost.
 	AwaitSuccessors func(done func())
-	// Redirect reports whether a client should look for other leaders because this broker is isolated. It may be nil.
-	Redirect func(host netip.Addr, clientID string) bool
+	// Isolation redirects clients while this broker is isolated from the controller. It may be nil.
+	Isolation Isolation
 	// Static are the settings of server.properties and the command line, sorted by key.
 	Static  []protocol.ConfigEntry
 	LogDirs []LogDir
