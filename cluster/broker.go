@@ -258,8 +258,8 @@ func unusable(answer any, f protocol.PartitionFault) {
 func (b *broker) takeEffect(c *change) {
 	b.published = c.image
 	values := controller.Values(b.published, b.cfg.Node, b.cfg.Static)
-	if b.settings == nil || !slices.Equal(values.Default, b.values.Default) || !slices.Equal(values.Dynamic, b.values.Dynamic) ||
-		!slices.Equal(values.Static, b.values.Static) {
+	if b.settings == nil || !slices.Equal(values.Default, b.values.Default) ||
+		!slices.Equal(values.Dynamic, b.values.Dynamic) || !slices.Equal(values.Static, b.values.Static) {
 		settings, err := config.NewBroker(values)
 		invariant.Check(err == nil, "the settings of broker %d that fit cannot be read: %v", b.cfg.Node, err)
 		b.settings, b.values = settings, values

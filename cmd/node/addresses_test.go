@@ -20,6 +20,7 @@ func TestAllNodesReturnAtNewAddresses(t *testing.T) {
 			}
 			c.ready(c.ships...)
 			c.whole()
+			c.world.RunFor(time.Second) // all nodes know the leaders
 			c.produce(1)
 			c.same()
 		})

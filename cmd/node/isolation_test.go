@@ -77,6 +77,9 @@ func TestAnIsolatedLeaderRedirectsClients(t *testing.T) {
 	c.expectRedirect(leader, false) // it reads to the end and does not wait there
 	c.answer(c.fetch(leader, 0, 1, "", 3*time.Second))
 	c.expectRedirect(leader, true)
+	if resp, closed := c.exchange(leader, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}); !closed {
+		t.Errorf("the connection stays open after %+v", resp)
+	}
 	for _, s := range c.ships {
 		if err := s.node.checkIsolation(); (err != nil) != (s == leader) {
 			t.Errorf("readiness of %s: %v", s.Name, err)

@@ -15,6 +15,7 @@ func (c *copies) restartWith(s *ship, more ...string) {
 	s.boot(3)
 	c.ready(s)
 	c.whole()
+	c.world.RunFor(time.Second) // all nodes know the leaders
 }
 
 func TestSettingsChangeWhenAllNodesAgree(t *testing.T) {

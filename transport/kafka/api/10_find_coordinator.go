@@ -138,11 +138,15 @@ func (c *Call) findCoordinator(kind int8, key string, done func(protocol.NodeID,
 	if kind == coordinatorTransaction {
 		find = c.Conn.Coordinators.EnsureTransaction
 	}
+	wait := coordinatorWait
+	if c.Conn.isolated() {
+		wait, done = isolatedCoordinatorWait, c.redirectOnFailure(done)
+	}
 	conn, host := c.Conn, c.Conn.Host
 	answer := func(id protocol.NodeID, code protocol.Code) { host.Post(func() { done(id, code) }) }
-	find(key, coordinatorWait, func(id protocol.NodeID, code protocol.Code) {
+	find(key, wait, func(id protocol.NodeID, code protocol.Code) {
 		if slices.Contains(conn.Images.Load().Lost, id) {
-			conn.AwaitSuccessors(func() { find(key, coordinatorWait, answer) })
+			conn.AwaitSuccessors(func() { find(key, wait, answer) })
 		} else {
 			answer(id, code)
 		}

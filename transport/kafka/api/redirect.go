@@ -16,6 +16,7 @@ import (
 //   - Produce gets NOT_LEADER_OR_FOLLOWER; one that already waits for the ISR gets REQUEST_TIMED_OUT.
 //   - Fetch gets the records that are committed here, then NOT_LEADER_OR_FOLLOWER.
 //   - Metadata names no leader, and then the connection is closed: librdkafka asks no other broker while it has one.
+//   - FindCoordinator fails quickly if the coordinator cannot load, and the connection is closed likewise.
 
 // Isolation decides which clients are redirected. It is safe for concurrent use.
 type Isolation interface {
@@ -29,6 +30,8 @@ const (
 	// stallMax is how long a connection may make no progress. Tools that read to the end and exit need less.
 	stallMax       = 2 * time.Second
 	redirectReason = "the broker cannot reach the controller and may no longer be the leader"
+	// isolatedCoordinatorWait replaces coordinatorWait, which would hold up all later responses of the connection.
+	isolatedCoordinatorWait = 500 * time.Millisecond
 	// redirectLinger is the time that a Metadata response has to leave before its connection is closed.
 	redirectLinger = 100 * time.Millisecond
 )
@@ -72,6 +75,19 @@ func (s *Server) replaceable(t *image.Topic, number int32) bool {
 func (c *Call) hangUpSoon() {
 	host := c.Conn.Host
 	host.After(redirectLinger, func() { host.Hangup(EndedRefused, redirectReason) })
+}
+
+// coordinatorFound takes the result of a search for a coordinator.
+type coordinatorFound = func(protocol.NodeID, protocol.Code)
+
+// redirectOnFailure wraps done so that a client whose coordinator is unavailable counts as stalled.
+func (c *Call) redirectOnFailure(done coordinatorFound) coordinatorFound {
+	return func(id protocol.NodeID, code protocol.Code) {
+		if code != protocol.None && c.Conn.Isolation.Redirect(c.Conn.Peer.Remote.Addr(), c.Client, true) {
+			c.hangUpSoon()
+		}
+		done(id, code)
+	}
 }
 
 // stranded reports whether the request of a redirected client waits for a partition that another broker may lead.
