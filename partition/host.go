@@ -286,11 +286,7 @@ func (h *Host) Receive(ctx *actors.Context, msg any) {
 
 // EndTurn publishes what became ready and starts the work the turn collected.
 func (h *Host) EndTurn(ctx *actors.Context) {
-	if len(h.fresh) > 0 {
-		h.config.Table.Put(h.fresh...)
-		clear(h.fresh)
-		h.fresh = h.fresh[:0]
-	}
+	h.publishFresh()
 	h.reportOffline(ctx)
 	h.moveOn(ctx)
 	for _, d := range h.dirs {
@@ -301,6 +297,14 @@ func (h *Host) EndTurn(ctx *actors.Context) {
 	}
 	h.startPruning(ctx)
 	h.leave(ctx)
+}
+
+func (h *Host) publishFresh() {
+	if len(h.fresh) > 0 {
+		h.config.Table.Put(h.fresh...)
+		clear(h.fresh)
+		h.fresh = h.fresh[:0]
+	}
 }
 
 func (h *Host) start(ctx *actors.Context) {
@@ -398,10 +402,7 @@ func (h *Host) hostPartitions(ctx *actors.Context, m *protocol.HostPartitions) {
 func (h *Host) ready(ctx *actors.Context, r *request) {
 	if r.left--; r.left == 0 {
 		// Before the answer leaves, what it promises must be in the Table.
-		if len(h.fresh) > 0 {
-			h.config.Table.Put(h.fresh...)
-			h.fresh = h.fresh[:0]
-		}
+		h.publishFresh()
 		ctx.Send(r.replyTo, &protocol.PartitionsHosted{Answer: protocol.Answer{ID: r.id}, Failed: r.failed})
 	}
 }
@@ -566,7 +567,7 @@ func (h *Host) spawn(ctx *actors.Context, p *hosted, o *opened) {
 	p.handle, p.state, p.leads = a.handle, serves, 0
 	p.closedClean = false
 	p.showFuture(nil)
-	h.repaired(ctx, p, a)
+	patched := h.repaired(ctx, p, a)
 	p.start = min(p.start, a.log.StartOffset()) // if the checkpoint was wrong
 	p.moveTo(&positioned{position: a.log.Position(), start: a.log.StartOffset(), hw: p.hw})
 	h.change(ctx, p.dir)
@@ -576,6 +577,10 @@ func (h *Host) spawn(ctx *actors.Context, p *hosted, o *opened) {
 	// The PID is in the handle before anybody but the actor, which does not look at it, can see the handle.
 	a.handle.PID = ctx.Spawn(actors.Spec{Name: name, New: func() actors.Actor { return a }})
 	h.fresh = append(h.fresh, p.handle)
+	if patched {
+		h.publishFresh() // the log is readable when the repair is reported
+		a.reportRepaired(ctx)
+	}
 	if o.lead != p.lead { // it was decided anew meanwhile
 		h.sendLead(ctx, p)
 		return

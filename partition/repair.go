@@ -228,25 +228,26 @@ func (h *Host) reopenWith(ctx *actors.Context, p *hosted, r remedy) {
 	h.reopen(ctx, &reopen{p})
 }
 
-// repaired is called when a log has opened.
-func (h *Host) repaired(ctx *actors.Context, p *hosted, a *replicaActor) {
+// repaired is called when a log has opened. patched says that this completes a repair.
+func (h *Host) repaired(ctx *actors.Context, p *hosted, a *replicaActor) (patched bool) {
 	if !p.reopens {
 		if p.patching != nil && !p.asked { // it is of the log before; the next reader begins again
 			p.repairing = repairing{}
 		}
 		p.patching = nil
-		return
+		return false
 	}
 	if p.remedy.refetch != nil {
 		a.refill = max(p.refill, 1)
-	} else if !errors.Is(p.damage, storage.ErrTail) {
-		a.reportRepaired(ctx)
+	} else {
+		patched = !errors.Is(p.damage, storage.ErrTail)
 	}
 	if !p.remedy.txnIndexes { // there may be more corruption behind what was repaired
 		h.queueScrub(ctx, p)
 	}
 	p.repairing, p.previous = repairing{}, nil
 	delete(p.dir.found, p.tp) // a directory that was missing
+	return patched
 }
 
 // refilled is called when the log has grown by what its leader sent.
