@@ -15,7 +15,8 @@ import (
 )
 
 func (a *app) debug() *cobra.Command {
-	return noun("debug", "Look into a broker, or its files", noun("log", "Look into logs", a.logDump()), a.debugDirs(), a.debugBundle())
+	logs := noun("log", "Look into logs", a.logDump(), a.logRepair())
+	return noun("debug", "Look into a broker, or its files", logs, a.debugDirs(), a.debugBundle())
 }
 
 // dumped is what is in one file of a log directory.

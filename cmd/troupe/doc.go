@@ -15,6 +15,7 @@
 //	troupe why                      why a group, a topic, a transaction, a client or a connector is slow, stuck or refused
 //	troupe doctor                   what a client would see, and what is wrong with it
 //	troupe debug log dump           what is in a log directory
+//	troupe debug log repair         give up records that no replica has
 //	troupe debug bundle             all that a maintainer needs of a running broker, in one archive
 //
 // # Rules of the command line
