@@ -159,7 +159,10 @@ func (h *Host) withdraw(ctx *actors.Context, p *hosted) {
 		return
 	}
 	p.asked = true
-	ctx.Send(h.config.Replication.Feeder, &alterISR{from: ctx.Self(), change: protocol.InSyncChange{Partition: p.tp, LeaderEpoch: p.lead.LeaderEpoch, Unfit: true}})
+	ctx.Send(h.config.Replication.Feeder, &alterISR{from: ctx.Self(), change: protocol.InSyncChange{
+		Partition: p.tp, LeaderEpoch: p.lead.LeaderEpoch, Unfit: true,
+		Retained: !errors.Is(p.damage, storage.ErrCorrupt),
+	}})
 }
 
 // withdrew takes the answer.

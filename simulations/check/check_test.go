@@ -217,7 +217,7 @@ func classes(found []Anomaly) (out []Class) {
 	return out
 }
 
-func TestAFailedLogCountsBesideAPowerLoss(t *testing.T) {
+func TestAFailedLogExcusesNoLoss(t *testing.T) {
 	topic := &Topic{ID: protocol.TopicID{1}, Durability: protocol.DurabilityOS, Replicated: true, MinISR: 2}
 	unplugged := Fault{Kind: PowerLoss, Node: 1}
 	failed := func(node protocol.NodeID, of byte) Fault {
@@ -227,7 +227,8 @@ func TestAFailedLogCountsBesideAPowerLoss(t *testing.T) {
 		faults []Fault
 		unkept bool
 	}{
-		"of another node":   {[]Fault{failed(2, 1), unplugged}, true},
+		"of another node":   {[]Fault{failed(2, 1), unplugged}, false},
+		"two power losses":  {[]Fault{{Kind: PowerLoss, Node: 2}, unplugged}, true},
 		"of the same node":  {[]Fault{failed(1, 1), unplugged, unplugged}, false},
 		"of another topic":  {[]Fault{failed(2, 2), unplugged}, false},
 		"and no power loss": {[]Fault{failed(1, 1), failed(2, 1)}, false},

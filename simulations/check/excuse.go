@@ -43,20 +43,18 @@ func (x *Index) lossExcused(p *Partition, send *Op, offset int64) bool {
 // cutByPower reports whether every power loss of the node may take the tail of the log.
 func (t *Topic) cutByPower() bool { return t.Durability == protocol.DurabilityOS && !t.Replicated }
 
-// Unkept reports whether a topic's records are promised nothing any more: a node lost its power, and min.insync.replicas nodes lost that, or a log of the topic to their disk.
+// Unkept reports whether a topic's records are promised nothing any more: min.insync.replicas nodes lost power.
 func (h *History) Unkept(t *Topic) bool {
 	if t.Durability != protocol.DurabilityOS || !t.Replicated {
 		return false
 	}
 	var struck []protocol.NodeID
-	unplugged := false
 	for _, f := range h.Faults {
-		unplugged = unplugged || f.Kind == PowerLoss
-		if (f.Kind == PowerLoss || f.Kind == LogFailed && f.Key.Topic == t.ID) && !slices.Contains(struck, f.Node) {
+		if f.Kind == PowerLoss && !slices.Contains(struck, f.Node) {
 			struck = append(struck, f.Node)
 		}
 	}
-	return unplugged && len(struck) >= t.MinISR
+	return len(struck) >= max(1, t.MinISR)
 }
 
 // lostPowerAfter reports whether the node lost its power after that life of it began; any node, where none answered.
