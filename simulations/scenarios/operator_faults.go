@@ -222,6 +222,7 @@ func (o *operator) corruptAllReplicas() {
 // must win, and the last replica must set aside the records that only it has.
 func (o *operator) electUnclean() {
 	short, long, last := o.nodes[0], o.nodes[1], o.nodes[2]
+	o.awaitRecovery() // the election must not take a transaction marker, which would leave the transaction open
 	o.stop(short)
 	o.writeSome()
 	o.stop(long)
