@@ -91,7 +91,8 @@ func (o *operator) consume(n *node, t *trackedTopic) error {
 		}
 		for _, r := range slices.Backward(t.records) {
 			if r.inLog() && r.offset >= next {
-				if led && n.leads(t.key) && n.view(t.key).LogEndOffset <= r.offset {
+				// A leader that has yet to hear of its successor serves a prefix, as a follower does.
+				if led && o.leader(t.key) == n && n.view(t.key).LogEndOffset <= r.offset {
 					o.fail("leader %d serves a log that ends before %s@%d", n.id, t.name, r.offset)
 				}
 				return fmt.Errorf("node %d serves %s only up to offset %d of %d", n.id, t.name, next, r.offset)

@@ -50,7 +50,7 @@ func onOneNode(change func(o *operator, name string), target func(string) string
 		o.await(o.unhealthy)
 		o.work()
 		if o.lagging = o.draw.Chance(0.25); o.lagging { // the victim then has one of only two copies
-			o.stop(o.nodes[1])
+			o.leaveBehind(o.nodes[1])
 			o.note("write")
 			o.writeSome()
 		}
@@ -60,6 +60,14 @@ func onOneNode(change func(o *operator, name string), target func(string) string
 		}
 		o.startAll()
 	}
+}
+
+// leaveBehind stops a node once the last transaction is complete on it. Otherwise an unclean election could take the
+// marker, or the coordinator of a stale majority would write it again although the clients wait.
+func (o *operator) leaveBehind(n *node) {
+	o.awaitRecovery()
+	o.sleep(50 * time.Millisecond)
+	o.stop(n)
 }
 
 // stopAtLeast stops the given nodes, or all, in any order.
@@ -135,7 +143,7 @@ func (o *operator) startStaleMajority() {
 	o.victim, o.lagging = o.nodes[0], true
 	lagging, intact := o.nodes[1], o.nodes[2]
 	o.snapshot = o.files(o.victim, anyFile)
-	o.stop(lagging)
+	o.leaveBehind(lagging)
 	o.writeSome()
 	o.sleep(o.draw.Duration(0, 500*time.Millisecond))
 	o.stopAtLeast(o.victim, intact)
@@ -222,8 +230,7 @@ func (o *operator) corruptAllReplicas() {
 // must win, and the last replica must set aside the records that only it has.
 func (o *operator) electUnclean() {
 	short, long, last := o.nodes[0], o.nodes[1], o.nodes[2]
-	o.awaitRecovery() // the election must not take a transaction marker, which would leave the transaction open
-	o.stop(short)
+	o.leaveBehind(short)
 	o.writeSome()
 	o.stop(long)
 	shared := o.written
