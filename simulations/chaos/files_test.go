@@ -20,19 +20,20 @@ import (
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
+const metadataDir = "__cluster_metadata-0"
+
 var fileFaults = []string{"missing", "empty", "stale", "corrupt"}
 
 // TestRecoveryFromAnyDamagedFile applies each fault to each kind of file that it finds in a data directory. The
 // broker must return to every ISR and serve every record, or refuse to start and name a fix that achieves this.
 func TestRecoveryFromAnyDamagedFile(t *testing.T) {
-	const metadata = "__cluster_metadata-0"
 	for i, part := range []struct {
 		name string
 		run  func(*recoveryCluster)
 	}{
 		{"log-directory", func(c *recoveryCluster) { c.damageNodeFiles(".", false) }},
-		{"metadata-leader", func(c *recoveryCluster) { c.damageNodeFiles(metadata, true) }},
-		{"metadata-follower", func(c *recoveryCluster) { c.damageNodeFiles(metadata, false) }},
+		{"metadata-leader", func(c *recoveryCluster) { c.damageNodeFiles(metadataDir, true) }},
+		{"metadata-follower", func(c *recoveryCluster) { c.damageNodeFiles(metadataDir, false) }},
 		{"partition-leader", func(c *recoveryCluster) { c.damagePartitions("leader") }},
 		{"partition-follower", func(c *recoveryCluster) { c.damagePartitions("follower") }},
 	} {
@@ -117,8 +118,10 @@ func (c *recoveryCluster) kinds(root, dir string) map[string]string {
 func (c *recoveryCluster) damage(i int, dir, kind, fault, old string) {
 	kinds := c.kinds(c.Dir(i), dir)
 	name := kinds[kind]
-	if name == "" && (kind == ".index" || kind == ".timeindex") { // a short segment has no index yet
-		name = strings.TrimSuffix(kinds[".log"], ".log") + kind
+	if name == "" && dir == metadataDir { // its indexes and markers come and go
+		if name = filepath.Join(dir, kind); kind[0] == '.' {
+			name = strings.TrimSuffix(kinds[".log"], ".log") + kind
+		}
 		c.must(os.WriteFile(filepath.Join(c.Dir(i), name), nil, 0o600))
 	}
 	if name == "" {
