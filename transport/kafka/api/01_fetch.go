@@ -254,21 +254,27 @@ func (f *fetch) look(it *fetchItem, img *image.Image) outcome {
 	return got.outcome
 }
 
+// replica finds the local replica that this request may read.
+func (f *fetch) replica(topic *image.Topic, number int32) (*partition.Handle, leaderHint, protocol.Code) {
+	s := f.call.Conn.Server
+	handle, at, code := s.leaderOf(topic, number)
+	if code == protocol.NotLeaderOrFollower && f.debugging {
+		handle, code = s.replicaOf(topic, number)
+	} else if code == protocol.NotLeaderOrFollower && f.rack != "" {
+		handle, code = s.followerOf(topic, number)
+	}
+	return handle, at, code
+}
+
 // read reads one item.
 func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart {
-	s := f.call.Conn.Server
 	topic, code := it.lookup(img)
 	if denied := f.call.deniedTopic(protocol.ACLRead, topic, it.name); denied != protocol.None {
 		code = denied
 	}
 	var at leaderHint
 	if code == protocol.None {
-		got.handle, at, code = s.leaderOf(topic, it.partition)
-	}
-	if code == protocol.NotLeaderOrFollower && f.debugging {
-		got.handle, code = s.replicaOf(topic, it.partition)
-	} else if code == protocol.NotLeaderOrFollower && f.rack != "" {
-		got.handle, code = s.followerOf(topic, it.partition)
+		got.handle, at, code = f.replica(topic, it.partition)
 	}
 	if code != protocol.None {
 		return f.failed(it, got, code, at)
