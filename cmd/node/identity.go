@@ -49,6 +49,9 @@ func (d *directory) unidentified(whose error) error {
 	if errors.Is(whose, storage.ErrCorrupt) {
 		return fmt.Errorf("%w: %w", ErrIdentity, whose)
 	}
+	if _, err := d.fs.Stat(storage.AdoptionName); err == nil && whose != nil {
+		return whose // an interrupted adoption has no identity yet
+	}
 	_, err := d.fs.Stat(storage.SiblingsName)
 	used := err == nil
 	if !used && whose == nil {
