@@ -64,7 +64,7 @@ func (s *stage) run(command string) {
 	case "widen": // what the controller does by itself
 		s.fold(Grow(s.img, s.now))
 		return
-	case "replace":
+	case "replace-removed":
 		s.fold(Replace(s.img, s.now))
 		return
 	case "fill":

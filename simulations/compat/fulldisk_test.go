@@ -98,7 +98,7 @@ func (v *volume) fill(t *testing.T, name string, size int) {
 }
 
 // TestFullDisk: a full disk refuses what does not fit with an error and keeps everything acknowledged; the broker serves readers on, and
-// writes again once there is space. Restarted with a little room it serves; with none at all it cannot vote, says so, waits, and
+// writes again once there is space. It restarts from its reserve; without one it cannot vote, says so, waits, and
 // serves as soon as there is space. docs/promises.md, "Damage".
 func TestFullDisk(t *testing.T) {
 	v := newVolume(t, fullSize)
@@ -141,6 +141,16 @@ func TestFullDisk(t *testing.T) {
 	t.Logf("a topic created with no byte left: code %d", inVain)
 	w.untilRefused(ctx)
 	b.Stop()
+	start()
+	w.wantAll(ctx, "after a start from the reserve")
+	b.Stop()
+	reserve, _ := filepath.Glob(v.path("data/__cluster_metadata-0/reserve-*"))
+	for _, name := range reserve {
+		if err := os.Remove(name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	v.fill(t, "crumbs", fullSize)
 	said, err := os.ReadFile(b.Log)
 	if err != nil {
 		t.Fatal(err)
