@@ -81,10 +81,10 @@ type shared struct {
 	// truncations counts everything that invalidates positions handed out earlier. Raised before the files change.
 	truncations atomic.Uint64
 	deleted     atomic.Bool
-	// replacements counts the changes of Replace.
-	replacements atomic.Uint64
 	// txnSumsWritten is the checksum of the lines in the checkpoint of the transaction indexes.
 	txnSumsWritten atomic.Uint32
+	// replacements counts the changes of Replace.
+	replacements atomic.Uint64
 	// mu guards the derived files and the removal of segments between a running FlushTask and the actor, which may truncate the log
 	// at the same time: whoever writes or removes checks truncations under it.
 	mu sync.Mutex
