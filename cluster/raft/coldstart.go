@@ -52,7 +52,7 @@ func (m *Member) endColdStart() {
 	}
 	m.cold = coldStart{over: true}
 	gap := termGapMin + binary.LittleEndian.Uint64(m.cfg.Incarnation[:])%termGapSpread
-	term := m.node.BasicStatus().HardState.GetTerm() + gap
+	term := m.node.BasicStatus().GetTerm() + gap
 	// Raft adopts the term of any response. It refuses this one if the member has been removed.
 	if m.node.Step(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &m.cfg.ID, Term: &term}) == nil {
 		m.check(m.node.Campaign())

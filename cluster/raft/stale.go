@@ -32,5 +32,5 @@ func (m *Member) catchUp(entries []*raftpb.Entry) {
 // no other member can lead in its term, or a later one, without its vote.
 func (m *Member) superseded(heartbeat *raftpb.Message) bool {
 	return m.Leading() && len(m.conf.Voters) == 1 && len(m.conf.VotersOutgoing) == 0 && m.applied >= m.changedAt &&
-		heartbeat.GetTerm() >= m.node.BasicStatus().HardState.GetTerm()
+		heartbeat.GetTerm() >= m.node.BasicStatus().GetTerm()
 }
