@@ -33,7 +33,7 @@ func (r *recovery) checkComplete(clean bool) error {
 	if len(r.segments) == 0 || mutation.Is(mutation.IgnoreLogGaps) {
 		return nil
 	}
-	if !clean && r.o.Replicas > 0 && r.report.Named { // a clean log has matched its position byte for byte
+	if r.o.Replicas > 0 && r.report.Named {
 		if err := checkTopic(r.o.FS, r.dir); err != nil {
 			return err
 		}
@@ -59,7 +59,33 @@ func (r *recovery) checkComplete(clean bool) error {
 			return err
 		}
 	}
-	return nil
+	return r.checkTimestamp(d)
+}
+
+// checkTimestamp finds an active segment of another partition whose offsets and sizes happen to fit: the checkpoint,
+// which lies outside the log's directory, knows the timestamp of one of its batches.
+func (r *recovery) checkTimestamp(d segmentFiles) error {
+	p, last := r.position, len(d.found)-1
+	if r.o.Replicas < 2 || p == nil || p.MaxTimestamp < 0 || d.found[last].base != p.Segment {
+		return nil
+	}
+	s, err := d.salvage(last, p.MaxOffset)
+	if err != nil {
+		return err
+	}
+	defer s.release()
+	h, size, err := s.header(0)
+	if err == nil && h.LastOffset() < p.MaxOffset {
+		s.pos += size
+		h, _, err = s.header(0)
+	}
+	if err != nil || h.LastOffset() != p.MaxOffset || h.NumRecords() == 0 || h.MaxTimestamp() == p.MaxTimestamp {
+		return nil // unreadable bytes are reported when they are read or scrubbed
+	}
+	return &Corruption{
+		File: d.path(p.Segment), Segment: p.Segment, Pos: s.pos, Offset: h.BaseOffset(),
+		Reason: "the timestamp differs from the checkpoint: the file is corrupt or belongs to another partition",
+	}
 }
 
 // checkEnd checks that the i-th segment ends where the next begins. It reads from the last index entry on.

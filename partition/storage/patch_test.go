@@ -178,8 +178,22 @@ func TestOpenDetectsAWrongStartAndAForeignLog(t *testing.T) {
 		t.Errorf("the log starts at %d", x.l.StartOffset())
 	}
 	noError(t, WritePartitionMetadata(x.fs, testDir, PartitionMetadata{Topic: [16]byte{9}, TopicName: "other"}))
-	if o.Clean = false; !errors.Is(openAndScrub(o), ErrCorrupt) {
-		t.Error("the log of another topic opens")
+	for _, o.Clean = range []bool{true, false} {
+		if !errors.Is(openAndScrub(o), ErrCorrupt) {
+			t.Errorf("clean=%v: the log of another topic opens", o.Clean)
+		}
+	}
+}
+
+func TestOpenDetectsAnotherPartitionWithEqualOffsetsAndSizes(t *testing.T) {
+	_, o := closedReplica(t, 0)
+	other := *o.Checkpoint
+	other.MaxTimestamp++
+	o.Checkpoint = &other
+	for _, o.Clean = range []bool{true, false} {
+		if _, _, err := Open(o); !errors.Is(err, ErrCorrupt) {
+			t.Errorf("clean=%v: %v", o.Clean, err)
+		}
 	}
 }
 
