@@ -18,9 +18,10 @@ func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *pulled, c *cut) 
 		LossAccepted: !a.atLevel3() && (a.config.UncleanLeaderElection || a.config.Durability == protocol.DurabilityOS),
 	}
 	missed := a.machine.Epoch() - protocol.LeaderEpoch(a.log.Epochs().At(r.End-1))
-	r.Overlooked = a.atLevel3() && missed > protocol.RecoveryEpochGap/2 && m.HighWatermark <= c.to
-	if c.anew { // the logs cannot be compared, and what the leader has committed is fetched again
-		r.To = max(c.to, m.HighWatermark)
+	r.Absent = a.atLevel3() && missed > protocol.RecoveryEpochGap/2
+	r.Overlooked = r.Absent && m.HighWatermark <= c.to
+	if c.anew {
+		r.Refetched = m.HighWatermark
 	}
 	if c.verdict = truncation.Judge(r); c.verdict == truncation.Refuse {
 		a.reportConflict(ctx, r)
@@ -41,7 +42,7 @@ func (a *replicaActor) reportConflict(ctx *actors.Context, r truncation.Request)
 	if !a.conflict {
 		ctx.Logger().Error("the leader lacks records that may be committed: refusing to truncate this replica",
 			"topic", a.handle.TopicName, "partition", a.handle.Partition.String(), "leader", a.machine.Leader(),
-			"from", r.To, "highWatermark", r.HighWatermark, "next", next)
+			"from", max(r.To, r.Refetched), "highWatermark", r.HighWatermark, "next", next)
 	}
 	a.conflict, a.moved = true, true
 	a.askLater(ctx)

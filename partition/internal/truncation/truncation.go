@@ -14,6 +14,8 @@ type Request struct {
 	// To is the first offset that the leader is not known to have.
 	To                        int64
 	Start, HighWatermark, End int64
+	// Refetched is the leader's high watermark if the log starts again at To without a comparison of epochs, else 0.
+	Refetched int64
 	// CommittedEpoch is the leader epoch of the last record below the high watermark.
 	CommittedEpoch protocol.LeaderEpoch
 	// MatchedEpoch is the last epoch whose leader had this log since it was opened, or NoLeaderEpoch.
@@ -23,6 +25,8 @@ type Request struct {
 	// Overlooked says that logs were compared without this one, and that the leader has committed nothing beyond To.
 	// Electing this log would then lose nothing, and it may have committed records above its checkpoint.
 	Overlooked bool
+	// Absent says that logs were compared without this one, so the leader may have other records at the same offsets.
+	Absent bool
 	// LossAccepted says that the topic allows data loss and the feature level has no way to report a conflict.
 	LossAccepted bool
 }
@@ -46,8 +50,16 @@ func Judge(r Request) Verdict {
 	from := max(r.To, r.Start)
 	// An unclean election excuses only the history before it, and only until this log has matched a later leader's.
 	unclean := r.UncleanEpoch > max(0, r.CommittedEpoch, r.MatchedEpoch)
+	if from >= r.End || mutation.Is(mutation.TruncateCommitted) {
+		return Discard
+	}
+	if !unclean { // the leader's committed records are those of this log
+		from = max(from, r.Refetched)
+	}
 	switch {
-	case from >= r.End || mutation.Is(mutation.TruncateCommitted):
+	case from >= r.End && r.Absent:
+		return KeepIfPossible
+	case from >= r.End:
 		return Discard
 	case from < r.HighWatermark && !unclean && !r.LossAccepted:
 		return Refuse

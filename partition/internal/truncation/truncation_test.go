@@ -17,6 +17,10 @@ func TestJudge(t *testing.T) {
 		"after an unclean election":           {Request{To: 19, UncleanEpoch: 4}, Keep},
 		"committed since that election":       {Request{To: 19, UncleanEpoch: 3}, Refuse},
 		"survived that election":              {Request{To: 19, UncleanEpoch: 4, MatchedEpoch: 4}, Refuse},
+		"all is fetched again":                {Request{Refetched: 30}, Discard},
+		"less is fetched again":               {Request{Refetched: 19}, Refuse},
+		"another history is fetched":          {Request{Refetched: 30, UncleanEpoch: 4}, Keep},
+		"it may be another history":           {Request{Refetched: 30, Absent: true}, KeepIfPossible},
 		"loss accepted below level 3":         {Request{To: 19, LossAccepted: true}, Keep},
 	} {
 		r := c.request
