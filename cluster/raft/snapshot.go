@@ -140,7 +140,8 @@ func readSnapshot(files env.FS, dir string, damaged func(name string, err error)
 		if err != nil {
 			return nil, err
 		}
-		if magic := string(raw[:min(len(raw), len(snapshotMagic))]); magic > snapshotMagic && magic <= "TROUPE99" {
+		if magic := string(raw[:min(len(raw), len(snapshotMagic))]); magic > snapshotMagic && magic <= "TROUPE99" &&
+			!onlyMagicDiffers(raw) {
 			return nil, fmt.Errorf("%s/%s was written by a later release (%s): start that release", dir, name, magic)
 		}
 		s, err := decodeSnapshot(raw)
@@ -150,6 +151,12 @@ func readSnapshot(files env.FS, dir string, damaged func(name string, err error)
 		damaged(name, err)
 	}
 	return nil, nil
+}
+
+// onlyMagicDiffers tells a corrupt version from a later format, whose checksum must also cover the magic.
+func onlyMagicDiffers(raw []byte) bool {
+	_, err := decodeSnapshot(append([]byte(snapshotMagic), raw[min(len(raw), len(snapshotMagic)):]...))
+	return err == nil
 }
 
 func decodeSnapshot(raw []byte) (*raftpb.Snapshot, error) {

@@ -93,6 +93,7 @@ func ReadJournal(files env.FS, clean bool) (*JournalContent, error) {
 		if err != nil {
 			return nil, err
 		}
+		format.RepairFrameMagic(b)
 		if format.LaterFrame(b) { // taken for torn, it would be lost
 			return nil, fmt.Errorf("%s was written by a later release, and may hold acknowledged records: start that release, and stop it in good order", name)
 		}

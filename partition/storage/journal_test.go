@@ -393,3 +393,11 @@ func TestAJournalOfALaterReleaseIsNotTakenForTorn(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestACorruptJournalVersionIsNotTakenForALaterRelease(t *testing.T) {
+	x := newFixture(t)
+	frame := seal(append([]byte("trj3"), make([]byte, format.FrameHeaderSize-4)...), 0)
+	noError(t, ReplaceFile(x.fs, ".", journalNames[0], frame))
+	_, err := ReadJournal(x.fs, false)
+	noError(t, err)
+}

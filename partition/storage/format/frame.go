@@ -95,6 +95,19 @@ func LaterFrame(b []byte) bool {
 	return len(b) >= 4 && binary.BigEndian.Uint32(b)>>8 == frameMagic>>8 && binary.BigEndian.Uint32(b) > frameMagic
 }
 
+// RepairFrameMagic restores the magic at the beginning of b if the rest is an intact frame of this version. The
+// checksum of a later version must cover its magic, so that it cannot pass for one.
+func RepairFrameMagic(b []byte) {
+	if len(b) < FrameHeaderSize || !LaterFrame(b) {
+		return
+	}
+	found := binary.BigEndian.Uint32(b)
+	binary.BigEndian.PutUint32(b, frameMagic)
+	if _, ok := ParseFrame(b); !ok {
+		binary.BigEndian.PutUint32(b, found)
+	}
+}
+
 // FrameEpoch is the epoch that a header names, 0 if it is none. The frame may be torn.
 func FrameEpoch(header []byte) uint64 {
 	if binary.BigEndian.Uint32(header) != frameMagic {
