@@ -20,6 +20,8 @@ const (
 	patchPeerBackoff    = 50 * time.Millisecond
 	patchRoundBackoff   = time.Second
 	patchFailureBackoff = 10 * time.Second
+	// patchElectionWait is how long a withdrawn replica waits for a leader before it takes any patch it can get.
+	patchElectionWait = 2 * time.Second
 )
 
 // patching fetches the batches for one hole of a log. A round asks each other replica for its log and then for its
@@ -176,6 +178,14 @@ func (h *Host) patchFailed(ctx *actors.Context, r *patching, err error) {
 		"error", err, "next", p.repairAdvice())
 	if !h.repairs(ctx, p) {
 		h.withdraw(ctx, p)
+	}
+}
+
+func (h *Host) patchIfLeaderless(ctx *actors.Context, r *patching) {
+	if r.p.lead.Leader == protocol.NoNode {
+		if r.p.indispensable = true; r.installable() {
+			h.repairs(ctx, r.p)
+		}
 	}
 }
 

@@ -206,6 +206,9 @@ func (h *Host) repairs(ctx *actors.Context, p *hosted) bool {
 		return true
 	case !p.agreed || p.lead.LeaderEpoch <= p.agreedIn || p.patching.promising():
 		return false
+	case p.lead.Leader == protocol.NoNode && p.patching != nil: // the election may show that this log is needed
+		ctx.After(patchElectionWait, patchStep{of: p.patching, then: h.patchIfLeaderless})
+		return false
 	}
 	if p.agreed = false; slices.Contains(p.lead.ISR, h.config.Node) || !errors.Is(p.damage, storage.ErrCorrupt) {
 		return false // an unclean election has put it back into the ISR, or the disk has failed

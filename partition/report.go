@@ -15,7 +15,19 @@ func (f *feeder) describeLogs(m *protocol.DescribeReplicaLogs) *protocol.Replica
 	return out
 }
 
+// corruptLog is what the checkpoints say about a log that does not open.
+type corruptLog struct {
+	lastEpoch     protocol.LeaderEpoch
+	highWatermark int64
+}
+
 func describeLog(tp protocol.TopicPartition, v *View) protocol.ReplicaLog {
+	if c := v.corrupt; c != nil {
+		return protocol.ReplicaLog{
+			Partition: tp, Offline: true, HighWatermark: c.highWatermark,
+			Epochs: []protocol.EpochStart{{Epoch: c.lastEpoch}},
+		}
+	}
 	if v.Err != protocol.None {
 		return protocol.ReplicaLog{Partition: tp, Offline: true}
 	}

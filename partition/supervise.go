@@ -178,6 +178,9 @@ func (h *Host) takeOffline(ctx *actors.Context, p *hosted, err error) {
 	p.state = offline
 	p.hw = p.committed() // the next actor may lead in the same epoch, and must not know less than the last one
 	v := &View{Err: fault.Code, Reason: fault.Reason, Config: p.config, LeaderEpoch: p.lead.LeaderEpoch}
+	if p.known != nil && errors.Is(err, storage.ErrCorrupt) {
+		v.corrupt = &corruptLog{protocol.LeaderEpoch(p.known.Epoch), min(p.hw, p.known.Offset)}
+	}
 	doubt := p.doubt()
 	p.handle = NewHandle(p.tp, p.lead.TopicName, actors.PID{}, v)
 	p.handle.Dir, p.handle.fs = p.dir.name, p.dir.fs

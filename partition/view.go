@@ -56,6 +56,7 @@ type View struct {
 
 	inTouch  func() bool // of HostConfig
 	conflict bool        // the replica has refused to truncate committed records
+	corrupt  *corruptLog // with Err
 }
 
 // Certain reports whether the log is all committed and all there is: see protocol.UntilCertain.

@@ -29,7 +29,7 @@ type ReplicaLogsDescribed struct {
 // ReplicaLog is the state of one replica's log. Invariant: Start <= HighWatermark <= End.
 type ReplicaLog struct {
 	Partition TopicPartition
-	// Offline says that the log cannot be used. The fields below are then unset.
+	// Offline says that the log cannot be used. A corrupt one still reports its high watermark and last epoch.
 	Offline bool
 	// LeaderEpoch is the newest epoch that the replica knows. It fetches from no earlier leader.
 	LeaderEpoch LeaderEpoch

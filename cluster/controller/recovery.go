@@ -111,8 +111,9 @@ func (b *ballot) witnessed(s Survey) bool {
 	if len(without(s.online(members), b.complete(s)...)) > 0 {
 		required = len(members) // a broker was rolled back, and with it perhaps the metadata that names the members
 	}
-	return len(s.online(members)) > 0 && len(responded) >= required &&
-		(s.Expired || len(s.online(expected)) == len(expected))
+	// An offline replica that is no member has withdrawn, and waits for a leader to fetch from.
+	all := len(s.Logs) >= len(expected) && len(s.online(members)) == len(members)
+	return len(s.online(members)) > 0 && len(responded) >= required && (s.Expired || all)
 }
 
 // contains reports whether log a has the records of log other below end, apart from deleted ones.
@@ -128,14 +129,18 @@ func (b *ballot) contains(a, other *protocol.ReplicaLog, end int64) bool {
 // covers reports whether log a has all that another knows to be committed, unless an unclean election gave that up.
 func (b *ballot) covers(a, other *protocol.ReplicaLog) bool {
 	givenUp := b.UncleanEpoch > max(0, other.EpochBefore(other.HighWatermark))
+	if other.Offline { // its epochs are not known
+		return givenUp || a.End >= other.HighWatermark
+	}
 	return givenUp || b.contains(a, other, other.HighWatermark)
 }
 
 // complete returns the replicas that have every record which any replica knows to be committed.
 func (b *ballot) complete(s Survey) []protocol.NodeID {
-	online := s.online(b.Replicas)
-	return where(online, func(id protocol.NodeID) bool {
-		return !slices.ContainsFunc(online, func(o protocol.NodeID) bool { return !b.covers(s.Logs[id], s.Logs[o]) })
+	return where(s.online(b.Replicas), func(id protocol.NodeID) bool {
+		return !slices.ContainsFunc(b.Replicas, func(o protocol.NodeID) bool {
+			return s.Logs[o] != nil && !b.covers(s.Logs[id], s.Logs[o])
+		})
 	})
 }
 
