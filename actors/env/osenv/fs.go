@@ -123,13 +123,18 @@ func (r *rooted) ReadDir(name string) ([]env.Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	names, err := d.Readdirnames(-1)
+	infos, err := d.Readdir(-1) // one system call for each file; Stat needs three
 	if err = errors.Join(err, d.Close()); err != nil {
 		return nil, err
 	}
-	slices.Sort(names)
-	entries := make([]env.Entry, 0, len(names))
-	for _, base := range names {
+	slices.SortFunc(infos, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
+	entries := make([]env.Entry, 0, len(infos))
+	for _, info := range infos {
+		base := info.Name()
+		if info.Mode()&fs.ModeSymlink == 0 {
+			entries = append(entries, entryOf(base, info))
+			continue
+		}
 		e, err := r.Stat(path.Join(name, base))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // removed meanwhile
@@ -156,7 +161,11 @@ func (r *rooted) Stat(name string) (env.Entry, error) {
 	if err != nil {
 		return env.Entry{}, err
 	}
-	return env.Entry{Name: path.Base(name), Size: info.Size(), IsDir: info.IsDir(), ModTime: info.ModTime(), Links: links(info)}, nil
+	return entryOf(path.Base(name), info), nil
+}
+
+func entryOf(name string, info fs.FileInfo) env.Entry {
+	return env.Entry{Name: name, Size: info.Size(), IsDir: info.IsDir(), ModTime: info.ModTime(), Links: links(info)}
 }
 
 func (r *rooted) SyncDir(name string) error {
