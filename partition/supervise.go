@@ -203,7 +203,8 @@ func (h *Host) reportOffline(ctx *actors.Context) {
 				first = append(first, fmt.Sprintf("%s-%d", h.lost[n].TopicName, h.lost[n].Partition.Partition))
 			}
 		}
-		ctx.Logger().Error("partitions are offline", slog.Int("partitions", n), slog.Any("first", first), slog.String("dir", dir), slog.String("reason", reason))
+		ctx.Logger().Error("partitions are offline", slog.Int("partitions", n), slog.Any("first", first), slog.String("dir", dir), slog.String("reason", reason),
+			slog.String("next", "corrupt logs are repaired from other replicas; otherwise fix the disk and restart"))
 		h.lost = h.lost[n:]
 	}
 	h.lost = nil
