@@ -8,6 +8,12 @@ type Converter interface {
 	Read(topic string, b []byte) (Data, error)
 }
 
+// HeaderReader is a Converter that may need the headers of a record to read its key or value.
+type HeaderReader interface {
+	// ReadWithHeaders is Read. header returns the last header of a name, or nil.
+	ReadWithHeaders(topic string, b []byte, header func(name string) []byte) (Data, error)
+}
+
 // Transform makes another record of a record, or none: then it answers false.
 type Transform func(Record) (Record, bool, error)
 
@@ -21,6 +27,7 @@ type ConverterPlugin struct {
 	Doc      string
 	Settings Settings
 	New      func(config Config, isKey bool) (Converter, error)
+	Keys     Keys
 }
 
 // TransformPlugin is a transform that configurations can name. Those that exist for keys and for values are two, whose classes end in $Key and $Value.
@@ -30,6 +37,7 @@ type TransformPlugin struct {
 	Doc      string
 	Settings Settings
 	New      func(Config) (Transform, error)
+	Keys     Keys
 }
 
 // PredicatePlugin is a predicate that configurations can name.

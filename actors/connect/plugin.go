@@ -30,6 +30,18 @@ type Plugin struct {
 	AlterOffsets func(config Config, offsets []SourceOffset) error
 	// ResetOffsets has a sink forget all offsets that it keeps beside what it writes, also those of partitions that its group knows nothing of. nil: it keeps none.
 	ResetOffsets func(config Config) error
+
+	// Keys classifies the keys that are not in Settings. Any other key causes a warning.
+	Keys Keys
+	// Review finds more that is not honoured, such as parameters of a URL. It contacts nobody. It may be nil.
+	Review func(config Config) []Finding
+	// KeepsNulls has converters and transforms leave a null as it is, unless they are configured to replace it with
+	// the default of its field.
+	KeepsNulls bool
+	// Capture describes the tables that a source copies, and Verify has a sink compare its own with them. Either may
+	// be nil.
+	Capture func(ctx context.Context, config Config) (Capture, error)
+	Verify  func(ctx context.Context, config Config, v Verification) error
 }
 
 // Plugins is everything that the configurations of a worker can name.

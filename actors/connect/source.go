@@ -69,4 +69,6 @@ type SourceTask struct {
 	// Offset is what was kept last for a part of the system, nil if nothing was.
 	Offset func(partition Position) Position
 	Log    *slog.Logger
+	// Checkpoints says that Poll may return a record with only SourcePartition and SourceOffset, to move the offset.
+	Checkpoints bool
 }

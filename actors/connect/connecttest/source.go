@@ -46,6 +46,7 @@ func StartSource(t testing.TB, p connect.Plugin, config connect.Config) *Source 
 // configured is the configuration of the connector's only task.
 func configured(t testing.TB, p connect.Plugin, config connect.Config) connect.Config {
 	t.Helper()
+	config = p.Keys.Rename(config)
 	for name, wrong := range p.Settings.Check(config) {
 		t.Fatalf("connecttest: the setting %s: %s", name, strings.Join(wrong, " "))
 	}

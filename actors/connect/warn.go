@@ -1,0 +1,17 @@
+package connect
+
+import (
+	"fmt"
+	"log/slog"
+)
+
+// StatusAttribute marks a log record whose message the worker also shows in the status of the task.
+const StatusAttribute = "status"
+
+// Warn reports that a task goes on although its data may be incomplete or inexact. log is that of the task. The worker
+// logs each distinct message once and shows it in the task's status, so a message should not contain row values.
+func Warn(log *slog.Logger, format string, args ...any) {
+	if log != nil {
+		log.Warn(fmt.Sprintf(format, args...), StatusAttribute, true)
+	}
+}
