@@ -16,6 +16,8 @@ var jsonPlugin = connect.ConverterPlugin{
 		{Name: "decimal.format", Type: connect.Text, Default: "BASE64", Valid: decimalFormat, Importance: connect.Low,
 			Doc: "How decimal numbers are written: BASE64, their bytes, or NUMERIC, a JSON number. Both are read."},
 		{Name: "replace.null.with.default", Type: connect.Boolean, Default: "true", Importance: connect.Low, Doc: "Have the default of a schema instead of null."},
+		{Name: "replace.missing.with.default", Type: connect.Boolean, Default: "false", Importance: connect.Low,
+			Doc: "With replace.null.with.default=false, still use the default for missing and for required fields."},
 		{Name: "schema.content", Type: connect.Text, Importance: connect.High,
 			Doc: "A schema in JSON for everything that is read, which then is without an envelope; only with schemas.enable. Source: KIP-1054."},
 	},
@@ -38,6 +40,8 @@ func newJSON(config connect.Config) (*jsonConverter, error) {
 		jsonWriter{schemas: schemas, defaults: defaults, numeric: strings.EqualFold(config.Text("decimal.format"), "NUMERIC"), known: newCache[*connect.Schema, []byte](size)},
 		jsonReader{schemas: schemas, defaults: defaults, known: newCache[string, *connect.Schema](size)},
 	}
+	c.fillsRequired = config.Bool("replace.missing.with.default")
+	c.fillsMissing = c.fillsRequired
 	if content := config.Text("schema.content"); content != "" && schemas {
 		var err error
 		c.room = roomFor(len(content))
@@ -67,6 +71,6 @@ func (c *cache[K, V]) put(k K, v V) {
 
 // PlainJSON is JsonConverter without schemas, for connectors that speak JSON themselves. It belongs to one goroutine.
 func PlainJSON() connect.Converter {
-	c, _ := newJSON(connect.Config{"schemas.enable": "false", "decimal.format": "NUMERIC", "replace.null.with.default": "true"}) // only settings can be wrong
+	c, _ := newJSON(connect.Config{"decimal.format": "NUMERIC", "replace.missing.with.default": "true"}) // is valid
 	return c
 }

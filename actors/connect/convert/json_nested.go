@@ -106,6 +106,7 @@ func (r *jsonReader) structure(s *connect.Schema, kind jsontext.Kind) (any, erro
 		return nil, err
 	}
 	v, next := connect.NewStruct(s), 0
+	type explicitNull struct{} // unlike a missing field
 	err := r.each('}', func() error {
 		name, err := r.name()
 		if err != nil {
@@ -122,11 +123,14 @@ func (r *jsonReader) structure(s *connect.Schema, kind jsontext.Kind) (any, erro
 		if v.Values[at], err = r.value(s.Fields[at].Schema); err != nil {
 			return fmt.Errorf("field %s: %w", name, err)
 		}
+		if v.Values[at] == nil {
+			v.Values[at] = explicitNull{}
+		}
 		return nil
 	})
 	for i := 0; i < len(v.Values) && err == nil; i++ {
-		if v.Values[i] == nil {
-			if v.Values[i], err = r.absent(s.Fields[i].Schema); err == nil {
+		if _, null := v.Values[i].(explicitNull); null || v.Values[i] == nil {
+			if v.Values[i], err = r.absent(s.Fields[i].Schema, !null); err == nil {
 				err = r.fill(s.Fields[i].Name)
 			}
 			if err != nil {

@@ -17,6 +17,7 @@ import (
 // jsonReader reads values as their schemas say.
 type jsonReader struct {
 	schemas, defaults bool
+	fillsMissing      bool
 	// fixed is the schema of all values, which then have no envelope.
 	fixed *connect.Schema
 	// known has the schemas of envelopes by their text.
@@ -134,7 +135,7 @@ func (r *jsonReader) value(s *connect.Schema) (any, error) {
 	kind := r.in.PeekKind()
 	if kind == 'n' {
 		_, _ = r.in.ReadToken()
-		return r.absent(s)
+		return r.absent(s, false)
 	}
 	switch s.Type {
 	case connect.TypeArray:
@@ -154,9 +155,9 @@ func (r *jsonReader) value(s *connect.Schema) (any, error) {
 }
 
 // absent is what null means.
-func (r *jsonReader) absent(s *connect.Schema) (any, error) {
+func (r *jsonReader) absent(s *connect.Schema, missing bool) (any, error) {
 	switch {
-	case s.Default != nil && r.defaults:
+	case s.Default != nil && (r.defaults || r.fillsMissing && (missing || !s.Optional)):
 		return s.Default, r.fill(s.Default)
 	case s.Optional:
 		return nil, nil

@@ -20,6 +20,7 @@ const bufferMax = 1 << 20
 // jsonWriter appends values to one buffer, by their schemas if they have any.
 type jsonWriter struct {
 	schemas, defaults, numeric bool
+	fillsRequired              bool
 	// known has the text of schemas that were written before, as in the envelope.
 	known  cache[*connect.Schema, []byte]
 	buffer []byte
@@ -64,7 +65,7 @@ func (w *jsonWriter) value(b []byte, s *connect.Schema, v any) ([]byte, error) {
 	}
 	if v == nil {
 		switch {
-		case s.Default != nil && w.defaults:
+		case s.Default != nil && (w.defaults || w.fillsRequired && !s.Optional):
 			return w.value(b, s, s.Default)
 		case s.Optional:
 			return append(b, "null"...), nil

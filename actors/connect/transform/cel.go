@@ -30,7 +30,8 @@ var celPlugin = connect.TransformPlugin{
 		{Name: "filter", Type: connect.Text, Importance: connect.High, Doc: "Records for which this is false are dropped: has(value.amount) && value.amount > 100"},
 		{Name: "topic", Type: connect.Text, Importance: connect.High, Doc: "The topic of the record: value.kind == 'error' ? 'errors' : topic"},
 	},
-	New: newCEL,
+	Keys: connect.Classify(connect.KeyImplemented, "The expression for a field.", "set.*"),
+	New:  newCEL,
 }
 
 // celCost bounds what an expression does with one record, in the language's own units: about one for an operation, and one for ten characters of a text.

@@ -8,14 +8,16 @@ import (
 
 var flattenPlugins = forBoth("Flatten", "Has the fields of inner structs and maps at the root, by names that are joined.", connect.Settings{
 	{Name: "delimiter", Type: connect.Text, Default: ".", Doc: "What stands between the names."},
+	defaultsSetting,
 }, changes(func(config connect.Config) (change, error) {
-	c := flatten{config.Text("delimiter"), remembered[*connect.Schema]{}}
+	c := flatten{config.Text("delimiter"), remembered[*connect.Schema]{}, defaultsOf(config)}
 	return c.change, nil
 }))
 
 type flatten struct {
 	delimiter string
 	known     remembered[*connect.Schema]
+	nulls     defaults
 }
 
 func (c flatten) change(d connect.Data) (connect.Data, error) {
@@ -43,7 +45,7 @@ func (c flatten) change(d connect.Data) (connect.Data, error) {
 	if err != nil {
 		return d, err
 	}
-	return connect.Data{Schema: schema, Value: &connect.Struct{Schema: schema, Values: appendLeaves(make([]any, 0, len(schema.Fields)), s.Schema, s)}}, nil
+	return connect.Data{Schema: schema, Value: &connect.Struct{Schema: schema, Values: c.appendLeaves(make([]any, 0, len(schema.Fields)), s.Schema, s)}}, nil
 }
 
 func (c flatten) free(flat map[string]any, prefix string, m map[string]any) {
@@ -79,7 +81,7 @@ func (c flatten) schema(flat *connect.Schema, prefix string, s *connect.Schema, 
 }
 
 // appendLeaves has the values in the order of flatten.schema; v is nil where a struct is null.
-func appendLeaves(leaves []any, s *connect.Schema, v *connect.Struct) []any {
+func (c flatten) appendLeaves(leaves []any, s *connect.Schema, v *connect.Struct) []any {
 	for i, field := range s.Fields {
 		switch {
 		case field.Schema.Type == connect.TypeStruct:
@@ -87,11 +89,11 @@ func appendLeaves(leaves []any, s *connect.Schema, v *connect.Struct) []any {
 			if v != nil {
 				inner, _ = v.Values[i].(*connect.Struct)
 			}
-			leaves = appendLeaves(leaves, field.Schema, inner)
+			leaves = c.appendLeaves(leaves, field.Schema, inner)
 		case v == nil:
 			leaves = append(leaves, nil)
 		default:
-			leaves = append(leaves, defaults(true).get(v, i))
+			leaves = append(leaves, c.nulls.get(v, i))
 		}
 	}
 	return leaves

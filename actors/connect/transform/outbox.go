@@ -13,6 +13,7 @@ import (
 var outboxPlugin = connect.TransformPlugin{
 	Class: debeziumClasses + "outbox.EventRouter",
 	Doc:   "Makes messages of the rows that an application inserts into its outbox table, and sends them to topics by a column.",
+	Keys:  outboxKeys,
 	Settings: connect.Settings{
 		{Name: "table.field.event.id", Type: connect.Text, Default: "id", Importance: connect.Low, Doc: "The column that identifies the message; it becomes the header id."},
 		{Name: "table.field.event.key", Type: connect.Text, Default: "aggregateid", Importance: connect.Low, Doc: "The column that is the key."},

@@ -1,17 +1,22 @@
 package transform
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
 var unwrapPlugin = connect.TransformPlugin{
-	Class: debeziumClasses + "ExtractNewRecordState",
-	Doc:   "Has the row after a change instead of the whole event of Debezium's form. Other records pass as they are.",
+	Class:   debeziumClasses + "ExtractNewRecordState",
+	Aliases: []string{debeziumClasses + "UnwrapFromEnvelope"},
+	Keys:    unwrapKeys,
+	Doc:     "Has the row after a change instead of the whole event of Debezium's form. Other records pass as they are.",
 	Settings: connect.Settings{
 		{Name: "delete.tombstone.handling.mode", Type: connect.Text, Default: "tombstone",
 			Valid: connect.OneOf("drop", "tombstone", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone"),
@@ -35,17 +40,12 @@ type unwrap struct {
 	mode, route, dropHeader string
 	dropFromKey, dropAll    bool
 	fields, headers         []metadata
-	rewrite                 bool
-	nulls                   defaults
+	rewrite, tombstones     bool
+	nulls, dropNulls        defaults
 	known, optional         remembered[*connect.Schema]
 }
 
 func newUnwrap(config connect.Config) (connect.Transform, error) {
-	for _, gone := range []string{"delete.handling.mode", "drop.tombstones"} {
-		if _, ok := config[gone]; ok {
-			return nil, fmt.Errorf("%s is no setting since Debezium 3: use delete.tombstone.handling.mode", gone)
-		}
-	}
 	c := &unwrap{
 		mode: config.Text("delete.tombstone.handling.mode"), route: config.Text("route.by.field"), dropHeader: config.Text("drop.fields.header.name"),
 		dropFromKey: config.Bool("drop.fields.from.key"), dropAll: !config.Bool("drop.fields.keep.schema.compatible"),
@@ -53,14 +53,38 @@ func newUnwrap(config connect.Config) (connect.Transform, error) {
 		headers: parseMetadata(config.List("add.headers"), config.Text("add.headers.prefix")),
 		known:   remembered[*connect.Schema]{}, optional: remembered[*connect.Schema]{},
 	}
+	c.tombstones = c.mode == "rewrite-with-tombstone"
+	if err := c.readOldKeys(config); err != nil {
+		return nil, err
+	}
 	c.rewrite = c.mode == "rewrite" || c.mode == "rewrite-with-tombstone"
 	c.nulls = defaults(c.rewrite) && defaultsOf(config)
+	c.dropNulls = defaultsOf(config)
 	return c.apply, nil
+}
+
+const tombstoneMode = "delete.tombstone.handling.mode"
+
+// readOldKeys applies the two keys that Debezium 1.x and 2.x had in place of tombstoneMode, with their defaults.
+func (c *unwrap) readOldKeys(config connect.Config) error {
+	deletes, drop := strings.ToLower(config.Text("delete.handling.mode")), config.Text("drop.tombstones")
+	if deletes+drop == "" || c.mode != "tombstone" {
+		return nil
+	}
+	c.mode = map[string]string{"": "drop", "drop": "drop", "none": "tombstone", "rewrite": "rewrite"}[deletes]
+	if c.mode == "" {
+		return errors.New("delete.handling.mode must be drop, none or rewrite")
+	}
+	dropped, err := strconv.ParseBool(cmp.Or(drop, "true"))
+	if c.tombstones = !dropped; err != nil {
+		return errors.New("drop.tombstones must be true or false")
+	}
+	return nil
 }
 
 func (c *unwrap) apply(r connect.Record) (connect.Record, bool, error) {
 	if r.Value.Value == nil {
-		return r, c.mode == "rewrite-with-tombstone", nil // the others have made theirs of the event
+		return r, c.tombstones, nil // the others have made theirs of the event
 	}
 	e, ok := eventOf(r.Value)
 	if !ok {
@@ -185,7 +209,7 @@ func (c *unwrap) drop(r *connect.Record) error {
 		if s, ok := d.Value.(*connect.Struct); ok {
 			*d = choose(s.Schema, func(name string) (string, bool) {
 				return name, !slices.Contains(list, any(name)) || !c.dropAll && !s.Schema.Fields[s.Schema.Field(name)].Schema.Optional
-			}).of(s, true)
+			}).of(s, c.dropNulls)
 		}
 	}
 	return nil
