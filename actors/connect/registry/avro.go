@@ -1,10 +1,17 @@
 package registry
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
 
+	"github.com/google/uuid"
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -19,13 +26,25 @@ var Avro = connect.ConverterPlugin{
 		{Name: "schema.registry.url", Type: connect.List, Required: true, Importance: connect.High, Doc: "URLs of the registry."},
 		{Name: "auto.register.schemas", Type: connect.Boolean, Default: "true", Doc: "Whether new schemas are registered; otherwise they have to be there."},
 		{Name: "ignore.default.for.nullables", Type: connect.Boolean, Default: "false", Doc: "Write null as it is, not the default of its field."},
+		{Name: "normalize.schemas", Type: connect.Boolean, Default: "false", Doc: "Have the registry normalize schemas."},
+		{Name: "connect.meta.data", Type: connect.Boolean, Default: "true",
+			Doc: "Keep Connect's names and parameters in attributes of the schema. sql-sink needs them."},
+		{Name: lengthPrefix, Type: connect.Boolean, Importance: connect.Low,
+			Doc: "Whether values of the schema \"bytes\" begin with their length, as earlier releases wrote them."},
+		strategySetting("key.subject.name.strategy"), strategySetting("value.subject.name.strategy"),
 	}, login...),
-	New: newAvro,
+	Keys: avroKeys,
+	New:  newAvro,
 }
 
 // converter belongs to one goroutine.
 type converter struct {
 	registry *sr.Client
+	retries  retries
+	strategy string // of subject names
+	prefixed string // lengthPrefix: true, false or empty
+	metadata bool   // connect.meta.data
+	byGUID   map[uuid.UUID]*format
 	register bool
 	nulls    bool   // ignore.default.for.nullables
 	suffix   string // of subjects
@@ -51,7 +70,10 @@ func newAvro(config connect.Config, isKey bool) (connect.Converter, error) {
 	client, err := newClient(config)
 	return &converter{
 		registry: client, register: config.Bool("auto.register.schemas"), nulls: config.Bool("ignore.default.for.nullables"), suffix: suffix(isKey),
-		written: map[writing]*format{}, read: map[int]*format{}, ids: map[[2]string]int{},
+		retries: retriesOf(config), metadata: config.Bool("connect.meta.data"), byGUID: map[uuid.UUID]*format{},
+		prefixed: strings.ToLower(config.Text(lengthPrefix)),
+		strategy: simpleName(config.Text(suffix(isKey)[1:] + ".subject.name.strategy")),
+		written:  map[writing]*format{}, read: map[int]*format{}, ids: map[[2]string]int{},
 	}, err
 }
 
@@ -64,8 +86,11 @@ func (c *converter) Write(topic string, d connect.Data) ([]byte, error) {
 	}
 	f, ok := c.written[writing{topic, d.Schema}]
 	if !ok {
-		var err error
-		if f, err = c.registered(topic+c.suffix, d.Schema); err != nil {
+		subject, err := c.subject(topic, d.Schema)
+		if err == nil {
+			f, err = retried(c.retries, func() (*format, error) { return c.registered(subject, d.Schema) })
+		}
+		if err != nil {
 			return nil, err
 		}
 		remember(c.written, writing{topic, d.Schema}, f)
@@ -78,18 +103,17 @@ func (c *converter) Write(topic string, d connect.Data) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if raw, ok := value.([]byte); ok && f.raw() && c.prefixed != "true" {
+		return append(b, raw...), nil
+	}
 	return f.avro.AppendEncode(b, value)
 }
 
 // registered has the number of a schema.
 func (c *converter) registered(subject string, s *connect.Schema) (*format, error) {
-	node, err := avroSchema(s)
+	parsed, err := writerSchema(s, c.metadata)
 	if err != nil {
 		return nil, err
-	}
-	parsed, err := node.Schema()
-	if err != nil {
-		return nil, fmt.Errorf("the schema is not possible in Avro: %w", err)
 	}
 	key := [2]string{subject, parsed.String()}
 	id, ok := c.ids[key]
@@ -122,27 +146,73 @@ func (c *converter) Read(_ string, b []byte) (connect.Data, error) {
 	}
 	f, ok := c.read[id]
 	if !ok {
-		if f, err = c.known(id); err != nil {
+		if f, err = retried(c.retries, func() (*format, error) { return c.known(id, "") }); err != nil {
 			return connect.Data{}, err
 		}
 		remember(c.read, id, f)
 	}
-	var value any
-	if _, err := f.avro.Decode(rest, &value); err != nil {
-		return connect.Data{}, fmt.Errorf("a value of schema %d: %w", id, err)
+	return c.decode(f, rest)
+}
+
+// ReadWithHeaders implements connect.HeaderReader: Confluent's serializers can name the schema by a GUID in a header.
+func (c *converter) ReadWithHeaders(topic string, b []byte, header func(string) []byte) (connect.Data, error) {
+	const guidVersion = 1
+	id := header("__" + c.suffix[1:] + "_schema_id")
+	if b == nil || len(id) != 1+len(uuid.UUID{}) || id[0] != guidVersion {
+		return c.Read(topic, b)
+	}
+	guid := uuid.UUID(id[1:])
+	if c.byGUID[guid] == nil {
+		f, err := retried(c.retries, func() (*format, error) { return c.known(0, guid.String()) })
+		if err != nil {
+			return connect.Data{}, err
+		}
+		remember(c.byGUID, guid, f)
+	}
+	return c.decode(c.byGUID[guid], b)
+}
+
+// raw reports whether values are plain bytes, which Confluent writes without their length.
+func (f *format) raw() bool {
+	return f.schema.Type == connect.TypeBytes && !f.schema.Optional && f.schema.Name != connect.DecimalName
+}
+
+const lengthPrefix = "bytes.length.prefix"
+
+func (c *converter) decode(f *format, b []byte) (connect.Data, error) {
+	if length, n := binary.Varint(b); f.raw() && c.prefixed == "" && n > 0 && length == int64(len(b)-n) {
+		return connect.Data{}, errors.New("these bytes may begin with their length: set " + lengthPrefix +
+			"=true if an earlier release of troupe wrote them, and otherwise to false")
+	}
+	var value any = b
+	if !f.raw() || c.prefixed == "true" {
+		value = nil
+		if _, err := f.avro.Decode(b, &value); err != nil {
+			return connect.Data{}, fmt.Errorf("a value of schema %d: %w", f.id, err)
+		}
 	}
 	v, err := fromAvro(f.schema, value)
 	return connect.Data{Schema: f.schema, Value: v}, err
 }
 
-func (c *converter) known(id int) (*format, error) {
+// known fetches a schema by its GUID, or else by its id.
+func (c *converter) known(id int, guid string) (_ *format, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
 	defer cancel()
-	text, err := c.registry.SchemaByID(ctx, id)
-	if err != nil {
-		return nil, unanswered(fmt.Errorf("schema %d: %w", id, err))
+	var found sr.SubjectSchema
+	if guid != "" {
+		found, err = c.registry.SchemaByGUID(ctx, guid)
+	} else {
+		found.Schema, err = c.registry.SchemaByID(ctx, id)
 	}
-	return newFormat(id, text.Schema)
+	if err != nil {
+		return nil, unanswered(fmt.Errorf("schema %s: %w", cmp.Or(guid, strconv.Itoa(id)), err))
+	}
+	references, err := referenced(ctx, c.registry, found.Schema)
+	if err != nil {
+		return nil, fmt.Errorf("schema %d: %w", id, err)
+	}
+	return newFormat(id, found.Schema.Schema, slices.Sorted(maps.Values(references))...)
 }
 
 // plainNumber has the library read a kind of time as it was written: fromAvro would take it for microseconds.
@@ -150,8 +220,27 @@ func plainNumber(logicalType string) avro.CustomType {
 	return avro.CustomType{LogicalType: logicalType, AvroType: "long"}
 }
 
-func newFormat(id int, text string) (*format, error) {
-	parsed, err := avro.Parse(text, plainNumber("local-timestamp-millis"), plainNumber("timestamp-nanos"), plainNumber("local-timestamp-nanos"))
+var readerOptions = []avro.SchemaOpt{
+	avro.WithLaxNames(nil),
+	plainNumber("local-timestamp-millis"), plainNumber("timestamp-nanos"), plainNumber("local-timestamp-nanos"),
+}
+
+// parseStored is as lenient as Confluent's deserializer: stored schemas may have invalid names and defaults.
+func parseStored(text string, references []string) (parsed *avro.Schema, err error) {
+	for _, noDefaults := range []bool{false, true} {
+		var whole string
+		if whole, err = standAlone(text, references, noDefaults); err == nil {
+			parsed, err = avro.Parse(whole, readerOptions...)
+		}
+		if err == nil {
+			break
+		}
+	}
+	return parsed, err
+}
+
+func newFormat(id int, text string, references ...string) (*format, error) {
+	parsed, err := parseStored(text, references)
 	if err != nil {
 		return nil, fmt.Errorf("schema %d: %w", id, err)
 	}

@@ -82,6 +82,9 @@ func TestSchemasAndBytesAreConfluentsAndComeBack(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if string(x.Schema) == `"bytes"` { // Golden.java bypasses the serializer, which leaves out the length
+			x.Bytes = x.Bytes[1:]
+		}
 		topic := fmt.Sprint("t", i)
 		b, err := start(t, registry.URL(), nil).Write(topic, d)
 		if err != nil {

@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,11 @@ const (
 var login = connect.Settings{
 	{Name: "schema.registry.basic.auth.user.info", Type: connect.Password, Doc: "USER:PASSWORD of the registry."},
 	{Name: "basic.auth.user.info", Type: connect.Password, Doc: "The same, by its other name."},
+	{Name: "bearer.auth.token", Type: connect.Password, Doc: "A bearer token for the registry."},
+	{Name: "max.retries", Type: connect.Int, Default: "3", Valid: connect.AtLeast(0),
+		Doc: "How often a request to the registry is retried after a transient error."},
+	{Name: "retries.wait.ms", Type: connect.Int, Default: "250", Valid: connect.AtLeast(0),
+		Doc: "The pause before the first retry. It doubles each time."},
 }
 
 // asks gives up on one URL in time to try the next.
@@ -36,6 +42,12 @@ func newClient(config connect.Config) (*sr.Client, error) {
 	}
 	if user, password, ok := strings.Cut(who, ":"); ok {
 		options = append(options, sr.BasicAuth(user, password))
+	}
+	if token := config.Text("bearer.auth.token"); token != "" {
+		options = append(options, sr.BearerToken(token))
+	}
+	if config.Bool("normalize.schemas") {
+		options = append(options, sr.DefaultParams(sr.Normalize))
 	}
 	return sr.NewClient(options...)
 }
@@ -58,8 +70,13 @@ func remember[K comparable, V any](all map[K]V, k K, v V) {
 // unanswered marks what is no answer of the registry, or one that says that it is ill.
 func unanswered(err error) error {
 	var said *sr.ResponseError
-	if errors.As(err, &said) && said.StatusCode < 500 && said.StatusCode != 429 {
+	if errors.As(err, &said) && said.StatusCode < 500 && !slices.Contains(notTheRecordsFault, said.StatusCode) {
 		return err
 	}
 	return connect.Retriable(err)
+}
+
+// notTheRecordsFault are statuses that every record would get, so errors.tolerance must not drop one for them.
+var notTheRecordsFault = []int{
+	http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, http.StatusTooManyRequests,
 }

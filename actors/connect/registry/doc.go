@@ -5,7 +5,7 @@
 //	value.converter=io.confluent.connect.avro.AvroConverter
 //	value.converter.schema.registry.url=http://registry:8081
 //
-// The bytes are Confluent's: a zero, the number of the schema in 4 bytes, and the value in Avro. Schemas are registered under TOPIC-key and TOPIC-value, with what Avro
+// The bytes are Confluent's: a zero, the number of the schema in 4 bytes, and the value in Avro. Schemas are registered by the subject name strategy, with what Avro
 // does not know in attributes that begin with connect., so that the schema that is read is the one that was written.
 //
 // # Protobuf
@@ -22,7 +22,8 @@
 //
 // # What goes wrong
 //
-// A registry that does not answer is asked again as errors.retry.timeout says. One that refuses a schema, since it is not compatible with the last one of its subject,
+// A transient error is retried (max.retries, then errors.retry.timeout), and never skips a record.
+// A registry that refuses a schema, since it is not compatible with the last one of its subject,
 // makes an error of each record. Values without a schema cannot be written as Avro: JSON is for these.
 //
 // In Avro the entries of a map are written in no order, so a map is of no use as a key.

@@ -28,7 +28,8 @@ var Protobuf = connect.ConverterPlugin{
 		{Name: "schema.message", Type: connect.Text, Importance: connect.High, Doc: "The full name of the message; the first one without it. Records of a registry say which they are."},
 		{Name: "schema.registry.url", Type: connect.List, Importance: connect.High, Doc: "URLs of the registry, in place of a file."},
 	}, login...),
-	New: newProtobuf,
+	New:  newProtobuf,
+	Keys: protobufKeys,
 }
 
 func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
@@ -38,7 +39,10 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 	}
 	if path == "" {
 		client, err := newClient(config)
-		return &framed{registry: client, name: name, suffix: suffix(isKey), written: map[string]frame{}, read: map[string]*protobuf.Reader{}}, err
+		return &framed{
+			registry: client, retries: retriesOf(config), name: name, suffix: suffix(isKey),
+			written: map[string]frame{}, read: map[string]*protobuf.Reader{},
+		}, err
 	}
 	files, err := protobuf.Load(path, config.List("schema.import.paths"))
 	if err != nil {
@@ -77,6 +81,7 @@ func (c *bare) Read(_ string, b []byte) (connect.Data, error) {
 // framed has messages behind a header that names their type in a registry. It belongs to one goroutine.
 type framed struct {
 	registry     *sr.Client
+	retries      retries
 	name, suffix string
 	written      map[string]frame            // by topics
 	read         map[string]*protobuf.Reader // by headers
@@ -93,7 +98,7 @@ func (c *framed) Write(topic string, d connect.Data) (_ []byte, err error) {
 	}
 	f, ok := c.written[topic]
 	if !ok {
-		if f, err = c.latest(topic + c.suffix); err != nil {
+		if f, err = retried(c.retries, func() (frame, error) { return c.latest(topic + c.suffix) }); err != nil {
 			return nil, fmt.Errorf("the schema of %s, which somebody has to register: %w", topic+c.suffix, err)
 		}
 		remember(c.written, topic, f)
@@ -153,7 +158,7 @@ func (c *framed) Read(_ string, b []byte) (connect.Data, error) {
 	header := b[:len(b)-len(rest)]
 	r, ok := c.read[string(header)]
 	if !ok {
-		if r, err = c.known(id, path); err != nil {
+		if r, err = retried(c.retries, func() (*protobuf.Reader, error) { return c.known(id, path) }); err != nil {
 			return connect.Data{}, fmt.Errorf("schema %d: %w", id, err)
 		}
 		remember(c.read, string(header), r)
@@ -188,20 +193,10 @@ func (c *framed) compile(ctx context.Context, schema sr.Schema) (protoreflect.Fi
 		return nil, fmt.Errorf("it is %s, not Protobuf", schema.Type)
 	}
 	const name = "registered schema"
-	texts := map[string]string{name: schema.Schema}
-	for wanted := slices.Clone(schema.References); len(wanted) > 0; wanted = wanted[1:] {
-		r := wanted[0]
-		if _, ok := texts[r.Name]; ok {
-			continue
-		}
-		if len(texts) > referencesMax {
-			return nil, fmt.Errorf("it refers to more than %d others", referencesMax)
-		}
-		found, err := c.registry.SchemaByVersion(ctx, r.Subject, r.Version)
-		if err != nil {
-			return nil, unanswered(fmt.Errorf("%s: %w", r.Name, err))
-		}
-		texts[r.Name], wanted = found.Schema.Schema, append(wanted, found.References...)
+	texts, err := referenced(ctx, c.registry, schema)
+	if err != nil {
+		return nil, err
 	}
+	texts[name] = schema.Schema
 	return protobuf.Compile(name, texts)
 }

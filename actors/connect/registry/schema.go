@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -69,7 +70,7 @@ func avroSchema(s *connect.Schema) (*avro.SchemaNode, error) {
 }
 
 func recordSchema(n *avro.SchemaNode, s *connect.Schema) error {
-	n.Namespace, n.Name = namespace, "ConnectDefault"
+	n.Namespace, n.Name = namespace, unnamedRecord
 	if dot := strings.LastIndex(s.Name, "."); s.Name != "" {
 		n.Namespace, n.Name = s.Name[:max(dot, 0)], s.Name[dot+1:]
 	}
@@ -80,8 +81,8 @@ func recordSchema(n *avro.SchemaNode, s *connect.Schema) error {
 		}
 		f := avro.SchemaField{Name: field.Name}
 		switch v := field.Schema.Default; {
-		case v != nil && logical[field.Schema.Name] == "": // the others have no form that every reader of Avro takes
-			if f.Default, err = toAvro(field.Schema, v, false); err != nil {
+		case v != nil:
+			if f.Default, err = avroDefault(field.Schema); err != nil {
 				return fmt.Errorf("the default of field %s: %w", field.Name, err)
 			}
 			f.HasDefault = true
@@ -151,6 +152,8 @@ func (r reading) schema(n *avro.SchemaNode) (s *connect.Schema, err error) {
 	}
 	s = &connect.Schema{}
 	switch n.Type {
+	case "null":
+		return connect.StringSchema.OrNull(), nil
 	case "boolean":
 		s.Type = connect.TypeBoolean
 	case "int":
@@ -212,12 +215,9 @@ func (r reading) union(n *avro.SchemaNode) (*connect.Schema, error) {
 		}
 		one = &n.Branches[i]
 	}
-	if one == nil || len(n.Branches) == 1 {
-		return nil, errors.New("a union with only one type cannot be read")
-	}
-	s, err := r.schema(one)
-	if err != nil {
-		return nil, err
+	s, err := r.schema(cmp.Or(one, &avro.SchemaNode{Type: "null"}))
+	if err != nil || len(n.Branches) == 1 {
+		return s, err
 	}
 	return s.OrNull(), nil
 }
@@ -225,7 +225,7 @@ func (r reading) union(n *avro.SchemaNode) (*connect.Schema, error) {
 func (r reading) record(n *avro.SchemaNode) (*connect.Schema, error) {
 	r[fullName(n)] = nil
 	s := &connect.Schema{Type: connect.TypeStruct, Name: fullName(n), Fields: make([]connect.Field, len(n.Fields))}
-	if s.Name == namespace+".ConnectDefault" {
+	if strings.TrimRight(s.Name, "0123456789") == namespace+"."+unnamedRecord {
 		s.Name = ""
 	}
 	describe(s, n)
@@ -234,7 +234,7 @@ func (r reading) record(n *avro.SchemaNode) (*connect.Schema, error) {
 		if err != nil {
 			return nil, fmt.Errorf("field %s: %w", field.Name, err)
 		}
-		if field.HasDefault && field.Default != nil && logical[schema.Name] == "" {
+		if field.HasDefault && field.Default != nil {
 			schema = schema.Clone()
 			if schema.Default, err = fromAvro(schema, field.Default); err != nil {
 				return nil, fmt.Errorf("the default of field %s: %w", field.Name, err)

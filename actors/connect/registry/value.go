@@ -77,6 +77,9 @@ func entries[K comparable](s *connect.Schema, v map[K]any, nulls bool) (any, err
 
 // fromAvro has what the library read by a schema.
 func fromAvro(s *connect.Schema, v any) (any, error) {
+	if converted, ok := logicalOf(s, v); ok {
+		return converted, nil
+	}
 	switch v := v.(type) {
 	case int32:
 		switch s.Type {
