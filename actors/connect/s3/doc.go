@@ -12,6 +12,7 @@
 //
 // An object is called topics/TOPIC/DIRECTORY/TOPIC+PARTITION+OFFSET.EXTENSION, by the offset of its first record. JsonFormat and ByteArrayFormat have a line
 // for each value, which s3.compression.type compresses with gzip or zstd; ParquetFormat needs values with a schema, of 10,000 columns and 100 levels at most.
+// AvroFormat writes container files, and needs a schema too.
 //
 // # Each record once
 //

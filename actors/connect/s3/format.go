@@ -33,6 +33,8 @@ func formatOf(config connect.Config) (objectFormat, error) {
 	case "ParquetFormat":
 		extension = map[string]string{"snappy": ".snappy", "gzip": ".gz", "zstd": ".zstd"}[codec]
 		return objectFormat{extension + ".parquet", true, func(w io.Writer, s *connect.Schema) (encoder, error) { return newColumns(w, s, codec) }}, nil
+	case "AvroFormat":
+		return avroFormat(config.Text("avro.codec")), nil
 	case "ByteArrayFormat":
 		return objectFormat{config.Text("format.bytearray.extension") + extension, false, lines(compression, func(d connect.Data) ([]byte, error) {
 			switch v := d.Value.(type) {
@@ -44,7 +46,7 @@ func formatOf(config connect.Config) (objectFormat, error) {
 			return nil, fmt.Errorf("%T is no bytes: set value.converter to org.apache.kafka.connect.converters.ByteArrayConverter", d.Value)
 		})}, nil
 	}
-	json, err := plainJSON()
+	json, err := plainJSON(config.Text("json.decimal.format"))
 	if err != nil {
 		return objectFormat{}, err
 	}
@@ -52,12 +54,15 @@ func formatOf(config connect.Config) (objectFormat, error) {
 }
 
 // plainJSON writes and reads values without their schemas.
-func plainJSON() (connect.Converter, error) {
+func plainJSON(decimals string) (connect.Converter, error) {
 	plugin, ok := connect.Plugins{Converters: convert.All}.Converter("JsonConverter")
 	if !ok {
 		return nil, errors.New("there is no JsonConverter")
 	}
-	return plugin.New(plugin.Settings.Filled(connect.Config{"schemas.enable": "false"}), false)
+	return plugin.New(plugin.Settings.Filled(connect.Config{
+		"schemas.enable": "false", "decimal.format": decimals,
+		"replace.null.with.default": "false", "replace.missing.with.default": "true",
+	}), false)
 }
 
 // line writes values as bytes, each with a line feed behind it.

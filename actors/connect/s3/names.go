@@ -79,7 +79,7 @@ func lookup(v any, name string) (any, bool) {
 
 // byTime has a directory for each span of time, named by its beginning.
 func byTime(config connect.Config, path string, span time.Duration) (partitioner, error) {
-	zone, err := time.LoadLocation(config.Text("timezone"))
+	zone, err := connect.ParseZone(config.Text("timezone"))
 	if err != nil {
 		return nil, err
 	}

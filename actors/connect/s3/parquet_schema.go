@@ -130,11 +130,22 @@ func rescaled(s *connect.Schema, d connect.Decimal) (*big.Int, error) {
 	return nil, fmt.Errorf("%s does not fit a column with %d digits behind the point", connect.TextOf(d), scale)
 }
 
+// precisionOf is decimalDigits, unless the schema declares more. Avro converters declare 64 when they know none.
+func precisionOf(s *connect.Schema) int {
+	const unknown, arrowMax = 64, 76
+	scale, _ := scaleOf(s)
+	declared, _ := strconv.Atoi(s.Parameters["connect.decimal.precision"])
+	if declared == unknown {
+		declared = 0
+	}
+	return max(decimalDigits, scale, min(declared, arrowMax))
+}
+
 func leaf(s *connect.Schema) parquet.Node {
 	switch s.Name {
 	case connect.DecimalName:
 		scale, _ := scaleOf(s)
-		return parquet.Decimal(scale, decimalDigits, parquet.ByteArrayType)
+		return parquet.Encoded(parquet.Decimal(scale, precisionOf(s), parquet.ByteArrayType), &parquet.Plain) // for DuckDB
 	case connect.DateName:
 		return parquet.Date()
 	case connect.TimeName:
@@ -172,6 +183,9 @@ func cell(s *connect.Schema, v any) (parquet.Value, error) {
 		return parquet.ByteArrayValue(v), nil
 	case connect.Decimal:
 		n, err := rescaled(s, v)
+		if n != nil && !n.IsInt64() && len(new(big.Int).Abs(n).String()) > precisionOf(s) {
+			err = fmt.Errorf("the decimal has more than the %d digits of its Parquet column", precisionOf(s))
+		}
 		return parquet.ByteArrayValue(connect.TwosComplement(n)), err
 	case time.Time:
 		switch s.Name {

@@ -54,6 +54,8 @@ func (s *store) open(ctx context.Context, o named) (*reader, error) {
 		plain := io.Reader(passing{body, s.timeout, cancel})
 		if strings.HasSuffix(o.extension, ".parquet") {
 			err = r.columns(plain)
+		} else if o.extension == ".avro" {
+			err = r.avro(plain)
 		} else {
 			err = r.lines(plain, o.extension, lineMax)
 		}
@@ -99,7 +101,7 @@ func (r *reader) lines(body io.Reader, extension string, most int) error {
 		r.release = append(r.release, z.Close)
 		body = z
 	}
-	json, err := plainJSON()
+	json, err := plainJSON("")
 	in := bufio.NewReader(body)
 	r.read = func() (connect.Data, error) {
 		line, err := nextLine(in, most)
@@ -131,8 +133,8 @@ func nextLine(in *bufio.Reader, most int) (line []byte, err error) {
 // columns reads from a file, since Parquet is read from its end.
 func (r *reader) columns(body io.Reader) error {
 	file, err := os.CreateTemp("", "troupe-s3-*.parquet")
-	if err != nil {
-		return err
+	if err != nil { // a container may have no temporary directory
+		return r.columnsInMemory(body, err)
 	}
 	os.Remove(file.Name()) // it is there as long as it is open
 	r.release = append(r.release, func() { file.Close() })
@@ -140,6 +142,21 @@ func (r *reader) columns(body io.Reader) error {
 	if err != nil {
 		return err
 	}
+	return r.columnsOf(file, size)
+}
+
+func (r *reader) columnsInMemory(body io.Reader, noFile error) error {
+	b, err := io.ReadAll(io.LimitReader(body, lineMax+1))
+	if err == nil && len(b) > lineMax {
+		err = fmt.Errorf("an object above %d MiB needs a temporary file, so set TMPDIR: %w", lineMax>>20, noFile)
+	}
+	if err != nil {
+		return err
+	}
+	return r.columnsOf(bytes.NewReader(b), int64(len(b)))
+}
+
+func (r *reader) columnsOf(file io.ReaderAt, size int64) error {
 	rows, err := newRows(file, size, pagesMax)
 	r.read = func() (connect.Data, error) {
 		d, err := rows.read()

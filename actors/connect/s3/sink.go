@@ -18,8 +18,8 @@ var Sink = connect.Plugin{
 	Class:   "s3-sink",
 	Aliases: []string{"io.confluent.connect.s3.S3SinkConnector"},
 	Version: "1.0",
-	Doc:     "Writes topics into objects of Amazon S3, MinIO and others like them, as JSON, bytes or Parquet, each record once.",
-	Settings: slices.Concat(storeSettings, connect.Settings{
+	Doc:     "Writes topics into objects of Amazon S3, MinIO and others like them, as JSON, bytes, Avro or Parquet, each record once.",
+	Settings: slices.Concat(storeSettings, accessSettings, connect.Settings{
 		{Name: "flush.size", Type: connect.Int, Required: true, Importance: connect.High, Group: "Connector", Valid: connect.AtLeast(1),
 			Doc: "After how many records of a partition its objects are complete."},
 		{Name: "rotate.interval.ms", Type: connect.Long, Default: "-1", Importance: connect.High, Group: "Connector",
@@ -27,8 +27,12 @@ var Sink = connect.Plugin{
 		{Name: "rotate.schedule.interval.ms", Type: connect.Long, Default: "-1", Group: "Connector",
 			Doc: "After how many milliseconds they are complete by the clock, also when no more records come. Then records can be in two objects after a failure. -1: never."},
 		{Name: "format.class", Type: connect.Class, Default: "io.confluent.connect.s3.format.json.JsonFormat", Importance: connect.High, Group: "Storage",
-			Valid: class("JsonFormat", "ByteArrayFormat", "ParquetFormat"),
-			Doc:   "JsonFormat has a line of JSON for each value, ByteArrayFormat a line of its bytes, ParquetFormat columns."},
+			Valid: class("JsonFormat", "ByteArrayFormat", "ParquetFormat", "AvroFormat"),
+			Doc:   "JsonFormat and ByteArrayFormat write a line for each value. ParquetFormat and AvroFormat need schemas."},
+		{Name: "avro.codec", Type: connect.Text, Default: "null", Importance: connect.Low, Group: "Storage",
+			Valid: connect.OneOf("null", "deflate", "snappy"), Doc: "How Avro blocks are compressed."},
+		{Name: "json.decimal.format", Type: connect.Text, Default: "BASE64", Importance: connect.Low, Group: "Storage",
+			Valid: connect.OneOf("BASE64", "NUMERIC", "base64", "numeric"), Doc: "How JsonFormat writes decimals."},
 		{Name: "s3.compression.type", Type: connect.Text, Default: "none", Importance: connect.Low, Group: "S3", Valid: connect.OneOf("none", "gzip", "zstd"),
 			Doc: "How lines are compressed."},
 		{Name: "parquet.codec", Type: connect.Text, Default: "snappy", Importance: connect.Low, Group: "Storage",
@@ -57,7 +61,9 @@ var Sink = connect.Plugin{
 		}
 		return check(ctx, config)
 	},
-	Sink: func() connect.Sink { return &sink{} },
+	Keys:       sinkKeys,
+	KeepsNulls: true,
+	Sink:       func() connect.Sink { return &sink{} },
 }
 
 // class takes classes by their last part.

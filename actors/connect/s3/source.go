@@ -30,6 +30,8 @@ var Source = connect.Plugin{
 			Doc: "How many records are handed on at once."},
 	}),
 	Check:       check,
+	Keys:        sourceKeys,
+	KeepsNulls:  true,
 	Tasks:       share,
 	Source:      func() connect.Source { return &source{} },
 	ExactlyOnce: true,

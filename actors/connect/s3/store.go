@@ -4,12 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/md5"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -22,7 +26,8 @@ import (
 var storeSettings = connect.Settings{
 	{Name: "s3.bucket.name", Type: connect.Text, Required: true, Importance: connect.High, Group: "S3", Doc: "The bucket."},
 	{Name: "s3.region", Type: connect.Text, Default: "us-west-2", Group: "S3", Doc: "The region of the bucket."},
-	{Name: "store.url", Type: connect.Text, Importance: connect.Low, Group: "S3", Doc: "Where the server is, https://minio:9000 for example. Not set: AWS."},
+	{Name: "store.url", Type: connect.Text, Importance: connect.Low, Group: "S3", Valid: validEndpoint,
+		Doc: "Where the server is, https://minio:9000 for example. Not set: AWS."},
 	{Name: "aws.access.key.id", Type: connect.Text, Importance: connect.High, Group: "S3",
 		Doc: "The access key. Not set: the environment variables of AWS, its file of credentials, or the role of the machine."},
 	{Name: "aws.secret.access.key", Type: connect.Password, Importance: connect.High, Group: "S3", Doc: "The secret that belongs to the access key."},
@@ -40,6 +45,7 @@ type store struct {
 	objects *minio.Core // for reading these, which have any size
 	pool    *http.Transport
 	bucket  string
+	creates minio.PutObjectOptions
 	timeout time.Duration // of one request; a server that says nothing for longer is asked again
 }
 
@@ -55,10 +61,13 @@ func newStore(config connect.Config) (*store, error) {
 	}
 	options.Creds = credentials.NewStaticV4(config.Text("aws.access.key.id"), config.Text("aws.secret.access.key"), "")
 	if config.Text("aws.access.key.id") == "" {
-		options.Creds = credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{}})
+		options.Creds = newAmbientCredentials(&credentials.IAM{}, config.Text("store.url") != "")
 	}
 	s := &store{bucket: config.Text("s3.bucket.name"), timeout: 5 * time.Minute}
 	if s.pool, err = minio.DefaultTransport(options.Secure); err != nil {
+		return nil, err
+	}
+	if s.pool.Proxy, err = proxyOf(config); err != nil {
 		return nil, err
 	}
 	options.Transport = s.pool
@@ -66,9 +75,26 @@ func newStore(config connect.Config) (*store, error) {
 		return nil, err
 	}
 	options.Transport = bounded.Answers(options.Transport, answerMax)
-	s.client, err = minio.NewCore(u.Host, options)
+	if s.client, err = minio.NewCore(u.Host, options); err != nil {
+		return nil, err
+	}
+	for _, c := range []*minio.Core{s.client, s.objects} { // or the library would change the host
+		c.SetS3EnableDualstack(strings.Contains(u.Host, ".dualstack."))
+	}
+	s.creates, err = creationOptions(config)
 	return s, err
 }
+
+// validEndpoint refuses a path, which the client would drop.
+func validEndpoint(address string) error {
+	if u, err := url.Parse(address); err == nil && strings.Trim(u.Path, "/") != "" {
+		return errors.New("an endpoint with a path is not supported: use s3.bucket.name and topics.dir")
+	}
+	return nil
+}
+
+// transientCodes come with status 400 or 409.
+var transientCodes = []string{"RequestTimeout", "ExpiredToken", "TokenRefreshRequired", "BadDigest", "OperationAborted"}
 
 // close ends the idle connections and their goroutines. s is nil if the task did not start.
 func (s *store) close() {
@@ -81,6 +107,7 @@ func (s *store) close() {
 func (s *store) do(ctx context.Context, what string, request func(context.Context) error) error {
 	err := s.ask(ctx, what, request)
 	answer, refused := errors.AsType[minio.ErrorResponse](err)
+	refused = refused && !slices.Contains(transientCodes, answer.Code)
 	if err == nil || refused && answer.StatusCode/100 == 4 && answer.StatusCode != http.StatusRequestTimeout && answer.StatusCode != http.StatusTooManyRequests {
 		return err
 	}
@@ -141,11 +168,17 @@ func (o *object) sum() string {
 	return hex.EncodeToString(sum[:])
 }
 
+// md5 is required by buckets with Object Lock.
+func (o *object) md5() string {
+	sum := md5.Sum(o.kept.Bytes())
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
 // send uploads what is kept as a part, partMin at least unless it is the last.
 func (o *object) send(ctx context.Context) error {
 	if o.upload == "" {
 		err := o.store.do(ctx, "beginning "+o.key, func(ctx context.Context) (err error) {
-			o.upload, err = o.store.client.NewMultipartUpload(ctx, o.store.bucket, o.key, minio.PutObjectOptions{})
+			o.upload, err = o.store.client.NewMultipartUpload(ctx, o.store.bucket, o.key, o.store.creates)
 			return err
 		})
 		if err != nil {
@@ -154,7 +187,8 @@ func (o *object) send(ctx context.Context) error {
 	}
 	return o.store.do(ctx, "writing "+o.key, func(ctx context.Context) error {
 		n := len(o.parts) + 1
-		part, err := o.store.client.PutObjectPart(ctx, o.store.bucket, o.key, o.upload, n, bytes.NewReader(o.kept.Bytes()), int64(o.kept.Len()), minio.PutObjectPartOptions{Sha256Hex: o.sum(), DisableContentSha256: true})
+		part, err := o.store.client.PutObjectPart(ctx, o.store.bucket, o.key, o.upload, n, bytes.NewReader(o.kept.Bytes()), int64(o.kept.Len()),
+			minio.PutObjectPartOptions{Md5Base64: o.md5(), Sha256Hex: o.sum(), DisableContentSha256: true})
 		if err == nil {
 			o.parts = append(o.parts, minio.CompletePart{PartNumber: n, ETag: part.ETag})
 			o.sent += int64(o.kept.Len())
@@ -176,7 +210,8 @@ func (o *object) complete(ctx context.Context) error {
 	}
 	err := o.store.do(ctx, "completing "+o.key, func(ctx context.Context) (err error) {
 		if o.upload == "" {
-			_, err = o.store.client.PutObject(ctx, o.store.bucket, o.key, bytes.NewReader(o.kept.Bytes()), int64(o.kept.Len()), "", o.sum(), minio.PutObjectOptions{DisableContentSha256: true})
+			_, err = o.store.client.PutObject(ctx, o.store.bucket, o.key, bytes.NewReader(o.kept.Bytes()), int64(o.kept.Len()),
+				o.md5(), o.sum(), o.store.creates)
 		} else {
 			_, err = o.store.client.CompleteMultipartUpload(ctx, o.store.bucket, o.key, o.upload, o.parts, minio.PutObjectOptions{})
 		}
