@@ -201,6 +201,8 @@ func fraction(micros int64, digits int) string {
 	return fmt.Sprintf(".%06d", (micros%1_000_000+1_000_000)%1_000_000)[:1+min(digits, 6)]
 }
 
+const yearMax = 294_246
+
 // parseTimestamp has the microseconds since 1970 of 2024-02-29, 2024-02-29 13:14:15.123456 or that with +00, with BC behind them for years before the first.
 func parseTimestamp(s string) (int64, error) {
 	whole := s
@@ -210,6 +212,9 @@ func parseTimestamp(s string) (int64, error) {
 	y, err := strconv.Atoi(year)
 	if err != nil || len(rest) != 5 || !digits(rest[:2]) || !digits(rest[3:]) {
 		return 0, fmt.Errorf("%q is no time as ISO 8601 has it", whole)
+	}
+	if y > yearMax {
+		return 0, fmt.Errorf("years after %d cannot be counted in microseconds", yearMax)
 	}
 	if before {
 		y = 1 - y

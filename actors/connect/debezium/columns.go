@@ -1,6 +1,7 @@
 package debezium
 
 import (
+	"cmp"
 	"crypto/md5"
 	"crypto/sha256"
 	"crypto/sha512"
@@ -29,7 +30,7 @@ type columnRules struct {
 
 type keyRule struct {
 	tables  Pattern
-	columns []string
+	columns []Pattern
 }
 
 type editRule struct {
@@ -61,10 +62,15 @@ func newColumnRules(config connect.Config) (rules columnRules, err error) {
 			continue
 		}
 		p, err := NewPattern(tables)
+		rule := keyRule{tables: p}
+		for _, expression := range connect.SplitList(columns) {
+			column, invalid := NewPattern(expression)
+			rule.columns, err = append(rule.columns, column), cmp.Or(err, invalid)
+		}
 		if err != nil {
 			return rules, fmt.Errorf("message.key.columns: %w", err)
 		}
-		rules.keys = append(rules.keys, keyRule{p, connect.SplitList(columns)})
+		rules.keys = append(rules.keys, rule)
 	}
 	for _, name := range slices.Sorted(maps.Keys(config)) {
 		rule, err := newEdit(name)
@@ -124,13 +130,34 @@ func hashed(v any, h hash.Hash, salt string, first bool) any {
 }
 
 // key is that of a table, where the settings do not say another one.
-func (r *columnRules) key(table string, key []string) []string {
+func (r *columnRules) key(table string, key []string, columns []Column) ([]string, error) {
+	var chosen []string
+	var unmatched Pattern
 	for _, rule := range r.keys {
-		if Matches(rule.tables, table) {
-			return rule.columns
+		if !Matches(rule.tables, table) {
+			continue
 		}
+		for _, p := range rule.columns {
+			found := false
+			for _, c := range columns {
+				matches := c.Name != "" && Matches(p, c.Name)
+				if found = found || matches; matches && !slices.Contains(chosen, c.Name) {
+					chosen = append(chosen, c.Name)
+				}
+			}
+			if !found {
+				unmatched = p
+			}
+		}
+		break
 	}
-	return key
+	switch {
+	case len(chosen) == 0:
+		return key, nil
+	case unmatched != nil: // a part of a key would merge rows
+		return nil, fmt.Errorf("message.key.columns: no column of %s matches %s", table, unmatched)
+	}
+	return chosen, nil
 }
 
 func (r *columnRules) edit(column string, characters int) (func(any) any, map[string]string) {

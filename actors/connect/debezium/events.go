@@ -20,6 +20,9 @@ func (r *Run) Change(out []connect.Record, t *Table, c *Change) (_ []connect.Rec
 	var before, after *connect.Struct
 	var oldKey, newKey connect.Data
 	if c.Before != nil {
+		if err := r.checkOldKey(t, c); err != nil {
+			return out, err
+		}
 		if before, oldKey, err = r.read(t, c.Before, nil); err != nil {
 			return out, err
 		}
@@ -66,7 +69,10 @@ func (r *Run) Truncated(t *Table) connect.Record {
 }
 
 func (r *Run) read(t *Table, cells, older []Cell) (row *connect.Struct, key connect.Data, err error) {
-	if row, err = t.read(cells, older, r.failed); err == nil {
+	if t.fault != nil {
+		return nil, key, t.fault
+	}
+	if row, err = t.read(cells, older, r); err == nil {
 		key, err = t.keyOf(cells, older)
 	}
 	return row, key, err

@@ -45,6 +45,9 @@ type Run struct {
 	headers               []connect.Header // of all records of rows
 	heartbeat             time.Time        // when the next is due
 
+	warned        map[[2]string]bool // by table and column
+	tablesByTopic map[string][2]string
+
 	looked       time.Time // at the clock
 	now, changed times     // when events are made, and when it happened what they tell
 }
@@ -56,6 +59,10 @@ func NewRun(task connect.SourceTask, log Log) (r *Run, err error) {
 		Partition: connect.Position{"server": config.Text("topic.prefix")}, Skipped: map[string]bool{}, Metadata: config.Bool("provide.transaction.metadata"),
 		task: task, log: log, prefix: config.Text("topic.prefix"), tombstones: config.Bool("tombstones.on.delete"), heartbeat: time.Now().Add(config.Millis("heartbeat.interval.ms")),
 		fieldName: adjust(config.Text("field.name.adjustment.mode"), false), schemaName: adjust(config.Text("schema.name.adjustment.mode"), true),
+	}
+	r.warned, r.tablesByTopic = map[[2]string]bool{}, map[string][2]string{}
+	if config.Bool("sanitize.field.names") && config.Text("field.name.adjustment.mode") == "none" {
+		r.fieldName = adjust("avro", false)
 	}
 	for _, op := range config.List("skipped.operations") {
 		r.Skipped[op] = true
@@ -110,17 +117,14 @@ func (r *Run) Topic(parts ...string) string {
 }
 
 // failed is for event.converting.failure.handling.mode.
-func (r *Run) failed(column string, err error) error {
+func (r *Run) failed(t *Table, f *field, err error) error {
 	if errors.Is(err, ErrOutdated) {
 		return err
 	}
-	err = fmt.Errorf("the column %s: %w", column, err)
-	switch r.task.Config.Text("event.converting.failure.handling.mode") {
-	case "fail":
-		return err
-	case "warn":
-		r.task.Log.Warn("a value becomes null", "error", err)
+	if f.required || r.task.Config.Text(convertingMode) == "fail" { // a zero would pass for a value
+		return fmt.Errorf("the column %s of %s: %w", f.name, t.ID, err)
 	}
+	r.altered(t, f.name, "a value becomes null: "+err.Error())
 	return nil
 }
 

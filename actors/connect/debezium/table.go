@@ -1,6 +1,8 @@
 package debezium
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -33,6 +35,8 @@ type Column struct {
 	Characters  int  // that a text may have; 0: its type does not say
 	Type        string
 	About       map[string]string // what TypeParameters says of it
+	// Inexact returns what events lose of a value, or "". It may be nil.
+	Inexact func(text string) string
 }
 
 // Table makes rows of a table into values of events. It is immutable, like the schemas that the events share.
@@ -44,6 +48,8 @@ type Table struct {
 	source *connect.Struct // what all its events have in common there
 
 	row, key, envelope *connect.Schema
+
+	fault error // why it can have no events
 }
 
 // field is a column in events.
@@ -55,6 +61,8 @@ type field struct {
 	fallback    any           // in place of null where that is none
 	unavailable any
 	mistakable  bool
+	required    bool
+	inexact     func(string) string
 }
 
 // Table is for rows with these columns, in that order, of which key tells rows apart. source has what all its events have in common there.
@@ -65,6 +73,10 @@ func (r *Run) Table(schema, table string, columns []Column, key []string, source
 	keyFields := map[string]connect.Field{}
 	for _, c := range columns {
 		if c.Schema == nil {
+			if c.Name != "" && r.columns.wanted.Has(t.ID+"."+c.Name) {
+				reason := "events lack it, since its type " + c.Type + " needs include.unknown.datatypes=true"
+				r.altered(t, c.Name, reason)
+			}
 			t.fields = append(t.fields, field{at: -1})
 			continue
 		}
@@ -77,9 +89,13 @@ func (r *Run) Table(schema, table string, columns []Column, key []string, source
 		t.fields = append(t.fields, f)
 	}
 	t.key = &connect.Schema{Type: connect.TypeStruct, Name: name + ".Key"}
-	for _, c := range r.columns.key(t.ID, key) {
+	key, err := r.columns.key(t.ID, key, columns)
+	t.fault = cmp.Or(err, r.checkNames(t, [2]string{schema, table}))
+	for _, c := range key {
 		if f, ok := keyFields[c]; ok {
 			t.keys, t.key.Fields = append(t.keys, slices.IndexFunc(columns, func(o Column) bool { return o.Name == c })), append(t.key.Fields, f)
+		} else { // a part of a key would merge rows
+			t.fault = fmt.Errorf("the key column %s of %s is not published, or has an unsupported type", c, t.ID)
 		}
 	}
 	if len(t.keys) == 0 {
@@ -94,6 +110,7 @@ func (r *Run) column(table string, c Column) (field, *connect.Schema, map[string
 	schema := c.Schema.Clone()
 	schema.Optional, schema.Default = c.Optional, c.Default
 	f := field{Codec: c.Codec, name: r.fieldName(c.Name), at: -1, fallback: c.Absent, unavailable: c.Unavailable, mistakable: c.Mistakable}
+	f.required, f.inexact = !c.Optional, c.Inexact
 	if schema.Default != nil {
 		f.fallback = schema.Default
 	}
@@ -101,6 +118,9 @@ func (r *Run) column(table string, c Column) (field, *connect.Schema, map[string
 		f.fallback = nil
 	}
 	edit, about := r.columns.edit(table+"."+c.Name, c.Characters)
+	if edit != nil && c.Schema.Type != connect.TypeString && about["masked"] != "" {
+		connect.Warn(r.task.Log, "the column %s of %s is not text and cannot be masked: exclude it", c.Name, table)
+	}
 	if f.edit = edit; edit == nil && r.columns.typed(table, c.Name, c.Type) {
 		about = c.About
 	}
@@ -108,8 +128,7 @@ func (r *Run) column(table string, c Column) (field, *connect.Schema, map[string
 }
 
 // read makes a row of cells. older are those of the row before, which has what an update did not touch if the table logs whole rows; nil: nobody knows them.
-// fail says what to do about values that cannot be converted: nil takes null.
-func (t *Table) read(cells, older []Cell, fail func(column string, err error) error) (*connect.Struct, error) {
+func (t *Table) read(cells, older []Cell, r *Run) (*connect.Struct, error) {
 	row := connect.NewStruct(t.row)
 	for i := range min(len(cells), len(t.fields)) {
 		f := &t.fields[i]
@@ -118,12 +137,17 @@ func (t *Table) read(cells, older []Cell, fail func(column string, err error) er
 		}
 		v, err := f.value(cells, older, i)
 		if err != nil {
-			if err = fail(f.name, err); err != nil {
+			if err = r.failed(t, f, err); err != nil {
 				return nil, err
 			}
 			v = f.fallback
 		}
-		if f.edit != nil {
+		if f.inexact != nil && cells[i].Text != "" {
+			if reason := f.inexact(cells[i].Text); reason != "" {
+				r.altered(t, f.name, reason)
+			}
+		}
+		if f.edit != nil && known(cells, older, i).Kind != IsUnchanged { // sinks must recognise the placeholder
 			v = f.edit(v)
 		}
 		row.Values[f.at] = v
@@ -171,7 +195,7 @@ func (t *Table) keyOf(cells, older []Cell) (connect.Data, error) {
 		}
 		v, err := t.fields[i].value(cells, older, i)
 		if err != nil {
-			return connect.Data{}, err
+			return connect.Data{}, fmt.Errorf("the key column %s of %s: %w", t.fields[i].name, t.ID, err)
 		}
 		key.Values[at] = v
 	}

@@ -35,7 +35,9 @@ type binlog struct {
 	buffer  *bufio.Reader
 	packets *packet.Conn
 	events  *decoder
-	origin  string // of the file in which it began
+	payload *payload // nil: no compressed transaction is being read
+	ahead   event    // its next event
+	origin  string   // of the file in which it began
 
 	silent, patience time.Duration // for how long an event was waited for in vain, and may be
 }
@@ -89,7 +91,7 @@ func originOf(e event) string {
 
 // ready reports whether an event begins to come within some time, or read has an error to tell.
 func (l *binlog) ready(wait time.Duration) bool {
-	if l.buffer.Buffered() > 0 {
+	if l.buffer.Buffered() > 0 || l.payload != nil {
 		return true
 	}
 	l.socket.SetReadDeadline(time.Now().Add(wait))
@@ -103,6 +105,9 @@ func (l *binlog) ready(wait time.Duration) bool {
 
 // read waits for the next event, which is the caller's.
 func (l *binlog) read() (_ event, err error) {
+	if l.payload != nil {
+		return l.unpack()
+	}
 	if l.silent >= l.patience {
 		return event{}, explain(fmt.Errorf("the server has sent nothing for %v (connect.keep.alive.interval.ms)", l.patience))
 	}
@@ -117,5 +122,15 @@ func (l *binlog) read() (_ event, err error) {
 	case len(b) == 0 || b[0] != wire.OK_HEADER:
 		return event{}, connect.Retriable(errors.New("the server has ended the replication: it stops"))
 	}
-	return l.events.decode(b[1:])
+	e, err := l.events.decode(b[1:])
+	if err != nil || e.Header.EventType != replication.TRANSACTION_PAYLOAD_EVENT {
+		return e, err
+	}
+	if l.payload, err = openPayload(e); err == nil {
+		l.ahead, err = l.payload.next(l.events)
+	}
+	if err != nil {
+		return event{}, fmt.Errorf("reading a compressed transaction: %w", err)
+	}
+	return l.unpack()
 }

@@ -92,13 +92,15 @@ func (c *connection) describe(ctx context.Context, t tableName) (relation, error
 	if r.kind = kind[0][0]; r.kind == versioned {
 		return r, fmt.Errorf("%s keeps its history, whose rows the log does not tell from others: name it in table.exclude.list", t)
 	}
-	rows, err := c.query(ctx, `SELECT column_name, data_type, column_type, is_nullable, COALESCE(numeric_precision, character_octet_length), COALESCE(numeric_scale, datetime_precision), column_key
+	rows, err := c.query(ctx, `SELECT column_name, data_type, column_type, is_nullable, COALESCE(numeric_precision, character_octet_length), COALESCE(numeric_scale, datetime_precision), column_key,
+		character_set_name
 		FROM information_schema.columns`+where+" ORDER BY ordinal_position")
 	if err != nil {
 		return r, err
 	}
 	for _, row := range rows {
 		col := column{name: row[0], kind: row[1], optional: row[3] == "YES", unsigned: strings.Contains(row[2], " unsigned")}
+		col.charset = row[7]
 		col.length, _ = strconv.Atoi(row[4])
 		col.scale, _ = strconv.Atoi(row[5])
 		if col.scale < 0 || col.scale > scaleMax {
@@ -179,13 +181,22 @@ func (c *connection) logFiles(ctx context.Context) ([]position, error) {
 
 // endOfLog is behind the last transaction.
 func (c *connection) endOfLog(ctx context.Context) (position, error) {
+	status, err := c.logStatus(ctx)
+	if err != nil {
+		return position{}, err
+	}
+	pos, err := strconv.ParseInt(status[1], 10, 64)
+	return position{file: status[0], pos: pos}, err
+}
+
+// logStatus has the file, the position, binlog-do-db and binlog-ignore-db.
+func (c *connection) logStatus(ctx context.Context) ([]string, error) {
 	rows, err := c.query(ctx, "SHOW MASTER STATUS")
 	if answer(err) == wire.ER_PARSE_ERROR { // from MySQL 8.4 on
 		rows, err = c.query(ctx, "SHOW BINARY LOG STATUS")
 	}
 	if err != nil || len(rows) == 0 {
-		return position{}, cmp.Or(err, errors.New("the server has no binary log"))
+		return nil, cmp.Or(err, errors.New("the server has no binary log"))
 	}
-	pos, err := strconv.ParseInt(rows[0][1], 10, 64)
-	return position{file: rows[0][0], pos: pos}, err
+	return rows[0], nil
 }

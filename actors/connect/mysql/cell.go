@@ -40,10 +40,14 @@ func (c *column) selected() string {
 func (c *column) cell(v any) debezium.Cell {
 	text := textOf(v)
 	day := c.kind == "date" || c.kind == "datetime" || c.kind == "timestamp"
-	if v == nil || day && len(text) >= len(time.DateOnly) && (text[5:7] == "00" || text[8:10] == "00") {
-		return debezium.Cell{Kind: debezium.IsNull}
+	if v == nil || day && zeroDate(text) {
+		return debezium.Cell{Text: text, Kind: debezium.IsNull}
 	}
 	return debezium.Cell{Text: text, Kind: debezium.IsText}
+}
+
+func zeroDate(text string) bool {
+	return len(text) >= len(time.DateOnly) && (text[5:7] == "00" || text[8:10] == "00")
 }
 
 func textOf(v any) string {

@@ -55,7 +55,43 @@ func (f forms) column(c column) debezium.Column {
 	if c.kind != "decimal" { // the log has lengths in other units than the catalog
 		maps.DeleteFunc(about, func(key, _ string) bool { return strings.HasSuffix(key, ".length") || strings.HasSuffix(key, ".scale") })
 	}
-	return debezium.Column{Codec: f.codec(c), Name: c.name, Optional: c.optional, Characters: c.characters, Type: name, About: about}
+	return debezium.Column{
+		Codec: f.codec(c), Name: c.name, Optional: c.optional, Characters: c.characters, Type: name, About: about,
+		Inexact: f.inexact(c),
+	}
+}
+
+// inexact names what Debezium's form of a value loses.
+func (f forms) inexact(c column) func(string) string {
+	switch {
+	case c.kind == "decimal" && f.decimal == "double":
+		return debezium.BeyondDouble
+	case c.kind == "time" && f.time == "connect":
+		return debezium.BeyondMillis
+	case c.kind == "bigint" && c.unsigned && f.bigint != "precise":
+		return func(text string) string {
+			if _, err := strconv.ParseInt(text, 10, 64); err != nil {
+				return "values from 2^63 on become negative without bigint.unsigned.handling.mode=precise"
+			}
+			return ""
+		}
+	case c.kind == "date" || c.kind == "datetime" || c.kind == "timestamp":
+		return func(text string) string {
+			if zeroDate(text) {
+				return "dates with a zero month or day become null, or 1970-01-01 in a NOT NULL column"
+			}
+			if day := text[:min(len(text), len(time.DateOnly))]; len(day) > 8 && day[8:] > "28" {
+				if _, err := time.Parse(time.DateOnly, day); err != nil {
+					return "invalid dates move into the next month"
+				}
+			}
+			if c.kind == "datetime" && f.time == "connect" {
+				return debezium.BeyondMillis(text)
+			}
+			return ""
+		}
+	}
+	return nil
 }
 
 // whole are the codecs of whole numbers, with a sign and without.

@@ -49,7 +49,11 @@ func dial(ctx context.Context, config connect.Config) (*connection, error) {
 	if err != nil {
 		return nil, explain(err)
 	}
-	if _, err := c.query(ctx, session); err != nil {
+	noTimeout := ", max_execution_time = 0"
+	if c.mariadb {
+		noTimeout = ", max_statement_time = 0"
+	}
+	if _, err := c.query(ctx, session+noTimeout); err != nil {
 		c.close()
 		return nil, err
 	}
@@ -164,7 +168,7 @@ const (
 	// answerMax bounds the bytes that the rows of query take, and is enough for a million tables.
 	answerMax = 256 << 20
 	// columnsRead is the most that anybody reads of such a row.
-	columnsRead = 7
+	columnsRead = 8
 	// keptMax is how much room for the value of a column the library may keep from row to row.
 	keptMax = 1 << 10
 )
@@ -223,7 +227,7 @@ func (c *connection) named(ctx context.Context, statement string) (map[string]st
 
 // needed is what a server must be set to, if it has the setting.
 var needed = map[string]string{
-	"log_bin": "ON", "binlog_format": "ROW", "binlog_row_image": "FULL", "binlog_row_metadata": "FULL", "binlog_transaction_compression": "OFF", "binlog_row_value_options": "",
+	"log_bin": "ON", "binlog_format": "ROW", "binlog_row_image": "FULL", "binlog_row_metadata": "FULL", "binlog_row_value_options": "",
 }
 
 // checkServer says all that is to be changed at once.

@@ -26,7 +26,7 @@ var honest = []struct {
 	packets []string
 }{
 	{"VARIABLES", fake.Table(2, "log_bin", "ON", "binlog_row_metadata", "FULL")},
-	{"character_set_name", fake.Table(2, "45", "utf8mb4")},
+	{"id, character_set_name", fake.Table(2, "45", "utf8mb4")},
 	{"table_name FROM", fake.Table(2, "db", "t")},
 	{"table_rows", fake.Table(3, "db", "t", "1")},
 	{"BINARY LOGS", fake.Table(2, "b.1", "4")},

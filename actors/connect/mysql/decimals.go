@@ -2,20 +2,26 @@ package mysql
 
 import (
 	"bytes"
+	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
 	"strings"
 
 	wire "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 )
 
-// unquoteDecimals turns the DECIMAL values in the text of a JSON document into numbers. binary is the same document in
-// MySQL's format, already checked by spend.
+// unquoteDecimals rewrites the DECIMAL, temporal and binary values in the text of a JSON document as the server prints
+// them. binary is the same document in MySQL's format, already checked by spend.
 //
-// go-mysql writes them as strings unless decimal.MarshalJSONWithoutQuotes is set, and that variable belongs to the
+// go-mysql writes decimals as strings unless decimal.MarshalJSONWithoutQuotes is set, and that variable belongs to the
 // application: setting it would change all JSON that the process writes.
 func unquoteDecimals(text string, binary []byte) (string, error) {
-	if bytes.IndexByte(binary, wire.MYSQL_TYPE_NEWDECIMAL) < 0 {
+	if bytes.IndexByte(binary, replication.JSONB_OPAQUE) < 0 && !strings.Contains(text, "0.0") || len(binary) == 0 {
 		return text, nil
 	}
 	u := unquoter{text: text, tokens: json.NewDecoder(strings.NewReader(text))}
@@ -36,12 +42,21 @@ type unquoter struct {
 
 // walk reads the next value of the text, whose binary form is v.
 func (u *unquoter) walk(v jsonValue) error {
+	before := int(u.tokens.InputOffset())
 	token, err := u.tokens.Token()
-	if digits, ok := token.(string); ok && v.isDecimal() {
-		end := int(u.tokens.InputOffset())
-		u.out.WriteString(u.text[u.copied : end-len(digits)-len(`""`)])
-		u.out.WriteString(digits)
-		u.copied = end
+	if text, ok := token.(string); ok && v.kind == replication.JSONB_OPAQUE {
+		u.out.WriteString(u.text[u.copied : before+strings.IndexByte(u.text[before:], '"')])
+		u.out.WriteString(v.opaque(text))
+		u.copied = int(u.tokens.InputOffset())
+	}
+	if n, ok := token.(json.Number); ok && strings.Contains(string(n), "0.0") {
+		// The library writes doubles without an exponent, and MySQL reads hundreds of digits back as another value.
+		if f, _ := n.Float64(); math.Abs(f) >= 1e15 || f != 0 && math.Abs(f) < 1e-15 {
+			end := int(u.tokens.InputOffset())
+			u.out.WriteString(u.text[u.copied : end-len(n)])
+			u.out.WriteString(strings.Replace(strconv.FormatFloat(f, 'e', -1, 64), "+", "", 1))
+			u.copied = end
+		}
 	}
 	if _, ok := token.(json.Delim); !ok {
 		return err
@@ -62,17 +77,34 @@ func (u *unquoter) walk(v jsonValue) error {
 	return err
 }
 
-// jsonValue is a value in MySQL's binary JSON format; spend describes the layout. The zero value contains no DECIMAL.
+// jsonValue is a value in MySQL's binary JSON format; spend describes the layout. The zero value has no opaque part.
 type jsonValue struct {
 	kind byte
 	data []byte
 }
 
-func (v jsonValue) isDecimal() bool {
-	return v.kind == replication.JSONB_OPAQUE && v.data[0] == wire.MYSQL_TYPE_NEWDECIMAL
+// opaque returns the JSON for a value of an SQL type, given the library's text for it.
+func (v jsonValue) opaque(text string) string {
+	switch v.data[0] {
+	case wire.MYSQL_TYPE_NEWDECIMAL:
+		return text
+	case wire.MYSQL_TYPE_DATE:
+		text, _, _ = strings.Cut(text, " ")
+	case wire.MYSQL_TYPE_TIME, wire.MYSQL_TYPE_DATETIME, wire.MYSQL_TYPE_TIMESTAMP:
+		if !strings.Contains(text, ".") {
+			text += ".000000"
+		}
+	default:
+		const lineLength = 76
+		length, n := binary.Uvarint(v.data[1:])
+		encoded := base64.StdEncoding.AppendEncode(nil, v.data[1+n:][:length])
+		lines := bytes.Join(slices.Collect(slices.Chunk(encoded, lineLength)), []byte(`\n`))
+		text = fmt.Sprintf("base64:type%d:%s", v.data[0], lines)
+	}
+	return `"` + text + `"`
 }
 
-// children returns the parts that may contain a DECIMAL, by key for an object and by index for an array.
+// children returns the parts that may contain an opaque value, by key for an object and by index for an array.
 func (v jsonValue) children() map[json.Token]jsonValue {
 	if v.data == nil || v.kind > replication.JSONB_LARGE_ARRAY {
 		return nil

@@ -24,6 +24,7 @@ type event struct {
 	*replication.BinlogEvent
 	body   []byte // without header and checksum
 	rowsAt int    // in body
+	inner  bool   // of a compressed transaction, whose position and size its header has
 }
 
 func newDecoder(mariadb bool) *decoder {
@@ -95,6 +96,9 @@ func (e event) rows(m *replication.RowsEvent) (_ [][]any, err error) {
 	defer unreadable(&err)
 	if m.ColumnCount == 0 || m.ColumnCount != m.Table.ColumnCount { // rows without columns take no bytes, so the library finds no end of them
 		return nil, errRows
+	}
+	if e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT {
+		return nil, fmt.Errorf("a session had binlog_row_value_options set, so the log lacks values: %w", errLost)
 	}
 	if lacks(m.ColumnBitmap1, m.ColumnCount) || m.Type() == replication.EnumRowsEventTypeUpdate && lacks(m.ColumnBitmap2, m.ColumnCount) {
 		return nil, errors.New("the log lacks columns of its rows, since a session had binlog_row_image other than FULL: reset the offsets, so that a snapshot is taken")

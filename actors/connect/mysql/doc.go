@@ -19,7 +19,7 @@
 // # What the server needs
 //
 // MySQL 8.0 or MariaDB 10.5, or later, with log_bin, binlog_format=ROW, binlog_row_image=FULL and binlog_row_metadata=FULL; a replica also log_slave_updates. By the last
-// of the four the log says what a table looked like in front of each change. So no statement is parsed, and there is no topic with the history of schemas to lose.
+// of the four the log says what a table looked like in front of each change. So DDL is read only to warn of it, and there is no topic with the history of schemas to lose.
 // The user needs SELECT, REPLICATION SLAVE and REPLICATION CLIENT, and for a snapshot of MySQL RELOAD or LOCK TABLES. Nothing is written to the server.
 // The server hides tables on which the user has no right, so a snapshot lacks them. Its log does not: such a table is warned of when it changes.
 //
@@ -28,7 +28,7 @@
 // First, a snapshot has all rows as they were at one place in the log (op r), as far as their engine has transactions. MySQL holds up writers for the moment in which
 // that place is noted; MariaDB does not. Then come the changes behind it, in the order in which transactions committed. An offset names a place between two changes, also
 // within a transaction: with exactly-once support each event is in its topic once. A snapshot that is interrupted begins anew, and so
-// does one that finds a table rebuilt or replaced. No event tells of a row that only the first one had, and that was deleted meanwhile.
+// does one that finds a table rebuilt or replaced. It begins with the deletes since the first one (removals.go).
 //
 // A table or a transaction of any size takes little memory beside its largest row. Nothing of a transaction is passed on before its end was seen (transaction.go says
 // why), so one of more than some megabytes is read twice.

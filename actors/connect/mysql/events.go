@@ -128,13 +128,18 @@ func (s *source) relate(ctx context.Context, e event, m *replication.TableMapEve
 	if ok && (known.table == nil || known.description == string(e.body[own:])) {
 		return nil
 	}
-	if known = (logged{description: string(e.body[own:])}); s.wanted.has(name) {
+	if known = (logged{description: string(e.body[own:])}); s.streams(name) {
 		now, err := s.db.describe(ctx, name)
 		if err == nil && now.kind == "" && s.db.forbids(ctx, name) {
-			s.task.Log.Warn("database.user may not SELECT a table that changes, so snapshots lack its rows: grant that and reset the offsets, or name it in table.exclude.list", "table", name.String())
+			connect.Warn(s.task.Log, "database.user may not SELECT %s, so snapshots lack its rows: grant that and "+
+				"reset the offsets, or name it in table.exclude.list", name)
 		}
 		if err == nil && now.kind != sequence {
-			now, err = mapped(m, now, s.charsets, s.db.mariadb)
+			if len(m.ColumnName) == 0 {
+				now, err = s.fromCatalog(ctx, e, m, now)
+			} else {
+				now, err = mapped(m, now, s.charsets, s.db.mariadb)
+			}
 			known.table = s.shape(now)
 		}
 		if err != nil {
@@ -161,10 +166,14 @@ func (s *source) change(e event, m *replication.RowsEvent) error {
 	if err != nil {
 		return err
 	}
-	if s.run.Metadata && !st.begun && !done {
+	metadata, events := s.run.Metadata, s.run.Change
+	if s.snapshot != nil {
+		metadata, events = false, s.run.Removal
+	}
+	if metadata && !st.begun && !done {
 		st.out = append(st.out, s.run.Boundary("BEGIN"))
 	}
-	st.begun = s.run.Metadata
+	st.begun = metadata
 	for ; len(rows) > 0 && err == nil; s.from.row++ {
 		c := debezium.Change{Op: op, Whole: true}
 		if op != debezium.OpCreate {
@@ -176,7 +185,7 @@ func (s *source) change(e event, m *replication.RowsEvent) error {
 		if done {
 			s.run.Recount(t.Table, &c)
 		} else {
-			st.out, err = s.run.Change(st.out, t.Table, &c)
+			st.out, err = events(st.out, t.Table, &c)
 		}
 	}
 	m.Rows = nil // the transaction still has the event
@@ -207,23 +216,22 @@ func truncated(database, statement string) (tableName, bool) {
 	if m == nil {
 		return tableName{}, false
 	}
-	unquoted := func(name string) string {
-		if name != "" && (name[0] == '`' || name[0] == '"') {
-			return strings.ReplaceAll(name[1:len(name)-1], "``", "`")
-		}
-		return name
-	}
-	return tableName{cmp.Or(unquoted(m[1]), database), unquoted(m[2])}, true
+	return named(database, m[1:]), true
 }
 
 // statement takes what the log has as text.
 func (s *source) statement(ctx context.Context, database, text string) error {
-	if changes.MatchString(text) {
-		s.task.Log.Warn("there are no events for a change that the log has without its rows: a session had binlog_format other than ROW, or took back a prepared XA transaction", "at", s.at.String())
+	if text == "BEGIN" {
+		return nil
 	}
 	name, ok := truncated(database, text)
-	if !ok || s.run.Skipped[debezium.OpTruncate] || !s.wanted.has(name) {
+	switch {
+	case !ok:
+		return s.checkStatement(database, text)
+	case !s.streams(name):
 		return nil
+	case s.run.Skipped[debezium.OpTruncate]:
+		return s.run.SkippedTruncate(name.String())
 	}
 	t := s.stream.tables[name].table
 	if t == nil {

@@ -88,7 +88,7 @@ var logs = []struct{ log, want string }{
 
 	// Each of these took gigabytes, or ended the process.
 	{logEvent(replication.PREVIOUS_GTIDS_EVENT, "\x00\x00\x00\x00\x10\x00\x00\x00") + logEvent(replication.MARIADB_GTID_LIST_EVENT, "\xff\xff\xff\x0f") +
-		logEvent(replication.TRANSACTION_PAYLOAD_EVENT, "\x00\x28\xb5\x2f\xfd\x80\x00\x00\x00\x00\xf0\x01\x00\x00"), "binlog_transaction_compression"},
+		logEvent(replication.TRANSACTION_PAYLOAD_EVENT, "\x00\x28\xb5\x2f\xfd\x80\x00\x00\x00\x00\xf0\x01\x00\x00"), "unexpected EOF"},
 	{logTable("\xfe", "\xf7\x01", "\x06\x09\xfe\x00\x00\x00\x00\x10\x00\x00\x00"), "0 bytes are said to have 68719476736 labels"},
 	{logEvent(replication.MARIADB_QUERY_COMPRESSED_EVENT, inSession, "\x85\xff\x00\x00\x00\x00"), "compressed bytes are said"},
 	{logNumbers + logEvent(replication.MARIADB_WRITE_ROWS_COMPRESSED_EVENT_V1, tableID, "\x01\x00\x01\x01\x85\xff\x00\x00\x00\x00") + logCommit, "compressed bytes are said"},
@@ -134,6 +134,12 @@ func follows(t *testing.T, log []byte, mariadb bool, config connect.Config) (_ [
 		b := binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32([]byte{1, 0, 0, 0, log[0], 1, 0, 0, 0}, size), at)
 		b, log = append(append(b, 0, 0), body...), log[3+len(body):]
 		e, err := d.decode(binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+		if err == nil && e.Header.EventType == replication.TRANSACTION_PAYLOAD_EVENT {
+			var p *payload
+			if p, err = openPayload(e); err == nil {
+				e, err = p.next(d)
+			}
+		}
 		if err == nil && packedWell(e) {
 			t.Skip("it is far more input than its bytes are")
 		}

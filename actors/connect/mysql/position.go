@@ -22,6 +22,7 @@ type position struct {
 	done int64 // so many events of rows are done of the one that begins there, whichever tables they are of
 	// origin tells the file from one of the same name on another server, or after the log was reset: who began it, and when. "": nobody knows.
 	origin string
+	gtids  string // of an offset of Debezium
 
 	prepared prepared // at pos
 	snapshot bool     // one is being taken: it would begin anew
@@ -50,6 +51,7 @@ func newPosition(o connect.Position) (p position, err error) {
 	p.pos, p.done = debezium.Number(o, "pos", &err), debezium.Number(o, "row_events_processed", &err)
 	p.file, _ = o["file"].(string)
 	p.origin, _ = o["file_origin"].(string)
+	p.gtids, _ = o["gtids"].(string)
 	ids, _ := o["xa_prepared"].(string)
 	p.prepared = prepared(ids)
 	p.snapshot = o["snapshot"] != nil && o["snapshot"] != false && o["snapshot_completed"] != true

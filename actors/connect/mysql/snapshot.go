@@ -18,13 +18,15 @@ import (
 
 // snapshot reads all rows of tables as they were at one place in the log. Rows are taken from the connection as the server sends them.
 type snapshot struct {
-	tables  []tableName
-	made    map[tableName]string // when each was, before the snapshot began
-	current *table
-	next    func() ([]wire.FieldValue, error, bool) // of current; nil: no table is being read
-	stop    func()
-	cells   []debezium.Cell
-	marker  debezium.Marker
+	at       position
+	removing bool // see pollRemovals
+	tables   []tableName
+	made     map[tableName]string // when each was, before the snapshot began
+	current  *table
+	next     func() ([]wire.FieldValue, error, bool) // of current; nil: no table is being read
+	stop     func()
+	cells    []debezium.Cell
+	marker   debezium.Marker
 
 	read, expected int64 // rows
 }
@@ -57,6 +59,12 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 	if now, err := s.db.tables(ctx, wanted); err != nil || !slices.Equal(now, tables) {
 		return cmp.Or(err, connect.Retriable(errors.New("tables were made or dropped while a snapshot began")))
 	}
+	earlier := s.at
+	defer func() {
+		if earlier.snapshot { // also after an error, so that the next attempt knows of it
+			s.at = earlier
+		}
+	}()
 	s.at, s.from, s.snapshot = at, from{}, &snapshot{tables: tables, made: made, expected: expected}
 	s.at.snapshot, s.written = true, ""
 	s.run.At(time.Now())
@@ -64,7 +72,7 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 		return err
 	}
 	s.stream.log.close()
-	s.stream = nil
+	s.stream, s.snapshot.at, s.snapshot.removing = nil, s.at, earlier.snapshot
 	return nil
 }
 
@@ -158,7 +166,7 @@ func (s *source) pollSnapshot(ctx context.Context) (out []connect.Record, err er
 // hold keeps a table as it is until the snapshot ends. It fails if another one has got its name: the server would show that one as it was when the snapshot began.
 // To hold all from the beginning would have an ALTER TABLE wait for hours, and everybody who writes to the table behind it.
 func (s *source) hold(ctx context.Context, name tableName) error {
-	if _, err := s.db.query(ctx, "SELECT 1 FROM "+name.quoted()+" LIMIT 0"); err != nil {
+	if _, err := s.db.query(ctx, "SELECT * FROM "+name.quoted()+" LIMIT 0"); err != nil { // no column may be hidden
 		return err
 	}
 	now := s.db

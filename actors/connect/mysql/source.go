@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
@@ -29,6 +30,9 @@ type source struct {
 	returned position // at, when Poll returned
 	written  string   // the file of the last offset that a record had
 	from     from
+
+	stored   position // the last offset that a record had
+	storedAt time.Time
 }
 
 // Start connects, and finds out where to begin.
@@ -45,11 +49,10 @@ func (s *source) Start(ctx context.Context, task connect.SourceTask) (err error)
 	if s.wanted, err = newSelection(config); err != nil {
 		return err
 	}
-	if config.Text("snapshot.mode") != "always" {
-		if s.at, err = newPosition(task.Offset(s.run.Partition)); err != nil {
-			return err
-		}
+	if s.at, err = newPosition(task.Offset(s.run.Partition)); err != nil {
+		return err
 	}
+	s.at.snapshot = s.at.snapshot || s.at.file != "" && debezium.SnapshotMode(config) == "always"
 	s.written = s.at.file
 	return s.begin(ctx)
 }
@@ -66,7 +69,10 @@ func (s *source) begin(ctx context.Context) (err error) {
 	if s.charsets, err = s.db.charsets(ctx); err != nil {
 		return err
 	}
-	switch mode := s.task.Config.Text("snapshot.mode"); {
+	if err := s.checkComplete(ctx, s.at.file == "" || s.at.snapshot); err != nil {
+		return err
+	}
+	switch mode := debezium.SnapshotMode(s.task.Config); {
 	case s.at.file != "" && !s.at.snapshot:
 	case mode == "no_data":
 		s.at, err = s.db.endOfLog(ctx)
@@ -91,7 +97,11 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 		}
 		return nil, err
 	}
+	if len(records) == 0 && s.task.Checkpoints && s.at != s.stored && time.Since(s.storedAt) >= time.Second {
+		records = append(records, debezium.Checkpoint())
+	}
 	if s.returned = s.at; len(records) > 0 {
+		s.stored, s.storedAt = s.at, time.Now()
 		last := &records[len(records)-1]
 		last.SourcePartition, last.SourceOffset, s.written = s.run.Partition, s.at.offset(), s.at.file
 	}
@@ -104,8 +114,10 @@ func (s *source) poll(ctx context.Context) (records []connect.Record, err error)
 			return nil, err
 		}
 	}
-	mode := s.task.Config.Text("snapshot.mode")
+	mode := debezium.SnapshotMode(s.task.Config)
 	switch {
+	case s.snapshot != nil && s.snapshot.removing:
+		return s.pollRemovals(ctx)
 	case s.snapshot != nil:
 		return s.pollSnapshot(ctx)
 	case mode == "initial_only":
@@ -119,7 +131,7 @@ func (s *source) poll(ctx context.Context) (records []connect.Record, err error)
 		}
 	}
 	if errors.Is(err, errLost) && (mode == "when_needed" || mode == "always") {
-		s.task.Log.Warn("a snapshot is needed", "error", err)
+		s.run.DeletesLost(err)
 		return nil, s.beginSnapshot(ctx)
 	}
 	return records, err

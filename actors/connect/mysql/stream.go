@@ -46,6 +46,9 @@ func (s *source) follow(ctx context.Context) error {
 	case files[i].pos < s.at.pos:
 		return fmt.Errorf("the server's log ends at %s, and was read up to %s: it has lost its end (see sync_binlog), or is another one: %w", files[i], s.at, errLost)
 	}
+	if err := s.checkGTIDs(ctx); err != nil {
+		return err
+	}
 	log, err := openBinlog(ctx, s.task.Config, s.id, s.at)
 	if err != nil {
 		return err
@@ -68,6 +71,9 @@ func (s *source) pollStream(ctx context.Context) ([]connect.Record, error) {
 	st, limit := s.stream, int(s.task.Config.Int("max.batch.size"))
 	st.out, st.bytes = make([]connect.Record, 0, len(st.out)), 0
 	for end := time.Now().Add(s.task.Config.Millis("poll.interval.ms")); len(st.out) < limit && st.bytes < debezium.BatchBytes && ctx.Err() == nil; {
+		if s.reachedSnapshot() {
+			break
+		}
 		wait := min(time.Until(end), cancelPause)
 		if len(st.out) > 0 {
 			wait = linger
@@ -85,6 +91,9 @@ func (s *source) pollStream(ctx context.Context) ([]connect.Record, error) {
 		if !ok && len(st.out) > 0 || time.Now().After(end) {
 			break
 		}
+	}
+	if s.snapshot != nil {
+		return st.out, nil
 	}
 	err := s.beat(ctx)
 	return st.out, err
@@ -111,10 +120,8 @@ func (s *source) take(ctx context.Context, e event) error {
 	switch e.Header.EventType {
 	case replication.HEARTBEAT_EVENT, replication.HEARTBEAT_LOG_EVENT_V2:
 		return nil
-	case replication.TRANSACTION_PAYLOAD_EVENT, replication.PARTIAL_UPDATE_ROWS_EVENT:
-		return errors.New("a session had binlog_transaction_compression or binlog_row_value_options set, and what it did cannot be read: reset the offsets, so that a snapshot is taken")
 	case replication.INCIDENT_EVENT:
-		return errors.New("the server says that it could not log some changes: reset the offsets, so that a snapshot is taken")
+		return fmt.Errorf("the server says that it could not log some changes: %w", errLost)
 	}
 	if st.whole == nil {
 		return s.gather(ctx, e)
@@ -145,6 +152,9 @@ func (s *source) gather(ctx context.Context, e event) error {
 	}
 	switch {
 	case !st.next.belongs(e):
+		if end := int64(e.Header.LogPos); end > s.at.pos && s.at.done == 0 && !st.beyond {
+			s.at.pos = end
+		}
 		return nil
 	case st.beyond:
 		return errors.New("a transaction begins more than 4 GiB into the file, which no position can name: reset the offsets, so that a snapshot is taken")
@@ -167,7 +177,7 @@ func (s *source) beginFile(at position) {
 	if s.stream.next.count > 0 {
 		s.task.Log.Warn("a file of the log ends within a transaction, which the server has taken back after a crash", "at", s.at.String())
 	}
-	at.prepared = s.at.prepared
+	at.prepared, at.snapshot = s.at.prepared, s.at.snapshot
 	s.at, s.stream.next, s.stream.beyond = at, transaction{}, false
 }
 

@@ -32,9 +32,6 @@ var (
 // now is what the catalog says of it, which is asked only for what the log cannot tell from bytes.
 func mapped(m *replication.TableMapEvent, now relation, charsets map[uint64]string, mariadb bool) (relation, error) {
 	r := relation{tableName: now.tableName, kind: now.kind}
-	if len(m.ColumnName) == 0 {
-		return r, fmt.Errorf("the log does not name the columns of %s, since binlog_row_metadata was not FULL when it was written: reset the offsets, so that a snapshot is taken", r)
-	}
 	enums, sets, shapes, ofLabels := m.EnumStrValueMap(), m.SetStrValueMap(), m.GeometryTypeMap(), m.EnumSetCollationMap()
 	numbers, texts := 0, 0
 	for i, name := range m.ColumnNameString() {

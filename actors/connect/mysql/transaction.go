@@ -24,6 +24,7 @@ type transaction struct {
 	events []event // nil if it is large
 	count  int64   // of events
 	size   int64   // of them in the log
+	bytes  int64   // of them in memory
 	large  bool
 	open   bool // it has not ended unless an event says so
 
@@ -45,8 +46,10 @@ func (t *transaction) belongs(e event) bool {
 
 // add takes an event, and reports whether it is the last.
 func (t *transaction) add(e event) (ends bool) {
-	t.count, t.size = t.count+1, t.size+int64(e.Header.EventSize)
-	if t.events, t.large = append(t.events, e), t.large || t.size+t.count*eventCost > holdMax; t.large {
+	if t.count, t.bytes = t.count+1, t.bytes+int64(len(e.body)); !e.inner {
+		t.size += int64(e.Header.EventSize)
+	}
+	if t.events, t.large = append(t.events, e), t.large || t.bytes+t.count*eventCost > holdMax; t.large {
 		t.events = nil
 	}
 	switch m := e.Event.(type) {

@@ -56,17 +56,21 @@ func settled(types dataTypes, columns []column) bool {
 func describe(ctx context.Context, db *pgx.Conn, schema, name string) (relation, error) {
 	r := relation{schema: schema, name: name}
 	table := pgx.Identifier{schema, name}.Sanitize()
-	if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass($1) AND relkind = 'p')", table).Scan(&r.partitioned); err != nil {
+	err := db.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass($1) AND relkind = 'p'),
+		(SELECT coalesce(bool_or(NOT indimmediate) FILTER (WHERE indisprimary), bool_or(NOT indimmediate), false)
+		FROM pg_index WHERE indrelid = to_regclass($1) AND indisunique)`, table).Scan(&r.partitioned, &r.deferrable)
+	if err != nil {
 		return r, explain(err)
 	}
-	rows, err := db.Query(ctx, `SELECT a.attname, a.atttypid, a.atttypmod, NOT a.attnotnull, CASE WHEN a.attgenerated = '' THEN coalesce(pg_get_expr(d.adbin, d.adrelid), '') ELSE '' END
+	rows, err := db.Query(ctx, `SELECT a.attname, a.atttypid, a.atttypmod, NOT a.attnotnull, CASE WHEN a.attgenerated = '' THEN coalesce(pg_get_expr(d.adbin, d.adrelid), '') ELSE '' END,
+			a.attgenerated <> ''
 		FROM pg_attribute a LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
 		WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum`, table)
 	if err != nil {
 		return r, explain(err)
 	}
 	r.columns, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (c column, err error) {
-		return c, row.Scan(&c.name, &c.oid, &c.modifier, &c.optional, &c.expression)
+		return c, row.Scan(&c.name, &c.oid, &c.modifier, &c.optional, &c.expression, &c.generated)
 	})
 	if err != nil {
 		return r, explain(err)

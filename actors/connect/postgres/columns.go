@@ -50,7 +50,8 @@ func unavailable(c debezium.Codec, placeholder string) any {
 		sum := md5.Sum([]byte(placeholder))
 		sum[6], sum[8] = sum[6]&0x0f|0x30, sum[8]&0x3f|0x80 // version 3, of a name
 		return uuid.UUID(sum).String()
-	case c.Schema.Name == connect.DecimalName || c.Schema.Name == debezium.BitsName:
+	case c.Schema.Name == connect.DecimalName || c.Schema.Name == debezium.BitsName,
+		strings.HasSuffix(c.Schema.Name, "Vector"):
 		return c.Absent
 	}
 	switch c.Schema.Type {

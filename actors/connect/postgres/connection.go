@@ -25,7 +25,12 @@ const readBuffer = 256 << 10
 var written = map[string]string{
 	"datestyle": "ISO", "timezone": "UTC", "intervalstyle": "postgres", "bytea_output": "hex", "extra_float_digits": "3", "client_encoding": "UTF8",
 	"statement_timeout": "0", "idle_in_transaction_session_timeout": "0",
+	"row_security": "off", // a policy that would hide rows then causes an error
 }
+
+// noTimeouts turns off those that only newer servers have, and that older ones would refuse at start-up.
+const noTimeouts = `SELECT set_config(name, '0', false) FROM pg_settings
+	WHERE name IN ('idle_session_timeout', 'transaction_timeout')`
 
 // connection has the buffer through which a connection is read, to know whether there is more without waiting.
 type connection struct {
@@ -77,6 +82,10 @@ func dial(ctx context.Context, config connect.Config) (*pgx.Conn, error) {
 	if err != nil {
 		return nil, explain(err)
 	}
+	if _, err := conn.Exec(ctx, noTimeouts); err != nil {
+		conn.Close(ctx)
+		return nil, explain(err)
+	}
 	for _, statement := range strings.Split(strings.ReplaceAll(config.Text("database.initial.statements"), ";;", "\x00"), ";") {
 		if statement = strings.ReplaceAll(statement, "\x00", ";"); strings.TrimSpace(statement) == "" {
 			continue
@@ -117,6 +126,11 @@ func dialReplication(ctx context.Context, config connect.Config) (*connection, e
 		return pgproto3.NewFrontend(out.buffer, w)
 	}
 	out.PgConn, err = pgconn.ConnectConfig(ctx, &c.Config)
+	if err == nil {
+		if err = out.Exec(ctx, noTimeouts).Close(); err != nil {
+			out.Close(ctx)
+		}
+	}
 	return out, explain(err)
 }
 

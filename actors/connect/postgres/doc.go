@@ -55,7 +55,8 @@
 // bounds that. The connector warns of both in its log; a slot that has lost log is an error that says so, and snapshot.mode=when_needed begins with a snapshot then.
 // Changes follow when its offset is committed; for a moment that takes two slots. Drop the slot of a connector that is no longer wanted: SELECT pg_drop_replication_slot('shop').
 //
-// A snapshot that begins anew, or is taken again, has the rows that are there then. No event tells of one that was read before and deleted in between.
+// A repeated snapshot begins with the deletes that the slot has (removals.go). Every start checks that the WAL continues
+// from the offset (continuity.go); docs/connect-correctness.md lists the checks and their limits.
 //
 // The log does not have a large value that an update did not touch, unless the table has REPLICA IDENTITY FULL. Events have unavailable.value.placeholder for it. Where the type
 // has no room for that, as in numerics and arrays of floats, they have a zero or a null, and a header __troupe.unavailable with the name of the field.

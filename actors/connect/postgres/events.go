@@ -13,20 +13,28 @@ import (
 )
 
 // truncate adds an event for each table; done: they were there before this connection.
-func (s *source) truncate(m *pglogrepl.TruncateMessage, done bool) {
+func (s *source) truncate(m *pglogrepl.TruncateMessage, done bool) (err error) {
 	for _, id := range m.RelationIDs {
 		t := s.stream.tables[id]
 		if s.piece != nil && t != nil && t.id() == s.piece.table.id() {
 			s.piece.rows = nil
 		}
 		switch {
-		case t == nil || s.run.Skipped[debezium.OpTruncate]:
+		case t == nil || err != nil || done && s.run.Skipped[debezium.OpTruncate]:
 		case done:
 			s.run.Count.Add(t.id())
 		default:
-			s.stream.out = append(s.stream.out, s.run.Truncated(t.Table))
+			s.stream.out, err = s.truncated(s.stream.out, t)
 		}
 	}
+	return err
+}
+
+func (s *source) truncated(out []connect.Record, t *table) ([]connect.Record, error) {
+	if s.run.Skipped[debezium.OpTruncate] {
+		return out, s.run.SkippedTruncate(t.id())
+	}
+	return append(out, s.run.Truncated(t.Table)), nil
 }
 
 var (

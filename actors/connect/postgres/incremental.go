@@ -195,7 +195,7 @@ func (s *source) asked(ctx context.Context, asked *signal) (out []incrementalTab
 		s.task.Log.Warn("a signal without tables is passed over", "error", err)
 		return nil, nil
 	}
-	tables, err := listTables(ctx, s.db, &s.wanted, s.task.Config.Bool("publish.via.partition.root"))
+	tables, err := s.captured(ctx)
 	for _, t := range tables {
 		if debezium.Matches(names, t.schema+"."+t.name) {
 			out = append(out, incrementalTable{Schema: t.schema, Name: t.name, Key: asked.Key})
@@ -219,7 +219,7 @@ func (s *source) readPiece(ctx context.Context) error {
 		return nil
 	}
 	this := now.Tables[0]
-	r, err := describe(ctx, s.db, this.Schema, this.Name)
+	r, err := s.describePublished(ctx, tableName{this.Schema, this.Name})
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,9 @@ var Plugin = connect.Plugin{
 	Version:      debezium.Version,
 	Doc:          "Every change of the tables of a PostgreSQL database, after what they have, as Debezium has them.",
 	Settings:     settings,
+	Keys:         keys,
+	KeepsNulls:   true,
+	Capture:      capture,
 	Check:        check,
 	Source:       newSource,
 	ExactlyOnce:  true,
@@ -39,6 +42,13 @@ func check(ctx context.Context, config connect.Config) map[string][]string {
 	defer db.Close(ctx)
 	if _, err := findSlot(ctx, db, config.Text("slot.name")); err != nil {
 		return map[string][]string{"slot.name": {err.Error()}}
+	}
+	if config.Bool("slot.failover") && serverVersion(db.PgConn()) < failoverVersion {
+		return map[string][]string{"slot.failover": {"slot.failover needs PostgreSQL 17 or later"}}
+	}
+	if config.Text("signal.kafka.bootstrap.servers") == "" &&
+		slices.Contains(config.List("signal.enabled.channels"), "kafka") {
+		return map[string][]string{"signal.kafka.bootstrap.servers": {"the kafka signal channel needs it"}}
 	}
 	return nil
 }
@@ -71,6 +81,11 @@ var settings = slices.Concat(connect.Settings{
 	{Name: "plugin.name", Type: connect.Text, Default: plugin, Valid: connect.OneOf(plugin), Group: "Replication", Doc: "What decodes the log. Every server has pgoutput; others are not read."},
 	{Name: "slot.name", Type: connect.Text, Default: "debezium", Valid: validSlot, Group: "Replication", Doc: "The replication slot, which is made if it is not there. Each connector needs its own."},
 	{Name: "slot.drop.on.stop", Type: connect.Boolean, Default: "false", Group: "Replication", Doc: "Drop the slot when the task stops. Changes are missing after that; for tests."},
+	{Name: "slot.failover", Type: connect.Boolean, Default: "false", Group: "Replication",
+		Doc: "Have standbys synchronise the slot, so that it survives a failover. It needs PostgreSQL 17."},
+	{Name: "replica.identity.autoset.values", Type: connect.List, Group: "Replication",
+		Valid: func(list string) error { _, err := identityRules(list); return err },
+		Doc:   "Sets REPLICA IDENTITY of the tables that match: public.orders:FULL,public.log.*:INDEX name."},
 	{Name: "publication.name", Type: connect.Text, Default: "dbz_publication", Group: "Replication", Doc: "The publication to read."},
 	{Name: "publication.autocreate.mode", Type: connect.Text, Default: "all_tables", Valid: connect.OneOf("all_tables", "filtered", "no_tables", "disabled"), Group: "Replication", Doc: "What to do if it is not there; filtered has it always be of the tables to read."},
 	{Name: "publish.via.partition.root", Type: connect.Boolean, Default: "false", Group: "Replication", Doc: "Have the changes of partitions as those of the whole table; for a publication that is made."},

@@ -29,6 +29,7 @@ type position struct {
 	seen         *seen
 	incremental  *incremental // nil: none is being taken
 	signals      int64        // offset of the next one in the topic of signals
+	lineage      lineage      // only in what is returned or committed
 }
 
 const transactionDone = "COMMIT"
@@ -36,6 +37,7 @@ const transactionDone = "COMMIT"
 // offset is the position as it is kept.
 func (p *position) offset() connect.Position {
 	o := connect.Position{"lsn": int64(p.lsn), "ts_usec": p.micros}
+	p.lineage.addTo(o)
 	if p.txID != 0 {
 		o["txId"] = int64(p.txID)
 	}
@@ -74,6 +76,7 @@ func newPosition(o connect.Position) (position, error) {
 	if o["lsn_proc"] != nil { // otherwise lsn is that of an event that is not wholly done
 		p.lsn = pglogrepl.LSN(number("lsn_proc"))
 	}
+	p.lineage = lineageOf(o, &err)
 	p.kind, _ = o["messageType"].(string)
 	if _, ok := o["snapshot"]; ok {
 		p.snapshotLast = o["snapshot_completed"] == true || o["last_snapshot_record"] == true

@@ -2,10 +2,12 @@ package postgres
 
 import (
 	"context"
+	"encoding/binary"
 	"sync"
 	"time"
 
 	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
@@ -16,16 +18,21 @@ type progress struct {
 	conn    *connection // nil: there is none
 	end     func()      // of the goroutine
 	flushed pglogrepl.LSN
-	pending place // of the last records that Poll has returned and that are not committed; zero: all are
+	limit   pglogrepl.LSN // of what was returned since reset: a later offset is from another server
+	pending place         // of the last records that Poll has returned and that are not committed; zero: all are
 }
 
 // place is where records end.
 type place struct {
 	commit, lsn pglogrepl.LSN
 	events      int
+	confirmable pglogrepl.LSN
+	snapshot    bool
 }
 
-func (p *position) place() place { return place{p.commit, p.lsn, p.events} }
+func (p *position) place() place {
+	return place{p.commit, p.lsn, p.events, p.lineage.confirmable, p.snapshot}
+}
 
 // attach has the server hear of this client over conn, at least so often.
 func (p *progress) attach(conn *connection, every time.Duration) {
@@ -60,7 +67,30 @@ func (p *progress) detach() {
 func (p *progress) returned(at place) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pending = at
+	p.pending, p.limit = at, max(p.limit, at.commit, at.confirmable)
+}
+
+// reset begins with another slot or server.
+func (p *progress) reset(confirmed pglogrepl.LSN) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.flushed, p.limit = 0, confirmed
+}
+
+// received reports WAL as received but not as flushed. That lets a server shut down, and leaves the slot where it is.
+func (p *progress) received(end pglogrepl.LSN) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.conn == nil {
+		return nil
+	}
+	status := binary.BigEndian.AppendUint64([]byte{pglogrepl.StandbyStatusUpdateByteID}, uint64(end))
+	status = append(status, make([]byte, 3*8+1)...) // flushed, applied, the time, no reply
+	message, err := (&pgproto3.CopyData{Data: status}).Encode(nil)
+	if err == nil {
+		err = p.conn.Frontend().SendUnbufferedEncodedCopyData(message)
+	}
+	return explain(err)
 }
 
 // settled reports whether the place of the last records is committed.
@@ -75,8 +105,11 @@ func (p *progress) committed(at position) error {
 	if p.pending == at.place() {
 		p.pending = place{}
 	}
-	moved := at.commit > p.flushed
-	p.flushed = max(p.flushed, at.commit)
+	to := max(at.commit, at.lineage.confirmable)
+	moved := to > p.flushed && (p.limit == 0 || to <= p.limit)
+	if moved {
+		p.flushed = to
+	}
 	conn := p.conn
 	p.mu.Unlock()
 	if !moved {

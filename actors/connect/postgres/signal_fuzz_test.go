@@ -27,8 +27,9 @@ var catalog = []struct {
 }{
 	{"txid_current_snapshot()::text FROM", []uint32{20, 25, 25}, [][]string{{"1", "x", "9:9:"}}},
 	{"relpersistence", []uint32{25, 25}, [][]string{{"public", "orders"}, {"public", "secret"}, {`o"d.d`, `a"; --`}}},
-	{"SELECT EXISTS", []uint32{16}, [][]string{{"f"}}},
-	{"attgenerated", []uint32{25, 26, 23, 16, 25}, [][]string{{"id", "20", "-1", "f", ""}, {`n"o`, "25", "-1", "f", ""}}},
+	{"SELECT EXISTS", []uint32{16, 16}, [][]string{{"f", "f"}}},
+	{"attgenerated", []uint32{25, 26, 23, 16, 25, 16},
+		[][]string{{"id", "20", "-1", "f", "", "f"}, {`n"o`, "25", "-1", "f", "", "f"}}},
 	{"indisunique", []uint32{1009}, [][]string{{"{id}"}}},
 	{"pg_current_wal_flush_lsn", []uint32{25}, [][]string{{"0/1"}}},
 }

@@ -18,7 +18,9 @@ const plugin = "pgoutput"
 func makePublication(ctx context.Context, db *pgx.Conn, config connect.Config, wanted *selection) error {
 	name, viaRoot := pgx.Identifier{config.Text("publication.name")}.Sanitize(), config.Bool("publish.via.partition.root")
 	var exists bool
-	if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)", config.Text("publication.name")).Scan(&exists); err != nil {
+	err := db.QueryRow(ctx, `SELECT count(*) > 0, coalesce(bool_or((to_jsonb(p)->>'pubviaroot')::bool), $2)
+		FROM pg_publication p WHERE pubname = $1`, config.Text("publication.name"), viaRoot).Scan(&exists, &viaRoot)
+	if err != nil {
 		return explain(err)
 	}
 	mode, statement := config.Text("publication.autocreate.mode"), ""
@@ -51,7 +53,7 @@ func makePublication(ctx context.Context, db *pgx.Conn, config connect.Config, w
 	if viaRoot && !exists {
 		statement += " WITH (publish_via_partition_root = true)"
 	}
-	_, err := db.Exec(ctx, statement)
+	_, err = db.Exec(ctx, statement)
 	return explain(err)
 }
 
@@ -119,7 +121,12 @@ func (s *source) Retained(ctx context.Context) (int64, error) {
 }
 
 // makeSlot waits for transactions that are running, and so can take a while. One for the interim has another name, and ends with the connection.
-func makeSlot(ctx context.Context, db *pgx.Conn, name string, interim bool) error {
+func makeSlot(ctx context.Context, db *pgx.Conn, name string, interim, failover bool) error {
+	if failover && !interim && serverVersion(db.PgConn()) >= failoverVersion {
+		_, err := db.Exec(ctx, "SELECT pg_create_logical_replication_slot($1, $2, failover => NOT pg_is_in_recovery())",
+			name, plugin)
+		return explain(err)
+	}
 	_, err := db.Exec(ctx, "SELECT pg_create_logical_replication_slot(CASE WHEN $3 THEN "+interimSlot+" ELSE $1 END, $2, $3)", name, plugin, interim)
 	return explain(err)
 }

@@ -24,12 +24,13 @@ type snapshot struct {
 
 	read, expected int64 // rows
 
-	current *table
-	rows    *pgconn.ResultReader
-	cells   []debezium.Cell
-	text    []byte
-	ends    []int
-	marker  debezium.Marker
+	removals *removals // come before the rows; nil: they are done
+	current  *table
+	rows     *pgconn.ResultReader
+	cells    []debezium.Cell
+	text     []byte
+	ends     []int
+	marker   debezium.Marker
 }
 
 // newSnapshot begins a transaction in which the database stands still.
@@ -95,7 +96,7 @@ func (s *source) nextRow(ctx context.Context, out []connect.Record) ([]connect.R
 }
 
 func (s *source) openTable(ctx context.Context, name tableName) error {
-	r, err := describe(ctx, s.db, name.schema, name.name)
+	r, err := s.describePublished(ctx, name)
 	if err != nil {
 		return err
 	}

@@ -41,6 +41,11 @@ type source struct {
 	pieceRows int    // how many the next one asks for at most, for the server also sends those that do not fit; 0: not known
 	recent    recent
 	signals   *signalTopic // nil: there is none
+
+	publication  publication
+	definitions  definitions
+	lineage      lineage
+	checkpointed time.Time // when a record last had an offset; zero: one is due
 }
 
 // connectorName is what events call this kind of connector.
@@ -59,10 +64,12 @@ func (s *source) Start(ctx context.Context, task connect.SourceTask) (err error)
 		return err
 	}
 	s.returned = s.at // the first Poll may fail, too
+	s.lineage, s.definitions = s.at.lineage, definitionsOf(offset)
+	s.publication.viaRoot = task.Config.Bool("publish.via.partition.root")
 	if s.signals, err = openSignals(task.Config, s.at.signals); err != nil {
 		return err
 	}
-	mode := task.Config.Text("snapshot.mode")
+	mode := debezium.SnapshotMode(task.Config)
 	s.known = offset != nil && !s.at.snapshot
 	s.again = mode == "always"
 	s.idle = mode == "initial_only" && s.known
@@ -84,62 +91,90 @@ func (s *source) configure() (err error) {
 }
 
 // begin makes what is missing in the database, and begins a snapshot if the log does not have everything that is wanted.
-func (s *source) begin(ctx context.Context) error {
+func (s *source) begin(ctx context.Context) (err error) {
 	if err := s.reconnect(ctx); err != nil || s.idle {
 		return err
 	}
-	mode := s.task.Config.Text("snapshot.mode")
+	mode := debezium.SnapshotMode(s.task.Config)
+	var oldSlot bool
 	if mode != "initial_only" { // who does not read the log must not have the server keep it
-		if err := s.prepareLog(ctx, mode); err != nil {
+		if oldSlot, err = s.prepareLog(ctx, mode); err != nil {
 			return err
 		}
 	}
-	if s.known && !s.again {
-		return nil
+	only, err := debezium.PatternOf(s.task.Config, "snapshot.include.collection.list")
+	if err != nil {
+		return err
 	}
-	if s.known, s.again = true, false; mode == "no_data" || mode == "never" {
-		return nil
+	needed := (!s.known || s.again) && mode != "no_data" && mode != "never"
+	snapshots := func(t tableName) bool { return needed && (only == nil || debezium.Matches(only, t.schema+"."+t.name)) }
+	if err := s.checkComplete(ctx, snapshots); err != nil {
+		return err
 	}
-	return s.beginSnapshot(ctx)
+	if needed {
+		err = s.beginSnapshot(ctx, snapshots, oldSlot)
+	}
+	if err == nil {
+		s.known, s.again = true, false
+	}
+	return err
 }
 
-// prepareLog makes sure that there are a publication and a slot. If the slot has lost log, everything has to be read again.
-func (s *source) prepareLog(ctx context.Context, mode string) error {
+// prepareLog makes sure that there are a publication and a slot, and reports whether it could keep the slot. If the
+// server cannot continue from the offset, everything has to be read again.
+func (s *source) prepareLog(ctx context.Context, mode string) (kept bool, err error) {
 	slot := s.task.Config.Text("slot.name")
 	if err := makePublication(ctx, s.db, s.task.Config, &s.wanted); err != nil {
-		return err
+		return false, err
+	}
+	if err := cmp.Or(s.loadPublication(ctx), s.setIdentities(ctx)); err != nil {
+		return false, err
 	}
 	state, err := findSlot(ctx, s.db, slot)
 	if err != nil {
-		return err
+		return false, err
 	}
+	gap := fmt.Errorf("the slot %s is %s, and its log with it: %s", slot, state, slotLost)
 	if state == slotReady {
-		s.interim = false
-		return nil
+		server, err := s.inspectServer(ctx)
+		if err != nil {
+			return false, err
+		}
+		if gap = server.gap(s.lineage, s.at); gap == nil {
+			if s.known && s.lineage.system == "" && server.confirmed > max(s.at.commit, s.at.lsn) {
+				connect.Warn(s.task.Log, "the slot is beyond an offset of Debezium or of an earlier release: that is "+
+					"normal after idle time, but changes are missing if the slot was recreated")
+			}
+			s.interim = false
+			s.adopt(server, false)
+			return true, nil
+		}
+		gap = fmt.Errorf("%w. Changes may be missing: reset the connector's offsets", gap)
 	}
 	if s.known {
 		if mode != "when_needed" && mode != "always" {
-			return fmt.Errorf("the slot %s is %s, and its log with it: %s; or set snapshot.mode=when_needed", slot, state, slotLost)
+			return false, fmt.Errorf("%w; or set snapshot.mode=when_needed", gap)
 		}
-		s.again, s.interim = true, true
+		s.run.DeletesLost(gap)
+		s.again, s.interim, s.definitions = true, true, definitions{}
 	}
-	if state == slotGone {
-		if err := dropSlot(ctx, s.db, slot); err != nil {
-			return err
-		}
+	if err := dropSlot(ctx, s.db, slot); err != nil {
+		return false, err
 	}
-	return makeSlot(ctx, s.db, slot, s.interim)
+	if err := makeSlot(ctx, s.db, slot, s.interim, s.task.Config.Bool("slot.failover")); err != nil {
+		return false, err
+	}
+	server, err := s.inspectServer(ctx)
+	if err == nil {
+		s.adopt(server, true)
+	}
+	return false, err
 }
 
-func (s *source) beginSnapshot(ctx context.Context) error {
-	config := s.task.Config
-	only, err := debezium.PatternOf(config, "snapshot.include.collection.list")
-	if err != nil {
-		return err
-	}
+func (s *source) beginSnapshot(ctx context.Context, wanted func(tableName) bool, oldSlot bool) error {
 	list := func() ([]tableName, error) {
-		tables, err := listTables(ctx, s.db, &s.wanted, config.Bool("publish.via.partition.root"))
-		return slices.DeleteFunc(tables, func(t tableName) bool { return only != nil && !debezium.Matches(only, t.schema+"."+t.name) }), err
+		tables, err := s.captured(ctx)
+		return slices.DeleteFunc(tables, func(t tableName) bool { return !wanted(t) }), err
 	}
 	tables, err := list()
 	if err != nil {
@@ -150,6 +185,14 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 	}
 	if now, err := list(); err != nil || !slices.Equal(now, tables) { // their rows would be passed over in the log, too
 		return cmp.Or(err, connect.Retriable(errors.New("tables were made while a snapshot began")))
+	}
+	if err = s.checkDefinitions(ctx); err == nil && oldSlot {
+		err = s.beginRemovals(ctx, s.at.commit)
+	} else if err == nil && s.at.snapshot {
+		s.run.DeletesLost(errors.New("a snapshot was interrupted, and no slot has the changes since"))
+	}
+	if err != nil {
+		return err
 	}
 	s.snapshot.at.signals = s.at.signals
 	s.at = s.snapshot.at
@@ -195,11 +238,16 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 		}
 		return nil, err
 	}
-	if s.returned = s.reached(); len(records) > 0 {
+	records = s.checkpoint(records)
+	s.returned = s.reached()
+	if s.returned.lineage = s.lineage; len(records) > 0 {
 		last := &records[len(records)-1]
 		last.SourcePartition, last.SourceOffset = s.run.Partition, s.returned.offset()
+		if s.definitions.text != "" {
+			last.SourceOffset[definitionsField] = s.definitions.text
+		}
 		s.progress.returned(s.returned.place())
-	} else if s.at.kind == transactionDone {
+	} else if s.at.kind == transactionDone && !s.task.Checkpoints {
 		return nil, s.progress.alive(s.at.commit, false, true) // only other tables have changed
 	}
 	return records, nil
@@ -219,6 +267,11 @@ func (s *source) poll(ctx context.Context) ([]connect.Record, error) {
 		s.known = !s.at.snapshot
 		if err := s.begin(ctx); err != nil {
 			return nil, err
+		}
+	}
+	if s.snapshot != nil && s.snapshot.removals != nil {
+		if records, err := s.pollRemovals(ctx); err != nil || len(records) > 0 || s.snapshot.removals != nil {
+			return records, err
 		}
 	}
 	if s.snapshot != nil {
@@ -249,7 +302,7 @@ func (s *source) pollSnapshot(ctx context.Context) ([]connect.Record, error) {
 		}
 		if out = records; !more {
 			s.at.snapshot, s.at.snapshotLast, s.snapshot = false, true, nil
-			s.idle = s.task.Config.Text("snapshot.mode") == "initial_only"
+			s.idle = debezium.SnapshotMode(s.task.Config) == "initial_only"
 			s.task.Log.Info("the snapshot is complete")
 			break
 		}
@@ -289,6 +342,9 @@ func (s *source) disconnect() {
 	}
 	if s.db != nil {
 		s.db.Close(ctx)
+	}
+	if s.snapshot != nil && s.snapshot.removals != nil {
+		s.snapshot.removals.db.Close(ctx)
 	}
 	s.stream, s.db, s.snapshot, s.piece = nil, nil, nil, nil
 }

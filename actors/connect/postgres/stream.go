@@ -29,6 +29,9 @@ type stream struct {
 	passed bool              // the snapshot has what this transaction did
 	bytes  int               // of log since Poll began
 	out    []connect.Record
+
+	idleAt   pglogrepl.LSN // the server has sent every transaction that committed before it
+	arrivals arrivals
 }
 
 // follow reads the log from where the source is.
@@ -36,6 +39,10 @@ func (s *source) follow(ctx context.Context) error {
 	config := s.task.Config
 	conn, err := dialReplication(ctx, config)
 	if err != nil {
+		return err
+	}
+	if err := s.enableFailover(ctx, conn); err != nil {
+		conn.Close(ctx)
 		return err
 	}
 	args := []string{"proto_version '1'", "publication_names '" + pgx.Identifier{config.Text("publication.name")}.Sanitize() + "'"}
@@ -46,7 +53,7 @@ func (s *source) follow(ctx context.Context) error {
 		conn.Close(ctx)
 		return explain(err)
 	}
-	s.stream = &stream{conn: conn, tables: map[uint32]*table{}, resume: s.at}
+	s.stream = &stream{conn: conn, tables: map[uint32]*table{}, resume: s.at, arrivals: arrivals{}}
 	s.progress.attach(conn, config.Millis("status.update.interval.ms"))
 	s.task.Log.Info("reading the log", "slot", config.Text("slot.name"), "from", s.at.commit.String())
 	return nil
@@ -63,6 +70,11 @@ func (s *source) pollStream(ctx context.Context) ([]connect.Record, error) {
 	st.out, st.bytes = make([]connect.Record, 0, len(st.out)), 0
 	if err := errors.Join(s.readSignals(ctx), s.readPiece(ctx)); err != nil {
 		return nil, err
+	}
+	if time.Since(s.definitions.checked) >= s.task.Config.Millis("status.update.interval.ms") {
+		if err := s.checkDefinitions(ctx); err != nil {
+			return nil, err
+		}
 	}
 	wait := s.task.Config.Millis("poll.interval.ms")
 	if s.piece != nil {
@@ -112,8 +124,13 @@ func (s *source) receive(ctx context.Context, message pgproto3.BackendMessage) e
 			}
 			if !s.stream.inside {
 				s.passed(k.ServerWALEnd)
+				s.stream.idleAt = k.ServerWALEnd
 			}
-			return s.progress.alive(k.ServerWALEnd, k.ReplyRequested, !s.stream.inside && len(s.stream.out) == 0)
+			if s.task.Checkpoints && k.ReplyRequested {
+				return s.progress.received(k.ServerWALEnd)
+			}
+			idle := !s.task.Checkpoints && !s.stream.inside && len(s.stream.out) == 0
+			return s.progress.alive(k.ServerWALEnd, k.ReplyRequested, idle)
 		case pglogrepl.XLogDataByteID:
 			const header = 1 + 3*8 // the place, the end of the log, the time
 			if len(m.Data) <= header {
@@ -133,7 +150,7 @@ var ops = map[byte]string{'I': debezium.OpCreate, 'U': debezium.OpUpdate, 'D': d
 func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) error {
 	if op := ops[data[0]]; op != "" {
 		done := s.done(lsn, op)
-		if s.stream.passed || done && !s.run.Metadata {
+		if s.stream.passed {
 			return nil
 		}
 		c, err := s.stream.reader.read(op, data[1:])
@@ -143,6 +160,11 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 		t := s.stream.tables[c.relation]
 		if t == nil || s.run.Skipped[op] {
 			return nil
+		}
+		if t.deferrable {
+			if err := s.stream.arrivals.check(t, &c.Change); err != nil {
+				return err
+			}
 		}
 		if done {
 			s.run.Recount(t.Table, &c.Change)
@@ -181,7 +203,7 @@ func (s *source) message(ctx context.Context, lsn pglogrepl.LSN, data []byte) er
 		s.stream.tables[m.RelationID], err = s.relate(ctx, m)
 	case *pglogrepl.TruncateMessage:
 		if done := s.done(lsn, debezium.OpTruncate); !s.stream.passed {
-			s.truncate(m, done)
+			err = s.truncate(m, done)
 		}
 	case *pglogrepl.LogicalDecodingMessage:
 		s.logical(lsn, m)
@@ -216,6 +238,9 @@ func (s *source) endTransaction(m *pglogrepl.CommitMessage) {
 	if s.run.Metadata && !st.passed {
 		st.out = append(st.out, s.run.Boundary("END"))
 	}
+	if len(st.arrivals) > 0 {
+		st.arrivals = arrivals{}
+	}
 	st.inside, st.passed, st.resume.txID = false, false, 0
 }
 
@@ -249,13 +274,20 @@ func (s *source) relate(ctx context.Context, m *pglogrepl.RelationMessage) (*tab
 	if err != nil {
 		return nil, err
 	}
-	r := relation{schema: m.Namespace, name: m.RelationName, key: known.key}
+	r := relation{schema: m.Namespace, name: m.RelationName, key: keyAt(m, known), deferrable: known.deferrable}
 	for _, c := range m.Columns {
 		sent := column{name: c.Name, oid: c.DataType, modifier: c.TypeModifier, optional: true}
 		if at := slices.IndexFunc(known.columns, func(k column) bool { return k.name == c.Name }); at >= 0 {
 			sent.optional, sent.expression = known.columns[at].optional, known.columns[at].expression
 		}
+		sent.optional = sent.optional && !slices.Contains(r.key, c.Name)
 		r.columns = append(r.columns, sent)
+	}
+	for _, c := range known.columns {
+		if c.generated && r.column(c.name) < 0 && s.run.Captures(r.id(), c.name) {
+			connect.Warn(s.task.Log, "changes of %s lack the generated column %s: generate it in the target, or set "+
+				"publish_generated_columns (PostgreSQL 18)", r.id(), c.name)
+		}
 	}
 	return s.shape(ctx, r)
 }

@@ -1,7 +1,9 @@
 package postgres
 
 import (
+	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -16,6 +18,7 @@ type column struct {
 	oid        uint32 // of its type
 	modifier   int32  // of its type, as atttypmod; -1: none
 	optional   bool
+	generated  bool
 	expression string // that makes its default; "": none
 }
 
@@ -26,6 +29,8 @@ type relation struct {
 	key          []string // columns that tell rows apart; none: nothing does
 	partitioned  bool     // its rows are in its parts
 	anyLabel     bool     // the log has labels of enumerated types that were renamed since
+	deferrable   bool     // its key is
+	filter       string   // the row filter of the publication
 }
 
 func (r *relation) id() string { return r.schema + "." + r.name }
@@ -33,10 +38,13 @@ func (r *relation) id() string { return r.schema + "." + r.name }
 // from names its rows in a query. Those of tables that inherit from it are theirs, as their changes are.
 func (r *relation) from() string {
 	name := pgx.Identifier{r.schema, r.name}.Sanitize()
-	if r.partitioned {
-		return name
+	if !r.partitioned {
+		name = "ONLY " + name
 	}
-	return "ONLY " + name
+	if r.filter != "" {
+		return "(SELECT * FROM " + name + " WHERE " + r.filter + ") AS " + pgx.Identifier{r.name}.Sanitize()
+	}
+	return name
 }
 
 // table is a relation as events have it.
@@ -45,19 +53,24 @@ type table struct {
 	*debezium.Table
 }
 
+// defaultPlaceholder is the one that sinks recognise without a header.
+const defaultPlaceholder = "__debezium_unavailable_value"
+
 // shaped is for rows with the columns of r, in that order.
 func (s *source) shaped(r relation) *table {
 	columns := make([]debezium.Column, len(r.columns))
-	forms := s.forms
+	forms, placeholder := s.forms, s.task.Config.Text("unavailable.value.placeholder")
 	forms.anyLabel = r.anyLabel
 	for i, c := range r.columns {
 		read, ok := forms.codec(s.types, c.oid, c.modifier)
-		if !ok {
+		if !ok && !slices.Contains(r.key, c.name) {
+			columns[i] = debezium.Column{Name: c.name, Type: cmp.Or(s.types[c.oid], &dataType{name: "unknown"}).name}
 			continue
 		}
 		columns[i] = debezium.Column{
 			Codec: read, Name: c.name, Optional: c.optional, Default: defaultOf(read, c, s.types[c.oid]),
-			Unavailable: unavailable(read, s.task.Config.Text("unavailable.value.placeholder")), Mistakable: mistakable(read),
+			Unavailable: unavailable(read, placeholder), Inexact: forms.inexact(s.types, c.oid),
+			Mistakable: mistakable(read) || placeholder != defaultPlaceholder,
 		}
 		if t := s.types[c.oid]; t != nil {
 			columns[i].Type, columns[i].About = t.name, typeParameters(t.name, c)

@@ -91,6 +91,9 @@ func (f forms) known(t *dataType, modifier int32) (debezium.Codec, bool) {
 	if c, ok := plain[t.name]; ok {
 		return c, true
 	}
+	if c, ok := vectors[t.name]; ok {
+		return c, true
+	}
 	if c, ok := shapes[t.name]; ok {
 		return c, true
 	}

@@ -1,0 +1,176 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+)
+
+// The WAL has no DDL, but DDL can change rows: a new column with a default, another type or key, a renamed column, a
+// replaced table, a detached partition. So the connector compares the catalog with fingerprints of its tables.
+
+// fingerprintsMax bounds the fingerprints in an offset. With more tables, DDL is noticed only while the task runs.
+const fingerprintsMax = 200
+
+// definition is a table in the catalog.
+type definition struct {
+	OID          uint32
+	Schema, Name string
+	Key          string
+	File         uint32 // relfilenode
+	Columns      []definitionPart
+	Partitions   []definitionPart
+}
+
+// definitionPart is a column or a partition. Filled says that it came with values or rows.
+type definitionPart struct {
+	Number uint32
+	Text   string
+	Filled bool
+	// Version is the transaction that last altered a column, or the relfilenode of a partition.
+	Version string
+}
+
+// fingerprint is a checksum of the parts that a table had. Parts added later change it only if they are filled.
+type fingerprint struct{ lastColumn, lastPartition, sum, columnVersions, files uint32 }
+
+// changeSince returns what may have changed rows without events, or "".
+func (d definition) changeSince(f fingerprint) string {
+	rewritten := f.files != d.File^versions(d.Partitions, f.lastPartition)
+	switch {
+	// ALTER COLUMN with USING can keep the type. It still alters the column and rewrites the files.
+	case f.sum != d.sum(f), rewritten && f.columnVersions != versions(d.Columns, f.lastColumn):
+		return "DDL has changed its name, columns, key or partitions"
+	// With publish_via_partition_root, TRUNCATE of a partition is not published. VACUUM FULL looks the same.
+	case rewritten && len(d.Partitions) > 0:
+		return "a partition was truncated or rewritten"
+	}
+	return ""
+}
+
+func versions(parts []definitionPart, last uint32) (sum uint32) {
+	for _, p := range parts {
+		if p.Number <= last {
+			sum = crc32.Update(sum, crc32.IEEETable, []byte(p.Version+" "))
+		}
+	}
+	return sum
+}
+
+func (d definition) sum(f fingerprint) uint32 {
+	text := fmt.Appendln(nil, d.Schema, d.Name, d.Key)
+	add := func(parts []definitionPart, last uint32) {
+		for _, p := range parts {
+			if p.Number <= last || p.Filled {
+				text = fmt.Appendln(text, p.Number, p.Text)
+			}
+		}
+	}
+	add(d.Columns, f.lastColumn)
+	add(d.Partitions, f.lastPartition)
+	return crc32.ChecksumIEEE(text)
+}
+
+func (d definition) fingerprint() (f fingerprint) {
+	for _, c := range d.Columns {
+		f.lastColumn = max(f.lastColumn, c.Number)
+	}
+	for _, p := range d.Partitions {
+		f.lastPartition = max(f.lastPartition, p.Number)
+	}
+	f.sum = d.sum(f)
+	f.columnVersions, f.files = versions(d.Columns, f.lastColumn), d.File^versions(d.Partitions, f.lastPartition)
+	return f
+}
+
+// definitions are the fingerprints of the captured tables.
+type definitions struct {
+	of      map[uint32]fingerprint // by OID
+	names   map[uint32]string
+	text    string // as offsets have them
+	checked time.Time
+}
+
+const (
+	definitionsField  = "table_fingerprints"
+	fingerprintFormat = "%x:%x:%x:%x:%x:%x "
+)
+
+func definitionsOf(offset connect.Position) definitions {
+	d := definitions{of: map[uint32]fingerprint{}}
+	d.text, _ = offset[definitionsField].(string)
+	for entry := range strings.FieldsSeq(d.text) {
+		var oid uint32
+		var f fingerprint
+		_, err := fmt.Sscanf(entry+" ", fingerprintFormat,
+			&oid, &f.lastColumn, &f.lastPartition, &f.sum, &f.columnVersions, &f.files)
+		if err == nil {
+			d.of[oid] = f
+		}
+	}
+	return d
+}
+
+// A partition was attached, not created empty, if another transaction made its row type.
+const definitionsQuery = `SELECT c.oid, n.nspname, c.relname,
+	coalesce((SELECT indkey::text FROM pg_index WHERE indrelid = c.oid AND indisprimary), ''), c.relfilenode,
+	(SELECT jsonb_agg(jsonb_build_object('Number', attnum, 'Text', concat_ws(' ', attname, atttypid, atttypmod),
+		'Filled', atthasdef OR atthasmissing OR attnotnull, 'Version', xmin::text) ORDER BY attnum)
+		FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped),
+	(SELECT jsonb_agg(jsonb_build_object('Number', p.relid::oid::int8, 'Filled', NOT i.xmin = t.xmin,
+		'Version', r.relfilenode::text) ORDER BY p.relid)
+		FROM pg_partition_tree(c.oid) p JOIN pg_inherits i ON i.inhrelid = p.relid
+		JOIN pg_class r ON r.oid = p.relid JOIN pg_type t ON t.oid = r.reltype WHERE c.relkind = 'p')
+	FROM unnest($1::text[], $2::text[]) w(schema, name) JOIN pg_namespace n ON n.nspname = w.schema
+	JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = w.name ORDER BY c.oid`
+
+// checkDefinitions reports the tables that DDL has changed since the last call.
+func (s *source) checkDefinitions(ctx context.Context) error {
+	tables, err := s.captured(ctx)
+	if err != nil {
+		return err
+	}
+	var schemas, names []string
+	for _, t := range tables {
+		schemas, names = append(schemas, t.schema), append(names, t.name)
+	}
+	rows, _ := s.db.Query(ctx, definitionsQuery, schemas, names)
+	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[definition])
+	if err != nil {
+		return explain(err)
+	}
+	was, now := s.definitions, definitions{of: map[uint32]fingerprint{}, names: map[uint32]string{},
+		checked: time.Now()}
+	for _, d := range all {
+		f := d.fingerprint()
+		now.of[d.OID], now.names[d.OID] = f, d.Schema+"."+d.Name
+		if old, ok := was.of[d.OID]; ok && d.changeSince(old) != "" && err == nil {
+			err = s.run.Unlogged(now.names[d.OID], d.changeSince(old))
+		}
+		if len(all) <= fingerprintsMax {
+			now.text += fmt.Sprintf(fingerprintFormat,
+				d.OID, f.lastColumn, f.lastPartition, f.sum, f.columnVersions, f.files)
+		}
+	}
+	for _, oid := range slices.Sorted(maps.Keys(was.of)) {
+		if _, ok := now.of[oid]; !ok && err == nil {
+			name := cmp.Or(was.names[oid], fmt.Sprint("the table with OID ", oid))
+			err = s.run.Unlogged(name, "it was dropped, replaced, renamed or excluded")
+		}
+	}
+	if err == nil {
+		if s.definitions = now; now.text != was.text {
+			s.checkpointed = time.Time{}
+		}
+	}
+	return err
+}
