@@ -3,6 +3,7 @@ package sql
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -17,7 +18,6 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/env/bounded"
@@ -33,7 +33,7 @@ var connectionSettings = connect.Settings{
 // opened is how a database is opened that a URL names.
 type opened struct {
 	dialect *dialect
-	open    func(*url.URL) (*sql.DB, error)
+	open    func(*url.URL, *tls.Config) (*sql.DB, error)
 }
 
 var schemes = map[string]opened{
@@ -47,8 +47,11 @@ var schemes = map[string]opened{
 const silenceMax = time.Minute
 
 // connection opens the database of a connector. Nothing is sent to it yet.
-func connection(config connect.Config) (*sql.DB, *dialect, error) {
-	u, java, err := parse(config.Text("connection.url"))
+func connection(config connect.Config) (*sql.DB, *dialect, error) { return connectionWith(config, nil) }
+
+// connectionWith has MySQL use secure, unless that is nil.
+func connectionWith(config connect.Config, secure *tls.Config) (*sql.DB, *dialect, error) {
+	u, java, err := urlOf(config)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -59,7 +62,7 @@ func connection(config connect.Config) (*sql.DB, *dialect, error) {
 		fromJDBC(u)
 	}
 	o := schemes[u.Scheme]
-	db, err := o.open(u)
+	db, err := o.open(u, secure)
 	if err != nil {
 		return nil, nil, fmt.Errorf("connection.url: %w", err)
 	}
@@ -96,7 +99,7 @@ func fromJDBC(u *url.URL) {
 	}
 	for java, name := range map[string]string{
 		"sslmode": "sslmode", "sslrootcert": "sslrootcert", "sslcert": "sslcert", "sslkey": "sslkey", "options": "options", "currentSchema": "search_path",
-		"ApplicationName": "application_name", "connectTimeout": "connect_timeout",
+		"ApplicationName": "application_name", "connectTimeout": "connect_timeout", "sslpassword": "sslpassword",
 	} {
 		if value := was.Get(java); value != "" && schemes[u.Scheme].dialect == postgres {
 			now.Set(name, value)
@@ -105,9 +108,14 @@ func fromJDBC(u *url.URL) {
 	if schemes[u.Scheme].dialect != postgres {
 		if mode := encryptionOfMySQL(u); mode != "" {
 			now.Set("tls", mode)
+		} else if u.Scheme == "mysql" && !mentionsTLS(u) {
+			now.Set("tls", "preferred") // the default of Connector/J
 		}
 	} else if ssl := was.Get("ssl"); was.Has("ssl") && (ssl == "" || strings.EqualFold(ssl, "true")) && !now.Has("sslmode") {
 		now.Set("sslmode", "verify-full")
+	}
+	if kind := serverTypes[was.Get("targetServerType")]; kind != "" {
+		now.Set("target_session_attrs", kind)
 	}
 	u.RawQuery = now.Encode()
 }
@@ -153,7 +161,7 @@ func filesOf(u *url.URL) (paths []string) {
 	return paths
 }
 
-func openPostgres(u *url.URL) (*sql.DB, error) {
+func openPostgres(u *url.URL, _ *tls.Config) (*sql.DB, error) {
 	if err := bounded.Check(filesOf(u)...); err != nil {
 		return nil, err
 	}
@@ -162,27 +170,29 @@ func openPostgres(u *url.URL) (*sql.DB, error) {
 		return nil, err
 	}
 	config.RuntimeParams["timezone"] = "UTC"
-	config.RuntimeParams["idle_in_transaction_session_timeout"] = strconv.FormatInt(silenceMax.Milliseconds(), 10)
+	config.RuntimeParams["datestyle"] = "ISO"
 	config.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {} // or pgx keeps all that a server sends
-	return stdlib.OpenDB(*config), nil
+	return openWithOrWithoutPooler(config), nil
 }
 
-func openMySQL(u *url.URL) (*sql.DB, error) {
+func openMySQL(u *url.URL, secure *tls.Config) (*sql.DB, error) {
 	c := mysql.NewConfig()
 	c.Net, c.Addr, c.DBName, c.TLSConfig = "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "3306")), strings.TrimPrefix(u.Path, "/"), encryptionOfMySQL(u)
-	c.User = u.User.Username()
+	c.User, c.TLS = u.User.Username(), secure
 	c.Passwd, _ = u.User.Password()
-	c.Logger = &mysql.NopLogger{} // its errors are answers as well
-	c.ParseTime, c.InterpolateParams, c.ClientFoundRows = true, true, true
-	c.MaxAllowedPacket = 0 // what the server takes, so that a larger row is known before the server hangs up
-	c.Params = map[string]string{"time_zone": "'+00:00'", "wait_timeout": strconv.Itoa(int(silenceMax.Seconds())), "sql_mode": "CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')"}
+	c.Logger = &mysql.NopLogger{}                       // its errors are answers as well
+	c.InterpolateParams, c.ClientFoundRows = true, true // not ParseTime, which makes dates of zero dates
+	c.MaxAllowedPacket = 0                              // what the server takes, so that a larger row is known before the server hangs up
+	c.Params = map[string]string{"time_zone": "'+00:00'", "wait_timeout": strconv.Itoa(int(silenceMax.Seconds())),
+		"sql_select_limit": "18446744073709551615",
+		"sql_mode":         "CONCAT(@@sql_mode, ',STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO')"}
 	if _, err := mysql.NewConnector(c); err != nil {
 		return nil, err
 	}
 	return sql.OpenDB(checked{c}), nil
 }
 
-func openSQLite(u *url.URL) (*sql.DB, error) {
+func openSQLite(u *url.URL, _ *tls.Config) (*sql.DB, error) {
 	if u.Path == "" {
 		return nil, fmt.Errorf("names no file")
 	}

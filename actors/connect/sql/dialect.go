@@ -38,6 +38,7 @@ type dialect struct {
 	// tables lists schema, name and whether it is a view; required the columns of a table (schema and name are parameters) that are never null; now asks for
 	// the time, "" if the clock of this machine is that of the database.
 	tables, required, now string
+	catalog               catalogQueries
 
 	// code is the error code of the server, and its class; "" if the error is of another kind. faults knows codes and classes, all others are onTask.
 	code   func(error) (code, class string)
@@ -67,7 +68,7 @@ func (d *dialect) blame(err error) blame {
 
 // passing marks an error of a statement that has nothing of a record's in it, unless only another configuration helps.
 func (d *dialect) passing(err error) error {
-	if err == nil || d.blame(err) == onTask {
+	if err == nil || !d.transient(err) {
 		return err
 	}
 	return connect.Retriable(err)

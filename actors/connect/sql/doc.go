@@ -58,11 +58,13 @@
 //
 // # What goes wrong
 //
+// The sink refuses a key that could address several rows (guard.go) and a value that its column would round (fit.go).
+//
 // A row that the database refuses is found by halving the batch; the others are written. It is an error of its record (errors.tolerance). Deadlocks, restarts,
 // full disks and read-only databases are tried again. What only another configuration helps against ends the task: no right to write, or no such column.
 // Deferred constraints are checked where a batch or a half ends, so a row that needs a later record can be refused.
 //
-// PostgreSQL stores no NUL characters in text, MySQL neither infinity nor NaN; such a record is to blame. Times are stored in UTC; decimals keep all their
+// PostgreSQL stores no NUL characters in text, MySQL neither infinity nor NaN; such a record is to blame. Times are stored in db.timezone; decimals keep all their
 // digits, in SQLite as text.
 //
 // A time in SQLite that ends in a zone, as +02:00, has that zone in its record; but a Z counts as none, so db.timezone is to be UTC for such times. Which rows are new is

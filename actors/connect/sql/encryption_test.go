@@ -9,7 +9,8 @@ import (
 // What has the drivers of Java encrypt, or look at a certificate, has ours do so.
 func TestURLsGetTheEncryptionThatTheyAskFor(t *testing.T) {
 	for address, want := range map[string]string{
-		"mysql://h/db": "",
+		"mysql://h/db":   "tls=preferred",
+		"mariadb://h/db": "",
 		"mysql://h/db?sslMode=DISABLED&useSSL=true":              "",
 		"mysql://h/db?useSSL=false&verifyServerCertificate=true": "",
 		"mysql://h/db?sslMode=PREFERRED":                         "tls=preferred",

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"database/sql"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -25,6 +26,8 @@ type reading struct {
 	// scale is that of decimals; unit that of timestamps that are numbers since 1970, 0 for all others.
 	scale int32
 	unit  time.Duration
+	// precision is set only for decimals with more digits than Avro assumes.
+	precision int64
 	// optional says that there may be nulls.
 	optional bool
 }
@@ -68,6 +71,10 @@ func (d *dialect) heading(name string, types []*sql.ColumnType, required []strin
 func (h *heading) find(setting string, names ...string) (at []int, err error) {
 	for _, name := range names {
 		i := slices.IndexFunc(h.columns, func(c reading) bool { return strings.EqualFold(c.name, name) })
+		if i < 0 { // a join names it as table.column
+			last := strings.Trim(name[strings.LastIndex(name, ".")+1:], "\"`")
+			i = slices.IndexFunc(h.columns, func(c reading) bool { return strings.EqualFold(c.name, last) })
+		}
 		if i < 0 {
 			return nil, fmt.Errorf("there is no column %s, which %s names", name, setting)
 		}
@@ -84,6 +91,10 @@ func (r *reading) decimal(size func() (precision, scale int64, fixed bool), mapp
 		precision, scale = precision+1<<11-scale, 0
 	}
 	r.scale = int32(scale)
+	const assumedPrecision = 64
+	if precision > assumedPrecision {
+		r.precision = precision
+	}
 	fits := func(digits int64) bool {
 		return fixed && scale == 0 && precision < digits && mapping != "none"
 	}
@@ -122,7 +133,11 @@ func (r *reading) schema() *connect.Schema {
 	case binaries:
 		return connect.BytesSchema
 	case decimals:
-		return &connect.Schema{Type: connect.TypeBytes, Name: connect.DecimalName, Version: 1, Parameters: map[string]string{"scale": strconv.Itoa(int(r.scale))}}
+		parameters := map[string]string{"scale": strconv.Itoa(int(r.scale))}
+		if r.precision > 0 {
+			parameters["connect.decimal.precision"] = strconv.FormatInt(r.precision, 10)
+		}
+		return &connect.Schema{Type: connect.TypeBytes, Name: connect.DecimalName, Version: 1, Parameters: parameters}
 	case dates:
 		return &connect.Schema{Type: connect.TypeInt32, Name: connect.DateName, Version: 1}
 	case times:
@@ -199,17 +214,31 @@ func text(v any) string {
 	return fmt.Sprint(v)
 }
 
-// forever is what the driver of Java answers for infinity.
-var forever = time.UnixMilli(9223372036825200000).UTC()
+var errZeroDate = errors.New("it has a zero date: add zeroDateTimeBehavior=convertToNull to connection.url")
+
+// loss returns what a record does not keep of a value that the driver returned, or "".
+func (r *reading) loss(raw, value any) string {
+	switch v := value.(type) {
+	case time.Time:
+		if v.Nanosecond()%1e6 != 0 {
+			return "Connect's type cuts values to milliseconds; see timestamp.granularity"
+		}
+	case float64:
+		if _, ok := raw.(float64); !ok && (&storedColumn{kind: float64s, scale: anyScale}).rounds(nil, text(raw)) {
+			return "values are rounded to a double; see numeric.mapping"
+		}
+	}
+	return ""
+}
 
 func (r *reading) moment(v any) (any, error) {
 	t, ok := v.(time.Time)
 	switch s := text(v); {
 	case ok:
-	case s == "infinity":
-		t = forever
-	case s == "-infinity":
-		t = time.UnixMilli(-9223372036832400000).UTC()
+	case strings.HasSuffix(s, "infinity"):
+		return r.infinite(s), nil
+	case strings.HasPrefix(s, "0000-00-00"):
+		return nil, errZeroDate
 	default:
 		var err error
 		if t, err = time.Parse("2006-01-02 15:04:05.999999999", strings.Replace(s, "T", " ", 1)); err != nil {
@@ -220,6 +249,10 @@ func (r *reading) moment(v any) (any, error) {
 	}
 	if r.wall != nil && t.Location() == time.UTC { // as drivers have times without a zone; in SQLite any may have one
 		t = showing(t, r.wall)
+	}
+	if r.unit == time.Nanosecond && !time.Unix(0, t.UnixNano()).Equal(t) ||
+		r.unit != 0 && !time.UnixMicro(t.UnixMicro()).Equal(t.Truncate(time.Microsecond)) {
+		return nil, fmt.Errorf("the year %d is out of range for timestamp.granularity", t.Year())
 	}
 	switch r.unit {
 	case time.Microsecond:

@@ -114,8 +114,15 @@ func instant(v any) (any, error) {
 	if strings.HasSuffix(text, "infinity") {
 		return text, nil
 	}
-	t, err := time.Parse(time.RFC3339Nano, text)
-	return t.UTC(), err
+	// Package time reads only years of four digits. The calendar repeats every 400 years.
+	dash := strings.IndexByte(text[min(1, len(text)):], '-') + 1
+	year, err := strconv.ParseInt(text[:dash], 10, 32)
+	if err != nil {
+		return nil, fmt.Errorf("%q is not a timestamp", text)
+	}
+	near := 2000 + int(year%400)
+	t, err := time.Parse(time.RFC3339Nano, strconv.Itoa(near)+text[dash:])
+	return t.UTC().AddDate(int(year)-near, 0, 0), err
 }
 
 func scaled(v any) (any, error) {
@@ -130,6 +137,9 @@ func scaled(v any) (any, error) {
 
 // plain makes of a value what all drivers take: bool, int64, float64, string, []byte, time.Time; and []any of them for an array.
 func plain(s *connect.Schema, v any) (any, error) {
+	if infinity := infinityOf(s, v); infinity != "" {
+		return infinity, nil
+	}
 	k := kindOf(s)
 	if m := named[s.Name]; m.value != nil {
 		var err error
@@ -152,8 +162,11 @@ func plain(s *connect.Schema, v any) (any, error) {
 	case time.Time:
 		switch k {
 		case dates:
-			return v.Format(time.DateOnly), nil
+			return calendarText(v, ""), nil
 		case times:
+			if v.Unix() == secondsPerDay {
+				return "24:00:00", nil
+			}
 			return v.Format("15:04:05.999999999"), nil
 		}
 		return v, nil

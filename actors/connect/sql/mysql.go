@@ -21,8 +21,9 @@ var mariadb = &dialect{
 		texts: "LONGTEXT CHARACTER SET utf8mb4", binaries: "LONGBLOB", decimals: "DECIMAL(65,$scale)", dates: "DATE", times: "TIME(6)", timestamps: "DATETIME(6)", instants: "DATETIME(6)",
 		documents: "JSON", uuids: "CHAR(36)",
 	},
-	keys:  map[kind]string{texts: exactText, binaries: "VARBINARY(255)"},
-	exact: exactText, locking: " FOR UPDATE",
+	keys:    map[kind]string{texts: exactText, binaries: "VARBINARY(255)"},
+	catalog: mysqlCatalog,
+	exact:   exactText, locking: " FOR UPDATE",
 	replace: func(keys, others []string) string {
 		if len(others) == 0 {
 			others = keys[:1]
@@ -39,6 +40,7 @@ var mariadb = &dialect{
 			if v.Year() < 1 || v.Year() > 9999 {
 				return nil, errors.New("MySQL stores the years from 1 to 9999 only")
 			}
+			return text(v), nil // the driver would write 0001-01-01 as a zero date
 		case []any:
 			return jsonText(v)
 		}

@@ -15,7 +15,8 @@ var postgres = &dialect{
 		texts: "TEXT", binaries: "BYTEA", decimals: "NUMERIC", dates: "DATE", times: "TIME", timestamps: "TIMESTAMP", instants: "TIMESTAMPTZ",
 		documents: "JSONB", uuids: "UUID",
 	},
-	arrays: true, exact: "TEXT", locking: " FOR UPDATE", replace: onConflict,
+	catalog: postgresCatalog,
+	arrays:  true, exact: "TEXT", locking: " FOR UPDATE", replace: onConflict,
 	bind: func(value any) (any, error) {
 		if text, ok := value.(string); ok && strings.IndexByte(text, 0) >= 0 {
 			return nil, errors.New("the text has a NUL character (U+0000), which PostgreSQL does not store in text: take it out with a transform, or send bytes to a BYTEA column")
@@ -33,16 +34,19 @@ var postgres = &dialect{
 	now:      "SELECT CURRENT_TIMESTAMP",
 	code: func(err error) (code, class string) {
 		if e, ok := errors.AsType[*pgconn.PgError](err); ok && len(e.Code) == 5 {
+			if e.Routine == "RevalidateCachedQuery" {
+				return "stale plan", ""
+			}
 			return e.Code, e.Code[:2]
 		}
 		return "", ""
 	},
 	faults: map[string]blame{
-		"08": onMoment, "40": onMoment, "53": onMoment, "57": onMoment, "58": onMoment, "XX": onMoment, // connections, deadlocks, full disks, shutdowns, files
+		"08": onMoment, "40": onMoment, "53": onMoment, "57": onMoment, "58": onMoment, // connections, deadlocks, full disks, shutdowns, files
 		"25006": onMoment, "55P03": onMoment, // read-only, as after a fail-over; a lock not got
 		"21": onRecord, "22": onRecord, "23": onRecord, "44": onRecord, "54": onRecord, "P0": onRecord, // data, constraints, limits, triggers
-		"0A000": onMoment,                    // a table was altered, and the statement prepared for it has to be prepared again
-		"42804": onRecord, "42846": onRecord, // a value that does not fit the type of its column
+		"stale plan": onMoment,                    // a table was altered, and the statement prepared for it has to be prepared again
+		"42804":      onRecord, "42846": onRecord, // a value that does not fit the type of its column
 	},
 	absent: "42P01",
 }

@@ -1,9 +1,12 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"slices"
 	"strconv"
@@ -26,6 +29,10 @@ type reader struct {
 	delay     time.Duration
 	suffix    string
 	style     style
+
+	log                     *slog.Logger
+	checksNulls, zeroIsNull bool
+	warned                  map[string]bool // by column
 
 	mark    mark // behind the last record that was handed on
 	due     time.Time
@@ -52,10 +59,13 @@ type found struct {
 
 func newReader(d *dialect, task connect.SourceTask, table string) *reader {
 	config := task.Config
-	zone, _ := time.LoadLocation(config.Text("db.timezone")) // checked
+	zone, _ := connect.ParseZone(config.Text("db.timezone")) // checked
 	r := &reader{
 		dialect: d, table: table, from: d.identifier(table), topic: config.Text("topic.prefix") + table[strings.LastIndex(table, ".")+1:], mode: config.Text("mode"),
-		idName: config.Text("incrementing.column.name"), atNames: config.List("timestamp.column.name"), delay: config.Millis("timestamp.delay.interval.ms"),
+		idName:  strings.Join(columnsFor(config, table, "incrementing.column.mapping", "incrementing.column.name"), ","),
+		atNames: columnsFor(config, table, "timestamp.columns.mapping", "timestamp.column.name"),
+		log:     task.Log, checksNulls: config.Bool("validate.non.null") && table != "", zeroIsNull: zeroDatesAreNull(config),
+		warned: map[string]bool{}, delay: config.Millis("timestamp.delay.interval.ms"),
 		suffix: config.Text("query.suffix"), style: style{zone, config.Text("numeric.mapping"), config.Text("timestamp.granularity")},
 		partition: connect.Position{"protocol": "1", "table": table},
 	}
@@ -172,7 +182,11 @@ func (r *reader) open(ctx context.Context, db *sql.DB) error {
 	}
 	now := time.Now()
 	if r.dialect.now != "" {
-		if err := db.QueryRowContext(ctx, r.dialect.now).Scan(&now); err != nil {
+		var v any
+		if err = db.QueryRowContext(ctx, r.dialect.now).Scan(&v); err == nil {
+			v, err = new(reading).moment(v)
+		}
+		if now, _ = v.(time.Time); err != nil {
 			return err
 		}
 	}
@@ -180,13 +194,26 @@ func (r *reader) open(ctx context.Context, db *sql.DB) error {
 	// The rows may be read by more than one Poll.
 	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, cancel)()
-	rows, err := db.QueryContext(life, query, args...)
+	rows, err := r.dialect.exactQuery(life, db, query, args)
 	if err == nil {
 		r.rows, r.cancel = rows, cancel
 		return r.look(rows, required)
 	}
 	cancel()
 	return err
+}
+
+// exactQuery prepares the query for MySQL, whose text protocol rounds FLOAT to six digits.
+func (d *dialect) exactQuery(ctx context.Context, db *sql.DB, query string, args []any) (*sql.Rows, error) {
+	if d != mariadb {
+		return db.QueryContext(ctx, query, args...)
+	}
+	statement, err := db.PrepareContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer statement.Close() // it lasts as long as its rows
+	return statement.QueryContext(ctx, args...)
 }
 
 // required are the columns that are never null. Of a query it is not known.
@@ -197,6 +224,14 @@ func (r *reader) required(ctx context.Context, db *sql.DB) (names []string, err 
 	schema, name, ok := strings.Cut(r.table, ".")
 	if !ok {
 		schema, name = "", r.table
+	}
+	if r.dialect == postgres && r.heading == nil {
+		var hidden bool
+		if err := db.QueryRowContext(ctx, "SELECT row_security_active($1::text)", r.from).Scan(&hidden); err != nil {
+			return nil, err
+		} else if hidden {
+			connect.Warn(r.log, "row-level security may hide rows of %s from connection.user", r.table)
+		}
 	}
 	rows, err := db.QueryContext(ctx, r.dialect.required, schema, name)
 	if err != nil {
@@ -220,6 +255,11 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 		return err
 	}
 	h := r.dialect.heading(r.table[strings.LastIndex(r.table, ".")+1:], types, required, r.style)
+	for i, c := range h.columns {
+		if r.zeroIsNull && (c.kind == dates || c.kind == timestamps) {
+			h.schema.Fields[i].Schema = h.schema.Fields[i].Schema.OrNull()
+		}
+	}
 	if r.heading != nil && slices.Equal(h.columns, r.heading.columns) {
 		return nil
 	}
@@ -233,6 +273,9 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 		}
 	}
 	if r.mode == timestamp || r.mode == both {
+		if len(r.atNames) == 0 {
+			return errors.New("timestamp.columns.mapping has no entry for it")
+		}
 		if r.at, err = h.find("timestamp.column.name", r.atNames...); err != nil {
 			return err
 		}
@@ -240,6 +283,11 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 	for _, i := range r.at {
 		if c := h.columns[i]; c.kind != timestamps && c.kind != dates { // its rows would leave no mark
 			return fmt.Errorf("the type of the column %s, which timestamp.column.name names, is none of TIMESTAMP, DATETIME and DATE", c.name)
+		}
+	}
+	for _, at := range [][]int{r.id, r.at} {
+		if r.checksNulls && len(at) > 0 && !slices.ContainsFunc(at, func(i int) bool { return !h.columns[i].optional }) {
+			connect.Warn(r.log, "the column %s of %s allows NULL, and such rows are not read", h.columns[at[0]].name, r.table)
 		}
 	}
 	r.heading = h
@@ -373,7 +421,11 @@ func (r *reader) scan() (*found, error) {
 	}
 	for i, c := range columns {
 		v, err := c.value(values[i])
-		if err != nil {
+		if loss := c.loss(values[i], v); loss != "" && !r.warned[c.name] {
+			r.warned[c.name] = true
+			connect.Warn(r.log, "the column %s of %s: %s", c.name, cmp.Or(r.table, "the query"), loss)
+		}
+		if err != nil && (err != errZeroDate || !r.zeroIsNull) {
 			return nil, fmt.Errorf("the column %s: %w", c.name, err)
 		}
 		values[i] = v

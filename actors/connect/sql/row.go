@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -16,14 +17,17 @@ type row struct {
 	layout  *layout
 	values  []any // one for each column; of a row that goes those of the key alone
 	gone    bool
+	all     bool // every row of the table goes
 	refused bool // by the database, and handed over
 }
 
 // layout is how records with the same schemas become rows.
 type layout struct {
-	table   string   // quoted
-	columns []string // quoted; those of the key first
+	table   string          // quoted
+	columns []string        // quoted; those of the key first
+	stored  []*storedColumn // of the columns that are written
 	keys    int
+	loose   bool    // see guard.go
 	kept    int     // so many of the last columns stay as they are in a row that is there
 	fields  []field // where the values of the columns are
 	shape   string  // the same for layouts with the same table and columns
@@ -49,20 +53,22 @@ const (
 
 // mapper makes rows of records, as the settings say.
 type mapper struct {
-	tables      *tables
-	format      string // table.name.format
-	pkMode      string
-	pkFields    []string
-	fields      []string // fields.whitelist; none: all
-	deletes     bool
-	replaces    bool // rows that are there: insert.mode is upsert or update
-	underscores bool // dots of topics do not divide schemas from tables. Source: Debezium's DefaultCollectionNamingStrategy
-	layouts     map[schemas]*layout
+	naming
+	fitter
+	log                *slog.Logger
+	tables             *tables
+	mode               string // insert.mode
+	pkMode             string
+	pkFields           []string
+	deletes, truncates bool
+	layouts            map[schemas]*layout
+	topics             map[string]string // by table
 }
 
 // schemas are what the layout of a record follows from.
 type schemas struct {
 	topic      string
+	table      string          // if it depends on more than the topic
 	key, value *connect.Schema // value is nil for a row that goes
 }
 
@@ -72,8 +78,14 @@ const layoutsMax = 1000
 // row is nil for a record that changes nothing: a delete that is not wanted, or whose table is not there, and what is no row at all.
 func (m *mapper) row(ctx context.Context, r *connect.Record) (*row, error) {
 	value, gone, err := content(r.Value)
-	if err != nil || value == nil && !gone || gone && !m.deletes {
+	switch {
+	case err != nil, r.Value.Value == nil && m.bySource(): // the delete event before a tombstone names the table
 		return nil, err
+	case gone && !m.deletes:
+		connect.Warn(m.log, "deletes in %s are skipped, since delete.enabled is false", r.Topic)
+		return nil, nil
+	case value == nil && !gone:
+		return m.truncate(ctx, r)
 	}
 	l, err := m.layout(ctx, r, value)
 	if l == nil || err != nil {
@@ -83,16 +95,19 @@ func (m *mapper) row(ctx context.Context, r *connect.Record) (*row, error) {
 	var kept []int
 	for i, f := range l.fields {
 		v := f.of(r, value)
-		if m.replaces && i >= l.keys && unavailable(r, value, f.index) {
-			v, kept = standIn(f.schema, v), append(kept, i)
+		switch lacking := i >= l.keys && unavailable(r, value, f.index); {
+		case lacking && m.mode != insert:
+			kept = append(kept, i)
+			continue
+		case lacking:
+			connect.Warn(m.log, "%s of %s gets placeholders: set REPLICA IDENTITY FULL", l.columns[i], l.table)
+		case v == nil && i < l.keys && (gone || m.mode != insert):
+			return nil, &recordFault{fmt.Errorf("the key column %s is null, which selects no row", l.columns[i])}
 		}
 		if v == nil {
 			continue
 		}
-		if v, err = plain(f.schema, v); err == nil {
-			v, err = m.tables.dialect.bind(v)
-		}
-		if err != nil {
+		if v, err = m.fit(l.stored[i], f.schema, v); err != nil {
 			return nil, &recordFault{fmt.Errorf("the column %s: %w", l.columns[i], err)}
 		}
 		out.values[i] = v
@@ -101,6 +116,45 @@ func (m *mapper) row(ctx context.Context, r *connect.Record) (*row, error) {
 		out.keep(kept)
 	}
 	return out, nil
+}
+
+// truncate returns the row for an event without one, which is nil unless the event empties its table.
+func (m *mapper) truncate(ctx context.Context, r *connect.Record) (*row, error) {
+	if r.Value.Value.(*connect.Struct).Get("op") != "t" {
+		return nil, nil
+	}
+	if !m.truncates {
+		connect.Warn(m.log, "a TRUNCATE in %s is skipped, since truncate.enabled is false", r.Topic)
+		return nil, nil
+	}
+	table, err := m.table(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	if there, err := m.tables.there(ctx, table); !there || err != nil {
+		return nil, err
+	}
+	return &row{record: r, layout: &layout{table: m.dialect.identifier(table)}, all: true}, nil
+}
+
+// table names the table of a record. Two topics share one only if table.name.format names it outright.
+func (m *mapper) table(ctx context.Context, r *connect.Record) (string, error) {
+	table, err := m.expand(r.Topic, sourceOf(r))
+	if err == nil {
+		table, err = m.resolve(ctx, m.tables, table)
+	}
+	if err != nil || !placeholders.MatchString(m.format) {
+		return table, err
+	}
+	id := table
+	if m.dialect == lite {
+		id = strings.ToLower(table)
+	}
+	if other := m.topics[id]; other != "" && other != r.Topic {
+		return "", fmt.Errorf("the topics %s and %s would share the table %s: see table.name.format", other, r.Topic, table)
+	}
+	m.topics[id] = r.Topic
+	return table, nil
 }
 
 // recordFault is a record that is to blame by itself.
@@ -149,12 +203,15 @@ func (m *mapper) layout(ctx context.Context, r *connect.Record, value *connect.S
 	if value != nil {
 		id.value = value.Schema
 	}
+	if m.bySource() {
+		id.table, _ = m.expand(r.Topic, sourceOf(r)) // table returns the error
+	}
 	if l := m.layouts[id]; l != nil && (m.pkMode != "record_key" || r.Key.Value != nil) { // key refuses one that is null
 		return l, nil
 	}
-	table := strings.ReplaceAll(m.format, "${topic}", r.Topic)
-	if m.underscores {
-		table = strings.ReplaceAll(table, ".", "_")
+	table, err := m.table(ctx, r)
+	if err != nil {
+		return nil, err
 	}
 	if id.value == nil {
 		if there, err := m.tables.there(ctx, table); !there || err != nil {
@@ -169,7 +226,7 @@ func (m *mapper) layout(ctx context.Context, r *connect.Record, value *connect.S
 	if id.value != nil {
 		for i, f := range id.value.Fields {
 			isKey := slices.ContainsFunc(columns[:keys], func(c column) bool { return c.name == f.Name })
-			if !isKey && (len(m.fields) == 0 || slices.Contains(m.fields, f.Name)) {
+			if !isKey && m.writes(r.Topic, f.Name) {
 				columns, fields = append(columns, column{f.Name, f.Schema}), append(fields, field{inValue, i, f.Schema})
 			}
 		}
@@ -177,19 +234,43 @@ func (m *mapper) layout(ctx context.Context, r *connect.Record, value *connect.S
 	if len(columns) == 0 {
 		return nil, &recordFault{errors.New("it has no field that is written")}
 	}
-	names, err := m.tables.fit(ctx, table, columns, keys)
+	stored, err := m.tables.fit(ctx, table, columns, keys, value != nil && strings.HasSuffix(id.value.Name, ".Value"))
 	if err != nil {
 		return nil, err
 	}
-	l := &layout{table: m.tables.dialect.identifier(table), keys: keys, fields: fields}
-	for _, name := range names {
-		l.columns = append(l.columns, m.tables.dialect.quoted(name))
+	l, err := m.newLayout(table, stored, fields, keys, value != nil)
+	if err != nil {
+		return nil, err
 	}
-	l.shape = l.table + " " + strings.Join(l.columns, " ")
 	if len(m.layouts) >= layoutsMax {
 		clear(m.layouts)
 	}
 	m.layouts[id] = l
+	return l, nil
+}
+
+// newLayout leaves out generated columns. whole is false for the layout of deletes.
+func (m *mapper) newLayout(table string, stored []*storedColumn, fields []field, keys int, whole bool) (*layout, error) {
+	t, l := m.tables.known[table], &layout{table: m.dialect.identifier(table), keys: keys}
+	var names []string
+	for i, c := range stored {
+		if i < keys || !c.computed {
+			l.columns, names = append(l.columns, m.dialect.quoted(c.name)), append(names, c.name)
+			l.stored, l.fields = append(l.stored, c), append(l.fields, fields[i])
+		}
+		l.loose = l.loose || i < keys && c.inexact
+	}
+	l.shape = l.table + " " + strings.Join(l.columns, " ")
+	unique := t.identifies(stored[:keys])
+	// MySQL's upsert changes the row that any unique key selects.
+	l.loose = l.loose || !unique || whole && m.dialect == mariadb && (len(t.keys) > 1 || len(t.keys[0]) < keys)
+	if !whole {
+		return l, nil
+	}
+	if m.tables.written[table] = names; m.mode == upsert && !unique && (len(t.keys) > 0 || m.dialect == mariadb) {
+		return nil, fmt.Errorf("the key %v of the records is not a unique key of %s, which has %v: change one of them",
+			names[:keys], table, t.keys)
+	}
 	return l, nil
 }
 

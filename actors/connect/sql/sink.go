@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
@@ -9,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 )
@@ -20,23 +22,44 @@ var Sink = connect.Plugin{
 	Version: "1.0",
 	Doc:     "Writes records into tables of PostgreSQL, MySQL, MariaDB or SQLite, each exactly once.",
 	Settings: slices.Concat(connectionSettings, connect.Settings{
-		{Name: "insert.mode", Type: connect.Text, Default: insert, Importance: connect.High, Group: "Writes", Valid: connect.OneOf(insert, upsert, update),
+		{Name: "insert.mode", Type: connect.Text, Default: insert, Importance: connect.High, Group: "Writes", Valid: anyCase(insert, upsert, update),
 			Doc: "insert adds rows; upsert adds rows or replaces those with the same key; update changes rows that are there."},
 		{Name: "batch.size", Type: connect.Int, Default: "3000", Group: "Writes", Valid: connect.AtLeast(1), Doc: "How many records go into one transaction at most."},
 		{Name: "delete.enabled", Type: connect.Boolean, Default: "false", Group: "Writes",
 			Doc: "Whether a value that is null deletes the row of its key, and a delete of Debezium does. Needs pk.mode=record_key. Otherwise these records change nothing."},
-		{Name: "table.name.format", Type: connect.Text, Default: "${topic}", Group: "Data Mapping", Doc: "The table of a topic. Dots divide schema and table."},
-		{Name: "pk.mode", Type: connect.Text, Default: "none", Importance: connect.High, Group: "Data Mapping", Valid: connect.OneOf("none", "kafka", "record_key", "record_value"),
+		{Name: "table.name.format", Type: connect.Text, Default: "${topic}", Group: "Data Mapping", Valid: validTableFormat,
+			Doc: "The table, or schema.table, with ${topic} or ${source.table}, ${source.schema} and ${source.db}."},
+		{Name: "pk.mode", Type: connect.Text, Default: "none", Importance: connect.High, Group: "Data Mapping", Valid: anyCase("none", "kafka", "record_key", "record_value"),
 			Doc: "Where the primary key is: nowhere, in topic, partition and offset, in the key of the record or in its value."},
 		{Name: "pk.fields", Type: connect.List, Empty: true, Group: "Data Mapping",
 			Doc: "The fields that are the primary key, all of them if empty. With pk.mode=kafka the names of three columns; for a key that is no struct the name of one."},
 		{Name: "fields.whitelist", Type: connect.List, Empty: true, Group: "Data Mapping",
 			Doc: "The fields of the value that are written beside the key, all of them if empty."},
+		{Name: "field.include.list", Type: connect.List, Group: "Data Mapping",
+			Doc: "The same, as FIELD or TOPIC:FIELD."},
+		{Name: "field.exclude.list", Type: connect.List, Group: "Data Mapping",
+			Doc: "The fields of the value that are not written, as FIELD or TOPIC:FIELD."},
+		{Name: "db.timezone", Type: connect.Text, Default: "UTC", Group: "Data Mapping", Valid: validZone,
+			Doc: "The zone in which instants are written to columns without one."},
+		{Name: "narrowing.enabled", Type: connect.Boolean, Default: "false", Group: "Data Mapping",
+			Doc: "Let the database round or cut a value that its column cannot hold exactly."},
+		{Name: "truncate.enabled", Type: connect.Boolean, Default: "false", Group: "Writes",
+			Doc: "Whether a truncate event deletes all rows. Its topic should have one partition."},
+		{Name: "quote.sql.identifiers", Type: connect.Text, Default: "always", Group: "DDL Support",
+			Valid: anyCase("always", "never"), Doc: "With never, names in PostgreSQL are in lower case."},
+		{Name: "quote.identifiers", Type: connect.Boolean, Group: "DDL Support",
+			Doc: "false is quote.sql.identifiers=never, and is the default of Debezium's class."},
+		{Name: "schema.evolution", Type: connect.Text, Default: "none", Group: "DDL Support",
+			Valid: anyCase("none", "basic"), Doc: "basic is auto.create and auto.evolve."},
 		{Name: "auto.create", Type: connect.Boolean, Default: "false", Group: "DDL Support", Doc: "Whether missing tables are made."},
 		{Name: "auto.evolve", Type: connect.Boolean, Default: "false", Group: "DDL Support", Doc: "Whether missing columns are added."},
 		{Name: "offsets.table", Type: connect.Text, Default: "troupe_connect_offsets", Importance: connect.Low, Group: "Writes",
 			Doc: "The table that keeps how far the sink is, in the same transactions as its rows. Empty: none, and after a failure records may be written twice."},
 	}),
+	Keys:         sinkKeys,
+	Review:       reviewURL,
+	KeepsNulls:   true,
+	Verify:       verify,
 	Check:        checkSink,
 	Sink:         func() connect.Sink { return &sink{} },
 	AlterOffsets: alterOffsets,
@@ -61,13 +84,14 @@ func checkSink(ctx context.Context, config connect.Config) map[string][]string {
 
 // sink is one task. What it is given is in the database when Put returns.
 type sink struct {
-	task    connect.SinkTask
-	db      *sql.DB
-	dialect *dialect
-	mapper  *mapper
-	offsets *offsets
-	mode    string
-	batch   int
+	task      connect.SinkTask
+	db        *sql.DB
+	dialect   *dialect
+	mapper    *mapper
+	offsets   *offsets
+	mode      string
+	batch     int
+	described time.Time // when the mapper last forgot its tables
 	// put is behind the records of each partition that were put without an error, here or by the tasks before. They never come again.
 	put map[connect.Partition]int64
 }
@@ -80,11 +104,19 @@ func (s *sink) Start(ctx context.Context, task connect.SinkTask) error {
 		return err
 	}
 	s.task, s.db, s.dialect, s.mode, s.batch = task, db, d, config.Text("insert.mode"), int(config.Int("batch.size"))
-	s.mapper = &mapper{
-		tables: &tables{db: db, dialect: d, create: config.Bool("auto.create"), evolve: config.Bool("auto.evolve"), known: map[string]map[string]string{}},
-		format: config.Text("table.name.format"), underscores: config.Text("connector.class") == debeziumSink,
-		pkMode: config.Text("pk.mode"), pkFields: config.List("pk.fields"), fields: config.List("fields.whitelist"),
-		deletes: config.Bool("delete.enabled"), replaces: s.mode != insert, layouts: map[schemas]*layout{},
+	zone, _ := connect.ParseZone(config.Text("db.timezone")) // the status has the error
+	m := &mapper{
+		naming: namingOf(config, d), fitter: fitter{d, cmp.Or(zone, time.UTC), config.Bool("narrowing.enabled")},
+		log: task.Log, mode: s.mode, pkMode: config.Text("pk.mode"), pkFields: config.List("pk.fields"),
+		deletes: config.Bool("delete.enabled"), truncates: config.Bool("truncate.enabled"),
+		layouts: map[schemas]*layout{}, topics: map[string]string{},
+	}
+	s.mapper, m.tables = m, &tables{
+		db: db, dialect: d, create: config.Bool("auto.create"), evolve: config.Bool("auto.evolve"), fold: m.fold,
+		known: map[string]*storedTable{}, written: map[string][]string{},
+	}
+	if m.pkMode == "none" && (s.mode != insert || m.deletes) {
+		return errors.New("upserts, updates and deletes need a key: set pk.mode")
 	}
 	s.offsets = &offsets{dialect: d, table: config.Text("offsets.table"), connector: task.Connector, owner: rand.Text()}
 	s.put = map[connect.Partition]int64{}
@@ -111,6 +143,9 @@ func (s *sink) Open(ctx context.Context, partitions []connect.Partition) (map[co
 	})
 }
 
+// describeEvery is how soon the sink notices that somebody has altered a table.
+const describeEvery = 2 * time.Second
+
 // Put implements connect.Sink.
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	for _, r := range records {
@@ -118,6 +153,11 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 			return fmt.Errorf("%s-%d has a record at offset %d, and was written up to %d: it is not the same topic any more. To write it from its beginning, stop the connector and use "+
 				"troupe connect offsets %s --reset", r.Original.Topic, r.Original.Partition, r.Offset, at, s.task.Connector)
 		}
+	}
+	if time.Since(s.described) > describeEvery {
+		s.described = time.Now()
+		clear(s.mapper.layouts)
+		clear(s.mapper.tables.known)
 	}
 	for batch := range slices.Chunk(records, s.batch) {
 		rows, err := s.rows(ctx, batch)
@@ -269,7 +309,7 @@ func (s *sink) bisect(ctx context.Context, tx *sql.Tx, rows []*row) error {
 		return s.dialect.passing(err)
 	}
 	if len(rows) == 1 {
-		return s.refuse(rows[0], fault.error)
+		return s.refuse(rows[0], s.blameColumn(ctx, rows[0], fault.error))
 	}
 	half := len(rows) / 2
 	if err := s.bisect(ctx, tx, rows[:half]); err != nil {
@@ -296,19 +336,21 @@ const debeziumSink = "io.debezium.connector.jdbc.JdbcSinkConnector"
 
 // fromDebezium is config with the names that this package uses.
 func fromDebezium(config connect.Config) connect.Config {
-	if config.Text("connector.class") != debeziumSink {
-		return config
-	}
 	own := maps.Clone(config)
 	for theirs, ours := range map[string]string{
 		"connection.username": "connection.user", "primary.key.mode": "pk.mode", "primary.key.fields": "pk.fields", "collection.name.format": "table.name.format",
 	} {
-		if value, ok := config[theirs]; ok {
+		if value, ok := config[theirs]; ok && config.Text("connector.class") == debeziumSink {
 			own[ours] = value
 		}
 	}
 	if strings.EqualFold(config.Text("schema.evolution"), "basic") {
 		own["auto.create"], own["auto.evolve"] = "true", "true"
 	}
+	own["insert.mode"], own["pk.mode"] = strings.ToLower(own["insert.mode"]), strings.ToLower(own["pk.mode"])
 	return own
+}
+
+func anyCase(values ...string) func(string) error {
+	return func(value string) error { return connect.OneOf(values...)(strings.ToLower(value)) }
 }

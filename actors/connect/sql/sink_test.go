@@ -431,7 +431,7 @@ func TestTheScaleOfASchemaIsNoSQL(t *testing.T) {
 }
 
 func TestAnArrayMayBeAKey(t *testing.T) {
-	l := &layout{keys: 1, shape: "t"}
+	l := &layout{columns: []string{"k"}, keys: 1, shape: "t"}
 	all := steps([]*row{{layout: l, values: []any{[]any{"a"}}}, {layout: l, values: []any{[]any{"a"}}}}, upsert)
 	if come := all[0].come; come[0] != nil || come[1] == nil {
 		t.Errorf("of two rows with one key come %v", come)
@@ -450,8 +450,11 @@ func TestALargeValueThatAnUpdateDidNotTouchStays(t *testing.T) {
 	f := newFixture(t, connect.Config{"insert.mode": "upsert", "pk.mode": "record_key"})
 	s := f.sink()
 	f.open(s)
-	f.put(s, lives(0, 1, "ann", "Oslo"), lives(1, 1, absent, "Rome"), lives(2, 1, absent, absent), lives(3, 2, absent, "Bern"))
-	f.want("people", "1 ann Rome", "2 "+absent+" Bern")
+	f.put(s, lives(0, 1, "ann", "Oslo"), lives(1, 1, absent, "Rome"), lives(2, 1, absent, absent), lives(3, 2, "b", "Bern"))
+	if err := s.Put(t.Context(), []connect.Record{lives(4, 3, absent, "Bern")}); !strings.Contains(fmt.Sprint(err), "TOAST") {
+		t.Errorf("a new row with a placeholder: %v", err)
+	}
+	f.want("people", "1 ann Rome", "2 b Bern")
 	f.config["insert.mode"] = "update"
 	s = f.sink()
 	f.open(s)

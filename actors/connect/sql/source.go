@@ -36,7 +36,7 @@ var Source = connect.Plugin{
 		{Name: "query", Type: connect.Text, Empty: true, Group: "Mode",
 			Doc: "A query whose rows are read in place of tables. They go to the topic that topic.prefix names."},
 		{Name: "query.suffix", Type: connect.Text, Empty: true, Importance: connect.Low, Group: "Mode", Doc: "What is put behind every query, LIMIT 1000 for example. With mode=timestamp all rows that have the time of the last one come beyond such a limit."},
-		{Name: "topic.prefix", Type: connect.Text, Required: true, Importance: connect.High, Group: "Connector",
+		{Name: "topic.prefix", Type: connect.Text, Empty: true, Importance: connect.High, Group: "Connector",
 			Doc: "What comes before the name of a table in that of its topic."},
 		{Name: "poll.interval.ms", Type: connect.Int, Default: "5000", Importance: connect.High, Group: "Connector", Valid: connect.AtLeast(1),
 			Doc: "How often a table is asked for what is new."},
@@ -49,11 +49,15 @@ var Source = connect.Plugin{
 			Doc: "Whether NUMERIC becomes an integer or a float where that holds it. none: a Decimal, which is exact."},
 		{Name: "timestamp.granularity", Type: connect.Text, Default: "connect_logical", Importance: connect.Low, Group: "Database", Valid: connect.OneOf("connect_logical", "micros_long", "nanos_long"),
 			Doc: "What timestamps become: Connect's type, which counts milliseconds, or numbers of micro- or nanoseconds since 1970."},
-	}),
-	Check:  checkSource,
-	Tasks:  share,
-	Watch:  watch,
-	Source: func() connect.Source { return &source{} },
+	}, selectionSettings),
+	Keys:       sourceKeys,
+	Review:     reviewURL,
+	KeepsNulls: true,
+	Capture:    capture,
+	Check:      checkSource,
+	Tasks:      share,
+	Watch:      watch,
+	Source:     func() connect.Source { return &source{} },
 	// For those modes only that Check lets pass.
 	ExactlyOnce: true,
 }
@@ -67,7 +71,7 @@ const (
 )
 
 func validZone(name string) error {
-	_, err := time.LoadLocation(name)
+	_, err := connect.ParseZone(name)
 	return err
 }
 
@@ -77,14 +81,17 @@ func checkSource(ctx context.Context, config connect.Config) map[string][]string
 	refuse := func(name, format string, args ...any) {
 		wrong[name] = append(wrong[name], fmt.Sprintf(format, args...))
 	}
-	if (mode == incrementing || mode == both) && config.Text("incrementing.column.name") == "" {
+	if (mode == incrementing || mode == both) && config["incrementing.column.name"]+config["incrementing.column.mapping"] == "" {
 		refuse("incrementing.column.name", "mode=%s needs it", mode)
 	}
-	if (mode == timestamp || mode == both) && config.Text("timestamp.column.name") == "" {
+	if (mode == timestamp || mode == both) && config["timestamp.column.name"]+config["timestamp.columns.mapping"] == "" {
 		refuse("timestamp.column.name", "mode=%s needs it", mode)
 	}
 	if config.Text("query") != "" && len(config.List("table.whitelist"))+len(config.List("table.blacklist")) > 0 {
 		refuse("query", "a query is read in place of tables: leave out table.whitelist and table.blacklist")
+	}
+	if config.Text("query") != "" && config.Text("topic.prefix") == "" {
+		refuse("topic.prefix", "a query needs it as its topic")
 	}
 	if strings.EqualFold(config.Text("exactly.once.support"), "required") && (mode == bulk || mode == timestamp) {
 		refuse("exactly.once.support", "mode=%s reads rows again after a failure; timestamp+incrementing and incrementing do not", mode)
@@ -118,6 +125,9 @@ func share(ctx context.Context, config connect.Config, limit int) ([]connect.Con
 
 // list finds the tables that the settings mean, sorted, as schema.name.
 func list(ctx context.Context, config connect.Config) ([]string, error) {
+	if err := cmp.Or(validPatterns(config["table.include.list"]), validPatterns(config["table.exclude.list"])); err != nil {
+		return nil, err
+	}
 	db, d, err := connection(config)
 	if err != nil {
 		return nil, err
@@ -128,7 +138,6 @@ func list(ctx context.Context, config connect.Config) ([]string, error) {
 		return nil, fmt.Errorf("listing the tables: %w", d.passing(err))
 	}
 	defer rows.Close()
-	wanted, unwanted, pattern := config.List("table.whitelist"), config.List("table.blacklist"), config.Text("schema.pattern")
 	topics := map[string]string{}
 	var found []string
 	for rows.Next() {
@@ -138,8 +147,7 @@ func list(ctx context.Context, config connect.Config) ([]string, error) {
 			return nil, err
 		}
 		full := strings.TrimPrefix(schema+"."+name, ".")
-		named := func(list []string) bool { return slices.Contains(list, name) || slices.Contains(list, full) }
-		if pattern != "" && schema != pattern || len(wanted) > 0 && !named(wanted) || len(wanted) == 0 && (view || named(unwanted) || strings.HasPrefix(name, "troupe_connect_")) {
+		if !selects(config, d, schema, name, view) {
 			continue
 		}
 		if other := topics[name]; other != "" {

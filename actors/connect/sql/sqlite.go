@@ -18,7 +18,8 @@ var lite = &dialect{
 		texts: "TEXT", binaries: "BLOB", decimals: "TEXT", dates: "DATE", times: "TIME", timestamps: "TIMESTAMP", instants: "TIMESTAMP",
 		documents: "TEXT", uuids: "TEXT",
 	},
-	exact: "TEXT", replace: onConflict,
+	catalog: sqliteCatalog,
+	exact:   "TEXT", replace: onConflict,
 	bind: func(value any) (any, error) {
 		switch v := value.(type) {
 		case float64:

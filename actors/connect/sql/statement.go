@@ -14,6 +14,8 @@ import (
 type step struct {
 	gone, come []*row      // nil in come is a row that a later one has replaced
 	shape      string      // of the layout of those that come, "" if there are none
+	key        []string    // the key columns of all its rows
+	clears     *layout     // first all rows of its table go; nil: they do not
 	at         map[any]int // where in come the row with an identity is
 }
 
@@ -24,7 +26,7 @@ func steps(rows []*row, mode string) []*step {
 	for _, r := range rows {
 		s := last[r.layout.table]
 		if s == nil || !s.takes(r, mode) {
-			s = &step{at: map[any]int{}}
+			s = &step{at: map[any]int{}, key: r.layout.columns[:r.layout.keys]}
 			all, last[r.layout.table] = append(all, s), s
 		}
 		s.add(r, mode)
@@ -33,6 +35,9 @@ func steps(rows []*row, mode string) []*step {
 }
 
 func (s *step) takes(r *row, mode string) bool {
+	if r.all || !slices.Equal(s.key, r.layout.columns[:r.layout.keys]) {
+		return false
+	}
 	if r.gone {
 		return s.shape == "" || mode == upsert
 	}
@@ -40,6 +45,10 @@ func (s *step) takes(r *row, mode string) bool {
 }
 
 func (s *step) add(r *row, mode string) {
+	if r.all {
+		s.clears = r.layout
+		return
+	}
 	if mode == upsert {
 		key := identity(r.values[:r.layout.keys])
 		if i, again := s.at[key]; again {
@@ -81,37 +90,65 @@ const rowsMax = 1000
 
 // write carries out a step.
 func (s *step) write(ctx context.Context, tx *sql.Tx, d *dialect, mode string) error {
+	if s.clears != nil {
+		if _, err := tx.ExecContext(ctx, "DELETE FROM "+s.clears.table); err != nil {
+			return err
+		}
+	}
 	if len(s.gone) > 0 {
-		if err := batches(ctx, tx, d, s.gone, s.gone[0].layout.keys, d.remove); err != nil {
+		if err := d.checkBefore(ctx, tx, s.gone); err != nil {
+			return err
+		}
+		if err := batches(ctx, tx, d, s.gone, len(s.key), d.remove); err != nil {
 			return err
 		}
 	}
 	come := slices.DeleteFunc(s.come, func(r *row) bool { return r == nil })
-	if mode == update {
-		for _, r := range come {
-			keys, others := r.layout.keys, len(r.layout.replaced())
-			if others == 0 {
-				continue
-			}
-			if _, err := tx.ExecContext(ctx, d.update(r.layout), append(slices.Clone(r.values[keys:keys+others]), r.values[:keys]...)...); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
 	if len(come) == 0 {
 		return nil
 	}
-	return batches(ctx, tx, d, come, len(come[0].layout.columns), func(l *layout, rows int) string { return d.insert(l, rows, mode == upsert) })
+	if mode == update || come[0].layout.kept > 0 {
+		return d.updateEach(ctx, tx, come, mode == upsert)
+	}
+	statement := func(l *layout, rows int) string { return d.insert(l, rows, mode == upsert) }
+	if err := batches(ctx, tx, d, come, len(come[0].layout.columns), statement); err != nil || mode != upsert {
+		return err
+	}
+	return d.checkUpserted(ctx, tx, come)
+}
+
+// updateEach updates rows of one layout. With required, all of them must exist.
+func (d *dialect) updateEach(ctx context.Context, tx *sql.Tx, rows []*row, required bool) error {
+	l := rows[0].layout
+	if l.loose || required {
+		if n, err := d.selected(ctx, tx, rows); err != nil {
+			return err
+		} else if required && n < len(rows) {
+			return errUnavailable(l)
+		}
+	}
+	statement, others := d.update(l), len(l.replaced())
+	for i := 0; i < len(rows) && others > 0; i++ {
+		args := slices.Concat(rows[i].values[l.keys:l.keys+others], rows[i].values[:l.keys])
+		if _, err := tx.ExecContext(ctx, statement, args...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func batchSize(d *dialect, rows, width int) int {
+	n := 1
+	for 2*n <= min(rows, rowsMax, d.parametersMax/width) {
+		n *= 2
+	}
+	return n
 }
 
 // batches writes the first width values of each row. The number of rows in a statement is a power of two, so that there are few statements to prepare.
 func batches(ctx context.Context, tx *sql.Tx, d *dialect, rows []*row, width int, statement func(l *layout, rows int) string) error {
 	for len(rows) > 0 {
-		n := 1
-		for 2*n <= min(len(rows), rowsMax, d.parametersMax/width) {
-			n *= 2
-		}
+		n := batchSize(d, len(rows), width)
 		args := make([]any, 0, n*width)
 		for _, r := range rows[:n] {
 			args = append(args, r.values[:width]...)
@@ -136,8 +173,13 @@ func (d *dialect) insert(l *layout, rows int, replace bool) string {
 
 // remove deletes rows by their keys.
 func (d *dialect) remove(l *layout, rows int) string {
+	return "DELETE FROM " + l.table + d.byKeys(l, rows)
+}
+
+// byKeys is the WHERE clause for the keys of some rows.
+func (d *dialect) byKeys(l *layout, rows int) string {
 	var b strings.Builder
-	b.WriteString("DELETE FROM " + l.table + " WHERE ")
+	b.WriteString(" WHERE ")
 	if l.keys == 1 {
 		b.WriteString(l.columns[0] + " IN ")
 		d.tuple(&b, 0, rows)

@@ -1,9 +1,11 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,28 +24,45 @@ type tables struct {
 	db             *sql.DB
 	dialect        *dialect
 	create, evolve bool
-	known          map[string]map[string]string // table → column in lower case → column
+	known          map[string]*storedTable
+	fold           func(string) string // the name of a new column
+	// written are the columns of each table that the last layout for whole rows had.
+	written map[string][]string
 }
 
-// fit answers the names that columns have in the table, of which the first ones are its key, and makes the table or its columns if they are not there.
-func (t *tables) fit(ctx context.Context, table string, columns []column, keys int) ([]string, error) {
-	names, missing := t.match(table, columns)
-	if names != nil {
-		return names, nil
+// nameMax is where PostgreSQL cuts names without an error, in bytes.
+const nameMax = 63
+
+// fit returns the table's columns for the given ones, of which the first are the key, and creates what is missing.
+// captured says that they are those of another table.
+func (t *tables) fit(ctx context.Context, table string, columns []column, keys int, captured bool) ([]*storedColumn, error) {
+	names := strings.Split(table, ".")
+	for _, c := range columns {
+		names = append(names, c.name)
+	}
+	if i := slices.IndexFunc(names, func(name string) bool { return len(name) > nameMax }); i >= 0 && t.dialect == postgres {
+		return nil, fmt.Errorf("the name %s is longer than PostgreSQL's %d bytes: rename it with a transform", names[i], nameMax)
+	}
+	stored, missing := t.match(table, columns)
+	if len(missing) == 0 {
+		return stored, nil
 	}
 	if err := t.look(ctx, table); err != nil {
 		return nil, err
 	}
-	if names, missing = t.match(table, columns); names != nil {
-		return names, nil
+	if stored, missing = t.match(table, columns); len(missing) == 0 {
+		return stored, nil
 	}
 	statements, err := t.change(table, columns, missing, keys)
+	if err == nil && t.known[table] != nil {
+		err = t.checkEvolution(table, stored, missing[0].name, keys, captured)
+	}
 	if err != nil {
 		return nil, err
 	}
-	var failed error
+	failed := fmt.Errorf("%s has no column for the field %s", table, missing[0].name)
 	for _, s := range statements {
-		if _, err := t.db.ExecContext(ctx, s); err != nil {
+		if _, err := t.db.ExecContext(ctx, t.withoutPadding(ctx, s)); err != nil {
 			failed = fmt.Errorf("%s: %w", s, err)
 		}
 	}
@@ -51,10 +70,35 @@ func (t *tables) fit(ctx context.Context, table string, columns []column, keys i
 	if err := t.look(ctx, table); err != nil {
 		return nil, err
 	}
-	if names, _ = t.match(table, columns); names == nil {
+	if stored, missing = t.match(table, columns); len(missing) > 0 {
 		return nil, t.dialect.passing(failed)
 	}
-	return names, nil
+	return stored, nil
+}
+
+// checkEvolution refuses to add a column that existing rows need a value in: a part of the key, or a renamed one.
+func (t *tables) checkEvolution(table string, stored []*storedColumn, added string, keys int, captured bool) error {
+	if slices.Contains(stored[:keys], nil) {
+		return fmt.Errorf("%s has no column for the key field %s: change its key as at the source", table, added)
+	}
+	last, known := t.written[table]
+	for _, c := range t.known[table].columns {
+		if captured && !slices.Contains(stored, c) && (slices.Contains(last, c.name) || !known && !c.filled) {
+			return fmt.Errorf("records for %s have the new field %s and lack %s, which may have been renamed: "+
+				"rename the column, or add the new one yourself", table, added, c.name)
+		}
+	}
+	return nil
+}
+
+// withoutPadding gives the key columns of a new MySQL table a collation in which trailing spaces count.
+func (t *tables) withoutPadding(ctx context.Context, statement string) string {
+	var collation string
+	if t.dialect != mariadb || t.db.QueryRowContext(ctx, `SELECT collation_name FROM information_schema.collations
+		WHERE collation_name IN ('utf8mb4_0900_bin', 'utf8mb4_nopad_bin')`).Scan(&collation) != nil {
+		return statement // checkUpserted finds keys that collide
+	}
+	return strings.ReplaceAll(statement, exactText, strings.Replace(exactText, "utf8mb4_bin", collation, 1))
 }
 
 // there says whether there is a table to delete from.
@@ -68,35 +112,27 @@ func (t *tables) there(ctx context.Context, table string) (bool, error) {
 }
 
 func (t *tables) look(ctx context.Context, table string) error {
-	names, err := t.dialect.names(ctx, t.db, table)
+	stored, err := t.dialect.describe(ctx, t.db, table)
 	if err != nil {
 		return fmt.Errorf("reading the columns of %s: %w", table, err)
 	}
-	delete(t.known, table)
-	if len(names) == 0 {
-		return nil
-	}
-	t.known[table] = map[string]string{}
-	for _, name := range names {
-		t.known[table][strings.ToLower(name)] = name
-	}
+	t.known[table] = stored
 	return nil
 }
 
-// match is nil if something is missing.
-func (t *tables) match(table string, columns []column) (names []string, missing []column) {
-	names = make([]string, len(columns))
+// match has nil for each column that is missing. No two fields get the same column.
+func (t *tables) match(table string, columns []column) (stored []*storedColumn, missing []column) {
+	stored = make([]*storedColumn, len(columns))
 	for i, c := range columns {
-		name, ok := t.known[table][strings.ToLower(c.name)]
-		if !ok {
+		found := cmp.Or(t.known[table], &storedTable{}).column(c.name)
+		if found == nil || found.name != c.name && (slices.Contains(stored, found) ||
+			slices.ContainsFunc(columns, func(other column) bool { return other.name == found.name })) {
 			missing = append(missing, c)
+		} else {
+			stored[i] = found
 		}
-		names[i] = name
 	}
-	if len(missing) > 0 {
-		return nil, missing
-	}
-	return names, nil
+	return stored, missing
 }
 
 // change answers the statements that make what is missing. Only columns of the key are NOT NULL: a field that later records do not have must not stop them.
@@ -115,7 +151,7 @@ func (t *tables) change(table string, columns, missing []column, keys int) ([]st
 		if err != nil {
 			return nil, fmt.Errorf("the field %s: %w", c.name, err)
 		}
-		definitions[i] = d.quoted(c.name) + " " + kind
+		definitions[i] = d.quoted(t.fold(c.name)) + " " + kind
 	}
 	if !fresh {
 		for i, definition := range definitions {
@@ -127,7 +163,7 @@ func (t *tables) change(table string, columns, missing []column, keys int) ([]st
 		primary := make([]string, keys)
 		for i := range primary {
 			definitions[i] += " NOT NULL"
-			primary[i] = d.quoted(columns[i].name)
+			primary[i] = d.quoted(t.fold(columns[i].name))
 		}
 		definitions = append(definitions, "PRIMARY KEY ("+strings.Join(primary, ", ")+")")
 	}

@@ -3,7 +3,6 @@ package sql
 import (
 	"crypto/md5"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/google/uuid"
@@ -43,26 +42,16 @@ func isPlaceholder(value any) bool {
 	return false
 }
 
-// standIn is what a row gets for it that is not there yet. It has to fit its column even where it is not stored.
-func standIn(s *connect.Schema, value any) any {
-	switch {
-	case kindOf(s) == documents && value == placeholder:
-		return strconv.Quote(placeholder)
-	case kindOf(s) == arrays && kindOf(s.Element) != texts:
-		return []any{}
-	}
-	return value
-}
-
 // keep gives a row a layout of its own, in which the columns at these places stay as they are.
 func (r *row) keep(places []int) {
 	was := r.layout
-	l := &layout{table: was.table, keys: was.keys}
+	l := &layout{table: was.table, keys: was.keys, loose: was.loose}
 	var values, kept []any
 	var names []string
 	for i, v := range r.values {
 		if !slices.Contains(places, i) {
 			l.columns, values = append(l.columns, was.columns[i]), append(values, v)
+			l.stored = append(l.stored, was.stored[i])
 			continue
 		}
 		names, kept = append(names, was.columns[i]), append(kept, v)
