@@ -41,10 +41,11 @@ var Source = connect.Plugin{
 
 // Sink is the connector that writes a file.
 var Sink = connect.Plugin{
-	Class:   "file-sink",
-	Aliases: []string{"org.apache.kafka.connect.file.FileStreamSinkConnector"},
-	Version: "1.0",
-	Doc:     "Appends records to a file, a line for each.",
+	Class:      "file-sink",
+	Aliases:    []string{"org.apache.kafka.connect.file.FileStreamSinkConnector"},
+	KeepsNulls: true,
+	Version:    "1.0",
+	Doc:        "Appends records to a file, a line for each.",
 	Settings: connect.Settings{
 		{Name: "file", Type: connect.Text, Required: true, Importance: connect.High, Doc: "The file. It is made if it is not there."},
 		formatSetting,

@@ -22,6 +22,7 @@ type Flow struct {
 // a cluster, and these than those for all. Names of groups, topics and connectors are MirrorMaker's, so that one goes on where the other stopped.
 // Source: MirrorMakerConfig, MirrorMaker.
 func Flows(file connect.Config) ([]Flow, error) {
+	file = renamedKeys.Rename(file)
 	aliases := file.List("clusters")
 	if len(aliases) < 2 {
 		return nil, errors.New("clusters=A, B is missing: it names the clusters, at least two")
@@ -92,7 +93,7 @@ func clusterSettings(file connect.Config, alias string) connect.Config {
 }
 
 func newFlow(file connect.Config, source, target string) Flow {
-	own := file.Under(source + "->" + target + ".")
+	own := renamedKeys.Rename(file.Under(source + "->" + target + "."))
 	f := Flow{Source: source, Target: target, Enabled: own.Bool("enabled"), Worker: clusterSettings(file, target)}
 	for name, value := range file {
 		if begins(name, forWorkers) {

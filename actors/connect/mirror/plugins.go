@@ -13,17 +13,17 @@ func (l Login) Plugins() []connect.Plugin {
 	return []connect.Plugin{
 		{
 			Class: javaPackage + "MirrorSourceConnector", Version: version, Doc: "Copies topics from another cluster, with their records, settings and rights.",
-			Settings: sourceSettings, Check: l.check, Tasks: l.sourceTasks, Watch: l.watchSource,
+			Settings: sourceSettings, Keys: keys, Check: l.check, Tasks: l.sourceTasks, Watch: l.watchSource,
 			Source: func() connect.Source { return &sourceTask{login: l} }, ExactlyOnce: true, Lingers: true, AlterOffsets: validOffsets,
 		},
 		{
 			Class: javaPackage + "MirrorCheckpointConnector", Version: version, Doc: "Follows consumer groups of another cluster, so that they can go on here.",
-			Settings: checkpointSettings, Check: l.check, Tasks: l.checkpointTasks, Watch: l.watchGroups,
+			Settings: checkpointSettings, Keys: keys, Check: l.check, Tasks: l.checkpointTasks, Watch: l.watchGroups,
 			Source: func() connect.Source { return &checkpointTask{login: l} }, Lingers: true,
 		},
 		{
 			Class: javaPackage + "MirrorHeartbeatConnector", Version: version, Doc: "Writes signs of life, which a mirror in the other direction copies.",
-			Settings: heartbeatSettings, Check: l.check, Tasks: l.heartbeatTasks,
+			Settings: heartbeatSettings, Keys: keys, Check: l.check, Tasks: l.heartbeatTasks,
 			Source: func() connect.Source { return &heartbeatTask{} }, Lingers: true,
 		},
 	}

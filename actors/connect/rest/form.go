@@ -67,6 +67,7 @@ type (
 		WorkerID string       `json:"worker_id"`
 		Trace    string       `json:"trace,omitempty"`
 		Version  string       `json:"version,omitempty"`
+		Warning  string       `json:"warning,omitempty"` // one in each line; Kafka Connect has none
 	}
 	// TaskStatus is what a task does.
 	TaskStatus struct {
@@ -126,10 +127,11 @@ type (
 	}
 	// Validation is what is wrong with a configuration.
 	Validation struct {
-		Name    string      `json:"name"`
-		Errors  int         `json:"error_count"`
-		Groups  []string    `json:"groups"`
-		Configs []Validated `json:"configs"`
+		Name     string      `json:"name"`
+		Errors   int         `json:"error_count"`
+		Groups   []string    `json:"groups"`
+		Configs  []Validated `json:"configs"`
+		Warnings []string    `json:"warnings,omitempty"` // Kafka Connect has none
 	}
 	// Level is from which level on a logger writes, and since when, in milliseconds since 1970.
 	Level struct {

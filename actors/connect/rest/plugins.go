@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
@@ -69,6 +70,10 @@ func (s *server) validate(r *http.Request) (answer, error) {
 	}
 	class, config := r.PathValue("class"), wanted.Set()
 	if own, set := config["connector.class"]; set && !s.same(own, class) {
+		if _, found := s.Herder.Plugins().Connector(own); !found && strings.HasSuffix(own, "."+class) {
+			_, err := s.Herder.Validate(r.Context(), own, config) // it lists the classes
+			return answer{}, err
+		}
 		return answer{}, refuse(http.StatusBadRequest, "Included connector type %s does not match request type %s", own, class)
 	}
 	if config["connector.class"] == "" {
@@ -85,6 +90,7 @@ func (s *server) validate(r *http.Request) (answer, error) {
 	}
 	shown := s.hide(config)
 	out := Validation{Name: config["connector.class"], Errors: v.Errors, Groups: append([]string{}, v.Groups...), Configs: []Validated{}}
+	out.Warnings = v.Warnings
 	known := []connect.Setting{}
 	for _, setting := range v.Settings {
 		known = append(known, setting.Setting)

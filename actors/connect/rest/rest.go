@@ -70,6 +70,7 @@ func New(o Options) http.Handler {
 		s.mux.Handle(pattern, s.serve(do))
 	}
 	s.mux.Handle("GET /metrics", metrics(s.Herder))
+	s.mux.HandleFunc("POST /connectors/{name}/verify/{sink}", s.verify)
 	sites := http.NewCrossOriginProtection()
 	sites.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		write(w, failed(http.StatusForbidden, "This is not for pages of other sites"))

@@ -34,6 +34,22 @@ type converter struct {
 	connect.Converter
 }
 
+// readFrom reads the key, the value or a header of r.
+func (c converter) readFrom(r *kgo.Record, b []byte) (connect.Data, error) {
+	reader, ok := c.Converter.(connect.HeaderReader)
+	if !ok {
+		return c.Read(r.Topic, b)
+	}
+	return reader.ReadWithHeaders(r.Topic, b, func(name string) (value []byte) {
+		for _, h := range r.Headers {
+			if h.Key == name {
+				value = h.Value
+			}
+		}
+		return value
+	})
+}
+
 // newChain makes what the settings of the connector name, or those of the worker where they name nothing.
 func newChain(s *Spec) (c chain, err error) {
 	c.tolerance = toleranceOf(s)
@@ -56,7 +72,8 @@ func converterOf(s *Spec, name, otherwise string) (converter, error) {
 	if !ok {
 		return converter{}, fmt.Errorf("%s: there is no converter %q here", name, class)
 	}
-	c, err := plugin.New(plugin.Settings.Filled(from.Under(name+".")), name == "key.converter")
+	config := WithNullsKept(s.Plugin, plugin.Keys.Rename(from.Under(name+".")))
+	c, err := plugin.New(plugin.Settings.Filled(config), name == "key.converter")
 	if err != nil {
 		err = fmt.Errorf("%s: %w", name, err)
 	}
@@ -72,6 +89,7 @@ func stepsOf(s *Spec) (steps []step, err error) {
 		if !ok {
 			return nil, fmt.Errorf("%stype: there is no transform %q here", prefix, config.Text("type"))
 		}
+		config = WithNullsKept(s.Plugin, plugin.Keys.Rename(config))
 		next := step{class: plugin.Class, negate: config.Bool("negate")}
 		if next.apply, err = plugin.New(plugin.Settings.Filled(config)); err != nil {
 			return nil, fmt.Errorf("transform %s: %w", name, err)
@@ -148,7 +166,7 @@ func (c *chain) read(ctx context.Context, r *kgo.Record) (out connect.Record, f 
 		Original: connect.Partition{Topic: r.Topic, Partition: r.Partition}, Raw: r,
 	}
 	data := func(at stage, by converter, b []byte, into *connect.Data) *fault {
-		if err := c.attempt(ctx, func() (err error) { *into, err = by.Read(r.Topic, b); return err }); err != nil {
+		if err := c.attempt(ctx, func() (err error) { *into, err = by.readFrom(r, b); return err }); err != nil {
 			return &fault{at, by.class, err}
 		}
 		return nil

@@ -69,7 +69,10 @@ func runSource(ctx context.Context, s Spec) (err error) {
 	w.from = s.Plugin.Source()
 	defer w.from.Stop()
 	offset := func(p connect.Position) connect.Position { return w.places.get(p) }
-	if err = w.from.Start(running, connect.SourceTask{Connector: s.Connector, ID: s.ID, Config: s.Task, Offset: offset, Log: s.Log}); err != nil {
+	own := connect.SourceTask{
+		Connector: s.Connector, ID: s.ID, Config: s.Task, Offset: offset, Log: s.Log, Checkpoints: true,
+	}
+	if err = w.from.Start(running, own); err != nil {
 		return unlessEnded(ctx, fmt.Errorf("starting: %w", err))
 	}
 	defer s.measuring(running, w.from, retainedInterval)()
@@ -161,7 +164,7 @@ func (w *source) note(records []connect.Record) {
 		w.happened = p.Time
 		w.Counters.Snapshot.Store(&p.Snapshot)
 	}
-	if len(records) > 0 {
+	if len(records) > 0 && records[0].Topic != "" {
 		w.Counters.holds.Store(cmp.Or(w.happened, records[0].Timestamp, time.Now().UnixMilli()))
 	} else {
 		w.Counters.holds.Store(0)
@@ -277,6 +280,9 @@ const overhead = 256
 
 // make has the record for the topic, or nil if there is none: it was left out, or it cannot be made and that is tolerated.
 func (w *source) make(ctx context.Context, r connect.Record) (*kgo.Record, error) {
+	if r.Topic == "" && r.Key.Value == nil && r.Value.Value == nil { // a checkpoint
+		return nil, nil
+	}
 	r, keep, f := w.chain.transform(ctx, r)
 	if f == nil && !keep {
 		return nil, nil

@@ -93,7 +93,7 @@ func (t *tolerance) about(r connect.Record) []any {
 
 // take counts and logs what is wrong with a record, and answers whether the task may go on without it.
 func (t *tolerance) take(ctx context.Context, f *fault, where ...any) bool {
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || errors.Is(f, connect.ErrRetriable) {
 		return false // the record is not to blame
 	}
 	t.counters.Errors.Add(1)

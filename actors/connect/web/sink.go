@@ -16,10 +16,12 @@ import (
 
 // Sink is the connector that sends records.
 var Sink = connect.Plugin{
-	Class:   "http-sink",
-	Aliases: []string{"io.aiven.kafka.connect.http.HttpSinkConnector"},
-	Version: "1.0",
-	Doc:     "Sends records to an HTTP server.",
+	Class:      "http-sink",
+	Aliases:    []string{"io.aiven.kafka.connect.http.HttpSinkConnector"},
+	Keys:       sinkKeys,
+	KeepsNulls: true,
+	Version:    "1.0",
+	Doc:        "Sends records to an HTTP server.",
 	Settings: slices.Concat(connect.Settings{
 		{Name: "http.url", Type: connect.Text, Required: true, Importance: connect.High, Valid: validURL, Doc: "Where records go. ${topic} and ${key} stand for those of the record."},
 		{Name: "http.method", Type: connect.Text, Default: "POST", Valid: connect.OneOf("POST", "PUT", "PATCH"), Doc: "How they go there."},

@@ -6,13 +6,17 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/itchyny/gojq"
 
@@ -53,6 +57,8 @@ const (
 
 type source struct {
 	*client
+	log                        *slog.Logger
+	resumed                    bool // the page is from a stored offset, and may have expired
 	url, topic                 string
 	every                      time.Duration
 	records, offset, next, key *query // nil: not set
@@ -81,12 +87,13 @@ func (s *source) Start(_ context.Context, task connect.SourceTask) (err error) {
 			return fmt.Errorf("%s: %w", q.setting, err)
 		}
 	}
+	s.log = task.Log
 	s.hide, s.show = discretion(s.url)
 	s.at.offset = c.Text("http.offset.initial")
 	if kept := task.Offset(s.partition()); kept != nil {
 		s.at.offset, s.at.coming = kept[offsetField], kept[comingField]
 		page, _ := kept[pageField].(string)
-		s.at.page = s.show.Replace(page)
+		s.at.page, s.resumed = s.show.Replace(page), page != ""
 	}
 	return nil
 }
@@ -145,9 +152,15 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 		header.Set("If-None-Match", s.etag.tag)
 	}
 	response, body, err := s.do(ctx, http.MethodGet, target, header, "")
+	if refused, ok := errors.AsType[*refusal](err); ok && s.resumed && !refused.final() {
+		connect.Warn(s.log, "the stored page has expired (status %d): earlier pages are read again", refused.status)
+		s.at.page, s.resumed = "", false
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
+	s.resumed = false
 	if response.StatusCode == http.StatusNotModified || len(body) == 0 {
 		if s.due = time.Now().Add(s.every); s.at.page != "" { // it was the last
 			s.at.page, s.at.offset = "", s.at.coming
@@ -176,11 +189,9 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 
 // read has the records of an answer, and the URL of the next page, "" after the last. It moves what is coming.
 func (s *source) read(ctx context.Context, target string, response *http.Response, body []byte) (records []connect.Record, next string, err error) {
-	var answer any
-	in := json.NewDecoder(bytes.NewReader(body))
-	in.UseNumber() // keeps all digits
-	if err := in.Decode(&answer); err != nil {
-		return nil, "", fmt.Errorf("it is no JSON: %w", err)
+	answer, err := decodeBody(body, response.Header.Get("Content-Type"))
+	if err != nil {
+		return nil, "", err
 	}
 	if s.at.page == "" {
 		s.at.coming = s.at.offset
@@ -195,8 +206,14 @@ func (s *source) read(ctx context.Context, target string, response *http.Respons
 		return nil, "", err
 	}
 	if s.offset != nil {
-		if s.at.coming, err = s.offset.one(ctx, answer, s.at.coming); err != nil {
+		coming, err := s.offset.one(ctx, answer, s.at.coming)
+		if err != nil {
 			return nil, "", fmt.Errorf("response.offset: %w", err)
+		}
+		if coming != nil {
+			s.at.coming = coming
+		} else if len(records) > 0 {
+			connect.Warn(s.log, "response.offset is null for a page with records, so they may be read again")
 		}
 	}
 	next = linkNext(response.Header)
@@ -223,6 +240,29 @@ func (s *source) read(ctx context.Context, target string, response *http.Respons
 		return nil, "", fmt.Errorf("the next page is this page again: response.next has to be null after the last")
 	}
 	return records, next, nil
+}
+
+// decodeBody returns the JSON value of a response. JSON Lines become an array.
+func decodeBody(body []byte, contentType string) (any, error) {
+	values := []any{}
+	in := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(body, []byte("\ufeff"))))
+	in.UseNumber() // keeps all digits
+	for {
+		var v any
+		if err := in.Decode(&v); err == io.EOF {
+			break
+		} else if err != nil {
+			return nil, fmt.Errorf("it is no JSON: %w", err)
+		}
+		values = append(values, v)
+	}
+	if !utf8.Valid(body) {
+		return nil, errors.New("it is not valid UTF-8")
+	}
+	if len(values) == 1 && !strings.Contains(contentType, "ndjson") && !strings.Contains(contentType, "jsonl") {
+		return values[0], nil
+	}
+	return values, nil
 }
 
 func (s *source) record(ctx context.Context, value any) (connect.Record, error) {

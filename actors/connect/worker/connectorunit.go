@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,8 +27,10 @@ type connectorUnit struct {
 // direct starts the unit of a connector. Called with mu held.
 func (w *Worker) direct(name string, u *connectorUnit, e entry) {
 	plugin, _ := w.Config.Plugins.Connector(e.config["connector.class"])
+	warning := sync.OnceValue(func() string { return w.configWarnings(e.config) })
 	say := func(state State, trace string) {
-		w.say(connectorStatusKey+name, Activity{State: state, Trace: trace, Version: plugin.Version})
+		a := Activity{State: state, Trace: trace, Version: plugin.Version, Warning: warning()}
+		w.say(connectorStatusKey+name, a)
 	}
 	u.restarts = restartsOf(e.config, w.Settings)
 	u.do = func(ctx context.Context) error {
@@ -35,6 +38,9 @@ func (w *Worker) direct(name string, u *connectorUnit, e entry) {
 			say(u.goal, "")
 			<-ctx.Done()
 			return nil
+		}
+		for line := range strings.Lines(warning()) {
+			w.Log.Warn("a setting is not honoured", "connector", name, "reason", strings.TrimSpace(line))
 		}
 		for {
 			err := w.attend(ctx, name, e.config, func() {

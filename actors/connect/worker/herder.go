@@ -124,6 +124,8 @@ type Activity struct {
 	WorkerID string // host:port of its REST interface
 	Trace    string // why it failed, with the coordinates of the record that was to blame
 	Version  string
+	// Warning has a line for each setting that is not honoured, and for each reason why data may be incomplete.
+	Warning string
 }
 
 // TaskActivity is what a task does.
@@ -138,6 +140,7 @@ type Validation struct {
 	Errors   int
 	Groups   []string
 	Settings []Validated
+	Warnings []string // keys that are accepted and have no effect
 }
 
 // Validated is a setting with its value.

@@ -58,6 +58,7 @@ type (
 		WorkerID   string  `json:"worker_id"`
 		Generation int32   `json:"generation"`
 		Version    string  `json:"version,omitempty"`
+		Warning    string  `json:"warning,omitempty"`
 	}
 	topicStatus struct {
 		Topic topicUse `json:"topic"`
@@ -128,7 +129,7 @@ func activityRecord(key string, a Activity, generation int32) record {
 	if a.State == StateDestroyed {
 		return record{key: key}
 	}
-	s := status{State: a.State, WorkerID: a.WorkerID, Generation: generation, Version: a.Version}
+	s := status{State: a.State, WorkerID: a.WorkerID, Generation: generation, Version: a.Version, Warning: a.Warning}
 	if len(a.Trace) > traceMax { // the end says when it goes on
 		a.Trace = a.Trace[:traceMax/2] + " … " + a.Trace[len(a.Trace)-traceMax/2:]
 	}
@@ -139,7 +140,7 @@ func activityRecord(key string, a Activity, generation int32) record {
 }
 
 func (s status) activity() Activity {
-	a := Activity{State: s.State, WorkerID: s.WorkerID, Version: s.Version}
+	a := Activity{State: s.State, WorkerID: s.WorkerID, Version: s.Version, Warning: s.Warning}
 	if s.Trace != nil {
 		a.Trace = *s.Trace
 	}

@@ -38,6 +38,7 @@ func (w *Worker) begin(l lease) {
 	u.restarts = restartsOf(e.applied, w.Settings)
 	plugin, _ := w.Config.Plugins.Connector(e.applied["connector.class"])
 	var hide secret.Hider
+	status := &taskStatus{publish: func(a Activity) { w.say(taskStatusKey+l.String(), a) }}
 	u.do = func(ctx context.Context) error {
 		s, h, err := w.spec(l.Connector, e.applied)
 		if err != nil {
@@ -48,9 +49,9 @@ func (w *Worker) begin(l lease) {
 		if err != nil {
 			return err
 		}
-		s.Task = settingsOf(s.Plugin).Filled(own)
+		s.Task = settingsOf(s.Plugin).Filled(s.Plugin.Keys.Rename(own))
 		s.ID, s.Pause, s.Counters, s.Lost = l.Task, &u.pause, &u.counters, lost
-		s.Log = s.Log.With("task", l.Task)
+		s.Log = slog.New(statusHandler{s.Log.Handler(), status, s.Hide}).With("task", l.Task)
 		s.Used = func(topic string) { w.used(l.TaskID, topic) }
 		s.Mine = func(ctx context.Context) error { return w.mine(ctx, l) }
 		s.Turned = func(paused bool) {
@@ -59,7 +60,7 @@ func (w *Worker) begin(l lease) {
 			if paused {
 				state = StatePaused
 			}
-			w.say(taskStatusKey+l.String(), Activity{State: state, Version: plugin.Version})
+			status.set(Activity{State: state, Version: plugin.Version})
 		}
 		defer w.renew(ctx, u, e.applied, s)()
 		return task.Run(ctx, s)
@@ -68,7 +69,7 @@ func (w *Worker) begin(l lease) {
 		u.failed.Store(true)
 		trace = secret.Masked(hide.Replace(trace))
 		w.Log.Error("a task has failed", "connector", l.Connector, "task", l.Task, "again", again.String(), "err", trace)
-		w.say(taskStatusKey+l.String(), Activity{State: StateFailed, Version: plugin.Version, Trace: trace + promise(again)})
+		status.set(Activity{State: StateFailed, Version: plugin.Version, Trace: trace + promise(again)})
 	}
 	w.tasks[l] = u
 	u.start(func() { w.finished(l, u, plugin.Version) })
@@ -117,6 +118,7 @@ func (w *Worker) spec(name string, config connect.Config) (s task.Spec, hide sec
 		return s, hide, err
 	}
 	d := discreet{s.Log.Handler(), hide}
+	resolved = plugin.Keys.Rename(resolved)
 	s.Config, s.Log, s.Hide = settingsOf(plugin).Filled(resolved), slog.New(d), d.text
 	return s, hide, nil
 }

@@ -1,9 +1,11 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,6 +25,8 @@ func (w *Worker) Validate(ctx context.Context, class string, config connect.Conf
 		return Validation{}, refuse(http.StatusBadRequest, "Failed to find any class that implements Connector and which name matches %s, available connectors are: %s", class, strings.Join(w.classes(), ", "))
 	}
 	settings, wrong := everySetting(w.Config.Plugins, plugin, config)
+	config = everyKey(w.Config.Plugins, plugin, config).Rename(config)
+	var warnings []string
 	resolved, hide, err := w.secrets.Resolve(config)
 	if unresolved := (secret.Unresolved{}); errors.As(err, &unresolved) {
 		for name, why := range unresolved {
@@ -33,11 +37,23 @@ func (w *Worker) Validate(ctx context.Context, class string, config connect.Conf
 	} else {
 		merge(wrong, settings.Check(resolved))
 		merge(wrong, w.together(plugin, resolved))
+		for _, f := range w.review(plugin, resolved) {
+			if f.Refused {
+				wrong[f.Key] = append(wrong[f.Key], f.Message)
+			} else {
+				warnings = append(warnings, hide.Replace(f.Message))
+			}
+		}
+		if len(wrong) == 0 {
+			merge(wrong, w.checkTask(config, class))
+		}
 		if filled := settings.Filled(resolved); len(wrong) == 0 && plugin.Check != nil {
 			merge(wrong, plugin.Check(ctx, filled))
 		}
 	}
-	return report(plugin.Class, settings, config, wrong, hide), nil
+	v := report(plugin.Class, settings, config, wrong, hide)
+	v.Warnings = warnings
+	return v, nil
 }
 
 func merge(into, more map[string][]string) {
@@ -51,14 +67,16 @@ func everySetting(plugins connect.Plugins, plugin connect.Plugin, config connect
 	all, wrong = slices.Clone(settingsOf(plugin)), map[string][]string{}
 	part := func(key, kind, group string, found bool, settings connect.Settings) {
 		if !found {
-			wrong[key] = append(wrong[key], fmt.Sprintf("Invalid value %s for configuration %s: there is no %s of this name", config[key], key, kind))
+			wrong[key] = append(wrong[key], fmt.Sprintf("Invalid value %s for configuration %s: there is no %s of "+
+				"this name; troupe connect plugins --all lists those that are built in", config[key], key, kind))
 		}
 		for _, s := range settings {
+			s.Default = cmp.Or(task.WithNullsKept(plugin, nil)[s.Name], s.Default)
 			s.Name, s.Group = strings.TrimSuffix(key, ".type")+"."+s.Name, group
 			all = append(all, s)
 		}
 	}
-	for _, key := range []string{"key.converter", "value.converter", "header.converter"} {
+	for _, key := range converterKeys {
 		if config[key] != "" {
 			c, ok := plugins.Converter(config[key])
 			part(key, "converter", "Common", ok, c.Settings)
@@ -148,7 +166,7 @@ func report(class string, settings connect.Settings, config connect.Config, wron
 		}
 		v.Settings = append(v.Settings, out)
 	}
-	for name := range wrong {
+	for _, name := range slices.Sorted(maps.Keys(wrong)) {
 		if !known[name] {
 			v.Settings = append(v.Settings, Validated{Setting: connect.Setting{Name: name, Type: connect.Text}, Recommended: []string{}, Shown: true})
 		}

@@ -3,11 +3,13 @@ package worker
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/task"
 )
@@ -18,7 +20,8 @@ func TestValidationSaysWhichSettingIsWrongAndWhy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &Worker{secrets: secrets, Config: Config{Settings: Settings.Filled(nil), Plugins: connect.Plugins{
+	w := &Worker{secrets: secrets, Config: Config{Log: slog.Default(), Settings: Settings.Filled(nil), Plugins: connect.Plugins{
+		Converters: convert.All,
 		Connectors: []connect.Plugin{{
 			Class: "org.example.DrainSinkConnector", Sink: func() connect.Sink { return nil },
 			Settings: connect.Settings{{Name: "password", Type: connect.Password, Required: true, Group: "Drain"}, {Name: "size", Type: connect.Int, Default: "5"}},
@@ -29,7 +32,9 @@ func TestValidationSaysWhichSettingIsWrongAndWhy(t *testing.T) {
 				return nil
 			},
 		}},
-		Transforms: []connect.TransformPlugin{{Class: "org.example.Hoist", Settings: connect.Settings{{Name: "field", Type: connect.Text, Required: true}}}},
+		Transforms: []connect.TransformPlugin{{Class: "org.example.Hoist",
+			New:      func(connect.Config) (connect.Transform, error) { return nil, nil },
+			Settings: connect.Settings{{Name: "field", Type: connect.Text, Required: true}}}},
 	}}}
 	right := connect.Config{"name": "d", "connector.class": "DrainSink", "topics": "a", "password": "${env:ANSWER}"}
 	for _, c := range []struct {
