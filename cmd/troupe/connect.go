@@ -16,5 +16,5 @@ func (a *app) connectors() *cobra.Command {
 		a.connectTurn("pause", "Have connectors pause; their tasks stay where they are", worker.StatePaused),
 		a.connectTurn("resume", "Have connectors go on that are paused or stopped", worker.StateRunning),
 		a.connectTurn("stop", "Stop connectors and give up their tasks, so that offsets can be changed", worker.StateStopped),
-		a.connectRestart(), a.connectOffsets(), a.connectPlugins(), a.connectDelete()))
+		a.connectRestart(), a.connectOffsets(), a.connectVerify(), a.connectPlugins(), a.connectDelete()))
 }

@@ -91,6 +91,9 @@ func (w *workerClient) check(ctx context.Context, config connect.Config) (v rest
 	if p, ok := err.(*problem); ok && strings.Contains(p.what, "Failed to find any class") {
 		err = w.unknownClass(ctx, class)
 	}
+	for _, warning := range v.Warnings {
+		w.app.say("warning: %s", visible(warning))
+	}
 	return v, err
 }
 

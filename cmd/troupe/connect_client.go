@@ -60,37 +60,9 @@ func (w *workerClient) ask(ctx context.Context, method string, path []string, qu
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.app.timeout)
 	defer cancel()
-	at := w.base()
-	for _, part := range path {
-		at += "/" + url.PathEscape(part)
-	}
-	var body io.Reader
-	if sent != nil {
-		text, err := json.Marshal(sent)
-		if err != nil {
-			return err
-		}
-		body = bytes.NewReader(text)
-	}
-	request, err := http.NewRequestWithContext(ctx, method, at+query, body)
+	response, err := w.send(ctx, method, path, query, sent)
 	if err != nil {
-		return usage("--worker HOST:PORT", "bad address of a worker: %s", innermost(err))
-	}
-	request.Header.Set("Content-Type", "application/json")
-	if err := w.logIn(request); err != nil {
 		return err
-	}
-	client := http.DefaultClient
-	if request.URL.Scheme == "https" {
-		secure, err := w.app.tls.config()
-		if err != nil {
-			return err
-		}
-		client = &http.Client{Transport: &http.Transport{TLSClientConfig: secure(), DisableKeepAlives: true}}
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return w.unreachable(err)
 	}
 	defer response.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(response.Body, workerAnswerMax))
@@ -105,6 +77,45 @@ func (w *workerClient) ask(ctx context.Context, method string, path []string, qu
 		return w.noWorker()
 	}
 	return nil
+}
+
+// send returns the response to a request, whatever its status.
+func (w *workerClient) send(
+	ctx context.Context, method string, path []string, query string, sent any,
+) (*http.Response, error) {
+	at := w.base()
+	for _, part := range path {
+		at += "/" + url.PathEscape(part)
+	}
+	var body io.Reader
+	if sent != nil {
+		text, err := json.Marshal(sent)
+		if err != nil {
+			return nil, err
+		}
+		body = bytes.NewReader(text)
+	}
+	request, err := http.NewRequestWithContext(ctx, method, at+query, body)
+	if err != nil {
+		return nil, usage("--worker HOST:PORT", "bad address of a worker: %s", innermost(err))
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if err := w.logIn(request); err != nil {
+		return nil, err
+	}
+	client := http.DefaultClient
+	if request.URL.Scheme == "https" {
+		secure, err := w.app.tls.config()
+		if err != nil {
+			return nil, err
+		}
+		client = &http.Client{Transport: &http.Transport{TLSClientConfig: secure(), DisableKeepAlives: true}}
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return nil, w.unreachable(err)
+	}
+	return response, nil
 }
 
 // logIn says who asks, unless the address does.

@@ -26,6 +26,7 @@ type connectorRow struct {
 	Tasks     string       `json:"tasks" doc:"those that do what the connector does, of all"`
 	Worker    string       `json:"worker" doc:"where the connector is; its tasks may be elsewhere"`
 	Error     string       `json:"error,omitempty" doc:"why it, or the first of its tasks, has failed"`
+	Warning   string       `json:"warning,omitempty" doc:"its warnings, or those of the first task that has any"`
 }
 
 type connectorRows []connectorRow
@@ -34,6 +35,9 @@ func (rows connectorRows) table() [][]string {
 	out := [][]string{{"CONNECTOR", "TYPE", "CLASS", "STATE", "TASKS", "WORKER", ""}}
 	for _, r := range rows {
 		why, _, _ := strings.Cut(r.Error, "\n")
+		if why == "" && r.Warning != "" {
+			why = "has warnings: troupe connect status " + r.Connector
+		}
 		out = append(out, []string{r.Connector, r.Type, lastPart(r.Class), string(r.State), r.Tasks, orDash(r.Worker), why})
 	}
 	return out
@@ -41,8 +45,9 @@ func (rows connectorRows) table() [][]string {
 
 func rowOfConnector(config connect.Config, s *rest.Status) connectorRow {
 	r := connectorRow{Connector: s.Name, Type: s.Type, Class: config["connector.class"], State: s.Connector.State, Worker: s.Connector.WorkerID, Tasks: running(s), Error: s.Connector.Trace}
+	r.Warning = s.Connector.Warning
 	for _, t := range s.Tasks {
-		r.Error = cmp.Or(r.Error, t.Trace)
+		r.Error, r.Warning = cmp.Or(r.Error, t.Trace), cmp.Or(r.Warning, t.Warning)
 		if t.State == worker.StateFailed && r.State == worker.StateRunning {
 			r.State = worker.StateFailed
 		}
@@ -96,7 +101,7 @@ func statusLines(s *rest.Status) [][]string {
 		out = append(out, []string{s.Name + "-" + decimal(t.ID), string(t.State), orDash(t.WorkerID), orDash(t.Version)})
 	}
 	for _, a := range append([]rest.TaskStatus{{ID: -1, Activity: s.Connector}}, s.Tasks...) {
-		if a.Trace != "" {
+		if a.Trace+a.Warning != "" {
 			who := s.Name
 			if a.ID >= 0 {
 				who += "-" + decimal(a.ID)
@@ -104,6 +109,9 @@ func statusLines(s *rest.Status) [][]string {
 			out = append(out, nil, []string{who + ":"})
 			for _, line := range traceLines(a.Trace) {
 				out = append(out, []string{"  " + line})
+			}
+			for line := range strings.Lines(a.Warning) {
+				out = append(out, []string{"  warning: " + strings.TrimSpace(line)})
 			}
 		}
 	}

@@ -31,6 +31,7 @@ type mirrorFlags struct {
 	from, to string
 	topics   []string
 	exact    bool
+	findings []connect.Finding // of the file that flows has read
 }
 
 func (m *mirrorFlags) register(f *pflag.FlagSet) {
@@ -57,6 +58,12 @@ func (a *app) mirror() *cobra.Command {
 		all, err := m.flows(args)
 		if err != nil {
 			return err
+		}
+		for _, f := range m.findings {
+			if f.Refused {
+				return usage("remove it from the file", "%s", f.Message)
+			}
+			a.say("warning: %s", f.Message)
 		}
 		ctx, stop := untilHangup(cmd.Context())
 		defer stop()
@@ -88,6 +95,7 @@ func (m *mirrorFlags) flows(args []string) ([]mirror.Flow, error) {
 	default:
 		file = m.file()
 	}
+	m.findings = mirror.Review(file)
 	flows, err := mirror.Flows(file)
 	if err != nil {
 		return nil, &problem{what: "the mirror cannot begin", why: err.Error(), exit: exitUsage, cause: err}
