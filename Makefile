@@ -26,7 +26,7 @@ TESTRUN   = TEST_BINARY='$(CURDIR)/bin/troupe' $(FASTGO) run ./simulations/inter
 JOBS      ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 TESTFLAGS := -vet=off -count=1 -timeout 30m -p $(JOBS) -exec 'env -u GOGC'
 # The tests that start other processes or simulate whole clusters belong to test-full. The slowest come first.
-INTEGRATION := $(addprefix ./simulations/,compat/connect scenarios chaos/... compat/... process wire)
+INTEGRATION := $(addprefix ./simulations/,compat/connect compat/pipelines scenarios chaos/... compat/... process wire)
 COMPAT      := ./simulations/internal/releases
 UNIT         = $(filter-out $(shell $(GO) list $(INTEGRATION) $(COMPAT)),$(shell $(GO) list ./...))
 RACEFLAGS := -race -gcflags=all=-dwarf=false -tags invariants

@@ -13,3 +13,8 @@ func DebeziumJars(ctx context.Context, dir string) (string, error) {
 	return fetchMaven(ctx, filepath.Join(dir, "lib-"+DebeziumVersion), "io.debezium:debezium-connector-mysql:"+DebeziumVersion, "io.debezium:debezium-connector-mariadb:"+DebeziumVersion,
 		"io.debezium:debezium-connector-postgres:"+DebeziumVersion, "io.debezium:debezium-embedded:"+DebeziumVersion)
 }
+
+// AvroJars is a directory below dir with Apache Avro for Java. It is fetched with Maven once.
+func AvroJars(ctx context.Context, dir string) (string, error) {
+	return fetchMaven(ctx, filepath.Join(dir, "lib-1.12.1"), "org.apache.avro:avro:1.12.1")
+}

@@ -36,6 +36,11 @@ func StartPostgres(addr string, settings map[string]string) (*Postgres, error) {
 	if err != nil {
 		return nil, err
 	}
+	return StartPostgresFrom(bin, addr, settings)
+}
+
+// StartPostgresFrom is StartPostgres with the programs in the directory bin.
+func StartPostgresFrom(bin, addr string, settings map[string]string) (*Postgres, error) {
 	dir, err := os.MkdirTemp("", "postgres-")
 	if err != nil {
 		return nil, err

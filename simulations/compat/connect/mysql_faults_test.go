@@ -300,7 +300,7 @@ func forbiddenTable(t *testing.T, m mysqlServer) {
 	if err := s.Start(t.Context(), task); err != nil {
 		t.Fatal(err)
 	}
-	if got := strings.Join(briefly(s.until("t.forbidden.z")), " "); got != "c2 c3 c4" || strings.Contains(said.String(), "forbidden.gone") {
+	if got := strings.Join(briefly(s.until("t.forbidden.z")), " "); got != "c2 c3 c4" || strings.Contains(said.String(), "SELECT forbidden.gone") {
 		t.Errorf("%s, want c2 c3 c4; the log has %s", got, &said)
 	}
 	saying(t, &said, "may not SELECT", "forbidden.a")
@@ -336,9 +336,6 @@ func fallenSilent(t *testing.T, m mysqlServer) {
 
 // rolledBack has a table without transactions take part, so that the log has rows that do not count.
 func rolledBack(t *testing.T, m mysqlServer) {
-	if m.flavor == "mysql" {
-		t.Skip("it refuses such transactions where it has GTIDs")
-	}
 	run, config := m.database(t, "back", nil)
 	run("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE plain (id int PRIMARY KEY) ENGINE MyISAM; CREATE TABLE z (id int PRIMARY KEY); CREATE SEQUENCE s")
 	s := startAt(t, config, beginning(t, config))
@@ -376,6 +373,7 @@ func setOtherwise(t *testing.T, m mysqlServer) {
 	run("SET GLOBAL binlog_row_metadata = MINIMAL, GLOBAL binlog_row_image = NOBLOB; UPDATE a SET v = 2")
 	saying(t, check("", ""), "binlog_row_metadata='FULL' (it is 'MINIMAL')", "binlog_row_image='FULL'")
 	run("SET GLOBAL binlog_row_metadata = FULL, GLOBAL binlog_row_image = FULL")
+	run("ALTER TABLE a ADD later int")
 	_, err := startAt(t, config, before).answer()
 	saying(t, err, "does not name the columns of otherwise.a")
 

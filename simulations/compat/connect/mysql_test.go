@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"fmt"
 	"maps"
-	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -27,16 +26,16 @@ type mysqlServer struct {
 	flavor string
 }
 
-// eachMySQL runs a test with MariaDB, and with MySQL if MYSQLD is the path of its server.
+// eachMySQL runs a test with MariaDB and with MySQL.
 func eachMySQL(t *testing.T, test func(*testing.T, mysqlServer)) {
 	const addr = "127.0.0.1:23580"
 	settings := map[string]string{"binlog-row-metadata": "FULL", "character-set-server": "utf8mb4", "sql-mode": "", "max-allowed-packet": "256M", "innodb-flush-log-at-trx-commit": "2"}
-	run := func(flavor string, start func() (*process.MariaDB, error)) {
+	run := func(flavor string, start func(*testing.T) (*process.MariaDB, error)) {
 		t.Run(flavor, func(t *testing.T) {
 			if flavor == "mariadb" {
 				need.MariaDB(t)
 			}
-			db, err := start()
+			db, err := start(t)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -44,13 +43,9 @@ func eachMySQL(t *testing.T, test func(*testing.T, mysqlServer)) {
 			test(t, mysqlServer{db, flavor})
 		})
 	}
-	run("mariadb", func() (*process.MariaDB, error) { return process.StartMariaDB(addr, settings) })
-	if mysqld := os.Getenv("MYSQLD"); mysqld != "" {
-		settings["gtid-mode"], settings["enforce-gtid-consistency"] = "ON", "ON"
-		run("mysql", func() (*process.MariaDB, error) { return process.StartMySQL(mysqld, addr, settings) })
-	} else {
-		t.Run("mysql", func(t *testing.T) { t.Skip("MYSQLD does not name a MySQL server") })
-	}
+	run("mariadb", func(*testing.T) (*process.MariaDB, error) { return process.StartMariaDB(addr, settings) })
+	settings["gtid-mode"], settings["enforce-gtid-consistency"] = "ON", "ON"
+	run("mysql", func(t *testing.T) (*process.MariaDB, error) { return process.StartMySQL(need.MySQL(t), addr, settings) })
 }
 
 // database makes one, and has a session in it and a configuration that reads it, as a user who may do no more than is needed.
@@ -90,7 +85,9 @@ func TestMySQL(t *testing.T) {
 		t.Run("a snapshot lacks what is prepared", func(t *testing.T) { preparedBefore(t, m) })
 		t.Run("a snapshot lacks what is forbidden", func(t *testing.T) { forbiddenTable(t, m) })
 		t.Run("a connection that falls silent", func(t *testing.T) { fallenSilent(t, m) })
-		t.Run("what was rolled back", func(t *testing.T) { rolledBack(t, m) })
+		if m.flavor == "mariadb" { // MySQL refuses such transactions where it has GTIDs
+			t.Run("what was rolled back", func(t *testing.T) { rolledBack(t, m) })
+		}
 		t.Run("a server that is set otherwise", func(t *testing.T) { setOtherwise(t, m) })
 		t.Run("a log that is torn", func(t *testing.T) { tornLog(t, m) })
 		t.Run("a log that is lost", func(t *testing.T) { lostLog(t, m) })
@@ -196,6 +193,9 @@ func sameBothWays(t *testing.T, m mysqlServer) {
 	run, config := m.database(t, "ways", connect.Config{"event.converting.failure.handling.mode": "fail", "column.propagate.source.type": "ways.a.c[0-9]"})
 	var columns, names, values, want []string
 	for i, x := range hardValues {
+		if x[0] == "mysql vector(2)" && m.Exec("DO STRING_TO_VECTOR('[1]')") != nil {
+			continue // the type exists since MySQL 9.0
+		}
 		if kind := strings.TrimPrefix(x[0], m.flavor+" "); !strings.HasPrefix(kind, "mysql ") && !strings.HasPrefix(kind, "mariadb ") {
 			columns, names, values, want = append(columns, fmt.Sprintf("c%d %s", i, kind)), append(names, fmt.Sprint("c", i)), append(values, x[1]), append(want, x[2])
 		}

@@ -6,6 +6,7 @@
 package need
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -43,6 +44,37 @@ func Postgres(t testing.TB) {
 func MariaDB(t testing.TB) {
 	t.Helper()
 	Programs(t, "mariadbd")
+}
+
+// Installed returns a path below the directory in which .ci/install puts what Debian lacks, or skips the test. That
+// directory is not in the user's cache, since root runs servers as other users.
+func Installed(t testing.TB, path string) string {
+	t.Helper()
+	path = filepath.Join(cmp.Or(os.Getenv("TROUPE_SERVERS"), "/var/tmp/troupe-servers"), path)
+	if _, err := os.Stat(path); err != nil {
+		t.Skipf("%s is not installed: run .ci/install", path)
+	}
+	return path
+}
+
+// MySQL returns the path of MySQL's server: MYSQLD, or the installed one.
+func MySQL(t testing.TB) string {
+	t.Helper()
+	if mysqld := os.Getenv("MYSQLD"); mysqld != "" {
+		return mysqld
+	}
+	return Installed(t, "mysql/bin/mysqld")
+}
+
+// AvroJars returns the directory of Apache Avro for Java.
+func AvroJars(t testing.TB) string {
+	t.Helper()
+	Java(t)
+	jars, err := process.AvroJars(t.Context(), cacheDir("avro"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return jars
 }
 
 // Java skips the test unless it may download jars with Maven and run them, which only the full level allows.
