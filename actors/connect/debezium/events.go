@@ -19,6 +19,10 @@ type Change struct {
 func (r *Run) Change(out []connect.Record, t *Table, c *Change) (_ []connect.Record, err error) {
 	var before, after *connect.Struct
 	var oldKey, newKey connect.Data
+	if c.Op == OpUpdate && c.Before == nil && t.addedKey != "" {
+		r.altered(t, t.addedKey, "it is in message.key.columns, and changing it leaves the old key in the targets "+
+			"without REPLICA IDENTITY FULL")
+	}
 	if c.Before != nil {
 		if err := r.checkOldKey(t, c); err != nil {
 			return out, err

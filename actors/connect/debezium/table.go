@@ -49,6 +49,8 @@ type Table struct {
 
 	row, key, envelope *connect.Schema
 
+	addedKey string // a column of message.key.columns that is not in the table's own key
+
 	fault error // why it can have no events
 }
 
@@ -89,9 +91,13 @@ func (r *Run) Table(schema, table string, columns []Column, key []string, source
 		t.fields = append(t.fields, f)
 	}
 	t.key = &connect.Schema{Type: connect.TypeStruct, Name: name + ".Key"}
+	own := key
 	key, err := r.columns.key(t.ID, key, columns)
 	t.fault = cmp.Or(err, r.checkNames(t, [2]string{schema, table}))
 	for _, c := range key {
+		if !slices.Contains(own, c) {
+			t.addedKey = c
+		}
 		if f, ok := keyFields[c]; ok {
 			t.keys, t.key.Fields = append(t.keys, slices.IndexFunc(columns, func(o Column) bool { return o.Name == c })), append(t.key.Fields, f)
 		} else { // a part of a key would merge rows

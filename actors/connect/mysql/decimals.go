@@ -21,7 +21,7 @@ import (
 // go-mysql writes decimals as strings unless decimal.MarshalJSONWithoutQuotes is set, and that variable belongs to the
 // application: setting it would change all JSON that the process writes.
 func unquoteDecimals(text string, binary []byte) (string, error) {
-	if bytes.IndexByte(binary, replication.JSONB_OPAQUE) < 0 && !strings.Contains(text, ".0") || len(binary) == 0 {
+	if bytes.IndexByte(binary, replication.JSONB_OPAQUE) < 0 && !strings.Contains(text, "000") || len(binary) == 0 {
 		return text, nil
 	}
 	u := unquoter{text: text, tokens: json.NewDecoder(strings.NewReader(text))}
@@ -49,9 +49,9 @@ func (u *unquoter) walk(v jsonValue) error {
 		u.out.WriteString(v.opaque(text))
 		u.copied = int(u.tokens.InputOffset())
 	}
-	if n, ok := token.(json.Number); ok && strings.Contains(string(n), ".0") {
+	if n, ok := token.(json.Number); ok && strings.Contains(string(n), "000") {
 		// The library writes doubles without an exponent, and MySQL reads hundreds of digits back as another value.
-		if f, _ := n.Float64(); math.Abs(f) >= 1e15 || f != 0 && math.Abs(f) < 1e-15 {
+		if f, _ := n.Float64(); math.Abs(f) > math.MaxUint64 || f != 0 && math.Abs(f) < 1e-15 {
 			end := int(u.tokens.InputOffset())
 			u.out.WriteString(u.text[u.copied : end-len(n)])
 			u.out.WriteString(strings.Replace(strconv.FormatFloat(f, 'e', -1, 64), "+", "", 1))

@@ -139,6 +139,11 @@ func (s *source) pollSnapshot(ctx context.Context) (out []connect.Record, err er
 		}
 		row, err, more := snap.next()
 		if err != nil {
+			// MySQL's catalog is read as of the snapshot, and an instant ALTER TABLE may have come since.
+			overridden := s.task.Config.Text("snapshot.select.statement.overrides."+snap.tables[0].String()) != ""
+			if answer(err) == wire.ER_BAD_FIELD_ERROR && !overridden {
+				return nil, connect.Retriable(fmt.Errorf("%s was altered during the snapshot: %w", snap.tables[0], err))
+			}
 			return nil, fmt.Errorf("reading the table %s: %w", snap.tables[0], explain(err))
 		}
 		if !more {

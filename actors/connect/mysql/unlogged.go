@@ -20,7 +20,8 @@ var (
 		identifier)
 	writesTable = regexp.MustCompile(`(?is)^` + comments + `(?:INSERT|REPLACE|DELETE)\b[\w\s]*?\b(?:INTO|FROM)\s+` +
 		qualifiedName)
-	exchangedWith = regexp.MustCompile(`(?i)\b(?:WITH\s+TABLE|RENAME\s+(?:TO|AS))\s+` + qualifiedName)
+	dropsDuplicates = regexp.MustCompile(`(?is)^` + comments + `ALTER\s+(?:ONLINE\s+)?IGNORE\b`)
+	exchangedWith   = regexp.MustCompile(`(?i)\b(?:WITH\s+TABLE|RENAME\s+(?:TO|AS))\s+` + qualifiedName)
 
 	// keepsRows are the parts of ALTER TABLE that have a word of changesRows and change no row.
 	keepsRows = regexp.MustCompile("(?i)`[^`]*`|'[^']*'|" +
@@ -45,7 +46,7 @@ func named(database string, groups []string) tableName {
 func alteredBy(database, statement string) (tables []tableName) {
 	var others [][]string
 	if m := altersTable.FindStringSubmatch(statement); m != nil {
-		if changesRows.MatchString(keepsRows.ReplaceAllString(m[3], " ")) {
+		if changesRows.MatchString(keepsRows.ReplaceAllString(m[3], " ")) || dropsDuplicates.MatchString(statement) {
 			others = append([][]string{m}, exchangedWith.FindAllStringSubmatch(m[3], -1)...)
 		}
 	} else if m := replacesTables.FindStringSubmatch(statement); m != nil {

@@ -29,9 +29,10 @@ type definition struct {
 	File         uint32 // relfilenode
 	Columns      []definitionPart
 	Partitions   []definitionPart
+	Others       []definitionPart // the publication, its entry there, and the labels of its enums
 }
 
-// definitionPart is a column or a partition. Filled says that it came with values or rows.
+// definitionPart is a column by its number, or an object by its OID. Filled says that it came with values or rows.
 type definitionPart struct {
 	Number uint32
 	Text   string
@@ -41,15 +42,15 @@ type definitionPart struct {
 }
 
 // fingerprint is a checksum of the parts that a table had. Parts added later change it only if they are filled.
-type fingerprint struct{ lastColumn, lastPartition, sum, columnVersions, files uint32 }
+type fingerprint struct{ lastColumn, lastOID, sum, columnVersions, files uint32 }
 
 // changeSince returns what may have changed rows without events, or "".
 func (d definition) changeSince(f fingerprint) string {
-	rewritten := f.files != d.File^versions(d.Partitions, f.lastPartition)
+	rewritten := f.files != d.File^versions(d.Partitions, f.lastOID)
 	switch {
 	// ALTER COLUMN with USING can keep the type. It still alters the column and rewrites the files.
 	case f.sum != d.sum(f), rewritten && f.columnVersions != versions(d.Columns, f.lastColumn):
-		return "DDL has changed its name, columns, key or partitions"
+		return "DDL has changed its name, columns, key, partitions, enum labels or publication"
 	// With publish_via_partition_root, TRUNCATE of a partition is not published. VACUUM FULL looks the same.
 	case rewritten && len(d.Partitions) > 0:
 		return "a partition was truncated or rewritten"
@@ -76,7 +77,8 @@ func (d definition) sum(f fingerprint) uint32 {
 		}
 	}
 	add(d.Columns, f.lastColumn)
-	add(d.Partitions, f.lastPartition)
+	add(d.Partitions, f.lastOID)
+	add(d.Others, f.lastOID)
 	return crc32.ChecksumIEEE(text)
 }
 
@@ -84,11 +86,11 @@ func (d definition) fingerprint() (f fingerprint) {
 	for _, c := range d.Columns {
 		f.lastColumn = max(f.lastColumn, c.Number)
 	}
-	for _, p := range d.Partitions {
-		f.lastPartition = max(f.lastPartition, p.Number)
+	for _, p := range slices.Concat(d.Partitions, d.Others) {
+		f.lastOID = max(f.lastOID, p.Number)
 	}
 	f.sum = d.sum(f)
-	f.columnVersions, f.files = versions(d.Columns, f.lastColumn), d.File^versions(d.Partitions, f.lastPartition)
+	f.columnVersions, f.files = versions(d.Columns, f.lastColumn), d.File^versions(d.Partitions, f.lastOID)
 	return f
 }
 
@@ -112,7 +114,7 @@ func definitionsOf(offset connect.Position) definitions {
 		var oid uint32
 		var f fingerprint
 		_, err := fmt.Sscanf(entry+" ", fingerprintFormat,
-			&oid, &f.lastColumn, &f.lastPartition, &f.sum, &f.columnVersions, &f.files)
+			&oid, &f.lastColumn, &f.lastOID, &f.sum, &f.columnVersions, &f.files)
 		if err == nil {
 			d.of[oid] = f
 		}
@@ -129,7 +131,13 @@ const definitionsQuery = `SELECT c.oid, n.nspname, c.relname,
 	(SELECT jsonb_agg(jsonb_build_object('Number', p.relid::oid::int8, 'Filled', NOT i.xmin = t.xmin,
 		'Version', r.relfilenode::text) ORDER BY p.relid)
 		FROM pg_partition_tree(c.oid) p JOIN pg_inherits i ON i.inhrelid = p.relid
-		JOIN pg_class r ON r.oid = p.relid JOIN pg_type t ON t.oid = r.reltype WHERE c.relkind = 'p')
+		JOIN pg_class r ON r.oid = p.relid JOIN pg_type t ON t.oid = r.reltype WHERE c.relkind = 'p'),
+	(SELECT jsonb_agg(jsonb_build_object('Number', oid::int8, 'Text', enumlabel) ORDER BY oid) FROM (
+		SELECT e.oid, enumlabel FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+			JOIN pg_enum e ON enumtypid IN (t.oid, typelem, typbasetype) WHERE attrelid = c.oid AND attnum > 0
+		UNION SELECT r.oid, '' FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
+			WHERE prrelid = c.oid AND pubname = $3
+		UNION SELECT oid, concat(pubinsert, pubupdate, pubdelete) FROM pg_publication WHERE pubname = $3) o)
 	FROM unnest($1::text[], $2::text[]) w(schema, name) JOIN pg_namespace n ON n.nspname = w.schema
 	JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = w.name ORDER BY c.oid`
 
@@ -143,7 +151,7 @@ func (s *source) checkDefinitions(ctx context.Context) error {
 	for _, t := range tables {
 		schemas, names = append(schemas, t.schema), append(names, t.name)
 	}
-	rows, _ := s.db.Query(ctx, definitionsQuery, schemas, names)
+	rows, _ := s.db.Query(ctx, definitionsQuery, schemas, names, s.task.Config.Text("publication.name"))
 	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[definition])
 	if err != nil {
 		return explain(err)
@@ -158,7 +166,7 @@ func (s *source) checkDefinitions(ctx context.Context) error {
 		}
 		if len(all) <= fingerprintsMax {
 			now.text += fmt.Sprintf(fingerprintFormat,
-				d.OID, f.lastColumn, f.lastPartition, f.sum, f.columnVersions, f.files)
+				d.OID, f.lastColumn, f.lastOID, f.sum, f.columnVersions, f.files)
 		}
 	}
 	for _, oid := range slices.Sorted(maps.Keys(was.of)) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -129,6 +130,10 @@ func (v *verifier) sides(t connect.CapturedTable, r *connect.TableReport) (sourc
 	return source, target, nil
 }
 
+// reformatted matches the special types of PostgreSQL whose text in events is not the server's.
+var reformatted = regexp.MustCompile(`^(interval.*|bit.*|time .*|tstz.*|hstore|vector|halfvec|sparsevec|geometry|` +
+	`geography|point|line|lseg|box|path|polygon|circle)$`)
+
 // comparable reports whether equal values of two columns have the same canonical text.
 func (v *verifier) comparable(from, to *storedColumn) bool {
 	family := func(c *storedColumn) kind {
@@ -139,6 +144,8 @@ func (v *verifier) comparable(from, to *storedColumn) bool {
 	}
 	zone, other := cmp.Or(v.config["db.timezone"], "UTC"), cmp.Or(v.Connection["db.timezone"], "UTC")
 	switch {
+	case from.kind == 0 && to.kind == texts && !from.array && !to.array && v.source.dialect == postgres:
+		return !reformatted.MatchString(from.base)
 	case from.array || to.array || from.kind == 0:
 		return from.array == to.array && v.source.dialect == v.target.dialect &&
 			(from.base == to.base || from.kind == texts && to.kind == texts)

@@ -16,7 +16,8 @@
 //	response.offset=.events | last.id // $offset
 //	response.next=.links.next
 //
-// The source asks a URL every now and then, and makes records of JSON or JSON Lines. The expressions are jq. response.offset says what ${offset} is the next time, and is
+// The source asks a URL every now and then, and makes records of JSON, or of JSON Lines as one array.
+// The expressions are jq. response.offset says what ${offset} is the next time, and is
 // kept as the offset of the connector; response.next leads through pages, and what is ${offset} changes when the last one was read. Without response.offset every
 // answer is read as a whole, unless the server says by an ETag that it is the same. The login and the parameters of http.url are not kept with the offset: they
 // may be secrets, and may change while the source goes on where it is. Of the path a hash is kept: with another one the source begins anew.

@@ -190,14 +190,34 @@ func TestSQLSourceHonoursZeroDateTimeBehaviorAndQualifiedColumns(t *testing.T) {
 	}
 }
 
-func TestATruncatedPartitionIsReported(t *testing.T) {
-	d := serverOf(t, "postgres").create(t, `CREATE TABLE a (id int PRIMARY KEY) PARTITION BY LIST (id);
-		CREATE TABLE one PARTITION OF a DEFAULT; INSERT INTO a VALUES (1)`)
-	s := d.capture(connect.Config{"publish.via.partition.root": "true"})
-	must(t, s.drain())
-	s.crash()
-	d.run("TRUNCATE one")
-	if must(t, s.drain()); !strings.Contains(s.warnings.String(), "public.a: a partition was truncated") {
-		t.Errorf("the warnings are: %s", &s.warnings)
+func TestPostgresWarnsOfChangesWithoutEvents(t *testing.T) {
+	for statement, want := range map[string]string{
+		"TRUNCATE one":                                 "a partition was truncated",
+		"ALTER TYPE e RENAME VALUE 'x' TO 'y'":         "DDL has changed",
+		"ALTER TABLE b ALTER n TYPE int USING n * 2":   "DDL has changed",
+		"ALTER PUBLICATION p DROP TABLE b":             "DDL has changed",
+		"ALTER PUBLICATION p SET (publish = 'insert')": "DDL has changed",
+		"UPDATE b SET n = 2":                           "leaves the old key",
+		"ALTER TYPE e ADD VALUE 'z'":                   "",
+		"ALTER TABLE b ALTER n SET DEFAULT 1":          "",
+		"VACUUM FULL b":                                "",
+	} {
+		t.Run(statement, func(t *testing.T) {
+			d := serverOf(t, "postgres").create(t, `CREATE TYPE e AS ENUM ('x');
+				CREATE TABLE a (id int PRIMARY KEY, v e) PARTITION BY LIST (id);
+				CREATE TABLE one PARTITION OF a DEFAULT; INSERT INTO a VALUES (1);
+				CREATE TABLE b (id int PRIMARY KEY, n int); INSERT INTO b VALUES (1, 1)`)
+			s := d.capture(connect.Config{
+				"publish.via.partition.root": "true", "publication.autocreate.mode": "filtered",
+				"publication.name": "p", "message.key.columns": "public.b:n",
+			})
+			must(t, s.drain())
+			s.crash()
+			d.run(statement)
+			must(t, s.drain())
+			if got := s.warnings.String(); !strings.Contains(got, want) || want == "" && got != "" {
+				t.Errorf("the warnings are: %s", got)
+			}
+		})
 	}
 }
