@@ -148,6 +148,9 @@ func fractionDigits(text string) int {
 func forPostgres(c *storedColumn, value any) (any, error) {
 	switch v := value.(type) {
 	case time.Time:
+		if year := v.Year(); (c.kind == timestamps || c.kind == instants) && !c.array && year > 0 && year < 10000 {
+			return showing(v, time.UTC), nil
+		}
 		return calendarText(v, " 15:04:05.999999999+00"), nil
 	case []any:
 		return jsonText(v)

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"errors"
+	"log/slog"
 	"regexp"
 	"strings"
 	"testing"
@@ -76,6 +77,7 @@ func FuzzStatements(f *testing.F) {
 			table.columns = append(table.columns, &storedColumn{name: name, kind: kind(keys / 4), scale: 2})
 		}
 		m := &mapper{
+			log:    slog.New(slog.DiscardHandler),
 			tables: &tables{dialect: d, known: map[string]*storedTable{topic: table}, written: map[string][]string{}},
 			naming: naming{format: "${topic}"}, fitter: fitter{dialect: d, zone: time.UTC}, mode: upsert,
 			pkMode: []string{"record_key", "record_value", "kafka", "record_key"}[keys%4], deletes: true,

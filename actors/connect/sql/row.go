@@ -258,6 +258,9 @@ func (m *mapper) newLayout(table string, stored []*storedColumn, fields []field,
 			l.columns, names = append(l.columns, m.dialect.quoted(c.name)), append(names, c.name)
 			l.stored, l.fields = append(l.stored, c), append(l.fields, fields[i])
 		}
+		if c.kind == binaries && !c.array && fields[i].schema.Type == connect.TypeString {
+			connect.Warn(m.log, "the binary column %s of %s gets text: base64 and hex are not decoded", c.name, table)
+		}
 		l.loose = l.loose || i < keys && c.inexact
 	}
 	l.shape = l.table + " " + strings.Join(l.columns, " ")
