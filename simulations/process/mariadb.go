@@ -3,6 +3,7 @@ package process
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -58,6 +59,11 @@ func makeServer(program, addr string, settings map[string]string, installer stri
 	}
 	m := &MariaDB{Addr: addr, Log: filepath.Join(dir, "log"), program: program, dir: dir, settings: Properties(settings)}
 	os.Chmod(dir, 0o755) // the server of root runs as another user
+	// A starting server deletes every temporary table in its tmpdir, so servers must not share one.
+	if err := errors.Join(os.Mkdir(m.tmpdir(), 0o777), os.Chmod(m.tmpdir(), 0o777)); err != nil {
+		return nil, err
+	}
+	m.settings, args = append(m.settings, "tmpdir="+m.tmpdir()), append(args, "--tmpdir="+m.tmpdir())
 	install := exec.Command(installer, m.as(append([]string{"--no-defaults", "--datadir=" + m.Data()}, args...)...)...)
 	if out, failed := install.CombinedOutput(); failed != nil {
 		err = fmt.Errorf("making a database directory: %w\n%s", failed, out)
@@ -74,6 +80,8 @@ func makeServer(program, addr string, settings map[string]string, installer stri
 
 // Data is the directory with its tables and its log.
 func (m *MariaDB) Data() string { return filepath.Join(m.dir, "data") }
+
+func (m *MariaDB) tmpdir() string { return filepath.Join(m.dir, "tmp") }
 
 // as has the server run as the user that the package made for it, since it refuses to run as root.
 func (m *MariaDB) as(args ...string) []string {
