@@ -2,11 +2,13 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/url"
 	"slices"
 
 	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
@@ -35,7 +37,9 @@ func capture(ctx context.Context, config connect.Config) (c connect.Capture, err
 		err = s.reconnect(ctx)
 	}
 	if s.publication.viaRoot = config.Bool("publish.via.partition.root"); err == nil && streams(config) {
-		err = s.loadPublication(ctx)
+		if err = s.loadPublication(ctx); errors.Is(err, pgx.ErrNoRows) {
+			err = nil // the task has yet to create it
+		}
 	}
 	if err != nil {
 		return c, err
