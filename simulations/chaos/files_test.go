@@ -39,7 +39,7 @@ func TestRecoveryFromAnyDamagedFile(t *testing.T) {
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			t.Parallel()
-			part.run(startRecoveryCluster(t, 29100+10*i))
+			part.run(startRecoveryCluster(t, 25100+10*i))
 		})
 	}
 }

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	runbookPort = 29020
+	runbookPort = 25020
 	affected    = 2 // index of the broker that each event hits
 )
 
