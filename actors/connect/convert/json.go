@@ -16,12 +16,11 @@ var jsonPlugin = connect.ConverterPlugin{
 		{Name: "decimal.format", Type: connect.Text, Default: "BASE64", Valid: decimalFormat, Importance: connect.Low,
 			Doc: "How decimal numbers are written: BASE64, their bytes, or NUMERIC, a JSON number. Both are read."},
 		{Name: "replace.null.with.default", Type: connect.Boolean, Default: "true", Importance: connect.Low, Doc: "Have the default of a schema instead of null."},
+		{Name: "replace.missing.with.default", Type: connect.Boolean, Default: "false", Importance: connect.Low,
+			Doc: "With replace.null.with.default=false, still use the default for missing and for required fields."},
 		{Name: "schema.content", Type: connect.Text, Importance: connect.High,
 			Doc: "A schema in JSON for everything that is read, which then is without an envelope; only with schemas.enable. Source: KIP-1054."},
 	},
-	Keys: connect.Classify(connect.KeyImplemented,
-		"With replace.null.with.default=false, true still uses the default for missing and for required fields.",
-		"replace.missing.with.default"),
 	New: func(config connect.Config, _ bool) (connect.Converter, error) { return newJSON(config) },
 }
 

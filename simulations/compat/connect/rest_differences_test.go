@@ -59,6 +59,8 @@ var otherSettings = map[string]string{
 	"restart.limit":          "likewise",
 	"transforms.u.negate":    "what every transform has is known without its class",
 	"transforms.u.predicate": "likewise",
+
+	"replace.missing.with.default": "troupe's own setting; it is off by default",
 }
 
 // otherwise are settings that are described or checked in another way, by what their names end in.
