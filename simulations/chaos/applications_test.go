@@ -70,6 +70,11 @@ func TestApplicationsHearNothing(t *testing.T) {
 		}
 		t.Logf("%s, node %d: %d records and %d transactions so far", strike.Name, node+1, a.count("record"), a.count("transaction"))
 	}
+	// As before the other kills, let clients connect to the new leaders. With any broker, franz-go does not retry
+	// when a connection ends before its first response (see kgo.AlwaysRetryEOF).
+	if err := sleep(ctx, 2*time.Second); err != nil {
+		t.Fatal(err)
+	}
 	for node := range c.Brokers {
 		c.Kill(node)
 	}
