@@ -74,7 +74,7 @@
 //   - The rules (lane, history, crew, isolation, partitioner, sequence) send nothing and wait for nothing, and are tested as such.
 //
 // Not done: regular expressions as subscriptions, compression, commits with metadata. A Reader knows no leader epochs: where a log has lost
-// records that it read, it passes over those written in their place (docs/promises.md).
+// records that it read, it passes over those written in their place (docs/guarantees.md).
 //
 // Source: KIP-848, KIP-98, KIP-447, KIP-890; TransactionManager, ConsumerMembershipManager, CompletedFetch, BuiltInPartitioner, RecordAccumulator of Kafka 4.3.
 package client

@@ -99,7 +99,7 @@ func (v *volume) fill(t *testing.T, name string, size int) {
 
 // TestFullDisk: a full disk refuses what does not fit with an error and keeps everything acknowledged; the broker serves readers on, and
 // writes again once there is space. It restarts from its reserve; without one it cannot vote, says so, waits, and
-// serves as soon as there is space. docs/promises.md, "Damage".
+// serves as soon as there is space. docs/guarantees.md, "Damage".
 func TestFullDisk(t *testing.T) {
 	v := newVolume(t, fullSize)
 	out := filepath.Join(t.TempDir(), "out")

@@ -37,7 +37,7 @@ var expectedDifferences = []expectedDifference{
 	{"AlterConfigs/twice|Produce/null-records|AddPartitionsToTxn/by-broker-(nothing|with-empty-Transactions)", ".*", "Apache Kafka never answers", false, false},
 	{"AlterClientQuotas/not-an-ip", `.*\.ErrorMessage`, "troupe takes addresses, and no names of hosts", false, false},
 	{"DescribeQuorum/plain", ".*Listeners.*", "every broker is a controller, and is asked by the listener of its clients", true, false},
-	{"Metadata/(unknown|auto-creation)", ".*", "a topic that the request makes is there when it is answered (docs/promises.md)", false, false},
+	{"Metadata/(unknown|auto-creation)", ".*", "a topic that the request makes is there when it is answered (docs/guarantees.md)", false, false},
 	{"Metadata/.*id.*", "Metadata (Brokers|ClusterID|ControllerID|ErrorCode|Topics).*", "Apache Kafka sends no brokers with what it refuses as a whole; troupe refuses the row", false, false},
 	{"CreateTopics/validate-only", `CreateTopics Topics\[q.*new.*`, "what is not made has no id", false, false},
 	{"DeleteTopics/id-beside-name", ".*", "a row for every row of the request, where Apache Kafka has one for the topic", false, false},
