@@ -111,7 +111,7 @@ test-full: integration quick suites sim race  ## the rest: simulator seeds, othe
 
 integration: bin/troupe $(lastword $(RELEASES))  ## broker processes, databases, other clients, rolling upgrade
 	OLDER='$(lastword $(RELEASES))' $(TESTRUN) -full -- $(TESTFLAGS) $(INTEGRATION)
-	$(TESTRUN) -full -- $(TESTFLAGS) -tags noconnect -run Noconnect ./cmd/troupe
+	$(TESTRUN) -full -- $(TESTFLAGS) -tags noconnect -run Noconnect ./cmd/cli
 
 race:  ## tests under the race detector, with the assertions that are too expensive for production
 	@$(TESTRUN) -full -- $(TESTFLAGS) $(RACEFLAGS) $(RACE)

@@ -1,28 +1,9 @@
+// Command troupe is a Kafka-compatible broker, its command line and its tools in one binary. See package cli.
 package main
 
-import (
-	"context"
-	"os"
-	"os/signal"
-	"syscall"
-)
+import "github.com/troupe-broker/troupe/cmd/cli"
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	code := run(ctx, hostTerminal(), os.Args[1:])
-	stop()
-	os.Exit(code)
-}
+// The Makefile sets these with -ldflags -X.
+var version, commit string
 
-// run executes one command line and returns its exit code.
-func run(ctx context.Context, t terminal, args []string) int {
-	t.interrupted = ctx.Done()
-	a := &app{terminal: t}
-	root := a.command()
-	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
-	if err != nil {
-		a.report(ctx, err)
-	}
-	return exitCode(ctx, err)
-}
+func main() { cli.Main(cli.Options{Version: version, Commit: commit}) }

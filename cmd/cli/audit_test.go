@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/cluster/audit"
+	"github.com/troupe-broker/troupe/cluster/config"
+)
+
+func TestAuditVerify(t *testing.T) {
+	dir := t.TempDir()
+	fsys, err := osenv.New().OpenFS(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fsys.Close()
+	trail, _, err := audit.Open(fsys, 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := time.Unix(1, 0)
+	if err := trail.Append(audit.Entry{Time: now, Event: "a"}, audit.Entry{Time: now, Event: "b"}); err != nil {
+		t.Fatal(err)
+	}
+	if err := trail.Close(); err != nil {
+		t.Fatal(err)
+	}
+	out, _, code := within(t, time.Second, "", "audit verify "+dir)
+	_, head, _ := strings.Cut(out, "head")
+	head = strings.Fields(head)[0]
+	if code != 0 || !strings.Contains(out, "1 to 2, in 1 file") || !strings.HasPrefix(head, "2:") {
+		t.Fatalf("exit %d, %q", code, out)
+	}
+	file := filepath.Join(dir, "00000000000000000001.jsonl")
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first := raw[:strings.IndexByte(string(raw), '\n')+1]
+	for _, c := range []struct {
+		args, says string
+		content    []byte
+		exit       int
+	}{
+		{dir + " --head " + head, "No entry was changed", raw, 0},
+		{dir, "No entry was changed", first, 0},
+		{dir + " --head " + head, "the end of the trail was cut off", first, exitUnhealthy},
+		{dir, "line 1: entry 2 stands where 1 belongs", raw[len(first):], exitUnhealthy},
+		{dir + " --head 2", "the hash has 64 digits", raw, exitUsage},
+		{dir + " --head " + head + "0", "the hash has 64 digits", raw, exitUsage},
+		{dir + " --head abc", "begins with the number", raw, exitUsage},
+		{dir + "/nowhere", "does not exist", raw, exitNotFound},
+	} {
+		if err := os.WriteFile(file, c.content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if out, said, code := within(t, time.Second, "", "audit verify "+c.args); code != c.exit || !strings.Contains(out+said, c.says) {
+			t.Errorf("%s: exit %d, %q, %q", c.args, code, out, said)
+		}
+	}
+}
+
+// Every node copies its trail to the topic, whoever leads that and whatever the ACLs say; what somebody else writes there is found out.
+func TestTheTrailsOfAllNodesAreInATopic(t *testing.T) {
+	addrs, _ := threeNodes(t, 24900, func() []string {
+		return []string{"--set", "audit.dir=" + t.TempDir(), "--set", "audit.topic=audit", "--set", "super.users=User:ANONYMOUS", "--set", "authorizer.class.name=" + config.StandardAuthorizer}
+	})
+	for _, node := range []string{"1", "2", "3"} {
+		for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+			out, errs, code := execute(t, addrs[0], "audit verify audit --node "+node)
+			if code == 0 && strings.Contains(out, "in the topic audit") {
+				break
+			}
+			if code == exitUnhealthy || time.Now().After(end) {
+				t.Fatalf("node %s: exit %d: %s%s", node, code, out, errs)
+			}
+		}
+	}
+	if _, errs, code := execute(t, addrs[0], "audit verify audit --node 4"); code != exitNotFound {
+		t.Errorf("a node that is not there: exit %d: %s", code, errs)
+	}
+	if err := kafkaAt(t, addrs[0]).ProduceSync(t.Context(), &kgo.Record{Topic: "audit", Key: []byte("2"), Value: []byte(`{"event":"nothing happened"}`)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	if _, errs, code := execute(t, addrs[0], "audit verify audit --node 2"); code != exitUnhealthy {
+		t.Errorf("a forged entry: exit %d: %s", code, errs)
+	}
+}
+
+func kafkaAt(t *testing.T, addr string) *kgo.Client {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(addr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cl.Close)
+	return cl
+}

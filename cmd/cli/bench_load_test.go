@@ -1,0 +1,28 @@
+package cli
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestABenchThatIsNotServedEnds(t *testing.T) {
+	cluster := fakeCluster(t, 25778, "fake")
+	cluster.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		resp := req.ResponseKind().(*kmsg.ProduceResponse)
+		for _, sent := range req.(*kmsg.ProduceRequest).Topics {
+			topic := kmsg.ProduceResponseTopic{Topic: sent.Topic, TopicID: sent.TopicID}
+			for _, p := range sent.Partitions {
+				topic.Partitions = append(topic.Partitions, kmsg.ProduceResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.NotEnoughReplicas.Code})
+			}
+			resp.Topics = append(resp.Topics, topic)
+		}
+		return resp, nil, true
+	})
+	if out, errs, code := within(t, 20*time.Second, "", "bench produce t --size 1 --duration 1s --timeout 2s -b 127.0.0.1:25778"); code == 0 {
+		t.Errorf("exit %d\n%s%s", code, out, errs)
+	}
+}

@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/transport/ssl/authority"
+)
+
+func (a *app) cert() *cobra.Command {
+	return noun("cert", "Make certificates for brokers and clients", a.certInit(), a.certIssue())
+}
+
+// certRow is a certificate that was made.
+type certRow struct {
+	File    string    `json:"file"`
+	Name    string    `json:"name" doc:"of its subject"`
+	Hosts   []string  `json:"hosts" doc:"for which it is; none for a client's"`
+	Expires time.Time `json:"expires"`
+}
+
+func (r certRow) table() [][]string {
+	return [][]string{{"FILE", "NAME", "HOSTS", "EXPIRES"}, {r.File, r.Name, orDash(strings.Join(r.Hosts, ",")), r.Expires.Format(time.DateOnly)}}
+}
+
+func certOf(file string, c *authority.Issued) certRow {
+	out := certRow{File: file, Name: c.Leaf.Subject.CommonName, Hosts: c.Leaf.DNSNames, Expires: c.Leaf.NotAfter}
+	for _, ip := range c.Leaf.IPAddresses {
+		out.Hosts = append(out.Hosts, ip.String())
+	}
+	return out
+}
+
+func (a *app) certInit() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "init DIR", Short: "Make what the nodes of a secure cluster share", Args: argCount(1, 1, "a directory, which need not exist"),
+		Long: "Make an authority, the secret between nodes and the first user's password, once for a cluster. Copied to the directory secure of each node's data\n" +
+			"it has 'troupe start --secure' do the rest. A broker without peer.listeners makes it by itself.",
+		Example: "  troupe cert init secure\n  for host in a b c; do scp -r secure $host:/var/lib/troupe/data/; done",
+	}
+	return prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
+		file := filepath.Join(args[0], authorityFile)
+		if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
+			return r, &problem{what: "there is an authority already", why: file, next: "copy the directory to the other nodes", cause: err}
+		}
+		if err := makeAuthority(args[0]); err != nil {
+			return r, err
+		}
+		s := &secured{dir: args[0]}
+		if err := s.read(); err != nil {
+			return r, err
+		}
+		return certOf(file, s.ca), nil
+	})
+}
+
+func (a *app) certIssue() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "issue NAME", Short: "Sign a certificate with the authority of a cluster", Args: argCount(1, 1, "a name for the subject, such as that of a client"),
+		Long: "Make a certificate with its key, signed by the authority in a directory secure, and write both into one PEM file. A client that shows it at a listener\n" +
+			"with ssl.client.auth=required is User:CN=NAME.",
+		Example: "  troupe cert issue billing --dir /var/lib/troupe/data/secure\n  troupe cert issue proxy --dir secure --host kafka.example.com --out proxy.pem",
+	}
+	f := cmd.Flags()
+	dir, out := f.String("dir", "secure", "`DIR` of the authority"), f.String("out", "", "`FILE` to write; NAME.pem if empty")
+	hosts := f.StringSlice("host", nil, "a name or address that the certificate is for, if it is a server's; may be repeated")
+	return prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
+		s := &secured{dir: *dir}
+		if err := s.read(); err != nil {
+			return r, &problem{what: "there is no authority", why: err.Error(), next: "--dir DIR, the directory secure of a broker's data", exit: exitNotFound, cause: err}
+		}
+		file := *out
+		if file == "" {
+			file = filepath.Base(args[0]) + ".pem"
+		}
+		if text, err := os.ReadFile(file); err == nil {
+			if had, err := authority.Read(text, text); err != nil || had.Leaf.Subject.CommonName != args[0] {
+				return r, usage("another --out FILE", "%s is there, and is no earlier certificate of %s", file, args[0])
+			}
+		}
+		made, err := s.ca.Issue(args[0], *hosts, time.Now())
+		if err == nil {
+			err = writeIssued(file, made)
+		}
+		if err != nil {
+			return r, err
+		}
+		return certOf(file, made), nil
+	})
+}
+
+// writeIssued puts a certificate and its key in the place of a file, which only its owner can read.
+func writeIssued(file string, c *authority.Issued) error {
+	private, err := c.Private()
+	if err != nil {
+		return err
+	}
+	if err := writeSecret(file+".new", append(c.Chain(), private...)); err != nil {
+		return err
+	}
+	return os.Rename(file+".new", file)
+}
+
+// writeSecret makes a file that only its owner can read. One that is there would keep its owner and its rights, and may be a link.
+func writeSecret(file string, text []byte) error {
+	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	return errors.Join(err, f.Close())
+}

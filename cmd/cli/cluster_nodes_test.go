@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// threeNodes are nodes that founded a cluster by the flags of start; node i listens for clients at port+i, and stops[i-1] ends it.
+func threeNodes(t *testing.T, port int, more ...func() []string) (addrs []string, stops []func() int) {
+	t.Helper()
+	var join []string
+	for i := range 3 {
+		join = append(join, fmt.Sprintf("127.0.0.1:%d", port+10+i))
+	}
+	var servers []*screen
+	for i := range 3 {
+		addrs = append(addrs, fmt.Sprintf("127.0.0.1:%d", port+i))
+		args := []string{"start", "--set", fmt.Sprintf("node.id=%d", i+1), "--set", "listeners=PLAINTEXT://" + addrs[i], "--set", "peer.listeners=" + join[i],
+			"--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=", "--join", strings.Join(join, ","), "--bootstrap-expect", "3"}
+		for _, own := range more {
+			args = append(args, own()...)
+		}
+		s, stop := startServer(t, args...)
+		servers, stops = append(servers, s), append(stops, stop)
+	}
+	for _, s := range servers {
+		s.waitFor(t, `"ready"`)
+	}
+	return addrs, stops
+}
+
+// Every node tells the same of the cluster; one that stops is fenced, leads nobody and can be forgotten, and one that runs cannot.
+func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
+	addrs, stops := threeNodes(t, 22220)
+	if _, errs, code := execute(t, addrs[0], "topic create t -p 6"); code != 0 {
+		t.Fatal(errs)
+	}
+	var first clusterInfo
+	for i, addr := range addrs {
+		var info clusterInfo
+		if errs, code := runJSON(t, addr, "cluster info", &info); code != 0 || info.Nodes != 3 || info.Partitions != 6 || info.Controller < 1 || info.ClusterID == "" {
+			t.Errorf("node %d: exit %d: %s%+v", i+1, code, errs, info)
+		}
+		if first = info; i > 0 && first != info {
+			t.Errorf("one node says %+v, another %+v", first, info)
+		}
+		var q clusterQuorum
+		if errs, code := runJSON(t, addr, "cluster quorum", &q); code != 0 || len(q.Members) != 3 || q.Leader != info.Controller ||
+			slices.ContainsFunc(q.Members, func(m quorumMember) bool { return m.Behind == nil || m.Heard == nil }) {
+			t.Errorf("node %d: exit %d: %s%+v", i+1, code, errs, q)
+		}
+	}
+	if _, errs, code := execute(t, addrs[0], "cluster remove-node 3 --yes"); code != exitFailed || !strings.Contains(errs, "alive") {
+		t.Errorf("a node that runs: exit %d: %s", code, errs)
+	}
+	stops[2]()
+	var nodes clusterNodes
+	for end := time.Now().Add(time.Minute); len(nodes) != 3 || nodes[2].State != nodeFenced; time.Sleep(20 * time.Millisecond) {
+		if errs, code := runJSON(t, addrs[0], "cluster nodes", &nodes); code != 0 || time.Now().After(end) {
+			t.Fatalf("exit %d: %s%+v", code, errs, nodes)
+		}
+	}
+	if nodes[0].State != nodeReady || nodes[2].Leads != 0 || nodes[2].Replicas == 0 {
+		t.Errorf("%+v", nodes)
+	}
+	if out, _, code := execute(t, addrs[0], "doctor"); code != exitUnhealthy || !strings.Contains(out, "node 3") || !strings.Contains(out, "fenced") {
+		t.Errorf("doctor: exit %d\n%s", code, out)
+	}
+	for _, step := range []struct {
+		args string
+		exit int
+		says string
+	}{
+		{"3", exitUsage, "that only it has cannot be read any more"}, {"3 --dry-run", 0, "would be removed"}, {"3 --yes", 0, "removed"}, {"3 --yes", exitNotFound, "no node 3"},
+	} {
+		if out, errs, code := execute(t, addrs[1], "cluster remove-node "+step.args); code != step.exit || !strings.Contains(out+errs, step.says) {
+			t.Errorf("remove-node %s: exit %d\n%s%s", step.args, code, out, errs)
+		}
+	}
+}

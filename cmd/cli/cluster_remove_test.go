@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestANodeIsSaidToBeRemovedIfItIs(t *testing.T) {
+	const addr = "127.0.0.1:25616"
+	cluster := fakeCluster(t, 25616, "fake") // which unregisters nobody
+	cluster.ControlKey(int16(kmsg.DescribeCluster), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		resp := req.ResponseKind().(*kmsg.DescribeClusterResponse)
+		resp.Brokers = []kmsg.DescribeClusterResponseBroker{{Host: "127.0.0.1", Port: 25616}, {NodeID: 5, IsFenced: true}}
+		return resp, nil, true
+	})
+	if out, errs, code := execute(t, addr, "cluster remove-node 5 --yes"); code != exitFailed || out != "" {
+		t.Errorf("one that stays: exit %d\n%s%s", code, out, errs)
+	}
+	if out, errs, code := execute(t, addr, "cluster remove-node 0 --dry-run"); code != exitFailed || out != "" || !strings.Contains(errs, "alive") {
+		t.Errorf("one that is alive: exit %d\n%s%s", code, out, errs)
+	}
+}

@@ -1,0 +1,27 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/cluster/config"
+)
+
+func TestAnUpgradeThatIsRefusedHasNoResult(t *testing.T) {
+	const addr = "127.0.0.1:25617"
+	dir := t.TempDir()
+	begin := func(more ...string) (stop func() int) {
+		s, stop := startServer(t, append([]string{"start", "--set", "listeners=PLAINTEXT://" + addr, "--set", "log.dirs=" + dir, "--set", "http.listener=",
+			"--set", "authorizer.class.name=" + config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=true"}, more...)...)
+		s.waitFor(t, `"msg":"ready"`)
+		return stop
+	}
+	begin()()
+	begin("--set", "unstable.feature.versions.enable=true")
+	if _, errs, code := execute(t, addr, "acl allow * describe cluster"); code != 0 { // and nothing else
+		t.Fatal(errs)
+	}
+	if out, errs, code := execute(t, addr, "cluster upgrade"); code != exitAuth || strings.Contains(out, levelIsNewest) {
+		t.Errorf("exit %d\n%s%s", code, out, errs)
+	}
+}

@@ -1,0 +1,39 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestALevelIsFinalisedOnce(t *testing.T) {
+	const addr = "127.0.0.1:23019"
+	dir := t.TempDir()
+	begin := func(unstable string) (*screen, func() int) {
+		return startServer(t, "start", "--set", "listeners=PLAINTEXT://"+addr, "--set", "log.dirs="+dir, "--set", "http.listener=", "--set", "unstable.feature.versions.enable="+unstable)
+	}
+	upgraded := func(flags string, level int16, result string) {
+		t.Helper()
+		var u upgrade
+		if errs, code := runJSON(t, addr, "cluster upgrade"+flags, &u); code != 0 || u.Level != level || u.Result != result || len(u.Nodes) != 1 || u.Nodes[0].Build != version {
+			t.Fatalf("exit %d: %s%+v", code, errs, u)
+		}
+	}
+	s, stop := begin("false")
+	s.waitFor(t, "ready")
+	upgraded("", 3, levelIsNewest)
+	stop()
+	s, stop = begin("true")
+	s.waitFor(t, "ready")
+	upgraded(" --dry-run", 3, levelWouldBe)
+	upgraded("", 4, levelFinalised)
+	upgraded("", 4, levelIsNewest)
+	if out, errs, code := execute(t, addr, "cluster upgrade"); code != 0 || !strings.Contains(out, "up to 4") {
+		t.Errorf("exit %d: %s%s", code, out, errs)
+	}
+	stop()
+	s, stop = begin("false")
+	s.waitFor(t, "the cluster has finalised troupe.version 4")
+	if code := stop(); code == 0 {
+		t.Error("a build that does not know the cluster's level ended as if all were well")
+	}
+}

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// awaitOutput repeats a command until it has the exit code and prints all the texts. Spacing is ignored.
+func awaitOutput(t *testing.T, addr, line string, exit int, texts ...string) {
+	t.Helper()
+	for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+		out, errs, code := execute(t, addr, line)
+		ok := code == exit
+		for _, text := range texts {
+			ok = ok && strings.Contains(strings.Join(strings.Fields(out+errs), " "), text)
+		}
+		if ok {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("%s: exit %d, want %d and %q\n%s%s", line, code, exit, texts, out, errs)
+		}
+	}
+}
+
+func TestCommandsFollowTheLossOfANode(t *testing.T) {
+	manual := func() []string { return []string{"--set", "auto.replica.rebalance.enable=false"} }
+	addrs, stops := threeNodes(t, 28500, manual)
+	expect := func(line string, exit int, texts ...string) {
+		t.Helper()
+		awaitOutput(t, addrs[2]+","+addrs[0], line, exit, texts...)
+	}
+	for topic, replicas := range map[string]string{"t": "3,1,2", "pair": "3,1", "single": "3"} {
+		expect("topic create "+topic+" --replication 1", 0)
+		expect("topic reassign "+topic+" --replicas "+replicas, 0)
+	}
+	fill(t, addrs[0], 20, 0)
+	expect("topic trim t --to 5 --yes", 0)
+	expect("cluster verify t -o json", 0, `"replicas": 3`, `"findings": []`)
+	expect("cluster verify nothing", exitNotFound)
+	expect("cluster health", 0, "warn redundancy replication factor 1 in 1 topic: single")
+
+	stops[2]()
+	expect("cluster remove-node 3 --yes", 0)
+	expect("cluster verify t", exitUnhealthy, "t 0 3 from 0 unreadable", "1 fault")
+	expect("cluster health", exitUnhealthy, "node 3 is still assigned 2 partitions", "no replica is left of 1",
+		"--unclean --dry-run", "not well: 2 findings")
+	expect("topic elect --unclean --dry-run", 0, "no replica is available")
+	expect("cluster decommission 3", exitFailed, "no other node is free")
+	expect("cluster rebalance --dry-run", 0, "pair 0 3,1", "cannot move")
+	expect("topic reassign t --replication 2", 0, "t 0 3,1,2 1,2")
+
+	moved := make(chan int, 1)
+	go func() { // waits for the election, as the advice of cluster health says
+		_, _, code := execute(t, addrs[0], "topic reassign single --replicas 1")
+		moved <- code
+	}()
+	expect("topic elect --unclean --dry-run", 0, "would be led by node 1", "single 0 1 - 0 nothing (new leader)",
+		"single 0 3 - unavailable any records from offset 0 on")
+	expect("topic elect single --unclean --yes", 0)
+	if code := <-moved; code != 0 {
+		t.Errorf("topic reassign: exit %d", code)
+	}
+	expect("cluster decommission 3", 0, "pair 0 3,1", "3 removed")
+	expect("cluster verify", 0, "5 replicas")
+}
+
+func TestUncleanCandidatesRankByEpochThenLogEnd(t *testing.T) {
+	log := func(epoch int32, end int64) electionCandidate {
+		return electionCandidate{LastEpoch: epoch, LogEnd: end}
+	}
+	ascending := []electionCandidate{log(-1, -1), log(-1, 0), log(1, 10), log(1, 1000), log(2, 20), log(-1, 2000)}
+	for i, better := range ascending[1:] {
+		if compareCandidates(ascending[i], better) >= 0 {
+			t.Errorf("%+v does not beat %+v", better, ascending[i])
+		}
+	}
+}
+
+func TestAFrozenBootstrapBrokerIsSkipped(t *testing.T) {
+	frozen, err := net.Listen("tcp", "127.0.0.1:28520")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = frozen.Close() }()
+	fakeCluster(t, 28521, "one")
+	if _, errs, code := execute(t, "127.0.0.1:28520,127.0.0.1:28521", "topic list"); code != 0 {
+		t.Errorf("exit %d: %s", code, errs)
+	}
+}
+
+func TestHealthWaitsForAPort(t *testing.T) {
+	began := time.Now()
+	_, errs, code := execute(t, "127.0.0.1:28522", "cluster health --wait 50ms")
+	if code != exitFailed || time.Since(began) < 50*time.Millisecond {
+		t.Errorf("exit %d after %v: %s", code, time.Since(began), errs)
+	}
+}
+
+func TestAnEndedTransactionIsNotOpen(t *testing.T) {
+	for state, open := range map[string]bool{"Ongoing": true, "PrepareAbort": true, "CompleteCommit": false} {
+		says := transactionReasons(viewOf(kadm.DescribedTransaction{State: state, StartTimestamp: 1}, noon()))[0].Says
+		if strings.Contains(says, "no transaction open") == open {
+			t.Errorf("%s: %s", state, says)
+		}
+	}
+}

@@ -1,0 +1,259 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
+)
+
+const (
+	defaultWorker = "127.0.0.1:8083"
+	// workerAnswerMax bounds what is read of an answer, in bytes.
+	workerAnswerMax = 64 << 20
+)
+
+// workerClient asks a worker of Kafka Connect, ours or another, by its REST interface.
+type workerClient struct {
+	app *app
+	url string // as the user gave it, or its default
+	// besideBrokers: the flags of TLS are given for brokers, so that they do not say what a worker speaks.
+	besideBrokers bool
+}
+
+// toWorker gives a command the flag that says which worker it is about.
+func (a *app) toWorker(cmd *cobra.Command) *workerClient {
+	w := &workerClient{app: a}
+	cmd.Flags().StringVar(&w.url, "worker", "", "REST interface of a worker, `HOST:PORT` or a URL (default $TROUPE_CONNECT, or "+defaultWorker+")")
+	return w
+}
+
+func (w *workerClient) base() string {
+	base := cmp.Or(w.url, w.app.getenv("TROUPE_CONNECT"), defaultWorker)
+	switch {
+	case strings.Contains(base, "://"):
+	case w.app.tls.wanted() && !w.besideBrokers:
+		base = "https://" + base
+	default:
+		base = "http://" + base
+	}
+	return strings.TrimSuffix(base, "/")
+}
+
+// ask sends a request whose body is sent as JSON, unless it is nil, and takes its answer into got, unless that is nil. Parts of the path are escaped.
+func (w *workerClient) ask(ctx context.Context, method string, path []string, query string, sent, got any) error {
+	if err := w.app.askPassword(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.app.timeout)
+	defer cancel()
+	response, err := w.send(ctx, method, path, query, sent)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	answer, err := io.ReadAll(io.LimitReader(response.Body, workerAnswerMax))
+	switch {
+	case err != nil:
+		return w.unreachable(err)
+	case response.StatusCode >= http.StatusBadRequest:
+		return w.refusal(response.StatusCode, answer)
+	case got == nil:
+		return nil
+	case unmarshal(answer, got) != nil:
+		return w.noWorker()
+	}
+	return nil
+}
+
+// send returns the response to a request, whatever its status.
+func (w *workerClient) send(
+	ctx context.Context, method string, path []string, query string, sent any,
+) (*http.Response, error) {
+	at := w.base()
+	for _, part := range path {
+		at += "/" + url.PathEscape(part)
+	}
+	var body io.Reader
+	if sent != nil {
+		text, err := json.Marshal(sent)
+		if err != nil {
+			return nil, err
+		}
+		body = bytes.NewReader(text)
+	}
+	request, err := http.NewRequestWithContext(ctx, method, at+query, body)
+	if err != nil {
+		return nil, usage("--worker HOST:PORT", "bad address of a worker: %s", innermost(err))
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if err := w.logIn(request); err != nil {
+		return nil, err
+	}
+	client := http.DefaultClient
+	if request.URL.Scheme == "https" {
+		secure, err := w.app.tls.config()
+		if err != nil {
+			return nil, err
+		}
+		client = &http.Client{Transport: &http.Transport{TLSClientConfig: secure(), DisableKeepAlives: true}}
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return nil, w.unreachable(err)
+	}
+	return response, nil
+}
+
+// logIn says who asks, unless the address does.
+func (w *workerClient) logIn(request *http.Request) error {
+	if w.app.sasl.user == "" {
+		return nil
+	}
+	password, err := w.app.sasl.secret(w.app.getenv)
+	request.SetBasicAuth(w.app.sasl.user, password)
+	return err
+}
+
+// named reports whether somebody has said where a worker is.
+func (w *workerClient) named() bool { return w.url+w.app.getenv("TROUPE_CONNECT") != "" }
+
+// shown is the address for people.
+func (w *workerClient) shown() string { return secret.Masked(w.base()) }
+
+// unmarshal leaves numbers as they are written, so that none loses digits.
+func unmarshal(text []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	return decoder.Decode(into)
+}
+
+// unreachable says why there was no answer.
+func (w *workerClient) unreachable(err error) error {
+	at := w.shown()
+	switch {
+	case errors.Is(err, context.Canceled):
+		return err
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return &problem{what: "cannot reach a worker at " + at, why: "connection refused", next: "is one running? start one with: troupe connect; or name it with --worker HOST:PORT", cause: err}
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return &problem{what: at + " shows a certificate nobody here vouches for", next: "give its authority with --tls-ca FILE", cause: err}
+	case strings.Contains(err.Error(), "remote error: tls"):
+		return &problem{what: at + " turns this client away", why: innermost(err), next: "show it a certificate whose authority it trusts: --tls-cert FILE", cause: err}
+	case isTimeout(err):
+		return &problem{what: "no answer from " + at, why: "it takes longer than --timeout " + w.app.timeout.String(), next: "a longer --timeout", exit: exitTimeout, cause: err}
+	case strings.Contains(err.Error(), "malformed HTTP"), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		return w.noWorker()
+	}
+	return &problem{what: "cannot reach a worker at " + at, why: innermost(err), next: "--worker HOST:PORT, or a URL with https://", cause: err}
+}
+
+func (w *workerClient) noWorker() error {
+	return &problem{what: "no worker of Kafka Connect at " + w.shown(), why: "something else answers", next: "--worker HOST:PORT with the port of its REST interface, usually 8083"}
+}
+
+// refusal is why a worker did not do something.
+func (w *workerClient) refusal(status int, answer []byte) error {
+	if status == http.StatusUnauthorized { // Kafka Connect says so without JSON
+		return &problem{what: "the worker at " + w.shown() + " wants a user and a password that it knows", exit: exitAuth,
+			next: "--user NAME with --password-file FILE or $TROUPE_PASSWORD; or both in $TROUPE_CONNECT, https://NAME:PASSWORD@HOST:PORT"}
+	}
+	var e rest.Error
+	if json.Unmarshal(answer, &e) != nil || e.Message == "" {
+		return w.noWorker()
+	}
+	p := &problem{what: e.Message}
+	switch status {
+	case http.StatusNotFound:
+		p.exit, p.next = exitNotFound, "troupe connect list"
+	case http.StatusBadRequest:
+		p.exit = exitUsage
+	case http.StatusForbidden:
+		p.exit = exitAuth
+	case http.StatusConflict:
+		p.next = "try again in a moment if workers have just come or gone"
+	}
+	return p
+}
+
+// connector is what ask does about a connector, or a part of it.
+func (w *workerClient) connector(ctx context.Context, method, name string, part string, sent, got any) error {
+	path := []string{"connectors", name}
+	part, query, asks := strings.Cut(part, "?")
+	if part != "" {
+		path = append(path, strings.Split(part, "/")...)
+	}
+	if asks {
+		query = "?" + query
+	}
+	return w.ask(ctx, method, path, query, sent, got)
+}
+
+// each does something with every connector that is named, and tells of all that failed.
+func each[T any](names []string, do func(name string) (T, error)) (out []T, err error) {
+	for _, name := range names {
+		one, failed := do(name)
+		if err = errors.Join(err, failed); failed == nil {
+			out = append(out, one)
+		}
+	}
+	return out, err
+}
+
+// completeConnectors completes names of connectors; silently nothing if no worker answers in time.
+func (w *workerClient) completeConnectors(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return w.complete(cmd, "connectors", func(list []byte) (names []string, err error) { return names, json.Unmarshal(list, &names) })
+}
+
+// completePlugins completes classes of connectors in the same way.
+func (w *workerClient) completePlugins(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return w.complete(cmd, "connector-plugins", func(list []byte) (names []string, err error) {
+		var plugins []rest.Plugin
+		err = json.Unmarshal(list, &plugins)
+		for _, p := range plugins {
+			names = append(names, lastPart(p.Class))
+		}
+		return names, err
+	})
+}
+
+func (w *workerClient) complete(cmd *cobra.Command, path string, names func([]byte) ([]string, error)) ([]string, cobra.ShellCompDirective) {
+	ctx := cmd.Context()
+	if ctx == nil {
+		ctx = context.Background()
+	}
+	w.app.timeout, w.app.completing = completionBudget, true
+	var list json.RawMessage
+	if err := w.ask(ctx, http.MethodGet, []string{path}, "", nil, &list); err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	words, _ := names(list)
+	return words, cobra.ShellCompDirectiveNoFileComp
+}
+
+// lastPart is a class without its package.
+func lastPart(class string) string { return class[strings.LastIndexByte(class, '.')+1:] }
+
+// running tells how many tasks of a connector do what they should.
+func running(s *rest.Status) string {
+	n := 0
+	for _, t := range s.Tasks {
+		if t.State == s.Connector.State {
+			n++
+		}
+	}
+	return fmt.Sprintf("%d/%d", n, len(s.Tasks))
+}

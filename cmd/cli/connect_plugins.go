@@ -1,0 +1,34 @@
+//go:build !noconnect
+
+package cli
+
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/convert"
+	"github.com/troupe-broker/troupe/actors/connect/file"
+	"github.com/troupe-broker/troupe/actors/connect/generator"
+	"github.com/troupe-broker/troupe/actors/connect/mirror"
+	"github.com/troupe-broker/troupe/actors/connect/mysql"
+	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/actors/connect/registry"
+	"github.com/troupe-broker/troupe/actors/connect/s3"
+	"github.com/troupe-broker/troupe/actors/connect/sql"
+	"github.com/troupe-broker/troupe/actors/connect/transform"
+	"github.com/troupe-broker/troupe/actors/connect/web"
+)
+
+// plugins are what the configurations of a worker can name.
+func (a *app) plugins() connect.Plugins {
+	return connect.Plugins{
+		Connectors: slices.Concat(
+			[]connect.Plugin{postgres.Plugin, mysql.Plugin, sql.Source, sql.Sink, s3.Source, s3.Sink, file.Source, file.Sink, generator.Source, web.Source, web.Sink},
+			mirror.Login(a.login).Plugins(),
+			a.extraPlugins.Connectors,
+		),
+		Converters: append(append(slices.Clip(convert.All), registry.Avro, registry.Protobuf), a.extraPlugins.Converters...),
+		Transforms: slices.Concat(transform.All, a.extraPlugins.Transforms),
+		Predicates: slices.Concat(transform.Predicates, a.extraPlugins.Predicates),
+	}
+}

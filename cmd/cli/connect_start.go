@@ -1,0 +1,193 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
+	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/actors/properties"
+	"github.com/troupe-broker/troupe/transport/kafka"
+	"github.com/troupe-broker/troupe/transport/kafka/wire"
+)
+
+const (
+	// connectVersion is what workers say of themselves: tools look there for what the interface can do.
+	connectVersion = "4.4.0-troupe"
+	// brokersWait is how long a worker that starts waits for brokers that start too.
+	brokersWait = time.Minute
+)
+
+const connectHelp = `Move data between topics and other systems: Kafka Connect without a JVM.
+
+Without a command it runs a worker until SIGTERM or SIGINT. FILE has its settings, by Kafka Connect's names, as
+connect-distributed.properties does. None is needed: it works with the Kafka of --brokers, keeps everything in topics there, and is
+reached at port 8083. Several workers with the same group.id share the work.
+
+With rest.basic.auth.file=FILE, which has NAME: PASSWORD in each line, people log in, from any machine. Where nobody has to, by a password or
+a certificate, only clients on this machine are served; --open opens that to whoever reaches the port. Workers on several machines need one of these.
+
+The other commands talk to a worker, also to one of Kafka Connect; they log in with --user, as 'troupe help security' says.`
+
+// connectOptions are the flags of a worker.
+type connectOptions struct {
+	set  []string
+	open bool
+}
+
+// runsWorker makes cmd, which has commands of its own, run a worker when none of them is given.
+func (a *app) runsWorker(cmd *cobra.Command) *cobra.Command {
+	var o connectOptions
+	cmd.Use, cmd.Long = "connect [FILE]", connectHelp
+	cmd.Example = "  troupe connect\n  troupe connect connect-distributed.properties --set group.id=orders\n  troupe connect create lines connector.class=FileStreamSource file=/var/log/syslog topic=lines"
+	cmd.Flags().StringArrayVar(&o.set, "set", nil, "a setting of the worker, `KEY=VALUE`, over those of the file; may be repeated")
+	cmd.Flags().BoolVar(&o.open, "open", false, "whoever reaches the port may do everything there, also from other machines (protected.mode=false)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		file := ""
+		if len(args) > 0 {
+			file = args[0]
+			if _, err := os.Stat(file); len(args) > 1 || err != nil && !strings.ContainsAny(file, "/.") {
+				return onlySubcommands(cmd, args)
+			}
+		}
+		ctx, stop := untilHangup(cmd.Context())
+		defer stop()
+		a.cmd = cmd
+		return a.runWorker(ctx, file, &o)
+	}
+	return cmd
+}
+
+// workerSettings are those of the file and of flags, with all secrets in place.
+func workerSettings(file string, o *connectOptions) (connect.Config, error) {
+	config := connect.Config{}
+	if file != "" {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, &problem{what: "cannot read the settings", why: err.Error(), next: "troupe connect FILE, or no file: every setting has a default", exit: exitUsage, cause: err}
+		}
+		if config, err = properties.Map(string(text)); err != nil {
+			return nil, &problem{what: "cannot read " + file, why: err.Error(), exit: exitUsage}
+		}
+	}
+	for _, pair := range o.set {
+		key, value, found := strings.Cut(pair, "=")
+		if !found || key == "" {
+			return nil, usage("--set KEY=VALUE", "%q is not KEY=VALUE", pair)
+		}
+		config[key] = value
+	}
+	if o.open {
+		config["protected.mode"] = "false"
+	}
+	return readyToRun(config)
+}
+
+// readyToRun has the settings of a worker with all secrets in place, unless it would not ask for the login that they promise.
+func readyToRun(config connect.Config) (connect.Config, error) {
+	providers, err := secret.New(config)
+	if err == nil {
+		config, _, err = providers.Resolve(config)
+	}
+	if err != nil {
+		return nil, &problem{what: "bad setting", why: err.Error(), exit: exitUsage, cause: err}
+	}
+	return config, checkLogin(config)
+}
+
+// clientOf are the settings of a worker that say how to reach its brokers. Those of ssl. are for its own listeners, unless the brokers speak TLS too.
+func clientOf(config connect.Config) connect.Config {
+	out := connect.Config{}
+	speaks := strings.ToUpper(config["security.protocol"])
+	for name, value := range config {
+		secure := strings.HasPrefix(name, "ssl.") && strings.HasSuffix(speaks, "SSL") && name != "ssl.client.auth"
+		login := strings.HasPrefix(name, "sasl.") && strings.HasPrefix(speaks, "SASL")
+		if name == "bootstrap.servers" || name == "security.protocol" || secure || login {
+			out[name] = value
+		}
+	}
+	return out
+}
+
+func (a *app) runWorker(ctx context.Context, file string, o *connectOptions) error {
+	config, err := workerSettings(file, o)
+	if err != nil {
+		return err
+	}
+	a.connection.worker = layerOf(cmp.Or(file, "--set"), clientOf(config))
+	if err := a.settle(); err != nil {
+		return err
+	}
+	levels := &rest.Levels{}
+	return a.work(ctx, config, levels, slog.New(levels.Handler(a.handler())), stopTimeout)
+}
+
+// work runs a worker with the brokers of this client until ctx ends, and then gives it so long to stop.
+func (a *app) work(ctx context.Context, config connect.Config, levels *rest.Levels, log *slog.Logger, stopping time.Duration) error {
+	dial, client, err := a.awaitBrokers(ctx, log)
+	if err != nil {
+		return err
+	}
+	config["bootstrap.servers"] = strings.Join(dial.seeds, ",")
+	door, err := openDoor(config, dial.seeds[0], log)
+	if err != nil {
+		return err
+	}
+	defer door.server.Close()
+	began := time.Now()
+	w, err := worker.Start(ctx, worker.Config{
+		Settings: config, Plugins: a.plugins(), URL: door.url, Client: client, Login: a.login, Version: connectVersion, Commit: commit, Log: log,
+	})
+	if err != nil {
+		return &problem{what: "this worker cannot run", why: err.Error(), cause: err}
+	}
+	interfaces := rest.Options{Herder: w, Levels: levels, Users: door.users, Failures: &kafka.LoginFailures{}, Client: door.others, Log: log}
+	if door.protected {
+		interfaces.Admit = wire.SameMachine
+	}
+	door.serve(rest.New(interfaces))
+	log.Info("ready", "ms", time.Since(began).Milliseconds(), "version", version, "rest", door.url, "group", w.Settings["group.id"], "connectors", len(w.Connectors()))
+	select {
+	case <-ctx.Done():
+	case err = <-door.failed:
+	}
+	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopping)
+	defer cancel()
+	return errors.Join(err, w.Stop(bounded))
+}
+
+// awaitBrokers finds the cluster. One that starts at the same time as the worker is waited for.
+func (a *app) awaitBrokers(ctx context.Context, log *slog.Logger) (*dialer, []kgo.Opt, error) {
+	for began, told := time.Now(), false; ; told = true {
+		dial, auth, err := a.reach(ctx)
+		if err == nil {
+			opts := append([]kgo.Opt{kgo.Dialer(dial.Dial), kgo.SoftwareNameAndVersion("troupe", softwareVersion(version))}, a.options...)
+			if auth != nil {
+				opts = append(opts, kgo.SASL(auth))
+			}
+			return dial, opts, nil
+		}
+		if !errors.Is(err, syscall.ECONNREFUSED) || time.Since(began) > brokersWait {
+			return nil, nil, err
+		}
+		if p := explain(err); !told {
+			log.Warn("no broker yet", "error", p.Error(), "try", p.next)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, nil, ctx.Err()
+		case <-time.After(2 * time.Second):
+		}
+	}
+}

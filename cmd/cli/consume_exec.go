@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const execHelp = "with --share, give each record to this shell `COMMAND` on standard input, with $RECORD_TOPIC, _PARTITION, _OFFSET and _DELIVERY: exit 0 accepts, 65 rejects, others release"
+
+// Exit statuses of the command of --exec. Rejecting takes one of its own, since it is for good: whatever fails by accident ends with 1.
+const (
+	statusReject = 65  // EX_DATAERR of sysexits.h
+	statusBroken = 126 // from here on they are the shell's: the command could not be run, or was killed
+)
+
+// Bounds of the time between two renewals of a lock. The upper one keeps the connection, with which the lock would end, from being closed as idle.
+const renewMin, renewMax = 100 * time.Millisecond, 5 * time.Second
+
+// checkExec refuses an --exec before it costs any record a delivery.
+func (f *consumeFlags) checkExec() error {
+	switch {
+	case f.exec == "":
+		return nil
+	case f.share == "":
+		return usage("--share GROUP", "--exec answers for the records of a queue")
+	case f.ack != "accept":
+		return usage("one of them", "--exec and --ack both say what becomes of a record")
+	}
+	if said, err := exec.Command("sh", "-n", "-c", f.exec).CombinedOutput(); err != nil {
+		return usage("a command line for sh", "bad --exec: %s", strings.TrimSpace(fmt.Sprint(string(said), err)))
+	}
+	return nil
+}
+
+// executor prints each record to a command of its own, and tells the broker what the exit status says of it.
+type executor struct {
+	app    *app
+	ctx    context.Context
+	client *client
+	flags  *consumeFlags
+}
+
+func (e *executor) flush() error { return nil }
+func (e *executor) end() error   { return nil }
+
+func (e *executor) print(r *kgo.Record) error {
+	err := e.run(r)
+	var exit *exec.ExitError
+	switch {
+	case err == nil:
+		r.Ack(kgo.AckAccept)
+	case errors.As(err, &exit) && exit.ExitCode() == statusReject:
+		r.Ack(kgo.AckReject)
+	case exit != nil && exit.Exited() && exit.ExitCode() < statusBroken, e.ctx.Err() != nil: // an interrupt from the terminal reaches the command, too
+		r.Ack(kgo.AckRelease)
+	default: // the next records would fare no better
+		r.Ack(kgo.AckRelease)
+		return errors.Join(&problem{
+			what: fmt.Sprintf("the command of --exec did not answer for offset %d of partition %d of %q, which is released", r.Offset, r.Partition, r.Topic),
+			why:  err.Error(), next: "a command that ends with a status below 126", cause: err,
+		}, e.client.flushAcks(e.ctx))
+	}
+	return nil
+}
+
+// run waits for the command, also after an interrupt, and keeps the record locked meanwhile.
+func (e *executor) run(r *kgo.Record) error {
+	var in bytes.Buffer
+	p, err := newRecordPrinter(&in, e.flags)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(p.print(r), p.end()); err != nil {
+		return err
+	}
+	cmd := exec.Command("sh", "-c", e.flags.exec)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = &in, e.app.out, e.app.err
+	cmd.Env = append(os.Environ(), "RECORD_TOPIC="+r.Topic, "RECORD_PARTITION="+decimal(r.Partition), "RECORD_OFFSET="+decimal(r.Offset), "RECORD_DELIVERY="+decimal(r.DeliveryCount()))
+	done := make(chan error, 1)
+	go func() { done <- cmd.Run() }()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(min(max(time.Until(r.AcquisitionDeadline())/3, renewMin), renewMax)):
+			r.Ack(kgo.AckRenew)
+			_ = e.client.flushAcks(e.ctx) // a lock that is lost has the record come again
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// ackWords are the values of --ack.
+var ackWords = map[string]kgo.AckStatus{"accept": kgo.AckAccept, "release": kgo.AckRelease, "reject": kgo.AckReject}
+
+// strictWait is how long a member that takes a counted number of records waits at a broker that has none. It asks one broker at a time: what the others have waits as long.
+const strictWait = 50 * time.Millisecond
+
+// shareOptions are what consumeFlags ask of a member of a share group.
+func (f *consumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
+	switch _, ok := ackWords[f.ack]; {
+	case !ok:
+		return nil, usage("--ack accept|release|reject", "nothing can be said of a record by %q", f.ack)
+	case f.group != "":
+		return nil, usage("one of them", "--share and -g both name a group")
+	case f.grep != "":
+		return nil, usage("consume without --share, which reads and takes nothing", "a queue cannot be searched: what --grep leaves out would be given up after a few deliveries")
+	case len(f.offsets) > 0 || len(f.partitions) > 0 || f.committed || f.control:
+		return nil, usage("troupe share offsets "+f.share+" --to WHERE; troupe group alter "+f.share+" --set share.isolation.level=read_committed",
+			"a share group decides itself what its members are given")
+	}
+	opts, err := f.subscription(topics)
+	if err != nil {
+		return nil, err
+	}
+	opts = append(opts, kgo.ShareGroup(f.share))
+	most := min(f.num, 500) // none that is not printed is to be taken
+	if f.exec != "" {
+		most = 1 // none is to wait here for a command while other members are idle
+	}
+	if most > 0 {
+		opts = append(opts, kgo.ShareMaxRecords(int32(most)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(strictWait))
+	}
+	return opts, nil
+}
+
+// consumeShare reads as a member of a share group until there is enough or ctx ends. What was printed is acknowledged as --ack says, and the rest is
+// given back.
+func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string, out *sink) error {
+	opts, err := f.shareOptions(topics)
+	if err != nil {
+		return err
+	}
+	var refused atomic.Pointer[error] // said by the loop: a command of --exec may be writing to standard error just now
+	var taker shareTaker
+	c, err := a.connect(ctx, append(opts, kgo.WithHooks(&taker), kgo.ShareAckCallback(func(_ *kgo.Client, all kgo.ShareAckResults) {
+		if err := all.Error(); err != nil {
+			refused.Store(&err)
+		}
+	}))...)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if err := f.checkQueue(ctx, c, topics); err != nil {
+		return c.explain(err)
+	}
+	if f.exec != "" {
+		out.print = &executor{a, ctx, c, f}
+	}
+	for last := time.Now(); !out.full && ctx.Err() == nil && (!f.atEnd || time.Since(last) < memberPatience); {
+		records, err := taker.next(ctx, c.Client)
+		if err != nil && ctx.Err() == nil && !healing(err) {
+			return errors.Join(c.explain(err), out.print.end())
+		}
+		var printed []*kgo.Record
+		for _, r := range records {
+			if out.full {
+				r.Ack(kgo.AckRelease)
+				continue
+			}
+			if err := out.put(r); err != nil {
+				return err
+			}
+			if f.exec == "" { // a command has answered for its own
+				printed = append(printed, r)
+			}
+			last = time.Now()
+		}
+		if err := out.print.flush(); err != nil {
+			return err // closing gives them back
+		}
+		for _, r := range printed {
+			r.Ack(ackWords[f.ack])
+		}
+		if err := c.flushAcks(ctx); err != nil {
+			return c.explain(err)
+		}
+		if err := refused.Swap(nil); err != nil {
+			a.say("the broker has not taken what was said of some records, which may come again: %v", *err)
+		}
+	}
+	return errors.Join(out.print.end(), ctx.Err())
+}
+
+// checkQueue finds what the client library would wait for without a word: a broker that has no share groups, a group of another kind, a topic that is not there.
+func (f *consumeFlags) checkQueue(ctx context.Context, c *client, topics []string) error {
+	ctx, cancel := c.within(ctx)
+	defer cancel()
+	at, err := shareOffsetsOf(ctx, c, f.share)
+	if err == nil && len(at) == 0 {
+		groups, _ := listGroups(ctx, c, nil, nil) // a member needs no right to that
+		for _, g := range groups {
+			if g.Group == f.share && g.Type != "share" {
+				return &problem{what: fmt.Sprintf("%q is a %s group, and cannot be a share group too", g.Group, g.Type), next: "another name for --share"}
+			}
+		}
+	}
+	if err == nil && f.atEnd { // else it may yet be made
+		_, err = selectTopics(ctx, c, topics, f.regex)
+	}
+	return err
+}
+
+// flushAcks waits until the broker has heard what was said of records. An interrupt does not stop it: they are out, and would come again.
+func (c *client) flushAcks(ctx context.Context) error {
+	ctx, cancel := c.within(context.WithoutCancel(ctx))
+	defer cancel()
+	return c.FlushAcks(ctx)
+}

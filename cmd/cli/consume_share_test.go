@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestAnAcknowledgementThatIsRefusedIsSaid(t *testing.T) {
+	s := &session{addr: "127.0.0.1:25731"}
+	cluster := fakeCluster(t, 25731, "fake")
+	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t"} {
+		if _, errs, code := s.run("job\n", splitWords(line)); code != 0 {
+			t.Fatalf("%s: exit %d: %s", line, code, errs)
+		}
+	}
+	cluster.ControlKey(int16(kmsg.ShareAcknowledge), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		resp := r.ResponseKind().(*kmsg.ShareAcknowledgeResponse)
+		for _, topic := range r.(*kmsg.ShareAcknowledgeRequest).Topics {
+			answer := kmsg.ShareAcknowledgeResponseTopic{TopicID: topic.TopicID}
+			for _, p := range topic.Partitions {
+				row := kmsg.NewShareAcknowledgeResponseTopicPartition()
+				row.Partition, row.ErrorCode = p.Partition, kerr.InvalidRecordState.Code
+				answer.Partitions = append(answer.Partitions, row)
+			}
+			resp.Topics = append(resp.Topics, answer)
+		}
+		return resp, nil, true
+	})
+	if out, errs, code := s.run("", splitWords("consume t --share g -n 1")); code != 0 || out != "job\n" || !strings.Contains(errs, "INVALID_RECORD_STATE") {
+		t.Errorf("exit %d\n%s%s", code, out, errs)
+	}
+}
+
+// slowPoll draws out a poll that has taken records, as a busy machine may, and counts the records that the client has acquired.
+type slowPoll struct{ acquired atomic.Int32 }
+
+func (s *slowPoll) OnFetchRecordBuffered(*kgo.Record) { s.acquired.Add(1) }
+
+func (*slowPoll) OnFetchRecordUnbuffered(*kgo.Record, bool) { time.Sleep(100 * time.Millisecond) }
+
+func TestAMemberAcquiresNothingWhileItHoldsARecord(t *testing.T) {
+	s := &session{addr: "127.0.0.1:25732"}
+	fakeCluster(t, 25732, "fake")
+	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t"} {
+		if _, errs, code := s.run("a\nb\nc\n", splitWords(line)); code != 0 {
+			t.Fatalf("%s: exit %d: %s", line, code, errs)
+		}
+	}
+	var taker shareTaker
+	var slow slowPoll
+	c, err := kgo.NewClient(kgo.SeedBrokers(s.addr), kgo.ConsumeTopics("t"), kgo.ShareGroup("g"), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.WithHooks(&slow, &taker))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for handed := int32(0); handed < 3; {
+		records, err := taker.next(ctx, c)
+		if err != nil || ctx.Err() != nil {
+			t.Fatalf("after %d records: %v", handed, errors.Join(err, ctx.Err()))
+		}
+		for _, r := range records {
+			time.Sleep(100 * time.Millisecond) // the work
+			if handed++; slow.acquired.Load() != handed {
+				t.Fatalf("%d records are acquired, and %d known of", slow.acquired.Load(), handed)
+			}
+			r.Ack(kgo.AckAccept)
+		}
+	}
+}
+
+func TestAMemberThatAsksOneBrokerAtATimeWaitsBrieflyAtEach(t *testing.T) {
+	for _, f := range []consumeFlags{{share: "g", ack: "accept", exec: "cat"}, {share: "g", ack: "accept", num: 5}} {
+		opts, err := f.shareOptions([]string{"t"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := kgo.NewClient(append(opts, kgo.SeedBrokers("127.0.0.1:1"))...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if wait := c.OptValue(kgo.FetchMaxWait); wait != strictWait {
+			t.Errorf("--exec %q -n %d: %v", f.exec, f.num, wait)
+		}
+		c.Close()
+	}
+}

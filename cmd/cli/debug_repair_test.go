@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestLogRepairNamesTheLostOffsetsAndNeedsConfirmation(t *testing.T) {
+	const segment = "00000000000000000000.log"
+	source, positions := aLog(t)
+	b, err := os.ReadFile(filepath.Join(source, segment))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(t.TempDir(), "AAAAAAAAAAAAAAAAAAAAAQ-0")
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	b[positions[1]-1]++
+	write(t, dir, segment, b)
+	for _, step := range []struct {
+		args, want string
+		code       int
+	}{
+		{source, "not the directory of a partition", exitUsage},
+		{dir + " --dry-run", "lost offsets: 0-1", 0},
+		{dir, "--yes", exitUsage},
+		{dir + " --yes", "lost offsets: 0-1", 0},
+		{dir + " --dry-run", "lost offsets: none", 0},
+	} {
+		out, errs, code := execute(t, "127.0.0.1:27499", "debug log repair "+step.args)
+		if code != step.code || !strings.Contains(out+errs, step.want) {
+			t.Fatalf("%s: exit code %d\n%s%s", step.args, code, out, errs)
+		}
+	}
+}

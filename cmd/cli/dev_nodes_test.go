@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// A cluster of dev comes up with one banner, serves through any of its nodes, and comes up again with its data.
+func TestDevRunsAClusterAcrossRestarts(t *testing.T) {
+	dir := t.TempDir()
+	dev := func(nodes int) []string {
+		return []string{"dev", "--nodes", fmt.Sprint(nodes), "--data", dir, "--port", "22250", "--http-port", "22260", "--topics", "orders:6"}
+	}
+	for run := range 2 {
+		s, stop := startServer(t, dev(3)...)
+		s.waitFor(t, "Stop:")
+		if strings.Contains(s.String(), "no link") {
+			t.Errorf("links that only begin are no news: %s", s)
+		}
+		for i := range 3 {
+			if want := fmt.Sprintf("Node %d   localhost:%d ", i+1, 22250+i); !strings.Contains(s.String(), want) {
+				t.Errorf("the banner lacks %q:\n%s", want, s)
+			}
+			ready(t, fmt.Sprintf("http://localhost:%d/readyz", 22260+i), 200)
+		}
+		write, read := fmt.Sprintf("localhost:%d", 22250+run), fmt.Sprintf("localhost:%d", 22252-run)
+		if _, errs, code := (&session{addr: write}).run("one\n", []string{"produce", "orders"}); code != 0 {
+			t.Errorf("exit %d: %s", code, errs)
+		}
+		if out, errs, code := execute(t, read, "consume orders --exit-at-end"); code != 0 || strings.Count(out, "one\n") != run+1 {
+			t.Errorf("run %d: exit %d: %q %s", run, code, out, errs)
+		}
+		if code := stop(); code != 0 {
+			t.Fatalf("exit %d\n%s", code, s)
+		}
+	}
+	for _, nodes := range []int{1, 2} {
+		if _, errs, code := (&session{}).run("", dev(nodes)); code != exitUsage || !strings.Contains(errs, "has the data of 3 nodes") || !strings.Contains(errs, "--nodes 3") {
+			t.Errorf("%d nodes: exit %d: %s", nodes, code, errs)
+		}
+	}
+}
+
+func TestDevDoesNotMakeAClusterOfASingleNode(t *testing.T) {
+	dir := t.TempDir()
+	s, stop := startServer(t, "dev", "--data", dir, "--port", "22270", "--http-port", "22271")
+	s.waitFor(t, "Stop:")
+	stop()
+	if _, errs, code := (&session{}).run("", []string{"dev", "--nodes", "3", "--data", dir}); code != exitUsage || !strings.Contains(errs, "single node") || !strings.Contains(errs, "--data DIR") {
+		t.Errorf("exit %d: %s", code, errs)
+	}
+}
+
+// What stops one node stops all, and is said once.
+func TestDevSaysWhichPortIsTaken(t *testing.T) {
+	s, _ := startServer(t, "dev", "--data", t.TempDir(), "--port", "22273", "--http-port", "22283")
+	s.waitFor(t, "Stop:")
+	_, errs, code := (&session{}).run("", []string{"dev", "--nodes", "3", "--data", t.TempDir(), "--port", "22272", "--http-port", "22285"})
+	if code != exitFailed || strings.Count(errs, "troupe: ") != 1 || !strings.Contains(errs, "22273") || !strings.Contains(errs, "--port N") {
+		t.Errorf("exit %d: %s", code, errs)
+	}
+}
+
+// While most of the voters are away nobody can be fenced, so the metadata goes on to say that all is well.
+func TestHealthLooksForTheNodesThemselves(t *testing.T) {
+	var nodes []*screen
+	var stops []func() int
+	const peers = "localhost:22291,localhost:22292,localhost:22293"
+	for i := range 3 {
+		s, stop := startServer(t, "start", "--set", "node.id="+decimal(i+1), "--set", "listeners=PLAINTEXT://localhost:"+decimal(22295+i), "--set", "peer.listeners=localhost:"+decimal(22291+i),
+			"--set", "http.listener=", "--set", "log.dirs="+t.TempDir(), "--join", peers, "--bootstrap-expect", "3")
+		nodes, stops = append(nodes, s), append(stops, stop)
+	}
+	for _, s := range nodes {
+		s.waitFor(t, "ready")
+	}
+	var found findings
+	if errs, code := runJSON(t, "localhost:22295", "cluster health --wait 30s", &found); code != 0 {
+		t.Fatalf("exit %d: %s%+v", code, errs, found)
+	}
+	stops[1]()
+	stops[2]()
+	out, errs, code := execute(t, "localhost:22295", "cluster health")
+	if code != exitUnhealthy || !strings.Contains(out, "node 2") || !strings.Contains(out, "node 3") || !strings.Contains(errs, "not well") {
+		t.Errorf("exit %d: %s\n%s", code, errs, out)
+	}
+}

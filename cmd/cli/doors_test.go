@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// asking is what each command that speaks to a broker is to be asked, so that nothing is wrong but the broker.
+var asking = map[string]string{
+	"acl allow": "a read topic:t", "acl check": "a read topic:t", "acl deny": "a read topic:t", "acl list": "", "acl remove": "a read topic:t",
+	"bench consume": "t", "bench e2e": "", "bench produce": "", "cluster delete-strays": "--yes", "cluster info": "", "cluster logdirs": "", "cluster move-logs": "t --broker 1 --to /x", "cluster nodes": "", "cluster quorum": "", "cluster remove-node": "3 --yes",
+	"config alter": "cluster --set log.retention.ms=1", "config describe": "broker/0",
+	"cluster decommission": "1", "cluster drain": "1", "cluster health": "", "cluster rebalance": "", "cluster upgrade": "", "topic elect": "t", "topic reassign": "t --replication 1",
+	"consume": "t", "doctor": "", "group alter": "g --set consumer.session.timeout.ms=45000", "group delete": "g --yes", "group describe": "g", "group export": "g", "group import": "-",
+	"group lag": "g", "group list": "", "group members": "g", "group seek": "g --to start", "peek": "g", "produce": "t", "quota list": "", "quota remove": "user:a", "quota set": "user:a producer_byte_rate=1", "share describe": "g", "share list": "", "share offsets": "g", "topic alter": "t --set retention.ms=1", "topic create": "x",
+	"topic delete": "t --yes", "topic describe": "t", "topic list": "", "topic offsets": "t", "topic trim": "t --to end --yes", "txn abort": "t:0 --yes", "txn describe": "x",
+	"cluster verify":   "",
+	"streams describe": "g", "streams list": "", "streams reset": "g --yes", "streams topology": "g",
+	"txn hanging": "", "txn list": "", "user create": "bob", "user delete": "alice --yes", "user list": "", "why": "g",
+}
+
+// otherWays are lines of commands that go another way to the broker than the one above.
+var otherWays = []string{
+	"consume t -e", "consume t -g g", "consume t -g g -e --protocol consumer", "consume t --share g -e", "share offsets g --to start -t t", "produce t --transaction", "produce t --echo", "topic create x --dry-run", "group seek g --to start --dry-run",
+	"topic delete t --dry-run", "bench e2e t", "group lag", "topic offsets", "cluster logdirs t", "audit verify t --node 1",
+}
+
+// speaking are command lines for every command that speaks to a broker. One that is neither among those above nor offline fails the test.
+func speaking(t *testing.T) (lines []string) {
+	t.Helper()
+	leaves((&app{}).command(), func(c *cobra.Command) {
+		path := strings.TrimPrefix(c.CommandPath(), "troupe ")
+		args, ok := asking[path]
+		switch {
+		case ok:
+			lines = append(lines, strings.TrimSpace(path+" "+args))
+		case !isOffline(path):
+			t.Errorf("%s speaks to brokers: say in asking what it is to be asked", path)
+		}
+	})
+	return append(lines, otherWays...)
+}
+
+// TestEveryCommandSaysWhatIsBehindThePort lets every command speak to what is no broker, or one that does not let it in. Each ends at once, says
+// why in one sentence and what to do in another, and nothing else: above all not that it did something.
+func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
+	l, _ := newLiveNode(t, 20_720)
+	listen := func(addr string) net.Listener {
+		ln, err := net.Listen("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { ln.Close() })
+		return ln
+	}
+	serve := func(addr string, start func(*httptest.Server)) {
+		s := httptest.NewUnstartedServer(http.NotFoundHandler())
+		s.Listener.Close()
+		s.Listener, s.Config.ErrorLog = listen(addr), slog.NewLogLogger(slog.DiscardHandler, 0)
+		start(s)
+		t.Cleanup(s.Close)
+	}
+	serve("127.0.0.1:20724", (*httptest.Server).Start)
+	listen("127.0.0.1:20725") // and never answers
+	serve("127.0.0.1:20722", (*httptest.Server).StartTLS)
+	for _, door := range []struct {
+		name, flags string
+		exit        int
+		says        []string
+	}{
+		{"nobody listens", "-b 127.0.0.1:20723", exitFailed, []string{"127.0.0.1:20723", "connection refused", "troupe dev"}},
+		{"a port that says nothing", "-b 127.0.0.1:20725 --timeout 300ms", exitTimeout, []string{"127.0.0.1:20725", "no answer", "--timeout"}},
+		{"a web server", "-b 127.0.0.1:20724", exitFailed, []string{"127.0.0.1:20724", "a web server answers", "9092"}},
+		{"a port that speaks TLS", "-b 127.0.0.1:20722", exitFailed, []string{"127.0.0.1:20722", "TLS", "--tls"}},
+		{"a wrong password", "-b " + l.guarded + " --user alice", exitAuth, []string{`the login of user "alice" by SCRAM-SHA-256`, "check the name, the password"}},
+		{"no login where one is wanted", "-b " + l.guarded, exitAuth, []string{l.guarded, "it wants a login", "--user"}},
+		{"a login where none is wanted", "-b " + l.open + " --user alice", exitAuth, []string{l.open, "does not want a login", "leave --user out"}},
+	} {
+		t.Run(door.name, func(t *testing.T) {
+			for _, line := range speaking(t) {
+				stdout, stderr, code := within(t, 2*time.Second, "g,t,0,0\n", line+" "+door.flags)
+				if strings.HasPrefix(line, "doctor") { // what it found is its data
+					if code != exitUnhealthy || strings.Count(stderr, "\n") != 1 {
+						t.Errorf("%s: exit %d, %q", line, code, stderr)
+					}
+					stderr = stdout
+				} else if said := strings.Split(stderr, "\n"); code != door.exit || stdout != "" || len(said) != 3 || !strings.HasPrefix(said[0], "troupe: ") || !strings.HasPrefix(said[1], "  try: ") {
+					t.Errorf("%s: exit %d, %q, %q", line, code, stdout, stderr)
+				}
+				if missing := slices.DeleteFunc(slices.Clone(door.says), func(s string) bool { return strings.Contains(stderr, s) }); len(missing) > 0 {
+					t.Errorf("%s: %q does not say %q", line, stderr, missing)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,33 @@
+package cli
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+)
+
+const (
+	// inputBytesMax bounds a file that is read as a whole: a million exported offsets and more.
+	inputBytesMax = 256 << 20
+	// byteOrderMark is what editors and spreadsheets of Windows put before text in UTF-8.
+	byteOrderMark = "\ufeff"
+)
+
+// fileOrInput has all the text of a file, or of standard input if the name is -.
+func (a *app) fileOrInput(name string) ([]byte, error) {
+	in := a.in
+	if name != "-" {
+		f, err := os.Open(name)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in = f
+	}
+	raw, err := awaitInput(a.terminal, func() ([]byte, error) { return io.ReadAll(io.LimitReader(in, inputBytesMax+1)) })
+	if err == nil && len(raw) > inputBytesMax {
+		err = &problem{what: fmt.Sprintf("%s has more than %d MiB", name, inputBytesMax>>20)}
+	}
+	return bytes.TrimPrefix(raw, []byte(byteOrderMark)), err
+}

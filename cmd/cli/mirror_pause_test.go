@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestAPausedMirrorStaysSo: also when its process is started anew, with offsets of either kind.
+func TestAPausedMirrorStaysSo(t *testing.T) {
+	for i, kind := range []string{"", " --keep-offsets"} {
+		from, to, clusters, run := mirrored(t, 24_050+4*i)
+		clusters += kind
+		mirror := func(says string) func() int {
+			s, stop := startServer(t, append([]string{"mirror"}, strings.Fields(clusters)...)...)
+			s.waitFor(t, says)
+			return stop
+		}
+		await := func(line string, is func(stdout string) bool) {
+			t.Helper()
+			for end := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+				if out, _, _ := within(t, 20*time.Second, "", line); is(out) {
+					return
+				} else if time.Now().After(end) {
+					t.Fatalf("%s: %s", line, out)
+				}
+			}
+		}
+		copied := func(n int) {
+			t.Helper()
+			await("consume orders -e -b "+to.open, func(out string) bool { return strings.Count(out, "x\n") == n })
+		}
+		run("topic create orders -p 1 -b "+from.open, 0)
+		run("produce orders -b "+from.open, 0)
+		run("mirror pause"+clusters, exitNotFound, "has never run")
+		stop := mirror("ready")
+		copied(50)
+		run("mirror pause"+clusters, 0, "source->target", "paused")
+		run("produce orders -b "+from.open, 0)
+		stop()
+		run("mirror status"+clusters, 0, "it is paused")
+		stop = mirror("is paused, and stays so")
+		await("mirror status -o json"+clusters, func(out string) bool {
+			return strings.Contains(strings.Join(strings.Fields(out), ""), `"name":"MirrorSourceConnector-0","state":"PAUSED"`)
+		})
+		copied(50)
+		run("mirror resume"+clusters, 0, "resumed")
+		copied(100)
+		run("mirror promote"+clusters, 0, "lacks nothing")
+		run("mirror pause"+clusters, exitFailed, "was stopped by")
+		run("mirror resume"+clusters, exitFailed, "was stopped by", "--resume")
+		stop()
+	}
+}

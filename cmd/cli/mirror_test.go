@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestMirrorsThatMakeNoSenseAreRefused(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "mm2.properties")
+	if err := os.WriteFile(file, []byte("clusters=a,b,c\na.bootstrap.servers=127.0.0.1:1\nb.bootstrap.servers=127.0.0.1:1\nc.bootstrap.servers=127.0.0.1:1\na->b.enabled=true\na->c.enabled=true\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for line, want := range map[string]string{
+		"mirror /not/there":                     "no such file",
+		"mirror --from x:1":                     "a mirror has two clusters",
+		"mirror " + file + " --from x:1":        "both a file",
+		"mirror promote --topics a " + file:     "both a file",
+		"mirror promote --keep-offsets " + file: "both a file",
+		"mirror status":                         "a mirror has two clusters",
+		"mirror promote " + file:                "--cluster b|c",
+		"mirror --from a:1 --to b:1 --topics (": "no expression",
+	} {
+		if _, stderr, code := within(t, 10*time.Second, "", line); code != exitUsage || !strings.Contains(stderr, want) {
+			t.Errorf("%s: exit %d, %q", line, code, stderr)
+		}
+	}
+}
+
+// mirrored are two clusters, the flags that name them for a mirror, and how to run a command that ends so and says that.
+func mirrored(t *testing.T, port int) (from, to liveNode, clusters string, run func(line string, exit int, says ...string)) {
+	from, _ = newLiveNode(t, port)
+	to, _ = newLiveNode(t, port+2)
+	return from, to, fmt.Sprintf(" --from %s --to %s", from.open, to.open), func(line string, exit int, says ...string) {
+		t.Helper()
+		stdout, stderr, code := within(t, 20*time.Second, strings.Repeat("x\n", 50), line)
+		for _, one := range says {
+			if !strings.Contains(stdout+stderr, one) {
+				t.Errorf("%s does not say %q: %q %q", line, one, stdout, stderr)
+			}
+		}
+		if code != exit {
+			t.Errorf("%s: exit %d, %q %q", line, code, stdout, stderr)
+		}
+	}
+}
+
+// TestAMirrorIsPromoted copies from one cluster to another, and then says what is missing: nothing, and later what was written meanwhile.
+func TestAMirrorIsPromoted(t *testing.T) {
+	from, to, clusters, run := mirrored(t, 24_010)
+	run("topic create orders -p 1 -b "+from.open, 0)
+	run("produce orders -b "+from.open, 0)
+	run("consume orders -g shop -e -b "+from.open, 0)
+	run("mirror status"+clusters, 0, "it has never run", "orders", "50")
+	mirror := func(flags, says string) func() int {
+		s, stop := startServer(t, append([]string{"mirror"}, strings.Fields(clusters+flags)...)...)
+		s.waitFor(t, says)
+		return stop
+	}
+	stop := mirror("", "ready")
+	run("mirror promote"+clusters, 0, "target is no copy of source any more, and lacks nothing")
+	run("consume orders -g shop -e -b "+to.open, 0)
+	run("produce orders -b "+from.open, 0)
+	run("mirror promote --wait 0s"+clusters, exitUnhealthy, "and lacks this", "50", "--resume")
+	stop()
+	mirror("", "stays so")()
+	stop = mirror(" --resume", "ready")
+	run("mirror promote"+clusters, 0, "lacks nothing")
+	stop()
+}
+
+// Promotion ends no process, so that the one which is to resume does not lead.
+func TestAMirrorIsResumedBesideItsLeader(t *testing.T) {
+	from, _, clusters, run := mirrored(t, 25_774)
+	run("topic create orders -p 1 -b "+from.open, 0)
+	first, stop := startServer(t, strings.Fields("mirror"+clusters)...)
+	defer stop()
+	first.waitFor(t, `"msg":"ready"`)
+	run("mirror promote"+clusters, 0)
+	second, stopSecond := startServer(t, strings.Fields("mirror --resume"+clusters)...)
+	defer stopSecond()
+	second.waitFor(t, `"msg":"ready"`)
+	run("mirror pause"+clusters, 0, "paused") // which one that is stopped refuses
+}
+
+// TestACopyWithTheSameOffsetsIsPromoted: nobody can write to it before, and everybody after.
+func TestACopyWithTheSameOffsetsIsPromoted(t *testing.T) {
+	from, to, clusters, run := mirrored(t, 24_020)
+	run("topic create orders -p 1 -b "+from.open, 0)
+	run("produce orders --transaction -b "+from.open, 0)
+	s, stop := startServer(t, append([]string{"mirror", "--keep-offsets"}, strings.Fields(clusters)...)...)
+	defer stop()
+	s.waitFor(t, "ready")
+	for end := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+		if out, _, _ := within(t, 20*time.Second, "", "topic offsets orders -b "+to.open); strings.Contains(out, "51") { // with the marker of the transaction
+			break
+		} else if time.Now().After(end) {
+			t.Fatalf("the copy ends elsewhere: %s", out)
+		}
+	}
+	run("produce orders -b "+to.open, exitFailed, "POLICY_VIOLATION")
+	run("mirror promote --keep-offsets"+clusters, 0, "lacks nothing")
+	run("produce orders -b "+to.open, 0)
+}

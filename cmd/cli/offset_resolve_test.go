@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// refuseOffsets has a cluster answer with an error in each row when it is asked for the offsets of some timestamps.
+func refuseOffsets(c *kfake.Cluster, which func(timestamp int64) bool) {
+	c.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		req, resp := r.(*kmsg.ListOffsetsRequest), r.ResponseKind().(*kmsg.ListOffsetsResponse)
+		if !slices.ContainsFunc(req.Topics[0].Partitions, func(p kmsg.ListOffsetsRequestTopicPartition) bool { return which(p.Timestamp) }) {
+			return nil, nil, false
+		}
+		topic := kmsg.ListOffsetsResponseTopic{Topic: req.Topics[0].Topic}
+		for _, p := range req.Topics[0].Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.UnknownServerError.Code, Offset: -1})
+		}
+		resp.Topics = append(resp.Topics, topic)
+		return resp, nil, true
+	})
+}
+
+// -1 was committed, with which a group goes where its auto.offset.reset says: to the end, by default.
+func TestAGroupIsNotMovedToAStartThatIsNotKnown(t *testing.T) {
+	const addr = "127.0.0.1:25612"
+	refuseOffsets(fakeCluster(t, 25612, "fake"), func(timestamp int64) bool { return timestamp == -2 })
+	if out, errs, code := execute(t, addr, "group seek g -t t --to earliest"); code != exitFailed || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
+		t.Errorf("exit %d\n%s%s", code, out, errs)
+	}
+}
+
+// Timestamps below zero are no times for a broker: -1 is the end of the log, and most are errors.
+func TestATimeBefore1970IsBeforeAllRecords(t *testing.T) {
+	addr := troupeAt(t, 25611)
+	fill(t, addr, 10, 0, 1)
+	for _, at := range []string{"-36500d", "1026-05-01", "1969-12-31T23:59:59.999Z"} {
+		var moved moveRows
+		if errs, code := runJSON(t, addr, "group seek g -t t --to "+at, &moved); code != 0 || maybe(moved[0].After) != "0" {
+			t.Errorf("seek to %s: exit %d: %s", at, code, errs)
+		}
+		if _, errs, code := execute(t, addr, "topic trim t --yes --to "+at); code != 0 {
+			t.Errorf("trim to %s: exit %d: %s", at, code, errs)
+		}
+		lowAre(t, addr, at, [2]int64{0, 0})
+	}
+}
+
+// An offset that a broker could not look up was taken for the end of the log: trim deleted all, and seek skipped all.
+func TestATimeThatCannotBeLookedUpIsNotTheEnd(t *testing.T) {
+	const addr = "127.0.0.1:25610"
+	cluster := fakeCluster(t, 25610, "fake")
+	fill(t, addr, 10, 0, 1)
+	refuseOffsets(cluster, func(timestamp int64) bool { return timestamp >= 0 })
+	for _, line := range []string{"group seek g -t t --to @1", "share offsets s -t t --to @1 --dry-run", "consume t -o @1 --exit-at-end", "topic trim t --to @1 --yes"} {
+		if out, errs, code := execute(t, addr, line); code != exitFailed || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
+			t.Errorf("%s: exit %d\n%s%s", line, code, out, errs)
+		}
+	}
+	lowAre(t, addr, "a trim that failed", [2]int64{0, 0})
+}

@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe-broker/troupe/transport/ssl"
+	"github.com/troupe-broker/troupe/transport/ssl/authority"
+)
+
+// TestSecureStart follows what --secure says to do, and does what it is there to prevent.
+func TestSecureStart(t *testing.T) {
+	const addr, certified = "127.0.0.1:20730", "127.0.0.1:20732"
+	data := filepath.Join(t.TempDir(), "data")
+	start := func() func() int {
+		s, stop := startServer(t, "start", "--secure", "--set", "log.dirs="+data, "--set", "listeners=SASL_SSL://"+addr+",SSL://"+certified, "--set", "http.listener=",
+			"--set", "listener.name.ssl.ssl.client.auth=required", "--set", "audit.topic=audit")
+		s.waitFor(t, "secured: clients need")
+		if strings.Contains(s.String(), "nobody can log in") {
+			t.Errorf("it asks for the user that it makes: %s", s)
+		}
+		return stop
+	}
+	stop := start()
+	file := func(name string) string { return filepath.Join(data, "secure", name) }
+	billing := filepath.Join(t.TempDir(), "billing.pem")
+	admin := fmt.Sprintf(" -b %s --tls-ca %s --user admin --password-file %s", addr, file(authorityFile), file(adminSecretFile))
+	for _, c := range []struct {
+		line string
+		exit int
+		says string
+	}{
+		{"topic create orders" + admin, 0, "created"},
+		{"topic list -b " + addr, exitFailed, "hung up"},
+		{"topic list -b " + addr + " --tls-ca " + file(authorityFile), exitAuth, "it wants a login"},
+		{"topic list -b " + addr + " --tls --user admin --password-file " + file(adminSecretFile), exitFailed, "certificate"},
+		{"acl list" + admin, 0, ""},
+		{"audit verify audit --node 7 -b " + addr + " --config " + file(adminFile), exitNotFound, "audit"},
+		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
+		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
+		{"cert issue ca --dir " + file("") + " --out " + file(authorityFile), exitUsage, "no earlier certificate of ca"},
+		{"acl allow CN=billing describe topic:orders" + admin, 0, ""},
+		{fmt.Sprintf("topic list -b %s --tls-ca %s --tls-cert %s --tls-key %[3]s", certified, file(authorityFile), billing), 0, "orders"},
+	} {
+		if out, said, code := within(t, 10*time.Second, "", c.line); code != c.exit || !strings.Contains(out+said, c.says) {
+			t.Errorf("%s: exit %d, %q, %q", c.line, code, out, said)
+		}
+	}
+	stop()
+	for _, line := range []string{"start --set http.listener= --set log.dirs=" + data + " --set listeners=PLAINTEXT://" + addr, "dev --port 20730 --set http.listener= --data " + data} {
+		if _, said, code := within(t, 10*time.Second, "", line); code != exitUsage || !strings.Contains(said, "with --secure before") {
+			t.Errorf("%s: exit %d, %q", line, code, said)
+		}
+	}
+	before, err := os.ReadFile(file(authorityFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop = start()
+	if out, said, code := within(t, 10*time.Second, "", "topic list"+admin); code != 0 || !strings.Contains(out, "orders") {
+		t.Errorf("after another start: exit %d, %q, %q", code, out, said)
+	}
+	stop()
+	if after, err := os.ReadFile(file(authorityFile)); err != nil || string(after) != string(before) {
+		t.Errorf("another authority: %v", err)
+	}
+	if out, said, code := within(t, 10*time.Second, "", "audit verify "+file("audit")); code != 0 {
+		t.Errorf("the audit trail: %q, %q", out, said)
+	}
+}
+
+func TestSecureRefusesOpenDoors(t *testing.T) {
+	for _, c := range []struct{ set, says string }{
+		{"listeners=PLAINTEXT://0.0.0.0:20731", "would let him"},
+		{"listeners=SSL://:20731", "would let him"},
+		{"peer.listeners=127.0.0.1:20731", "troupe cert init"},
+	} {
+		_, said, code := within(t, 10*time.Second, "", "start --secure --set http.listener= --set log.dirs="+t.TempDir()+" --set "+c.set)
+		if code == 0 || !strings.Contains(said, c.says) {
+			t.Errorf("%s: exit %d, %q", c.set, code, said)
+		}
+	}
+}
+
+// A certificate is made anew before it ends, and when the broker has another address.
+func TestCertificatesAreRenewed(t *testing.T) {
+	s := &secured{dir: t.TempDir(), hosts: []string{"localhost", "10.0.0.5"}}
+	if err := makeAuthority(s.dir); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.read(); err != nil {
+		t.Fatal(err)
+	}
+	now := time.Now()
+	serial := func(at time.Time) string {
+		if err := s.certify(at); err != nil {
+			t.Fatal(err)
+		}
+		text, _ := os.ReadFile(filepath.Join(s.dir, brokerFile))
+		c, err := authority.Read(text, text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c.Leaf.SerialNumber.String()
+	}
+	first := serial(now)
+	if serial(now.Add(300*24*time.Hour)) != first {
+		t.Error("renewed too early")
+	}
+	second := serial(now.Add(370 * 24 * time.Hour))
+	if second == first {
+		t.Error("not renewed a month before its end")
+	}
+	if s.hosts = append(s.hosts, "kafka.example"); serial(now.Add(371*24*time.Hour)) == second {
+		t.Error("not for a new host")
+	}
+}
+
+// Kafka does not start on a directory that has one called secure in it.
+func TestASecureStartThatIsRefusedLeavesNothing(t *testing.T) {
+	data := t.TempDir()
+	if err := os.Mkdir(filepath.Join(data, "orders-0"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(data, "meta.properties"), []byte("version=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\nnode.id=1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(data, "secure")
+	for _, had := range []bool{false, true} {
+		if had {
+			if err := makeAuthority(dir); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, said, code := within(t, 10*time.Second, "", "start --secure --set node.id=1 --set http.listener= --set listeners=SASL_SSL://127.0.0.1:20731 --set log.dirs="+data)
+		if _, err := os.Stat(dir); code == 0 || !strings.Contains(said, "not troupe's") || (err == nil) != had {
+			t.Errorf("there was an authority: %v; there is one: %v; exit %d, %q", had, err == nil, code, said)
+		}
+	}
+}
+
+// A running broker refuses a certificate that lacks a name of the one before, and would show that until it ends.
+func TestARenewedCertificateIsTakenAfterAnAddressHasGone(t *testing.T) {
+	s := &secured{dir: t.TempDir(), hosts: []string{"10.0.0.5", "localhost"}}
+	if err := makeAuthority(s.dir); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(s.read(), s.certify(time.Now())); err != nil {
+		t.Fatal(err)
+	}
+	s.hosts = []string{"localhost"} // at the next start
+	if err := s.certify(time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(s.dir, brokerFile)
+	stores, err := ssl.Open(func(name string) (string, string) {
+		return name, map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": file}[name]
+	}, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(os.Remove(file), s.certify(time.Now())); err != nil { // as before its end
+		t.Fatal(err)
+	}
+	if _, err := stores.Renew(true); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,190 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/troupe-broker/troupe/transport/ssl"
+)
+
+// tlsFlags say whether and how to speak TLS.
+type tlsFlags struct {
+	on, insecure  bool
+	ca, cert, key string
+
+	settings map[string]string // of ssl., by Kafka's names: what has no flag
+	byKafka  bool              // errors call all of it by these names, for nobody has set a flag
+}
+
+func (t *tlsFlags) register(f *pflag.FlagSet) {
+	f.BoolVar(&t.on, "tls", false, "speak TLS")
+	f.StringVar(&t.ca, "tls-ca", "", "trust the authorities in this `FILE`, PEM or PKCS12 (implies --tls)")
+	f.StringVar(&t.cert, "tls-cert", "", "show the client certificate in this `FILE`, PEM or PKCS12 (implies --tls)")
+	f.StringVar(&t.key, "tls-key", "", "private key of --tls-cert, if it has its own PEM `FILE`")
+	f.BoolVar(&t.insecure, "tls-skip-verify", false, "believe any certificate (implies --tls)")
+}
+
+// set keeps an ssl. setting that has no flag.
+func (t *tlsFlags) set(name, value string) {
+	if t.settings == nil {
+		t.settings = map[string]string{}
+	}
+	t.settings[name] = value
+}
+
+func (t *tlsFlags) wanted() bool {
+	return t.on || t.insecure || t.ca+t.settings["ssl.truststore.certificates"] != "" || t.cert+t.settings["ssl.keystore.certificate.chain"] != ""
+}
+
+// dialer returns the function that opens a connection, TLS included.
+func (t *tlsFlags) dialer(timeout time.Duration) (func(ctx context.Context, network, addr string) (net.Conn, error), error) {
+	d := &net.Dialer{Timeout: timeout}
+	if !t.wanted() {
+		return d.DialContext, nil
+	}
+	current, err := t.config()
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := (&tls.Dialer{NetDialer: d, Config: current()}).DialContext(ctx, network, addr)
+		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+			err = fmt.Errorf("%w: %w", errNoTLS, err)
+		}
+		return conn, err
+	}, nil
+}
+
+// errNoTLS is in the error of a TLS handshake that the other side ended without a word.
+var errNoTLS = errors.New("the other side hung up on a TLS handshake")
+
+// config has the configuration of each connection, with the certificates that are in their files then: a worker runs for longer than they are valid.
+func (t *tlsFlags) config() (func() *tls.Config, error) {
+	settings, err := t.given()
+	if err != nil {
+		return nil, err
+	}
+	stores, err := ssl.Open(settings, false)
+	var invalid *ssl.Invalid
+	switch {
+	case errors.As(err, &invalid):
+		return nil, usage(invalid.Next, "%s: %s", invalid.Key, invalid.What)
+	case err != nil:
+		return nil, err
+	}
+	return func() *tls.Config {
+		_, _ = stores.Renew(false) // what cannot be used changes nothing
+		if !t.insecure {
+			return stores.Client()
+		}
+		c := stores.Client().Clone()
+		c.InsecureSkipVerify, c.VerifyConnection = true, nil
+		return c
+	}, nil
+}
+
+// given are the flags as the settings of Kafka's clients that they stand for, over those. Stores need no type here: what a file is shows.
+func (t *tlsFlags) given() (ssl.Settings, error) {
+	const check = "ssl.endpoint.identification.algorithm"
+	all, names := maps.Clone(t.settings), map[string]string{"ssl.truststore.location": "--tls-ca", "ssl.keystore.location": "--tls-cert"}
+	if all == nil {
+		all = map[string]string{}
+	}
+	if t.byKafka {
+		names = nil
+	}
+	if _, ok := all[check]; !ok {
+		all[check] = "https"
+	}
+	all["ssl.truststore.location"] = t.ca
+	switch {
+	case t.key == "" || t.key == t.cert:
+		all["ssl.keystore.location"] = t.cert
+	default:
+		for name, file := range map[string]string{"ssl.keystore.certificate.chain": t.cert, "ssl.keystore.key": t.key} {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				return nil, usage("--tls-cert FILE --tls-key FILE", "%v", err)
+			}
+			all[name] = string(text)
+		}
+	}
+	return func(name string) (key, value string) { return cmp.Or(names[name], name), all[name] }, nil
+}
+
+// saslFlags say who the client is.
+type saslFlags struct{ name, user, password, file string }
+
+func (s *saslFlags) register(f *pflag.FlagSet) {
+	f.StringVar(&s.user, "user", "", "authenticate as this user")
+	f.StringVar(&s.password, "password", "", "password of --user (default $TROUPE_PASSWORD, which other users cannot see)")
+	f.StringVar(&s.file, "password-file", "", "read the password of --user from the first line of this `FILE`")
+	f.StringVar(&s.name, "sasl-mechanism", "SCRAM-SHA-256", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
+}
+
+// mechanism is how to authenticate; nil without a user. A password that nothing gives is asked for where somebody can type it.
+func (a *app) mechanism() (sasl.Mechanism, error) {
+	if err := a.askPassword(); err != nil {
+		return nil, err
+	}
+	return a.sasl.mechanism(a.getenv)
+}
+
+func (a *app) askPassword() error {
+	if a.sasl.user == "" || a.sasl.password != "" || a.sasl.file != "" || a.getenv("TROUPE_PASSWORD") != "" || a.cmd != nil && a.cmd.Flags().Changed("password") {
+		return nil
+	}
+	in, ok := a.terminalInput()
+	if !ok || a.completing {
+		return usage("--password-file FILE, or $TROUPE_PASSWORD", "no password for user %q, and no terminal to ask on", a.sasl.user)
+	}
+	var err error
+	a.sasl.password, err = a.typed(in, "Password of "+a.sasl.user+": ")
+	return err
+}
+
+// mechanism is how to authenticate; nil without --user.
+func (s *saslFlags) mechanism(getenv func(string) string) (sasl.Mechanism, error) {
+	if s.user == "" {
+		return nil, nil
+	}
+	password, err := s.secret(getenv)
+	if err != nil {
+		return nil, err
+	}
+	switch strings.ToUpper(s.name) {
+	case "PLAIN":
+		return plain.Auth{User: s.user, Pass: password}.AsMechanism(), nil
+	case "SCRAM-SHA-256":
+		return scram.Auth{User: s.user, Pass: password}.AsSha256Mechanism(), nil
+	case "SCRAM-SHA-512":
+		return scram.Auth{User: s.user, Pass: password}.AsSha512Mechanism(), nil
+	}
+	return nil, usage("--sasl-mechanism PLAIN|SCRAM-SHA-256|SCRAM-SHA-512", "no SASL mechanism %q", s.name)
+}
+
+// secret is the password of the user.
+func (s *saslFlags) secret(getenv func(string) string) (string, error) {
+	switch {
+	case s.password != "":
+		return s.password, nil
+	case s.file != "":
+		return passwordFile(s.file)
+	}
+	return getenv("TROUPE_PASSWORD"), nil
+}

@@ -1,0 +1,273 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/cluster"
+	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/raft"
+	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/ssl"
+)
+
+// stopTimeout bounds a clean stop. What is not flushed then is recovered by the next start, like after a crash.
+const stopTimeout = 30 * time.Second
+
+// startOptions are the flags of a start.
+type startOptions struct {
+	file, level  string
+	set          []string // over the file and the environment
+	open, secure bool
+}
+
+func (a *app) start() *cobra.Command {
+	var o startOptions
+	var join string
+	var expect int
+	cmd := &cobra.Command{
+		Use: "start", Short: "Run a broker in the foreground", Args: argCount(0, 0, "no arguments; settings go into --config and --set"),
+		Long: "Run a broker until SIGTERM or SIGINT, then stop cleanly; a second signal ends it at once. SIGHUP, also that of a terminal that\n" +
+			"closes, ends nothing: the settings are read again, logging.level is taken over, files of certificates are read again, and one line says what needs a restart.\n\n" +
+			"Settings have Kafka's names; 'troupe config docs' lists them. None is needed: data goes to ./" + defaultDataDir + ", Kafka listens on port 9092,\n" +
+			"health and metrics on localhost:9644 (http.listener).\n\n" +
+			"--secure has clients log in over TLS, holds them to ACLs, and keeps an audit trail; what it makes is in the directory secure of the data.\n" +
+			"Where nobody has to log in only clients on this machine are served; --open opens that to whoever reaches the port.\n\n" +
+			"With connect.enable=true a worker of Connect runs in the same process; its settings are those of 'troupe connect' with connect. before them.\n\n" +
+			"With peer.listeners a node is one of a cluster. Nodes with empty directories found one as soon as --bootstrap-expect of them see each other, or\n" +
+			"join the one that they find at the addresses of --join. Later starts need neither. 'troupe dev --nodes 3' tries it on one machine.\n\n" +
+			"A variable of the environment sets a key as in Kafka's container image:\n" +
+			"TROUPE_LOG_DIRS or KAFKA_LOG_DIRS is log.dirs (__ is _, ___ is -); --set is stronger than it, the file weaker. Directories need no formatting. Logs go to standard error, as JSON unless\n" +
+			"that is a terminal.",
+		Example: "  troupe start --config server.properties\n  troupe start --set log.dirs=/var/lib/troupe --set num.partitions=6\n" +
+			"  troupe start --set node.id=1 --set peer.listeners=10.0.0.1:9095 --join 10.0.0.1:9095,10.0.0.2:9095,10.0.0.3:9095 --bootstrap-expect 3 --open",
+	}
+	f := cmd.Flags()
+	f.StringVarP(&o.file, "config", "c", "", "read settings from this properties `FILE`")
+	f.StringArrayVar(&o.set, "set", nil, "a setting, `KEY=VALUE`, over those of the file; may be repeated")
+	f.StringVar(&o.level, "log-level", "", "fatal, error, warn, info, debug or trace, over logging.level of the settings")
+	f.StringVar(&join, "join", "", "`HOST:PORT,...` of peer.listeners of any nodes of the cluster, also this one's (peer.join)")
+	f.BoolVar(&o.secure, "secure", false, "let nobody in who does not log in: makes, once, an authority, a certificate and a first user, and says what clients need")
+	f.BoolVar(&o.open, "open", false, "whoever reaches a port that wants no login may do everything there, also from other machines (protected.mode=false)")
+	f.IntVar(&expect, "bootstrap-expect", 0, "found a cluster once so many new nodes see each other; 0: only join one (peer.bootstrap.expect)")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if f.Changed("join") {
+			o.set = append(o.set, "peer.join="+join)
+		}
+		if f.Changed("bootstrap-expect") {
+			o.set = append(o.set, "peer.bootstrap.expect="+strconv.Itoa(expect))
+		}
+		if o.open {
+			o.set = append(o.set, "protected.mode=false")
+		}
+		return a.runBroker(cmd.Context(), &o)
+	}
+	return cmd
+}
+
+// read reads the settings, now or once more.
+func (o *startOptions) read() (*config.Broker, error) {
+	return brokerSettings(o.file, os.Environ(), o.set)
+}
+
+// settings are those of a start. With --secure it makes what that takes first.
+func (o *startOptions) settings() (settings *config.Broker, safe *secured, err error) {
+	strongest, err := levelSetting(o.level)
+	if err != nil {
+		return nil, nil, err
+	}
+	o.set = append(o.set, strongest...)
+	if settings, err = o.read(); err != nil {
+		return nil, nil, err
+	}
+	if !o.secure {
+		return settings, nil, stillSecure(settings)
+	}
+	safe, made, err := secure(settings)
+	if err != nil {
+		return nil, safe, err
+	}
+	o.set = append(o.set, made...)
+	settings, err = o.read()
+	return settings, safe, err
+}
+
+// runBroker runs one until ctx ends.
+func (a *app) runBroker(ctx context.Context, o *startOptions) (err error) {
+	signals := hangups()
+	var running atomic.Pointer[node.Node]
+	settings, safe, err := o.settings()
+	defer func() {
+		if running.Load() == nil && !errors.Is(err, node.ErrLocked) { // who was quicker may run by those very files
+			safe.withdraw()
+		}
+	}()
+	if err != nil {
+		return err
+	}
+	b := a.newBroker(settings)
+	b.firstUser = safe != nil && safe.password != ""
+	if e := readEnvironment(os.Environ()); len(e.settings)+len(e.others) > 0 {
+		b.log.Info("variables of the environment", slog.Any("settings", e.names()), slog.Any("passedOver", e.others))
+	}
+	r := &reloading{read: o.read, began: settings, parts: []reloader{levelReloader(b.loggers), certificateReloader(&running)}, log: slog.New(a.handler())}
+	reloads, stop := context.WithCancel(context.WithoutCancel(ctx)) // also while it stops
+	defer stop()
+	go r.run(reloads, signals)
+	return b.serve(ctx, func(ctx context.Context, n *node.Node) error {
+		running.Store(n)
+		err := safe.admit(ctx, n, b.log)
+		if err == nil {
+			b.worker.start(n.KafkaAddresses())
+		}
+		return err
+	})
+}
+
+// broker is a node to be run, with its log.
+type broker struct {
+	settings  *config.Broker
+	loggers   *node.Loggers
+	log       *slog.Logger
+	worker    *inside // of its process; nil: there is none
+	firstUser bool    // is made once the node runs
+}
+
+func (a *app) newBroker(settings *config.Broker) *broker {
+	loggers := node.NewLoggers(settings.LogLevel)
+	return &broker{settings: settings, loggers: loggers, log: a.logger(loggers), worker: a.insideOf(settings)}
+}
+
+// serve runs the node until ctx ends. ready is called once clients are served.
+func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.Node) error) error {
+	began, settings, log := time.Now(), b.settings, b.log
+	spareProcessor()
+	for _, w := range settings.Warnings() {
+		log.Warn(w.Text, slog.String("key", w.Key))
+	}
+	n, err := node.Start(ctx, osenv.New(), node.Config{Settings: settings, Version: version, Logger: log, Loggers: b.loggers, ExpectsUser: b.firstUser})
+	if err != nil {
+		return startFailure(err, settings)
+	}
+	warnOfReaders(log, settings) // they are ours: nobody is told to change somebody else's
+	log.Info("ready", slog.Int64("ms", time.Since(began).Milliseconds()), slog.String("version", version), slog.Any("kafka", n.KafkaAddresses()),
+		slog.Any("http", n.HTTPAddresses()), slog.String("cluster", n.ClusterID()), slog.Int("node", int(settings.NodeID)), slog.Any("dirs", settings.LogDirs))
+	idle, stop := context.WithCancel(ctx)
+	defer stop()
+	go trimWhenIdle(idle)
+	if err = ready(ctx, n); err == nil {
+		select {
+		case <-ctx.Done():
+		case err = <-n.Failed():
+			err = startFailure(err, settings)
+		}
+	}
+	signal.Reset(syscall.SIGINT, syscall.SIGTERM) // a second signal ends the process at once
+	log.Info("stopping")
+	b.worker.stop() // which commits what its tasks did
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	stopErr := n.Stop(stopping)
+	if stopErr != nil {
+		stopErr = &problem{what: "not stopped cleanly", why: stopErr.Error(), next: "nothing acknowledged is lost; the next start recovers the logs", cause: stopErr}
+	}
+	if stopErr == nil {
+		log.Info("stopped")
+	}
+	return errors.Join(err, stopErr)
+}
+
+// warnOfReaders says which directories other users of the machine can read: what is written now is this user's alone, but not what was there,
+// nor the names.
+func warnOfReaders(log *slog.Logger, settings *config.Broker) {
+	for _, dir := range dataDirs(settings) {
+		info, err := os.Stat(dir)
+		if err == nil && info.Mode()&0o077 != 0 {
+			log.Warn("other users of this machine can look into a data directory", slog.String("dir", dir), slog.String("mode", info.Mode().String()), slog.String("next", "chmod -R go= "+dir))
+		}
+	}
+}
+
+// startFailure says what, why and what next for the ways in which a start fails.
+func startFailure(err error, settings *config.Broker) error {
+	if p := metadataFailure(err, settings); p != nil {
+		return p
+	}
+	var listen *node.ListenError
+	var secure *ssl.Invalid
+	var setting *config.Invalid
+	switch {
+	case errors.Is(err, context.Canceled):
+		return err
+	case errors.As(err, &listen):
+		return listenFailure(listen)
+	case errors.As(err, &secure):
+		return &problem{what: "cannot use " + secure.Key, why: secure.What, next: secure.Next, exit: exitUsage, cause: err}
+	case errors.As(err, &setting):
+		return badSetting(setting)
+	case errors.Is(err, node.ErrLocked):
+		return &problem{what: "the data directory is in use", why: err.Error(), next: "stop the other broker, or give this one its own --set log.dirs=DIR", cause: err}
+	case errors.Is(err, node.ErrForeign):
+		return &problem{what: "this data belongs to another broker", why: err.Error(), next: "the node.id it was written with, or another --set log.dirs=DIR", cause: err}
+	case errors.Is(err, node.ErrMissing):
+		return &problem{
+			what: "a data directory is missing", why: err.Error(), cause: err,
+			next: "mount it, or put it back into log.dirs; to give up the partitions in it, take its line out of " + storage.SiblingsName + " in the other directories",
+		}
+	case errors.Is(err, node.ErrTwice):
+		return &problem{what: "a partition is there twice", why: err.Error(), cause: err,
+			next: "look at both with troupe debug log dump --brief DIR, and move the one that is older out of its log directory; nothing was changed"}
+	case errors.Is(err, node.ErrNotOurs):
+		return &problem{what: "this data is not troupe's", why: err.Error(), next: "an empty directory: --set log.dirs=DIR; nothing was changed", cause: err}
+	case errors.Is(err, cluster.ErrNotTaken), errors.Is(err, raft.ErrRemoved):
+		return &problem{what: "this node cannot be part of its cluster", why: err.Error(), next: "troupe cluster nodes, with -b of another node, shows who is there", cause: err}
+	case errors.Is(err, node.ErrAudit):
+		return &problem{what: err.Error(), next: "choose a directory that this user may write: --set audit.dir=DIR", cause: err}
+	case errors.Is(err, syscall.ENOTDIR):
+		return &problem{what: "cannot use the data directory", why: err.Error(), next: fmt.Sprintf("make %v a directory, or choose another --set log.dirs=DIR", settings.LogDirs), cause: err}
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, fs.ErrNotExist) && !errors.Is(err, storage.ErrCorrupt), errors.Is(err, syscall.EROFS):
+		return &problem{what: "cannot use the data directory", why: err.Error(), next: fmt.Sprintf("make %v readable and writable for this user", settings.LogDirs), cause: err}
+	case errors.Is(err, syscall.ENOSPC):
+		return &problem{what: "the disk is full", why: err.Error(), next: "make room, then start again", cause: err}
+	case errors.Is(err, storage.ErrCorrupt):
+		return &problem{what: "the data is damaged", why: err.Error(), next: fmt.Sprintf("troupe debug log dump --brief %s shows where; nothing was changed", settings.LogDirs[0]), cause: err}
+	}
+	return &problem{what: "this node cannot run", why: err.Error(), next: "--log-level debug says more", cause: err}
+}
+
+func listenFailure(l *node.ListenError) error {
+	p := &problem{what: "cannot listen on " + l.Address, why: l.Err.Error(), cause: l}
+	switch {
+	case errors.Is(l.Err, syscall.EADDRINUSE):
+		p.why = "the address is in use"
+		p.next = fmt.Sprintf("is another broker running? stop it, or choose another address with --set %s=...", l.Setting)
+	case errors.Is(l.Err, syscall.EADDRNOTAVAIL):
+		p.why = "this machine does not have the address"
+		p.next = fmt.Sprintf("an address of this machine, or none for all of them, in --set %s=...", l.Setting)
+	case errors.Is(l.Err, syscall.EACCES):
+		p.next = "ports below 1024 need privileges; choose a higher one"
+	}
+	return p
+}
+
+// dataDirs are log.dirs and, if that is elsewhere, metadata.log.dir.
+func dataDirs(b *config.Broker) []string {
+	if slices.Contains(b.LogDirs, b.MetadataLogDir) {
+		return b.LogDirs
+	}
+	return append([]string{b.MetadataLogDir}, b.LogDirs...)
+}

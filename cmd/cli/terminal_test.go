@@ -1,0 +1,48 @@
+//go:build linux
+
+package cli
+
+import (
+	"context"
+	"io"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestAnInterruptEndsAQuestion(t *testing.T) {
+	for _, c := range []struct {
+		line, asks string
+	}{
+		{"connect offsets a --reset", "[y/N]"},
+		{"user create a", "Password: "},
+		{"topic list --user a", "Password of a: "},
+		{"user create a", ""},
+		{"connect create -", ""},
+	} {
+		far, near := pipe(t, true)
+		ctx, interrupt := context.WithCancel(t.Context())
+		shell := terminal{in: far, inTTY: true, errTTY: true, out: io.Discard, getenv: home{}.get}
+		shell.err = writerFunc(func(said []byte) {
+			if strings.Contains(string(said), c.asks) {
+				interrupt()
+			}
+		})
+		if c.asks == "" {
+			shell.in = readerFunc(func(b []byte) (int, error) { interrupt(); return far.Read(b) })
+		}
+		done := make(chan int, 1)
+		go func() { done <- run(ctx, shell, splitWords(c.line)) }()
+		select {
+		case code := <-done:
+			if code != exitInterrupted {
+				t.Errorf("%s: exit %d", c.line, code)
+			}
+		case <-time.After(10 * time.Second):
+			t.Errorf("%s waits on", c.line)
+		}
+		interrupt()
+		near.Close()
+		far.Close()
+	}
+}

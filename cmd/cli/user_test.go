@@ -1,0 +1,21 @@
+package cli
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestANewPasswordChangesNothingElse(t *testing.T) {
+	s := &session{addr: troupeAt(t, 25762)}
+	for _, line := range []string{
+		"a --mechanism SCRAM-SHA-512 --iterations 8192", "a --replace", "a --replace --mechanism SCRAM-SHA-512", "b --replace",
+	} {
+		if _, errs, code := s.run("secret", splitWords("user create "+line)); code != 0 {
+			t.Fatal(line, errs)
+		}
+	}
+	var got userRows
+	if runJSON(t, s.addr, "user list", &got); !slices.Equal(got, userRows{{"a", "SCRAM-SHA-512", 8192}, {"b", "SCRAM-SHA-256", 4096}}) {
+		t.Errorf("%+v", got)
+	}
+}

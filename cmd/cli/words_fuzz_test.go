@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/actors/fuzztest"
+)
+
+// FuzzPlaces has an offset, a time or a range of them, for each command that takes one. A length never leads back, nor does "so long ago" lead ahead.
+func FuzzPlaces(f *testing.F) {
+	for _, s := range []string{"+5:-2", "beginning:", "s@1.5d", "@2026-05-01T10:00:00Z:1h", "@:end", "@1700000000000", "max-timestamp", "1e9d", "NaNd"} {
+		f.Add(s)
+	}
+	now := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
+	fuzztest.Run(f, func(t *testing.T, s string) {
+		if len(s) > 100 { // each colon is tried as the one between two times
+			return
+		}
+		parseRange([]string{s}, now)
+		parseTarget(s, now)
+		parseQuestion(s, now)
+		parseTrim(s, &app{})
+		if _, err := parseDuration(s); err != nil {
+			return
+		}
+		if ago, err := parseTime(s, now); err != nil || ago.at.After(now) {
+			t.Errorf("%q ago is %v: %v", s, ago.at, err)
+		}
+		if r, err := parseOne("@2026-05-01:"+s, now); isLength(s) && (err != nil || r.to.at.Before(r.from.at)) {
+			t.Errorf("%q from %v on ends at %v: %v", s, r.from.at, r.to.at, err)
+		}
+	})
+}
+
+// FuzzArguments has one for the flags and variables that have a grammar of their own.
+func FuzzArguments(f *testing.F) {
+	for _, s := range []string{"broker/1", "orders:0,2", "a=1,b=[x,y],c", "7:" + strings.Repeat("0f", 32), "KAFKA_LOG_DIRS=/a", "TROUPE_A__B___C=1"} {
+		f.Add(s)
+	}
+	fuzztest.Run(f, func(t *testing.T, s string) {
+		parseResource(s)
+		parseOverrides([]string{s})
+		parseTopics([]string{s})
+		parseChosen([]string{s})
+		readEnvironment([]string{s})
+		oneSetting("k", s)
+		splitKafkaList(s)
+		harmless(t, visible(s))
+		if head, err := parseHead(s); err == nil && s != "" && !strings.HasSuffix(strings.ToLower(s), fmt.Sprintf("%d:%x", head.Number, head.Hash)) {
+			t.Errorf("%q is the head %v", s, head)
+		}
+	})
+}
+
+// FuzzSettingsFiles has the file of profiles, and the same as that of a connector. Profiles that are read are applied.
+func FuzzSettingsFiles(f *testing.F) {
+	for _, text := range []string{
+		"in_use: a\nprofiles:\n  a: &a\n    bootstrap.servers: h:1,g\n    linger.ms: 5\n    security.protocol: SASL_SSL\n    sasl.jaas.config: x.PlainLoginModule required username=\"u\";\n  b: *a\n  c:\n",
+		`{"name":"n","config":{"a":1,"b":null}}`, `{"name":"n","config":null}`, "connector.class=x\\\n y",
+	} {
+		f.Add([]byte(text))
+	}
+	path := filepath.Join(f.TempDir(), "profiles.yaml")
+	fuzztest.Budget{Fixed: 1 << 20, PerByte: 8 << 10}.Run(f, func(t *testing.T, text []byte) { // a name of one letter that nobody knows is compared with all that are known
+		asFile(t, path, text)
+		a := &app{terminal: terminal{err: io.Discard, getenv: func(string) string { return path }}}
+		a.definitionFile(path)
+		if l, err := a.savedLayer(""); err == nil {
+			s := &settler{app: a, cmd: &cobra.Command{Use: "consume"}}
+			s.apply([]layer{l})
+			s.finish()
+		}
+	})
+}
