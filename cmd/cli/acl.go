@@ -120,31 +120,36 @@ func (a *app) aclAdd(permission protocol.ACLPermission) *cobra.Command {
 		}
 		a.sayIfNoUser(args[0])
 		return withClient(a, ctx, func(ctx context.Context, c *client) (aclRows, error) {
-			req := kmsg.NewPtrCreateACLsRequest()
-			for _, r := range rules {
-				req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
-					ResourceType: kmsg.ACLResourceType(r.Resource), ResourceName: r.Name, ResourcePatternType: kmsg.ACLResourcePatternType(r.Pattern),
-					Principal: r.Principal, Host: r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionType(r.Permission),
-				})
-			}
-			resp, err := req.RequestWith(ctx, c)
-			if err != nil {
-				return nil, err
-			}
-			var added []protocol.ACL
-			for i, r := range resp.Results {
-				if failed := aclError(r.ErrorCode, r.ErrorMessage); failed != nil {
-					err = errors.Join(err, fmt.Errorf("%v: %w", rules[i], failed))
-				} else {
-					added = append(added, rules[i])
-				}
-			}
-			if len(added) == 0 {
-				return nil, err
-			}
-			return rowsOf(added), err
+			return createACLs(ctx, c, rules)
 		})
 	})
+}
+
+// createACLs creates ACLs, and returns those that were created.
+func createACLs(ctx context.Context, c *client, rules []protocol.ACL) (aclRows, error) {
+	req := kmsg.NewPtrCreateACLsRequest()
+	for _, r := range rules {
+		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
+			ResourceType: kmsg.ACLResourceType(r.Resource), ResourceName: r.Name, ResourcePatternType: kmsg.ACLResourcePatternType(r.Pattern),
+			Principal: r.Principal, Host: r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionType(r.Permission),
+		})
+	}
+	resp, err := req.RequestWith(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	var added []protocol.ACL
+	for i, r := range resp.Results {
+		if failed := aclError(r.ErrorCode, r.ErrorMessage); failed != nil {
+			err = errors.Join(err, fmt.Errorf("%v: %w", rules[i], failed))
+		} else {
+			added = append(added, rules[i])
+		}
+	}
+	if len(added) == 0 {
+		return nil, err
+	}
+	return rowsOf(added), err
 }
 
 func (a *app) aclRemove() *cobra.Command {
@@ -277,22 +282,27 @@ func (a *app) aclCheck() *cobra.Command {
 		}
 		a.sayIfNoUser(args[0])
 		return withClient(a, ctx, func(ctx context.Context, c *client) (verdictRows, error) {
-			policy, err := policyOf(ctx, c)
-			if err != nil {
-				return nil, err
-			}
-			list, err := listACLs(ctx, c)
-			rules := acl.NewRules()
-			for _, r := range list {
-				rules.Add(r)
-			}
-			out := verdictRows{}
-			for _, w := range wanted {
-				out = append(out, verdictOf(&policy, rules, acl.Client{Principal: w.Principal, Address: from}, w))
-			}
-			return out, err
+			return checkACLs(ctx, c, wanted, from)
 		})
 	})
+}
+
+// checkACLs says for each principal, operation and resource in wanted whether a client at from is authorized.
+func checkACLs(ctx context.Context, c *client, wanted []protocol.ACL, from netip.Addr) (verdictRows, error) {
+	policy, err := policyOf(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	list, err := listACLs(ctx, c)
+	rules := acl.NewRules()
+	for _, r := range list {
+		rules.Add(r)
+	}
+	out := verdictRows{}
+	for _, w := range wanted {
+		out = append(out, verdictOf(&policy, rules, acl.Client{Principal: w.Principal, Address: from}, w))
+	}
+	return out, err
 }
 
 // verdictOf says whether the client may do what a rule is about.

@@ -144,7 +144,7 @@ func findOldHome(args []string) (*oldHome, error) {
 	}
 	entries, err := config.ParseProperties(string(text))
 	if err != nil {
-		return nil, &problem{what: "cannot read " + out.file, why: err.Error(), exit: exitUsage}
+		return nil, &problem{what: "cannot read " + out.file, why: err.Error(), kind: kindUsage}
 	}
 	entries = config.Sort(entries)
 	authorizer, _ := config.Find(entries, "authorizer.class.name")

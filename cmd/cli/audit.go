@@ -93,7 +93,7 @@ func (a *app) auditVerify() *cobra.Command {
 func verifyFiles(dir string, noted audit.Head) (audit.Report, error) {
 	fsys, err := osenv.New().LookFS(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return audit.Report{}, &problem{what: "no audit trail", why: dir + " does not exist", next: "name the audit.dir of a broker, or its audit.topic and --node", exit: exitNotFound, cause: err}
+		return audit.Report{}, &problem{what: "no audit trail", why: dir + " does not exist", next: "name the audit.dir of a broker, or its audit.topic and --node", kind: kindNotFound, cause: err}
 	}
 	if err != nil {
 		return audit.Report{}, err
@@ -109,7 +109,7 @@ func (a *app) verifyTopic(ctx context.Context, topic, node string, noted audit.H
 	err := a.consumeDirect(ctx, &consumeFlags{}, []string{topic}, offsetRange{from: bound{kind: boundStart}, atEnd: true}, out)
 	found, cut := trail.Report()
 	if err == nil && found.Last == 0 {
-		err = &problem{what: "no audit trail", why: topic + " has no record of node " + node, next: "name the audit.topic of that node", exit: exitNotFound}
+		err = &problem{what: "no audit trail", why: topic + " has no record of node " + node, next: "name the audit.topic of that node", kind: kindNotFound}
 	}
 	return found, cmp.Or(err, cut)
 }
@@ -124,7 +124,7 @@ func (copiedTrail) end() error                  { return nil }
 // distrust explains why a trail is not what a broker wrote.
 func distrust(dir string, err error) error {
 	if t := (*audit.Tampered)(nil); errors.As(err, &t) || errors.Is(err, audit.ErrCut) {
-		return &problem{what: "the audit trail in " + dir + " is not what was written", why: err.Error(), next: "compare it with a copy; what is before that place is as it was written", exit: exitUnhealthy, cause: err}
+		return &problem{what: "the audit trail in " + dir + " is not what was written", why: err.Error(), next: "compare it with a copy; what is before that place is as it was written", kind: kindUnhealthy, cause: err}
 	}
 	return err
 }

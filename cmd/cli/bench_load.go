@@ -222,7 +222,7 @@ func (b *benchReader) await(ctx context.Context, want int64, patience time.Durat
 			return ctx.Err()
 		}
 		if late {
-			return &problem{what: fmt.Sprintf("%d of %d records did not come back", want-before, want), why: "nothing came for " + patience.String(), next: "'troupe doctor' shows whether all brokers answer", exit: exitTimeout}
+			return &problem{what: fmt.Sprintf("%d of %d records did not come back", want-before, want), why: "nothing came for " + patience.String(), next: "'troupe doctor' shows whether all brokers answer", kind: kindTimeout}
 		}
 	}
 	return nil

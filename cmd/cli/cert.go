@@ -74,7 +74,7 @@ func (a *app) certIssue() *cobra.Command {
 	return prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
 		s := &secured{dir: *dir}
 		if err := s.read(); err != nil {
-			return r, &problem{what: "there is no authority", why: err.Error(), next: "--dir DIR, the directory secure of a broker's data", exit: exitNotFound, cause: err}
+			return r, &problem{what: "there is no authority", why: err.Error(), next: "--dir DIR, the directory secure of a broker's data", kind: kindNotFound, cause: err}
 		}
 		file := *out
 		if file == "" {

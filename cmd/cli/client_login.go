@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"io/fs"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -11,6 +12,8 @@ import (
 	safely "github.com/troupe-broker/troupe/actors/env/bounded"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
+
+const loginDialTimeout = 3 * time.Second
 
 // login has the options that properties of a Kafka client stand for: those of another cluster than the one of the command at hand, whose flags say nothing about it.
 // Addresses are not among them.
@@ -24,7 +27,7 @@ func (a *app) login(properties connect.Config) ([]kgo.Opt, error) {
 			return nil, err
 		}
 	}
-	open, err := other.tls.dialer(dialTimeout)
+	open, err := other.tls.dialer(loginDialTimeout)
 	if err != nil {
 		return nil, err
 	}

@@ -30,8 +30,6 @@ type logDir struct {
 	Topics     []topicDir   `json:"topics" doc:"the largest first"`
 	Strays     []strayTopic `json:"strays,omitempty" doc:"what belongs to no topic of the cluster; neither in bytes nor in partitions. Only troupe tells, and not if topics are named"`
 	Error      string       `json:"error,omitempty"`
-
-	by string // how fine the table is
 }
 
 // topicDir is what one topic has in a log directory.
@@ -57,19 +55,19 @@ const (
 	byPartition = "partition"
 )
 
-func (dirs logDirs) table() [][]string {
+func (dirs logDirs) table(by string) [][]string {
 	out := [][]string{{"BROKER", "DIRECTORY", "SIZE", "PARTITIONS", "VOLUME", "FREE", ""}}
 	for _, d := range dirs {
 		out = append(out, []string{decimal(d.Broker), d.Dir, bytesText(d.Bytes), decimal(d.Partitions), bytesText(d.Total), bytesText(d.Usable), d.note()})
 	}
-	if len(dirs) == 0 || dirs[0].by == byDirectory {
+	if len(dirs) == 0 || by == byDirectory {
 		return out
 	}
 	out = append(out, nil, []string{"BROKER", "TOPIC", "PARTITION", "SIZE", "LAG", "DIRECTORY"})
 	strays := [][]string{nil, strayHead()}
 	for _, d := range dirs {
 		for _, topic := range d.Topics {
-			out = append(out, topic.rows(d)...)
+			out = append(out, topic.rows(d, by)...)
 		}
 		for _, s := range d.Strays {
 			strays = append(strays, s.cells())
@@ -97,8 +95,8 @@ func (d logDir) note() string {
 	return ""
 }
 
-func (t topicDir) rows(d logDir) (out [][]string) {
-	if d.by == byTopic {
+func (t topicDir) rows(d logDir, by string) (out [][]string) {
+	if by == byTopic {
 		return [][]string{{decimal(d.Broker), t.Topic, "all " + decimal(len(t.Parts)), bytesText(t.Bytes), "", d.Dir}}
 	}
 	for _, p := range t.Parts {
@@ -132,7 +130,8 @@ func (a *app) clusterLogDirs() *cobra.Command {
 	by := f.String("by", byTopic, "how fine the table is: directory, topic or partition")
 	brokers := f.Int32Slice("broker", nil, "only these brokers, by node `ID`")
 	completeWords(cmd, "by", byDirectory, byTopic, byPartition)
-	return prints(a, cmd, func(ctx context.Context, topics []string) (logDirs, error) {
+	table := func(dirs logDirs) [][]string { return dirs.table(*by) }
+	return printsTable(a, cmd, table, func(ctx context.Context, topics []string) (logDirs, error) {
 		if !slices.Contains([]string{byDirectory, byTopic, byPartition}, *by) {
 			return nil, usage("--by directory|topic|partition", "no --by %q", *by)
 		}
@@ -140,11 +139,7 @@ func (a *app) clusterLogDirs() *cobra.Command {
 			if _, err := selectTopics(ctx, c, topics, false); err != nil {
 				return nil, err
 			}
-			dirs, err := listLogDirs(ctx, c, topics, *brokers)
-			for i := range dirs {
-				dirs[i].by = *by
-			}
-			return dirs, err
+			return listLogDirs(ctx, c, topics, *brokers)
 		})
 	})
 }
@@ -165,7 +160,7 @@ func listLogDirs(ctx context.Context, c *client, topics []string, brokers []int3
 		out = append(out, dir)
 	}
 	if len(out) == 0 && bad == nil {
-		bad = &problem{what: "none of these brokers tells of log directories", next: "'troupe doctor' lists the brokers", exit: exitNotFound}
+		bad = &problem{what: "none of these brokers tells of log directories", next: "'troupe doctor' lists the brokers", kind: kindNotFound}
 	}
 	if len(topics) == 0 {
 		bad = errors.Join(bad, out.addStrays(ctx, c))

@@ -51,11 +51,16 @@ func (d drained) table() [][]string {
 // drainsMax bounds how often a node is emptied again of what it was given meanwhile.
 const drainsMax = 10
 
+// moveLimits limit the load of moving replicas.
+type moveLimits struct {
+	atOnce   int   // partitions that move at the same time; at least 1
+	throttle int64 // bytes a second; 0: none
+}
+
 // moveOptions are the flags of every command that moves replicas.
 type moveOptions struct {
-	dry      bool
-	atOnce   int
-	throttle int64 // bytes a second; 0: none
+	moveLimits
+	dry bool
 }
 
 func moveFlags(f *pflag.FlagSet) *moveOptions {
@@ -107,28 +112,43 @@ func (a *app) drain(ctx context.Context, nodes []string, how *moveOptions, forge
 		return out, err
 	}
 	defer c.Close()
+	if how.dry {
+		return previewDrain(ctx, c, ids)
+	}
+	return drainNodes(ctx, c, ids, how.moveLimits, forget)
+}
+
+// previewDrain returns the moves that would empty the nodes.
+func previewDrain(ctx context.Context, c *client, ids []protocol.NodeID) (drained, error) {
+	planned, found, err := planDrain(ctx, c, ids, false)
+	if err != nil {
+		return drained{}, c.explain(err)
+	}
+	for i := range found {
+		found[i].Result = nodeWouldBe
+	}
+	return drained{Nodes: found, Moves: planned, DryRun: true}, nil
+}
+
+// drainNodes cordons the nodes, then plans and moves until they are empty. forget also unregisters the stopped ones.
+func drainNodes(ctx context.Context, c *client, ids []protocol.NodeID, how moveLimits, forget bool,
+) (out drained, _ error) {
 	for round := range drainsMax {
 		planned, found, err := planDrain(ctx, c, ids, round > 0)
 		if err != nil {
 			return out, c.explain(err)
 		}
-		if out.Nodes, out.DryRun = found, how.dry; how.dry {
-			for i := range out.Nodes {
-				out.Nodes[i].Result = nodeWouldBe
-			}
-			out.Moves = planned
-			return out, nil
-		}
+		out.Nodes = found
 		if round == 0 {
 			if err := cordon(ctx, c, found, true); err != nil {
-				a.say("they still get replicas of new topics: %v", err)
+				c.warn("they still get replicas of new topics: %v", err)
 			}
 		}
 		if len(planned) == 0 {
 			out.Moves = append(moves{}, out.Moves...)
 			return out, c.explain(out.settle(ctx, c, forget))
 		}
-		done, err := a.carryOut(ctx, c, planned, how)
+		done, err := carryOut(ctx, c, planned, how)
 		if out.Moves = append(out.Moves, done...); err != nil {
 			return out, err
 		}
@@ -163,20 +183,25 @@ func (a *app) open(ctx context.Context, nodes []string, dry bool) (out drained, 
 		return out, err
 	}
 	return withClient(a, ctx, func(ctx context.Context, c *client) (drained, error) {
-		out.Moves = moves{}
-		for _, id := range ids {
-			out.Nodes = append(out.Nodes, drainedNode{ID: int32(id), state: nodeReady})
-		}
-		if out.DryRun = dry; !dry {
-			if err := cordon(ctx, c, out.Nodes, false); err != nil {
-				return out, err
-			}
-		}
-		for i := range out.Nodes {
-			out.Nodes[i].Result, out.Nodes[i].next = wouldBe(nodeOpen, dry), "troupe cluster rebalance gives it its share"
-		}
-		return out, nil
+		return uncordon(ctx, c, ids, dry)
 	})
+}
+
+// uncordon lets drained nodes get new replicas again. dry changes nothing.
+func uncordon(ctx context.Context, c *client, ids []protocol.NodeID, dry bool) (out drained, _ error) {
+	out.Moves = moves{}
+	for _, id := range ids {
+		out.Nodes = append(out.Nodes, drainedNode{ID: int32(id), state: nodeReady})
+	}
+	if out.DryRun = dry; !dry {
+		if err := cordon(ctx, c, out.Nodes, false); err != nil {
+			return out, err
+		}
+	}
+	for i := range out.Nodes {
+		out.Nodes[i].Result, out.Nodes[i].next = wouldBe(nodeOpen, dry), "troupe cluster rebalance gives it its share"
+	}
+	return out, nil
 }
 
 // cordon keeps new replicas from nodes, or lets them get some. One that is not there cannot be told, and gets none.
@@ -246,7 +271,7 @@ func planDrain(ctx context.Context, c *client, ids []protocol.NodeID, again bool
 			continue
 		}
 		if i < 0 {
-			return nil, nil, &problem{what: fmt.Sprintf("no node %d", id), next: "troupe cluster nodes", exit: exitNotFound}
+			return nil, nil, &problem{what: fmt.Sprintf("no node %d", id), next: "troupe cluster nodes", kind: kindNotFound}
 		}
 		found = append(found, drainedNode{ID: int32(id), state: s.nodes[i].State})
 	}
@@ -257,7 +282,7 @@ func planDrain(ctx context.Context, c *client, ids []protocol.NodeID, again bool
 	case hidden > 0:
 		return nil, nil, &problem{
 			what: "cannot empty node " + nodeList(convertNodes[int32](ids)), why: "this user may not describe " + count(hidden, "topic") + ", whose replicas would stay where they are",
-			next: "a user who may describe all topics, internal ones too", exit: exitAuth,
+			next: "a user who may describe all topics, internal ones too", kind: kindAuth,
 		}
 	}
 	target := l.placement()

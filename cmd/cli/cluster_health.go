@@ -18,8 +18,9 @@ import (
 const (
 	voterSilence = 10.0 // seconds
 	volumeFull   = 20   // a volume with less than one in so many bytes free is nearly full
-	healthLook   = time.Second
 )
+
+const healthLook = time.Second
 
 func (a *app) clusterHealth() *cobra.Command {
 	cmd := &cobra.Command{
@@ -34,7 +35,7 @@ func (a *app) clusterHealth() *cobra.Command {
 	return prints(a, cmd, func(ctx context.Context, _ []string) (findings, error) {
 		for began := time.Now(); ; {
 			h, err := withClient(a, ctx, examineCluster)
-			found, ill := slices.Concat(h.findings, h.advice), len(h.findings)-h.findings.count(statusOK)
+			found, ill := slices.Concat(h.findings, h.advice), h.Faults()
 			if err == nil && ill == 0 {
 				return found, nil
 			}
@@ -42,7 +43,7 @@ func (a *app) clusterHealth() *cobra.Command {
 				if err != nil {
 					return found, err
 				}
-				return found, &problem{what: "the cluster is not well: " + count(ill, "finding"), exit: exitUnhealthy}
+				return found, &problem{what: "the cluster is not well: " + count(ill, "finding"), kind: kindUnhealthy}
 			}
 			select {
 			case <-ctx.Done():
@@ -91,6 +92,11 @@ func (h *health) note(check, status, detail, next string) {
 	h.findings = append(h.findings, finding{Where: h.where, Check: check, Status: status, Detail: detail, Next: next})
 }
 
+// Faults counts the findings that are not ok. The cluster is healthy if there are none.
+func (h *health) Faults() int {
+	return len(h.findings) - h.findings.count(statusOK)
+}
+
 // nodes looks whether the nodes are there that the metadata says are, and returns the others: while most of the voters are away nobody is fenced.
 func (h *health) nodes(ctx context.Context, c *client, nodes clusterNodes) (gone []int32) {
 	answers := make([]chan error, len(nodes))
@@ -99,7 +105,7 @@ func (h *health) nodes(ctx context.Context, c *client, nodes clusterNodes) (gone
 			answers[i] <- nil
 			continue
 		}
-		go func() { answers[i] <- c.dial.try(ctx, n.Address) }()
+		go func() { answers[i] <- c.Reachable(ctx, n.Address) }()
 	}
 	well := true
 	for i, n := range nodes {

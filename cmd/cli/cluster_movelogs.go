@@ -65,7 +65,7 @@ func (a *app) clusterMoveLogs() *cobra.Command {
 		if err != nil || *dry || len(planned) == 0 {
 			return planned, c.explain(err)
 		}
-		return planned, c.explain(a.moveLogs(ctx, c, *broker, planned))
+		return planned, c.explain(moveLogs(ctx, c, *broker, planned))
 	})
 }
 
@@ -82,7 +82,7 @@ func planLogMoves(ctx context.Context, c *client, broker int32, topics []string,
 	}
 	for _, dir := range []string{from, to} {
 		if _, ok := dirs[dir]; !ok && dir != "" {
-			return nil, &problem{what: fmt.Sprintf("broker %d has no log directory %s", broker, dir), next: "troupe cluster logdirs --by directory", exit: exitNotFound}
+			return nil, &problem{what: fmt.Sprintf("broker %d has no log directory %s", broker, dir), next: "troupe cluster logdirs --by directory", kind: kindNotFound}
 		}
 	}
 	for _, p := range dirs.SortedPartitions() {
@@ -94,7 +94,10 @@ func planLogMoves(ctx context.Context, c *client, broker int32, topics []string,
 }
 
 // moveLogs asks for the moves, and waits until none is under way.
-func (a *app) moveLogs(ctx context.Context, c *client, broker int32, all logMoves) error {
+func moveLogs(ctx context.Context, c *client, broker int32, all logMoves) error {
+	if len(all) == 0 {
+		return nil
+	}
 	var set kadm.TopicsSet
 	for _, m := range all {
 		set.Add(m.Topic, m.Partition)
@@ -108,12 +111,12 @@ func (a *app) moveLogs(ctx context.Context, c *client, broker int32, all logMove
 	if err := answers[all[0].Topic][all[0].Partition].Err; errors.Is(err, kerr.UnsupportedVersion) {
 		return &problem{
 			what: "the cluster's feature level does not allow moves between log directories",
-			next: "troupe cluster upgrade", exit: exitFailed,
+			next: "troupe cluster upgrade", kind: kindFailed,
 		}
 	}
-	there, err := a.awaitLogMoves(ctx, c, broker, set, all[0].To)
+	there, err := awaitLogMoves(ctx, c, broker, set, all[0].To)
 	if err != nil {
-		a.say("what is moving goes on while the broker runs; 'troupe cluster logdirs --by partition' shows it")
+		c.warn("what is moving goes on while the broker runs; 'troupe cluster logdirs --by partition' shows it")
 		return err
 	}
 	failures := 0
@@ -126,16 +129,16 @@ func (a *app) moveLogs(ctx context.Context, c *client, broker int32, all logMove
 		all[i].Error = cmp.Or(text(answers[m.Topic][m.Partition].Err), "the broker gave up, or was started again")
 	}
 	if failures > 0 {
-		return &problem{what: count(failures, "replica") + " did not move", next: "the log of the broker says why", exit: exitFailed}
+		return &problem{what: count(failures, "replica") + " did not move", next: "the log of the broker says why", kind: kindFailed}
 	}
 	return nil
 }
 
 // awaitLogMoves returns what a directory has when nothing moves there any more.
-func (a *app) awaitLogMoves(ctx context.Context, c *client, broker int32, set kadm.TopicsSet, to string) (kadm.DescribedLogDir, error) {
-	draw := a.errTTY && !a.quiet
+func awaitLogMoves(ctx context.Context, c *client, broker int32, set kadm.TopicsSet, to string) (kadm.DescribedLogDir, error) {
+	draw := c.config.Progress != nil
 	if draw {
-		defer fmt.Fprint(a.err, "\r\x1b[K")
+		defer c.config.Progress("")
 	}
 	for {
 		asking, cancel := c.within(ctx)
@@ -151,7 +154,7 @@ func (a *app) awaitLogMoves(ctx context.Context, c *client, broker int32, set ka
 			return dirs[to], err
 		}
 		if draw {
-			fmt.Fprintf(a.err, "\r\x1b[K%s moving, %s there", are(moving, "replica"), bytesText(dirs[to].Size()))
+			c.config.Progress(fmt.Sprintf("%s moving, %s there", are(moving, "replica"), bytesText(dirs[to].Size())))
 		}
 		select {
 		case <-ctx.Done():

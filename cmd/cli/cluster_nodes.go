@@ -89,11 +89,16 @@ func (a *app) clusterNodes() *cobra.Command {
 	}
 	return prints(a, cmd, func(ctx context.Context, _ []string) (clusterNodes, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (clusterNodes, error) {
-			s, err := surveyCluster(ctx, c)
-			s.nodes.ask(ctx, c)
-			return s.nodes, err
+			return listNodes(ctx, c)
 		})
 	})
+}
+
+// listNodes returns the registered brokers, fenced ones included.
+func listNodes(ctx context.Context, c *client) (clusterNodes, error) {
+	s, err := surveyCluster(ctx, c)
+	s.nodes.ask(ctx, c)
+	return s.nodes, err
 }
 
 // ask asks the nodes that are there whether they get replicas. Who may not see settings, or knows none of these, does not tell.

@@ -55,13 +55,18 @@ func (a *app) clusterQuorum() *cobra.Command {
 	}
 	return prints(a, cmd, func(ctx context.Context, _ []string) (clusterQuorum, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (clusterQuorum, error) {
-			cluster, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, c)
-			if err != nil {
-				return clusterQuorum{}, err
-			}
-			return askQuorum(ctx, c, cluster)
+			return describeQuorum(ctx, c)
 		})
 	})
+}
+
+// describeQuorum returns the leader, voters and observers of the metadata quorum.
+func describeQuorum(ctx context.Context, c *client) (clusterQuorum, error) {
+	cluster, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, c)
+	if err != nil {
+		return clusterQuorum{}, err
+	}
+	return askQuorum(ctx, c, cluster)
 }
 
 func quorumOf(resp *kmsg.DescribeQuorumResponse) (q clusterQuorum, err error) {

@@ -25,15 +25,21 @@ func (a *app) clusterRebalance() *cobra.Command {
 			return nil, err
 		}
 		defer c.Close()
-		planned, err := a.planRebalance(ctx, c)
+		planned, err := planRebalance(ctx, c)
+		if planned != nil && err != nil { // the other partitions still move
+			a.report(ctx, err)
+			err = nil
+		}
 		if err != nil || how.dry {
 			return planned, c.explain(err)
 		}
-		return a.carryOut(ctx, c, planned, how)
+		return carryOut(ctx, c, planned, how.moveLimits)
 	})
 }
 
-func (a *app) planRebalance(ctx context.Context, c *client) (moves, error) {
+// planRebalance returns the moves that balance replicas and leaders. If the plan is not nil it can be applied, and an
+// error names the partitions that it leaves out.
+func planRebalance(ctx context.Context, c *client) (moves, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	s, err := surveyCluster(ctx, c)
@@ -48,9 +54,5 @@ func (a *app) planRebalance(ctx context.Context, c *client) (moves, error) {
 	target, removed := l.placement(), s.removedNodes(l)
 	placement.Vacate(target, convertNodes[protocol.NodeID](removed), s.nodes.candidates())
 	placement.Spread(target, s.nodes.candidates())
-	planned, err := l.movesTo(ctx, c, target).feasible(l, removed)
-	if err != nil { // the other partitions still move
-		a.report(ctx, err)
-	}
-	return planned, nil
+	return l.movesTo(ctx, c, target).feasible(l, removed)
 }

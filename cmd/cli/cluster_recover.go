@@ -100,7 +100,7 @@ func (a *app) recoverNode(s *node.Survivor, o *recoverOptions, row *recoveredNod
 	apply := func() error { return s.Rebuild(found) }
 	if o.follow {
 		if err := s.CanFollow(o.cluster); err != nil {
-			return &problem{what: err.Error(), exit: exitUsage,
+			return &problem{what: err.Error(), kind: kindUsage,
 				next: "use the id that troupe cluster recover printed, on each of the other nodes"}
 		}
 		plan = fmt.Sprintf("move node %d from cluster %s to cluster %s", row.Node, s.ClusterID(), o.cluster)

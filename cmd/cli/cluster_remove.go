@@ -83,7 +83,7 @@ func removable(ctx context.Context, c *client, id int32) (none removedNode, err 
 	i := slices.IndexFunc(s.nodes, func(n clusterNode) bool { return n.ID == id })
 	switch {
 	case i < 0 && s.whole:
-		return none, &problem{what: fmt.Sprintf("no node %d", id), next: "troupe cluster nodes", exit: exitNotFound}
+		return none, &problem{what: fmt.Sprintf("no node %d", id), next: "troupe cluster nodes", kind: kindNotFound}
 	case i < 0:
 		return removedNode{ID: id}, nil
 	case s.nodes[i].State != nodeFenced:

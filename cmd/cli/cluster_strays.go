@@ -115,7 +115,7 @@ func (a *app) clusterDeleteStrays() *cobra.Command {
 		if err := a.confirm(*yes, rows.plan()); err != nil {
 			return nil, err
 		}
-		return rows, c.explain(rows.delete(ctx, c))
+		return rows, c.explain(deleteStrays(ctx, c, rows))
 	})
 }
 
@@ -140,7 +140,7 @@ func findStrays(ctx context.Context, c *client, ids []string) (rows deletedStray
 	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(rows, func(r deletedStray) bool { return r.ID == id }) {
-			return nil, &problem{what: fmt.Sprintf("no broker holds strays of a topic with the id %q", id), next: "troupe cluster logdirs", exit: exitNotFound}
+			return nil, &problem{what: fmt.Sprintf("no broker holds strays of a topic with the id %q", id), next: "troupe cluster logdirs", kind: kindNotFound}
 		}
 	}
 	return rows, nil
@@ -161,8 +161,8 @@ func (rows deletedStrays) plan() string {
 	return fmt.Sprintf("delete %s that belong to no topic of this cluster: %s", bytesText(bytes), strings.Join(named, "; "))
 }
 
-// delete asks for each topic a broker that holds something of it: others do not know the id. It notes what failed.
-func (rows deletedStrays) delete(ctx context.Context, c *client) error {
+// deleteStrays asks for each topic a broker that holds something of it: others do not know the id. It notes what failed.
+func deleteStrays(ctx context.Context, c *client, rows deletedStrays) error {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	requests := map[int32]*kmsg.DeleteTopicsRequest{}
@@ -174,7 +174,7 @@ func (rows deletedStrays) delete(ctx context.Context, c *client) error {
 		asked[r.id] = true
 		if requests[r.Broker] == nil {
 			requests[r.Broker] = kmsg.NewPtrDeleteTopicsRequest()
-			requests[r.Broker].TimeoutMillis = int32(c.timeout.Milliseconds())
+			requests[r.Broker].TimeoutMillis = int32(c.config.Timeout.Milliseconds())
 		}
 		topic := kmsg.NewDeleteTopicsRequestTopic()
 		topic.TopicID = r.id

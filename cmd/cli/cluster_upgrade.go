@@ -54,23 +54,29 @@ func (a *app) clusterUpgrade() *cobra.Command {
 	dry := cmd.Flags().Bool("dry-run", false, "show the nodes and what would be finalised, and finalise nothing")
 	return prints(a, cmd, func(ctx context.Context, _ []string) (upgrade, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (upgrade, error) {
-			u, err := readLevels(ctx, c)
-			if err != nil {
-				return upgrade{}, err
-			}
-			if u.Newest <= u.Level {
-				u.Result = levelIsNewest
-				return u, nil
-			}
-			if err := finalise(ctx, c, u.Newest, *dry); err != nil {
-				return u, err
-			}
-			if u.Result = levelWouldBe; !*dry {
-				u.Level, u.Result = u.Newest, levelFinalised
-			}
-			return u, nil
+			return upgradeCluster(ctx, c, *dry)
 		})
 	})
+}
+
+// upgradeCluster finalizes the highest feature level that all nodes of a troupe cluster support. That cannot be undone.
+// dry only validates.
+func upgradeCluster(ctx context.Context, c *client, dry bool) (upgrade, error) {
+	u, err := readLevels(ctx, c)
+	if err != nil {
+		return upgrade{}, err
+	}
+	if u.Newest <= u.Level {
+		u.Result = levelIsNewest
+		return u, nil
+	}
+	if err := finalise(ctx, c, u.Newest, dry); err != nil {
+		return u, err
+	}
+	if u.Result = levelWouldBe; !dry {
+		u.Level, u.Result = u.Newest, levelFinalised
+	}
+	return u, nil
 }
 
 // readLevels asks for the level of the cluster and for those that its nodes support.

@@ -78,31 +78,48 @@ func (a *app) clusterVerify() *cobra.Command {
 			return none, err
 		}
 		defer c.Close()
-		v := &replicaVerifier{app: a, replicaReader: newReplicaReader(c, layout{}), shown: time.Now()}
-		if err := v.plan(ctx, topics); err != nil {
-			return none, c.explain(err)
+		if a.errTTY && !a.quiet {
+			defer func() { _, _ = fmt.Fprint(a.err, "\r\x1b[K") }()
 		}
-		if err := v.run(ctx); err != nil {
-			return none, err
-		}
-		if v.report.Faults == 0 {
-			return v.report, nil
-		}
-		return v.report, &problem{
-			what: "verification found " + count(v.report.Faults, "fault"), exit: exitUnhealthy,
-			next: "troupe cluster health; if a fault persists and the leader has none, rebuild the replica: " +
-				"remove it and add it again with 'troupe topic reassign TOPIC -p PARTITION --replicas ID,...'",
-		}
+		return verifyReplicas(ctx, c, topics, a.showVerifyProgress())
 	})
+}
+
+// verifyProgress says how far a verification is.
+type verifyProgress struct {
+	Done, Total int // partitions
+	Bytes       int64
+	At          topicPartition
+	Offset, End int64
+}
+
+// verifyReplicas compares the replicas of the topics, or of all. Faults are in the report and an error.
+// progress, unless nil, is called after each fetch.
+func verifyReplicas(ctx context.Context, c *client, topics []string, progress func(verifyProgress),
+) (none verifyReport, _ error) {
+	v := &replicaVerifier{replicaReader: newReplicaReader(c, layout{}), progress: progress}
+	if err := v.plan(ctx, topics); err != nil {
+		return none, c.explain(err)
+	}
+	if err := v.run(ctx); err != nil {
+		return none, err
+	}
+	if v.report.Faults == 0 {
+		return v.report, nil
+	}
+	return v.report, &problem{
+		what: "verification found " + count(v.report.Faults, "fault"), kind: kindUnhealthy,
+		next: "troupe cluster health; if a fault persists and the leader has none, rebuild the replica: " +
+			"remove it and add it again with 'troupe topic reassign TOPIC -p PARTITION --replicas ID,...'",
+	}
 }
 
 // replicaVerifier verifies one partition at a time, which bounds its memory and the load on the brokers.
 type replicaVerifier struct {
 	*replicaReader
-	app       *app
 	compacted map[string]bool
 	report    verifyReport
-	shown     time.Time // when progress was last printed
+	progress  func(verifyProgress)
 }
 
 // plan finds the replicas and the compacted topics. It needs no controller.
@@ -114,7 +131,7 @@ func (v *replicaVerifier) plan(ctx context.Context, topics []string) (err error)
 			return err
 		}
 	} else if hidden, _ := hiddenTopics(ctx, v.client); hidden > 0 {
-		v.app.say("skipping %s that this user may not describe", count(hidden, "topic"))
+		v.client.warn("skipping %s that this user may not describe", count(hidden, "topic"))
 	}
 	if v.layout, err = readPlaces(ctx, v.client, topics, &kmsg.ListPartitionReassignmentsResponse{}); err != nil {
 		return err
@@ -135,9 +152,6 @@ func (v *replicaVerifier) plan(ctx context.Context, topics []string) (err error)
 }
 
 func (v *replicaVerifier) run(ctx context.Context) error {
-	if v.app.errTTY && !v.app.quiet {
-		defer func() { _, _ = fmt.Fprint(v.app.err, "\r\x1b[K") }()
-	}
 	var denied error
 	var found []replicaFinding
 	for _, at := range slices.SortedFunc(maps.Keys(v.layout.parts), func(a, b topicPartition) int {
@@ -149,7 +163,9 @@ func (v *replicaVerifier) run(ctx context.Context) error {
 				denied = fmt.Errorf("topic %q: %w", at.topic, err)
 			}
 			v.report.Bytes += int64(len(chunk.Batches))
-			v.progress(at, offset, chunk.HighWatermark)
+			if r := v.report; v.progress != nil {
+				v.progress(verifyProgress{r.Partitions, len(v.layout.parts), r.Bytes, at, offset, chunk.HighWatermark})
+			}
 			return chunk, err
 		}
 		replicas := v.layout.parts[at].replicas
@@ -211,17 +227,20 @@ func (v *replicaVerifier) read(ctx context.Context, at topicPartition, node int3
 	}
 }
 
-// progress redraws one line on a terminal, and otherwise prints a line every few seconds.
-func (v *replicaVerifier) progress(at topicPartition, offset, end int64) {
+// showVerifyProgress redraws one line on a terminal, and otherwise prints a line every few seconds.
+func (a *app) showVerifyProgress() func(verifyProgress) {
 	every, before, after := 5*time.Second, "", "\n"
-	if v.app.errTTY {
+	if a.errTTY {
 		every, before, after = 200*time.Millisecond, "\r\x1b[K", ""
 	}
-	if v.app.quiet || time.Since(v.shown) < every {
-		return
+	shown := time.Now()
+	return func(p verifyProgress) {
+		if a.quiet || time.Since(shown) < every {
+			return
+		}
+		shown = time.Now()
+		_, _ = fmt.Fprintf(a.err, "%s%d of %s verified, %s read; %s:%d at offset %d of %d%s",
+			before, p.Done, count(p.Total, "partition"), bytesText(p.Bytes),
+			visible(p.At.topic), p.At.partition, p.Offset, p.End, after)
 	}
-	v.shown = time.Now()
-	_, _ = fmt.Fprintf(v.app.err, "%s%d of %s verified, %s read; %s:%d at offset %d of %d%s",
-		before, v.report.Partitions, count(len(v.layout.parts), "partition"), bytesText(v.report.Bytes),
-		visible(at.topic), at.partition, offset, end, after)
 }

@@ -172,7 +172,7 @@ func settingNames() (out []string) {
 }
 
 func unknownSetting(name string) error {
-	p := &problem{what: fmt.Sprintf("no setting %q", name), next: "troupe config docs", exit: exitNotFound}
+	p := &problem{what: fmt.Sprintf("no setting %q", name), next: "troupe config docs", kind: kindNotFound}
 	if near := nearest(name, settingNames()); near != "" {
 		p.next = fmt.Sprintf("did you mean %s? 'troupe config docs' lists all", near)
 	}
@@ -236,7 +236,7 @@ func (r resource) reachable(ctx context.Context, c *client) error {
 	if err != nil || slices.Contains(brokers.NodeIDs(), r.broker) {
 		return err
 	}
-	return &problem{what: fmt.Sprintf("no broker %d", r.broker), next: fmt.Sprintf("the brokers there are: %s; or cluster, for all of them", nodeList(brokers.NodeIDs())), exit: exitNotFound}
+	return &problem{what: fmt.Sprintf("no broker %d", r.broker), next: fmt.Sprintf("the brokers there are: %s; or cluster, for all of them", nodeList(brokers.NodeIDs())), kind: kindNotFound}
 }
 
 // resourceConfigs is what config describe prints of one resource.
@@ -269,24 +269,29 @@ func (a *app) configDescribe() *cobra.Command {
 	all := cmd.Flags().Bool("all", false, "show defaults as well")
 	return prints(a, cmd, func(ctx context.Context, args []string) (resourceList, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (resourceList, error) {
-			var out resourceList
-			for _, arg := range args {
-				r, err := parseResource(arg)
-				if err != nil {
-					return nil, err
-				}
-				if err := r.reachable(ctx, c); err != nil {
-					return out, err
-				}
-				got, err := r.describe(ctx, c)
-				if err != nil {
-					return out, fmt.Errorf("%s: %w", arg, shardError(err))
-				}
-				out = append(out, resourceConfigs{arg, configRows(got.Configs, *all)})
-			}
-			return out, nil
+			return describeConfigs(ctx, c, args, *all)
 		})
 	})
+}
+
+// describeConfigs returns the settings of resources, which ParseResource reads. all includes defaults.
+func describeConfigs(ctx context.Context, c *client, resources []string, all bool) (resourceList, error) {
+	var out resourceList
+	for _, arg := range resources {
+		r, err := parseResource(arg)
+		if err != nil {
+			return nil, err
+		}
+		if err := r.reachable(ctx, c); err != nil {
+			return out, err
+		}
+		got, err := r.describe(ctx, c)
+		if err != nil {
+			return out, fmt.Errorf("%s: %w", arg, shardError(err))
+		}
+		out = append(out, resourceConfigs{arg, configRows(got.Configs, all)})
+	}
+	return out, nil
 }
 
 func (r resource) describe(ctx context.Context, c *client) (kadm.ResourceConfig, error) {
@@ -320,8 +325,7 @@ func (a *app) configAlter() *cobra.Command {
 	set, unset := alterFlags(cmd, resourceKeys)
 	dry := cmd.Flags().Bool("dry-run", false, dryAlterHelp)
 	return prints(a, cmd, func(ctx context.Context, args []string) (changeRows, error) {
-		r, err := parseResource(args[0])
-		if err != nil {
+		if _, err := parseResource(args[0]); err != nil {
 			return nil, err
 		}
 		configs, err := alterations(*set, *unset)
@@ -332,21 +336,31 @@ func (a *app) configAlter() *cobra.Command {
 			return nil, usage("--set KEY=VALUE or --unset KEY", "nothing to alter")
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (changeRows, error) {
-			if err := r.reachable(ctx, c); err != nil {
-				return nil, err
-			}
-			got, err := r.alter(ctx, c, configs, *dry)
-			if err == nil && len(got) > 0 {
-				if err = got[0].Err; err != nil && got[0].ErrMessage != "" {
-					err = &detailed{err, got[0].ErrMessage}
-				}
-			}
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", args[0], shardError(err))
-			}
-			return changeRows{{Name: args[0], Done: "altered: " + describeAlterations(configs), DryRun: *dry}}, nil
+			return alterConfigs(ctx, c, args[0], configs, *dry)
 		})
 	})
+}
+
+// alterConfigs changes the settings of a resource, which ParseResource reads. dry only validates.
+func alterConfigs(ctx context.Context, c *client, name string, configs []kadm.AlterConfig, dry bool,
+) (changeRows, error) {
+	r, err := parseResource(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.reachable(ctx, c); err != nil {
+		return nil, err
+	}
+	got, err := r.alter(ctx, c, configs, dry)
+	if err == nil && len(got) > 0 {
+		if err = got[0].Err; err != nil && got[0].ErrMessage != "" {
+			err = &detailed{err, got[0].ErrMessage}
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, shardError(err))
+	}
+	return changeRows{{Name: name, Done: "altered: " + describeAlterations(configs), DryRun: dry}}, nil
 }
 
 // resourceKeys are the settings of the resource in args that can be altered; of a broker, if none is named yet.

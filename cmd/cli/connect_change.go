@@ -99,7 +99,7 @@ func (w *workerClient) check(ctx context.Context, config connect.Config) (v rest
 
 // unknownClass is the problem of a class that the worker does not have, with the nearest one that it has.
 func (w *workerClient) unknownClass(ctx context.Context, class string) error {
-	p := &problem{what: fmt.Sprintf("no connector class %q", class), next: "troupe connect plugins", exit: exitNotFound}
+	p := &problem{what: fmt.Sprintf("no connector class %q", class), next: "troupe connect plugins", kind: kindNotFound}
 	var all []rest.Plugin
 	if err := w.ask(ctx, http.MethodGet, []string{"connector-plugins"}, "", nil, &all); err != nil {
 		return p
@@ -231,11 +231,11 @@ func (w *workerClient) settled(ctx context.Context, name string, want worker.Sta
 	switch {
 	case row.State == worker.StateFailed:
 		why, _, _ := strings.Cut(row.Error, "\n")
-		return row, true, &problem{what: fmt.Sprintf("connector %s has failed", name), why: why, next: "troupe connect status " + name, exit: exitUnhealthy}
+		return row, true, &problem{what: fmt.Sprintf("connector %s has failed", name), why: why, next: "troupe connect status " + name, kind: kindUnhealthy}
 	case row.State == want && !busy && !idle:
 		return row, true, nil
 	case waited > w.app.timeout:
-		return row, true, &problem{what: fmt.Sprintf("connector %s is not yet %s", name, strings.ToLower(string(want))), next: "troupe connect status " + name, exit: exitTimeout}
+		return row, true, &problem{what: fmt.Sprintf("connector %s is not yet %s", name, strings.ToLower(string(want))), next: "troupe connect status " + name, kind: kindTimeout}
 	}
 	return row, false, nil
 }

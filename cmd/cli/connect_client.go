@@ -154,7 +154,7 @@ func (w *workerClient) unreachable(err error) error {
 	case strings.Contains(err.Error(), "remote error: tls"):
 		return &problem{what: at + " turns this client away", why: innermost(err), next: "show it a certificate whose authority it trusts: --tls-cert FILE", cause: err}
 	case isTimeout(err):
-		return &problem{what: "no answer from " + at, why: "it takes longer than --timeout " + w.app.timeout.String(), next: "a longer --timeout", exit: exitTimeout, cause: err}
+		return &problem{what: "no answer from " + at, why: "it takes longer than --timeout " + w.app.timeout.String(), next: "a longer --timeout", kind: kindTimeout, cause: err}
 	case strings.Contains(err.Error(), "malformed HTTP"), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return w.noWorker()
 	}
@@ -168,7 +168,7 @@ func (w *workerClient) noWorker() error {
 // refusal is why a worker did not do something.
 func (w *workerClient) refusal(status int, answer []byte) error {
 	if status == http.StatusUnauthorized { // Kafka Connect says so without JSON
-		return &problem{what: "the worker at " + w.shown() + " wants a user and a password that it knows", exit: exitAuth,
+		return &problem{what: "the worker at " + w.shown() + " wants a user and a password that it knows", kind: kindAuth,
 			next: "--user NAME with --password-file FILE or $TROUPE_PASSWORD; or both in $TROUPE_CONNECT, https://NAME:PASSWORD@HOST:PORT"}
 	}
 	var e rest.Error
@@ -178,11 +178,11 @@ func (w *workerClient) refusal(status int, answer []byte) error {
 	p := &problem{what: e.Message}
 	switch status {
 	case http.StatusNotFound:
-		p.exit, p.next = exitNotFound, "troupe connect list"
+		p.kind, p.next = kindNotFound, "troupe connect list"
 	case http.StatusBadRequest:
-		p.exit = exitUsage
+		p.kind = kindUsage
 	case http.StatusForbidden:
-		p.exit = exitAuth
+		p.kind = kindAuth
 	case http.StatusConflict:
 		p.next = "try again in a moment if workers have just come or gone"
 	}

@@ -195,7 +195,7 @@ func (a *app) connectPlugins() *cobra.Command {
 				}
 			}
 			err = w.ask(ctx, http.MethodGet, []string{"connector-plugins", p.Class, "config"}, "", nil, &p.Settings)
-			if no, ok := err.(*problem); ok && no.exit == exitNotFound {
+			if no, ok := err.(*problem); ok && no.kind == kindNotFound {
 				no.next = "troupe connect plugins --all"
 			}
 			return p, err

@@ -104,7 +104,7 @@ func (d *door) listen(config connect.Config, address string) (*url.URL, net.List
 	var session *tls.Config
 	if at.Scheme == "https" {
 		if session, err = d.encrypt(config); err != nil {
-			return nil, nil, &problem{what: "bad setting", why: err.Error(), exit: exitUsage, cause: err}
+			return nil, nil, &problem{what: "bad setting", why: err.Error(), kind: kindUsage, cause: err}
 		}
 	}
 	host := net.JoinHostPort(at.Hostname(), cmp.Or(at.Port(), "8083"))

@@ -121,7 +121,7 @@ func insideAdvice(err error, p *problem) string {
 		return "give the worker's user the rights that docs/connect.md lists: troupe acl add"
 	case errors.Is(err, kerr.InvalidReplicationFactor):
 		return "nothing, if other nodes are still to join; or lower connect.config.storage.replication.factor, and those of offset and status"
-	case p.exit == exitAuth:
+	case p.kind == kindAuth:
 		return "connect.sasl.username, connect.sasl.password.file and connect.sasl.mechanism have to be those of a user: troupe user create"
 	case strings.Contains(p.next, "--tls"):
 		return "connect.ssl.truststore.location names the broker's authority, and connect.ssl.keystore.location a certificate for the worker"

@@ -75,10 +75,10 @@ func workerSettings(file string, o *connectOptions) (connect.Config, error) {
 	if file != "" {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return nil, &problem{what: "cannot read the settings", why: err.Error(), next: "troupe connect FILE, or no file: every setting has a default", exit: exitUsage, cause: err}
+			return nil, &problem{what: "cannot read the settings", why: err.Error(), next: "troupe connect FILE, or no file: every setting has a default", kind: kindUsage, cause: err}
 		}
 		if config, err = properties.Map(string(text)); err != nil {
-			return nil, &problem{what: "cannot read " + file, why: err.Error(), exit: exitUsage}
+			return nil, &problem{what: "cannot read " + file, why: err.Error(), kind: kindUsage}
 		}
 	}
 	for _, pair := range o.set {
@@ -101,7 +101,7 @@ func readyToRun(config connect.Config) (connect.Config, error) {
 		config, _, err = providers.Resolve(config)
 	}
 	if err != nil {
-		return nil, &problem{what: "bad setting", why: err.Error(), exit: exitUsage, cause: err}
+		return nil, &problem{what: "bad setting", why: err.Error(), kind: kindUsage, cause: err}
 	}
 	return config, checkLogin(config)
 }
@@ -135,12 +135,12 @@ func (a *app) runWorker(ctx context.Context, file string, o *connectOptions) err
 
 // work runs a worker with the brokers of this client until ctx ends, and then gives it so long to stop.
 func (a *app) work(ctx context.Context, config connect.Config, levels *rest.Levels, log *slog.Logger, stopping time.Duration) error {
-	dial, client, err := a.awaitBrokers(ctx, log)
+	seeds, client, err := a.awaitBrokers(ctx, log)
 	if err != nil {
 		return err
 	}
-	config["bootstrap.servers"] = strings.Join(dial.seeds, ",")
-	door, err := openDoor(config, dial.seeds[0], log)
+	config["bootstrap.servers"] = strings.Join(seeds, ",")
+	door, err := openDoor(config, seeds[0], log)
 	if err != nil {
 		return err
 	}
@@ -168,15 +168,15 @@ func (a *app) work(ctx context.Context, config connect.Config, levels *rest.Leve
 }
 
 // awaitBrokers finds the cluster. One that starts at the same time as the worker is waited for.
-func (a *app) awaitBrokers(ctx context.Context, log *slog.Logger) (*dialer, []kgo.Opt, error) {
+func (a *app) awaitBrokers(ctx context.Context, log *slog.Logger) ([]string, []kgo.Opt, error) {
 	for began, told := time.Now(), false; ; told = true {
-		dial, auth, err := a.reach(ctx)
+		cfg, err := a.adminConfig()
+		if err != nil {
+			return nil, nil, err
+		}
+		opts, err := cfg.ClientOptions(ctx)
 		if err == nil {
-			opts := append([]kgo.Opt{kgo.Dialer(dial.Dial), kgo.SoftwareNameAndVersion("troupe", softwareVersion(version))}, a.options...)
-			if auth != nil {
-				opts = append(opts, kgo.SASL(auth))
-			}
-			return dial, opts, nil
+			return cfg.Brokers, opts, nil
 		}
 		if !errors.Is(err, syscall.ECONNREFUSED) || time.Since(began) > brokersWait {
 			return nil, nil, err

@@ -74,7 +74,7 @@ func (a *app) connectVerify() *cobra.Command {
 		for _, t := range reports {
 			if err == nil && (t.Error != "" || len(t.Differences) > 0) {
 				err = &problem{
-					what: "not all tables were found equal", exit: exitUnhealthy,
+					what: "not all tables were found equal", kind: kindUnhealthy,
 					next: "troupe connect status " + names[0] + " " + names[1] + " shows warnings about missed changes",
 				}
 			}

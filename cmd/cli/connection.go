@@ -136,11 +136,11 @@ func parseOverrides(values []string) (layer, error) {
 func propertiesFile(name string) (layer, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
-		return layer{}, &problem{what: "cannot read the client's properties", why: err.Error(), next: "--config FILE, as kafka-*.sh take with --command-config", exit: exitUsage, cause: err}
+		return layer{}, &problem{what: "cannot read the client's properties", why: err.Error(), next: "--config FILE, as kafka-*.sh take with --command-config", kind: kindUsage, cause: err}
 	}
 	entries, err := config.ParseProperties(string(text))
 	if err != nil {
-		return layer{}, &problem{what: "cannot read " + name, why: err.Error(), exit: exitUsage}
+		return layer{}, &problem{what: "cannot read " + name, why: err.Error(), kind: kindUsage}
 	}
 	return layer{where: name, entries: entries}, nil
 }

@@ -308,7 +308,7 @@ func selectTopics(ctx context.Context, c *client, args []string, regex bool) ([]
 		}
 	}
 	if len(out) == 0 {
-		return nil, &problem{what: "no topic matches " + strings.Join(args, " "), next: "troupe topic list", exit: exitNotFound}
+		return nil, &problem{what: "no topic matches " + strings.Join(args, " "), next: "troupe topic list", kind: kindNotFound}
 	}
 	return out, nil
 }

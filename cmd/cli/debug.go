@@ -96,7 +96,7 @@ func (a *app) logDump() *cobra.Command {
 			out = append(out, d)
 		}
 		if bad > 0 {
-			return out, &problem{what: fmt.Sprintf("%d of %s with problems", bad, count(len(out), "file")), exit: exitUnhealthy}
+			return out, &problem{what: fmt.Sprintf("%d of %s with problems", bad, count(len(out), "file")), kind: kindUnhealthy}
 		}
 		return out, nil
 	})
@@ -125,7 +125,7 @@ func filesUnder(name string) ([]string, error) {
 		return err
 	})
 	if err == nil && len(out) == 0 {
-		err = &problem{what: "nothing to show: no files of a log under " + name, exit: exitNotFound}
+		err = &problem{what: "nothing to show: no files of a log under " + name, kind: kindNotFound}
 	}
 	slices.Sort(out)
 	return out, err

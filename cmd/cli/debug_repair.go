@@ -80,7 +80,7 @@ func (a *app) repairLog(dir string, yes, dry bool) (repairedLogs, error) {
 	defer func() { _ = fsys.Close() }()
 	lock, err := fsys.Lock(".lock")
 	if errors.Is(err, env.ErrLocked) {
-		return nil, &problem{what: "a broker is using " + filepath.Dir(dir), next: "stop it first", exit: exitFailed}
+		return nil, &problem{what: "a broker is using " + filepath.Dir(dir), next: "stop it first", kind: kindFailed}
 	} else if err != nil {
 		return nil, err
 	}

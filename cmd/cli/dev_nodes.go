@@ -84,11 +84,11 @@ func (d *devFlags) checkData() error {
 		return err == nil
 	}
 	if d.nodes > 1 && has(d.data) {
-		return &problem{what: d.data + " has the data of a single node", why: "it cannot become one of several", next: "--data DIR for the cluster, or leave out --nodes", exit: exitUsage}
+		return &problem{what: d.data + " has the data of a single node", why: "it cannot become one of several", next: "--data DIR for the cluster, or leave out --nodes", kind: kindUsage}
 	}
 	for node := devNodesMax; node > max(1, d.nodes); node-- {
 		if has(d.dirOf(node)) {
-			return &problem{what: fmt.Sprintf("%s has the data of %d nodes", d.data, node), why: "fewer would miss what the others have", next: fmt.Sprintf("--nodes %d, or another --data DIR", node), exit: exitUsage}
+			return &problem{what: fmt.Sprintf("%s has the data of %d nodes", d.data, node), why: "fewer would miss what the others have", next: fmt.Sprintf("--nodes %d, or another --data DIR", node), kind: kindUsage}
 		}
 	}
 	return nil

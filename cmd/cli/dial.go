@@ -26,12 +26,8 @@ var (
 	errTLS = fmt.Errorf("%w: it speaks TLS", errNotKafka)
 )
 
-// seeds are the bootstrap addresses asked for, each with a port.
-func (a *app) seeds() ([]string, error) {
-	list := a.brokers
-	if len(list) == 0 {
-		list = strings.Split(a.getenv("TROUPE_BROKERS"), ",")
-	}
+// parseSeeds returns the bootstrap addresses, each with a port.
+func parseSeeds(list []string) ([]string, error) {
 	var out []string
 	for _, s := range list {
 		if s = strings.TrimSpace(s); s == "" {
@@ -70,6 +66,7 @@ func withPort(addr string) (string, error) {
 // dialer opens connections for the Kafka client and remembers why the last one to each address failed: the client library reports
 // a failure long after, and by then without the address or the layer.
 type dialer struct {
+	version    string // of the client software
 	seeds      []string
 	responsive []string // see responsiveSeeds
 	open       func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -78,12 +75,8 @@ type dialer struct {
 	failed map[string]error
 }
 
-func newDialer(seeds []string, timeout time.Duration, tls *tlsFlags) (*dialer, error) {
-	open, err := tls.dialer(min(dialTimeout, timeout))
-	if err != nil {
-		return nil, err
-	}
-	return &dialer{seeds: seeds, open: open, failed: map[string]error{}}, nil
+func newDialer(seeds []string, open func(context.Context, string, string) (net.Conn, error), version string) *dialer {
+	return &dialer{seeds: seeds, open: open, version: version, failed: map[string]error{}}
 }
 
 // Dial opens one connection. Errors are *addressError.

@@ -26,7 +26,7 @@ func (d *dialer) responsiveSeeds(ctx context.Context, timeout time.Duration) (ou
 				return
 			}
 			context.AfterFunc(ctx, func() { _ = conn.Close() })
-			if _, err := newLink(conn).handshake(ctx); err == nil {
+			if _, err := newLink(conn).handshake(ctx, d.version); err == nil {
 				responded[i] = true
 				time.AfterFunc(seedGrace, cancel)
 			}

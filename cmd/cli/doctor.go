@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
-	"github.com/twmb/franz-go/pkg/sasl"
 )
 
 // finding is one thing the doctor looked at.
@@ -72,22 +71,43 @@ func (a *app) doctor() *cobra.Command {
 	}
 	data := cmd.Flags().String("data", "", "look at the disk under this data `DIR` (default ./troupe-data, if there is one)")
 	return prints(a, cmd, func(ctx context.Context, _ []string) (findings, error) {
-		d := &doctor{app: a}
-		d.checkMachine(*data)
-		if err := d.checkCluster(ctx); err != nil {
-			return d.findings, err
+		found := examineMachine(*data)
+		more, err := a.examineBrokers(ctx)
+		if found = append(found, more...); err != nil {
+			return found, err
 		}
-		if n := d.findings.count(statusFail); n > 0 {
-			return d.findings, &problem{what: count(n, "check") + " failed", exit: exitUnhealthy}
+		if n := found.count(statusFail); n > 0 {
+			return found, &problem{what: count(n, "check") + " failed", kind: kindUnhealthy}
 		}
-		return d.findings, nil
+		return found, nil
 	})
+}
+
+func (a *app) examineBrokers(ctx context.Context) (findings, error) {
+	cfg, err := a.addressConfig()
+	if err == nil {
+		cfg.SASL, err = a.mechanism()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return examineConnection(ctx, cfg)
+}
+
+// examineConnection checks DNS, TCP, TLS, SASL and metadata of every bootstrap and advertised address.
+func examineConnection(ctx context.Context, cfg clientConfig) (findings, error) {
+	cfg, err := cfg.WithDefaults()
+	if err != nil {
+		return nil, err
+	}
+	d := &doctor{config: cfg}
+	d.checkCluster(ctx)
+	return d.findings, nil
 }
 
 // doctor collects findings.
 type doctor struct {
-	app      *app
-	how      sasl.Mechanism // nil without --user
+	config   clientConfig
 	findings findings
 	fenced   map[int32]string // addresses of the nodes that the cluster does not hear of
 }
@@ -107,18 +127,11 @@ func (d *doctor) fail(where, check string, err error) {
 }
 
 // checkCluster walks from the bootstrap addresses to every advertised one.
-func (d *doctor) checkCluster(ctx context.Context) error {
-	seeds, err := d.app.seeds()
-	if err != nil {
-		return err
-	}
-	if d.how, err = d.app.mechanism(); err != nil {
-		return err
-	}
+func (d *doctor) checkCluster(ctx context.Context) {
 	var first *kmsg.MetadataResponse
 	var via string
 	seen := map[string]bool{}
-	for _, addr := range seeds {
+	for _, addr := range d.config.Brokers {
 		seen[addr] = true
 		meta := d.checkBroker(ctx, addr)
 		if first == nil && meta != nil {
@@ -126,7 +139,7 @@ func (d *doctor) checkCluster(ctx context.Context) error {
 		}
 	}
 	if first == nil {
-		return nil
+		return
 	}
 	d.describe(via, first)
 	for _, b := range first.Brokers {
@@ -140,7 +153,6 @@ func (d *doctor) checkCluster(ctx context.Context) error {
 			d.note(addr, "cluster", statusFail, "this is cluster "+clusterID(meta)+", not "+clusterID(first), "two brokers advertise the same address, or a port is mapped to the wrong one", 0)
 		}
 	}
-	return nil
 }
 
 // checkAdvertised warns of addresses that work here and will not elsewhere.
@@ -169,7 +181,7 @@ func clusterID(meta *kmsg.MetadataResponse) string {
 
 // checkBroker goes through the layers of one address and returns its metadata, or nil if a layer failed.
 func (d *doctor) checkBroker(ctx context.Context, addr string) *kmsg.MetadataResponse {
-	ctx, cancel := context.WithTimeout(ctx, d.app.timeout)
+	ctx, cancel := context.WithTimeout(ctx, d.config.Timeout)
 	defer cancel()
 	if !d.checkName(ctx, addr) {
 		return nil
@@ -183,12 +195,12 @@ func (d *doctor) checkBroker(ctx context.Context, addr string) *kmsg.MetadataRes
 	if !d.checkHandshake(ctx, addr, l) {
 		return nil
 	}
-	if d.how != nil {
-		if err := d.app.loginFailure(l.authenticate(ctx, d.how, addr), addr, d.how); err != nil {
+	if d.config.SASL != nil {
+		if err := loginFailure(l.authenticate(ctx, d.config.SASL, addr), addr, d.config.SASL, d.config.User); err != nil {
 			d.fail(addr, "SASL", err)
 			return nil
 		}
-		d.note(addr, "SASL", statusOK, d.how.Name()+" as "+d.app.sasl.user, "", 0)
+		d.note(addr, "SASL", statusOK, d.config.SASL.Name()+" as "+d.config.User, "", 0)
 	}
 	began := time.Now()
 	meta, err := l.metadata(ctx)
@@ -236,17 +248,14 @@ func (d *doctor) checkName(ctx context.Context, addr string) bool {
 
 func (d *doctor) checkConnection(ctx context.Context, addr string) (net.Conn, bool) {
 	check := "TCP"
-	if d.app.tls.wanted() {
+	if d.config.TLS != nil {
 		check = "TCP and TLS"
 	}
-	open, err := d.app.tls.dialer(min(dialTimeout, d.app.timeout))
+	began := time.Now()
+	conn, err := d.config.Dialer(min(dialTimeout, d.config.Timeout))(ctx, "tcp", addr)
 	if err == nil {
-		began := time.Now()
-		var conn net.Conn
-		if conn, err = open(ctx, "tcp", addr); err == nil {
-			d.note(addr, check, statusOK, "connected to "+conn.RemoteAddr().String(), "", time.Since(began))
-			return conn, true
-		}
+		d.note(addr, check, statusOK, "connected to "+conn.RemoteAddr().String(), "", time.Since(began))
+		return conn, true
 	}
 	d.fail(addr, check, err)
 	return nil, false
@@ -254,7 +263,7 @@ func (d *doctor) checkConnection(ctx context.Context, addr string) (net.Conn, bo
 
 func (d *doctor) checkHandshake(ctx context.Context, addr string, l *link) bool {
 	began := time.Now()
-	got, err := l.handshake(ctx)
+	got, err := l.handshake(ctx, d.config.Version)
 	if err != nil {
 		d.fail(addr, "Kafka", mute(addr, err))
 		return false

@@ -49,6 +49,13 @@ func (d *doctor) checkMachine(dir string) {
 	d.checkSync(dir, fsys)
 }
 
+// examineMachine checks the open-file limit, and free space and fsync latency in dir ("" is ./troupe-data, if it exists).
+func examineMachine(dir string) findings {
+	var d doctor
+	d.checkMachine(dir)
+	return d.findings
+}
+
 func (d *doctor) checkOpenFiles() {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

@@ -18,12 +18,13 @@ import (
 // examine runs the doctor's network checks and returns "status check: detail" lines.
 func examine(t *testing.T, brokers ...string) []string {
 	t.Helper()
-	d := &doctor{app: &app{terminal: terminal{getenv: func(string) string { return "" }, err: io.Discard}, brokers: brokers, timeout: 2 * time.Second}}
-	if err := d.checkCluster(context.Background()); err != nil {
+	a := &app{terminal: terminal{getenv: func(string) string { return "" }, err: io.Discard}, brokers: brokers, timeout: 2 * time.Second}
+	found, err := a.examineBrokers(context.Background())
+	if err != nil {
 		t.Fatal(err)
 	}
 	var out []string
-	for _, f := range d.findings {
+	for _, f := range found {
 		out = append(out, f.Status+" "+f.Check+": "+f.Detail)
 	}
 	return out
@@ -114,12 +115,13 @@ func TestDoctorFollowsAdvertisedAddresses(t *testing.T) {
 func TestDoctorAuthenticates(t *testing.T) {
 	fakeCluster(t, 20187, "closed", kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-256", "ada", "secret"))
 	for _, c := range []struct{ password, want string }{{"secret", "ok SASL: SCRAM-SHA-256 as ada"}, {"wrong", "fail SASL: "}} {
-		d := &doctor{app: &app{brokers: []string{"127.0.0.1:20187"}, timeout: 2 * time.Second, sasl: saslFlags{name: "SCRAM-SHA-256", user: "ada", password: c.password}}}
-		if err := d.checkCluster(context.Background()); err != nil {
+		a := &app{brokers: []string{"127.0.0.1:20187"}, timeout: 2 * time.Second, sasl: saslFlags{name: "SCRAM-SHA-256", user: "ada", password: c.password}}
+		found, err := a.examineBrokers(context.Background())
+		if err != nil {
 			t.Fatal(err)
 		}
-		if !slices.ContainsFunc(d.findings, func(f finding) bool { return strings.HasPrefix(f.Status+" "+f.Check+": "+f.Detail, c.want) }) {
-			t.Errorf("password %q: want %q, got %+v", c.password, c.want, d.findings)
+		if !slices.ContainsFunc(found, func(f finding) bool { return strings.HasPrefix(f.Status+" "+f.Check+": "+f.Detail, c.want) }) {
+			t.Errorf("password %q: want %q, got %+v", c.password, c.want, found)
 		}
 	}
 }

@@ -369,14 +369,14 @@ func addressOfBroker(b kgo.BrokerMetadata) string { return fmt.Sprintf("%s:%d", 
 
 // unknownGroup is the problem of a group nobody has, with the nearest name that exists.
 func unknownGroup(ctx context.Context, c *client, name string) error {
-	p := &problem{what: fmt.Sprintf("no group %q", name), next: "troupe group list", exit: exitNotFound, cause: kerr.GroupIDNotFound}
+	p := &problem{what: fmt.Sprintf("no group %q", name), next: "troupe group list", kind: kindNotFound, cause: kerr.GroupIDNotFound}
 	if isPattern(name) {
 		p.next = patternHelp("group", name)
 	} else if rows, err := listGroups(ctx, c, nil, nil); err == nil {
 		var names []string
 		for _, r := range rows {
 			if r.Group == name && r.Type == "share" {
-				return &problem{what: fmt.Sprintf("%q is a share group", name), next: "troupe share describe " + name, exit: exitNotFound, cause: kerr.GroupIDNotFound}
+				return &problem{what: fmt.Sprintf("%q is a share group", name), next: "troupe share describe " + name, kind: kindNotFound, cause: kerr.GroupIDNotFound}
 			}
 			names = append(names, r.Group)
 		}

@@ -29,16 +29,22 @@ func (a *app) groupAlter() *cobra.Command {
 			return nil, usage("--set KEY=VALUE or --unset KEY", "nothing to alter")
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (changeRows, error) {
-			got, err := alterGroupConfigs(ctx, c, configs, *dry, groups...)
-			if err != nil {
-				return nil, err
-			}
-			var rows changeRows
-			var bad failed
-			alteredRows("group", groups, got, changeRow{Done: "altered: " + describeAlterations(configs), DryRun: *dry}, &rows, &bad)
-			return rows, bad.err()
+			return alterGroups(ctx, c, groups, configs, *dry)
 		})
 	})
+}
+
+// alterGroups changes settings of groups. dry only validates.
+func alterGroups(ctx context.Context, c *client, groups []string, configs []kadm.AlterConfig, dry bool,
+) (changeRows, error) {
+	got, err := alterGroupConfigs(ctx, c, configs, dry, groups...)
+	if err != nil {
+		return nil, err
+	}
+	var rows changeRows
+	var bad failed
+	alteredRows("group", groups, got, changeRow{Done: "altered: " + describeAlterations(configs), DryRun: dry}, &rows, &bad)
+	return rows, bad.err()
 }
 
 // alterGroupConfigs is kadm's AlterTopicConfigs for groups, or its ValidateAlterTopicConfigs. Any broker knows the settings of all groups.

@@ -61,6 +61,11 @@ func (a *app) deleteGroups(ctx context.Context, c *client, names []string, regex
 	if err := a.confirm(yes, "delete "+count(len(names), "group")+" ("+strings.Join(names, ", ")+") with all their offsets"); err != nil {
 		return nil, err
 	}
+	return applyDeleteGroups(ctx, c, names)
+}
+
+// applyDeleteGroups deletes groups with their offsets.
+func applyDeleteGroups(ctx context.Context, c *client, names []string) (changeRows, error) {
 	bounded, cancel := c.within(ctx)
 	defer cancel()
 	got, err := c.admin.DeleteGroups(bounded, names...)
@@ -114,7 +119,7 @@ func doomedGroups(ctx context.Context, c *client, args []string, regex bool) ([]
 		}
 	}
 	if len(out) == 0 {
-		return nil, &problem{what: "no group matches " + strings.Join(args, " "), next: "troupe group list", exit: exitNotFound}
+		return nil, &problem{what: "no group matches " + strings.Join(args, " "), next: "troupe group list", kind: kindNotFound}
 	}
 	return out, nil
 }
@@ -125,12 +130,17 @@ func (a *app) deleteOffsets(ctx context.Context, c *client, group string, select
 	if err != nil {
 		return nil, err
 	}
-	var rows changeRows
 	if !dry {
 		if err := a.confirm(yes, fmt.Sprintf("delete the offsets of group %s for %s", group, showParts(partsOf(doomed)))); err != nil {
 			return nil, err
 		}
 	}
+	return applyDeleteOffsets(ctx, c, group, doomed, dry)
+}
+
+// applyDeleteOffsets deletes the committed offsets of a plan. dry only lists them.
+func applyDeleteOffsets(ctx context.Context, c *client, group string, doomed kadm.TopicsSet, dry bool,
+) (rows changeRows, err error) {
 	var got kadm.DeleteOffsetsResponses
 	if !dry {
 		bounded, cancel := c.within(ctx)
@@ -173,5 +183,5 @@ func committedAmong(ctx context.Context, c *client, group string, selected []cho
 	if _, err := lookGroup(ctx, c, group); err != nil {
 		return nil, err
 	}
-	return nil, &problem{what: fmt.Sprintf("group %q has committed nothing there", group), next: "troupe group describe " + group, exit: exitNotFound}
+	return nil, &problem{what: fmt.Sprintf("group %q has committed nothing there", group), next: "troupe group describe " + group, kind: kindNotFound}
 }

@@ -43,19 +43,24 @@ func (a *app) groupDescribe() *cobra.Command {
 	all := cmd.Flags().Bool("configs", false, allConfigsHelp)
 	return prints(a, cmd, func(ctx context.Context, names []string) (groupViews, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (groupViews, error) {
-			groups, bad := lookGroups(ctx, c, names)
-			var views groupViews
-			at, err := groupPositions(ctx, c, groups)
-			for i, g := range groups {
-				views = append(views, groupView{groupInfo: g, Offsets: at[i]})
-			}
-			if err == nil {
-				markAges(ctx, c, a.now(), at...)
-			}
-			err = errors.Join(err, addGroupConfigs(ctx, c, views, *all))
-			return views, errors.Join(bad, err)
+			return describeGroups(ctx, c, names, *all)
 		})
 	})
+}
+
+// describeGroups returns state, settings, members, offsets and lag of groups. allConfigs includes defaults.
+func describeGroups(ctx context.Context, c *client, names []string, allConfigs bool) (groupViews, error) {
+	groups, bad := lookGroups(ctx, c, names)
+	var views groupViews
+	at, err := groupPositions(ctx, c, groups)
+	for i, g := range groups {
+		views = append(views, groupView{groupInfo: g, Offsets: at[i]})
+	}
+	if err == nil {
+		markAges(ctx, c, c.config.Now(), at...)
+	}
+	err = errors.Join(err, addGroupConfigs(ctx, c, views, allConfigs))
+	return views, errors.Join(bad, err)
 }
 
 func (a *app) groupMembers() *cobra.Command {

@@ -46,7 +46,7 @@ func (rows exportedRows) table() [][]string {
 }
 
 // writeOffsetsCSV writes the lines that kafka-consumer-groups --reset-offsets --from-file reads: group,topic,partition,offset.
-func writeOffsetsCSV(w io.Writer, v tabled) error {
+func writeOffsetsCSV(w io.Writer, v any) error {
 	out := csv.NewWriter(w)
 	for _, r := range v.(exportedRows) {
 		if err := out.Write([]string{r.Group, r.Topic, decimal(r.Partition), decimal(r.Offset)}); err != nil {
@@ -65,7 +65,7 @@ func (a *app) groupExport() *cobra.Command {
 		Example: "  troupe group export billing > billing.json\n  troupe group import billing.json",
 		Args:    argCount(1, -1, "the name of at least one group"), ValidArgsFunction: a.completeGroups,
 	}
-	return printsAs(a, cmd, "json", outputWriters{"csv": writeOffsetsCSV}, func(ctx context.Context, names []string) (exportedRows, error) {
+	return printsAs(a, cmd, "json", outputWriters{"csv": writeOffsetsCSV}, exportedRows.table, func(ctx context.Context, names []string) (exportedRows, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (exportedRows, error) { return exportGroups(ctx, c, names) })
 	})
 }
@@ -197,6 +197,17 @@ func parseOffsetsCSV(raw []byte) (exportedRows, error) {
 
 // importOffsets moves every group of the rows to the offsets they say; the first group that cannot be moved stops none of the others.
 func (a *app) importOffsets(ctx context.Context, c *client, offsets exportedRows, dry bool) (moveRows, error) {
+	plans, bad := planImport(ctx, c, offsets)
+	var out moveRows
+	for _, plan := range plans {
+		moved, err := a.moveGroup(ctx, c, plan, dry)
+		out, bad = append(out, moved...), errors.Join(bad, err)
+	}
+	return out, bad
+}
+
+// planImport returns one plan for Seek for each group. An error that comes with plans is about the other groups.
+func planImport(ctx context.Context, c *client, offsets exportedRows) ([]*seekPlan, error) {
 	byGroup, names := map[string]exportedRows{}, []string{}
 	topics := kadm.TopicsSet{}
 	for _, r := range offsets {
@@ -210,7 +221,7 @@ func (a *app) importOffsets(ctx context.Context, c *client, offsets exportedRows
 	if err != nil {
 		return nil, err
 	}
-	var out moveRows
+	var out []*seekPlan
 	var bad error
 	for _, name := range names {
 		g, err := lookGroup(ctx, c, name)
@@ -227,14 +238,13 @@ func (a *app) importOffsets(ctx context.Context, c *client, offsets exportedRows
 		var rows moveRows
 		for _, r := range byGroup[name] {
 			row := rowAt(name, r.Topic, r.Partition, committed, start, end)
-			row.metadata, row.DryRun = r.Metadata, dry
+			row.metadata, row.DryRun = r.Metadata, true
 			if row.Error == "" {
 				row.to(r.Offset)
 			}
 			rows = append(rows, row)
 		}
-		moved, err := a.moveGroup(ctx, c, g, rows, dry)
-		out, bad = append(out, moved...), errors.Join(bad, err)
+		out = append(out, &seekPlan{g, rows})
 	}
 	return out, bad
 }

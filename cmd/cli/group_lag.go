@@ -89,7 +89,7 @@ func (a *app) groupLag() *cobra.Command {
 	watch := cmd.Flags().Duration("watch", 0, "show it again every so often, until interrupted")
 	cmd.Flags().Lookup("watch").NoOptDefVal = "2s"
 	prints(a, cmd, func(ctx context.Context, names []string) (groupLags, error) {
-		return withClient(a, ctx, func(ctx context.Context, c *client) (groupLags, error) { return a.measureLag(ctx, c, names) })
+		return withClient(a, ctx, func(ctx context.Context, c *client) (groupLags, error) { return measureLag(ctx, c, names) })
 	})
 	once := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -120,7 +120,8 @@ func (a *app) repeat(ctx context.Context, every time.Duration, f func() error) e
 	}
 }
 
-func (a *app) measureLag(ctx context.Context, c *client, names []string) (groupLags, error) {
+// measureLag returns the lag of the groups by partition or, without names, the totals of all consumer groups.
+func measureLag(ctx context.Context, c *client, names []string) (groupLags, error) {
 	var listed error
 	totals := len(names) == 0
 	if totals {
@@ -138,7 +139,7 @@ func (a *app) measureLag(ctx context.Context, c *client, names []string) (groupL
 	}
 	groups, bad := lookGroups(ctx, c, names)
 	at, err := groupPositions(ctx, c, groups)
-	markAges(ctx, c, a.now(), at...)
+	markAges(ctx, c, c.config.Now(), at...)
 	for i, g := range groups {
 		lag := lagOf(g, at[i])
 		if totals {

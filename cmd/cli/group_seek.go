@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -140,7 +141,7 @@ func lookOther(ctx context.Context, c *client, name string, selected []chosen) (
 		if _, err := lookGroup(ctx, c, name); err != nil {
 			return nil, nil, err
 		}
-		return nil, nil, &problem{what: fmt.Sprintf("group %q has committed nothing there", name), next: "troupe group describe " + name, exit: exitNotFound}
+		return nil, nil, &problem{what: fmt.Sprintf("group %q has committed nothing there", name), next: "troupe group describe " + name, kind: kindNotFound}
 	}
 	return &otherGroup{name, committed}, narrowed, nil
 }
@@ -174,11 +175,14 @@ func (a *app) groupSeek() *cobra.Command {
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (moveRows, error) {
 			if *like != "" {
-				if target.like, selected, err = lookOther(ctx, c, *like, selected); err != nil {
-					return nil, err
-				}
+				target = likeGroup(*like)
 			}
-			return a.seekGroup(ctx, c, names[0], target, selected, *dry)
+			plan, bad := planSeek(ctx, c, names[0], target, selected)
+			if plan == nil {
+				return nil, bad
+			}
+			rows, err := a.moveGroup(ctx, c, plan, *dry)
+			return rows, errors.Join(bad, err)
 		})
 	})
 }
@@ -196,8 +200,32 @@ func oneTarget(group, to, like string, now time.Time) (seekTarget, error) {
 	return parseTarget(to, now)
 }
 
-// seekGroup plans the moves and, unless dry, commits them. A group that does not exist yet is made by naming topics.
-func (a *app) seekGroup(ctx context.Context, c *client, name string, target seekTarget, selected []chosen, dry bool) (moveRows, error) {
+// likeGroup is the target at which another consumer group has committed. Only PlanSeek takes it.
+func likeGroup(name string) seekTarget { return seekTarget{like: &otherGroup{name: name}} }
+
+// seekPlan is a planned offset reset of one group.
+type seekPlan struct {
+	Group   groupInfo
+	Offsets moveRows
+}
+
+// Err says why the plan, or a part of it, cannot be applied.
+func (p *seekPlan) Err() error {
+	if !p.Group.idle() {
+		return busyGroup(p.Group)
+	}
+	return p.Offsets.errs()
+}
+
+// planSeek plans an offset reset of the selected partitions, or of all with a committed offset. A new group needs a
+// selection. An error that comes with a plan is about topics that the plan leaves out.
+func planSeek(ctx context.Context, c *client, name string, target seekTarget, selected []chosen,
+) (_ *seekPlan, err error) {
+	if target.like != nil {
+		if target.like, selected, err = lookOther(ctx, c, target.like.name, selected); err != nil {
+			return nil, err
+		}
+	}
 	g, err := lookGroup(ctx, c, name)
 	if err != nil && !(errors.Is(err, kerr.GroupIDNotFound) && len(selected) > 0) {
 		return nil, err
@@ -206,33 +234,40 @@ func (a *app) seekGroup(ctx context.Context, c *client, name string, target seek
 	rows, bad := choose(ctx, c, name, selected)
 	if len(rows) == 0 {
 		if bad == nil {
-			bad = &problem{what: fmt.Sprintf("group %q has committed nothing", name), next: "name what to move: --topic TOPIC[:P,P...]", exit: exitNotFound}
+			bad = &problem{what: fmt.Sprintf("group %q has committed nothing", name), next: "name what to move: --topic TOPIC[:P,P...]", kind: kindNotFound}
 		}
 		return nil, bad
 	}
-	if err := target.placeAll(ctx, c, rows, dry); err != nil {
+	if err := target.placeAll(ctx, c, rows, true); err != nil {
 		return nil, err
 	}
-	rows, err = a.moveGroup(ctx, c, g, rows, dry)
-	return rows, errors.Join(bad, err)
+	return &seekPlan{g, rows}, bad
 }
 
 // moveGroup commits planned moves, or only says whether they would be refused. It returns the rows unless nothing was moved, and
 // the errors of single rows as well.
-func (a *app) moveGroup(ctx context.Context, c *client, g groupInfo, rows moveRows, dry bool) (moveRows, error) {
-	switch {
-	case !g.idle() && !dry:
-		return nil, busyGroup(g)
-	case !g.idle():
-		return rows, busyGroup(g)
-	case dry:
-		return rows, rows.errs()
+func (a *app) moveGroup(ctx context.Context, c *client, plan *seekPlan, dry bool) (moveRows, error) {
+	if dry {
+		return plan.Offsets, plan.Err()
 	}
-	if err := commitMoves(ctx, c, g, rows); err != nil {
+	rows, err := applySeek(ctx, c, plan)
+	if rows != nil && !a.quiet {
+		a.say("%s: %s", plan.Group.Group, rows.summary())
+	}
+	return rows, err
+}
+
+// applySeek commits the offsets of a plan. The group must have no members.
+func applySeek(ctx context.Context, c *client, plan *seekPlan) (moveRows, error) {
+	if !plan.Group.idle() {
+		return nil, busyGroup(plan.Group)
+	}
+	rows := slices.Clone(plan.Offsets)
+	for i := range rows {
+		rows[i].DryRun = false
+	}
+	if err := commitMoves(ctx, c, plan.Group, rows); err != nil {
 		return nil, err
-	}
-	if !a.quiet {
-		a.say("%s: %s", g.Group, rows.summary())
 	}
 	return rows, rows.errs()
 }

@@ -17,7 +17,19 @@ func TestTasksAreShownAsWhatTheyRead(t *testing.T) {
 		TargetAssignment: kmsg.StreamsAssignment{ActiveTasks: active},
 	}}}
 	read := map[string][]topicPart{"0": {{"in", []int32{0, 1, 2}}, {"small", []int32{0}}}, "1": {{"again", []int32{0, 1}}}}
-	lines := streamsGroup(kgo.BrokerMetadata{}, g, read).Members.table()
+	m := streamsGroup(kgo.BrokerMetadata{}, g, read).Members[0]
+	got := showParts(m.Assigned) + "; " + showParts(m.Standby) + "; " + showParts(m.Target)
+	if got != "in:0,2 small:0; again:0; again:1 in:0,2 small:0" {
+		t.Error(got)
+	}
+}
+
+func TestMembersTableShowsStandbyAndTargetPartitions(t *testing.T) {
+	active := []topicPart{{"in", []int32{0, 2}}, {"small", []int32{0}}}
+	lines := memberRows{{
+		Type: "streams", Assigned: active, Standby: []topicPart{{"again", []int32{0}}},
+		Target: append([]topicPart{{"again", []int32{1}}}, active...),
+	}}.table()
 	if got := strings.Join(lines[1], " "); !strings.HasSuffix(got, "streams in:0,2 small:0 standby again:0 -> again:1 in:0,2 small:0") {
 		t.Error(got)
 	}

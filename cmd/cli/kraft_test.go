@@ -80,9 +80,10 @@ func TestAFileOfKafkasQuickStartServesClientsAlone(t *testing.T) {
 					t.Errorf("%s names %s", answer, host)
 				}
 			}
-			d := &doctor{app: &app{terminal: terminal{getenv: func(string) string { return "" }, err: io.Discard}, brokers: []string{net.JoinHostPort(c.dial, fmt.Sprint(port))}, timeout: 5 * time.Second}}
-			if err := d.checkCluster(t.Context()); err != nil || d.findings.count(statusFail)+d.findings.count(statusWarn) > 0 {
-				t.Errorf("the doctor: %v, %+v", err, d.findings)
+			a := &app{terminal: terminal{getenv: func(string) string { return "" }, err: io.Discard}, brokers: []string{net.JoinHostPort(c.dial, fmt.Sprint(port))}, timeout: 5 * time.Second}
+			found, err := a.examineBrokers(t.Context())
+			if err != nil || found.count(statusFail)+found.count(statusWarn) > 0 {
+				t.Errorf("the doctor: %v, %+v", err, found)
 			}
 			stop()
 		})

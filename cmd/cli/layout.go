@@ -46,7 +46,7 @@ func readLayout(ctx context.Context, c *client, topics []string) (l layout, err 
 // readMoves asks the controller which partitions move.
 func readMoves(ctx context.Context, c *client) (*kmsg.ListPartitionReassignmentsResponse, error) {
 	ask := kmsg.NewPtrListPartitionReassignmentsRequest()
-	ask.Topics, ask.TimeoutMillis = nil, int32(c.timeout.Milliseconds())
+	ask.Topics, ask.TimeoutMillis = nil, int32(c.config.Timeout.Milliseconds())
 	moves, err := ask.RequestWith(ctx, c)
 	if err == nil {
 		err = kerr.ErrorForCode(moves.ErrorCode)

@@ -109,9 +109,9 @@ func (l *link) parse(req kmsg.Request, body []byte) (kmsg.Response, error) {
 }
 
 // handshake asks which versions the broker takes, falling back as clients do when the question itself is too new.
-func (l *link) handshake(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
+func (l *link) handshake(ctx context.Context, version string) (*kmsg.ApiVersionsResponse, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "troupe", softwareVersion(version)
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "troupe", version
 	for _, v := range []int16{4, 3, 0} {
 		req.SetVersion(v)
 		resp, err := l.request(ctx, req)

@@ -27,7 +27,7 @@ func (recording) SetDeadline(time.Time) error  { return nil }
 // talk is all that doctor asks on one connection.
 func talk(t *testing.T, said []byte) error {
 	l := newLink(recording{said: bytes.NewReader(said)})
-	_, err := l.handshake(t.Context())
+	_, err := l.handshake(t.Context(), "test")
 	if err == nil {
 		err = l.authenticate(t.Context(), plain.Auth{User: "u", Pass: "p"}.AsMechanism(), "h:1")
 	}

@@ -85,10 +85,10 @@ func (m *mirrorFlags) flows(args []string) ([]mirror.Flow, error) {
 	case len(args) > 0:
 		text, err := os.ReadFile(args[0])
 		if err != nil {
-			return nil, &problem{what: "cannot read the file of the mirror", why: err.Error(), next: next, exit: exitUsage, cause: err}
+			return nil, &problem{what: "cannot read the file of the mirror", why: err.Error(), next: next, kind: kindUsage, cause: err}
 		}
 		if file, err = properties.Map(string(text)); err != nil {
-			return nil, &problem{what: "cannot read " + args[0], why: err.Error(), exit: exitUsage}
+			return nil, &problem{what: "cannot read " + args[0], why: err.Error(), kind: kindUsage}
 		}
 	case m.from == "" || m.to == "":
 		return nil, usage(next, "a mirror has two clusters")
@@ -98,7 +98,7 @@ func (m *mirrorFlags) flows(args []string) ([]mirror.Flow, error) {
 	m.findings = mirror.Review(file)
 	flows, err := mirror.Flows(file)
 	if err != nil {
-		return nil, &problem{what: "the mirror cannot begin", why: err.Error(), exit: exitUsage, cause: err}
+		return nil, &problem{what: "the mirror cannot begin", why: err.Error(), kind: kindUsage, cause: err}
 	}
 	return flows, nil
 }

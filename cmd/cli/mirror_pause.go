@@ -57,7 +57,7 @@ func (s *station) pause(ctx context.Context, to worker.State) error {
 	case err != nil:
 		return err
 	case wanted == "":
-		return &problem{what: arrow(s.Flow) + " has never run", next: "troupe mirror, with the same file or flags, starts it", exit: exitNotFound}
+		return &problem{what: arrow(s.Flow) + " has never run", next: "troupe mirror, with the same file or flags, starts it", kind: kindNotFound}
 	case wanted == worker.StateStopped:
 		return &problem{what: arrow(s.Flow) + " was stopped by 'troupe mirror promote'", next: "troupe mirror --resume makes a copy of " + s.Target + " again"}
 	}

@@ -124,7 +124,7 @@ func (a *app) mirrorPromote(m *mirrorFlags) *cobra.Command {
 		})
 		for _, p := range out {
 			if err == nil && (p.Unknown != "" || len(p.Records)+len(p.Groups) > 0) {
-				err = &problem{what: "something is missing, or may be", next: "troupe mirror --resume goes on, if the source is there", exit: exitUnhealthy}
+				err = &problem{what: "something is missing, or may be", next: "troupe mirror --resume goes on, if the source is there", kind: kindUnhealthy}
 			}
 		}
 		return out, err

@@ -82,7 +82,6 @@ const (
 
 // mover has a cluster move replicas, and watches.
 type mover struct {
-	app    *app
 	client *client
 	all    moves
 	atOnce int
@@ -91,19 +90,19 @@ type mover struct {
 
 // carryOut has the cluster move what is planned, some partitions at a time, and returns when that is done or has failed. What has begun when ctx ends goes on,
 // and is not throttled any more: a throttle that stays would slow down replicas that nobody thinks of then.
-func (a *app) carryOut(ctx context.Context, c *client, planned moves, how *moveOptions) (moves, error) {
-	m := &mover{app: a, client: c, all: planned, atOnce: max(1, how.atOnce)}
+func carryOut(ctx context.Context, c *client, planned moves, how moveLimits) (moves, error) {
+	m := &mover{client: c, all: planned, atOnce: max(1, how.atOnce)}
 	if how.throttle > 0 && len(planned) > 0 {
 		t, err := newThrottle(ctx, c, planned)
 		if err == nil {
-			defer t.remove(context.WithoutCancel(ctx), a)
+			defer t.remove(context.WithoutCancel(ctx))
 			err = t.set(ctx, how.throttle)
 		}
 		if err != nil {
 			return planned, c.explain(err)
 		}
 	}
-	draw := a.errTTY && !a.quiet
+	draw := c.config.Progress != nil
 	for {
 		if err := m.step(ctx); err != nil {
 			return m.all, m.interrupted(err)
@@ -112,7 +111,7 @@ func (a *app) carryOut(ctx context.Context, c *client, planned moves, how *moveO
 			break
 		}
 		if draw {
-			fmt.Fprintf(a.err, "\r\x1b[K%s", m.progress(ctx))
+			c.config.Progress(m.progress(ctx))
 		}
 		select {
 		case <-ctx.Done():
@@ -121,7 +120,7 @@ func (a *app) carryOut(ctx context.Context, c *client, planned moves, how *moveO
 		}
 	}
 	if draw {
-		fmt.Fprint(a.err, "\r\x1b[K")
+		c.config.Progress("")
 	}
 	m.lead(ctx)
 	return m.all, m.failed.err()
@@ -130,7 +129,7 @@ func (a *app) carryOut(ctx context.Context, c *client, planned moves, how *moveO
 // interrupted says what goes on without the command.
 func (m *mover) interrupted(err error) error {
 	if n := m.all.in(moveMoving); n > 0 {
-		m.app.say("%s still moving; 'troupe topic reassign' shows them, and takes them back with --cancel", are(n, "partition"))
+		m.client.warn("%s still moving; 'troupe topic reassign' shows them, and takes them back with --cancel", are(n, "partition"))
 	}
 	return m.client.explain(err)
 }

@@ -71,7 +71,7 @@ func resolve(ctx context.Context, c *client, topics []string, partitions []int32
 		return x.topic < y.topic || x.topic == y.topic && x.partition < y.partition
 	})
 	if len(out) == 0 {
-		return nil, &problem{what: "none of these partitions exists", next: "troupe topic describe TOPIC", exit: exitNotFound}
+		return nil, &problem{what: "none of these partitions exists", next: "troupe topic describe TOPIC", kind: kindNotFound}
 	}
 	return out, nil
 }

@@ -30,11 +30,18 @@ const outputFormats = "table|json|jsonl|yaml|help"
 // prints makes cmd print what run returns, in the format of -o. A value that comes with an error is printed too: what was done
 // before something failed is data. `-o help` prints the shape of T and does not run.
 func prints[T tabled](a *app, cmd *cobra.Command, run func(ctx context.Context, args []string) (T, error)) *cobra.Command {
-	return printsAs(a, cmd, "table", nil, run)
+	return printsTable(a, cmd, func(v T) [][]string { return v.table() }, run)
+}
+
+// printsTable is for results of other packages: table lays them out.
+func printsTable[T any](a *app, cmd *cobra.Command, table func(T) [][]string,
+	run func(ctx context.Context, args []string) (T, error),
+) *cobra.Command {
+	return printsAs(a, cmd, "table", nil, table, run)
 }
 
 // printsAs is prints with a format used without -o, and with formats of the command's own.
-func printsAs[T tabled](a *app, cmd *cobra.Command, format string, more outputWriters, run func(ctx context.Context, args []string) (T, error)) *cobra.Command {
+func printsAs[T any](a *app, cmd *cobra.Command, format string, more outputWriters, table func(T) [][]string, run func(ctx context.Context, args []string) (T, error)) *cobra.Command {
 	cmd.Flags().StringVarP(&format, "output", "o", format, more.names())
 	completeWords(cmd, "output", strings.Split(more.names(), "|")...)
 	noteShape[T](cmd)
@@ -46,6 +53,9 @@ func printsAs[T tabled](a *app, cmd *cobra.Command, format string, more outputWr
 		write, err := more.writerFor(format)
 		if err != nil {
 			return err
+		}
+		if format == "table" {
+			write = func(w io.Writer, v any) error { return writeRows(w, v, table(v.(T))) }
 		}
 		v, err := run(cmd.Context(), args)
 		if !reflect.ValueOf(&v).Elem().IsZero() {
@@ -69,19 +79,19 @@ func noteShape[T any](cmd *cobra.Command) {
 }
 
 // outputWriters are formats that only some commands have.
-type outputWriters map[string]func(io.Writer, tabled) error
+type outputWriters map[string]func(io.Writer, any) error
 
 func (more outputWriters) names() string {
 	return strings.Join(append(slices.Sorted(maps.Keys(more)), outputFormats), "|")
 }
 
-func (more outputWriters) writerFor(format string) (func(io.Writer, tabled) error, error) {
+func (more outputWriters) writerFor(format string) (func(io.Writer, any) error, error) {
 	if write, ok := more[format]; ok {
 		return write, nil
 	}
 	switch format {
 	case "table":
-		return writeTable, nil
+		return func(w io.Writer, v any) error { return writeTable(w, v.(tabled)) }, nil
 	case "json":
 		return writeJSON, nil
 	case "jsonl":
@@ -101,7 +111,7 @@ func marshal(v any) ([]byte, error) {
 	return obeyedByTerminals.ReplaceAllFunc(bytes.TrimSuffix(b.Bytes(), []byte("\n")), jsonEscape), err
 }
 
-func writeJSON(w io.Writer, v tabled) error {
+func writeJSON(w io.Writer, v any) error {
 	raw, err := marshal(v)
 	if err != nil {
 		return err
@@ -116,7 +126,7 @@ func writeJSON(w io.Writer, v tabled) error {
 }
 
 // writeJSONLines prints a list as one object a line, anything else as one line.
-func writeJSONLines(w io.Writer, v tabled) error {
+func writeJSONLines(w io.Writer, v any) error {
 	items := []any{v}
 	if list := reflect.ValueOf(v); list.Kind() == reflect.Slice {
 		items = items[:0]
@@ -137,7 +147,7 @@ func writeJSONLines(w io.Writer, v tabled) error {
 }
 
 // writeYAML goes through the JSON form, so that both have the same names in the same order.
-func writeYAML(w io.Writer, v tabled) error {
+func writeYAML(w io.Writer, v any) error {
 	raw, err := marshal(v)
 	if err != nil {
 		return err
@@ -170,10 +180,11 @@ func blockStyle(n *yaml.Node) {
 	}
 }
 
-// writeTable aligns columns within each section; sections are separated by empty rows.
-func writeTable(w io.Writer, v tabled) error {
+func writeTable(w io.Writer, v tabled) error { return writeRows(w, v, v.table()) }
+
+// writeRows aligns columns within each section; sections are separated by empty rows.
+func writeRows(w io.Writer, v any, rows [][]string) error {
 	var b bytes.Buffer
-	rows := v.table()
 	for len(rows) > 0 {
 		end := slices.IndexFunc(rows, func(row []string) bool { return len(row) == 0 })
 		if end < 0 {

@@ -58,7 +58,7 @@ func (a *app) typed(in *os.File, prompt string) (string, error) {
 func passwordFile(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return "", &problem{what: "cannot read the password", why: err.Error(), exit: exitUsage, cause: err}
+		return "", &problem{what: "cannot read the password", why: err.Error(), kind: kindUsage, cause: err}
 	}
 	defer f.Close()
 	return firstLine(f, name)
@@ -68,7 +68,7 @@ func passwordFile(name string) (string, error) {
 func firstLine(r io.Reader, where string) (string, error) {
 	line, err := bufio.NewReader(io.LimitReader(r, passwordMax)).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
-		return "", &problem{what: "cannot read the password", why: err.Error(), exit: exitUsage, cause: err}
+		return "", &problem{what: "cannot read the password", why: err.Error(), kind: kindUsage, cause: err}
 	}
 	if line = strings.TrimRight(strings.TrimPrefix(line, byteOrderMark), "\r\n"); line == "" {
 		return "", usage("a line with the password there, or --help", "no password in %s", where)

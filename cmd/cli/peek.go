@@ -14,6 +14,9 @@ import (
 // peekMax bounds how many records of each partition peek holds in memory.
 const peekMax = 1000
 
+// peeksAtOnce bounds the partitions that are read concurrently.
+const peeksAtOnce = 16
+
 // peekRow is the next record a group would read of a partition, or why there is none.
 type peekRow struct {
 	Topic     string      `json:"topic"`
@@ -90,7 +93,7 @@ func peekAt(ctx context.Context, c *client, at positions, selected []chosen, num
 	}
 	found := make([]peekRows, len(at))
 	var wait sync.WaitGroup
-	slots := make(chan struct{}, agesAtOnce)
+	slots := make(chan struct{}, peeksAtOnce)
 	for i, p := range at {
 		if !has(selected, p.Topic, p.Partition) {
 			continue

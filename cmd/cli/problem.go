@@ -28,10 +28,27 @@ const (
 	exitInterrupted = 130
 )
 
+var exitCodes = map[problemKind]int{
+	kindFailed: exitFailed, kindUsage: exitUsage, kindNotFound: exitNotFound,
+	kindUnhealthy: exitUnhealthy, kindAuth: exitAuth, kindTimeout: exitTimeout,
+}
+
+// problemKind classifies an error, so that a caller can choose an exit code or an HTTP status.
+type problemKind uint8
+
+const (
+	kindFailed    problemKind = iota // any other failure
+	kindUsage                        // invalid arguments
+	kindNotFound                     // no such topic, group, node or file
+	kindUnhealthy                    // a check ran and found a fault
+	kindAuth                         // authentication or authorization failed
+	kindTimeout                      // no response in time
+)
+
 // problem is an error said for people: what failed, why, and what to try next.
 type problem struct {
 	what, why, next string
-	exit            int   // 0 means exitFailed
+	kind            problemKind
 	cause           error // may be nil
 }
 
@@ -46,7 +63,7 @@ func (p *problem) Unwrap() error { return p.cause }
 
 // usage is the problem of a command line that makes no sense.
 func usage(next, format string, args ...any) *problem {
-	return &problem{what: fmt.Sprintf(format, args...), next: next, exit: exitUsage}
+	return &problem{what: fmt.Sprintf(format, args...), next: next, kind: kindUsage}
 }
 
 // report prints err on standard error.
@@ -87,10 +104,7 @@ func exitCode(ctx context.Context, err error) int {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return exitInterrupted
 	}
-	if code := explain(err).exit; code != 0 {
-		return code
-	}
-	return exitFailed
+	return exitCodes[explain(err).kind]
 }
 
 // explain finds the problem in err, or makes one of the errors a client meets: Kafka's codes, then the layers of a connection.
@@ -104,17 +118,17 @@ func explain(err error) *problem {
 		return explainCode(err, ke)
 	}
 	if what, why, next := explainConnection(err); what != "" {
-		exit := exitFailed
+		kind := kindFailed
 		if isTimeout(err) {
-			exit = exitTimeout
+			kind = kindTimeout
 		}
-		return &problem{what: what, why: why, next: next, exit: exit, cause: err}
+		return &problem{what: what, why: why, next: next, kind: kind, cause: err}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return &problem{what: err.Error(), next: "a longer --timeout, or 'troupe doctor' to see which step is slow", exit: exitTimeout, cause: err}
+		return &problem{what: err.Error(), next: "a longer --timeout, or 'troupe doctor' to see which step is slow", kind: kindTimeout, cause: err}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return &problem{what: err.Error(), exit: exitNotFound, cause: err}
+		return &problem{what: err.Error(), kind: kindNotFound, cause: err}
 	}
 	return &problem{what: err.Error(), cause: err}
 }
@@ -124,13 +138,13 @@ func explainCode(err error, ke *kerr.Error) *problem {
 	p := &problem{what: strings.TrimSuffix(err.Error(), "."), cause: err}
 	switch ke {
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID:
-		p.exit, p.next = exitNotFound, "troupe topic list"
+		p.kind, p.next = kindNotFound, "troupe topic list"
 	case kerr.ResourceNotFound:
-		p.exit = exitNotFound
+		p.kind = kindNotFound
 	case kerr.GroupIDNotFound:
-		p.exit, p.next = exitNotFound, "troupe group list"
+		p.kind, p.next = kindNotFound, "troupe group list"
 	case kerr.TransactionalIDNotFound:
-		p.exit, p.next = exitNotFound, "troupe txn list"
+		p.kind, p.next = kindNotFound, "troupe txn list"
 	case kerr.NonEmptyGroup:
 		p.next = "stop its members first; 'troupe group members GROUP' lists them"
 	case kerr.GroupSubscribedToTopic:
@@ -138,11 +152,11 @@ func explainCode(err error, ke *kerr.Error) *problem {
 	case kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator:
 		p.next = "try again: the coordinator is starting or moving; 'troupe doctor' shows the brokers"
 	case kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState:
-		p.exit, p.next = exitAuth, "check --user, --password and --sasl-mechanism"
+		p.kind, p.next = kindAuth, "check --user, --password and --sasl-mechanism"
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed:
-		p.exit, p.next = exitAuth, "ask for the right ('troupe why USER' tells an administrator which), or use another --user"
+		p.kind, p.next = kindAuth, "ask for the right ('troupe why USER' tells an administrator which), or use another --user"
 	case kerr.InvalidTopicException:
-		p.exit, p.next = exitUsage, "up to 249 letters, digits, dots, underscores and dashes make a name; troupe topic list EXPRESSION shows the topics that a pattern matches"
+		p.kind, p.next = kindUsage, "up to 249 letters, digits, dots, underscores and dashes make a name; troupe topic list EXPRESSION shows the topics that a pattern matches"
 	case kerr.TopicAlreadyExists:
 		p.next = "troupe topic describe shows it; --if-not-exists makes this no error"
 	case kerr.InvalidReplicationFactor:
@@ -154,7 +168,7 @@ func explainCode(err error, ke *kerr.Error) *problem {
 	case kerr.UnsupportedVersion:
 		p.next = "the broker is too old (or too new) for this; 'troupe doctor' shows its versions"
 	case kerr.RequestTimedOut:
-		p.exit = exitTimeout
+		p.kind = kindTimeout
 	case kerr.InvalidConfig:
 		p.next = "troupe config docs KEY says what a setting takes"
 	}

@@ -115,7 +115,7 @@ func (a *app) runProduce(ctx context.Context, p *produceFlags, args []string) er
 		_, err := io.WriteString(a.out, shapeFor[produceSummary]())
 		return err
 	}
-	write := func(io.Writer, tabled) error { return nil }
+	write := func(io.Writer, any) error { return nil }
 	if p.output != "none" {
 		var err error
 		if write, err = outputWriters(nil).writerFor(p.output); err != nil {
@@ -393,9 +393,9 @@ func (run *production) failure(n, size int64, r *kgo.Record, err error) error {
 			cause: err,
 		}
 	case strings.Contains(err.Error(), "invalid record partitioning choice"):
-		return &problem{what: fmt.Sprintf("record %d: topic %q has no partition %d", n, r.Topic, r.Partition), next: "troupe topic describe " + r.Topic + "; --repartition lets keys decide", exit: exitNotFound, cause: err}
+		return &problem{what: fmt.Sprintf("record %d: topic %q has no partition %d", n, r.Topic, r.Partition), next: "troupe topic describe " + r.Topic + "; --repartition lets keys decide", kind: kindNotFound, cause: err}
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return &problem{what: fmt.Sprintf("no topic %q", r.Topic), why: "and the broker does not create topics by itself", next: "troupe topic create " + r.Topic, exit: exitNotFound, cause: err}
+		return &problem{what: fmt.Sprintf("no topic %q", r.Topic), why: "and the broker does not create topics by itself", next: "troupe topic create " + r.Topic, kind: kindNotFound, cause: err}
 	case errors.Is(err, errStalled):
 		return run.stalled(err)
 	}
@@ -406,7 +406,7 @@ func (run *production) failure(n, size int64, r *kgo.Record, err error) error {
 func (run *production) stalled(err error) error {
 	return &problem{
 		what: err.Error(), why: "nothing was acknowledged for " + run.flags.delivery.String() + "; records that were sent may have been written",
-		next: "'troupe doctor' shows whether the broker answers; --delivery-timeout waits longer", exit: exitTimeout, cause: err,
+		next: "'troupe doctor' shows whether the broker answers; --delivery-timeout waits longer", kind: kindTimeout, cause: err,
 	}
 }
 

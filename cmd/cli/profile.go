@@ -102,7 +102,7 @@ func (a *app) profileShow() *cobra.Command {
 			v.Name = args[0]
 		}
 		if v.Name == "" {
-			return v, &problem{what: "no profile is in use", next: "troupe profile list; troupe profile use NAME", exit: exitNotFound}
+			return v, &problem{what: "no profile is in use", next: "troupe profile list; troupe profile use NAME", kind: kindNotFound}
 		}
 		p, ok := saved.Profiles[v.Name]
 		if !ok {

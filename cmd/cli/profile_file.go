@@ -63,7 +63,7 @@ func (a *app) readProfiles() (savedProfiles, error) {
 		err = yaml.Unmarshal(text, &out)
 	}
 	if err != nil {
-		return out, &problem{what: "cannot read the saved connections", why: fmt.Sprintf("%s: %v", path, err), next: "mend or remove that file; $TROUPE_PROFILES names another", exit: exitUsage, cause: err}
+		return out, &problem{what: "cannot read the saved connections", why: fmt.Sprintf("%s: %v", path, err), next: "mend or remove that file; $TROUPE_PROFILES names another", kind: kindUsage, cause: err}
 	}
 	if out.Profiles == nil {
 		out.Profiles = map[string]savedProfile{}
@@ -75,7 +75,7 @@ func (a *app) readProfiles() (savedProfiles, error) {
 func (a *app) writeProfiles(saved savedProfiles) error {
 	path := a.profilesPath()
 	if path == "" {
-		return &problem{what: "cannot save the connection", why: "there is no home directory", next: "TROUPE_PROFILES=FILE says where", exit: exitUsage}
+		return &problem{what: "cannot save the connection", why: "there is no home directory", next: "TROUPE_PROFILES=FILE says where", kind: kindUsage}
 	}
 	err := writePrivate(path, saved)
 	if err != nil {
@@ -106,7 +106,7 @@ func writePrivate(path string, saved savedProfiles) error {
 
 // unknown is the problem of a profile nobody saved, with the nearest name there is.
 func (s savedProfiles) unknown(name string) error {
-	p := &problem{what: fmt.Sprintf("no profile %q", name), next: "troupe profile list", exit: exitNotFound}
+	p := &problem{what: fmt.Sprintf("no profile %q", name), next: "troupe profile list", kind: kindNotFound}
 	if near := nearest(name, slices.Sorted(maps.Keys(s.Profiles))); near != "" {
 		p.next = fmt.Sprintf("did you mean %q? 'troupe profile list' shows all", near)
 	}

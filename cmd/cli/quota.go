@@ -251,9 +251,7 @@ func (a *app) completeQuota(valued bool) func(*cobra.Command, []string, string) 
 				words[i] += "="
 			}
 		}
-		for _, w := range whomWords {
-			words = append(words, w.word+":")
-		}
+		words = append(words, "user:", "client:", "ip:")
 		return begunBy(typed, words), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 	}
 }

@@ -5,13 +5,10 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
-	"io"
 	"maps"
 	"net"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -53,21 +50,27 @@ func (t *tlsFlags) wanted() bool {
 
 // dialer returns the function that opens a connection, TLS included.
 func (t *tlsFlags) dialer(timeout time.Duration) (func(ctx context.Context, network, addr string) (net.Conn, error), error) {
-	d := &net.Dialer{Timeout: timeout}
+	cfg := clientConfig{TLS: t.source()}
+	if cfg.TLS != nil {
+		if _, err := cfg.TLS(); err != nil {
+			return nil, err
+		}
+	}
+	return cfg.Dialer(timeout), nil
+}
+
+// source reads the certificates and returns admin.Config.TLS.
+func (t *tlsFlags) source() func() (*tls.Config, error) {
 	if !t.wanted() {
-		return d.DialContext, nil
+		return nil
 	}
 	current, err := t.config()
-	if err != nil {
-		return nil, err
-	}
-	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := (&tls.Dialer{NetDialer: d, Config: current()}).DialContext(ctx, network, addr)
-		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-			err = fmt.Errorf("%w: %w", errNoTLS, err)
+	return func() (*tls.Config, error) {
+		if err != nil {
+			return nil, err
 		}
-		return conn, err
-	}, nil
+		return current(), nil
+	}
 }
 
 // errNoTLS is in the error of a TLS handshake that the other side ended without a word.

@@ -62,7 +62,7 @@ func (a *app) securityCheck() *cobra.Command {
 		rows = doorsOf(settings)
 		for _, r := range rows {
 			if r.State == doorOpen {
-				return rows, &problem{what: "the broker would be open to other machines", why: r.Door + " lets anybody in", next: r.Next, exit: exitUnhealthy}
+				return rows, &problem{what: "the broker would be open to other machines", why: r.Door + " lets anybody in", next: r.Next, kind: kindUnhealthy}
 			}
 		}
 		return rows, nil

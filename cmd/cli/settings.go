@@ -22,7 +22,7 @@ func brokerSettings(file string, environ, flags []string) (*config.Broker, error
 			return nil, &problem{what: "cannot read the settings", why: err.Error(), next: "--config FILE, or none: every setting has a default", cause: err}
 		}
 		if entries, err = config.ParseProperties(string(text)); err != nil {
-			return nil, &problem{what: "cannot read " + file, why: err.Error(), exit: exitUsage}
+			return nil, &problem{what: "cannot read " + file, why: err.Error(), kind: kindUsage}
 		}
 	}
 	entries = append(entries, readEnvironment(environ).settings...)
@@ -72,11 +72,11 @@ func checkSettings(entries []protocol.ConfigEntry, together error) error {
 	for _, err := range wrong {
 		all.WriteString("\n  " + err.Error())
 	}
-	return &problem{what: fmt.Sprintf("%d bad settings:%s", len(wrong), all.String()), next: "troupe config docs KEY", exit: exitUsage, cause: errors.Join(wrong...)}
+	return &problem{what: fmt.Sprintf("%d bad settings:%s", len(wrong), all.String()), next: "troupe config docs KEY", kind: kindUsage, cause: errors.Join(wrong...)}
 }
 
 func badSetting(err error) error {
-	p := &problem{what: "bad setting: " + err.Error(), next: "troupe config docs", exit: exitUsage, cause: err}
+	p := &problem{what: "bad setting: " + err.Error(), next: "troupe config docs", kind: kindUsage, cause: err}
 	var invalid *config.Invalid
 	if errors.As(err, &invalid) && !invalid.Unknown {
 		if k, ok := config.BrokerKey(invalid.Key); ok {

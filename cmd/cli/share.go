@@ -115,7 +115,7 @@ func lookShare(ctx context.Context, c *client, name string, allConfigs bool) (sh
 	g := described[name]
 	switch {
 	case errors.Is(g.Err, kerr.GroupIDNotFound):
-		return shareView{}, &problem{what: fmt.Sprintf("there is no share group %q", name), next: "troupe share list", exit: exitNotFound}
+		return shareView{}, &problem{what: fmt.Sprintf("there is no share group %q", name), next: "troupe share list", kind: kindNotFound}
 	case g.Err != nil:
 		return shareView{}, fmt.Errorf("share group %q: %w", name, g.Err)
 	}
@@ -231,7 +231,7 @@ func shareMoves(ctx context.Context, c *client, name string, selected []chosen, 
 	}
 	rows, err := chooseFrom(ctx, c, name, selected, before)
 	if len(rows) == 0 && err == nil {
-		err = &problem{what: fmt.Sprintf("share group %q has read nothing", name), next: "name what to begin with: --topic TOPIC[:P,P...]", exit: exitNotFound}
+		err = &problem{what: fmt.Sprintf("share group %q has read nothing", name), next: "name what to begin with: --topic TOPIC[:P,P...]", kind: kindNotFound}
 	}
 	if err != nil || target == nil {
 		return rows, err

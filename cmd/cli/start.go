@@ -216,7 +216,7 @@ func startFailure(err error, settings *config.Broker) error {
 	case errors.As(err, &listen):
 		return listenFailure(listen)
 	case errors.As(err, &secure):
-		return &problem{what: "cannot use " + secure.Key, why: secure.What, next: secure.Next, exit: exitUsage, cause: err}
+		return &problem{what: "cannot use " + secure.Key, why: secure.What, next: secure.Next, kind: kindUsage, cause: err}
 	case errors.As(err, &setting):
 		return badSetting(setting)
 	case errors.Is(err, node.ErrLocked):

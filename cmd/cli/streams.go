@@ -146,29 +146,34 @@ func (a *app) streamsList() *cobra.Command {
 			return nil, err
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (applications, error) {
-			around, err := lookAround(ctx, c)
-			if err != nil {
-				return nil, err
-			}
-			var names []string
-			for _, g := range around.groups {
-				if match(g.Group) && g.Type != "share" && g.Type != "consumer" {
-					names = append(names, g.Group)
-				}
-			}
-			rows := applications{}
-			if len(names) == 0 {
-				return rows, nil
-			}
-			groups, err := lookGroups(ctx, c, names)
-			for _, g := range groups {
-				if p := around.application(g); p.streaming() {
-					rows = append(rows, p)
-				}
-			}
-			return rows, err
+			return listApplications(ctx, c, match)
 		})
 	})
+}
+
+// listApplications returns the Streams applications whose names match.
+func listApplications(ctx context.Context, c *client, match func(name string) bool) (applications, error) {
+	around, err := lookAround(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, g := range around.groups {
+		if match(g.Group) && g.Type != "share" && g.Type != "consumer" {
+			names = append(names, g.Group)
+		}
+	}
+	rows := applications{}
+	if len(names) == 0 {
+		return rows, nil
+	}
+	groups, err := lookGroups(ctx, c, names)
+	for _, g := range groups {
+		if p := around.application(g); p.streaming() {
+			rows = append(rows, p)
+		}
+	}
+	return rows, err
 }
 
 // taskRow is one copy of a task of a streams group.
@@ -240,15 +245,20 @@ func (a *app) streamsDescribe() *cobra.Command {
 	}
 	return prints(a, cmd, func(ctx context.Context, names []string) (applicationView, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (applicationView, error) {
-			p, err := lookApplication(ctx, c, names[0])
-			if err != nil {
-				return applicationView{}, err
-			}
-			at, err := groupPositions(ctx, c, []groupInfo{p.groupInfo})
-			if err == nil {
-				markAges(ctx, c, a.now(), at...)
-			}
-			return applicationView{p, tasksOf(p.groupInfo), at[0]}, err
+			return describeApplication(ctx, c, names[0])
 		})
 	})
+}
+
+// describeApplication returns members, tasks, internal topics and lag of a Streams application.
+func describeApplication(ctx context.Context, c *client, name string) (applicationView, error) {
+	p, err := lookApplication(ctx, c, name)
+	if err != nil {
+		return applicationView{}, err
+	}
+	at, err := groupPositions(ctx, c, []groupInfo{p.groupInfo})
+	if err == nil {
+		markAges(ctx, c, c.config.Now(), at...)
+	}
+	return applicationView{p, tasksOf(p.groupInfo), at[0]}, err
 }

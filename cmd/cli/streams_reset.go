@@ -26,18 +26,21 @@ KafkaStreams.cleanUp, or their state.dir removed.`
 type resetView struct {
 	Offsets moveRows   `json:"offsets"`
 	Topics  changeRows `json:"internal_topics"`
+
+	of      application
+	refusal error
 }
 
 func (v resetView) table() [][]string {
 	return slices.Concat(v.Offsets.table(), [][]string{nil}, v.Topics.table())
 }
 
-// resetWish is the command line of streams reset.
+// resetWish says where to move the input topics, which they are (default: all), and which internal topics to keep.
 type resetWish struct {
-	target          seekTarget
-	input           []chosen
-	keep            []string
-	force, yes, dry bool
+	target seekTarget
+	input  []chosen
+	keep   []string
+	force  bool // remove the members of a classic group
 }
 
 func (a *app) streamsReset() *cobra.Command {
@@ -47,13 +50,14 @@ func (a *app) streamsReset() *cobra.Command {
 		Args:    argCount(1, 1, "the name of one application"), ValidArgsFunction: a.completeGroups,
 	}
 	var w resetWish
+	var yes, dry bool
 	f := cmd.Flags()
 	to := f.String("to", "earliest", "`WHERE` to go on reading")
 	topics := f.StringArrayP("topic", "t", nil, "of the input "+topicPartHelp)
 	f.StringArrayVar(&w.keep, "keep", nil, "do not delete this `TOPIC`; may be repeated")
 	f.BoolVar(&w.force, "force", false, "put members out of a classic group: Kafka Streams leaves them behind when it stops")
-	f.BoolVarP(&w.yes, "yes", "y", false, "do not ask")
-	f.BoolVar(&w.dry, "dry-run", false, "show what would be done and do nothing")
+	f.BoolVarP(&yes, "yes", "y", false, "do not ask")
+	f.BoolVar(&dry, "dry-run", false, "show what would be done and do nothing")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.completeTopics)
 	_ = cmd.RegisterFlagCompletionFunc("keep", a.completeTopics)
 	return prints(a, cmd, func(ctx context.Context, names []string) (v resetView, err error) {
@@ -68,25 +72,52 @@ func (a *app) streamsReset() *cobra.Command {
 			return v, err
 		}
 		defer c.Close()
-		v, err = a.resetApplication(ctx, c, names[0], w)
+		v, err = a.resetApplication(ctx, c, names[0], w, yes, dry)
 		return v, c.explain(err)
 	})
 }
 
-func (a *app) resetApplication(ctx context.Context, c *client, name string, w resetWish) (resetView, error) {
+func (a *app) resetApplication(ctx context.Context, c *client, name string, w resetWish, yes, dry bool) (resetView, error) {
+	v, err := planStreamsReset(ctx, c, name, w)
+	if dry {
+		return v, err
+	}
+	var internal []string
+	for _, t := range v.Topics {
+		internal = append(internal, t.Name)
+	}
+	if err == nil {
+		err = a.confirm(yes, fmt.Sprintf("move application %s in %s and delete its internal topics (%s)", name, count(len(v.Offsets), "partition"), orDash(strings.Join(internal, ", "))))
+	}
+	if err == nil {
+		err = applyStreamsReset(ctx, c, v)
+	}
+	if err != nil {
+		return resetView{}, err
+	}
+	if !a.quiet {
+		a.say("%s: %s; instances of Kafka Streams must start without their state.dir", name, v.Offsets.summary())
+	}
+	return v, nil
+}
+
+// planStreamsReset returns the offsets to commit and the internal topics to delete. A plan that comes with an
+// error cannot be applied.
+func planStreamsReset(ctx context.Context, c *client, name string, w resetWish) (resetView, error) {
 	p, v, err := planReset(ctx, c, name, w)
 	if err == nil && !p.idle() && !(w.force && p.Type == "classic") {
 		err = runningApplication(p)
 	}
-	if w.dry {
-		return v, err
-	}
-	plan := reset.Plan{Application: name, Offsets: v.Offsets.offsets()}
+	v.refusal = err
+	return v, err
+}
+
+// applyStreamsReset applies a plan, and marks its rows as done.
+func applyStreamsReset(ctx context.Context, c *client, v resetView) error {
+	p, err := v.of, v.refusal
+	plan := reset.Plan{Application: p.Group, Offsets: v.Offsets.offsets()}
 	for _, t := range v.Topics {
 		plan.Internal = append(plan.Internal, t.Name)
-	}
-	if err == nil {
-		err = a.confirm(w.yes, fmt.Sprintf("move application %s in %s and delete its internal topics (%s)", name, count(len(v.Offsets), "partition"), orDash(strings.Join(plan.Internal, ", "))))
 	}
 	ctx, cancel := c.within(ctx)
 	defer cancel()
@@ -99,13 +130,13 @@ func (a *app) resetApplication(ctx context.Context, c *client, name string, w re
 	if errors.Is(err, reset.ErrRunning) {
 		err = runningApplication(p)
 	}
-	if err != nil {
-		return resetView{}, err
+	for i := range v.Offsets {
+		v.Offsets[i].DryRun = err != nil
 	}
-	if !a.quiet {
-		a.say("%s: %s; instances of Kafka Streams must start without their state.dir", name, v.Offsets.summary())
+	for i := range v.Topics {
+		v.Topics[i].DryRun = err != nil
 	}
-	return v, nil
+	return err
 }
 
 // planReset changes nothing. A topic that is named as input is not deleted, whatever it is called.
@@ -117,7 +148,7 @@ func planReset(ctx context.Context, c *client, name string, w resetWish) (p appl
 	}
 	for _, topic := range w.keep {
 		if !p.owns(topic) {
-			return p, v, &problem{what: fmt.Sprintf("%q is no internal topic of %s", topic, name), next: "troupe streams describe " + name, exit: exitNotFound}
+			return p, v, &problem{what: fmt.Sprintf("%q is no internal topic of %s", topic, name), next: "troupe streams describe " + name, kind: kindNotFound}
 		}
 	}
 	topology, err := topologyOf(ctx, c, p)
@@ -132,17 +163,17 @@ func planReset(ctx context.Context, c *client, name string, w resetWish) (p appl
 			}
 		}
 	}
-	v = resetView{moveRows{}, changeRows{}}
+	v = resetView{Offsets: moveRows{}, Topics: changeRows{}, of: p}
 	for _, t := range p.Internal {
 		if !slices.Contains(w.keep, t.Topic) && !slices.ContainsFunc(input, func(c chosen) bool { return c.topic == t.Topic }) {
-			v.Topics = append(v.Topics, changeRow{Name: t.Topic, Done: "deleted", DryRun: w.dry})
+			v.Topics = append(v.Topics, changeRow{Name: t.Topic, Done: "deleted", DryRun: true})
 		}
 	}
 	if len(input) == 0 {
-		return p, resetView{}, &problem{what: fmt.Sprintf("group %q does not tell what the application reads", name), next: "name it: --topic TOPIC", exit: exitNotFound}
+		return p, resetView{}, &problem{what: fmt.Sprintf("group %q does not tell what the application reads", name), next: "name it: --topic TOPIC", kind: kindNotFound}
 	}
 	if v.Offsets, err = choose(ctx, c, name, input); err == nil {
-		err = w.target.placeAll(ctx, c, v.Offsets, w.dry)
+		err = w.target.placeAll(ctx, c, v.Offsets, true)
 	}
 	if err != nil {
 		return p, resetView{}, err

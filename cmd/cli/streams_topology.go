@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strconv"
@@ -58,8 +59,8 @@ func (v topologyView) stores(p partRow) (names []string) {
 }
 
 // drawnBy writes a topologyView as the library shows its own topologies.
-func drawnBy(draw func(*streams.Topology) string) func(io.Writer, tabled) error {
-	return func(w io.Writer, view tabled) error {
+func drawnBy(draw func(*streams.Topology) string) func(io.Writer, any) error {
+	return func(w io.Writer, view any) error {
 		v := view.(topologyView)
 		o := streams.Outline{Globals: map[string]string{}}
 		for _, g := range v.Globals {
@@ -88,24 +89,29 @@ func (a *app) streamsTopology() *cobra.Command {
 		Args:    argCount(1, 1, "the name of one application"), ValidArgsFunction: a.completeGroups,
 	}
 	drawn := outputWriters{"text": drawnBy((*streams.Topology).String), "mermaid": drawnBy((*streams.Topology).Mermaid), "svg": drawnBy((*streams.Topology).SVG)}
-	return printsAs(a, cmd, "text", drawn, func(ctx context.Context, names []string) (topologyView, error) {
+	return printsAs(a, cmd, "text", drawn, topologyView.table, func(ctx context.Context, names []string) (topologyView, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (topologyView, error) {
-			p, err := lookApplication(ctx, c, names[0])
-			if err != nil {
-				return topologyView{}, err
-			}
-			if d, err := lookDescription(ctx, c, p.groupInfo); err != nil {
-				return topologyView{}, err
-			} else if d != nil {
-				return describedTopology(p, d), nil
-			}
-			v, err := topologyOf(ctx, c, p)
-			if v.Guessed && !a.quiet {
-				a.say("group %s has no topology: this is what it reads, and what the names of topics tell", p.Group)
-			}
-			return v, err
+			return describeTopology(ctx, c, names[0])
 		})
 	})
+}
+
+// describeTopology returns the topology of a Streams application, or a guess from its topics.
+func describeTopology(ctx context.Context, c *client, name string) (topologyView, error) {
+	p, err := lookApplication(ctx, c, name)
+	if err != nil {
+		return topologyView{}, err
+	}
+	if d, err := lookDescription(ctx, c, p.groupInfo); err != nil {
+		return topologyView{}, err
+	} else if d != nil {
+		return describedTopology(p, d), nil
+	}
+	v, err := topologyOf(ctx, c, p)
+	if v.Guessed {
+		c.config.Info(fmt.Sprintf("group %s has no topology: this is what it reads, and what the names of topics tell", p.Group))
+	}
+	return v, err
 }
 
 // topologyOf is the parts that the group goes by, or a guess. It leaves the description aside: nobody has checked that, and a reset acts on this.

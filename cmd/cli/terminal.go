@@ -85,7 +85,7 @@ func (t terminal) confirm(yes bool, plan string) error {
 		return nil
 	}
 	if !t.inTTY || !t.errTTY {
-		return &problem{what: "refused: this would " + plan, why: "there is no terminal to ask on", next: "add --yes, or --dry-run to see what would happen", exit: exitUsage}
+		return &problem{what: "refused: this would " + plan, why: "there is no terminal to ask on", next: "add --yes, or --dry-run to see what would happen", kind: kindUsage}
 	}
 	fmt.Fprintf(t.err, "This will %s.\nGo on? [y/N] ", visible(plan))
 	line, err := awaitInput(t, func() (string, error) { return bufio.NewReader(t.in).ReadString('\n') })
@@ -97,5 +97,5 @@ func (t terminal) confirm(yes bool, plan string) error {
 	case "y", "yes":
 		return nil
 	}
-	return &problem{what: "nothing was done", exit: exitFailed}
+	return &problem{what: "nothing was done", kind: kindFailed}
 }

@@ -69,7 +69,7 @@ func (t *throttle) set(ctx context.Context, rate int64) error {
 }
 
 // remove takes the settings away, also when some were never made. What it cannot is said, with what does it.
-func (t *throttle) remove(ctx context.Context, a *app) {
+func (t *throttle) remove(ctx context.Context) {
 	ctx, cancel := t.client.within(ctx)
 	defer cancel()
 	var changes []kadm.AlterConfig
@@ -82,7 +82,7 @@ func (t *throttle) remove(ctx context.Context, a *app) {
 	}
 	slices.Sort(topics)
 	if err := cmp.Or(t.alterTopics(ctx, changes, topics...), t.alterBrokers(ctx, kadm.DeleteConfig, nil)); err != nil {
-		a.say("the throttle is still there: %v; 'troupe config alter' takes %s away from the brokers, and %s from the topics", err,
+		t.client.warn("the throttle is still there: %v; 'troupe config alter' takes %s away from the brokers, and %s from the topics", err,
 			strings.Join(throttledRates, " and "), strings.Join(throttledReplicas, " and "))
 	}
 }

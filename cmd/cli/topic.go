@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -91,19 +92,25 @@ func (a *app) topicList() *cobra.Command {
 			return nil, err
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (topicRows, error) {
-			topics, err := c.admin.ListTopicsWithInternal(ctx)
-			if err != nil {
-				return nil, err
-			}
-			rows := topicRows{}
-			for _, t := range topics.Sorted() {
-				if match(t.Topic) && (*internal || !t.IsInternal) {
-					rows = append(rows, rowOf(t))
-				}
-			}
-			return rows, nil
+			rows, err := topicsOf(ctx, c, *internal)
+			return slices.DeleteFunc(rows, func(r topicRow) bool { return !match(r.Topic) }), err
 		})
 	})
+}
+
+// topicsOf returns the topics, sorted by name.
+func topicsOf(ctx context.Context, c *client, internal bool) (topicRows, error) {
+	topics, err := c.admin.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rows := topicRows{}
+	for _, t := range topics.Sorted() {
+		if internal || !t.IsInternal {
+			rows = append(rows, rowOf(t))
+		}
+	}
+	return rows, nil
 }
 
 // matcher tells which names one of the expressions matches as a whole; all names if there are none.
@@ -353,7 +360,7 @@ func sourceName(s kmsg.ConfigSource) string {
 
 // unknownTopic is the problem of a topic nobody has, with the nearest name that exists.
 func unknownTopic(ctx context.Context, c *client, name string) error {
-	p := &problem{what: fmt.Sprintf("no topic %q", name), next: "troupe topic list", exit: exitNotFound, cause: kerr.UnknownTopicOrPartition}
+	p := &problem{what: fmt.Sprintf("no topic %q", name), next: "troupe topic list", kind: kindNotFound, cause: kerr.UnknownTopicOrPartition}
 	if isPattern(name) {
 		p.next = patternHelp("topic", name)
 	} else if topics, err := c.admin.ListTopics(ctx); err == nil {

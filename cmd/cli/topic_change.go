@@ -134,17 +134,33 @@ func (a *app) topicCreate() *cobra.Command {
 			return nil, err
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (changeRows, error) {
-			create := c.admin.CreateTopics
-			if *dry {
-				create = c.admin.ValidateCreateTopics
-			}
-			got, err := create(ctx, *partitions, *replication, configs, topics...)
-			if err != nil {
-				return nil, err
-			}
-			return createdRows(topics, got, *dry, *exists)
+			return createNewTopics(ctx, c, topics, createOptions{
+				Partitions: *partitions, Replication: *replication, Configs: configs, IfNotExists: *exists, DryRun: *dry,
+			})
 		})
 	})
+}
+
+// createOptions describe new topics.
+type createOptions struct {
+	Partitions  int32 // -1 is the broker's default
+	Replication int16 // -1 is the broker's default
+	Configs     map[string]*string
+	IfNotExists bool // an existing topic is no error
+	DryRun      bool // only validate
+}
+
+// createNewTopics creates topics, and returns one result for each.
+func createNewTopics(ctx context.Context, c *client, topics []string, o createOptions) (changeRows, error) {
+	create := c.admin.CreateTopics
+	if o.DryRun {
+		create = c.admin.ValidateCreateTopics
+	}
+	got, err := create(ctx, o.Partitions, o.Replication, o.Configs, topics...)
+	if err != nil {
+		return nil, err
+	}
+	return createdRows(topics, got, o.DryRun, o.IfNotExists)
 }
 
 func createdRows(topics []string, got kadm.CreateTopicResponses, dry, existsOK bool) (changeRows, error) {
@@ -259,17 +275,23 @@ func (a *app) topicAlter() *cobra.Command {
 			return nil, usage("--set KEY=VALUE, --unset KEY or --partitions N", "nothing to alter")
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (changeRows, error) {
-			var rows changeRows
-			var bad failed
-			if len(configs) > 0 {
-				err = alterTopicConfigs(ctx, c, topics, configs, *dry, &rows, &bad)
-			}
-			if err == nil && *partitions > 0 {
-				err = growTopics(ctx, c, topics, int(*partitions), *dry, &rows, &bad)
-			}
-			return rows, errors.Join(bad.err(), err)
+			return alterTopics(ctx, c, topics, configs, *partitions, *dry)
 		})
 	})
+}
+
+// alterTopics changes settings and, if partitions is positive, grows the topics to so many. dry only validates.
+func alterTopics(ctx context.Context, c *client, topics []string, configs []kadm.AlterConfig, partitions int32,
+	dry bool,
+) (rows changeRows, err error) {
+	var bad failed
+	if len(configs) > 0 {
+		err = alterTopicConfigs(ctx, c, topics, configs, dry, &rows, &bad)
+	}
+	if err == nil && partitions > 0 {
+		err = growTopics(ctx, c, topics, int(partitions), dry, &rows, &bad)
+	}
+	return rows, errors.Join(bad.err(), err)
 }
 
 func alterTopicConfigs(ctx context.Context, c *client, topics []string, configs []kadm.AlterConfig, dry bool, rows *changeRows, bad *failed) error {
@@ -339,7 +361,7 @@ func (a *app) topicDelete() *cobra.Command {
 			return nil, err
 		}
 		defer c.Close()
-		victims, err := a.victims(ctx, c, args, *regex)
+		victims, err := planDeleteTopics(ctx, c, args, *regex)
 		if err != nil {
 			return nil, c.explain(err)
 		}
@@ -359,8 +381,8 @@ func (a *app) topicDelete() *cobra.Command {
 	})
 }
 
-// victims are the topics a delete is about; every one exists.
-func (a *app) victims(ctx context.Context, c *client, args []string, regex bool) ([]kadm.TopicDetail, error) {
+// planDeleteTopics returns the topics a delete is about; every one exists.
+func planDeleteTopics(ctx context.Context, c *client, args []string, regex bool) ([]kadm.TopicDetail, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	topics, err := c.admin.ListTopics(ctx)
@@ -387,7 +409,7 @@ func (a *app) victims(ctx context.Context, c *client, args []string, regex bool)
 		}
 	}
 	if len(out) == 0 {
-		return nil, &problem{what: "no topic matches " + strings.Join(args, " "), next: "troupe topic list", exit: exitNotFound}
+		return nil, &problem{what: "no topic matches " + strings.Join(args, " "), next: "troupe topic list", kind: kindNotFound}
 	}
 	return out, nil
 }

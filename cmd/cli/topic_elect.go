@@ -73,7 +73,7 @@ func (a *app) topicElect() *cobra.Command {
 				return nil, err
 			}
 		}
-		return planned.hold(ctx, c, *unclean)
+		return elect(ctx, c, planned, *unclean)
 	})
 }
 
@@ -112,8 +112,8 @@ func planElections(ctx context.Context, c *client, topics []string, partitions [
 	return out, nil
 }
 
-// hold holds the elections.
-func (all elections) hold(ctx context.Context, c *client, unclean bool) (elections, error) {
+// elect runs the planned elections. An unclean election can lose data.
+func elect(ctx context.Context, c *client, all elections, unclean bool) (elections, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	set, how := kadm.TopicsSet{}, kadm.ElectPreferredReplica

@@ -57,7 +57,7 @@ func electsByLog(ctx context.Context, c *client) bool {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "troupe", softwareVersion(version)
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "troupe", c.config.Version
 	resp, err := req.RequestWith(ctx, c)
 	return err == nil && slices.ContainsFunc(resp.FinalizedFeatures,
 		func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {

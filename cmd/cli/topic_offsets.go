@@ -154,7 +154,7 @@ func listOffsets(ctx context.Context, c *client, topics []string, partitions []i
 	}
 	slices.SortStableFunc(rows, func(x, y offsetRow) int { return comparePart(x.Topic, x.Partition, y.Topic, y.Partition) })
 	if len(rows) == 0 && len(bad) == 0 {
-		return nil, &problem{what: "none of these partitions exists", next: "troupe topic describe TOPIC", exit: exitNotFound}
+		return nil, &problem{what: "none of these partitions exists", next: "troupe topic describe TOPIC", kind: kindNotFound}
 	}
 	return rows, errors.Join(bad...)
 }

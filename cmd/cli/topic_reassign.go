@@ -21,7 +21,8 @@ const reassignHelp = `Choose which nodes have the replicas of topics, while clie
 
 Without any of them it shows what moves.`
 
-// reassignFlags are the flags of topic reassign.
+// reassignFlags say where replicas go: on exactly Replicas, or spread over Nodes, with a new Replication factor.
+// Cancel reverts the moves in progress instead. Partitions, unless empty, limits the change.
 type reassignFlags struct {
 	partitions, replicas, nodes []int32
 	replication                 int
@@ -53,19 +54,19 @@ func (a *app) topicReassign() *cobra.Command {
 			return nil, err
 		}
 		defer c.Close()
-		planned, err := flags.plan(ctx, c, topics)
+		planned, err := planReassign(ctx, c, topics, flags)
 		switch {
 		case err != nil || how.dry || !changes && !flags.cancel:
 			return planned, c.explain(err)
 		case flags.cancel:
 			return cancelMoves(ctx, c, planned)
 		}
-		return a.carryOut(ctx, c, planned, how)
+		return carryOut(ctx, c, planned, how.moveLimits)
 	})
 }
 
-// plan is what the flags ask for; without any what is under way.
-func (f *reassignFlags) plan(ctx context.Context, c *client, topics []string) (moves, error) {
+// planReassign returns the moves that f asks for; for the zero value, those in progress.
+func planReassign(ctx context.Context, c *client, topics []string, f reassignFlags) (moves, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	l, err := readLayout(ctx, c, topics)
@@ -130,10 +131,10 @@ func (f *reassignFlags) place(ctx context.Context, c *client, s survey, l layout
 		}
 	}
 	if len(nodes) < len(f.nodes) {
-		return &problem{what: "not all of the nodes " + nodeList(f.nodes) + " are there", next: "troupe cluster nodes", exit: exitNotFound}
+		return &problem{what: "not all of the nodes " + nodeList(f.nodes) + " are there", next: "troupe cluster nodes", kind: kindNotFound}
 	}
 	if f.replication > len(nodes) {
-		return &problem{what: fmt.Sprintf("%d replicas want as many nodes, and there are %d", f.replication, len(nodes)), next: "troupe cluster nodes", exit: exitUsage}
+		return &problem{what: fmt.Sprintf("%d replicas want as many nodes, and there are %d", f.replication, len(nodes)), next: "troupe cluster nodes", kind: kindUsage}
 	}
 	if f.replication > 0 {
 		demoteRemoved(target, removed)
@@ -144,7 +145,7 @@ func (f *reassignFlags) place(ctx context.Context, c *client, s survey, l layout
 		return nil
 	}
 	if stuck := l.left(target, leaving...); len(stuck) > 0 {
-		return &problem{what: "there are more replicas than nodes " + nodeList(f.nodes) + " of " + partitionNames(stuck), next: "fewer replicas, with --replication N, or more nodes", exit: exitUsage}
+		return &problem{what: "there are more replicas than nodes " + nodeList(f.nodes) + " of " + partitionNames(stuck), next: "fewer replicas, with --replication N, or more nodes", kind: kindUsage}
 	}
 	placement.Spread(target, nodes)
 	return nil

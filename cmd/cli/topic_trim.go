@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
@@ -87,7 +88,7 @@ func (a *app) topicTrim() *cobra.Command {
 		if *to == "" {
 			return nil, usage("troupe topic trim "+topics[0]+" --to -7d --dry-run", "trim wants --to: where the log shall begin")
 		}
-		target, err := parseTrim(*to, a)
+		target, err := parseTrim(*to, a.now())
 		if err != nil {
 			return nil, err
 		}
@@ -109,11 +110,11 @@ func (a *app) topicTrim() *cobra.Command {
 }
 
 // parseTrim reads where a log shall begin: an offset as consume has it, or a time as group seek has it.
-func parseTrim(s string, a *app) (bound, error) {
+func parseTrim(s string, now time.Time) (bound, error) {
 	if at, err := parseOffset(s); err == nil {
 		return at, nil
 	}
-	at, err := parseTime(strings.TrimPrefix(s, "@"), a.now())
+	at, err := parseTime(strings.TrimPrefix(s, "@"), now)
 	if err != nil || strings.HasPrefix(s, "+") {
 		return bound{}, usage("--to 1234, -10, end, -7d or 2026-05-01T10:00:00Z", "%q is no place for a log to begin", s)
 	}
@@ -165,11 +166,23 @@ func allThere(topics []string, partitions []int32, parts []assignment) error {
 }
 
 func noPartition(topic string, partition int32) error {
-	return &problem{what: fmt.Sprintf("topic %q has no partition %d", topic, partition), next: "troupe topic describe " + topic, exit: exitNotFound}
+	return &problem{what: fmt.Sprintf("topic %q has no partition %d", topic, partition), next: "troupe topic describe " + topic, kind: kindNotFound}
 }
 
 // trim deletes what the rows say, after asking, and notes the low watermarks.
 func (a *app) trim(ctx context.Context, c *client, rows trimRows, yes bool) (trimRows, error) {
+	offsets, gone := rows.Deletes()
+	if gone == 0 {
+		return rows, nil
+	}
+	if err := a.confirm(yes, fmt.Sprintf("delete %s at the beginning of %s", offsetCount(gone), showParts(partsOf(offsets.TopicsSet())))); err != nil {
+		return nil, err
+	}
+	return applyTrim(ctx, c, rows)
+}
+
+// Deletes returns the new log start offsets, and how many offsets the plan deletes.
+func (rows trimRows) Deletes() (kadm.Offsets, int64) {
 	offsets := kadm.Offsets{}
 	var gone int64
 	for _, r := range rows {
@@ -178,11 +191,14 @@ func (a *app) trim(ctx context.Context, c *client, rows trimRows, yes bool) (tri
 			offsets.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, At: r.To, LeaderEpoch: -1})
 		}
 	}
-	if gone == 0 {
-		return rows, nil
-	}
-	if err := a.confirm(yes, fmt.Sprintf("delete %s at the beginning of %s", offsetCount(gone), showParts(partsOf(offsets.TopicsSet())))); err != nil {
-		return nil, err
+	return offsets, gone
+}
+
+// applyTrim deletes the records of a plan, and fills in the new low watermarks.
+func applyTrim(ctx context.Context, c *client, rows trimRows) (trimRows, error) {
+	offsets, gone := rows.Deletes()
+	if err := rows.errs(); err != nil || gone == 0 {
+		return rows, err
 	}
 	bounded, cancel := c.within(ctx)
 	defer cancel()

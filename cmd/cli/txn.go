@@ -56,16 +56,22 @@ func (a *app) txnList() *cobra.Command {
 			return nil, err
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (txnRows, error) {
-			got, err := c.admin.ListTransactions(ctx, nil, state)
-			rows := txnRows{}
-			for _, t := range got.Sorted() {
-				if match(t.TxnID) && wanted(state, t.State) {
-					rows = append(rows, txnRow{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator})
-				}
-			}
-			return rows, noTransactions(shardError(err))
+			rows, err := listTransactions(ctx, c, state)
+			return slices.DeleteFunc(rows, func(r txnRow) bool { return !match(r.ID) }), err
 		})
 	})
+}
+
+// listTransactions returns the transactional ids in one of the states, or all.
+func listTransactions(ctx context.Context, c *client, state []string) (txnRows, error) {
+	got, err := c.admin.ListTransactions(ctx, nil, state)
+	rows := txnRows{}
+	for _, t := range got.Sorted() {
+		if wanted(state, t.State) {
+			rows = append(rows, txnRow{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator})
+		}
+	}
+	return rows, noTransactions(shardError(err))
 }
 
 // txnView is what txn describe prints of one transactional id.
@@ -123,23 +129,28 @@ func (a *app) txnDescribe() *cobra.Command {
 	}
 	return prints(a, cmd, func(ctx context.Context, ids []string) (txnViews, error) {
 		return withClient(a, ctx, func(ctx context.Context, c *client) (txnViews, error) {
-			got, err := c.admin.DescribeTransactions(ctx, ids...)
-			bad := noTransactions(shardError(err))
-			var views txnViews
-			for _, id := range ids {
-				t, ok := got[id]
-				switch {
-				case ok && t.Err == nil:
-					views = append(views, viewOf(t, a.now()))
-				case ok:
-					bad = errors.Join(bad, fmt.Errorf("transactional id %q: %w", id, t.Err))
-				case err == nil:
-					bad = errors.Join(bad, fmt.Errorf("the broker says nothing about transactional id %q", id))
-				}
-			}
-			return views, bad
+			return describeTransactions(ctx, c, ids)
 		})
 	})
+}
+
+// describeTransactions returns state, producer and partitions of transactional ids.
+func describeTransactions(ctx context.Context, c *client, ids []string) (txnViews, error) {
+	got, err := c.admin.DescribeTransactions(ctx, ids...)
+	bad := noTransactions(shardError(err))
+	var views txnViews
+	for _, id := range ids {
+		t, ok := got[id]
+		switch {
+		case ok && t.Err == nil:
+			views = append(views, viewOf(t, c.config.Now()))
+		case ok:
+			bad = errors.Join(bad, fmt.Errorf("transactional id %q: %w", id, t.Err))
+		case err == nil:
+			bad = errors.Join(bad, fmt.Errorf("the broker says nothing about transactional id %q", id))
+		}
+	}
+	return views, bad
 }
 
 // noTransactions says in plain words that a broker knows no transactions, or not these requests.

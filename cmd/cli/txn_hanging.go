@@ -103,7 +103,7 @@ func (a *app) txnHanging() *cobra.Command {
 				}
 			}
 			if n > 0 {
-				err = errors.Join(err, &problem{what: count(n, "hanging transaction"), next: "troupe txn abort TOPIC:PARTITION", exit: exitUnhealthy})
+				err = errors.Join(err, &problem{what: count(n, "hanging transaction"), next: "troupe txn abort TOPIC:PARTITION", kind: kindUnhealthy})
 			}
 			return hang, err
 		})
@@ -262,14 +262,11 @@ func (a *app) txnAbort() *cobra.Command {
 			return nil, err
 		}
 		defer c.Close()
-		rows, err := findOpen(ctx, c, selected, a.now())
+		rows, err := planAbort(ctx, c, selected, abortOptions{Producer: *producer, Start: *start, Force: *force})
 		if err != nil {
-			return nil, c.explain(err)
+			return rows, err
 		}
-		rows = slices.DeleteFunc(rows, func(r openRow) bool {
-			return *producer >= 0 && r.ProducerID != *producer || *start >= 0 && r.Start != *start
-		})
-		return a.abortOpen(ctx, c, rows, *force, *yes, *dry)
+		return a.abortOpen(ctx, c, rows, *yes, *dry)
 	})
 }
 
@@ -279,19 +276,9 @@ func findOpen(ctx context.Context, c *client, selected []chosen, now time.Time) 
 	return openTransactions(ctx, c, selected, -1, now)
 }
 
-func (a *app) abortOpen(ctx context.Context, c *client, rows openRows, force, yes, dry bool) (openRows, error) {
-	if len(rows) == 0 {
-		return rows, &problem{what: "no such transaction is open there", next: "troupe txn hanging --all", exit: exitNotFound}
-	}
+func (a *app) abortOpen(ctx context.Context, c *client, rows openRows, yes, dry bool) (openRows, error) {
 	var plan []string
 	for _, r := range rows {
-		if r.State == stateOpen && !force {
-			return rows, &problem{
-				what: "the transaction on " + r.String() + " does not hang",
-				why:  "the coordinator of " + strconv.Quote(r.ID) + " knows of it",
-				next: "let its producer or its timeout end it; 'troupe txn describe " + r.ID + "' shows it",
-			}
-		}
 		plan = append(plan, r.String())
 	}
 	if dry {
@@ -303,6 +290,41 @@ func (a *app) abortOpen(ctx context.Context, c *client, rows openRows, force, ye
 	if err := a.confirm(yes, "abort the transaction on "+strings.Join(plan, ", ")); err != nil {
 		return nil, err
 	}
+	return applyAbort(ctx, c, rows)
+}
+
+// abortOptions select the transactions to abort.
+type abortOptions struct {
+	Producer, Start int64 // only this producer id, and this first offset; -1 for any
+	Force           bool  // also those that their coordinator knows, which breaks their atomicity
+}
+
+// planAbort returns the transactions to abort. Do not apply rows that come with an error.
+func planAbort(ctx context.Context, c *client, selected []chosen, o abortOptions) (openRows, error) {
+	rows, err := findOpen(ctx, c, selected, c.config.Now())
+	if err != nil {
+		return nil, c.explain(err)
+	}
+	rows = slices.DeleteFunc(rows, func(r openRow) bool {
+		return o.Producer >= 0 && r.ProducerID != o.Producer || o.Start >= 0 && r.Start != o.Start
+	})
+	if len(rows) == 0 {
+		return rows, &problem{what: "no such transaction is open there", next: "troupe txn hanging --all", kind: kindNotFound}
+	}
+	for _, r := range rows {
+		if r.State == stateOpen && !o.Force {
+			return rows, &problem{
+				what: "the transaction on " + r.String() + " does not hang",
+				why:  "the coordinator of " + strconv.Quote(r.ID) + " knows of it",
+				next: "let its producer or its timeout end it; 'troupe txn describe " + r.ID + "' shows it",
+			}
+		}
+	}
+	return rows, nil
+}
+
+// applyAbort writes an abort marker for each transaction of a plan.
+func applyAbort(ctx context.Context, c *client, rows openRows) (openRows, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	var bad error

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,29 +93,53 @@ func (a *app) userCreate() *cobra.Command {
 			return nil, err
 		}
 		return withClient(a, ctx, func(ctx context.Context, c *client) (userRows, error) {
-			var has map[kadm.ScramMechanism]int32
-			if *replace {
-				has, err = iterationsOf(ctx, c, args[0])
-			} else {
-				err = newUser(ctx, c, args[0], mechanisms)
+			o := userOptions{Password: password, Replace: *replace}
+			if f.Changed("mechanism") {
+				o.Mechanisms = append([]kadm.ScramMechanism{}, mechanisms...)
 			}
-			if err != nil {
-				return nil, err
+			if f.Changed("iterations") {
+				o.Iterations = *iterations
 			}
-			if len(has) > 0 && !f.Changed("mechanism") { // by one that is left out the old password would still count
-				mechanisms = slices.Sorted(maps.Keys(has))
-			}
-			var wanted []kadm.UpsertSCRAM
-			for _, m := range mechanisms {
-				one := kadm.UpsertSCRAM{User: args[0], Mechanism: m, Iterations: *iterations, Password: password}
-				if has[m] > 0 && !f.Changed("iterations") {
-					one.Iterations = has[m]
-				}
-				wanted = append(wanted, one)
-			}
-			return setPasswords(ctx, c, wanted)
+			return createUser(ctx, c, args[0], o)
 		})
 	})
+}
+
+// userOptions describe SCRAM credentials.
+type userOptions struct {
+	Password   string
+	Mechanisms []kadm.ScramMechanism // nil: those of the replaced user, else SCRAM-SHA-256
+	Iterations int32                 // 0: those of the replaced user, else 4096
+	Replace    bool                  // an existing user is no error
+}
+
+// createUser creates a user's SCRAM credentials, or replaces them.
+func createUser(ctx context.Context, c *client, name string, o userOptions) (_ userRows, err error) {
+	mechanisms := o.Mechanisms
+	if mechanisms == nil {
+		mechanisms = []kadm.ScramMechanism{kadm.ScramSha256}
+	}
+	var has map[kadm.ScramMechanism]int32
+	if o.Replace {
+		has, err = iterationsOf(ctx, c, name)
+	} else {
+		err = newUser(ctx, c, name, mechanisms)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(has) > 0 && o.Mechanisms == nil { // by one that is left out the old password would still count
+		mechanisms = slices.Sorted(maps.Keys(has))
+	}
+	var wanted []kadm.UpsertSCRAM
+	for _, m := range mechanisms {
+		one := kadm.UpsertSCRAM{User: name, Mechanism: m, Iterations: cmp.Or(o.Iterations, 4096), Password: o.Password}
+		if has[m] > 0 && o.Iterations == 0 {
+			one.Iterations = has[m]
+		}
+		wanted = append(wanted, one)
+	}
+	return setPasswords(ctx, c, wanted)
 }
 
 func scramMechanisms(names []string) (out []kadm.ScramMechanism, _ error) {
@@ -216,6 +241,11 @@ func (a *app) deleteUsers(ctx context.Context, c *client, users []string, mechan
 	if err := a.confirm(yes, "delete "+count(len(users), "user")+" ("+strings.Join(users, ", ")+")"); err != nil {
 		return nil, err
 	}
+	return applyDeleteUsers(ctx, c, doomed)
+}
+
+// applyDeleteUsers deletes the credentials of a plan.
+func applyDeleteUsers(ctx context.Context, c *client, doomed []kadm.DeleteSCRAM) (rows changeRows, _ error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	var bad failed
@@ -254,7 +284,7 @@ func doomedUsers(ctx context.Context, c *client, users []string, mechanisms []ka
 		if len(out) > before {
 			continue
 		}
-		p := &problem{what: fmt.Sprintf("no user %q", user), next: "troupe user list", exit: exitNotFound, cause: kerr.ResourceNotFound}
+		p := &problem{what: fmt.Sprintf("no user %q", user), next: "troupe user list", kind: kindNotFound, cause: kerr.ResourceNotFound}
 		if slices.Contains(names, user) {
 			p.what = fmt.Sprintf("user %q has nothing for that mechanism", user)
 		} else if near := nearest(user, names); near != "" {

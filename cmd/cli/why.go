@@ -142,18 +142,15 @@ func (a *app) why() *cobra.Command {
 	look := cmd.Flags().Duration("look", whyLook, "watch a group for so long at most")
 	w := a.toWorker(cmd)
 	return prints(a, cmd, func(ctx context.Context, args []string) (reasons, error) {
-		f := &facts{name: args[0]}
-		var unasked error
-		f.connector, unasked = a.learnConnector(ctx, w, f.name)
-		f.now = a.now()
+		connector, unasked := a.learnConnector(ctx, w, args[0])
+		all := connector.Explain(args[0], a.now())
 		c, err := a.connect(ctx)
 		if err == nil {
 			defer c.Close()
-			err = c.explain(a.learn(ctx, c, f, *look))
+			all, err = explainName(ctx, c, args[0], whyOptions{Watch: *look, Connector: connector})
 		}
-		all := f.reasons()
 		switch {
-		case f.connector != nil && err != nil: // who knows a worker need not know its brokers
+		case connector != nil && err != nil: // who knows a worker need not know its brokers
 			a.say("the brokers were not asked: %s", explain(err).Error())
 			return all, nil
 		case unasked != nil && len(all) > 0:
@@ -164,25 +161,43 @@ func (a *app) why() *cobra.Command {
 	})
 }
 
+// whyOptions are the options of Why.
+type whyOptions struct {
+	Watch     time.Duration   // how long a lagging group may be watched, to measure its progress
+	Connector *connectorFacts // what a Connect worker reports under the name, if anything
+}
+
+// explainName explains why a group, topic, transactional id, client, user or address is slow, stuck or rejected.
+func explainName(ctx context.Context, c *client, name string, o whyOptions) (reasons, error) {
+	f := &facts{name: name, connector: o.Connector}
+	err := c.explain(learn(ctx, c, f, o.Watch))
+	return f.reasons(), err
+}
+
+// Explain is Why for a connector or task alone, without brokers. A nil receiver has no reasons.
+func (c *connectorFacts) Explain(name string, now time.Time) reasons {
+	return (&facts{name: name, now: now, connector: c}).reasons()
+}
+
 // learn finds out what a name stands for, and what the cluster tells of it.
-func (a *app) learn(ctx context.Context, c *client, f *facts, look time.Duration) error {
+func learn(ctx context.Context, c *client, f *facts, look time.Duration) error {
 	name := f.name
 	f.incidents = askIncidents(ctx, c, name)
 	f.member = memberships(ctx, c, name)
 	refused := cmp.Or(
-		exists(&f.topic)(a.learnTopic(ctx, c, name)),
-		exists(&f.transaction)(a.learnTransaction(ctx, c, name)),
-		exists(&f.group)(a.learnGroup(ctx, c, name, look)),
-		exists(&f.share)(a.learnShare(ctx, c, name, look)),
+		exists(&f.topic)(learnTopic(ctx, c, name)),
+		exists(&f.transaction)(learnTransaction(ctx, c, name)),
+		exists(&f.group)(learnGroup(ctx, c, name, look)),
+		exists(&f.share)(learnShare(ctx, c, name, look)),
 	)
-	f.now = a.now()
+	f.now = c.Config().Now()
 	if f.connector != nil || f.group != nil || f.share != nil || f.topic != nil || f.transaction != nil || len(f.reasons()) > 0 {
 		return nil // what the name does not stand for, or is not shown, is no error
 	}
 	if refused != nil {
 		return refused
 	}
-	return a.unknownName(ctx, c, name)
+	return unknownName(ctx, c, name)
 }
 
 // exists keeps what is there and passes on errors that do not say that it is not.
@@ -204,8 +219,8 @@ func exists[T any](into **T) func(*T, error) error {
 }
 
 // unknownName is the problem of a name that stands for nothing, with the nearest one that does.
-func (a *app) unknownName(ctx context.Context, c *client, name string) error {
-	p := &problem{what: fmt.Sprintf("no group, topic, transactional id, client or connector is called %q", name), next: "troupe group list, or troupe topic list", exit: exitNotFound}
+func unknownName(ctx context.Context, c *client, name string) error {
+	p := &problem{what: fmt.Sprintf("no group, topic, transactional id, client or connector is called %q", name), next: "troupe group list, or troupe topic list", kind: kindNotFound}
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	if near := nearest(name, namesIn(ctx, c)); near != "" {
@@ -233,7 +248,7 @@ func (a *app) completeAnything(cmd *cobra.Command, args []string, _ string) ([]s
 	})
 }
 
-func (a *app) learnTransaction(ctx context.Context, c *client, id string) (*txnView, error) {
+func learnTransaction(ctx context.Context, c *client, id string) (*txnView, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	got, err := c.admin.DescribeTransactions(ctx, id)
@@ -244,7 +259,7 @@ func (a *app) learnTransaction(ctx context.Context, c *client, id string) (*txnV
 	if !ok || t.Err != nil {
 		return nil, t.Err
 	}
-	v := viewOf(t, a.now())
+	v := viewOf(t, c.Config().Now())
 	return &v, nil
 }
 

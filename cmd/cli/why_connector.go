@@ -57,7 +57,7 @@ func (a *app) learnConnector(ctx context.Context, at *workerClient, name string)
 
 func missingConnector(err error) bool {
 	var p *problem
-	return errors.As(err, &p) && p.exit == exitNotFound
+	return errors.As(err, &p) && p.kind == kindNotFound
 }
 
 // reasons is why a connector and its tasks are as they are.

@@ -28,24 +28,24 @@ type look struct {
 const lookEvery = time.Second
 
 // learnGroup watches a group: not for long if it has no members or is not behind.
-func (a *app) learnGroup(ctx context.Context, c *client, name string, most time.Duration) (*groupFacts, error) {
+func learnGroup(ctx context.Context, c *client, name string, most time.Duration) (*groupFacts, error) {
 	g, err := bounded(ctx, c, func(ctx context.Context) (groupInfo, error) { return lookGroup(ctx, c, name) })
 	if err != nil {
 		return nil, err
 	}
 	f := &groupFacts{groupInfo: g, later: g}
-	began := a.now()
+	began := c.Config().Now()
 	for {
 		rows, err := bounded(ctx, c, func(ctx context.Context) ([]positions, error) { return groupPositions(ctx, c, []groupInfo{f.later}) })
 		if len(rows) == 0 || err != nil && len(f.looks) > 0 {
 			return f, err
 		}
-		f.looks = append(f.looks, look{a.now().Sub(began), rows[0]})
-		if err != nil || g.idle() || !f.watchOn() || a.now().Sub(began) >= most {
+		f.looks = append(f.looks, look{c.Config().Now().Sub(began), rows[0]})
+		if err != nil || g.idle() || !f.watchOn() || c.Config().Now().Sub(began) >= most {
 			break
 		}
-		if len(f.looks) == 2 && !a.quiet {
-			a.say("watching how group %s reads, for %s at most", name, most)
+		if len(f.looks) == 2 {
+			c.Config().Info(fmt.Sprintf("watching how group %s reads, for %s at most", name, most))
 		}
 		select {
 		case <-ctx.Done():
@@ -60,9 +60,9 @@ func (a *app) learnGroup(ctx context.Context, c *client, name string, most time.
 			f.later = later
 		}
 	}
-	markAges(ctx, c, a.now(), f.last())
+	markAges(ctx, c, c.Config().Now(), f.last())
 	if topics := f.stillIn(); len(topics) > 0 {
-		f.open, _ = openTransactions(ctx, c, topics, -1, a.now())
+		f.open, _ = openTransactions(ctx, c, topics, -1, c.Config().Now())
 	}
 	return f, nil
 }

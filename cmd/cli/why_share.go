@@ -17,7 +17,7 @@ type shareFacts struct {
 }
 
 // learnShare watches a share group until it has got on wherever records wait. Nil if the name is that of none.
-func (a *app) learnShare(ctx context.Context, c *client, name string, most time.Duration) (*shareFacts, error) {
+func learnShare(ctx context.Context, c *client, name string, most time.Duration) (*shareFacts, error) {
 	listed, _ := bounded(ctx, c, func(ctx context.Context) (groupRows, error) { return listGroups(ctx, c, nil, []string{"share"}) })
 	if !slices.ContainsFunc(listed, func(r groupRow) bool { return r.Group == name }) {
 		return nil, nil
@@ -29,8 +29,8 @@ func (a *app) learnShare(ctx context.Context, c *client, name string, most time.
 	}
 	f, began := &shareFacts{shareView: first, before: first.Offsets}, time.Now()
 	for looks := 1; !f.idle() && len(f.still()) > 0 && f.watched < most; looks++ {
-		if looks == 2 && !a.quiet {
-			a.say("watching how share group %s gets on, for %s at most", name, most)
+		if looks == 2 {
+			c.Config().Info(fmt.Sprintf("watching how share group %s gets on, for %s at most", name, most))
 		}
 		select {
 		case <-ctx.Done():

@@ -23,7 +23,7 @@ type topicFacts struct {
 	open   openRows               // transactions on its partitions
 }
 
-func (a *app) learnTopic(ctx context.Context, c *client, name string) (*topicFacts, error) {
+func learnTopic(ctx context.Context, c *client, name string) (*topicFacts, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	meta, err := c.admin.Metadata(ctx, name)
@@ -55,7 +55,7 @@ func (a *app) learnTopic(ctx context.Context, c *client, name string) (*topicFac
 		}
 		f.learnMoves(ctx, c)
 	}
-	f.open, _ = openTransactions(ctx, c, []chosen{{topic: name}}, -1, a.now())
+	f.open, _ = openTransactions(ctx, c, []chosen{{topic: name}}, -1, c.Config().Now())
 	f.silent = <-silent
 	return f, nil
 }
@@ -83,7 +83,7 @@ func silentNodes(ctx context.Context, c *client, brokers kadm.BrokerDetails) (ou
 	answers := make([]chan error, len(brokers))
 	for i, b := range brokers {
 		answers[i] = make(chan error, 1)
-		go func() { answers[i] <- c.dial.try(ctx, net.JoinHostPort(b.Host, decimal(b.Port))) }()
+		go func() { answers[i] <- c.Reachable(ctx, net.JoinHostPort(b.Host, decimal(b.Port))) }()
 	}
 	for i, b := range brokers {
 		if <-answers[i] != nil {

@@ -26,7 +26,7 @@ func FuzzPlaces(f *testing.F) {
 		parseRange([]string{s}, now)
 		parseTarget(s, now)
 		parseQuestion(s, now)
-		parseTrim(s, &app{})
+		parseTrim(s, time.Now())
 		if _, err := parseDuration(s); err != nil {
 			return
 		}
