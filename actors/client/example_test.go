@@ -104,9 +104,9 @@ func must(err error) {
 	}
 }
 
-// TestTheReadmeShowsTheExample: what people copy is what is compiled here.
-func TestTheReadmeShowsTheExample(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
+// TestTheManualShowsTheExample: what people copy is what is compiled here.
+func TestTheManualShowsTheExample(t *testing.T) {
+	page, err := os.ReadFile("../../docs/go-api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,10 +114,10 @@ func TestTheReadmeShowsTheExample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(readme), "\n## Go actors as clients\n")
+	_, section, _ := strings.Cut(string(page), "\n## Go actors as clients\n")
 	_, section, ok := strings.Cut(section, "\n```go\n")
 	section, _, closed := strings.Cut(section, "```\n")
 	if !ok || !closed || !strings.Contains(string(code), strings.TrimSpace(section)) {
-		t.Error("the Go code in README.md is not that of the example")
+		t.Error("the Go code in docs/go-api.md is not that of the example")
 	}
 }

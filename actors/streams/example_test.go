@@ -45,21 +45,21 @@ func Example() {
 	// bob 5
 }
 
-// TestTheReadmeShowsTheExample: what people copy is what runs here.
-func TestTheReadmeShowsTheExample(t *testing.T) {
+// TestTheManualShowsTheExample: what people copy is what runs here.
+func TestTheManualShowsTheExample(t *testing.T) {
 	code, err := os.ReadFile("example_test.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	readme, err := os.ReadFile("../../README.md")
+	page, err := os.ReadFile("../../docs/streams.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, begin := range []string{"type Order struct", "// Shop adds up", "func Example()"} {
 		_, rest, _ := strings.Cut(string(code), begin)
 		part, _, _ := strings.Cut(rest, "\n}\n")
-		if !strings.Contains(string(readme), begin+part) {
-			t.Errorf("README.md does not show what begins with %q as it is", begin)
+		if !strings.Contains(string(page), begin+part) {
+			t.Errorf("docs/streams.md does not show what begins with %q as it is", begin)
 		}
 	}
 }

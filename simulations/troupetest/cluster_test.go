@@ -100,7 +100,7 @@ func TestTheDocumentationShowsThisTest(t *testing.T) {
 	}
 	_, example, _ := strings.Cut(string(code), "func TestOrdersSurviveABroker")
 	example, _, _ = strings.Cut(example, "\n}\n")
-	for _, file := range []string{"doc.go", "../../README.md"} {
+	for _, file := range []string{"doc.go", "../../docs/go-api.md"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

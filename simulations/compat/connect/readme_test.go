@@ -14,10 +14,10 @@ import (
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-// TestTheReadmePutsATableOnATopic gives a shell the commands as they stand there, but for ports.
-func TestTheReadmePutsATableOnATopic(t *testing.T) {
+// TestTheManualPutsATableOnATopic gives a shell the commands as they stand there, but for ports.
+func TestTheManualPutsATableOnATopic(t *testing.T) {
 	const broker, worker = "127.0.0.1:23751", "127.0.0.1:23753"
-	commands := readmeCommands(t, "## A Postgres table on a topic")
+	commands := manualCommands(t, "## A Postgres table on a topic")
 	if len(commands) != 3 {
 		t.Fatalf("these are not three commands: %q", commands)
 	}
@@ -72,13 +72,13 @@ func TestTheReadmePutsATableOnATopic(t *testing.T) {
 	})
 }
 
-// readmeCommands are those of the first block under a heading.
-func readmeCommands(t *testing.T, heading string) []string {
-	readme, err := os.ReadFile("../../../README.md")
+// manualCommands are those of the first block under a heading.
+func manualCommands(t *testing.T, heading string) []string {
+	page, err := os.ReadFile("../../../docs/connect.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(readme), "\n"+heading+"\n")
+	_, section, _ := strings.Cut(string(page), "\n"+heading+"\n")
 	_, block, _ := strings.Cut(section, "```sh\n")
 	block, _, _ = strings.Cut(block, "\n```")
 	return strings.Split(strings.ReplaceAll(block, "\\\n", ""), "\n")
