@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // kafka-acls makes such a rule of --topic 'orders-*'.
@@ -24,7 +26,7 @@ func TestALiteralNameWithAStarIsRemoved(t *testing.T) {
 		t.Fatal(errs)
 	}
 	for _, want := range []string{"DENY", "ALLOW"} { // the prefix is what is meant, as long as it is there
-		var gone aclRows
+		var gone admin.ACLs
 		if errs, code := runJSON(t, addr, "acl remove eve read topic:orders-*", &gone); code != 0 || len(gone) != 1 || gone[0].Permission != want {
 			t.Errorf("%s: exit %d, %+v %s", want, code, gone, errs)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // The broker reads a Boolean in any case, and describes it as it was written.
@@ -26,18 +27,9 @@ func TestRulesThatWereAddedAreShownBesideOneThatWasNot(t *testing.T) {
 	s, _ := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",
 		"--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=true")
 	s.waitFor(t, `"msg":"ready"`)
-	var added, there aclRows
+	var added, there admin.ACLs
 	_, code := runJSON(t, addr, "acl allow eve read topic:t group:"+strings.Repeat("g", 5000), &added)
 	if runJSON(t, addr, "acl list", &there); code == 0 || len(there) != 1 || len(added) != 1 || added[0] != there[0] {
 		t.Errorf("exit %d: %+v is shown, and there is %+v", code, added, there)
-	}
-}
-
-// user:NAME is how quotas and resources name one. A rule for that principal would deny nobody anything.
-func TestAUserIsNamedAsInOtherCommands(t *testing.T) {
-	for typed, want := range map[string]string{"eve": "User:eve", "User:eve": "User:eve", "user:Eve": "User:Eve", "Group:ops": "Group:ops"} {
-		if got := principalOf(typed); got != want {
-			t.Errorf("%s is %s", typed, got)
-		}
 	}
 }

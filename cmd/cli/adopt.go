@@ -15,6 +15,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/adopt"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // adoption is what of a Kafka broker's data was adopted, or would be.
@@ -53,7 +55,7 @@ func (d *adoption) table() [][]string {
 	partitions := 0
 	for _, t := range d.Topics {
 		partitions += t.Partitions
-		out = append(out, []string{t.Topic, decimal(t.Partitions), bytesText(t.Bytes), t.ID})
+		out = append(out, []string{t.Topic, display.Decimal(t.Partitions), display.Bytes(t.Bytes), t.ID})
 	}
 	if len(d.Left) > 0 {
 		out = append(out, nil, []string{"LEFT BEHIND", "WHY"})
@@ -67,9 +69,9 @@ func (d *adoption) table() [][]string {
 	}
 	out = append(out, nil,
 		[]string{fmt.Sprintf("%s: broker %d of cluster %s, from %s in %s", done, d.Node, d.Cluster, strings.Join(d.From, ", "), strings.Join(d.To, ", "))},
-		[]string{fmt.Sprintf("%s with %s, %s, %s, %s, %s", count(len(d.Topics), "topic"), count(partitions, "partition"),
-			count(d.Settings, "setting"), count(d.Users, "SCRAM credential"), count(d.ACLs, "ACL"), count(d.Quotas, "quota"))},
-		[]string{fmt.Sprintf("%s linked, %s copied", bytesText(d.Linked), bytesText(d.Copied))},
+		[]string{fmt.Sprintf("%s with %s, %s, %s, %s, %s", display.Count(len(d.Topics), "topic"), display.Count(partitions, "partition"),
+			display.Count(d.Settings, "setting"), display.Count(d.Users, "SCRAM credential"), display.Count(d.ACLs, "ACL"), display.Count(d.Quotas, "quota"))},
+		[]string{fmt.Sprintf("%s linked, %s copied", display.Bytes(d.Linked), display.Bytes(d.Copied))},
 		[]string{"start it with: " + d.Start})
 	if d.Warning != "" {
 		out = append(out, []string{"warning: " + d.Warning})
@@ -144,7 +146,7 @@ func findOldHome(args []string) (*oldHome, error) {
 	}
 	entries, err := config.ParseProperties(string(text))
 	if err != nil {
-		return nil, &problem{what: "cannot read " + out.file, why: err.Error(), kind: kindUsage}
+		return nil, &problem.Error{What: "cannot read " + out.file, Why: err.Error(), Kind: problem.Invalid}
 	}
 	entries = config.Sort(entries)
 	authorizer, _ := config.Find(entries, "authorizer.class.name")
@@ -154,7 +156,7 @@ func findOldHome(args []string) (*oldHome, error) {
 		dirs, ok = config.Find(entries, "log.dir")
 	}
 	if !ok {
-		return nil, usage("troupe adopt DIR", "%s does not say where Kafka's data is: it has no log.dirs", out.file)
+		return nil, problem.Usage("troupe adopt DIR", "%s does not say where Kafka's data is: it has no log.dirs", out.file)
 	}
 	out.dirs = config.SplitList(dirs)
 	if metadata, ok := config.Find(entries, "metadata.log.dir"); ok && metadata != "" {
@@ -170,11 +172,11 @@ func adoptionFailure(ctx context.Context, err error) error {
 	var refused *adopt.Refused
 	switch {
 	case errors.As(err, &refused):
-		return &problem{what: "nothing was adopted", why: refused.Why, next: refused.Next, cause: err}
+		return &problem.Error{What: "nothing was adopted", Why: refused.Why, Next: refused.Next, Cause: err}
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	return &problem{what: "the adoption ended in the middle", why: err.Error(), next: "the same command once more, which begins anew; Kafka's data is as it was", cause: err}
+	return &problem.Error{What: "the adoption ended in the middle", Why: err.Error(), Next: "the same command once more, which begins anew; Kafka's data is as it was", Cause: err}
 }
 
 func newAdoption(found *adopt.Adoption, from *oldHome, to []string, dry bool) *adoption {

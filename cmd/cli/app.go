@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // app is one run of the command line: the shell around it and the flags every command shares.
@@ -115,17 +117,17 @@ func onlySubcommands(cmd *cobra.Command, args []string) error {
 	next := cmd.CommandPath() + " --help"
 	if here := wordHere(cmd.CommandPath(), args[0]); here != "" {
 		next = here
-	} else if near := nearest(args[0], names); near != "" {
+	} else if near := display.Nearest(args[0], names); near != "" {
 		next = cmd.CommandPath() + " " + near
 	}
-	return usage(next, "unknown command %q", cmd.CommandPath()+" "+args[0])
+	return problem.Usage(next, "unknown command %q", cmd.CommandPath()+" "+args[0])
 }
 
 // argCount checks the number of arguments and says which are wanted.
 func argCount(low, high int, want string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) < low || high >= 0 && len(args) > high {
-			return usage(cmd.CommandPath()+" --help", "%s wants %s", cmd.CommandPath(), want)
+			return problem.Usage(cmd.CommandPath()+" --help", "%s wants %s", cmd.CommandPath(), want)
 		}
 		return nil
 	}

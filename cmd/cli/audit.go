@@ -16,6 +16,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/cluster/audit"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 func (a *app) audit() *cobra.Command {
@@ -36,7 +39,7 @@ type trailReport struct {
 }
 
 func (r trailReport) table() [][]string {
-	where, setting := count(r.Files, "file"), "audit.retention.bytes"
+	where, setting := display.Count(r.Files, "file"), "audit.retention.bytes"
 	if r.Files == 0 {
 		where, setting = "the topic "+r.Dir, "the retention of the topic"
 	}
@@ -69,7 +72,7 @@ func (a *app) auditVerify() *cobra.Command {
 	return prints(a, cmd, func(ctx context.Context, args []string) (r trailReport, err error) {
 		head, err := parseHead(*noted)
 		if err != nil {
-			return r, usage("name a head as this command printed it", "--head %q: %v", *noted, err)
+			return r, problem.Usage("name a head as this command printed it", "--head %q: %v", *noted, err)
 		}
 		var found audit.Report
 		if *node == "" {
@@ -81,7 +84,7 @@ func (a *app) auditVerify() *cobra.Command {
 			return r, distrust(args[0], err)
 		}
 		if head.Number > 0 && head.Number < found.First {
-			return r, &problem{what: "the head that was noted proves nothing any more", why: fmt.Sprintf("entry %d was dropped for want of room", head.Number), next: "note a head more often, or raise audit.retention.bytes"}
+			return r, &problem.Error{What: "the head that was noted proves nothing any more", Why: fmt.Sprintf("entry %d was dropped for want of room", head.Number), Next: "note a head more often, or raise audit.retention.bytes"}
 		}
 		return trailReport{
 			Dir: args[0], Files: found.Files, First: found.First, Last: found.Last, From: found.From, To: found.To, Lost: found.Lost, Torn: found.Torn,
@@ -93,7 +96,7 @@ func (a *app) auditVerify() *cobra.Command {
 func verifyFiles(dir string, noted audit.Head) (audit.Report, error) {
 	fsys, err := osenv.New().LookFS(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return audit.Report{}, &problem{what: "no audit trail", why: dir + " does not exist", next: "name the audit.dir of a broker, or its audit.topic and --node", kind: kindNotFound, cause: err}
+		return audit.Report{}, &problem.Error{What: "no audit trail", Why: dir + " does not exist", Next: "name the audit.dir of a broker, or its audit.topic and --node", Kind: problem.NotFound, Cause: err}
 	}
 	if err != nil {
 		return audit.Report{}, err
@@ -106,10 +109,10 @@ func verifyFiles(dir string, noted audit.Head) (audit.Report, error) {
 func (a *app) verifyTopic(ctx context.Context, topic, node string, noted audit.Head) (audit.Report, error) {
 	trail := copiedTrail{&audit.Copy{Name: "the records of node " + node, Noted: noted}}
 	out := &sink{print: trail, keep: func(r *kgo.Record) bool { return string(r.Key) == node }}
-	err := a.consumeDirect(ctx, &consumeFlags{}, []string{topic}, offsetRange{from: bound{kind: boundStart}, atEnd: true}, out)
+	err := a.consumeDirect(ctx, &consumeFlags{}, []string{topic}, admin.OffsetRange{From: admin.Bound{Kind: admin.BoundStart}, AtEnd: true}, out)
 	found, cut := trail.Report()
 	if err == nil && found.Last == 0 {
-		err = &problem{what: "no audit trail", why: topic + " has no record of node " + node, next: "name the audit.topic of that node", kind: kindNotFound}
+		err = &problem.Error{What: "no audit trail", Why: topic + " has no record of node " + node, Next: "name the audit.topic of that node", Kind: problem.NotFound}
 	}
 	return found, cmp.Or(err, cut)
 }
@@ -124,7 +127,7 @@ func (copiedTrail) end() error                  { return nil }
 // distrust explains why a trail is not what a broker wrote.
 func distrust(dir string, err error) error {
 	if t := (*audit.Tampered)(nil); errors.As(err, &t) || errors.Is(err, audit.ErrCut) {
-		return &problem{what: "the audit trail in " + dir + " is not what was written", why: err.Error(), next: "compare it with a copy; what is before that place is as it was written", kind: kindUnhealthy, cause: err}
+		return &problem.Error{What: "the audit trail in " + dir + " is not what was written", Why: err.Error(), Next: "compare it with a copy; what is before that place is as it was written", Kind: problem.Unhealthy, Cause: err}
 	}
 	return err
 }

@@ -10,6 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // benchFlags are what the benches have in common.
@@ -68,11 +71,11 @@ func (b *benchFlags) check(f *pflag.FlagSet, low int) error {
 	}
 	switch {
 	case b.rate < 0 || b.rate > 1e9:
-		return usage("--rate 1000, or 0 for as fast as possible", "--rate %d", b.rate)
+		return problem.Usage("--rate 1000, or 0 for as fast as possible", "--rate %d", b.rate)
 	case b.size < low || b.size > inputLineMax:
-		return usage(fmt.Sprintf("--size %d or more", low), "--size %d", b.size)
+		return problem.Usage(fmt.Sprintf("--size %d or more", low), "--size %d", b.size)
 	case b.duration <= 0 || b.warm < 0 || b.linger < 0:
-		return usage("--duration 10s --warmup 1s --linger 5ms", "--duration, --warmup and --linger are lengths of time")
+		return problem.Usage("--duration 10s --warmup 1s --linger 5ms", "--duration, --warmup and --linger are lengths of time")
 	}
 	return nil
 }
@@ -105,7 +108,7 @@ func (a *app) benchEndToEnd() *cobra.Command {
 	b.registerLoad(cmd, 1000, 0)
 	return prints(a, cmd, func(ctx context.Context, args []string) (benchResult, error) {
 		if b.rate == 0 {
-			return benchResult{}, usage("--rate 1000; bench produce finds out how much is possible", "e2e wants a rate")
+			return benchResult{}, problem.Usage("--rate 1000; bench produce finds out how much is possible", "e2e wants a rate")
 		}
 		if err := b.check(cmd.Flags(), benchStampSize); err != nil {
 			return benchResult{}, err
@@ -138,40 +141,40 @@ func (a *app) onBenchTopic(ctx context.Context, b *benchFlags, args []string, ru
 		return out, err
 	}
 	defer c.Close()
-	setup, cancel := c.within(ctx)
+	setup, cancel := c.WithTimeout(ctx)
 	defer cancel()
 	if len(args) > 0 {
-		if _, err := selectTopics(setup, c, args, false); err != nil {
-			return out, c.explain(err)
+		if _, err := c.SelectTopics(setup, args, false); err != nil {
+			return out, c.Explain(err)
 		}
 		return run(args[0])
 	}
 	topic := "troupe-bench-" + strings.ToLower(rand.Text()[:10])
-	made, err := c.admin.CreateTopics(setup, b.partitions, b.replication, nil, topic)
+	made, err := c.Admin.CreateTopics(setup, b.partitions, b.replication, nil, topic)
 	if err == nil {
 		err = made[topic].Err
 	}
 	if err != nil {
-		return out, c.explain(fmt.Errorf("topic %q: %w", topic, err))
+		return out, c.Explain(fmt.Errorf("topic %q: %w", topic, err))
 	}
 	if b.keep {
 		a.say("The records are in topic %s.", topic)
 	} else {
-		defer func() { err = errors.Join(err, c.removeBenchTopic(ctx, topic)) }()
+		defer func() { err = errors.Join(err, clientRemoveBenchTopic(c, ctx, topic)) }()
 	}
 	return run(topic)
 }
 
-// removeBenchTopic deletes a topic that a bench has made, also after an interrupt.
-func (c *client) removeBenchTopic(ctx context.Context, topic string) error {
-	ctx, cancel := c.within(context.WithoutCancel(ctx))
+// clientRemoveBenchTopic deletes a topic that a bench has made, also after an interrupt.
+func clientRemoveBenchTopic(c *admin.Client, ctx context.Context, topic string) error {
+	ctx, cancel := c.WithTimeout(context.WithoutCancel(ctx))
 	defer cancel()
-	gone, err := c.admin.DeleteTopics(ctx, topic)
+	gone, err := c.Admin.DeleteTopics(ctx, topic)
 	if err == nil {
 		err = gone[topic].Err
 	}
 	if err != nil {
-		return &problem{what: "the topic of the bench was not deleted", why: err.Error(), next: "troupe topic delete " + topic, cause: err}
+		return &problem.Error{What: "the topic of the bench was not deleted", Why: err.Error(), Next: "troupe topic delete " + topic, Cause: err}
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/batches"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const (
@@ -23,7 +25,7 @@ const (
 // benchLoad is one run that writes records.
 type benchLoad struct {
 	flags *benchFlags
-	c     *client
+	c     *admin.Client
 	topic string
 	meter *meter
 	value func(due time.Duration) []byte
@@ -34,7 +36,7 @@ type benchLoad struct {
 }
 
 // connectLoad connects a producer as the flags say.
-func (a *app) connectLoad(ctx context.Context, b *benchFlags) (*client, error) {
+func (a *app) connectLoad(ctx context.Context, b *benchFlags) (*admin.Client, error) {
 	p := &produceFlags{codec: b.codec, acks: b.acks, batchBytes: b.batchBytes}
 	opts, err := p.options()
 	if err != nil {
@@ -81,13 +83,13 @@ func (l *benchLoad) run(ctx context.Context) error {
 		}
 		l.write(ctx, due)
 	}
-	waiting, cancel := l.c.within(context.WithoutCancel(ctx))
+	waiting, cancel := l.c.WithTimeout(context.WithoutCancel(ctx))
 	defer cancel()
 	flushed := l.c.Flush(waiting)
 	if cause := l.cause.Load(); cause != nil {
-		return l.c.explain(*cause)
+		return l.c.Explain(*cause)
 	}
-	return errors.Join(ctx.Err(), l.c.explain(flushed))
+	return errors.Join(ctx.Err(), l.c.Explain(flushed))
 }
 
 func (l *benchLoad) write(ctx context.Context, due time.Duration) {
@@ -136,11 +138,11 @@ func (a *app) measureEndToEnd(ctx context.Context, b *benchFlags, topic string) 
 		return benchResult{}, err
 	}
 	defer reader.Close()
-	setup, cancel := reader.within(ctx)
+	setup, cancel := reader.WithTimeout(ctx)
 	defer cancel()
-	parts, err := resolve(setup, reader, []string{topic}, nil, offsetRange{from: bound{kind: boundEnd}}, false)
+	parts, err := reader.ResolveRange(setup, []string{topic}, nil, admin.OffsetRange{From: admin.Bound{Kind: admin.BoundEnd}}, false)
 	if err != nil {
-		return benchResult{}, reader.explain(err)
+		return benchResult{}, reader.Explain(err)
 	}
 	reader.AddConsumePartitions(newTracker(parts).offsets())
 	c, err := a.connectLoad(ctx, b)
@@ -189,7 +191,7 @@ type benchReader struct {
 	more  chan struct{} // something came since it was last looked at
 }
 
-func (b *benchReader) read(ctx context.Context, c *client) {
+func (b *benchReader) read(ctx context.Context, c *admin.Client) {
 	for ctx.Err() == nil {
 		fetches := c.PollFetches(ctx)
 		at := b.meter.since()
@@ -222,7 +224,7 @@ func (b *benchReader) await(ctx context.Context, want int64, patience time.Durat
 			return ctx.Err()
 		}
 		if late {
-			return &problem{what: fmt.Sprintf("%d of %d records did not come back", want-before, want), why: "nothing came for " + patience.String(), next: "'troupe doctor' shows whether all brokers answer", kind: kindTimeout}
+			return &problem.Error{What: fmt.Sprintf("%d of %d records did not come back", want-before, want), Why: "nothing came for " + patience.String(), Next: "'troupe doctor' shows whether all brokers answer", Kind: problem.Timeout}
 		}
 	}
 	return nil
@@ -236,15 +238,15 @@ func (a *app) measureConsume(ctx context.Context, b *benchFlags, topic string, c
 		return benchResult{}, err
 	}
 	defer c.Close()
-	setup, cancel := c.within(ctx)
+	setup, cancel := c.WithTimeout(ctx)
 	defer cancel()
-	topics, err := selectTopics(setup, c, []string{topic}, false)
+	topics, err := c.SelectTopics(setup, []string{topic}, false)
 	if err != nil {
-		return benchResult{}, c.explain(err)
+		return benchResult{}, c.Explain(err)
 	}
-	parts, err := resolve(setup, c, topics, nil, offsetRange{to: bound{kind: boundEnd}}, committed)
+	parts, err := c.ResolveRange(setup, topics, nil, admin.OffsetRange{To: admin.Bound{Kind: admin.BoundEnd}}, committed)
 	if err != nil {
-		return benchResult{}, c.explain(err)
+		return benchResult{}, c.Explain(err)
 	}
 	t := newTracker(parts)
 	m := newMeter(0, b.duration)
@@ -257,7 +259,7 @@ func (a *app) measureConsume(ctx context.Context, b *benchFlags, topic string, c
 	stop()
 	r := m.result("consume", topic, b, 0)
 	r.Latency, r.Histogram = nil, nil
-	return r, c.explain(err)
+	return r, c.Explain(err)
 }
 
 // meterPrinter counts records in place of printing them.

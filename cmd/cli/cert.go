@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/ssl/authority"
 )
 
@@ -27,7 +29,7 @@ type certRow struct {
 }
 
 func (r certRow) table() [][]string {
-	return [][]string{{"FILE", "NAME", "HOSTS", "EXPIRES"}, {r.File, r.Name, orDash(strings.Join(r.Hosts, ",")), r.Expires.Format(time.DateOnly)}}
+	return [][]string{{"FILE", "NAME", "HOSTS", "EXPIRES"}, {r.File, r.Name, display.OrDash(strings.Join(r.Hosts, ",")), r.Expires.Format(time.DateOnly)}}
 }
 
 func certOf(file string, c *authority.Issued) certRow {
@@ -48,7 +50,7 @@ func (a *app) certInit() *cobra.Command {
 	return prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
 		file := filepath.Join(args[0], authorityFile)
 		if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
-			return r, &problem{what: "there is an authority already", why: file, next: "copy the directory to the other nodes", cause: err}
+			return r, &problem.Error{What: "there is an authority already", Why: file, Next: "copy the directory to the other nodes", Cause: err}
 		}
 		if err := makeAuthority(args[0]); err != nil {
 			return r, err
@@ -74,7 +76,7 @@ func (a *app) certIssue() *cobra.Command {
 	return prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
 		s := &secured{dir: *dir}
 		if err := s.read(); err != nil {
-			return r, &problem{what: "there is no authority", why: err.Error(), next: "--dir DIR, the directory secure of a broker's data", kind: kindNotFound, cause: err}
+			return r, &problem.Error{What: "there is no authority", Why: err.Error(), Next: "--dir DIR, the directory secure of a broker's data", Kind: problem.NotFound, Cause: err}
 		}
 		file := *out
 		if file == "" {
@@ -82,7 +84,7 @@ func (a *app) certIssue() *cobra.Command {
 		}
 		if text, err := os.ReadFile(file); err == nil {
 			if had, err := authority.Read(text, text); err != nil || had.Leaf.Subject.CommonName != args[0] {
-				return r, usage("another --out FILE", "%s is there, and is no earlier certificate of %s", file, args[0])
+				return r, problem.Usage("another --out FILE", "%s is there, and is no earlier certificate of %s", file, args[0])
 			}
 		}
 		made, err := s.ca.Issue(args[0], *hosts, time.Now())

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	safely "github.com/troupe-broker/troupe/actors/env/bounded"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 const loginDialTimeout = 3 * time.Second
@@ -32,7 +33,7 @@ func (a *app) login(properties connect.Config) ([]kgo.Opt, error) {
 		return nil, err
 	}
 	auth, err := other.mechanism()
-	opts := append(other.options, kgo.Dialer(open), kgo.SoftwareNameAndVersion("troupe", softwareVersion(version)))
+	opts := append(other.options, kgo.Dialer(open), kgo.SoftwareNameAndVersion("troupe", admin.SoftwareVersion(version)))
 	if auth != nil {
 		opts = append(opts, kgo.SASL(auth))
 	}

@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // property is one setting of a Kafka client, by the names that the Java client and librdkafka have for it.
@@ -291,7 +294,7 @@ func (s *settler) finish() error {
 		s.app.sasl.user = ""
 	}
 	if strings.HasPrefix(s.protocol, "SASL_") && s.app.sasl.user == "" {
-		return usage("--user NAME, or sasl.username or sasl.jaas.config beside it", "security.protocol=%s logs in, and nothing says who", s.protocol)
+		return problem.Usage("--user NAME, or sasl.username or sasl.jaas.config beside it", "security.protocol=%s logs in, and nothing says who", s.protocol)
 	}
 	if !strings.HasSuffix(s.protocol, "SSL") && !f.Changed("tls") && !f.Changed("tls-ca") && !f.Changed("tls-cert") && !f.Changed("tls-skip-verify") {
 		s.app.tls = tlsFlags{}
@@ -311,7 +314,7 @@ type propertyDocs []propertyDoc
 func (all propertyDocs) table() [][]string {
 	out := [][]string{{"PROPERTY", "ALSO", "DOES"}}
 	for _, d := range all {
-		out = append(out, []string{d.Property, orDash(strings.Join(d.Also, ", ")), d.Does})
+		out = append(out, []string{d.Property, display.OrDash(strings.Join(d.Also, ", ")), d.Does})
 	}
 	return out
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // threeNodes are nodes that founded a cluster by the flags of start; node i listens for clients at port+i, and stops[i-1] ends it.
@@ -38,18 +40,18 @@ func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
 	if _, errs, code := execute(t, addrs[0], "topic create t -p 6"); code != 0 {
 		t.Fatal(errs)
 	}
-	var first clusterInfo
+	var first admin.ClusterInfo
 	for i, addr := range addrs {
-		var info clusterInfo
+		var info admin.ClusterInfo
 		if errs, code := runJSON(t, addr, "cluster info", &info); code != 0 || info.Nodes != 3 || info.Partitions != 6 || info.Controller < 1 || info.ClusterID == "" {
 			t.Errorf("node %d: exit %d: %s%+v", i+1, code, errs, info)
 		}
 		if first = info; i > 0 && first != info {
 			t.Errorf("one node says %+v, another %+v", first, info)
 		}
-		var q clusterQuorum
+		var q admin.Quorum
 		if errs, code := runJSON(t, addr, "cluster quorum", &q); code != 0 || len(q.Members) != 3 || q.Leader != info.Controller ||
-			slices.ContainsFunc(q.Members, func(m quorumMember) bool { return m.Behind == nil || m.Heard == nil }) {
+			slices.ContainsFunc(q.Members, func(m admin.QuorumMember) bool { return m.Behind == nil || m.Heard == nil }) {
 			t.Errorf("node %d: exit %d: %s%+v", i+1, code, errs, q)
 		}
 	}
@@ -57,13 +59,13 @@ func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
 		t.Errorf("a node that runs: exit %d: %s", code, errs)
 	}
 	stops[2]()
-	var nodes clusterNodes
-	for end := time.Now().Add(time.Minute); len(nodes) != 3 || nodes[2].State != nodeFenced; time.Sleep(20 * time.Millisecond) {
+	var nodes admin.Nodes
+	for end := time.Now().Add(time.Minute); len(nodes) != 3 || nodes[2].State != admin.NodeFenced; time.Sleep(20 * time.Millisecond) {
 		if errs, code := runJSON(t, addrs[0], "cluster nodes", &nodes); code != 0 || time.Now().After(end) {
 			t.Fatalf("exit %d: %s%+v", code, errs, nodes)
 		}
 	}
-	if nodes[0].State != nodeReady || nodes[2].Leads != 0 || nodes[2].Replicas == 0 {
+	if nodes[0].State != admin.NodeReady || nodes[2].Leads != 0 || nodes[2].Replicas == 0 {
 		t.Errorf("%+v", nodes)
 	}
 	if out, _, code := execute(t, addrs[0], "doctor"); code != exitUnhealthy || !strings.Contains(out, "node 3") || !strings.Contains(out, "fenced") {

@@ -5,8 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cluster/placement"
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func (a *app) clusterRebalance() *cobra.Command {
@@ -19,40 +18,20 @@ func (a *app) clusterRebalance() *cobra.Command {
 		Example: "  troupe cluster rebalance --dry-run\n  troupe cluster rebalance --at-once 5 --throttle 50000000",
 	}
 	how := moveFlags(cmd.Flags())
-	return prints(a, cmd, func(ctx context.Context, _ []string) (moves, error) {
+	return printsTable(a, cmd, movesTable, func(ctx context.Context, _ []string) (admin.Moves, error) {
 		c, err := a.connect(ctx)
 		if err != nil {
 			return nil, err
 		}
 		defer c.Close()
-		planned, err := planRebalance(ctx, c)
+		planned, err := c.PlanRebalance(ctx)
 		if planned != nil && err != nil { // the other partitions still move
 			a.report(ctx, err)
 			err = nil
 		}
 		if err != nil || how.dry {
-			return planned, c.explain(err)
+			return planned, c.Explain(err)
 		}
-		return carryOut(ctx, c, planned, how.moveLimits)
+		return c.Reassign(ctx, planned, how.MoveLimits)
 	})
-}
-
-// planRebalance returns the moves that balance replicas and leaders. If the plan is not nil it can be applied, and an
-// error names the partitions that it leaves out.
-func planRebalance(ctx context.Context, c *client) (moves, error) {
-	ctx, cancel := c.within(ctx)
-	defer cancel()
-	s, err := surveyCluster(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	s.nodes.ask(ctx, c)
-	l, err := readLayout(ctx, c, nil)
-	if err != nil {
-		return nil, err
-	}
-	target, removed := l.placement(), s.removedNodes(l)
-	placement.Vacate(target, convertNodes[protocol.NodeID](removed), s.nodes.candidates())
-	placement.Spread(target, s.nodes.candidates())
-	return l.movesTo(ctx, c, target).feasible(l, removed)
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const recoverHelp = `Rebuild the metadata quorum after a majority of its voters is lost for good, or restore a
@@ -35,8 +37,8 @@ type recoveredNode struct {
 
 func (r recoveredNode) table() [][]string {
 	return [][]string{{"NODE", "CLUSTER", "EPOCH", "OFFSET", "PARTITIONS", "RESULT"}, {
-		decimal(r.Node), r.Cluster, decimal(r.Epoch), decimal(r.Offset), decimal(r.Partitions),
-		wouldBe("recovered", r.DryRun),
+		display.Decimal(r.Node), r.Cluster, display.Decimal(r.Epoch), display.Decimal(r.Offset), display.Decimal(r.Partitions),
+		display.WouldBe("recovered", r.DryRun),
 	}}
 }
 
@@ -70,7 +72,7 @@ func (a *app) clusterRecover() *cobra.Command {
 		case errors.Is(err, node.ErrNoMetadata):
 			return row, nothingToRecover(err)
 		case errors.Is(err, node.ErrLocked):
-			return row, &problem{what: "the node is running", why: err.Error(), next: "stop it first", cause: err}
+			return row, &problem.Error{What: "the node is running", Why: err.Error(), Next: "stop it first", Cause: err}
 		case err != nil:
 			return row, startFailure(err, settings)
 		}
@@ -100,8 +102,8 @@ func (a *app) recoverNode(s *node.Survivor, o *recoverOptions, row *recoveredNod
 	apply := func() error { return s.Rebuild(found) }
 	if o.follow {
 		if err := s.CanFollow(o.cluster); err != nil {
-			return &problem{what: err.Error(), kind: kindUsage,
-				next: "use the id that troupe cluster recover printed, on each of the other nodes"}
+			return &problem.Error{What: err.Error(), Kind: problem.Invalid,
+				Next: "use the id that troupe cluster recover printed, on each of the other nodes"}
 		}
 		plan = fmt.Sprintf("move node %d from cluster %s to cluster %s", row.Node, s.ClusterID(), o.cluster)
 		apply = func() error { return s.Follow(o.cluster) }
@@ -114,8 +116,8 @@ func (a *app) recoverNode(s *node.Survivor, o *recoverOptions, row *recoveredNod
 		return err
 	}
 	if err := apply(); err != nil {
-		return &problem{what: "recovery is incomplete", why: err.Error(), cause: err,
-			next: "run this command again before you start the node"}
+		return &problem.Error{What: "recovery is incomplete", Why: err.Error(), Cause: err,
+			Next: "run this command again before you start the node"}
 	}
 	a.say("next: run troupe cluster recover --cluster-id %s on each remaining node that has data, "+
 		"then start the nodes with --join", s.ClusterID())
@@ -123,6 +125,6 @@ func (a *app) recoverNode(s *node.Survivor, o *recoverOptions, row *recoveredNod
 }
 
 func nothingToRecover(err error) error {
-	return &problem{what: "this node has no metadata to recover", why: err.Error(), cause: err,
-		next: "give the node's settings with --config or --set, or recover another node"}
+	return &problem.Error{What: "this node has no metadata to recover", Why: err.Error(), Cause: err,
+		Next: "give the node's settings with --config or --set, or recover another node"}
 }

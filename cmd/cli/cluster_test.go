@@ -7,13 +7,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 func TestSizesAreShownByDirectoryTopicAndPartition(t *testing.T) { eachBroker(t, 23010, sizes) }
 
 func sizes(t *testing.T, addr string) {
 	fill(t, addr, 100, 0)
-	var dirs logDirs
+	var dirs admin.LogDirs
 	if errs, code := runJSON(t, addr, "cluster logdirs t", &dirs); code != 0 || len(dirs) != 1 {
 		t.Fatalf("exit %d: %s%+v", code, errs, dirs)
 	}
@@ -28,7 +31,7 @@ func sizes(t *testing.T, addr string) {
 	if d.Usable <= 0 || d.Total <= 0 { // the fake cluster's volume has more room than it has
 		t.Errorf("%d of %d bytes of the volume are free", d.Usable, d.Total)
 	}
-	for by, want := range map[string]string{"directory": d.Dir, "topic": "all 2", "partition": bytesText(full.Bytes)} {
+	for by, want := range map[string]string{"directory": d.Dir, "topic": "all 2", "partition": display.Bytes(full.Bytes)} {
 		if out, errs, code := execute(t, addr, "cluster logdirs t --by "+by); code != 0 || !strings.Contains(out, want) || strings.Contains(out, "TOPIC") != (by != "directory") {
 			t.Errorf("--by %s: exit %d\n%s%s", by, code, out, errs)
 		}
@@ -38,7 +41,7 @@ func sizes(t *testing.T, addr string) {
 			t.Errorf("%s: exit %d: %s", line, code, errs)
 		}
 	}
-	var views topicViews
+	var views admin.TopicDescriptions
 	if errs, code := runJSON(t, addr, "topic describe t", &views); code != 0 {
 		t.Fatal(errs)
 	}
@@ -66,7 +69,7 @@ func TestStraysAreListedAndDeleted(t *testing.T) {
 		write(t, stray, "00000000000000000000.log", make([]byte, 1<<20))
 	}
 	begin()
-	var dirs logDirs
+	var dirs admin.LogDirs
 	for end := time.Now().Add(time.Minute); len(dirs) == 0 || len(dirs[0].Strays) == 0; time.Sleep(10 * time.Millisecond) { // they are examined beside the start
 		if errs, code := runJSON(t, addr, "cluster logdirs", &dirs); code != 0 || time.Now().After(end) {
 			t.Fatalf("exit %d: %s%+v", code, errs, dirs)
@@ -102,18 +105,5 @@ func TestStraysAreListedAndDeleted(t *testing.T) {
 		if code != step.exit || left() != step.left {
 			t.Errorf("%s: exit %d, %d directories are left\n%s%s", step.line, code, left(), out, errs)
 		}
-	}
-}
-
-func TestSizesThatNobodyTellsAreUnknown(t *testing.T) {
-	v := topicView{topicRow: topicRow{Topic: "t"}, Parts: []partitionRow{{Partition: 0, Leader: 1}, {Partition: 1, Leader: 2}}}
-	v.measure(replicaSizes{{"t", 0}: {1: 10, 2: 8}})
-	if v.Bytes != -1 || v.Copies != -1 || v.Parts[0].Bytes != 10 || v.Parts[1].Bytes != -1 {
-		t.Errorf("%+v", v)
-	}
-	v = topicView{topicRow: v.topicRow, Parts: v.Parts[:1]}
-	v.measure(replicaSizes{{"t", 0}: {1: 10, 2: 8}})
-	if v.sizeText() != "10 B (18 B with all replicas)" {
-		t.Errorf("%+v: %s", v, v.sizeText())
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func TestAnUpgradeThatIsRefusedHasNoResult(t *testing.T) {
@@ -21,7 +22,7 @@ func TestAnUpgradeThatIsRefusedHasNoResult(t *testing.T) {
 	if _, errs, code := execute(t, addr, "acl allow * describe cluster"); code != 0 { // and nothing else
 		t.Fatal(errs)
 	}
-	if out, errs, code := execute(t, addr, "cluster upgrade"); code != exitAuth || strings.Contains(out, levelIsNewest) {
+	if out, errs, code := execute(t, addr, "cluster upgrade"); code != exitAuth || strings.Contains(out, admin.LevelIsNewest) {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }

@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func TestALevelIsFinalisedOnce(t *testing.T) {
@@ -13,20 +15,20 @@ func TestALevelIsFinalisedOnce(t *testing.T) {
 	}
 	upgraded := func(flags string, level int16, result string) {
 		t.Helper()
-		var u upgrade
+		var u admin.Upgrade
 		if errs, code := runJSON(t, addr, "cluster upgrade"+flags, &u); code != 0 || u.Level != level || u.Result != result || len(u.Nodes) != 1 || u.Nodes[0].Build != version {
 			t.Fatalf("exit %d: %s%+v", code, errs, u)
 		}
 	}
 	s, stop := begin("false")
 	s.waitFor(t, "ready")
-	upgraded("", 3, levelIsNewest)
+	upgraded("", 3, admin.LevelIsNewest)
 	stop()
 	s, stop = begin("true")
 	s.waitFor(t, "ready")
-	upgraded(" --dry-run", 3, levelWouldBe)
-	upgraded("", 4, levelFinalised)
-	upgraded("", 4, levelIsNewest)
+	upgraded(" --dry-run", 3, admin.LevelWouldBe)
+	upgraded("", 4, admin.LevelFinalised)
+	upgraded("", 4, admin.LevelIsNewest)
 	if out, errs, code := execute(t, addr, "cluster upgrade"); code != 0 || !strings.Contains(out, "up to 4") {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}

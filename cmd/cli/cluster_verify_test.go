@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // awaitOutput repeats a command until it has the exit code and prints all the texts. Spacing is ignored.
@@ -69,18 +67,6 @@ func TestCommandsFollowTheLossOfANode(t *testing.T) {
 	expect("cluster verify", 0, "5 replicas")
 }
 
-func TestUncleanCandidatesRankByEpochThenLogEnd(t *testing.T) {
-	log := func(epoch int32, end int64) electionCandidate {
-		return electionCandidate{LastEpoch: epoch, LogEnd: end}
-	}
-	ascending := []electionCandidate{log(-1, -1), log(-1, 0), log(1, 10), log(1, 1000), log(2, 20), log(-1, 2000)}
-	for i, better := range ascending[1:] {
-		if compareCandidates(ascending[i], better) >= 0 {
-			t.Errorf("%+v does not beat %+v", better, ascending[i])
-		}
-	}
-}
-
 func TestAFrozenBootstrapBrokerIsSkipped(t *testing.T) {
 	frozen, err := net.Listen("tcp", "127.0.0.1:28520")
 	if err != nil {
@@ -98,14 +84,5 @@ func TestHealthWaitsForAPort(t *testing.T) {
 	_, errs, code := execute(t, "127.0.0.1:28522", "cluster health --wait 50ms")
 	if code != exitFailed || time.Since(began) < 50*time.Millisecond {
 		t.Errorf("exit %d after %v: %s", code, time.Since(began), errs)
-	}
-}
-
-func TestAnEndedTransactionIsNotOpen(t *testing.T) {
-	for state, open := range map[string]bool{"Ongoing": true, "PrepareAbort": true, "CompleteCommit": false} {
-		says := transactionReasons(viewOf(kadm.DescribedTransaction{State: state, StartTimestamp: 1}, noon()))[0].Says
-		if strings.Contains(says, "no transaction open") == open {
-			t.Errorf("%s: %s", state, says)
-		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // completionBudget is how long a press of the tab key may take.
@@ -16,14 +18,14 @@ const completionBudget = 500 * time.Millisecond
 
 // completeTopics completes topic names; silently nothing if no broker answers in time.
 func (a *app) completeTopics(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.completeFrom(cmd, func(ctx context.Context, c *client) ([]string, error) {
-		topics, err := c.admin.ListTopics(ctx)
+	return a.completeFrom(cmd, func(ctx context.Context, c *admin.Client) ([]string, error) {
+		topics, err := c.Admin.ListTopics(ctx)
 		return topics.Names(), err
 	})
 }
 
 // completeFrom completes words that the cluster knows; silently nothing if no broker answers in time.
-func (a *app) completeFrom(cmd *cobra.Command, list func(context.Context, *client) ([]string, error)) ([]string, cobra.ShellCompDirective) {
+func (a *app) completeFrom(cmd *cobra.Command, list func(context.Context, *admin.Client) ([]string, error)) ([]string, cobra.ShellCompDirective) {
 	ctx := cmd.Context()
 	if ctx == nil {
 		ctx = context.Background()
@@ -105,19 +107,19 @@ func begunBy(typed string, words []string) []string {
 
 // completeResources completes what settings belong to.
 func (a *app) completeResources(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return a.completeFrom(cmd, func(ctx context.Context, c *client) ([]string, error) {
+	return a.completeFrom(cmd, func(ctx context.Context, c *admin.Client) ([]string, error) {
 		words := []string{"cluster"}
-		if brokers, err := c.admin.ListBrokers(ctx); err == nil {
+		if brokers, err := c.Admin.ListBrokers(ctx); err == nil {
 			for _, id := range brokers.NodeIDs() {
-				words = append(words, "broker/"+decimal(id))
+				words = append(words, "broker/"+display.Decimal(id))
 			}
 		}
-		if topics, err := c.admin.ListTopics(ctx); err == nil {
+		if topics, err := c.Admin.ListTopics(ctx); err == nil {
 			for _, name := range topics.Names() {
 				words = append(words, "topic/"+name)
 			}
 		}
-		if groups, err := c.admin.ListGroups(ctx); err == nil {
+		if groups, err := c.Admin.ListGroups(ctx); err == nil {
 			for _, name := range groups.Groups() {
 				words = append(words, "group/"+name)
 			}
@@ -126,55 +128,18 @@ func (a *app) completeResources(cmd *cobra.Command, _ []string, typed string) ([
 	})
 }
 
-// nearest is the word closest to name, by edits, if it is close enough to be meant: name is its beginning, or at least half of the letters are
-// there. Otherwise empty.
-func nearest(name string, words []string) string {
-	best, distance := "", 1+min(max(2, len(name)/3), max(1, len(name)/2))
-	for _, w := range words {
-		d := edits(name, w)
-		if name != "" && strings.HasPrefix(w, name) {
-			d = min(d, 1)
-		}
-		if d < distance {
-			best, distance = w, d
-		}
-	}
-	return best
-}
-
-// edits is the Levenshtein distance in bytes.
-func edits(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
-}
-
 // completeGroups completes names of groups.
 func (a *app) completeGroups(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.completeFrom(cmd, func(ctx context.Context, c *client) ([]string, error) {
-		groups, err := c.admin.ListGroups(ctx)
+	return a.completeFrom(cmd, func(ctx context.Context, c *admin.Client) ([]string, error) {
+		groups, err := c.Admin.ListGroups(ctx)
 		return groups.Groups(), err
 	})
 }
 
 // completeTransactions completes transactional ids.
 func (a *app) completeTransactions(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.completeFrom(cmd, func(ctx context.Context, c *client) ([]string, error) {
-		transactions, err := c.admin.ListTransactions(ctx, nil, nil)
+	return a.completeFrom(cmd, func(ctx context.Context, c *admin.Client) ([]string, error) {
+		transactions, err := c.Admin.ListTransactions(ctx, nil, nil)
 		return transactions.TransactionalIDs(), err
 	})
 }

@@ -2,16 +2,16 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 func (a *app) config() *cobra.Command {
@@ -172,89 +172,21 @@ func settingNames() (out []string) {
 }
 
 func unknownSetting(name string) error {
-	p := &problem{what: fmt.Sprintf("no setting %q", name), next: "troupe config docs", kind: kindNotFound}
-	if near := nearest(name, settingNames()); near != "" {
-		p.next = fmt.Sprintf("did you mean %s? 'troupe config docs' lists all", near)
+	p := &problem.Error{What: fmt.Sprintf("no setting %q", name), Next: "troupe config docs", Kind: problem.NotFound}
+	if near := display.Nearest(name, settingNames()); near != "" {
+		p.Next = fmt.Sprintf("did you mean %s? 'troupe config docs' lists all", near)
 	}
 	return p
 }
 
-// resource names what settings belong to.
-type resource struct {
-	topic   string // or
-	group   string // or
-	broker  int32  // or
-	cluster bool
-}
-
-const resourceUsage = "topic/NAME, group/NAME, broker/ID or cluster"
-
-func parseResource(text string) (resource, error) {
-	kind, name, _ := strings.Cut(text, "/")
-	switch {
-	case text == "cluster":
-		return resource{cluster: true}, nil
-	case kind == "topic" && name != "":
-		return resource{topic: name}, nil
-	case kind == "group" && name != "":
-		return resource{group: name}, nil
-	case kind == "broker":
-		if id, err := strconv.ParseInt(name, 10, 32); err == nil && id >= 0 {
-			return resource{broker: int32(id)}, nil
-		}
-	}
-	return resource{}, usage(resourceMeant(text), "%q has no settings", text)
-}
-
-// resourceMeant is the resource that might have been meant, or those there are.
-func resourceMeant(text string) string {
-	kind, name, slash := strings.Cut(text, "/")
-	kind = strings.TrimSuffix(strings.ToLower(kind), "s")
-	switch {
-	case kind == "user":
-		return "troupe user list: users have passwords, no settings"
-	case kind == "cluster", kind == "broker" && (name == "" || strings.Trim(name, "<>") == "default"), kind == "default":
-		return "cluster: what is set for all brokers"
-	case slash && name != "" && slices.Contains([]string{"topic", "group"}, kind):
-		return kind + "/" + name
-	case slash && kind == "broker" && name != "":
-		if _, err := strconv.ParseUint(name, 10, 31); err == nil {
-			return "broker/" + name
-		}
-	case !slash && text != "":
-		return "topic/" + text + " or group/" + text + ", if that is one; else " + resourceUsage
-	}
-	return resourceUsage
-}
-
-// reachable checks that the broker that r names, if it is one, is there: the client library only says that it does not know it.
-func (r resource) reachable(ctx context.Context, c *client) error {
-	if r.cluster || r.topic != "" || r.group != "" {
-		return nil
-	}
-	brokers, err := c.admin.ListBrokers(ctx)
-	if err != nil || slices.Contains(brokers.NodeIDs(), r.broker) {
-		return err
-	}
-	return &problem{what: fmt.Sprintf("no broker %d", r.broker), next: fmt.Sprintf("the brokers there are: %s; or cluster, for all of them", nodeList(brokers.NodeIDs())), kind: kindNotFound}
-}
-
-// resourceConfigs is what config describe prints of one resource.
-type resourceConfigs struct {
-	Resource string      `json:"resource"`
-	Configs  []configRow `json:"configs"`
-}
-
-type resourceList []resourceConfigs
-
-func (all resourceList) table() (out [][]string) {
+func resourceListTable(all admin.ResourceList) (out [][]string) {
 	for i, r := range all {
 		if i > 0 {
 			out = append(out, nil)
 		}
 		out = append(out, []string{r.Resource}, []string{"  KEY", "VALUE", "FROM"})
 		for _, c := range r.Configs {
-			out = append(out, []string{"  " + c.Key, c.shown(), c.Source})
+			out = append(out, []string{"  " + c.Key, configRowShown(c), c.Source})
 		}
 	}
 	return out
@@ -262,70 +194,28 @@ func (all resourceList) table() (out [][]string) {
 
 func (a *app) configDescribe() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "describe RESOURCE...", Short: "Show settings of " + resourceUsage, Args: argCount(1, -1, resourceUsage),
+		Use: "describe RESOURCE...", Short: "Show settings of " + admin.ResourceUsage, Args: argCount(1, -1, admin.ResourceUsage),
 		Long:              "Show the settings that somebody set, and where. cluster is what is set for all brokers while they run.",
 		ValidArgsFunction: a.completeResources,
 	}
 	all := cmd.Flags().Bool("all", false, "show defaults as well")
-	return prints(a, cmd, func(ctx context.Context, args []string) (resourceList, error) {
-		return withClient(a, ctx, func(ctx context.Context, c *client) (resourceList, error) {
-			return describeConfigs(ctx, c, args, *all)
+	return printsTable(a, cmd, resourceListTable, func(ctx context.Context, args []string) (admin.ResourceList, error) {
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.ResourceList, error) {
+			return c.DescribeConfigs(ctx, args, *all)
 		})
 	})
 }
 
-// describeConfigs returns the settings of resources, which ParseResource reads. all includes defaults.
-func describeConfigs(ctx context.Context, c *client, resources []string, all bool) (resourceList, error) {
-	var out resourceList
-	for _, arg := range resources {
-		r, err := parseResource(arg)
-		if err != nil {
-			return nil, err
-		}
-		if err := r.reachable(ctx, c); err != nil {
-			return out, err
-		}
-		got, err := r.describe(ctx, c)
-		if err != nil {
-			return out, fmt.Errorf("%s: %w", arg, shardError(err))
-		}
-		out = append(out, resourceConfigs{arg, configRows(got.Configs, all)})
-	}
-	return out, nil
-}
-
-func (r resource) describe(ctx context.Context, c *client) (kadm.ResourceConfig, error) {
-	var got kadm.ResourceConfigs
-	var err error
-	switch {
-	case r.topic != "":
-		got, err = c.admin.DescribeTopicConfigs(ctx, r.topic)
-	case r.group != "":
-		got, err = describeGroupConfigs(ctx, c, r.group)
-	case r.cluster:
-		got, err = c.admin.DescribeBrokerConfigs(ctx)
-	default:
-		got, err = c.admin.DescribeBrokerConfigs(ctx, r.broker)
-	}
-	if err != nil {
-		return kadm.ResourceConfig{}, err
-	}
-	if len(got) == 0 {
-		return kadm.ResourceConfig{}, errors.New("the broker answered nothing")
-	}
-	return got[0], got[0].Err
-}
-
 func (a *app) configAlter() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "alter RESOURCE", Short: "Change settings of " + resourceUsage, Args: argCount(1, 1, resourceUsage),
+		Use: "alter RESOURCE", Short: "Change settings of " + admin.ResourceUsage, Args: argCount(1, 1, admin.ResourceUsage),
 		Example:           "  troupe config alter cluster --set log.retention.ms=86400000\n  troupe config alter broker/1 --unset log.retention.ms",
 		ValidArgsFunction: a.completeResources,
 	}
 	set, unset := alterFlags(cmd, resourceKeys)
 	dry := cmd.Flags().Bool("dry-run", false, dryAlterHelp)
-	return prints(a, cmd, func(ctx context.Context, args []string) (changeRows, error) {
-		if _, err := parseResource(args[0]); err != nil {
+	return printsTable(a, cmd, changeRowsTable, func(ctx context.Context, args []string) (admin.Changes, error) {
+		if _, err := admin.ParseResource(args[0]); err != nil {
 			return nil, err
 		}
 		configs, err := alterations(*set, *unset)
@@ -333,63 +223,25 @@ func (a *app) configAlter() *cobra.Command {
 			return nil, err
 		}
 		if len(configs) == 0 {
-			return nil, usage("--set KEY=VALUE or --unset KEY", "nothing to alter")
+			return nil, problem.Usage("--set KEY=VALUE or --unset KEY", "nothing to alter")
 		}
-		return withClient(a, ctx, func(ctx context.Context, c *client) (changeRows, error) {
-			return alterConfigs(ctx, c, args[0], configs, *dry)
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Changes, error) {
+			return c.AlterConfigs(ctx, args[0], configs, *dry)
 		})
 	})
 }
 
-// alterConfigs changes the settings of a resource, which ParseResource reads. dry only validates.
-func alterConfigs(ctx context.Context, c *client, name string, configs []kadm.AlterConfig, dry bool,
-) (changeRows, error) {
-	r, err := parseResource(name)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.reachable(ctx, c); err != nil {
-		return nil, err
-	}
-	got, err := r.alter(ctx, c, configs, dry)
-	if err == nil && len(got) > 0 {
-		if err = got[0].Err; err != nil && got[0].ErrMessage != "" {
-			err = &detailed{err, got[0].ErrMessage}
-		}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, shardError(err))
-	}
-	return changeRows{{Name: name, Done: "altered: " + describeAlterations(configs), DryRun: dry}}, nil
-}
-
 // resourceKeys are the settings of the resource in args that can be altered; of a broker, if none is named yet.
 func resourceKeys(args []string) []config.Key {
-	var of resource
+	var of admin.Resource
 	if len(args) > 0 {
-		of, _ = parseResource(args[0])
+		of, _ = admin.ParseResource(args[0])
 	}
 	switch {
-	case of.topic != "":
+	case of.Topic != "":
 		return config.TopicKeys()
-	case of.group != "":
+	case of.Group != "":
 		return config.GroupKeys()
 	}
 	return slices.DeleteFunc(slices.Clone(config.BrokerKeys()), func(k config.Key) bool { return k.Update == config.ReadOnly })
-}
-
-func (r resource) alter(ctx context.Context, c *client, configs []kadm.AlterConfig, dry bool) (kadm.AlterConfigsResponses, error) {
-	topics, brokers := c.admin.AlterTopicConfigs, c.admin.AlterBrokerConfigs
-	if dry {
-		topics, brokers = c.admin.ValidateAlterTopicConfigs, c.admin.ValidateAlterBrokerConfigs
-	}
-	switch {
-	case r.topic != "":
-		return topics(ctx, configs, r.topic)
-	case r.group != "":
-		return alterGroupConfigs(ctx, c, configs, dry, r.group)
-	case r.cluster:
-		return brokers(ctx, configs)
-	}
-	return brokers(ctx, configs, r.broker)
 }

@@ -18,6 +18,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/properties"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const definitionHelp = `A connector is defined by a file, which has JSON, as Kafka Connect's REST interface takes it or the settings
@@ -40,7 +42,7 @@ func (a *app) definition(args []string) (config connect.Config, state string, er
 		case pair && key != "":
 			typed[key] = value
 		case strings.ContainsAny(arg, "/.") || typed["name"] != "":
-			return nil, "", usage("troupe connect create NAME|FILE [KEY=VALUE...]", "%q is neither a file nor KEY=VALUE", arg)
+			return nil, "", problem.Usage("troupe connect create NAME|FILE [KEY=VALUE...]", "%q is neither a file nor KEY=VALUE", arg)
 		default:
 			typed["name"] = arg
 		}
@@ -49,7 +51,7 @@ func (a *app) definition(args []string) (config connect.Config, state string, er
 		config[key] = value
 	}
 	if config["name"] == "" {
-		return nil, "", usage("troupe connect create NAME KEY=VALUE..., or name=NAME in the file", "the connector has no name")
+		return nil, "", problem.Usage("troupe connect create NAME KEY=VALUE..., or name=NAME in the file", "the connector has no name")
 	}
 	return config, state, nil
 }
@@ -65,7 +67,7 @@ func (a *app) definitionFile(name string) (config connect.Config, state string, 
 		var bare rest.Config
 		if err := json.Unmarshal(text, &whole); err != nil || whole.Config == nil {
 			if err := json.Unmarshal(text, &bare); err != nil {
-				return nil, "", usage(`{"name": …, "config": {…}}, or the settings alone`, "%s is no connector in JSON: %v", name, err)
+				return nil, "", problem.Usage(`{"name": …, "config": {…}}, or the settings alone`, "%s is no connector in JSON: %v", name, err)
 			}
 			return bare.Set(), "", nil
 		}
@@ -76,7 +78,7 @@ func (a *app) definitionFile(name string) (config connect.Config, state string, 
 		return config, string(whole.InitialState), nil
 	}
 	if config, err = properties.Map(string(text)); err != nil {
-		return nil, "", usage("", "%s: %v", name, err)
+		return nil, "", problem.Usage("", "%s: %v", name, err)
 	}
 	return config, state, nil
 }
@@ -85,21 +87,21 @@ func (a *app) definitionFile(name string) (config connect.Config, state string, 
 func (w *workerClient) check(ctx context.Context, config connect.Config) (v rest.Validation, err error) {
 	class := config["connector.class"]
 	if class == "" {
-		return v, usage("connector.class=CLASS; troupe connect plugins lists them", "the connector has no connector.class")
+		return v, problem.Usage("connector.class=CLASS; troupe connect plugins lists them", "the connector has no connector.class")
 	}
 	err = w.ask(ctx, http.MethodPut, []string{"connector-plugins", lastPart(class), "config", "validate"}, "", config, &v)
-	if p, ok := err.(*problem); ok && strings.Contains(p.what, "Failed to find any class") {
+	if p, ok := err.(*problem.Error); ok && strings.Contains(p.What, "Failed to find any class") {
 		err = w.unknownClass(ctx, class)
 	}
 	for _, warning := range v.Warnings {
-		w.app.say("warning: %s", visible(warning))
+		w.app.say("warning: %s", display.Visible(warning))
 	}
 	return v, err
 }
 
 // unknownClass is the problem of a class that the worker does not have, with the nearest one that it has.
 func (w *workerClient) unknownClass(ctx context.Context, class string) error {
-	p := &problem{what: fmt.Sprintf("no connector class %q", class), next: "troupe connect plugins", kind: kindNotFound}
+	p := &problem.Error{What: fmt.Sprintf("no connector class %q", class), Next: "troupe connect plugins", Kind: problem.NotFound}
 	var all []rest.Plugin
 	if err := w.ask(ctx, http.MethodGet, []string{"connector-plugins"}, "", nil, &all); err != nil {
 		return p
@@ -108,8 +110,8 @@ func (w *workerClient) unknownClass(ctx context.Context, class string) error {
 	for _, one := range all {
 		names = append(names, strings.TrimSuffix(lastPart(one.Class), "Connector"))
 	}
-	if near := nearest(strings.TrimSuffix(lastPart(class), "Connector"), names); near != "" {
-		p.next = fmt.Sprintf("did you mean %s? 'troupe connect plugins' lists all", near)
+	if near := display.Nearest(strings.TrimSuffix(lastPart(class), "Connector"), names); near != "" {
+		p.Next = fmt.Sprintf("did you mean %s? 'troupe connect plugins' lists all", near)
 	}
 	return p
 }
@@ -119,13 +121,13 @@ func wrongSettings(v rest.Validation) (out []error) {
 	for _, c := range v.Configs {
 		for _, text := range c.Value.Errors {
 			if _, why, found := strings.Cut(text, "for configuration "+c.Value.Name+": "); found {
-				text = fmt.Sprintf("%q is not possible: %s", value(c.Value.Value), why)
+				text = fmt.Sprintf("%q is not possible: %s", display.OrEmpty(c.Value.Value), why)
 			}
-			p := usage("troupe connect plugins "+lastPart(v.Name)+" explains it", "%s: %s", c.Value.Name, strings.TrimSuffix(text, "."))
+			p := problem.Usage("troupe connect plugins "+lastPart(v.Name)+" explains it", "%s: %s", c.Value.Name, strings.TrimSuffix(text, "."))
 			if len(c.Value.Recommended) > 0 {
-				p.next = c.Value.Name + "=" + strings.Join(c.Value.Recommended, "|")
+				p.Next = c.Value.Name + "=" + strings.Join(c.Value.Recommended, "|")
 			} else if doc := c.Definition.Documentation; doc != "" {
-				p.next = c.Value.Name + ": " + doc
+				p.Next = c.Value.Name + ": " + doc
 			}
 			out = append(out, p)
 		}
@@ -167,8 +169,8 @@ func (a *app) connectCreate() *cobra.Command {
 		if !put {
 			err = w.ask(ctx, http.MethodPost, []string{"connectors"}, "", map[string]any{"name": name, "config": config, "initial_state": want}, nil)
 		}
-		if p, ok := err.(*problem); ok && strings.Contains(p.what, "already exists") {
-			p.next, put = "--replace gives it this configuration", *replace
+		if p, ok := err.(*problem.Error); ok && strings.Contains(p.What, "already exists") {
+			p.Next, put = "--replace gives it this configuration", *replace
 		}
 		if put {
 			want = w.wanted(ctx, name)
@@ -231,11 +233,11 @@ func (w *workerClient) settled(ctx context.Context, name string, want worker.Sta
 	switch {
 	case row.State == worker.StateFailed:
 		why, _, _ := strings.Cut(row.Error, "\n")
-		return row, true, &problem{what: fmt.Sprintf("connector %s has failed", name), why: why, next: "troupe connect status " + name, kind: kindUnhealthy}
+		return row, true, &problem.Error{What: fmt.Sprintf("connector %s has failed", name), Why: why, Next: "troupe connect status " + name, Kind: problem.Unhealthy}
 	case row.State == want && !busy && !idle:
 		return row, true, nil
 	case waited > w.app.timeout:
-		return row, true, &problem{what: fmt.Sprintf("connector %s is not yet %s", name, strings.ToLower(string(want))), next: "troupe connect status " + name, kind: kindTimeout}
+		return row, true, &problem.Error{What: fmt.Sprintf("connector %s is not yet %s", name, strings.ToLower(string(want))), Next: "troupe connect status " + name, Kind: problem.Timeout}
 	}
 	return row, false, nil
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const (
@@ -97,7 +98,7 @@ func (w *workerClient) send(
 	}
 	request, err := http.NewRequestWithContext(ctx, method, at+query, body)
 	if err != nil {
-		return nil, usage("--worker HOST:PORT", "bad address of a worker: %s", innermost(err))
+		return nil, problem.Usage("--worker HOST:PORT", "bad address of a worker: %s", problem.Innermost(err))
 	}
 	request.Header.Set("Content-Type", "application/json")
 	if err := w.logIn(request); err != nil {
@@ -148,43 +149,43 @@ func (w *workerClient) unreachable(err error) error {
 	case errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return &problem{what: "cannot reach a worker at " + at, why: "connection refused", next: "is one running? start one with: troupe connect; or name it with --worker HOST:PORT", cause: err}
+		return &problem.Error{What: "cannot reach a worker at " + at, Why: "connection refused", Next: "is one running? start one with: troupe connect; or name it with --worker HOST:PORT", Cause: err}
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return &problem{what: at + " shows a certificate nobody here vouches for", next: "give its authority with --tls-ca FILE", cause: err}
+		return &problem.Error{What: at + " shows a certificate nobody here vouches for", Next: "give its authority with --tls-ca FILE", Cause: err}
 	case strings.Contains(err.Error(), "remote error: tls"):
-		return &problem{what: at + " turns this client away", why: innermost(err), next: "show it a certificate whose authority it trusts: --tls-cert FILE", cause: err}
-	case isTimeout(err):
-		return &problem{what: "no answer from " + at, why: "it takes longer than --timeout " + w.app.timeout.String(), next: "a longer --timeout", kind: kindTimeout, cause: err}
+		return &problem.Error{What: at + " turns this client away", Why: problem.Innermost(err), Next: "show it a certificate whose authority it trusts: --tls-cert FILE", Cause: err}
+	case problem.IsTimeout(err):
+		return &problem.Error{What: "no answer from " + at, Why: "it takes longer than --timeout " + w.app.timeout.String(), Next: "a longer --timeout", Kind: problem.Timeout, Cause: err}
 	case strings.Contains(err.Error(), "malformed HTTP"), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return w.noWorker()
 	}
-	return &problem{what: "cannot reach a worker at " + at, why: innermost(err), next: "--worker HOST:PORT, or a URL with https://", cause: err}
+	return &problem.Error{What: "cannot reach a worker at " + at, Why: problem.Innermost(err), Next: "--worker HOST:PORT, or a URL with https://", Cause: err}
 }
 
 func (w *workerClient) noWorker() error {
-	return &problem{what: "no worker of Kafka Connect at " + w.shown(), why: "something else answers", next: "--worker HOST:PORT with the port of its REST interface, usually 8083"}
+	return &problem.Error{What: "no worker of Kafka Connect at " + w.shown(), Why: "something else answers", Next: "--worker HOST:PORT with the port of its REST interface, usually 8083"}
 }
 
 // refusal is why a worker did not do something.
 func (w *workerClient) refusal(status int, answer []byte) error {
 	if status == http.StatusUnauthorized { // Kafka Connect says so without JSON
-		return &problem{what: "the worker at " + w.shown() + " wants a user and a password that it knows", kind: kindAuth,
-			next: "--user NAME with --password-file FILE or $TROUPE_PASSWORD; or both in $TROUPE_CONNECT, https://NAME:PASSWORD@HOST:PORT"}
+		return &problem.Error{What: "the worker at " + w.shown() + " wants a user and a password that it knows", Kind: problem.Auth,
+			Next: "--user NAME with --password-file FILE or $TROUPE_PASSWORD; or both in $TROUPE_CONNECT, https://NAME:PASSWORD@HOST:PORT"}
 	}
 	var e rest.Error
 	if json.Unmarshal(answer, &e) != nil || e.Message == "" {
 		return w.noWorker()
 	}
-	p := &problem{what: e.Message}
+	p := &problem.Error{What: e.Message}
 	switch status {
 	case http.StatusNotFound:
-		p.kind, p.next = kindNotFound, "troupe connect list"
+		p.Kind, p.Next = problem.NotFound, "troupe connect list"
 	case http.StatusBadRequest:
-		p.kind = kindUsage
+		p.Kind = problem.Invalid
 	case http.StatusForbidden:
-		p.kind = kindAuth
+		p.Kind = problem.Auth
 	case http.StatusConflict:
-		p.next = "try again in a moment if workers have just come or gone"
+		p.Next = "try again in a moment if workers have just come or gone"
 	}
 	return p
 }

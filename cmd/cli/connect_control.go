@@ -11,6 +11,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // connectTurn is a command that tells connectors what to do, and waits until they do.
@@ -67,13 +70,13 @@ func (a *app) connectDelete() *cobra.Command {
 	cmd.ValidArgsFunction = w.completeConnectors
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
 	dry := cmd.Flags().Bool("dry-run", false, "show which connectors would be deleted and delete nothing")
-	return prints(a, cmd, func(ctx context.Context, names []string) (changeRows, error) {
-		var rows changeRows
+	return printsTable(a, cmd, changeRowsTable, func(ctx context.Context, names []string) (admin.Changes, error) {
+		var rows admin.Changes
 		for _, name := range names {
 			if err := w.connector(ctx, http.MethodGet, name, "", nil, nil); err != nil {
 				return nil, err
 			}
-			rows = append(rows, changeRow{Name: name, Done: "deleted", DryRun: *dry})
+			rows = append(rows, admin.Change{Name: name, Done: "deleted", DryRun: *dry})
 		}
 		if *dry {
 			return rows, nil
@@ -81,8 +84,8 @@ func (a *app) connectDelete() *cobra.Command {
 		if err := a.confirm(*yes, "delete "+strings.Join(names, ", ")); err != nil {
 			return nil, err
 		}
-		return each(names, func(name string) (changeRow, error) {
-			return changeRow{Name: name, Done: "deleted"}, w.connector(ctx, http.MethodDelete, name, "", nil, nil)
+		return each(names, func(name string) (admin.Change, error) {
+			return admin.Change{Name: name, Done: "deleted"}, w.connector(ctx, http.MethodDelete, name, "", nil, nil)
 		})
 	})
 }
@@ -105,7 +108,7 @@ func (a *app) connectOffsets() *cobra.Command {
 		name := names[0]
 		switch {
 		case *reset && *file != "":
-			return o, usage("one of them", "--reset and --restore exclude each other")
+			return o, problem.Usage("one of them", "--reset and --restore exclude each other")
 		case *dry:
 			if a.say(dryRunNote); *file != "" {
 				return a.offsetsFile(*file)
@@ -120,8 +123,8 @@ func (a *app) connectOffsets() *cobra.Command {
 				err = w.connector(ctx, http.MethodPatch, name, "offsets", wanted, nil)
 			}
 		}
-		if p, ok := err.(*problem); ok && strings.Contains(p.what, "STOPPED") {
-			err = &problem{what: "connector " + name + " is not stopped, and only then can its offsets be changed", next: "troupe connect stop " + name}
+		if p, ok := err.(*problem.Error); ok && strings.Contains(p.What, "STOPPED") {
+			err = &problem.Error{What: "connector " + name + " is not stopped, and only then can its offsets be changed", Next: "troupe connect stop " + name}
 		}
 		if err != nil {
 			return o, err
@@ -133,7 +136,7 @@ func (a *app) connectOffsets() *cobra.Command {
 func (a *app) offsetsFile(name string) (o connectorOffsets, err error) {
 	text, err := a.fileOrInput(name)
 	if err == nil && unmarshal(text, &o) != nil {
-		err = usage("what 'troupe connect offsets NAME -o json' prints", "%s has no offsets", name)
+		err = problem.Usage("what 'troupe connect offsets NAME -o json' prints", "%s has no offsets", name)
 	}
 	return o, err
 }
@@ -149,7 +152,7 @@ type connectorPlugins []connectorPlugin
 func (all connectorPlugins) table() [][]string {
 	out := [][]string{{"CLASS", "TYPE", "VERSION"}}
 	for _, p := range all {
-		out = append(out, []string{p.Class, p.Type, orDash(p.Version)})
+		out = append(out, []string{p.Class, p.Type, display.OrDash(p.Version)})
 	}
 	for _, p := range all {
 		if p.Settings == nil {
@@ -157,7 +160,7 @@ func (all connectorPlugins) table() [][]string {
 		}
 		out = append(out, nil, []string{lastPart(p.Class)}, []string{"SETTING", "TYPE", "DEFAULT", "EXPLANATION"})
 		for _, s := range p.Settings {
-			standard := orDash(value(s.Default))
+			standard := display.OrDash(display.OrEmpty(s.Default))
 			if s.Required {
 				standard = "required"
 			}
@@ -195,8 +198,8 @@ func (a *app) connectPlugins() *cobra.Command {
 				}
 			}
 			err = w.ask(ctx, http.MethodGet, []string{"connector-plugins", p.Class, "config"}, "", nil, &p.Settings)
-			if no, ok := err.(*problem); ok && no.kind == kindNotFound {
-				no.next = "troupe connect plugins --all"
+			if no, ok := err.(*problem.Error); ok && no.Kind == problem.NotFound {
+				no.Next = "troupe connect plugins --all"
 			}
 			return p, err
 		})
@@ -216,7 +219,7 @@ type checkedSettings []checkedSetting
 func (all checkedSettings) table() [][]string {
 	out := [][]string{{"SETTING", "VALUE", ""}}
 	for _, s := range all {
-		out = append(out, []string{s.Setting, orDash(value(s.Value)), strings.Join(s.Errors, " ")})
+		out = append(out, []string{s.Setting, display.OrDash(display.OrEmpty(s.Value)), strings.Join(s.Errors, " ")})
 	}
 	return out
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/httpd"
 	"github.com/troupe-broker/troupe/transport/ssl"
 )
@@ -73,17 +74,17 @@ func checkLogin(config connect.Config) error {
 	users := rest.Users(config[usersSetting])
 	for _, class := range config.List("rest.extension.classes") {
 		if lastPart(class) != basicAuthClass {
-			return usage("leave it out; "+usersSetting+"=FILE has people log in", "bad setting rest.extension.classes: %s cannot be honoured: classes of Java are not loaded", class)
+			return problem.Usage("leave it out; "+usersSetting+"=FILE has people log in", "bad setting rest.extension.classes: %s cannot be honoured: classes of Java are not loaded", class)
 		}
 		if users == "" {
-			return usage(usersSetting+"=FILE, with the file that the entry KafkaConnect of its JAAS file names", "rest.extension.classes has people log in, and nothing says who may")
+			return problem.Usage(usersSetting+"=FILE, with the file that the entry KafkaConnect of its JAAS file names", "rest.extension.classes has people log in, and nothing says who may")
 		}
 	}
 	if users == "" {
 		return nil
 	}
 	if err := users.Check(); err != nil {
-		return usage("a file with NAME: PASSWORD in each line", "bad setting %s: %v", usersSetting, err)
+		return problem.Usage("a file with NAME: PASSWORD in each line", "bad setting %s: %v", usersSetting, err)
 	}
 	return nil
 }
@@ -99,20 +100,20 @@ func asksWho(config connect.Config) bool {
 func (d *door) listen(config connect.Config, address string) (*url.URL, net.Listener, error) {
 	at, err := url.Parse(address)
 	if err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Host == "" {
-		return nil, nil, usage("--set listeners=http://:8083", "bad setting listeners: %q is not http://HOST:PORT", address)
+		return nil, nil, problem.Usage("--set listeners=http://:8083", "bad setting listeners: %q is not http://HOST:PORT", address)
 	}
 	var session *tls.Config
 	if at.Scheme == "https" {
 		if session, err = d.encrypt(config); err != nil {
-			return nil, nil, &problem{what: "bad setting", why: err.Error(), kind: kindUsage, cause: err}
+			return nil, nil, &problem.Error{What: "bad setting", Why: err.Error(), Kind: problem.Invalid, Cause: err}
 		}
 	}
 	host := net.JoinHostPort(at.Hostname(), cmp.Or(at.Port(), "8083"))
 	l, err := net.Listen("tcp", host)
 	if err != nil {
 		err = listenFailure(&node.ListenError{Setting: "listeners", Address: host, Err: err})
-		if p, ok := err.(*problem); ok {
-			p.next = strings.Replace(p.next, "another broker", "another worker", 1)
+		if p, ok := err.(*problem.Error); ok {
+			p.Next = strings.Replace(p.Next, "another broker", "another worker", 1)
 		}
 		return nil, nil, err
 	}

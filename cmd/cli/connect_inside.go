@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const (
@@ -89,7 +90,7 @@ func (in *inside) keep(ctx context.Context, bound []string) {
 			}
 			return
 		}
-		p := explain(err)
+		p := problem.Explain(err)
 		log.Error("the worker does not run, and the broker goes on without it", "err", p.Error(), "next", insideAdvice(err, p), "again", pause.String())
 		select {
 		case <-time.After(pause):
@@ -115,25 +116,25 @@ func (in *inside) run(ctx context.Context, bound []string, levels *rest.Levels, 
 }
 
 // insideAdvice says what to do about a worker that does not run by the settings of a broker, where a command would name its flags.
-func insideAdvice(err error, p *problem) string {
+func insideAdvice(err error, p *problem.Error) string {
 	switch {
 	case strings.Contains(err.Error(), "AUTHORIZATION_FAILED"):
 		return "give the worker's user the rights that docs/connect.md lists: troupe acl add"
 	case errors.Is(err, kerr.InvalidReplicationFactor):
 		return "nothing, if other nodes are still to join; or lower connect.config.storage.replication.factor, and those of offset and status"
-	case p.kind == kindAuth:
+	case p.Kind == problem.Auth:
 		return "connect.sasl.username, connect.sasl.password.file and connect.sasl.mechanism have to be those of a user: troupe user create"
-	case strings.Contains(p.next, "--tls"):
+	case strings.Contains(p.Next, "--tls"):
 		return "connect.ssl.truststore.location names the broker's authority, and connect.ssl.keystore.location a certificate for the worker"
 	}
-	return strings.NewReplacer("--set ", "--set "+config.WorkerPrefix, usersSetting, config.WorkerPrefix+usersSetting).Replace(p.next)
+	return strings.NewReplacer("--set ", "--set "+config.WorkerPrefix, usersSetting, config.WorkerPrefix+usersSetting).Replace(p.Next)
 }
 
 // completeInside adds to the settings of a worker what follows from those of its broker, and refuses those that would open what the broker closes.
 func completeInside(settings connect.Config, broker *config.Broker, bound []string) error {
 	closed := broker.Rights != nil || slices.ContainsFunc(broker.Listeners, func(l config.Listener) bool { return l.Authenticates() || wantsCertificate(broker, l) })
 	if closed && !asksWho(settings) && settings["protected.mode"] != "false" {
-		return usage(usersSetting+"=FILE, with NAME: PASSWORD in each line", "the broker asks who its clients are, and the worker would not: whoever reaches it has its rights, and the broker's files")
+		return problem.Usage(usersSetting+"=FILE, with NAME: PASSWORD in each line", "the broker asks who its clients are, and the worker would not: whoever reaches it has its rights, and the broker's files")
 	}
 	if nodes := broker.Int("peer.bootstrap.expect"); nodes > 1 { // the worker of the first node would count too few
 		for _, kind := range []string{"config", "offset", "status"} {
@@ -151,9 +152,9 @@ func completeInside(settings connect.Config, broker *config.Broker, bound []stri
 	})
 	switch {
 	case at < 0 && speaks == "" && !logsIn:
-		return usage("connect.sasl.username=NAME and connect.sasl.password.file=FILE, of a user of the broker", "every listener of the broker wants a login, and the worker has none")
+		return problem.Usage("connect.sasl.username=NAME and connect.sasl.password.file=FILE, of a user of the broker", "every listener of the broker wants a login, and the worker has none")
 	case at < 0:
-		return usage("connect.security.protocol of one of listeners", "the broker has no listener for how the worker logs in and what it speaks")
+		return problem.Usage("connect.security.protocol of one of listeners", "the broker has no listener for how the worker logs in and what it speaks")
 	}
 	settings["security.protocol"], settings["bootstrap.servers"] = broker.Listeners[at].Protocol, reachedAt(broker, broker.Listeners[at], bound)
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // withWorker are the flags of a broker that has one, and few partitions to make.
@@ -96,7 +97,7 @@ func TestWhatAWorkerTakesFromItsBroker(t *testing.T) {
 		err = completeInside(connect.Config(settings), broker, []string{"[::]:7"})
 		got := fmt.Sprintf("%s %s factor %s", settings["security.protocol"], settings["bootstrap.servers"], settings["config.storage.replication.factor"])
 		if err != nil {
-			got = "try " + insideAdvice(err, explain(err))
+			got = "try " + insideAdvice(err, problem.Explain(err))
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: %s", flags, got)
@@ -106,8 +107,8 @@ func TestWhatAWorkerTakesFromItsBroker(t *testing.T) {
 
 // TestAWorkerThatIsBeforeTheOtherNodesSaysSo: a node may serve before all have joined that found its cluster.
 func TestAWorkerThatIsBeforeTheOtherNodesSaysSo(t *testing.T) {
-	err := &problem{what: "this worker cannot run", cause: fmt.Errorf("creating topic connect-configs: %w", kerr.InvalidReplicationFactor)}
-	if got := insideAdvice(err, explain(err)); !strings.Contains(got, "still to join") {
+	err := &problem.Error{What: "this worker cannot run", Cause: fmt.Errorf("creating topic connect-configs: %w", kerr.InvalidReplicationFactor)}
+	if got := insideAdvice(err, problem.Explain(err)); !strings.Contains(got, "still to join") {
 		t.Error(got)
 	}
 }

@@ -1,7 +1,9 @@
 package cli
 
+import "github.com/troupe-broker/troupe/transport/admin/problem"
+
 // connectMissing is the error of a binary without Connect for a command or setting that needs it.
 func connectMissing(what string) error {
-	return usage("use the default binary, or build one without the tag: make build",
+	return problem.Usage("use the default binary, or build one without the tag: make build",
 		"%s needs Connect, but this binary was built with the tag noconnect", what)
 }

@@ -15,6 +15,10 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // connectorRow is a connector in a list.
@@ -38,7 +42,7 @@ func (rows connectorRows) table() [][]string {
 		if why == "" && r.Warning != "" {
 			why = "has warnings: troupe connect status " + r.Connector
 		}
-		out = append(out, []string{r.Connector, r.Type, lastPart(r.Class), string(r.State), r.Tasks, orDash(r.Worker), why})
+		out = append(out, []string{r.Connector, r.Type, lastPart(r.Class), string(r.State), r.Tasks, display.OrDash(r.Worker), why})
 	}
 	return out
 }
@@ -63,7 +67,7 @@ func (a *app) connectList() *cobra.Command {
 	w := a.toWorker(cmd)
 	cmd.ValidArgsFunction = w.completeConnectors
 	return prints(a, cmd, func(ctx context.Context, args []string) (connectorRows, error) {
-		match, err := matcher(args)
+		match, err := admin.Matcher(args)
 		if err != nil {
 			return nil, err
 		}
@@ -96,33 +100,23 @@ func (all connectorStatuses) table() (out [][]string) {
 
 // statusLines are a connector and its tasks; why one has failed is below them.
 func statusLines(s *rest.Status) [][]string {
-	out := [][]string{{"TASK", "STATE", "WORKER", "VERSION"}, {s.Name, string(s.Connector.State), orDash(s.Connector.WorkerID), orDash(s.Connector.Version)}}
+	out := [][]string{{"TASK", "STATE", "WORKER", "VERSION"}, {s.Name, string(s.Connector.State), display.OrDash(s.Connector.WorkerID), display.OrDash(s.Connector.Version)}}
 	for _, t := range s.Tasks {
-		out = append(out, []string{s.Name + "-" + decimal(t.ID), string(t.State), orDash(t.WorkerID), orDash(t.Version)})
+		out = append(out, []string{s.Name + "-" + display.Decimal(t.ID), string(t.State), display.OrDash(t.WorkerID), display.OrDash(t.Version)})
 	}
 	for _, a := range append([]rest.TaskStatus{{ID: -1, Activity: s.Connector}}, s.Tasks...) {
 		if a.Trace+a.Warning != "" {
 			who := s.Name
 			if a.ID >= 0 {
-				who += "-" + decimal(a.ID)
+				who += "-" + display.Decimal(a.ID)
 			}
 			out = append(out, nil, []string{who + ":"})
-			for _, line := range traceLines(a.Trace) {
+			for _, line := range diagnose.TraceLines(a.Trace) {
 				out = append(out, []string{"  " + line})
 			}
 			for line := range strings.Lines(a.Warning) {
 				out = append(out, []string{"  warning: " + strings.TrimSpace(line)})
 			}
-		}
-	}
-	return out
-}
-
-// traceLines say why something has failed, without the stack of a program in Java.
-func traceLines(trace string) (out []string) {
-	for line := range strings.Lines(trace) {
-		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "at ") && !strings.HasPrefix(line, "... ") {
-			out = append(out, line)
 		}
 	}
 	return out
@@ -153,7 +147,7 @@ func (views connectorViews) table() (out [][]string) {
 		if i > 0 {
 			out = append(out, nil)
 		}
-		out = append(out, []string{"connector", v.Name}, []string{"type", v.Type}, []string{"topics", orDash(strings.Join(v.Topics, ", "))}, nil)
+		out = append(out, []string{"connector", v.Name}, []string{"type", v.Type}, []string{"topics", display.OrDash(strings.Join(v.Topics, ", "))}, nil)
 		out = append(out, statusLines(&v.Status)...)
 		out = append(out, nil)
 		out = append(out, configLine(v.Config)...)
@@ -207,7 +201,7 @@ func (a *app) connectConfig() *cobra.Command {
 		for _, pair := range *set {
 			key, value, found := strings.Cut(pair, "=")
 			if !found || key == "" {
-				return nil, usage("--set KEY=VALUE", "%q is not KEY=VALUE", pair)
+				return nil, problem.Usage("--set KEY=VALUE", "%q is not KEY=VALUE", pair)
 			}
 			changes[key] = &value
 		}

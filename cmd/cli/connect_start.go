@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/properties"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
@@ -75,16 +76,16 @@ func workerSettings(file string, o *connectOptions) (connect.Config, error) {
 	if file != "" {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return nil, &problem{what: "cannot read the settings", why: err.Error(), next: "troupe connect FILE, or no file: every setting has a default", kind: kindUsage, cause: err}
+			return nil, &problem.Error{What: "cannot read the settings", Why: err.Error(), Next: "troupe connect FILE, or no file: every setting has a default", Kind: problem.Invalid, Cause: err}
 		}
 		if config, err = properties.Map(string(text)); err != nil {
-			return nil, &problem{what: "cannot read " + file, why: err.Error(), kind: kindUsage}
+			return nil, &problem.Error{What: "cannot read " + file, Why: err.Error(), Kind: problem.Invalid}
 		}
 	}
 	for _, pair := range o.set {
 		key, value, found := strings.Cut(pair, "=")
 		if !found || key == "" {
-			return nil, usage("--set KEY=VALUE", "%q is not KEY=VALUE", pair)
+			return nil, problem.Usage("--set KEY=VALUE", "%q is not KEY=VALUE", pair)
 		}
 		config[key] = value
 	}
@@ -101,7 +102,7 @@ func readyToRun(config connect.Config) (connect.Config, error) {
 		config, _, err = providers.Resolve(config)
 	}
 	if err != nil {
-		return nil, &problem{what: "bad setting", why: err.Error(), kind: kindUsage, cause: err}
+		return nil, &problem.Error{What: "bad setting", Why: err.Error(), Kind: problem.Invalid, Cause: err}
 	}
 	return config, checkLogin(config)
 }
@@ -150,7 +151,7 @@ func (a *app) work(ctx context.Context, config connect.Config, levels *rest.Leve
 		Settings: config, Plugins: a.plugins(), URL: door.url, Client: client, Login: a.login, Version: connectVersion, Commit: commit, Log: log,
 	})
 	if err != nil {
-		return &problem{what: "this worker cannot run", why: err.Error(), cause: err}
+		return &problem.Error{What: "this worker cannot run", Why: err.Error(), Cause: err}
 	}
 	interfaces := rest.Options{Herder: w, Levels: levels, Users: door.users, Failures: &kafka.LoginFailures{}, Client: door.others, Log: log}
 	if door.protected {
@@ -181,8 +182,8 @@ func (a *app) awaitBrokers(ctx context.Context, log *slog.Logger) ([]string, []k
 		if !errors.Is(err, syscall.ECONNREFUSED) || time.Since(began) > brokersWait {
 			return nil, nil, err
 		}
-		if p := explain(err); !told {
-			log.Warn("no broker yet", "error", p.Error(), "try", p.next)
+		if p := problem.Explain(err); !told {
+			log.Warn("no broker yet", "error", p.Error(), "try", p.Next)
 		}
 		select {
 		case <-ctx.Done():

@@ -16,6 +16,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const connectVerifyHelp = `Compare the tables that a source connector copies with those that a sink connector writes,
@@ -35,17 +37,17 @@ func (all tableReports) table() [][]string {
 		case t.Error != "":
 			result = "not verified: " + t.Error
 		case t.Truncated:
-			result = "more than " + count(len(t.Differences), "difference")
+			result = "more than " + display.Count(len(t.Differences), "difference")
 		case len(t.Differences) > 0:
-			result = count(len(t.Differences), "difference")
+			result = display.Count(len(t.Differences), "difference")
 		}
 		if t.Changing > 0 {
-			result += "; " + count(int(t.Changing), "row") + " changed too often to compare"
+			result += "; " + display.Count(int(t.Changing), "row") + " changed too often to compare"
 		}
 		if len(t.Uncompared) > 0 {
 			result += "; columns not compared: " + strings.Join(t.Uncompared, ", ")
 		}
-		out = append(out, []string{t.Table, t.Target, decimal(t.Rows), result})
+		out = append(out, []string{t.Table, t.Target, display.Decimal(t.Rows), result})
 		for _, d := range t.Differences {
 			differences = append(differences, []string{t.Table, d.Kind, d.Key})
 		}
@@ -73,9 +75,9 @@ func (a *app) connectVerify() *cobra.Command {
 		reports, err := w.verify(ctx, []string{"connectors", names[0], "verify", names[1]}, "?"+query.Encode())
 		for _, t := range reports {
 			if err == nil && (t.Error != "" || len(t.Differences) > 0) {
-				err = &problem{
-					what: "not all tables were found equal", kind: kindUnhealthy,
-					next: "troupe connect status " + names[0] + " " + names[1] + " shows warnings about missed changes",
+				err = &problem.Error{
+					What: "not all tables were found equal", Kind: problem.Unhealthy,
+					Next: "troupe connect status " + names[0] + " " + names[1] + " shows warnings about missed changes",
 				}
 			}
 		}
@@ -104,12 +106,12 @@ func (w *workerClient) verify(ctx context.Context, path []string, query string) 
 			return reports, nil
 		case line.Table == nil || err != nil:
 			return reports, cmp.Or[error](ctx.Err(),
-				&problem{what: "the verification ended early", why: cmp.Or(line.Error, fmt.Sprint(err))})
+				&problem.Error{What: "the verification ended early", Why: cmp.Or(line.Error, fmt.Sprint(err))})
 		case line.Table.Done:
 			reports = append(reports, *line.Table)
 		case time.Since(shown) > 2*time.Second:
 			shown = time.Now()
-			w.app.say("%s: %s compared", visible(line.Table.Table), count(int(line.Table.Rows), "row"))
+			w.app.say("%s: %s compared", display.Visible(line.Table.Table), display.Count(int(line.Table.Rows), "row"))
 		}
 	}
 }

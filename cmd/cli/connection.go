@@ -11,6 +11,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // connectionFlags say where the properties of the client come from, beside the flags that stand for single ones.
@@ -125,7 +127,7 @@ func parseOverrides(values []string) (layer, error) {
 	for _, v := range values {
 		key, value, found := strings.Cut(v, "=")
 		if !found || key == "" {
-			return out, usage("troupe profile properties lists them; -X KEY=VALUE", "%q is not KEY=VALUE", v)
+			return out, problem.Usage("troupe profile properties lists them; -X KEY=VALUE", "%q is not KEY=VALUE", v)
 		}
 		out.entries = append(out.entries, protocol.ConfigEntry{Key: strings.TrimSpace(key), Value: strings.TrimSpace(value)})
 	}
@@ -136,11 +138,11 @@ func parseOverrides(values []string) (layer, error) {
 func propertiesFile(name string) (layer, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
-		return layer{}, &problem{what: "cannot read the client's properties", why: err.Error(), next: "--config FILE, as kafka-*.sh take with --command-config", kind: kindUsage, cause: err}
+		return layer{}, &problem.Error{What: "cannot read the client's properties", Why: err.Error(), Next: "--config FILE, as kafka-*.sh take with --command-config", Kind: problem.Invalid, Cause: err}
 	}
 	entries, err := config.ParseProperties(string(text))
 	if err != nil {
-		return layer{}, &problem{what: "cannot read " + name, why: err.Error(), kind: kindUsage}
+		return layer{}, &problem.Error{What: "cannot read " + name, Why: err.Error(), Kind: problem.Invalid}
 	}
 	return layer{where: name, entries: entries}, nil
 }
@@ -167,7 +169,7 @@ func (s *settler) apply(layers []layer) (passed []string, err error) {
 				continue
 			}
 			if err := p.set(s, e.Value); err != nil {
-				return nil, usage("troupe profile properties says what each takes", "client property %s (%s): %v", e.Key, l.where, err)
+				return nil, problem.Usage("troupe profile properties says what each takes", "client property %s (%s): %v", e.Key, l.where, err)
 			}
 		}
 	}
@@ -179,13 +181,13 @@ func (l layer) stranger(name string) error {
 	if slices.Contains(tuningProperties, name) {
 		return nil
 	}
-	p := usage("troupe profile properties lists what can be honoured", "client property %s (%s) is unknown", name, l.where)
-	near := nearest(name, append(propertyNames(), tuningProperties...))
+	p := problem.Usage("troupe profile properties lists what can be honoured", "client property %s (%s) is unknown", name, l.where)
+	near := display.Nearest(name, append(propertyNames(), tuningProperties...))
 	switch {
 	case near != "":
-		p.next = fmt.Sprintf("did you mean %s? 'troupe profile properties' lists what can be honoured", near)
+		p.Next = fmt.Sprintf("did you mean %s? 'troupe profile properties' lists what can be honoured", near)
 	case restricts(name):
-		p.what = fmt.Sprintf("client property %s (%s) cannot be honoured", name, l.where)
+		p.What = fmt.Sprintf("client property %s (%s) cannot be honoured", name, l.where)
 	case !l.typed:
 		return nil // files hold what others read: interceptors, registries
 	}

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // consumeFlags are the flags of consume.
@@ -99,14 +101,14 @@ func (f *consumeFlags) splitOutput() error {
 		f.output = "jsonl"
 	}
 	if f.format != "" && f.output != "" {
-		return usage("one of -f, -J and --output", "-f and %q both say how to print records", f.output)
+		return problem.Usage("one of -f, -J and --output", "-f and %q both say how to print records", f.output)
 	}
 	if f.tail < -1 {
-		return usage("--tail 10", "--tail %d is no number of records", f.tail)
+		return problem.Usage("--tail 10", "--tail %d is no number of records", f.tail)
 	}
 	if f.tail >= 0 {
 		if len(f.offsets) > 0 {
-			return usage("-o -"+strconv.FormatInt(f.tail, 10)+": for the same", "--tail and -o both say where to begin")
+			return problem.Usage("-o -"+strconv.FormatInt(f.tail, 10)+": for the same", "--tail and -o both say where to begin")
 		}
 		f.offsets = []string{"-" + strconv.FormatInt(f.tail, 10)}
 	}
@@ -124,11 +126,11 @@ func (a *app) runConsume(ctx context.Context, f *consumeFlags, topics []string) 
 	if err := f.checkExec(); err != nil {
 		return err
 	}
-	within, err := parseRange(f.offsets, time.Now())
+	within, err := admin.ParseRange(f.offsets, time.Now())
 	if err != nil {
 		return err
 	}
-	within.atEnd = f.atEnd
+	within.AtEnd = f.atEnd
 	print, err := newRecordPrinter(a.out, f)
 	if err != nil {
 		return err
@@ -142,7 +144,7 @@ func (a *app) runConsume(ctx context.Context, f *consumeFlags, topics []string) 
 		return a.consumeShare(ctx, f, topics, sink)
 	}
 	if f.ack != "accept" {
-		return usage("--share GROUP", "--ack is for the records of a share group")
+		return problem.Usage("--share GROUP", "--ack is for the records of a share group")
 	}
 	if f.group != "" {
 		return a.consumeGroup(ctx, f, topics, within, sink)
@@ -157,7 +159,7 @@ func (f *consumeFlags) filter() (func(*kgo.Record) bool, error) {
 	}
 	re, err := regexp.Compile(f.grep)
 	if err != nil {
-		return nil, usage("a Go regular expression", "bad --grep: %v", err)
+		return nil, problem.Usage("a Go regular expression", "bad --grep: %v", err)
 	}
 	return func(r *kgo.Record) bool {
 		return re.Match(r.Value) || re.Match(r.Key) || slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
@@ -200,7 +202,7 @@ func (f *consumeFlags) subscription(topics []string) ([]kgo.Opt, error) {
 	if !f.regex {
 		return []kgo.Opt{kgo.ConsumeTopics(topics...)}, nil
 	}
-	whole, err := wholeNames(topics)
+	whole, err := admin.WholeNames(topics)
 	if err != nil {
 		return nil, err
 	}
@@ -208,21 +210,21 @@ func (f *consumeFlags) subscription(topics []string) ([]kgo.Opt, error) {
 }
 
 // consumeDirect reads partitions without a group, each from and until its own offsets.
-func (a *app) consumeDirect(ctx context.Context, f *consumeFlags, topics []string, within offsetRange, out *sink) error {
+func (a *app) consumeDirect(ctx context.Context, f *consumeFlags, topics []string, within admin.OffsetRange, out *sink) error {
 	// Control records move the position past the markers at the end of a log, so that the end is seen to be reached.
 	c, err := a.connect(ctx, f.isolation(), kgo.KeepControlRecords(), kgo.FetchMaxWait(500*time.Millisecond))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	setup, cancel := c.within(ctx)
+	setup, cancel := c.WithTimeout(ctx)
 	defer cancel()
-	if topics, err = selectTopics(setup, c, topics, f.regex); err != nil {
-		return c.explain(err)
+	if topics, err = c.SelectTopics(setup, topics, f.regex); err != nil {
+		return c.Explain(err)
 	}
-	parts, err := resolve(setup, c, topics, f.partitions, within, f.committed)
+	parts, err := c.ResolveRange(setup, topics, f.partitions, within, f.committed)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	t := newTracker(parts)
 	if len(t.open) == 0 {
@@ -231,14 +233,14 @@ func (a *app) consumeDirect(ctx context.Context, f *consumeFlags, topics []strin
 	c.AddConsumePartitions(t.offsets())
 	for len(t.open) > 0 && !out.full {
 		if err := a.poll(ctx, c, f, t, out); err != nil {
-			return errors.Join(c.explain(err), out.print.end())
+			return errors.Join(c.Explain(err), out.print.end())
 		}
 	}
 	return out.print.end()
 }
 
 // poll waits for records once and prints those within the bounds.
-func (a *app) poll(ctx context.Context, c *client, f *consumeFlags, t *tracker, out *sink) error {
+func (a *app) poll(ctx context.Context, c *admin.Client, f *consumeFlags, t *tracker, out *sink) error {
 	wait, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	fetches := c.PollFetches(wait)
@@ -281,34 +283,4 @@ func fetchError(fetches kgo.Fetches) error {
 		return fmt.Errorf("topic %q partition %d: %w", e.Topic, e.Partition, e.Err)
 	}
 	return nil
-}
-
-// selectTopics checks that the topics exist, or finds those that match.
-func selectTopics(ctx context.Context, c *client, args []string, regex bool) ([]string, error) {
-	topics, err := c.admin.ListTopicsWithInternal(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var out []string
-	if !regex {
-		for _, name := range args {
-			if t, ok := topics[name]; !ok || errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-				return nil, unknownTopic(ctx, c, name)
-			}
-		}
-		return args, nil
-	}
-	match, err := matcher(args)
-	if err != nil {
-		return nil, err
-	}
-	for _, t := range topics.Sorted() {
-		if match(t.Topic) && !t.IsInternal {
-			out = append(out, t.Topic)
-		}
-	}
-	if len(out) == 0 {
-		return nil, &problem{what: "no topic matches " + strings.Join(args, " "), next: "troupe topic list", kind: kindNotFound}
-	}
-	return out, nil
 }

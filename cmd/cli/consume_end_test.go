@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // withTransactions fills topic t of the cluster: a plain record, a committed one, an aborted one, each transaction followed by its
@@ -91,7 +93,7 @@ func TestProbeFinishesPartitionsWithNothingLeft(t *testing.T) {
 		{4, 5, false, false}, // a marker
 		{5, 9, false, true},  // the log has not grown to the bound
 	} {
-		tr := newTracker([]assignment{{topic: "t", partition: 0, end: 5, from: test.next, to: test.to}})
+		tr := newTracker([]admin.PartitionRange{{Topic: "t", Partition: 0, End: 5, From: test.next, To: test.to}})
 		if err := tr.probeEnds(context.Background(), c, test.committed); err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const execHelp = "with --share, give each record to this shell `COMMAND` on standard input, with $RECORD_TOPIC, _PARTITION, _OFFSET and _DELIVERY: exit 0 accepts, 65 rejects, others release"
@@ -30,12 +34,12 @@ func (f *consumeFlags) checkExec() error {
 	case f.exec == "":
 		return nil
 	case f.share == "":
-		return usage("--share GROUP", "--exec answers for the records of a queue")
+		return problem.Usage("--share GROUP", "--exec answers for the records of a queue")
 	case f.ack != "accept":
-		return usage("one of them", "--exec and --ack both say what becomes of a record")
+		return problem.Usage("one of them", "--exec and --ack both say what becomes of a record")
 	}
 	if said, err := exec.Command("sh", "-n", "-c", f.exec).CombinedOutput(); err != nil {
-		return usage("a command line for sh", "bad --exec: %s", strings.TrimSpace(fmt.Sprint(string(said), err)))
+		return problem.Usage("a command line for sh", "bad --exec: %s", strings.TrimSpace(fmt.Sprint(string(said), err)))
 	}
 	return nil
 }
@@ -44,7 +48,7 @@ func (f *consumeFlags) checkExec() error {
 type executor struct {
 	app    *app
 	ctx    context.Context
-	client *client
+	client *admin.Client
 	flags  *consumeFlags
 }
 
@@ -63,10 +67,10 @@ func (e *executor) print(r *kgo.Record) error {
 		r.Ack(kgo.AckRelease)
 	default: // the next records would fare no better
 		r.Ack(kgo.AckRelease)
-		return errors.Join(&problem{
-			what: fmt.Sprintf("the command of --exec did not answer for offset %d of partition %d of %q, which is released", r.Offset, r.Partition, r.Topic),
-			why:  err.Error(), next: "a command that ends with a status below 126", cause: err,
-		}, e.client.flushAcks(e.ctx))
+		return errors.Join(&problem.Error{
+			What: fmt.Sprintf("the command of --exec did not answer for offset %d of partition %d of %q, which is released", r.Offset, r.Partition, r.Topic),
+			Why:  err.Error(), Next: "a command that ends with a status below 126", Cause: err,
+		}, clientFlushAcks(e.client, e.ctx))
 	}
 	return nil
 }
@@ -83,7 +87,7 @@ func (e *executor) run(r *kgo.Record) error {
 	}
 	cmd := exec.Command("sh", "-c", e.flags.exec)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = &in, e.app.out, e.app.err
-	cmd.Env = append(os.Environ(), "RECORD_TOPIC="+r.Topic, "RECORD_PARTITION="+decimal(r.Partition), "RECORD_OFFSET="+decimal(r.Offset), "RECORD_DELIVERY="+decimal(r.DeliveryCount()))
+	cmd.Env = append(os.Environ(), "RECORD_TOPIC="+r.Topic, "RECORD_PARTITION="+display.Decimal(r.Partition), "RECORD_OFFSET="+display.Decimal(r.Offset), "RECORD_DELIVERY="+display.Decimal(r.DeliveryCount()))
 	done := make(chan error, 1)
 	go func() { done <- cmd.Run() }()
 	for {
@@ -92,7 +96,7 @@ func (e *executor) run(r *kgo.Record) error {
 			return err
 		case <-time.After(min(max(time.Until(r.AcquisitionDeadline())/3, renewMin), renewMax)):
 			r.Ack(kgo.AckRenew)
-			_ = e.client.flushAcks(e.ctx) // a lock that is lost has the record come again
+			_ = clientFlushAcks(e.client, e.ctx) // a lock that is lost has the record come again
 		}
 	}
 }

@@ -10,6 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // memberPatience is how long a member without partitions waits before it takes that for all it gets: others may still have to give some up.
@@ -19,21 +22,21 @@ const memberPatience = 5 * time.Second
 type member struct {
 	app    *app
 	flags  *consumeFlags
-	within offsetRange
+	within admin.OffsetRange
 	done   bool // --exit-at-end: everything that was there is read
 
-	ends   []assignment // of all partitions of the topics when the command began; nil without --exit-at-end
-	since  time.Time    // when the assignment changed last
-	upset  bool         // what is wrong was said
+	ends   []admin.PartitionRange // of all partitions of the topics when the command began; nil without --exit-at-end
+	since  time.Time              // when the assignment changed last
+	upset  bool                   // what is wrong was said
 	mu     sync.Mutex
-	owned  map[topicPartition]bool // guarded by mu
-	change bool                    // guarded by mu: owned changed since the tracker was made
+	owned  map[admin.TopicPartition]bool // guarded by mu
+	change bool                          // guarded by mu: owned changed since the tracker was made
 	track  *tracker
 }
 
 // options let the client tell which partitions the member has.
 func (m *member) options() []kgo.Opt {
-	m.owned = map[topicPartition]bool{}
+	m.owned = map[admin.TopicPartition]bool{}
 	note := func(mine bool) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, parts map[string][]int32) {
 			m.mu.Lock()
@@ -42,9 +45,9 @@ func (m *member) options() []kgo.Opt {
 			for topic, list := range parts {
 				for _, p := range list {
 					if mine {
-						m.owned[topicPartition{topic, p}] = true
+						m.owned[admin.TopicPartition{Topic: topic, Partition: p}] = true
 					} else {
-						delete(m.owned, topicPartition{topic, p})
+						delete(m.owned, admin.TopicPartition{Topic: topic, Partition: p})
 					}
 				}
 			}
@@ -54,25 +57,25 @@ func (m *member) options() []kgo.Opt {
 }
 
 // begin notes where the partitions end now.
-func (m *member) begin(ctx context.Context, c *client, topics []string) error {
+func (m *member) begin(ctx context.Context, c *admin.Client, topics []string) error {
 	m.since = time.Now()
-	if !m.within.atEnd {
+	if !m.within.AtEnd {
 		return nil
 	}
-	ctx, cancel := c.within(ctx)
+	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
-	topics, err := selectTopics(ctx, c, topics, m.flags.regex)
+	topics, err := c.SelectTopics(ctx, topics, m.flags.regex)
 	if err != nil {
 		return err
 	}
-	m.ends, err = resolve(ctx, c, topics, nil, m.within, m.flags.committed)
+	m.ends, err = c.ResolveRange(ctx, topics, nil, m.within, m.flags.committed)
 	return err
 }
 
 // poll waits for records once, prints and commits them.
-func (m *member) poll(ctx context.Context, c *client, out *sink) error {
+func (m *member) poll(ctx context.Context, c *admin.Client, out *sink) error {
 	wait := ctx
-	if m.within.atEnd {
+	if m.within.AtEnd {
 		var cancel context.CancelFunc
 		wait, cancel = context.WithTimeout(ctx, time.Second)
 		defer cancel()
@@ -89,13 +92,13 @@ func (m *member) poll(ctx context.Context, c *client, out *sink) error {
 	if err != nil {
 		return err
 	}
-	if err := m.heals(c, c.commit(ctx, printed)); err != nil {
+	if err := m.heals(c, clientCommit(c, ctx, printed)); err != nil {
 		return err
 	}
 	if len(printed) > 0 {
 		m.upset = false
 	}
-	if m.within.atEnd {
+	if m.within.AtEnd {
 		return m.heals(c, m.look(ctx, c, printed))
 	}
 	return nil
@@ -103,13 +106,13 @@ func (m *member) poll(ctx context.Context, c *client, out *sink) error {
 
 // heals passes over, with a line, what goes away by itself: the broker restarts, the coordinator moves, the group rebalances. What was
 // printed and could not be committed is printed again.
-func (m *member) heals(c *client, err error) error {
+func (m *member) heals(c *admin.Client, err error) error {
 	if err == nil || !healing(err) {
 		return err
 	}
 	if !m.upset {
 		m.upset = true
-		m.app.say("troupe: the group is interrupted (%s); waiting for it", explain(c.explain(err)).Error())
+		m.app.say("troupe: the group is interrupted (%s); waiting for it", problem.Explain(c.Explain(err)).Error())
 	}
 	return nil
 }
@@ -133,13 +136,13 @@ func healing(err error) bool {
 }
 
 // look finds out whether the member has read all that was there of the partitions that it has now. What other members have is theirs to read.
-func (m *member) look(ctx context.Context, c *client, printed []*kgo.Record) error {
-	ctx, cancel := c.within(ctx)
+func (m *member) look(ctx context.Context, c *admin.Client, printed []*kgo.Record) error {
+	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
 	m.mu.Lock()
 	changed := m.change
 	m.change = false
-	mine := make(map[topicPartition]bool, len(m.owned))
+	mine := make(map[admin.TopicPartition]bool, len(m.owned))
 	for tp := range m.owned {
 		mine[tp] = true
 	}
@@ -166,18 +169,18 @@ func (m *member) look(ctx context.Context, c *client, printed []*kgo.Record) err
 }
 
 // start makes the tracker of the partitions the member has, from where the group is.
-func (m *member) start(ctx context.Context, c *client, mine map[topicPartition]bool) error {
-	committed, err := c.admin.FetchOffsets(ctx, m.flags.group)
+func (m *member) start(ctx context.Context, c *admin.Client, mine map[admin.TopicPartition]bool) error {
+	committed, err := c.Admin.FetchOffsets(ctx, m.flags.group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return err
 	}
-	var parts []assignment
+	var parts []admin.PartitionRange
 	for _, a := range m.ends {
-		if !mine[topicPartition{a.topic, a.partition}] {
+		if !mine[admin.TopicPartition{Topic: a.Topic, Partition: a.Partition}] {
 			continue
 		}
-		if o, ok := committed.Lookup(a.topic, a.partition); ok && o.At >= a.start {
-			a.from = o.At // -o only says where a group begins that has committed nothing, or an offset that is gone
+		if o, ok := committed.Lookup(a.Topic, a.Partition); ok && o.At >= a.Start {
+			a.From = o.At // -o only says where a group begins that has committed nothing, or an offset that is gone
 		}
 		parts = append(parts, a)
 	}

@@ -1,8 +1,6 @@
 package cli
 
-import (
-	"testing"
-)
+import "testing"
 
 func TestAGroupWhoseRecordsAreGoneIsAtTheEnd(t *testing.T) {
 	addr := troupeAt(t, 25768)

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // ackWords are the values of --ack.
@@ -20,13 +23,13 @@ const strictWait = 50 * time.Millisecond
 func (f *consumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
 	switch _, ok := ackWords[f.ack]; {
 	case !ok:
-		return nil, usage("--ack accept|release|reject", "nothing can be said of a record by %q", f.ack)
+		return nil, problem.Usage("--ack accept|release|reject", "nothing can be said of a record by %q", f.ack)
 	case f.group != "":
-		return nil, usage("one of them", "--share and -g both name a group")
+		return nil, problem.Usage("one of them", "--share and -g both name a group")
 	case f.grep != "":
-		return nil, usage("consume without --share, which reads and takes nothing", "a queue cannot be searched: what --grep leaves out would be given up after a few deliveries")
+		return nil, problem.Usage("consume without --share, which reads and takes nothing", "a queue cannot be searched: what --grep leaves out would be given up after a few deliveries")
 	case len(f.offsets) > 0 || len(f.partitions) > 0 || f.committed || f.control:
-		return nil, usage("troupe share offsets "+f.share+" --to WHERE; troupe group alter "+f.share+" --set share.isolation.level=read_committed",
+		return nil, problem.Usage("troupe share offsets "+f.share+" --to WHERE; troupe group alter "+f.share+" --set share.isolation.level=read_committed",
 			"a share group decides itself what its members are given")
 	}
 	opts, err := f.subscription(topics)
@@ -63,7 +66,7 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 	}
 	defer c.Close()
 	if err := f.checkQueue(ctx, c, topics); err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if f.exec != "" {
 		out.print = &executor{a, ctx, c, f}
@@ -71,7 +74,7 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 	for last := time.Now(); !out.full && ctx.Err() == nil && (!f.atEnd || time.Since(last) < memberPatience); {
 		records, err := taker.next(ctx, c.Client)
 		if err != nil && ctx.Err() == nil && !healing(err) {
-			return errors.Join(c.explain(err), out.print.end())
+			return errors.Join(c.Explain(err), out.print.end())
 		}
 		var printed []*kgo.Record
 		for _, r := range records {
@@ -93,8 +96,8 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 		for _, r := range printed {
 			r.Ack(ackWords[f.ack])
 		}
-		if err := c.flushAcks(ctx); err != nil {
-			return c.explain(err)
+		if err := clientFlushAcks(c, ctx); err != nil {
+			return c.Explain(err)
 		}
 		if err := refused.Swap(nil); err != nil {
 			a.say("the broker has not taken what was said of some records, which may come again: %v", *err)
@@ -104,27 +107,27 @@ func (a *app) consumeShare(ctx context.Context, f *consumeFlags, topics []string
 }
 
 // checkQueue finds what the client library would wait for without a word: a broker that has no share groups, a group of another kind, a topic that is not there.
-func (f *consumeFlags) checkQueue(ctx context.Context, c *client, topics []string) error {
-	ctx, cancel := c.within(ctx)
+func (f *consumeFlags) checkQueue(ctx context.Context, c *admin.Client, topics []string) error {
+	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
-	at, err := shareOffsetsOf(ctx, c, f.share)
+	at, err := c.ShareOffsets(ctx, f.share)
 	if err == nil && len(at) == 0 {
-		groups, _ := listGroups(ctx, c, nil, nil) // a member needs no right to that
+		groups, _ := c.ListGroups(ctx, nil, nil) // a member needs no right to that
 		for _, g := range groups {
 			if g.Group == f.share && g.Type != "share" {
-				return &problem{what: fmt.Sprintf("%q is a %s group, and cannot be a share group too", g.Group, g.Type), next: "another name for --share"}
+				return &problem.Error{What: fmt.Sprintf("%q is a %s group, and cannot be a share group too", g.Group, g.Type), Next: "another name for --share"}
 			}
 		}
 	}
 	if err == nil && f.atEnd { // else it may yet be made
-		_, err = selectTopics(ctx, c, topics, f.regex)
+		_, err = c.SelectTopics(ctx, topics, f.regex)
 	}
 	return err
 }
 
-// flushAcks waits until the broker has heard what was said of records. An interrupt does not stop it: they are out, and would come again.
-func (c *client) flushAcks(ctx context.Context) error {
-	ctx, cancel := c.within(context.WithoutCancel(ctx))
+// clientFlushAcks waits until the broker has heard what was said of records. An interrupt does not stop it: they are out, and would come again.
+func clientFlushAcks(c *admin.Client, ctx context.Context) error {
+	ctx, cancel := c.WithTimeout(context.WithoutCancel(ctx))
 	defer cancel()
 	return c.FlushAcks(ctx)
 }

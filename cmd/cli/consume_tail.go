@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const (
@@ -34,7 +36,7 @@ func addTailFlag(cmd *cobra.Command, count *int64) *tailFlag {
 		var unknown *pflag.NotExistError
 		if errors.As(err, &unknown) && len(t.bare) > 0 {
 			if _, bad := strconv.Atoi(unknown.GetSpecifiedShortnames()); bad == nil {
-				return usage("--tail 10", "--tail does not take a negative number of records")
+				return problem.Usage("--tail 10", "--tail does not take a negative number of records")
 			}
 		}
 		return flagProblem(cmd, err)

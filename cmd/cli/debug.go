@@ -12,6 +12,9 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 func (a *app) debug() *cobra.Command {
@@ -96,7 +99,7 @@ func (a *app) logDump() *cobra.Command {
 			out = append(out, d)
 		}
 		if bad > 0 {
-			return out, &problem{what: fmt.Sprintf("%d of %s with problems", bad, count(len(out), "file")), kind: kindUnhealthy}
+			return out, &problem.Error{What: fmt.Sprintf("%d of %s with problems", bad, display.Count(len(out), "file")), Kind: problem.Unhealthy}
 		}
 		return out, nil
 	})
@@ -110,7 +113,7 @@ func filesUnder(name string) ([]string, error) {
 	}
 	if !info.IsDir() {
 		if kindOf(name) == "" {
-			return nil, usage("a .log, .index, .timeindex, .txnindex or .snapshot file, a checkpoint, or a directory of them", "%s is no file of a log", name)
+			return nil, problem.Usage("a .log, .index, .timeindex, .txnindex or .snapshot file, a checkpoint, or a directory of them", "%s is no file of a log", name)
 		}
 		return []string{name}, nil
 	}
@@ -125,7 +128,7 @@ func filesUnder(name string) ([]string, error) {
 		return err
 	})
 	if err == nil && len(out) == 0 {
-		err = &problem{what: "nothing to show: no files of a log under " + name, kind: kindNotFound}
+		err = &problem.Error{What: "nothing to show: no files of a log under " + name, Kind: problem.NotFound}
 	}
 	slices.Sort(out)
 	return out, err

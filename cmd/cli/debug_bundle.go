@@ -13,6 +13,9 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // bundle is what 'debug bundle' wrote.
@@ -70,7 +73,7 @@ func (a *app) debugBundle() *cobra.Command {
 		}
 		file, err := os.OpenFile(out.File, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
-			return bundle{}, &problem{what: "cannot write the bundle", why: err.Error(), next: "another FILE", cause: err}
+			return bundle{}, &problem.Error{What: "cannot write the bundle", Why: err.Error(), Next: "another FILE", Cause: err}
 		}
 		err = out.fill(ctx, file, func(path string) string { return "http://" + *address + path }, web, a.now(), *seconds)
 		return out, errors.Join(err, file.Close())
@@ -83,7 +86,7 @@ func reachable(ctx context.Context, web *http.Client, address string) error {
 	if err == nil {
 		return nil
 	}
-	return &problem{what: "no broker tells of itself at " + address, why: innermost(err), next: "--http HOST:PORT, as http.listener has it, on the broker's machine", cause: err}
+	return &problem.Error{What: "no broker tells of itself at " + address, Why: problem.Innermost(err), Next: "--http HOST:PORT, as http.listener has it, on the broker's machine", Cause: err}
 }
 
 // fill writes the archive. What the broker does not tell is an error of its part.
@@ -106,7 +109,7 @@ func (b *bundle) fill(ctx context.Context, to io.Writer, url func(path string) s
 		var into io.Writer
 		if into, err = archive.CreateHeader(&zip.FileHeader{Name: p.name, Method: zip.Deflate, Modified: now}); err == nil {
 			bytes, why := fetchTo(ctx, into, web, url(path))
-			b.Parts = append(b.Parts, bundlePart{p.name, bytes, text(why)})
+			b.Parts = append(b.Parts, bundlePart{p.name, bytes, display.ErrorText(why)})
 		}
 	}
 	return errors.Join(err, archive.Close())

@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/raft"
 	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // dirRow is the directory of one partition.
@@ -42,7 +43,7 @@ type dirRows []dirRow
 func (rows dirRows) table() [][]string {
 	out := [][]string{{"TOPIC", "PARTITION", "STATE", "SIZE", "SEGMENTS", "LOG START", "LOG END", "DIRECTORY"}}
 	for _, r := range rows {
-		out = append(out, []string{orDash(r.Topic), decimal(r.Partition), r.State, humanize.IBytes(uint64(r.Bytes)), decimal(int64(r.Segments)), decimal(r.Start), decimal(r.End), r.Path})
+		out = append(out, []string{display.OrDash(r.Topic), display.Decimal(r.Partition), r.State, humanize.IBytes(uint64(r.Bytes)), display.Decimal(int64(r.Segments)), display.Decimal(r.Start), display.Decimal(r.End), r.Path})
 	}
 	return out
 }

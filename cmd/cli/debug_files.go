@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // indexDump is an entry of an .index (offset and position) or a .timeindex (timestamp and offset).
@@ -61,28 +62,28 @@ func (d *dumped) rows() (out [][]string) {
 	for _, b := range d.Batches {
 		out = append(out, b.row())
 		for _, r := range b.Content {
-			raw, _ := marshal(r)
+			raw, _ := display.JSON(r)
 			out = append(out, []string{"    " + string(raw)})
 		}
 	}
 	for _, e := range d.Entries {
 		if e.Position != nil {
-			out = append(out, []string{"  offset " + decimal(e.Offset), "position " + decimal(*e.Position)})
+			out = append(out, []string{"  offset " + display.Decimal(e.Offset), "position " + display.Decimal(*e.Position)})
 		} else {
-			out = append(out, []string{"  " + stamp(*e.Timestamp), "offset " + decimal(e.Offset)})
+			out = append(out, []string{"  " + stamp(*e.Timestamp), "offset " + display.Decimal(e.Offset)})
 		}
 	}
 	for _, t := range d.Aborted {
-		out = append(out, []string{"  producer " + decimal(t.ProducerID), fmt.Sprintf("offsets %d-%d", t.FirstOffset, t.LastOffset), "stable " + decimal(t.Stable)})
+		out = append(out, []string{"  producer " + display.Decimal(t.ProducerID), fmt.Sprintf("offsets %d-%d", t.FirstOffset, t.LastOffset), "stable " + display.Decimal(t.Stable)})
 	}
 	for _, p := range d.Producers {
 		out = append(out, []string{
-			fmt.Sprintf("  producer %d/%d", p.ProducerID, p.Epoch), "last sequence " + decimal(p.LastSequence), "last offset " + decimal(p.LastOffset),
-			stamp(p.Timestamp), "transaction from " + decimal(p.TxnFirstOffset),
+			fmt.Sprintf("  producer %d/%d", p.ProducerID, p.Epoch), "last sequence " + display.Decimal(p.LastSequence), "last offset " + display.Decimal(p.LastOffset),
+			stamp(p.Timestamp), "transaction from " + display.Decimal(p.TxnFirstOffset),
 		})
 	}
 	for _, p := range d.Positions {
-		out = append(out, []string{"  " + p.Partition, "durable below " + decimal(p.Offset), fmt.Sprintf("segment %d", p.Segment), fmt.Sprintf("byte %d", p.Bytes)})
+		out = append(out, []string{"  " + p.Partition, "durable below " + display.Decimal(p.Offset), fmt.Sprintf("segment %d", p.Segment), fmt.Sprintf("byte %d", p.Bytes)})
 	}
 	for _, m := range d.Metadata {
 		for _, r := range m.Records {
@@ -180,7 +181,7 @@ func (d *dumped) readAborted() error {
 	if len(raw) > 0 {
 		d.problem("%d bytes at the end are no entry", len(raw))
 	}
-	d.Summary = count(len(d.Aborted), "aborted transaction")
+	d.Summary = display.Count(len(d.Aborted), "aborted transaction")
 	return nil
 }
 
@@ -213,7 +214,7 @@ func (d *dumped) readSnapshot() error {
 	if len(d.Producers) != n || len(raw) > 0 && !ours {
 		d.problem("%d producers and %d bytes left, the file says %d producers", len(d.Producers), len(raw), n)
 	}
-	d.Summary = fmt.Sprintf("version %d, %s as of offset %d", version, count(n, "producer"), baseOf(d.File))
+	d.Summary = fmt.Sprintf("version %d, %s as of offset %d", version, display.Count(n, "producer"), baseOf(d.File))
 	return nil
 }
 
@@ -230,7 +231,7 @@ func (d *dumped) readPositions() error {
 	for _, p := range positions {
 		d.Positions = append(d.Positions, positionDump{p.Partition.String(), p.Position.Offset, p.Position.Segment, p.Position.Bytes})
 	}
-	d.Summary = count(len(d.Positions), "partition")
+	d.Summary = display.Count(len(d.Positions), "partition")
 	return nil
 }
 
@@ -241,6 +242,6 @@ func (d *dumped) readText() error {
 		return err
 	}
 	d.Lines = strings.FieldsFunc(string(raw), func(r rune) bool { return r == '\n' })
-	d.Summary = count(len(d.Lines), "line")
+	d.Summary = display.Count(len(d.Lines), "line")
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/raft"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // metadataDump is one entry of the metadata log: the records of one atomic change.
@@ -66,7 +67,7 @@ func (d *dumped) readState() error {
 		d.problem("%v", err)
 	}
 	d.Metadata = []metadataDump{{int64(s.Index), s.Term, metadataRecords(records)}}
-	d.Summary = fmt.Sprintf("%s, all up to offset %d", count(len(records), "record"), s.Index)
+	d.Summary = fmt.Sprintf("%s, all up to offset %d", display.Count(len(records), "record"), s.Index)
 	return nil
 }
 
@@ -74,7 +75,7 @@ func metadataRecords(records []image.Record) []metadataRecordDoc {
 	out := make([]metadataRecordDoc, 0, len(records))
 	for _, r := range records {
 		v := reflect.Indirect(reflect.ValueOf(r))
-		fields, _ := marshal(plainValue(v))
+		fields, _ := display.JSON(plainValue(v))
 		out = append(out, metadataRecordDoc{v.Type().Name(), fields})
 	}
 	return out

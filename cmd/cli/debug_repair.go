@@ -12,6 +12,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 type repairedLog struct {
@@ -40,7 +42,7 @@ type repairedLogs []repairedLog
 
 func (all repairedLogs) table() (out [][]string) {
 	for _, r := range all {
-		line := fmt.Sprintf("%s %s; lost offsets: %s", r.Dir, wouldBe("repaired", r.DryRun), r.lost())
+		line := fmt.Sprintf("%s %s; lost offsets: %s", r.Dir, display.WouldBe("repaired", r.DryRun), r.lost())
 		out = append(out, []string{line})
 	}
 	return out
@@ -71,7 +73,7 @@ func (a *app) repairLog(dir string, yes, dry bool) (repairedLogs, error) {
 	}
 	tp, ok := storage.ParseDirName(filepath.Base(dir))
 	if !ok {
-		return nil, usage("a directory named <topic id>-<partition>", "%s is not the directory of a partition", dir)
+		return nil, problem.Usage("a directory named <topic id>-<partition>", "%s is not the directory of a partition", dir)
 	}
 	fsys, err := osenv.New().LookFS(filepath.Dir(dir))
 	if err != nil {
@@ -80,7 +82,7 @@ func (a *app) repairLog(dir string, yes, dry bool) (repairedLogs, error) {
 	defer func() { _ = fsys.Close() }()
 	lock, err := fsys.Lock(".lock")
 	if errors.Is(err, env.ErrLocked) {
-		return nil, &problem{what: "a broker is using " + filepath.Dir(dir), next: "stop it first", kind: kindFailed}
+		return nil, &problem.Error{What: "a broker is using " + filepath.Dir(dir), Next: "stop it first", Kind: problem.Failed}
 	} else if err != nil {
 		return nil, err
 	}

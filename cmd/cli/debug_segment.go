@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // batchDump is one batch of a segment.
@@ -61,7 +62,7 @@ func (b batchDump) row() []string {
 		marks = append(marks, "append-time")
 	}
 	return []string{
-		"  " + decimal(b.Position), fmt.Sprintf("%d-%d", b.BaseOffset, b.LastOffset), decimal(b.Records), decimal(b.Size), decimal(b.LeaderEpoch), b.Codec,
+		"  " + display.Decimal(b.Position), fmt.Sprintf("%d-%d", b.BaseOffset, b.LastOffset), display.Decimal(b.Records), display.Decimal(b.Size), display.Decimal(b.LeaderEpoch), b.Codec,
 		stamp(b.Timestamp), b.CRC, strings.Join(marks, ", "),
 	}
 }
@@ -166,7 +167,7 @@ func (d *dumped) readLog(o dumpOptions) error {
 		}
 		d.Batches = append(d.Batches, shown)
 	}
-	d.Summary = fmt.Sprintf("%s in %d batches", count(int(records), "record"), check.batches)
+	d.Summary = fmt.Sprintf("%s in %d batches", display.Count(int(records), "record"), check.batches)
 	if check.batches > 0 {
 		d.Summary += fmt.Sprintf(", offsets %d to %d", check.first, check.next-1)
 	}

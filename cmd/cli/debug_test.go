@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // aLog writes a segment of three batches with their index into a directory: offsets 0-1 (zstd, a producer), 2 (a commit marker), 3.
@@ -98,7 +99,7 @@ func TestDumpShowsEveryFile(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	content, _ := marshal(log.Batches[0].Content)
+	content, _ := display.JSON(log.Batches[0].Content)
 	if string(content) != `[{"offset":0,"timestamp":1700000000000,"key":"k","value":"v","headers":[{"key":"h","value":"x"}]},{"offset":1,"timestamp":1700000000001,"key":null,"value_base64":"/w=="}]` {
 		t.Errorf("%s", content)
 	}

@@ -15,6 +15,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // devFlags are the flags of dev.
@@ -38,7 +41,7 @@ func (a *app) dev() *cobra.Command {
 		Example: "  troupe dev\n  troupe dev --nodes 3\n  troupe dev --topics orders:6,payments --data /tmp/try\n  troupe dev --set connect.enable=true",
 	}
 	f := cmd.Flags()
-	f.StringVar(&d.data, "data", defaultDataDir, "keep data in this `DIR`")
+	f.StringVar(&d.data, "data", diagnose.DefaultDataDir, "keep data in this `DIR`")
 	f.IntVar(&d.port, "port", 9092, "port of the Kafka listener")
 	f.IntVar(&d.httpPort, "http-port", 9644, "port of health and metrics")
 	f.IntVar(&d.nodes, "nodes", 1, "run a cluster of this many nodes")
@@ -70,9 +73,9 @@ func (a *app) runDev(ctx context.Context, d *devFlags) error {
 		a.banner(d, brokers[0].worker, time.Since(began))
 		return nil
 	})
-	var p *problem
+	var p *problem.Error
 	if errors.As(err, &p) {
-		p.next = strings.NewReplacer("--set listeners=...", "--port N", "--set peer.listeners=...", "--port N", "--set http.listener=...", "--http-port N", "--set log.dirs=DIR", "--data DIR").Replace(p.next)
+		p.Next = strings.NewReplacer("--set listeners=...", "--port N", "--set peer.listeners=...", "--port N", "--set http.listener=...", "--http-port N", "--set log.dirs=DIR", "--data DIR").Replace(p.Next)
 	}
 	return err
 }
@@ -85,12 +88,12 @@ func parseTopics(list []string) (out []protocol.NewTopic, err error) {
 		if counted {
 			n, err := strconv.ParseInt(number, 10, 32)
 			if err != nil || n < 1 {
-				return nil, usage("--topics orders:6,payments", "%q is not NAME:PARTITIONS", item)
+				return nil, problem.Usage("--topics orders:6,payments", "%q is not NAME:PARTITIONS", item)
 			}
 			t.Partitions = int32(n)
 		}
 		if name == "" {
-			return nil, usage("--topics orders:6,payments", "%q is not NAME:PARTITIONS", item)
+			return nil, problem.Usage("--topics orders:6,payments", "%q is not NAME:PARTITIONS", item)
 		}
 		out = append(out, t)
 	}
@@ -107,7 +110,7 @@ func createTopics(ctx context.Context, n *node.Node, topics []protocol.NewTopic)
 	}
 	for _, r := range results {
 		if r.Failed() && r.Code != protocol.TopicAlreadyExists {
-			return &problem{what: fmt.Sprintf("cannot create topic %q: %s", r.Name, r.Code.Name()), why: r.Reason}
+			return &problem.Error{What: fmt.Sprintf("cannot create topic %q: %s", r.Name, r.Code.Name()), Why: r.Reason}
 		}
 	}
 	return nil
@@ -124,7 +127,7 @@ func (a *app) banner(d *devFlags, worker *inside, took time.Duration) {
 	}
 	var kafka []string
 	self := filepath.Base(os.Args[0])
-	a.say("troupe %s, %s, data in %s, ready in %d ms", version, count(d.nodes, "node"), dir, took.Milliseconds())
+	a.say("troupe %s, %s, data in %s, ready in %d ms", version, display.Count(d.nodes, "node"), dir, took.Milliseconds())
 	for i := range d.nodes {
 		kafka = append(kafka, net.JoinHostPort("localhost", strconv.Itoa(d.port+i)))
 		web := "http://" + net.JoinHostPort("localhost", strconv.Itoa(d.httpPort+i))

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 // devBrokers are the nodes of dev, with the directories and ports that they have in every run.
 func (a *app) devBrokers(d *devFlags) (out []*broker, err error) {
 	if d.nodes < 1 || d.nodes > devNodesMax {
-		return nil, usage("--nodes 3", "--nodes takes 1 to %d", devNodesMax)
+		return nil, problem.Usage("--nodes 3", "--nodes takes 1 to %d", devNodesMax)
 	}
 	if err := d.checkData(); err != nil {
 		return nil, err
@@ -84,11 +85,11 @@ func (d *devFlags) checkData() error {
 		return err == nil
 	}
 	if d.nodes > 1 && has(d.data) {
-		return &problem{what: d.data + " has the data of a single node", why: "it cannot become one of several", next: "--data DIR for the cluster, or leave out --nodes", kind: kindUsage}
+		return &problem.Error{What: d.data + " has the data of a single node", Why: "it cannot become one of several", Next: "--data DIR for the cluster, or leave out --nodes", Kind: problem.Invalid}
 	}
 	for node := devNodesMax; node > max(1, d.nodes); node-- {
 		if has(d.dirOf(node)) {
-			return &problem{what: fmt.Sprintf("%s has the data of %d nodes", d.data, node), why: "fewer would miss what the others have", next: fmt.Sprintf("--nodes %d, or another --data DIR", node), kind: kindUsage}
+			return &problem.Error{What: fmt.Sprintf("%s has the data of %d nodes", d.data, node), Why: "fewer would miss what the others have", Next: fmt.Sprintf("--nodes %d, or another --data DIR", node), Kind: problem.Invalid}
 		}
 	}
 	return nil

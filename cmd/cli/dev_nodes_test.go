@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // A cluster of dev comes up with one banner, serves through any of its nodes, and comes up again with its data.
@@ -68,14 +71,14 @@ func TestHealthLooksForTheNodesThemselves(t *testing.T) {
 	var stops []func() int
 	const peers = "localhost:22291,localhost:22292,localhost:22293"
 	for i := range 3 {
-		s, stop := startServer(t, "start", "--set", "node.id="+decimal(i+1), "--set", "listeners=PLAINTEXT://localhost:"+decimal(22295+i), "--set", "peer.listeners=localhost:"+decimal(22291+i),
+		s, stop := startServer(t, "start", "--set", "node.id="+display.Decimal(i+1), "--set", "listeners=PLAINTEXT://localhost:"+display.Decimal(22295+i), "--set", "peer.listeners=localhost:"+display.Decimal(22291+i),
 			"--set", "http.listener=", "--set", "log.dirs="+t.TempDir(), "--join", peers, "--bootstrap-expect", "3")
 		nodes, stops = append(nodes, s), append(stops, stop)
 	}
 	for _, s := range nodes {
 		s.waitFor(t, "ready")
 	}
-	var found findings
+	var found diagnose.Findings
 	if errs, code := runJSON(t, "localhost:22295", "cluster health --wait 30s", &found); code != 0 {
 		t.Fatalf("exit %d: %s%+v", code, errs, found)
 	}

@@ -2,38 +2,16 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"net"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-// finding is one thing the doctor looked at.
-type finding struct {
-	Where  string  `json:"where" doc:"an address, or this machine"`
-	Check  string  `json:"check"`
-	Status string  `json:"status" doc:"ok, warn or fail"`
-	Detail string  `json:"detail"`
-	Millis float64 `json:"ms,omitempty" doc:"how long it took"`
-	Next   string  `json:"next,omitempty" doc:"what to do about it"`
-}
-
-type findings []finding
-
-const (
-	statusOK   = "ok"
-	statusWarn = "warn"
-	statusFail = "fail"
-)
-
-func (all findings) table() (out [][]string) {
+func findingsTable(all diagnose.Findings) (out [][]string) {
 	for i, f := range all {
 		if i == 0 || all[i-1].Where != f.Where {
 			if i > 0 {
@@ -53,15 +31,6 @@ func (all findings) table() (out [][]string) {
 	return out
 }
 
-func (all findings) count(status string) (n int) {
-	for _, f := range all {
-		if f.Status == status {
-			n++
-		}
-	}
-	return n
-}
-
 func (a *app) doctor() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Say what a client would see, and what is wrong with it", Args: argCount(0, 0, "no arguments"),
@@ -70,20 +39,20 @@ func (a *app) doctor() *cobra.Command {
 			"The exit code is 4 if something failed.",
 	}
 	data := cmd.Flags().String("data", "", "look at the disk under this data `DIR` (default ./troupe-data, if there is one)")
-	return prints(a, cmd, func(ctx context.Context, _ []string) (findings, error) {
-		found := examineMachine(*data)
+	return printsTable(a, cmd, findingsTable, func(ctx context.Context, _ []string) (diagnose.Findings, error) {
+		found := diagnose.Machine(*data)
 		more, err := a.examineBrokers(ctx)
 		if found = append(found, more...); err != nil {
 			return found, err
 		}
-		if n := found.count(statusFail); n > 0 {
-			return found, &problem{what: count(n, "check") + " failed", kind: kindUnhealthy}
+		if n := found.Count(diagnose.StatusFail); n > 0 {
+			return found, &problem.Error{What: display.Count(n, "check") + " failed", Kind: problem.Unhealthy}
 		}
 		return found, nil
 	})
 }
 
-func (a *app) examineBrokers(ctx context.Context) (findings, error) {
+func (a *app) examineBrokers(ctx context.Context) (diagnose.Findings, error) {
 	cfg, err := a.addressConfig()
 	if err == nil {
 		cfg.SASL, err = a.mechanism()
@@ -91,219 +60,5 @@ func (a *app) examineBrokers(ctx context.Context) (findings, error) {
 	if err != nil {
 		return nil, err
 	}
-	return examineConnection(ctx, cfg)
-}
-
-// examineConnection checks DNS, TCP, TLS, SASL and metadata of every bootstrap and advertised address.
-func examineConnection(ctx context.Context, cfg clientConfig) (findings, error) {
-	cfg, err := cfg.WithDefaults()
-	if err != nil {
-		return nil, err
-	}
-	d := &doctor{config: cfg}
-	d.checkCluster(ctx)
-	return d.findings, nil
-}
-
-// doctor collects findings.
-type doctor struct {
-	config   clientConfig
-	findings findings
-	fenced   map[int32]string // addresses of the nodes that the cluster does not hear of
-}
-
-func (d *doctor) note(where, check, status, detail, next string, took time.Duration) {
-	d.findings = append(d.findings, finding{where, check, status, detail, float64(took.Microseconds()) / 1000, next})
-}
-
-// fail notes what went wrong as explain says it.
-func (d *doctor) fail(where, check string, err error) {
-	p := explain(&addressError{where, err})
-	detail := p.why
-	if detail == "" || errors.As(err, new(*problem)) { // which says more than that something cannot be reached: whose login, for one
-		detail = p.Error()
-	}
-	d.note(where, check, statusFail, detail, p.next, 0)
-}
-
-// checkCluster walks from the bootstrap addresses to every advertised one.
-func (d *doctor) checkCluster(ctx context.Context) {
-	var first *kmsg.MetadataResponse
-	var via string
-	seen := map[string]bool{}
-	for _, addr := range d.config.Brokers {
-		seen[addr] = true
-		meta := d.checkBroker(ctx, addr)
-		if first == nil && meta != nil {
-			first, via = meta, addr
-		}
-	}
-	if first == nil {
-		return
-	}
-	d.describe(via, first)
-	for _, b := range first.Brokers {
-		addr := net.JoinHostPort(b.Host, decimal(b.Port))
-		d.checkAdvertised(via, addr, b.NodeID)
-		if seen[addr] {
-			continue
-		}
-		seen[addr] = true
-		if meta := d.checkBroker(ctx, addr); meta != nil && clusterID(meta) != clusterID(first) {
-			d.note(addr, "cluster", statusFail, "this is cluster "+clusterID(meta)+", not "+clusterID(first), "two brokers advertise the same address, or a port is mapped to the wrong one", 0)
-		}
-	}
-}
-
-// checkAdvertised warns of addresses that work here and will not elsewhere.
-func (d *doctor) checkAdvertised(via, addr string, node int32) {
-	viaHost, _, _ := net.SplitHostPort(via)
-	host, _, _ := net.SplitHostPort(addr)
-	label := fmt.Sprintf("node %d", node)
-	if isLoopback(host) && !isLoopback(viaHost) {
-		d.note(via, label, statusFail, "advertises "+addr+", which is every client's own machine", "set advertised.listeners on the broker to an address clients can reach", 0)
-		return
-	}
-	d.note(via, label, statusOK, "advertises "+addr, "", 0)
-}
-
-func isLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
-}
-
-func clusterID(meta *kmsg.MetadataResponse) string {
-	if meta.ClusterID == nil {
-		return "(none)"
-	}
-	return *meta.ClusterID
-}
-
-// checkBroker goes through the layers of one address and returns its metadata, or nil if a layer failed.
-func (d *doctor) checkBroker(ctx context.Context, addr string) *kmsg.MetadataResponse {
-	ctx, cancel := context.WithTimeout(ctx, d.config.Timeout)
-	defer cancel()
-	if !d.checkName(ctx, addr) {
-		return nil
-	}
-	conn, ok := d.checkConnection(ctx, addr)
-	if !ok {
-		return nil
-	}
-	defer conn.Close()
-	l := newLink(conn)
-	if !d.checkHandshake(ctx, addr, l) {
-		return nil
-	}
-	if d.config.SASL != nil {
-		if err := loginFailure(l.authenticate(ctx, d.config.SASL, addr), addr, d.config.SASL, d.config.User); err != nil {
-			d.fail(addr, "SASL", err)
-			return nil
-		}
-		d.note(addr, "SASL", statusOK, d.config.SASL.Name()+" as "+d.config.User, "", 0)
-	}
-	began := time.Now()
-	meta, err := l.metadata(ctx)
-	if err != nil {
-		d.fail(addr, "metadata", loginWanted(addr, err))
-		return nil
-	}
-	d.note(addr, "metadata", statusOK, fmt.Sprintf("%s, %s", count(len(meta.Brokers), "broker"), count(len(meta.Topics), "topic")), "", time.Since(began))
-	d.findFenced(ctx, l)
-	return meta
-}
-
-// findFenced notes which nodes are registered and not there. Metadata leaves them out, and brokers before Apache Kafka 4.0 do not tell.
-func (d *doctor) findFenced(ctx context.Context, l *link) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers = true
-	if resp, err := l.request(ctx, req); err == nil && d.fenced == nil {
-		d.fenced = map[int32]string{}
-		for _, b := range resp.(*kmsg.DescribeClusterResponse).Brokers {
-			if b.IsFenced {
-				d.fenced[b.NodeID] = net.JoinHostPort(b.Host, decimal(b.Port))
-			}
-		}
-	}
-}
-
-func (d *doctor) checkName(ctx context.Context, addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		d.fail(addr, "name", err)
-		return false
-	}
-	if net.ParseIP(host) != nil {
-		return true
-	}
-	began := time.Now()
-	ips, err := net.DefaultResolver.LookupHost(ctx, host)
-	if err != nil {
-		d.fail(addr, "name", err)
-		return false
-	}
-	d.note(addr, "name", statusOK, strings.Join(ips, ", "), "", time.Since(began))
-	return true
-}
-
-func (d *doctor) checkConnection(ctx context.Context, addr string) (net.Conn, bool) {
-	check := "TCP"
-	if d.config.TLS != nil {
-		check = "TCP and TLS"
-	}
-	began := time.Now()
-	conn, err := d.config.Dialer(min(dialTimeout, d.config.Timeout))(ctx, "tcp", addr)
-	if err == nil {
-		d.note(addr, check, statusOK, "connected to "+conn.RemoteAddr().String(), "", time.Since(began))
-		return conn, true
-	}
-	d.fail(addr, check, err)
-	return nil, false
-}
-
-func (d *doctor) checkHandshake(ctx context.Context, addr string, l *link) bool {
-	began := time.Now()
-	got, err := l.handshake(ctx, d.config.Version)
-	if err != nil {
-		d.fail(addr, "Kafka", mute(addr, err))
-		return false
-	}
-	d.note(addr, "Kafka", statusOK, fmt.Sprintf("%s, %s", count(len(got.ApiKeys), "API"), l.speaks(got)), "", time.Since(began))
-	return true
-}
-
-// speaks is the version of Kafka whose APIs these are or, of a broker that serves a part of them, the versions that matter most.
-func (l *link) speaks(got *kmsg.ApiVersionsResponse) string {
-	if guess := kversion.FromApiVersionsResponse(got).VersionGuess(); strings.HasPrefix(guess, "v") || strings.HasPrefix(guess, "at least") {
-		return "those of Kafka " + strings.TrimPrefix(guess, "v")
-	}
-	return fmt.Sprintf("Produce up to version %d, Fetch up to %d", l.versions[int16(kmsg.Produce)], l.versions[int16(kmsg.Fetch)])
-}
-
-// describe says what the metadata tells of the cluster's health.
-func (d *doctor) describe(via string, meta *kmsg.MetadataResponse) {
-	d.note(via, "cluster", statusOK, fmt.Sprintf("id %s, controller is node %d", clusterID(meta), meta.ControllerID), "", 0)
-	partitions, leaderless, lagging := 0, 0, 0
-	for _, t := range meta.Topics {
-		for _, p := range t.Partitions {
-			partitions++
-			if p.Leader < 0 {
-				leaderless++
-			}
-			if len(p.ISR) < len(p.Replicas) {
-				lagging++
-			}
-		}
-	}
-	status, detail, next := statusOK, fmt.Sprintf("%d, all led and in sync", partitions), ""
-	if lagging > 0 {
-		status, detail, next = statusWarn, fmt.Sprintf("%d, %d under-replicated", partitions, lagging), "a broker is down or behind: troupe topic list"
-	}
-	if leaderless > 0 {
-		status, detail, next = statusFail, fmt.Sprintf("%d, %d without a leader", partitions, leaderless), "their brokers are down or their logs offline: troupe topic list"
-	}
-	d.note(via, "partitions", status, detail, next, 0)
-	for _, id := range slices.Sorted(maps.Keys(d.fenced)) {
-		d.findings = append(d.findings, fencedNode(via, id, d.fenced[id]))
-	}
+	return diagnose.Connection(ctx, cfg)
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 )
 
 // examine runs the doctor's network checks and returns "status check: detail" lines.
@@ -120,7 +122,7 @@ func TestDoctorAuthenticates(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !slices.ContainsFunc(found, func(f finding) bool { return strings.HasPrefix(f.Status+" "+f.Check+": "+f.Detail, c.want) }) {
+		if !slices.ContainsFunc(found, func(f diagnose.Finding) bool { return strings.HasPrefix(f.Status+" "+f.Check+": "+f.Detail, c.want) }) {
 			t.Errorf("password %q: want %q, got %+v", c.password, c.want, found)
 		}
 	}

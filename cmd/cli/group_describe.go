@@ -2,34 +2,26 @@ package cli
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
-// groupView is what group describe prints of one group.
-type groupView struct {
-	groupInfo
-	Configs []configRow `json:"configs" doc:"settings that differ from the default; all of them with --configs"`
-	Offsets positions   `json:"offsets"`
-}
-
-type groupViews []groupView
-
-func (views groupViews) table() (out [][]string) {
+func groupViewsTable(views admin.GroupDescriptions) (out [][]string) {
 	for i, v := range views {
 		if i > 0 {
 			out = append(out, nil)
 		}
-		out = append(out, v.groupInfo.table()...)
+		out = append(out, groupInfoTable(v.GroupInfo)...)
 		out = append(out, configLines(v.Configs)...)
 		if len(v.Members) > 0 {
 			out = append(out, nil)
-			out = append(out, v.Members.table()...)
+			out = append(out, memberRowsTable(v.Members)...)
 		}
 		if len(v.Offsets) > 0 {
 			out = append(out, nil)
-			out = append(out, v.Offsets.table()...)
+			out = append(out, positionsTable(v.Offsets)...)
 		}
 	}
 	return out
@@ -41,26 +33,11 @@ func (a *app) groupDescribe() *cobra.Command {
 		Args: argCount(1, -1, "the name of at least one group"), ValidArgsFunction: a.completeGroups,
 	}
 	all := cmd.Flags().Bool("configs", false, allConfigsHelp)
-	return prints(a, cmd, func(ctx context.Context, names []string) (groupViews, error) {
-		return withClient(a, ctx, func(ctx context.Context, c *client) (groupViews, error) {
-			return describeGroups(ctx, c, names, *all)
+	return printsTable(a, cmd, groupViewsTable, func(ctx context.Context, names []string) (admin.GroupDescriptions, error) {
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.GroupDescriptions, error) {
+			return c.DescribeGroups(ctx, names, *all)
 		})
 	})
-}
-
-// describeGroups returns state, settings, members, offsets and lag of groups. allConfigs includes defaults.
-func describeGroups(ctx context.Context, c *client, names []string, allConfigs bool) (groupViews, error) {
-	groups, bad := lookGroups(ctx, c, names)
-	var views groupViews
-	at, err := groupPositions(ctx, c, groups)
-	for i, g := range groups {
-		views = append(views, groupView{groupInfo: g, Offsets: at[i]})
-	}
-	if err == nil {
-		markAges(ctx, c, c.config.Now(), at...)
-	}
-	err = errors.Join(err, addGroupConfigs(ctx, c, views, allConfigs))
-	return views, errors.Join(bad, err)
 }
 
 func (a *app) groupMembers() *cobra.Command {
@@ -68,9 +45,9 @@ func (a *app) groupMembers() *cobra.Command {
 		Use: "members GROUP", Short: "List the members of a group and what they are assigned",
 		Args: argCount(1, 1, "the name of one group"), ValidArgsFunction: a.completeGroups,
 	}
-	return prints(a, cmd, func(ctx context.Context, names []string) (memberRows, error) {
-		return withClient(a, ctx, func(ctx context.Context, c *client) (memberRows, error) {
-			g, err := lookGroup(ctx, c, names[0])
+	return printsTable(a, cmd, memberRowsTable, func(ctx context.Context, names []string) (admin.Members, error) {
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Members, error) {
+			g, err := c.GroupInfo(ctx, names[0])
 			return g.Members, err
 		})
 	})

@@ -2,32 +2,20 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
-// groupLag is how far one group is behind.
-type groupLag struct {
-	Group      string    `json:"group"`
-	State      string    `json:"state"`
-	Partitions int       `json:"partitions"`
-	Unknown    int       `json:"unknown" doc:"partitions whose lag is not known: nothing committed, or no leader"`
-	Lag        int64     `json:"lag" doc:"total of the partitions whose lag is known"`
-	Age        *float64  `json:"lag_seconds" doc:"how long the oldest record not yet read has been waiting; null if unknown"`
-	Offsets    positions `json:"offsets,omitempty" doc:"each partition, of groups named on the command line"`
-}
-
-type groupLags []groupLag
-
-func (lags groupLags) table() (out [][]string) {
+func groupLagsTable(lags admin.GroupLags) (out [][]string) {
 	if len(lags) == 0 || lags[0].Offsets == nil {
 		out = append(out, []string{"GROUP", "STATE", "PARTITIONS", "LAG", "WAITING", ""})
 		for _, g := range lags {
-			out = append(out, []string{g.Group, g.State, decimal(g.Partitions), decimal(g.Lag), showAge(g.Age), g.note()})
+			out = append(out, []string{g.Group, g.State, display.Decimal(g.Partitions), display.Decimal(g.Lag), display.Age(g.Age), groupLagNote(g)})
 		}
 		return out
 	}
@@ -35,47 +23,27 @@ func (lags groupLags) table() (out [][]string) {
 		if i > 0 {
 			out = append(out, nil)
 		}
-		out = append(out, g.Offsets.table()...)
-		out = append(out, nil, []string{g.summary()})
+		out = append(out, positionsTable(g.Offsets)...)
+		out = append(out, nil, []string{groupLagSummary(g)})
 	}
 	return out
 }
 
-func (g groupLag) note() string {
+func groupLagNote(g admin.GroupLag) string {
 	if g.Unknown == 0 {
 		return ""
 	}
-	return count(g.Unknown, "partition") + " unknown"
+	return display.Count(g.Unknown, "partition") + " unknown"
 }
 
-func (g groupLag) summary() string {
-	out := g.Group + " (" + g.State + "): " + count(int(g.Lag), "record") + " behind"
+func groupLagSummary(g admin.GroupLag) string {
+	out := g.Group + " (" + g.State + "): " + display.Count(int(g.Lag), "record") + " behind"
 	if g.Lag > 0 && g.Age != nil {
-		out += ", the oldest waiting for " + showAge(g.Age)
+		out += ", the oldest waiting for " + display.Age(g.Age)
 	}
 	if g.Unknown > 0 {
-		out += ", " + g.note()
+		out += ", " + groupLagNote(g)
 	}
-	return out
-}
-
-func lagOf(g groupInfo, rows positions) groupLag {
-	out := groupLag{Group: g.Group, State: g.State, Partitions: len(rows), Offsets: rows}
-	none := 0.0
-	oldest := &none
-	for _, p := range rows {
-		if p.Lag == nil {
-			out.Unknown++
-			continue
-		}
-		out.Lag += *p.Lag
-		if p.Age == nil || oldest == nil {
-			oldest = nil // a partition with lag that could not be read may hold the oldest record
-		} else if *p.Age > *oldest {
-			oldest = p.Age
-		}
-	}
-	out.Age = oldest
 	return out
 }
 
@@ -88,8 +56,8 @@ func (a *app) groupLag() *cobra.Command {
 	}
 	watch := cmd.Flags().Duration("watch", 0, "show it again every so often, until interrupted")
 	cmd.Flags().Lookup("watch").NoOptDefVal = "2s"
-	prints(a, cmd, func(ctx context.Context, names []string) (groupLags, error) {
-		return withClient(a, ctx, func(ctx context.Context, c *client) (groupLags, error) { return measureLag(ctx, c, names) })
+	printsTable(a, cmd, groupLagsTable, func(ctx context.Context, names []string) (admin.GroupLags, error) {
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.GroupLags, error) { return c.Lag(ctx, names) })
 	})
 	once := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -118,34 +86,4 @@ func (a *app) repeat(ctx context.Context, every time.Duration, f func() error) e
 		case <-tick.C:
 		}
 	}
-}
-
-// measureLag returns the lag of the groups by partition or, without names, the totals of all consumer groups.
-func measureLag(ctx context.Context, c *client, names []string) (groupLags, error) {
-	var listed error
-	totals := len(names) == 0
-	if totals {
-		var rows groupRows
-		rows, listed = listGroups(ctx, c, nil, nil)
-		for _, r := range rows {
-			if slices.Contains([]string{"", "classic", "consumer"}, r.Type) { // the others commit no offsets
-				names = append(names, r.Group)
-			}
-		}
-	}
-	out := groupLags{}
-	if len(names) == 0 {
-		return out, listed
-	}
-	groups, bad := lookGroups(ctx, c, names)
-	at, err := groupPositions(ctx, c, groups)
-	markAges(ctx, c, c.config.Now(), at...)
-	for i, g := range groups {
-		lag := lagOf(g, at[i])
-		if totals {
-			lag.Offsets = nil
-		}
-		out = append(out, lag)
-	}
-	return out, errors.Join(listed, bad, err)
 }

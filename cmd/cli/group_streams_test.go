@@ -4,32 +4,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
-// TestTasksAreShownAsWhatTheyRead: partitions that a topic does not have are those of another one that the task reads.
-func TestTasksAreShownAsWhatTheyRead(t *testing.T) {
-	active := []kmsg.TaskIDs{{SubtopologyID: "0", Partitions: []int32{0, 2}}, {SubtopologyID: "1", Partitions: []int32{1}}}
-	g := kmsg.StreamsGroupDescribeResponseGroup{Group: "g", State: "Reconciling", Members: []kmsg.StreamsGroupDescribeResponseGroupMember{{
-		MemberID:         "m",
-		Assignment:       kmsg.StreamsAssignment{ActiveTasks: active[:1], StandbyTasks: []kmsg.TaskIDs{{SubtopologyID: "1", Partitions: []int32{0}}}},
-		TargetAssignment: kmsg.StreamsAssignment{ActiveTasks: active},
-	}}}
-	read := map[string][]topicPart{"0": {{"in", []int32{0, 1, 2}}, {"small", []int32{0}}}, "1": {{"again", []int32{0, 1}}}}
-	m := streamsGroup(kgo.BrokerMetadata{}, g, read).Members[0]
-	got := showParts(m.Assigned) + "; " + showParts(m.Standby) + "; " + showParts(m.Target)
-	if got != "in:0,2 small:0; again:0; again:1 in:0,2 small:0" {
-		t.Error(got)
-	}
-}
-
 func TestMembersTableShowsStandbyAndTargetPartitions(t *testing.T) {
-	active := []topicPart{{"in", []int32{0, 2}}, {"small", []int32{0}}}
-	lines := memberRows{{
-		Type: "streams", Assigned: active, Standby: []topicPart{{"again", []int32{0}}},
-		Target: append([]topicPart{{"again", []int32{1}}}, active...),
-	}}.table()
+	active := []admin.TopicPartitions{{Topic: "in", Partitions: []int32{0, 2}}, {Topic: "small", Partitions: []int32{0}}}
+	lines := memberRowsTable(admin.Members{{
+		Type: "streams", Assigned: active, Standby: []admin.TopicPartitions{{Topic: "again", Partitions: []int32{0}}},
+		Target: append([]admin.TopicPartitions{{Topic: "again", Partitions: []int32{1}}}, active...),
+	}})
 	if got := strings.Join(lines[1], " "); !strings.HasSuffix(got, "streams in:0,2 small:0 standby again:0 -> again:1 in:0,2 small:0") {
 		t.Error(got)
 	}

@@ -10,7 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/actors/fuzztest"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // joinGroup makes a member of group g that has read and committed the one record of topic t. It leaves when the test ends.
@@ -37,7 +38,7 @@ func joinGroup(t *testing.T, addr string, opts ...kgo.Opt) *kgo.Client {
 func eachBroker(t *testing.T, port int, test func(t *testing.T, addr string)) {
 	t.Run("kfake", func(t *testing.T) {
 		fakeCluster(t, port, "fake")
-		test(t, "127.0.0.1:"+decimal(port))
+		test(t, "127.0.0.1:"+display.Decimal(port))
 	})
 	t.Run("troupe", func(t *testing.T) { test(t, troupeAt(t, port+1)) })
 }
@@ -45,7 +46,7 @@ func eachBroker(t *testing.T, port int, test func(t *testing.T, addr string)) {
 // troupeAt is the address of a broker of our own with topic t of two partitions, until the test ends.
 func troupeAt(t *testing.T, port int) string {
 	t.Helper()
-	addr := "127.0.0.1:" + decimal(port)
+	addr := "127.0.0.1:" + display.Decimal(port)
 	s, _ := startServer(t, "start", "--set", "listeners=PLAINTEXT://"+addr, "--set", "log.dirs="+t.TempDir(), "--set", "http.listener=",
 		"--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=2", "--set", "transaction.state.log.num.partitions=2")
 	s.waitFor(t, "ready")
@@ -65,8 +66,8 @@ func groupHasItsMember(t *testing.T, addr, kind, assignor string) {
 	t.Helper()
 	var views []struct {
 		Type, State, Assignor string
-		Members               []memberRow
-		Offsets               []position
+		Members               []admin.Member
+		Offsets               []admin.Position
 	}
 	out, errs, code := execute(t, addr, "group describe g -o json")
 	if err := json.Unmarshal([]byte(out), &views); err != nil || code != 0 || len(views) != 1 {
@@ -77,7 +78,7 @@ func groupHasItsMember(t *testing.T, addr, kind, assignor string) {
 		t.Fatalf("%+v", g)
 	}
 	m := g.Members[0]
-	if m.Client != "reader" || m.Instance != "static-1" || m.Type != kind || showParts(m.Assigned) != "t:0,1" || strings.Join(m.Subscribed, " ") != "t" {
+	if m.Client != "reader" || m.Instance != "static-1" || m.Type != kind || admin.FormatPartitions(m.Assigned) != "t:0,1" || strings.Join(m.Subscribed, " ") != "t" {
 		t.Errorf("%+v", m)
 	}
 	for _, p := range g.Offsets {
@@ -143,8 +144,8 @@ func interruptMember(t *testing.T, addr, protocol string) {
 	out, errs, _ := execute(t, addr, "group describe g -o json")
 	var views []struct {
 		State   string
-		Members []memberRow
-		Offsets []position
+		Members []admin.Member
+		Offsets []admin.Position
 	}
 	if err := json.Unmarshal([]byte(out), &views); err != nil {
 		t.Fatal(err, errs)
@@ -183,45 +184,6 @@ func TestLagIsShownAgainUntilInterrupted(t *testing.T) {
 	if code := run(ctx, shell, splitWords("group lag --watch=10ms -b "+addr)); code != exitInterrupted || shown < 3 {
 		t.Errorf("exit %d after %d: %s", code, shown, shell.err)
 	}
-}
-
-func TestParseTarget(t *testing.T) {
-	now := noon()
-	for s, want := range map[string]seekTarget{
-		"earliest":   {bound: bound{kind: boundStart}},
-		"end":        {bound: bound{kind: boundEnd}},
-		"0":          {bound: bound{kind: boundOffset}},
-		"42":         {bound: bound{kind: boundOffset, n: 42}},
-		"+1":         {bound: bound{n: 1}, shift: true},
-		"-5":         {bound: bound{n: -5}, shift: true},
-		"-1h":        {bound: bound{kind: boundTime, at: now.Add(-time.Hour)}},
-		"2d":         {bound: bound{kind: boundTime, at: now.Add(-48 * time.Hour)}},
-		"2026-05-01": {bound: bound{kind: boundTime, at: now.Add(-12 * time.Hour)}},
-	} {
-		got, err := parseTarget(s, now)
-		if err != nil || got.kind != want.kind || got.n != want.n || got.shift != want.shift || !got.at.Equal(want.at) {
-			t.Errorf("%s: %+v, %v", s, got, err)
-		}
-	}
-	for _, s := range []string{"", "+", "-", "+1h", "1x", "@", "later", "99999999999999999999", "--1"} {
-		if got, err := parseTarget(s, now); err == nil {
-			t.Errorf("%q is taken as %+v", s, got)
-		}
-	}
-}
-
-func FuzzParseExported(f *testing.F) {
-	for _, s := range []string{"g,t,0,1", "t,0,1\nt,1,2", `[{"group":"g","topic":"t","partition":0,"offset":1}]`, `{"group":"g","topic":"t","offset":1}` + "\n" + `{}`, "\"", "a,b,c,d,e", "[", "{"} {
-		f.Add([]byte(s))
-	}
-	fuzztest.Run(f, func(t *testing.T, raw []byte) {
-		rows, err := parseExported(raw, "")
-		for _, r := range rows {
-			if err != nil || r.Group == "" || r.Topic == "" || r.Partition < 0 || r.Offset < 0 {
-				t.Fatalf("%+v, %v", r, err)
-			}
-		}
-	})
 }
 
 // TestGroupHasSettings changes them by one command and sees them in two.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const (
@@ -27,7 +29,7 @@ func (a *app) fileOrInput(name string) ([]byte, error) {
 	}
 	raw, err := awaitInput(a.terminal, func() ([]byte, error) { return io.ReadAll(io.LimitReader(in, inputBytesMax+1)) })
 	if err == nil && len(raw) > inputBytesMax {
-		err = &problem{what: fmt.Sprintf("%s has more than %d MiB", name, inputBytesMax>>20)}
+		err = &problem.Error{What: fmt.Sprintf("%s has more than %d MiB", name, inputBytesMax>>20)}
 	}
 	return bytes.TrimPrefix(raw, []byte(byteOrderMark)), err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // kafkaList is a flag with the list of kafka-configs, k1=v1,k2=[v1,v2],k3=v3 or k1,k2, whose items it adds to another flag. A value with commas
@@ -66,7 +67,7 @@ func oneSetting(key, value string) error {
 		_, broker := config.BrokerKey(name)
 		_, group := config.GroupKey(name)
 		if topic || broker || group {
-			return usage("--set once for each, or --add-config "+key+"="+value, "--set %s=%s holds more than one setting", key, value)
+			return problem.Usage("--set once for each, or --add-config "+key+"="+value, "--set %s=%s holds more than one setting", key, value)
 		}
 	}
 	return nil

@@ -15,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 )
 
 // kraftFile has the shape of the file that Kafka's quick start formats a node with: one node that is broker and controller, its clients'
@@ -82,7 +84,7 @@ func TestAFileOfKafkasQuickStartServesClientsAlone(t *testing.T) {
 			}
 			a := &app{terminal: terminal{getenv: func(string) string { return "" }, err: io.Discard}, brokers: []string{net.JoinHostPort(c.dial, fmt.Sprint(port))}, timeout: 5 * time.Second}
 			found, err := a.examineBrokers(t.Context())
-			if err != nil || found.count(statusFail)+found.count(statusWarn) > 0 {
+			if err != nil || found.Count(diagnose.StatusFail)+found.Count(diagnose.StatusWarn) > 0 {
 				t.Errorf("the doctor: %v, %+v", err, found)
 			}
 			stop()

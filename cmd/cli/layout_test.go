@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func TestANodeWithHiddenTopicsIsNotEmpty(t *testing.T) {
@@ -22,7 +23,7 @@ func TestANodeWithHiddenTopicsIsNotEmpty(t *testing.T) {
 		if _, errs, code := execute(t, addr, "acl "+rule); code != 0 {
 			t.Fatal(errs)
 		}
-		if out, errs, code := execute(t, addr, "cluster decommission 1"); code != exitAuth || strings.Contains(out, nodeEmpty) {
+		if out, errs, code := execute(t, addr, "cluster decommission 1"); code != exitAuth || strings.Contains(out, admin.NodeEmpty) {
 			t.Errorf("%s: exit %d\n%s%s", rule, code, out, errs)
 		}
 	}

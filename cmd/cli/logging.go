@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // handler writes on standard error: for people on a terminal, JSON for machines otherwise. It takes every level. A write that fails, on a
@@ -33,7 +34,7 @@ func levelSetting(level string) ([]string, error) {
 		return nil, nil
 	}
 	if !slices.Contains(config.LogLevels, strings.ToUpper(level)) {
-		return nil, usage("--log-level debug|info|warn|error", "no log level %q", level)
+		return nil, problem.Usage("--log-level debug|info|warn|error", "no log level %q", level)
 	}
 	return []string{"logging.level=" + level}, nil
 }

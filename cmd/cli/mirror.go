@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/properties"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const mirrorHelp = `Copy topics, and how far groups have read them, from one Kafka to another, until SIGTERM or SIGINT.
@@ -61,7 +62,7 @@ func (a *app) mirror() *cobra.Command {
 		}
 		for _, f := range m.findings {
 			if f.Refused {
-				return usage("remove it from the file", "%s", f.Message)
+				return problem.Usage("remove it from the file", "%s", f.Message)
 			}
 			a.say("warning: %s", f.Message)
 		}
@@ -79,26 +80,26 @@ func (m *mirrorFlags) flows(args []string) ([]mirror.Flow, error) {
 	var file connect.Config
 	switch {
 	case len(args) > 0 && m.from+m.to != "":
-		return nil, usage(next, "both a file and --from or --to")
+		return nil, problem.Usage(next, "both a file and --from or --to")
 	case len(args) > 0 && (m.exact || !slices.Equal(m.topics, []string{".*"})):
-		return nil, usage("topics=... or keep.offsets=true in the file", "both a file and --topics or --keep-offsets")
+		return nil, problem.Usage("topics=... or keep.offsets=true in the file", "both a file and --topics or --keep-offsets")
 	case len(args) > 0:
 		text, err := os.ReadFile(args[0])
 		if err != nil {
-			return nil, &problem{what: "cannot read the file of the mirror", why: err.Error(), next: next, kind: kindUsage, cause: err}
+			return nil, &problem.Error{What: "cannot read the file of the mirror", Why: err.Error(), Next: next, Kind: problem.Invalid, Cause: err}
 		}
 		if file, err = properties.Map(string(text)); err != nil {
-			return nil, &problem{what: "cannot read " + args[0], why: err.Error(), kind: kindUsage}
+			return nil, &problem.Error{What: "cannot read " + args[0], Why: err.Error(), Kind: problem.Invalid}
 		}
 	case m.from == "" || m.to == "":
-		return nil, usage(next, "a mirror has two clusters")
+		return nil, problem.Usage(next, "a mirror has two clusters")
 	default:
 		file = m.file()
 	}
 	m.findings = mirror.Review(file)
 	flows, err := mirror.Flows(file)
 	if err != nil {
-		return nil, &problem{what: "the mirror cannot begin", why: err.Error(), kind: kindUsage, cause: err}
+		return nil, &problem.Error{What: "the mirror cannot begin", Why: err.Error(), Kind: problem.Invalid, Cause: err}
 	}
 	return flows, nil
 }
@@ -127,7 +128,7 @@ func into(flows []mirror.Flow, target string) (out []mirror.Flow, err error) {
 		}
 	}
 	if len(out) == 0 || target == "" && len(targets) > 1 {
-		return nil, usage("--cluster "+strings.Join(targets, "|"), "which cluster is it about?")
+		return nil, problem.Usage("--cluster "+strings.Join(targets, "|"), "which cluster is it about?")
 	}
 	return out, nil
 }

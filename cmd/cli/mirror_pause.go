@@ -8,6 +8,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const pauseHelp = `Copy nothing until 'troupe mirror resume', also if the processes of the mirror are started anew meanwhile.
@@ -25,7 +27,7 @@ func (a *app) mirrorResume(m *mirrorFlags) *cobra.Command {
 func (a *app) mirrorTurn(m *mirrorFlags, cmd *cobra.Command, to worker.State, done string) *cobra.Command {
 	cmd.Args = argCount(0, 1, "the file of the mirror")
 	target := cmd.Flags().String("cluster", "", "only what is copied to the cluster of this `ALIAS`")
-	return prints(a, cmd, func(ctx context.Context, args []string) (out changeRows, err error) {
+	return printsTable(a, cmd, changeRowsTable, func(ctx context.Context, args []string) (out admin.Changes, err error) {
 		flows, err := m.flows(args)
 		if err == nil && *target != "" {
 			flows, err = into(flows, *target)
@@ -41,7 +43,7 @@ func (a *app) mirrorTurn(m *mirrorFlags, cmd *cobra.Command, to worker.State, do
 			}
 			defer s.Close()
 			if err = s.pause(ctx, to); err == nil {
-				out = append(out, changeRow{Name: arrow(f), Done: done})
+				out = append(out, admin.Change{Name: arrow(f), Done: done})
 			}
 			return err
 		})
@@ -57,9 +59,9 @@ func (s *station) pause(ctx context.Context, to worker.State) error {
 	case err != nil:
 		return err
 	case wanted == "":
-		return &problem{what: arrow(s.Flow) + " has never run", next: "troupe mirror, with the same file or flags, starts it", kind: kindNotFound}
+		return &problem.Error{What: arrow(s.Flow) + " has never run", Next: "troupe mirror, with the same file or flags, starts it", Kind: problem.NotFound}
 	case wanted == worker.StateStopped:
-		return &problem{what: arrow(s.Flow) + " was stopped by 'troupe mirror promote'", next: "troupe mirror --resume makes a copy of " + s.Target + " again"}
+		return &problem.Error{What: arrow(s.Flow) + " was stopped by 'troupe mirror promote'", Next: "troupe mirror --resume makes a copy of " + s.Target + " again"}
 	}
 	return s.turn(ctx, to)
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const promoteHelp = `Make a copy the cluster to work with: stop copying to it, and say what of its source it lacks: nothing, or which records
@@ -52,13 +54,13 @@ func (all promotions) table() (out [][]string) {
 			out = append(out, nil, []string{"TOPIC", "PARTITION", "FROM", "END", "RECORDS", "LOST", "MADE ANEW"})
 		}
 		for _, r := range p.Records {
-			out = append(out, []string{r.Topic, decimal(r.Partition), decimal(r.From), maybe(r.End), maybe(r.Records), decimal(r.Lost), decimal(r.Anew)})
+			out = append(out, []string{r.Topic, display.Decimal(r.Partition), display.Decimal(r.From), maybe(r.End), maybe(r.Records), display.Decimal(r.Lost), display.Decimal(r.Anew)})
 		}
 		if len(p.Groups) > 0 {
 			out = append(out, nil, []string{"GROUP", "TOPIC", "PARTITION", "AT " + p.Source, "TRANSLATED", "AT " + p.Target})
 		}
 		for _, g := range p.Groups {
-			out = append(out, []string{g.Group, g.Topic, decimal(g.Partition), maybe(g.Source), maybe(g.Would), maybe(g.Target)})
+			out = append(out, []string{g.Group, g.Topic, display.Decimal(g.Partition), maybe(g.Source), maybe(g.Would), maybe(g.Target)})
 		}
 		out = append(out, p.Users.lines(p.Target)...)
 	}
@@ -124,7 +126,7 @@ func (a *app) mirrorPromote(m *mirrorFlags) *cobra.Command {
 		})
 		for _, p := range out {
 			if err == nil && (p.Unknown != "" || len(p.Records)+len(p.Groups) > 0) {
-				err = &problem{what: "something is missing, or may be", next: "troupe mirror --resume goes on, if the source is there", kind: kindUnhealthy}
+				err = &problem.Error{What: "something is missing, or may be", Next: "troupe mirror --resume goes on, if the source is there", Kind: problem.Unhealthy}
 			}
 		}
 		return out, err

@@ -12,13 +12,14 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // stationAt is a target whose topic t has settings and states of a mirror.
 func stationAt(t *testing.T, port int) (*kfake.Cluster, *station) {
 	cluster := fakeCluster(t, port, "fake")
 	s, err := appFor("", nil).station(mirror.Flow{
-		Worker:     connect.Config{"bootstrap.servers": "127.0.0.1:" + decimal(port), "group.id": "g", "config.storage.topic": "t", "status.storage.topic": "t"},
+		Worker:     connect.Config{"bootstrap.servers": "127.0.0.1:" + display.Decimal(port), "group.id": "g", "config.storage.topic": "t", "status.storage.topic": "t"},
 		Connectors: []connect.Config{{"name": "c"}},
 	})
 	if err != nil {

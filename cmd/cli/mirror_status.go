@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // mirrorView is how far a flow is.
@@ -57,7 +58,7 @@ func (all mirrorViews) table() (out [][]string) {
 			if t.Synced != nil {
 				synced = t.Synced.Local().Format(time.DateTime)
 			}
-			out = append(out, []string{t.Topic, t.Remote, decimal(t.Partitions), maybe(t.Missing), decimal(t.Lost), synced})
+			out = append(out, []string{t.Topic, t.Remote, display.Decimal(t.Partitions), maybe(t.Missing), display.Decimal(t.Lost), synced})
 		}
 		if said := v.losses(); len(said) > 0 {
 			out = append(append(out, nil), said...)
@@ -66,7 +67,7 @@ func (all mirrorViews) table() (out [][]string) {
 			out = append(out, nil, []string{"GROUP", "TOPIC", "PARTITION", "AT " + v.Source, "TRANSLATED", "AT " + v.Target})
 		}
 		for _, g := range v.Groups {
-			out = append(out, []string{g.Group, g.Topic, decimal(g.Partition), maybe(g.Source), maybe(g.Would), maybe(g.Target)})
+			out = append(out, []string{g.Group, g.Topic, display.Decimal(g.Partition), maybe(g.Source), maybe(g.Would), maybe(g.Target)})
 		}
 		out = append(out, v.Users.lines(v.Target)...)
 	}
@@ -77,7 +78,7 @@ func (all mirrorViews) table() (out [][]string) {
 func (v mirrorView) losses() (out [][]string) {
 	for _, t := range v.Topics {
 		if t.Lost > 0 {
-			out = append(out, []string{fmt.Sprintf("%s: %s were deleted at %s before they were copied, by retention or by somebody", t.Topic, count(int(t.Lost), "offset"), v.Source)})
+			out = append(out, []string{fmt.Sprintf("%s: %s were deleted at %s before they were copied, by retention or by somebody", t.Topic, display.Count(int(t.Lost), "offset"), v.Source)})
 		}
 		if t.Anew > 0 {
 			out = append(out, []string{fmt.Sprintf("%s was made anew at %s, or lost its end: the copy has the new records behind the old ones, and may lack the last of those; one that keeps offsets takes no more, and is to be deleted or promoted", t.Topic, v.Source)})

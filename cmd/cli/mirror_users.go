@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 )
 
 // mirrorUsers are those who can log in at the source of a mirror, and not at its target.
@@ -31,7 +32,7 @@ func (s *station) users(ctx context.Context, p *mirror.Progress) mirrorUsers {
 		out.Unknown = err.Error()
 	}
 	for _, c := range lacking {
-		command := fmt.Sprintf("troupe user create %s --mechanism %s --iterations %d -b %s", typed(c.User, "USER"), c.Mechanism, c.Iterations, typed(s.Worker.Text("bootstrap.servers"), "HOST:PORT"))
+		command := fmt.Sprintf("troupe user create %s --mechanism %s --iterations %d -b %s", diagnose.ShellWord(c.User, "USER"), c.Mechanism, c.Iterations, diagnose.ShellWord(s.Worker.Text("bootstrap.servers"), "HOST:PORT"))
 		out.Lacking = append(out.Lacking, lackingUser{c.User, c.Mechanism.String(), command})
 	}
 	return out

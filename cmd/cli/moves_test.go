@@ -5,12 +5,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // holds counts the replicas and leaderships of a node as the others tell them.
 func holds(t *testing.T, addr string, id int32) (replicas, leads int) {
 	t.Helper()
-	var nodes clusterNodes
+	var nodes admin.Nodes
 	if errs, code := runJSON(t, addr, "cluster nodes", &nodes); code != 0 {
 		t.Fatal(errs)
 	}
@@ -31,19 +35,19 @@ func TestANodeIsDrainedAndRebalanced(t *testing.T) {
 		t.Fatal(errs)
 	}
 	fill(t, addr, 200, 0, 1, 2, 3, 4, 5)
-	var well findings
+	var well diagnose.Findings
 	if errs, code := runJSON(t, addr, "cluster health --wait 15s", &well); code != 0 || len(well) < 5 {
 		t.Fatalf("exit %d: %s%+v", code, errs, well)
 	}
 
-	var plan, done drained
-	if errs, code := runJSON(t, addr, "cluster drain 3 --dry-run", &plan); code != 0 || !plan.DryRun || len(plan.Moves) != 4 || plan.Moves.bytes() < 4*1000 || plan.Moves.in(movePlanned) != 4 {
+	var plan, done admin.DrainResult
+	if errs, code := runJSON(t, addr, "cluster drain 3 --dry-run", &plan); code != 0 || !plan.DryRun || len(plan.Moves) != 4 || plan.Moves.Bytes() < 4*1000 || plan.Moves.Count(admin.MovePlanned) != 4 {
 		t.Fatalf("exit %d: %s%+v", code, errs, plan)
 	}
 	if replicas, _ := holds(t, addr, 3); replicas != 4 {
 		t.Errorf("a dry run leaves node 3 with %d replicas", replicas)
 	}
-	if errs, code := runJSON(t, addr, "cluster drain 3 --at-once 3", &done); code != 0 || len(done.Moves) != 4 || done.Moves.in(moveDone) != 4 {
+	if errs, code := runJSON(t, addr, "cluster drain 3 --at-once 3", &done); code != 0 || len(done.Moves) != 4 || done.Moves.Count(admin.MoveDone) != 4 {
 		t.Fatalf("exit %d: %s%+v", code, errs, done)
 	}
 	for i, m := range done.Moves {
@@ -142,12 +146,12 @@ func TestReplicasGoWhereTheyAreWanted(t *testing.T) {
 		if code != step.exit || !strings.Contains(out+errs, step.says) {
 			t.Fatalf("%s: exit %d\n%s%s", step.args, code, out, errs)
 		}
-		var views topicViews
+		var views admin.TopicDescriptions
 		if errs, code := runJSON(t, addr, "topic describe t", &views); code != 0 {
 			t.Fatal(errs)
 		}
 		for i, p := range views[0].Parts {
-			if want := step.want[i]; want != "" && (nodeList(p.Replicas) != want || fmt.Sprint(p.Leader) != want[:1]) {
+			if want := step.want[i]; want != "" && (display.List(p.Replicas) != want || fmt.Sprint(p.Leader) != want[:1]) {
 				t.Errorf("after %q partition %d is on %v and led by %d, want %s", step.args, i, p.Replicas, p.Leader, want)
 			}
 		}

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // refuseOffsets has a cluster answer with an error in each row when it is asked for the offsets of some timestamps.
@@ -41,7 +43,7 @@ func TestATimeBefore1970IsBeforeAllRecords(t *testing.T) {
 	addr := troupeAt(t, 25611)
 	fill(t, addr, 10, 0, 1)
 	for _, at := range []string{"-36500d", "1026-05-01", "1969-12-31T23:59:59.999Z"} {
-		var moved moveRows
+		var moved admin.OffsetChanges
 		if errs, code := runJSON(t, addr, "group seek g -t t --to "+at, &moved); code != 0 || maybe(moved[0].After) != "0" {
 			t.Errorf("seek to %s: exit %d: %s", at, code, errs)
 		}

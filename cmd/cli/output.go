@@ -14,6 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // tabled is what a command prints: a value whose JSON form is the data and whose table is a view of it for people.
@@ -99,20 +102,11 @@ func (more outputWriters) writerFor(format string) (func(io.Writer, any) error, 
 	case "yaml":
 		return writeYAML, nil
 	}
-	return nil, usage("-o "+more.names(), "no output format %q", format)
-}
-
-// marshal is JSON for people: no escapes of <, > and &, but of all that a terminal obeys.
-func marshal(v any) ([]byte, error) {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	err := enc.Encode(v)
-	return obeyedByTerminals.ReplaceAllFunc(bytes.TrimSuffix(b.Bytes(), []byte("\n")), jsonEscape), err
+	return nil, problem.Usage("-o "+more.names(), "no output format %q", format)
 }
 
 func writeJSON(w io.Writer, v any) error {
-	raw, err := marshal(v)
+	raw, err := display.JSON(v)
 	if err != nil {
 		return err
 	}
@@ -135,7 +129,7 @@ func writeJSONLines(w io.Writer, v any) error {
 		}
 	}
 	for _, item := range items {
-		raw, err := marshal(item)
+		raw, err := display.JSON(item)
 		if err != nil {
 			return err
 		}
@@ -148,12 +142,12 @@ func writeJSONLines(w io.Writer, v any) error {
 
 // writeYAML goes through the JSON form, so that both have the same names in the same order.
 func writeYAML(w io.Writer, v any) error {
-	raw, err := marshal(v)
+	raw, err := display.JSON(v)
 	if err != nil {
 		return err
 	}
 	var doc yaml.Node
-	if err := yaml.Unmarshal(notInYAML.ReplaceAllFunc(raw, jsonEscape), &doc); err != nil {
+	if err := yaml.Unmarshal(notInYAML.ReplaceAllFunc(raw, display.JSONEscape), &doc); err != nil {
 		return err
 	}
 	blockStyle(&doc)
@@ -209,7 +203,7 @@ func writeSection(b *bytes.Buffer, rows [][]string) {
 	var widths []int
 	for _, row := range rows {
 		for i := range row {
-			row[i] = visible(row[i])
+			row[i] = display.Visible(row[i])
 			cell := row[i]
 			if i == len(widths) {
 				widths = append(widths, 0)

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/term"
+
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // passwordMax is the longest password taken from a file or standard input, in bytes.
@@ -29,10 +31,10 @@ func (a *app) newPassword(file string) (string, error) {
 	}
 	again, err := a.typed(in, "Again: ")
 	if err == nil && first != again {
-		err = usage("", "the passwords differ")
+		err = problem.Usage("", "the passwords differ")
 	}
 	if err == nil && first == "" {
-		err = usage("", "the password is empty")
+		err = problem.Usage("", "the password is empty")
 	}
 	return first, err
 }
@@ -58,7 +60,7 @@ func (a *app) typed(in *os.File, prompt string) (string, error) {
 func passwordFile(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return "", &problem{what: "cannot read the password", why: err.Error(), kind: kindUsage, cause: err}
+		return "", &problem.Error{What: "cannot read the password", Why: err.Error(), Kind: problem.Invalid, Cause: err}
 	}
 	defer f.Close()
 	return firstLine(f, name)
@@ -68,10 +70,10 @@ func passwordFile(name string) (string, error) {
 func firstLine(r io.Reader, where string) (string, error) {
 	line, err := bufio.NewReader(io.LimitReader(r, passwordMax)).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
-		return "", &problem{what: "cannot read the password", why: err.Error(), kind: kindUsage, cause: err}
+		return "", &problem.Error{What: "cannot read the password", Why: err.Error(), Kind: problem.Invalid, Cause: err}
 	}
 	if line = strings.TrimRight(strings.TrimPrefix(line, byteOrderMark), "\r\n"); line == "" {
-		return "", usage("a line with the password there, or --help", "no password in %s", where)
+		return "", problem.Usage("a line with the password there, or --help", "no password in %s", where)
 	}
 	return line, nil
 }

@@ -9,6 +9,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // peekMax bounds how many records of each partition peek holds in memory.
@@ -34,12 +38,12 @@ type peekRows []peekRow
 func (rows peekRows) table() [][]string {
 	out := [][]string{{"TOPIC", "PARTITION", "LAG", "OFFSET", "TIME", "KEY", "VALUE"}}
 	for _, r := range rows {
-		line := []string{r.Topic, decimal(r.Partition), maybe(r.Lag)}
+		line := []string{r.Topic, display.Decimal(r.Partition), maybe(r.Lag)}
 		if r.record == nil {
 			out = append(out, append(line, maybe(r.Committed), "("+r.Note+")"))
 			continue
 		}
-		out = append(out, append(line, decimal(r.record.Offset), r.record.Timestamp.UTC().Format(time.RFC3339), cell(r.record.Key), cell(r.record.Value)))
+		out = append(out, append(line, display.Decimal(r.record.Offset), r.record.Timestamp.UTC().Format(time.RFC3339), cell(r.record.Key), cell(r.record.Value)))
 	}
 	return out
 }
@@ -58,19 +62,19 @@ func (a *app) peek() *cobra.Command {
 	committed := f.Bool("committed", false, "leave out records of open and aborted transactions (read_committed)")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.completeTopics)
 	return prints(a, cmd, func(ctx context.Context, names []string) (peekRows, error) {
-		selected, err := parseChosen(*topics)
+		selected, err := admin.ParseSelections(*topics)
 		if err != nil {
 			return nil, err
 		}
 		if *num < 1 || *num > peekMax {
-			return nil, usage("troupe consume TOPIC -o OFFSET for more", "peek shows 1 to %d records of each partition", peekMax)
+			return nil, problem.Usage("troupe consume TOPIC -o OFFSET for more", "peek shows 1 to %d records of each partition", peekMax)
 		}
-		return withClient(a, ctx, func(ctx context.Context, c *client) (peekRows, error) {
-			g, err := lookGroup(ctx, c, names[0])
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (peekRows, error) {
+			g, err := c.GroupInfo(ctx, names[0])
 			if err != nil {
 				return nil, err
 			}
-			at, err := groupPositions(ctx, c, []groupInfo{g})
+			at, err := c.GroupPositions(ctx, []admin.GroupInfo{g})
 			rows, perr := peekAt(ctx, c, at[0], selected, *num, *committed)
 			return rows, errors.Join(err, perr)
 		})
@@ -78,7 +82,7 @@ func (a *app) peek() *cobra.Command {
 }
 
 // peekAt reads at every chosen position, some of them beside each other.
-func peekAt(ctx context.Context, c *client, at positions, selected []chosen, num int, committed bool) (peekRows, error) {
+func peekAt(ctx context.Context, c *admin.Client, at admin.Positions, selected []admin.Selection, num int, committed bool) (peekRows, error) {
 	topics := kadm.TopicsSet{}
 	for _, p := range at {
 		topics.Add(p.Topic)
@@ -87,7 +91,7 @@ func peekAt(ctx context.Context, c *client, at positions, selected []chosen, num
 	if len(topics) == 0 {
 		return rows, nil
 	}
-	about, err := c.admin.ListTopicsWithInternal(ctx, topics.Topics()...)
+	about, err := c.Admin.ListTopicsWithInternal(ctx, topics.Topics()...)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +99,7 @@ func peekAt(ctx context.Context, c *client, at positions, selected []chosen, num
 	var wait sync.WaitGroup
 	slots := make(chan struct{}, peeksAtOnce)
 	for i, p := range at {
-		if !has(selected, p.Topic, p.Partition) {
+		if !admin.Selects(selected, p.Topic, p.Partition) {
 			continue
 		}
 		slots <- struct{}{}
@@ -111,7 +115,7 @@ func peekAt(ctx context.Context, c *client, at positions, selected []chosen, num
 	return rows, nil
 }
 
-func peekOne(ctx context.Context, c *client, about kadm.TopicDetail, p position, num int, committed bool) (out peekRows) {
+func peekOne(ctx context.Context, c *admin.Client, about kadm.TopicDetail, p admin.Position, num int, committed bool) (out peekRows) {
 	row := peekRow{Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, Lag: p.Lag}
 	switch {
 	case p.Error != "":
@@ -121,7 +125,7 @@ func peekOne(ctx context.Context, c *client, about kadm.TopicDetail, p position,
 	case *p.Lag == 0:
 		row.Note = "at the end"
 	default:
-		records, err := readSome(ctx, c, about, p.Partition, max(*p.Committed, p.Start), num, committed)
+		records, err := c.ReadRecords(ctx, about, p.Partition, max(*p.Committed, p.Start), num, committed)
 		for _, r := range records {
 			j := recordOf(r)
 			row.record, row.Record = r, &j

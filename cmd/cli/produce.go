@@ -17,6 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/batches"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const (
@@ -52,7 +55,7 @@ type produceSummary struct {
 func (s produceSummary) table() [][]string {
 	return [][]string{
 		{"RECORDS", "ACKNOWLEDGED", "FAILED", "BYTES", "SECONDS"},
-		{decimal(s.Records), decimal(s.Acknowledged), decimal(s.Failed), decimal(s.Bytes), fmt.Sprintf("%.3f", s.Seconds)},
+		{display.Decimal(s.Records), display.Decimal(s.Acknowledged), display.Decimal(s.Failed), display.Decimal(s.Bytes), fmt.Sprintf("%.3f", s.Seconds)},
 	}
 }
 
@@ -160,7 +163,7 @@ func (p *produceFlags) options() ([]kgo.Opt, error) {
 	}
 	codec, ok := codecs[p.codec]
 	if !ok {
-		return nil, usage("-z none|gzip|snappy|lz4|zstd", "no compression %q", p.codec)
+		return nil, problem.Usage("-z none|gzip|snappy|lz4|zstd", "no compression %q", p.codec)
 	}
 	opts = append(opts, kgo.ProducerBatchCompression(codec))
 	switch p.acks {
@@ -170,7 +173,7 @@ func (p *produceFlags) options() ([]kgo.Opt, error) {
 	case "none", "0":
 		opts, p.plain = append(opts, kgo.RequiredAcks(kgo.NoAck())), true
 	default:
-		return nil, usage("--acks all|leader|none", "no acks %q", p.acks)
+		return nil, problem.Usage("--acks all|leader|none", "no acks %q", p.acks)
 	}
 	if p.transaction.wanted() {
 		more, err := p.transaction.options(p.plain)
@@ -203,18 +206,18 @@ type production struct {
 
 func (a *app) newProduction(p *produceFlags, args []string) (*production, error) {
 	if p.delivery <= 0 {
-		return nil, usage("--delivery-timeout 1m", "%s is no time to wait", p.delivery)
+		return nil, problem.Usage("--delivery-timeout 1m", "%s is no time to wait", p.delivery)
 	}
 	run := &production{app: a, flags: p, began: time.Now()}
 	if len(args) > 0 {
 		run.topic = args[0]
 	} else if !p.json && !namesTopic(p.format) {
-		return nil, usage("troupe produce TOPIC, or %t in -f", "which topic?")
+		return nil, problem.Usage("troupe produce TOPIC, or %t in -f", "which topic?")
 	}
 	for _, h := range p.headers {
 		i := strings.IndexAny(h, ":=")
 		if i <= 0 {
-			return nil, usage("-H KEY:VALUE", "%q is no header", h)
+			return nil, problem.Usage("-H KEY:VALUE", "%q is no header", h)
 		}
 		run.headers = append(run.headers, kgo.RecordHeader{Key: h[:i], Value: []byte(h[i+1:])})
 	}
@@ -249,7 +252,7 @@ func (run *production) summary() produceSummary {
 }
 
 // all runs the production, in a transaction if one is asked for, and tells what came of it.
-func (run *production) all(ctx context.Context, c *client) (summary produceSummary, err error) {
+func (run *production) all(ctx context.Context, c *admin.Client) (summary produceSummary, err error) {
 	var outcome string
 	if run.flags.transaction.wanted() {
 		outcome, err = run.runTransaction(ctx, c)
@@ -266,7 +269,7 @@ func (run *production) all(ctx context.Context, c *client) (summary produceSumma
 var errStalled = errors.New("no acknowledgement in time")
 
 // run reads, sends and waits. After a failed record, or when interrupted, nothing more is read; what was sent is waited for.
-func (run *production) run(ctx context.Context, c *client) error {
+func (run *production) run(ctx context.Context, c *admin.Client) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	run.stop = stop
@@ -280,20 +283,20 @@ func (run *production) run(ctx context.Context, c *client) error {
 	defer run.mu.Unlock()
 	switch {
 	case run.cause != nil:
-		return c.explain(run.cause)
+		return c.Explain(run.cause)
 	case readErr != nil && !errors.Is(readErr, context.Canceled):
 		return readErr
 	case errors.Is(context.Cause(sending), errStalled): // before any record was given up by the client
-		return c.explain(run.stalled(errStalled))
+		return c.Explain(run.stalled(errStalled))
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	return c.explain(flushErr)
+	return c.Explain(flushErr)
 }
 
 // pump moves records from the input to the client. Reading happens on its own goroutine, because a read of a terminal cannot be
 // interrupted.
-func (run *production) pump(ctx, sending context.Context, c *client) error {
+func (run *production) pump(ctx, sending context.Context, c *admin.Client) error {
 	type item struct {
 		record *kgo.Record
 		err    error
@@ -321,7 +324,7 @@ func (run *production) pump(ctx, sending context.Context, c *client) error {
 				return nil
 			}
 			if it.err != nil {
-				return usage("", "record %d of the input: %v", run.read.Load()+1, it.err)
+				return problem.Usage("", "record %d of the input: %v", run.read.Load()+1, it.err)
 			}
 			if err := run.send(sending, c, it.record); err != nil {
 				return err
@@ -331,13 +334,13 @@ func (run *production) pump(ctx, sending context.Context, c *client) error {
 }
 
 // send completes a record with what the flags say and hands it to the client.
-func (run *production) send(ctx context.Context, c *client, r *kgo.Record) error {
+func (run *production) send(ctx context.Context, c *admin.Client, r *kgo.Record) error {
 	n := run.read.Add(1)
 	if run.topic != "" {
 		r.Topic = run.topic
 	}
 	if r.Topic == "" {
-		return usage("troupe produce TOPIC", "record %d names no topic", n)
+		return problem.Usage("troupe produce TOPIC", "record %d names no topic", n)
 	}
 	if run.flags.key != "" {
 		r.Key = []byte(run.flags.key)
@@ -387,15 +390,15 @@ func (run *production) failure(n, size int64, r *kgo.Record, err error) error {
 	err = fmt.Errorf("record %d for %s: %w", n, r.Topic, err)
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge) && size > int64(run.flags.batchBytes):
-		return &problem{
-			what: fmt.Sprintf("record %d for %s is too large", n, r.Topic), why: fmt.Sprintf("%s, and --max-message-bytes is %s", humanize.IBytes(uint64(size)), humanize.IBytes(uint64(run.flags.batchBytes))),
-			next:  fmt.Sprintf("--max-message-bytes %d, and on the topic: troupe topic alter %s --set max.message.bytes=%d", size+1024, r.Topic, size+1024),
-			cause: err,
+		return &problem.Error{
+			What: fmt.Sprintf("record %d for %s is too large", n, r.Topic), Why: fmt.Sprintf("%s, and --max-message-bytes is %s", humanize.IBytes(uint64(size)), humanize.IBytes(uint64(run.flags.batchBytes))),
+			Next:  fmt.Sprintf("--max-message-bytes %d, and on the topic: troupe topic alter %s --set max.message.bytes=%d", size+1024, r.Topic, size+1024),
+			Cause: err,
 		}
 	case strings.Contains(err.Error(), "invalid record partitioning choice"):
-		return &problem{what: fmt.Sprintf("record %d: topic %q has no partition %d", n, r.Topic, r.Partition), next: "troupe topic describe " + r.Topic + "; --repartition lets keys decide", kind: kindNotFound, cause: err}
+		return &problem.Error{What: fmt.Sprintf("record %d: topic %q has no partition %d", n, r.Topic, r.Partition), Next: "troupe topic describe " + r.Topic + "; --repartition lets keys decide", Kind: problem.NotFound, Cause: err}
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return &problem{what: fmt.Sprintf("no topic %q", r.Topic), why: "and the broker does not create topics by itself", next: "troupe topic create " + r.Topic, kind: kindNotFound, cause: err}
+		return &problem.Error{What: fmt.Sprintf("no topic %q", r.Topic), Why: "and the broker does not create topics by itself", Next: "troupe topic create " + r.Topic, Kind: problem.NotFound, Cause: err}
 	case errors.Is(err, errStalled):
 		return run.stalled(err)
 	}
@@ -404,9 +407,9 @@ func (run *production) failure(n, size int64, r *kgo.Record, err error) error {
 
 // stalled is the problem of a production in which nothing was acknowledged for too long.
 func (run *production) stalled(err error) error {
-	return &problem{
-		what: err.Error(), why: "nothing was acknowledged for " + run.flags.delivery.String() + "; records that were sent may have been written",
-		next: "'troupe doctor' shows whether the broker answers; --delivery-timeout waits longer", kind: kindTimeout, cause: err,
+	return &problem.Error{
+		What: err.Error(), Why: "nothing was acknowledged for " + run.flags.delivery.String() + "; records that were sent may have been written",
+		Next: "'troupe doctor' shows whether the broker answers; --delivery-timeout waits longer", Kind: problem.Timeout, Cause: err,
 	}
 }
 

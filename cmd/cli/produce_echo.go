@@ -8,6 +8,9 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // writtenJSON says where one record of the input was written.
@@ -34,24 +37,24 @@ func newEcho(out io.Writer, format, acks string) (*echo, error) {
 	case format == "":
 		return nil, nil
 	case acks == "none" || acks == "0":
-		return nil, usage("--acks all or leader", "--echo wants acknowledgements: without them nobody knows the offsets")
+		return nil, problem.Usage("--acks all or leader", "--echo wants acknowledgements: without them nobody knows the offsets")
 	case format == "text":
 		e.line = func(_ int64, r *kgo.Record) ([]byte, error) {
 			return fmt.Appendf(nil, "%s partition %d offset %d\n", r.Topic, r.Partition, r.Offset), nil
 		}
 	case format == "json", format == "jsonl":
 		e.line = func(n int64, r *kgo.Record) ([]byte, error) {
-			raw, err := marshal(writtenJSON{n, r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli()})
+			raw, err := display.JSON(writtenJSON{n, r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli()})
 			return append(raw, '\n'), err
 		}
 	case strings.Contains(format, "%"):
 		layout, err := kgo.NewRecordFormatter(format)
 		if err != nil {
-			return nil, usage("--echo='%t %p %o %k\\n'", "bad format: %v", err)
+			return nil, problem.Usage("--echo='%t %p %o %k\\n'", "bad format: %v", err)
 		}
 		e.line = func(_ int64, r *kgo.Record) ([]byte, error) { return layout.AppendRecord(nil, r), nil }
 	default:
-		return nil, usage("--echo, --echo=jsonl or --echo='%t %p %o\\n'", "no echo format %q", format)
+		return nil, problem.Usage("--echo, --echo=jsonl or --echo='%t %p %o\\n'", "no echo format %q", format)
 	}
 	return e, nil
 }

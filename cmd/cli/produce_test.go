@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // It panicked.
@@ -48,7 +50,7 @@ func TestAnInterruptedProductionDoesNotPanic(t *testing.T) {
 			t.Fatal(err)
 		}
 		run := &production{flags: &produceFlags{partition: -1}, topic: "t", source: in, stop: in.cancel}
-		if err := run.pump(in.ctx, t.Context(), &client{Client: cl}); !errors.Is(err, context.Canceled) {
+		if err := run.pump(in.ctx, t.Context(), &admin.Client{Client: cl}); !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
 		cl.Close()

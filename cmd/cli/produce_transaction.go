@@ -10,6 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const transactionHelp = "With --transaction the input is written as a whole or, for readers of committed records, not at all: an error or an interrupt aborts it.\n"
@@ -26,7 +29,7 @@ func (t *transaction) wanted() bool { return t.on || t.id != "" }
 // options are the client's for a transaction; plain is whether other flags have given up on idempotence.
 func (t *transaction) options(plain bool) ([]kgo.Opt, error) {
 	if plain {
-		return nil, usage("leave out --acks and --no-idempotence", "a transaction wants idempotent writes with acks=all")
+		return nil, problem.Usage("leave out --acks and --no-idempotence", "a transaction wants idempotent writes with acks=all")
 	}
 	if t.id == "" {
 		t.id = "troupe-produce-" + strings.ToLower(rand.Text()[:16])
@@ -42,19 +45,19 @@ const (
 )
 
 // runTransaction is run between the begin and the end of a transaction. outcome is one of the above; the error is why it was not committed.
-func (run *production) runTransaction(ctx context.Context, c *client) (outcome string, err error) {
+func (run *production) runTransaction(ctx context.Context, c *admin.Client) (outcome string, err error) {
 	if err := c.BeginTransaction(); err != nil {
 		return "", err
 	}
 	err = run.run(ctx, c)
-	ending, cancel := c.within(context.WithoutCancel(ctx)) // also after an interrupt
+	ending, cancel := c.WithTimeout(context.WithoutCancel(ctx)) // also after an interrupt
 	defer cancel()
 	if err == nil {
 		err = c.EndTransaction(ending, kgo.TryCommit)
 		if err == nil {
 			return transactionCommitted, nil
 		}
-		return transactionUnknown, run.flags.transaction.uncertain(c.explain(err))
+		return transactionUnknown, run.flags.transaction.uncertain(c.Explain(err))
 	}
 	aborted := c.AbortBufferedRecords(ending)
 	if aborted == nil {
@@ -74,9 +77,9 @@ func fenced(err error) bool {
 // uncertain is the problem of a commit that failed.
 func (t *transaction) uncertain(err error) error {
 	if fenced(err) {
-		return &problem{what: "the transaction was aborted by the broker", why: "it took longer than " + t.timeout.String() + ", or another producer has its id", next: "a longer --transaction-timeout; nothing of the input was committed", cause: err}
+		return &problem.Error{What: "the transaction was aborted by the broker", Why: "it took longer than " + t.timeout.String() + ", or another producer has its id", Next: "a longer --transaction-timeout; nothing of the input was committed", Cause: err}
 	}
-	return &problem{what: "nobody knows whether the transaction was committed", why: err.Error(), next: "troupe txn describe " + t.id, cause: err}
+	return &problem.Error{What: "nobody knows whether the transaction was committed", Why: err.Error(), Next: "troupe txn describe " + t.id, Cause: err}
 }
 
 // namesTopic reports whether a format reads the topic of a record.

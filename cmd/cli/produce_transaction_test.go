@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // produceTo runs produce with this input and returns what it prints.
@@ -19,11 +21,11 @@ func produceTo(addr, in, line string) (stdout, stderr string, code int) {
 func transactionsEnd(t *testing.T, addr string) {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); {
-		var rows txnRows
+		var rows admin.Transactions
 		if errs, code := runJSON(t, addr, "txn list", &rows); code != 0 {
 			t.Fatal(errs)
 		}
-		if !slices.ContainsFunc(rows, func(r txnRow) bool { return r.State == "Ongoing" || strings.HasPrefix(r.State, "Prepare") }) {
+		if !slices.ContainsFunc(rows, func(r admin.Transaction) bool { return r.State == "Ongoing" || strings.HasPrefix(r.State, "Prepare") }) {
 			return
 		}
 	}
@@ -156,7 +158,7 @@ func seeksLike(t *testing.T, addr string) {
 			t.Fatal(errs)
 		}
 	}
-	var rows moveRows
+	var rows admin.OffsetChanges
 	if errs, code := runJSON(t, addr, "group seek new --like old", &rows); code != 0 || len(rows) != 2 || *rows[0].After != 3 || *rows[1].After != 7 {
 		t.Errorf("exit %d: %+v %s", code, rows, errs)
 	}

@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 func (a *app) profile() *cobra.Command {
@@ -42,7 +45,7 @@ func (rows profileRows) table() [][]string {
 		if r.InUse {
 			mark = "*"
 		}
-		out = append(out, []string{mark, r.Name, r.Brokers, r.Protocol, orDash(r.User)})
+		out = append(out, []string{mark, r.Name, r.Brokers, r.Protocol, display.OrDash(r.User)})
 	}
 	return out
 }
@@ -102,7 +105,7 @@ func (a *app) profileShow() *cobra.Command {
 			v.Name = args[0]
 		}
 		if v.Name == "" {
-			return v, &problem{what: "no profile is in use", next: "troupe profile list; troupe profile use NAME", kind: kindNotFound}
+			return v, &problem.Error{What: "no profile is in use", Next: "troupe profile list; troupe profile use NAME", Kind: problem.NotFound}
 		}
 		p, ok := saved.Profiles[v.Name]
 		if !ok {
@@ -128,20 +131,20 @@ func (a *app) profileUse() *cobra.Command {
 		Use: "use NAME", Short: "Use a saved connection from now on; --none for none", Args: argCount(0, 1, "one name, or --none"), ValidArgsFunction: a.completeProfiles,
 	}
 	none := cmd.Flags().Bool("none", false, "use no saved connection")
-	return prints(a, cmd, func(_ context.Context, args []string) (changeRows, error) {
+	return printsTable(a, cmd, changeRowsTable, func(_ context.Context, args []string) (admin.Changes, error) {
 		if *none != (len(args) == 0) {
-			return nil, usage("troupe profile use NAME, or troupe profile use --none", "which profile?")
+			return nil, problem.Usage("troupe profile use NAME, or troupe profile use --none", "which profile?")
 		}
-		return a.changeProfiles(func(saved *savedProfiles) (changeRow, error) {
+		return a.changeProfiles(func(saved *savedProfiles) (admin.Change, error) {
 			if *none {
 				saved.InUse = ""
-				return changeRow{Name: "none", Done: "in use"}, nil
+				return admin.Change{Name: "none", Done: "in use"}, nil
 			}
 			if _, ok := saved.Profiles[args[0]]; !ok {
-				return changeRow{}, saved.unknown(args[0])
+				return admin.Change{}, saved.unknown(args[0])
 			}
 			saved.InUse = args[0]
-			return changeRow{Name: args[0], Done: "in use"}, nil
+			return admin.Change{Name: args[0], Done: "in use"}, nil
 		})
 	})
 }
@@ -150,22 +153,22 @@ func (a *app) profileDelete() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Forget a saved connection", Args: argCount(1, 1, "one name"), ValidArgsFunction: a.completeProfiles,
 	}
-	return prints(a, cmd, func(_ context.Context, args []string) (changeRows, error) {
-		return a.changeProfiles(func(saved *savedProfiles) (changeRow, error) {
+	return printsTable(a, cmd, changeRowsTable, func(_ context.Context, args []string) (admin.Changes, error) {
+		return a.changeProfiles(func(saved *savedProfiles) (admin.Change, error) {
 			if _, ok := saved.Profiles[args[0]]; !ok {
-				return changeRow{}, saved.unknown(args[0])
+				return admin.Change{}, saved.unknown(args[0])
 			}
 			delete(saved.Profiles, args[0])
 			if saved.InUse == args[0] {
 				saved.InUse = ""
 			}
-			return changeRow{Name: args[0], Done: "deleted"}, nil
+			return admin.Change{Name: args[0], Done: "deleted"}, nil
 		})
 	})
 }
 
 // changeProfiles reads the file, changes it and writes it.
-func (a *app) changeProfiles(change func(*savedProfiles) (changeRow, error)) (changeRows, error) {
+func (a *app) changeProfiles(change func(*savedProfiles) (admin.Change, error)) (admin.Changes, error) {
 	saved, err := a.readProfiles()
 	if err != nil {
 		return nil, err
@@ -177,7 +180,7 @@ func (a *app) changeProfiles(change func(*savedProfiles) (changeRow, error)) (ch
 	if err := a.writeProfiles(saved); err != nil {
 		return nil, err
 	}
-	return changeRows{row}, nil
+	return admin.Changes{row}, nil
 }
 
 func (a *app) profileCreate() *cobra.Command {
@@ -192,26 +195,26 @@ func (a *app) profileCreate() *cobra.Command {
 	use := f.Bool("use", false, "use it from now on")
 	force := f.Bool("force", false, "replace a connection of that name")
 	store := f.Bool("store-secrets", false, "save passwords and keys too, in clear, in the file that only you can read")
-	return prints(a, cmd, func(_ context.Context, args []string) (changeRows, error) {
+	return printsTable(a, cmd, changeRowsTable, func(_ context.Context, args []string) (admin.Changes, error) {
 		p, err := a.describedConnection(cmd)
 		if err != nil {
 			return nil, err
 		}
 		for _, key := range slices.Sorted(maps.Keys(p)) {
 			if isSecret(key) && !*store {
-				return nil, usage("--user NAME --password-file FILE in its place, or --store-secrets", "%s would be saved in clear", key)
+				return nil, problem.Usage("--user NAME --password-file FILE in its place, or --store-secrets", "%s would be saved in clear", key)
 			}
 		}
-		return a.changeProfiles(func(saved *savedProfiles) (changeRow, error) {
+		return a.changeProfiles(func(saved *savedProfiles) (admin.Change, error) {
 			if _, there := saved.Profiles[args[0]]; there && !*force {
-				return changeRow{}, usage("--force replaces it", "there is a profile %q", args[0])
+				return admin.Change{}, problem.Usage("--force replaces it", "there is a profile %q", args[0])
 			}
 			saved.Profiles[args[0]] = p
 			done := "saved in " + a.profilesPath()
 			if *use {
 				saved.InUse, done = args[0], done+", in use"
 			}
-			return changeRow{Name: args[0], Done: done}, nil
+			return admin.Change{Name: args[0], Done: done}, nil
 		})
 	})
 }
@@ -242,7 +245,7 @@ func (a *app) describedConnection(cmd *cobra.Command) (savedProfile, error) {
 	}
 	flagged := a.tls.wanted() || a.sasl.user != "" // flags count beside any security.protocol
 	if p["bootstrap.servers"] == "" {
-		return nil, usage("troupe profile create NAME -b HOST:PORT", "which brokers?")
+		return nil, problem.Usage("troupe profile create NAME -b HOST:PORT", "which brokers?")
 	}
 	s := &settler{app: a, cmd: cmd}
 	if _, err := s.apply([]layer{file, typed}); err != nil {

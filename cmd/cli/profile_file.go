@@ -12,6 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // savedProfile is a connection: properties of a client.
@@ -63,7 +65,7 @@ func (a *app) readProfiles() (savedProfiles, error) {
 		err = yaml.Unmarshal(text, &out)
 	}
 	if err != nil {
-		return out, &problem{what: "cannot read the saved connections", why: fmt.Sprintf("%s: %v", path, err), next: "mend or remove that file; $TROUPE_PROFILES names another", kind: kindUsage, cause: err}
+		return out, &problem.Error{What: "cannot read the saved connections", Why: fmt.Sprintf("%s: %v", path, err), Next: "mend or remove that file; $TROUPE_PROFILES names another", Kind: problem.Invalid, Cause: err}
 	}
 	if out.Profiles == nil {
 		out.Profiles = map[string]savedProfile{}
@@ -75,11 +77,11 @@ func (a *app) readProfiles() (savedProfiles, error) {
 func (a *app) writeProfiles(saved savedProfiles) error {
 	path := a.profilesPath()
 	if path == "" {
-		return &problem{what: "cannot save the connection", why: "there is no home directory", next: "TROUPE_PROFILES=FILE says where", kind: kindUsage}
+		return &problem.Error{What: "cannot save the connection", Why: "there is no home directory", Next: "TROUPE_PROFILES=FILE says where", Kind: problem.Invalid}
 	}
 	err := writePrivate(path, saved)
 	if err != nil {
-		return &problem{what: "cannot save the connection", why: err.Error(), next: "TROUPE_PROFILES=FILE says where else", cause: err}
+		return &problem.Error{What: "cannot save the connection", Why: err.Error(), Next: "TROUPE_PROFILES=FILE says where else", Cause: err}
 	}
 	return nil
 }
@@ -106,9 +108,9 @@ func writePrivate(path string, saved savedProfiles) error {
 
 // unknown is the problem of a profile nobody saved, with the nearest name there is.
 func (s savedProfiles) unknown(name string) error {
-	p := &problem{what: fmt.Sprintf("no profile %q", name), next: "troupe profile list", kind: kindNotFound}
-	if near := nearest(name, slices.Sorted(maps.Keys(s.Profiles))); near != "" {
-		p.next = fmt.Sprintf("did you mean %q? 'troupe profile list' shows all", near)
+	p := &problem.Error{What: fmt.Sprintf("no profile %q", name), Next: "troupe profile list", Kind: problem.NotFound}
+	if near := display.Nearest(name, slices.Sorted(maps.Keys(s.Profiles))); near != "" {
+		p.Next = fmt.Sprintf("did you mean %q? 'troupe profile list' shows all", near)
 	}
 	return p
 }

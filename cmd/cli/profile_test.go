@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // home is a shell with variables of its own.
@@ -68,7 +70,7 @@ func TestWhatNamesTheBrokersHasOneOrder(t *testing.T) {
 	at := map[string]string{}
 	for i, name := range []string{"flag", "override", "file", "named", "env", "used"} {
 		fakeCluster(t, 23020+i, name, kfake.SeedTopics(1, name))
-		at[name] = "127.0.0.1:" + decimal(23020+i)
+		at[name] = "127.0.0.1:" + display.Decimal(23020+i)
 	}
 	dir := t.TempDir()
 	h := home{"XDG_CONFIG_HOME": dir}

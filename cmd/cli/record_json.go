@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // recordJSON is one record as consume -J prints and produce -J reads it. Nothing is lost between the two: bytes that are not UTF-8
@@ -68,7 +70,7 @@ func textOrBase64(b []byte) (json.RawMessage, *string) {
 		encoded := base64.StdEncoding.EncodeToString(b)
 		return nil, &encoded
 	}
-	text, _ := marshal(string(b))
+	text, _ := display.JSON(string(b))
 	return text, nil
 }
 

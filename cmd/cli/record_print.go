@@ -8,6 +8,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // recordPrinter writes records to standard output.
@@ -22,7 +25,7 @@ func newRecordPrinter(out io.Writer, f *consumeFlags) (recordPrinter, error) {
 	if f.format != "" {
 		layout, err := kgo.NewRecordFormatter(f.format)
 		if err != nil {
-			return nil, usage("-f '%t %p %o %k %v\\n'", "bad format: %v", err)
+			return nil, problem.Usage("-f '%t %p %o %k %v\\n'", "bad format: %v", err)
 		}
 		return &formatPrinter{w, layout, nil}, nil
 	}
@@ -36,7 +39,7 @@ func newRecordPrinter(out io.Writer, f *consumeFlags) (recordPrinter, error) {
 	case "table":
 		return &tablePrinter{buffered: w}, nil
 	}
-	return nil, usage("--output value|table|json|jsonl|yaml|help", "no output format %q", f.output)
+	return nil, problem.Usage("--output value|table|json|jsonl|yaml|help", "no output format %q", f.output)
 }
 
 type buffered struct{ *bufio.Writer }
@@ -73,7 +76,7 @@ func (p *formatPrinter) print(r *kgo.Record) error {
 type jsonPrinter struct{ *buffered }
 
 func (p jsonPrinter) print(r *kgo.Record) error {
-	raw, err := marshal(recordOf(r))
+	raw, err := display.JSON(recordOf(r))
 	if err != nil {
 		return err
 	}
@@ -108,7 +111,7 @@ func (p *tablePrinter) print(r *kgo.Record) error {
 	if r.Attrs.IsControl() {
 		key, value = "(control)", controlOf(r).String()
 	}
-	_, err := fmt.Fprintf(p, tableRow, r.Timestamp.UTC().Format(time.RFC3339), decimal(r.Partition), decimal(r.Offset), key, value)
+	_, err := fmt.Fprintf(p, tableRow, r.Timestamp.UTC().Format(time.RFC3339), display.Decimal(r.Partition), display.Decimal(r.Offset), key, value)
 	return err
 }
 
@@ -120,5 +123,5 @@ func cell(b []byte) string {
 	case !utf8.Valid(b):
 		return fmt.Sprintf("%x", b)
 	}
-	return visible(string(b))
+	return display.Visible(string(b))
 }

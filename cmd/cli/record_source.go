@@ -8,6 +8,8 @@ import (
 	"io"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // inputLineMax is the longest line produce takes; a longer one is refused, not cut.
@@ -21,14 +23,14 @@ type recordSource interface {
 func newSource(in io.Reader, p *produceFlags) (recordSource, error) {
 	switch {
 	case p.json && p.format != "":
-		return nil, usage("one of -J and -f", "-J and -f both say how to read records")
+		return nil, problem.Usage("one of -J and -f", "-J and -f both say how to read records")
 	case p.json:
 		lines := &lineCounter{in: bufio.NewReaderSize(in, 256<<10)}
 		return &jsonSource{json.NewDecoder(lines), lines}, nil
 	case p.format != "":
 		r, err := kgo.NewRecordReader(in, p.format)
 		if err != nil {
-			return nil, usage("-f '%k:%v\\n' reads key and value, parted by a colon", "bad format: %v", err)
+			return nil, problem.Usage("-f '%k:%v\\n' reads key and value, parted by a colon", "bad format: %v", err)
 		}
 		return formatSource{r}, nil
 	}

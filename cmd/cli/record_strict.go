@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // strictObject checks the fields of a JSON object before it is decoded: encoding/json takes a name in any case, and of two fields of one name
@@ -68,7 +70,7 @@ func unknownField[V any](name, what string, fields map[string]V) error {
 		names = append(names, field)
 	}
 	slices.Sort(names)
-	if near := nearest(strings.ToLower(name), names); near != "" {
+	if near := display.Nearest(strings.ToLower(name), names); near != "" {
 		return fmt.Errorf("unknown field %q in %s; did you mean %q?", name, what, near)
 	}
 	return fmt.Errorf("unknown field %q in %s; there are %s", name, what, strings.Join(names, ", "))

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/ssl/authority"
 )
 
@@ -53,8 +54,8 @@ func secure(settings *config.Broker) (s *secured, extra []string, err error) {
 	}
 	if _, err := os.Stat(filepath.Join(s.dir, authorityFile)); errors.Is(err, fs.ErrNotExist) {
 		if settings.Peer.Listener != "" {
-			return nil, nil, &problem{what: "the nodes of a cluster share an authority, and this one has none", why: s.dir + " is not there",
-				next: "make it once with troupe cert init " + s.dir + ", and copy that directory to the same place on the other nodes"}
+			return nil, nil, &problem.Error{What: "the nodes of a cluster share an authority, and this one has none", Why: s.dir + " is not there",
+				Next: "make it once with troupe cert init " + s.dir + ", and copy that directory to the same place on the other nodes"}
 		}
 		_, err := os.Lstat(s.dir)
 		s.fresh = errors.Is(err, fs.ErrNotExist)
@@ -63,7 +64,7 @@ func secure(settings *config.Broker) (s *secured, extra []string, err error) {
 		}
 	}
 	if err := s.read(); err != nil {
-		return nil, nil, &problem{what: "what --secure made cannot be used", why: err.Error(), next: "put " + s.dir + " back from a copy; or remove it, and everybody needs a new " + authorityFile, cause: err}
+		return nil, nil, &problem.Error{What: "what --secure made cannot be used", Why: err.Error(), Next: "put " + s.dir + " back from a copy; or remove it, and everybody needs a new " + authorityFile, Cause: err}
 	}
 	secret, _ := os.ReadFile(filepath.Join(s.dir, peersFile))
 	s.hosts, s.peerSecret = hostsOf(settings), strings.TrimSpace(string(secret))
@@ -96,7 +97,7 @@ func stillSecure(settings *config.Broker) error {
 	if _, err := os.Stat(filepath.Join(dir, brokerFile)); err != nil || settings.Rights != nil {
 		return nil
 	}
-	return usage("troupe start --secure; to do without, remove "+filepath.Join(dir, brokerFile), "this broker was started with --secure before: without it no ACL would count, and no audit trail be kept")
+	return problem.Usage("troupe start --secure; to do without, remove "+filepath.Join(dir, brokerFile), "this broker was started with --secure before: without it no ACL would count, and no audit trail be kept")
 }
 
 // closed refuses listeners by which others get in without saying who they are.
@@ -108,7 +109,7 @@ func closed(settings *config.Broker) error {
 		ip, err := netip.ParseAddr(l.Host)
 		local := l.Host == "localhost" || err == nil && ip.IsLoopback()
 		if !local && !l.Authenticates() && !wantsCertificate(settings, l) {
-			return usage("leave listeners out, or name SASL_SSL://"+l.Address(), "with --secure nobody gets in who does not say who he is, and %s would let him", l)
+			return problem.Usage("leave listeners out, or name SASL_SSL://"+l.Address(), "with --secure nobody gets in who does not say who he is, and %s would let him", l)
 		}
 	}
 	return nil
@@ -304,7 +305,7 @@ func (s *secured) admit(ctx context.Context, n *node.Node, log *slog.Logger) err
 	go s.renew(ctx, log)
 	if s.password != "" {
 		if err := n.FirstUser(ctx, adminUser, s.password); err != nil {
-			return &problem{what: "the first user cannot be made", why: err.Error(), next: "start again", cause: err}
+			return &problem.Error{What: "the first user cannot be made", Why: err.Error(), Next: "start again", Cause: err}
 		}
 	}
 	log.Info("secured: clients need a user and the authority's certificate", slog.String("authority", filepath.Join(s.dir, authorityFile)),

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/ssl"
 )
 
@@ -50,7 +52,7 @@ func (t *tlsFlags) wanted() bool {
 
 // dialer returns the function that opens a connection, TLS included.
 func (t *tlsFlags) dialer(timeout time.Duration) (func(ctx context.Context, network, addr string) (net.Conn, error), error) {
-	cfg := clientConfig{TLS: t.source()}
+	cfg := admin.Config{TLS: t.source()}
 	if cfg.TLS != nil {
 		if _, err := cfg.TLS(); err != nil {
 			return nil, err
@@ -73,9 +75,6 @@ func (t *tlsFlags) source() func() (*tls.Config, error) {
 	}
 }
 
-// errNoTLS is in the error of a TLS handshake that the other side ended without a word.
-var errNoTLS = errors.New("the other side hung up on a TLS handshake")
-
 // config has the configuration of each connection, with the certificates that are in their files then: a worker runs for longer than they are valid.
 func (t *tlsFlags) config() (func() *tls.Config, error) {
 	settings, err := t.given()
@@ -86,7 +85,7 @@ func (t *tlsFlags) config() (func() *tls.Config, error) {
 	var invalid *ssl.Invalid
 	switch {
 	case errors.As(err, &invalid):
-		return nil, usage(invalid.Next, "%s: %s", invalid.Key, invalid.What)
+		return nil, problem.Usage(invalid.Next, "%s: %s", invalid.Key, invalid.What)
 	case err != nil:
 		return nil, err
 	}
@@ -122,7 +121,7 @@ func (t *tlsFlags) given() (ssl.Settings, error) {
 		for name, file := range map[string]string{"ssl.keystore.certificate.chain": t.cert, "ssl.keystore.key": t.key} {
 			text, err := os.ReadFile(file)
 			if err != nil {
-				return nil, usage("--tls-cert FILE --tls-key FILE", "%v", err)
+				return nil, problem.Usage("--tls-cert FILE --tls-key FILE", "%v", err)
 			}
 			all[name] = string(text)
 		}
@@ -154,7 +153,7 @@ func (a *app) askPassword() error {
 	}
 	in, ok := a.terminalInput()
 	if !ok || a.completing {
-		return usage("--password-file FILE, or $TROUPE_PASSWORD", "no password for user %q, and no terminal to ask on", a.sasl.user)
+		return problem.Usage("--password-file FILE, or $TROUPE_PASSWORD", "no password for user %q, and no terminal to ask on", a.sasl.user)
 	}
 	var err error
 	a.sasl.password, err = a.typed(in, "Password of "+a.sasl.user+": ")
@@ -178,7 +177,7 @@ func (s *saslFlags) mechanism(getenv func(string) string) (sasl.Mechanism, error
 	case "SCRAM-SHA-512":
 		return scram.Auth{User: s.user, Pass: password}.AsSha512Mechanism(), nil
 	}
-	return nil, usage("--sasl-mechanism PLAIN|SCRAM-SHA-256|SCRAM-SHA-512", "no SASL mechanism %q", s.name)
+	return nil, problem.Usage("--sasl-mechanism PLAIN|SCRAM-SHA-256|SCRAM-SHA-512", "no SASL mechanism %q", s.name)
 }
 
 // secret is the password of the user.

@@ -13,6 +13,9 @@ import (
 
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // doorRow is one way into a broker.
@@ -62,7 +65,7 @@ func (a *app) securityCheck() *cobra.Command {
 		rows = doorsOf(settings)
 		for _, r := range rows {
 			if r.State == doorOpen {
-				return rows, &problem{what: "the broker would be open to other machines", why: r.Door + " lets anybody in", next: r.Next, kind: kindUnhealthy}
+				return rows, &problem.Error{What: "the broker would be open to other machines", Why: r.Door + " lets anybody in", Next: r.Next, Kind: problem.Unhealthy}
 			}
 		}
 		return rows, nil
@@ -154,7 +157,7 @@ func workerDoors(b *config.Broker) (out doorRows) {
 		case asksWho(settings):
 			r.Who = certified
 		case settings["protected.mode"] != "false":
-			r.From = thisMachine
+			r.From = diagnose.ThisMachine
 		}
 		out = append(out, r.judged(scheme == "https", "have people log in: "+config.WorkerPrefix+usersSetting+"=FILE"))
 	}
@@ -172,7 +175,7 @@ func clientDoor(b *config.Broker, l config.Listener) doorRow {
 		r.Who = certified
 	}
 	if r.Who == anybody && b.Protects() {
-		r.From = thisMachine
+		r.From = diagnose.ThisMachine
 	}
 	if r.Who == anybody && b.HoldsStrangers() {
 		r.Who = "anybody, as " + acl.Anonymous
@@ -185,7 +188,7 @@ func mayClients(b *config.Broker) string {
 	if b.Rights == nil {
 		return "do everything"
 	}
-	may := "do what ACLs allow; " + orDash(b.String("super.users")) + " everything"
+	may := "do what ACLs allow; " + display.OrDash(b.String("super.users")) + " everything"
 	if b.Rights.Open {
 		may += ", and anybody what no ACL is about"
 	}
@@ -198,7 +201,7 @@ const secretMin = 16
 
 // keptBy is a door that was judged, and has the secret of a setting.
 func (r doorRow) keptBy(b *config.Broker, setting string) doorRow {
-	if r.From != thisMachine && r.State != doorOpen && len(b.String(setting)) < secretMin {
+	if r.From != diagnose.ThisMachine && r.State != doorOpen && len(b.String(setting)) < secretMin {
 		next := fmt.Sprintf("%s can be guessed: make one of %d characters or more by chance, with 'openssl rand -hex 16'", setting, secretMin)
 		r.State, r.Next = doorGuessable, strings.TrimSuffix(next+"; "+r.Next, "; ")
 	}
@@ -208,10 +211,10 @@ func (r doorRow) keptBy(b *config.Broker, setting string) doorRow {
 // judged gives a door its state.
 func (r doorRow) judged(encrypted bool, next string) doorRow {
 	switch {
-	case r.From == thisMachine:
+	case r.From == diagnose.ThisMachine:
 	case r.Who == anybody:
 		r.State, r.Next = doorOpen, next
-	case !encrypted && !strings.HasPrefix(r.Who, thisMachine):
+	case !encrypted && !strings.HasPrefix(r.Who, diagnose.ThisMachine):
 		r.State, r.Next = doorReadable, "what goes over the network can be read there: give it TLS"
 	}
 	return r
@@ -224,7 +227,7 @@ func reach(address string) string {
 		return anyMachine
 	}
 	if ip, err := netip.ParseAddr(host); host == "localhost" || err == nil && ip.IsLoopback() {
-		return thisMachine
+		return diagnose.ThisMachine
 	}
 	return anyMachine
 }

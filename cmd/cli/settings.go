@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // brokerSettings reads a properties file (none if empty), the environment (nil for none) and KEY=VALUE flags, under Kafka's names; later ones
@@ -19,17 +20,17 @@ func brokerSettings(file string, environ, flags []string) (*config.Broker, error
 	if file != "" {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return nil, &problem{what: "cannot read the settings", why: err.Error(), next: "--config FILE, or none: every setting has a default", cause: err}
+			return nil, &problem.Error{What: "cannot read the settings", Why: err.Error(), Next: "--config FILE, or none: every setting has a default", Cause: err}
 		}
 		if entries, err = config.ParseProperties(string(text)); err != nil {
-			return nil, &problem{what: "cannot read " + file, why: err.Error(), kind: kindUsage}
+			return nil, &problem.Error{What: "cannot read " + file, Why: err.Error(), Kind: problem.Invalid}
 		}
 	}
 	entries = append(entries, readEnvironment(environ).settings...)
 	for _, f := range flags {
 		key, value, found := strings.Cut(f, "=")
 		if !found || key == "" {
-			return nil, usage("--set KEY=VALUE", "%q is not KEY=VALUE", f)
+			return nil, problem.Usage("--set KEY=VALUE", "%q is not KEY=VALUE", f)
 		}
 		entries = append(entries, protocol.ConfigEntry{Key: key, Value: value})
 	}
@@ -72,15 +73,15 @@ func checkSettings(entries []protocol.ConfigEntry, together error) error {
 	for _, err := range wrong {
 		all.WriteString("\n  " + err.Error())
 	}
-	return &problem{what: fmt.Sprintf("%d bad settings:%s", len(wrong), all.String()), next: "troupe config docs KEY", kind: kindUsage, cause: errors.Join(wrong...)}
+	return &problem.Error{What: fmt.Sprintf("%d bad settings:%s", len(wrong), all.String()), Next: "troupe config docs KEY", Kind: problem.Invalid, Cause: errors.Join(wrong...)}
 }
 
 func badSetting(err error) error {
-	p := &problem{what: "bad setting: " + err.Error(), next: "troupe config docs", kind: kindUsage, cause: err}
+	p := &problem.Error{What: "bad setting: " + err.Error(), Next: "troupe config docs", Kind: problem.Invalid, Cause: err}
 	var invalid *config.Invalid
 	if errors.As(err, &invalid) && !invalid.Unknown {
 		if k, ok := config.BrokerKey(invalid.Key); ok {
-			p.next = "troupe config docs " + k.Name
+			p.Next = "troupe config docs " + k.Name
 		}
 	}
 	return p

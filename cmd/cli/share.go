@@ -3,12 +3,12 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 func (a *app) share() *cobra.Command {
@@ -27,60 +27,43 @@ func (a *app) shareList() *cobra.Command {
 		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List share groups", ValidArgsFunction: a.completeGroups,
 		Long: "List share groups: all of them, or those whose whole name one of the expressions matches.",
 	}
-	return prints(a, cmd, func(ctx context.Context, args []string) (groupRows, error) {
-		match, err := matcher(args)
+	return printsTable(a, cmd, groupRowsTable, func(ctx context.Context, args []string) (admin.Groups, error) {
+		match, err := admin.Matcher(args)
 		if err != nil {
 			return nil, err
 		}
-		return withClient(a, ctx, func(ctx context.Context, c *client) (groupRows, error) {
-			rows, err := listGroups(ctx, c, nil, []string{"share"})
-			return slices.DeleteFunc(rows, func(r groupRow) bool { return !match(r.Group) }), err
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Groups, error) {
+			rows, err := c.ListGroups(ctx, nil, []string{"share"})
+			return slices.DeleteFunc(rows, func(r admin.Group) bool { return !match(r.Group) }), err
 		})
 	})
 }
 
-// shareView is what share describe prints of one group.
-type shareView struct {
-	groupInfo
-	Configs []configRow    `json:"configs" doc:"settings that differ from the default; all of them with --configs"`
-	Offsets sharePositions `json:"offsets"`
-}
-
-type shareViews []shareView
+type shareViews []admin.ShareDescription
 
 func (views shareViews) table() (out [][]string) {
 	for i, v := range views {
 		if i > 0 {
 			out = append(out, nil)
 		}
-		out = append(out, v.groupInfo.table()...)
+		out = append(out, groupInfoTable(v.GroupInfo)...)
 		out = append(out, configLines(v.Configs)...)
 		if len(v.Members) > 0 {
 			out = append(out, nil)
-			out = append(out, v.Members.table()...)
+			out = append(out, memberRowsTable(v.Members)...)
 		}
 		if len(v.Offsets) > 0 {
 			out = append(out, nil)
-			out = append(out, v.Offsets.table()...)
+			out = append(out, sharePositionsTable(v.Offsets)...)
 		}
 	}
 	return out
 }
 
-// sharePosition is where a share group is in a partition.
-type sharePosition struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Start     int64  `json:"start" doc:"the first record that the group is not done with"`
-	Lag       *int64 `json:"lag" doc:"records that it is not done with; null if the broker does not say"`
-}
-
-type sharePositions []sharePosition
-
-func (rows sharePositions) table() [][]string {
+func sharePositionsTable(rows admin.SharePositions) [][]string {
 	out := [][]string{{"TOPIC", "PARTITION", "START", "LAG"}}
 	for _, r := range rows {
-		out = append(out, []string{r.Topic, decimal(r.Partition), decimal(r.Start), maybe(r.Lag)})
+		out = append(out, []string{r.Topic, display.Decimal(r.Partition), display.Decimal(r.Start), maybe(r.Lag)})
 	}
 	return out
 }
@@ -92,11 +75,11 @@ func (a *app) shareDescribe() *cobra.Command {
 	}
 	all := cmd.Flags().Bool("configs", false, allConfigsHelp)
 	return prints(a, cmd, func(ctx context.Context, names []string) (shareViews, error) {
-		return withClient(a, ctx, func(ctx context.Context, c *client) (shareViews, error) {
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (shareViews, error) {
 			var views shareViews
 			var bad error
 			for _, name := range names {
-				v, err := lookShare(ctx, c, name, *all)
+				v, err := c.DescribeShareGroup(ctx, name, *all)
 				if bad = errors.Join(bad, err); err == nil {
 					views = append(views, v)
 				}
@@ -104,69 +87,6 @@ func (a *app) shareDescribe() *cobra.Command {
 			return views, bad
 		})
 	})
-}
-
-// lookShare describes one share group.
-func lookShare(ctx context.Context, c *client, name string, allConfigs bool) (shareView, error) {
-	described, err := c.admin.DescribeShareGroups(ctx, name)
-	if err != nil {
-		return shareView{}, noShares(shardError(err))
-	}
-	g := described[name]
-	switch {
-	case errors.Is(g.Err, kerr.GroupIDNotFound):
-		return shareView{}, &problem{what: fmt.Sprintf("there is no share group %q", name), next: "troupe share list", kind: kindNotFound}
-	case g.Err != nil:
-		return shareView{}, fmt.Errorf("share group %q: %w", name, g.Err)
-	}
-	v := shareView{groupInfo: groupInfo{
-		Group: name, Type: "share", State: g.GroupState, Protocol: "share", Assignor: g.Assignor, Epoch: &g.GroupEpoch,
-		Coordinator: g.Coordinator.NodeID, Address: addressOfBroker(g.Coordinator), Members: memberRows{},
-	}}
-	for _, m := range g.Members {
-		v.Members = append(v.Members, memberRow{
-			Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Type: "share", Epoch: &m.MemberEpoch, Rack: value(m.RackID),
-			Subscribed: slices.Sorted(slices.Values(m.SubscribedTopicNames)), Assigned: partsOf(m.Assignment),
-		})
-	}
-	if v.Offsets, err = shareOffsetsOf(ctx, c, name); err != nil {
-		return v, err
-	}
-	settings := groupViews{{groupInfo: v.groupInfo}}
-	err = addGroupConfigs(ctx, c, settings, allConfigs)
-	v.Configs = settings[0].Configs
-	return v, err
-}
-
-// shareOffsetsOf is where a share group is. It is empty for one that does not exist.
-func shareOffsetsOf(ctx context.Context, c *client, name string) (sharePositions, error) {
-	all, err := c.admin.DescribeShareGroupOffsets(ctx, name)
-	if err != nil {
-		return nil, noShares(shardError(err))
-	}
-	if err := all[name].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("share group %q: %w", name, err)
-	}
-	out := sharePositions{}
-	for _, o := range all[name].Offsets.Sorted() {
-		if o.Err != nil || o.StartOffset < 0 {
-			continue
-		}
-		row := sharePosition{Topic: o.Topic, Partition: o.Partition, Start: o.StartOffset}
-		if o.Lag >= 0 {
-			row.Lag = &o.Lag
-		}
-		out = append(out, row)
-	}
-	return out, nil
-}
-
-// noShares says in plain words that a broker has no share groups.
-func noShares(err error) error {
-	if err == nil || !tooOld(err) {
-		return err
-	}
-	return &problem{what: "this broker has no share groups", next: "troupe group: consumer groups, which every Kafka has", cause: err}
 }
 
 const shareOffsetsHelp = `Show where a share group is, or with --to move where it begins: earliest or latest,
@@ -187,21 +107,21 @@ func (a *app) shareOffsets() *cobra.Command {
 	topics := f.StringArrayP("topic", "t", nil, topicPartHelp)
 	dry := f.Bool("dry-run", false, "show what would be moved and move nothing")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.completeTopics)
-	return prints(a, cmd, func(ctx context.Context, names []string) (moveRows, error) {
-		selected, err := parseChosen(*topics)
+	return printsTable(a, cmd, moveRowsTable, func(ctx context.Context, names []string) (admin.OffsetChanges, error) {
+		selected, err := admin.ParseSelections(*topics)
 		if err != nil {
 			return nil, err
 		}
-		var target *seekTarget
+		var target *admin.SeekTarget
 		if *to != "" {
-			t, err := parseTarget(*to, a.now())
+			t, err := admin.ParseSeekTarget(*to, a.now())
 			if err != nil {
 				return nil, err
 			}
 			target = &t
 		}
-		return withClient(a, ctx, func(ctx context.Context, c *client) (moveRows, error) {
-			rows, err := shareMoves(ctx, c, names[0], selected, target)
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.OffsetChanges, error) {
+			rows, err := c.PlanShareSeek(ctx, names[0], selected, target)
 			if err != nil || target == nil {
 				return rows, err
 			}
@@ -209,68 +129,9 @@ func (a *app) shareOffsets() *cobra.Command {
 				for i := range rows {
 					rows[i].DryRun = true
 				}
-				return rows, rows.errs()
+				return rows, rows.Err()
 			}
-			return moveShare(ctx, c, names[0], rows)
+			return c.ShareSeek(ctx, names[0], rows)
 		})
 	})
-}
-
-// shareMoves is where a share group is in the partitions that are chosen, or in all it has, and where it shall begin.
-func shareMoves(ctx context.Context, c *client, name string, selected []chosen, target *seekTarget) (moveRows, error) {
-	have, err := shareOffsetsOf(ctx, c, name)
-	if err != nil {
-		return nil, err
-	}
-	before := kadm.OffsetResponses{}
-	for _, p := range have {
-		if before[p.Topic] == nil {
-			before[p.Topic] = map[int32]kadm.OffsetResponse{}
-		}
-		before[p.Topic][p.Partition] = kadm.OffsetResponse{Offset: kadm.Offset{Topic: p.Topic, Partition: p.Partition, At: p.Start}}
-	}
-	rows, err := chooseFrom(ctx, c, name, selected, before)
-	if len(rows) == 0 && err == nil {
-		err = &problem{what: fmt.Sprintf("share group %q has read nothing", name), next: "name what to begin with: --topic TOPIC[:P,P...]", kind: kindNotFound}
-	}
-	if err != nil || target == nil {
-		return rows, err
-	}
-	var at kadm.ListedOffsets
-	if target.kind == boundTime {
-		names := kadm.TopicsSet{}
-		for _, r := range rows {
-			names.Add(r.Topic)
-		}
-		if at, err = c.admin.ListOffsetsAfterMilli(ctx, target.timestamp(), names.Topics()...); err != nil {
-			return nil, shardError(err)
-		}
-	}
-	for i := range rows {
-		target.place(&rows[i], at)
-	}
-	return rows, nil
-}
-
-// moveShare has the group begin where the rows say.
-func moveShare(ctx context.Context, c *client, name string, rows moveRows) (moveRows, error) {
-	offsets := kadm.Offsets{}
-	for _, r := range rows {
-		if r.After != nil {
-			offsets.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, At: *r.After, LeaderEpoch: -1})
-		}
-	}
-	got, err := c.admin.AlterShareGroupOffsets(ctx, name, offsets)
-	switch {
-	case errors.Is(err, kerr.NonEmptyGroup):
-		return nil, &problem{what: fmt.Sprintf("share group %q has members", name), why: "they would go on with what they have", next: "stop them first"}
-	case err != nil:
-		return nil, noShares(shardError(err))
-	}
-	for i := range rows {
-		if bad, _ := got.Lookup(rows[i].Topic, rows[i].Partition); bad != nil {
-			rows[i].fail(bad.Error())
-		}
-	}
-	return rows, rows.errs()
 }

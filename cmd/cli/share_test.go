@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // TestAQueueWithDeadLetters goes the way of docs/queues.md.
@@ -98,7 +100,7 @@ func TestMembersSubscribeToWholeNames(t *testing.T) {
 	f := &consumeFlags{regex: true, share: "g", ack: "accept", protocol: protocolClassic}
 	shared, _ := f.shareOptions([]string{"jobs|tasks"})
 	f.group = "g"
-	grouped, _ := f.groupOptions([]string{"jobs|tasks"}, offsetRange{})
+	grouped, _ := f.groupOptions([]string{"jobs|tasks"}, admin.OffsetRange{})
 	for _, opts := range [][]kgo.Opt{shared, grouped} {
 		c, err := kgo.NewClient(append(opts, kgo.SeedBrokers("127.0.0.1:1"))...)
 		if err != nil {

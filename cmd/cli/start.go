@@ -22,6 +22,8 @@ import (
 	"github.com/troupe-broker/troupe/cluster/raft"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/ssl"
 )
 
@@ -43,7 +45,7 @@ func (a *app) start() *cobra.Command {
 		Use: "start", Short: "Run a broker in the foreground", Args: argCount(0, 0, "no arguments; settings go into --config and --set"),
 		Long: "Run a broker until SIGTERM or SIGINT, then stop cleanly; a second signal ends it at once. SIGHUP, also that of a terminal that\n" +
 			"closes, ends nothing: the settings are read again, logging.level is taken over, files of certificates are read again, and one line says what needs a restart.\n\n" +
-			"Settings have Kafka's names; 'troupe config docs' lists them. None is needed: data goes to ./" + defaultDataDir + ", Kafka listens on port 9092,\n" +
+			"Settings have Kafka's names; 'troupe config docs' lists them. None is needed: data goes to ./" + diagnose.DefaultDataDir + ", Kafka listens on port 9092,\n" +
 			"health and metrics on localhost:9644 (http.listener).\n\n" +
 			"--secure has clients log in over TLS, holds them to ACLs, and keeps an audit trail; what it makes is in the directory secure of the data.\n" +
 			"Where nobody has to log in only clients on this machine are served; --open opens that to whoever reaches the port.\n\n" +
@@ -183,7 +185,7 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	defer cancel()
 	stopErr := n.Stop(stopping)
 	if stopErr != nil {
-		stopErr = &problem{what: "not stopped cleanly", why: stopErr.Error(), next: "nothing acknowledged is lost; the next start recovers the logs", cause: stopErr}
+		stopErr = &problem.Error{What: "not stopped cleanly", Why: stopErr.Error(), Next: "nothing acknowledged is lost; the next start recovers the logs", Cause: stopErr}
 	}
 	if stopErr == nil {
 		log.Info("stopped")
@@ -216,50 +218,50 @@ func startFailure(err error, settings *config.Broker) error {
 	case errors.As(err, &listen):
 		return listenFailure(listen)
 	case errors.As(err, &secure):
-		return &problem{what: "cannot use " + secure.Key, why: secure.What, next: secure.Next, kind: kindUsage, cause: err}
+		return &problem.Error{What: "cannot use " + secure.Key, Why: secure.What, Next: secure.Next, Kind: problem.Invalid, Cause: err}
 	case errors.As(err, &setting):
 		return badSetting(setting)
 	case errors.Is(err, node.ErrLocked):
-		return &problem{what: "the data directory is in use", why: err.Error(), next: "stop the other broker, or give this one its own --set log.dirs=DIR", cause: err}
+		return &problem.Error{What: "the data directory is in use", Why: err.Error(), Next: "stop the other broker, or give this one its own --set log.dirs=DIR", Cause: err}
 	case errors.Is(err, node.ErrForeign):
-		return &problem{what: "this data belongs to another broker", why: err.Error(), next: "the node.id it was written with, or another --set log.dirs=DIR", cause: err}
+		return &problem.Error{What: "this data belongs to another broker", Why: err.Error(), Next: "the node.id it was written with, or another --set log.dirs=DIR", Cause: err}
 	case errors.Is(err, node.ErrMissing):
-		return &problem{
-			what: "a data directory is missing", why: err.Error(), cause: err,
-			next: "mount it, or put it back into log.dirs; to give up the partitions in it, take its line out of " + storage.SiblingsName + " in the other directories",
+		return &problem.Error{
+			What: "a data directory is missing", Why: err.Error(), Cause: err,
+			Next: "mount it, or put it back into log.dirs; to give up the partitions in it, take its line out of " + storage.SiblingsName + " in the other directories",
 		}
 	case errors.Is(err, node.ErrTwice):
-		return &problem{what: "a partition is there twice", why: err.Error(), cause: err,
-			next: "look at both with troupe debug log dump --brief DIR, and move the one that is older out of its log directory; nothing was changed"}
+		return &problem.Error{What: "a partition is there twice", Why: err.Error(), Cause: err,
+			Next: "look at both with troupe debug log dump --brief DIR, and move the one that is older out of its log directory; nothing was changed"}
 	case errors.Is(err, node.ErrNotOurs):
-		return &problem{what: "this data is not troupe's", why: err.Error(), next: "an empty directory: --set log.dirs=DIR; nothing was changed", cause: err}
+		return &problem.Error{What: "this data is not troupe's", Why: err.Error(), Next: "an empty directory: --set log.dirs=DIR; nothing was changed", Cause: err}
 	case errors.Is(err, cluster.ErrNotTaken), errors.Is(err, raft.ErrRemoved):
-		return &problem{what: "this node cannot be part of its cluster", why: err.Error(), next: "troupe cluster nodes, with -b of another node, shows who is there", cause: err}
+		return &problem.Error{What: "this node cannot be part of its cluster", Why: err.Error(), Next: "troupe cluster nodes, with -b of another node, shows who is there", Cause: err}
 	case errors.Is(err, node.ErrAudit):
-		return &problem{what: err.Error(), next: "choose a directory that this user may write: --set audit.dir=DIR", cause: err}
+		return &problem.Error{What: err.Error(), Next: "choose a directory that this user may write: --set audit.dir=DIR", Cause: err}
 	case errors.Is(err, syscall.ENOTDIR):
-		return &problem{what: "cannot use the data directory", why: err.Error(), next: fmt.Sprintf("make %v a directory, or choose another --set log.dirs=DIR", settings.LogDirs), cause: err}
+		return &problem.Error{What: "cannot use the data directory", Why: err.Error(), Next: fmt.Sprintf("make %v a directory, or choose another --set log.dirs=DIR", settings.LogDirs), Cause: err}
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, fs.ErrNotExist) && !errors.Is(err, storage.ErrCorrupt), errors.Is(err, syscall.EROFS):
-		return &problem{what: "cannot use the data directory", why: err.Error(), next: fmt.Sprintf("make %v readable and writable for this user", settings.LogDirs), cause: err}
+		return &problem.Error{What: "cannot use the data directory", Why: err.Error(), Next: fmt.Sprintf("make %v readable and writable for this user", settings.LogDirs), Cause: err}
 	case errors.Is(err, syscall.ENOSPC):
-		return &problem{what: "the disk is full", why: err.Error(), next: "make room, then start again", cause: err}
+		return &problem.Error{What: "the disk is full", Why: err.Error(), Next: "make room, then start again", Cause: err}
 	case errors.Is(err, storage.ErrCorrupt):
-		return &problem{what: "the data is damaged", why: err.Error(), next: fmt.Sprintf("troupe debug log dump --brief %s shows where; nothing was changed", settings.LogDirs[0]), cause: err}
+		return &problem.Error{What: "the data is damaged", Why: err.Error(), Next: fmt.Sprintf("troupe debug log dump --brief %s shows where; nothing was changed", settings.LogDirs[0]), Cause: err}
 	}
-	return &problem{what: "this node cannot run", why: err.Error(), next: "--log-level debug says more", cause: err}
+	return &problem.Error{What: "this node cannot run", Why: err.Error(), Next: "--log-level debug says more", Cause: err}
 }
 
 func listenFailure(l *node.ListenError) error {
-	p := &problem{what: "cannot listen on " + l.Address, why: l.Err.Error(), cause: l}
+	p := &problem.Error{What: "cannot listen on " + l.Address, Why: l.Err.Error(), Cause: l}
 	switch {
 	case errors.Is(l.Err, syscall.EADDRINUSE):
-		p.why = "the address is in use"
-		p.next = fmt.Sprintf("is another broker running? stop it, or choose another address with --set %s=...", l.Setting)
+		p.Why = "the address is in use"
+		p.Next = fmt.Sprintf("is another broker running? stop it, or choose another address with --set %s=...", l.Setting)
 	case errors.Is(l.Err, syscall.EADDRNOTAVAIL):
-		p.why = "this machine does not have the address"
-		p.next = fmt.Sprintf("an address of this machine, or none for all of them, in --set %s=...", l.Setting)
+		p.Why = "this machine does not have the address"
+		p.Next = fmt.Sprintf("an address of this machine, or none for all of them, in --set %s=...", l.Setting)
 	case errors.Is(l.Err, syscall.EACCES):
-		p.next = "ports below 1024 need privileges; choose a higher one"
+		p.Next = "ports below 1024 need privileges; choose a higher one"
 	}
 	return p
 }

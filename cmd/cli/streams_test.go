@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // teller runs command lines against one broker.
@@ -35,7 +36,7 @@ func (t teller) lacks(line string, exit int, texts ...string) string {
 	if ok {
 		return ""
 	}
-	return "exit " + decimal(code) + "\n" + all
+	return "exit " + display.Decimal(code) + "\n" + all
 }
 
 func (t teller) says(line string, exit int, texts ...string) {

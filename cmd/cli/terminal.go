@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/mattn/go-isatty"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // terminal is what a command sees of the shell that started it.
@@ -51,7 +54,7 @@ func (t terminal) now() time.Time {
 
 // say writes one line, or several, of everything that is not data.
 func (t terminal) say(format string, args ...any) {
-	io.WriteString(t.err, visibleBut(fmt.Sprintf(format+"\n", args...), "\n\t"))
+	io.WriteString(t.err, display.VisibleBut(fmt.Sprintf(format+"\n", args...), "\n\t"))
 }
 
 // awaitInput is what read returns, or context.Canceled at an interrupt. A signal that is caught ends no read: that is left to the end of the process.
@@ -85,9 +88,9 @@ func (t terminal) confirm(yes bool, plan string) error {
 		return nil
 	}
 	if !t.inTTY || !t.errTTY {
-		return &problem{what: "refused: this would " + plan, why: "there is no terminal to ask on", next: "add --yes, or --dry-run to see what would happen", kind: kindUsage}
+		return &problem.Error{What: "refused: this would " + plan, Why: "there is no terminal to ask on", Next: "add --yes, or --dry-run to see what would happen", Kind: problem.Invalid}
 	}
-	fmt.Fprintf(t.err, "This will %s.\nGo on? [y/N] ", visible(plan))
+	fmt.Fprintf(t.err, "This will %s.\nGo on? [y/N] ", display.Visible(plan))
 	line, err := awaitInput(t, func() (string, error) { return bufio.NewReader(t.in).ReadString('\n') })
 	if errors.Is(err, context.Canceled) {
 		t.say("")
@@ -97,5 +100,5 @@ func (t terminal) confirm(yes bool, plan string) error {
 	case "y", "yes":
 		return nil
 	}
-	return &problem{what: "nothing was done", kind: kindFailed}
+	return &problem.Error{What: "nothing was done", Kind: problem.Failed}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func TestOffsetsAreListedByTimeWithoutAGroup(t *testing.T) { eachBroker(t, 23012, listsOffsets) }
@@ -20,7 +22,7 @@ func listsOffsets(t *testing.T, addr string) {
 		{"t --at @1700000000", "0 2023-11-14T22:13:20Z 10, 1 2023-11-14T22:13:20Z 0"},
 		{"'.*' -r --at max-timestamp", "0 max-timestamp 9 @1009, 1 max-timestamp null"},
 	} {
-		var rows offsetRows
+		var rows admin.Offsets
 		errs, code := runJSON(t, addr, "topic offsets "+c.line, &rows)
 		var got []string
 		for _, r := range rows {
@@ -37,7 +39,7 @@ func listsOffsets(t *testing.T, addr string) {
 	}
 }
 
-func showOffset(r offsetRow) string {
+func showOffset(r admin.Offset) string {
 	out := fmt.Sprintf("%d %s null", r.Partition, r.At)
 	if r.Offset != nil {
 		out = fmt.Sprintf("%d %s %d", r.Partition, r.At, *r.Offset)

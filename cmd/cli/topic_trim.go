@@ -2,16 +2,14 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 const trimHelp = `Delete the records at the beginning of partitions (as kafka-delete-records does), without waiting for retention. Where the log
@@ -27,30 +25,15 @@ shall begin (--to):
 
 The offsets of what remains do not change. If one of the partitions cannot be trimmed there, none is.`
 
-// trimRow is one partition whose beginning was deleted, or would be.
-type trimRow struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Start     int64  `json:"log_start_offset" doc:"first offset that could be read before"`
-	To        int64  `json:"to" doc:"first offset to keep"`
-	End       int64  `json:"high_watermark" doc:"exclusive end of what can be read"`
-	Offsets   int64  `json:"offsets" doc:"how many offsets go: the records, unless compaction took some before"`
-	Low       *int64 `json:"low_watermark" doc:"first offset that all replicas still hold; null if nothing was done"`
-	Error     string `json:"error,omitempty"`
-	DryRun    bool   `json:"dry_run,omitempty"`
-}
-
-type trimRows []trimRow
-
-func (rows trimRows) table() [][]string {
+func trimRowsTable(rows admin.Trims) [][]string {
 	out := [][]string{{"TOPIC", "PARTITION", "START", "END", "TRIM TO", "OFFSETS", "LOW WATERMARK", ""}}
 	for _, r := range rows {
-		out = append(out, []string{r.Topic, decimal(r.Partition), decimal(r.Start), decimal(r.End), decimal(r.To), decimal(r.Offsets), maybe(r.Low), r.note()})
+		out = append(out, []string{r.Topic, display.Decimal(r.Partition), display.Decimal(r.Start), display.Decimal(r.End), display.Decimal(r.To), display.Decimal(r.Offsets), maybe(r.Low), trimRowNote(r)})
 	}
 	return out
 }
 
-func (r trimRow) note() string {
+func trimRowNote(r admin.Trim) string {
 	switch {
 	case r.Error != "":
 		return outcome("", r.Error, r.DryRun)
@@ -60,17 +43,6 @@ func (r trimRow) note() string {
 		return outcome("trimmed", r.Error, r.DryRun)
 	}
 	return ""
-}
-
-// errs are the errors of single rows as one.
-func (rows trimRows) errs() error {
-	var out []error
-	for _, r := range rows {
-		if r.Error != "" {
-			out = append(out, &problem{what: fmt.Sprintf("topic %q partition %d was not trimmed", r.Topic, r.Partition), why: r.Error, next: "troupe topic describe " + r.Topic})
-		}
-	}
-	return errors.Join(out...)
 }
 
 func (a *app) topicTrim() *cobra.Command {
@@ -84,11 +56,11 @@ func (a *app) topicTrim() *cobra.Command {
 	partitions := f.Int32SliceP("partitions", "p", nil, "only these partitions")
 	yes := f.BoolP("yes", "y", false, "do not ask")
 	dry := f.Bool("dry-run", false, "show what would be deleted and delete nothing")
-	return prints(a, cmd, func(ctx context.Context, topics []string) (trimRows, error) {
+	return printsTable(a, cmd, trimRowsTable, func(ctx context.Context, topics []string) (admin.Trims, error) {
 		if *to == "" {
-			return nil, usage("troupe topic trim "+topics[0]+" --to -7d --dry-run", "trim wants --to: where the log shall begin")
+			return nil, problem.Usage("troupe topic trim "+topics[0]+" --to -7d --dry-run", "trim wants --to: where the log shall begin")
 		}
-		target, err := parseTrim(*to, a.now())
+		target, err := admin.ParseTrim(*to, a.now())
 		if err != nil {
 			return nil, err
 		}
@@ -97,118 +69,34 @@ func (a *app) topicTrim() *cobra.Command {
 			return nil, err
 		}
 		defer c.Close()
-		rows, err := planTrim(ctx, c, topics, *partitions, target)
+		rows, err := c.PlanTrim(ctx, topics, *partitions, target)
 		if err == nil {
-			err = rows.errs()
+			err = rows.Err()
 		}
 		if err != nil || *dry {
-			rows.setDry(*dry)
-			return rows, c.explain(err)
+			trimRowsSetDry(rows, *dry)
+			return rows, c.Explain(err)
 		}
 		return a.trim(ctx, c, rows, *yes)
 	})
 }
 
-// parseTrim reads where a log shall begin: an offset as consume has it, or a time as group seek has it.
-func parseTrim(s string, now time.Time) (bound, error) {
-	if at, err := parseOffset(s); err == nil {
-		return at, nil
-	}
-	at, err := parseTime(strings.TrimPrefix(s, "@"), now)
-	if err != nil || strings.HasPrefix(s, "+") {
-		return bound{}, usage("--to 1234, -10, end, -7d or 2026-05-01T10:00:00Z", "%q is no place for a log to begin", s)
-	}
-	return at, nil
-}
-
-func (rows trimRows) setDry(dry bool) {
+func trimRowsSetDry(rows admin.Trims, dry bool) {
 	for i := range rows {
 		rows[i].DryRun = dry
 	}
 }
 
-// planTrim says for every chosen partition what a trim would delete. Partitions that cannot be trimmed there have an error; topics and
-// partitions that do not exist are errors of the whole.
-func planTrim(ctx context.Context, c *client, topics []string, partitions []int32, target bound) (trimRows, error) {
-	ctx, cancel := c.within(ctx)
-	defer cancel()
-	if _, err := selectTopics(ctx, c, topics, false); err != nil {
-		return nil, err
-	}
-	parts, err := resolve(ctx, c, topics, partitions, offsetRange{from: target}, false)
-	if err != nil {
-		return nil, err
-	}
-	if err := allThere(topics, partitions, parts); err != nil {
-		return nil, err
-	}
-	var rows trimRows
-	for _, p := range parts {
-		r := trimRow{Topic: p.topic, Partition: p.partition, Start: p.start, To: p.from, End: p.end, Offsets: p.from - p.start}
-		if target.kind == boundOffset && target.n > p.end {
-			r.To, r.Offsets, r.Error = target.n, 0, fmt.Sprintf("the log ends at %d, before %d", p.end, target.n)
-		}
-		rows = append(rows, r)
-	}
-	return rows, nil
-}
-
-// allThere checks that every topic has every partition that was asked for.
-func allThere(topics []string, partitions []int32, parts []assignment) error {
-	for _, topic := range topics {
-		for _, partition := range partitions {
-			if !slices.ContainsFunc(parts, func(p assignment) bool { return p.topic == topic && p.partition == partition }) {
-				return noPartition(topic, partition)
-			}
-		}
-	}
-	return nil
-}
-
-func noPartition(topic string, partition int32) error {
-	return &problem{what: fmt.Sprintf("topic %q has no partition %d", topic, partition), next: "troupe topic describe " + topic, kind: kindNotFound}
-}
-
 // trim deletes what the rows say, after asking, and notes the low watermarks.
-func (a *app) trim(ctx context.Context, c *client, rows trimRows, yes bool) (trimRows, error) {
+func (a *app) trim(ctx context.Context, c *admin.Client, rows admin.Trims, yes bool) (admin.Trims, error) {
 	offsets, gone := rows.Deletes()
 	if gone == 0 {
 		return rows, nil
 	}
-	if err := a.confirm(yes, fmt.Sprintf("delete %s at the beginning of %s", offsetCount(gone), showParts(partsOf(offsets.TopicsSet())))); err != nil {
+	if err := a.confirm(yes, fmt.Sprintf("delete %s at the beginning of %s", offsetCount(gone), admin.FormatPartitions(admin.SortedPartitions(offsets.TopicsSet())))); err != nil {
 		return nil, err
 	}
-	return applyTrim(ctx, c, rows)
-}
-
-// Deletes returns the new log start offsets, and how many offsets the plan deletes.
-func (rows trimRows) Deletes() (kadm.Offsets, int64) {
-	offsets := kadm.Offsets{}
-	var gone int64
-	for _, r := range rows {
-		if r.Offsets > 0 {
-			gone += r.Offsets
-			offsets.Add(kadm.Offset{Topic: r.Topic, Partition: r.Partition, At: r.To, LeaderEpoch: -1})
-		}
-	}
-	return offsets, gone
-}
-
-// applyTrim deletes the records of a plan, and fills in the new low watermarks.
-func applyTrim(ctx context.Context, c *client, rows trimRows) (trimRows, error) {
-	offsets, gone := rows.Deletes()
-	if err := rows.errs(); err != nil || gone == 0 {
-		return rows, err
-	}
-	bounded, cancel := c.within(ctx)
-	defer cancel()
-	got, err := c.admin.DeleteRecords(bounded, offsets)
-	for i := range rows {
-		if rows[i].Offsets > 0 {
-			rows[i].trimmed(got)
-		}
-	}
-	return rows, errors.Join(rows.errs(), c.explain(shardError(err)))
+	return c.Trim(ctx, rows)
 }
 
 func offsetCount(n int64) string {
@@ -216,18 +104,4 @@ func offsetCount(n int64) string {
 		return "1 offset"
 	}
 	return humanize.Comma(n) + " offsets"
-}
-
-// trimmed notes what the broker says of r; nothing if its broker did not answer, which is an error of the whole.
-func (r *trimRow) trimmed(got kadm.DeleteRecordsResponses) {
-	answer, ok := got.Lookup(r.Topic, r.Partition)
-	switch {
-	case !ok:
-	case errors.Is(answer.Err, kerr.PolicyViolation):
-		r.Error = "the topic is compacted, and only topics with cleanup.policy=delete lose their beginning"
-	case answer.Err != nil:
-		r.Error = answer.Err.Error()
-	default:
-		r.Low = &answer.LowWatermark
-	}
 }

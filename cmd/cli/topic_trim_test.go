@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // runJSON runs a command line with -o json and reads what it prints into out.
@@ -59,7 +61,7 @@ func trims(t *testing.T, addr string) {
 		{line: "--to tomorrow", low: [2]int64{-1, -1}, code: exitUsage, says: "no place for a log to begin", unchanged: true},
 		{line: "", low: [2]int64{-1, -1}, code: exitUsage, says: "trim wants --to", unchanged: true},
 	} {
-		var rows trimRows
+		var rows admin.Trims
 		errs, code := runJSON(t, addr, "topic trim t "+c.line, &rows)
 		if code != c.code || !strings.Contains(errs, c.says) {
 			t.Fatalf("%s: exit %d: %s", c.line, code, errs)
@@ -82,7 +84,7 @@ func trims(t *testing.T, addr string) {
 // lowAre checks where the two partitions begin; -1 is not checked.
 func lowAre(t *testing.T, addr, after string, want [2]int64) {
 	t.Helper()
-	var views topicViews
+	var views admin.TopicDescriptions
 	if errs, code := runJSON(t, addr, "topic describe t", &views); code != 0 {
 		t.Fatal(errs)
 	}

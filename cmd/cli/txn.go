@@ -2,14 +2,14 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 func (a *app) txn() *cobra.Command {
@@ -18,20 +18,10 @@ func (a *app) txn() *cobra.Command {
 	return c
 }
 
-// txnRow is a line of txn list.
-type txnRow struct {
-	ID          string `json:"transactional_id"`
-	State       string `json:"state"`
-	ProducerID  int64  `json:"producer_id"`
-	Coordinator int32  `json:"coordinator" doc:"node id"`
-}
-
-type txnRows []txnRow
-
-func (rows txnRows) table() [][]string {
+func txnRowsTable(rows admin.Transactions) [][]string {
 	out := [][]string{{"TRANSACTIONAL ID", "STATE", "PRODUCER", "COORDINATOR"}}
 	for _, r := range rows {
-		out = append(out, []string{r.ID, r.State, decimal(r.ProducerID), decimal(r.Coordinator)})
+		out = append(out, []string{r.ID, r.State, display.Decimal(r.ProducerID), display.Decimal(r.Coordinator)})
 	}
 	return out
 }
@@ -46,8 +36,8 @@ func (a *app) txnList() *cobra.Command {
 	}
 	states := cmd.Flags().StringSlice("state", nil, "only ids in this `STATE`, as Ongoing or CompleteCommit; may be repeated")
 	completeWords(cmd, "state", "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "PrepareEpochFence", "Dead")
-	return prints(a, cmd, func(ctx context.Context, args []string) (txnRows, error) {
-		match, err := matcher(args)
+	return printsTable(a, cmd, txnRowsTable, func(ctx context.Context, args []string) (admin.Transactions, error) {
+		match, err := admin.Matcher(args)
 		if err != nil {
 			return nil, err
 		}
@@ -55,38 +45,14 @@ func (a *app) txnList() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
-		return withClient(a, ctx, func(ctx context.Context, c *client) (txnRows, error) {
-			rows, err := listTransactions(ctx, c, state)
-			return slices.DeleteFunc(rows, func(r txnRow) bool { return !match(r.ID) }), err
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Transactions, error) {
+			rows, err := c.ListTransactions(ctx, state)
+			return slices.DeleteFunc(rows, func(r admin.Transaction) bool { return !match(r.ID) }), err
 		})
 	})
 }
 
-// listTransactions returns the transactional ids in one of the states, or all.
-func listTransactions(ctx context.Context, c *client, state []string) (txnRows, error) {
-	got, err := c.admin.ListTransactions(ctx, nil, state)
-	rows := txnRows{}
-	for _, t := range got.Sorted() {
-		if wanted(state, t.State) {
-			rows = append(rows, txnRow{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator})
-		}
-	}
-	return rows, noTransactions(shardError(err))
-}
-
-// txnView is what txn describe prints of one transactional id.
-type txnView struct {
-	txnRow
-	ProducerEpoch int16       `json:"producer_epoch"`
-	TimeoutMillis int32       `json:"timeout_ms"`
-	Started       *time.Time  `json:"started" doc:"null if no transaction is open"`
-	Age           *float64    `json:"age_seconds" doc:"null if no transaction is open"`
-	Partitions    []topicPart `json:"partitions" doc:"those in the open transaction; while it ends, those without a marker yet"`
-}
-
-type txnViews []txnView
-
-func (views txnViews) table() (out [][]string) {
+func txnViewsTable(views admin.TransactionDescriptions) (out [][]string) {
 	for i, v := range views {
 		if i > 0 {
 			out = append(out, nil)
@@ -95,31 +61,17 @@ func (views txnViews) table() (out [][]string) {
 			[]string{"id", v.ID},
 			[]string{"state", v.State},
 			[]string{"producer", fmt.Sprintf("%d, epoch %d", v.ProducerID, v.ProducerEpoch)},
-			[]string{"coordinator", decimal(v.Coordinator)},
+			[]string{"coordinator", display.Decimal(v.Coordinator)},
 			[]string{"timeout", (time.Duration(v.TimeoutMillis) * time.Millisecond).String()},
 		)
 		if v.Started != nil {
-			out = append(out, []string{"started", v.Started.Format(time.RFC3339) + ", " + showAge(v.Age) + " ago"})
+			out = append(out, []string{"started", v.Started.Format(time.RFC3339) + ", " + display.Age(v.Age) + " ago"})
 		}
 		if len(v.Partitions) > 0 {
-			out = append(out, []string{"partitions", showParts(v.Partitions)})
+			out = append(out, []string{"partitions", admin.FormatPartitions(v.Partitions)})
 		}
 	}
 	return out
-}
-
-func viewOf(t kadm.DescribedTransaction, now time.Time) txnView {
-	v := txnView{
-		txnRow:        txnRow{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator},
-		ProducerEpoch: t.ProducerEpoch, TimeoutMillis: t.TimeoutMillis, Partitions: partsOf(t.Topics),
-	}
-	// The coordinator keeps the start time after the transaction has ended.
-	if t.StartTimestamp > 0 && (t.State == "Ongoing" || strings.HasPrefix(t.State, "Prepare")) {
-		started := time.UnixMilli(t.StartTimestamp).UTC()
-		age := max(0, now.Sub(started).Seconds())
-		v.Started, v.Age = &started, &age
-	}
-	return v
 }
 
 func (a *app) txnDescribe() *cobra.Command {
@@ -127,41 +79,9 @@ func (a *app) txnDescribe() *cobra.Command {
 		Use: "describe TXID...", Short: "Show state, producer and partitions of transactional ids",
 		Args: argCount(1, -1, "at least one transactional id"), ValidArgsFunction: a.completeTransactions,
 	}
-	return prints(a, cmd, func(ctx context.Context, ids []string) (txnViews, error) {
-		return withClient(a, ctx, func(ctx context.Context, c *client) (txnViews, error) {
-			return describeTransactions(ctx, c, ids)
+	return printsTable(a, cmd, txnViewsTable, func(ctx context.Context, ids []string) (admin.TransactionDescriptions, error) {
+		return withClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.TransactionDescriptions, error) {
+			return c.DescribeTransactions(ctx, ids)
 		})
 	})
-}
-
-// describeTransactions returns state, producer and partitions of transactional ids.
-func describeTransactions(ctx context.Context, c *client, ids []string) (txnViews, error) {
-	got, err := c.admin.DescribeTransactions(ctx, ids...)
-	bad := noTransactions(shardError(err))
-	var views txnViews
-	for _, id := range ids {
-		t, ok := got[id]
-		switch {
-		case ok && t.Err == nil:
-			views = append(views, viewOf(t, c.config.Now()))
-		case ok:
-			bad = errors.Join(bad, fmt.Errorf("transactional id %q: %w", id, t.Err))
-		case err == nil:
-			bad = errors.Join(bad, fmt.Errorf("the broker says nothing about transactional id %q", id))
-		}
-	}
-	return views, bad
-}
-
-// noTransactions says in plain words that a broker knows no transactions, or not these requests.
-func noTransactions(err error) error {
-	if err == nil || !tooOld(err) {
-		return err
-	}
-	return &problem{what: "this broker cannot tell about its transactions", why: "it is too old, or serves none", next: "troupe doctor shows its versions", cause: err}
-}
-
-// knows reports whether the coordinator that described t has the partition in an open transaction.
-func knows(t kadm.DescribedTransaction, topic string, partition int32) bool {
-	return t.Err == nil && slices.Contains([]string{"Ongoing", "PrepareCommit", "PrepareAbort"}, t.State) && t.Topics.Lookup(topic, partition)
 }

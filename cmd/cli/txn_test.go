@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func kfakeBefore4() kfake.Opt { return kfake.MaxVersions(kversion.V3_6_0()) }
@@ -41,7 +43,7 @@ func forget(c *kfake.Cluster) {
 	})
 }
 
-func open(t *testing.T, addr, line string) (rows []openRow, errs string, code int) {
+func open(t *testing.T, addr, line string) (rows []admin.OpenTransaction, errs string, code int) {
 	t.Helper()
 	out, errs, code := execute(t, addr, line+" -o json")
 	if out != "" {
@@ -71,7 +73,7 @@ func leavesAlone(t *testing.T, addr string) {
 		t.Errorf("exit %d: %+v %s", code, rows, errs)
 	}
 	rows, errs, code := open(t, addr, "txn hanging --all")
-	if code != 0 || len(rows) != 1 || rows[0].ID != "x" || rows[0].State != stateOpen || rows[0].Start != 0 {
+	if code != 0 || len(rows) != 1 || rows[0].ID != "x" || rows[0].State != admin.TransactionOpen || rows[0].Start != 0 {
 		t.Errorf("exit %d: %+v %s", code, rows, errs)
 	}
 	if _, errs, code := open(t, addr, "txn abort t:0 --yes"); code != exitFailed || !strings.Contains(errs, "does not hang") {
@@ -100,7 +102,7 @@ func TestHangingTransactionIsFoundAndAborted(t *testing.T) {
 		t.Errorf("called hanging before its producer is silent: exit %d %+v", code, rows)
 	}
 	rows, errs, code := open(t, addr, "txn hanging --older-than 0s -t t --broker 0")
-	if code != exitUnhealthy || len(rows) != 1 || rows[0].State != stateHanging || rows[0].Partition != 0 || !strings.Contains(errs, "txn abort") {
+	if code != exitUnhealthy || len(rows) != 1 || rows[0].State != admin.TransactionHanging || rows[0].Partition != 0 || !strings.Contains(errs, "txn abort") {
 		t.Fatalf("exit %d: %+v %s", code, rows, errs)
 	}
 	if rows, _, _ := open(t, addr, "txn hanging --older-than 0s --broker 7"); len(rows) != 0 {

@@ -3,6 +3,8 @@ package cli
 import (
 	"slices"
 	"testing"
+
+	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func TestANewPasswordChangesNothingElse(t *testing.T) {
@@ -14,8 +16,8 @@ func TestANewPasswordChangesNothingElse(t *testing.T) {
 			t.Fatal(line, errs)
 		}
 	}
-	var got userRows
-	if runJSON(t, s.addr, "user list", &got); !slices.Equal(got, userRows{{"a", "SCRAM-SHA-512", 8192}, {"b", "SCRAM-SHA-256", 4096}}) {
+	var got admin.Users
+	if runJSON(t, s.addr, "user list", &got); !slices.Equal(got, admin.Users{{User: "a", Mechanism: "SCRAM-SHA-512", Iterations: 8192}, {User: "b", Mechanism: "SCRAM-SHA-256", Iterations: 4096}}) {
 		t.Errorf("%+v", got)
 	}
 }

@@ -21,9 +21,3 @@ func TestVersionOfABuildThatWasNotStamped(t *testing.T) {
 		}
 	}
 }
-
-func TestBrokersTakeTheVersionOfATreeWithChanges(t *testing.T) {
-	if got := softwareVersion("0.0.0-20261201-abc+dirty"); got != "0.0.0-20261201-abc-dirty" {
-		t.Error(got)
-	}
-}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 func TestWhatTerminalsObeyIsShownAndNotDone(t *testing.T) {
@@ -17,16 +19,16 @@ func TestWhatTerminalsObeyIsShownAndNotDone(t *testing.T) {
 		{"orders", "orders"}, {"Bestellungen für 日本 😀", "Bestellungen für 日本 😀"}, {`a\b`, `a\b`}, {"", ""},
 		{"evil\x1b]0;PWNED\x07", `evil\x1b]0;PWNED\a`}, {"a\r\nb\tc", `a\r\nb\tc`}, {"a\u009b2J", `a\u009b2J`}, {"a\u202eb", `a\u202eb`}, {"a\xffb", `a\xffb`}, {"\x00\x7f", `\x00\x7f`},
 	} {
-		if got := visible(c.text); got != c.want {
+		if got := display.Visible(c.text); got != c.want {
 			t.Errorf("%q: %q", c.text, got)
 		}
 		var b bytes.Buffer
 		if err := writeTable(&b, textTable{{"NAME", "NEXT"}, {c.text, "x"}}); err != nil || !strings.Contains(b.String(), c.want) || strings.Count(b.String(), "\n") != 2 {
 			t.Errorf("%q in a table: %q, %v", c.text, b.String(), err)
 		}
-		raw, err := marshal(c.text)
+		raw, err := display.JSON(c.text)
 		var back string
-		if err != nil || json.Unmarshal(raw, &back) != nil || back != strings.ToValidUTF8(c.text, "\ufffd") || visible(string(raw)) != string(raw) {
+		if err != nil || json.Unmarshal(raw, &back) != nil || back != strings.ToValidUTF8(c.text, "\ufffd") || display.Visible(string(raw)) != string(raw) {
 			t.Errorf("%q in JSON: %q, %q, %v", c.text, raw, back, err)
 		}
 	}

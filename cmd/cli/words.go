@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // otherWord is what people say who know kafka-*.sh, rpk or kcat, and what it is here.
@@ -124,7 +127,7 @@ func flagProblem(cmd *cobra.Command, err error) error {
 			next = here
 		}
 	}
-	return usage(next, "%v", err)
+	return problem.Usage(next, "%v", err)
 }
 
 // flagHere is what to write in place of a flag that cmd does not have; empty if nobody knows.
@@ -144,7 +147,7 @@ func flagHere(cmd *cobra.Command, name string) string {
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-	if near := nearest(name, names); near != "" {
+	if near := display.Nearest(name, names); near != "" {
 		return "--" + near
 	}
 	return ""
@@ -155,21 +158,9 @@ func oneOf(flag string, given []string, valid ...string) (out []string, _ error)
 	for _, word := range given {
 		i := slices.IndexFunc(valid, func(v string) bool { return strings.EqualFold(v, word) })
 		if i < 0 {
-			return nil, usage("--"+flag+" "+strings.Join(valid, "|"), "no %s %q", flag, word)
+			return nil, problem.Usage("--"+flag+" "+strings.Join(valid, "|"), "no %s %q", flag, word)
 		}
 		out = append(out, valid[i])
 	}
 	return out, nil
-}
-
-// isPattern reports whether a name cannot be one of a topic, but looks like an expression.
-func isPattern(name string) bool { return strings.ContainsAny(name, `*?[](){}|^$+\`) }
-
-// patternHelp says who takes patterns.
-func patternHelp(kind, name string) string {
-	with := "topic describe, topic delete and consume take expressions with -r"
-	if kind == "group" {
-		with = "group delete takes expressions with -r"
-	}
-	return fmt.Sprintf("%s; troupe %s list '%s' shows what that one matches", with, kind, name)
 }

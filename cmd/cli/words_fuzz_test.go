@@ -6,38 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/fuzztest"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 )
-
-// FuzzPlaces has an offset, a time or a range of them, for each command that takes one. A length never leads back, nor does "so long ago" lead ahead.
-func FuzzPlaces(f *testing.F) {
-	for _, s := range []string{"+5:-2", "beginning:", "s@1.5d", "@2026-05-01T10:00:00Z:1h", "@:end", "@1700000000000", "max-timestamp", "1e9d", "NaNd"} {
-		f.Add(s)
-	}
-	now := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
-	fuzztest.Run(f, func(t *testing.T, s string) {
-		if len(s) > 100 { // each colon is tried as the one between two times
-			return
-		}
-		parseRange([]string{s}, now)
-		parseTarget(s, now)
-		parseQuestion(s, now)
-		parseTrim(s, time.Now())
-		if _, err := parseDuration(s); err != nil {
-			return
-		}
-		if ago, err := parseTime(s, now); err != nil || ago.at.After(now) {
-			t.Errorf("%q ago is %v: %v", s, ago.at, err)
-		}
-		if r, err := parseOne("@2026-05-01:"+s, now); isLength(s) && (err != nil || r.to.at.Before(r.from.at)) {
-			t.Errorf("%q from %v on ends at %v: %v", s, r.from.at, r.to.at, err)
-		}
-	})
-}
 
 // FuzzArguments has one for the flags and variables that have a grammar of their own.
 func FuzzArguments(f *testing.F) {
@@ -45,14 +20,14 @@ func FuzzArguments(f *testing.F) {
 		f.Add(s)
 	}
 	fuzztest.Run(f, func(t *testing.T, s string) {
-		parseResource(s)
+		admin.ParseResource(s)
 		parseOverrides([]string{s})
 		parseTopics([]string{s})
-		parseChosen([]string{s})
+		admin.ParseSelections([]string{s})
 		readEnvironment([]string{s})
 		oneSetting("k", s)
 		splitKafkaList(s)
-		harmless(t, visible(s))
+		harmless(t, display.Visible(s))
 		if head, err := parseHead(s); err == nil && s != "" && !strings.HasSuffix(strings.ToLower(s), fmt.Sprintf("%d:%x", head.Number, head.Hash)) {
 			t.Errorf("%q is the head %v", s, head)
 		}

@@ -177,3 +177,15 @@ func TestSeamsAreImportedInOnePlace(t *testing.T) {
 		}
 	}
 }
+
+func TestAdminLibraryNeedsNoTerminal(t *testing.T) {
+	tr := load(t)
+	for _, f := range tr.files {
+		for imp, pos := range f.imports() {
+			terminal := within(imp, "github.com/spf13") || within(imp, "github.com/mattn") || imp == "golang.org/x/term"
+			if terminal && within(f.pkg, "transport/admin") {
+				t.Errorf("%s: %s imports %s: flags and prompts belong in cmd/internal", tr.at(pos), f.pkg, imp)
+			}
+		}
+	}
+}

@@ -68,6 +68,9 @@ func (f facts) addJSONFields(dir string, spec *ast.TypeSpec) {
 			name, _, _ := strings.Cut(reflect.StructTag(literal(field.Tag)).Get("json"), ",")
 			if name != "" && name != "-" {
 				f.add("json", owner, name)
+				if strings.HasPrefix(dir, "transport/admin") { // its result types are the output of commands
+					f.add("json", "cmd", name)
+				}
 			}
 		}
 	}

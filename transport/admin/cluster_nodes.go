@@ -1,0 +1,178 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+)
+
+// ClusterInfo is a cluster at a glance.
+type ClusterInfo struct {
+	ClusterID  string `json:"cluster_id"`
+	Controller int32  `json:"controller" doc:"node id of who leads the metadata; -1 if nobody does"`
+	Nodes      int    `json:"nodes"`
+	Fenced     int    `json:"nodes_fenced" doc:"registered, and not there"`
+	Topics     int    `json:"topics" doc:"internal ones too"`
+	Partitions int    `json:"partitions"`
+	Leaderless int    `json:"partitions_without_leader" doc:"nobody can read or write them"`
+	Behind     int    `json:"partitions_under_replicated" doc:"a replica is missing or behind"`
+}
+
+// Node is one broker of a cluster.
+type Node struct {
+	ID         int32  `json:"id"`
+	Address    string `json:"address" doc:"host:port that clients are told"`
+	Rack       string `json:"rack,omitempty"`
+	State      string `json:"state" doc:"ready, or fenced: not there, and nobody is sent to it"`
+	Controller bool   `json:"controller,omitempty" doc:"leads the metadata"`
+	Leads      int    `json:"partitions_led"`
+	Replicas   int    `json:"replicas"`
+	Cordoned   bool   `json:"cordoned,omitempty" doc:"gets no new replicas, as 'troupe cluster drain' says"`
+	Joining    bool   `json:"joining,omitempty" doc:"is being given its share of the replicas of others"`
+
+	only int // partitions that have no other replica
+}
+
+// States of a node.
+const (
+	NodeReady  = "ready"
+	NodeFenced = "fenced"
+)
+
+type Nodes []Node
+
+// ListNodes returns the registered brokers, fenced ones included.
+func (c *Client) ListNodes(ctx context.Context) (Nodes, error) {
+	s, err := c.DescribeCluster(ctx)
+	s.Nodes.ask(ctx, c)
+	return s.Nodes, err
+}
+
+// ask asks the nodes that are there whether they get replicas. Who may not see settings, or knows none of these, does not tell.
+func (nodes Nodes) ask(ctx context.Context, c *Client) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, n := range nodes {
+		if n.State == NodeReady {
+			r := kmsg.NewDescribeConfigsRequestResource()
+			r.ResourceType, r.ResourceName, r.ConfigNames = kmsg.ConfigResourceTypeBroker, display.Decimal(n.ID), []string{CordonSetting, "replica.rebalance.pending"}
+			req.Resources = append(req.Resources, r)
+		}
+	}
+	resp, err := req.RequestWith(ctx, c)
+	if err != nil {
+		return
+	}
+	for _, r := range resp.Resources {
+		i := slices.IndexFunc(nodes, func(n Node) bool { return display.Decimal(n.ID) == r.ResourceName })
+		for _, one := range r.Configs {
+			if text := display.OrEmpty(one.Value); i >= 0 && one.Name == CordonSetting {
+				nodes[i].Cordoned = text == "*"
+			} else if i >= 0 {
+				nodes[i].Joining = text == "true"
+			}
+		}
+	}
+}
+
+// Cluster is what the brokers tell of the cluster as a whole.
+type Cluster struct {
+	Info  ClusterInfo
+	Nodes Nodes
+	whole bool // the nodes are all there are: fenced ones are told too
+
+	Quorum    Quorum
+	QuorumErr error // why that is not known
+}
+
+func (c *Client) DescribeCluster(ctx context.Context) (s Cluster, err error) {
+	ask := kmsg.NewPtrDescribeClusterRequest()
+	ask.IncludeFencedBrokers = true
+	described, err := ask.RequestWith(ctx, c)
+	if err == nil {
+		err = kerr.ErrorForCode(described.ErrorCode)
+	}
+	if err != nil {
+		return s, err
+	}
+	metadata := kmsg.NewPtrMetadataRequest()
+	metadata.Topics = nil
+	got, err := metadata.RequestWith(ctx, c)
+	if err != nil {
+		return s, err
+	}
+	s.whole = described.Version >= 2
+	s.Info = ClusterInfo{ClusterID: described.ClusterID, Controller: described.ControllerID, Nodes: len(described.Brokers), Topics: len(got.Topics)}
+	// Brokers of Apache Kafka name any one of them as the controller; the quorum knows better, for those who may ask.
+	if s.Quorum, s.QuorumErr = askQuorum(ctx, c, described); s.QuorumErr == nil {
+		s.Info.Controller = s.Quorum.Leader
+	}
+	at := map[int32]*Node{}
+	for _, b := range described.Brokers {
+		n := Node{ID: b.NodeID, Address: net.JoinHostPort(b.Host, display.Decimal(b.Port)), State: NodeReady, Controller: b.NodeID == s.Info.Controller}
+		if b.Rack != nil {
+			n.Rack = *b.Rack
+		}
+		if b.IsFenced {
+			n.State = NodeFenced
+			s.Info.Fenced++
+		}
+		s.Nodes = append(s.Nodes, n)
+	}
+	for i := range s.Nodes {
+		at[s.Nodes[i].ID] = &s.Nodes[i]
+	}
+	s.count(got.Topics, at)
+	return s, nil
+}
+
+// count counts the partitions, and what the nodes have of them.
+func (s *Cluster) count(topics []kmsg.MetadataResponseTopic, at map[int32]*Node) {
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			s.Info.Partitions++
+			if p.Leader < 0 {
+				s.Info.Leaderless++
+			}
+			if len(p.ISR) < len(p.Replicas) {
+				s.Info.Behind++
+			}
+			if n := at[p.Leader]; n != nil {
+				n.Leads++
+			}
+			for _, id := range p.Replicas {
+				if n := at[id]; n != nil {
+					n.Replicas++
+					if len(p.Replicas) == 1 {
+						n.only++
+					}
+				}
+			}
+		}
+	}
+}
+
+// askQuorum asks brokers that are there, one after the other, until one answers: the client library would wait for a controller, and while there is none
+// the answer is wanted most.
+func askQuorum(ctx context.Context, c *Client, cluster *kmsg.DescribeClusterResponse) (Quorum, error) {
+	lost := errors.New("no broker of the cluster answers")
+	for _, b := range cluster.Brokers {
+		if b.IsFenced {
+			continue
+		}
+		req := kmsg.NewPtrDescribeQuorumRequest()
+		req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+		resp, err := req.RequestWith(ctx, c.Broker(int(b.NodeID)))
+		if err != nil {
+			lost = err
+			continue
+		}
+		return quorumOf(resp)
+	}
+	return Quorum{}, lost
+}

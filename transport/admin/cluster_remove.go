@@ -1,0 +1,66 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+// NodeRemoval is a node that was removed from the cluster, or would be.
+type NodeRemoval struct {
+	ID     int32 `json:"id"`
+	Only   int   `json:"partitions_lost" doc:"partitions whose only replica is on the node"`
+	DryRun bool  `json:"dry_run,omitempty"`
+
+	Hidden int `json:"-"` // topics of which Only knows nothing
+}
+
+func (n NodeRemoval) Summary() string {
+	plan := fmt.Sprintf("remove node %d from the cluster", n.ID)
+	if n.Only > 0 {
+		plan += fmt.Sprintf("; %s that only it has cannot be read any more", display.Count(n.Only, "partition"))
+	}
+	return plan
+}
+
+// PlanRemoveNode finds a node and what goes with it.
+func (c *Client) PlanRemoveNode(ctx context.Context, id int32) (none NodeRemoval, err error) {
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	s, err := c.DescribeCluster(ctx)
+	if err != nil {
+		return none, err
+	}
+	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.ID == id })
+	switch {
+	case i < 0 && s.whole:
+		return none, &problem.Error{What: fmt.Sprintf("no node %d", id), Next: "troupe cluster nodes", Kind: problem.NotFound}
+	case i < 0:
+		return NodeRemoval{ID: id}, nil
+	case s.Nodes[i].State != NodeFenced:
+		return none, &problem.Error{What: fmt.Sprintf("node %d is alive", id), Next: "stop it first; some seconds later 'troupe cluster nodes' shows it as fenced"}
+	}
+	hidden, err := hiddenTopics(ctx, c)
+	return NodeRemoval{ID: id, Only: s.Nodes[i].only, Hidden: hidden}, err
+}
+
+func (c *Client) RemoveNode(ctx context.Context, id int32) error {
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	req := kmsg.NewPtrUnregisterBrokerRequest()
+	req.BrokerID = id
+	resp, err := req.RequestWith(ctx, c)
+	if err != nil {
+		return err
+	}
+	if err = kerr.ErrorForCode(resp.ErrorCode); err != nil && resp.ErrorMessage != nil {
+		err = fmt.Errorf("%w: %s", err, *resp.ErrorMessage)
+	}
+	return err
+}

@@ -1,0 +1,111 @@
+package diagnose
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/internal/dial"
+)
+
+const (
+	quorumAdvice = "start the voters that 'troupe cluster quorum' lists; " +
+		"if a majority is lost for good: troupe cluster recover --help"
+	leaderAdvice = "start the nodes of all replicas (troupe topic describe TOPIC); if they are lost, or their logs " +
+		"diverge, 'troupe topic elect --unclean --dry-run' shows what an election would lose"
+)
+
+// advise adds a warning that does not count for the verdict: a risk, or the cause of another finding.
+func (h *Report) advise(check, detail, next string) {
+	h.Advice = append(h.Advice, Finding{Where: h.where, Check: check, Status: StatusWarn, Detail: detail, Next: next})
+}
+
+// redundancy warns of replicas on removed nodes and of single points of failure.
+func (h *Report) redundancy(s admin.Cluster, l admin.Layout) {
+	removed := s.RemovedNodes(l)
+	var degraded, lost []admin.TopicPartition
+	var single []string
+	for at, p := range l.Parts {
+		if left := len(admin.WithoutNodes(p.Replicas, removed)); left == 0 {
+			lost = append(lost, at)
+		} else if left < len(p.Replicas) {
+			degraded = append(degraded, at)
+		}
+		if len(p.Target) == 1 {
+			single = append(single, at.Topic)
+		}
+	}
+	if len(degraded) > 0 {
+		h.advise("removed nodes", "node "+display.List(removed)+" is still assigned "+admin.PartitionNames(degraded),
+			admin.ReplaceAdvice)
+	}
+	if len(lost) > 0 {
+		h.advise("removed nodes", "no replica is left of "+admin.PartitionNames(lost),
+			"start node "+display.List(removed)+" with its data; or give up the records: run 'troupe topic reassign "+
+				"TOPIC -p PARTITION --replicas ID' and, while it waits, 'troupe topic elect TOPIC --unclean'")
+	}
+	if len(s.Nodes) < 2 {
+		return
+	}
+	slices.Sort(single)
+	if single = slices.Compact(single); len(single) > 0 {
+		const most = 5
+		detail := "replication factor 1 in " + display.Count(len(single), "topic") + ": "
+		if len(single) > most {
+			single = append(single[:most], "...")
+		}
+		h.advise("redundancy", detail+strings.Join(single, ", "),
+			fmt.Sprintf("troupe topic reassign TOPIC --replication %d", min(3, len(s.Nodes))))
+	}
+	if voters := s.Quorum.VoterIDs(); len(voters) == 1 {
+		h.advise("redundancy", fmt.Sprintf("node %d is the only voter: there is no failover without it", voters[0]),
+			"run at least three nodes; 'troupe cluster quorum' shows the voters")
+	}
+}
+
+// offlineReplicas reports the offline logs of running nodes, and takes them out of the layout's leaders and ISRs.
+// Only a broker's own Metadata response lists them.
+func (h *Report) offlineReplicas(ctx context.Context, c *admin.Client, nodes admin.Nodes, gone []int32, l admin.Layout) {
+	ctx, cancel := context.WithTimeout(ctx, dial.Timeout)
+	defer cancel()
+	offline := make([][]admin.TopicPartition, len(nodes))
+	var wait sync.WaitGroup
+	for i, n := range nodes {
+		if !slices.Contains(gone, n.ID) {
+			wait.Go(func() { offline[i] = offlineOn(ctx, c, n.ID) })
+		}
+	}
+	wait.Wait()
+	for i, n := range nodes {
+		for _, at := range offline[i] {
+			if p, ok := l.Parts[at]; ok {
+				l.Parts[at] = p.Without([]int32{n.ID})
+			}
+		}
+		if len(offline[i]) > 0 {
+			h.advise("offline logs", fmt.Sprintf("on node %d, %s", n.ID, admin.PartitionNames(offline[i])),
+				"the node's log names the cause and the fix; 'troupe cluster verify TOPIC' checks the other replicas")
+		}
+	}
+}
+
+func offlineOn(ctx context.Context, c *admin.Client, node int32) (out []admin.TopicPartition) {
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.Broker(int(node)))
+	if err != nil {
+		return nil // health.nodes reports unreachable nodes
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if slices.Contains(p.OfflineReplicas, node) {
+				out = append(out, admin.TopicPartition{Topic: display.OrEmpty(t.Topic), Partition: p.Partition})
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,251 @@
+package diagnose
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/incident"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/kafka/api"
+)
+
+// askIncidents asks every broker that is there what went wrong of late for a name. Who does not answer, or knows no such question, tells nothing.
+func askIncidents(ctx context.Context, c *admin.Client, name string) (out []incident.Incident) {
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	cluster, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, c)
+	if err != nil {
+		return nil
+	}
+	var mu sync.Mutex
+	var wait sync.WaitGroup
+	for _, b := range cluster.Brokers {
+		wait.Go(func() {
+			req := kmsg.NewPtrDescribeClusterRequest()
+			api.AskIncidents(req, name)
+			resp, err := req.RequestWith(ctx, c.Broker(int(b.NodeID)))
+			if err != nil {
+				return
+			}
+			told, _ := api.ToldIncidents(resp)
+			mu.Lock()
+			defer mu.Unlock()
+			out = append(out, told...)
+		})
+	}
+	wait.Wait()
+	slices.SortFunc(out, func(x, y incident.Incident) int { return y.Last.Compare(x.Last) })
+	return out
+}
+
+// membership is a member of a group that a client is.
+type membership struct {
+	group  string
+	member admin.Member
+}
+
+// membershipsMax bounds the groups whose members are looked through for a client.
+const membershipsMax = 1000
+
+// memberships are the groups that a client is a member of.
+func memberships(ctx context.Context, c *admin.Client, name string) (out []membership) {
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	rows, _ := c.ListGroups(ctx, nil, nil)
+	var names []string
+	for _, r := range rows {
+		if !strings.EqualFold(r.State, "Empty") && len(names) < membershipsMax && slices.Contains([]string{"", "classic", "consumer"}, r.Type) {
+			names = append(names, r.Group)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	groups, _ := c.GroupInfos(ctx, names)
+	for _, g := range groups {
+		for _, m := range g.Members {
+			if m.Client == name || strings.TrimPrefix(m.Host, "/") == name {
+				out = append(out, membership{g.Group, m})
+			}
+		}
+	}
+	return out
+}
+
+// clientReasons is why a client, a user or an address is as it is.
+func clientReasons(of []incident.Incident, member []membership, now time.Time) (out Reasons) {
+	out.refused(of, now, false)
+	for _, i := range of {
+		if says := causes[i.Why].says; i.Kind == incident.Rebalanced && i.Why != incident.Joined && says != "" {
+			out.note(StatusWarn, fmt.Sprintf("%s, and group %s shared its partitions anew", says, i.Name), "troupe why "+ShellWord(i.Name, "GROUP"), often(i, now), i.Detail)
+		}
+		if i.Kind != incident.Throttled {
+			continue
+		}
+		r := out.note(StatusWarn, fmt.Sprintf("has to wait because it uses more than its quota: %s, %s", i.What, i.Detail), "troupe quota list shows who has which; 'troupe quota set' gives more",
+			fmt.Sprintf("%s in all, %s", i.Waited.Round(time.Millisecond), often(i, now)), whose(i))
+		r.Since = &i.First
+	}
+	for _, m := range member {
+		out.note(StatusOK, fmt.Sprintf("is a member of group %s, and reads %s", m.group, cmp.Or(admin.FormatPartitions(m.member.Assigned), "nothing")), "troupe why "+ShellWord(m.group, "GROUP"), memberRowNamed(m.member))
+	}
+	if len(out) == 0 {
+		out.note(StatusOK, "nothing is wrong: it was refused nothing, and did not have to wait", "")
+	}
+	return out
+}
+
+// refused notes what clients were refused. others says that the reasons are about something else than a client, so that it has to be named.
+func (all *Reasons) refused(of []incident.Incident, now time.Time, others bool) {
+	for _, i := range of {
+		if i.Kind != incident.Refused && i.Kind != incident.Ended {
+			continue
+		}
+		says, next := meaning(i)
+		if others {
+			says = "turned a client away, which " + says
+		}
+		r := all.note(StatusFail, says, next, fmt.Sprintf("%s: %s, %s", i.What, i.Why, often(i, now)), i.Detail, whose(i))
+		r.Since = &i.First
+	}
+}
+
+// often is how many times something happened, and when last.
+func often(i incident.Incident, now time.Time) string {
+	last := now.Sub(i.Last).Seconds()
+	if i.Times == 1 {
+		return "once, " + display.Age(&last) + " ago"
+	}
+	return fmt.Sprintf("%d times since %s, last %s ago", i.Times, i.First.UTC().Format(time.TimeOnly), display.Age(&last))
+}
+
+// whose is the client of an incident as its operator knows it.
+func whose(i incident.Incident) string {
+	text := "client " + display.OrDash(i.Client)
+	if i.User != "" {
+		text += " of " + i.User
+	}
+	return text + " on " + i.Address
+}
+
+// meanings say of the errors that clients meet what they mean for those who run them, and what to do.
+var meanings = []struct{ errors, says, next string }{
+	{"UNKNOWN_MEMBER_ID ILLEGAL_GENERATION FENCED_MEMBER_EPOCH", "was no longer a member of the group when it asked: it was away for too long, its partitions went to others, and what it read is read again",
+		"let it poll more often: a smaller max.poll.records, or a longer max.poll.interval.ms"},
+	{"INCONSISTENT_GROUP_PROTOCOL", "cannot join the group: its members speak another protocol, or share no way to assign partitions with it", "give all members the same group.protocol and partition.assignment.strategy"},
+	{"FENCED_INSTANCE_ID UNRELEASED_INSTANCE_ID", "has a group.instance.id that another member has, too", "give each consumer one of its own"},
+	{"GROUP_MAX_SIZE_REACHED", "finds the group full", "fewer members, or a larger group.max.size (group.consumer.max.size)"},
+	{"INVALID_SESSION_TIMEOUT", "has a session.timeout.ms that the broker does not allow", "one between group.min.session.timeout.ms and group.max.session.timeout.ms"},
+	{"UNSUPPORTED_ASSIGNOR", "wants an assignor that the broker does not have", "group.remote.assignor=uniform or range"},
+	{"OFFSET_OUT_OF_RANGE", "wants to read where there is nothing: retention removed the records, or the topic was made anew", "auto.offset.reset says where it goes on; troupe group lag shows who is too slow"},
+	{"NOT_ENOUGH_REPLICAS NOT_ENOUGH_REPLICAS_AFTER_APPEND", "cannot write with acks=all: too few replicas are in sync", "troupe why TOPIC"},
+	{"MESSAGE_TOO_LARGE", "sends batches larger than the topic takes", "troupe topic alter TOPIC --set max.message.bytes=N, or a smaller batch.size"},
+	{"PRODUCER_FENCED INVALID_PRODUCER_EPOCH", "was replaced by a newer producer with the same transactional.id, or its transaction was aborted", "give each producer a transactional.id of its own, and let nobody start it twice"},
+	{"INVALID_TRANSACTION_TIMEOUT", "wants longer transactions than the broker allows", "a transaction.timeout.ms up to transaction.max.timeout.ms"},
+	{"INVALID_TXN_STATE INVALID_PRODUCER_ID_MAPPING UNKNOWN_PRODUCER_ID OUT_OF_ORDER_SEQUENCE_NUMBER TRANSACTION_ABORTABLE", "lost the thread of its transaction, or of its sequence", "its log says whether it went on; abort the transaction, or start it anew"},
+	{"KAFKA_STORAGE_ERROR", "wants a partition whose log is offline", "troupe cluster health"},
+	{"INVALID_RECORD INVALID_TIMESTAMP UNSUPPORTED_COMPRESSION_TYPE CORRUPT_MESSAGE UNSUPPORTED_FOR_MESSAGE_FORMAT", "sends records that the topic does not take", "troupe topic describe TOPIC --configs shows what it does"},
+}
+
+// meaning says what an incident means, and what to do about it.
+func meaning(i incident.Incident) (says, next string) {
+	right, denied := strings.CutPrefix(i.Why, "no right to ")
+	_, user, _ := strings.Cut(i.User, ":")
+	if admin.PrincipalOf(user) != i.User { // its name has a colon
+		user = i.User
+	}
+	switch {
+	case denied && right == protocol.ACLIdempotentWrite.String(): // which is what a producer hears first, and not what it lacks (KIP-679)
+		return "wants to produce, and has the right to write to no topic", "troupe acl allow " + ShellWord(user, "USER") + " write topic:NAME, if it shall"
+	case denied:
+		resource := admin.ResourceText(protocol.ACL{Resource: i.Of, Name: i.Name})
+		return fmt.Sprintf("has no right to %s %s %q", right, strings.ToLower(i.Of.String()), i.Name), fmt.Sprintf("troupe acl allow %s %s %s, if it shall", ShellWord(user, "USER"), strings.ToLower(right), ShellWord(resource, "RESOURCE"))
+	case i.Kind == incident.Ended && i.What == api.EndedTLS.String():
+		return "did not get through the TLS handshake", "check its security.protocol and its certificates; 'troupe doctor' tries a handshake"
+	case i.Kind == incident.Ended:
+		return "was cut off by the broker (" + i.What + ")", "a client of a release that the broker speaks with: 'troupe doctor' shows its versions"
+	case strings.HasPrefix(i.What, "login"):
+		return "failed to log in", "check the name, the password and sasl.mechanism; 'troupe user list' shows who there is"
+	}
+	for _, m := range meanings {
+		if slices.Contains(strings.Fields(m.errors), i.Why) {
+			return m.says, m.next
+		}
+	}
+	return "was answered " + i.Why, ""
+}
+
+// plainWord is what means the same to a shell and to 'troupe acl' as it does to people.
+var plainWord = regexp.MustCompile(`^\w[\w.,:=@/+-]*$`)
+
+// ShellWord is a name that a client chose, for a command that somebody will copy; or what stands in its place, if it could do more there than name something.
+func ShellWord(name, instead string) string {
+	if plainWord.MatchString(name) {
+		return name
+	}
+	return instead
+}
+
+const (
+	// restless is how many rebalances within calm are too many: what a group needs when all its members are started anew is less.
+	restless = 5
+	calm     = 10 * time.Minute
+)
+
+// unrest counts the rebalances of a group that goes on sharing its partitions anew, says since when, and what to do about the cause that comes most. Members
+// that join are what comes after these, or a group that starts.
+func unrest(of []incident.Incident, now time.Time) (times int64, since time.Time, next string) {
+	most := int64(0)
+	for _, i := range of {
+		if i.Kind != incident.Rebalanced || i.Why == incident.Joined || now.Sub(i.Last) > calm {
+			continue
+		}
+		if times += i.Times; since.IsZero() || i.First.Before(since) {
+			since = i.First
+		}
+		if advice := causes[i.Why].next; i.Times > most && advice != "" || next == "" {
+			most, next = i.Times, advice
+		}
+		if i.Why == incident.Left && strings.Contains(i.Detail, "poll timeout") { // as Kafka's own consumer says it
+			most, next = i.Times, causes[incident.Late].next
+		}
+	}
+	return times, since, next
+}
+
+// causes say of each why a group shares its partitions anew, in words, and what to do if that goes on.
+var causes = map[string]struct{ says, next string }{
+	incident.Joined:     {"joined", ""}, // which is what comes after the others
+	incident.Left:       {"left", "look at what stops and starts that client again: its supervisor, a deployment, a crash in what it does with records"},
+	incident.Silent:     {"was not heard of for session.timeout.ms", "that client dies, is paused (garbage collection, a frozen container), or is cut off from the broker: look at its machine"},
+	incident.Late:       {"did not come to a rebalance within max.poll.interval.ms", "that client takes too long for what it polls: a smaller max.poll.records, or a longer max.poll.interval.ms"},
+	incident.Unrevoked:  {"did not give up its partitions within max.poll.interval.ms", "that client takes too long for what it polls: a smaller max.poll.records, or a longer max.poll.interval.ms"},
+	incident.Subscribed: {"subscribed to other topics", "members of a group are to subscribe to the same topics"},
+	incident.Topics:     {"topics came, went, or got more partitions", "a subscription by a pattern follows every topic that it matches"},
+}
+
+// rebalances are why a group shared its partitions anew of late, the newest first.
+func rebalances(of []incident.Incident, now time.Time) (out []string) {
+	const most = 5
+	for _, i := range of {
+		if i.Kind != incident.Rebalanced || len(out) == most {
+			continue
+		}
+		line := cmp.Or(causes[i.Why].says, i.Detail) + ", " + often(i, now)
+		if i.Client != "" || i.Address != "" {
+			line = whose(i) + " " + line
+		}
+		out = append(out, line)
+	}
+	return out
+}

@@ -1,0 +1,183 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+)
+
+const (
+	// connectorLate is from when on a task that is behind is worth a look, in seconds.
+	connectorLate = 30.0
+	// tasksShown bounds the tasks of which one reason tells.
+	tasksShown = 5
+)
+
+// ConnectorFacts are what a worker tells of a connector.
+type ConnectorFacts struct {
+	rest.Status      // with one task alone if that was asked for
+	OfTask      bool // it was
+	Config      connect.Config
+	Progress    rest.Progress // nil: the worker does not tell, as those of Kafka Connect
+	WorkerErr   error         // why the worker that was asked has no part in its group
+}
+
+// reasons is why a connector and its tasks are as they are.
+func (c *ConnectorFacts) reasons(now time.Time) (out Reasons) {
+	if c.WorkerErr != nil {
+		out.note(StatusFail, "the worker that was asked is not well, and what it knows may be old", "look at its log, or ask another one with --worker", c.WorkerErr.Error())
+	}
+	c.failures(&out)
+	c.troubles(&out, now)
+	c.rests(&out)
+	c.pace(&out, now)
+	if len(out) > 0 {
+		return out
+	}
+	seen := c.each(func(_ rest.TaskStatus, p rest.TaskProgress) string {
+		return fmt.Sprintf("%s moved, %s behind", display.Count(int(p.Records), "record"), display.Age(&p.LagSeconds))
+	})
+	if c.Progress == nil {
+		seen = []string{"its worker does not say how far it is"}
+	}
+	out.note(StatusOK, "nothing is wrong: "+display.Count(len(c.Tasks), "task")+", running", "", seen...)
+	return out
+}
+
+// each has a line for each task of which there is something to say.
+func (c *ConnectorFacts) each(say func(rest.TaskStatus, rest.TaskProgress) string) (out []string) {
+	for _, t := range c.Tasks {
+		if line := say(t, c.Progress[t.ID]); line != "" {
+			out = append(out, fmt.Sprintf("task %d on %s: %s", t.ID, cmp.Or(t.WorkerID, "no worker"), line))
+		}
+	}
+	if len(out) > tasksShown {
+		out = append(out[:tasksShown], fmt.Sprintf("and %d more", len(out)-tasksShown))
+	}
+	return out
+}
+
+// some notes a reason if there is something to say of any task. It is nil otherwise.
+func (c *ConnectorFacts) some(out *Reasons, status, says, next string, say func(rest.TaskStatus, rest.TaskProgress) string) *Reason {
+	if lines := c.each(say); len(lines) > 0 {
+		return out.note(status, says, next, lines...)
+	}
+	return nil
+}
+
+// failures are what has ended.
+func (c *ConnectorFacts) failures(out *Reasons) {
+	again := "mend that; 'troupe connect restart " + ShellWord(c.Name, "NAME") + " --failed' then starts it at once"
+	if c.Connector.State == worker.StateFailed {
+		out.note(StatusFail, "the connector has failed, and its tasks stay as they were", again, TraceLines(c.Connector.Trace)...)
+	}
+	r := c.some(out, StatusFail, "what a failed task has to move waits", again, func(t rest.TaskStatus, _ rest.TaskProgress) string {
+		if t.State != worker.StateFailed {
+			return ""
+		}
+		return "FAILED: " + strings.Join(TraceLines(t.Trace), " / ")
+	})
+	if r != nil && slices.ContainsFunc(r.Evidence, func(line string) bool {
+		return strings.Contains(line, "_CONVERTER") || strings.Contains(line, "TRANSFORMATION")
+	}) {
+		r.Says = "a task has failed at a record that it cannot convert or transform, and will at each start"
+		r.Next = "mend its converter or transform; or leave such records out: troupe connect config " + ShellWord(c.Name, "NAME") + " --set errors.tolerance=all"
+	}
+}
+
+// troubles are those of tasks that are said to run.
+func (c *ConnectorFacts) troubles(out *Reasons, now time.Time) {
+	c.some(out, StatusFail, "its system does not work, and it tries again and again", "mend that; it goes on by itself", func(t rest.TaskStatus, p rest.TaskProgress) string {
+		if p.Retrying == nil || t.State != worker.StateRunning {
+			return ""
+		}
+		seconds := now.Sub(p.Retrying.At).Seconds()
+		return fmt.Sprintf("for %s: %s", display.Age(&seconds), p.Retrying.What)
+	})
+	c.some(out, StatusWarn, "a worker does not confirm what was last heard of a task", "if it is gone the task moves when its session ends (session.timeout.ms); if not, look at rest.advertised.host.name",
+		func(_ rest.TaskStatus, p rest.TaskProgress) string { return p.Unknown })
+}
+
+// rests are the reasons for which nothing runs although nothing has failed.
+func (c *ConnectorFacts) rests(out *Reasons) {
+	const moving = "that takes seconds after a worker has come or gone; if it stays so, the log of the worker that leads says why"
+	switch resume := "troupe connect resume " + ShellWord(c.Name, "NAME"); c.Connector.State {
+	case worker.StatePaused:
+		out.note(StatusWarn, "somebody has paused it: its tasks keep their places and move nothing", resume, c.each(func(t rest.TaskStatus, _ rest.TaskProgress) string { return string(t.State) })...)
+		return
+	case worker.StateStopped:
+		out.note(StatusWarn, "somebody has stopped it: it has no tasks, and its offsets can be changed", resume)
+		return
+	case worker.StateUnassigned, worker.StateRestarting:
+		out.note(StatusWarn, "no worker runs the connector at the moment", moving, fmt.Sprintf("it is %s, last on %s", c.Connector.State, cmp.Or(c.Connector.WorkerID, "no worker")))
+	case worker.StateRunning:
+		if len(c.Tasks) == 0 {
+			out.note(StatusWarn, "it runs and has no tasks: it has found nothing to move", "see whether its settings select anything: troupe connect config "+ShellWord(c.Name, "NAME"))
+		}
+	}
+	c.some(out, StatusWarn, "a task runs nowhere: it waits for a worker, or until the one that had it has stopped it, or it is still starting", moving, func(t rest.TaskStatus, _ rest.TaskProgress) string {
+		if t.State != worker.StateUnassigned && t.State != worker.StateRestarting {
+			return ""
+		}
+		return string(t.State)
+	})
+}
+
+// pace is what tasks leave out, and how far they are.
+func (c *ConnectorFacts) pace(out *Reasons, now time.Time) {
+	says, next := "it leaves records out (errors.tolerance=all), and keeps them nowhere", "errors.log.enable=true and errors.log.include.messages=true say which; a sink keeps them with errors.deadletterqueue.topic.name"
+	if queue := c.Config["errors.deadletterqueue.topic.name"]; queue != "" && c.Type == "sink" {
+		says, next = "it leaves records out (errors.tolerance=all), and writes them to topic "+queue, "troupe consume "+ShellWord(queue, "TOPIC")
+	}
+	c.some(out, StatusWarn, says, next, func(_ rest.TaskStatus, p rest.TaskProgress) string {
+		if p.LastSkipped == nil {
+			return ""
+		}
+		age := now.Sub(p.LastSkipped.At).Seconds()
+		return fmt.Sprintf("%s left out beside %d moved; the last %s: %s", display.Count(int(p.Skipped), "record"), p.Records, display.Ago(&age), p.LastSkipped.What)
+	})
+	next = "it reads or writes more slowly than its system changes, or catches up: ask again to see which"
+	if c.Type == "sink" {
+		next = "troupe why " + ShellWord(cmp.Or(c.Config["consumer.override.group.id"], "connect-"+c.Name), "GROUP") + " says whether it catches up; tasks.max may be as high as there are partitions"
+	}
+	c.some(out, StatusWarn, "it is behind", next, func(_ rest.TaskStatus, p rest.TaskProgress) string {
+		if p.LagSeconds < connectorLate || p.Snapshot != nil {
+			return ""
+		}
+		line := "records are " + display.Age(&p.LagSeconds) + " old when it gets to them"
+		if p.LagRecords > 0 {
+			line += fmt.Sprintf(", and %d wait", p.LagRecords)
+		}
+		return line
+	})
+	c.some(out, StatusOK, "it takes a snapshot of what was there before", "", func(_ rest.TaskStatus, p rest.TaskProgress) string {
+		if p.Snapshot == nil {
+			return ""
+		}
+		line := display.Count(p.Snapshot.TablesLeft, "table") + " to go"
+		if p.Snapshot.Rows > 0 {
+			line += fmt.Sprintf(", %d rows read", p.Snapshot.Rows)
+		}
+		if p.Snapshot.RowsExpected > 0 {
+			line += fmt.Sprintf(" of about %d", p.Snapshot.RowsExpected)
+		}
+		return line
+	})
+}
+
+// TraceLines say why something has failed, without the stack of a program in Java.
+func TraceLines(trace string) (out []string) {
+	for line := range strings.Lines(trace) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "at ") && !strings.HasPrefix(line, "... ") {
+			out = append(out, line)
+		}
+	}
+	return out
+}

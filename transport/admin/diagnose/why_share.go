@@ -1,0 +1,142 @@
+package diagnose
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/cluster/incident"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+)
+
+// shareFacts are what the cluster tells of a share group, over the time in which it was watched.
+type shareFacts struct {
+	admin.ShareDescription                      // when that ended
+	before                 admin.SharePositions // when it began
+	watched                time.Duration
+}
+
+// learnShare watches a share group until it has got on wherever records wait. Nil if the name is that of none.
+func learnShare(ctx context.Context, c *admin.Client, name string, most time.Duration) (*shareFacts, error) {
+	listed, _ := bounded(ctx, c, func(ctx context.Context) (admin.Groups, error) { return c.ListGroups(ctx, nil, []string{"share"}) })
+	if !slices.ContainsFunc(listed, func(r admin.Group) bool { return r.Group == name }) {
+		return nil, nil
+	}
+	lookNow := func(ctx context.Context) (admin.ShareDescription, error) {
+		return c.DescribeShareGroup(ctx, name, false)
+	}
+	first, err := bounded(ctx, c, lookNow)
+	if err != nil && first.Offsets == nil { // its settings need not be seen
+		return nil, err
+	}
+	f, began := &shareFacts{ShareDescription: first, before: first.Offsets}, time.Now()
+	for looks := 1; !f.Idle() && len(f.still()) > 0 && f.watched < most; looks++ {
+		if looks == 2 {
+			c.Config().Info(fmt.Sprintf("watching how share group %s gets on, for %s at most", name, most))
+		}
+		select {
+		case <-ctx.Done():
+			return f, ctx.Err()
+		case <-time.After(min(lookEvery, most)):
+		}
+		later, err := bounded(ctx, c, lookNow)
+		if later.Offsets == nil {
+			return f, err
+		}
+		f.ShareDescription, f.watched = later, time.Since(began)
+	}
+	return f, nil
+}
+
+func sharePositionWaits(p admin.SharePosition) int64 {
+	if p.Lag == nil {
+		return 0
+	}
+	return *p.Lag
+}
+
+// was is where the group was in a partition when the watch began; where it is now, if it was not there.
+func (f *shareFacts) was(now admin.SharePosition) admin.SharePosition {
+	i, ok := slices.BinarySearchFunc(f.before, now, func(a, b admin.SharePosition) int {
+		return admin.ComparePartitions(a.Topic, a.Partition, b.Topic, b.Partition)
+	})
+	if !ok {
+		return admin.SharePosition{Start: now.Start}
+	}
+	return f.before[i]
+}
+
+// read reports whether a member takes records of a partition.
+func (f *shareFacts) read(p admin.SharePosition) bool {
+	return slices.ContainsFunc(f.Members, func(m admin.Member) bool {
+		return slices.ContainsFunc(m.Assigned, func(t admin.TopicPartitions) bool {
+			return t.Topic == p.Topic && slices.Contains(t.Partitions, p.Partition)
+		})
+	})
+}
+
+// still are the partitions with a member whose first record has waited all the time.
+func (f *shareFacts) still() (out admin.SharePositions) {
+	for _, p := range f.Offsets {
+		if was := f.was(p); sharePositionWaits(was) > 0 && sharePositionWaits(p) > 0 && was.Start == p.Start && f.read(p) {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+func sharePositionsNames(rows admin.SharePositions) string {
+	var parts []admin.TopicPartition
+	for _, p := range rows {
+		parts = append(parts, admin.TopicPartition{Topic: p.Topic, Partition: p.Partition})
+	}
+	return admin.PartitionNames(parts)
+}
+
+// reasons is why a share group is as it is.
+func (f *shareFacts) reasons(now time.Time, of []incident.Incident) (out Reasons) {
+	var waits, waited, done int64
+	var orphans, untold admin.SharePositions
+	for _, p := range f.Offsets {
+		was := f.was(p)
+		waits, waited, done = waits+sharePositionWaits(p), waited+sharePositionWaits(was), done+p.Start-was.Start
+		if sharePositionWaits(p) > 0 && !f.read(p) {
+			orphans = append(orphans, p)
+		}
+		if p.Lag == nil {
+			untold = append(untold, p)
+		}
+	}
+	if f.Idle() {
+		(&groupFacts{GroupInfo: f.GroupInfo}).empty(&out, admin.GroupLag{Lag: waits, Unknown: len(untold)}, of, now)
+		out.refused(of, now, true)
+		return out
+	}
+	out.refused(of, now, true)
+	name, watched := ShellWord(f.Group, "GROUP"), f.watched.Round(time.Second)
+	if still := f.still(); len(still) > 0 && f.watched > 0 {
+		at := fmt.Sprintf("%s:%d", still[0].Topic, still[0].Partition)
+		out.note(StatusWarn, "is not done with the first record of "+sharePositionsNames(still)+": a member holds it, or gives it back again and again",
+			fmt.Sprintf("troupe consume %s -p %d -o %d -n 1 shows that record; it is given up after share.delivery.count.limit deliveries", still[0].Topic, still[0].Partition, still[0].Start),
+			fmt.Sprintf("the record at offset %d of %s was not acknowledged in %s", still[0].Start, at, watched), display.Count(int(sharePositionWaits(still[0])), "record")+" there not done")
+	}
+	if len(orphans) > 0 {
+		out.note(StatusWarn, "has records waiting that none of its members takes: "+sharePositionsNames(orphans), "subscribe to the topic again; troupe share describe "+name+" shows who takes what")
+	}
+	if len(out) == 0 && waits >= max(fewRecords, done) {
+		seen := ""
+		if f.watched > 0 {
+			seen = fmt.Sprintf("%d waited %s before, and it has got past %s since", waited, watched, display.Count(int(done), "record"))
+		}
+		out.note(StatusWarn, "is behind by "+display.Count(int(waits), "record"), "start more members: any number of them take records of the same partition", seen)
+	}
+	if len(untold) > 0 {
+		out.note(StatusWarn, "may be behind: the brokers do not say how many records wait in all of its partitions", "troupe share describe "+name)
+	}
+	if len(out) == 0 {
+		out.note(StatusOK, fmt.Sprintf("nothing is wrong: %s, and %s not done", display.Count(len(f.Members), "member"), display.Count(int(waits), "record")), "")
+	}
+	return out
+}

@@ -1,0 +1,213 @@
+package diagnose
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+)
+
+// topicFacts are what the cluster tells of a topic at a moment.
+type topicFacts struct {
+	name   string
+	parts  []kadm.PartitionDetail // in order
+	there  []int32                // nodes that are
+	silent []int32                // of these, those that do not answer: while most of the voters are away nobody is fenced
+	minISR int                    // min.insync.replicas; 0 if it is not known
+	failed map[int32]string       // by node: a log directory that is offline there, and why
+	adding map[int32]int          // by partition: replicas that a reassignment adds, which min.insync.replicas does not count on
+	open   admin.OpenTransactions // transactions on its partitions
+}
+
+func learnTopic(ctx context.Context, c *admin.Client, name string) (*topicFacts, error) {
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	meta, err := c.Admin.Metadata(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	t, ok := meta.Topics[name]
+	if !ok || t.Err != nil {
+		return nil, t.Err
+	}
+	f := &topicFacts{name: name, parts: t.Partitions.Sorted(), there: meta.Brokers.NodeIDs(), failed: map[int32]string{}, adding: map[int32]int{}}
+	silent := make(chan []int32, 1)
+	go func() { silent <- silentNodes(ctx, c, meta.Brokers) }()
+	if configs, err := c.Admin.DescribeTopicConfigs(ctx, name); err == nil { // who may not see them hears less
+		if of, err := configs.On(name, nil); err == nil {
+			for _, one := range of.Configs {
+				if one.Key == "min.insync.replicas" {
+					f.minISR, _ = strconv.Atoi(display.OrEmpty(one.Value))
+				}
+			}
+		}
+	}
+	if slices.ContainsFunc(f.parts, func(p kadm.PartitionDetail) bool { return len(p.ISR) < len(p.Replicas) || p.Leader < 0 }) {
+		dirs, _ := c.Admin.DescribeAllLogDirs(ctx, nil)
+		for _, d := range dirs.Sorted() {
+			if d.Err != nil {
+				f.failed[d.Broker] = d.Dir + ": " + d.Err.Error()
+			}
+		}
+		f.learnMoves(ctx, c)
+	}
+	f.open, _ = c.OpenTransactions(ctx, []admin.Selection{{Topic: name}}, -1, c.Config().Now())
+	f.silent = <-silent
+	return f, nil
+}
+
+// learnMoves asks which replicas are being added. Who may not ask hears less.
+func (t *topicFacts) learnMoves(ctx context.Context, c *admin.Client) {
+	if t.minISR < 2 { // one is always in sync
+		return
+	}
+	moves, err := c.ListReassignments(ctx)
+	if err != nil {
+		return
+	}
+	for _, topic := range moves.Topics {
+		for _, p := range topic.Partitions {
+			if topic.Topic == t.name {
+				t.adding[p.Partition] = len(p.AddingReplicas)
+			}
+		}
+	}
+}
+
+// silentNodes are those of the brokers that take no connection.
+func silentNodes(ctx context.Context, c *admin.Client, brokers kadm.BrokerDetails) (out []int32) {
+	answers := make([]chan error, len(brokers))
+	for i, b := range brokers {
+		answers[i] = make(chan error, 1)
+		go func() { answers[i] <- c.Reachable(ctx, net.JoinHostPort(b.Host, display.Decimal(b.Port))) }()
+	}
+	for i, b := range brokers {
+		if <-answers[i] != nil {
+			out = append(out, b.NodeID)
+		}
+	}
+	return out
+}
+
+// reasons is why a topic is as it is.
+func (t *topicFacts) reasons() (out Reasons) {
+	var leaderless, refusing, edge, behind []int32
+	missing := map[int32]int{} // replicas out of sync, by node
+	for _, p := range t.parts {
+		switch kept := len(p.ISR); {
+		case p.Leader < 0:
+			leaderless = append(leaderless, p.Partition)
+		case t.minISR > 0 && kept < min(t.minISR, len(p.Replicas)-t.adding[p.Partition]):
+			refusing = append(refusing, p.Partition)
+		case t.minISR > 1 && kept == t.minISR && kept < len(p.Replicas):
+			edge = append(edge, p.Partition)
+		}
+		if p.Leader >= 0 && len(p.ISR) < len(p.Replicas) {
+			behind = append(behind, p.Partition)
+		}
+		for _, id := range admin.WithoutNodes(p.Replicas, p.ISR) {
+			missing[id]++
+		}
+		if p.Leader < 0 { // whoever was in sync last would lead if it were there
+			for _, id := range p.ISR {
+				missing[id]++
+			}
+		}
+	}
+	who := t.absent(missing)
+	t.unanswered(&out)
+	if len(leaderless) > 0 {
+		out.note(StatusFail, "nobody can read or write "+t.some(leaderless)+
+			": no live replica is known to have all committed records", leaderAdvice, who...)
+	}
+	if len(refusing) > 0 {
+		out.note(StatusFail, fmt.Sprintf("refuses acks=all (NOT_ENOUGH_REPLICAS) in %s: fewer replicas are in sync than min.insync.replicas, %d", t.some(refusing), t.minISR),
+			"bring the replicas back; reading goes on meanwhile", who...)
+	}
+	if rest := len(behind) - len(refusing); rest > 0 {
+		text := ""
+		if len(edge) > 0 {
+			text = "one more that is lost, and writes with acks=all are refused in " + t.some(edge)
+		}
+		out.note(StatusWarn, "a replica is missing or behind in "+t.some(behind), "it catches up by itself if its node is there: troupe cluster health", append(who, text)...)
+	}
+	t.held(&out)
+	if len(out) == 0 {
+		out.note(StatusOK, fmt.Sprintf("nothing is wrong: %s, each with a leader and all replicas in sync, and no transaction is open for long", display.Count(len(t.parts), "partition")), "")
+	}
+	return out
+}
+
+// unanswered says what waits for nodes that do not answer, and that the metadata still counts on.
+func (t *topicFacts) unanswered(out *Reasons) {
+	var led, followed []int32
+	for _, p := range t.parts {
+		switch {
+		case slices.Contains(t.silent, p.Leader):
+			led = append(led, p.Partition)
+		case p.Leader >= 0 && len(admin.WithoutNodes(p.ISR, t.silent)) < len(p.ISR):
+			followed = append(followed, p.Partition)
+		}
+	}
+	const next = "start the nodes; nobody takes their place while most of the voters are away: troupe cluster health"
+	seen := "no answer from node " + display.List(t.silent)
+	if len(led) > 0 {
+		out.note(StatusFail, "the leader does not answer in "+t.some(led), next, seen)
+	}
+	if len(followed) > 0 {
+		out.note(StatusFail, "a replica that acks=all waits for does not answer in "+t.some(followed), next, seen)
+	}
+}
+
+// held says which transactions keep readers of committed records from going on.
+func (t *topicFacts) held(out *Reasons) {
+	for _, r := range t.open {
+		if r.Age == nil || *r.Age < openLong {
+			continue
+		}
+		out.heldUp(r)
+	}
+}
+
+// heldUp notes a transaction that readers of committed records wait for.
+func (all *Reasons) heldUp(r admin.OpenTransaction) {
+	who, next := fmt.Sprintf("producer %d, whose transactional id is %q", r.ProducerID, r.ID), "look at that producer: it has neither committed nor aborted; 'troupe txn describe "+ShellWord(r.ID, "ID")+"' says when its coordinator will"
+	if r.State == admin.TransactionHanging {
+		who = fmt.Sprintf("producer %d, of which no coordinator knows: nobody will end it", r.ProducerID)
+		next = fmt.Sprintf("troupe txn abort %s:%d", r.Topic, r.Partition)
+	}
+	n := all.note(StatusFail, fmt.Sprintf("readers of committed records stand still in %s:%d at offset %d, where a transaction is open", r.Topic, r.Partition, r.Start), next,
+		who, "it last wrote there "+display.Ago(r.Age))
+	n.Since = r.Last
+}
+
+// absent says of nodes that lack replicas why.
+func (t *topicFacts) absent(missing map[int32]int) (out []string) {
+	for id, n := range missing {
+		line := fmt.Sprintf("node %d is there, and behind with %s", id, display.Count(n, "replica"))
+		if why, broken := t.failed[id]; broken {
+			line = fmt.Sprintf("node %d has a log directory offline, %s", id, why)
+		} else if !slices.Contains(t.there, id) {
+			line = fmt.Sprintf("node %d is not there, and has %s", id, display.Count(n, "replica"))
+		}
+		out = append(out, line)
+	}
+	slices.SortFunc(out, func(x, y string) int { return cmp.Compare(x, y) })
+	return out
+}
+
+// some names partitions of the topic.
+func (t *topicFacts) some(numbers []int32) string {
+	parts := make([]admin.TopicPartition, len(numbers))
+	for i, n := range numbers {
+		parts[i] = admin.TopicPartition{Topic: t.name, Partition: n}
+	}
+	return admin.PartitionNames(parts)
+}

@@ -1,0 +1,73 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+// probeBytes is asked for by one probe for the end of a partition; a broker always answers with at least one batch.
+const probeBytes = 1 << 16
+
+// FetchFrom asks the leader that about names for the batches from offset on, without waiting for any.
+func (c *Client) FetchFrom(ctx context.Context, about kadm.TopicDetail, partition int32, offset int64, committed bool) (*kmsg.FetchResponseTopicPartition, error) {
+	leader, known := about.Partitions[partition]
+	switch {
+	case about.Err != nil:
+		return nil, about.Err
+	case !known:
+		return nil, kerr.UnknownTopicOrPartition
+	case leader.Err != nil:
+		return nil, leader.Err
+	}
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes, req.MinBytes, req.SessionEpoch = probeBytes, 0, -1
+	if committed {
+		req.IsolationLevel = 1
+	}
+	part := kmsg.NewFetchRequestTopicPartition()
+	part.Partition, part.CurrentLeaderEpoch, part.FetchOffset, part.PartitionMaxBytes = partition, leader.LeaderEpoch, offset, probeBytes
+	topic := kmsg.NewFetchRequestTopic()
+	topic.Topic, topic.TopicID, topic.Partitions = about.Topic, about.ID, []kmsg.FetchRequestTopicPartition{part}
+	req.Topics = append(req.Topics, topic)
+	resp, err := c.Broker(int(leader.Leader)).RetriableRequest(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	got := resp.(*kmsg.FetchResponse)
+	if len(got.Topics) != 1 || len(got.Topics[0].Partitions) != 1 {
+		return nil, errors.Join(problem.ErrNotKafka, kerr.ErrorForCode(got.ErrorCode))
+	}
+	rp := &got.Topics[0].Partitions[0]
+	return rp, kerr.ErrorForCode(rp.ErrorCode)
+}
+
+// ReadRecords reads up to want records from offset on, without waiting for any. Control records are passed over.
+func (c *Client) ReadRecords(ctx context.Context, about kadm.TopicDetail, partition int32, offset int64, want int, committed bool) (out []*kgo.Record, err error) {
+	opts := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: about.Topic, Partition: partition}
+	if committed {
+		opts.IsolationLevel = kgo.ReadCommitted()
+	}
+	for len(out) < want {
+		rp, err := c.FetchFrom(ctx, about, partition, opts.Offset, committed)
+		if err != nil {
+			return out, err
+		}
+		got, next := kgo.ProcessFetchPartition(opts, rp, kgo.DefaultDecompressor(), nil)
+		if got.Err != nil {
+			return out, got.Err
+		}
+		out = append(out, got.Records[:min(len(got.Records), want-len(out))]...)
+		if next <= opts.Offset {
+			break // nothing more is there
+		}
+		opts.Offset = next
+	}
+	return out, nil
+}

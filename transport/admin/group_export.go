@@ -1,0 +1,183 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+// CommittedOffset is one committed offset in a file. The leader epoch is left out: it belongs to the cluster it was committed in, and a
+// consumer elsewhere would take it for a sign that the log was cut.
+type CommittedOffset struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset" doc:"of the next record to read"`
+	Metadata  string `json:"metadata,omitempty" doc:"what the group committed with the offset; not in csv"`
+}
+
+// UnmarshalJSON leaves a number that is not said below zero: 0 is a partition, and an offset.
+func (r *CommittedOffset) UnmarshalJSON(text []byte) error {
+	type fields CommittedOffset
+	*r = CommittedOffset{Partition: -1, Offset: -1}
+	return json.Unmarshal(text, (*fields)(r))
+}
+
+type CommittedOffsets []CommittedOffset
+
+func (c *Client) ExportOffsets(ctx context.Context, names []string) (CommittedOffsets, error) {
+	rows := CommittedOffsets{}
+	var bad error
+	for _, name := range names {
+		committed, err := c.Admin.FetchOffsets(ctx, name)
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			bad = errors.Join(bad, problem.NoGroups(fmt.Errorf("group %q: %w", name, err)))
+			continue
+		}
+		if len(committed) == 0 {
+			if _, err := c.GroupInfo(ctx, name); err != nil {
+				bad = errors.Join(bad, err)
+			}
+			continue
+		}
+		var some CommittedOffsets
+		committed.Each(func(o kadm.OffsetResponse) {
+			if o.Err != nil {
+				bad = errors.Join(bad, fmt.Errorf("group %q, %s partition %d: %w", name, o.Topic, o.Partition, o.Err))
+			} else if o.At >= 0 {
+				some = append(some, CommittedOffset{Group: name, Topic: o.Topic, Partition: o.Partition, Offset: o.At, Metadata: o.Metadata})
+			}
+		})
+		slices.SortFunc(some, func(x, y CommittedOffset) int { return ComparePartitions(x.Topic, x.Partition, y.Topic, y.Partition) })
+		rows = append(rows, some...)
+	}
+	return rows, bad
+}
+
+// ParseExported reads JSON, JSON lines or CSV. A group that is given overrules those of the file.
+func ParseExported(raw []byte, group string) (rows CommittedOffsets, err error) {
+	raw = bytes.TrimSpace(raw)
+	switch {
+	case bytes.HasPrefix(raw, []byte("[")):
+		err = json.Unmarshal(raw, &rows)
+	case bytes.HasPrefix(raw, []byte("{")):
+		for dec := json.NewDecoder(bytes.NewReader(raw)); err == nil; {
+			var r CommittedOffset
+			if err = dec.Decode(&r); err == nil {
+				rows = append(rows, r)
+			}
+		}
+		if err == io.EOF {
+			err = nil
+		}
+	default:
+		rows, err = parseOffsetsCSV(raw)
+	}
+	if err != nil {
+		return nil, problem.Usage("a file that 'troupe group export' wrote", "these are no exported offsets: %v", err)
+	}
+	offsets := map[CommittedOffset]int64{}
+	for i := range rows {
+		r := &rows[i]
+		r.Group = cmp.Or(group, r.Group)
+		where := CommittedOffset{Group: r.Group, Topic: r.Topic, Partition: r.Partition}
+		other, twice := offsets[where]
+		offsets[where] = r.Offset
+		switch {
+		case r.Group == "":
+			return nil, problem.Usage("--group GROUP", "row %d names no group", i+1)
+		case r.Topic == "" || r.Partition < 0 || r.Offset < 0:
+			return nil, problem.Usage("a file that 'troupe group export' wrote", "row %d is no committed offset: it needs a topic, a partition and an offset", i+1)
+		case twice && other != r.Offset:
+			return nil, problem.Usage("one row for each partition of a group; with --group a file of one group", "row %d puts group %q at %d of %s partition %d, and an earlier one at %d", i+1, r.Group, r.Offset, r.Topic, r.Partition, other)
+		}
+	}
+	if len(rows) == 0 {
+		return nil, problem.Usage("a file that 'troupe group export' wrote", "there are no offsets in it")
+	}
+	return rows, nil
+}
+
+// parseOffsetsCSV reads group,topic,partition,offset, or the same without the group.
+func parseOffsetsCSV(raw []byte) (CommittedOffsets, error) {
+	in := csv.NewReader(bytes.NewReader(raw))
+	in.FieldsPerRecord = -1
+	lines, err := in.ReadAll()
+	if err != nil {
+		return nil, err
+	}
+	var rows CommittedOffsets
+	for i, line := range lines {
+		var r CommittedOffset
+		if len(line) == 4 {
+			r.Group, line = line[0], line[1:]
+		}
+		if len(line) != 3 {
+			return nil, fmt.Errorf("line %d is not group,topic,partition,offset", i+1)
+		}
+		partition, perr := strconv.ParseInt(strings.TrimSpace(line[1]), 10, 32)
+		offset, oerr := strconv.ParseInt(strings.TrimSpace(line[2]), 10, 64)
+		if err := errors.Join(perr, oerr); err != nil {
+			return nil, fmt.Errorf("line %d: %w", i+1, err)
+		}
+		r.Topic, r.Partition, r.Offset = line[0], int32(partition), offset
+		rows = append(rows, r)
+	}
+	return rows, nil
+}
+
+// PlanImport returns one plan for Seek for each group. An error that comes with plans is about the other groups.
+func (c *Client) PlanImport(ctx context.Context, offsets CommittedOffsets) ([]*SeekPlan, error) {
+	byGroup, names := map[string]CommittedOffsets{}, []string{}
+	topics := kadm.TopicsSet{}
+	for _, r := range offsets {
+		if byGroup[r.Group] == nil {
+			names = append(names, r.Group)
+		}
+		byGroup[r.Group] = append(byGroup[r.Group], r)
+		topics.Add(r.Topic)
+	}
+	start, end, err := endsOf(ctx, c, topics.Topics())
+	if err != nil {
+		return nil, err
+	}
+	var out []*SeekPlan
+	var bad error
+	for _, name := range names {
+		g, err := c.GroupInfo(ctx, name)
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			bad = errors.Join(bad, err)
+			continue
+		}
+		g.Group = name
+		committed, err := c.Admin.FetchOffsets(ctx, name)
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			bad = errors.Join(bad, problem.NoGroups(fmt.Errorf("group %q: %w", name, err)))
+			continue
+		}
+		var rows OffsetChanges
+		for _, r := range byGroup[name] {
+			row := rowAt(name, r.Topic, r.Partition, committed, start, end)
+			row.metadata, row.DryRun = r.Metadata, true
+			if row.Error == "" {
+				row.to(r.Offset)
+			}
+			rows = append(rows, row)
+		}
+		out = append(out, &SeekPlan{g, rows})
+	}
+	return out, bad
+}

@@ -1,0 +1,70 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"slices"
+)
+
+// GroupLag is how far one group is behind.
+type GroupLag struct {
+	Group      string    `json:"group"`
+	State      string    `json:"state"`
+	Partitions int       `json:"partitions"`
+	Unknown    int       `json:"unknown" doc:"partitions whose lag is not known: nothing committed, or no leader"`
+	Lag        int64     `json:"lag" doc:"total of the partitions whose lag is known"`
+	Age        *float64  `json:"lag_seconds" doc:"how long the oldest record not yet read has been waiting; null if unknown"`
+	Offsets    Positions `json:"offsets,omitempty" doc:"each partition, of groups named on the command line"`
+}
+
+type GroupLags []GroupLag
+
+func LagOf(g GroupInfo, rows Positions) GroupLag {
+	out := GroupLag{Group: g.Group, State: g.State, Partitions: len(rows), Offsets: rows}
+	none := 0.0
+	oldest := &none
+	for _, p := range rows {
+		if p.Lag == nil {
+			out.Unknown++
+			continue
+		}
+		out.Lag += *p.Lag
+		if p.Age == nil || oldest == nil {
+			oldest = nil // a partition with lag that could not be read may hold the oldest record
+		} else if *p.Age > *oldest {
+			oldest = p.Age
+		}
+	}
+	out.Age = oldest
+	return out
+}
+
+// Lag returns the lag of the groups by partition or, without names, the totals of all consumer groups.
+func (c *Client) Lag(ctx context.Context, names []string) (GroupLags, error) {
+	var listed error
+	totals := len(names) == 0
+	if totals {
+		var rows Groups
+		rows, listed = c.ListGroups(ctx, nil, nil)
+		for _, r := range rows {
+			if slices.Contains([]string{"", "classic", "consumer"}, r.Type) { // the others commit no offsets
+				names = append(names, r.Group)
+			}
+		}
+	}
+	out := GroupLags{}
+	if len(names) == 0 {
+		return out, listed
+	}
+	groups, bad := c.GroupInfos(ctx, names)
+	at, err := c.GroupPositions(ctx, groups)
+	c.MeasureAges(ctx, c.config.Now(), at...)
+	for i, g := range groups {
+		lag := LagOf(g, at[i])
+		if totals {
+			lag.Offsets = nil
+		}
+		out = append(out, lag)
+	}
+	return out, errors.Join(listed, bad, err)
+}

@@ -1,0 +1,58 @@
+package problem
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// NoGroups says in plain words that a broker serves no consumer groups.
+func NoGroups(err error) error {
+	if err == nil || !IsUnsupported(err) {
+		return err
+	}
+	return &Error{What: "this broker serves no consumer groups", Next: "consume without -g; its -o says where to begin", Cause: err}
+}
+
+// IsUnsupported reports whether the broker does not know the request at all.
+func IsUnsupported(err error) bool {
+	return strings.Contains(err.Error(), "broker is too old") // the client library has no value for it
+}
+
+// ErrNotKafka is in the error of a conversation with something that is not a Kafka broker.
+var ErrNotKafka = errors.New("the answer is not Kafka's protocol")
+
+// What else may answer at a port, each with its own way on.
+var (
+	ErrWeb = fmt.Errorf("%w: a web server answers", ErrNotKafka)
+	ErrTLS = fmt.Errorf("%w: it speaks TLS", ErrNotKafka)
+)
+
+// ShardError is the reason why a request to several brokers failed, without the layer that counts them.
+func ShardError(err error) error {
+	var s *kadm.ShardErrors
+	if errors.As(err, &s) && len(s.Errs) > 0 {
+		return s.Errs[0].Err
+	}
+	return err
+}
+
+// ErrNoTLS is in the error of a TLS handshake that the other side ended without a word.
+var ErrNoTLS = errors.New("the other side hung up on a TLS handshake")
+
+// BrokerError is a Kafka error with the broker's own words about this case.
+type BrokerError struct {
+	Code    error
+	Message string
+}
+
+func (d *BrokerError) Error() string {
+	if ke := new(kerr.Error); errors.As(d.Code, &ke) {
+		return ke.Message + ": " + d.Message
+	}
+	return d.Message
+}
+func (d *BrokerError) Unwrap() error { return d.Code }

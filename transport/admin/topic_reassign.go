@@ -1,0 +1,130 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/placement"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+// ReassignOptions say where replicas go: on exactly Replicas, or spread over Nodes, with a new Replication factor.
+// Cancel reverts the moves in progress instead. Partitions, unless empty, limits the change.
+type ReassignOptions struct {
+	Partitions, Replicas, Nodes []int32
+	Replication                 int
+	Cancel                      bool
+}
+
+// PlanReassign returns the moves that f asks for; for the zero value, those in progress.
+func (c *Client) PlanReassign(ctx context.Context, topics []string, f ReassignOptions) (Moves, error) {
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	l, err := readLayout(ctx, c, topics)
+	if err != nil {
+		return nil, err
+	}
+	for _, topic := range topics {
+		for _, p := range f.Partitions {
+			if _, ok := l.Parts[TopicPartition{topic, p}]; !ok {
+				return nil, noPartition(topic, p)
+			}
+		}
+	}
+	target, removed := l.placement(), []int32(nil)
+	switch {
+	case len(f.Replicas) > 0:
+		for _, t := range target {
+			for i := range t.Replicas {
+				t.Replicas[i] = convertNodes[protocol.NodeID](f.Replicas)
+			}
+		}
+	case len(f.Nodes)+f.Replication > 0:
+		s, err := c.DescribeCluster(ctx)
+		if err != nil {
+			return nil, err
+		}
+		removed = s.RemovedNodes(l)
+		if err := f.place(ctx, c, s, l, target); err != nil {
+			return nil, err
+		}
+	case f.Cancel:
+		for i, name := range l.names() {
+			for number := range target[i].Replicas {
+				now := l.Parts[TopicPartition{name, int32(number)}]
+				target[i].Replicas[number] = convertNodes[protocol.NodeID](WithoutNodes(now.Replicas, now.Adding))
+			}
+		}
+	}
+	planned := l.movesTo(ctx, c, target)
+	planned, err = slices.DeleteFunc(planned, func(m Move) bool {
+		return len(f.Partitions) > 0 && !slices.Contains(f.Partitions, m.Partition)
+	}).feasible(l, removed)
+	if err != nil {
+		return nil, err
+	}
+	return planned, nil
+}
+
+// place has the topics on the nodes that may have them, with as many replicas as they shall have.
+func (f *ReassignOptions) place(ctx context.Context, c *Client, s Cluster, l Layout, target []placement.Topic) error {
+	if len(f.Nodes) == 0 { // else somebody says which
+		s.Nodes.ask(ctx, c)
+	}
+	removed := s.RemovedNodes(l)
+	nodes, leaving := s.Nodes.candidates(), convertNodes[protocol.NodeID](removed)
+	if len(f.Nodes) > 0 {
+		nodes = slices.DeleteFunc(nodes, func(n placement.Node) bool { return !slices.Contains(f.Nodes, int32(n.ID)) })
+		for _, n := range s.Nodes {
+			if !slices.Contains(f.Nodes, n.ID) {
+				leaving = append(leaving, protocol.NodeID(n.ID))
+			}
+		}
+	}
+	if len(nodes) < len(f.Nodes) {
+		return &problem.Error{What: "not all of the nodes " + display.List(f.Nodes) + " are there", Next: "troupe cluster nodes", Kind: problem.NotFound}
+	}
+	if f.Replication > len(nodes) {
+		return &problem.Error{What: fmt.Sprintf("%d replicas want as many nodes, and there are %d", f.Replication, len(nodes)), Next: "troupe cluster nodes", Kind: problem.Invalid}
+	}
+	if f.Replication > 0 {
+		demoteRemoved(target, removed)
+		placement.Resize(target, f.Replication, nodes)
+	}
+	placement.Vacate(target, leaving, nodes)
+	if len(f.Nodes) == 0 {
+		return nil
+	}
+	if stuck := l.left(target, leaving...); len(stuck) > 0 {
+		return &problem.Error{What: "there are more replicas than nodes " + display.List(f.Nodes) + " of " + PartitionNames(stuck), Next: "fewer replicas, with --replication N, or more nodes", Kind: problem.Invalid}
+	}
+	placement.Spread(target, nodes)
+	return nil
+}
+
+// CancelMoves takes back what is under way.
+func (c *Client) CancelMoves(ctx context.Context, planned Moves) (Moves, error) {
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	req := kadm.AlterPartitionAssignmentsReq{}
+	for _, m := range planned {
+		req.CancelAssign(m.Topic, m.Partition)
+	}
+	got, err := c.Admin.AlterPartitionAssignments(ctx, req)
+	if err != nil {
+		return planned, c.Explain(err)
+	}
+	var bad failed
+	for i := range planned {
+		m := &planned[i]
+		if m.State = MoveCancelled; got[m.Topic][m.Partition].Err != nil {
+			m.fail(&bad, got[m.Topic][m.Partition].Err, got[m.Topic][m.Partition].ErrMessage)
+		}
+	}
+	return planned, bad.err()
+}
