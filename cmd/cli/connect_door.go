@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -11,14 +10,13 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
-	"github.com/troupe-broker/troupe/transport/httpd"
+	"github.com/troupe-broker/troupe/transport/httpserver"
 	"github.com/troupe-broker/troupe/transport/ssl"
 )
 
@@ -36,7 +34,7 @@ type door struct {
 	protected bool // it serves its own machine alone
 	server    *http.Server
 	others    *http.Client // asks other workers, as this one is asked
-	handler   atomic.Pointer[http.Handler]
+	handler   httpserver.Switch
 	failed    chan error
 	log       *slog.Logger
 }
@@ -45,12 +43,9 @@ type door struct {
 func openDoor(config connect.Config, broker string, log *slog.Logger) (*door, error) {
 	addresses := workerListeners(config)
 	d := &door{users: rest.Users(config[usersSetting]), protected: config["protected.mode"] != "false" && !asksWho(config), failed: make(chan error, len(addresses)), log: log}
-	d.serve(http.HandlerFunc(rest.Starting))
-	d.server = &http.Server{
-		Handler:           http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*d.handler.Load()).ServeHTTP(w, r) }),
-		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0),
-		ConnState: new(httpd.Crowd).Changed,
-	}
+	d.handler.Set(http.HandlerFunc(rest.Starting))
+	d.server = httpserver.New(&d.handler, slog.New(slog.DiscardHandler))
+	d.server.ReadTimeout = time.Minute
 	for i, address := range addresses {
 		at, l, err := d.listen(config, address)
 		if err != nil {
@@ -104,7 +99,7 @@ func (d *door) listen(config connect.Config, address string) (*url.URL, net.List
 	}
 	var session *tls.Config
 	if at.Scheme == "https" {
-		if session, err = d.encrypt(config); err != nil {
+		if session, d.others, err = httpserver.TLS(httpsSettings(config), d.log); err != nil {
 			return nil, nil, &problem.Error{What: "bad setting", Why: err.Error(), Kind: problem.Invalid, Cause: err}
 		}
 	}
@@ -125,34 +120,6 @@ func (d *door) listen(config connect.Config, address string) (*url.URL, net.List
 	}
 	return at, l, nil
 }
-
-// encrypt reads the certificates, for a listener and for asking other workers. Each connection gets those that are in their files then.
-func (d *door) encrypt(config connect.Config) (*tls.Config, error) {
-	stores, err := ssl.Open(httpsSettings(config), true)
-	if err != nil {
-		return nil, err
-	}
-	renew := func() {
-		if renewed, err := stores.Renew(false); err != nil {
-			d.log.Error("a certificate was not renewed, and the one from before is used", "err", err)
-		} else if renewed {
-			d.log.Info("the certificate was renewed", "expires", stores.Expires())
-		}
-	}
-	d.others = &http.Client{Transport: &http.Transport{IdleConnTimeout: time.Minute, DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-		renew()
-		return (&tls.Dialer{Config: stores.Client()}).DialContext(ctx, network, address)
-	}}}
-	session := stores.Server()
-	current := session.GetConfigForClient
-	session.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		renew()
-		return current(hello)
-	}
-	return session, nil
-}
-
-func (d *door) serve(h http.Handler) { d.handler.Store(&h) }
 
 // httpsSettings are those of ssl. for listeners, which can have their own. Source: RestServerConfig, SSLUtils.
 func httpsSettings(config connect.Config) ssl.Settings {

@@ -157,7 +157,7 @@ func (a *app) work(ctx context.Context, config connect.Config, levels *rest.Leve
 	if door.protected {
 		interfaces.Admit = wire.SameMachine
 	}
-	door.serve(rest.New(interfaces))
+	door.handler.Set(rest.New(interfaces))
 	log.Info("ready", "ms", time.Since(began).Milliseconds(), "version", version, "rest", door.url, "group", w.Settings["group.id"], "connectors", len(w.Connectors()))
 	select {
 	case <-ctx.Done():

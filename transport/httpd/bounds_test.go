@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/transport/httpserver"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
 
@@ -22,7 +23,7 @@ func TestStrangersHoldFewConnections(t *testing.T) {
 	}
 	go s.Serve(l)
 	defer s.http.Close()
-	const strangers = 3 * connectionsMax
+	const strangers = 3 * httpserver.ConnectionsMax
 	closed := make(chan struct{}, strangers)
 	for range strangers {
 		nc, err := net.Dial("tcp", l.Addr().String())
@@ -36,7 +37,7 @@ func TestStrangersHoldFewConnections(t *testing.T) {
 			closed <- struct{}{}
 		}()
 	}
-	for i := range strangers - connectionsMax {
+	for i := range strangers - httpserver.ConnectionsMax {
 		select {
 		case <-closed:
 		case <-time.After(10 * time.Second):
@@ -68,28 +69,5 @@ func TestOthersSeeNothingButHealth(t *testing.T) {
 		if s.http.Handler.ServeHTTP(w, r); w.Code != want {
 			t.Errorf("%s: %d", route, w.Code)
 		}
-	}
-}
-
-// from is a connection of a host.
-type from struct {
-	net.Conn
-	host   byte
-	closed bool
-}
-
-func (c *from) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, c.host)} }
-func (c *from) Close() error         { c.closed = true; return nil }
-
-func TestACrowdLeavesOthersTheirConnections(t *testing.T) {
-	var c Crowd
-	scraper, first := &from{host: 1}, &from{host: 2}
-	c.Changed(scraper, http.StateNew)
-	c.Changed(first, http.StateNew)
-	for range 2 * connectionsMax {
-		c.Changed(&from{host: 2}, http.StateNew)
-	}
-	if c.Changed(first, http.StateIdle); scraper.closed || !first.closed || len(c.open) != connectionsMax {
-		t.Errorf("closed: the scraper's %v, the first of the crowd %v; %d are open", scraper.closed, first.closed, len(c.open))
 	}
 }

@@ -8,11 +8,11 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/cluster/audit"
+	"github.com/troupe-broker/troupe/transport/httpserver"
 	"github.com/troupe-broker/troupe/transport/internal/profiles"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
@@ -21,7 +21,6 @@ import (
 const (
 	headerTimeout = 5 * time.Second // for the head of a request; a profile itself may take longer
 	headerBytes   = 16 << 10
-	idleTimeout   = 2 * time.Minute
 	answerTimeout = time.Minute // or who does not read keeps others from their scrapes; a profile adds its own time
 )
 
@@ -66,26 +65,24 @@ func New(o Options) *Server {
 		mux.Handle("GET /metrics", s.reachable(o.Metrics))
 	}
 	if o.Node != nil {
-		mux.HandleFunc("GET /debug/node", onlyLocal(s.page(o.Node)))
+		mux.HandleFunc("GET /debug/node", httpserver.OnlyLocal(s.page(o.Node)))
 	}
 	for name, page := range o.Pages {
-		mux.HandleFunc("GET /debug/"+name, onlyLocal(s.page(page)))
+		mux.HandleFunc("GET /debug/"+name, httpserver.OnlyLocal(s.page(page)))
 	}
 	if o.Loggers != nil {
 		for _, method := range []string{"GET", "PUT", "DELETE"} {
-			mux.HandleFunc(method+" /debug/log-level", onlyLocal(s.logLevels))
+			mux.HandleFunc(method+" /debug/log-level", httpserver.OnlyLocal(s.logLevels))
 		}
 	}
-	mux.HandleFunc("GET /debug/pprof/", onlyLocal(profiles.Index))
-	mux.HandleFunc("GET /debug/pprof/cmdline", onlyLocal(cmdline))
-	mux.HandleFunc("GET /debug/pprof/profile", onlyLocal(profiles.Profile))
-	mux.HandleFunc("GET /debug/pprof/symbol", onlyLocal(profiles.Symbol))
-	mux.HandleFunc("GET /debug/pprof/trace", onlyLocal(profiles.Trace))
+	mux.HandleFunc("GET /debug/pprof/", httpserver.OnlyLocal(profiles.Index))
+	mux.HandleFunc("GET /debug/pprof/cmdline", httpserver.OnlyLocal(cmdline))
+	mux.HandleFunc("GET /debug/pprof/profile", httpserver.OnlyLocal(profiles.Profile))
+	mux.HandleFunc("GET /debug/pprof/symbol", httpserver.OnlyLocal(profiles.Symbol))
+	mux.HandleFunc("GET /debug/pprof/trace", httpserver.OnlyLocal(profiles.Trace))
 	mux.HandleFunc("GET /{$}", index)
-	s.http = &http.Server{
-		Handler: mux, ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerBytes, IdleTimeout: idleTimeout, WriteTimeout: answerTimeout, ConnState: new(Crowd).Changed,
-		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug),
-	}
+	s.http = httpserver.New(mux, o.Logger)
+	s.http.ReadHeaderTimeout, s.http.MaxHeaderBytes, s.http.WriteTimeout = headerTimeout, headerBytes, answerTimeout
 	return s
 }
 
@@ -99,11 +96,7 @@ func (s *Server) Serve(l net.Listener) error {
 
 // Close stops listening and waits for answers under way until ctx ends.
 func (s *Server) Close(ctx context.Context) error {
-	err := s.http.Shutdown(ctx)
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return s.http.Close() // a profile may run for minutes; it is not worth waiting for
-	}
-	return err
+	return httpserver.Shutdown(ctx, s.http)
 }
 
 // reachable serves what names topics and groups to whom it is meant for: there is no authentication.
@@ -117,52 +110,6 @@ func (s *Server) reachable(h http.Handler) http.Handler {
 		}
 		h.ServeHTTP(w, r)
 	})
-}
-
-// onlyLocal serves requests of people and tools on this machine: a profile costs time and shows the insides, and there is no authentication.
-// A page in a browser there is somebody else's, whether it asks across sites or has its name resolve to this machine, and so is what a proxy
-// there passes on.
-func onlyLocal(serve http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if why := foreign(r); why != "" {
-			text(w, http.StatusForbidden, why+"\n")
-			return
-		}
-		serve(w, r)
-	}
-}
-
-// forwarding are headers by which proxies say for whom they ask.
-var forwarding = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
-
-// foreign says why a request is not one of this machine, or nothing.
-func foreign(r *http.Request) string {
-	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil || !from.Addr().Unmap().IsLoopback() {
-		return "only from this machine: forward a port, for example with ssh -L"
-	}
-	if !localHost(r.Host) {
-		return "only by the name localhost, or an address of the loopback"
-	}
-	for _, h := range forwarding {
-		if r.Header.Get(h) != "" {
-			return "only from this machine, and not through a proxy (" + h + ")"
-		}
-	}
-	site := r.Header.Get("Sec-Fetch-Site")
-	if r.Header.Get("Origin") != "" || site != "" && site != "none" && site != "same-origin" {
-		return "not for pages of other sites"
-	}
-	return ""
-}
-
-// localHost reports whether the host of a request is this machine in every network.
-func localHost(host string) bool {
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		host = h
-	}
-	addr, err := netip.ParseAddr(strings.Trim(host, "[]"))
-	return strings.EqualFold(host, "localhost") || err == nil && addr.Unmap().IsLoopback()
 }
 
 func (s *Server) page(of func() any) http.HandlerFunc {
@@ -191,3 +138,11 @@ func text(w http.ResponseWriter, status int, body string) {
 	w.WriteHeader(status)
 	w.Write([]byte(body))
 }
+
+// Crowd bounds the connections of an http.Server.
+//
+// Deprecated: use [httpserver.Limiter].
+type Crowd struct{ limiter httpserver.Limiter }
+
+// Changed is for http.Server.ConnState.
+func (c *Crowd) Changed(nc net.Conn, state http.ConnState) { c.limiter.Changed(nc, state) }

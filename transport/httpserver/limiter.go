@@ -1,4 +1,4 @@
-package httpd
+package httpserver
 
 import (
 	"crypto/tls"
@@ -8,18 +8,18 @@ import (
 	"sync"
 )
 
-// connectionsMax bounds those of one server. The descriptors of the process are for its logs and its links.
-const connectionsMax = 100
+// ConnectionsMax bounds those of one server. The descriptors of the process are for its logs and its links.
+const ConnectionsMax = 100
 
-// Crowd bounds the connections of an http.Server, as its ConnState. Nobody is kept out: at the bound another one goes, of the host that has most the one
+// Limiter bounds the connections of an http.Server, as its ConnState. Nobody is kept out: at the bound another one goes, of the host that has most the one
 // on which nothing has begun or ended for longest. The zero value is ready.
-type Crowd struct {
+type Limiter struct {
 	mu   sync.Mutex
 	open []net.Conn // guarded by mu: by when their state changed last
 }
 
 // Changed is for http.Server.ConnState.
-func (c *Crowd) Changed(nc net.Conn, state http.ConnState) {
+func (c *Limiter) Changed(nc net.Conn, state http.ConnState) {
 	if t, ok := nc.(*tls.Conn); ok {
 		nc = t.NetConn() // a session would wait for its last words to be taken
 	}
@@ -31,7 +31,7 @@ func (c *Crowd) Changed(nc net.Conn, state http.ConnState) {
 		c.open = slices.Delete(c.open, at, at+1)
 	case state != http.StateNew: // it had to go
 		return
-	case len(c.open) == connectionsMax:
+	case len(c.open) == ConnectionsMax:
 		out := c.worst()
 		_ = c.open[out].Close()
 		c.open = slices.Delete(c.open, out, out+1)
@@ -42,7 +42,7 @@ func (c *Crowd) Changed(nc net.Conn, state http.ConnState) {
 }
 
 // worst is the place of who goes. With mu.
-func (c *Crowd) worst() (at int) {
+func (c *Limiter) worst() (at int) {
 	later, most := map[string]int{}, 0 // how many a host has from here on
 	for i, nc := range slices.Backward(c.open) {
 		host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())

@@ -1,0 +1,40 @@
+package httpserver
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/troupe-broker/troupe/transport/ssl"
+)
+
+// TLS reads certificates and returns the configuration of a listener, and a client for requests to its peers. Each new
+// connection uses the certificates that are in the files at that time.
+func TLS(settings ssl.Settings, log *slog.Logger) (*tls.Config, *http.Client, error) {
+	stores, err := ssl.Open(settings, true)
+	if err != nil {
+		return nil, nil, err
+	}
+	renew := func() {
+		if renewed, err := stores.Renew(false); err != nil {
+			log.Error("a certificate was not renewed, and the one from before is used", "err", err)
+		} else if renewed {
+			log.Info("the certificate was renewed", "expires", stores.Expires())
+		}
+	}
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		renew()
+		return (&tls.Dialer{Config: stores.Client()}).DialContext(ctx, network, address)
+	}
+	client := &http.Client{Transport: &http.Transport{IdleConnTimeout: time.Minute, DialTLSContext: dial}}
+	session := stores.Server()
+	current := session.GetConfigForClient
+	session.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		renew()
+		return current(hello)
+	}
+	return session, client, nil
+}
