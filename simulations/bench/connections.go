@@ -108,7 +108,8 @@ func (r *run) busyRounds(label string, b *process.Broker, c *client) error {
 	if err := c.ready("load", 8); err != nil {
 		return err
 	}
-	r.report.Notes[row] = "each has one request of 16 KiB under way, so each takes a read and a write of its own. Ten that are deep have a hundred each, and share system calls."
+	r.report.Notes[row] = "each connection has one 16 KiB request in flight, which needs its own\n" +
+		"read and write. The ten deep connections have 100 requests in flight each and share system calls."
 	load := func(conns, depth int, warm time.Duration) (produceResult, error) {
 		return produceLoad{Topic: "load", Partitions: 8, BatchBytes: 16 << 10, Conns: conns, Depth: depth, Warm: warm, For: r.span}.run(b)
 	}

@@ -41,7 +41,8 @@ func (r *run) hugeRow() error {
 	}
 	for _, v := range r.plain() {
 		if v.Name == "kafka" && (files.Max <= partitions || mappings <= 2*partitions) {
-			r.report.Notes[row] = fmt.Sprintf("Apache Kafka needs an open file and two mappings for each, and a process has %d and %d on this machine.", files.Max, mappings)
+			r.report.Notes[row] = fmt.Sprintf("Kafka was not measured. It needs one open file and two memory\n"+
+				"mappings per partition, and this machine limits a process to %d and %d.", files.Max, mappings)
 			continue
 		}
 		b, _, err := startToFirstAck(v.Subject, r.fresh(), "first", 0)

@@ -202,8 +202,9 @@ func trickle(ctx context.Context, writer *kgo.Client) {
 
 func (r *run) membersRow() error {
 	const row = "100 members over 300 partitions"
-	r.report.Notes[row] = "the times are until each partition has one member and each member some. Classic members hear of a change by their next heartbeat, every 500 ms: " +
-		"with either broker they take a multiple of that, by chance."
+	r.report.Notes[row] = "timing ends when every partition has one owner and every member has partitions.\n" +
+		"Classic members learn of a rebalance at their next heartbeat, so with either broker their times vary\n" +
+		"randomly in steps of 500 ms."
 	return r.each(r.plain(), atOnce, func(v variant, b *process.Broker, c *client) error {
 		if err := c.ready("shared", groupPartitions); err != nil {
 			return err

@@ -37,7 +37,8 @@ func (r *run) clusters() (out []cluster) {
 
 // replicatedRow measures clusters of three brokers, with acks=all. Nine partitions: each broker leads three.
 func (r *run) replicatedRow() error {
-	r.report.Notes["replicated 4 KiB"] = "three brokers and their clients share the cores. Where these are few, the replicated rows tell what a broker costs, not what three machines would reach."
+	r.report.Notes["replicated 4 KiB"] = "three brokers and their clients share the cores. With few cores,\n" +
+		"the replicated workloads show the cost of a broker, not the capacity of three machines."
 	for _, m := range r.clusters() {
 		for _, kib := range []int{256, 16, 4} {
 			load := produceLoad{Topic: "load", Partitions: 3 * replicas, BatchBytes: kib << 10, Conns: 1, Depth: 32}

@@ -322,7 +322,8 @@ func (r *run) latencyRow() error {
 			for _, percent := range []int{25, 50, 75} {
 				all = append(all, pace{fmt.Sprintf("end to end at %d %% of Kafka's maximum", percent), most * percent / 100})
 			}
-			r.report.Notes[all[len(all)-1].row] = fmt.Sprintf("the maximum is %d records of 1 KB a second, which one producer has acknowledged and one consumer reads.", most)
+			r.report.Notes[all[len(all)-1].row] = fmt.Sprintf("the maximum is %d records/s,\n"+
+				"measured with 1 KB records, one producer and one consumer.", most)
 		}
 		return r.endToEndRounds(v.label, all, b)
 	})

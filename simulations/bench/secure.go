@@ -119,7 +119,8 @@ func (r *run) tlsRow() error {
 
 func (r *run) tlsRounds(label string, b *process.Broker, c *client, trust *tls.Config) error {
 	const tlsFetch = "TLS fetch 256 KiB"
-	r.report.Notes[tlsFetch] = "the limit is a program that does nothing but read a file and encrypt it. In plaintext neither side looks at the bytes."
+	r.report.Notes[tlsFetch] = "the limit is a program that only reads a file and encrypts it.\n" +
+		"In plaintext, neither side inspects the bytes."
 	writes := produceLoad{Topic: "load", Partitions: 8, BatchBytes: 256 << 10, Conns: 2, Depth: 8}
 	reads, err := store(c, "stored")
 	if err == nil {
