@@ -221,14 +221,14 @@ func TestEveryListNamesItsTests(t *testing.T) {
 	}
 }
 
-// TestReadmeShowsTheLists: its table has for every suite the number of tests, of those that Apache Kafka passes, and of those that troupe
-// passes always.
-func TestReadmeShowsTheLists(t *testing.T) {
-	readme, err := os.ReadFile("../../../README.md")
+// TestCompatibilityPageShowsTheLists checks each suite's row in docs/compatibility.md: the number of tests, of those
+// that Apache Kafka passes, and of those that troupe always passes.
+func TestCompatibilityPageShowsTheLists(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/compatibility.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(readme), "| tests |")
+	_, table, _ := strings.Cut(string(page), "| tests |")
 	rows := regexp.MustCompile(`(?m)^ *\| ([^|]+) \| (\d+) \| (\d+) \| (\d+) \|`).FindAllStringSubmatch(table, -1)
 	suites := []string{"java", "java-apps", "franz-go", "franz-go-chaos", "librdkafka", "librdkafka-idempotent", "librdkafka-consumer", "librdkafka-noautocreate",
 		"librdkafka-sockem", "kcat", "readers", "answers"}
