@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestAuditVerify(t *testing.T) {
@@ -51,12 +52,12 @@ func TestAuditVerify(t *testing.T) {
 	}{
 		{dir + " --head " + head, "No entry was changed", raw, 0},
 		{dir, "No entry was changed", first, 0},
-		{dir + " --head " + head, "the end of the trail was cut off", first, exitUnhealthy},
-		{dir, "line 1: entry 2 stands where 1 belongs", raw[len(first):], exitUnhealthy},
-		{dir + " --head 2", "the hash has 64 digits", raw, exitUsage},
-		{dir + " --head " + head + "0", "the hash has 64 digits", raw, exitUsage},
-		{dir + " --head abc", "begins with the number", raw, exitUsage},
-		{dir + "/nowhere", "does not exist", raw, exitNotFound},
+		{dir + " --head " + head, "the end of the trail was cut off", first, shell.ExitUnhealthy},
+		{dir, "line 1: entry 2 stands where 1 belongs", raw[len(first):], shell.ExitUnhealthy},
+		{dir + " --head 2", "the hash has 64 digits", raw, shell.ExitUsage},
+		{dir + " --head " + head + "0", "the hash has 64 digits", raw, shell.ExitUsage},
+		{dir + " --head abc", "begins with the number", raw, shell.ExitUsage},
+		{dir + "/nowhere", "does not exist", raw, shell.ExitNotFound},
 	} {
 		if err := os.WriteFile(file, c.content, 0o600); err != nil {
 			t.Fatal(err)
@@ -78,18 +79,18 @@ func TestTheTrailsOfAllNodesAreInATopic(t *testing.T) {
 			if code == 0 && strings.Contains(out, "in the topic audit") {
 				break
 			}
-			if code == exitUnhealthy || time.Now().After(end) {
+			if code == shell.ExitUnhealthy || time.Now().After(end) {
 				t.Fatalf("node %s: exit %d: %s%s", node, code, out, errs)
 			}
 		}
 	}
-	if _, errs, code := execute(t, addrs[0], "audit verify audit --node 4"); code != exitNotFound {
+	if _, errs, code := execute(t, addrs[0], "audit verify audit --node 4"); code != shell.ExitNotFound {
 		t.Errorf("a node that is not there: exit %d: %s", code, errs)
 	}
 	if err := kafkaAt(t, addrs[0]).ProduceSync(t.Context(), &kgo.Record{Topic: "audit", Key: []byte("2"), Value: []byte(`{"event":"nothing happened"}`)}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	if _, errs, code := execute(t, addrs[0], "audit verify audit --node 2"); code != exitUnhealthy {
+	if _, errs, code := execute(t, addrs[0], "audit verify audit --node 2"); code != shell.ExitUnhealthy {
 		t.Errorf("a forged entry: exit %d: %s", code, errs)
 	}
 }

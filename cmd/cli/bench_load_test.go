@@ -6,10 +6,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
 func TestABenchThatIsNotServedEnds(t *testing.T) {
-	cluster := fakeCluster(t, 25778, "fake")
+	cluster := clitest.FakeCluster(t, 25778, "fake")
 	cluster.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.ProduceResponse)

@@ -10,6 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/internal/bench"
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestBenchesMeasureAndTidyUp(t *testing.T) { eachBroker(t, 23060, benches) }
@@ -23,7 +27,7 @@ func benches(t *testing.T, addr string) {
 		"bench e2e -n 200 --rate 1000 --warmup 0s -z zstd":                200,
 		"bench e2e t --duration 300ms --rate 500 --warmup 100ms --acks 1": 150,
 	} {
-		var r benchResult
+		var r bench.BenchResult
 		errs, code := runJSON(t, addr, line, &r)
 		if code != 0 || r.Records != records || r.Failed != 0 || r.Latency == nil || r.Latency.P50 <= 0 || r.Latency.Max < r.Latency.P999 {
 			t.Errorf("%s: exit %d: %+v %s", line, code, r, errs)
@@ -36,7 +40,7 @@ func benches(t *testing.T, addr string) {
 			t.Errorf("%s: %d records in the histogram: %+v", line, sum, r)
 		}
 	}
-	var r benchResult
+	var r bench.BenchResult
 	if errs, code := runJSON(t, addr, "bench consume t", &r); code != 0 || r.Records < 450 || r.Latency != nil {
 		t.Errorf("exit %d: %+v %s", code, r, errs)
 	}
@@ -49,7 +53,7 @@ func benches(t *testing.T, addr string) {
 	if out, errs, code := execute(t, addr, "bench produce -n 50 --warmup 0s"); code != 0 || !strings.Contains(out, "p99.9") || !strings.Contains(out, "█") {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
-	for line, exit := range map[string]int{"bench e2e --rate 0": exitUsage, "bench e2e --size 3": exitUsage, "bench produce --duration 0s": exitUsage, "bench e2e --linger -1s": exitUsage, "bench produce nosuch": exitNotFound, "bench consume nosuch": exitNotFound} {
+	for line, exit := range map[string]int{"bench e2e --rate 0": shell.ExitUsage, "bench e2e --size 3": shell.ExitUsage, "bench produce --duration 0s": shell.ExitUsage, "bench e2e --linger -1s": shell.ExitUsage, "bench produce nosuch": shell.ExitNotFound, "bench consume nosuch": shell.ExitNotFound} {
 		if _, errs, code := execute(t, addr, line); code != exit {
 			t.Errorf("%s: exit %d: %s", line, code, errs)
 		}
@@ -63,11 +67,11 @@ func TestAnInterruptedBenchDeletesItsTopic(t *testing.T) {
 	done := make(chan int)
 	var out bytes.Buffer
 	go func() {
-		done <- run(ctx, terminal{in: strings.NewReader(""), out: &out, err: seen, errTTY: true, getenv: func(string) string { return "" }}, splitWords("bench e2e --duration 1h --warmup 0s -b "+addr))
+		done <- run(ctx, shell.Terminal{In: strings.NewReader(""), Out: &out, Err: seen, ErrTTY: true, Getenv: func(string) string { return "" }}, splitWords("bench e2e --duration 1h --warmup 0s -b "+addr))
 	}()
 	seen.waitFor(t, "of 3600 s")
 	interrupt()
-	if code := <-done; code != exitInterrupted || !strings.Contains(out.String(), "records/s") {
+	if code := <-done; code != shell.ExitInterrupted || !strings.Contains(out.String(), "records/s") {
 		t.Errorf("exit %d: %s%s", code, out.String(), seen)
 	}
 	if out, _, _ := execute(t, addr, "topic list 'troupe-bench.*' -o jsonl"); out != "" {
@@ -78,7 +82,7 @@ func TestAnInterruptedBenchDeletesItsTopic(t *testing.T) {
 // TestABrokerThatStallsDoesNotHide guards against coordinated omission: records that were due while the broker stood still are as late as
 // they are.
 func TestABrokerThatStallsDoesNotHide(t *testing.T) {
-	c := fakeCluster(t, 23064, "stall", kfake.SeedTopics(1, "b"))
+	c := clitest.FakeCluster(t, 23064, "stall", kfake.SeedTopics(1, "b"))
 	var produced atomic.Int64
 	c.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -87,36 +91,12 @@ func TestABrokerThatStallsDoesNotHide(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	for _, bench := range []string{"produce", "e2e"} {
+	for _, measure := range []string{"produce", "e2e"} {
 		produced.Store(0)
-		var r benchResult
-		errs, code := runJSON(t, "127.0.0.1:23064", "bench "+bench+" b --rate 200 --duration 1s --warmup 0s", &r)
+		var r bench.BenchResult
+		errs, code := runJSON(t, "127.0.0.1:23064", "bench "+measure+" b --rate 200 --duration 1s --warmup 0s", &r)
 		if code != 0 || r.Records != 200 || r.Latency.P90 < 200 || r.Latency.Max < 400 {
-			t.Errorf("%s: exit %d: %+v %+v %s", bench, code, r, r.Latency, errs)
-		}
-	}
-}
-
-func TestPicturesOfNumbers(t *testing.T) {
-	if got := sparkline([]int64{0, 50, 100}); got != "▁▄█" {
-		t.Error(got)
-	}
-	if got := bar(1, 1000) + " " + bar(0, 10) + " " + bar(10, 10); got != "▏  "+strings.Repeat("█", barWidth) {
-		t.Error(got)
-	}
-	m := newMeter(time.Second, time.Second)
-	m.note(900*time.Millisecond, time.Second, 10) // due in the warm-up
-	for _, ms := range []int{1, 2, 15, 3000} {
-		due := 1500 * time.Millisecond
-		m.note(due, due+time.Duration(ms)*time.Millisecond, 10)
-	}
-	r := m.result("produce", "t", &benchFlags{}, 0)
-	if r.Records != 4 || r.Bytes != 40 || r.Latency.Max < 2999 || len(r.Histogram) != 12 || r.Histogram[0].Records != 1 || r.Histogram[11].Records != 1 || r.Seconds != 3.5 || len(r.Each) != 3 || r.Each[0] != 3 {
-		t.Errorf("%+v", r)
-	}
-	for ms, want := range map[float64]string{0.123: "0.12 ms", 12.34: "12.3 ms", 345.6: "346 ms", 12_345: "12.35 s"} {
-		if got := millisText(ms); got != want {
-			t.Errorf("%v: %s", ms, got)
+			t.Errorf("%s: exit %d: %+v %+v %s", measure, code, r, r.Latency, errs)
 		}
 	}
 }

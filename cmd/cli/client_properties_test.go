@@ -5,12 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
 // -o takes both, and a format says nothing of where to begin.
 func TestAFormatLeavesTheResetInForce(t *testing.T) {
 	const addr = "127.0.0.1:25767"
-	fakeCluster(t, 25767, "fake")
+	clitest.FakeCluster(t, 25767, "fake")
 	fill(t, addr, 1, 0)
 	for flags, want := range map[string]int{"": 0, "-o json": 0, "-o json -o start": 1} {
 		if out, errs, code := execute(t, addr, "consume t -e -X auto.offset.reset=latest "+flags); code != 0 || strings.Count(out, "\n") != want {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // A move waits for its throttle, where it can be seen and taken back; without one it ends with all records in the other directory and nothing in the first.
@@ -58,8 +60,8 @@ func TestLogsMoveBetweenDirectories(t *testing.T) {
 	}
 	throttle(kadm.DeleteConfig)
 
-	run("", "cluster move-logs t --broker 1 --to /nowhere", exitNotFound, "has no log directory /nowhere")
-	run("", "cluster move-logs --broker 1 --to "+two, exitUsage, "topics or --from")
+	run("", "cluster move-logs t --broker 1 --to /nowhere", shell.ExitNotFound, "has no log directory /nowhere")
+	run("", "cluster move-logs --broker 1 --to "+two, shell.ExitUsage, "topics or --from")
 	run("", "cluster move-logs --broker 1 --from "+one+" --to "+two+" --dry-run", 0, "would be moved")
 	run("", "cluster move-logs t --broker 1 --to "+two+" --dry-run -o jsonl", 0, `"done":"would be moved"`)
 	run("", "cluster move-logs t --broker 1 --to "+two, 0, "moved")

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -55,7 +56,7 @@ func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
 			t.Errorf("node %d: exit %d: %s%+v", i+1, code, errs, q)
 		}
 	}
-	if _, errs, code := execute(t, addrs[0], "cluster remove-node 3 --yes"); code != exitFailed || !strings.Contains(errs, "alive") {
+	if _, errs, code := execute(t, addrs[0], "cluster remove-node 3 --yes"); code != shell.ExitFailed || !strings.Contains(errs, "alive") {
 		t.Errorf("a node that runs: exit %d: %s", code, errs)
 	}
 	stops[2]()
@@ -68,7 +69,7 @@ func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
 	if nodes[0].State != admin.NodeReady || nodes[2].Leads != 0 || nodes[2].Replicas == 0 {
 		t.Errorf("%+v", nodes)
 	}
-	if out, _, code := execute(t, addrs[0], "doctor"); code != exitUnhealthy || !strings.Contains(out, "node 3") || !strings.Contains(out, "fenced") {
+	if out, _, code := execute(t, addrs[0], "doctor"); code != shell.ExitUnhealthy || !strings.Contains(out, "node 3") || !strings.Contains(out, "fenced") {
 		t.Errorf("doctor: exit %d\n%s", code, out)
 	}
 	for _, step := range []struct {
@@ -76,7 +77,7 @@ func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
 		exit int
 		says string
 	}{
-		{"3", exitUsage, "that only it has cannot be read any more"}, {"3 --dry-run", 0, "would be removed"}, {"3 --yes", 0, "removed"}, {"3 --yes", exitNotFound, "no node 3"},
+		{"3", shell.ExitUsage, "that only it has cannot be read any more"}, {"3 --dry-run", 0, "would be removed"}, {"3 --yes", 0, "removed"}, {"3 --yes", shell.ExitNotFound, "no node 3"},
 	} {
 		if out, errs, code := execute(t, addrs[1], "cluster remove-node "+step.args); code != step.exit || !strings.Contains(out+errs, step.says) {
 			t.Errorf("remove-node %s: exit %d\n%s%s", step.args, code, out, errs)

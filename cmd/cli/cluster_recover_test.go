@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // metadataRunbook runs the commands of docs/recovery-metadata.md in the working directory.
@@ -80,10 +82,10 @@ func TestMetadataRunbook(t *testing.T) {
 	for id := 1; id <= 3; id++ {
 		r.configure(fmt.Sprint("n", id), id, 27900+id, "127.0.0.1:27911,127.0.0.1:27912")
 	}
-	r.expect("cluster recover -c n1.properties --yes", exitFailed, "no metadata to recover")
+	r.expect("cluster recover -c n1.properties --yes", shell.ExitFailed, "no metadata to recover")
 	r.follow("troupe start -c n1.properties --bootstrap-expect 1\ntroupe start -c n2.properties\n" +
 		"troupe start -c n3.properties\ntroupe topic create t\ntroupe produce t\ntroupe cluster health --wait 1m")
-	r.expect("cluster recover -c n1.properties --yes", exitFailed, "the node is running")
+	r.expect("cluster recover -c n1.properties --yes", shell.ExitFailed, "the node is running")
 
 	r.stops["n1.properties"]()
 	r.check(os.WriteFile("n1/__cluster_metadata-0/quorum-state", nil, 0o600))
@@ -94,8 +96,8 @@ func TestMetadataRunbook(t *testing.T) {
 		stop()
 	}
 	r.check(os.CopyFS("copy", os.DirFS("n1")), os.RemoveAll("n2/__cluster_metadata-0"), os.RemoveAll("n3"))
-	r.expect("cluster recover -c n1.properties", exitUsage, "add --yes")
-	r.expect("cluster recover -c n1.properties --yes --cluster-id=", exitUsage, "not the id of a recovered cluster")
+	r.expect("cluster recover -c n1.properties", shell.ExitUsage, "add --yes")
+	r.expect("cluster recover -c n1.properties --yes --cluster-id=", shell.ExitUsage, "not the id of a recovered cluster")
 	r.follow(scripts[1][1])
 	r.hasRecords()
 
@@ -106,12 +108,12 @@ func TestMetadataRunbook(t *testing.T) {
 
 	r.stops["copy.properties"]()
 	r.check(os.Remove("copy/meta.properties"))
-	r.expect("start -c copy.properties", exitFailed, "version=1, troupe.format=1, node.id=1")
+	r.expect("start -c copy.properties", shell.ExitFailed, "version=1, troupe.format=1, node.id=1")
 	list, err := os.ReadFile("copy/directories-checkpoint")
 	r.check(err, os.WriteFile("copy/directories-checkpoint", nil, 0o600), os.WriteFile("copy/meta.properties",
 		fmt.Appendf(nil, "version=1\ntroupe.format=1\nnode.id=1\ncluster.id=%s\ndirectory.id=%s\n",
 			r.newID, strings.Fields(string(list))[1]), 0o600))
-	r.expect("start -c copy.properties", exitFailed, "delete that directories-checkpoint")
+	r.expect("start -c copy.properties", shell.ExitFailed, "delete that directories-checkpoint")
 	r.check(os.Remove("copy/directories-checkpoint"))
 	r.follow("troupe start -c copy.properties")
 	r.hasRecords()

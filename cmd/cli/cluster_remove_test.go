@@ -5,21 +5,24 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestANodeIsSaidToBeRemovedIfItIs(t *testing.T) {
 	const addr = "127.0.0.1:25616"
-	cluster := fakeCluster(t, 25616, "fake") // which unregisters nobody
+	cluster := clitest.FakeCluster(t, 25616, "fake") // which unregisters nobody
 	cluster.ControlKey(int16(kmsg.DescribeCluster), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeClusterResponse)
 		resp.Brokers = []kmsg.DescribeClusterResponseBroker{{Host: "127.0.0.1", Port: 25616}, {NodeID: 5, IsFenced: true}}
 		return resp, nil, true
 	})
-	if out, errs, code := execute(t, addr, "cluster remove-node 5 --yes"); code != exitFailed || out != "" {
+	if out, errs, code := execute(t, addr, "cluster remove-node 5 --yes"); code != shell.ExitFailed || out != "" {
 		t.Errorf("one that stays: exit %d\n%s%s", code, out, errs)
 	}
-	if out, errs, code := execute(t, addr, "cluster remove-node 0 --dry-run"); code != exitFailed || out != "" || !strings.Contains(errs, "alive") {
+	if out, errs, code := execute(t, addr, "cluster remove-node 0 --dry-run"); code != shell.ExitFailed || out != "" || !strings.Contains(errs, "alive") {
 		t.Errorf("one that is alive: exit %d\n%s%s", code, out, errs)
 	}
 }

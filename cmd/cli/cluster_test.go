@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
@@ -37,7 +39,7 @@ func sizes(t *testing.T, addr string) {
 		}
 	}
 	for line, want := range map[string]string{"nosuch": `no topic "nosuch"`, "--broker 77": "none of these brokers"} {
-		if _, errs, code := execute(t, addr, "cluster logdirs "+line); code != exitNotFound || !strings.Contains(errs, want) {
+		if _, errs, code := execute(t, addr, "cluster logdirs "+line); code != shell.ExitNotFound || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit %d: %s", line, code, errs)
 		}
 	}
@@ -65,8 +67,8 @@ func TestStraysAreListedAndDeleted(t *testing.T) {
 		if err := os.Mkdir(stray, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		write(t, stray, "partition.metadata", []byte("version: 0\ntopic_id: "+id+"\ntopic_name: \"orders\"\n"))
-		write(t, stray, "00000000000000000000.log", make([]byte, 1<<20))
+		clitest.Write(t, stray, "partition.metadata", []byte("version: 0\ntopic_id: "+id+"\ntopic_name: \"orders\"\n"))
+		clitest.Write(t, stray, "00000000000000000000.log", make([]byte, 1<<20))
 	}
 	begin()
 	var dirs admin.LogDirs
@@ -91,8 +93,8 @@ func TestStraysAreListedAndDeleted(t *testing.T) {
 		{"cluster logdirs", 0, []string{"orders", id, "0 3", "2.0 MiB", "delete-strays"}, 2},
 		{"cluster delete-strays --dry-run", 0, []string{id, "would be deleted"}, 2},
 		{"cluster delete-strays --dry-run -o jsonl", 0, []string{id, `"done":"would be deleted"`}, 2},
-		{"cluster delete-strays", exitUsage, []string{"2 partitions of topic orders (id " + id + ", 2.0 MiB) in " + dir + " of broker", "--yes"}, 2},
-		{"cluster delete-strays AAAAAAAAAAAAAAAAAAAABg --yes", exitNotFound, []string{"AAAAAAAAAAAAAAAAAAAABg"}, 2},
+		{"cluster delete-strays", shell.ExitUsage, []string{"2 partitions of topic orders (id " + id + ", 2.0 MiB) in " + dir + " of broker", "--yes"}, 2},
+		{"cluster delete-strays AAAAAAAAAAAAAAAAAAAABg --yes", shell.ExitNotFound, []string{"AAAAAAAAAAAAAAAAAAAABg"}, 2},
 		{"cluster delete-strays " + id + " --yes", 0, []string{id, "deleted"}, 0},
 		{"cluster delete-strays --yes", 0, nil, 0},
 	} {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -22,7 +23,7 @@ func TestAnUpgradeThatIsRefusedHasNoResult(t *testing.T) {
 	if _, errs, code := execute(t, addr, "acl allow * describe cluster"); code != 0 { // and nothing else
 		t.Fatal(errs)
 	}
-	if out, errs, code := execute(t, addr, "cluster upgrade"); code != exitAuth || strings.Contains(out, admin.LevelIsNewest) {
+	if out, errs, code := execute(t, addr, "cluster upgrade"); code != shell.ExitAuth || strings.Contains(out, admin.LevelIsNewest) {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -16,7 +17,7 @@ func TestALevelIsFinalisedOnce(t *testing.T) {
 	upgraded := func(flags string, level int16, result string) {
 		t.Helper()
 		var u admin.Upgrade
-		if errs, code := runJSON(t, addr, "cluster upgrade"+flags, &u); code != 0 || u.Level != level || u.Result != result || len(u.Nodes) != 1 || u.Nodes[0].Build != version {
+		if errs, code := runJSON(t, addr, "cluster upgrade"+flags, &u); code != 0 || u.Level != level || u.Result != result || len(u.Nodes) != 1 || u.Nodes[0].Build != shell.Version {
 			t.Fatalf("exit %d: %s%+v", code, errs, u)
 		}
 	}

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // awaitOutput repeats a command until it has the exit code and prints all the texts. Spacing is ignored.
@@ -39,16 +42,16 @@ func TestCommandsFollowTheLossOfANode(t *testing.T) {
 	fill(t, addrs[0], 20, 0)
 	expect("topic trim t --to 5 --yes", 0)
 	expect("cluster verify t -o json", 0, `"replicas": 3`, `"findings": []`)
-	expect("cluster verify nothing", exitNotFound)
+	expect("cluster verify nothing", shell.ExitNotFound)
 	expect("cluster health", 0, "warn redundancy replication factor 1 in 1 topic: single")
 
 	stops[2]()
 	expect("cluster remove-node 3 --yes", 0)
-	expect("cluster verify t", exitUnhealthy, "t 0 3 from 0 unreadable", "1 fault")
-	expect("cluster health", exitUnhealthy, "node 3 is still assigned 2 partitions", "no replica is left of 1",
+	expect("cluster verify t", shell.ExitUnhealthy, "t 0 3 from 0 unreadable", "1 fault")
+	expect("cluster health", shell.ExitUnhealthy, "node 3 is still assigned 2 partitions", "no replica is left of 1",
 		"--unclean --dry-run", "not well: 2 findings")
 	expect("topic elect --unclean --dry-run", 0, "no replica is available")
-	expect("cluster decommission 3", exitFailed, "no other node is free")
+	expect("cluster decommission 3", shell.ExitFailed, "no other node is free")
 	expect("cluster rebalance --dry-run", 0, "pair 0 3,1", "cannot move")
 	expect("topic reassign t --replication 2", 0, "t 0 3,1,2 1,2")
 
@@ -73,7 +76,7 @@ func TestAFrozenBootstrapBrokerIsSkipped(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = frozen.Close() }()
-	fakeCluster(t, 28521, "one")
+	clitest.FakeCluster(t, 28521, "one")
 	if _, errs, code := execute(t, "127.0.0.1:28520,127.0.0.1:28521", "topic list"); code != 0 {
 		t.Errorf("exit %d: %s", code, errs)
 	}
@@ -82,7 +85,7 @@ func TestAFrozenBootstrapBrokerIsSkipped(t *testing.T) {
 func TestHealthWaitsForAPort(t *testing.T) {
 	began := time.Now()
 	_, errs, code := execute(t, "127.0.0.1:28522", "cluster health --wait 50ms")
-	if code != exitFailed || time.Since(began) < 50*time.Millisecond {
+	if code != shell.ExitFailed || time.Since(began) < 50*time.Millisecond {
 		t.Errorf("exit %d after %v: %s", code, time.Since(began), errs)
 	}
 }

@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestSettingsAreFoundByWords(t *testing.T) {
@@ -42,29 +44,19 @@ func TestWhatWasFoundIsMarkedOnATerminal(t *testing.T) {
 	env := home{}
 	screen := func() string {
 		var out bytes.Buffer
-		run(t.Context(), terminal{in: strings.NewReader(""), out: &out, err: &out, outTTY: true, getenv: env.get}, []string{"config", "docs", "retention"})
+		run(t.Context(), shell.Terminal{In: strings.NewReader(""), Out: &out, Err: &out, OutTTY: true, Getenv: env.get}, []string{"config", "docs", "retention"})
 		return out.String()
 	}
 	coloured := screen()
 	env["NO_COLOR"] = "1"
 	plain := screen()
-	if !strings.Contains(coloured, highlightOn+"retention"+highlightOff) || strings.NewReplacer(highlightOn, "", highlightOff, "").Replace(coloured) != plain {
+	if !strings.Contains(coloured, shell.HighlightOn+"retention"+shell.HighlightOff) || strings.NewReplacer(shell.HighlightOn, "", shell.HighlightOff, "").Replace(coloured) != plain {
 		t.Errorf("%q", coloured)
 	}
 }
 
-func TestExcerptsAreWholeWords(t *testing.T) {
-	d := settingDoc{Doc: "Über " + strings.Repeat("lorem ipsum ", 9) + "the needle " + strings.Repeat("dolor sit ", 9), found: []string{"Needle"}}
-	if got := d.excerpt(); !utf8.ValidString(got) || !strings.Contains(got, "the needle dolor") || !strings.HasPrefix(got, "…ipsum ") && !strings.HasPrefix(got, "…lorem ") || !strings.HasSuffix(got, "…") {
-		t.Errorf("%q", got)
-	}
-	if got := (settingDoc{Doc: "short", found: []string{"short"}}).excerpt(); got != "short" {
-		t.Errorf("%q", got)
-	}
-}
-
 func TestValuesAreCompleted(t *testing.T) {
-	fakeCluster(t, 23070, "completion", kfake.SeedTopics(1, "orders", "payments"))
+	clitest.FakeCluster(t, 23070, "completion", kfake.SeedTopics(1, "orders", "payments"))
 	dir := t.TempDir()
 	h := home{"TROUPE_BROKERS": "127.0.0.1:23070", "XDG_CONFIG_HOME": dir}
 	h.must(t, "profile create prod -b 127.0.0.1:23070")
@@ -111,7 +103,7 @@ func TestCompletionIsSilentAndShort(t *testing.T) {
 		for _, line := range []string{"topic describe ''", "group describe ''", "txn describe ''", "config describe ''", "consume -g ''", "topic describe --user alice ''"} {
 			began := time.Now()
 			out, errs, code := env.run("__complete " + line)
-			if took := time.Since(began); code != 0 || took > 3*completionBudget || !strings.HasPrefix(out, ":") && out != "cluster\n:4\n" || strings.Contains(errs, "troupe:") {
+			if took := time.Since(began); code != 0 || took > 3*shell.CompletionBudget || !strings.HasPrefix(out, ":") && out != "cluster\n:4\n" || strings.Contains(errs, "troupe:") {
 				t.Errorf("%v %s: exit %d after %s: %q %q", env, line, code, took, out, errs)
 			}
 		}

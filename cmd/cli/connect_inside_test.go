@@ -1,17 +1,14 @@
 package cli
 
 import (
-	"fmt"
 	"net"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/transport/admin/problem"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // withWorker are the flags of a broker that has one, and few partitions to make.
@@ -62,53 +59,15 @@ func TestASecureBrokerHasAWorker(t *testing.T) {
 	start := []string{"start", "--secure", "--set", "log.dirs=" + data, "--set", "listeners=SASL_SSL://127.0.0.1:22165", "--set", "http.listener="}
 	log, _ := startServer(t, append(start, withWorker("https://127.0.0.1:22166")...)...)
 	log.waitFor(t, `"rest":"https://`)
-	at := " --worker https://127.0.0.1:22166 --tls-ca " + filepath.Join(data, "secure", authorityFile)
-	if _, said, code := command(t, "", "connect list"+at); code != exitAuth {
+	at := " --worker https://127.0.0.1:22166 --tls-ca " + filepath.Join(data, "secure", server.AuthorityFile)
+	if _, said, code := command(t, "", "connect list"+at); code != shell.ExitAuth {
 		t.Errorf("exit %d, %s", code, said)
 	}
-	file := filepath.Join(data, "secure", adminSecretFile)
+	file := filepath.Join(data, "secure", server.AdminSecretFile)
 	if out, said, code := command(t, "", "connect create c connector.class=generator topic=t value=x rate=1 --user admin --password-file "+file+at); code != 0 {
 		t.Errorf("exit %d, %s%s", code, out, said)
 	}
-	if password, err := passwordFile(file); err != nil || strings.Contains(log.String(), password) {
+	if password, err := shell.PasswordFile(file); err != nil || strings.Contains(log.String(), password) {
 		t.Errorf("the password is in the log (%v)", err)
-	}
-}
-
-func TestWhatAWorkerTakesFromItsBroker(t *testing.T) {
-	const users, login = " connect.rest.basic.auth.file=users", " connect.sasl.username=worker"
-	for flags, want := range map[string]string{
-		"listeners=PLAINTEXT://:1":                                      "PLAINTEXT localhost:1 factor ",
-		"listeners=PLAINTEXT://:0":                                      "PLAINTEXT localhost:7 factor ",
-		"listeners=PLAINTEXT://:1 advertised.listeners=PLAINTEXT://k:2": "PLAINTEXT k:2 factor ",
-		"connect.bootstrap.servers=far:3":                               " far:3 factor ",
-		"listeners=PLAINTEXT://localhost:1 peer.listeners=localhost:2 peer.join=localhost:2 peer.bootstrap.expect=5": "factor 3",
-		"listeners=SASL_PLAINTEXT://a:1" + login:                         "try connect.rest.basic.auth.file=FILE",
-		"listeners=SASL_PLAINTEXT://a:1" + users:                         "try connect.sasl.username=NAME",
-		"listeners=SASL_PLAINTEXT://a:1,PLAINTEXT://a:2" + users:         "PLAINTEXT a:2",
-		"listeners=PLAINTEXT://a:2,SASL_PLAINTEXT://a:1" + users + login: "SASL_PLAINTEXT a:1",
-		"listeners=PLAINTEXT://a:1 connect.security.protocol=SSL":        "try connect.security.protocol",
-	} {
-		broker, err := brokerSettings("", nil, strings.Fields(flags))
-		if err != nil {
-			t.Fatalf("%s: %v", flags, err)
-		}
-		settings, _ := broker.Worker()
-		err = completeInside(connect.Config(settings), broker, []string{"[::]:7"})
-		got := fmt.Sprintf("%s %s factor %s", settings["security.protocol"], settings["bootstrap.servers"], settings["config.storage.replication.factor"])
-		if err != nil {
-			got = "try " + insideAdvice(err, problem.Explain(err))
-		}
-		if !strings.Contains(got, want) {
-			t.Errorf("%s: %s", flags, got)
-		}
-	}
-}
-
-// TestAWorkerThatIsBeforeTheOtherNodesSaysSo: a node may serve before all have joined that found its cluster.
-func TestAWorkerThatIsBeforeTheOtherNodesSaysSo(t *testing.T) {
-	err := &problem.Error{What: "this worker cannot run", Cause: fmt.Errorf("creating topic connect-configs: %w", kerr.InvalidReplicationFactor)}
-	if got := insideAdvice(err, problem.Explain(err)); !strings.Contains(got, "still to join") {
-		t.Error(got)
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
@@ -31,13 +32,13 @@ func TestAWorkerRunsAndIsTalkedTo(t *testing.T) {
 		{"connect create rows connector.class=sql-sink topics=t connection.url=sqlite:" + dir + "/rows.db", "RUNNING  1/1", 0},
 		{"connect stop rows", "STOPPED  0/0", 0},
 		{"connect delete rows --yes", "deleted", 0},
-		{"connect show rows", "Connector rows not found", exitNotFound},
+		{"connect show rows", "Connector rows not found", shell.ExitNotFound},
 	} {
 		if stdout, stderr, code := command(t, "", c.line+at); code != c.code || !strings.Contains(stdout+stderr, c.says) {
 			t.Errorf("%s: exit %d, %s%s", c.line, code, stdout, stderr)
 		}
 	}
-	if _, stderr, code := command(t, "", "connect "+file); code != exitFailed || !strings.Contains(stderr, "cannot listen on 127.0.0.1:22110: the address is in use") {
+	if _, stderr, code := command(t, "", "connect "+file); code != shell.ExitFailed || !strings.Contains(stderr, "cannot listen on 127.0.0.1:22110: the address is in use") {
 		t.Errorf("a second one: exit %d, %s", code, stderr)
 	}
 	if code := stop(); code != 0 {
@@ -55,14 +56,14 @@ func TestWorkersThatCannotStartSayWhy(t *testing.T) {
 		"connect --set x":                                         `"x" is not KEY=VALUE`,
 		"connect --set a=${env:X}":                                "config.providers=env",
 		"connect --set security.protocol=SASL_SSL -b 127.0.0.1:1": "nothing says who",
-		"connect --set rest.extension.classes=org.apache.kafka.connect.rest.basic.auth.extension." + basicAuthClass: "rest.basic.auth.file=FILE",
-		"connect --set rest.extension.classes=com.example.Guard":                                                    "com.example.Guard cannot be honoured",
-		"connect --set rest.basic.auth.file=" + os.DevNull:                                                          "is no regular file",
-		"connect --set rest.basic.auth.file=" + empty:                                                               "has no line NAME: PASSWORD",
+		"connect --set rest.extension.classes=org.apache.kafka.connect.rest.basic.auth.extension." + server.BasicAuthClass: "rest.basic.auth.file=FILE",
+		"connect --set rest.extension.classes=com.example.Guard":                                                           "com.example.Guard cannot be honoured",
+		"connect --set rest.basic.auth.file=" + os.DevNull:                                                                 "is no regular file",
+		"connect --set rest.basic.auth.file=" + empty:                                                                      "has no line NAME: PASSWORD",
 		"connect surprise": `unknown command "troupe connect surprise"`,
 		"connect delet x":  "try: troupe connect delete",
 	} {
-		if _, stderr, code := command(t, "", line); code != exitUsage || !strings.Contains(stderr, want) {
+		if _, stderr, code := command(t, "", line); code != shell.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %s", line, code, stderr)
 		}
 	}
@@ -87,11 +88,11 @@ func TestWorkersSpeakTLS(t *testing.T) {
 			code       int
 		}{
 			{"connect create c" + port + " connector.class=generator topic=t value=x rate=1 --user alice --password-file " + ssltest.File(t, "sesame") + shown + at, "RUNNING", 0},
-			{"connect list" + at, "--tls-ca FILE", exitFailed},
-			{"connect list --tls-ca " + trust + at, "--tls-cert FILE", exitFailed},
-			{"connect list" + shown + at, "--user NAME", exitAuth},
+			{"connect list" + at, "--tls-ca FILE", shell.ExitFailed},
+			{"connect list --tls-ca " + trust + at, "--tls-cert FILE", shell.ExitFailed},
+			{"connect list" + shown + at, "--user NAME", shell.ExitAuth},
 			{"connect list --worker https://alice:sesame@127.0.0.1:" + port + shown, "c22131", 0},
-			{"connect list --worker https://alice:barley@127.0.0.1:" + port + shown, "alice:[hidden]@", exitAuth},
+			{"connect list --worker https://alice:barley@127.0.0.1:" + port + shown, "alice:[hidden]@", shell.ExitAuth},
 		} {
 			if stdout, stderr, code := command(t, "", c.line); code != c.code || !strings.Contains(stdout+stderr, c.says) {
 				t.Errorf("%s: exit %d, %s%s", c.line, code, stdout, stderr)
@@ -101,20 +102,6 @@ func TestWorkersSpeakTLS(t *testing.T) {
 		next := ca.Sign(t, "worker")
 		ssltest.Replace(t, own, next.Chain()+next.Private(t))
 		ssltest.Replace(t, trust, ca.Chain())
-	}
-}
-
-// TestAWorkerServesOtherMachinesIfItAsksWhoTheyAre, on all of its listeners.
-func TestAWorkerServesOtherMachinesIfItAsksWhoTheyAre(t *testing.T) {
-	for want, all := range map[bool][]connect.Config{
-		true:  {{usersSetting: "users"}, {"listeners": "HTTPS://:1", "listeners.https.ssl.client.auth": "required"}},
-		false: {{}, {"ssl.client.auth": "required"}, {"listeners": "https://:1,http://:2", "ssl.client.auth": "required"}, {"listeners": "https://:1", "ssl.client.auth": "requested"}},
-	} {
-		for _, config := range all {
-			if asksWho(config) != want {
-				t.Errorf("%v: %v", config, !want)
-			}
-		}
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // workerAt is a worker that gives these answers, by "METHOD /path?query", and remembers what it was sent.
@@ -105,23 +107,23 @@ func TestConnectorsAreTalkedAbout(t *testing.T) {
 		{"connect list", good, 0, "a          source  Pipe   RUNNING  1/1    w:1"},
 		{"connect list", bad, 0, "FAILED  0/1    w:1     no such table"},
 		{"connect status a", bad, 0, "a-0:\n  no such table\n"},
-		{"connect status a x", good, exitNotFound, "Connector x not found\n  try: troupe connect list"},
+		{"connect status a x", good, shell.ExitNotFound, "Connector x not found\n  try: troupe connect list"},
 		{"connect create a connector.class=Pipe", good, 0, "RUNNING"},
 		{"connect create a connector.class=Pipe --replace", good, 0, "RUNNING"},
-		{"connect create a connector.class=Pipe mode=x", bad, exitUsage, "mode: \"x\" is not possible: String must be one of: in, out\n  try: mode=in|out"},
-		{"connect create a connector.class=Pip", bad, exitNotFound, "did you mean Pipe?"},
-		{"connect create a", good, exitUsage, "no connector.class"},
-		{"connect create a=b", good, exitUsage, "has no name"},
-		{"connect create a not/there.json", good, exitUsage, "neither a file nor KEY=VALUE"},
-		{"connect validate a connector.class=Pipe mode=x", bad, exitUsage, "mode     x"},
-		{"connect resume a", bad, exitUnhealthy, "connector a has failed: no such table\n  try: troupe connect status a"},
+		{"connect create a connector.class=Pipe mode=x", bad, shell.ExitUsage, "mode: \"x\" is not possible: String must be one of: in, out\n  try: mode=in|out"},
+		{"connect create a connector.class=Pip", bad, shell.ExitNotFound, "did you mean Pipe?"},
+		{"connect create a", good, shell.ExitUsage, "no connector.class"},
+		{"connect create a=b", good, shell.ExitUsage, "has no name"},
+		{"connect create a not/there.json", good, shell.ExitUsage, "neither a file nor KEY=VALUE"},
+		{"connect validate a connector.class=Pipe mode=x", bad, shell.ExitUsage, "mode     x"},
+		{"connect resume a", bad, shell.ExitUnhealthy, "connector a has failed: no such table\n  try: troupe connect status a"},
 		{"connect resume a", good, 0, "RUNNING"},
 		{"connect restart a", good, 0, "RUNNING"},
-		{"connect delete a", good, exitUsage, "refused: this would delete a"},
+		{"connect delete a", good, shell.ExitUsage, "refused: this would delete a"},
 		{"connect delete a --dry-run", good, 0, "would be deleted"},
 		{"connect delete a --yes", good, 0, "deleted"},
-		{"connect offsets a --restore " + offsets, good, exitFailed, "connector a is not stopped, and only then can its offsets be changed\n  try: troupe connect stop a"},
-		{"connect list", "127.0.0.1:1", exitFailed, "cannot reach a worker at http://127.0.0.1:1: connection refused\n  try: is one running?"},
+		{"connect offsets a --restore " + offsets, good, shell.ExitFailed, "connector a is not stopped, and only then can its offsets be changed\n  try: troupe connect stop a"},
+		{"connect list", "127.0.0.1:1", shell.ExitFailed, "cannot reach a worker at http://127.0.0.1:1: connection refused\n  try: is one running?"},
 	} {
 		stdout, stderr, code := command(t, "", c.line+" --worker "+c.worker)
 		if code != c.code || !strings.Contains(stdout+stderr, c.says) {
@@ -157,7 +159,7 @@ func TestTheFlagsOfTLSCountForAWorker(t *testing.T) {
 	defer open.Close()
 	defer secure.Close()
 	for line, want := range map[string]int{
-		"connect list --user alice --password sesame --worker " + open.Listener.Addr().String():   exitFailed,
+		"connect list --user alice --password sesame --worker " + open.Listener.Addr().String():   shell.ExitFailed,
 		"connect list --user alice --password sesame --worker " + secure.Listener.Addr().String(): 0,
 		"why a -b 127.0.0.1:1 --worker " + open.Listener.Addr().String():                          0, // there they are for the brokers
 	} {
@@ -203,7 +205,7 @@ func TestFilesAreReadWithoutStandardInput(t *testing.T) {
 	for _, line := range []string{"connect validate " + file, "connect offsets a --restore " + offsets} {
 		var out bytes.Buffer
 		in := readerFunc(func([]byte) (int, error) { t.Errorf("%s reads standard input", line); return 0, io.EOF })
-		if code := run(t.Context(), terminal{in: in, out: &out, err: &out, getenv: func(string) string { return "" }}, splitWords(line+" --worker "+addr)); code != 0 {
+		if code := run(t.Context(), shell.Terminal{In: in, Out: &out, Err: &out, Getenv: func(string) string { return "" }}, splitWords(line+" --worker "+addr)); code != 0 {
 			t.Errorf("%s: exit %d, %s", line, code, out.String())
 		}
 	}
@@ -228,7 +230,7 @@ func TestOtherServersAreNoWorkers(t *testing.T) {
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }))
 	defer web.Close()
 	for _, line := range []string{"connect list", "connect status a", "connect plugins"} {
-		if _, stderr, code := command(t, "", line+" --worker "+web.URL); code != exitFailed || !strings.Contains(stderr, "no worker of Kafka Connect at "+web.URL) {
+		if _, stderr, code := command(t, "", line+" --worker "+web.URL); code != shell.ExitFailed || !strings.Contains(stderr, "no worker of Kafka Connect at "+web.URL) {
 			t.Errorf("%s: exit %d, %s", line, code, stderr)
 		}
 	}

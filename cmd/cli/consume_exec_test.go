@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestACommandAnswersForEachRecordOfAQueue(t *testing.T) {
@@ -22,11 +24,11 @@ func TestACommandAnswersForEachRecordOfAQueue(t *testing.T) {
 		{line: "group alter g -c share.auto.offset.reset=earliest -c share.record.lock.duration.ms=2000" +
 			" -c errors.deadletterqueue.topic.name=dlq.t -c errors.deadletterqueue.copy.record.enable=true"},
 		{line: "produce t", in: "good\nflaky\nslow\npoison\nlast\n"},
-		{line: "consume t", exec: "true", code: exitUsage, says: "--share GROUP"},
-		{line: "consume t --share g --ack reject", exec: "true", code: exitUsage, says: "--exec and --ack"},
-		{line: "consume t --share g", exec: "if true", code: exitUsage, says: "bad --exec"},
-		{line: "consume t --share g", exec: "./no-such-command", code: exitFailed, says: `offset 0 of partition 0 of "t", which is released`},
-		{line: "consume t --share g", exec: "kill -KILL $$", code: exitFailed, says: "killed"},
+		{line: "consume t", exec: "true", code: shell.ExitUsage, says: "--share GROUP"},
+		{line: "consume t --share g --ack reject", exec: "true", code: shell.ExitUsage, says: "--exec and --ack"},
+		{line: "consume t --share g", exec: "if true", code: shell.ExitUsage, says: "bad --exec"},
+		{line: "consume t --share g", exec: "./no-such-command", code: shell.ExitFailed, says: `offset 0 of partition 0 of "t", which is released`},
+		{line: "consume t --share g", exec: "kill -KILL $$", code: shell.ExitFailed, says: "killed"},
 		// The slow one takes longer than its lock lasts, and does not come again.
 		{line: "consume t --share g -n 5", exec: work, says: "good t/0@0:3 flaky t/0@1:1 flaky t/0@1:2 slow t/0@2:1 poison t/0@3:1"},
 		{line: "consume t --share g -n 1 -f %o=%v", exec: "cat", says: "4=last"},

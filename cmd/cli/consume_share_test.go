@@ -11,11 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/records"
 )
 
 func TestAnAcknowledgementThatIsRefusedIsSaid(t *testing.T) {
 	s := &session{addr: "127.0.0.1:25731"}
-	cluster := fakeCluster(t, 25731, "fake")
+	cluster := clitest.FakeCluster(t, 25731, "fake")
 	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t"} {
 		if _, errs, code := s.run("job\n", splitWords(line)); code != 0 {
 			t.Fatalf("%s: exit %d: %s", line, code, errs)
@@ -48,13 +51,13 @@ func (*slowPoll) OnFetchRecordUnbuffered(*kgo.Record, bool) { time.Sleep(100 * t
 
 func TestAMemberAcquiresNothingWhileItHoldsARecord(t *testing.T) {
 	s := &session{addr: "127.0.0.1:25732"}
-	fakeCluster(t, 25732, "fake")
+	clitest.FakeCluster(t, 25732, "fake")
 	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t"} {
 		if _, errs, code := s.run("a\nb\nc\n", splitWords(line)); code != 0 {
 			t.Fatalf("%s: exit %d: %s", line, code, errs)
 		}
 	}
-	var taker shareTaker
+	var taker records.ShareTaker
 	var slow slowPoll
 	c, err := kgo.NewClient(kgo.SeedBrokers(s.addr), kgo.ConsumeTopics("t"), kgo.ShareGroup("g"), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.WithHooks(&slow, &taker))
 	if err != nil {
@@ -64,33 +67,16 @@ func TestAMemberAcquiresNothingWhileItHoldsARecord(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for handed := int32(0); handed < 3; {
-		records, err := taker.next(ctx, c)
+		taken, err := taker.Next(ctx, c)
 		if err != nil || ctx.Err() != nil {
 			t.Fatalf("after %d records: %v", handed, errors.Join(err, ctx.Err()))
 		}
-		for _, r := range records {
+		for _, r := range taken {
 			time.Sleep(100 * time.Millisecond) // the work
 			if handed++; slow.acquired.Load() != handed {
 				t.Fatalf("%d records are acquired, and %d known of", slow.acquired.Load(), handed)
 			}
 			r.Ack(kgo.AckAccept)
 		}
-	}
-}
-
-func TestAMemberThatAsksOneBrokerAtATimeWaitsBrieflyAtEach(t *testing.T) {
-	for _, f := range []consumeFlags{{share: "g", ack: "accept", exec: "cat"}, {share: "g", ack: "accept", num: 5}} {
-		opts, err := f.shareOptions([]string{"t"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		c, err := kgo.NewClient(append(opts, kgo.SeedBrokers("127.0.0.1:1"))...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if wait := c.OptValue(kgo.FetchMaxWait); wait != strictWait {
-			t.Errorf("--exec %q -n %d: %v", f.exec, f.num, wait)
-		}
-		c.Close()
 	}
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/internal/debug"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // The system takes connections for a process that hangs.
@@ -118,10 +120,10 @@ func TestNoSecretIsInABundle(t *testing.T) {
 		}
 		hidden(f.Name, content)
 	}
-	if len(archive.File) != len(bundled)+1 {
+	if len(archive.File) != len(debug.Bundled)+1 {
 		t.Errorf("%d parts", len(archive.File))
 	}
-	if _, errs, code := execute(t, addr, "debug bundle "+file+" --http "+web); code != exitFailed || !strings.Contains(errs, "another FILE") {
+	if _, errs, code := execute(t, addr, "debug bundle "+file+" --http "+web); code != shell.ExitFailed || !strings.Contains(errs, "another FILE") {
 		t.Errorf("a file that was there: exit %d, %s", code, errs)
 	}
 }

@@ -10,6 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/debug"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // Which topic a directory holds is told from the files alone: by the metadata log, and without it by partition.metadata.
@@ -20,7 +24,7 @@ func TestDebugDirsSaysWhichTopicADirectoryHolds(t *testing.T) {
 	command := func(stdin string, args ...string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
-		if code := run(context.Background(), terminal{in: strings.NewReader(stdin), out: &out, err: &errs, getenv: func(string) string { return "" }}, args); code != 0 {
+		if code := run(context.Background(), shell.Terminal{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: func(string) string { return "" }}, args); code != 0 {
 			t.Fatalf("%s: exit %d\n%s", args, code, &errs)
 		}
 		return out.String()
@@ -39,10 +43,10 @@ func TestDebugDirsSaysWhichTopicADirectoryHolds(t *testing.T) {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		write(t, filepath.Dir(path), filepath.Base(path), []byte(text))
+		clitest.Write(t, filepath.Dir(path), filepath.Base(path), []byte(text))
 	}
 	listed := func() (lines []string) {
-		var rows []dirRow
+		var rows []debug.DirRow
 		if err := json.Unmarshal([]byte(command("", "debug", "dirs", dir, "-o", "json")), &rows); err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/debug"
 )
 
 // The metadata log that a broker wrote is shown by record and field, a snapshot of it too, and what is no metadata is a problem.
@@ -18,7 +21,7 @@ func TestDumpShowsMetadata(t *testing.T) {
 		t.Fatal(code, s)
 	}
 	metadata := filepath.Join(dir, "__cluster_metadata-0")
-	all, problems := dumpAll(t, metadata, dumpOptions{})
+	all, problems := dumpAll(t, metadata)
 	if len(problems) > 0 {
 		t.Error(problems)
 	}
@@ -45,15 +48,34 @@ func TestDumpShowsMetadata(t *testing.T) {
 			t.Errorf("no %s in\n%s", want, &text)
 		}
 	}
-	if !slices.ContainsFunc(all, func(d dumped) bool { return d.Kind == "metadata" && len(d.Metadata) == 1 }) {
+	if !slices.ContainsFunc(all, func(d debug.Dumped) bool { return d.Kind == "metadata" && len(d.Metadata) == 1 }) {
 		t.Error("no snapshot")
 	}
-	foreign, _ := aLog(t) // records of clients under the name of the metadata log
+	foreign, _ := clitest.ALog(t) // records of clients under the name of the metadata log
 	moved := filepath.Join(t.TempDir(), "__cluster_metadata-0")
 	if err := os.CopyFS(moved, os.DirFS(foreign)); err != nil {
 		t.Fatal(err)
 	}
-	if _, problems := dumpAll(t, moved, dumpOptions{brief: true}); !slices.ContainsFunc(problems, func(p string) bool { return strings.HasPrefix(p, "log: metadata") }) {
+	if _, problems := dumpAll(t, "--brief "+moved); !slices.ContainsFunc(problems, func(p string) bool { return strings.HasPrefix(p, "log: metadata") }) {
 		t.Errorf("clients' records pass for metadata: %q", problems)
 	}
+}
+
+// dumpAll runs debug log dump, and returns the files and their problems.
+func dumpAll(t *testing.T, args string) (all []debug.Dumped, problems []string) {
+	t.Helper()
+	out, errs, _ := execute(t, "", "debug log dump -o jsonl "+args)
+	for line := range strings.Lines(out) {
+		var d debug.Dumped
+		if err := json.Unmarshal([]byte(line), &d); err != nil {
+			t.Fatal(err, errs)
+		}
+		all = append(all, d)
+	}
+	for _, d := range all {
+		for _, p := range d.Problems {
+			problems = append(problems, d.Kind+": "+p)
+		}
+	}
+	return all, problems
 }

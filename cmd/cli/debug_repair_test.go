@@ -5,11 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestLogRepairNamesTheLostOffsetsAndNeedsConfirmation(t *testing.T) {
 	const segment = "00000000000000000000.log"
-	source, positions := aLog(t)
+	source, positions := clitest.ALog(t)
 	b, err := os.ReadFile(filepath.Join(source, segment))
 	if err != nil {
 		t.Fatal(err)
@@ -19,14 +22,14 @@ func TestLogRepairNamesTheLostOffsetsAndNeedsConfirmation(t *testing.T) {
 		t.Fatal(err)
 	}
 	b[positions[1]-1]++
-	write(t, dir, segment, b)
+	clitest.Write(t, dir, segment, b)
 	for _, step := range []struct {
 		args, want string
 		code       int
 	}{
-		{source, "not the directory of a partition", exitUsage},
+		{source, "not the directory of a partition", shell.ExitUsage},
 		{dir + " --dry-run", "lost offsets: 0-1", 0},
-		{dir, "--yes", exitUsage},
+		{dir, "--yes", shell.ExitUsage},
 		{dir + " --yes", "lost offsets: 0-1", 0},
 		{dir + " --dry-run", "lost offsets: none", 0},
 	} {

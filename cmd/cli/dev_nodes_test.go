@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
@@ -39,7 +40,7 @@ func TestDevRunsAClusterAcrossRestarts(t *testing.T) {
 		}
 	}
 	for _, nodes := range []int{1, 2} {
-		if _, errs, code := (&session{}).run("", dev(nodes)); code != exitUsage || !strings.Contains(errs, "has the data of 3 nodes") || !strings.Contains(errs, "--nodes 3") {
+		if _, errs, code := (&session{}).run("", dev(nodes)); code != shell.ExitUsage || !strings.Contains(errs, "has the data of 3 nodes") || !strings.Contains(errs, "--nodes 3") {
 			t.Errorf("%d nodes: exit %d: %s", nodes, code, errs)
 		}
 	}
@@ -50,7 +51,7 @@ func TestDevDoesNotMakeAClusterOfASingleNode(t *testing.T) {
 	s, stop := startServer(t, "dev", "--data", dir, "--port", "22270", "--http-port", "22271")
 	s.waitFor(t, "Stop:")
 	stop()
-	if _, errs, code := (&session{}).run("", []string{"dev", "--nodes", "3", "--data", dir}); code != exitUsage || !strings.Contains(errs, "single node") || !strings.Contains(errs, "--data DIR") {
+	if _, errs, code := (&session{}).run("", []string{"dev", "--nodes", "3", "--data", dir}); code != shell.ExitUsage || !strings.Contains(errs, "single node") || !strings.Contains(errs, "--data DIR") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }
@@ -60,7 +61,7 @@ func TestDevSaysWhichPortIsTaken(t *testing.T) {
 	s, _ := startServer(t, "dev", "--data", t.TempDir(), "--port", "22273", "--http-port", "22283")
 	s.waitFor(t, "Stop:")
 	_, errs, code := (&session{}).run("", []string{"dev", "--nodes", "3", "--data", t.TempDir(), "--port", "22272", "--http-port", "22285"})
-	if code != exitFailed || strings.Count(errs, "troupe: ") != 1 || !strings.Contains(errs, "22273") || !strings.Contains(errs, "--port N") {
+	if code != shell.ExitFailed || strings.Count(errs, "troupe: ") != 1 || !strings.Contains(errs, "22273") || !strings.Contains(errs, "--port N") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }
@@ -85,7 +86,7 @@ func TestHealthLooksForTheNodesThemselves(t *testing.T) {
 	stops[1]()
 	stops[2]()
 	out, errs, code := execute(t, "localhost:22295", "cluster health")
-	if code != exitUnhealthy || !strings.Contains(out, "node 2") || !strings.Contains(out, "node 3") || !strings.Contains(errs, "not well") {
+	if code != shell.ExitUnhealthy || !strings.Contains(out, "node 2") || !strings.Contains(out, "node 3") || !strings.Contains(errs, "not well") {
 		t.Errorf("exit %d: %s\n%s", code, errs, out)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // screen is a standard error that a test can wait on.
@@ -56,7 +58,7 @@ func startServer(t *testing.T, args ...string) (*screen, func() int) {
 	s := newScreen()
 	code := make(chan int, 1)
 	go func() {
-		code <- run(ctx, terminal{in: strings.NewReader(""), out: io.Discard, err: s, getenv: func(string) string { return "" }}, args)
+		code <- run(ctx, shell.Terminal{In: strings.NewReader(""), Out: io.Discard, Err: s, Getenv: func(string) string { return "" }}, args)
 	}()
 	stopped := false
 	stop := func() int {
@@ -80,7 +82,7 @@ func TestDevServesProducersAndConsumersAcrossRestarts(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
 		words := append(splitWords(line), "-b", "localhost:20620")
-		if code := run(ctx, terminal{in: strings.NewReader(stdin), out: &out, err: &errs, getenv: func(string) string { return "" }}, words); code != 0 {
+		if code := run(ctx, shell.Terminal{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: func(string) string { return "" }}, words); code != 0 {
 			t.Fatalf("%s: exit %d\n%s", line, code, &errs)
 		}
 		return out.String()
@@ -115,7 +117,7 @@ func TestDevServesProducersAndConsumersAcrossRestarts(t *testing.T) {
 	if code := stop(); code != 0 {
 		t.Fatalf("exit %d\n%s", code, s)
 	}
-	if all, problems := dumpAll(t, dir, dumpOptions{brief: true}); len(problems) > 0 || len(all) < 5 {
+	if all, problems := dumpAll(t, "--brief "+dir); len(problems) > 0 || len(all) < 5 {
 		t.Errorf("%d files, problems %q", len(all), problems)
 	}
 }
@@ -147,7 +149,7 @@ func TestStartSaysWhatIsInItsWay(t *testing.T) {
 		{[]string{"start", "--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=", "--set", "listeners=SSL://127.0.0.1:20624"}, "a listener that speaks TLS needs a certificate", 2},
 	} {
 		var errs bytes.Buffer
-		code := run(context.Background(), terminal{in: strings.NewReader(""), out: io.Discard, err: &errs, getenv: func(string) string { return "" }}, c.args)
+		code := run(context.Background(), shell.Terminal{In: strings.NewReader(""), Out: io.Discard, Err: &errs, Getenv: func(string) string { return "" }}, c.args)
 		if code != c.exit || !strings.Contains(errs.String(), c.want) {
 			t.Errorf("%v: exit %d, want %q in\n%s", c.args, code, c.want, &errs)
 		}
@@ -155,7 +157,7 @@ func TestStartSaysWhatIsInItsWay(t *testing.T) {
 	if code := stop(); code != 0 || !strings.Contains(s.String(), `"msg":"stopped"`) {
 		t.Errorf("exit %d\n%s", code, s)
 	}
-	if code := run(context.Background(), terminal{in: strings.NewReader(""), out: io.Discard, err: s, getenv: func(string) string { return "" }},
+	if code := run(context.Background(), shell.Terminal{In: strings.NewReader(""), Out: io.Discard, Err: s, Getenv: func(string) string { return "" }},
 		[]string{"start", "--set", "log.dirs=" + dir, "--set", "node.id=7"}); code != 1 || !strings.Contains(s.String(), "node.id is 1 there and 7") {
 		t.Errorf("exit %d\n%s", code, s)
 	}

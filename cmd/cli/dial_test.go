@@ -8,13 +8,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // command runs a command line without a terminal.
 func command(t *testing.T, stdin, line string) (stdout, stderr string, code int) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code = run(context.Background(), terminal{in: strings.NewReader(stdin), out: &out, err: &errs, getenv: func(string) string { return "" }}, splitWords(line))
+	code = run(context.Background(), shell.Terminal{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: func(string) string { return "" }}, splitWords(line))
 	return out.String(), errs.String(), code
 }
 
@@ -22,7 +25,7 @@ func command(t *testing.T, stdin, line string) (stdout, stderr string, code int)
 func unreachable(c *kfake.Cluster, addr string) {
 	c.ControlKey(int16(kmsg.Metadata), func(kreq kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		resp := metadataOf(kreq, addr)
+		resp := clitest.MetadataOf(kreq, addr)
 		topic := kmsg.NewMetadataResponseTopic()
 		name := "t"
 		topic.Topic, topic.TopicID = &name, [16]byte{1}
@@ -35,7 +38,7 @@ func unreachable(c *kfake.Cluster, addr string) {
 }
 
 func TestAnUnreachableAdvertisedAddressIsNamed(t *testing.T) {
-	unreachable(fakeCluster(t, 20192, "wall"), "127.0.0.1:20193")
+	unreachable(clitest.FakeCluster(t, 20192, "wall"), "127.0.0.1:20193")
 	for _, line := range []string{"consume t -e", "topic describe t", "topic create x"} {
 		_, stderr, code := command(t, "", line+" -b 127.0.0.1:20192 --timeout 1s")
 		const want = "troupe: cannot reach 127.0.0.1:20193, which 127.0.0.1:20192 advertises: connection refused\n  try: start the broker there"
@@ -46,7 +49,7 @@ func TestAnUnreachableAdvertisedAddressIsNamed(t *testing.T) {
 }
 
 func TestAProduceThatStallsSaysSo(t *testing.T) {
-	unreachable(fakeCluster(t, 20194, "wall"), "127.0.0.1:20195")
+	unreachable(clitest.FakeCluster(t, 20194, "wall"), "127.0.0.1:20195")
 	_, stderr, code := command(t, "a\nb\n", "produce t -b 127.0.0.1:20194 --delivery-timeout 300ms")
 	if code == 0 || !strings.Contains(stderr, "acknowledged 0 of 2 records") || !strings.Contains(stderr, "127.0.0.1:20195") {
 		t.Errorf("exit %d, %q", code, stderr)
@@ -71,7 +74,7 @@ func TestBootstrapFailuresAreToldApart(t *testing.T) {
 }
 
 func TestOneBootstrapAddressOfManyIsEnough(t *testing.T) {
-	fakeCluster(t, 20197, "one")
+	clitest.FakeCluster(t, 20197, "one")
 	if _, stderr, code := command(t, "", "topic list -b 127.0.0.1:20196,127.0.0.1:20197"); code != 0 {
 		t.Errorf("exit %d, %q", code, stderr)
 	}

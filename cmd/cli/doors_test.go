@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // asking is what each command that speaks to a broker is to be asked, so that nothing is wrong but the broker.
@@ -36,13 +38,13 @@ var otherWays = []string{
 // speaking are command lines for every command that speaks to a broker. One that is neither among those above nor offline fails the test.
 func speaking(t *testing.T) (lines []string) {
 	t.Helper()
-	leaves((&app{}).command(), func(c *cobra.Command) {
+	leaves(rootCommand((&shell.App{})), func(c *cobra.Command) {
 		path := strings.TrimPrefix(c.CommandPath(), "troupe ")
 		args, ok := asking[path]
 		switch {
 		case ok:
 			lines = append(lines, strings.TrimSpace(path+" "+args))
-		case !isOffline(path):
+		case !shell.IsOffline(path):
 			t.Errorf("%s speaks to brokers: say in asking what it is to be asked", path)
 		}
 	})
@@ -76,19 +78,19 @@ func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
 		exit        int
 		says        []string
 	}{
-		{"nobody listens", "-b 127.0.0.1:20723", exitFailed, []string{"127.0.0.1:20723", "connection refused", "troupe dev"}},
-		{"a port that says nothing", "-b 127.0.0.1:20725 --timeout 300ms", exitTimeout, []string{"127.0.0.1:20725", "no answer", "--timeout"}},
-		{"a web server", "-b 127.0.0.1:20724", exitFailed, []string{"127.0.0.1:20724", "a web server answers", "9092"}},
-		{"a port that speaks TLS", "-b 127.0.0.1:20722", exitFailed, []string{"127.0.0.1:20722", "TLS", "--tls"}},
-		{"a wrong password", "-b " + l.guarded + " --user alice", exitAuth, []string{`the login of user "alice" by SCRAM-SHA-256`, "check the name, the password"}},
-		{"no login where one is wanted", "-b " + l.guarded, exitAuth, []string{l.guarded, "it wants a login", "--user"}},
-		{"a login where none is wanted", "-b " + l.open + " --user alice", exitAuth, []string{l.open, "does not want a login", "leave --user out"}},
+		{"nobody listens", "-b 127.0.0.1:20723", shell.ExitFailed, []string{"127.0.0.1:20723", "connection refused", "troupe dev"}},
+		{"a port that says nothing", "-b 127.0.0.1:20725 --timeout 300ms", shell.ExitTimeout, []string{"127.0.0.1:20725", "no answer", "--timeout"}},
+		{"a web server", "-b 127.0.0.1:20724", shell.ExitFailed, []string{"127.0.0.1:20724", "a web server answers", "9092"}},
+		{"a port that speaks TLS", "-b 127.0.0.1:20722", shell.ExitFailed, []string{"127.0.0.1:20722", "TLS", "--tls"}},
+		{"a wrong password", "-b " + l.guarded + " --user alice", shell.ExitAuth, []string{`the login of user "alice" by SCRAM-SHA-256`, "check the name, the password"}},
+		{"no login where one is wanted", "-b " + l.guarded, shell.ExitAuth, []string{l.guarded, "it wants a login", "--user"}},
+		{"a login where none is wanted", "-b " + l.open + " --user alice", shell.ExitAuth, []string{l.open, "does not want a login", "leave --user out"}},
 	} {
 		t.Run(door.name, func(t *testing.T) {
 			for _, line := range speaking(t) {
 				stdout, stderr, code := within(t, 2*time.Second, "g,t,0,0\n", line+" "+door.flags)
 				if strings.HasPrefix(line, "doctor") { // what it found is its data
-					if code != exitUnhealthy || strings.Count(stderr, "\n") != 1 {
+					if code != shell.ExitUnhealthy || strings.Count(stderr, "\n") != 1 {
 						t.Errorf("%s: exit %d, %q", line, code, stderr)
 					}
 					stderr = stdout

@@ -10,6 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/records"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
@@ -37,7 +40,7 @@ func joinGroup(t *testing.T, addr string, opts ...kgo.Opt) *kgo.Client {
 // eachBroker runs test against the fake cluster and against troupe itself, each with topic t of two partitions.
 func eachBroker(t *testing.T, port int, test func(t *testing.T, addr string)) {
 	t.Run("kfake", func(t *testing.T) {
-		fakeCluster(t, port, "fake")
+		clitest.FakeCluster(t, port, "fake")
 		test(t, "127.0.0.1:"+display.Decimal(port))
 	})
 	t.Run("troupe", func(t *testing.T) { test(t, troupeAt(t, port+1)) })
@@ -124,7 +127,7 @@ func TestGroupInUseIsNotMoved(t *testing.T) {
 
 // TestInterruptedMemberCommitsAndLeaves stands for Ctrl-C: what was printed is committed, and the group is empty at once.
 func TestInterruptedMemberCommitsAndLeaves(t *testing.T) {
-	for i, protocol := range []string{protocolClassic, protocolConsumer} {
+	for i, protocol := range []string{records.ProtocolClassic, records.ProtocolConsumer} {
 		t.Run(protocol, func(t *testing.T) {
 			eachBroker(t, 20236+2*i, func(t *testing.T, addr string) { interruptMember(t, addr, protocol) })
 		})
@@ -137,9 +140,9 @@ func interruptMember(t *testing.T, addr, protocol string) {
 	}
 	ctx, interrupt := context.WithTimeout(context.Background(), 20*time.Second)
 	defer interrupt()
-	shell := terminal{in: strings.NewReader(""), out: writerFunc(func(p []byte) { interrupt() }), err: new(bytes.Buffer), getenv: func(string) string { return "" }}
-	if code := run(ctx, shell, splitWords("consume t -g g -b "+addr+" --protocol "+protocol)); code != exitInterrupted {
-		t.Errorf("exit %d: %s", code, shell.err)
+	term := shell.Terminal{In: strings.NewReader(""), Out: writerFunc(func(p []byte) { interrupt() }), Err: new(bytes.Buffer), Getenv: func(string) string { return "" }}
+	if code := run(ctx, term, splitWords("consume t -g g -b "+addr+" --protocol "+protocol)); code != shell.ExitInterrupted {
+		t.Errorf("exit %d: %s", code, term.Err)
 	}
 	out, errs, _ := execute(t, addr, "group describe g -o json")
 	var views []struct {
@@ -163,26 +166,26 @@ func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
 
 func TestConsumeSaysThatABrokerKnowsNoConsumerProtocol(t *testing.T) {
 	const addr = "127.0.0.1:20165"
-	fakeCluster(t, 20165, "old", kfakeBefore4())
+	clitest.FakeCluster(t, 20165, "old", kfakeBefore4())
 	_, errs, code := execute(t, addr, "consume t -g g --protocol consumer")
-	if code != exitFailed || !strings.Contains(errs, "KIP-848") {
+	if code != shell.ExitFailed || !strings.Contains(errs, "KIP-848") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }
 
 func TestLagIsShownAgainUntilInterrupted(t *testing.T) {
 	const addr = "127.0.0.1:20166"
-	fakeCluster(t, 20166, "watch")
+	clitest.FakeCluster(t, 20166, "watch")
 	ctx, interrupt := context.WithTimeout(context.Background(), 20*time.Second)
 	defer interrupt()
 	shown := 0
-	shell := terminal{in: strings.NewReader(""), out: writerFunc(func(p []byte) {
+	term := shell.Terminal{In: strings.NewReader(""), Out: writerFunc(func(p []byte) {
 		if shown++; shown == 3 {
 			interrupt()
 		}
-	}), err: new(bytes.Buffer), getenv: func(string) string { return "" }}
-	if code := run(ctx, shell, splitWords("group lag --watch=10ms -b "+addr)); code != exitInterrupted || shown < 3 {
-		t.Errorf("exit %d after %d: %s", code, shown, shell.err)
+	}), Err: new(bytes.Buffer), Getenv: func(string) string { return "" }}
+	if code := run(ctx, term, splitWords("group lag --watch=10ms -b "+addr)); code != shell.ExitInterrupted || shown < 3 {
+		t.Errorf("exit %d after %d: %s", code, shown, term.Err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // eachCommand visits c and all commands below it, parents first.
@@ -27,10 +28,10 @@ func TestHelpAndOutputShapes(t *testing.T) {
 		}
 		fmt.Fprintf(&got, "$ troupe %s\n%s\n", strings.Join(args, " "), out)
 	}
-	eachCommand((&app{}).command(), func(c *cobra.Command) {
+	eachCommand(rootCommand((&shell.App{})), func(c *cobra.Command) {
 		path := strings.Fields(c.CommandPath())[1:]
 		record(append(path, "--help")...)
-		if c.Annotations[annotationShape] == "" {
+		if c.Annotations[shell.AnnotationShape] == "" {
 			return
 		}
 		var args []string

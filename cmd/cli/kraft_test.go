@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/cmd/internal/debug"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 )
 
@@ -82,8 +84,8 @@ func TestAFileOfKafkasQuickStartServesClientsAlone(t *testing.T) {
 					t.Errorf("%s names %s", answer, host)
 				}
 			}
-			a := &app{terminal: terminal{getenv: func(string) string { return "" }, err: io.Discard}, brokers: []string{net.JoinHostPort(c.dial, fmt.Sprint(port))}, timeout: 5 * time.Second}
-			found, err := a.examineBrokers(t.Context())
+			a := &shell.App{Terminal: shell.Terminal{Getenv: func(string) string { return "" }, Err: io.Discard}, Brokers: []string{net.JoinHostPort(c.dial, fmt.Sprint(port))}, Timeout: 5 * time.Second}
+			found, err := debug.ExamineBrokers(a, t.Context())
 			if err != nil || found.Count(diagnose.StatusFail)+found.Count(diagnose.StatusWarn) > 0 {
 				t.Errorf("the doctor: %v, %+v", err, found)
 			}

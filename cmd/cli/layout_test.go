@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -23,14 +25,14 @@ func TestANodeWithHiddenTopicsIsNotEmpty(t *testing.T) {
 		if _, errs, code := execute(t, addr, "acl "+rule); code != 0 {
 			t.Fatal(errs)
 		}
-		if out, errs, code := execute(t, addr, "cluster decommission 1"); code != exitAuth || strings.Contains(out, admin.NodeEmpty) {
+		if out, errs, code := execute(t, addr, "cluster decommission 1"); code != shell.ExitAuth || strings.Contains(out, admin.NodeEmpty) {
 			t.Errorf("%s: exit %d\n%s%s", rule, code, out, errs)
 		}
 	}
 }
 
 func TestHiddenTopicsAreSaidNotToBeCounted(t *testing.T) {
-	cluster := fakeCluster(t, 25761, "fake")
+	cluster := clitest.FakeCluster(t, 25761, "fake")
 	cluster.ControlKey(int16(kmsg.DescribeCluster), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeClusterResponse)

@@ -14,6 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/records"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/cmd/node"
 )
 
@@ -23,7 +27,7 @@ type liveNode struct{ open, guarded string }
 func newLiveNode(t *testing.T, port int) (liveNode, func(stop bool)) {
 	t.Helper()
 	l := liveNode{fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+1)}
-	settings, err := brokerSettings("", nil, []string{
+	settings, err := server.BrokerSettings("", nil, []string{
 		"listeners=PLAINTEXT://" + l.open + ",SASL_PLAINTEXT://" + l.guarded, "log.dirs=" + t.TempDir(), "http.listener=", "group.initial.rebalance.delay.ms=0",
 	})
 	if err != nil {
@@ -75,7 +79,7 @@ func within(t *testing.T, limit time.Duration, stdin, line string) (stdout, stde
 	}()
 	getenv := func(name string) string { return map[string]string{"TROUPE_PASSWORD": "wrong"}[name] }
 	var out, errs bytes.Buffer
-	code = run(ctx, terminal{in: strings.NewReader(stdin), out: &out, err: &errs, getenv: getenv}, splitWords(line))
+	code = run(ctx, shell.Terminal{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: getenv}, splitWords(line))
 	if ctx.Err() != nil {
 		t.Errorf("%s: still running after %v: %q", line, limit, errs.String())
 	}
@@ -107,7 +111,7 @@ func TestAReplacedPasswordCountsByNoMechanism(t *testing.T) {
 			t.Fatal(stderr)
 		}
 	}
-	for password, want := range map[string]int{"old": exitAuth, "new": 0} {
+	for password, want := range map[string]int{"old": shell.ExitAuth, "new": 0} {
 		if _, stderr, code := within(t, 10*time.Second, "", "topic list -b "+l.guarded+" --user bob --sasl-mechanism SCRAM-SHA-512 --password "+password); code != want {
 			t.Errorf("the %s password: exit %d, %q", password, code, stderr)
 		}
@@ -146,13 +150,13 @@ func TestAMemberOutlivesARestart(t *testing.T) {
 	if _, stderr, code := within(t, 20*time.Second, "", "topic create t -p 1"+b); code != 0 {
 		t.Fatal(stderr)
 	}
-	for _, protocol := range []string{protocolClassic, protocolConsumer} {
+	for _, protocol := range []string{records.ProtocolClassic, records.ProtocolConsumer} {
 		ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 		reader, writer := io.Pipe()
 		var errs bytes.Buffer
 		ended := make(chan int, 1)
 		go func() {
-			ended <- run(ctx, terminal{in: strings.NewReader(""), out: writer, err: &errs, getenv: func(string) string { return "" }}, splitWords("consume t -g "+protocol+" --protocol "+protocol+b))
+			ended <- run(ctx, shell.Terminal{In: strings.NewReader(""), Out: writer, Err: &errs, Getenv: func(string) string { return "" }}, splitWords("consume t -g "+protocol+" --protocol "+protocol+b))
 			writer.Close()
 		}()
 		expect := func(text string) {
@@ -175,14 +179,14 @@ func TestAMemberOutlivesARestart(t *testing.T) {
 		expect("after " + protocol)
 		cancel()
 		go func() { _, _ = io.Copy(io.Discard, reader) }()
-		if code := <-ended; code != exitInterrupted {
+		if code := <-ended; code != shell.ExitInterrupted {
 			t.Errorf("%s: exit %d: %s", protocol, code, errs.String())
 		}
 	}
 }
 
 func TestWhatJSONDoesNotSayIsNotGuessed(t *testing.T) {
-	fakeCluster(t, 20196, "json")
+	clitest.FakeCluster(t, 20196, "json")
 	for input, want := range map[string]string{
 		`{"key":"k","vaule":"x"}`:                 `record 1 of the input: line 1: unknown field "vaule" in a record; did you mean "value"?`,
 		`{"key":"k","Value":"x"}`:                 `unknown field "Value" in a record; did you mean "value"?`,

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // Options describe a build of troupe. The zero value is the standard program.
@@ -21,25 +22,25 @@ type Options struct {
 
 // Main runs the command in os.Args and exits the process with its exit code.
 func Main(o Options) {
-	version, commit = cmp.Or(o.Version, version), cmp.Or(o.Commit, commit)
-	if info, ok := debug.ReadBuildInfo(); ok && commit == "unknown" {
-		version, commit = built(info, version, commit)
+	shell.Version, shell.Commit = cmp.Or(o.Version, shell.Version), cmp.Or(o.Commit, shell.Commit)
+	if info, ok := debug.ReadBuildInfo(); ok && shell.Commit == "unknown" {
+		shell.Version, shell.Commit = built(info, shell.Version, shell.Commit)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	a := &app{terminal: hostTerminal(), extraPlugins: o.Plugins}
-	code := a.runCommand(ctx, os.Args[1:])
+	a := &shell.App{Terminal: shell.HostTerminal(), ExtraPlugins: o.Plugins}
+	code := runCommand(a, ctx, os.Args[1:])
 	stop()
 	os.Exit(code)
 }
 
 // runCommand executes one command line and returns its exit code.
-func (a *app) runCommand(ctx context.Context, args []string) int {
-	a.interrupted = ctx.Done()
-	root := a.command()
+func runCommand(a *shell.App, ctx context.Context, args []string) int {
+	a.Interrupted = ctx.Done()
+	root := rootCommand(a)
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err != nil {
-		a.report(ctx, err)
+		a.Report(ctx, err)
 	}
-	return exitCode(ctx, err)
+	return shell.ExitCode(ctx, err)
 }

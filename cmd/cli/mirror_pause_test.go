@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // TestAPausedMirrorStaysSo: also when its process is started anew, with offsets of either kind.
@@ -32,7 +34,7 @@ func TestAPausedMirrorStaysSo(t *testing.T) {
 		}
 		run("topic create orders -p 1 -b "+from.open, 0)
 		run("produce orders -b "+from.open, 0)
-		run("mirror pause"+clusters, exitNotFound, "has never run")
+		run("mirror pause"+clusters, shell.ExitNotFound, "has never run")
 		stop := mirror("ready")
 		copied(50)
 		run("mirror pause"+clusters, 0, "source->target", "paused")
@@ -47,8 +49,8 @@ func TestAPausedMirrorStaysSo(t *testing.T) {
 		run("mirror resume"+clusters, 0, "resumed")
 		copied(100)
 		run("mirror promote"+clusters, 0, "lacks nothing")
-		run("mirror pause"+clusters, exitFailed, "was stopped by")
-		run("mirror resume"+clusters, exitFailed, "was stopped by", "--resume")
+		run("mirror pause"+clusters, shell.ExitFailed, "was stopped by")
+		run("mirror resume"+clusters, shell.ExitFailed, "was stopped by", "--resume")
 		stop()
 	}
 }

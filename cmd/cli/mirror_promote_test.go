@@ -7,11 +7,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestAGroupThatDoesNotAnswerDoesNotHideWhyAnotherIsRefused(t *testing.T) {
 	const from = "127.0.0.1:25791"
-	source := fakeCluster(t, 25791, "fake")
+	source := clitest.FakeCluster(t, 25791, "fake")
 	to, _ := newLiveNode(t, 25792)
 	for _, line := range []string{"produce t -p 0", "group seek away -t t --to earliest", "group seek shop -t t --to earliest"} {
 		if _, errs, code := within(t, 20*time.Second, "x\n", line+" -b "+from); code != 0 {
@@ -33,14 +36,14 @@ func TestAGroupThatDoesNotAnswerDoesNotHideWhyAnotherIsRefused(t *testing.T) {
 		}
 		return resp, nil, true
 	})
-	if out, errs, code := within(t, 20*time.Second, "", "mirror promote"+clusters); code != exitFailed || !strings.Contains(errs, "OFFSET_METADATA_TOO_LARGE") {
+	if out, errs, code := within(t, 20*time.Second, "", "mirror promote"+clusters); code != shell.ExitFailed || !strings.Contains(errs, "OFFSET_METADATA_TOO_LARGE") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }
 
 func TestAGroupThatDoesNotAnswerMayBeLacking(t *testing.T) {
 	const from = "127.0.0.1:25771"
-	source := fakeCluster(t, 25771, "fake")
+	source := clitest.FakeCluster(t, 25771, "fake")
 	to, _ := newLiveNode(t, 25772)
 	if _, errs, code := execute(t, from, "group seek shop -t t --to earliest"); code != 0 {
 		t.Fatal(errs)
@@ -51,7 +54,7 @@ func TestAGroupThatDoesNotAnswerMayBeLacking(t *testing.T) {
 		resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: "shop", ErrorCode: kerr.UnknownServerError.Code}}
 		return resp, nil, true
 	})
-	if out, errs, code := execute(t, "", "mirror promote --from "+from+" --to "+to.open); code != exitUnhealthy || !strings.Contains(out, "group shop") {
+	if out, errs, code := execute(t, "", "mirror promote --from "+from+" --to "+to.open); code != shell.ExitUnhealthy || !strings.Contains(out, "group shop") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }

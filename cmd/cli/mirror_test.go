@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestMirrorsThatMakeNoSenseAreRefused(t *testing.T) {
@@ -24,7 +26,7 @@ func TestMirrorsThatMakeNoSenseAreRefused(t *testing.T) {
 		"mirror promote " + file:                "--cluster b|c",
 		"mirror --from a:1 --to b:1 --topics (": "no expression",
 	} {
-		if _, stderr, code := within(t, 10*time.Second, "", line); code != exitUsage || !strings.Contains(stderr, want) {
+		if _, stderr, code := within(t, 10*time.Second, "", line); code != shell.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %q", line, code, stderr)
 		}
 	}
@@ -64,7 +66,7 @@ func TestAMirrorIsPromoted(t *testing.T) {
 	run("mirror promote"+clusters, 0, "target is no copy of source any more, and lacks nothing")
 	run("consume orders -g shop -e -b "+to.open, 0)
 	run("produce orders -b "+from.open, 0)
-	run("mirror promote --wait 0s"+clusters, exitUnhealthy, "and lacks this", "50", "--resume")
+	run("mirror promote --wait 0s"+clusters, shell.ExitUnhealthy, "and lacks this", "50", "--resume")
 	stop()
 	mirror("", "stays so")()
 	stop = mirror(" --resume", "ready")
@@ -101,7 +103,7 @@ func TestACopyWithTheSameOffsetsIsPromoted(t *testing.T) {
 			t.Fatalf("the copy ends elsewhere: %s", out)
 		}
 	}
-	run("produce orders -b "+to.open, exitFailed, "POLICY_VIOLATION")
+	run("produce orders -b "+to.open, shell.ExitFailed, "POLICY_VIOLATION")
 	run("mirror promote --keep-offsets"+clusters, 0, "lacks nothing")
 	run("produce orders -b "+to.open, 0)
 }

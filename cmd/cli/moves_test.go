@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 	"github.com/troupe-broker/troupe/transport/admin/display"
@@ -102,13 +103,13 @@ func TestANodeIsDrainedAndRebalanced(t *testing.T) {
 			break
 		}
 	}
-	if out, errs, code := execute(t, addr, "cluster decommission 3"); code != exitNotFound {
+	if out, errs, code := execute(t, addr, "cluster decommission 3"); code != shell.ExitNotFound {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
-	if _, errs, code := execute(t, addr, "cluster drain 1 2"); code != exitFailed || !strings.Contains(errs, "cannot empty node 1,2") {
+	if _, errs, code := execute(t, addr, "cluster drain 1 2"); code != shell.ExitFailed || !strings.Contains(errs, "cannot empty node 1,2") {
 		t.Errorf("all nodes: exit %d: %s", code, errs)
 	}
-	if _, errs, code := execute(t, addr, "cluster drain 2"); code != exitFailed || !strings.Contains(errs, "--replication") {
+	if _, errs, code := execute(t, addr, "cluster drain 2"); code != shell.ExitFailed || !strings.Contains(errs, "--replication") {
 		t.Errorf("two replicas on one node: exit %d: %s", code, errs)
 	}
 	if out, errs, code := execute(t, addr, "consume t --exit-at-end -q"); code != 0 || strings.Count(out, "\n") != 1200 {
@@ -134,11 +135,11 @@ func TestReplicasGoWhereTheyAreWanted(t *testing.T) {
 		{args: "t --replicas 2,3,1", want: [3]string{"2,3,1", "2,3,1", "2,3,1"}},
 		{args: "t --replication 1", want: [3]string{"2", "2", "2"}},
 		{args: "t --nodes 3", want: [3]string{"3", "3", "3"}},
-		{args: "t --nodes 1,2 --replication 3", exit: exitUsage, says: "3 replicas want as many nodes"},
-		{args: "t --replicas 9", exit: exitFailed, says: "9"},
-		{args: "t --nodes 9", exit: exitNotFound, says: "troupe cluster nodes"},
-		{args: "t --replicas 1 -p 7", exit: exitNotFound, says: "no partition 7"},
-		{args: "--replicas 1", exit: exitUsage, says: "at least one topic"},
+		{args: "t --nodes 1,2 --replication 3", exit: shell.ExitUsage, says: "3 replicas want as many nodes"},
+		{args: "t --replicas 9", exit: shell.ExitFailed, says: "9"},
+		{args: "t --nodes 9", exit: shell.ExitNotFound, says: "troupe cluster nodes"},
+		{args: "t --replicas 1 -p 7", exit: shell.ExitNotFound, says: "no partition 7"},
+		{args: "--replicas 1", exit: shell.ExitUsage, says: "at least one topic"},
 		{args: "t", says: "nothing to move"},
 		{args: "t --cancel", says: "nothing to move", want: [3]string{"3", "3", "3"}},
 	} {
@@ -162,7 +163,7 @@ func TestReplicasGoWhereTheyAreWanted(t *testing.T) {
 		t.Fatal(errs)
 	}
 	stops[2]()
-	if _, errs, code := execute(t, addr, "cluster health"); code != exitUnhealthy {
+	if _, errs, code := execute(t, addr, "cluster health"); code != shell.ExitUnhealthy {
 		t.Errorf("a cluster without a node: exit %d: %s", code, errs)
 	}
 	if out, errs, code := execute(t, addr, "topic elect t --unclean --dry-run"); code != 0 {

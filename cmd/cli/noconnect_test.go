@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestNoconnectRefusesConnect(t *testing.T) {
@@ -16,9 +18,10 @@ func TestNoconnectRefusesConnect(t *testing.T) {
 		{"dev", "--set", "connect.enable=true", "--data", t.TempDir()},
 	} {
 		var stderr strings.Builder
-		shell := hostTerminal()
-		shell.out, shell.err = io.Discard, &stderr
-		if exit := run(t.Context(), shell, args); exit != exitUsage || !strings.Contains(stderr.String(), "noconnect") {
+		term := shell.HostTerminal()
+		term.Out, term.Err = io.Discard, &stderr
+		exit := run(t.Context(), term, args)
+		if exit != shell.ExitUsage || !strings.Contains(stderr.String(), "noconnect") {
 			t.Errorf("%v: exit status %d, %q", args, exit, &stderr)
 		}
 	}

@@ -1,39 +1,19 @@
 package cli
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
-
-// refuseOffsets has a cluster answer with an error in each row when it is asked for the offsets of some timestamps.
-func refuseOffsets(c *kfake.Cluster, which func(timestamp int64) bool) {
-	c.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		c.KeepControl()
-		req, resp := r.(*kmsg.ListOffsetsRequest), r.ResponseKind().(*kmsg.ListOffsetsResponse)
-		if !slices.ContainsFunc(req.Topics[0].Partitions, func(p kmsg.ListOffsetsRequestTopicPartition) bool { return which(p.Timestamp) }) {
-			return nil, nil, false
-		}
-		topic := kmsg.ListOffsetsResponseTopic{Topic: req.Topics[0].Topic}
-		for _, p := range req.Topics[0].Partitions {
-			topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.UnknownServerError.Code, Offset: -1})
-		}
-		resp.Topics = append(resp.Topics, topic)
-		return resp, nil, true
-	})
-}
 
 // -1 was committed, with which a group goes where its auto.offset.reset says: to the end, by default.
 func TestAGroupIsNotMovedToAStartThatIsNotKnown(t *testing.T) {
 	const addr = "127.0.0.1:25612"
-	refuseOffsets(fakeCluster(t, 25612, "fake"), func(timestamp int64) bool { return timestamp == -2 })
-	if out, errs, code := execute(t, addr, "group seek g -t t --to earliest"); code != exitFailed || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
+	clitest.RefuseOffsets(clitest.FakeCluster(t, 25612, "fake"), func(timestamp int64) bool { return timestamp == -2 })
+	if out, errs, code := execute(t, addr, "group seek g -t t --to earliest"); code != shell.ExitFailed || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }
@@ -44,7 +24,7 @@ func TestATimeBefore1970IsBeforeAllRecords(t *testing.T) {
 	fill(t, addr, 10, 0, 1)
 	for _, at := range []string{"-36500d", "1026-05-01", "1969-12-31T23:59:59.999Z"} {
 		var moved admin.OffsetChanges
-		if errs, code := runJSON(t, addr, "group seek g -t t --to "+at, &moved); code != 0 || maybe(moved[0].After) != "0" {
+		if errs, code := runJSON(t, addr, "group seek g -t t --to "+at, &moved); code != 0 || shell.Maybe(moved[0].After) != "0" {
 			t.Errorf("seek to %s: exit %d: %s", at, code, errs)
 		}
 		if _, errs, code := execute(t, addr, "topic trim t --yes --to "+at); code != 0 {
@@ -57,11 +37,11 @@ func TestATimeBefore1970IsBeforeAllRecords(t *testing.T) {
 // An offset that a broker could not look up was taken for the end of the log: trim deleted all, and seek skipped all.
 func TestATimeThatCannotBeLookedUpIsNotTheEnd(t *testing.T) {
 	const addr = "127.0.0.1:25610"
-	cluster := fakeCluster(t, 25610, "fake")
+	cluster := clitest.FakeCluster(t, 25610, "fake")
 	fill(t, addr, 10, 0, 1)
-	refuseOffsets(cluster, func(timestamp int64) bool { return timestamp >= 0 })
+	clitest.RefuseOffsets(cluster, func(timestamp int64) bool { return timestamp >= 0 })
 	for _, line := range []string{"group seek g -t t --to @1", "share offsets s -t t --to @1 --dry-run", "consume t -o @1 --exit-at-end", "topic trim t --to @1 --yes"} {
-		if out, errs, code := execute(t, addr, line); code != exitFailed || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
+		if out, errs, code := execute(t, addr, line); code != shell.ExitFailed || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
 			t.Errorf("%s: exit %d\n%s%s", line, code, out, errs)
 		}
 	}

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/records"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -64,7 +67,7 @@ func allOrNothing(t *testing.T, addr string) {
 		t.Errorf("committed: %q", got)
 	}
 	for _, flags := range []string{"--acks leader", "--no-idempotence"} {
-		if _, errs, code := produceTo(addr, "x\n", "t --transaction "+flags); code != exitUsage || !strings.Contains(errs, "idempotent") {
+		if _, errs, code := produceTo(addr, "x\n", "t --transaction "+flags); code != shell.ExitUsage || !strings.Contains(errs, "idempotent") {
 			t.Errorf("%s: exit %d: %s", flags, code, errs)
 		}
 	}
@@ -81,11 +84,11 @@ func interruptTransaction(t *testing.T, addr string) {
 	errs := newScreen()
 	go func() {
 		env := map[string]string{"TROUPE_BROKERS": addr}
-		done <- run(ctx, terminal{in: in, out: written, err: errs, inTTY: true, getenv: func(k string) string { return env[k] }}, splitWords("produce t -p 0 --transaction --echo"))
+		done <- run(ctx, shell.Terminal{In: in, Out: written, Err: errs, InTTY: true, Getenv: func(k string) string { return env[k] }}, splitWords("produce t -p 0 --transaction --echo"))
 	}()
 	written.waitFor(t, "t partition 0 offset 0")
 	interrupt()
-	if code := <-done; code != exitInterrupted || !strings.Contains(errs.String(), "transaction aborted") {
+	if code := <-done; code != shell.ExitInterrupted || !strings.Contains(errs.String(), "transaction aborted") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 	if got := values(t, addr, "-p 0 --committed"); got != "" {
@@ -96,12 +99,12 @@ func interruptTransaction(t *testing.T, addr string) {
 func TestControlRecordsAreShownWhenAskedFor(t *testing.T) { eachBroker(t, 23044, showsControl) }
 
 func showsControl(t *testing.T, addr string) {
-	withTransactions(t, addr)
+	clitest.WithTransactions(t, addr)
 	transactionsEnd(t, addr)
 	out, errs, code := execute(t, addr, "consume t -e -p 0 --control -J")
 	var kinds []string
 	for line := range strings.Lines(out) {
-		var r recordJSON
+		var r records.RecordJSON
 		if err := json.Unmarshal([]byte(line), &r); err != nil {
 			t.Fatal(err)
 		}
@@ -142,7 +145,7 @@ func TestTheTopicMayComeFromTheInput(t *testing.T) {
 		for line, why := range map[string]string{
 			`-f '%%t %v\n'`: "which topic?", `-f '%k %v\n'`: "which topic?", "t --echo=xml": `no echo format "xml"`, "t --echo --acks none": "acknowledgements",
 		} {
-			if _, errs, code := produceTo(addr, "x y\n", line); code != exitUsage || !strings.Contains(errs, why) {
+			if _, errs, code := produceTo(addr, "x y\n", line); code != shell.ExitUsage || !strings.Contains(errs, why) {
 				t.Errorf("%s: exit %d: %s", line, code, errs)
 			}
 		}

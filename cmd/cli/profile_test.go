@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
@@ -19,7 +21,7 @@ type home map[string]string
 
 func (h home) run(line string) (stdout, stderr string, code int) {
 	var out, errs bytes.Buffer
-	code = run(context.Background(), terminal{in: strings.NewReader(""), out: &out, err: &errs, getenv: func(k string) string { return h[k] }}, splitWords(line))
+	code = run(context.Background(), shell.Terminal{In: strings.NewReader(""), Out: &out, Err: &errs, Getenv: func(k string) string { return h[k] }}, splitWords(line))
 	return out.String(), errs.String(), code
 }
 
@@ -69,7 +71,7 @@ func TestAProfileMakesNoPathOfAnEmptyLocation(t *testing.T) {
 func TestWhatNamesTheBrokersHasOneOrder(t *testing.T) {
 	at := map[string]string{}
 	for i, name := range []string{"flag", "override", "file", "named", "env", "used"} {
-		fakeCluster(t, 23020+i, name, kfake.SeedTopics(1, name))
+		clitest.FakeCluster(t, 23020+i, name, kfake.SeedTopics(1, name))
 		at[name] = "127.0.0.1:" + display.Decimal(23020+i)
 	}
 	dir := t.TempDir()
@@ -77,7 +79,7 @@ func TestWhatNamesTheBrokersHasOneOrder(t *testing.T) {
 	h.must(t, "profile create used --use -b "+at["used"])
 	h.must(t, "profile create named -b "+at["named"])
 	file := filepath.Join(dir, "client.properties")
-	write(t, dir, "client.properties", []byte("bootstrap.servers = "+at["file"]+"\n"))
+	clitest.Write(t, dir, "client.properties", []byte("bootstrap.servers = "+at["file"]+"\n"))
 	list := "topic list"
 	h.reaches(t, list, "used")
 	h["TROUPE_BROKERS"] = at["env"]
@@ -97,7 +99,7 @@ func TestWhatNamesTheBrokersHasOneOrder(t *testing.T) {
 
 // TestTheProfileInUseIsNotSentElsewhere guards that a login of one cluster is not tried at another.
 func TestTheProfileInUseIsNotSentElsewhere(t *testing.T) {
-	fakeCluster(t, 23030, "plain", kfake.SeedTopics(1, "here"))
+	clitest.FakeCluster(t, 23030, "plain", kfake.SeedTopics(1, "here"))
 	h := home{"HOME": t.TempDir(), "TROUPE_PASSWORD": "x"}
 	h.must(t, "profile create prod --use -b 127.0.0.1:23031 --user alice")
 	h.refuses(t, "topic list", "127.0.0.1:23031")
@@ -155,7 +157,7 @@ func TestProfilesKnowEverySecretOfAFile(t *testing.T) {
 }
 
 func TestPropertiesThatCannotBeHonoured(t *testing.T) {
-	fakeCluster(t, 23032, "properties", kfake.SeedTopics(1, "here"))
+	clitest.FakeCluster(t, 23032, "properties", kfake.SeedTopics(1, "here"))
 	h := home{}
 	const list = "topic list -b 127.0.0.1:23032 "
 	for property, why := range map[string]string{
@@ -172,17 +174,17 @@ func TestPropertiesThatCannotBeHonoured(t *testing.T) {
 		h.refuses(t, list+"-X '"+property+"'", why)
 	}
 	dir := t.TempDir()
-	write(t, dir, "f", []byte("retries=5\nvalue.deserializer=x\nschema.registry.url=http://r\nclient.id=me\n"))
+	clitest.Write(t, dir, "f", []byte("retries=5\nvalue.deserializer=x\nschema.registry.url=http://r\nclient.id=me\n"))
 	out, errs, code := h.run(list + "--config " + filepath.Join(dir, "f"))
 	if code != 0 || !strings.Contains(out, "here") || strings.TrimSpace(errs) != "passed over, for they have no effect here: retries, value.deserializer, schema.registry.url" {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
-	write(t, dir, "f", []byte("security.protocol=SSL\nssl.truststore.location="+filepath.Join(dir, "none")+"\n"))
+	clitest.Write(t, dir, "f", []byte("security.protocol=SSL\nssl.truststore.location="+filepath.Join(dir, "none")+"\n"))
 	h.refuses(t, list+"--config "+filepath.Join(dir, "f"), "--tls-ca: the file cannot be read")
 }
 
 func TestPropertiesOfAJavaClientLogIn(t *testing.T) {
-	fakeCluster(t, 23034, "sasl", kfake.SeedTopics(1, "here"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", `se"cret`), kfake.Superuser("SCRAM-SHA-512", "bob", "b"))
+	clitest.FakeCluster(t, 23034, "sasl", kfake.SeedTopics(1, "here"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", `se"cret`), kfake.Superuser("SCRAM-SHA-512", "bob", "b"))
 	h, dir := home{}, t.TempDir()
 	for text, well := range map[string]bool{
 		"sasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\\n  username=\"alice\" password=\"se\\\\\"cret\";\n": true,
@@ -190,7 +192,7 @@ func TestPropertiesOfAJavaClientLogIn(t *testing.T) {
 		"sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=o.ScramLoginModule required username=bob password=b;":                                                           true,
 		"sasl.mechanisms=PLAIN\nsasl.username=alice\nsasl.password=wrong":                                                                                               false,
 	} {
-		write(t, dir, "f", []byte("bootstrap.servers=127.0.0.1:23034\nsecurity.protocol=SASL_PLAINTEXT\n"+text))
+		clitest.Write(t, dir, "f", []byte("bootstrap.servers=127.0.0.1:23034\nsecurity.protocol=SASL_PLAINTEXT\n"+text))
 		if out, errs, code := h.run("topic list --config " + filepath.Join(dir, "f")); (code == 0) != well {
 			t.Errorf("%s\nexit %d: %s%s", text, code, out, errs)
 		}
@@ -200,7 +202,7 @@ func TestPropertiesOfAJavaClientLogIn(t *testing.T) {
 
 // TestPropertiesReachTheRequests looks at what a broker is asked.
 func TestPropertiesReachTheRequests(t *testing.T) {
-	c := fakeCluster(t, 23036, "requests", kfake.SeedTopics(1, "t"))
+	c := clitest.FakeCluster(t, 23036, "requests", kfake.SeedTopics(1, "t"))
 	seen := make(chan [2]int16, 100) // acks of produce, isolation of fetch
 	c.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -223,7 +225,7 @@ func TestPropertiesReachTheRequests(t *testing.T) {
 		{"consume t -e -X isolation.level=read_uncommitted -X auto.offset.reset=earliest", [2]int16{-9, 0}},
 	} {
 		var out, errs bytes.Buffer
-		code := run(context.Background(), terminal{in: strings.NewReader("x\n"), out: &out, err: &errs, getenv: home{}.get}, splitWords(one.line+at))
+		code := run(context.Background(), shell.Terminal{In: strings.NewReader("x\n"), Out: &out, Err: &errs, Getenv: home{}.get}, splitWords(one.line+at))
 		if got := <-seen; code != 0 || got != one.want {
 			t.Errorf("%s: exit %d, asked %v, want %v: %s", one.line, code, got, one.want, errs.String())
 		}
@@ -234,26 +236,3 @@ func TestPropertiesReachTheRequests(t *testing.T) {
 }
 
 func (h home) get(key string) string { return h[key] }
-
-func TestJaasConfigs(t *testing.T) {
-	for text, want := range map[string]string{
-		`a.b.PlainLoginModule required username="u" password="p";`:              "PlainLoginModule u p",
-		`a.ScramLoginModule required password=p username = "a b" ;`:             "ScramLoginModule a b p",
-		`PlainLoginModule required username="u" password="a\"b\\c;=d";`:         `PlainLoginModule u a"b\c;=d`,
-		`PlainLoginModule required username="u" password="p"`:                   "",
-		`PlainLoginModule required username="u`:                                 "",
-		`PlainLoginModule required password="p";`:                               "",
-		`PlainLoginModule required username;`:                                   "",
-		`ScramLoginModule required username="u" password="p" tokenauth="true";`: "",
-		`OAuthBearerLoginModule required;`:                                      "",
-		``:                                                                      "",
-	} {
-		got := ""
-		if who, err := parseJaas(text); err == nil {
-			got = strings.Join([]string{who.module, who.user, who.secret}, " ")
-		}
-		if got != want {
-			t.Errorf("%s: got %q, want %q", text, got, want)
-		}
-	}
-}

@@ -8,50 +8,53 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/internal/profile"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // warnOfSecrets says which of the secrets on the command line other users of the machine can read there, and how else to give them.
-func (a *app) warnOfSecrets(cmd *cobra.Command, args []string) {
+func warnOfSecrets(a *shell.App, cmd *cobra.Command, args []string) {
 	ofConnect := strings.HasPrefix(cmd.CommandPath(), "troupe connect")
 	if ofConnect {
-		a.warnOfConnectPairs(args)
+		warnOfConnectPairs(a, args)
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		values, several := f.Value.(pflag.SliceValue)
 		switch {
 		case f.Name == "password":
-			a.say("--password: other users of this machine can read it in the list of processes; --password-file FILE or $TROUPE_PASSWORD keeps it from them")
+			a.Say("--password: other users of this machine can read it in the list of processes; --password-file FILE or $TROUPE_PASSWORD keeps it from them")
 		case f.Name == "add-config": // it adds to --set
-			a.warnOfPairs(cmd, f.Name, f.Value.(kafkaList).of.GetSlice())
+			warnOfPairs(a, cmd, f.Name, f.Value.(shell.KafkaList).Of.GetSlice())
 		case !several:
 		case f.Name == "set" && ofConnect:
-			a.warnOfConnectPairs(values.GetSlice())
+			warnOfConnectPairs(a, values.GetSlice())
 		case f.Name == "set", f.Name == "property":
-			a.warnOfPairs(cmd, f.Name, values.GetSlice())
+			warnOfPairs(a, cmd, f.Name, values.GetSlice())
 		}
 	})
 }
 
 // warnOfConnectPairs looks through KEY=VALUE of a connector or a worker.
-func (a *app) warnOfConnectPairs(pairs []string) {
+func warnOfConnectPairs(a *shell.App, pairs []string) {
 	for _, pair := range pairs {
-		if name, value, _ := strings.Cut(pair, "="); rest.Shown(a.plugins(), name, value) != value {
-			a.say("%s: other users of this machine can read it in the list of processes; a file, or a reference such as ${env:NAME}, keeps it from them", name)
+		if name, value, _ := strings.Cut(pair, "="); rest.Shown(server.Plugins(a), name, value) != value {
+			a.Say("%s: other users of this machine can read it in the list of processes; a file, or a reference such as ${env:NAME}, keeps it from them", name)
 		}
 	}
 }
 
 // warnOfPairs looks through KEY=VALUE.
-func (a *app) warnOfPairs(cmd *cobra.Command, flag string, pairs []string) {
+func warnOfPairs(a *shell.App, cmd *cobra.Command, flag string, pairs []string) {
 	for _, pair := range pairs {
 		name, value, _ := strings.Cut(pair, "=")
 		k, ok := config.BrokerKey(name)
-		secret := ok && (k.Sensitive() || k.Shown(value) != value) || name == "sasl.password" || flag == "property" && isSecret(name)
+		secret := ok && (k.Sensitive() || k.Shown(value) != value) || name == "sasl.password" || flag == "property" && profile.IsSecret(name)
 		if strings.HasPrefix(name, config.WorkerPrefix) { // a broker shows none of them
 			secret = rest.Telling(name)
 		}
 		if secret {
-			a.say("--%s %s: other users of this machine can read it in the list of processes%s", flag, name, fileAdvice(cmd, flag))
+			a.Say("--%s %s: other users of this machine can read it in the list of processes%s", flag, name, fileAdvice(cmd, flag))
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestAFileIsAdvisedWhereItWouldBeRead(t *testing.T) {
@@ -43,7 +45,7 @@ func TestSecretsOnTheCommandLineAreSaid(t *testing.T) {
 		{"start --set num.partitions=many --set connect.sasl.password=geheim", "--set connect.sasl.password: other users"},
 	} {
 		var errs bytes.Buffer
-		run(context.Background(), terminal{in: strings.NewReader(""), out: io.Discard, err: &errs, getenv: func(string) string { return "" }}, splitWords(c.line))
+		run(context.Background(), shell.Terminal{In: strings.NewReader(""), Out: io.Discard, Err: &errs, Getenv: func(string) string { return "" }}, splitWords(c.line))
 		if said := strings.Contains(errs.String(), "list of processes"); said != (c.want != "") || !strings.Contains(errs.String(), c.want) || strings.Contains(errs.String(), "geheim") {
 			t.Errorf("%s: %q", c.line, errs.String())
 		}

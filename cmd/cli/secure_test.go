@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/transport/ssl"
-	"github.com/troupe-broker/troupe/transport/ssl/authority"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // TestSecureStart follows what --secure says to do, and does what it is there to prevent.
@@ -29,23 +28,23 @@ func TestSecureStart(t *testing.T) {
 	stop := start()
 	file := func(name string) string { return filepath.Join(data, "secure", name) }
 	billing := filepath.Join(t.TempDir(), "billing.pem")
-	admin := fmt.Sprintf(" -b %s --tls-ca %s --user admin --password-file %s", addr, file(authorityFile), file(adminSecretFile))
+	admin := fmt.Sprintf(" -b %s --tls-ca %s --user admin --password-file %s", addr, file(server.AuthorityFile), file(server.AdminSecretFile))
 	for _, c := range []struct {
 		line string
 		exit int
 		says string
 	}{
 		{"topic create orders" + admin, 0, "created"},
-		{"topic list -b " + addr, exitFailed, "hung up"},
-		{"topic list -b " + addr + " --tls-ca " + file(authorityFile), exitAuth, "it wants a login"},
-		{"topic list -b " + addr + " --tls --user admin --password-file " + file(adminSecretFile), exitFailed, "certificate"},
+		{"topic list -b " + addr, shell.ExitFailed, "hung up"},
+		{"topic list -b " + addr + " --tls-ca " + file(server.AuthorityFile), shell.ExitAuth, "it wants a login"},
+		{"topic list -b " + addr + " --tls --user admin --password-file " + file(server.AdminSecretFile), shell.ExitFailed, "certificate"},
 		{"acl list" + admin, 0, ""},
-		{"audit verify audit --node 7 -b " + addr + " --config " + file(adminFile), exitNotFound, "audit"},
+		{"audit verify audit --node 7 -b " + addr + " --config " + file(server.AdminFile), shell.ExitNotFound, "audit"},
 		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
 		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
-		{"cert issue ca --dir " + file("") + " --out " + file(authorityFile), exitUsage, "no earlier certificate of ca"},
+		{"cert issue ca --dir " + file("") + " --out " + file(server.AuthorityFile), shell.ExitUsage, "no earlier certificate of ca"},
 		{"acl allow CN=billing describe topic:orders" + admin, 0, ""},
-		{fmt.Sprintf("topic list -b %s --tls-ca %s --tls-cert %s --tls-key %[3]s", certified, file(authorityFile), billing), 0, "orders"},
+		{fmt.Sprintf("topic list -b %s --tls-ca %s --tls-cert %s --tls-key %[3]s", certified, file(server.AuthorityFile), billing), 0, "orders"},
 	} {
 		if out, said, code := within(t, 10*time.Second, "", c.line); code != c.exit || !strings.Contains(out+said, c.says) {
 			t.Errorf("%s: exit %d, %q, %q", c.line, code, out, said)
@@ -53,11 +52,11 @@ func TestSecureStart(t *testing.T) {
 	}
 	stop()
 	for _, line := range []string{"start --set http.listener= --set log.dirs=" + data + " --set listeners=PLAINTEXT://" + addr, "dev --port 20730 --set http.listener= --data " + data} {
-		if _, said, code := within(t, 10*time.Second, "", line); code != exitUsage || !strings.Contains(said, "with --secure before") {
+		if _, said, code := within(t, 10*time.Second, "", line); code != shell.ExitUsage || !strings.Contains(said, "with --secure before") {
 			t.Errorf("%s: exit %d, %q", line, code, said)
 		}
 	}
-	before, err := os.ReadFile(file(authorityFile))
+	before, err := os.ReadFile(file(server.AuthorityFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +65,7 @@ func TestSecureStart(t *testing.T) {
 		t.Errorf("after another start: exit %d, %q, %q", code, out, said)
 	}
 	stop()
-	if after, err := os.ReadFile(file(authorityFile)); err != nil || string(after) != string(before) {
+	if after, err := os.ReadFile(file(server.AuthorityFile)); err != nil || string(after) != string(before) {
 		t.Errorf("another authority: %v", err)
 	}
 	if out, said, code := within(t, 10*time.Second, "", "audit verify "+file("audit")); code != 0 {
@@ -87,40 +86,6 @@ func TestSecureRefusesOpenDoors(t *testing.T) {
 	}
 }
 
-// A certificate is made anew before it ends, and when the broker has another address.
-func TestCertificatesAreRenewed(t *testing.T) {
-	s := &secured{dir: t.TempDir(), hosts: []string{"localhost", "10.0.0.5"}}
-	if err := makeAuthority(s.dir); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.read(); err != nil {
-		t.Fatal(err)
-	}
-	now := time.Now()
-	serial := func(at time.Time) string {
-		if err := s.certify(at); err != nil {
-			t.Fatal(err)
-		}
-		text, _ := os.ReadFile(filepath.Join(s.dir, brokerFile))
-		c, err := authority.Read(text, text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return c.Leaf.SerialNumber.String()
-	}
-	first := serial(now)
-	if serial(now.Add(300*24*time.Hour)) != first {
-		t.Error("renewed too early")
-	}
-	second := serial(now.Add(370 * 24 * time.Hour))
-	if second == first {
-		t.Error("not renewed a month before its end")
-	}
-	if s.hosts = append(s.hosts, "kafka.example"); serial(now.Add(371*24*time.Hour)) == second {
-		t.Error("not for a new host")
-	}
-}
-
 // Kafka does not start on a directory that has one called secure in it.
 func TestASecureStartThatIsRefusedLeavesNothing(t *testing.T) {
 	data := t.TempDir()
@@ -133,7 +98,7 @@ func TestASecureStartThatIsRefusedLeavesNothing(t *testing.T) {
 	dir := filepath.Join(data, "secure")
 	for _, had := range []bool{false, true} {
 		if had {
-			if err := makeAuthority(dir); err != nil {
+			if err := server.MakeAuthority(dir); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -141,33 +106,5 @@ func TestASecureStartThatIsRefusedLeavesNothing(t *testing.T) {
 		if _, err := os.Stat(dir); code == 0 || !strings.Contains(said, "not troupe's") || (err == nil) != had {
 			t.Errorf("there was an authority: %v; there is one: %v; exit %d, %q", had, err == nil, code, said)
 		}
-	}
-}
-
-// A running broker refuses a certificate that lacks a name of the one before, and would show that until it ends.
-func TestARenewedCertificateIsTakenAfterAnAddressHasGone(t *testing.T) {
-	s := &secured{dir: t.TempDir(), hosts: []string{"10.0.0.5", "localhost"}}
-	if err := makeAuthority(s.dir); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(s.read(), s.certify(time.Now())); err != nil {
-		t.Fatal(err)
-	}
-	s.hosts = []string{"localhost"} // at the next start
-	if err := s.certify(time.Now()); err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(s.dir, brokerFile)
-	stores, err := ssl.Open(func(name string) (string, string) {
-		return name, map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": file}[name]
-	}, true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(os.Remove(file), s.certify(time.Now())); err != nil { // as before its end
-		t.Fatal(err)
-	}
-	if _, err := stores.Renew(true); err != nil {
-		t.Error(err)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestSecurityCheck(t *testing.T) {
@@ -23,27 +25,27 @@ func TestSecurityCheck(t *testing.T) {
 		says []string
 	}{
 		{"", 0, []string{"PLAINTEXT://:9092", "this machine anybody", "do everything"}},
-		{"--set protected.mode=false", exitUnhealthy, []string{"any machine", "open", "start with --secure"}},
+		{"--set protected.mode=false", shell.ExitUnhealthy, []string{"any machine", "open", "start with --secure"}},
 		{"--set protected.mode=false --set listeners=PLAINTEXT://127.0.0.1:9092", 0, []string{"this machine"}},
-		{"--set protected.mode=false --set http.listener=:9644 --set listeners=PLAINTEXT://127.0.0.1:9092", exitUnhealthy, []string{"http.listener :9644", "metrics"}},
-		{"--set http.listener=:9644 --set http.security.protocol=SSL --set ssl.client.auth=required", 0, []string{":9644 any machine " + certified + " see health and metrics"}},
+		{"--set protected.mode=false --set http.listener=:9644 --set listeners=PLAINTEXT://127.0.0.1:9092", shell.ExitUnhealthy, []string{"http.listener :9644", "metrics"}},
+		{"--set http.listener=:9644 --set http.security.protocol=SSL --set ssl.client.auth=required", 0, []string{":9644 any machine " + server.Certified + " see health and metrics"}},
 		{login, 0, []string{"users who log in by SCRAM-SHA-256, SCRAM-SHA-512", "readable", "give it TLS"}},
 		{login + " --set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer --set super.users=User:admin", 0, []string{"what ACLs allow; User:admin everything"}},
 		{strangers + "User:admin", 0, []string{"any machine anybody, as User:ANONYMOUS"}},
 		{strangers + "User:ANONYMOUS", 0, []string{"PLAINTEXT://:9092 this machine anybody"}},
-		{strangers + "User:ANONYMOUS --set protected.mode=false", exitUnhealthy, []string{"any machine anybody do what ACLs allow; User:ANONYMOUS everything open"}},
-		{"--set peer.listeners=10.0.0.5:9095", exitUnhealthy, []string{"be a node: everything", "set peer.secret"}},
+		{strangers + "User:ANONYMOUS --set protected.mode=false", shell.ExitUnhealthy, []string{"any machine anybody do what ACLs allow; User:ANONYMOUS everything open"}},
+		{"--set peer.listeners=10.0.0.5:9095", shell.ExitUnhealthy, []string{"be a node: everything", "set peer.secret"}},
 		{"--set peer.listeners=127.0.0.1:9095 --set peer.secret=a --set peer.client.secret=b", 0, []string{"applications that have the peer.client.secret, as User:applications"}},
 		{"--set peer.listeners=10.0.0.5:9095 --set peer.secret=changeit", 0, []string{"everything guessable", "peer.secret can be guessed", "give it TLS"}},
 		{"--set peer.listeners=10.0.0.5:9095 --set peer.secret=0123456789abcdef --set peer.client.secret=b", 0, []string{"be a node: everything readable", "peer.client.secret can be guessed"}},
-		{"--open", exitUnhealthy, []string{"any machine"}},
-		{"--config " + open, exitUnhealthy, []string{"any machine"}},
+		{"--open", shell.ExitUnhealthy, []string{"any machine"}},
+		{"--config " + open, shell.ExitUnhealthy, []string{"any machine"}},
 		{"--set connect.enable=true", 0, []string{"connect.listeners http://:8083 this machine anybody run connectors"}},
-		{"--set connect.enable=true --set connect.protected.mode=false", exitUnhealthy, []string{"connect.rest.basic.auth.file=FILE"}},
+		{"--set connect.enable=true --set connect.protected.mode=false", shell.ExitUnhealthy, []string{"connect.rest.basic.auth.file=FILE"}},
 		{"--secure --set connect.enable=true --set peer.listeners=10.0.0.5:9095 --set log.dirs=" + data, 0, []string{
 			"SASL_SSL://:9092 any machine users who log in", "who has the peer.secret be a node: everything ok", "https://:8083 any machine users in",
 		}},
-		{"--set listeners=NOWHERE://:1", exitUsage, []string{"NOWHERE"}},
+		{"--set listeners=NOWHERE://:1", shell.ExitUsage, []string{"NOWHERE"}},
 	} {
 		out, said, code := within(t, 5*time.Second, "", "security check "+c.set)
 		for _, want := range c.says {

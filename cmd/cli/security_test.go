@@ -10,15 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"software.sslmate.com/src/go-pkcs12"
 
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
 // A cluster that wants certificates is reached by flags, and by the properties of Java's clients and of librdkafka.
 func TestCertificatesOfAClient(t *testing.T) {
 	ca, foreign := ssltest.Authority(t, "ca"), ssltest.Authority(t, "foreign")
-	fakeCluster(t, 21020, "tls", kfake.SeedTopics(1, "here"), kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker").TLS()}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ssltest.Pool(ca)}))
-	fakeCluster(t, 21021, "elsewhere", kfake.SeedTopics(1, "here"), kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker", ssltest.For("elsewhere.example")).TLS()}}))
-	fakeCluster(t, 21022, "expired", kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker", ssltest.Expired).TLS()}}))
+	clitest.FakeCluster(t, 21020, "tls", kfake.SeedTopics(1, "here"), kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker").TLS()}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ssltest.Pool(ca)}))
+	clitest.FakeCluster(t, 21021, "elsewhere", kfake.SeedTopics(1, "here"), kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker", ssltest.For("elsewhere.example")).TLS()}}))
+	clitest.FakeCluster(t, 21022, "expired", kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker", ssltest.Expired).TLS()}}))
 	alice := ca.Sign(t, "alice")
 	encode := func(der []byte, err error) string {
 		t.Helper()
@@ -37,7 +38,7 @@ func TestCertificatesOfAClient(t *testing.T) {
 		"java, in text": "ssl.truststore.type=PEM\nssl.truststore.certificates=" + inLine(ca.Chain()) + "\nssl.keystore.type=PEM\nssl.keystore.certificate.chain=" + inLine(alice.Chain()) + "\nssl.keystore.key=" + inLine(alice.Private(t)) + "\n",
 		"librdkafka":    "ssl.ca.location=" + trust + "\nssl.certificate.location=" + ssltest.File(t, alice.Chain()) + "\nssl.key.location=" + ssltest.File(t, alice.Private(t)) + "\n",
 	} {
-		write(t, dir, "f", []byte("bootstrap.servers=127.0.0.1:21020\nsecurity.protocol=SSL\n"+text))
+		clitest.Write(t, dir, "f", []byte("bootstrap.servers=127.0.0.1:21020\nsecurity.protocol=SSL\n"+text))
 		t.Log(name)
 		h.reaches(t, "topic list --config "+filepath.Join(dir, "f"), "here")
 	}

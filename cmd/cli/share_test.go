@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // TestAQueueWithDeadLetters goes the way of docs/queues.md.
@@ -89,28 +89,10 @@ func TestAQueueKeepsWhatWasNotPrinted(t *testing.T) {
 	s.run("job\n", splitWords("produce t"))
 	reader, closed := io.Pipe()
 	reader.Close()
-	broken := terminal{in: strings.NewReader(""), out: closed, err: io.Discard, getenv: func(string) string { return "" }, clock: noon}
+	broken := shell.Terminal{In: strings.NewReader(""), Out: closed, Err: io.Discard, Getenv: func(string) string { return "" }, Clock: noon}
 	run(t.Context(), broken, splitWords("consume t --share g -n 1 -b "+addr))
 	if out, errs, _ := s.run("", splitWords("consume t --share g -n 1")); out != "job\n" {
 		t.Errorf("the next member is given %q; %s", out, errs)
-	}
-}
-
-func TestMembersSubscribeToWholeNames(t *testing.T) {
-	f := &consumeFlags{regex: true, share: "g", ack: "accept", protocol: protocolClassic}
-	shared, _ := f.shareOptions([]string{"jobs|tasks"})
-	f.group = "g"
-	grouped, _ := f.groupOptions([]string{"jobs|tasks"}, admin.OffsetRange{})
-	for _, opts := range [][]kgo.Opt{shared, grouped} {
-		c, err := kgo.NewClient(append(opts, kgo.SeedBrokers("127.0.0.1:1"))...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		topics := c.OptValue(kgo.ConsumeTopics).([]string)
-		c.Close()
-		if re := regexp.MustCompile(topics[0]); !re.MatchString("jobs") || re.MatchString("dlq.jobs") {
-			t.Errorf("a member subscribes to %s", re)
-		}
 	}
 }
 

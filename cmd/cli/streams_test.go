@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
@@ -80,14 +81,14 @@ func applicationInGo(t teller) {
 	t.says("streams list", 0, "\nshop ", "shop-eu classic Empty 0 1", "!billing")
 	t.comesToSay("streams topology shop", "read t", "(stores: n)", "write shop-n-repartition", "write totals", "!process")
 	t.says("streams topology shop -o table", 0, "1 shop-n-repartition n totals")
-	t.says("streams reset shop --yes", exitFailed, "is running", "!deleted")
+	t.says("streams reset shop --yes", shell.ExitFailed, "is running", "!deleted")
 	if err := running.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	t.says("streams reset shop --dry-run", 0, "shop t 0 3 0 would be moved", "shop-n-changelog would be deleted", "!shop-eu")
-	t.says("streams reset shop", exitUsage, "--yes")
-	t.says("streams reset shop --yes --keep shop-n-changelgo", exitNotFound, "no internal topic")
-	t.says("streams reset shop --yes -t nothing", exitNotFound)
+	t.says("streams reset shop", shell.ExitUsage, "--yes")
+	t.says("streams reset shop --yes --keep shop-n-changelgo", shell.ExitNotFound, "no internal topic")
+	t.says("streams reset shop --yes -t nothing", shell.ExitNotFound)
 	t.says("streams describe shop", 0, "shop-n-changelog 2", "shop-n-repartition 2", "t 0 3 3 0")
 	t.says("streams reset shop --yes --to 1 --keep shop-n-changelog", 0, "shop t 0 3 1", "shop-n-repartition deleted", "!changelog")
 	t.says("streams reset shop --yes -o json", 0, `"before": 1`, `"after": 0`, `"name": "shop-n-changelog"`)
@@ -137,7 +138,7 @@ func applicationOfAStreamsGroup(t teller) {
 		t.Errorf("the picture has %q: %v", picture.Texts, err)
 	}
 	describeAsJava(t, coordinator)
-	t.says("streams reset g --yes --force", exitFailed, "is running")
+	t.says("streams reset g --yes --force", shell.ExitFailed, "is running")
 	beat.MemberEpoch = -1
 	send()
 	t.says("streams reset g --yes", 0, "g t 0 - 0", "g g-people-changelog 1 - 0", "g-n-changelog deleted", "g-n-repartition deleted")
@@ -176,7 +177,7 @@ func applicationLeftBehind(t teller) {
 	}
 	t.comesToSay("streams list java", "java classic Stable 1 0")
 	cl.Close() // a static member does not leave
-	t.says("streams reset java --yes", exitFailed, "is running", "--force")
+	t.says("streams reset java --yes", shell.ExitFailed, "is running", "--force")
 	t.says("streams reset java --force --dry-run", 0, "would be moved")
 	t.says("streams list java", 0, "java classic Stable 1 0")
 	t.says("streams reset java --force --yes --to latest", 0, "java t 0 - 3")

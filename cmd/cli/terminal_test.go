@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestAnInterruptEndsAQuestion(t *testing.T) {
@@ -22,20 +24,20 @@ func TestAnInterruptEndsAQuestion(t *testing.T) {
 	} {
 		far, near := pipe(t, true)
 		ctx, interrupt := context.WithCancel(t.Context())
-		shell := terminal{in: far, inTTY: true, errTTY: true, out: io.Discard, getenv: home{}.get}
-		shell.err = writerFunc(func(said []byte) {
+		term := shell.Terminal{In: far, InTTY: true, ErrTTY: true, Out: io.Discard, Getenv: home{}.get}
+		term.Err = writerFunc(func(said []byte) {
 			if strings.Contains(string(said), c.asks) {
 				interrupt()
 			}
 		})
 		if c.asks == "" {
-			shell.in = readerFunc(func(b []byte) (int, error) { interrupt(); return far.Read(b) })
+			term.In = readerFunc(func(b []byte) (int, error) { interrupt(); return far.Read(b) })
 		}
 		done := make(chan int, 1)
-		go func() { done <- run(ctx, shell, splitWords(c.line)) }()
+		go func() { done <- run(ctx, term, splitWords(c.line)) }()
 		select {
 		case code := <-done:
-			if code != exitInterrupted {
+			if code != shell.ExitInterrupted {
 				t.Errorf("%s: exit %d", c.line, code)
 			}
 		case <-time.After(10 * time.Second):

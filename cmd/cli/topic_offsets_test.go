@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -32,7 +33,7 @@ func listsOffsets(t *testing.T, addr string) {
 			t.Errorf("%s: exit %d %s\n got %s\nwant %s", c.line, code, errs, strings.Join(got, ", "), c.want)
 		}
 	}
-	for line, exit := range map[string]int{"t --at soon": exitUsage, "nosuch": exitNotFound, "t -p 9": exitNotFound} {
+	for line, exit := range map[string]int{"t --at soon": shell.ExitUsage, "nosuch": shell.ExitNotFound, "t -p 9": shell.ExitNotFound} {
 		if out, errs, code := execute(t, addr, "topic offsets "+line); code != exit {
 			t.Errorf("%s: exit %d: %s%s", line, code, out, errs)
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -47,19 +48,19 @@ func trims(t *testing.T, addr string) {
 		unchanged bool
 	}{
 		{line: "--to 3 --dry-run", low: [2]int64{0, 0}, unchanged: true},
-		{line: "--to 3", low: [2]int64{0, 0}, code: exitUsage, says: "this would delete 6 offsets at the beginning of t:0,1", unchanged: true},
+		{line: "--to 3", low: [2]int64{0, 0}, code: shell.ExitUsage, says: "this would delete 6 offsets at the beginning of t:0,1", unchanged: true},
 		{line: "--to 3 -p 1 --yes", low: [2]int64{-1, 3}},
-		{line: "--to 99 --yes", low: [2]int64{0, 3}, code: exitFailed, says: "the log ends at 10, before 99", unchanged: true},
-		{line: "--to 1 --yes -p 7", low: [2]int64{-1, -1}, code: exitNotFound, says: "none of these partitions exists", unchanged: true},
-		{line: "--to 1 --yes -p 0,7", low: [2]int64{-1, -1}, code: exitNotFound, says: `topic "t" has no partition 7`, unchanged: true},
+		{line: "--to 99 --yes", low: [2]int64{0, 3}, code: shell.ExitFailed, says: "the log ends at 10, before 99", unchanged: true},
+		{line: "--to 1 --yes -p 7", low: [2]int64{-1, -1}, code: shell.ExitNotFound, says: "none of these partitions exists", unchanged: true},
+		{line: "--to 1 --yes -p 0,7", low: [2]int64{-1, -1}, code: shell.ExitNotFound, says: `topic "t" has no partition 7`, unchanged: true},
 		{line: "--to +1 --yes", low: [2]int64{1, 4}},
 		{line: "--to 2 --yes", low: [2]int64{2, 4}},
 		{line: "--to @1005000 --yes -p 0", low: [2]int64{10, -1}}, // Unix seconds: everything is older
 		{line: "--to -2 --yes -p 1", low: [2]int64{-1, 8}},
 		{line: "--to end --yes", low: [2]int64{10, 10}},
 		{line: "--to end --yes", low: [2]int64{10, 10}},
-		{line: "--to tomorrow", low: [2]int64{-1, -1}, code: exitUsage, says: "no place for a log to begin", unchanged: true},
-		{line: "", low: [2]int64{-1, -1}, code: exitUsage, says: "trim wants --to", unchanged: true},
+		{line: "--to tomorrow", low: [2]int64{-1, -1}, code: shell.ExitUsage, says: "no place for a log to begin", unchanged: true},
+		{line: "", low: [2]int64{-1, -1}, code: shell.ExitUsage, says: "trim wants --to", unchanged: true},
 	} {
 		var rows admin.Trims
 		errs, code := runJSON(t, addr, "topic trim t "+c.line, &rows)
@@ -76,7 +77,7 @@ func trims(t *testing.T, addr string) {
 		}
 		lowAre(t, addr, c.line, c.low)
 	}
-	if _, errs, code := execute(t, addr, "topic trim nosuch --to end --yes"); code != exitNotFound || !strings.Contains(errs, `no topic "nosuch"`) {
+	if _, errs, code := execute(t, addr, "topic trim nosuch --to end --yes"); code != shell.ExitNotFound || !strings.Contains(errs, `no topic "nosuch"`) {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }
@@ -102,7 +103,7 @@ func TestTrimOfACompactedTopicSaysWhy(t *testing.T) {
 		t.Fatal(errs)
 	}
 	_, errs, code := execute(t, addr, "topic trim t --to end --yes")
-	if code != exitFailed || !strings.Contains(errs, "the topic is compacted") {
+	if code != shell.ExitFailed || !strings.Contains(errs, "the topic is compacted") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }

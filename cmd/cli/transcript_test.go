@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // TestTranscripts runs every session in testdata/*.txt against a Kafka of its own. A session is a shell transcript:
@@ -98,13 +99,13 @@ func (s *session) run(stdin string, args []string) (stdout, stderr string, code 
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	code = run(ctx, terminal{in: strings.NewReader(stdin), out: &out, err: &errs, getenv: env, clock: noon}, args)
+	code = run(ctx, shell.Terminal{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: env, Clock: noon}, args)
 	return out.String(), errs.String(), code
 }
 
 // run executes one command line and returns its exit code.
-func run(ctx context.Context, t terminal, args []string) int {
-	return (&app{terminal: t}).runCommand(ctx, args)
+func run(ctx context.Context, t shell.Terminal, args []string) int {
+	return runCommand((&shell.App{Terminal: t}), ctx, args)
 }
 
 // noon is the time of every transcript.

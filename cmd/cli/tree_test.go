@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // silent are the commands that print no data of their own, with the reason.
@@ -30,13 +32,13 @@ func leaves(c *cobra.Command, visit func(*cobra.Command)) {
 // a broker.
 func TestEveryCommandHasOneOutputLanguage(t *testing.T) {
 	seen := 0
-	leaves((&app{}).command(), func(c *cobra.Command) {
+	leaves(rootCommand((&shell.App{})), func(c *cobra.Command) {
 		path := c.CommandPath()
 		if silent[path] != "" {
 			return
 		}
 		seen++
-		if c.Annotations[annotationShape] == "" || c.Flags().ShorthandLookup("o") == nil {
+		if c.Annotations[shell.AnnotationShape] == "" || c.Flags().ShorthandLookup("o") == nil {
 			t.Errorf("%s prints without -o", path)
 			return
 		}
@@ -47,7 +49,7 @@ func TestEveryCommandHasOneOutputLanguage(t *testing.T) {
 			wanted = append(wanted, "x")
 		}
 		args = append(args, wanted...)
-		code := run(t.Context(), terminal{in: strings.NewReader(""), out: &out, err: &errs, getenv: func(string) string { return "" }}, args)
+		code := run(t.Context(), shell.Terminal{In: strings.NewReader(""), Out: &out, Err: &errs, Getenv: func(string) string { return "" }}, args)
 		if code != 0 || !strings.ContainsAny(out.String(), "[{") {
 			t.Errorf("%v: exit %d, %q %q", args, code, out.String(), errs.String())
 		}
@@ -66,7 +68,7 @@ func TestLettersMeanOneThing(t *testing.T) {
 		"c": "config: a setting of a topic, or the file of settings of a broker",
 		"f": "format",
 	}
-	leaves((&app{}).command(), func(c *cobra.Command) {
+	leaves(rootCommand((&shell.App{})), func(c *cobra.Command) {
 		for _, letter := range "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" {
 			if f := c.Flags().ShorthandLookup(string(letter)); f != nil {
 				if meaning[string(letter)] == nil {
@@ -84,7 +86,7 @@ func TestLettersMeanOneThing(t *testing.T) {
 }
 
 func TestEveryCommandExplainsItself(t *testing.T) {
-	leaves((&app{}).command(), func(c *cobra.Command) {
+	leaves(rootCommand((&shell.App{})), func(c *cobra.Command) {
 		if len(c.Short) < 10 || strings.HasSuffix(c.Short, ".") {
 			t.Errorf("%s: short help %q", c.CommandPath(), c.Short)
 		}

@@ -6,26 +6,29 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // It is open when the partition is asked, and over when the coordinator is. A marker would hit the producer's next one.
 func TestATransactionThatHasJustEndedDoesNotHang(t *testing.T) {
 	const addr = "127.0.0.1:25614"
-	fakeCluster(t, 25614, "fake").ControlKey(int16(kmsg.DescribeProducers), func(req kmsg.Request) (kmsg.Response, error, bool) { // once
+	clitest.FakeCluster(t, 25614, "fake").ControlKey(int16(kmsg.DescribeProducers), func(req kmsg.Request) (kmsg.Response, error, bool) { // once
 		resp := req.ResponseKind().(*kmsg.DescribeProducersResponse)
 		resp.Topics = []kmsg.DescribeProducersResponseTopic{{Topic: "t", Partitions: []kmsg.DescribeProducersResponseTopicPartition{{
 			ActiveProducers: []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{{ProducerID: 7}},
 		}}}}
 		return resp, nil, true
 	})
-	if rows, errs, code := open(t, addr, "txn abort t:0 --dry-run"); code != exitNotFound {
+	if rows, errs, code := open(t, addr, "txn abort t:0 --dry-run"); code != shell.ExitNotFound {
 		t.Errorf("exit %d: %+v %s", code, rows, errs)
 	}
 }
 
 func TestATransactionDoesNotHangBecauseItsCoordinatorFails(t *testing.T) {
 	const addr = "127.0.0.1:25613"
-	cluster := fakeCluster(t, 25613, "fake")
+	cluster := clitest.FakeCluster(t, 25613, "fake")
 	openTransaction(t, addr)
 	cluster.ControlKey(int16(kmsg.DescribeTransactions), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
@@ -33,7 +36,7 @@ func TestATransactionDoesNotHangBecauseItsCoordinatorFails(t *testing.T) {
 		resp.TransactionStates = []kmsg.DescribeTransactionsResponseTransactionState{{TransactionalID: "x", ErrorCode: kerr.UnknownServerError.Code}}
 		return resp, nil, true
 	})
-	if rows, errs, code := open(t, addr, "txn abort t:0 --yes"); code != exitFailed || len(rows) != 0 || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
+	if rows, errs, code := open(t, addr, "txn abort t:0 --yes"); code != shell.ExitFailed || len(rows) != 0 || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
 		t.Errorf("exit %d: %+v %s", code, rows, errs)
 	}
 }

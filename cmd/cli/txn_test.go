@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -76,7 +78,7 @@ func leavesAlone(t *testing.T, addr string) {
 	if code != 0 || len(rows) != 1 || rows[0].ID != "x" || rows[0].State != admin.TransactionOpen || rows[0].Start != 0 {
 		t.Errorf("exit %d: %+v %s", code, rows, errs)
 	}
-	if _, errs, code := open(t, addr, "txn abort t:0 --yes"); code != exitFailed || !strings.Contains(errs, "does not hang") {
+	if _, errs, code := open(t, addr, "txn abort t:0 --yes"); code != shell.ExitFailed || !strings.Contains(errs, "does not hang") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 	if rows, errs, code := open(t, addr, "txn abort t:0 --yes --force"); code != 0 || len(rows) != 1 || rows[0].Done != "aborted" {
@@ -95,26 +97,26 @@ func markerIsWritten(t *testing.T, addr string) {
 
 func TestHangingTransactionIsFoundAndAborted(t *testing.T) {
 	const addr = "127.0.0.1:20171"
-	cluster := fakeCluster(t, 20171, "hanging")
+	cluster := clitest.FakeCluster(t, 20171, "hanging")
 	openTransaction(t, addr)
 	forget(cluster)
 	if rows, _, code := open(t, addr, "txn hanging"); code != 0 || len(rows) != 0 {
 		t.Errorf("called hanging before its producer is silent: exit %d %+v", code, rows)
 	}
 	rows, errs, code := open(t, addr, "txn hanging --older-than 0s -t t --broker 0")
-	if code != exitUnhealthy || len(rows) != 1 || rows[0].State != admin.TransactionHanging || rows[0].Partition != 0 || !strings.Contains(errs, "txn abort") {
+	if code != shell.ExitUnhealthy || len(rows) != 1 || rows[0].State != admin.TransactionHanging || rows[0].Partition != 0 || !strings.Contains(errs, "txn abort") {
 		t.Fatalf("exit %d: %+v %s", code, rows, errs)
 	}
 	if rows, _, _ := open(t, addr, "txn hanging --older-than 0s --broker 7"); len(rows) != 0 {
 		t.Errorf("%+v", rows)
 	}
-	if _, errs, code := open(t, addr, "txn abort t:0"); code != exitUsage || !strings.Contains(errs, "--yes") {
+	if _, errs, code := open(t, addr, "txn abort t:0"); code != shell.ExitUsage || !strings.Contains(errs, "--yes") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 	if rows, errs, code := open(t, addr, "txn abort t:0 --dry-run"); code != 0 || len(rows) != 1 || !rows[0].DryRun {
 		t.Errorf("exit %d: %+v %s", code, rows, errs)
 	}
-	if _, _, code := open(t, addr, "txn abort t:0 --start-offset 5 --yes"); code != exitNotFound {
+	if _, _, code := open(t, addr, "txn abort t:0 --start-offset 5 --yes"); code != shell.ExitNotFound {
 		t.Errorf("exit %d", code)
 	}
 	if rows, errs, code := open(t, addr, "txn abort t:0 --yes --start-offset 0"); code != 0 || len(rows) != 1 || rows[0].Done != "aborted" {

@@ -7,12 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-)
 
-// The version and commit of this program. cli.Main sets them before any command runs.
-var (
-	version = "0.0.0-dev"
-	commit  = "unknown"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // built is the version and the revision that Go knows of a build, or the ones given.
@@ -36,13 +32,13 @@ type versionInfo struct {
 	Arch    string `json:"arch"`
 }
 
-func (v versionInfo) table() [][]string {
+func (v versionInfo) Table() [][]string {
 	return [][]string{{"troupe " + v.Version + " (" + v.Commit + ") " + v.Go + " " + v.OS + "/" + v.Arch}}
 }
 
-func (a *app) version() *cobra.Command {
-	cmd := &cobra.Command{Use: "version", Short: "Print the version", Args: argCount(0, 0, "no arguments")}
-	return prints(a, cmd, func(context.Context, []string) (versionInfo, error) {
-		return versionInfo{version, commit, runtime.Version(), runtime.GOOS, runtime.GOARCH}, nil
+func versionCommand(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{Use: "version", Short: "Print the version", Args: shell.ArgCount(0, 0, "no arguments")}
+	return shell.Prints(a, cmd, func(context.Context, []string) (versionInfo, error) {
+		return versionInfo{shell.Version, shell.Commit, runtime.Version(), runtime.GOOS, runtime.GOARCH}, nil
 	})
 }

@@ -11,37 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
-
-func TestWhatTerminalsObeyIsShownAndNotDone(t *testing.T) {
-	for _, c := range []struct{ text, want string }{
-		{"orders", "orders"}, {"Bestellungen für 日本 😀", "Bestellungen für 日本 😀"}, {`a\b`, `a\b`}, {"", ""},
-		{"evil\x1b]0;PWNED\x07", `evil\x1b]0;PWNED\a`}, {"a\r\nb\tc", `a\r\nb\tc`}, {"a\u009b2J", `a\u009b2J`}, {"a\u202eb", `a\u202eb`}, {"a\xffb", `a\xffb`}, {"\x00\x7f", `\x00\x7f`},
-	} {
-		if got := display.Visible(c.text); got != c.want {
-			t.Errorf("%q: %q", c.text, got)
-		}
-		var b bytes.Buffer
-		if err := writeTable(&b, textTable{{"NAME", "NEXT"}, {c.text, "x"}}); err != nil || !strings.Contains(b.String(), c.want) || strings.Count(b.String(), "\n") != 2 {
-			t.Errorf("%q in a table: %q, %v", c.text, b.String(), err)
-		}
-		raw, err := display.JSON(c.text)
-		var back string
-		if err != nil || json.Unmarshal(raw, &back) != nil || back != strings.ToValidUTF8(c.text, "\ufffd") || display.Visible(string(raw)) != string(raw) {
-			t.Errorf("%q in JSON: %q, %q, %v", c.text, raw, back, err)
-		}
-	}
-}
-
-type textTable [][]string
-
-func (t textTable) table() [][]string { return t }
 
 // A stranger may name a group, a member or a topic: on no command's output does the name do anything, and JSON has it exactly.
 func TestNamesOfOthersDoNothingToATerminal(t *testing.T) {
 	const evil = "evil\x1b]0;PWNED\x07\n\u009b2Jowned  Stable"
-	c := fakeCluster(t, 20193, "named")
+	c := clitest.FakeCluster(t, 20193, "named")
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...))
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +36,7 @@ func TestNamesOfOthersDoNothingToATerminal(t *testing.T) {
 		{"topic", "describe", evil}, {"group", "delete", evil}, {"group", "seek", evil, "--to", "start"},
 	} {
 		var out, errs bytes.Buffer
-		run(ctx, terminal{in: strings.NewReader(""), out: &out, err: &errs, getenv: func(string) string { return "" }}, append(args, "-b", c.ListenAddrs()[0]))
+		run(ctx, shell.Terminal{In: strings.NewReader(""), Out: &out, Err: &errs, Getenv: func(string) string { return "" }}, append(args, "-b", c.ListenAddrs()[0]))
 		if all := out.String() + errs.String(); strings.ContainsAny(all, "\x1b\x07\u009b") || !strings.Contains(all, "evil") {
 			t.Errorf("%q: %q", args, all)
 		}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // TestWhyAConnectorIsAsItIs goes through what a worker may say of connector a, a sink, with no broker there.
@@ -55,7 +57,7 @@ func TestWhyKeepsThePasswordForTheBrokers(t *testing.T) {
 		w.WriteHeader(http.StatusUnauthorized)
 	}))
 	defer s.Close()
-	if _, said, code := command(t, "", "why a -b 127.0.0.1:1 --user alice --password sesame --worker "+s.URL); code != exitAuth || !strings.Contains(said, "NAME:PASSWORD@") {
+	if _, said, code := command(t, "", "why a -b 127.0.0.1:1 --user alice --password sesame --worker "+s.URL); code != shell.ExitAuth || !strings.Contains(said, "NAME:PASSWORD@") {
 		t.Errorf("exit %d: %s", code, said)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 )
 
@@ -33,7 +34,7 @@ func TestWhyAsksTheCluster(t *testing.T) {
 	if out, _, _ := command(t, "", "why g -o json --look 1ms -b "+addr); !strings.Contains(out, "nothing is wrong") {
 		t.Errorf("one member joined, and that is all: %s", out)
 	}
-	if _, errs, code := execute(t, addr, "why txx"); code != exitNotFound || !strings.Contains(errs, `did you mean "tx"`) {
+	if _, errs, code := execute(t, addr, "why txx"); code != shell.ExitNotFound || !strings.Contains(errs, `did you mean "tx"`) {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 	if err := producer.EndTransaction(t.Context(), kgo.TryAbort); err != nil {

@@ -6,13 +6,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
 // placeTopic has a cluster tell of nodes at these addresses, and of topic t with these partitions.
 func placeTopic(c *kfake.Cluster, nodes []string, parts ...kmsg.MetadataResponseTopicPartition) {
 	c.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		told := metadataOf(req, nodes...)
+		told := clitest.MetadataOf(req, nodes...)
 		told.Topics = []kmsg.MetadataResponseTopic{{Topic: kmsg.StringPtr("t"), Partitions: parts}}
 		return told, nil, true
 	})
@@ -20,7 +22,7 @@ func placeTopic(c *kfake.Cluster, nodes []string, parts ...kmsg.MetadataResponse
 
 func TestWhyDoesNotCountOnAReplicaThatIsBeingAdded(t *testing.T) {
 	const addr = "127.0.0.1:23152"
-	c := fakeCluster(t, 23152, "wall")
+	c := clitest.FakeCluster(t, 23152, "wall")
 	if _, errs, code := execute(t, addr, "topic alter t --set min.insync.replicas=2"); code != 0 {
 		t.Fatal(errs)
 	}
@@ -42,7 +44,7 @@ func TestWhyDoesNotCountOnAReplicaThatIsBeingAdded(t *testing.T) {
 func TestWhyTellsOfNodesThatDoNotAnswer(t *testing.T) {
 	const addr = "127.0.0.1:23150"
 	both := []int32{0, 1}
-	placeTopic(fakeCluster(t, 23150, "wall"), []string{addr, "127.0.0.1:23151"},
+	placeTopic(clitest.FakeCluster(t, 23150, "wall"), []string{addr, "127.0.0.1:23151"},
 		kmsg.MetadataResponseTopicPartition{Partition: 0, Leader: 0, Replicas: both, ISR: both}, kmsg.MetadataResponseTopicPartition{Partition: 1, Leader: 1, Replicas: both, ISR: both})
 	out, errs, _ := execute(t, addr, "why t")
 	for _, want := range []string{"the leader does not answer in 1 partition: t:1", "acks=all waits for does not answer in 1 partition: t:0", "no answer from node 1"} {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // find is the command of a path as "troupe topic list"; nil if there is none.
@@ -31,19 +33,19 @@ func find(root *cobra.Command, path string) *cobra.Command {
 
 // TestOtherToolsWordsNameCommandsThatExist also guards that no word of the table hides a command.
 func TestOtherToolsWordsNameCommandsThatExist(t *testing.T) {
-	root := (&app{}).command()
-	for _, w := range otherCommands {
-		under := find(root, w.under)
-		if under == nil || find(root, w.here) == nil {
+	root := rootCommand((&shell.App{}))
+	for _, w := range shell.OtherCommands {
+		under := find(root, w.Under)
+		if under == nil || find(root, w.Here) == nil {
 			t.Errorf("%+v: no such command", w)
 			continue
 		}
-		for _, word := range strings.Fields(w.words) {
-			if find(root, w.under+" "+word) != nil {
+		for _, word := range strings.Fields(w.Words) {
+			if find(root, w.Under+" "+word) != nil {
 				continue // it has become a command here too
 			}
-			if _, stderr, code := command(t, "", strings.TrimPrefix(w.under+" "+word+" x", "troupe ")); code != exitUsage && code != 0 || code != 0 && !strings.Contains(stderr, "try: "+w.here) {
-				t.Errorf("%s %s: exit %d, %q", w.under, word, code, stderr)
+			if _, stderr, code := command(t, "", strings.TrimPrefix(w.Under+" "+word+" x", "troupe ")); code != shell.ExitUsage && code != 0 || code != 0 && !strings.Contains(stderr, "try: "+w.Here) {
+				t.Errorf("%s %s: exit %d, %q", w.Under, word, code, stderr)
 			}
 		}
 	}
@@ -68,7 +70,7 @@ func TestWordsThatAFlagDoesNotTakeAreRefused(t *testing.T) {
 		"topic list --sasl-mechanism foo --user me --password x": "PLAIN|SCRAM-SHA-256|SCRAM-SHA-512",
 		"topic list -o foo":                                      "table|json|jsonl|yaml|help",
 	} {
-		if _, stderr, code := command(t, "", line+" -b 127.0.0.1:1"); code != exitUsage || !strings.Contains(stderr, want) {
+		if _, stderr, code := command(t, "", line+" -b 127.0.0.1:1"); code != shell.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %q", line, code, stderr)
 		}
 	}
@@ -87,7 +89,7 @@ func TestFlagsOfOtherToolsAreTranslated(t *testing.T) {
 		"config set topic/t a=b":                "troupe config alter",
 		"config show topic/t":                   "troupe config describe",
 	} {
-		if _, stderr, code := command(t, "", line); code != exitUsage || !strings.Contains(stderr, "try: "+want) && !strings.Contains(stderr, want) {
+		if _, stderr, code := command(t, "", line); code != shell.ExitUsage || !strings.Contains(stderr, "try: "+want) && !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %q, want %q", line, code, stderr, want)
 		}
 	}

@@ -40,11 +40,19 @@ var processWideExceptions = map[string]string{
 	"simulations/wire: os.Unsetenv":              "it removes its own variable in a process that it started",
 }
 
+// ownsProcess reports whether a package runs only under cli.Main, which takes over the process.
+func ownsProcess(pkg string) bool { return pkg == "cmd/cli" || within(pkg, "cmd/internal") }
+
 func TestLibrariesDoNotChangeTheirProcess(t *testing.T) {
 	tr, used := load(t), map[string]bool{}
 	for _, f := range tr.files {
-		if f.test || f.file.Name.Name == "main" {
+		if f.test || f.file.Name.Name == "main" || ownsProcess(f.pkg) {
 			continue
+		}
+		for imp, pos := range f.imports() {
+			if rel, ok := ours(imp); ok && ownsProcess(rel) {
+				t.Errorf("%s: a library must not import %s, which changes the process", tr.at(pos), rel)
+			}
 		}
 		for _, b := range processChanges(f) {
 			key := f.pkg + ": " + b.what

@@ -84,3 +84,21 @@ func functionName(fn *ast.FuncDecl) string {
 	}
 	return fn.Name.Name
 }
+
+func TestCommandPackagesStaySmall(t *testing.T) {
+	sources, mainLines := map[string]int{}, 0
+	for _, f := range load(t).files {
+		if f.test || !within(f.pkg, "cmd") {
+			continue
+		}
+		if sources[f.pkg]++; sources[f.pkg] == 31 {
+			t.Errorf("%s has more than 30 source files: split it", f.pkg)
+		}
+		if f.pkg == "cmd/troupe" {
+			mainLines += lines(f.bytes)
+		}
+	}
+	if mainLines >= 50 {
+		t.Errorf("cmd/troupe has %d lines: nothing can import package main, so move the code to cmd/cli", mainLines)
+	}
+}

@@ -1,9 +1,0 @@
-package cli
-
-import "github.com/troupe-broker/troupe/transport/admin/problem"
-
-// connectMissing is the error of a binary without Connect for a command or setting that needs it.
-func connectMissing(what string) error {
-	return problem.Usage("use the default binary, or build one without the tag: make build",
-		"%s needs Connect, but this binary was built with the tag noconnect", what)
-}

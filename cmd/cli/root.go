@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/troupe-broker/troupe/cmd/internal/bench"
+	"github.com/troupe-broker/troupe/cmd/internal/cluster"
+	configcmd "github.com/troupe-broker/troupe/cmd/internal/config"
+	"github.com/troupe-broker/troupe/cmd/internal/debug"
+	"github.com/troupe-broker/troupe/cmd/internal/group"
+	mirrorcmd "github.com/troupe-broker/troupe/cmd/internal/mirror"
+	"github.com/troupe-broker/troupe/cmd/internal/profile"
+	"github.com/troupe-broker/troupe/cmd/internal/records"
+	"github.com/troupe-broker/troupe/cmd/internal/security"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/topic"
+)
+
+// rootCommand builds the tree. It does no IO.
+func rootCommand(a *shell.App) *cobra.Command {
+	root := &cobra.Command{
+		Use:           "troupe",
+		Short:         "A Kafka-compatible broker, its command line and its tools",
+		Long:          "troupe is a Kafka-compatible broker in one binary, together with a command line that works against any Kafka.\n\nStart with:  troupe dev",
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		Args:          cobra.ArbitraryArgs,
+		RunE:          shell.OnlySubcommands,
+
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
+			warnOfSecrets(a, cmd, args)
+			return a.SettleFor(cmd)
+		},
+	}
+	root.SetIn(a.In)
+	root.SetOut(a.Out)
+	root.SetErr(a.Err)
+	root.SetFlagErrorFunc(shell.FlagProblem)
+	f := root.PersistentFlags()
+	f.StringSliceVarP(&a.Brokers, "brokers", "b", nil, "bootstrap `HOST:PORT,...` (default $TROUPE_BROKERS, or 127.0.0.1:9092)")
+	f.DurationVar(&a.Timeout, "timeout", 10*time.Second, "give up on a request after this long")
+	f.BoolVarP(&a.Verbose, "verbose", "v", false, "say what the client does, on standard error")
+	f.BoolVarP(&a.Quiet, "quiet", "q", false, "no progress and no summaries on standard error")
+	a.TLS.Register(f)
+	a.SASL.Register(f)
+	a.Connection.Register(f)
+	shell.CompleteWords(root, "sasl-mechanism", "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN")
+	_ = root.RegisterFlagCompletionFunc("profile", a.CompleteProfiles)
+	_ = root.RegisterFlagCompletionFunc("property", shell.CompleteProperties)
+	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = strings.Contains(secureFlags, "--"+flag.Name+" ") })
+	root.AddGroup(&cobra.Group{ID: "server", Title: "Server:"}, &cobra.Group{ID: "data", Title: "Data and topics (any Kafka):"}, &cobra.Group{ID: "tools", Title: "Tools:"})
+	root.SetHelpCommandGroupID("tools")
+	root.SetCompletionCommandGroupID("tools")
+	add := func(id string, cmds ...*cobra.Command) {
+		for _, c := range cmds {
+			c.GroupID = id
+			root.AddCommand(c)
+		}
+	}
+	add("data", topic.Command(a), records.Produce(a), records.Consume(a), records.Peek(a), group.Command(a), group.Share(a), group.Streams(a), group.Txn(a), connectCommand(a), mirrorcmd.Command(a), configcmd.Command(a), cluster.Command(a), security.User(a), security.ACL(a), security.Quota(a), security.Audit(a), security.Cert(a))
+	add("server", server.Dev(a), server.Start(a), server.Adopt(a))
+	add("tools", debug.Why(a), bench.Command(a), profile.Command(a), debug.Doctor(a), debug.Command(a), versionCommand(a))
+	secure := &cobra.Command{Use: "security", Short: "How to reach a Kafka that wants TLS or a password, and who could reach a broker", Long: secureHelp, GroupID: "tools"}
+	secure.AddCommand(server.SecurityCheck(a))
+	root.AddCommand(secure)
+	return root
+}
+
+// secureFlags work on every command and are shown by `troupe help security` alone.
+const secureFlags = "--tls --tls-ca --tls-cert --tls-key --tls-skip-verify --user --password --password-file --sasl-mechanism "
+
+const secureHelp = `Flags of every command that talks to a broker, or to a worker of Connect:
+
+  --tls                  speak TLS; the following imply it:
+  --tls-ca FILE          trust the authorities in this file, PEM or PKCS12
+  --tls-cert FILE        show the client certificate in this file, which has its key too, or --tls-key FILE does
+  --tls-skip-verify      believe any certificate
+  --user NAME            authenticate; the password is --password, else the first line of --password-file FILE, else $TROUPE_PASSWORD,
+                         else asked for on a terminal
+  --sasl-mechanism M     SCRAM-SHA-256 (default), SCRAM-SHA-512 or PLAIN
+
+The same from elsewhere: -X KEY=VALUE and --config FILE take the properties of Kafka's own clients ('troupe profile properties' lists them),
+and 'troupe profile create NAME' saves a connection. 'troupe profile --help' says which of them wins.`

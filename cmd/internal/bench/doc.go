@@ -1,0 +1,2 @@
+// Package bench has troupe bench, which measures throughput and latency of any Kafka.
+package bench

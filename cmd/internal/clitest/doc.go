@@ -1,0 +1,2 @@
+// Package clitest has the test helpers that several command packages use.
+package clitest

@@ -1,0 +1,48 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+const healthLook = time.Second
+
+func clusterHealth(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "health", Short: "Say whether every node, partition and replica is well", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "Look at the cluster as a whole: nodes, who agrees on the metadata, leaders, replicas in sync, what moves, room on the disks. The exit code is 4 unless all\n" +
+			"is well. With --wait it waits for that: before the next node is restarted, for one. " +
+			"'troupe doctor' shows the way of a client to each node." +
+			"\n\nWarnings about redundancy (replication factor 1, a single voter) do not change the exit code.",
+		Example: "  troupe cluster health\n  troupe cluster health --wait 5m && ssh b systemctl restart troupe",
+	}
+	wait := cmd.Flags().Duration("wait", 0, "wait so long for all to be well")
+	return shell.PrintsTable(a, cmd, shell.FindingsTable, func(ctx context.Context, _ []string) (diagnose.Findings, error) {
+		for began := time.Now(); ; {
+			h, err := shell.WithClient(a, ctx, diagnose.Health)
+			found, ill := slices.Concat(h.Findings, h.Advice), h.Faults()
+			if err == nil && ill == 0 {
+				return found, nil
+			}
+			if code := shell.ExitCode(ctx, err); time.Since(began) >= *wait || code == shell.ExitUsage || code == shell.ExitAuth {
+				if err != nil {
+					return found, err
+				}
+				return found, &problem.Error{What: "the cluster is not well: " + display.Count(ill, "finding"), Kind: problem.Unhealthy}
+			}
+			select {
+			case <-ctx.Done():
+				return found, ctx.Err()
+			case <-time.After(min(healthLook, *wait)):
+			}
+		}
+	})
+}

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+)
+
+func clusterInfoTable(i admin.ClusterInfo) [][]string {
+	return [][]string{
+		{"CLUSTER", "CONTROLLER", "NODES", "FENCED", "TOPICS", "PARTITIONS", "LEADERLESS", "UNDER-REPLICATED"},
+		{i.ClusterID, display.Decimal(i.Controller), display.Decimal(i.Nodes), display.Decimal(i.Fenced), display.Decimal(i.Topics), display.Decimal(i.Partitions), display.Decimal(i.Leaderless), display.Decimal(i.Behind)},
+	}
+}
+
+func clusterNodesTable(nodes admin.Nodes) [][]string {
+	out := [][]string{{"ID", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", ""}}
+	for _, n := range nodes {
+		var notes []string
+		for _, one := range []struct {
+			is   bool
+			text string
+		}{{n.Controller, "controller"}, {n.Cordoned, "cordoned"}, {n.Joining, "gets its share of the replicas"}} {
+			if one.is {
+				notes = append(notes, one.text)
+			}
+		}
+		out = append(out, []string{display.Decimal(n.ID), n.Address, display.OrDash(n.Rack), n.State, display.Decimal(n.Leads), display.Decimal(n.Replicas), strings.Join(notes, ", ")})
+	}
+	return out
+}
+
+func clusterInfo(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{Use: "info", Short: "Show who leads the cluster and how much there is in it", Args: shell.ArgCount(0, 0, "no arguments")}
+	return shell.PrintsTable(a, cmd, clusterInfoTable, func(ctx context.Context, _ []string) (admin.ClusterInfo, error) {
+		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.ClusterInfo, error) {
+			s, err := c.DescribeCluster(ctx)
+			return s.Info, err
+		})
+	})
+}
+
+func clusterNodes(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "nodes", Aliases: []string{"brokers"}, Short: "List the nodes, also those that are not there", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "List the nodes of the cluster. A fenced one is registered, and the controller does not hear of it: it is down, cut off, or just starting.\n" +
+			"'troupe cluster remove-node' forgets one that does not come back. Apache Kafka lists fenced brokers since version 4.0.",
+	}
+	return shell.PrintsTable(a, cmd, clusterNodesTable, func(ctx context.Context, _ []string) (admin.Nodes, error) {
+		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Nodes, error) {
+			return c.ListNodes(ctx)
+		})
+	})
+}

@@ -1,0 +1,2 @@
+// Package config has the troupe config commands.
+package config

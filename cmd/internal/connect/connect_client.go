@@ -1,0 +1,253 @@
+package connect
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+// WorkerClient asks a worker of Kafka Connect, ours or another, by its REST interface.
+type WorkerClient struct {
+	App *shell.App
+	URL string // as the user gave it, or its default
+	// BesideBrokers: the flags of TLS are given for brokers, so that they do not say what a worker speaks.
+	BesideBrokers bool
+}
+
+// ToWorker gives a command the flag that says which worker it is about.
+func ToWorker(a *shell.App, cmd *cobra.Command) *WorkerClient {
+	w := &WorkerClient{App: a}
+	cmd.Flags().StringVar(&w.URL, "worker", "", "REST interface of a worker, `HOST:PORT` or a URL (default $TROUPE_CONNECT, or "+server.DefaultWorker+")")
+	return w
+}
+
+func (w *WorkerClient) base() string {
+	base := cmp.Or(w.URL, w.App.Getenv("TROUPE_CONNECT"), server.DefaultWorker)
+	switch {
+	case strings.Contains(base, "://"):
+	case w.App.TLS.Wanted() && !w.BesideBrokers:
+		base = "https://" + base
+	default:
+		base = "http://" + base
+	}
+	return strings.TrimSuffix(base, "/")
+}
+
+// Ask sends a request whose body is sent as JSON, unless it is nil, and takes its answer into got, unless that is nil. Parts of the path are escaped.
+func (w *WorkerClient) Ask(ctx context.Context, method string, path []string, query string, sent, got any) error {
+	if err := w.App.AskPassword(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.App.Timeout)
+	defer cancel()
+	response, err := w.send(ctx, method, path, query, sent)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	answer, err := io.ReadAll(io.LimitReader(response.Body, server.WorkerAnswerMax))
+	switch {
+	case err != nil:
+		return w.unreachable(err)
+	case response.StatusCode >= http.StatusBadRequest:
+		return w.refusal(response.StatusCode, answer)
+	case got == nil:
+		return nil
+	case Unmarshal(answer, got) != nil:
+		return w.noWorker()
+	}
+	return nil
+}
+
+// send returns the response to a request, whatever its status.
+func (w *WorkerClient) send(
+	ctx context.Context, method string, path []string, query string, sent any,
+) (*http.Response, error) {
+	at := w.base()
+	for _, part := range path {
+		at += "/" + url.PathEscape(part)
+	}
+	var body io.Reader
+	if sent != nil {
+		text, err := json.Marshal(sent)
+		if err != nil {
+			return nil, err
+		}
+		body = bytes.NewReader(text)
+	}
+	request, err := http.NewRequestWithContext(ctx, method, at+query, body)
+	if err != nil {
+		return nil, problem.Usage("--worker HOST:PORT", "bad address of a worker: %s", problem.Innermost(err))
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if err := w.logIn(request); err != nil {
+		return nil, err
+	}
+	client := http.DefaultClient
+	if request.URL.Scheme == "https" {
+		secure, err := w.App.TLS.Config()
+		if err != nil {
+			return nil, err
+		}
+		client = &http.Client{Transport: &http.Transport{TLSClientConfig: secure(), DisableKeepAlives: true}}
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return nil, w.unreachable(err)
+	}
+	return response, nil
+}
+
+// logIn says who asks, unless the address does.
+func (w *WorkerClient) logIn(request *http.Request) error {
+	if w.App.SASL.User == "" {
+		return nil
+	}
+	password, err := w.App.SASL.Secret(w.App.Getenv)
+	request.SetBasicAuth(w.App.SASL.User, password)
+	return err
+}
+
+// Named reports whether somebody has said where a worker is.
+func (w *WorkerClient) Named() bool { return w.URL+w.App.Getenv("TROUPE_CONNECT") != "" }
+
+// shown is the address for people.
+func (w *WorkerClient) shown() string { return secret.Masked(w.base()) }
+
+// Unmarshal leaves numbers as they are written, so that none loses digits.
+func Unmarshal(text []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	return decoder.Decode(into)
+}
+
+// unreachable says why there was no answer.
+func (w *WorkerClient) unreachable(err error) error {
+	at := w.shown()
+	switch {
+	case errors.Is(err, context.Canceled):
+		return err
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return &problem.Error{What: "cannot reach a worker at " + at, Why: "connection refused", Next: "is one running? start one with: troupe connect; or name it with --worker HOST:PORT", Cause: err}
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return &problem.Error{What: at + " shows a certificate nobody here vouches for", Next: "give its authority with --tls-ca FILE", Cause: err}
+	case strings.Contains(err.Error(), "remote error: tls"):
+		return &problem.Error{What: at + " turns this client away", Why: problem.Innermost(err), Next: "show it a certificate whose authority it trusts: --tls-cert FILE", Cause: err}
+	case problem.IsTimeout(err):
+		return &problem.Error{What: "no answer from " + at, Why: "it takes longer than --timeout " + w.App.Timeout.String(), Next: "a longer --timeout", Kind: problem.Timeout, Cause: err}
+	case strings.Contains(err.Error(), "malformed HTTP"), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		return w.noWorker()
+	}
+	return &problem.Error{What: "cannot reach a worker at " + at, Why: problem.Innermost(err), Next: "--worker HOST:PORT, or a URL with https://", Cause: err}
+}
+
+func (w *WorkerClient) noWorker() error {
+	return &problem.Error{What: "no worker of Kafka Connect at " + w.shown(), Why: "something else answers", Next: "--worker HOST:PORT with the port of its REST interface, usually 8083"}
+}
+
+// refusal is why a worker did not do something.
+func (w *WorkerClient) refusal(status int, answer []byte) error {
+	if status == http.StatusUnauthorized { // Kafka Connect says so without JSON
+		return &problem.Error{What: "the worker at " + w.shown() + " wants a user and a password that it knows", Kind: problem.Auth,
+			Next: "--user NAME with --password-file FILE or $TROUPE_PASSWORD; or both in $TROUPE_CONNECT, https://NAME:PASSWORD@HOST:PORT"}
+	}
+	var e rest.Error
+	if json.Unmarshal(answer, &e) != nil || e.Message == "" {
+		return w.noWorker()
+	}
+	p := &problem.Error{What: e.Message}
+	switch status {
+	case http.StatusNotFound:
+		p.Kind, p.Next = problem.NotFound, "troupe connect list"
+	case http.StatusBadRequest:
+		p.Kind = problem.Invalid
+	case http.StatusForbidden:
+		p.Kind = problem.Auth
+	case http.StatusConflict:
+		p.Next = "try again in a moment if workers have just come or gone"
+	}
+	return p
+}
+
+// Connector is what ask does about a connector, or a part of it.
+func (w *WorkerClient) Connector(ctx context.Context, method, name string, part string, sent, got any) error {
+	path := []string{"connectors", name}
+	part, query, asks := strings.Cut(part, "?")
+	if part != "" {
+		path = append(path, strings.Split(part, "/")...)
+	}
+	if asks {
+		query = "?" + query
+	}
+	return w.Ask(ctx, method, path, query, sent, got)
+}
+
+// each does something with every connector that is named, and tells of all that failed.
+func each[T any](names []string, do func(name string) (T, error)) (out []T, err error) {
+	for _, name := range names {
+		one, failed := do(name)
+		if err = errors.Join(err, failed); failed == nil {
+			out = append(out, one)
+		}
+	}
+	return out, err
+}
+
+// completeConnectors completes names of connectors; silently nothing if no worker answers in time.
+func (w *WorkerClient) completeConnectors(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return w.complete(cmd, "connectors", func(list []byte) (names []string, err error) { return names, json.Unmarshal(list, &names) })
+}
+
+// completePlugins completes classes of connectors in the same way.
+func (w *WorkerClient) completePlugins(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return w.complete(cmd, "connector-plugins", func(list []byte) (names []string, err error) {
+		var plugins []rest.Plugin
+		err = json.Unmarshal(list, &plugins)
+		for _, p := range plugins {
+			names = append(names, server.LastPart(p.Class))
+		}
+		return names, err
+	})
+}
+
+func (w *WorkerClient) complete(cmd *cobra.Command, path string, names func([]byte) ([]string, error)) ([]string, cobra.ShellCompDirective) {
+	ctx := cmd.Context()
+	if ctx == nil {
+		ctx = context.Background()
+	}
+	w.App.Timeout, w.App.Completing = shell.CompletionBudget, true
+	var list json.RawMessage
+	if err := w.Ask(ctx, http.MethodGet, []string{path}, "", nil, &list); err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	words, _ := names(list)
+	return words, cobra.ShellCompDirectiveNoFileComp
+}
+
+// running tells how many tasks of a connector do what they should.
+func running(s *rest.Status) string {
+	n := 0
+	for _, t := range s.Tasks {
+		if t.State == s.Connector.State {
+			n++
+		}
+	}
+	return fmt.Sprintf("%d/%d", n, len(s.Tasks))
+}

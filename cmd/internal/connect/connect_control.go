@@ -1,0 +1,248 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+// connectTurn is a command that tells connectors what to do, and waits until they do.
+func connectTurn(a *shell.App, use, short string, to worker.State) *cobra.Command {
+	cmd := &cobra.Command{Use: use + " CONNECTOR...", Short: short, Args: shell.ArgCount(1, -1, "the name of at least one connector")}
+	w := ToWorker(a, cmd)
+	cmd.ValidArgsFunction = w.completeConnectors
+	return shell.Prints(a, cmd, func(ctx context.Context, names []string) (connectorRows, error) {
+		told, err := each(names, func(name string) (string, error) { return name, w.Connector(ctx, http.MethodPut, name, use, nil, nil) })
+		rows, late := w.settle(ctx, told, to)
+		return rows, errors.Join(err, late)
+	})
+}
+
+func connectRestart(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "restart CONNECTOR...", Short: "Start connectors and their tasks anew", Args: shell.ArgCount(1, -1, "the name of at least one connector"),
+		Example: "  troupe connect restart orders --failed\n  troupe connect restart orders --task 2",
+	}
+	w := ToWorker(a, cmd)
+	cmd.ValidArgsFunction = w.completeConnectors
+	failed := cmd.Flags().Bool("failed", false, "only what has failed")
+	task := cmd.Flags().Int("task", -1, "only this task; 0 is the first")
+	return shell.Prints(a, cmd, func(ctx context.Context, names []string) (connectorRows, error) {
+		part := fmt.Sprintf("restart?includeTasks=true&onlyFailed=%t", *failed)
+		if *task >= 0 {
+			part = fmt.Sprintf("tasks/%d/restart", *task)
+		}
+		told, err := each(names, func(name string) (string, error) {
+			if *task >= 0 && *failed { // the restart of one task has no onlyFailed
+				var s rest.TaskStatus
+				if err := w.Connector(ctx, http.MethodGet, name, fmt.Sprintf("tasks/%d/status", *task), nil, &s); err != nil || s.State != worker.StateFailed {
+					return name, err
+				}
+			}
+			return name, w.Connector(ctx, http.MethodPost, name, part, nil, nil)
+		})
+		var rows connectorRows
+		for _, name := range told {
+			row, late := w.settle(ctx, []string{name}, w.wanted(ctx, name))
+			rows, err = append(rows, row...), errors.Join(err, late)
+		}
+		return rows, err
+	})
+}
+
+func connectDelete(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "delete CONNECTOR...", Aliases: []string{"rm"}, Short: "Delete connectors; what they have written stays", Args: shell.ArgCount(1, -1, "the name of at least one connector"),
+		Long: "Delete connectors. What they have written stays, and so do their offsets: a new connector of the same name goes on where the old one was, unless\n" +
+			"'troupe connect offsets NAME --reset' was there before.",
+	}
+	w := ToWorker(a, cmd)
+	cmd.ValidArgsFunction = w.completeConnectors
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
+	dry := cmd.Flags().Bool("dry-run", false, "show which connectors would be deleted and delete nothing")
+	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, names []string) (admin.Changes, error) {
+		var rows admin.Changes
+		for _, name := range names {
+			if err := w.Connector(ctx, http.MethodGet, name, "", nil, nil); err != nil {
+				return nil, err
+			}
+			rows = append(rows, admin.Change{Name: name, Done: "deleted", DryRun: *dry})
+		}
+		if *dry {
+			return rows, nil
+		}
+		if err := a.Confirm(*yes, "delete "+strings.Join(names, ", ")); err != nil {
+			return nil, err
+		}
+		return each(names, func(name string) (admin.Change, error) {
+			return admin.Change{Name: name, Done: "deleted"}, w.Connector(ctx, http.MethodDelete, name, "", nil, nil)
+		})
+	})
+}
+
+const connectOffsetsHelp = `Show how far a connector is. Stopped ones can be moved: --reset has it begin anew, and --restore FILE
+takes what -o json has printed, changed or not; an offset of null forgets that part.`
+
+func connectOffsets(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "offsets CONNECTOR", Short: "Show how far a connector is, or move it", Long: connectOffsetsHelp, Args: shell.ArgCount(1, 1, "the name of one connector"),
+		Example: "  troupe connect offsets orders -o json > offsets.json\n  troupe connect stop orders\n  troupe connect offsets orders --restore offsets.json\n  troupe connect resume orders",
+	}
+	w := ToWorker(a, cmd)
+	cmd.ValidArgsFunction = w.completeConnectors
+	reset := cmd.Flags().Bool("reset", false, "forget all, so that the connector begins anew")
+	file := cmd.Flags().String("restore", "", "move it to the offsets in this `FILE`; - is standard input")
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
+	dry := cmd.Flags().Bool("dry-run", false, "show the offsets that --reset would forget, or --restore set, and change nothing")
+	return shell.Prints(a, cmd, func(ctx context.Context, names []string) (o connectorOffsets, err error) {
+		name := names[0]
+		switch {
+		case *reset && *file != "":
+			return o, problem.Usage("one of them", "--reset and --restore exclude each other")
+		case *dry:
+			if a.Say(shell.DryRunNote); *file != "" {
+				return offsetsFile(a, *file)
+			}
+		case *reset:
+			if err = a.Confirm(*yes, "have "+name+" forget how far it is, and begin anew"); err == nil {
+				err = w.Connector(ctx, http.MethodDelete, name, "offsets", nil, nil)
+			}
+		case *file != "":
+			var wanted connectorOffsets
+			if wanted, err = offsetsFile(a, *file); err == nil {
+				err = w.Connector(ctx, http.MethodPatch, name, "offsets", wanted, nil)
+			}
+		}
+		if p, ok := err.(*problem.Error); ok && strings.Contains(p.What, "STOPPED") {
+			err = &problem.Error{What: "connector " + name + " is not stopped, and only then can its offsets be changed", Next: "troupe connect stop " + name}
+		}
+		if err != nil {
+			return o, err
+		}
+		return o, w.Connector(ctx, http.MethodGet, name, "offsets", nil, &o)
+	})
+}
+
+func offsetsFile(a *shell.App, name string) (o connectorOffsets, err error) {
+	text, err := a.FileOrInput(name)
+	if err == nil && Unmarshal(text, &o) != nil {
+		err = problem.Usage("what 'troupe connect offsets NAME -o json' prints", "%s has no offsets", name)
+	}
+	return o, err
+}
+
+// connectorPlugin is a class, with its settings if it was asked for by its name.
+type connectorPlugin struct {
+	rest.Plugin
+	Settings []rest.Setting `json:"settings,omitempty"`
+}
+
+type connectorPlugins []connectorPlugin
+
+func (all connectorPlugins) Table() [][]string {
+	out := [][]string{{"CLASS", "TYPE", "VERSION"}}
+	for _, p := range all {
+		out = append(out, []string{p.Class, p.Type, display.OrDash(p.Version)})
+	}
+	for _, p := range all {
+		if p.Settings == nil {
+			continue
+		}
+		out = append(out, nil, []string{server.LastPart(p.Class)}, []string{"SETTING", "TYPE", "DEFAULT", "EXPLANATION"})
+		for _, s := range p.Settings {
+			standard := display.OrDash(display.OrEmpty(s.Default))
+			if s.Required {
+				standard = "required"
+			}
+			out = append(out, []string{s.Name, strings.ToLower(string(s.Type)), standard, s.Documentation})
+		}
+	}
+	return out
+}
+
+func connectPlugins(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "plugins [CLASS...]", Short: "List what connectors there are, or what some of them can be set to",
+		Long: "List the classes of connectors, with --all also converters, transforms and predicates; with CLASS their settings. The last part of a class is enough.",
+	}
+	w := ToWorker(a, cmd)
+	cmd.ValidArgsFunction = w.completePlugins
+	every := cmd.Flags().Bool("all", false, "converters, transforms and predicates as well")
+	return shell.Prints(a, cmd, func(ctx context.Context, classes []string) (out connectorPlugins, err error) {
+		var all []rest.Plugin
+		query := fmt.Sprintf("?connectorsOnly=%t", !*every && len(classes) == 0)
+		if err := w.Ask(ctx, http.MethodGet, []string{"connector-plugins"}, query, nil, &all); err != nil {
+			return nil, err
+		}
+		if len(classes) == 0 {
+			for _, p := range all {
+				out = append(out, connectorPlugin{Plugin: p})
+			}
+			return out, nil
+		}
+		return each(classes, func(class string) (p connectorPlugin, err error) {
+			p.Class = class
+			for _, one := range all {
+				if server.LastPart(one.Class) == server.LastPart(class) || strings.TrimSuffix(server.LastPart(one.Class), "Connector") == class {
+					p.Plugin = one
+				}
+			}
+			err = w.Ask(ctx, http.MethodGet, []string{"connector-plugins", p.Class, "config"}, "", nil, &p.Settings)
+			if no, ok := err.(*problem.Error); ok && no.Kind == problem.NotFound {
+				no.Next = "troupe connect plugins --all"
+			}
+			return p, err
+		})
+	})
+}
+
+// checkedSetting is a setting as connect validate shows it.
+type checkedSetting struct {
+	Setting string   `json:"setting"`
+	Value   *string  `json:"value"`
+	Errors  []string `json:"errors"`
+	Takes   []string `json:"takes" doc:"values to choose from; none if there are too many"`
+}
+
+type checkedSettings []checkedSetting
+
+func (all checkedSettings) Table() [][]string {
+	out := [][]string{{"SETTING", "VALUE", ""}}
+	for _, s := range all {
+		out = append(out, []string{s.Setting, display.OrDash(display.OrEmpty(s.Value)), strings.Join(s.Errors, " ")})
+	}
+	return out
+}
+
+func connectValidate(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "validate NAME|FILE [KEY=VALUE...]", Short: "Say what is wrong with a connector before it is made", Args: shell.ArgCount(1, -1, "a file, or a name and KEY=VALUE"),
+		Long: "Say what is wrong with a connector before it is made, and which value each of its settings has. Nothing is changed.\n\n" + definitionHelp,
+	}
+	w := ToWorker(a, cmd)
+	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (rows checkedSettings, err error) {
+		config, _, err := definition(a, args)
+		if err != nil {
+			return nil, err
+		}
+		v, err := w.check(ctx, config)
+		for _, c := range v.Configs {
+			if c.Value.Visible || len(c.Value.Errors) > 0 {
+				rows = append(rows, checkedSetting{c.Value.Name, c.Value.Value, c.Value.Errors, c.Value.Recommended})
+			}
+		}
+		return rows, errors.Join(append(wrongSettings(v), err)...)
+	})
+}

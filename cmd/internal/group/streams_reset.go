@@ -1,0 +1,84 @@
+package group
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+)
+
+const streamsResetHelp = `Have an application begin anew, as kafka-streams-application-reset.sh does: its group goes back to the
+start of its input, or --to any place that 'troupe group seek' knows, and its internal topics are deleted with
+all that its stores had. What it wrote to other topics stays. No instance may be running.
+
+The internal topics of a classic group are known by their names alone: look at --dry-run first, and --keep
+what is not one. Instances in Go forget by themselves what they have on disk; those of Kafka Streams need
+KafkaStreams.cleanUp, or their state.dir removed.`
+
+func resetViewTable(v admin.StreamsResetPlan) [][]string {
+	return slices.Concat(moveRowsTable(v.Offsets), [][]string{nil}, shell.ChangeRowsTable(v.Topics))
+}
+
+func streamsReset(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "reset APPLICATION", Short: "Have an application begin anew, without what it remembers", Long: streamsResetHelp,
+		Example: "  troupe streams reset shop --dry-run\n  troupe streams reset shop --to -1h --yes",
+		Args:    shell.ArgCount(1, 1, "the name of one application"), ValidArgsFunction: a.CompleteGroups,
+	}
+	var w admin.StreamsResetOptions
+	var yes, dry bool
+	f := cmd.Flags()
+	to := f.String("to", "earliest", "`WHERE` to go on reading")
+	topics := f.StringArrayP("topic", "t", nil, "of the input "+shell.TopicPartHelp)
+	f.StringArrayVar(&w.Keep, "keep", nil, "do not delete this `TOPIC`; may be repeated")
+	f.BoolVar(&w.Force, "force", false, "put members out of a classic group: Kafka Streams leaves them behind when it stops")
+	f.BoolVarP(&yes, "yes", "y", false, "do not ask")
+	f.BoolVar(&dry, "dry-run", false, "show what would be done and do nothing")
+	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
+	_ = cmd.RegisterFlagCompletionFunc("keep", a.CompleteTopics)
+	return shell.PrintsTable(a, cmd, resetViewTable, func(ctx context.Context, names []string) (v admin.StreamsResetPlan, err error) {
+		if w.Target, err = admin.ParseSeekTarget(*to, a.Now()); err != nil {
+			return v, err
+		}
+		if w.Input, err = admin.ParseSelections(*topics); err != nil {
+			return v, err
+		}
+		c, err := a.Connect(ctx)
+		if err != nil {
+			return v, err
+		}
+		defer c.Close()
+		v, err = resetApplication(a, ctx, c, names[0], w, yes, dry)
+		return v, c.Explain(err)
+	})
+}
+
+func resetApplication(a *shell.App, ctx context.Context, c *admin.Client, name string, w admin.StreamsResetOptions, yes, dry bool) (admin.StreamsResetPlan, error) {
+	v, err := c.PlanStreamsReset(ctx, name, w)
+	if dry {
+		return v, err
+	}
+	var internal []string
+	for _, t := range v.Topics {
+		internal = append(internal, t.Name)
+	}
+	if err == nil {
+		err = a.Confirm(yes, fmt.Sprintf("move application %s in %s and delete its internal topics (%s)", name, display.Count(len(v.Offsets), "partition"), display.OrDash(strings.Join(internal, ", "))))
+	}
+	if err == nil {
+		err = c.StreamsReset(ctx, v)
+	}
+	if err != nil {
+		return admin.StreamsResetPlan{}, err
+	}
+	if !a.Quiet {
+		a.Say("%s: %s; instances of Kafka Streams must start without their state.dir", name, v.Offsets.Summary())
+	}
+	return v, nil
+}

@@ -1,0 +1,2 @@
+// Package mirror has the troupe mirror commands. The connectors are in actors/connect/mirror.
+package mirror

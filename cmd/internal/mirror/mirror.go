@@ -1,0 +1,165 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
+	"github.com/troupe-broker/troupe/actors/properties"
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+const mirrorHelp = `Copy topics, and how far groups have read them, from one Kafka to another, until SIGTERM or SIGINT.
+
+FILE is one of MirrorMaker 2, read as it is: clusters = A, B; A.bootstrap.servers; A->B.enabled; A->B.topics.
+What MirrorMaker has begun goes on where it stopped; stop it first. Several processes with the same file share the work.
+
+Without a file --from and --to name two clusters. Topics then keep their names, groups without members at the target
+are kept where they are at the source, and nothing is written there.`
+
+// mirrorFlags say which clusters, if no file does.
+type mirrorFlags struct {
+	from, to string
+	topics   []string
+	exact    bool
+	findings []connect.Finding // of the file that flows has read
+}
+
+func (m *mirrorFlags) register(f *pflag.FlagSet) {
+	f.StringVar(&m.from, "from", "", "copy from the cluster at `HOST:PORT,...`")
+	f.StringVar(&m.to, "to", "", "copy to the cluster at `HOST:PORT,...`")
+	f.StringSliceVar(&m.topics, "topics", []string{".*"}, "copy these topics, names and regular `EXPRESSIONS`")
+	f.BoolVar(&m.exact, "keep-offsets", false, "to a troupe: copies have the very batches of their topics, with the same offsets (keep.offsets=true in a file)")
+}
+
+func Command(a *shell.App) *cobra.Command {
+	var m mirrorFlags
+	var resume bool
+	cmd := &cobra.Command{
+		Use: "mirror FILE | --from HOST:PORT --to HOST:PORT", Short: "Copy topics and groups from one Kafka to another, as MirrorMaker 2 does", Long: mirrorHelp,
+		Example: "  troupe mirror mm2.properties\n  troupe mirror --from old:9092 --to new:9092 --topics 'orders.*,bills'\n  troupe mirror status mm2.properties\n  troupe mirror promote mm2.properties",
+		Args:    shell.ArgCount(0, 1, "one file"),
+	}
+	m.register(cmd.PersistentFlags())
+	cmd.Flags().BoolVar(&resume, "resume", false, "go on although the mirror was paused, or stopped by 'troupe mirror promote'")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 && m.from+m.to == "" {
+			return cmd.Help()
+		}
+		all, err := m.flows(args)
+		if err != nil {
+			return err
+		}
+		for _, f := range m.findings {
+			if f.Refused {
+				return problem.Usage("remove it from the file", "%s", f.Message)
+			}
+			a.Say("warning: %s", f.Message)
+		}
+		ctx, stop := server.UntilHangup(cmd.Context())
+		defer stop()
+		return runMirror(a, ctx, all, resume)
+	}
+	cmd.AddCommand(mirrorStatus(a, &m), mirrorPause(a, &m), mirrorResume(a, &m), mirrorPromote(a, &m))
+	return cmd
+}
+
+// flows are those of the file, or the one that the flags describe.
+func (m *mirrorFlags) flows(args []string) ([]mirror.Flow, error) {
+	const next = "troupe mirror FILE, or troupe mirror --from HOST:PORT --to HOST:PORT"
+	var file connect.Config
+	switch {
+	case len(args) > 0 && m.from+m.to != "":
+		return nil, problem.Usage(next, "both a file and --from or --to")
+	case len(args) > 0 && (m.exact || !slices.Equal(m.topics, []string{".*"})):
+		return nil, problem.Usage("topics=... or keep.offsets=true in the file", "both a file and --topics or --keep-offsets")
+	case len(args) > 0:
+		text, err := os.ReadFile(args[0])
+		if err != nil {
+			return nil, &problem.Error{What: "cannot read the file of the mirror", Why: err.Error(), Next: next, Kind: problem.Invalid, Cause: err}
+		}
+		if file, err = properties.Map(string(text)); err != nil {
+			return nil, &problem.Error{What: "cannot read " + args[0], Why: err.Error(), Kind: problem.Invalid}
+		}
+	case m.from == "" || m.to == "":
+		return nil, problem.Usage(next, "a mirror has two clusters")
+	default:
+		file = m.file()
+	}
+	m.findings = mirror.Review(file)
+	flows, err := mirror.Flows(file)
+	if err != nil {
+		return nil, &problem.Error{What: "the mirror cannot begin", Why: err.Error(), Kind: problem.Invalid, Cause: err}
+	}
+	return flows, nil
+}
+
+// file is what the flags would be in a file. Internal topics are at the target, so that the source need only be read.
+func (m *mirrorFlags) file() connect.Config {
+	return connect.Config{
+		"clusters": "source, target", "source.bootstrap.servers": m.from, "target.bootstrap.servers": m.to,
+		"source->target.enabled": "true", "topics": strings.Join(m.topics, ","), "emit.heartbeats.enabled": "false",
+		"keep.offsets": strconv.FormatBool(m.exact), "replication.policy.class": "org.apache.kafka.connect.mirror.IdentityReplicationPolicy", "offset-syncs.topic.location": "target",
+		"replication.factor": "-1", "offset-syncs.topic.replication.factor": "-1", "checkpoints.topic.replication.factor": "-1",
+		"refresh.topics.interval.seconds": "5", "refresh.groups.interval.seconds": "5",
+		"emit.checkpoints.interval.seconds": "5", "sync.group.offsets.enabled": "true", "sync.group.offsets.interval.seconds": "5",
+	}
+}
+
+// into are the flows that copy something, to one cluster: the one of this alias, or the only one there is.
+func into(flows []mirror.Flow, target string) (out []mirror.Flow, err error) {
+	var targets []string
+	for _, f := range flows {
+		if f.Enabled && !slices.Contains(targets, f.Target) {
+			targets = append(targets, f.Target)
+		}
+		if f.Enabled && (f.Target == target || target == "") {
+			out = append(out, f)
+		}
+	}
+	if len(out) == 0 || target == "" && len(targets) > 1 {
+		return nil, problem.Usage("--cluster "+strings.Join(targets, "|"), "which cluster is it about?")
+	}
+	return out, nil
+}
+
+// resolved is a flow with the values that its references stand for: for commands that reach the clusters themselves.
+func resolved(f mirror.Flow) (mirror.Flow, error) {
+	providers, err := secret.New(f.Worker)
+	if err != nil {
+		return f, err
+	}
+	var wrong [2]error
+	f.Worker, _, wrong[0] = providers.Resolve(f.Worker)
+	f.Connectors = slices.Clone(f.Connectors)
+	for i, c := range f.Connectors {
+		if f.Connectors[i], _, err = providers.Resolve(c); err != nil {
+			wrong[1] = err
+		}
+	}
+	return f, errors.Join(wrong[:]...)
+}
+
+func arrow(f mirror.Flow) string { return f.Source + "->" + f.Target }
+
+// eachFlow does something for flows one after the other, and says of an error which flow it is about.
+func eachFlow(ctx context.Context, flows []mirror.Flow, do func(context.Context, mirror.Flow) error) error {
+	for _, f := range flows {
+		if err := do(ctx, f); err != nil {
+			return fmt.Errorf("%s: %w", arrow(f), err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+// ackWords are the values of --ack.
+var ackWords = map[string]kgo.AckStatus{"accept": kgo.AckAccept, "release": kgo.AckRelease, "reject": kgo.AckReject}
+
+// strictWait is how long a member that takes a counted number of records waits at a broker that has none. It asks one broker at a time: what the others have waits as long.
+const strictWait = 50 * time.Millisecond
+
+// shareOptions are what consumeFlags ask of a member of a share group.
+func (f *ConsumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
+	switch _, ok := ackWords[f.ack]; {
+	case !ok:
+		return nil, problem.Usage("--ack accept|release|reject", "nothing can be said of a record by %q", f.ack)
+	case f.group != "":
+		return nil, problem.Usage("one of them", "--share and -g both name a group")
+	case f.grep != "":
+		return nil, problem.Usage("consume without --share, which reads and takes nothing", "a queue cannot be searched: what --grep leaves out would be given up after a few deliveries")
+	case len(f.offsets) > 0 || len(f.partitions) > 0 || f.Committed || f.control:
+		return nil, problem.Usage("troupe share offsets "+f.share+" --to WHERE; troupe group alter "+f.share+" --set share.isolation.level=read_committed",
+			"a share group decides itself what its members are given")
+	}
+	opts, err := f.subscription(topics)
+	if err != nil {
+		return nil, err
+	}
+	opts = append(opts, kgo.ShareGroup(f.share))
+	most := min(f.num, 500) // none that is not printed is to be taken
+	if f.exec != "" {
+		most = 1 // none is to wait here for a command while other members are idle
+	}
+	if most > 0 {
+		opts = append(opts, kgo.ShareMaxRecords(int32(most)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(strictWait))
+	}
+	return opts, nil
+}
+
+// consumeShare reads as a member of a share group until there is enough or ctx ends. What was printed is acknowledged as --ack says, and the rest is
+// given back.
+func consumeShare(a *shell.App, ctx context.Context, f *ConsumeFlags, topics []string, out *Sink) error {
+	opts, err := f.shareOptions(topics)
+	if err != nil {
+		return err
+	}
+	var refused atomic.Pointer[error] // said by the loop: a command of --exec may be writing to standard error just now
+	var taker ShareTaker
+	c, err := a.Connect(ctx, append(opts, kgo.WithHooks(&taker), kgo.ShareAckCallback(func(_ *kgo.Client, all kgo.ShareAckResults) {
+		if err := all.Error(); err != nil {
+			refused.Store(&err)
+		}
+	}))...)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if err := f.checkQueue(ctx, c, topics); err != nil {
+		return c.Explain(err)
+	}
+	if f.exec != "" {
+		out.Print = &executor{a, ctx, c, f}
+	}
+	for last := time.Now(); !out.Full && ctx.Err() == nil && (!f.atEnd || time.Since(last) < memberPatience); {
+		records, err := taker.Next(ctx, c.Client)
+		if err != nil && ctx.Err() == nil && !healing(err) {
+			return errors.Join(c.Explain(err), out.Print.End())
+		}
+		var printed []*kgo.Record
+		for _, r := range records {
+			if out.Full {
+				r.Ack(kgo.AckRelease)
+				continue
+			}
+			if err := out.put(r); err != nil {
+				return err
+			}
+			if f.exec == "" { // a command has answered for its own
+				printed = append(printed, r)
+			}
+			last = time.Now()
+		}
+		if err := out.Print.Flush(); err != nil {
+			return err // closing gives them back
+		}
+		for _, r := range printed {
+			r.Ack(ackWords[f.ack])
+		}
+		if err := clientFlushAcks(c, ctx); err != nil {
+			return c.Explain(err)
+		}
+		if err := refused.Swap(nil); err != nil {
+			a.Say("the broker has not taken what was said of some records, which may come again: %v", *err)
+		}
+	}
+	return errors.Join(out.Print.End(), ctx.Err())
+}
+
+// checkQueue finds what the client library would wait for without a word: a broker that has no share groups, a group of another kind, a topic that is not there.
+func (f *ConsumeFlags) checkQueue(ctx context.Context, c *admin.Client, topics []string) error {
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	at, err := c.ShareOffsets(ctx, f.share)
+	if err == nil && len(at) == 0 {
+		groups, _ := c.ListGroups(ctx, nil, nil) // a member needs no right to that
+		for _, g := range groups {
+			if g.Group == f.share && g.Type != "share" {
+				return &problem.Error{What: fmt.Sprintf("%q is a %s group, and cannot be a share group too", g.Group, g.Type), Next: "another name for --share"}
+			}
+		}
+	}
+	if err == nil && f.atEnd { // else it may yet be made
+		_, err = c.SelectTopics(ctx, topics, f.regex)
+	}
+	return err
+}
+
+// clientFlushAcks waits until the broker has heard what was said of records. An interrupt does not stop it: they are out, and would come again.
+func clientFlushAcks(c *admin.Client, ctx context.Context) error {
+	ctx, cancel := c.WithTimeout(context.WithoutCancel(ctx))
+	defer cancel()
+	return c.FlushAcks(ctx)
+}

@@ -1,0 +1,101 @@
+package security
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+	"github.com/troupe-broker/troupe/transport/ssl/authority"
+)
+
+func Cert(a *shell.App) *cobra.Command {
+	return shell.Noun("cert", "Make certificates for brokers and clients", certInit(a), certIssue(a))
+}
+
+// certRow is a certificate that was made.
+type certRow struct {
+	File    string    `json:"file"`
+	Name    string    `json:"name" doc:"of its subject"`
+	Hosts   []string  `json:"hosts" doc:"for which it is; none for a client's"`
+	Expires time.Time `json:"expires"`
+}
+
+func (r certRow) Table() [][]string {
+	return [][]string{{"FILE", "NAME", "HOSTS", "EXPIRES"}, {r.File, r.Name, display.OrDash(strings.Join(r.Hosts, ",")), r.Expires.Format(time.DateOnly)}}
+}
+
+func certOf(file string, c *authority.Issued) certRow {
+	out := certRow{File: file, Name: c.Leaf.Subject.CommonName, Hosts: c.Leaf.DNSNames, Expires: c.Leaf.NotAfter}
+	for _, ip := range c.Leaf.IPAddresses {
+		out.Hosts = append(out.Hosts, ip.String())
+	}
+	return out
+}
+
+func certInit(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "init DIR", Short: "Make what the nodes of a secure cluster share", Args: shell.ArgCount(1, 1, "a directory, which need not exist"),
+		Long: "Make an authority, the secret between nodes and the first user's password, once for a cluster. Copied to the directory secure of each node's data\n" +
+			"it has 'troupe start --secure' do the rest. A broker without peer.listeners makes it by itself.",
+		Example: "  troupe cert init secure\n  for host in a b c; do scp -r secure $host:/var/lib/troupe/data/; done",
+	}
+	return shell.Prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
+		file := filepath.Join(args[0], server.AuthorityFile)
+		if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
+			return r, &problem.Error{What: "there is an authority already", Why: file, Next: "copy the directory to the other nodes", Cause: err}
+		}
+		if err := server.MakeAuthority(args[0]); err != nil {
+			return r, err
+		}
+		s := &server.Secured{Dir: args[0]}
+		if err := s.Read(); err != nil {
+			return r, err
+		}
+		return certOf(file, s.CA), nil
+	})
+}
+
+func certIssue(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "issue NAME", Short: "Sign a certificate with the authority of a cluster", Args: shell.ArgCount(1, 1, "a name for the subject, such as that of a client"),
+		Long: "Make a certificate with its key, signed by the authority in a directory secure, and write both into one PEM file. A client that shows it at a listener\n" +
+			"with ssl.client.auth=required is User:CN=NAME.",
+		Example: "  troupe cert issue billing --dir /var/lib/troupe/data/secure\n  troupe cert issue proxy --dir secure --host kafka.example.com --out proxy.pem",
+	}
+	f := cmd.Flags()
+	dir, out := f.String("dir", "secure", "`DIR` of the authority"), f.String("out", "", "`FILE` to write; NAME.pem if empty")
+	hosts := f.StringSlice("host", nil, "a name or address that the certificate is for, if it is a server's; may be repeated")
+	return shell.Prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
+		s := &server.Secured{Dir: *dir}
+		if err := s.Read(); err != nil {
+			return r, &problem.Error{What: "there is no authority", Why: err.Error(), Next: "--dir DIR, the directory secure of a broker's data", Kind: problem.NotFound, Cause: err}
+		}
+		file := *out
+		if file == "" {
+			file = filepath.Base(args[0]) + ".pem"
+		}
+		if text, err := os.ReadFile(file); err == nil {
+			if had, err := authority.Read(text, text); err != nil || had.Leaf.Subject.CommonName != args[0] {
+				return r, problem.Usage("another --out FILE", "%s is there, and is no earlier certificate of %s", file, args[0])
+			}
+		}
+		made, err := s.CA.Issue(args[0], *hosts, time.Now())
+		if err == nil {
+			err = server.WriteIssued(file, made)
+		}
+		if err != nil {
+			return r, err
+		}
+		return certOf(file, made), nil
+	})
+}

@@ -1,0 +1,2 @@
+// Package security has troupe user, acl, quota, cert and audit.
+package security

@@ -1,0 +1,180 @@
+package security
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+const quotaArguments = "\n\nWHOM is user:NAME, client:ID or ip:ADDRESS, or a user and a client after each other; the NAME * stands for each that has no quota by name.\n" +
+	"A QUOTA is producer_byte_rate or consumer_byte_rate (bytes a second, on each broker), request_percentage (of one processor's time, likewise),\n" +
+	"controller_mutation_rate (partitions created and deleted a second), or of addresses connection_creation_rate (connections a second)."
+
+func Quota(a *shell.App) *cobra.Command {
+	c := shell.Noun("quota", "Say how much users, clients and addresses may use", quotaList(a), quotaSet(a), quotaRemove(a))
+	c.Aliases = []string{"quotas"}
+	return c
+}
+
+func quotaRowsTable(rows admin.Quotas) [][]string {
+	out := [][]string{{"WHOM", "QUOTA", "VALUE"}}
+	for _, r := range rows {
+		out = append(out, []string{r.Whom, r.Quota, strconv.FormatFloat(r.Value, 'f', -1, 64)})
+	}
+	return out
+}
+
+func quotaList(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "list [WHOM]", Aliases: []string{"ls"}, Short: "List quotas, or those that somebody has a part in", ValidArgsFunction: completeQuota(a, false),
+		Long: "List all quotas, or those that name a user, a client or an address." + quotaArguments, Example: "  troupe quota list user:alice",
+	}
+	return shell.PrintsTable(a, cmd, quotaRowsTable, func(ctx context.Context, args []string) (admin.Quotas, error) {
+		whom, rest, err := admin.ParseQuotaEntity(args)
+		if err == nil && len(rest) > 0 {
+			err = notWhom(rest[0])
+		}
+		if err != nil {
+			return nil, err
+		}
+		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Quotas, error) {
+			return c.ListQuotas(ctx, whom, false)
+		})
+	})
+}
+
+func quotaSet(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "set WHOM QUOTA=VALUE...", Short: "Set quotas of a user, a client or an address", Args: shell.ArgCount(2, -1, "whom it is about, and quotas"), ValidArgsFunction: completeQuota(a, true),
+		Long:    "Set quotas. They hold at once, also for connections that are open; the closest one counts." + quotaArguments,
+		Example: "  troupe quota set user:alice producer_byte_rate=10485760\n  troupe quota set 'user:*' client:batch request_percentage=50\n  troupe quota set 'ip:*' connection_creation_rate=20",
+	}
+	return shell.PrintsTable(a, cmd, quotaRowsTable, func(ctx context.Context, args []string) (admin.Quotas, error) {
+		whom, rest, err := admin.ParseQuotaEntity(args)
+		if err != nil {
+			return nil, err
+		}
+		ops, err := quotaValues(rest)
+		if err == nil && (len(whom) == 0 || len(ops) == 0) {
+			err = problem.Usage("troupe quota set --help", "it wants both: whom it is about, and quotas")
+		}
+		if err != nil {
+			return nil, err
+		}
+		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Quotas, error) {
+			if err := c.AlterQuotas(ctx, whom, ops); err != nil {
+				return nil, err
+			}
+			rows := admin.Quotas{}
+			for _, op := range ops {
+				rows = append(rows, admin.Quota{Whom: admin.FormatQuotaEntity(whom), Quota: op.Key, Value: op.Value})
+			}
+			return rows, nil
+		})
+	})
+}
+
+// quotaValues reads QUOTA=VALUE...
+func quotaValues(args []string) (ops []kadm.AlterClientQuotaOp, _ error) {
+	for _, text := range args {
+		key, value, valued := strings.Cut(text, "=")
+		if !valued {
+			return nil, notWhom(text)
+		}
+		if err := checkQuotaName(key); err != nil {
+			return nil, err
+		}
+		number, err := strconv.ParseFloat(value, 64)
+		if err != nil || !(number > 0) {
+			return nil, problem.Usage(key+"=NUMBER", "%q is not a number above 0", value)
+		}
+		ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Value: number})
+	}
+	return ops, nil
+}
+
+func quotaRemove(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "remove WHOM [QUOTA...]", Aliases: []string{"rm"}, Short: "Take quotas away from a user, a client or an address", Args: shell.ArgCount(1, -1, "whom it is about"), ValidArgsFunction: completeQuota(a, false),
+		Long:    "Take quotas away: those that are named, or all that are about exactly these. What is gone is printed." + quotaArguments,
+		Example: "  troupe quota remove user:alice\n  troupe quota remove 'user:*' client:batch request_percentage",
+	}
+	dry := cmd.Flags().Bool("dry-run", false, "show what would be taken away and take nothing")
+	return shell.PrintsTable(a, cmd, quotaRowsTable, func(ctx context.Context, args []string) (admin.Quotas, error) {
+		whom, names, err := admin.ParseQuotaEntity(args)
+		for _, name := range names {
+			err = cmp.Or(err, checkQuotaName(name))
+		}
+		if err == nil && len(whom) == 0 {
+			err = notWhom(names[0])
+		}
+		if err != nil {
+			return nil, err
+		}
+		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Quotas, error) {
+			rows, err := c.ListQuotas(ctx, whom, true)
+			if err != nil {
+				return nil, err
+			}
+			rows = slices.DeleteFunc(rows, func(r admin.Quota) bool { return len(names) > 0 && !slices.Contains(names, r.Quota) })
+			if len(rows) == 0 {
+				return nil, &problem.Error{What: admin.FormatQuotaEntity(whom) + " has no such quota", Next: "troupe quota list"}
+			}
+			if *dry {
+				a.Say(shell.DryRunNote)
+				return rows, nil
+			}
+			var ops []kadm.AlterClientQuotaOp
+			for _, r := range rows {
+				ops = append(ops, kadm.AlterClientQuotaOp{Key: r.Quota, Remove: true})
+			}
+			if err := c.AlterQuotas(ctx, whom, ops); err != nil {
+				return nil, err
+			}
+			return rows, nil
+		})
+	})
+}
+
+func notWhom(text string) error {
+	return problem.Usage("user:NAME, client:ID or ip:ADDRESS, then quotas like producer_byte_rate=1048576", "%q is neither whom a quota is about, nor a quota", text)
+}
+
+func quotaNames() (out []string) {
+	for key := range protocol.QuotaKeys {
+		out = append(out, key.String())
+	}
+	return out
+}
+
+func checkQuotaName(name string) error {
+	if slices.Contains(quotaNames(), name) {
+		return nil
+	}
+	return problem.Usage(cmp.Or(display.Nearest(name, quotaNames()), strings.Join(quotaNames(), ", ")), "no quota %q", name)
+}
+
+// completeQuota completes whom quotas are about and their names, with values for those that are set.
+func completeQuota(a *shell.App, valued bool) func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		words := quotaNames()
+		if valued {
+			for i := range words {
+				words[i] += "="
+			}
+		}
+		words = append(words, "user:", "client:", "ip:")
+		return shell.BegunBy(typed, words), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+	}
+}

@@ -1,0 +1,126 @@
+package security
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+func User(a *shell.App) *cobra.Command {
+	c := shell.Noun("user", "Create, list and delete users that log in with SCRAM", userCreate(a), userList(a), userDelete(a))
+	c.Aliases = []string{"users"}
+	return c
+}
+
+func userRowsTable(rows admin.Users) [][]string {
+	out := [][]string{{"USER", "MECHANISM", "ITERATIONS"}}
+	for _, r := range rows {
+		out = append(out, []string{r.User, r.Mechanism, display.Decimal(r.Iterations)})
+	}
+	return out
+}
+
+func userList(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List users and the mechanisms they can log in with", ValidArgsFunction: a.CompleteUsers,
+		Long: "List users: all of them, or those whose whole name one of the expressions matches. One row for each mechanism of a user.",
+	}
+	return shell.PrintsTable(a, cmd, userRowsTable, func(ctx context.Context, args []string) (admin.Users, error) {
+		match, err := admin.Matcher(args)
+		if err != nil {
+			return nil, err
+		}
+		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Users, error) {
+			rows, err := c.ListUsers(ctx)
+			return slices.DeleteFunc(rows, func(r admin.User) bool { return !match(r.User) }), err
+		})
+	})
+}
+
+func userCreate(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "create USER", Short: "Create a user, or give it another mechanism or password", Args: shell.ArgCount(1, 1, "the name of one user"),
+		Long: "Create a user that can log in with a password. The password is asked for; without a terminal it is the first line of standard input,\n" +
+			"or of --new-password-file. It does not leave this machine: the broker is sent what it needs to recognise it, and keeps no more.",
+		Example: "  troupe user create alice\n  troupe user create alice --replace --mechanism SCRAM-SHA-512 --new-password-file alice.txt",
+	}
+	f := cmd.Flags()
+	names := f.StringSlice("mechanism", []string{kadm.ScramSha256.String()}, "SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated")
+	iterations := f.Int32("iterations", 4096, "what a guess at the password costs: 4096 to 16384")
+	file := f.String("new-password-file", "", "read the password from the first line of this `FILE`")
+	replace := f.Bool("replace", false, "give a user that exists this password; without --mechanism for all that it has, without --iterations at those that it has")
+	return shell.PrintsTable(a, cmd, userRowsTable, func(ctx context.Context, args []string) (admin.Users, error) {
+		mechanisms, err := admin.ParseSCRAMMechanisms(*names)
+		if err != nil {
+			return nil, err
+		}
+		if *iterations < 4096 || *iterations > 16384 {
+			return nil, problem.Usage("--iterations 4096 to 16384", "%d iterations", *iterations)
+		}
+		password, err := a.NewPassword(*file)
+		if err != nil {
+			return nil, err
+		}
+		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Users, error) {
+			o := admin.UserOptions{Password: password, Replace: *replace}
+			if f.Changed("mechanism") {
+				o.Mechanisms = append([]kadm.ScramMechanism{}, mechanisms...)
+			}
+			if f.Changed("iterations") {
+				o.Iterations = *iterations
+			}
+			return c.CreateUser(ctx, args[0], o)
+		})
+	})
+}
+
+func userDelete(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "delete USER...", Aliases: []string{"rm"}, Short: "Delete users, or what they have for one mechanism", Args: shell.ArgCount(1, -1, "the name of at least one user"),
+		Long:              "Delete users. Connections that they have stay; no new one can log in.",
+		ValidArgsFunction: a.CompleteUsers,
+	}
+	f := cmd.Flags()
+	names := f.StringSlice("mechanism", nil, "only what the users have for this mechanism; may be repeated")
+	yes := f.BoolP("yes", "y", false, "do not ask")
+	dry := f.Bool("dry-run", false, "show what would be deleted and delete nothing")
+	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, users []string) (admin.Changes, error) {
+		mechanisms, err := admin.ParseSCRAMMechanisms(*names)
+		if err != nil {
+			return nil, err
+		}
+		c, err := a.Connect(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer c.Close()
+		rows, err := deleteUsers(a, ctx, c, users, mechanisms, *yes, *dry)
+		return rows, c.Explain(err)
+	})
+}
+
+func deleteUsers(a *shell.App, ctx context.Context, c *admin.Client, users []string, mechanisms []kadm.ScramMechanism, yes, dry bool) (admin.Changes, error) {
+	doomed, err := c.PlanDeleteUsers(ctx, users, mechanisms)
+	if err != nil {
+		return nil, err
+	}
+	var rows admin.Changes
+	if dry {
+		for _, d := range doomed {
+			rows = append(rows, admin.Change{Name: d.User, Done: "deleted: " + d.Mechanism.String(), DryRun: true})
+		}
+		return rows, nil
+	}
+	if err := a.Confirm(yes, "delete "+display.Count(len(users), "user")+" ("+strings.Join(users, ", ")+")"); err != nil {
+		return nil, err
+	}
+	return c.DeleteUsers(ctx, doomed)
+}

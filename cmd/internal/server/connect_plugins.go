@@ -1,0 +1,38 @@
+//go:build !noconnect
+
+package server
+
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/convert"
+	"github.com/troupe-broker/troupe/actors/connect/file"
+	"github.com/troupe-broker/troupe/actors/connect/generator"
+	"github.com/troupe-broker/troupe/actors/connect/mirror"
+	"github.com/troupe-broker/troupe/actors/connect/mysql"
+	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/actors/connect/registry"
+	"github.com/troupe-broker/troupe/actors/connect/s3"
+	"github.com/troupe-broker/troupe/actors/connect/sql"
+	"github.com/troupe-broker/troupe/actors/connect/transform"
+	"github.com/troupe-broker/troupe/actors/connect/web"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+)
+
+// Plugins are what the configurations of a worker can name.
+func Plugins(a *shell.App) connect.Plugins {
+	return connect.Plugins{
+		Connectors: slices.Concat(
+			[]connect.Plugin{postgres.Plugin, mysql.Plugin, sql.Source, sql.Sink, s3.Source, s3.Sink, file.Source, file.Sink, generator.Source, web.Source, web.Sink},
+			mirror.Login(a.Login).Plugins(),
+			a.ExtraPlugins.Connectors,
+		),
+		Converters: append(append(slices.Clip(convert.All), registry.Avro, registry.Protobuf), a.ExtraPlugins.Converters...),
+		Transforms: slices.Concat(transform.All, a.ExtraPlugins.Transforms),
+		Predicates: slices.Concat(transform.Predicates, a.ExtraPlugins.Predicates),
+	}
+}
+
+// withConnect reports whether this binary includes Connect.
+const withConnect = true

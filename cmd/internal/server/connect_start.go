@@ -1,0 +1,195 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/actors/connect/secret"
+	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/actors/properties"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+	"github.com/troupe-broker/troupe/transport/kafka"
+	"github.com/troupe-broker/troupe/transport/kafka/wire"
+)
+
+const (
+	// ConnectVersion is what workers say of themselves: tools look there for what the interface can do.
+	ConnectVersion = "4.4.0-troupe"
+	// BrokersWait is how long a worker that starts waits for brokers that start too.
+	BrokersWait = time.Minute
+)
+
+const connectHelp = `Move data between topics and other systems: Kafka Connect without a JVM.
+
+Without a command it runs a worker until SIGTERM or SIGINT. FILE has its settings, by Kafka Connect's names, as
+connect-distributed.properties does. None is needed: it works with the Kafka of --brokers, keeps everything in topics there, and is
+reached at port 8083. Several workers with the same group.id share the work.
+
+With rest.basic.auth.file=FILE, which has NAME: PASSWORD in each line, people log in, from any machine. Where nobody has to, by a password or
+a certificate, only clients on this machine are served; --open opens that to whoever reaches the port. Workers on several machines need one of these.
+
+The other commands talk to a worker, also to one of Kafka Connect; they log in with --user, as 'troupe help security' says.`
+
+// connectOptions are the flags of a worker.
+type connectOptions struct {
+	set  []string
+	open bool
+}
+
+// RunsWorker makes cmd, which has commands of its own, run a worker when none of them is given.
+func RunsWorker(a *shell.App, cmd *cobra.Command) *cobra.Command {
+	var o connectOptions
+	cmd.Use, cmd.Long = "connect [FILE]", connectHelp
+	cmd.Example = "  troupe connect\n  troupe connect connect-distributed.properties --set group.id=orders\n  troupe connect create lines connector.class=FileStreamSource file=/var/log/syslog topic=lines"
+	cmd.Flags().StringArrayVar(&o.set, "set", nil, "a setting of the worker, `KEY=VALUE`, over those of the file; may be repeated")
+	cmd.Flags().BoolVar(&o.open, "open", false, "whoever reaches the port may do everything there, also from other machines (protected.mode=false)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		file := ""
+		if len(args) > 0 {
+			file = args[0]
+			if _, err := os.Stat(file); len(args) > 1 || err != nil && !strings.ContainsAny(file, "/.") {
+				return shell.OnlySubcommands(cmd, args)
+			}
+		}
+		ctx, stop := UntilHangup(cmd.Context())
+		defer stop()
+		a.Cmd = cmd
+		return runWorker(a, ctx, file, &o)
+	}
+	return cmd
+}
+
+// workerSettings are those of the file and of flags, with all secrets in place.
+func workerSettings(file string, o *connectOptions) (connect.Config, error) {
+	config := connect.Config{}
+	if file != "" {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, &problem.Error{What: "cannot read the settings", Why: err.Error(), Next: "troupe connect FILE, or no file: every setting has a default", Kind: problem.Invalid, Cause: err}
+		}
+		if config, err = properties.Map(string(text)); err != nil {
+			return nil, &problem.Error{What: "cannot read " + file, Why: err.Error(), Kind: problem.Invalid}
+		}
+	}
+	for _, pair := range o.set {
+		key, value, found := strings.Cut(pair, "=")
+		if !found || key == "" {
+			return nil, problem.Usage("--set KEY=VALUE", "%q is not KEY=VALUE", pair)
+		}
+		config[key] = value
+	}
+	if o.open {
+		config["protected.mode"] = "false"
+	}
+	return readyToRun(config)
+}
+
+// readyToRun has the settings of a worker with all secrets in place, unless it would not ask for the login that they promise.
+func readyToRun(config connect.Config) (connect.Config, error) {
+	providers, err := secret.New(config)
+	if err == nil {
+		config, _, err = providers.Resolve(config)
+	}
+	if err != nil {
+		return nil, &problem.Error{What: "bad setting", Why: err.Error(), Kind: problem.Invalid, Cause: err}
+	}
+	return config, checkLogin(config)
+}
+
+// clientOf are the settings of a worker that say how to reach its brokers. Those of ssl. are for its own listeners, unless the brokers speak TLS too.
+func clientOf(config connect.Config) connect.Config {
+	out := connect.Config{}
+	speaks := strings.ToUpper(config["security.protocol"])
+	for name, value := range config {
+		secure := strings.HasPrefix(name, "ssl.") && strings.HasSuffix(speaks, "SSL") && name != "ssl.client.auth"
+		login := strings.HasPrefix(name, "sasl.") && strings.HasPrefix(speaks, "SASL")
+		if name == "bootstrap.servers" || name == "security.protocol" || secure || login {
+			out[name] = value
+		}
+	}
+	return out
+}
+
+func runWorker(a *shell.App, ctx context.Context, file string, o *connectOptions) error {
+	config, err := workerSettings(file, o)
+	if err != nil {
+		return err
+	}
+	a.Connection.Worker = shell.LayerOf(cmp.Or(file, "--set"), clientOf(config))
+	if err := a.Settle(); err != nil {
+		return err
+	}
+	levels := &rest.Levels{}
+	return work(a, ctx, config, levels, slog.New(levels.Handler(a.Handler())), StopTimeout)
+}
+
+// work runs a worker with the brokers of this client until ctx ends, and then gives it so long to stop.
+func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest.Levels, log *slog.Logger, stopping time.Duration) error {
+	seeds, client, err := awaitBrokers(a, ctx, log)
+	if err != nil {
+		return err
+	}
+	config["bootstrap.servers"] = strings.Join(seeds, ",")
+	door, err := openDoor(config, seeds[0], log)
+	if err != nil {
+		return err
+	}
+	defer door.server.Close()
+	began := time.Now()
+	w, err := worker.Start(ctx, worker.Config{
+		Settings: config, Plugins: Plugins(a), URL: door.url, Client: client, Login: a.Login, Version: ConnectVersion, Commit: shell.Commit, Log: log,
+	})
+	if err != nil {
+		return &problem.Error{What: "this worker cannot run", Why: err.Error(), Cause: err}
+	}
+	interfaces := rest.Options{Herder: w, Levels: levels, Users: door.users, Failures: &kafka.LoginFailures{}, Client: door.others, Log: log}
+	if door.protected {
+		interfaces.Admit = wire.SameMachine
+	}
+	door.handler.Set(rest.New(interfaces))
+	log.Info("ready", "ms", time.Since(began).Milliseconds(), "version", shell.Version, "rest", door.url, "group", w.Settings["group.id"], "connectors", len(w.Connectors()))
+	select {
+	case <-ctx.Done():
+	case err = <-door.failed:
+	}
+	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopping)
+	defer cancel()
+	return errors.Join(err, w.Stop(bounded))
+}
+
+// awaitBrokers finds the cluster. One that starts at the same time as the worker is waited for.
+func awaitBrokers(a *shell.App, ctx context.Context, log *slog.Logger) ([]string, []kgo.Opt, error) {
+	for began, told := time.Now(), false; ; told = true {
+		cfg, err := a.AdminConfig()
+		if err != nil {
+			return nil, nil, err
+		}
+		opts, err := cfg.ClientOptions(ctx)
+		if err == nil {
+			return cfg.Brokers, opts, nil
+		}
+		if !errors.Is(err, syscall.ECONNREFUSED) || time.Since(began) > BrokersWait {
+			return nil, nil, err
+		}
+		if p := problem.Explain(err); !told {
+			log.Warn("no broker yet", "error", p.Error(), "try", p.Next)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, nil, ctx.Err()
+		case <-time.After(2 * time.Second):
+		}
+	}
+}

@@ -1,0 +1,288 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/cluster"
+	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/raft"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/admin/diagnose"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+	"github.com/troupe-broker/troupe/transport/ssl"
+)
+
+// StopTimeout bounds a clean stop. What is not flushed then is recovered by the next start, like after a crash.
+const StopTimeout = 30 * time.Second
+
+// startOptions are the flags of a start.
+type startOptions struct {
+	file, level  string
+	set          []string // over the file and the environment
+	open, secure bool
+}
+
+func Start(a *shell.App) *cobra.Command {
+	var o startOptions
+	var join string
+	var expect int
+	cmd := &cobra.Command{
+		Use: "start", Short: "Run a broker in the foreground", Args: shell.ArgCount(0, 0, "no arguments; settings go into --config and --set"),
+		Long: "Run a broker until SIGTERM or SIGINT, then stop cleanly; a second signal ends it at once. SIGHUP, also that of a terminal that\n" +
+			"closes, ends nothing: the settings are read again, logging.level is taken over, files of certificates are read again, and one line says what needs a restart.\n\n" +
+			"Settings have Kafka's names; 'troupe config docs' lists them. None is needed: data goes to ./" + diagnose.DefaultDataDir + ", Kafka listens on port 9092,\n" +
+			"health and metrics on localhost:9644 (http.listener).\n\n" +
+			"--secure has clients log in over TLS, holds them to ACLs, and keeps an audit trail; what it makes is in the directory secure of the data.\n" +
+			"Where nobody has to log in only clients on this machine are served; --open opens that to whoever reaches the port.\n\n" +
+			"With connect.enable=true a worker of Connect runs in the same process; its settings are those of 'troupe connect' with connect. before them.\n\n" +
+			"With peer.listeners a node is one of a cluster. Nodes with empty directories found one as soon as --bootstrap-expect of them see each other, or\n" +
+			"join the one that they find at the addresses of --join. Later starts need neither. 'troupe dev --nodes 3' tries it on one machine.\n\n" +
+			"A variable of the environment sets a key as in Kafka's container image:\n" +
+			"TROUPE_LOG_DIRS or KAFKA_LOG_DIRS is log.dirs (__ is _, ___ is -); --set is stronger than it, the file weaker. Directories need no formatting. Logs go to standard error, as JSON unless\n" +
+			"that is a terminal.",
+		Example: "  troupe start --config server.properties\n  troupe start --set log.dirs=/var/lib/troupe --set num.partitions=6\n" +
+			"  troupe start --set node.id=1 --set peer.listeners=10.0.0.1:9095 --join 10.0.0.1:9095,10.0.0.2:9095,10.0.0.3:9095 --bootstrap-expect 3 --open",
+	}
+	f := cmd.Flags()
+	f.StringVarP(&o.file, "config", "c", "", "read settings from this properties `FILE`")
+	f.StringArrayVar(&o.set, "set", nil, "a setting, `KEY=VALUE`, over those of the file; may be repeated")
+	f.StringVar(&o.level, "log-level", "", "fatal, error, warn, info, debug or trace, over logging.level of the settings")
+	f.StringVar(&join, "join", "", "`HOST:PORT,...` of peer.listeners of any nodes of the cluster, also this one's (peer.join)")
+	f.BoolVar(&o.secure, "secure", false, "let nobody in who does not log in: makes, once, an authority, a certificate and a first user, and says what clients need")
+	f.BoolVar(&o.open, "open", false, "whoever reaches a port that wants no login may do everything there, also from other machines (protected.mode=false)")
+	f.IntVar(&expect, "bootstrap-expect", 0, "found a cluster once so many new nodes see each other; 0: only join one (peer.bootstrap.expect)")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if f.Changed("join") {
+			o.set = append(o.set, "peer.join="+join)
+		}
+		if f.Changed("bootstrap-expect") {
+			o.set = append(o.set, "peer.bootstrap.expect="+strconv.Itoa(expect))
+		}
+		if o.open {
+			o.set = append(o.set, "protected.mode=false")
+		}
+		return runBroker(a, cmd.Context(), &o)
+	}
+	return cmd
+}
+
+// read reads the settings, now or once more.
+func (o *startOptions) read() (*config.Broker, error) {
+	return BrokerSettings(o.file, os.Environ(), o.set)
+}
+
+// settings are those of a start. With --secure it makes what that takes first.
+func (o *startOptions) settings() (settings *config.Broker, safe *Secured, err error) {
+	strongest, err := levelSetting(o.level)
+	if err != nil {
+		return nil, nil, err
+	}
+	o.set = append(o.set, strongest...)
+	if settings, err = o.read(); err != nil {
+		return nil, nil, err
+	}
+	if !o.secure {
+		return settings, nil, stillSecure(settings)
+	}
+	safe, made, err := secure(settings)
+	if err != nil {
+		return nil, safe, err
+	}
+	o.set = append(o.set, made...)
+	settings, err = o.read()
+	return settings, safe, err
+}
+
+// runBroker runs one until ctx ends.
+func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
+	signals := hangups()
+	var running atomic.Pointer[node.Node]
+	settings, safe, err := o.settings()
+	defer func() {
+		if running.Load() == nil && !errors.Is(err, node.ErrLocked) { // who was quicker may run by those very files
+			safe.withdraw()
+		}
+	}()
+	if err != nil {
+		return err
+	}
+	b := newBroker(a, settings)
+	b.firstUser = safe != nil && safe.password != ""
+	if e := ReadEnvironment(os.Environ()); len(e.settings)+len(e.others) > 0 {
+		b.log.Info("variables of the environment", slog.Any("settings", e.names()), slog.Any("passedOver", e.others))
+	}
+	r := &reloading{read: o.read, began: settings, parts: []reloader{levelReloader(b.loggers), certificateReloader(&running)}, log: slog.New(a.Handler())}
+	reloads, stop := context.WithCancel(context.WithoutCancel(ctx)) // also while it stops
+	defer stop()
+	go r.run(reloads, signals)
+	return b.serve(ctx, func(ctx context.Context, n *node.Node) error {
+		running.Store(n)
+		err := safe.admit(ctx, n, b.log)
+		if err == nil {
+			b.worker.start(n.KafkaAddresses())
+		}
+		return err
+	})
+}
+
+// broker is a node to be run, with its log.
+type broker struct {
+	settings  *config.Broker
+	loggers   *node.Loggers
+	log       *slog.Logger
+	worker    *inside // of its process; nil: there is none
+	firstUser bool    // is made once the node runs
+}
+
+func newBroker(a *shell.App, settings *config.Broker) *broker {
+	loggers := node.NewLoggers(settings.LogLevel)
+	return &broker{settings: settings, loggers: loggers, log: a.Logger(loggers), worker: insideOf(a, settings)}
+}
+
+// serve runs the node until ctx ends. ready is called once clients are served.
+func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.Node) error) error {
+	began, settings, log := time.Now(), b.settings, b.log
+	spareProcessor()
+	for _, w := range settings.Warnings() {
+		log.Warn(w.Text, slog.String("key", w.Key))
+	}
+	n, err := node.Start(ctx, osenv.New(), node.Config{Settings: settings, Version: shell.Version, Logger: log, Loggers: b.loggers, ExpectsUser: b.firstUser})
+	if err != nil {
+		return startFailure(err, settings)
+	}
+	warnOfReaders(log, settings) // they are ours: nobody is told to change somebody else's
+	log.Info("ready", slog.Int64("ms", time.Since(began).Milliseconds()), slog.String("version", shell.Version), slog.Any("kafka", n.KafkaAddresses()),
+		slog.Any("http", n.HTTPAddresses()), slog.String("cluster", n.ClusterID()), slog.Int("node", int(settings.NodeID)), slog.Any("dirs", settings.LogDirs))
+	idle, stop := context.WithCancel(ctx)
+	defer stop()
+	go trimWhenIdle(idle)
+	if err = ready(ctx, n); err == nil {
+		select {
+		case <-ctx.Done():
+		case err = <-n.Failed():
+			err = startFailure(err, settings)
+		}
+	}
+	signal.Reset(syscall.SIGINT, syscall.SIGTERM) // a second signal ends the process at once
+	log.Info("stopping")
+	b.worker.stop() // which commits what its tasks did
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), StopTimeout)
+	defer cancel()
+	stopErr := n.Stop(stopping)
+	if stopErr != nil {
+		stopErr = &problem.Error{What: "not stopped cleanly", Why: stopErr.Error(), Next: "nothing acknowledged is lost; the next start recovers the logs", Cause: stopErr}
+	}
+	if stopErr == nil {
+		log.Info("stopped")
+	}
+	return errors.Join(err, stopErr)
+}
+
+// warnOfReaders says which directories other users of the machine can read: what is written now is this user's alone, but not what was there,
+// nor the names.
+func warnOfReaders(log *slog.Logger, settings *config.Broker) {
+	for _, dir := range dataDirs(settings) {
+		info, err := os.Stat(dir)
+		if err == nil && info.Mode()&0o077 != 0 {
+			log.Warn("other users of this machine can look into a data directory", slog.String("dir", dir), slog.String("mode", info.Mode().String()), slog.String("next", "chmod -R go= "+dir))
+		}
+	}
+}
+
+// startFailure says what, why and what next for the ways in which a start fails.
+func startFailure(err error, settings *config.Broker) error {
+	if p := metadataFailure(err, settings); p != nil {
+		return p
+	}
+	var listen *node.ListenError
+	var secure *ssl.Invalid
+	var setting *config.Invalid
+	switch {
+	case errors.Is(err, context.Canceled):
+		return err
+	case errors.As(err, &listen):
+		return listenFailure(listen)
+	case errors.As(err, &secure):
+		return &problem.Error{What: "cannot use " + secure.Key, Why: secure.What, Next: secure.Next, Kind: problem.Invalid, Cause: err}
+	case errors.As(err, &setting):
+		return badSetting(setting)
+	case errors.Is(err, node.ErrLocked):
+		return &problem.Error{What: "the data directory is in use", Why: err.Error(), Next: "stop the other broker, or give this one its own --set log.dirs=DIR", Cause: err}
+	case errors.Is(err, node.ErrForeign):
+		return &problem.Error{What: "this data belongs to another broker", Why: err.Error(), Next: "the node.id it was written with, or another --set log.dirs=DIR", Cause: err}
+	case errors.Is(err, node.ErrMissing):
+		return &problem.Error{
+			What: "a data directory is missing", Why: err.Error(), Cause: err,
+			Next: "mount it, or put it back into log.dirs; to give up the partitions in it, take its line out of " + storage.SiblingsName + " in the other directories",
+		}
+	case errors.Is(err, node.ErrTwice):
+		return &problem.Error{What: "a partition is there twice", Why: err.Error(), Cause: err,
+			Next: "look at both with troupe debug log dump --brief DIR, and move the one that is older out of its log directory; nothing was changed"}
+	case errors.Is(err, node.ErrNotOurs):
+		return &problem.Error{What: "this data is not troupe's", Why: err.Error(), Next: "an empty directory: --set log.dirs=DIR; nothing was changed", Cause: err}
+	case errors.Is(err, cluster.ErrNotTaken), errors.Is(err, raft.ErrRemoved):
+		return &problem.Error{What: "this node cannot be part of its cluster", Why: err.Error(), Next: "troupe cluster nodes, with -b of another node, shows who is there", Cause: err}
+	case errors.Is(err, node.ErrAudit):
+		return &problem.Error{What: err.Error(), Next: "choose a directory that this user may write: --set audit.dir=DIR", Cause: err}
+	case errors.Is(err, syscall.ENOTDIR):
+		return &problem.Error{What: "cannot use the data directory", Why: err.Error(), Next: fmt.Sprintf("make %v a directory, or choose another --set log.dirs=DIR", settings.LogDirs), Cause: err}
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, fs.ErrNotExist) && !errors.Is(err, storage.ErrCorrupt), errors.Is(err, syscall.EROFS):
+		return &problem.Error{What: "cannot use the data directory", Why: err.Error(), Next: fmt.Sprintf("make %v readable and writable for this user", settings.LogDirs), Cause: err}
+	case errors.Is(err, syscall.ENOSPC):
+		return &problem.Error{What: "the disk is full", Why: err.Error(), Next: "make room, then start again", Cause: err}
+	case errors.Is(err, storage.ErrCorrupt):
+		return &problem.Error{What: "the data is damaged", Why: err.Error(), Next: fmt.Sprintf("troupe debug log dump --brief %s shows where; nothing was changed", settings.LogDirs[0]), Cause: err}
+	}
+	return &problem.Error{What: "this node cannot run", Why: err.Error(), Next: "--log-level debug says more", Cause: err}
+}
+
+func listenFailure(l *node.ListenError) error {
+	p := &problem.Error{What: "cannot listen on " + l.Address, Why: l.Err.Error(), Cause: l}
+	switch {
+	case errors.Is(l.Err, syscall.EADDRINUSE):
+		p.Why = "the address is in use"
+		p.Next = fmt.Sprintf("is another broker running? stop it, or choose another address with --set %s=...", l.Setting)
+	case errors.Is(l.Err, syscall.EADDRNOTAVAIL):
+		p.Why = "this machine does not have the address"
+		p.Next = fmt.Sprintf("an address of this machine, or none for all of them, in --set %s=...", l.Setting)
+	case errors.Is(l.Err, syscall.EACCES):
+		p.Next = "ports below 1024 need privileges; choose a higher one"
+	}
+	return p
+}
+
+// dataDirs are log.dirs and, if that is elsewhere, metadata.log.dir.
+func dataDirs(b *config.Broker) []string {
+	if slices.Contains(b.LogDirs, b.MetadataLogDir) {
+		return b.LogDirs
+	}
+	return append([]string{b.MetadataLogDir}, b.LogDirs...)
+}
+
+// levelSetting is the value of --log-level as a setting; none if it was not given.
+func levelSetting(level string) ([]string, error) {
+	if level == "" {
+		return nil, nil
+	}
+	if !slices.Contains(config.LogLevels, strings.ToUpper(level)) {
+		return nil, problem.Usage("--log-level debug|info|warn|error", "no log level %q", level)
+	}
+	return []string{"logging.level=" + level}, nil
+}

@@ -1,0 +1,37 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/troupe-broker/troupe/cluster"
+	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+// metadataFailure explains the loss of a node's metadata or identity, with a fix that keeps its partitions. It returns
+// nil for other errors.
+func metadataFailure(err error, settings *config.Broker) error {
+	p := &problem.Error{Why: err.Error(), Cause: err}
+	switch {
+	case errors.Is(err, node.ErrRejoin):
+		p.What, p.Next = "this node's metadata log is stale or corrupt", "start the node again; it keeps its partitions"
+	case errors.Is(err, node.ErrNoMetadata):
+		p.What = "this node's metadata log is missing or damaged"
+		p.Next = "in a cluster, start with --join HOST:PORT of another node; on a single node, restore " +
+			cluster.MetadataDir + " from a backup, or see what is left with troupe cluster recover --dry-run"
+	case errors.Is(err, node.ErrIdentity), errors.Is(err, cluster.ErrClusterID):
+		p.What = "meta.properties is missing or damaged"
+		p.Next = fmt.Sprintf("restore it, or write it with the lines version=1, troupe.format=%d, node.id=%d, "+
+			"cluster.id=ID (from troupe cluster info, or this node's log) and directory.id=ID (from %s beside it)",
+			storage.DirectoryFormat, settings.NodeID, storage.SiblingsName)
+	case errors.Is(err, node.ErrDirectoryList):
+		p.What = storage.SiblingsName + " is damaged"
+		p.Next = "check that all log directories are mounted, then delete that " + storage.SiblingsName
+	default:
+		return nil
+	}
+	return p
+}

@@ -1,0 +1,2 @@
+// Package topic has the flags, prompts and tables of troupe topic. The operations are in transport/admin.
+package topic

@@ -1,0 +1,121 @@
+package topic
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/display"
+)
+
+func Command(a *shell.App) *cobra.Command {
+	c := shell.Noun("topic", "Create, list, describe, alter, move, trim and delete topics", topicCreate(a), topicList(a), topicDescribe(a), topicOffsets(a), topicAlter(a), topicReassign(a), topicElect(a),
+		topicTrim(a), topicDelete(a))
+	c.Aliases = []string{"topics"}
+	return c
+}
+
+func topicRowsTable(rows admin.Topics) [][]string {
+	out := [][]string{{"TOPIC", "PARTITIONS", "REPLICATION", "STATE"}}
+	for _, r := range rows {
+		out = append(out, []string{r.Topic, strconv.Itoa(r.Partitions), strconv.Itoa(r.Replication), topicRowState(r)})
+	}
+	return out
+}
+
+func topicRowState(r admin.TopicInfo) string {
+	switch {
+	case r.Error != "":
+		return r.Error
+	case r.Leaderless > 0:
+		return fmt.Sprintf("%d without leader", r.Leaderless)
+	case r.Lagging > 0:
+		return fmt.Sprintf("%d under-replicated", r.Lagging)
+	}
+	return "ok"
+}
+
+func topicList(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List topics",
+		Long: "List topics: all of them, or those whose whole name one of the expressions matches.",
+	}
+	internal := cmd.Flags().Bool("internal", false, "show the broker's own topics as well")
+	return shell.PrintsTable(a, cmd, topicRowsTable, func(ctx context.Context, args []string) (admin.Topics, error) {
+		match, err := admin.Matcher(args)
+		if err != nil {
+			return nil, err
+		}
+		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Topics, error) {
+			rows, err := c.ListTopics(ctx, *internal)
+			return slices.DeleteFunc(rows, func(r admin.TopicInfo) bool { return !match(r.Topic) }), err
+		})
+	})
+}
+
+func topicViewsTable(views admin.TopicDescriptions) (out [][]string) {
+	for i, v := range views {
+		if i > 0 {
+			out = append(out, nil)
+		}
+		out = append(out, topicViewTable(v)...)
+	}
+	return out
+}
+
+func topicViewTable(v admin.TopicDescription) [][]string {
+	out := [][]string{
+		{"topic", v.Topic},
+		{"id", v.ID},
+		{"partitions", strconv.Itoa(v.Partitions)},
+		{"replication", strconv.Itoa(v.Replication)},
+		{"state", topicRowState(v.TopicInfo)},
+	}
+	if v.Bytes >= 0 {
+		out = append(out, []string{"size", v.SizeText()})
+	}
+	out = append(out, shell.ConfigLines(v.Configs)...)
+	if len(v.Parts) == 0 {
+		return out
+	}
+	out = append(out, nil, []string{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START", "END", "RECORDS", "SIZE", ""})
+	for _, p := range v.Parts {
+		out = append(out, []string{
+			display.Decimal(p.Partition), display.Decimal(p.Leader), display.Decimal(p.LeaderEpoch), display.List(p.Replicas), display.List(p.ISR),
+			display.Decimal(p.Start), display.Decimal(p.End), partitionRowSpan(p), display.Bytes(p.Bytes), p.Error,
+		})
+	}
+	return out
+}
+
+func partitionRowSpan(p admin.Partition) string {
+	if p.Start < 0 || p.End < 0 {
+		return "-"
+	}
+	return display.Decimal(p.End - p.Start)
+}
+
+func topicDescribe(a *shell.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "describe TOPIC...", Short: "Show partitions, offsets, sizes and settings of topics",
+		Args: shell.ArgCount(1, -1, "the name of at least one topic"), ValidArgsFunction: a.CompleteTopics,
+	}
+	all := cmd.Flags().Bool("configs", false, shell.AllConfigsHelp)
+	regex := cmd.Flags().BoolP("regex", "r", false, "the names are regular expressions, each matching whole names")
+	return shell.PrintsTable(a, cmd, topicViewsTable, func(ctx context.Context, topics []string) (admin.TopicDescriptions, error) {
+		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.TopicDescriptions, error) {
+			if *regex {
+				var err error
+				if topics, err = c.SelectTopics(ctx, topics, true); err != nil {
+					return nil, err
+				}
+			}
+			return c.DescribeTopics(ctx, topics, *all)
+		})
+	})
+}
