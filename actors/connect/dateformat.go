@@ -38,13 +38,13 @@ func ParseDateFormat(pattern string) (*DateFormat, error) {
 		case c == '\'':
 			text, length, ok := quoted(rest)
 			if !ok {
-				return nil, fmt.Errorf("the date format %q has a quote that does not end", pattern)
+				return nil, fmt.Errorf("date format %q has an unterminated quote", pattern)
 			}
 			f.pieces, n = append(f.pieces, datePiece{text: text}), length
 		case c|0x20 < 'a' || c|0x20 > 'z':
 			f.pieces, n = append(f.pieces, datePiece{text: rest[:1]}), 1
 		case strings.IndexByte(dateLetters, c) < 0:
-			return nil, fmt.Errorf("the date format %q has the letter %c, which means nothing; text stands in quotes: 'T'", pattern, c)
+			return nil, fmt.Errorf("date format %q has the unknown pattern letter %c; quote literal text: 'T'", pattern, c)
 		default:
 			f.pieces = append(f.pieces, datePiece{letter: c, n: n})
 		}

@@ -12,7 +12,7 @@ import (
 func ParseDecimal(s string, scale int32) (Decimal, error) {
 	whole, fraction, _ := strings.Cut(s, ".")
 	if len(fraction) > int(scale) {
-		return Decimal{}, fmt.Errorf("%s has more than %d digits behind the point", s, scale)
+		return Decimal{}, fmt.Errorf("%s has more than %d decimal places", s, scale)
 	}
 	digits := whole + fraction + strings.Repeat("0", int(scale)-len(fraction))
 	if n, err := strconv.ParseInt(digits, 10, 64); err == nil {
@@ -20,7 +20,7 @@ func ParseDecimal(s string, scale int32) (Decimal, error) {
 	}
 	n, ok := new(big.Int).SetString(digits, 10)
 	if !ok {
-		return Decimal{}, fmt.Errorf("%q is no decimal number", s)
+		return Decimal{}, fmt.Errorf("%q is not a decimal number", s)
 	}
 	return Decimal{Unscaled: n, Scale: scale}, nil
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // ErrRetriable marks what may pass by itself: a database that restarts, a target that is full.
-var ErrRetriable = errors.New("worth another try")
+var ErrRetriable = errors.New("retriable error")
 
 // Retriable is err, marked with ErrRetriable.
 func Retriable(err error) error { return fmt.Errorf("%w (%w)", err, ErrRetriable) }

@@ -137,7 +137,7 @@ const partsMax = 50_000
 // CheckSize fails for a schema that has too many parts when it is written out, as JSON does with each record.
 func (s *Schema) CheckSize() error {
 	if s.spend(partsMax) < 0 {
-		return fmt.Errorf("it has more than %d parts, with each type written out wherever it is used", partsMax)
+		return fmt.Errorf("the schema has more than %d elements with all type references expanded", partsMax)
 	}
 	return nil
 }

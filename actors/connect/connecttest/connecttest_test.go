@@ -91,9 +91,9 @@ func (l *letters) Stop() {}
 func TestSourcesThatBreakTheContractAreFound(t *testing.T) {
 	for spoil, want := range map[string]string{
 		"":                            "",
-		"offset of the record itself": "begun again behind record 1 of 5",
-		"no offset":                   "a record has both",
-		"type":                        "it is a int32, which is not what the schema string  stands for",
+		"offset of the record itself": "after a restart following record 1 of 5",
+		"no offset":                   "set both or neither",
+		"type":                        "Go type int32 does not match schema string",
 		"topic":                       "has no Topic",
 	} {
 		said := judged(t, func(t testing.TB) { ResumesAnywhere(t, lettersPlugin(spoil), connect.Config{"text": "hello"}, 5) })
@@ -106,7 +106,7 @@ func TestSourcesThatBreakTheContractAreFound(t *testing.T) {
 		s.Rest(10 * time.Millisecond)
 		s.Crash()
 	})
-	if !strings.Contains(said, "it has to return soon") {
+	if !strings.Contains(said, "it must return promptly") {
 		t.Errorf("a Poll that does not return: %s", said)
 	}
 	if said := judged(t, func(t testing.TB) { StartSource(t, lettersPlugin(""), nil) }); !strings.Contains(said, `Missing required configuration "text"`) {
@@ -186,8 +186,8 @@ func TestSinksThatBreakTheContractAreFound(t *testing.T) {
 	}
 	for spoil, want := range map[string]string{
 		"":                    "",
-		"forgets where it is": "and then the target has\nmap[0:aadg",
-		"too far":             "Flush wants to commit offset 3",
+		"forgets where it is": ", the target has\nmap[0:aadg",
+		"too far":             "Flush commits offset 3",
 	} {
 		said := judged(t, func(t testing.TB) {
 			OnceThroughCrashes(t, records, func(testing.TB) Target {

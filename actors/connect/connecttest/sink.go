@@ -75,7 +75,7 @@ func (s *Sink) open(partitions ...connect.Partition) {
 			s.next[p] = at
 		}
 		if at, end := s.next[p], int64(len(s.topics[p])); at < 0 || at > end {
-			s.t.Fatalf("connecttest: Open wants to begin %v at offset %d, and it ends at %d", p, at, end)
+			s.t.Fatalf("connecttest: Open starts %v at offset %d, but the partition ends at %d", p, at, end)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (s *Sink) without(batch []connect.Record, e *connect.RecordError) []connect
 			return append(batch[:i:i], batch[i+1:]...)
 		}
 	}
-	s.t.Fatalf("connecttest: Put blames a record that it was not given: %v", e)
+	s.t.Fatalf("connecttest: Put reports an error for a record that it was not given: %v", e)
 	return nil
 }
 
@@ -130,7 +130,7 @@ func (s *Sink) Flush() {
 	}
 	for p, at := range offsets {
 		if next, ok := s.next[p]; !ok || at > next || at < 0 {
-			s.t.Errorf("connecttest: Flush wants to commit offset %d of %v, and was given records up to %d: it is that of the next record to come", at, p, next)
+			s.t.Errorf("connecttest: Flush commits offset %d of %v, but received records up to %d: commit the offset of the next record", at, p, next)
 			continue
 		}
 		s.committed[p] = at
@@ -198,7 +198,7 @@ func OnceThroughCrashes(t testing.TB, records []connect.Record, fresh func(t tes
 			continue // there is no flush
 		}
 		if got := run(crash); !reflect.DeepEqual(got, want) {
-			t.Fatalf("connecttest: the task crashed behind record %d of %d, and then the target has\n%v\nand not\n%v", crash%len(records), len(records), got, want)
+			t.Fatalf("connecttest: after a task crash following record %d of %d, the target has\n%v\nwant\n%v", crash%len(records), len(records), got, want)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func configured(t testing.TB, p connect.Plugin, config connect.Config) connect.C
 	}
 	tasks, err := p.Tasks(t.Context(), config, 1)
 	if err != nil || len(tasks) != 1 {
-		t.Fatalf("connecttest: Tasks made %d tasks where at most 1 was allowed (%v)", len(tasks), err)
+		t.Fatalf("connecttest: Tasks returned %d tasks, but at most 1 was allowed (%v)", len(tasks), err)
 	}
 	return tasks[0]
 }
@@ -100,7 +100,7 @@ func Offset(kept string) (offset connect.Position, err error) {
 func (s *Source) json(p connect.Position) []byte {
 	b, err := json.Marshal(p)
 	if err != nil {
-		s.t.Errorf("connecttest: %v has to be kept as JSON, and cannot be: %v", p, err)
+		s.t.Errorf("connecttest: cannot store %v as JSON: %v", p, err)
 	}
 	return b
 }
@@ -110,7 +110,7 @@ func (s *Source) Read(n int) []connect.Record {
 	s.t.Helper()
 	for end := time.Now().Add(patience); len(s.ahead) < n; {
 		if time.Now().After(end) {
-			s.t.Fatalf("connecttest: %d records came in %v, not %d", len(s.ahead), patience, n)
+			s.t.Fatalf("connecttest: received %d records in %v, want %d", len(s.ahead), patience, n)
 		}
 		s.poll(patience)
 	}
@@ -177,7 +177,7 @@ func (s *Source) stop() {
 				continue
 			}
 		case <-late:
-			s.t.Errorf("connecttest: Poll still waits %v after its context has ended: it has to return soon", soon)
+			s.t.Errorf("connecttest: Poll still blocks %v after its context was cancelled: it must return promptly", soon)
 		}
 		break
 	}
@@ -190,7 +190,7 @@ func (s *Source) check(r connect.Record) {
 		s.t.Errorf("connecttest: a record has no Topic: %+v", r)
 	}
 	if (r.SourcePartition == nil) != (r.SourceOffset == nil) {
-		s.t.Errorf("connecttest: SourcePartition is %v and SourceOffset %v: a record has both, or moves no offset", r.SourcePartition, r.SourceOffset)
+		s.t.Errorf("connecttest: SourcePartition is %v and SourceOffset %v: set both or neither", r.SourcePartition, r.SourceOffset)
 	}
 	s.json(r.SourcePartition)
 	s.json(r.SourceOffset)
@@ -250,7 +250,7 @@ func ResumesAnywhere(t testing.TB, p connect.Plugin, config connect.Config, n in
 		}
 		s.Crash()
 		if got := s.Read(n - k); !sameRecords(got, all[k:]) {
-			t.Fatalf("connecttest: begun again behind record %d of %d, at %v, the source has\n%s\nand not\n%s", k, n, all[max(k-1, 0)].SourceOffset, shown(got), shown(all[k:]))
+			t.Fatalf("connecttest: after a restart following record %d of %d, at %v, the source returns\n%s\nwant\n%s", k, n, all[max(k-1, 0)].SourceOffset, shown(got), shown(all[k:]))
 		}
 	}
 }

@@ -29,7 +29,7 @@ func fits(s *connect.Schema, v any) error {
 	}
 	if v == nil {
 		if !s.Optional {
-			return fmt.Errorf("it is null, and its schema %s is not Optional", s.Type)
+			return fmt.Errorf("null value, but schema %s is not Optional", s.Type)
 		}
 		return nil
 	}
@@ -69,7 +69,7 @@ func fits(s *connect.Schema, v any) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("it is a %T, which is not what the schema %s %s stands for", v, s.Type, s.Name)
+	return fmt.Errorf("Go type %T does not match schema %s %s", v, s.Type, s.Name)
 }
 
 func simple(s *connect.Schema, v any) (ok bool) {
@@ -104,5 +104,5 @@ func fitsNothing(v any) error {
 		}
 		return nil
 	}
-	return fmt.Errorf("it is a %T, which a value without a schema cannot be", v)
+	return fmt.Errorf("Go type %T is not allowed without a schema", v)
 }

@@ -44,12 +44,12 @@ func (c *binaryConverter) Read(_ string, b []byte) (connect.Data, error) {
 	}
 	v, ok := c.read(b)
 	if !ok {
-		return connect.Data{}, fmt.Errorf("%d bytes are no value of type %s: %.20x", len(b), c.schema.Type, b)
+		return connect.Data{}, fmt.Errorf("%d bytes are not a valid %s: %.20x", len(b), c.schema.Type, b)
 	}
 	return connect.Data{Schema: c.schema, Value: v}, nil
 }
 
-var bytesPlugin = binaryPlugin("ByteArrayConverter", "Bytes as they are.", connect.BytesSchema,
+var bytesPlugin = binaryPlugin("ByteArrayConverter", "Raw bytes.", connect.BytesSchema,
 	func(v any) ([]byte, bool) { b, ok := v.([]byte); return b, ok },
 	func(b []byte) (any, bool) { return b, true })
 
@@ -65,7 +65,7 @@ var booleanPlugin = binaryPlugin("BooleanConverter", "One byte: 1 or 0.", connec
 	},
 	func(b []byte) (any, bool) { return len(b) == 1 && b[0] == 1, len(b) == 1 && b[0] <= 1 })
 
-var shortPlugin = binaryPlugin("ShortConverter", "An integer in 2 bytes, the highest first.", connect.Int16Schema,
+var shortPlugin = binaryPlugin("ShortConverter", "A 2-byte big-endian integer.", connect.Int16Schema,
 	func(v any) ([]byte, bool) {
 		n, ok := integer(v)
 		return binary.BigEndian.AppendUint16(nil, uint16(n)), ok && n == int64(int16(n))
@@ -77,7 +77,7 @@ var shortPlugin = binaryPlugin("ShortConverter", "An integer in 2 bytes, the hig
 		return int16(binary.BigEndian.Uint16(b)), true
 	})
 
-var integerPlugin = binaryPlugin("IntegerConverter", "An integer in 4 bytes, the highest first.", connect.Int32Schema,
+var integerPlugin = binaryPlugin("IntegerConverter", "A 4-byte big-endian integer.", connect.Int32Schema,
 	func(v any) ([]byte, bool) {
 		n, ok := integer(v)
 		return binary.BigEndian.AppendUint32(nil, uint32(n)), ok && n == int64(int32(n))
@@ -89,7 +89,7 @@ var integerPlugin = binaryPlugin("IntegerConverter", "An integer in 4 bytes, the
 		return int32(binary.BigEndian.Uint32(b)), true
 	})
 
-var longPlugin = binaryPlugin("LongConverter", "An integer in 8 bytes, the highest first.", connect.Int64Schema,
+var longPlugin = binaryPlugin("LongConverter", "An 8-byte big-endian integer.", connect.Int64Schema,
 	func(v any) ([]byte, bool) {
 		n, ok := integer(v)
 		return binary.BigEndian.AppendUint64(nil, uint64(n)), ok
@@ -101,7 +101,7 @@ var longPlugin = binaryPlugin("LongConverter", "An integer in 8 bytes, the highe
 		return int64(binary.BigEndian.Uint64(b)), true
 	})
 
-var floatPlugin = binaryPlugin("FloatConverter", "A number in 4 bytes as in IEEE 754, the highest first.", connect.Float32Schema,
+var floatPlugin = binaryPlugin("FloatConverter", "A 4-byte big-endian IEEE 754 number.", connect.Float32Schema,
 	func(v any) ([]byte, bool) {
 		if f, ok := v.(float64); ok { // without a schema
 			v = float32(f)
@@ -116,7 +116,7 @@ var floatPlugin = binaryPlugin("FloatConverter", "A number in 4 bytes as in IEEE
 		return math.Float32frombits(binary.BigEndian.Uint32(b)), true
 	})
 
-var doublePlugin = binaryPlugin("DoubleConverter", "A number in 8 bytes as in IEEE 754, the highest first.", connect.Float64Schema,
+var doublePlugin = binaryPlugin("DoubleConverter", "An 8-byte big-endian IEEE 754 number.", connect.Float64Schema,
 	func(v any) ([]byte, bool) {
 		f, ok := v.(float64)
 		return binary.BigEndian.AppendUint64(nil, math.Float64bits(f)), ok

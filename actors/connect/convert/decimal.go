@@ -29,14 +29,14 @@ func parseDecimal(text string) (connect.Decimal, error) {
 	if e := strings.IndexAny(text, "eE"); e >= 0 {
 		var err error
 		if exponent, err = strconv.Atoi(text[e+1:]); err != nil || exponent < -connect.ScaleMax || exponent > connect.ScaleMax {
-			return connect.Decimal{}, fmt.Errorf("%s is no number of reasonable size", text)
+			return connect.Decimal{}, fmt.Errorf("%s is not a number of supported size", text)
 		}
 		mantissa = text[:e]
 	}
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	unscaled, ok := new(big.Int).SetString(whole+fraction, 10)
 	if !ok {
-		return connect.Decimal{}, fmt.Errorf("%s is no number", text)
+		return connect.Decimal{}, fmt.Errorf("%s is not a number", text)
 	}
 	return connect.Decimal{Unscaled: unscaled, Scale: int32(len(fraction) - exponent)}, nil
 }

@@ -8,7 +8,7 @@ import (
 
 var headerPlugin = connect.ConverterPlugin{
 	Class: "org.apache.kafka.connect.storage.SimpleHeaderConverter",
-	Doc:   "Text from which the type of the value is guessed again: 5, true, 2019-08-23, [1, 2], {\"a\": 1}. What looks like nothing else is a string.",
+	Doc:   "Text whose type is inferred when read: 5, true, 2019-08-23, [1, 2], {\"a\": 1}. Anything else is a string.",
 	New:   func(connect.Config, bool) (connect.Converter, error) { return simpleHeader{}, nil },
 }
 

@@ -12,14 +12,14 @@ var jsonPlugin = connect.ConverterPlugin{
 	Doc:   "JSON, by default in an envelope with the schema.",
 	Settings: connect.Settings{
 		{Name: "schemas.enable", Type: connect.Boolean, Default: "true", Importance: connect.High, Doc: "Include the schema in each value."},
-		{Name: "schemas.cache.size", Type: connect.Int, Default: "1000", Valid: connect.AtLeast(0), Importance: connect.High, Doc: "How many schemas are remembered."},
+		{Name: "schemas.cache.size", Type: connect.Int, Default: "1000", Valid: connect.AtLeast(0), Importance: connect.High, Doc: "Maximum number of cached schemas."},
 		{Name: "decimal.format", Type: connect.Text, Default: "BASE64", Valid: decimalFormat, Importance: connect.Low,
-			Doc: "How decimal numbers are written: BASE64, their bytes, or NUMERIC, a JSON number. Both are read."},
-		{Name: "replace.null.with.default", Type: connect.Boolean, Default: "true", Importance: connect.Low, Doc: "Have the default of a schema instead of null."},
+			Doc: "Output format of decimals: BASE64 (bytes) or NUMERIC (a JSON number). Both are accepted as input."},
+		{Name: "replace.null.with.default", Type: connect.Boolean, Default: "true", Importance: connect.Low, Doc: "Replace null with the schema's default value."},
 		{Name: "replace.missing.with.default", Type: connect.Boolean, Default: "false", Importance: connect.Low,
 			Doc: "With replace.null.with.default=false, still use the default for missing and for required fields."},
 		{Name: "schema.content", Type: connect.Text, Importance: connect.High,
-			Doc: "A schema in JSON for everything that is read, which then is without an envelope; only with schemas.enable. Source: KIP-1054."},
+			Doc: "JSON schema for all input, which then has no envelope. Requires schemas.enable. See KIP-1054."},
 	},
 	New: func(config connect.Config, _ bool) (connect.Converter, error) { return newJSON(config) },
 }

@@ -234,7 +234,7 @@ func ofNumber(s *connect.Schema, raw []byte) (any, error) {
 	}
 	n, err := strconv.ParseInt(string(raw), 10, bits)
 	if err != nil {
-		return nil, fmt.Errorf("%s is no %s", raw, s.Type)
+		return nil, fmt.Errorf("%s is not a valid %s", raw, s.Type)
 	}
 	return ofInteger(s, n), nil
 }

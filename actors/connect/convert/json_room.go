@@ -12,7 +12,7 @@ import (
 // roomFor is how many bytes may be filled in for what a text of this size leaves out.
 func roomFor(size int) int { return 4<<20 + 256*size }
 
-var errRoom = errors.New("defaults and fields that are left out make the value far larger than its text")
+var errRoom = errors.New("defaults and omitted fields expand the value far beyond its JSON size")
 
 // fill takes the room for a value.
 func (r *jsonReader) fill(v any) error {

@@ -109,7 +109,7 @@ func (r *jsonReader) schema(text []byte) (*connect.Schema, error) {
 	}
 	var read *jsonSchema
 	if err := json.Unmarshal(text, &read, jsontext.AllowDuplicateNames(true)); err != nil {
-		return nil, fmt.Errorf("the schema is not one: %w", err)
+		return nil, fmt.Errorf("invalid schema: %w", err)
 	}
 	schema, err := r.build(read)
 	if err != nil {
@@ -156,7 +156,7 @@ func (r *jsonReader) build(j *jsonSchema) (_ *connect.Schema, err error) {
 	}
 	if len(j.Default) > 0 && j.Default.Kind() != 'n' {
 		if s.Default, err = r.parse(s, j.Default); err != nil {
-			return nil, fmt.Errorf("the default of a schema: %w", err)
+			return nil, fmt.Errorf("invalid default value in schema: %w", err)
 		}
 	}
 	return s, nil

@@ -21,7 +21,7 @@ const (
 	timestampLayout = "2006-01-02T15:04:05.000Z"
 )
 
-var errNoLiteral = errors.New("no literal")
+var errNoLiteral = errors.New("not a literal")
 
 // Literal is what a text looks like: a number of the smallest type that holds it, a date, an array, …; otherwise it is a string. Source: Values.parseString.
 func Literal(text string) connect.Data {

@@ -11,10 +11,10 @@ var optionalString = connect.StringSchema.OrNull()
 
 var stringPlugin = connect.ConverterPlugin{
 	Class: "org.apache.kafka.connect.storage.StringConverter",
-	Doc:   "Text. Values that are no text become what Java's toString makes of them.",
+	Doc:   "Text. Other values are formatted as by Java's toString.",
 	Settings: connect.Settings{{
 		Name: "converter.encoding", Type: connect.Text, Default: "UTF-8", Importance: connect.High, Valid: utf8Only,
-		Doc: "The encoding of the text; UTF-8 is the only one.",
+		Doc: "Character encoding. Only UTF-8 is supported.",
 	}},
 	New: func(connect.Config, bool) (connect.Converter, error) { return text{}, nil },
 }

@@ -28,7 +28,7 @@ func NewCodec(schema *connect.Schema, parse func(text string) (any, error), abse
 }
 
 // ErrOutdated from a codec says that its type has changed since it was made, and that the table has to be made anew. No setting makes null of such a value.
-var ErrOutdated = errors.New("a new value of an enumerated type")
+var ErrOutdated = errors.New("unknown value of an enum type")
 
 // Names of schemas, which tell readers what a value means. Source: io.debezium.data.
 const (
@@ -99,7 +99,7 @@ func asDecimalText(s string) (any, error) {
 func parseDecimal(s string, scale int32) (connect.Decimal, error) {
 	d, err := connect.ParseDecimal(s, scale)
 	if err != nil {
-		err = fmt.Errorf("%w: decimal.handling.mode=string or double takes it", err)
+		err = fmt.Errorf("%w: set decimal.handling.mode=string or double", err)
 	}
 	return d, err
 }

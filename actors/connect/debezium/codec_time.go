@@ -107,7 +107,7 @@ func (f timeForm) codec(parse func(string) (int64, error), infinity, past int64)
 		}
 		if f.unit == 0 {
 			if micros > math.MaxInt64/1000 || micros < math.MinInt64/1000 {
-				return nil, fmt.Errorf("%s is too far away for nanoseconds", s)
+				return nil, fmt.Errorf("%s is out of range for nanoseconds", s)
 			}
 			return f.value(micros * 1000), nil
 		}
@@ -211,10 +211,10 @@ func parseTimestamp(s string) (int64, error) {
 	year, rest, _ := strings.Cut(day, "-")
 	y, err := strconv.Atoi(year)
 	if err != nil || len(rest) != 5 || !digits(rest[:2]) || !digits(rest[3:]) {
-		return 0, fmt.Errorf("%q is no time as ISO 8601 has it", whole)
+		return 0, fmt.Errorf("%q is not an ISO 8601 timestamp", whole)
 	}
 	if y > yearMax {
-		return 0, fmt.Errorf("years after %d cannot be counted in microseconds", yearMax)
+		return 0, fmt.Errorf("years after %d are out of range for microseconds", yearMax)
 	}
 	if before {
 		y = 1 - y
@@ -246,7 +246,7 @@ func parseClock(s string) (int64, error) {
 		clock = s[:at]
 		padded := s[at+1:] + ":00:00:00"
 		if !digits(padded[:2]) || !digits(padded[3:5]) || !digits(padded[6:8]) {
-			return 0, fmt.Errorf("%q has no offset from UTC as ISO 8601 has it", s)
+			return 0, fmt.Errorf("%q has no valid ISO 8601 UTC offset", s)
 		}
 		offset = int64(two(padded)*3600+two(padded[3:])*60+two(padded[6:])) * 1_000_000
 		if s[at] == '-' {
@@ -254,7 +254,7 @@ func parseClock(s string) (int64, error) {
 		}
 	}
 	if len(clock) < 8 || !digits(clock[:2]) || !digits(clock[3:5]) || !digits(clock[6:8]) {
-		return 0, fmt.Errorf("%q is no time of day as ISO 8601 has it", s)
+		return 0, fmt.Errorf("%q is not an ISO 8601 time of day", s)
 	}
 	micros := int64(two(clock)*3600+two(clock[3:])*60+two(clock[6:])) * 1_000_000
 	for i, unit := 9, int64(100_000); i < len(clock); i, unit = i+1, unit/10 {

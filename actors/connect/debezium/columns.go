@@ -100,7 +100,7 @@ func newEdit(name string) (editRule, error) {
 		hashes := map[string]func() hash.Hash{"MD5": md5.New, "SHA-256": sha256.New, "SHA-384": sha512.New384, "SHA-512": sha512.New}
 		algorithm := hashes[m[2]]
 		if algorithm == nil {
-			return editRule{}, fmt.Errorf("the hash %q is not known: MD5, SHA-256, SHA-384 and SHA-512 are", m[2])
+			return editRule{}, fmt.Errorf("unknown hash algorithm %q: use MD5, SHA-256, SHA-384 or SHA-512", m[2])
 		}
 		return editRule{edit: func(v any) any { return hashed(v, algorithm(), m[3], m[1] == "") }, fitted: true, about: map[string]string{"masked": "true"}}, nil
 	}

@@ -27,7 +27,7 @@ func AlterOffsets[P any](read func(connect.Position) (P, error)) func(connect.Co
 func Number(o connect.Position, name string, failed *error) int64 {
 	n, err := integer(o[name])
 	if err != nil && *failed == nil {
-		*failed = fmt.Errorf("the offset's %s: %w", name, err)
+		*failed = fmt.Errorf("offset field %s: %w", name, err)
 	}
 	return n
 }
@@ -45,5 +45,5 @@ func integer(v any) (int64, error) {
 	case string:
 		return strconv.ParseInt(v, 10, 64)
 	}
-	return 0, fmt.Errorf("%v is no number", v)
+	return 0, fmt.Errorf("%v is not a number", v)
 }

@@ -124,7 +124,7 @@ func (r *Run) failed(t *Table, f *field, err error) error {
 	if f.required || r.task.Config.Text(convertingMode) == "fail" { // a zero would pass for a value
 		return fmt.Errorf("the column %s of %s: %w", f.name, t.ID, err)
 	}
-	r.altered(t, f.name, "a value becomes null: "+err.Error())
+	r.altered(t, f.name, "value replaced with null: "+err.Error())
 	return nil
 }
 

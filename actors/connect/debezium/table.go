@@ -76,7 +76,7 @@ func (r *Run) Table(schema, table string, columns []Column, key []string, source
 	for _, c := range columns {
 		if c.Schema == nil {
 			if c.Name != "" && r.columns.wanted.Has(t.ID+"."+c.Name) {
-				reason := "events lack it, since its type " + c.Type + " needs include.unknown.datatypes=true"
+				reason := "omitted from events: type " + c.Type + " needs include.unknown.datatypes=true"
 				r.altered(t, c.Name, reason)
 			}
 			t.fields = append(t.fields, field{at: -1})

@@ -9,7 +9,7 @@ import (
 )
 
 var formatSetting = connect.Setting{
-	Name: "format", Type: connect.Text, Default: "text", Valid: connect.OneOf("text", "json"), Doc: "What a line is: text, or json.",
+	Name: "format", Type: connect.Text, Default: "text", Valid: connect.OneOf("text", "json"), Doc: "Line format: text or json.",
 }
 
 // Source is the connector that reads a file.
@@ -19,9 +19,9 @@ var Source = connect.Plugin{
 	Version: "1.0",
 	Doc:     "Reads a file as it grows, line by line.",
 	Settings: connect.Settings{
-		{Name: "file", Type: connect.Text, Required: true, Importance: connect.High, Doc: "The file. It need not be there yet."},
-		{Name: "topic", Type: connect.Text, Required: true, Importance: connect.High, Doc: "Where the lines go."},
-		{Name: "batch.size", Type: connect.Int, Default: "2000", Importance: connect.Low, Valid: connect.AtLeast(1), Doc: "How many lines are read at a time."},
+		{Name: "file", Type: connect.Text, Required: true, Importance: connect.High, Doc: "File to read. It need not exist yet."},
+		{Name: "topic", Type: connect.Text, Required: true, Importance: connect.High, Doc: "Topic to write the lines to."},
+		{Name: "batch.size", Type: connect.Int, Default: "2000", Importance: connect.Low, Valid: connect.AtLeast(1), Doc: "Maximum number of lines per batch."},
 		formatSetting,
 	},
 	Source:      func() connect.Source { return &source{} },
@@ -29,7 +29,7 @@ var Source = connect.Plugin{
 	AlterOffsets: func(config connect.Config, offsets []connect.SourceOffset) error {
 		for _, o := range offsets {
 			if name := o.Partition[filenameField]; name != config.Text("file") {
-				return fmt.Errorf(`the partition of this source is {"%s": "%s"}, not %v`, filenameField, config.Text("file"), o.Partition)
+				return fmt.Errorf(`the source partition must be {"%s": "%s"}, not %v`, filenameField, config.Text("file"), o.Partition)
 			}
 			if _, err := positionOf(o.Offset); o.Offset != nil && err != nil {
 				return err
@@ -45,9 +45,9 @@ var Sink = connect.Plugin{
 	Aliases:    []string{"org.apache.kafka.connect.file.FileStreamSinkConnector"},
 	KeepsNulls: true,
 	Version:    "1.0",
-	Doc:        "Appends records to a file, a line for each.",
+	Doc:        "Appends records to a file, one per line.",
 	Settings: connect.Settings{
-		{Name: "file", Type: connect.Text, Required: true, Importance: connect.High, Doc: "The file. It is made if it is not there."},
+		{Name: "file", Type: connect.Text, Required: true, Importance: connect.High, Doc: "File to write. It is created if missing."},
 		formatSetting,
 	},
 	// Two tasks would cut each other's lines where the disk is full.
@@ -68,7 +68,7 @@ const (
 func positionOf(offset connect.Position) (int64, error) {
 	n, err := json.Number(fmt.Sprint(offset[positionField])).Int64()
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf(`the offset of a file is {"%s": bytes}, not %v`, positionField, offset)
+		return 0, fmt.Errorf(`the offset must be {"%s": bytes}, not %v`, positionField, offset)
 	}
 	return n, nil
 }

@@ -96,7 +96,7 @@ func (s *sink) write(ctx context.Context) error {
 	}
 	if info.Mode().IsRegular() {
 		if cut := s.file.Truncate(info.Size()); cut != nil {
-			return fmt.Errorf("%w, and what was written of it cannot be taken back: %w", err, cut)
+			return fmt.Errorf("%w; cannot roll back the partial write: %w", err, cut)
 		}
 	}
 	return connect.Retriable(err)
@@ -139,4 +139,4 @@ func (s *sink) Flush(context.Context) (map[connect.Partition]int64, error) {
 }
 
 // errUnwritten ends the task, so that records come again. Another try would not do: Linux forgets what it could not write, and the next fsync succeeds.
-var errUnwritten = errors.New("lines may not be on the disk")
+var errUnwritten = errors.New("lines may not have been flushed to disk")

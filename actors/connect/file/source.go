@@ -51,7 +51,7 @@ func (s *source) Start(_ context.Context, task connect.SourceTask) error {
 	}
 	found, err := s.tail.resume(position, sum)
 	if err == nil && !found {
-		s.log.Warn("the file that was read is not there any more; the rest of it is lost, if it had one", "file", s.tail.path, "position", position)
+		s.log.Warn("possible data loss: the file being read no longer exists; any unread lines are lost", "file", s.tail.path, "position", position)
 	}
 	return err
 }
@@ -62,7 +62,7 @@ func (s *source) Poll(ctx context.Context) (records []connect.Record, err error)
 	if cut, err := s.tail.cut(); err != nil {
 		return nil, err
 	} else if cut {
-		s.log.Warn("the file was cut, and is read from its start, behind what is left in a copy of it", "file", s.tail.path)
+		s.log.Warn("file was truncated; reading the rest of its rotated copy, if any, then the file from the start", "file", s.tail.path)
 	}
 	began := s.tail.at
 	for len(records) < s.batch && s.tail.at-began < pollBytes {
@@ -97,7 +97,7 @@ func (s *source) goOn(next string) (records []connect.Record, err error) {
 			return nil, err
 		}
 	}
-	s.log.Info("the file was begun anew", "file", s.tail.path, "next", next)
+	s.log.Info("file was rotated", "file", s.tail.path, "next", next)
 	if err = s.tail.open(next); errors.Is(err, fs.ErrNotExist) {
 		err = nil // it will be back
 	}
@@ -118,10 +118,10 @@ func (s *source) add(records []connect.Record, line []byte) ([]connect.Record, e
 	if r.Value, err = s.json.Read(s.topic, line); err == nil {
 		return append(records, r), nil
 	}
-	err = fmt.Errorf("%s: the line that ends at byte %d is no JSON: %w", s.tail.path, s.tail.at, err)
+	err = fmt.Errorf("%s: the line that ends at byte %d is not valid JSON: %w", s.tail.path, s.tail.at, err)
 	if !s.tolerant {
-		return nil, fmt.Errorf("%w; errors.tolerance=all leaves such lines out", err)
+		return nil, fmt.Errorf("%w; errors.tolerance=all skips such lines", err)
 	}
-	s.log.Warn("a line was left out", "error", err)
+	s.log.Warn("skipped a line", "error", err)
 	return records, nil
 }

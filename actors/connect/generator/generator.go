@@ -18,14 +18,14 @@ const sample = `{"id": {{seq}}, "at": "{{now}}", "customer": "{{name}}", "city":
 var Source = connect.Plugin{
 	Class:   "generator",
 	Version: "1.0",
-	Doc:     "Makes records up from templates, for trying things.",
+	Doc:     "Generates test records from templates.",
 	Settings: connect.Settings{
-		{Name: "topic", Type: connect.Text, Required: true, Importance: connect.High, Doc: "Where the records go."},
-		{Name: "value", Type: connect.Text, Default: sample, Importance: connect.High, Valid: valid, Doc: "The template of values."},
-		{Name: "key", Type: connect.Text, Valid: valid, Doc: "The template of keys, which are strings; without one they are null."},
-		{Name: "rate", Type: connect.Double, Default: "10", Valid: connect.AtLeast(0), Doc: "How many records a second; 0: as many as possible."},
-		{Name: "count", Type: connect.Long, Default: "0", Valid: connect.AtLeast(0), Doc: "How many records in all; 0: no end."},
-		{Name: "seed", Type: connect.Long, Default: "0", Importance: connect.Low, Doc: "Another number makes other records."},
+		{Name: "topic", Type: connect.Text, Required: true, Importance: connect.High, Doc: "Topic to write to."},
+		{Name: "value", Type: connect.Text, Default: sample, Importance: connect.High, Valid: valid, Doc: "Template for values."},
+		{Name: "key", Type: connect.Text, Valid: valid, Doc: "Template for string keys. Default: null keys."},
+		{Name: "rate", Type: connect.Double, Default: "10", Valid: connect.AtLeast(0), Doc: "Records per second. 0 means unlimited."},
+		{Name: "count", Type: connect.Long, Default: "0", Valid: connect.AtLeast(0), Doc: "Total number of records. 0 means unlimited."},
+		{Name: "seed", Type: connect.Long, Default: "0", Importance: connect.Low, Doc: "Random seed. Different seeds generate different records."},
 	},
 	Source:       func() connect.Source { return &source{} },
 	ExactlyOnce:  true,
@@ -54,7 +54,7 @@ func alterOffsets(_ connect.Config, offsets []connect.SourceOffset) error {
 func made(offset connect.Position) (int64, error) {
 	n, err := json.Number(fmt.Sprint(offset[offsetField])).Int64()
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf(`the offset of a generator is {"%s": how many records there are}, not %v`, offsetField, offset)
+		return 0, fmt.Errorf(`the offset must be {"%s": record count}, not %v`, offsetField, offset)
 	}
 	return n, nil
 }
@@ -163,7 +163,7 @@ func (s *source) record() (connect.Record, error) {
 		return r, nil
 	}
 	if r.Value, err = s.json.Read(s.topic, []byte(value)); err != nil {
-		err = fmt.Errorf("the value is no JSON: %s: %w", value, err)
+		err = fmt.Errorf("the value is not valid JSON: %s: %w", value, err)
 	}
 	return r, err
 }

@@ -58,7 +58,7 @@ const wordsMax = 1000
 // sentence has so many words; that of the library has as many as it likes.
 func (m *maker) sentence(words int) (string, error) {
 	if words < 1 || words > wordsMax {
-		return "", fmt.Errorf("a sentence has 1 to %d words, not %d", wordsMax, words)
+		return "", fmt.Errorf("a sentence must have 1 to %d words, not %d", wordsMax, words)
 	}
 	all := make([]string, words)
 	for i := range all {

@@ -22,7 +22,7 @@ func (l Login) checkpointTasks(ctx context.Context, config connect.Config, limit
 		return nil, nil
 	}
 	if !config.Bool("emit.offset-syncs.enabled") && !config.Bool(keepOffsets) {
-		return nil, errors.New("emit.offset-syncs.enabled=false, and without offset syncs no group can be followed: set it to true, or emit.checkpoints.enabled to false")
+		return nil, errors.New("emit.offset-syncs.enabled=false, but group offsets cannot be translated without offset syncs: set it to true, or emit.checkpoints.enabled to false")
 	}
 	f, p, err := l.both(config)
 	if err != nil {
@@ -52,7 +52,7 @@ func (f *flow) readers(ctx context.Context, source cluster) ([]string, error) {
 	names, offsets, err := f.readersAndOffsets(ctx, source)
 	for _, g := range slices.Sorted(maps.Keys(offsets)) {
 		if err := offsets[g].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.GroupAuthorizationFailed) {
-			return names, f.away(atSource, "asking how far group "+g+" is", err)
+			return names, f.away(atSource, "fetching offsets of group "+g, err)
 		}
 	}
 	return names, err
@@ -62,7 +62,7 @@ func (f *flow) readers(ctx context.Context, source cluster) ([]string, error) {
 func (f *flow) readersAndOffsets(ctx context.Context, source cluster) ([]string, kadm.FetchOffsetsResponses, error) {
 	listed, err := source.ListGroups(ctx)
 	if err != nil {
-		return nil, nil, f.away(atSource, "asking for its groups", err)
+		return nil, nil, f.away(atSource, "listing groups", err)
 	}
 	names := slices.DeleteFunc(listed.Groups(), func(g string) bool {
 		kind := listed[g].ProtocolType
@@ -156,7 +156,7 @@ func (t *checkpointTask) Poll(ctx context.Context) ([]connect.Record, error) {
 	if sync > 0 && !now.Before(t.commit) {
 		t.commit = now.Add(sync)
 		if err := t.carry(bounded); err != nil {
-			t.log.Warn("offsets of groups are not at the target yet", "error", err) // the checkpoints are worth writing all the same
+			t.log.Warn("group offsets are not synced to the target yet", "error", err) // the checkpoints are worth writing all the same
 		}
 	}
 	return records, nil
@@ -182,7 +182,7 @@ func (t *checkpointTask) catchUp(ctx context.Context) error {
 	var err error
 	t.from, err = read(ctx, t.syncs, t.syncsTopic(), t.from, func(r *kgo.Record) {
 		if s, err := readOffsetSync(r.Key, r.Value); err != nil {
-			t.log.Warn("passed over", "topic", r.Topic, "offset", r.Offset, "error", err)
+			t.log.Warn("skipped an invalid record", "topic", r.Topic, "offset", r.Offset, "error", err)
 		} else {
 			t.followed.sync(s)
 		}
@@ -208,7 +208,7 @@ func (t *checkpointTask) remember(ctx context.Context) error {
 	defer cl.Close()
 	_, err = read(ctx, cl, topic, 0, func(r *kgo.Record) {
 		if c, err := readCheckpoint(r.Key, r.Value); err != nil {
-			t.log.Warn("passed over", "topic", r.Topic, "offset", r.Offset, "error", err)
+			t.log.Warn("skipped an invalid record", "topic", r.Topic, "offset", r.Offset, "error", err)
 		} else if slices.Contains(t.mine, c.Group) {
 			t.note(c)
 		}
@@ -224,7 +224,7 @@ func (t *checkpointTask) checkpoint(ctx context.Context, now time.Time) (out []c
 	offsets := t.clusters.source.FetchManyOffsets(ctx, t.mine...)
 	for _, group := range t.mine {
 		if err := offsets[group].Err; err != nil {
-			t.log.Warn("a group does not say how far it is", "group", group, "cluster", t.source, "error", err)
+			t.log.Warn("cannot fetch group offsets", "group", group, "cluster", t.source, "error", err)
 			continue
 		}
 		for _, c := range t.checkpoints(t.flow, group, offsets[group].Fetched) {
@@ -243,7 +243,7 @@ func (t *checkpointTask) carry(ctx context.Context) error {
 	target := t.clusters.target
 	states, err := target.ListGroups(ctx)
 	if err != nil {
-		return t.away(atTarget, "asking for its groups", err)
+		return t.away(atTarget, "listing groups", err)
 	}
 	idle := slices.DeleteFunc(slices.Clone(t.mine), func(g string) bool {
 		there, exists := states[g]
@@ -260,7 +260,7 @@ func (t *checkpointTask) carry(ctx context.Context) error {
 	}
 	ends, err := target.ListEndOffsets(ctx, names.Topics()...)
 	if err != nil {
-		return t.away(atTarget, "asking where its topics end", err)
+		return t.away(atTarget, "listing end offsets", err)
 	}
 	has := target.FetchManyOffsets(ctx, idle...)
 	for _, g := range idle {

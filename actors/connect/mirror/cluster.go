@@ -99,7 +99,7 @@ func ensure(ctx context.Context, adm cluster, topic string, replicas int64) erro
 		}
 	}
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-		return fmt.Errorf("making topic %s: %w", topic, err)
+		return fmt.Errorf("creating topic %s: %w", topic, err)
 	}
 	return nil
 }

@@ -44,10 +44,10 @@ type exact struct {
 func (e *exact) begin(source, target log) (filler record.Batch, err error) {
 	e.next, e.at, e.start = target.end, max(target.end, source.start), target.start
 	if source.end < target.end {
-		return nil, fmt.Errorf("it ends at offset %d, and its copy at %d: it lost records in an unclean election, or is another topic; delete the copy to begin anew, or promote it", source.end, target.end)
+		return nil, fmt.Errorf("the source ends at offset %d, but the mirror topic at %d: data loss in an unclean leader election, or a different source topic; delete the mirror topic to start over, or promote it", source.end, target.end)
 	}
 	if e.forked {
-		return nil, fmt.Errorf("at offset %d it has other records than its copy: it lost records in an unclean election, or is another topic; delete the copy to begin anew, or promote it", target.end-1)
+		return nil, fmt.Errorf("source and mirror topic diverge at offset %d: data loss in an unclean leader election, or a different source topic; delete the mirror topic to start over, or promote it", target.end-1)
 	}
 	if source.start == source.end && source.end > target.end {
 		return hole(source.end - 1), nil
@@ -77,11 +77,11 @@ func (e *exact) read(answer []byte) (batches []byte, after int64, err error) {
 			break
 		}
 		if bad != nil {
-			return nil, after, fmt.Errorf("the batch behind offset %d: %w", e.next, bad)
+			return nil, after, fmt.Errorf("batch after offset %d: %w", e.next, bad)
 		}
 		b := record.Batch(rest[:size])
 		if b.BaseOffset() < e.next {
-			return nil, after, fmt.Errorf("a batch begins at offset %d, and the copy ends at %d", b.BaseOffset(), e.next)
+			return nil, after, fmt.Errorf("a batch starts at offset %d, but the mirror topic ends at %d", b.BaseOffset(), e.next)
 		}
 		e.next, e.at, rest = b.NextOffset(), b.NextOffset(), rest[size:]
 	}

@@ -35,7 +35,7 @@ func (t *exactTask) lose(ctx context.Context, e *exact) error {
 		err = cl.ProduceSync(ctx, r).FirstErr()
 	}
 	if err != nil {
-		return t.away(atTarget, "writing down what is lost", err)
+		return t.away(atTarget, "recording data loss", err)
 	}
 	return nil
 }
@@ -50,7 +50,7 @@ func (f *flow) addGaps(ctx context.Context, copies kadm.TopicDetails, at map[con
 		}
 	})
 	if err != nil {
-		return f.away(atTarget, "reading what is lost", err)
+		return f.away(atTarget, "reading data loss records", err)
 	}
 	of := map[gap]connect.Partition{}
 	for p := range at {

@@ -21,11 +21,11 @@ import (
 func (f *flow) origins(ctx context.Context, target cluster) (map[string]string, error) {
 	topics, err := partitionsOf(ctx, target)
 	if err != nil {
-		return nil, f.away(atTarget, "asking for its topics", err)
+		return nil, f.away(atTarget, "listing topics", err)
 	}
 	settings, err := describe(ctx, target, slices.Collect(maps.Keys(topics)))
 	if err != nil {
-		return nil, f.away(atTarget, "asking for the settings of its topics", err)
+		return nil, f.away(atTarget, "describing topic configs", err)
 	}
 	out := map[string]string{}
 	for name, of := range settings {
@@ -50,7 +50,7 @@ func (f *flow) exactPositions(ctx context.Context, target cluster) (map[connect.
 	}
 	ends, err := target.ListEndOffsets(ctx, slices.Collect(maps.Keys(copies))...)
 	if err != nil {
-		return nil, f.away(atTarget, "asking where its topics end", err)
+		return nil, f.away(atTarget, "listing end offsets", err)
 	}
 	out := map[connect.Partition]position{}
 	ends.Each(func(o kadm.ListedOffset) {
@@ -65,7 +65,7 @@ func (f *flow) exactPositions(ctx context.Context, target cluster) (map[connect.
 	})
 	topics, err := target.ListTopics(ctx, slices.Collect(maps.Keys(copies))...)
 	if err != nil {
-		return nil, f.away(atTarget, "asking for its topics", err)
+		return nil, f.away(atTarget, "listing topics", err)
 	}
 	return out, f.addGaps(ctx, topics, out)
 }
@@ -92,7 +92,7 @@ func (l Login) Promote(ctx context.Context, config connect.Config) error {
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: record.MirrorSource, Op: kmsg.IncrementalAlterConfigOpDelete}}})
 	}
 	if len(names) > 0 {
-		if err := f.alter(ctx, p.target, req, "keeps topics as copies", "promote again when that is mended"); err != nil {
+		if err := f.alter(ctx, p.target, req, "refused to promote topics", "fix the cause and promote again"); err != nil {
 			return err
 		}
 	}
@@ -119,7 +119,7 @@ func (f *flow) endTransactions(ctx context.Context, target cluster, topics []str
 	}
 	producers.EachPartition(func(d kadm.DescribedProducersPartition) {
 		if d.Err != nil {
-			err = errors.Join(err, fmt.Errorf("topic %s, partition %d: looking for open transactions: %w; promote again when that is mended", d.Topic, d.Partition, d.Err))
+			err = errors.Join(err, fmt.Errorf("topic %s, partition %d: cannot list open transactions: %w; fix the cause and promote again", d.Topic, d.Partition, d.Err))
 		}
 	})
 	producers.EachProducer(func(d kadm.DescribedProducer) {
@@ -127,7 +127,7 @@ func (f *flow) endTransactions(ctx context.Context, target cluster, topics []str
 			return
 		}
 		if bad := abort(ctx, target, d); bad != nil {
-			err = errors.Join(err, fmt.Errorf("topic %s, partition %d: ending the transaction of producer %d: %w; 'troupe txn' can, too", d.Topic, d.Partition, d.ProducerID, bad))
+			err = errors.Join(err, fmt.Errorf("topic %s, partition %d: cannot end the transaction of producer %d: %w; you can also end it with 'troupe txn'", d.Topic, d.Partition, d.ProducerID, bad))
 		}
 	})
 	return err

@@ -36,10 +36,10 @@ func (f *flow) survey(ctx context.Context, clusters pair, partitions []connect.P
 	}
 	// The target first: another task may be copying, and no copy is further than its topic then.
 	if s.down, s.downTopics, err = logs(ctx, clusters.target.Client, copies); err != nil {
-		return s, f.away(atTarget, "asking for its topics", err)
+		return s, f.away(atTarget, "listing topics", err)
 	}
 	if s.up, s.upTopics, err = logs(ctx, clusters.source.Client, mine); err != nil {
-		return s, f.away(atSource, "asking for its topics", err)
+		return s, f.away(atSource, "listing topics", err)
 	}
 	there, here := map[connect.Partition]int64{}, map[connect.Partition]int64{}
 	for p, source := range s.up {
@@ -49,11 +49,11 @@ func (f *flow) survey(ctx context.Context, clusters pair, partitions []connect.P
 	}
 	copied, err := stamps(ctx, clusters.target, s.downTopics, here)
 	if err != nil {
-		return s, f.away(atTarget, "reading the last batches of copies", err)
+		return s, f.away(atTarget, "reading the last batches of mirror topics", err)
 	}
 	now, err := stamps(ctx, clusters.source, s.upTopics, there)
 	if err != nil {
-		return s, f.away(atSource, "reading the batches that were copied last", err)
+		return s, f.away(atSource, "reading the last replicated batches", err)
 	}
 	s.forked = map[connect.Partition]bool{}
 	for p, one := range now {

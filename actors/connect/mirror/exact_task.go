@@ -55,7 +55,7 @@ func (t *exactTask) Poll(ctx context.Context) ([]connect.Record, error) {
 }
 
 // errLook ends what is under way because something is not as it was found: another broker leads, say.
-var errLook = errors.New("look again")
+var errLook = errors.New("stale metadata")
 
 // look finds where each partition goes on, by the brokers of the source that lead them.
 func (t *exactTask) look(ctx context.Context) (map[int32][]*exact, error) {
@@ -65,7 +65,7 @@ func (t *exactTask) look(ctx context.Context) (map[int32][]*exact, error) {
 	}
 	settings, err := describe(ctx, t.clusters.target, s.downTopics.Names())
 	if err != nil {
-		return nil, t.away(atTarget, "asking for the settings of its topics", err)
+		return nil, t.away(atTarget, "describing topic configs", err)
 	}
 	out := map[int32][]*exact{}
 	for _, p := range t.mine {
@@ -82,7 +82,7 @@ func (t *exactTask) look(ctx context.Context) (map[int32][]*exact, error) {
 			if errors.Is(err, errLook) || errors.Is(err, connect.ErrRetriable) {
 				return nil, err
 			}
-			t.log.Error("a partition is copied no more", "topic", p.Topic, "partition", p.Partition, "reason", err)
+			t.log.Error("stopped replicating a partition", "topic", p.Topic, "partition", p.Partition, "reason", err)
 			continue
 		}
 		out[e.from] = append(out[e.from], e)
@@ -103,11 +103,11 @@ func setting(of []kadm.Config, name string) string {
 func (t *exactTask) prepare(ctx context.Context, e *exact, origin string, source, target log) error {
 	switch {
 	case origin == "":
-		return fmt.Errorf("topic %s of cluster %s is no mirror: it was promoted, or there before; delete it, or leave it out of topics", e.remote, t.target)
+		return fmt.Errorf("topic %s in cluster %s is not a mirror topic: it was promoted or already existed; delete it, or remove it from the topics setting", e.remote, t.target)
 	case !strings.HasPrefix(origin+"/", t.origin(e.Topic, kadm.TopicID{})+"/"):
-		return fmt.Errorf("topic %s of cluster %s is the copy of another one, %s: leave it out of topics, or have copies named by their clusters", e.remote, t.target, origin)
+		return fmt.Errorf("topic %s in cluster %s mirrors a different topic, %s: remove it from the topics setting, or prefix mirror topics with the cluster alias", e.remote, t.target, origin)
 	case t.anew(origin, e.Topic, e.fromID):
-		return fmt.Errorf("the topic was deleted and made anew, and %s of cluster %s has the records of the old one; delete or promote it", e.remote, t.target)
+		return fmt.Errorf("the topic was deleted and recreated, and %s in cluster %s holds the old topic's records; delete or promote it", e.remote, t.target)
 	}
 	filler, err := e.begin(source, target)
 	if err != nil {
@@ -176,7 +176,7 @@ func (t *exactTask) read(ctx context.Context, broker int32, partitions []*exact)
 	}
 	answers, err := fetch(ctx, t.clusters.source, broker, spots, exactWait, exactPartitionBytes)
 	if err != nil {
-		return nil, t.away(atSource, "reading its topics", err)
+		return nil, t.away(atSource, "fetching records", err)
 	}
 	out := map[int32][]chunk{}
 	for _, e := range partitions {
@@ -199,7 +199,7 @@ func (t *exactTask) read(ctx context.Context, broker int32, partitions []*exact)
 func (t *exactTask) again(ctx context.Context, s side, topic string, err error) error {
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return fmt.Errorf("cluster %s: topic %s: %w: mirroring takes the rights to read and describe topics at the source, and at the target those to read and write them and CLUSTER_ACTION", t.alias(s), topic, err)
+		return fmt.Errorf("cluster %s: topic %s: %w: mirroring requires READ and DESCRIBE on source topics, and READ, WRITE and CLUSTER_ACTION on the target", t.alias(s), topic, err)
 	case kerr.IsRetriable(err), errors.Is(err, kerr.FencedLeaderEpoch), errors.Is(err, kerr.OffsetOutOfRange), errors.Is(err, kerr.PolicyViolation):
 		pause(ctx, shortest)
 		return errLook
@@ -222,7 +222,7 @@ func (t *exactTask) write(ctx context.Context, broker int32, chunks []chunk) err
 	}
 	resp, err := req.RequestWith(ctx, t.clusters.target.raw.Broker(int(broker)))
 	if err != nil {
-		return t.away(atTarget, "writing topics", err)
+		return t.away(atTarget, "writing records", err)
 	}
 	for i, topic := range resp.Topics {
 		for _, p := range topic.Partitions {
@@ -251,7 +251,7 @@ func (t *exactTask) trim(ctx context.Context, chunks []chunk) error {
 		err = done.Error()
 	}
 	if err != nil && !errors.Is(err, kerr.PolicyViolation) { // a topic that is only compacted keeps its start
-		return t.away(atTarget, "deleting what the source deleted", err)
+		return t.away(atTarget, "deleting records that the source deleted", err)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func TestASourceThatLostItsEndAndGrewAgainIsFound(t *testing.T) {
 	w.letters(2, "axyz", "abc")
 	brokers, err := task.look(t.Context())
 	w.must(err)
-	if len(brokers[0]) != 1 || brokers[0][0].Partition.Partition != 0 || !w.said("unclean election") {
+	if len(brokers[0]) != 1 || brokers[0][0].Partition.Partition != 0 || !w.said("unclean leader election") {
 		t.Errorf("%d partitions are copied on; the log: %s", len(brokers[0]), w.log)
 	}
 	if p := w.progress().Partitions; p[0].Anew != 0 || p[1].Anew != 1 || p[2].Anew != 1 {

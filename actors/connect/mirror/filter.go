@@ -27,7 +27,7 @@ func newFilter(include, exclude []string) (f filter, err error) {
 func anyOf(list []string) (*regexp.Regexp, error) {
 	for _, e := range list {
 		if err := pattern.Check(e); err != nil {
-			return nil, fmt.Errorf("%q is no expression that can be honoured (%w): look-ahead is not known here, use topics.exclude and groups.exclude", e, err)
+			return nil, fmt.Errorf("invalid or unsupported regular expression %q (%w): look-ahead is not supported; use topics.exclude and groups.exclude", e, err)
 		}
 	}
 	return pattern.Whole(list...)

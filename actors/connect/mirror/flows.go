@@ -25,14 +25,14 @@ func Flows(file connect.Config) ([]Flow, error) {
 	file = renamedKeys.Rename(file)
 	aliases := file.List("clusters")
 	if len(aliases) < 2 {
-		return nil, errors.New("clusters=A, B is missing: it names the clusters, at least two")
+		return nil, errors.New("clusters=A, B is missing: list at least two cluster aliases")
 	}
 	for i, alias := range aliases {
 		if slices.Contains(aliases[:i], alias) {
-			return nil, fmt.Errorf("clusters names %s twice", alias)
+			return nil, fmt.Errorf("clusters lists %s twice", alias)
 		}
 		if file.Text(alias+".bootstrap.servers") == "" && file.Text("bootstrap.servers") == "" {
-			return nil, fmt.Errorf("%s.bootstrap.servers is missing: where is cluster %s?", alias, alias)
+			return nil, fmt.Errorf("%s.bootstrap.servers is missing: set it to the brokers of cluster %s", alias, alias)
 		}
 	}
 	if err := strangers(file, aliases); err != nil {
@@ -52,7 +52,7 @@ func Flows(file connect.Config) ([]Flow, error) {
 		}
 	}
 	if !slices.ContainsFunc(flows, func(f Flow) bool { return f.Enabled }) {
-		return nil, fmt.Errorf("nothing is to be copied: say which way, as in %s->%s.enabled=true", aliases[0], aliases[1])
+		return nil, fmt.Errorf("no replication flow is enabled: enable one, such as %s->%s.enabled=true", aliases[0], aliases[1])
 	}
 	return flows, circles(flows)
 }
@@ -63,7 +63,7 @@ func strangers(file connect.Config, aliases []string) error {
 		source, rest, flow := strings.Cut(name, "->")
 		known := slices.ContainsFunc(aliases, func(a string) bool { return strings.HasPrefix(rest, a+".") })
 		if flow && (!known || !slices.Contains(aliases, source)) {
-			return fmt.Errorf("%s is about a cluster that clusters=%s does not name", name, strings.Join(aliases, ", "))
+			return fmt.Errorf("%s refers to a cluster that is not in clusters=%s", name, strings.Join(aliases, ", "))
 		}
 	}
 	return nil
@@ -154,7 +154,7 @@ func circles(flows []Flow) error {
 				return err
 			}
 			if a.policy.identity && b.policy.identity && !apart(a.topics, b.topics, a.config.List("topics"), b.config.List("topics")) {
-				return fmt.Errorf("%[1]s->%[2]s and %[2]s->%[1]s may copy the same topics, which keep their names: each record would go round for ever; give %[1]s->%[2]s.topics and %[2]s->%[1]s.topics names that begin differently, or use DefaultReplicationPolicy",
+				return fmt.Errorf("%[1]s->%[2]s and %[2]s->%[1]s may replicate the same topics without renaming them, so records would loop forever; use distinct prefixes in %[1]s->%[2]s.topics and %[2]s->%[1]s.topics, or use DefaultReplicationPolicy",
 					there.Source, there.Target)
 			}
 		}

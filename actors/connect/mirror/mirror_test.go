@@ -336,7 +336,7 @@ func TestATopicMadeAnewIsCopiedFromItsStart(t *testing.T) {
 	w.a.PurgeTopicsFromClient("orders")
 	w.topic(w.a, "orders", 1)
 	w.write("orders", 0, 500, 20) // more than the old one had
-	if all := w.copies("A.orders", 0, 30); string(all[10].Key) != "500" || !w.said("made anew") {
+	if all := w.copies("A.orders", 0, 30); string(all[10].Key) != "500" || !w.said("recreated") {
 		t.Errorf("goes on with %s: %s", all[10].Key, w.log)
 	}
 }
@@ -358,7 +358,7 @@ func TestWhatRetentionTookIsSaidAndKept(t *testing.T) {
 	easy := w.config
 	w.config = strict
 	stop = w.run("MirrorSource")
-	w.until("it stops", func() bool { return w.said("goes on with what is left") })
+	w.until("it stops", func() bool { return w.said("continues with the remaining records") })
 	stop()
 	w.config = easy
 	w.run("MirrorSource")

@@ -12,17 +12,17 @@ const javaPackage = "org.apache.kafka.connect.mirror."
 func (l Login) Plugins() []connect.Plugin {
 	return []connect.Plugin{
 		{
-			Class: javaPackage + "MirrorSourceConnector", Version: version, Doc: "Copies topics from another cluster, with their records, settings and rights.",
+			Class: javaPackage + "MirrorSourceConnector", Version: version, Doc: "Replicates topics from another cluster, with their records, configs and ACLs.",
 			Settings: sourceSettings, Keys: keys, Check: l.check, Tasks: l.sourceTasks, Watch: l.watchSource,
 			Source: func() connect.Source { return &sourceTask{login: l} }, ExactlyOnce: true, Lingers: true, AlterOffsets: validOffsets,
 		},
 		{
-			Class: javaPackage + "MirrorCheckpointConnector", Version: version, Doc: "Follows consumer groups of another cluster, so that they can go on here.",
+			Class: javaPackage + "MirrorCheckpointConnector", Version: version, Doc: "Translates consumer group offsets from another cluster, so that the groups can resume here.",
 			Settings: checkpointSettings, Keys: keys, Check: l.check, Tasks: l.checkpointTasks, Watch: l.watchGroups,
 			Source: func() connect.Source { return &checkpointTask{login: l} }, Lingers: true,
 		},
 		{
-			Class: javaPackage + "MirrorHeartbeatConnector", Version: version, Doc: "Writes signs of life, which a mirror in the other direction copies.",
+			Class: javaPackage + "MirrorHeartbeatConnector", Version: version, Doc: "Emits heartbeats, which a mirror in the opposite direction replicates.",
 			Settings: heartbeatSettings, Keys: keys, Check: l.check, Tasks: l.heartbeatTasks,
 			Source: func() connect.Source { return &heartbeatTask{} }, Lingers: true,
 		},
@@ -45,7 +45,7 @@ func (l Login) check(_ context.Context, config connect.Config) map[string][]stri
 		}
 	}
 	if config.Text("exactly.once.support") == "required" && f.properties(atSource, "consumer").Text("isolation.level") == "read_uncommitted" {
-		wrong["exactly.once.support"] = []string{"records of transactions that were aborted at the source would be copied: take source.consumer.isolation.level=read_uncommitted away"}
+		wrong["exactly.once.support"] = []string{"records of aborted source transactions would be replicated: remove source.consumer.isolation.level=read_uncommitted"}
 	}
 	return wrong
 }

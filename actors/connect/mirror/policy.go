@@ -30,10 +30,10 @@ func PolicyOf(c connect.Config) (Policy, error) {
 	case "IdentityReplicationPolicy":
 		p.identity = true
 	default:
-		return p, fmt.Errorf("replication.policy.class=%s cannot be honoured: DefaultReplicationPolicy and IdentityReplicationPolicy can", class)
+		return p, fmt.Errorf("replication.policy.class=%s is not supported: use DefaultReplicationPolicy or IdentityReplicationPolicy", class)
 	}
 	if separator, set := c["replication.policy.separator"]; set && separator == "" && !p.identity {
-		return p, errors.New("an empty replication.policy.separator cannot be honoured: replication.policy.class=IdentityReplicationPolicy keeps the names of topics")
+		return p, errors.New("an empty replication.policy.separator is not supported: use replication.policy.class=IdentityReplicationPolicy to keep topic names")
 	}
 	if p.internal = p.separator; strings.EqualFold(c.Text("replication.policy.internal.topic.separator.enabled"), "false") {
 		p.internal = "."

@@ -233,7 +233,7 @@ func (f *flow) groupProgress(ctx context.Context, p pair, out *Progress) error {
 		}
 		for _, g := range slices.Sorted(maps.Keys(all)) {
 			if err := all[g].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) && out.GroupAway == nil {
-				out.GroupAway = plainly(f.away(atSource, "asking where group "+g+" is", err))
+				out.GroupAway = plainly(f.away(atSource, "fetching offsets of group "+g, err))
 			}
 		}
 		for _, g := range groups {
@@ -270,7 +270,7 @@ func (f *flow) standing(ctx context.Context, target cluster, k followed, up kadm
 	has := target.FetchManyOffsets(ctx, groups...)
 	for _, g := range groups {
 		if err := has[g].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-			return f.away(atTarget, "asking where group "+g+" is", err)
+			return f.away(atTarget, "fetching offsets of group "+g, err)
 		}
 		at := map[connect.Partition]GroupProgress{}
 		for p, c := range k.last[g] {
@@ -297,7 +297,7 @@ func (f *flow) standing(ctx context.Context, target cluster, k followed, up kadm
 }
 
 // ErrGroupAway marks an error of Carry that is only about what the source does not tell of groups: the target has refused nothing.
-var ErrGroupAway = errors.New("not all groups were carried")
+var ErrGroupAway = errors.New("not all group offsets were migrated")
 
 // Carry has all groups be where they go on at the target, as far as they have no members there: what MirrorCheckpointConnector does in intervals, now.
 func (l Login) Carry(ctx context.Context, config connect.Config) error {

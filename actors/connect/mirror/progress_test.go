@@ -76,7 +76,7 @@ func TestProgressOfASourceThatIsGone(t *testing.T) {
 	w.config["source.cluster.bootstrap.servers"] = "127.0.0.1:1"
 	began := time.Now()
 	p := w.progress()
-	if p.SourceAway == nil || strings.Contains(p.SourceAway.Error(), "another try") || len(p.Partitions) != 1 || p.Partitions[0].Next != 10 || p.Partitions[0].Missing != -1 || len(p.Groups) != 1 || p.Groups[0].At != 10 || time.Since(began) > 2*askMax {
+	if p.SourceAway == nil || strings.Contains(p.SourceAway.Error(), "retriable error") || len(p.Partitions) != 1 || p.Partitions[0].Next != 10 || p.Partitions[0].Missing != -1 || len(p.Groups) != 1 || p.Groups[0].At != 10 || time.Since(began) > 2*askMax {
 		t.Errorf("after %v: %+v", time.Since(began), p)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

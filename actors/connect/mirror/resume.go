@@ -83,13 +83,13 @@ func (p position) resume(now log) (next position, missing string) {
 		return next, ""
 	case p.topic != "" && now.topic != "" && p.topic != now.topic:
 		next.anew++
-		return next, fmt.Sprintf("the topic was deleted and made anew: the new one is copied from its start, behind what is there; what the old one got after offset %d is lost", p.offset)
+		return next, fmt.Sprintf("the topic was deleted and recreated: the new topic is replicated from the start and appended to the target; data loss for any records of the old topic after offset %d", p.offset)
 	case from < now.start:
 		next.lost += now.start - from
 		return next, deleted(from, now.start)
 	case from > now.end && (p.epoch < 0 || p.topic == ""):
 		next.anew++
-		return next, fmt.Sprintf("it was copied up to offset %d and ends before %d now, so it lost its end or is another topic: it is copied from its start once more", p.offset, now.end)
+		return next, fmt.Sprintf("replicated up to offset %d, but the log end offset is now %d, so the log was truncated or this is a different topic: replicating again from the start", p.offset, now.end)
 	default: // an end that was lost is found by the epoch
 		p.topic = now.topic
 		return p, ""
@@ -98,7 +98,7 @@ func (p position) resume(now log) (next position, missing string) {
 
 // deleted says that offsets are lost; end is exclusive.
 func deleted(from, end int64) string {
-	return fmt.Sprintf("offsets %d to %d were deleted before they were copied, by the retention of the topic or by somebody", from, end-1)
+	return fmt.Sprintf("data loss: offsets %d to %d were deleted by retention or by a client before they were replicated", from, end-1)
 }
 
 // validOffsets takes what MirrorMaker takes. Source: MirrorSourceConnector.alterOffsets.
@@ -110,10 +110,10 @@ func validOffsets(_ connect.Config, offsets []connect.SourceOffset) error {
 		cluster, hasCluster := o.Partition[keyCluster].(string)
 		topic, hasTopic := o.Partition[keyTopic].(string)
 		if !hasCluster || !hasTopic || cluster == "" || topic == "" || number(o.Partition[keyPartition], -1) < 0 {
-			return fmt.Errorf(`a source partition is {"cluster": ALIAS, "topic": NAME, "partition": NUMBER}, not %v`, o.Partition)
+			return fmt.Errorf(`a source partition must be {"cluster": ALIAS, "topic": NAME, "partition": NUMBER}, not %v`, o.Partition)
 		}
 		if number(o.Offset[keyOffset], -1) < 0 {
-			return fmt.Errorf(`an offset is {"offset": NUMBER}, that of the last record that counts as copied, not %v`, o.Offset)
+			return fmt.Errorf(`an offset must be {"offset": NUMBER}, the offset of the last replicated record, not %v`, o.Offset)
 		}
 	}
 	return nil

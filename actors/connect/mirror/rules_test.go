@@ -156,9 +156,9 @@ func TestAMirrorGoesOnWithWhatIsLeft(t *testing.T) {
 		"at the end":              {was, log{"x", 100, 100}, was, ""},
 		"the first time":          {position{offset: -1, epoch: -1}, log{"x", 30, 200}, position{offset: 29, epoch: -1, topic: "x"}, ""},
 		"retention was faster":    {was, log{"x", 150, 200}, position{offset: 149, epoch: -1, topic: "x", lost: 55}, "offsets 100 to 149 were deleted"},
-		"the topic is another":    {was, log{"y", 0, 500}, position{offset: -1, epoch: -1, topic: "y", lost: 5, anew: 1}, "made anew"},
+		"the topic is another":    {was, log{"y", 0, 500}, position{offset: -1, epoch: -1, topic: "y", lost: 5, anew: 1}, "recreated"},
 		"offsets of MirrorMaker":  {position{offset: 99, epoch: -1}, log{"x", 0, 200}, position{offset: 99, epoch: -1, topic: "x"}, ""},
-		"and a topic made anew":   {position{offset: 99, epoch: -1}, log{"x", 0, 20}, position{offset: -1, epoch: -1, topic: "x", anew: 1}, "ends before"},
+		"and a topic made anew":   {position{offset: 99, epoch: -1}, log{"x", 0, 20}, position{offset: -1, epoch: -1, topic: "x", anew: 1}, "log end offset is now"},
 		"a lost end has an epoch": {was, log{"x", 0, 90}, was, ""},
 	} {
 		if next, says := c.was.resume(c.now); next != c.next || (says == "") != (c.says == "") || !strings.Contains(says, c.says) {
@@ -341,12 +341,12 @@ func TestFilesOfMirrorMakerAreRead(t *testing.T) {
 		says   string
 	}{
 		"a cluster that nobody knows":    {connect.Config{"east->wets.enabled": "true"}, "wets"},
-		"no addresses":                   {connect.Config{"west.bootstrap.servers": ""}, "where is cluster west"},
+		"no addresses":                   {connect.Config{"west.bootstrap.servers": ""}, "brokers of cluster west"},
 		"nothing to do":                  {connect.Config{"east->west.enabled": "false"}, "east->west.enabled=true"},
 		"one cluster":                    {connect.Config{"clusters": "east"}, "at least two"},
-		"round and round":                {connect.Config{"west->east.enabled": "true", "west->east.topics": ".*", "replication.policy.class": "IdentityReplicationPolicy"}, "for ever"},
-		"round and round, by a name":     {connect.Config{"west->east.enabled": "true", "west->east.topics": "o.*", "replication.policy.class": "IdentityReplicationPolicy"}, "for ever"},
-		"round and round, by a dot":      {connect.Config{"west->east.enabled": "true", "west->east.topics": `a\.b`, "east->west.topics": `a\.b`, "replication.policy.class": "IdentityReplicationPolicy"}, "for ever"},
+		"round and round":                {connect.Config{"west->east.enabled": "true", "west->east.topics": ".*", "replication.policy.class": "IdentityReplicationPolicy"}, "loop forever"},
+		"round and round, by a name":     {connect.Config{"west->east.enabled": "true", "west->east.topics": "o.*", "replication.policy.class": "IdentityReplicationPolicy"}, "loop forever"},
+		"round and round, by a dot":      {connect.Config{"west->east.enabled": "true", "west->east.topics": `a\.b`, "east->west.topics": `a\.b`, "replication.policy.class": "IdentityReplicationPolicy"}, "loop forever"},
 		"not round":                      {connect.Config{"west->east.enabled": "true", "west->east.topics": "bills.*", "replication.policy.class": "IdentityReplicationPolicy"}, ""},
 		"no separator":                   {connect.Config{"replication.policy.separator": ""}, "IdentityReplicationPolicy"},
 		"no separator, and no need":      {connect.Config{"replication.policy.separator": "", "replication.policy.class": "IdentityReplicationPolicy"}, ""},

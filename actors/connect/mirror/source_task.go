@@ -137,11 +137,11 @@ func (t *sourceTask) troubles(fetches kgo.Fetches) (err error) {
 		switch {
 		case errors.Is(e, context.DeadlineExceeded), errors.Is(e, context.Canceled):
 		case errors.As(e, &lost):
-			t.log.Warn("the source has lost records that were copied: they stay at the target", "topic", topic, "partition", partition, "from", lost.ResetTo, "before", lost.ConsumedTo)
+			t.log.Warn("data loss on the source: the lost records were replicated and remain on the target", "topic", topic, "partition", partition, "from", lost.ResetTo, "before", lost.ConsumedTo)
 		case errors.Is(e, kerr.OffsetOutOfRange), errors.Is(e, kerr.UnknownTopicID), errors.Is(e, kerr.InconsistentTopicID), errors.Is(e, kerr.UnknownTopicOrPartition):
 			t.again = time.Now()
 		case errors.Is(e, kerr.TopicAuthorizationFailed):
-			err = fmt.Errorf("cluster %s does not let this user read topic %s: give the right, or take the topic out of topics (%w)", t.source, topic, e)
+			err = fmt.Errorf("cluster %s: not authorized to read topic %s: grant READ, or remove the topic from the topics setting (%w)", t.source, topic, e)
 		case err == nil:
 			err = t.away(atSource, fmt.Sprintf("reading topic %s", topic), e)
 		}
@@ -180,7 +180,7 @@ func (t *sourceTask) look(ctx context.Context, adm *kadm.Client, reset string) (
 	defer cancel()
 	now, _, err := logs(ctx, adm, t.at)
 	if err != nil {
-		return nil, t.away(atSource, "asking for its topics", err)
+		return nil, t.away(atSource, "listing topics", err)
 	}
 	t.again = time.Time{}
 	out := map[string]map[int32]kgo.Offset{}
@@ -192,7 +192,7 @@ func (t *sourceTask) look(ctx context.Context, adm *kadm.Client, reset string) (
 		}
 		next, missing := at.resume(have)
 		if missing != "" && reset == "none" {
-			return nil, fmt.Errorf("partition %d of topic %s in cluster %s: %s; without auto.offset.reset=none the mirror goes on with what is left", p.Partition, p.Topic, t.source, missing)
+			return nil, fmt.Errorf("partition %d of topic %s in cluster %s: %s; without auto.offset.reset=none the mirror continues with the remaining records", p.Partition, p.Topic, t.source, missing)
 		}
 		if missing != "" {
 			t.log.Warn(missing, "topic", p.Topic, "partition", p.Partition, "cluster", t.source)
@@ -282,7 +282,7 @@ func (t *sourceTask) sync(p connect.Partition) {
 		if err == nil {
 			return
 		}
-		t.log.Warn("an offset sync is late", "topic", p.Topic, "partition", p.Partition, "cluster", t.alias(t.syncsAt()), "error", err)
+		t.log.Warn("offset sync is delayed", "topic", p.Topic, "partition", p.Partition, "cluster", t.alias(t.syncsAt()), "error", err)
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		if _, newer := t.delayed[p]; !newer {

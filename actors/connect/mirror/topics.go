@@ -19,7 +19,7 @@ import (
 func (f *flow) copied(ctx context.Context, source cluster) (map[string]int, error) {
 	all, err := partitionsOf(ctx, source)
 	if err != nil {
-		return nil, f.away(atSource, "asking for its topics", err)
+		return nil, f.away(atSource, "listing topics", err)
 	}
 	maps.DeleteFunc(all, func(topic string, _ int) bool { return !f.takes(topic) })
 	return all, nil
@@ -40,7 +40,7 @@ func partitionsOf(ctx context.Context, adm cluster) (map[string]int, error) {
 func (f *flow) provide(ctx context.Context, p pair, topics map[string]int) error {
 	there, err := partitionsOf(ctx, p.target)
 	if err != nil {
-		return f.away(atTarget, "asking for its topics", err)
+		return f.away(atTarget, "listing topics", err)
 	}
 	c := f.compare(topics, there)
 	if len(c.create) > 0 {
@@ -51,7 +51,7 @@ func (f *flow) provide(ctx context.Context, p pair, topics map[string]int) error
 	for _, remote := range slices.Sorted(maps.Keys(c.grow)) {
 		grown, err := p.target.UpdatePartitions(ctx, c.grow[remote], remote)
 		if err = errors.Join(err, grown.Error()); err != nil && !errors.Is(err, kerr.InvalidPartitions) { // another worker was faster
-			return f.away(atTarget, fmt.Sprintf("giving topic %s %d partitions", remote, c.grow[remote]), err)
+			return f.away(atTarget, fmt.Sprintf("expanding topic %s to %d partitions", remote, c.grow[remote]), err)
 		}
 	}
 	return nil
@@ -60,11 +60,11 @@ func (f *flow) provide(ctx context.Context, p pair, topics map[string]int) error
 func (f *flow) create(ctx context.Context, p pair, names map[string]string, partitions map[string]int) error {
 	settings, err := describe(ctx, p.source, slices.Collect(maps.Values(names)))
 	if err != nil {
-		return f.away(atSource, "asking for the settings of its topics", err)
+		return f.away(atSource, "describing topic configs", err)
 	}
 	ids, err := p.source.ListTopics(ctx, slices.Collect(maps.Values(names))...)
 	if err != nil {
-		return f.away(atSource, "asking for its topics", err)
+		return f.away(atSource, "listing topics", err)
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.TimeoutMillis = int32(adminTimeout.Milliseconds())
@@ -84,15 +84,15 @@ func (f *flow) create(ctx context.Context, p pair, names map[string]string, part
 	}
 	resp, err := req.RequestWith(ctx, p.target.raw)
 	if err != nil {
-		return f.away(atTarget, "making topics", err)
+		return f.away(atTarget, "creating topics", err)
 	}
 	for _, t := range resp.Topics {
 		err := kerr.ErrorForCode(t.ErrorCode)
 		switch {
 		case errors.Is(err, kerr.InvalidReplicationFactor):
-			return fmt.Errorf("cluster %s has too few brokers for replication.factor=%d: set it to what it has, or to -1 for what its topics have usually (%w)", f.target, f.config.Int("replication.factor"), err)
+			return fmt.Errorf("cluster %s has too few brokers for replication.factor=%d: set it to the number of brokers, or to -1 for the broker default (%w)", f.target, f.config.Int("replication.factor"), err)
 		case err != nil && !errors.Is(err, kerr.TopicAlreadyExists):
-			return f.away(atTarget, "making topic "+t.Topic, errors.Join(err, errors.New(value(t.ErrorMessage))))
+			return f.away(atTarget, "creating topic "+t.Topic, errors.Join(err, errors.New(value(t.ErrorMessage))))
 		}
 	}
 	return nil
@@ -100,7 +100,7 @@ func (f *flow) create(ctx context.Context, p pair, names map[string]string, part
 
 func value(text *string) string {
 	if text == nil {
-		return "it does not say why"
+		return "no reason given"
 	}
 	return *text
 }
@@ -129,11 +129,11 @@ func (f *flow) syncSettings(ctx context.Context, p pair, topics map[string]int) 
 	}
 	want, err := describe(ctx, p.source, slices.Collect(maps.Values(remote)))
 	if err != nil {
-		return f.away(atSource, "asking for the settings of its topics", err)
+		return f.away(atSource, "describing topic configs", err)
 	}
 	has, err := describe(ctx, p.target, slices.Collect(maps.Keys(remote)))
 	if err != nil {
-		return f.away(atTarget, "asking for the settings of its topics", err)
+		return f.away(atTarget, "describing topic configs", err)
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	for _, topic := range slices.Sorted(maps.Keys(has)) {
@@ -144,14 +144,14 @@ func (f *flow) syncSettings(ctx context.Context, p pair, topics map[string]int) 
 	if len(req.Resources) == 0 {
 		return nil
 	}
-	return f.alter(ctx, p.target, req, "does not take settings of topics", "config.properties.exclude leaves some out")
+	return f.alter(ctx, p.target, req, "rejected topic configs", "exclude them with config.properties.exclude")
 }
 
 // alter changes settings of topics at the target. what and next are for refused.
 func (f *flow) alter(ctx context.Context, target cluster, req *kmsg.IncrementalAlterConfigsRequest, what, next string) error {
 	resp, err := req.RequestWith(ctx, target.raw)
 	if err != nil {
-		return f.away(atTarget, "changing settings of topics", err)
+		return f.away(atTarget, "altering topic configs", err)
 	}
 	var refused []string
 	for _, r := range resp.Resources {
@@ -175,7 +175,7 @@ func (f *flow) syncRights(ctx context.Context, p pair) error {
 		return nil
 	}
 	if err != nil {
-		return f.away(atSource, "asking who may read its topics", err)
+		return f.away(atSource, "describing topic ACLs", err)
 	}
 	give := kmsg.NewPtrCreateACLsRequest()
 	if give.Creations = f.allowed(has.Resources); len(give.Creations) == 0 {
@@ -183,7 +183,7 @@ func (f *flow) syncRights(ctx context.Context, p pair) error {
 	}
 	given, err := give.RequestWith(ctx, p.target.raw)
 	if err != nil {
-		return f.away(atTarget, "saying who may read its topics", err)
+		return f.away(atTarget, "creating topic ACLs", err)
 	}
 	var refused []string
 	for i, r := range given.Results {
@@ -191,7 +191,7 @@ func (f *flow) syncRights(ctx context.Context, p pair) error {
 			refused = append(refused, fmt.Sprintf("%s for %s: %v", give.Creations[i].ResourceName, give.Creations[i].Principal, err))
 		}
 	}
-	return f.refused("does not take rights to topics", "sync.topic.acls.enabled=false leaves them out", refused)
+	return f.refused("rejected topic ACLs", "skip them with sync.topic.acls.enabled=false", refused)
 }
 
 func (f *flow) refused(what, next string, which []string) error {

@@ -28,14 +28,14 @@ func (l Login) LackingUsers(ctx context.Context, config connect.Config) ([]Crede
 	defer cancel()
 	up, err := credentials(ctx, p.source)
 	if err != nil {
-		return nil, plainly(f.away(atSource, "asking for its users", err))
+		return nil, plainly(f.away(atSource, "listing users", err))
 	}
 	if len(up) == 0 {
 		return nil, nil
 	}
 	down, err := credentials(ctx, p.target)
 	if err != nil {
-		return nil, plainly(f.away(atTarget, "asking for its users", err))
+		return nil, plainly(f.away(atTarget, "listing users", err))
 	}
 	has := map[string][]kadm.ScramMechanism{}
 	for _, c := range down {

@@ -120,7 +120,7 @@ func (l *binlog) read() (_ event, err error) {
 	case len(b) > 0 && b[0] == wire.ERR_HEADER:
 		return event{}, explain(l.HandleErrorPacket(b))
 	case len(b) == 0 || b[0] != wire.OK_HEADER:
-		return event{}, connect.Retriable(errors.New("the server has ended the replication: it stops"))
+		return event{}, connect.Retriable(errors.New("the server ended replication because it is shutting down"))
 	}
 	e, err := l.events.decode(b[1:])
 	if err != nil || e.Header.EventType != replication.TRANSACTION_PAYLOAD_EVENT {

@@ -90,7 +90,7 @@ func (c *connection) describe(ctx context.Context, t tableName) (relation, error
 		return r, err
 	}
 	if r.kind = kind[0][0]; r.kind == versioned {
-		return r, fmt.Errorf("%s keeps its history, whose rows the log does not tell from others: name it in table.exclude.list", t)
+		return r, fmt.Errorf("%s is system-versioned, and the binlog does not distinguish its history rows: add it to table.exclude.list", t)
 	}
 	rows, err := c.query(ctx, `SELECT column_name, data_type, column_type, is_nullable, COALESCE(numeric_precision, character_octet_length), COALESCE(numeric_scale, datetime_precision), column_key,
 		character_set_name
@@ -104,7 +104,7 @@ func (c *connection) describe(ctx context.Context, t tableName) (relation, error
 		col.length, _ = strconv.Atoi(row[4])
 		col.scale, _ = strconv.Atoi(row[5])
 		if col.scale < 0 || col.scale > scaleMax {
-			return r, fmt.Errorf("%s of %s is said to have %d digits behind the point, which no type has", col.name, t, col.scale)
+			return r, fmt.Errorf("%s of %s has an invalid scale of %d", col.name, t, col.scale)
 		}
 		if col.kind == "char" || col.kind == "varchar" {
 			fmt.Sscanf(row[2], col.kind+"(%d)", &col.characters)

@@ -183,7 +183,7 @@ func duration(mode string, precision int) debezium.Codec {
 		case mode != "connect" || err != nil:
 			return micros, err
 		case micros < 0 || micros >= debezium.MicrosPerDay:
-			return nil, fmt.Errorf("%s is no time of day: time.precision.mode=adaptive_time_microseconds takes it", s)
+			return nil, fmt.Errorf("%s is not a time of day: set time.precision.mode=adaptive_time_microseconds", s)
 		}
 		return time.UnixMilli(micros / 1000).UTC(), nil
 	}
@@ -212,7 +212,7 @@ func figure(point bool) debezium.Codec {
 	parse := func(s string) (any, error) {
 		b := []byte(s)
 		if len(b) < least {
-			return nil, fmt.Errorf("%d bytes are no figure", len(b))
+			return nil, fmt.Errorf("%d bytes are too few for a geometry", len(b))
 		}
 		v := connect.NewStruct(schema).Set("wkb", b[system:])
 		if srid := int32(binary.LittleEndian.Uint32(b)); srid != 0 {

@@ -95,7 +95,7 @@ func (c *connection) greet(ctx context.Context, config connect.Config, secure *t
 // garbled makes an error of a panic, which is the library's answer to a packet that ends early.
 func garbled(err *error) {
 	if r := recover(); r != nil {
-		*err = fmt.Errorf("an answer of the server cannot be read: %v", r)
+		*err = fmt.Errorf("malformed server response: %v", r)
 	}
 }
 
@@ -124,7 +124,7 @@ func sslMode(config connect.Config) string {
 func encryption(config connect.Config) (*tls.Config, error) {
 	mode, known := sslModes[sslMode(config)]
 	if !known {
-		return nil, fmt.Errorf("database.ssl.mode is none of %s", strings.Join(slices.Sorted(maps.Keys(sslModes)), ", "))
+		return nil, fmt.Errorf("database.ssl.mode must be one of %s", strings.Join(slices.Sorted(maps.Keys(sslModes)), ", "))
 	}
 	if mode == inClear {
 		return nil, nil
@@ -186,7 +186,7 @@ func (c *connection) query(ctx context.Context, statement string) (rows [][]stri
 			size += len(row[i])
 		}
 		if rows = append(rows, row); size > answerMax {
-			return fmt.Errorf("an answer of more than %d bytes", answerMax)
+			return fmt.Errorf("response exceeds %d bytes", answerMax)
 		}
 		return nil
 	})
@@ -237,7 +237,7 @@ func (c *connection) checkServer(ctx context.Context) error {
 		return err
 	}
 	if has["binlog_row_metadata"] == "" {
-		return fmt.Errorf("the log of a server of version %s does not name columns: MySQL 8.0 and MariaDB 10.5 do", c.GetServerVersion())
+		return fmt.Errorf("the binlog of server version %s has no column names: MySQL 8.0 or MariaDB 10.5 or later is required", c.GetServerVersion())
 	}
 	var wrong []string
 	for _, name := range slices.Sorted(maps.Keys(needed)) {
@@ -258,21 +258,21 @@ var remedies = map[uint16]struct {
 	retry  bool
 	advice string
 }{
-	1040: {true, "the server has no more connections: raise max_connections"},
+	1040: {true, "too many connections: raise max_connections"},
 	1044: {false, "database.user needs " + privileges},
-	1045: {true, "the password of database.user is not the server's (any more), or it lacks one of " + privileges},
+	1045: {true, "the password of database.user is wrong, or the user lacks one of " + privileges},
 	1053: {true, "the server is stopping"},
 	1142: {false, "database.user needs " + privileges},
-	1146: {true, "a table was dropped while a snapshot was taken"},
-	1205: {true, "a long statement keeps the snapshot from beginning: see snapshot.lock.timeout.ms"},
+	1146: {true, "a table was dropped during the snapshot"},
+	1205: {true, "a long-running statement blocks the start of the snapshot: see snapshot.lock.timeout.ms"},
 	1227: {false, "database.user needs " + privileges},
-	1317: {true, "somebody ended the statement"},
-	1412: {true, "a table was altered while a snapshot was taken"},
-	1927: {true, "somebody ended the connection or stops the server"},
+	1317: {true, "the statement was killed"},
+	1412: {true, "a table was altered during the snapshot"},
+	1927: {true, "the connection was terminated, or the server is shutting down"},
 	4052: {true, sameID},
 }
 
-const sameID = "another process reads the log by the same number: each connector needs a database.server.id of its own"
+const sameID = "another process reads the binlog with the same server ID: each connector needs a unique database.server.id"
 
 // answer is the number of what the server has said, 0 if err is not that.
 func answer(err error) uint16 {
@@ -289,7 +289,7 @@ func explain(err error) error {
 	case err == nil:
 		return nil
 	case answer(err) == 0:
-		return connect.Retriable(fmt.Errorf("the connection to the database: %w", err))
+		return connect.Retriable(fmt.Errorf("database connection: %w", err))
 	case answer(err) == wire.ER_MASTER_FATAL_ERROR_READING_BINLOG && strings.Contains(err.Error(), "same server_uuid/server_id"):
 		return connect.Retriable(fmt.Errorf("%w: %s", err, sameID))
 	case !known:

@@ -71,25 +71,25 @@ func TestAServerIsNotBelieved(t *testing.T) {
 		want   string
 	}{
 		"honest":             {"nothing", nil, "1 records"},
-		"short greeting":     {"", send("\x0a8.4"), "cannot be read"},
-		"long greeting":      {"", func(a *fake.Answer) { a.Repeat(4, full) }, "to let somebody in"},
-		"empty answer":       {"VARIABLES", send(""), "cannot be read"},
+		"short greeting":     {"", send("\x0a8.4"), "malformed server response"},
+		"long greeting":      {"", func(a *fake.Answer) { a.Repeat(4, full) }, "during authentication"},
+		"empty answer":       {"VARIABLES", send(""), "malformed server response"},
 		"columns":            {"VARIABLES", send("\xfe\x00\x00\x00\x00\x00\x01\x00\x00"), "more than 65535 columns"},
 		"columns of a table": {"`a`", send("\xfe\x00\x00\x00\x00\x00\x01\x00\x00"), "more than 65535 columns"},
-		"more columns":       {"VARIABLES", send("\x01", fake.Column, fake.Column), "cannot be read"},
-		"fewer columns":      {"VARIABLES", send(fake.Table(1, "log_bin")...), "does not name columns"},
+		"more columns":       {"VARIABLES", send("\x01", fake.Column, fake.Column), "malformed server response"},
+		"fewer columns":      {"VARIABLES", send(fake.Table(1, "log_bin")...), "has no column names"},
 		"other columns":      {"`a`", send(fake.Table(6, "1", "1", "2024-02-29 13:14:15", "", "x", "")...), "6 values"},
-		"scale":              {"column_name", send(fake.Table(7, slices.Repeat([]string{"a", "decimal", "", "NO", "4", "2000000000", ""}, 5)...)...), "no type has"},
+		"scale":              {"column_name", send(fake.Table(7, slices.Repeat([]string{"a", "decimal", "", "NO", "4", "2000000000", ""}, 5)...)...), "invalid scale"},
 		"many rows": {"VARIABLES", func(a *fake.Answer) {
 			a.Send("\x01", fake.Column, fake.EOF)
 			a.Repeat(1<<22, "\xfb")
 			a.Send(fake.EOF)
-		}, "an answer of more than"},
+		}, "response exceeds"},
 		"long names": {"VARIABLES", func(a *fake.Answer) {
 			a.Send("\xfc\xff\xff")
 			a.Repeat(20, fake.Column+full[:1<<20])
 			a.Send(fake.EOF)
-		}, "in front of its rows"},
+		}, "before its rows"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fake.Serve(t, "127.0.0.1:23595", func(command string, a *fake.Answer) {

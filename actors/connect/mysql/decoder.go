@@ -66,7 +66,7 @@ func (d *decoder) decode(b []byte) (e event, err error) {
 		if inner, ok := errors.AsType[*replication.EventError](err); ok {
 			err = errors.New(inner.Err) // without the rows, which are not for a status
 		}
-		return event{}, fmt.Errorf("an event of the log cannot be read: %w", err)
+		return event{}, fmt.Errorf("cannot decode binlog event: %w", err)
 	}
 	if format, ok := e.Event.(*replication.FormatDescriptionEvent); ok {
 		if d.checksum = 0; format.ChecksumAlgorithm == replication.BINLOG_CHECKSUM_ALG_CRC32 {
@@ -80,7 +80,7 @@ func (d *decoder) decode(b []byte) (e event, err error) {
 // unreadable makes an error of a panic.
 func unreadable(err *error) {
 	if r := recover(); r != nil {
-		*err = fmt.Errorf("an event of the log cannot be read: %v", r)
+		*err = fmt.Errorf("cannot decode binlog event: %v", r)
 	}
 }
 
@@ -89,7 +89,7 @@ func (e event) packed() bool {
 	return e.Header.EventType >= replication.MARIADB_WRITE_ROWS_COMPRESSED_EVENT_V1 && e.Header.EventType <= replication.MARIADB_DELETE_ROWS_COMPRESSED_EVENT_V1
 }
 
-var errRows = errors.New("its rows cannot be read") // what the library says has the rows
+var errRows = errors.New("cannot decode rows") // what the library says has the rows
 
 // rows has those of an event; of an update, each before and after.
 func (e event) rows(m *replication.RowsEvent) (_ [][]any, err error) {
@@ -98,10 +98,10 @@ func (e event) rows(m *replication.RowsEvent) (_ [][]any, err error) {
 		return nil, errRows
 	}
 	if e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT {
-		return nil, fmt.Errorf("a session had binlog_row_value_options set, so the log lacks values: %w", errLost)
+		return nil, fmt.Errorf("a session had binlog_row_value_options set, so the binlog lacks values: %w", errLost)
 	}
 	if lacks(m.ColumnBitmap1, m.ColumnCount) || m.Type() == replication.EnumRowsEventTypeUpdate && lacks(m.ColumnBitmap2, m.ColumnCount) {
-		return nil, errors.New("the log lacks columns of its rows, since a session had binlog_row_image other than FULL: reset the offsets, so that a snapshot is taken")
+		return nil, errors.New("binlog rows lack columns because a session had binlog_row_image other than FULL: reset the offsets to take a new snapshot")
 	}
 	if e.packed() {
 		if _, err := unpackedSize(e.body[e.rowsAt:]); err != nil {
@@ -143,7 +143,7 @@ func lacks(bitmap []byte, bits uint64) bool {
 func (e event) checkDocuments(m *replication.RowsEvent) ([][]any, error) {
 	for i, kind := range m.Table.ColumnType { // a CHAR is read as the type in its high byte, two bits of which belong to the length
 		if kind == wire.MYSQL_TYPE_STRING && byte(m.Table.ColumnMeta[i]>>8)|0x30 == wire.MYSQL_TYPE_JSON {
-			return nil, errors.New("a column of type CHAR is said to be JSON")
+			return nil, errors.New("a CHAR column is declared as JSON")
 		}
 	}
 	if m.Table.JsonColumnCount() == 0 {
@@ -157,7 +157,7 @@ func (e event) checkDocuments(m *replication.RowsEvent) ([][]any, error) {
 	for _, row := range raw.Rows {
 		for i, v := range row {
 			if b, _ := v.([]byte); m.Table.ColumnType[i] == wire.MYSQL_TYPE_JSON && len(b) > 0 && spend(b[0], b[1:], len(b), documentDepthMax) < 0 {
-				return nil, errors.New("a value of type JSON has itself as a part, or other parts than it has bytes for")
+				return nil, errors.New("corrupt JSON value: it contains itself, or its elements do not match its size")
 			}
 		}
 	}

@@ -131,8 +131,8 @@ func (s *source) relate(ctx context.Context, e event, m *replication.TableMapEve
 	if known = (logged{description: string(e.body[own:])}); s.streams(name) {
 		now, err := s.db.describe(ctx, name)
 		if err == nil && now.kind == "" && s.db.forbids(ctx, name) {
-			connect.Warn(s.task.Log, "database.user may not SELECT %s, so snapshots lack its rows: grant that and "+
-				"reset the offsets, or name it in table.exclude.list", name)
+			connect.Warn(s.task.Log, "database.user lacks SELECT on %s, so snapshots omit its rows: grant it and "+
+				"reset the offsets, or add the table to table.exclude.list", name)
 		}
 		if err == nil && now.kind != sequence {
 			if len(m.ColumnName) == 0 {

@@ -21,7 +21,7 @@ func checkLabels(fields []byte) error {
 		for len(value) > 0 && (kind == replication.TABLE_MAP_OPT_META_SET_STR_VALUE || kind == replication.TABLE_MAP_OPT_META_ENUM_STR_VALUE) {
 			labels, _, n := wire.LengthEncodedInt(value)
 			if value = value[n:]; labels > uint64(len(value)) {
-				return fmt.Errorf("%d bytes are said to have %d labels", len(value), labels)
+				return fmt.Errorf("%d bytes cannot hold the declared %d labels", len(value), labels)
 			}
 			for range labels {
 				length, _, n := wire.LengthEncodedInt(value)
@@ -45,7 +45,7 @@ const deflateRatioMax = 1032
 func unpackedSize(packed []byte) (int, error) {
 	size := wire.BFixedLengthInt(packed[1 : 1+packed[0]&7])
 	if size > deflateRatioMax*uint64(len(packed)) {
-		return 0, fmt.Errorf("%d compressed bytes are said to be %d", len(packed), size)
+		return 0, fmt.Errorf("%d compressed bytes declare an implausible size of %d", len(packed), size)
 	}
 	return int(size), nil
 }

@@ -89,16 +89,16 @@ var logs = []struct{ log, want string }{
 	// Each of these took gigabytes, or ended the process.
 	{logEvent(replication.PREVIOUS_GTIDS_EVENT, "\x00\x00\x00\x00\x10\x00\x00\x00") + logEvent(replication.MARIADB_GTID_LIST_EVENT, "\xff\xff\xff\x0f") +
 		logEvent(replication.TRANSACTION_PAYLOAD_EVENT, "\x00\x28\xb5\x2f\xfd\x80\x00\x00\x00\x00\xf0\x01\x00\x00"), "unexpected EOF"},
-	{logTable("\xfe", "\xf7\x01", "\x06\x09\xfe\x00\x00\x00\x00\x10\x00\x00\x00"), "0 bytes are said to have 68719476736 labels"},
-	{logEvent(replication.MARIADB_QUERY_COMPRESSED_EVENT, inSession, "\x85\xff\x00\x00\x00\x00"), "compressed bytes are said"},
-	{logNumbers + logEvent(replication.MARIADB_WRITE_ROWS_COMPRESSED_EVENT_V1, tableID, "\x01\x00\x01\x01\x85\xff\x00\x00\x00\x00") + logCommit, "compressed bytes are said"},
-	{logNumbers + logEvent(replication.WRITE_ROWS_EVENTv1, tableID, "\x01\x00\x00", "x") + logCommit, "rows cannot be read"},
+	{logTable("\xfe", "\xf7\x01", "\x06\x09\xfe\x00\x00\x00\x00\x10\x00\x00\x00"), "0 bytes cannot hold the declared 68719476736 labels"},
+	{logEvent(replication.MARIADB_QUERY_COMPRESSED_EVENT, inSession, "\x85\xff\x00\x00\x00\x00"), "compressed bytes declare"},
+	{logNumbers + logEvent(replication.MARIADB_WRITE_ROWS_COMPRESSED_EVENT_V1, tableID, "\x01\x00\x01\x01\x85\xff\x00\x00\x00\x00") + logCommit, "compressed bytes declare"},
+	{logNumbers + logEvent(replication.WRITE_ROWS_EVENTv1, tableID, "\x01\x00\x00", "x") + logCommit, "cannot decode rows"},
 	{logNumbers + logEvent(replication.WRITE_ROWS_EVENTv1, tableID, "\x01\x00\x01\x00", "x") + logCommit, "binlog_row_image"},
-	{logDocument("\x02\x01\x00\x07\x00\x02\x00\x00"), "has itself as a part"},
-	{logDocument("\x02" + strings.Repeat("\x02\x00\x0a\x00\x02\x0a\x00\x02\x0a\x00", 40) + "\x00\x00\x04\x00"), "has itself as a part"},
+	{logDocument("\x02\x01\x00\x07\x00\x02\x00\x00"), "contains itself"},
+	{logDocument("\x02" + strings.Repeat("\x02\x00\x0a\x00\x02\x0a\x00\x02\x0a\x00", 40) + "\x00\x00\x04\x00"), "contains itself"},
 
-	{logTable("\xfe", "\xf5\x01", "") + logRows(1, "\x01") + logCommit, "is said to be JSON"},
-	{logNumbers + logEvent(replication.UPDATE_ROWS_EVENTv0, tableID, "\x01\x00\x01\x01", "\x01") + logCommit, "cannot be read"},
+	{logTable("\xfe", "\xf5\x01", "") + logRows(1, "\x01") + logCommit, "is declared as JSON"},
+	{logNumbers + logEvent(replication.UPDATE_ROWS_EVENTv0, tableID, "\x01\x00\x01\x01", "\x01") + logCommit, "cannot decode"},
 }
 
 // agreeable is a server that says OK to everything: so its catalog is empty.

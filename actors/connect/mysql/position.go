@@ -56,7 +56,7 @@ func newPosition(o connect.Position) (p position, err error) {
 	p.prepared = prepared(ids)
 	p.snapshot = o["snapshot"] != nil && o["snapshot"] != false && o["snapshot_completed"] != true
 	if err == nil && o != nil && (p.file == "" || p.pos < firstEvent || p.pos > math.MaxUint32 || p.done < 0) {
-		err = errors.New(`an offset names a file of the log and a place in it where a transaction begins: {"file": "binlog.000001", "pos": 4}`)
+		err = errors.New(`an offset must be a binlog file and the position where a transaction starts: {"file": "binlog.000001", "pos": 4}`)
 	}
 	return p, err
 }

@@ -57,7 +57,7 @@ func (s *source) beginSnapshot(ctx context.Context) error {
 		return err
 	}
 	if now, err := s.db.tables(ctx, wanted); err != nil || !slices.Equal(now, tables) {
-		return cmp.Or(err, connect.Retriable(errors.New("tables were made or dropped while a snapshot began")))
+		return cmp.Or(err, connect.Retriable(errors.New("tables were created or dropped while the snapshot was starting")))
 	}
 	earlier := s.at
 	defer func() {
@@ -184,7 +184,7 @@ func (s *source) hold(ctx context.Context, name tableName) error {
 	}
 	made, err := now.made(ctx, name)
 	if err == nil && made != s.snapshot.made[name] {
-		err = connect.Retriable(fmt.Errorf("%s was altered or replaced while a snapshot was taken", name))
+		err = connect.Retriable(fmt.Errorf("%s was altered or replaced during the snapshot", name))
 	}
 	return err
 }
@@ -198,7 +198,7 @@ func (s *source) openTable(ctx context.Context, name tableName) error {
 		r.key, err = s.db.keyOf(ctx, r)
 	}
 	if err != nil || len(r.columns) == 0 {
-		return cmp.Or(err, connect.Retriable(fmt.Errorf("%s was dropped while a snapshot was taken", name)))
+		return cmp.Or(err, connect.Retriable(fmt.Errorf("%s was dropped during the snapshot", name)))
 	}
 	selected := make([]string, len(r.columns))
 	for i := range r.columns {

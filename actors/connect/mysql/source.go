@@ -127,7 +127,7 @@ func (s *source) poll(ctx context.Context) (records []connect.Record, err error)
 		records, err = s.pollStream(ctx)
 	default:
 		if err = s.follow(ctx); err == nil {
-			s.task.Log.Info("reading the log", "from", s.at.String())
+			s.task.Log.Info("reading the binlog", "from", s.at.String())
 		}
 	}
 	if errors.Is(err, errLost) && (mode == "when_needed" || mode == "always") {

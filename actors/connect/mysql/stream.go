@@ -32,7 +32,7 @@ type stream struct {
 }
 
 // errLost is a place in the log that the server does not have, or behind which the log does not have every change.
-var errLost = errors.New("changes are missing: reset the connector's offsets, so that it begins with a snapshot, or set snapshot.mode=when_needed")
+var errLost = errors.New("data loss: changes are missing; reset the connector's offsets to take a new snapshot, or set snapshot.mode=when_needed")
 
 // follow reads the log from where the source is.
 func (s *source) follow(ctx context.Context) error {
@@ -42,9 +42,9 @@ func (s *source) follow(ctx context.Context) error {
 	}
 	switch i := slices.IndexFunc(files, func(f position) bool { return f.file == s.at.file }); {
 	case i < 0:
-		return fmt.Errorf("the server has purged %s before it was read, or is another one; its log begins with %s (see binlog_expire_logs_seconds): %w", s.at.file, files[0].file, errLost)
+		return fmt.Errorf("the server purged %s before it was read, or is a different server; its binlog starts with %s (see binlog_expire_logs_seconds): %w", s.at.file, files[0].file, errLost)
 	case files[i].pos < s.at.pos:
-		return fmt.Errorf("the server's log ends at %s, and was read up to %s: it has lost its end (see sync_binlog), or is another one: %w", files[i], s.at, errLost)
+		return fmt.Errorf("the binlog ends at %s, but was read up to %s: it was truncated (see sync_binlog), or this is a different server: %w", files[i], s.at, errLost)
 	}
 	if err := s.checkGTIDs(ctx); err != nil {
 		return err
@@ -55,7 +55,7 @@ func (s *source) follow(ctx context.Context) error {
 	}
 	if s.at.origin != "" && s.at.origin != log.origin {
 		log.close()
-		return fmt.Errorf("%s was begun by %s, and the one that was read by %s: the log was reset, or the server is another one: %w", s.at.file, log.origin, s.at.origin, errLost)
+		return fmt.Errorf("%s was created by %s, but the file read earlier by %s: the binlog was reset, or this is a different server: %w", s.at.file, log.origin, s.at.origin, errLost)
 	}
 	if s.stream == nil {
 		s.stream = &stream{tables: map[tableName]logged{}}
@@ -86,7 +86,7 @@ func (s *source) pollStream(ctx context.Context) ([]connect.Record, error) {
 			err = s.take(ctx, e)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the log behind %s: %w", s.at, err)
+			return nil, fmt.Errorf("binlog after %s: %w", s.at, err)
 		}
 		if !ok && len(st.out) > 0 || time.Now().After(end) {
 			break
@@ -121,7 +121,7 @@ func (s *source) take(ctx context.Context, e event) error {
 	case replication.HEARTBEAT_EVENT, replication.HEARTBEAT_LOG_EVENT_V2:
 		return nil
 	case replication.INCIDENT_EVENT:
-		return fmt.Errorf("the server says that it could not log some changes: %w", errLost)
+		return fmt.Errorf("the server reports that it could not log some changes: %w", errLost)
 	}
 	if st.whole == nil {
 		return s.gather(ctx, e)
@@ -157,7 +157,7 @@ func (s *source) gather(ctx context.Context, e event) error {
 		}
 		return nil
 	case st.beyond:
-		return errors.New("a transaction begins more than 4 GiB into the file, which no position can name: reset the offsets, so that a snapshot is taken")
+		return errors.New("a transaction starts more than 4 GiB into the file, beyond the range of binlog positions: reset the offsets to take a new snapshot")
 	case !st.next.add(e):
 		return nil
 	}
@@ -175,7 +175,7 @@ func (s *source) gather(ctx context.Context, e event) error {
 
 func (s *source) beginFile(at position) {
 	if s.stream.next.count > 0 {
-		s.task.Log.Warn("a file of the log ends within a transaction, which the server has taken back after a crash", "at", s.at.String())
+		s.task.Log.Warn("a binlog file ends within a transaction that the server rolled back after a crash", "at", s.at.String())
 	}
 	at.prepared, at.snapshot = s.at.prepared, s.at.snapshot
 	s.at, s.stream.next, s.stream.beyond = at, transaction{}, false
@@ -219,7 +219,7 @@ func (s *source) beat(ctx context.Context) error {
 		if _, err := s.db.query(ctx, query); errors.Is(err, connect.ErrRetriable) {
 			return err
 		} else if err != nil {
-			s.task.Log.Warn("heartbeat.action.query has failed", "error", err)
+			s.task.Log.Warn("heartbeat.action.query failed", "error", err)
 		}
 	}
 	if due || len(s.stream.out) == 0 && s.at.origin != "" && s.at.file != s.written {

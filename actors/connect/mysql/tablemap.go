@@ -39,7 +39,7 @@ func mapped(m *replication.TableMapEvent, now relation, charsets map[uint64]stri
 		_, c.optional = m.Nullable(i)
 		switch {
 		case c.kind == "":
-			return r, fmt.Errorf("the column %s of %s has the type %d in the log, which cannot be read: is it COMPRESSED? Name the table in table.exclude.list", name, r, m.ColumnType[i])
+			return r, fmt.Errorf("column %s of %s has unsupported binlog type %d (is it COMPRESSED?): add the table to table.exclude.list", name, r, m.ColumnType[i])
 		case m.IsNumericColumn(i) || c.kind == "year": // the library does not count years, and so has the signs of other columns behind one
 			c.unsigned = numbers/8 < len(m.SignednessBitmap) && m.SignednessBitmap[numbers/8]<<(numbers%8)&0x80 != 0
 			numbers++
@@ -63,7 +63,7 @@ func mapped(m *replication.TableMapEvent, now relation, charsets map[uint64]stri
 			}
 		}
 		if _, known := encodings[c.charset]; !known {
-			return r, fmt.Errorf("the column %s of %s has the character set %s, which cannot be read: name the table in table.exclude.list", name, r, c.charset)
+			return r, fmt.Errorf("column %s of %s has unsupported character set %s: add the table to table.exclude.list", name, r, c.charset)
 		}
 		c.characters = characters(c, m.ColumnMeta[i])
 		if hidden.MatchString(name) {
@@ -72,7 +72,7 @@ func mapped(m *replication.TableMapEvent, now relation, charsets map[uint64]stri
 		r.columns = append(r.columns, c)
 	}
 	if len(m.PrimaryKey) > len(r.columns) {
-		return r, fmt.Errorf("the key of %s has more columns in the log than the table", r)
+		return r, fmt.Errorf("the key of %s in the binlog has more columns than the table", r)
 	}
 	for _, i := range m.PrimaryKey {
 		r.key = append(r.key, r.columns[i].name)

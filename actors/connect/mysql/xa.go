@@ -19,8 +19,8 @@ func (p prepared) check(t *transaction) error {
 	if t.xaCommits == "" || slices.Contains(strings.Fields(string(p)), t.xaCommits) {
 		return nil
 	}
-	return fmt.Errorf("the XA transaction %s is committed, and was prepared before the place where reading began (if it has changed no table that is wanted, add it to xa_prepared of the offset, "+
-		"with a space between two); %w", t.xaCommits, errLost)
+	return fmt.Errorf("committed XA transaction %s was prepared before the starting binlog position (if it changed no captured table, add it to xa_prepared in the offset, "+
+		"a space-separated list); %w", t.xaCommits, errLost)
 }
 
 // behind are those that are prepared behind a transaction.

@@ -72,7 +72,7 @@ func geometry(kind string) func(string) (any, error) {
 	return func(text string) (any, error) {
 		n, err := coordinates(text)
 		if err != nil || len(n) < 2 || kind == "box" && len(n) != 4 {
-			return nil, fmt.Errorf("%s is no %s", text, kind)
+			return nil, fmt.Errorf("%s is not a valid %s", text, kind)
 		}
 		shape, extensions := uint32(wkbLine), map[string]any{"type": kind}
 		switch kind {

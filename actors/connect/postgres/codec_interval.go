@@ -49,7 +49,7 @@ func parseInterval(s string) (length, error) {
 		}
 		n, err := strconv.ParseInt(words[i], 10, 64)
 		if i++; err != nil || i == len(words) {
-			return l, fmt.Errorf("%q is no interval", s)
+			return l, fmt.Errorf("%q is not a valid interval", s)
 		}
 		switch strings.TrimSuffix(words[i], "s") {
 		case "year":

@@ -32,7 +32,7 @@ func list(element debezium.Codec) debezium.Codec {
 func elements(text string, each func(item string, null bool) error) error {
 	_, text, ok := strings.Cut(text, "{")
 	if !ok {
-		return fmt.Errorf("an array without a brace")
+		return fmt.Errorf("missing brace in array")
 	}
 	for len(text) > 0 {
 		switch text[0] {
@@ -81,7 +81,7 @@ func word(text, ends string) (item, rest string, quoted bool, err error) {
 			b.WriteByte(c)
 		}
 	}
-	return "", "", false, fmt.Errorf("a quote that does not end")
+	return "", "", false, fmt.Errorf("unterminated quote")
 }
 
 // hstore is a map, or the text of a JSON object, in the order that the server has.

@@ -107,7 +107,7 @@ func plainMoney(ctx context.Context, db *pgx.Conn) (point int, err error) {
 		return 0, explain(err)
 	}
 	if point < 0 || point > moneyPointMax {
-		return 0, fmt.Errorf("the server says that money has %d digits behind the point", point)
+		return 0, fmt.Errorf("the server reports an invalid scale of %d for money", point)
 	}
 	_, err = db.Exec(ctx, "SET lc_monetary = 'C'")
 	return point, explain(err)
@@ -139,20 +139,20 @@ var remedies = map[string]struct {
 	retry  bool
 	advice string
 }{
-	"28P01": {true, "the password of database.user is not the server's (any more)"},
-	"28000": {true, "the server does not let database.user in: see pg_hba.conf, and that the role has REPLICATION"},
-	"3D000": {false, "there is no database of this name: see database.dbname"},
-	"42501": {false, "database.user needs REPLICATION, SELECT on the tables, and to own them for publication.autocreate.mode"},
-	"53300": {true, "the server has no more connections: raise max_connections or max_wal_senders"},
+	"28P01": {true, "the password of database.user is wrong"},
+	"28000": {true, "the server rejected database.user: check pg_hba.conf and that the role has REPLICATION"},
+	"3D000": {false, "the database does not exist: check database.dbname"},
+	"42501": {false, "database.user needs REPLICATION, SELECT on the tables, and ownership of them for publication.autocreate.mode"},
+	"53300": {true, "too many connections: raise max_connections or max_wal_senders"},
 	"53400": {true, "all slots are in use: drop one, or raise max_replication_slots"},
-	"55006": {true, "another process reads the slot: each connector needs a slot.name of its own"},
-	"57P01": {true, "somebody ended the connection or stops the server"},
+	"55006": {true, "another process is using the slot: each connector needs a unique slot.name"},
+	"57P01": {true, "the connection was terminated, or the server is shutting down"},
 	"57P02": {true, "the server crashed"},
 	"57P03": {true, "the server is starting or stopping"},
 	"58P01": {false, slotLost},
 }
 
-const slotLost = "the server has removed log that this connector had not read. Changes are missing: delete the slot and the connector's offsets, so that it begins with a " +
+const slotLost = "data loss: the server removed WAL that this connector had not read. Delete the slot and the connector's offsets to take a new " +
 	"snapshot, and raise max_slot_wal_keep_size"
 
 // explain says what to do about err, and marks it if another try makes sense. nil stays nil.
@@ -175,7 +175,7 @@ func explain(err error) error {
 		}
 		return err
 	case errors.As(err, &network), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, net.ErrClosed), isConnect(err):
-		return connect.Retriable(fmt.Errorf("the connection to the database: %w", err))
+		return connect.Retriable(fmt.Errorf("database connection: %w", err))
 	}
 	return err
 }

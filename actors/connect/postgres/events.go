@@ -91,7 +91,7 @@ func (s *source) beat(ctx context.Context) error {
 			if err = explain(err); errors.Is(err, connect.ErrRetriable) {
 				return err
 			}
-			s.task.Log.Warn("heartbeat.action.query has failed", "error", err)
+			s.task.Log.Warn("heartbeat.action.query failed", "error", err)
 		}
 	}
 	s.stream.out = append(s.stream.out, s.run.Heartbeat())

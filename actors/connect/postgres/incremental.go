@@ -104,7 +104,7 @@ const (
 // newSignal reads the data of one.
 func newSignal(data string) (asked signal, err error) {
 	if len(data) > signalMax {
-		return asked, fmt.Errorf("it has more than %d bytes", signalMax)
+		return asked, fmt.Errorf("larger than %d bytes", signalMax)
 	}
 	if err := json.Unmarshal([]byte(data), &asked); data != "" && err != nil {
 		return asked, err
@@ -131,7 +131,7 @@ func fits(tables []incrementalTable) bool {
 // signaledBy reads a row of the table of signals, whose columns are an id, the type and the data, in this order.
 func (s *source) signaledBy(ctx context.Context, t *table, c *change) error {
 	if len(c.After) < 3 {
-		s.task.Log.Warn("the table of signals needs three columns: id, type and data", "table", t.id())
+		s.task.Log.Warn("the signal table needs three columns: id, type and data", "table", t.id())
 		return nil
 	}
 	return s.signaled(ctx, c.After[1].Text, c.After[2].Text)
@@ -142,7 +142,7 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 	log := s.task.Log.With("signal", kind)
 	asked, err := newSignal(data)
 	if err != nil {
-		log.Warn("a signal whose data makes no sense is passed over", "error", err)
+		log.Warn("ignoring a signal with invalid data", "error", err)
 		return nil
 	}
 	var now incremental
@@ -157,13 +157,13 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 			return err
 		}
 		if now.Tables = append(now.Tables, tables...); !fits(now.Tables) {
-			log.Warn("a signal is passed over, since an offset has no room for so many tables and filters: ask for fewer at a time", "tables", len(now.Tables))
+			log.Warn("ignoring a signal with too many tables and filters to store in an offset: request fewer at a time", "tables", len(now.Tables))
 			return nil
 		}
 	case "stop-snapshot":
 		names, err := debezium.NewPattern(strings.Join(asked.Collections, ","))
 		if err != nil {
-			log.Warn("a signal whose tables are no regular expressions is passed over", "error", err)
+			log.Warn("ignoring a signal with invalid regular expressions for tables", "error", err)
 			return nil
 		}
 		first := now.Tables
@@ -177,10 +177,10 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 		log.Info("a signal", "message", asked.Message)
 		return nil
 	default:
-		log.Warn("a signal that is not known is passed over")
+		log.Warn("ignoring a signal of unknown type")
 		return nil
 	}
-	log.Info("an incremental snapshot", "tables", len(now.Tables), "paused", now.Paused)
+	log.Info("incremental snapshot signal applied", "tables", len(now.Tables), "paused", now.Paused)
 	s.at.incremental, s.piece = nil, nil
 	if len(now.Tables) > 0 {
 		s.at.incremental = &now
@@ -192,7 +192,7 @@ func (s *source) signaled(ctx context.Context, kind, data string) error {
 func (s *source) asked(ctx context.Context, asked *signal) (out []incrementalTable, err error) {
 	names, err := debezium.NewPattern(strings.Join(asked.Collections, ","))
 	if err != nil || names == nil {
-		s.task.Log.Warn("a signal without tables is passed over", "error", err)
+		s.task.Log.Warn("ignoring a signal without tables", "error", err)
 		return nil, nil
 	}
 	tables, err := s.captured(ctx)
@@ -235,7 +235,7 @@ func (s *source) readPiece(ctx context.Context) error {
 		rest = nil
 	}
 	if len(r.key) == 0 {
-		s.task.Log.Warn("a table without a key cannot be read piece by piece: name one of its columns as surrogate-key in the signal", "table", r.id())
+		s.task.Log.Warn("cannot take an incremental snapshot of a table without a key: set surrogate-key in the signal to one of its columns", "table", r.id())
 		s.at.incremental = rest
 		return nil
 	}
@@ -256,12 +256,12 @@ func (s *source) readPiece(ctx context.Context) error {
 		return nil
 	}
 	if senseless(err) { // it is in the offset: every task would end here, before it reads the signal that stops it
-		s.task.Log.Error("a table cannot be read as the signal asks, and is passed over", "table", r.id(), "error", err)
+		s.task.Log.Error("skipping a table that cannot be read as the signal requests", "table", r.id(), "error", err)
 		s.at.incremental = rest
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("reading a piece of %s: %w", r.id(), explain(err))
+		return fmt.Errorf("reading a chunk of %s: %w", r.id(), explain(err))
 	}
 	if s.pieceRows = 0; len(p.rows) == limit || p.full() {
 		p.next, s.pieceRows = &incremental{Tables: now.Tables, After: last}, 2*len(p.rows)
@@ -295,7 +295,7 @@ func selectPiece(r *relation, filter string, behind bool, limit int) string {
 }
 
 // errTooEarly says that a query did not see yet what the log already had.
-var errTooEarly = errors.New("a transaction is in the log and not yet seen")
+var errTooEarly = errors.New("a transaction is in the WAL but not yet visible")
 
 // fill reads the rows of a piece, and where the log is after that. The last column is what the query has seen. The answer is the last key.
 func (s *source) fill(ctx context.Context, p *piece, query string, after []string) (last []string, err error) {

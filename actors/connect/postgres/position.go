@@ -111,7 +111,7 @@ func newSeen(text string) (*seen, error) {
 	parts := strings.Split(snapshot, ":")
 	lsn, err := pglogrepl.ParseLSN(until)
 	if err != nil || len(parts) != 3 {
-		return nil, fmt.Errorf("%q does not say which transactions a snapshot has", text)
+		return nil, fmt.Errorf("%q is not a valid transaction snapshot", text)
 	}
 	s := &seen{until: lsn, running: map[uint32]bool{}, text: text}
 	next, err := strconv.ParseUint(parts[1], 10, 64)

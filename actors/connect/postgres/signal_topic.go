@@ -25,7 +25,7 @@ func openSignals(config connect.Config, next int64) (*signalTopic, error) {
 	}
 	brokers, topic := config.List("signal.kafka.bootstrap.servers"), config.Text("signal.kafka.topic")
 	if len(brokers) == 0 {
-		return nil, errors.New("signal.enabled.channels has kafka, which needs signal.kafka.bootstrap.servers")
+		return nil, errors.New("signal.enabled.channels includes kafka, which requires signal.kafka.bootstrap.servers")
 	}
 	if topic == "" {
 		topic = config.Text("topic.prefix") + "-signal"
@@ -44,7 +44,7 @@ func (s *source) readSignals(ctx context.Context) error {
 	}
 	fetches := s.signals.waiting
 	fetches.EachError(func(topic string, _ int32, err error) {
-		s.task.Log.Warn("signals cannot be read", "topic", topic, "error", err)
+		s.task.Log.Warn("cannot read signals", "topic", topic, "error", err)
 	})
 	for _, r := range fetches.Records() {
 		if s.at.signals = r.Offset + 1; string(r.Key) != s.task.Config.Text("topic.prefix") {
@@ -55,7 +55,7 @@ func (s *source) readSignals(ctx context.Context) error {
 			Data json.RawMessage `json:"data"`
 		}
 		if err := json.Unmarshal(r.Value, &signal); err != nil {
-			s.task.Log.Warn("a signal that is no JSON is passed over", "offset", r.Offset, "error", err)
+			s.task.Log.Warn("ignoring a signal that is not valid JSON", "offset", r.Offset, "error", err)
 			continue
 		}
 		if err := s.signaled(ctx, signal.Type, string(signal.Data)); err != nil {

@@ -31,7 +31,7 @@ func makePublication(ctx context.Context, db *pgx.Conn, config connect.Config, w
 			return err
 		}
 		if len(tables) == 0 {
-			return errors.New("publication.autocreate.mode=filtered: table.include.list and the like leave no table to publish")
+			return errors.New("publication.autocreate.mode=filtered: table.include.list and the other filters match no table to publish")
 		}
 		var names []string
 		for _, t := range tables {
@@ -66,7 +66,7 @@ const (
 	slotGone // it is there, but the server has removed log that was not read
 )
 
-func (s slotState) String() string { return [...]string{"not there", "ready", "lost"}[s] }
+func (s slotState) String() string { return [...]string{"missing", "ready", "lost"}[s] }
 
 // findSlot also checks that the server and the slot are what this connector needs.
 func findSlot(ctx context.Context, db *pgx.Conn, name string) (slotState, error) {
@@ -75,7 +75,7 @@ func findSlot(ctx context.Context, db *pgx.Conn, name string) (slotState, error)
 		return 0, explain(err)
 	}
 	if level != "logical" {
-		return 0, fmt.Errorf("wal_level is %s, and must be logical: ALTER SYSTEM SET wal_level = logical, and restart the server", level)
+		return 0, fmt.Errorf("wal_level is %s, but must be logical: run ALTER SYSTEM SET wal_level = logical, and restart the server", level)
 	}
 	var usedBy, status, home string
 	err := db.QueryRow(ctx, "SELECT plugin, coalesce(to_jsonb(s)->>'wal_status', ''), coalesce(database, '') FROM pg_replication_slots s WHERE slot_name = $1", name).Scan(&usedBy, &status, &home)
@@ -85,7 +85,7 @@ func findSlot(ctx context.Context, db *pgx.Conn, name string) (slotState, error)
 	case err != nil:
 		return 0, explain(err)
 	case usedBy != plugin || home != database:
-		return 0, fmt.Errorf("the slot %s is for %q in the database %q: choose another slot.name, or drop it", name, usedBy, home)
+		return 0, fmt.Errorf("slot %s is for plugin %q in database %q: choose another slot.name, or drop it", name, usedBy, home)
 	case status == "lost":
 		return slotGone, nil
 	}
@@ -113,9 +113,9 @@ func (s *source) Retained(ctx context.Context) (int64, error) {
 	case err != nil:
 		return -1, explain(err)
 	case safe >= 0 && safe < held:
-		log.Warn("the server soon removes log that was not read: raise max_slot_wal_keep_size, or see why the connector is slow", "left", safe)
+		log.Warn("the server will soon remove unread WAL: raise max_slot_wal_keep_size, or check why the connector lags", "left", safe)
 	case held > heldBackMax:
-		log.Warn("the slot holds back much log, which the server keeps on its disk")
+		log.Warn("the slot retains a large amount of WAL on the server's disk")
 	}
 	return held, nil
 }

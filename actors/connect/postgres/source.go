@@ -134,7 +134,7 @@ func (s *source) prepareLog(ctx context.Context, mode string) (kept bool, err er
 	if err != nil {
 		return false, err
 	}
-	gap := fmt.Errorf("the slot %s is %s, and its log with it: %s", slot, state, slotLost)
+	gap := fmt.Errorf("the slot %s is %s: %s", slot, state, slotLost)
 	if state == slotReady {
 		server, err := s.inspectServer(ctx)
 		if err != nil {
@@ -142,14 +142,14 @@ func (s *source) prepareLog(ctx context.Context, mode string) (kept bool, err er
 		}
 		if gap = server.gap(s.lineage, s.at); gap == nil {
 			if s.known && s.lineage.system == "" && server.confirmed > max(s.at.commit, s.at.lsn) {
-				connect.Warn(s.task.Log, "the slot is beyond an offset of Debezium or of an earlier release: that is "+
-					"normal after idle time, but changes are missing if the slot was recreated")
+				connect.Warn(s.task.Log, "the slot is ahead of an offset stored by Debezium or an earlier release: that is "+
+					"normal after idle time, but means data loss if the slot was recreated")
 			}
 			s.interim = false
 			s.adopt(server, false)
 			return true, nil
 		}
-		gap = fmt.Errorf("%w. Changes may be missing: reset the connector's offsets", gap)
+		gap = fmt.Errorf("%w. Possible data loss: reset the connector's offsets", gap)
 	}
 	if s.known {
 		if mode != "when_needed" && mode != "always" {
@@ -184,12 +184,12 @@ func (s *source) beginSnapshot(ctx context.Context, wanted func(tableName) bool,
 		return err
 	}
 	if now, err := list(); err != nil || !slices.Equal(now, tables) { // their rows would be passed over in the log, too
-		return cmp.Or(err, connect.Retriable(errors.New("tables were made while a snapshot began")))
+		return cmp.Or(err, connect.Retriable(errors.New("tables were created while the snapshot was starting")))
 	}
 	if err = s.checkDefinitions(ctx); err == nil && oldSlot {
 		err = s.beginRemovals(ctx, s.at.commit)
 	} else if err == nil && s.at.snapshot {
-		s.run.DeletesLost(errors.New("a snapshot was interrupted, and no slot has the changes since"))
+		s.run.DeletesLost(errors.New("a snapshot was interrupted, and no slot retains the changes made since"))
 	}
 	if err != nil {
 		return err
@@ -328,7 +328,7 @@ func (s *source) Stop() {
 			db.Close(ctx)
 		}
 		if err != nil {
-			s.task.Log.Warn("dropping the slot", "error", err)
+			s.task.Log.Warn("cannot drop the slot", "error", err)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func (s *source) follow(ctx context.Context) error {
 	}
 	s.stream = &stream{conn: conn, tables: map[uint32]*table{}, resume: s.at, arrivals: arrivals{}}
 	s.progress.attach(conn, config.Millis("status.update.interval.ms"))
-	s.task.Log.Info("reading the log", "slot", config.Text("slot.name"), "from", s.at.commit.String())
+	s.task.Log.Info("reading the WAL", "slot", config.Text("slot.name"), "from", s.at.commit.String())
 	return nil
 }
 
@@ -111,7 +111,7 @@ func (s *source) receive(ctx context.Context, message pgproto3.BackendMessage) e
 	case *pgproto3.ErrorResponse:
 		return explain(pgconn.ErrorResponseToPgError(m))
 	case *pgproto3.CopyDone, *pgproto3.CommandComplete:
-		return connect.Retriable(errors.New("the server has ended the replication: it stops, or another one takes over"))
+		return connect.Retriable(errors.New("the server ended replication because of a shutdown or failover"))
 	case *pgproto3.CopyData:
 		if len(m.Data) == 0 {
 			return errShort

@@ -115,7 +115,7 @@ func (f forms) known(t *dataType, modifier int32) (debezium.Codec, bool) {
 		return debezium.Binary(f.binary, func(s string) ([]byte, error) {
 			digits, ok := strings.CutPrefix(s, `\x`)
 			if !ok {
-				return nil, fmt.Errorf("bytes that do not begin with \\x: bytea_output must be hex")
+				return nil, fmt.Errorf("bytea value does not start with \\x: bytea_output must be hex")
 			}
 			return hex.DecodeString(digits)
 		}), true

@@ -15,7 +15,7 @@ type change struct {
 	relation uint32
 }
 
-var errShort = errors.New("a message of the replication protocol ends early")
+var errShort = errors.New("truncated replication protocol message")
 
 // parse reads a message that is not about a row. The library believes the lengths that it reads, and makes room for as many tables as are said to be truncated.
 func parse(message []byte) (_ pglogrepl.Message, err error) {

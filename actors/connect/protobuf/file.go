@@ -30,7 +30,7 @@ func Load(path string, imports []string) ([]protoreflect.FileDescriptor, error) 
 	}
 	var set descriptorpb.FileDescriptorSet
 	if err := proto.Unmarshal(b, &set); err != nil || len(set.File) == 0 {
-		return nil, fmt.Errorf("%s is no descriptor set, and its name does not end in .proto", path)
+		return nil, fmt.Errorf("%s is not a descriptor set, and its name does not end in .proto", path)
 	}
 	known, err := protodesc.NewFiles(&set)
 	if err != nil {
@@ -88,5 +88,5 @@ func Find(name string, files ...protoreflect.FileDescriptor) (protoreflect.Messa
 	if i := slices.IndexFunc(names, func(n string) bool { return n == name || name == "" }); i >= 0 {
 		return all[i], nil
 	}
-	return nil, fmt.Errorf("there is no message %q, but %v", name, names)
+	return nil, fmt.Errorf("unknown message %q; available: %v", name, names)
 }

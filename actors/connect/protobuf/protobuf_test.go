@@ -101,16 +101,16 @@ func TestValuesWithoutASchemaAreWritten(t *testing.T) {
 func TestWhatDoesNotFitIsAnError(t *testing.T) {
 	order := message(t, "testdata/order.proto", "")
 	for want, value := range map[string]any{
-		"x is no shop.Order":                  "x",
-		"field id: 2147483648 is no int32":    map[string]any{"id": int64(1 << 31)},
-		"field id: 1.5 is no int32":           map[string]any{"id": 1.5},
-		"field small: -1 is no uint32":        map[string]any{"small": int32(-1)},
-		"is no float":                         map[string]any{"weight": 1e300},
-		"field state: LOST is no enum":        map[string]any{"state": "LOST"},
-		"field colour: shop.Order has none":   map[string]any{"colour": "red"},
-		"field street: it is in a oneof with": map[string]any{"street": "a", "locker": int64(1)},
-		"field lines: lists and maps cannot":  map[string]any{"lines": []any{nil}},
-		"field lines: field price: 5 is no":   map[string]any{"lines": []any{map[string]any{"price": int64(5)}}},
+		"x is not a valid shop.Order":                "x",
+		"field id: 2147483648 is not a valid int32":  map[string]any{"id": int64(1 << 31)},
+		"field id: 1.5 is not a valid int32":         map[string]any{"id": 1.5},
+		"field small: -1 is not a valid uint32":      map[string]any{"small": int32(-1)},
+		"is not a valid float":                       map[string]any{"weight": 1e300},
+		"field state: LOST is not a valid enum":      map[string]any{"state": "LOST"},
+		"field colour: shop.Order has no such field": map[string]any{"colour": "red"},
+		"field street: shares a oneof with":          map[string]any{"street": "a", "locker": int64(1)},
+		"field lines: lists and maps cannot":         map[string]any{"lines": []any{nil}},
+		"field lines: field price: 5 is no":          map[string]any{"lines": []any{map[string]any{"price": int64(5)}}},
 	} {
 		if _, err := Append(nil, order, value); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)

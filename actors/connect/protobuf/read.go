@@ -31,7 +31,7 @@ func NewReader(message protoreflect.MessageDescriptor) (*Reader, error) {
 func (r *Reader) Read(b []byte) (connect.Data, error) {
 	m := dynamicpb.NewMessage(r.message)
 	if err := unmarshal(b, m); err != nil {
-		return connect.Data{}, fmt.Errorf("these bytes are no %s: %w", r.message.FullName(), err)
+		return connect.Data{}, fmt.Errorf("not a valid %s message: %w", r.message.FullName(), err)
 	}
 	return connect.Data{Schema: r.schema, Value: readMessage(r.schema, m)}, nil
 }
@@ -77,7 +77,7 @@ func (all schemas) message(m protoreflect.MessageDescriptor) (*connect.Schema, e
 	case s != nil:
 		return s, nil
 	case seen:
-		return nil, fmt.Errorf("the message %s can contain itself, which no schema of Connect can", m.FullName())
+		return nil, fmt.Errorf("message %s is recursive, which Connect schemas do not support", m.FullName())
 	}
 	all[m.FullName()] = nil
 	s := &connect.Schema{Type: connect.TypeStruct, Name: string(m.FullName())}

@@ -65,9 +65,9 @@ func writeField(m protoreflect.Message, name string, value any) (err error) {
 	switch {
 	case value == nil:
 	case f == nil:
-		err = fmt.Errorf("%s has none of this name; the transform ReplaceField leaves it out", m.Descriptor().FullName())
+		err = fmt.Errorf("%s has no such field; drop it with the ReplaceField transform", m.Descriptor().FullName())
 	case f.ContainingOneof() != nil && m.WhichOneof(f.ContainingOneof()) != nil:
-		err = fmt.Errorf("it is in a oneof with %s, which has a value too", m.WhichOneof(f.ContainingOneof()).Name())
+		err = fmt.Errorf("shares a oneof with %s, which is also set", m.WhichOneof(f.ContainingOneof()).Name())
 	case f.IsList():
 		err = writeList(m.Mutable(f).List(), f, value)
 	case f.IsMap():
@@ -124,7 +124,7 @@ func writeMap[K comparable](to protoreflect.Map, f protoreflect.FieldDescriptor,
 // single is one value of a field, of the kind that empty is.
 func single(f protoreflect.FieldDescriptor, empty protoreflect.Value, value any) (protoreflect.Value, error) {
 	if value == nil {
-		return empty, errors.New("lists and maps cannot have null")
+		return empty, errors.New("lists and maps cannot contain null")
 	}
 	var out any
 	var ok bool
@@ -202,5 +202,5 @@ func floating(value any) (float64, bool) {
 }
 
 func misfit(value, kind any) error {
-	return fmt.Errorf("%.40s is no %v", connect.TextOf(value), kind)
+	return fmt.Errorf("%.40s is not a valid %v", connect.TextOf(value), kind)
 }

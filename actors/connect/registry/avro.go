@@ -24,8 +24,8 @@ var Avro = connect.ConverterPlugin{
 	Doc:   "Avro, with schemas in a schema registry.",
 	Settings: append(connect.Settings{
 		{Name: "schema.registry.url", Type: connect.List, Required: true, Importance: connect.High, Doc: "URLs of the registry."},
-		{Name: "auto.register.schemas", Type: connect.Boolean, Default: "true", Doc: "Whether new schemas are registered; otherwise they have to be there."},
-		{Name: "ignore.default.for.nullables", Type: connect.Boolean, Default: "false", Doc: "Write null as it is, not the default of its field."},
+		{Name: "auto.register.schemas", Type: connect.Boolean, Default: "true", Doc: "Whether to register new schemas. If false, they must already be registered."},
+		{Name: "ignore.default.for.nullables", Type: connect.Boolean, Default: "false", Doc: "Write null instead of the field's default value."},
 		{Name: "normalize.schemas", Type: connect.Boolean, Default: "false", Doc: "Have the registry normalize schemas."},
 		{Name: "connect.meta.data", Type: connect.Boolean, Default: "true",
 			Doc: "Keep Connect's names and parameters in attributes of the schema. sql-sink needs them."},
@@ -82,7 +82,7 @@ func (c *converter) Write(topic string, d connect.Data) ([]byte, error) {
 		return nil, nil
 	}
 	if d.Schema == nil {
-		return nil, errors.New("a value without a schema cannot be written as Avro: JsonConverter with schemas.enable=false can")
+		return nil, errors.New("cannot write a value without a schema as Avro: use JsonConverter with schemas.enable=false")
 	}
 	f, ok := c.written[writing{topic, d.Schema}]
 	if !ok {
@@ -142,7 +142,7 @@ func (c *converter) Read(_ string, b []byte) (connect.Data, error) {
 	}
 	id, rest, err := new(sr.ConfluentHeader).DecodeID(b)
 	if err != nil {
-		return connect.Data{}, fmt.Errorf("these bytes do not begin with the number of a schema: %w", err)
+		return connect.Data{}, fmt.Errorf("the data does not start with a schema ID: %w", err)
 	}
 	f, ok := c.read[id]
 	if !ok {
@@ -181,8 +181,8 @@ const lengthPrefix = "bytes.length.prefix"
 
 func (c *converter) decode(f *format, b []byte) (connect.Data, error) {
 	if length, n := binary.Varint(b); f.raw() && c.prefixed == "" && n > 0 && length == int64(len(b)-n) {
-		return connect.Data{}, errors.New("these bytes may begin with their length: set " + lengthPrefix +
-			"=true if an earlier release of troupe wrote them, and otherwise to false")
+		return connect.Data{}, errors.New("the data may have a length prefix: set " + lengthPrefix +
+			"=true if an earlier release of troupe wrote it, otherwise false")
 	}
 	var value any = b
 	if !f.raw() || c.prefixed == "true" {

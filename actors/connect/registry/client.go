@@ -23,12 +23,12 @@ const (
 
 var login = connect.Settings{
 	{Name: "schema.registry.basic.auth.user.info", Type: connect.Password, Doc: "USER:PASSWORD of the registry."},
-	{Name: "basic.auth.user.info", Type: connect.Password, Doc: "The same, by its other name."},
+	{Name: "basic.auth.user.info", Type: connect.Password, Doc: "Alternative setting for the registry's USER:PASSWORD."},
 	{Name: "bearer.auth.token", Type: connect.Password, Doc: "A bearer token for the registry."},
 	{Name: "max.retries", Type: connect.Int, Default: "3", Valid: connect.AtLeast(0),
-		Doc: "How often a request to the registry is retried after a transient error."},
+		Doc: "Maximum number of retries of a registry request after a transient error."},
 	{Name: "retries.wait.ms", Type: connect.Int, Default: "250", Valid: connect.AtLeast(0),
-		Doc: "The pause before the first retry. It doubles each time."},
+		Doc: "Backoff before the first retry. It doubles with each retry."},
 }
 
 // asks gives up on one URL in time to try the next.

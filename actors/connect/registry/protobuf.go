@@ -21,11 +21,11 @@ const (
 // Protobuf is the converter.
 var Protobuf = connect.ConverterPlugin{
 	Class: "io.confluent.connect.protobuf.ProtobufConverter",
-	Doc:   "Protocol Buffers, as a file or a schema registry describes them.",
+	Doc:   "Protocol Buffers, with schemas from a file or a schema registry.",
 	Settings: append(connect.Settings{
-		{Name: "schema.file", Type: connect.Text, Importance: connect.High, Doc: "A .proto file or a descriptor set, on every worker; records are bare messages then."},
-		{Name: "schema.import.paths", Type: connect.List, Doc: "Directories with what the .proto file imports, beside its own."},
-		{Name: "schema.message", Type: connect.Text, Importance: connect.High, Doc: "The full name of the message; the first one without it. Records of a registry say which they are."},
+		{Name: "schema.file", Type: connect.Text, Importance: connect.High, Doc: "A .proto file or descriptor set, present on every worker. Records then have no schema ID prefix."},
+		{Name: "schema.import.paths", Type: connect.List, Doc: "Import paths, in addition to the directory of the .proto file."},
+		{Name: "schema.message", Type: connect.Text, Importance: connect.High, Doc: "Full name of the message type. Default: the first one. Records in registry format identify their own type."},
 		{Name: "schema.registry.url", Type: connect.List, Importance: connect.High, Doc: "URLs of the registry, in place of a file."},
 	}, login...),
 	New:  newProtobuf,
@@ -35,7 +35,7 @@ var Protobuf = connect.ConverterPlugin{
 func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 	path, name := config.Text("schema.file"), config.Text("schema.message")
 	if (path == "") == (config.Text("schema.registry.url") == "") {
-		return nil, errors.New("messages are described by either schema.file or schema.registry.url")
+		return nil, errors.New("set exactly one of schema.file and schema.registry.url")
 	}
 	if path == "" {
 		client, err := newClient(config)
@@ -99,7 +99,7 @@ func (c *framed) Write(topic string, d connect.Data) (_ []byte, err error) {
 	f, ok := c.written[topic]
 	if !ok {
 		if f, err = retried(c.retries, func() (frame, error) { return c.latest(topic + c.suffix) }); err != nil {
-			return nil, fmt.Errorf("the schema of %s, which somebody has to register: %w", topic+c.suffix, err)
+			return nil, fmt.Errorf("schema of %s, which must be registered first: %w", topic+c.suffix, err)
 		}
 		remember(c.written, topic, f)
 	}
@@ -153,7 +153,7 @@ func (c *framed) Read(_ string, b []byte) (connect.Data, error) {
 		path, rest, err = new(sr.ConfluentHeader).DecodeIndex(rest, nestingMax)
 	}
 	if err != nil {
-		return connect.Data{}, fmt.Errorf("these bytes do not begin with the numbers of a schema and a message: %w", err)
+		return connect.Data{}, fmt.Errorf("the data does not start with a schema ID and message indexes: %w", err)
 	}
 	header := b[:len(b)-len(rest)]
 	r, ok := c.read[string(header)]
@@ -180,7 +180,7 @@ func (c *framed) known(id int, path []int) (*protobuf.Reader, error) {
 	for _, i := range path {
 		all := declared(in)
 		if i < 0 || i >= len(all) {
-			return nil, fmt.Errorf("it has no message %v", path)
+			return nil, fmt.Errorf("no message at index %v", path)
 		}
 		in = all[i]
 	}
@@ -190,7 +190,7 @@ func (c *framed) known(id int, path []int) (*protobuf.Reader, error) {
 // compile fetches what a schema refers to.
 func (c *framed) compile(ctx context.Context, schema sr.Schema) (protoreflect.FileDescriptor, error) {
 	if schema.Type != sr.TypeProtobuf {
-		return nil, fmt.Errorf("it is %s, not Protobuf", schema.Type)
+		return nil, fmt.Errorf("schema type is %s, not Protobuf", schema.Type)
 	}
 	const name = "registered schema"
 	texts, err := referenced(ctx, c.registry, schema)

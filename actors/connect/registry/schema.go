@@ -40,7 +40,7 @@ func avroSchema(s *connect.Schema) (*avro.SchemaNode, error) {
 	switch {
 	case s.Name == connect.DecimalName:
 		if n.Scale, err = strconv.Atoi(s.Parameters["scale"]); err != nil {
-			return nil, fmt.Errorf("the scale of a decimal number: %w", err)
+			return nil, fmt.Errorf("invalid decimal scale: %w", err)
 		}
 		n.Precision = 64
 		if precision, err := strconv.Atoi(s.Parameters["connect.decimal.precision"]); err == nil {
@@ -185,7 +185,7 @@ func (r reading) schema(n *avro.SchemaNode) (s *connect.Schema, err error) {
 	default: // the name of a type
 		known := r[n.Type]
 		if known == nil {
-			return nil, fmt.Errorf("the type %s is not known here, or contains itself", n.Type)
+			return nil, fmt.Errorf("type %s is unknown or recursive", n.Type)
 		}
 		return known, nil
 	}
@@ -211,7 +211,7 @@ func (r reading) union(n *avro.SchemaNode) (*connect.Schema, error) {
 			continue
 		}
 		if one != nil {
-			return nil, errors.New("a union of several types cannot be read")
+			return nil, errors.New("unions of several types are not supported")
 		}
 		one = &n.Branches[i]
 	}

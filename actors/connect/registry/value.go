@@ -172,12 +172,12 @@ const scaleMax = 100_000
 func decimalOf(s *connect.Schema, v *big.Rat) (any, error) {
 	var scale int32
 	if _, err := fmt.Sscan(s.Parameters["scale"], &scale); err != nil || scale < 0 || scale > scaleMax {
-		return nil, fmt.Errorf("%q is no scale of a decimal number", s.Parameters["scale"])
+		return nil, fmt.Errorf("%q is not a valid decimal scale", s.Parameters["scale"])
 	}
 	power := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)
 	scaled := new(big.Rat).Mul(v, new(big.Rat).SetInt(power))
 	if !scaled.IsInt() {
-		return nil, fmt.Errorf("%s has more than %d digits behind the point", v, scale)
+		return nil, fmt.Errorf("%s has more than %d decimal places", v, scale)
 	}
 	return connect.Decimal{Unscaled: scaled.Num(), Scale: scale}, nil
 }

@@ -64,7 +64,7 @@ func (s *server) list(r *http.Request) (answer, error) {
 
 func (s *server) create(r *http.Request) (answer, error) {
 	var wanted Created
-	if err := read(r, "a connector with its name and its config", &wanted); err != nil {
+	if err := read(r, "a connector name and config", &wanted); err != nil {
 		return answer{}, err
 	}
 	state := worker.State(strings.ToUpper(wanted.InitialState))
@@ -72,7 +72,7 @@ func (s *server) create(r *http.Request) (answer, error) {
 		state = worker.StateRunning
 	}
 	if !slices.Contains([]worker.State{worker.StateRunning, worker.StatePaused, worker.StateStopped}, state) {
-		return answer{}, refuse(http.StatusBadRequest, "The initial_state %q is none of RUNNING, PAUSED and STOPPED", wanted.InitialState)
+		return answer{}, refuse(http.StatusBadRequest, "Invalid initial_state %q: must be RUNNING, PAUSED or STOPPED", wanted.InitialState)
 	}
 	name := strings.TrimSpace(wanted.Name)
 	config, err := s.settled(name, wanted.Config.Set())
@@ -191,7 +191,7 @@ func (s *server) tasks(r *http.Request) (answer, error) {
 func taskIn(r *http.Request) (worker.TaskID, error) {
 	n, err := strconv.Atoi(r.PathValue("task"))
 	if err != nil {
-		return worker.TaskID{}, refuse(http.StatusNotFound, "There is no task %q: tasks are numbers, and 0 is the first", r.PathValue("task"))
+		return worker.TaskID{}, refuse(http.StatusNotFound, "Invalid task ID %q: task IDs are numbers starting at 0", r.PathValue("task"))
 	}
 	return worker.TaskID{Connector: r.PathValue("name"), Task: n}, nil
 }

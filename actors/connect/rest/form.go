@@ -147,7 +147,7 @@ type Config map[string]*string
 func (c *Config) UnmarshalJSON(b []byte) error {
 	var raw map[string]json.RawMessage
 	if err := json.Unmarshal(b, &raw); err != nil {
-		return fmt.Errorf("a configuration is an object of settings and their values: %w", err)
+		return fmt.Errorf("the configuration must be an object of names and values: %w", err)
 	}
 	*c = Config{}
 	for name, value := range raw {
@@ -155,7 +155,7 @@ func (c *Config) UnmarshalJSON(b []byte) error {
 		case text == "null":
 			(*c)[name] = nil
 		case value[0] == '{' || value[0] == '[':
-			return fmt.Errorf("the value of %q is neither a text nor a number: lists are texts with commas", name)
+			return fmt.Errorf("the value of %q is not a string or a number: write lists as comma-separated strings", name)
 		case value[0] == '"':
 			if err := json.Unmarshal(value, &text); err != nil {
 				return err

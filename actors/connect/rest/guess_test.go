@@ -70,7 +70,7 @@ func TestGuessesArePacedByNetwork(t *testing.T) {
 		for range 100 {
 			try(t.Context(), other, "sesame")
 		}
-		if n := strings.Count(log.String(), "nobody can log in"); n != 1 {
+		if n := strings.Count(log.String(), "all authentication fails"); n != 1 {
 			t.Errorf("%d lines of a file that is gone", n)
 		}
 	})

@@ -61,7 +61,7 @@ func (s *server) reveal(connector string, config connect.Config) error {
 		}
 		info, err := s.Herder.Info(connector)
 		if err != nil || s.hide(info.Config)[name] != value {
-			return refuse(http.StatusBadRequest, "The value of %s has %s, which stands for a secret that the connector has already, and it has none there: give the secret itself", name, hidden)
+			return refuse(http.StatusBadRequest, "The value of %s contains the placeholder %s, but the connector has no stored secret for it: provide the actual secret", name, hidden)
 		}
 		config[name] = info.Config[name]
 	}

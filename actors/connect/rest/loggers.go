@@ -26,7 +26,7 @@ func (s *server) loggers(*http.Request) (answer, error) {
 func (s *server) known(r *http.Request) (string, error) {
 	name := r.PathValue("logger")
 	if !slices.Contains(s.allLoggers(), name) {
-		return "", refuse(http.StatusNotFound, "Logger %s not found. Loggers are %s, and each connector by its name", name, rootLogger)
+		return "", refuse(http.StatusNotFound, "Logger %s not found. Valid loggers are %s, and connector names", name, rootLogger)
 	}
 	return name, nil
 }
@@ -78,7 +78,7 @@ func (s *server) tellOthers(r *http.Request, wanted Level) error {
 	for id := range workers {
 		a, failed := s.ask(r, http.MethodPut, scheme(r)+id+r.URL.EscapedPath(), body)
 		if failed == nil && a.status != http.StatusOK {
-			failed = fmt.Errorf("the worker %s answers %d: %s", id, a.status, a.body)
+			failed = fmt.Errorf("worker %s responded with status %d: %s", id, a.status, a.body)
 		}
 		err = errors.Join(err, failed)
 	}

@@ -32,10 +32,10 @@ func (u Users) read() (map[string]string, error) {
 	}
 	all, err := properties.Map(string(text))
 	if err != nil {
-		return nil, fmt.Errorf("%s is no file of properties: a backslash in a password is written twice", u)
+		return nil, fmt.Errorf("%s is not a valid properties file: double each backslash in a password", u)
 	}
 	if maps.DeleteFunc(all, func(_, password string) bool { return password == "" }); len(all) == 0 {
-		return nil, fmt.Errorf("%s has no line NAME: PASSWORD", u)
+		return nil, fmt.Errorf("%s has no line of the form NAME: PASSWORD", u)
 	}
 	return all, nil
 }
@@ -64,7 +64,7 @@ func (s *server) login(r *http.Request) (status int) {
 	}
 	all, err := s.Users.read()
 	if err != nil {
-		s.unreadable.log(s.Log, slog.LevelError, "nobody can log in", "error", err)
+		s.unreadable.log(s.Log, slog.LevelError, "cannot read the credentials file; all authentication fails", "error", err)
 		return http.StatusUnauthorized
 	}
 	right, known := all[name]
@@ -72,7 +72,7 @@ func (s *server) login(r *http.Request) (status int) {
 	if subtle.ConstantTimeCompare(want[:], got[:]) == 1 && known {
 		return http.StatusOK
 	}
-	s.guessed.log(s.Log, slog.LevelInfo, "a login failed", "from", r.RemoteAddr) // not as whom: people type passwords there
+	s.guessed.log(s.Log, slog.LevelInfo, "authentication failed", "from", r.RemoteAddr) // not as whom: people type passwords there
 	select {
 	case <-time.After(s.Failures.Add(from.Addr(), time.Since(s.began))):
 	case <-r.Context().Done():

@@ -51,7 +51,7 @@ func TestOnlyUsersAreServed(t *testing.T) {
 		}
 		try(as("bob:marley"), c.want)
 	}
-	if s.Close(); strings.Contains(log.String(), "marley") || !strings.Contains(log.String(), "a login failed") {
+	if s.Close(); strings.Contains(log.String(), "marley") || !strings.Contains(log.String(), "authentication failed") {
 		t.Errorf("the log: %s", &log)
 	}
 }
@@ -83,7 +83,7 @@ func TestALoginThatCameByTLSIsNotPassedOnWithout(t *testing.T) {
 	door := httptest.NewTLSServer(other.Config.Handler)
 	defer door.Close()
 	m.leader = plain.URL
-	if status, answer := ask(t, door, `PUT /connectors/a/config {}`, as("alice:sesame")); status != 403 || !strings.Contains(answer, "does not speak TLS") || asked.Load() != 0 {
+	if status, answer := ask(t, door, `PUT /connectors/a/config {}`, as("alice:sesame")); status != 403 || !strings.Contains(answer, "does not use TLS") || asked.Load() != 0 {
 		t.Errorf("%d %s, and the leader was asked %d times", status, answer, asked.Load())
 	}
 	m.leader = secure.URL

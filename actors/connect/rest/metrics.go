@@ -19,16 +19,16 @@ var counted = []struct {
 	kind       prometheus.ValueType
 	of         func(*task.Counters) *atomic.Int64
 }{
-	{"records_total", "Records written to topics by a source, and put by a sink.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Records }},
-	{"bytes_total", "Bytes of these records, as they are in topics.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Bytes }},
-	{"filtered_records_total", "Records that transforms left out.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Filtered }},
-	{"retries_total", "Attempts after the first.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Retries }},
+	{"records_total", "Records written to topics by a source, or delivered by a sink.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Records }},
+	{"bytes_total", "Serialized bytes of the records written by a source or delivered by a sink.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Bytes }},
+	{"filtered_records_total", "Records dropped by transforms.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Filtered }},
+	{"retries_total", "Retries of failed operations.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Retries }},
 	{"errors_total", "Records that could not be converted, transformed or written.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Errors }},
-	{"skipped_records_total", "Of these, records that errors.tolerance=all passed over.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Skipped }},
-	{"dead_letters_total", "Of these, records that are in a dead letter queue.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.DeadLetters }},
-	{"commit_failures_total", "Commits of offsets that failed.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.CommitFailures }},
-	{"lag_records", "Records that a sink has still to read.", prometheus.GaugeValue, func(c *task.Counters) *atomic.Int64 { return &c.Lag }},
-	{"last_commit_ms", "When offsets were committed last, in milliseconds since 1970; 0: not yet.", prometheus.GaugeValue, func(c *task.Counters) *atomic.Int64 { return &c.LastCommit }},
+	{"skipped_records_total", "Failed records skipped because of errors.tolerance=all.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.Skipped }},
+	{"dead_letters_total", "Skipped records written to a dead letter queue.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.DeadLetters }},
+	{"commit_failures_total", "Failed offset commits.", prometheus.CounterValue, func(c *task.Counters) *atomic.Int64 { return &c.CommitFailures }},
+	{"lag_records", "Consumer lag of a sink, in records.", prometheus.GaugeValue, func(c *task.Counters) *atomic.Int64 { return &c.Lag }},
+	{"last_commit_ms", "Time of the last offset commit, in Unix milliseconds; 0 if none yet.", prometheus.GaugeValue, func(c *task.Counters) *atomic.Int64 { return &c.LastCommit }},
 }
 
 // metrics are those of the process, of the tasks that it has, and of the states of all: every worker of a group says the same of those.
@@ -58,14 +58,14 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		gauge := func(name, help string, value float64) {
 			show(name, help, prometheus.GaugeValue, value, "task", id.Connector, strconv.Itoa(id.Task))
 		}
-		gauge("lag_seconds", "How long after they happened a source writes records, and how long after their timestamps a sink puts them; 0 when nothing waits.", counters.Behind().Seconds())
+		gauge("lag_seconds", "Delay from event to write for a source, or from record timestamp to delivery for a sink; 0 when idle.", counters.Behind().Seconds())
 		if bytes := counters.Retained.Load(); bytes != nil {
-			gauge("retained_bytes", "Bytes that the system of a source keeps for it: the log of PostgreSQL for a slot.", float64(*bytes))
+			gauge("retained_bytes", "Bytes that the source system retains for the connector, such as PostgreSQL WAL for a slot.", float64(*bytes))
 		}
 		if s := counters.Snapshot.Load(); s != nil {
-			gauge("snapshot_tables_left", "Tables that a snapshot has still to read; 0: none is being taken.", float64(s.TablesLeft))
-			gauge("snapshot_rows", "Rows that it has read.", float64(s.Rows))
-			gauge("snapshot_rows_expected", "About how many it will read in all; 0: nobody knows.", float64(s.RowsExpected))
+			gauge("snapshot_tables_left", "Tables remaining in the snapshot; 0 if none is running.", float64(s.TablesLeft))
+			gauge("snapshot_rows", "Rows read by the snapshot.", float64(s.Rows))
+			gauge("snapshot_rows_expected", "Estimated total rows of the snapshot; 0 if unknown.", float64(s.RowsExpected))
 		}
 	}
 	for _, name := range c.Connectors() {
@@ -73,13 +73,13 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		if err != nil {
 			continue // deleted meanwhile
 		}
-		show("state", "1 for the state of a connector itself; all workers of a group say the same.", prometheus.GaugeValue, 1, "state", name, string(s.Connector.State))
+		show("state", "1 for the current state of a connector; identical on all workers of a group.", prometheus.GaugeValue, 1, "state", name, string(s.Connector.State))
 		states := map[worker.State]int64{worker.StateRunning: 0, worker.StateFailed: 0}
 		for _, t := range s.Tasks {
 			states[t.State]++
 		}
 		for state, n := range states {
-			show("tasks", "Tasks of a connector by their states; all workers of a group say the same.", prometheus.GaugeValue, float64(n), "state", name, string(state))
+			show("tasks", "Tasks of a connector by state; identical on all workers of a group.", prometheus.GaugeValue, float64(n), "state", name, string(state))
 		}
 	}
 }

@@ -80,7 +80,7 @@ func (s *server) progress(r *http.Request) (answer, error) {
 				if err != nil {
 					p.Unknown = err.Error()
 				} else if !has {
-					p.Unknown = "that worker does not have it"
+					p.Unknown = "not running on that worker"
 				}
 				out[id] = p
 			}
@@ -100,7 +100,7 @@ func (s *server) progressAt(r *http.Request, id string) (its Progress, err error
 	}
 	body, _ := a.body.(json.RawMessage)
 	if a.status != http.StatusOK {
-		return nil, fmt.Errorf("that worker answers %d: %s", a.status, body)
+		return nil, fmt.Errorf("that worker responded with status %d: %s", a.status, body)
 	}
 	return its, json.Unmarshal(body, &its)
 }

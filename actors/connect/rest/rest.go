@@ -73,7 +73,7 @@ func New(o Options) http.Handler {
 	s.mux.HandleFunc("POST /connectors/{name}/verify/{sink}", s.verify)
 	sites := http.NewCrossOriginProtection()
 	sites.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		write(w, failed(http.StatusForbidden, "This is not for pages of other sites"))
+		write(w, failed(http.StatusForbidden, "Cross-origin requests are not allowed"))
 	}))
 	return sites.Handler(http.HandlerFunc(s.route))
 }
@@ -125,7 +125,7 @@ func (s *server) route(w http.ResponseWriter, r *http.Request) {
 	case http.StatusOK:
 	case http.StatusTooManyRequests:
 		w.Header().Set("Retry-After", "10")
-		write(w, failed(http.StatusTooManyRequests, "Too many failed logins from this address: try again in some seconds"))
+		write(w, failed(http.StatusTooManyRequests, "Too many failed authentication attempts from this address: try again in a few seconds"))
 		return
 	default:
 		w.Header().Set("WWW-Authenticate", `Basic realm="KafkaConnect", charset="UTF-8"`)
@@ -164,14 +164,14 @@ func (s *server) stranger(r *http.Request) string {
 	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || !s.Admit(local, net.TCPAddrFromAddrPort(remote)) {
-		return "This worker serves its own machine alone, since it asks nobody for a password: give it users (rest.basic.auth.file), or start it with --open if whoever reaches its port may use it"
+		return "This worker accepts only local requests because authentication is off: configure users (rest.basic.auth.file), or start it with --open to allow anyone who can reach its port"
 	}
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
 	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err != nil && !strings.EqualFold(host, "localhost") {
-		return "This worker serves its own machine alone, by the name localhost or an address: give it users (rest.basic.auth.file), or start it with --open if whoever reaches its port may use it"
+		return "This worker accepts only local requests addressed to localhost or an IP address: configure users (rest.basic.auth.file), or start it with --open to allow anyone who can reach its port"
 	}
 	return ""
 }
@@ -183,7 +183,7 @@ func (s *server) serve(do func(*http.Request) (answer, error)) http.HandlerFunc 
 		defer cancel()
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bodyMax))
 		if err != nil {
-			err = &worker.Refusal{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("The request cannot be read, or has more than %d bytes: %v", bodyMax, err)}
+			err = &worker.Refusal{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("The request is unreadable or exceeds %d bytes: %v", bodyMax, err)}
 			s.refuse(w, r, err)
 			return
 		}
@@ -243,10 +243,10 @@ func read(r *http.Request, what string, into any) error {
 	decoder.UseNumber()
 	err := decoder.Decode(into)
 	if err == nil && decoder.More() {
-		err = errors.New("there is more behind it")
+		err = errors.New("unexpected trailing data")
 	}
 	if errors.Is(err, io.EOF) {
-		err = errors.New("it is empty")
+		err = errors.New("the body is empty")
 	}
 	if err != nil {
 		return refuse(http.StatusBadRequest, "The body of the request must be %s in JSON: %v", what, err)
@@ -262,8 +262,8 @@ func refuse(status int, format string, args ...any) error {
 func (s *server) forward(r *http.Request, leader string, body []byte) (answer, error) {
 	query := r.URL.Query()
 	if query.Get("forward") == "false" {
-		return answer{}, refuse(http.StatusConflict, "The workers do not agree yet on who of them decides this; try again in a moment. If it stays so the leader's address leads elsewhere: "+
-			"workers on several machines need --open or a login, and maybe rest.advertised.host.name")
+		return answer{}, refuse(http.StatusConflict, "The workers do not agree yet on which of them handles this request; try again in a moment. If this persists, the leader's advertised address is wrong: "+
+			"workers on several machines need --open or authentication, and possibly rest.advertised.host.name")
 	}
 	query.Set("forward", "false")
 	a, err := s.ask(r, r.Method, strings.TrimSuffix(leader, "/")+r.URL.EscapedPath()+"?"+query.Encode(), body)
@@ -290,24 +290,24 @@ func (s *server) ask(r *http.Request, method, url string, body []byte) (answer, 
 		return answer{}, err
 	}
 	if r.TLS != nil && request.URL.Scheme != "https" && r.Header.Get("Authorization") != "" {
-		return answer{}, refuse(http.StatusForbidden, "The worker at %s does not speak TLS: a login is not passed on to it", request.URL.Host)
+		return answer{}, refuse(http.StatusForbidden, "The worker at %s does not use TLS: credentials are not forwarded to it", request.URL.Host)
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header["Authorization"] = r.Header["Authorization"]
 	response, err := s.Client.Do(request)
 	if err != nil {
-		return answer{}, fmt.Errorf("the worker that decides this cannot be asked: %w", err)
+		return answer{}, fmt.Errorf("cannot forward the request to the responsible worker: %w", err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode == http.StatusUnauthorized {
-		return answer{}, refuse(http.StatusForbidden, "The worker at %s does not let this user in: all workers of a group need the same users", request.URL.Host)
+		return answer{}, refuse(http.StatusForbidden, "The worker at %s rejected this user: all workers of a group need the same users", request.URL.Host)
 	}
 	a := answer{status: response.StatusCode, location: response.Header.Get("Location")}
 	var raw json.RawMessage
 	if err := json.NewDecoder(bounded.Body(response.Body, answerMax)).Decode(&raw); err == nil {
 		a.body = raw
 	} else if !errors.Is(err, io.EOF) {
-		return answer{}, fmt.Errorf("the worker at %s, which decides this, does not answer as a worker: %w", url, err)
+		return answer{}, fmt.Errorf("invalid response to the request forwarded to the worker at %s: %w", url, err)
 	}
 	return a, nil
 }

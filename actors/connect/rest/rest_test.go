@@ -73,7 +73,7 @@ func TestConnectorsAreMadeAndChanged(t *testing.T) {
 		{`GET /connectors/a/status`, 200, `{"name":"a","connector":{"state":"PAUSED","worker_id":"w:1"},"tasks":[{"id":0,"state":"PAUSED","worker_id":"w:1"}],"type":"source"}`},
 		{`PUT /connectors/a/resume`, 202, ``},
 		{`GET /connectors/a/tasks/0/status`, 200, `{"id":0,"state":"RUNNING","worker_id":"w:1"}`},
-		{`GET /connectors/a/tasks/x/status`, 404, `tasks are numbers`},
+		{`GET /connectors/a/tasks/x/status`, 404, `task IDs are numbers`},
 		{`PUT /connectors/a%2Fb%20c/config {"connector.class":"io.Pipe"}`, 201, `"name":"a/b c"`},
 		{`GET /connectors/a%2Fb%20c/config/`, 200, `"name":"a/b c"`},
 		{`GET /connectors`, 200, `["a","a/b c"]`},
@@ -85,15 +85,15 @@ func TestConnectorsAreMadeAndChanged(t *testing.T) {
 func TestNonsenseIsRefusedInOneSentence(t *testing.T) {
 	_, s := newServer(t, nil)
 	expect(t, s, [][3]any{
-		{`POST /connectors`, 400, `it is empty`},
+		{`POST /connectors`, 400, `the body is empty`},
 		{`POST /connectors {"name"`, 400, `unexpected EOF`},
-		{`POST /connectors []`, 400, `must be a connector with its name and its config in JSON`},
-		{`POST /connectors {"name":"a","config":[]}`, 400, `an object of settings`},
-		{`POST /connectors {"name":"a","config":{"b":{}}}`, 400, `lists are texts with commas`},
+		{`POST /connectors []`, 400, `must be a connector name and config in JSON`},
+		{`POST /connectors {"name":"a","config":[]}`, 400, `an object of names and values`},
+		{`POST /connectors {"name":"a","config":{"b":{}}}`, 400, `lists as comma-separated strings`},
 		{`POST /connectors {"name":"a","surprise":1}`, 400, `surprise`},
-		{`POST /connectors {"name":"a","initial_state":"tired","config":{}}`, 400, `none of RUNNING, PAUSED and STOPPED`},
-		{`POST /connectors {"name":"a","config":{}} {}`, 400, `there is more behind it`},
-		{`POST /connectors "` + strings.Repeat("x", bodyMax), 413, `more than 1048576 bytes`},
+		{`POST /connectors {"name":"a","initial_state":"tired","config":{}}`, 400, `must be RUNNING, PAUSED or STOPPED`},
+		{`POST /connectors {"name":"a","config":{}} {}`, 400, `unexpected trailing data`},
+		{`POST /connectors "` + strings.Repeat("x", bodyMax), 413, `exceeds 1048576 bytes`},
 		{`GET /connectors/a/surprise`, 404, `{"error_code":404,"message":"HTTP 404 Not Found"}`},
 		{`DELETE /connectors`, 405, `{"error_code":405,"message":"HTTP 405 Method Not Allowed"}`},
 	})
@@ -106,7 +106,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 		{`PUT /connectors/a/config {"connector.class":"Pipe","pin":"1234","producer.override.sasl.jaas.config":"x","b.password":"${env:B}","size":"7"}`, 201,
 			`{"b.password":"${env:B}","connector.class":"Pipe","name":"a","pin":"[hidden]","producer.override.sasl.jaas.config":"[hidden]","size":"7"}`},
 		{`PUT /connectors/a/config {"connector.class":"Pipe","pin":"[hidden]","size":"8"}`, 200, `"pin":"[hidden]","size":"8"`},
-		{`PUT /connectors/b/config {"connector.class":"Pipe","pin":"[hidden]"}`, 400, `give the secret itself`},
+		{`PUT /connectors/b/config {"connector.class":"Pipe","pin":"[hidden]"}`, 400, `provide the actual secret`},
 		{`PUT /connector-plugins/Pipe/config/validate {"pin":"1234","size":"${env:SIZE}"}`, 200, `"value":{"name":"pin","value":"[hidden]"`},
 		{`PUT /connector-plugins/Pipe/config/validate {"pin":"1234","size":"${env:SIZE}"}`, 200, `"value":{"name":"size","value":"${env:SIZE}"`},
 	})
@@ -188,7 +188,7 @@ func TestWhatAnotherWorkerDecidesIsPassedOnOnce(t *testing.T) {
 	leader.leader = s.URL // each takes the other for the leader
 	expect(t, s, [][3]any{{`PUT /connectors/a/config {}`, 409, `workers on several machines need --open`}})
 	at.Close()
-	expect(t, s, [][3]any{{`PUT /connectors/a/config {}`, 500, `cannot be asked`}})
+	expect(t, s, [][3]any{{`PUT /connectors/a/config {}`, 500, `cannot forward the request`}})
 }
 
 func TestWhoIsServed(t *testing.T) {
@@ -250,9 +250,9 @@ func TestProgressComesFromTheWorkerOfATask(t *testing.T) {
 	m, s := newServer(t, nil)
 	m.at = strings.TrimPrefix(at.URL, "http://")
 	expect(t, at, [][3]any{{`PUT /connectors/a/config {}`, 201, ``}})
-	expect(t, s, [][3]any{{`GET /connectors/a/progress`, 404, ``}, {`PUT /connectors/a/config {}`, 201, ``}, {`GET /connectors/a/progress`, 200, `{"0":{"unknown":"that worker does not have it"`}})
+	expect(t, s, [][3]any{{`GET /connectors/a/progress`, 404, ``}, {`PUT /connectors/a/config {}`, 201, ``}, {`GET /connectors/a/progress`, 200, `{"0":{"unknown":"not running on that worker"`}})
 	other.first = true
 	expect(t, s, [][3]any{{`GET /connectors/a/progress`, 200, `{"0":{"records":7,`}, {`GET /connectors/a/progress`, 200, `"snapshot":{"tables_left":2,"rows":5,`}})
 	at.Close()
-	expect(t, s, [][3]any{{`GET /connectors/a/progress`, 200, `cannot be asked`}})
+	expect(t, s, [][3]any{{`GET /connectors/a/progress`, 200, `cannot forward the request`}})
 }

@@ -43,7 +43,7 @@ func formatOf(config connect.Config) (objectFormat, error) {
 			case string:
 				return []byte(v), nil
 			}
-			return nil, fmt.Errorf("%T is no bytes: set value.converter to org.apache.kafka.connect.converters.ByteArrayConverter", d.Value)
+			return nil, fmt.Errorf("expected bytes, got %T: set value.converter to org.apache.kafka.connect.converters.ByteArrayConverter", d.Value)
 		})}, nil
 	}
 	json, err := plainJSON(config.Text("json.decimal.format"))
@@ -57,7 +57,7 @@ func formatOf(config connect.Config) (objectFormat, error) {
 func plainJSON(decimals string) (connect.Converter, error) {
 	plugin, ok := connect.Plugins{Converters: convert.All}.Converter("JsonConverter")
 	if !ok {
-		return nil, errors.New("there is no JsonConverter")
+		return nil, errors.New("JsonConverter is not available")
 	}
 	return plugin.New(plugin.Settings.Filled(connect.Config{
 		"schemas.enable": "false", "decimal.format": decimals,

@@ -91,7 +91,7 @@ func TestParquetHasNoNameTwice(t *testing.T) {
 		t.Errorf("read: %s, %v", connect.TextOf(row.Value), err)
 	}
 	d.Schema.Fields[1].Name = "first"
-	if _, err := asParquet(d, "none"); err == nil || !strings.Contains(err.Error(), "two fields") {
+	if _, err := asParquet(d, "none"); err == nil || !strings.Contains(err.Error(), "duplicate field name") {
 		t.Errorf("written: %v", err)
 	}
 }

@@ -44,7 +44,7 @@ func byField(names []string) (partitioner, error) {
 		for i, name := range names {
 			v, ok := lookup(r.Value.Value, name)
 			if !ok {
-				return "", fmt.Errorf("it has no field %s, which partition.field.name names", name)
+				return "", fmt.Errorf("missing field %s (partition.field.name)", name)
 			}
 			// A slash would be a directory of its own.
 			parts[i] = name + "=" + strings.ReplaceAll(connect.TextOf(v), "/", "%2F")
@@ -119,7 +119,7 @@ func clock(config connect.Config) func(*connect.Record) (time.Time, error) {
 			case string:
 				return time.Parse(time.RFC3339Nano, v)
 			}
-			return time.Time{}, fmt.Errorf("its field %s, which timestamp.field names, is no time: %v", name, v)
+			return time.Time{}, fmt.Errorf("field %s (timestamp.field) is not a timestamp: %v", name, v)
 		}
 	}
 	return func(r *connect.Record) (time.Time, error) { return time.UnixMilli(r.Timestamp), nil }

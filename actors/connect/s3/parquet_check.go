@@ -19,7 +19,7 @@ import (
 // About what is in memory beside the bytes: of a value, and of a struct in a list of the footer, as the chunk of a column is.
 const valueCost, structCost = 32, 512
 
-var errRoom = errors.New("it takes too much memory")
+var errRoom = errors.New("memory limit exceeded")
 
 // leafColumn is what the pages of a column are read by.
 type leafColumn struct {
@@ -32,34 +32,34 @@ type leafColumn struct {
 func checkFile(file *io.SectionReader, room int) error {
 	var tail [8]byte
 	if _, err := file.ReadAt(tail[:], file.Size()-8); err != nil || string(tail[4:]) != "PAR1" {
-		return errors.New("it does not end with PAR1")
+		return errors.New("the file does not end with PAR1")
 	}
 	length := int64(binary.LittleEndian.Uint32(tail[:]))
 	if length > min(file.Size()-8, int64(room)) {
-		return fmt.Errorf("it is said to have a footer of %d bytes", length)
+		return fmt.Errorf("the declared footer size of %d bytes is too large", length)
 	}
 	var footer format.FileMetaData
 	if _, err := decodeThrift(io.NewSectionReader(file, file.Size()-8-length, length), 0, room, &footer); err != nil {
-		return fmt.Errorf("its footer: %v", err)
+		return fmt.Errorf("invalid footer: %v", err)
 	}
 	columns, _, err := columnsOf(nil, footer.Schema, leafColumn{}, 0)
 	if err != nil {
 		return err
 	}
 	if len(columns) > columnsMax {
-		return fmt.Errorf("it has more than %d columns", columnsMax)
+		return fmt.Errorf("more than %d columns", columnsMax)
 	}
 	pages, unread := pageChecker{room: room}, file.Size()
 	defer pages.close()
 	for _, group := range footer.RowGroups {
 		if len(group.Columns) != len(columns) {
-			return fmt.Errorf("it has %d columns, and a group of rows with %d", len(columns), len(group.Columns))
+			return fmt.Errorf("the schema has %d columns, but a row group has %d", len(columns), len(group.Columns))
 		}
 		left := room
 		for i := range group.Columns {
 			chunk := &group.Columns[i].MetaData
 			if unread -= chunk.TotalCompressedSize; chunk.TotalCompressedSize < 0 || unread < 0 {
-				return errors.New("its columns have more bytes than it has")
+				return errors.New("column chunks exceed the file size")
 			}
 			pages.leafColumn, pages.codec = columns[i], footer.RowGroups[0].Columns[i].MetaData.Codec // as the library
 			takes, err := pages.chunk(file, chunk)
@@ -67,7 +67,7 @@ func checkFile(file *io.SectionReader, room int) error {
 				return fmt.Errorf("column %d: %v", i+1, err)
 			}
 			if left -= takes; left < 0 {
-				return fmt.Errorf("its pages take more than %d bytes at once", room)
+				return fmt.Errorf("pages need more than %d bytes at once", room)
 			}
 		}
 	}
@@ -77,7 +77,7 @@ func checkFile(file *io.SectionReader, room int) error {
 // columnsOf adds those of the first element of a schema, whose children follow it, and answers the elements behind these.
 func columnsOf(all []leafColumn, schema []format.SchemaElement, c leafColumn, depth int) (_ []leafColumn, rest []format.SchemaElement, err error) {
 	if len(schema) == 0 || depth > depthMax {
-		return nil, nil, errors.New("its schema ends early, or is too deep")
+		return nil, nil, errors.New("the schema is truncated or nested too deeply")
 	}
 	e, rest := &schema[0], schema[1:]
 	if how := e.RepetitionType.V; depth > 0 && how == format.Repeated {
@@ -93,7 +93,7 @@ func columnsOf(all []leafColumn, schema []format.SchemaElement, c leafColumn, de
 		all, rest, err = columnsOf(all, rest, c, depth+1)
 	}
 	if err == nil && (e.Type.Valid && e.NumChildren.V != 0 || depth == 0 && len(rest) > 0) {
-		err = errors.New("its schema is no tree")
+		err = errors.New("the schema is not a tree")
 	}
 	return all, rest, err
 }
@@ -115,7 +115,7 @@ func decodeThrift(file *io.SectionReader, at int64, room int, into any) (end int
 // passOver reads a value of the types that Parquet has, no deeper than so many levels, and takes from room what it would in memory.
 func passOver(in *bufio.Reader, r thrift.Reader, t thrift.Type, depth int, room *int) (err error) {
 	if depth == 0 {
-		return errors.New("it is too deep")
+		return errors.New("nested too deeply")
 	}
 	switch t {
 	case thrift.TRUE, thrift.FALSE, thrift.I8:
@@ -149,7 +149,7 @@ func passOver(in *bufio.Reader, r thrift.Reader, t thrift.Type, depth int, room 
 			}
 		}
 	default:
-		err = fmt.Errorf("it has a value of type %d", t)
+		err = fmt.Errorf("unexpected value type %d", t)
 	}
 	if err == nil && *room < 0 {
 		err = errRoom

@@ -47,12 +47,12 @@ func (p *pageChecker) chunk(file *io.SectionReader, chunk *format.ColumnMetaData
 		}
 		end := body + int64(h.CompressedPageSize)
 		if end < body || end > pages.Size() || at < data && data < end || data < 0 || h.DictionaryPageHeader.Valid != (h.Type == format.DictionaryPage) {
-			return 0, errors.New("a page is not where or what it is said to be")
+			return 0, errors.New("a page does not match its metadata")
 		}
 		values := int(max(h.DataPageHeader.V.NumValues, h.DataPageHeaderV2.V.NumValues, h.DictionaryPageHeader.V.NumValues, 0))
 		takes := int(h.CompressedPageSize) + int(max(h.UncompressedPageSize, 0)) + min(values*(valueCost+p.width), p.room+1)
 		if takes > p.room {
-			return 0, fmt.Errorf("a page takes more than %d bytes", p.room)
+			return 0, fmt.Errorf("a page exceeds %d bytes", p.room)
 		}
 		if h.Type == format.DictionaryPage {
 			dictionary = max(dictionary, takes)
@@ -89,7 +89,7 @@ func (p *pageChecker) page(h *format.PageHeader, b []byte, values int) (err erro
 			return nil
 		}
 		if how != format.RLE {
-			err = fmt.Errorf("levels are encoded as %s, which is not read", how)
+			err = fmt.Errorf("unsupported level encoding %s", how)
 		}
 		runs, b = b[4:][:binary.LittleEndian.Uint32(b)], b[4:][binary.LittleEndian.Uint32(b):]
 		return runs
@@ -140,7 +140,7 @@ func (p *pageChecker) unpacked(b []byte, size int) (_ []byte, err error) {
 		}
 		return p.zstd.DecodeAll(b, make([]byte, 0, size))
 	default:
-		err = fmt.Errorf("it is compressed by %s, which is not read", p.codec)
+		err = fmt.Errorf("unsupported compression codec %s", p.codec)
 	}
 	if err == nil {
 		b, err = io.ReadAll(io.LimitReader(in, int64(size)+1))
@@ -151,7 +151,7 @@ func (p *pageChecker) unpacked(b []byte, size int) (_ []byte, err error) {
 	return b, err
 }
 
-var errMore = errors.New("a page has more than its header says")
+var errMore = errors.New("a page is larger than its header declares")
 
 func (c leafColumn) checkValues(encoding format.Encoding, b []byte, values int) error {
 	switch encoding {
@@ -159,7 +159,7 @@ func (c leafColumn) checkValues(encoding format.Encoding, b []byte, values int) 
 		return nil
 	case format.RLE: // behind their length
 		if !c.booleans { // the library would read numbers of no bits, and no length
-			return errors.New("values that are no booleans are encoded as RLE")
+			return errors.New("non-boolean values are encoded as RLE")
 		}
 		return checkRuns(b[min(4, len(b)):], 1, values)
 	case format.PlainDictionary, format.RLEDictionary:
@@ -177,7 +177,7 @@ func (c leafColumn) checkValues(encoding format.Encoding, b []byte, values int) 
 		}
 		return nil
 	}
-	return fmt.Errorf("values are encoded as %s, which is not read", encoding)
+	return fmt.Errorf("unsupported value encoding %s", encoding)
 }
 
 // runSlack is by how many values writers fill the last run up: to groups of 8, some of them to 256.

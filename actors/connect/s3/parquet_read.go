@@ -29,7 +29,7 @@ type rows struct {
 func newRows(file io.ReaderAt, size int64, room int) (_ *rows, err error) {
 	defer damaged(&err)
 	if err := checkFile(io.NewSectionReader(file, 0, size), room); err != nil {
-		return nil, fmt.Errorf("it cannot be read as Parquet: %w", err)
+		return nil, fmt.Errorf("cannot read as Parquet: %w", err)
 	}
 	f, err := parquet.OpenFile(file, size, parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
 	if err != nil {
@@ -46,7 +46,7 @@ func newRows(file io.ReaderAt, size int64, room int) (_ *rows, err error) {
 // damaged makes an error of a panic, of which the library has many for files whose parts contradict each other.
 func damaged(err *error) {
 	if r := recover(); r != nil {
-		*err = fmt.Errorf("it cannot be read as Parquet: %v", r)
+		*err = fmt.Errorf("cannot read as Parquet: %v", r)
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *rows) skip(column int, s *connect.Schema) {
 func (r *rows) node(n parquet.Node) (s *connect.Schema, err error) {
 	switch {
 	case n.Repeated():
-		return nil, errors.New("it is repeated, but neither a list nor a map")
+		return nil, errors.New("repeated field is neither a list nor a map")
 	case n.Leaf():
 		if s = r.leaf(n.Type()); s.Name == connect.DecimalName {
 			_, err = scaleOf(s)

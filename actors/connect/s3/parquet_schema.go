@@ -58,12 +58,12 @@ func requiredNode(s *connect.Schema) (parquet.Node, error) {
 	switch s.Type {
 	case connect.TypeStruct:
 		if len(s.Fields) == 0 {
-			return nil, errors.New("Parquet has no structs without fields")
+			return nil, errors.New("Parquet does not support structs without fields")
 		}
 		g := ordered{parquet.Group{}, map[string]int{}}
 		for i, f := range s.Fields {
 			if g.Group[f.Name] != nil {
-				return nil, fmt.Errorf("two fields are called %s", f.Name)
+				return nil, fmt.Errorf("duplicate field name %s", f.Name)
 			}
 			node, err := nodeOf(f.Schema)
 			if err != nil {
@@ -106,7 +106,7 @@ var logicalTypes = map[string]connect.Type{
 func scaleOf(s *connect.Schema) (int, error) {
 	scale, err := strconv.Atoi(s.Parameters["scale"])
 	if err != nil || scale < -connect.ScaleMax || scale > connect.ScaleMax {
-		return 0, fmt.Errorf("%q is no scale of a decimal", s.Parameters["scale"])
+		return 0, fmt.Errorf("%q is not a valid decimal scale", s.Parameters["scale"])
 	}
 	return scale, nil
 }
@@ -127,7 +127,7 @@ func rescaled(s *connect.Schema, d connect.Decimal) (*big.Int, error) {
 			return n, nil
 		}
 	}
-	return nil, fmt.Errorf("%s does not fit a column with %d digits behind the point", connect.TextOf(d), scale)
+	return nil, fmt.Errorf("%s does not fit a column with %d decimal places", connect.TextOf(d), scale)
 }
 
 // precisionOf is decimalDigits, unless the schema declares more. Avro converters declare 64 when they know none.
@@ -196,5 +196,5 @@ func cell(s *connect.Schema, v any) (parquet.Value, error) {
 		}
 		return parquet.Int64Value(v.UnixMilli()), nil
 	}
-	return parquet.Value{}, fmt.Errorf("%T is no %s", v, s.Type)
+	return parquet.Value{}, fmt.Errorf("%T is not a valid %s", v, s.Type)
 }

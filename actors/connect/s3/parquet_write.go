@@ -37,7 +37,7 @@ type columns struct {
 
 func newColumns(w io.Writer, s *connect.Schema, codec string) (*columns, error) {
 	if s == nil || s.Type != connect.TypeStruct {
-		return nil, errors.New("Parquet has columns, so values must be structs with a schema")
+		return nil, errors.New("Parquet requires values to be structs with a schema")
 	}
 	if depth(s) > depthMax || leaves(s) > columnsMax {
 		return nil, fmt.Errorf("the schema has more than %d columns, or one that is more than %d levels deep", columnsMax, depthMax)
@@ -94,7 +94,7 @@ func (c *columns) shred(column int, s *connect.Schema, v any, l levels) (int, er
 	case connect.TypeStruct:
 		value, ok := v.(*connect.Struct)
 		if !ok || len(value.Values) != len(s.Fields) {
-			return 0, fmt.Errorf("%T is no struct of the schema", v)
+			return 0, fmt.Errorf("%T is not a struct that matches the schema", v)
 		}
 		var err error
 		for i, f := range s.Fields {

@@ -18,14 +18,14 @@ var Sink = connect.Plugin{
 	Class:   "s3-sink",
 	Aliases: []string{"io.confluent.connect.s3.S3SinkConnector"},
 	Version: "1.0",
-	Doc:     "Writes topics into objects of Amazon S3, MinIO and others like them, as JSON, bytes, Avro or Parquet, each record once.",
+	Doc:     "Writes topics exactly once to Amazon S3, MinIO or a compatible store, as JSON, bytes, Avro or Parquet.",
 	Settings: slices.Concat(storeSettings, accessSettings, connect.Settings{
 		{Name: "flush.size", Type: connect.Int, Required: true, Importance: connect.High, Group: "Connector", Valid: connect.AtLeast(1),
-			Doc: "After how many records of a partition its objects are complete."},
+			Doc: "Number of records per partition after which its objects are committed."},
 		{Name: "rotate.interval.ms", Type: connect.Long, Default: "-1", Importance: connect.High, Group: "Connector",
-			Doc: "After how many milliseconds they are complete, by the timestamps of the records: the first record that is so much later begins new ones. -1: never."},
+			Doc: "Rotation interval in milliseconds, by record timestamp: the first record past it starts new objects. -1 disables it."},
 		{Name: "rotate.schedule.interval.ms", Type: connect.Long, Default: "-1", Group: "Connector",
-			Doc: "After how many milliseconds they are complete by the clock, also when no more records come. Then records can be in two objects after a failure. -1: never."},
+			Doc: "Rotation interval in milliseconds, by wall clock, even if no records arrive. Records may then be duplicated after a failure. -1 disables it."},
 		{Name: "format.class", Type: connect.Class, Default: "io.confluent.connect.s3.format.json.JsonFormat", Importance: connect.High, Group: "Storage",
 			Valid: class("JsonFormat", "ByteArrayFormat", "ParquetFormat", "AvroFormat"),
 			Doc:   "JsonFormat and ByteArrayFormat write a line for each value. ParquetFormat and AvroFormat need schemas."},
@@ -38,22 +38,22 @@ var Sink = connect.Plugin{
 		{Name: "parquet.codec", Type: connect.Text, Default: "snappy", Importance: connect.Low, Group: "Storage",
 			Valid: connect.OneOf("snappy", "gzip", "zstd", "none"), Doc: "How columns are compressed."},
 		{Name: "format.bytearray.extension", Type: connect.Text, Default: ".bin", Importance: connect.Low, Group: "Storage",
-			Doc: "What the names of objects with bytes end in."},
+			Doc: "File extension for ByteArrayFormat objects."},
 		{Name: "behavior.on.null.values", Type: connect.Text, Default: "fail", Importance: connect.Low, Group: "S3", Valid: connect.OneOf("fail", "ignore"),
-			Doc: "Whether a value that is null is an error or left out."},
+			Doc: "Whether a null value is an error or is skipped."},
 		{Name: "s3.part.size", Type: connect.Int, Default: "26214400", Importance: connect.Low, Group: "S3", Valid: connect.AtLeast(partMin),
-			Doc: "How many bytes of an object are kept in memory before they are uploaded."},
+			Doc: "Bytes of an object to buffer in memory before uploading them."},
 		{Name: "partitioner.class", Type: connect.Class, Default: "io.confluent.connect.storage.partitioner.DefaultPartitioner", Importance: connect.High, Group: "Partitioner",
 			Valid: class("DefaultPartitioner", "FieldPartitioner", "TimeBasedPartitioner", "HourlyPartitioner", "DailyPartitioner"),
-			Doc:   "Which directories a topic has: by partition, by fields or by time."},
-		{Name: "partition.field.name", Type: connect.List, Empty: true, Group: "Partitioner", Doc: "The fields by whose values FieldPartitioner divides."},
-		{Name: "partition.duration.ms", Type: connect.Long, Default: "-1", Group: "Partitioner", Doc: "How much time a directory of TimeBasedPartitioner holds."},
+			Doc:   "Directory layout of a topic: by partition, by fields or by time."},
+		{Name: "partition.field.name", Type: connect.List, Empty: true, Group: "Partitioner", Doc: "Fields that FieldPartitioner partitions by."},
+		{Name: "partition.duration.ms", Type: connect.Long, Default: "-1", Group: "Partitioner", Doc: "Time span of each TimeBasedPartitioner directory."},
 		{Name: "path.format", Type: connect.Text, Empty: true, Group: "Partitioner",
-			Doc: "What TimeBasedPartitioner calls directories: 'year'=YYYY/'month'=MM/'day'=dd/'hour'=HH for example."},
-		{Name: "timezone", Type: connect.Text, Default: "UTC", Group: "Partitioner", Doc: "The time zone of directories."},
+			Doc: "Directory name format of TimeBasedPartitioner, such as 'year'=YYYY/'month'=MM/'day'=dd/'hour'=HH."},
+		{Name: "timezone", Type: connect.Text, Default: "UTC", Group: "Partitioner", Doc: "Time zone for directory names."},
 		{Name: "timestamp.extractor", Type: connect.Text, Default: "Record", Group: "Partitioner", Valid: class("Record", "RecordField", "Wallclock"),
-			Doc: "Which time counts: that of the record, a field of its value, or the clock's; then records can be in two objects after a failure."},
-		{Name: "timestamp.field", Type: connect.Text, Default: "timestamp", Group: "Partitioner", Doc: "The field with the time for RecordField."},
+			Doc: "Source of timestamps: the record, a field of its value, or the wall clock. With the wall clock, records may be duplicated after a failure."},
+		{Name: "timestamp.field", Type: connect.Text, Default: "timestamp", Group: "Partitioner", Doc: "Timestamp field for RecordField."},
 	}),
 	Check: func(ctx context.Context, config connect.Config) map[string][]string {
 		if _, err := partitionerOf(config); err != nil {
@@ -144,8 +144,8 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		r := &records[i]
 		p := s.partitions[r.Original]
 		if r.Offset < p.last {
-			return fmt.Errorf("%s-%d has a record at offset %d, and was written up to %d: it is not the same topic any more, and its objects would replace those of the old one. "+
-				"Choose another topics.dir, or move these away", r.Original.Topic, r.Original.Partition, r.Offset, p.last)
+			return fmt.Errorf("%s-%d has a record at offset %d, but was already written up to %d: this is a different topic, and its objects would overwrite the old topic's. "+
+				"Choose another topics.dir, or move the old objects", r.Original.Topic, r.Original.Partition, r.Offset, p.last)
 		}
 		if r.Offset < p.next { // taken before a failure
 			continue
@@ -168,7 +168,7 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 func (s *sink) take(ctx context.Context, p *partition, r *connect.Record) error {
 	if r.Value.Value == nil {
 		if s.failOnNull {
-			return s.report(r, errors.New("its value is null; behavior.on.null.values=ignore leaves it out"))
+			return s.report(r, errors.New("the value is null; behavior.on.null.values=ignore skips such records"))
 		}
 		return nil
 	}

@@ -27,13 +27,13 @@ var storeSettings = connect.Settings{
 	{Name: "s3.bucket.name", Type: connect.Text, Required: true, Importance: connect.High, Group: "S3", Doc: "The bucket."},
 	{Name: "s3.region", Type: connect.Text, Default: "us-west-2", Group: "S3", Doc: "The region of the bucket."},
 	{Name: "store.url", Type: connect.Text, Importance: connect.Low, Group: "S3", Valid: validEndpoint,
-		Doc: "Where the server is, https://minio:9000 for example. Not set: AWS."},
+		Doc: "Endpoint URL, such as https://minio:9000. Default: AWS."},
 	{Name: "aws.access.key.id", Type: connect.Text, Importance: connect.High, Group: "S3",
-		Doc: "The access key. Not set: the environment variables of AWS, its file of credentials, or the role of the machine."},
-	{Name: "aws.secret.access.key", Type: connect.Password, Importance: connect.High, Group: "S3", Doc: "The secret that belongs to the access key."},
+		Doc: "Access key ID. Default: the AWS environment variables, credentials file or instance role."},
+	{Name: "aws.secret.access.key", Type: connect.Password, Importance: connect.High, Group: "S3", Doc: "Secret access key."},
 	{Name: "s3.path.style.access.enabled", Type: connect.Boolean, Default: "true", Importance: connect.Low, Group: "S3",
-		Doc: "Whether the bucket is in the path, not in the name of the host."},
-	{Name: "topics.dir", Type: connect.Text, Default: "topics", Importance: connect.High, Group: "Storage", Doc: "The directory of all objects."},
+		Doc: "Whether to put the bucket in the URL path instead of the host name."},
+	{Name: "topics.dir", Type: connect.Text, Default: "topics", Importance: connect.High, Group: "Storage", Doc: "Top-level directory for all objects."},
 }
 
 // answerMax bounds what a server says, in bytes: a page of a listing has a thousand names of a kilobyte at most.
@@ -53,7 +53,7 @@ func newStore(config connect.Config) (*store, error) {
 	address := cmp.Or(config.Text("store.url"), "https://s3."+config.Text("s3.region")+".amazonaws.com")
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" {
-		return nil, fmt.Errorf("store.url is %q, and has to look like https://host:port", address)
+		return nil, fmt.Errorf("invalid store.url %q: expected https://host:port", address)
 	}
 	options := &minio.Options{Secure: u.Scheme == "https", Region: config.Text("s3.region"), BucketLookup: minio.BucketLookupDNS, MaxRetries: 3}
 	if config.Bool("s3.path.style.access.enabled") {
@@ -229,7 +229,7 @@ func (o *object) complete(ctx context.Context) error {
 // abort gives up an object that is not complete. The bucket forgets uploads that could not be told by its own rules.
 func (o *object) abort(ctx context.Context) {
 	if o.upload != "" && !o.done {
-		o.store.do(ctx, "giving up "+o.key, func(ctx context.Context) error {
+		o.store.do(ctx, "aborting the upload of "+o.key, func(ctx context.Context) error {
 			return o.store.client.AbortMultipartUpload(ctx, o.store.bucket, o.key, o.upload)
 		})
 	}

@@ -23,7 +23,7 @@ func environment(params connect.Config) (provider, error) {
 	}
 	return func(path, key string) (string, error) {
 		if path != "" {
-			return "", errors.New("variables have no path: ${env:NAME}")
+			return "", errors.New("environment variables take no path: use ${env:NAME}")
 		}
 		if !allowed.MatchString(key) {
 			return "", fmt.Errorf("not allowed by allowlist.pattern %s", expression)
@@ -46,7 +46,7 @@ func propertiesFiles(params connect.Config) (provider, error) {
 		}
 		values, err := properties.Map(text)
 		if err != nil { // which quotes the file
-			return "", errors.New("it is no file of properties: a backslash in a value is written twice")
+			return "", errors.New("not a valid properties file: double each backslash in a value")
 		}
 		value, ok := values[key]
 		if !ok {
@@ -61,7 +61,7 @@ func directories(params connect.Config) (provider, error) {
 	read, err := files(params)
 	return func(path, key string) (string, error) {
 		if key == "" || filepath.Base(key) != key || key == ".." {
-			return "", errors.New("this is not the name of a file: ${directory:PATH:FILE}")
+			return "", errors.New("invalid file name: use ${directory:PATH:FILE}")
 		}
 		return read(filepath.Join(path, key))
 	}, err
@@ -78,7 +78,7 @@ func files(params connect.Config) (read func(path string) (string, error), err e
 	}
 	return func(path string) (string, error) {
 		if path == "" {
-			return "", errors.New("no file is named: ${file:PATH:KEY}")
+			return "", errors.New("missing file path: use ${file:PATH:KEY}")
 		}
 		path = filepath.Clean(path)
 		if len(allowed) > 0 && !below(allowed, path) {

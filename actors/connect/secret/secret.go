@@ -40,7 +40,7 @@ func New(worker connect.Config) (Providers, error) {
 		}
 		m, known := makers[kind]
 		if !known || class != "" && !strings.HasSuffix(class, m.class) {
-			return nil, fmt.Errorf("config.providers: there is no provider %q of class %q; those that are built in are %s", name, class, strings.Join(slices.Sorted(maps.Keys(makers)), ", "))
+			return nil, fmt.Errorf("config.providers: provider %q has unknown class %q; the built-in providers are %s", name, class, strings.Join(slices.Sorted(maps.Keys(makers)), ", "))
 		}
 		made, err := m.make(params.Under("param."))
 		if err != nil {
@@ -85,7 +85,7 @@ func (p Providers) value(whole string) (string, error) {
 	look, known := p[parts[1]]
 	if !known {
 		if _, could := makers[parts[1]]; could {
-			return "", fmt.Errorf("%s is not allowed: the settings of the worker must have config.providers=%s", whole, parts[1])
+			return "", fmt.Errorf("%s is not allowed: set config.providers=%s in the worker configuration", whole, parts[1])
 		}
 		return whole, nil
 	}

@@ -49,15 +49,15 @@ func TestReferences(t *testing.T) {
 		"${dirs:" + dir + ":whole}":                                   "line\n",
 		"${env:PG_NONE}":                                              "!no such variable",
 		"${env:HOME_SECRET}":                                          "!allowlist.pattern",
-		"${env:/x:PG_PASSWORD}":                                       "!have no path",
+		"${env:/x:PG_PASSWORD}":                                       "!take no path",
 		"${file:" + dir + "/db.properties:none}":                      "!no such key",
 		"${file:" + dir + "/none:none}":                               "!no such file",
 		"${file:" + other + "/whole:a}":                               "!allowed.paths",
 		"${file:" + dir + "/../" + filepath.Base(other) + "/whole:a}": "!allowed.paths",
 		"${file:" + dir + "x/whole:a}":                                "!allowed.paths",
 		"${file:" + dir + ":a}":                                       "!no regular file",
-		"${file:password}":                                            "!no file is named",
-		"${dirs:" + dir + ":../" + filepath.Base(other) + "/whole}":   "!not the name of a file",
+		"${file:password}":                                            "!missing file path",
+		"${dirs:" + dir + ":../" + filepath.Base(other) + "/whole}":   "!invalid file name",
 		"${directory:" + dir + ":whole}":                              "!config.providers=directory",
 	} {
 		got, _, err := p.Resolve(connect.Config{"k": value})
@@ -95,7 +95,7 @@ func TestValuesAreHiddenAgain(t *testing.T) {
 
 func TestProvidersThatCannotBe(t *testing.T) {
 	for setting, want := range map[string]string{
-		"class=com.example.VaultConfigProvider":                "there is no provider",
+		"class=com.example.VaultConfigProvider":                "has unknown class",
 		"param.allowed.paths=relative":                         "does not begin with /",
 		"class=EnvVarConfigProvider,param.allowlist.pattern=(": "missing closing",
 	} {

@@ -25,8 +25,8 @@ import (
 
 var connectionSettings = connect.Settings{
 	{Name: "connection.url", Type: connect.Text, Required: true, Importance: connect.High, Group: "Database", Valid: validURL,
-		Doc: "Where the database is: postgres://host:5432/db, mysql://host:3306/db or sqlite:/path/to/file. The same as a URL of JDBC is understood: jdbc:postgresql://host/db."},
-	{Name: "connection.user", Type: connect.Text, Importance: connect.High, Group: "Database", Doc: "Who connects, unless the URL says so."},
+		Doc: "Database URL: postgres://host:5432/db, mysql://host:3306/db or sqlite:/path/to/file. JDBC URLs also work: jdbc:postgresql://host/db."},
+	{Name: "connection.user", Type: connect.Text, Importance: connect.High, Group: "Database", Doc: "Database user, unless set in the URL."},
 	{Name: "connection.password", Type: connect.Password, Importance: connect.High, Group: "Database", Doc: "The password of connection.user."},
 }
 
@@ -83,10 +83,10 @@ func parse(text string) (u *url.URL, java bool, err error) {
 	}
 	u, err = url.Parse(text)
 	if err != nil {
-		return nil, false, fmt.Errorf("is no URL") // the reason would show the password
+		return nil, false, fmt.Errorf("is not a valid URL") // the reason would show the password
 	}
 	if _, ok := schemes[u.Scheme]; !ok {
-		return nil, false, fmt.Errorf("begins with %q, and must begin with postgres, mysql or sqlite", u.Scheme)
+		return nil, false, fmt.Errorf("has the scheme %q, but must use postgres, mysql or sqlite", u.Scheme)
 	}
 	return u, java, nil
 }
@@ -194,7 +194,7 @@ func openMySQL(u *url.URL, secure *tls.Config) (*sql.DB, error) {
 
 func openSQLite(u *url.URL, _ *tls.Config) (*sql.DB, error) {
 	if u.Path == "" {
-		return nil, fmt.Errorf("names no file")
+		return nil, fmt.Errorf("has no file path")
 	}
 	if _, err := bounded.Stat(u.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -219,7 +219,7 @@ func answers(ctx context.Context, config connect.Config) map[string][]string {
 	if d != nil {
 		name = d.name
 	}
-	return map[string][]string{"connection.url": {fmt.Sprintf("%s does not answer: %v", name, err)}}
+	return map[string][]string{"connection.url": {fmt.Sprintf("%s does not respond: %v", name, err)}}
 }
 
 // add puts the errors of b beside those of a.

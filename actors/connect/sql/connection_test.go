@@ -18,7 +18,7 @@ func TestAServerOfMySQLIsNotBelieved(t *testing.T) {
 		want    string
 	}{
 		"honest":             {"nothing", nil, "[db.t] <nil>"},
-		"no limit":           {"max_allowed_packet", []string{"\x01", fake.Column, fake.EOF, "\xfb", fake.EOF}, "cannot be read"},
+		"no limit":           {"max_allowed_packet", []string{"\x01", fake.Column, fake.EOF, "\xfb", fake.EOF}, "malformed server response"},
 		"long login":         {"max_allowed_packet", []string{"\x01", fake.Column + strings.Repeat("x", 1<<20), fake.EOF, "\x071000000", fake.EOF}, "invalid connection"},
 		"columns":            {"table_name", []string{columns}, "invalid connection"},
 		"columns of another": {"table_name", []string{more, columns}, "invalid connection"},

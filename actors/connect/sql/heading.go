@@ -76,7 +76,7 @@ func (h *heading) find(setting string, names ...string) (at []int, err error) {
 			i = slices.IndexFunc(h.columns, func(c reading) bool { return strings.EqualFold(c.name, last) })
 		}
 		if i < 0 {
-			return nil, fmt.Errorf("there is no column %s, which %s names", name, setting)
+			return nil, fmt.Errorf("column %s (%s) does not exist", name, setting)
 		}
 		at = append(at, i)
 	}
@@ -214,14 +214,14 @@ func text(v any) string {
 	return fmt.Sprint(v)
 }
 
-var errZeroDate = errors.New("it has a zero date: add zeroDateTimeBehavior=convertToNull to connection.url")
+var errZeroDate = errors.New("zero date: add zeroDateTimeBehavior=convertToNull to connection.url")
 
 // loss returns what a record does not keep of a value that the driver returned, or "".
 func (r *reading) loss(raw, value any) string {
 	switch v := value.(type) {
 	case time.Time:
 		if v.Nanosecond()%1e6 != 0 {
-			return "Connect's type cuts values to milliseconds; see timestamp.granularity"
+			return "the Connect type truncates values to milliseconds; see timestamp.granularity"
 		}
 	case float64:
 		if _, ok := raw.(float64); !ok && (&storedColumn{kind: float64s, scale: anyScale}).rounds(nil, text(raw)) {
@@ -288,7 +288,7 @@ func timeOfDay(v any) (any, error) {
 	digits, negative := strings.CutPrefix(s, "-")
 	parts := strings.SplitN(digits, ":", 3)
 	if len(parts) != 3 {
-		return nil, fmt.Errorf("%q is no time", s)
+		return nil, fmt.Errorf("%q is not a valid time", s)
 	}
 	d, err := time.ParseDuration(parts[0] + "h" + parts[1] + "m" + parts[2] + "s")
 	if negative {

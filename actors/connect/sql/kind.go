@@ -82,7 +82,7 @@ func since(unit time.Duration) func(any) (any, error) {
 		case int64:
 			n = v
 		default:
-			return nil, fmt.Errorf("%T is no number", v)
+			return nil, fmt.Errorf("%T is not a number", v)
 		}
 		perSecond := int64(time.Second / unit)
 		if perSecond == 0 {
@@ -128,7 +128,7 @@ func instant(v any) (any, error) {
 func scaled(v any) (any, error) {
 	s, _ := v.(*connect.Struct)
 	if s == nil {
-		return nil, fmt.Errorf("%T is no number with its scale", v)
+		return nil, fmt.Errorf("%T is not a variable-scale decimal", v)
 	}
 	scale, _ := s.Get("scale").(int32)
 	digits, _ := s.Get("value").([]byte)

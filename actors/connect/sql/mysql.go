@@ -34,7 +34,7 @@ var mariadb = &dialect{
 		switch v := value.(type) {
 		case float64:
 			if math.IsNaN(v) || math.IsInf(v, 0) {
-				return nil, errors.New("MySQL stores neither infinity nor what is not a number")
+				return nil, errors.New("MySQL cannot store infinity or NaN")
 			}
 		case time.Time:
 			if v.Year() < 1 || v.Year() > 9999 {

@@ -29,7 +29,7 @@ func (c checked) Connect(ctx context.Context) (_ driver.Conn, err error) {
 	}
 	defer func() {
 		if r := recover(); r != nil { // as for a max_allowed_packet that is null
-			err = fmt.Errorf("an answer of the server cannot be read: %v", r)
+			err = fmt.Errorf("malformed server response: %v", r)
 		}
 		if err != nil && socket.Conn != nil {
 			socket.Close()

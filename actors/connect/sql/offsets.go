@@ -40,7 +40,7 @@ func (o *offsets) create(ctx context.Context, db *sql.DB) error {
 		"next_offset BIGINT NOT NULL DEFAULT %d, PRIMARY KEY (connector, topic, topic_partition))", o.dialect.identifier(o.table), o.dialect.exact, unread))
 	// Another task may have been faster.
 	if names, err = o.dialect.names(ctx, db, o.table); err == nil && len(names) == 0 {
-		return fmt.Errorf("making the table %s, which keeps the offsets of the sink (offsets.table): %w", o.table, o.dialect.passing(failed))
+		return fmt.Errorf("cannot create the sink's offsets table %s (offsets.table): %w", o.table, o.dialect.passing(failed))
 	}
 	return err
 }

@@ -19,7 +19,7 @@ var postgres = &dialect{
 	arrays:  true, exact: "TEXT", locking: " FOR UPDATE", replace: onConflict,
 	bind: func(value any) (any, error) {
 		if text, ok := value.(string); ok && strings.IndexByte(text, 0) >= 0 {
-			return nil, errors.New("the text has a NUL character (U+0000), which PostgreSQL does not store in text: take it out with a transform, or send bytes to a BYTEA column")
+			return nil, errors.New("PostgreSQL cannot store a NUL character (U+0000) in text: remove it with a transform, or send bytes to a BYTEA column")
 		}
 		return value, nil
 	},

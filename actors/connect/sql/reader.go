@@ -265,7 +265,7 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 	}
 	r.heading, r.id, r.at = nil, nil, nil // a heading without the columns of the mode would have all rows asked for
 	if err := h.schema.CheckNames(); err != nil {
-		return fmt.Errorf("%w: give one of these columns of the query another name with AS", err)
+		return fmt.Errorf("%w: rename one of these query columns with AS", err)
 	}
 	if r.mode == incrementing || r.mode == both {
 		if r.id, err = h.find("incrementing.column.name", r.idName); err != nil {
@@ -274,7 +274,7 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 	}
 	if r.mode == timestamp || r.mode == both {
 		if len(r.atNames) == 0 {
-			return errors.New("timestamp.columns.mapping has no entry for it")
+			return errors.New("timestamp.columns.mapping has no entry for this table")
 		}
 		if r.at, err = h.find("timestamp.column.name", r.atNames...); err != nil {
 			return err
@@ -282,7 +282,7 @@ func (r *reader) look(rows *sql.Rows, required []string) error {
 	}
 	for _, i := range r.at {
 		if c := h.columns[i]; c.kind != timestamps && c.kind != dates { // its rows would leave no mark
-			return fmt.Errorf("the type of the column %s, which timestamp.column.name names, is none of TIMESTAMP, DATETIME and DATE", c.name)
+			return fmt.Errorf("column %s (timestamp.column.name) must be of type TIMESTAMP, DATETIME or DATE", c.name)
 		}
 	}
 	for _, at := range [][]int{r.id, r.at} {
@@ -404,7 +404,7 @@ func (r *reader) scan() (*found, error) {
 	for _, i := range r.id {
 		n, err := strconv.ParseInt(text(values[i]), 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("the column %s, which incrementing.column.name names: %w", columns[i].name, err)
+			return nil, fmt.Errorf("column %s (incrementing.column.name): %w", columns[i].name, err)
 		}
 		f.mark.id, f.mark.numbered = n, true
 	}

@@ -170,7 +170,7 @@ func content(d connect.Data) (value *connect.Struct, gone bool, err error) {
 	}
 	s, ok := d.Value.(*connect.Struct)
 	if !ok {
-		return nil, false, &recordFault{errors.New("its value has no fields with types: the sink needs records with a schema, as JsonConverter makes with schemas.enable=true")}
+		return nil, false, &recordFault{errors.New("the value has no typed fields: the sink needs records with a schema, such as from JsonConverter with schemas.enable=true")}
 	}
 	if !strings.HasSuffix(s.Schema.Name, ".Envelope") || s.Schema.Field("op") < 0 {
 		return s, false, nil
@@ -232,7 +232,7 @@ func (m *mapper) layout(ctx context.Context, r *connect.Record, value *connect.S
 		}
 	}
 	if len(columns) == 0 {
-		return nil, &recordFault{errors.New("it has no field that is written")}
+		return nil, &recordFault{errors.New("no fields to write")}
 	}
 	stored, err := m.tables.fit(ctx, table, columns, keys, value != nil && strings.HasSuffix(id.value.Name, ".Value"))
 	if err != nil {
@@ -289,18 +289,18 @@ func (m *mapper) key(r *connect.Record, value *connect.Schema) ([]column, []fiel
 			[]field{{inTopic, 0, connect.StringSchema}, {inPartition, 0, connect.Int64Schema}, {inOffset, 0, connect.Int64Schema}}, nil
 	case "record_value":
 		if value == nil {
-			return nil, nil, errors.New("a row cannot be deleted by a value that is null")
+			return nil, nil, errors.New("cannot delete a row: the primary key comes from the record value, which is null")
 		}
 		return m.among(value, inValue)
 	case "record_key":
 		if r.Key.Value == nil || r.Key.Schema == nil {
-			return nil, nil, errors.New("it has no key with a schema, and pk.mode=record_key needs one")
+			return nil, nil, errors.New("pk.mode=record_key requires a key with a schema")
 		}
 		if r.Key.Schema.Type == connect.TypeStruct {
 			return m.among(r.Key.Schema, inKeys)
 		}
 		if len(m.pkFields) != 1 {
-			return nil, nil, fmt.Errorf("its key is one value of type %s, so pk.fields must be the name of one column", r.Key.Schema.Type)
+			return nil, nil, fmt.Errorf("the key is a single value of type %s, so pk.fields must name exactly one column", r.Key.Schema.Type)
 		}
 		return []column{{m.pkFields[0], r.Key.Schema}}, []field{{inKey, 0, r.Key.Schema}}, nil
 	}
@@ -316,12 +316,12 @@ func (m *mapper) among(s *connect.Schema, in part) (columns []column, fields []f
 		}
 	}
 	if len(names) == 0 {
-		return nil, nil, errors.New("it has no fields, of which the primary key could be made")
+		return nil, nil, errors.New("no fields to use as the primary key")
 	}
 	for _, name := range names {
 		i := s.Field(name)
 		if i < 0 {
-			return nil, nil, fmt.Errorf("it has no field %s, which pk.fields names", name)
+			return nil, nil, fmt.Errorf("missing field %s (pk.fields)", name)
 		}
 		columns, fields = append(columns, column{name, s.Fields[i].Schema}), append(fields, field{in, i, s.Fields[i].Schema})
 	}

@@ -23,38 +23,38 @@ var Sink = connect.Plugin{
 	Doc:     "Writes records into tables of PostgreSQL, MySQL, MariaDB or SQLite, each exactly once.",
 	Settings: slices.Concat(connectionSettings, connect.Settings{
 		{Name: "insert.mode", Type: connect.Text, Default: insert, Importance: connect.High, Group: "Writes", Valid: anyCase(insert, upsert, update),
-			Doc: "insert adds rows; upsert adds rows or replaces those with the same key; update changes rows that are there."},
-		{Name: "batch.size", Type: connect.Int, Default: "3000", Group: "Writes", Valid: connect.AtLeast(1), Doc: "How many records go into one transaction at most."},
+			Doc: "insert adds rows; upsert adds rows or replaces those with the same key; update changes existing rows."},
+		{Name: "batch.size", Type: connect.Int, Default: "3000", Group: "Writes", Valid: connect.AtLeast(1), Doc: "Maximum number of records per transaction."},
 		{Name: "delete.enabled", Type: connect.Boolean, Default: "false", Group: "Writes",
-			Doc: "Whether a value that is null deletes the row of its key, and a delete of Debezium does. Needs pk.mode=record_key. Otherwise these records change nothing."},
+			Doc: "Whether tombstones and Debezium delete events delete the row with their key. Requires pk.mode=record_key. If false, they are skipped."},
 		{Name: "table.name.format", Type: connect.Text, Default: "${topic}", Group: "Data Mapping", Valid: validTableFormat,
 			Doc: "The table, or schema.table, with ${topic} or ${source.table}, ${source.schema} and ${source.db}."},
 		{Name: "pk.mode", Type: connect.Text, Default: "none", Importance: connect.High, Group: "Data Mapping", Valid: anyCase("none", "kafka", "record_key", "record_value"),
-			Doc: "Where the primary key is: nowhere, in topic, partition and offset, in the key of the record or in its value."},
+			Doc: "Source of the primary key: none, the Kafka coordinates (topic, partition, offset), the record key or the record value."},
 		{Name: "pk.fields", Type: connect.List, Empty: true, Group: "Data Mapping",
-			Doc: "The fields that are the primary key, all of them if empty. With pk.mode=kafka the names of three columns; for a key that is no struct the name of one."},
+			Doc: "Primary key fields; all fields if empty. With pk.mode=kafka, three column names; for a primitive key, one column name."},
 		{Name: "fields.whitelist", Type: connect.List, Empty: true, Group: "Data Mapping",
-			Doc: "The fields of the value that are written beside the key, all of them if empty."},
+			Doc: "Value fields to write in addition to the key; all fields if empty."},
 		{Name: "field.include.list", Type: connect.List, Group: "Data Mapping",
-			Doc: "The same, as FIELD or TOPIC:FIELD."},
+			Doc: "Value fields to write, as FIELD or TOPIC:FIELD."},
 		{Name: "field.exclude.list", Type: connect.List, Group: "Data Mapping",
-			Doc: "The fields of the value that are not written, as FIELD or TOPIC:FIELD."},
+			Doc: "Value fields to exclude, as FIELD or TOPIC:FIELD."},
 		{Name: "db.timezone", Type: connect.Text, Default: "UTC", Group: "Data Mapping", Valid: validZone,
-			Doc: "The zone in which instants are written to columns without one."},
+			Doc: "Time zone for writing timestamps to columns without a time zone."},
 		{Name: "narrowing.enabled", Type: connect.Boolean, Default: "false", Group: "Data Mapping",
-			Doc: "Let the database round or cut a value that its column cannot hold exactly."},
+			Doc: "Let the database round or truncate a value that its column cannot hold exactly."},
 		{Name: "truncate.enabled", Type: connect.Boolean, Default: "false", Group: "Writes",
 			Doc: "Whether a truncate event deletes all rows. Its topic should have one partition."},
 		{Name: "quote.sql.identifiers", Type: connect.Text, Default: "always", Group: "DDL Support",
-			Valid: anyCase("always", "never"), Doc: "With never, names in PostgreSQL are in lower case."},
+			Valid: anyCase("always", "never"), Doc: "Whether to quote identifiers. With never, PostgreSQL names are lower case."},
 		{Name: "quote.identifiers", Type: connect.Boolean, Group: "DDL Support",
-			Doc: "false is quote.sql.identifiers=never, and is the default of Debezium's class."},
+			Doc: "false means quote.sql.identifiers=never, and is the default for Debezium's connector class."},
 		{Name: "schema.evolution", Type: connect.Text, Default: "none", Group: "DDL Support",
-			Valid: anyCase("none", "basic"), Doc: "basic is auto.create and auto.evolve."},
-		{Name: "auto.create", Type: connect.Boolean, Default: "false", Group: "DDL Support", Doc: "Whether missing tables are made."},
+			Valid: anyCase("none", "basic"), Doc: "basic enables auto.create and auto.evolve."},
+		{Name: "auto.create", Type: connect.Boolean, Default: "false", Group: "DDL Support", Doc: "Whether missing tables are created."},
 		{Name: "auto.evolve", Type: connect.Boolean, Default: "false", Group: "DDL Support", Doc: "Whether missing columns are added."},
 		{Name: "offsets.table", Type: connect.Text, Default: "troupe_connect_offsets", Importance: connect.Low, Group: "Writes",
-			Doc: "The table that keeps how far the sink is, in the same transactions as its rows. Empty: none, and after a failure records may be written twice."},
+			Doc: "Table that stores the sink's offsets, in the same transactions as its rows. If empty, none is used and records may be duplicated after a failure."},
 	}),
 	Keys:         sinkKeys,
 	Review:       reviewURL,
@@ -74,7 +74,7 @@ func checkSink(ctx context.Context, config connect.Config) map[string][]string {
 		wrong["pk.mode"] = append(wrong["pk.mode"], fmt.Sprintf("insert.mode=%s finds rows by their key: set pk.mode to record_key or record_value", mode))
 	}
 	if config.Bool("delete.enabled") && key != "record_key" {
-		wrong["delete.enabled"] = append(wrong["delete.enabled"], "rows are deleted by the keys of records: set pk.mode=record_key")
+		wrong["delete.enabled"] = append(wrong["delete.enabled"], "deletes use the record key: set pk.mode=record_key")
 	}
 	if n := len(config.List("pk.fields")); key == "kafka" && n != 0 && n != 3 {
 		wrong["pk.fields"] = append(wrong["pk.fields"], "pk.mode=kafka needs three names, for topic, partition and offset, or none")
@@ -150,7 +150,7 @@ const describeEvery = 2 * time.Second
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	for _, r := range records {
 		if at := s.put[r.Original]; r.Offset < at {
-			return fmt.Errorf("%s-%d has a record at offset %d, and was written up to %d: it is not the same topic any more. To write it from its beginning, stop the connector and use "+
+			return fmt.Errorf("%s-%d has a record at offset %d, but was already written up to %d: this is a different topic. To write it from the beginning, stop the connector and run "+
 				"troupe connect offsets %s --reset", r.Original.Topic, r.Original.Partition, r.Offset, at, s.task.Connector)
 		}
 	}

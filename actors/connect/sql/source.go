@@ -18,37 +18,37 @@ var Source = connect.Plugin{
 	Class:   "sql-source",
 	Aliases: []string{"io.confluent.connect.jdbc.JdbcSourceConnector", "io.aiven.connect.jdbc.JdbcSourceConnector"},
 	Version: "1.0",
-	Doc:     "Asks PostgreSQL, MySQL, MariaDB or SQLite for new rows, and for changed ones, again and again.",
+	Doc:     "Polls PostgreSQL, MySQL, MariaDB or SQLite for new and changed rows.",
 	Settings: slices.Concat(connectionSettings, connect.Settings{
 		{Name: "mode", Type: connect.Text, Required: true, Importance: connect.High, Group: "Mode", Valid: connect.OneOf(bulk, incrementing, timestamp, both),
-			Doc: "bulk reads everything every time; incrementing finds new rows by a number that grows; timestamp finds new and changed rows by a time; timestamp+incrementing by both, and is exact."},
+			Doc: "bulk reads all rows on every poll; incrementing finds new rows by an increasing column; timestamp finds new and changed rows by a timestamp column; timestamp+incrementing uses both, and is exact."},
 		{Name: "incrementing.column.name", Type: connect.Text, Empty: true, Importance: connect.Medium, Group: "Mode",
-			Doc: "The column with a number that each new row has greater than all before."},
+			Doc: "Strictly increasing column used to detect new rows."},
 		{Name: "timestamp.column.name", Type: connect.List, Empty: true, Importance: connect.Medium, Group: "Mode",
-			Doc: "The column with the time of the last change; of several, the first that is not null counts."},
-		{Name: "timestamp.initial", Type: connect.Long, Group: "Mode", Doc: "Milliseconds since 1970 behind which to begin; -1: now. Not set: at the first row."},
+			Doc: "Column with the last modification time. If several are listed, the first non-null one is used."},
+		{Name: "timestamp.initial", Type: connect.Long, Group: "Mode", Doc: "Start after this time, in Unix milliseconds; -1 means now. Default: start at the first row."},
 		{Name: "timestamp.delay.interval.ms", Type: connect.Long, Default: "0", Group: "Mode", Valid: connect.AtLeast(0),
-			Doc: "How old a row has to be. It must be longer than the longest transaction: rows that appear later with an older time are not seen."},
+			Doc: "Minimum age of a row before it is read. Must exceed the longest transaction: rows that appear later with an older timestamp are missed."},
 		{Name: "table.whitelist", Type: connect.List, Empty: true, Group: "Database",
 			Doc: "The tables that are read, as name or schema.name. Views are read only if they are named."},
 		{Name: "table.blacklist", Type: connect.List, Empty: true, Group: "Database", Doc: "The tables that are not read, if table.whitelist is empty."},
 		{Name: "schema.pattern", Type: connect.Text, Group: "Database", Doc: "The schema whose tables are read."},
 		{Name: "query", Type: connect.Text, Empty: true, Group: "Mode",
-			Doc: "A query whose rows are read in place of tables. They go to the topic that topic.prefix names."},
-		{Name: "query.suffix", Type: connect.Text, Empty: true, Importance: connect.Low, Group: "Mode", Doc: "What is put behind every query, LIMIT 1000 for example. With mode=timestamp all rows that have the time of the last one come beyond such a limit."},
+			Doc: "Query to read instead of tables. Its rows go to the topic named by topic.prefix."},
+		{Name: "query.suffix", Type: connect.Text, Empty: true, Importance: connect.Low, Group: "Mode", Doc: "Suffix for every query, such as LIMIT 1000. With mode=timestamp, all rows with the last row's timestamp are read even beyond the limit."},
 		{Name: "topic.prefix", Type: connect.Text, Empty: true, Importance: connect.High, Group: "Connector",
-			Doc: "What comes before the name of a table in that of its topic."},
+			Doc: "Prefix added to table names to form topic names."},
 		{Name: "poll.interval.ms", Type: connect.Int, Default: "5000", Importance: connect.High, Group: "Connector", Valid: connect.AtLeast(1),
-			Doc: "How often a table is asked for what is new."},
+			Doc: "How often each table is polled."},
 		{Name: "batch.max.rows", Type: connect.Int, Default: "1000", Importance: connect.Low, Group: "Connector", Valid: connect.AtLeast(1),
-			Doc: "How many rows are handed on at once."},
+			Doc: "Maximum number of rows per batch."},
 		{Name: "table.poll.interval.ms", Type: connect.Long, Default: "60000", Importance: connect.Low, Group: "Connector", Valid: connect.AtLeast(1),
 			Doc: "How often to look for new tables."},
-		{Name: "db.timezone", Type: connect.Text, Default: "UTC", Group: "Database", Valid: validZone, Doc: "The zone of times that the database keeps without one."},
+		{Name: "db.timezone", Type: connect.Text, Default: "UTC", Group: "Database", Valid: validZone, Doc: "Time zone of database timestamps that are stored without one."},
 		{Name: "numeric.mapping", Type: connect.Text, Default: "none", Importance: connect.Low, Group: "Database", Valid: connect.OneOf("none", "precision_only", "best_fit", "best_fit_eager_double"),
-			Doc: "Whether NUMERIC becomes an integer or a float where that holds it. none: a Decimal, which is exact."},
+			Doc: "Whether NUMERIC is mapped to an integer or float type where it fits. none uses Decimal, which is exact."},
 		{Name: "timestamp.granularity", Type: connect.Text, Default: "connect_logical", Importance: connect.Low, Group: "Database", Valid: connect.OneOf("connect_logical", "micros_long", "nanos_long"),
-			Doc: "What timestamps become: Connect's type, which counts milliseconds, or numbers of micro- or nanoseconds since 1970."},
+			Doc: "How timestamps are represented: as Connect's Timestamp (milliseconds), or as Unix micro- or nanoseconds."},
 	}, selectionSettings),
 	Keys:       sourceKeys,
 	Review:     reviewURL,
@@ -82,16 +82,16 @@ func checkSource(ctx context.Context, config connect.Config) map[string][]string
 		wrong[name] = append(wrong[name], fmt.Sprintf(format, args...))
 	}
 	if (mode == incrementing || mode == both) && config["incrementing.column.name"]+config["incrementing.column.mapping"] == "" {
-		refuse("incrementing.column.name", "mode=%s needs it", mode)
+		refuse("incrementing.column.name", "required for mode=%s", mode)
 	}
 	if (mode == timestamp || mode == both) && config["timestamp.column.name"]+config["timestamp.columns.mapping"] == "" {
-		refuse("timestamp.column.name", "mode=%s needs it", mode)
+		refuse("timestamp.column.name", "required for mode=%s", mode)
 	}
 	if config.Text("query") != "" && len(config.List("table.whitelist"))+len(config.List("table.blacklist")) > 0 {
-		refuse("query", "a query is read in place of tables: leave out table.whitelist and table.blacklist")
+		refuse("query", "query cannot be combined with table lists: remove table.whitelist and table.blacklist")
 	}
 	if config.Text("query") != "" && config.Text("topic.prefix") == "" {
-		refuse("topic.prefix", "a query needs it as its topic")
+		refuse("topic.prefix", "required as the topic name when query is set")
 	}
 	if strings.EqualFold(config.Text("exactly.once.support"), "required") && (mode == bulk || mode == timestamp) {
 		refuse("exactly.once.support", "mode=%s reads rows again after a failure; timestamp+incrementing and incrementing do not", mode)

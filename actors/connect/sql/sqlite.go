@@ -24,7 +24,7 @@ var lite = &dialect{
 		switch v := value.(type) {
 		case float64:
 			if math.IsNaN(v) {
-				return nil, errors.New("SQLite makes null of what is not a number")
+				return nil, errors.New("SQLite stores NaN as null")
 			}
 		case time.Time:
 			return v.Format("2006-01-02 15:04:05.999999999"), nil

@@ -143,7 +143,7 @@ func (t *tables) change(table string, columns, missing []column, keys int) ([]st
 		return nil, fmt.Errorf("there is no table %s, and auto.create is off: create it, or set auto.create=true", table)
 	}
 	if !fresh && !t.evolve {
-		return nil, fmt.Errorf("the table %s has no column for the field %s, and auto.evolve is off: add it, set auto.evolve=true, or leave the field out by fields.whitelist", table, missing[0].name)
+		return nil, fmt.Errorf("the table %s has no column for the field %s, and auto.evolve is off: add it, set auto.evolve=true, or exclude the field with fields.whitelist", table, missing[0].name)
 	}
 	definitions := make([]string, len(missing))
 	for i, c := range missing {
@@ -184,7 +184,7 @@ func (d *dialect) column(s *connect.Schema, key bool) (string, error) {
 		name = short
 	}
 	if !ok {
-		return "", fmt.Errorf("there is no column for the type %s in %s", s.Type, d.name)
+		return "", fmt.Errorf("no column type for %s in %s", s.Type, d.name)
 	}
 	scale := s.Parameters["scale"]
 	if _, err := strconv.ParseUint(scale, 10, 16); err != nil { // whoever writes a record chooses it

@@ -159,7 +159,7 @@ func alterGroup(ctx context.Context, s *Spec, offsets []connect.SourceOffset) er
 		topic, _ := o.Partition[kafkaTopic].(string)
 		partition, err := wholeNumber(o.Partition[kafkaPartition], 32)
 		if topic == "" || err != nil || len(o.Partition) != 2 {
-			return InvalidOffset(fmt.Sprintf("The partition %v is none of a sink's: it has %s, and the number %s", o.Partition, kafkaTopic, kafkaPartition))
+			return InvalidOffset(fmt.Sprintf("Invalid sink partition %v: it must have %s and a numeric %s", o.Partition, kafkaTopic, kafkaPartition))
 		}
 		if o.Offset == nil {
 			forget.Add(topic, int32(partition))
@@ -167,7 +167,7 @@ func alterGroup(ctx context.Context, s *Spec, offsets []connect.SourceOffset) er
 		}
 		at, err := wholeNumber(o.Offset[kafkaOffset], 64)
 		if err != nil || len(o.Offset) != 1 {
-			return InvalidOffset(fmt.Sprintf("The offset %v is none of a sink's: it has the number %s alone", o.Offset, kafkaOffset))
+			return InvalidOffset(fmt.Sprintf("Invalid sink offset %v: it must have only a numeric %s", o.Offset, kafkaOffset))
 		}
 		set.AddOffset(topic, int32(partition), at, -1)
 	}

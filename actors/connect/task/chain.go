@@ -70,7 +70,7 @@ func converterOf(s *Spec, name, otherwise string) (converter, error) {
 	class := cmp.Or(from.Text(name), otherwise)
 	plugin, ok := s.Plugins.Converter(class)
 	if !ok {
-		return converter{}, fmt.Errorf("%s: there is no converter %q here", name, class)
+		return converter{}, fmt.Errorf("%s: unknown converter %q", name, class)
 	}
 	config := WithNullsKept(s.Plugin, plugin.Keys.Rename(from.Under(name+".")))
 	c, err := plugin.New(plugin.Settings.Filled(config), name == "key.converter")
@@ -87,7 +87,7 @@ func stepsOf(s *Spec) (steps []step, err error) {
 		config := s.Config.Under(prefix)
 		plugin, ok := s.Plugins.Transform(config.Text("type"))
 		if !ok {
-			return nil, fmt.Errorf("%stype: there is no transform %q here", prefix, config.Text("type"))
+			return nil, fmt.Errorf("%stype: unknown transform %q", prefix, config.Text("type"))
 		}
 		config = WithNullsKept(s.Plugin, plugin.Keys.Rename(config))
 		next := step{class: plugin.Class, negate: config.Bool("negate")}
@@ -108,7 +108,7 @@ func predicateOf(s *Spec, name string) (connect.Predicate, error) {
 	config := s.Config.Under("predicates." + name + ".")
 	plugin, ok := s.Plugins.Predicate(config.Text("type"))
 	if !ok {
-		return nil, fmt.Errorf("predicates.%s.type: there is no predicate %q here", name, config.Text("type"))
+		return nil, fmt.Errorf("predicates.%s.type: unknown predicate %q", name, config.Text("type"))
 	}
 	return plugin.New(plugin.Settings.Filled(config))
 }

@@ -61,7 +61,7 @@ func millis(make func(time.Duration) kgo.Opt) func(string) (kgo.Opt, error) {
 func oneOf(v string, of map[string]kgo.Opt) (kgo.Opt, error) {
 	o, ok := of[strings.ToLower(v)]
 	if !ok {
-		return nil, fmt.Errorf("it can be %s", strings.Join(slices.Sorted(maps.Keys(of)), ", "))
+		return nil, fmt.Errorf("must be one of %s", strings.Join(slices.Sorted(maps.Keys(of)), ", "))
 	}
 	return o, nil
 }
@@ -115,18 +115,18 @@ func (s *Spec) client(settings connect.Config, own ...kgo.Opt) ([]kgo.Opt, error
 		}
 		option, ok := options[name]
 		if !ok {
-			s.Log.Debug("a setting of Java's clients changes nothing here", "setting", name)
+			s.Log.Debug("ignoring a Java client setting that has no effect", "setting", name)
 			continue
 		}
 		o, err := option(value)
 		if err != nil {
-			wrong = append(wrong, fmt.Errorf("%s=%s cannot be honoured: %w", name, value, err))
+			wrong = append(wrong, fmt.Errorf("cannot apply %s=%s: %w", name, value, err))
 			continue
 		}
 		out = append(out, o)
 	}
 	if len(login) > 0 && s.Login == nil {
-		wrong = append(wrong, fmt.Errorf("%s: connectors of this worker cannot log in differently", strings.Join(slices.Sorted(maps.Keys(login)), ", ")))
+		wrong = append(wrong, fmt.Errorf("%s: connectors cannot override this worker's authentication settings", strings.Join(slices.Sorted(maps.Keys(login)), ", ")))
 	} else if len(login) > 0 {
 		more, err := s.Login(login)
 		out, wrong = append(out, more...), append(wrong, err)

@@ -55,7 +55,7 @@ func (d *deadLetters) open(ctx context.Context) error {
 		err = fmt.Errorf("%w; set errors.deadletterqueue.topic.replication.factor to the number of brokers, or less", err)
 	}
 	if err != nil {
-		err = fmt.Errorf("creating the topic %s for dead letters: %w", d.topic, err)
+		err = fmt.Errorf("creating dead letter queue topic %s: %w", d.topic, err)
 	}
 	return err
 }

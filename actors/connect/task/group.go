@@ -90,7 +90,7 @@ func (w *sink) move(ctx context.Context, m *move) error {
 	}
 	if m.kind == revoked {
 		if err := w.flush(ctx); errors.Is(err, connect.ErrRetriable) {
-			w.Log.Warn("partitions go before what was put is flushed; whoever gets them puts it again", "partitions", m.partitions, "err", err)
+			w.Log.Warn("partitions revoked before a flush; their next owner will redeliver the unflushed records", "partitions", m.partitions, "err", err)
 		} else if err != nil {
 			return err
 		}
@@ -110,7 +110,7 @@ func (w *sink) commit(ctx, late context.Context) error {
 			w.Counters.Retrying.Store(nil)
 			return err
 		}
-		w.Log.Warn("flushing failed, and is tried again", "err", err, "after", pause)
+		w.Log.Warn("flush failed; retrying", "err", err, "after", pause)
 		w.retry(err)
 		if err := w.wait(ctx, late, pause, nil); err != nil || ctx.Err() != nil {
 			return err
@@ -152,7 +152,7 @@ func (w *sink) flush(ctx context.Context) error {
 	}
 	if err := commitGroup(ctx, w.client, commit); err != nil { // it is no loss: the records come again, or are committed next time
 		w.Counters.CommitFailures.Add(1)
-		w.Log.Warn("offsets could not be committed, and are next time", "err", err)
+		w.Log.Warn("cannot commit offsets; retrying at the next commit", "err", err)
 		return nil
 	}
 	w.dirty = offsets != nil

@@ -119,7 +119,7 @@ func (w *source) move(all []*sent) error {
 		}
 		key, err := keyOf(w.Connector, s.record.SourcePartition)
 		if err != nil {
-			return fmt.Errorf("the source partition %v cannot be kept as JSON: %w", s.record.SourcePartition, err)
+			return fmt.Errorf("cannot store source partition %v as JSON: %w", s.record.SourcePartition, err)
 		}
 		w.moved[key] = connect.SourceOffset{Partition: s.record.SourcePartition, Offset: s.record.SourceOffset}
 	}
@@ -134,7 +134,7 @@ func (w *source) commit(ctx context.Context) {
 	}
 	if err := w.places.write(ctx, offsets); err != nil {
 		if w.Counters.CommitFailures.Add(1); ctx.Err() == nil {
-			w.Log.Warn("offsets could not be written, and are written next time", "err", err)
+			w.Log.Warn("cannot write offsets; retrying at the next commit", "err", err)
 		}
 		return
 	}
@@ -145,11 +145,11 @@ func (w *source) committed(ctx context.Context, offsets []connect.SourceOffset) 
 	clear(w.moved)
 	w.Counters.LastCommit.Store(time.Now().UnixMilli())
 	if err := w.places.copy(ctx, offsets); err != nil {
-		w.Log.Warn("offsets could not be copied to the topic of the worker; they are with the next ones", "err", err)
+		w.Log.Warn("cannot copy offsets to the worker's offset topic; retrying at the next commit", "err", err)
 	}
 	if c, ok := w.from.(connect.Committer); ok {
 		if err := c.Committed(ctx, offsets); err != nil {
-			w.Log.Warn("the source could not take note of what is committed, and hears of it again next time", "err", err)
+			w.Log.Warn("cannot notify the source of committed offsets; retrying at the next commit", "err", err)
 		}
 	}
 }
@@ -209,6 +209,6 @@ func (w *source) finish(ctx context.Context) {
 	}
 	_ = w.client.AbortBufferedRecords(ctx)
 	if err := w.client.EndTransaction(ctx, kgo.TryAbort); err != nil {
-		w.Log.Warn("a transaction could not be aborted; readers wait until it times out, or the task runs again", "err", err)
+		w.Log.Warn("cannot abort a transaction; consumers are blocked until it times out or the task restarts", "err", err)
 	}
 }

@@ -61,7 +61,7 @@ func openOffsets(ctx context.Context, topic string, worker connect.Config, clien
 	o := &Offsets{topic: topic, client: cl, log: log, turn: make(chan struct{}, 1), next: map[int32]int64{}, kept: map[string]ledger{}, silence: silence}
 	if err = o.prepare(ctx, worker); err != nil {
 		cl.Close()
-		return nil, fmt.Errorf("the topic %s, which keeps the offsets of sources: %w", topic, err)
+		return nil, fmt.Errorf("source offset topic %s: %w", topic, err)
 	}
 	return o, nil
 }
@@ -86,7 +86,7 @@ func (o *Offsets) prepare(ctx context.Context, worker connect.Config) error {
 	}
 	for _, c := range configs[0].Configs { // none if that is not allowed
 		if c.Key == "cleanup.policy" && c.MaybeValue() != compact {
-			return fmt.Errorf("its cleanup.policy is %s, so that offsets would be lost; set it to compact", c.MaybeValue())
+			return fmt.Errorf("cleanup.policy is %s, so offsets would be lost; set it to compact", c.MaybeValue())
 		}
 	}
 	return nil
@@ -233,7 +233,7 @@ func (o *Offsets) keep(r *kgo.Record) {
 		err = parse(r.Value, &offset)
 	}
 	if err != nil {
-		o.log.Warn("a record in the topic of offsets is not one of Kafka Connect's, and does not count", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "err", err)
+		o.log.Warn("ignoring a record in the offset topic that is not in Kafka Connect's format", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "err", err)
 		return
 	}
 	key, _ := keyOf(connector, partition)
@@ -253,7 +253,7 @@ func (l ledger) records(topic, connector string, offsets []connect.SourceOffset)
 	for _, o := range offsets {
 		key, err := keyOf(connector, o.Partition)
 		if err != nil {
-			return nil, fmt.Errorf("the source partition %v cannot be kept as JSON: %w", o.Partition, err)
+			return nil, fmt.Errorf("cannot store source partition %v as JSON: %w", o.Partition, err)
 		}
 		r := &kgo.Record{Topic: topic, Partition: connect.NoPartition, Key: []byte(key), Timestamp: time.Now()}
 		if known, ok := l[key]; ok {
@@ -261,7 +261,7 @@ func (l ledger) records(topic, connector string, offsets []connect.SourceOffset)
 		}
 		if o.Offset != nil {
 			if r.Value, err = text(o.Offset); err != nil {
-				return nil, fmt.Errorf("the source offset %v cannot be kept as JSON: %w", o.Offset, err)
+				return nil, fmt.Errorf("cannot store source offset %v as JSON: %w", o.Offset, err)
 			}
 		}
 		out = append(out, r)

@@ -34,7 +34,7 @@ func parseKey(b []byte) (connector string, partition connect.Position, err error
 		return "", nil, err
 	}
 	if len(parts) != 2 {
-		return "", nil, fmt.Errorf("it has %d parts, not a connector and a partition", len(parts))
+		return "", nil, fmt.Errorf("expected a connector and a partition, got %d elements", len(parts))
 	}
 	if err = parse(parts[0], &connector); err == nil {
 		err = parse(parts[1], &partition)
@@ -50,7 +50,7 @@ func parse(b []byte, into any) error {
 		return err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return fmt.Errorf("there is more after the value")
+		return fmt.Errorf("trailing data after the value")
 	}
 	return nil
 }

@@ -34,13 +34,13 @@ func (s *Spec) measure(ctx context.Context, r connect.Retainer) {
 	defer cancel()
 	defer func() {
 		if p := recover(); p != nil { // a plugin's, which would end the worker here
-			s.Log.Error("measuring how much is kept for this source", "panic", p, "stack", string(debug.Stack()))
+			s.Log.Error("panic while measuring the bytes retained for this source", "panic", p, "stack", string(debug.Stack()))
 			s.Counters.Retained.Store(nil)
 		}
 	}()
 	bytes, err := r.Retained(ctx)
 	if err != nil || bytes < 0 {
-		s.Log.Debug("nobody knows how much is kept for this source", "err", err)
+		s.Log.Debug("cannot measure the bytes retained for this source", "err", err)
 		s.Counters.Retained.Store(nil)
 		return
 	}

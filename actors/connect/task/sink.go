@@ -109,7 +109,7 @@ func (w *sink) leave(ctx context.Context) {
 	w.client.LeaveGroup()
 	left, err := kadm.NewClient(w.client).LeaveGroup(ctx, kadm.LeaveGroup(groupOf(&w.Spec)).InstanceIDs(instanceOf(&w.Spec)))
 	if err = errors.Join(err, left.Error()); err != nil && !errors.Is(err, kerr.UnknownMemberID) {
-		w.Log.Warn("leaving the group; it waits until the session ends", "err", err)
+		w.Log.Warn("cannot leave the group; the rebalance waits for the session timeout", "err", err)
 	}
 }
 
@@ -224,7 +224,7 @@ func (w *sink) failure(fetches kgo.Fetches) (err error) {
 		case errors.As(e, &group) && forGood(e):
 			err = errors.Join(err, fmt.Errorf("joining the consumer group %s: %w", groupOf(&w.Spec), group.Err))
 		case errors.As(e, &gone), errors.As(e, &group):
-			w.Log.Warn("the consumer had to begin anew", "topic", topic, "partition", partition, "err", e)
+			w.Log.Warn("the consumer had to reset its position or rejoin the group", "topic", topic, "partition", partition, "err", e)
 		default:
 			err = errors.Join(err, fmt.Errorf("reading partition %d of topic %s: %w", partition, topic, e))
 		}
@@ -335,7 +335,7 @@ func (w *sink) put(ctx, late context.Context) (bool, error) {
 			w.Counters.Retrying.Store(nil)
 			return true, nil
 		case errors.Is(err, connect.ErrRetriable):
-			w.Log.Warn("records could not be put, and are put again", "err", err, "after", pause)
+			w.Log.Warn("cannot deliver records to the sink; retrying", "err", err, "after", pause)
 			w.retry(err)
 			if err := w.wait(ctx, late, pause, nil); err != nil || ctx.Err() != nil {
 				return false, err
@@ -346,7 +346,7 @@ func (w *sink) put(ctx, late context.Context) (bool, error) {
 				return false, err
 			}
 		default:
-			return false, fmt.Errorf("putting records: %w", err)
+			return false, fmt.Errorf("delivering records: %w", err)
 		}
 	}
 	return true, nil
@@ -356,10 +356,10 @@ func (w *sink) put(ctx, late context.Context) (bool, error) {
 func (w *sink) without(ctx context.Context, e *connect.RecordError) error {
 	i := slices.IndexFunc(w.batch, func(r connect.Record) bool { return r.Original == e.Record.Original && r.Offset == e.Record.Offset })
 	if i < 0 {
-		return fmt.Errorf("putting records: %w", e)
+		return fmt.Errorf("delivering records: %w", e)
 	}
 	if err := w.report(ctx, w.batch[i], e.Err); err != nil {
-		return fmt.Errorf("putting records: %w", &connect.RecordError{Record: e.Record, Err: err})
+		return fmt.Errorf("delivering records: %w", &connect.RecordError{Record: e.Record, Err: err})
 	}
 	w.batch = slices.Delete(w.batch, i, i+1)
 	return nil
@@ -369,7 +369,7 @@ func (w *sink) without(ctx context.Context, e *connect.RecordError) error {
 func (w *sink) report(ctx context.Context, r connect.Record, err error) error {
 	raw, ok := r.Raw.(*kgo.Record)
 	if !ok {
-		return fmt.Errorf("a record was reported without its Raw: %w", err)
+		return fmt.Errorf("a record was reported without its Raw field: %w", err)
 	}
 	if !w.refuse(ctx, raw, &fault{taskPut, w.Plugin.Class, err}) {
 		return cmp.Or(ctx.Err(), err)

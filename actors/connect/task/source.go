@@ -97,7 +97,7 @@ func ExactlyOnce(s *Spec) bool {
 // prepare does what needs no broker.
 func (w *source) prepare() (err error) {
 	if strings.EqualFold(w.Config.Text("exactly.once.support"), "required") && !w.once {
-		return fmt.Errorf("exactly.once.support=required, which needs exactly.once.source.support=enabled of the worker, and a connector that can")
+		return fmt.Errorf("exactly.once.support=required needs exactly.once.source.support=enabled on the worker, and a connector that supports it")
 	}
 	if w.chain, err = newChain(&w.Spec); err != nil {
 		return err
@@ -137,7 +137,7 @@ func (w *source) read(ctx context.Context) error {
 		case ctx.Err() != nil && err != nil:
 			return context.Cause(ctx)
 		case errors.Is(err, connect.ErrRetriable):
-			w.Log.Warn("reading failed, and is tried again", "err", err, "after", pause)
+			w.Log.Warn("poll failed; retrying", "err", err, "after", pause)
 			w.retry(err)
 			w.Pause.interrupts(ctx, func(ctx context.Context) { sleep(ctx, pause) })
 			pause = min(2*pause, pollPauseMax)
@@ -323,7 +323,7 @@ func (s *Spec) transactionalID(task int) string {
 func (w *source) begin(ctx context.Context) (err error) {
 	if w.once {
 		if _, _, err = w.client.ProducerID(ctx); err != nil {
-			return fmt.Errorf("fencing those who ran the task before: %w", err)
+			return fmt.Errorf("fencing previous instances of the task: %w", err)
 		}
 		if w.Mine != nil {
 			if err = w.Mine(ctx); err != nil {

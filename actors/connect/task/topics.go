@@ -86,7 +86,7 @@ func (t *topics) ensure(ctx context.Context, topic string) (first bool, err erro
 		g := t.groups[i]
 		_, err := kadm.NewClient(t.client).CreateTopic(ctx, g.partitions, g.replicas, g.configs, topic)
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) && !errors.Is(err, kerr.TopicAuthorizationFailed) {
-			return false, fmt.Errorf("creating topic %s as the group %s of topic.creation.groups says: %w", topic, g.name, err)
+			return false, fmt.Errorf("creating topic %s with the settings of group %s in topic.creation.groups: %w", topic, g.name, err)
 		}
 	}
 	t.seen[topic] = true

@@ -15,7 +15,7 @@ import (
 func Unread(ctx context.Context, client *kgo.Client, topic string, partition int32, from int64) (bool, error) {
 	found, err := kadm.NewClient(client).ListTopics(ctx, topic)
 	if err = errors.Join(err, found.Error()); err != nil {
-		return false, fmt.Errorf("asking who leads topic %s: %w", topic, err)
+		return false, fmt.Errorf("looking up the leaders of topic %s: %w", topic, err)
 	}
 	r, part := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = partition, from, 1<<20

@@ -43,7 +43,7 @@ func newCast(config connect.Config) (change, error) {
 		t := castTypes[strings.ToLower(strings.TrimSpace(name))]
 		switch {
 		case t == 0:
-			return nil, fmt.Errorf("spec: %q is no type to cast to", name)
+			return nil, fmt.Errorf("spec: cannot cast to type %q", name)
 		case ok:
 			c.fields[strings.TrimSpace(field)] = t
 		case len(spec) > 1:

@@ -24,7 +24,7 @@ import (
 
 var celPlugin = connect.TransformPlugin{
 	Class: "cel",
-	Doc: "Filters and routes records, and sets fields, by expressions of the Common Expression Language. They know value, key, headers, topic, partition and timestamp. " +
+	Doc: "Filters and routes records, and sets fields, with Common Expression Language (CEL). The variables are value, key, headers, topic, partition and timestamp. " +
 		"set.NAME sets the field NAME of the value: set.total=value.price * value.count",
 	Settings: connect.Settings{
 		{Name: "filter", Type: connect.Text, Importance: connect.High, Doc: "Records for which this is false are dropped: has(value.amount) && value.amount > 100"},
@@ -92,7 +92,7 @@ func newCEL(config connect.Config) (connect.Transform, error) {
 		c.sets = append(c.sets, assignment{field: name, program: program, schema: optionalString})
 	}
 	if c.filter == nil && c.topic == nil && c.sets == nil {
-		return nil, errors.New("filter, topic and set.NAME are all missing: there is nothing to do")
+		return nil, errors.New("set at least one of filter, topic and set.NAME")
 	}
 	return c.apply, nil
 }
@@ -158,7 +158,7 @@ func (c *celTransform) apply(r connect.Record) (connect.Record, bool, error) {
 			return r, false, fmt.Errorf("filter: %w", err)
 		}
 		if is, ok := keep.(bool); !ok {
-			return r, false, fmt.Errorf("filter: the expression has %s, not true or false", kind(keep))
+			return r, false, fmt.Errorf("filter: the expression returned %s, not true or false", kind(keep))
 		} else if !is {
 			return r, false, nil
 		}
@@ -169,7 +169,7 @@ func (c *celTransform) apply(r connect.Record) (connect.Record, bool, error) {
 			return r, false, fmt.Errorf("topic: %w", err)
 		}
 		if text, ok := topic.(string); !ok || text == "" {
-			return r, false, fmt.Errorf("topic: the expression has %s, which is no name", kind(topic))
+			return r, false, fmt.Errorf("topic: the expression returned %s, not a topic name", kind(topic))
 		}
 		r.Topic = topic.(string)
 	}
@@ -262,7 +262,7 @@ func simpleSchema(v any) (*connect.Schema, error) {
 	case time.Time:
 		return optionalTimestamp, nil
 	}
-	return nil, fmt.Errorf("%s has no place in a struct with a schema", kind(v))
+	return nil, fmt.Errorf("cannot store %s in a struct with a schema", kind(v))
 }
 
 func evaluate(program cel.Program, input map[string]any) (any, error) {
@@ -312,5 +312,5 @@ func fromCEL(v ref.Val) (any, error) {
 	case string, int64, float64, bool, []byte, time.Time:
 		return v, nil
 	}
-	return nil, fmt.Errorf("a result of type %s is of no use in a record", v.Type())
+	return nil, fmt.Errorf("cannot store a result of type %s in a record", v.Type())
 }

@@ -27,9 +27,9 @@ func TestExpressions(t *testing.T) {
 		{"cel", connect.Config{"filter": "value.a"}, "not true or false"},
 		{"cel", connect.Config{"filter": "5"}, "type int, not bool"},
 		{"cel", connect.Config{"filter": "value.a >"}, "Syntax error"},
-		{"cel", connect.Config{}, "nothing to do"},
+		{"cel", connect.Config{}, "set at least one of"},
 		{"cel", connect.Config{"topic": "topic + '-' + string(value.a)"}, `t-5 {"a":5,"d":12.5,"p":2.5,"s":null}`},
-		{"cel", connect.Config{"topic": "''"}, "no name"},
+		{"cel", connect.Config{"topic": "''"}, "not a topic name"},
 		{"cel", connect.Config{"set.total": "double(value.a) * value.p", "set.a": "'x'", "set.s": "null"}, `t {"a":"x","d":12.5,"p":2.5,"s":null,"total":12.5}`},
 		{"cel", connect.Config{"filter": "[0,1,2,3,4,5,6,7,8,9].all(a, [0,1,2,3,4,5,6,7,8,9].all(b, [0,1,2,3,4,5,6,7,8,9].all(c, [0,1,2,3,4,5,6,7,8,9].all(d, " +
 			"[0,1,2,3,4,5,6,7,8,9].all(e, [0,1,2,3,4,5,6,7,8,9].all(f, a + b + c + d + e + f + value.a > 0))))))"}, "cost limit"},
@@ -45,8 +45,8 @@ func TestExpressions(t *testing.T) {
 		{"jq", connect.Config{"value": ".a.b"}, "expected an object"},
 		{"jq", connect.Config{"value": "def f: f; f"}, "steps"},
 		{"jq", connect.Config{"value": "[range(1e12)]"}, "steps"},
-		{"jq", connect.Config{"value": ".a |"}, "is no jq"},
-		{"jq", connect.Config{}, "nothing to do"},
+		{"jq", connect.Config{"value": ".a |"}, "invalid jq expression"},
+		{"jq", connect.Config{}, "set at least one of"},
 		{"jq", connect.Config{"value": "$ENV.PATH"}, "t null"},
 	} {
 		for i, record := range records {

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-var extractFieldPlugins = forBoth("ExtractField", "Has one field instead of the whole value.", connect.Settings{
+var extractFieldPlugins = forBoth("ExtractField", "Replaces the value with one of its fields.", connect.Settings{
 	{Name: "field", Type: connect.Text, Required: true, Doc: "The name of the field, or the path to it."},
 	defaultsSetting, syntaxSetting,
 }, changes(func(config connect.Config) (change, error) {
@@ -45,7 +45,7 @@ func extract(d connect.Data, path path, nulls defaults) (connect.Data, error) {
 	return connect.Data{Schema: schema, Value: path.in(s, nulls)}, nil
 }
 
-var hoistFieldPlugins = forBoth("HoistField", "Wraps the value in a struct, or in a map, of one field.", connect.Settings{
+var hoistFieldPlugins = forBoth("HoistField", "Wraps the value in a struct or map with a single field.", connect.Settings{
 	{Name: "field", Type: connect.Text, Required: true, Doc: "The name of the field."},
 }, changes(func(config connect.Config) (change, error) {
 	field, known := config.Text("field"), remembered[*connect.Schema]{}
@@ -60,9 +60,9 @@ var hoistFieldPlugins = forBoth("HoistField", "Wraps the value in a struct, or i
 	}, nil
 }))
 
-var replaceFieldPlugins = forBoth("ReplaceField", "Leaves out fields, or names them otherwise.", connect.Settings{
-	{Name: "exclude", Type: connect.List, Doc: "Fields to leave out. This counts before include."},
-	{Name: "include", Type: connect.List, Doc: "Fields to keep; all others go. Empty: all are kept."},
+var replaceFieldPlugins = forBoth("ReplaceField", "Drops or renames fields.", connect.Settings{
+	{Name: "exclude", Type: connect.List, Doc: "Fields to drop. Takes precedence over include."},
+	{Name: "include", Type: connect.List, Doc: "Fields to keep; all others are dropped. If empty, all are kept."},
 	{Name: "renames", Type: connect.List, Doc: "New names, as old:new,other:newer."},
 	defaultsSetting,
 }, changes(newReplaceField))
@@ -157,7 +157,7 @@ func (c selection) of(s *connect.Struct, nulls defaults) connect.Data {
 
 var valueToKeyPlugin = connect.TransformPlugin{
 	Class: kafkaClasses + "ValueToKey",
-	Doc:   "Makes the key of fields of the value.",
+	Doc:   "Builds the key from fields of the value.",
 	Settings: connect.Settings{
 		{Name: "fields", Type: connect.List, Required: true, Importance: connect.High, Doc: "The names of the fields, or paths to them."},
 		defaultsSetting, syntaxSetting,

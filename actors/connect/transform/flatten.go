@@ -6,8 +6,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-var flattenPlugins = forBoth("Flatten", "Has the fields of inner structs and maps at the root, by names that are joined.", connect.Settings{
-	{Name: "delimiter", Type: connect.Text, Default: ".", Doc: "What stands between the names."},
+var flattenPlugins = forBoth("Flatten", "Flattens nested structs and maps, joining their field names.", connect.Settings{
+	{Name: "delimiter", Type: connect.Text, Default: ".", Doc: "Delimiter between joined field names."},
 	defaultsSetting,
 }, changes(func(config connect.Config) (change, error) {
 	c := flatten{config.Text("delimiter"), remembered[*connect.Schema]{}, defaultsOf(config)}

@@ -12,7 +12,7 @@ import (
 
 var dropHeadersPlugin = connect.TransformPlugin{
 	Class:    kafkaClasses + "DropHeaders",
-	Doc:      "Takes headers away.",
+	Doc:      "Removes headers.",
 	Settings: connect.Settings{{Name: "headers", Type: connect.List, Required: true, Importance: connect.High, Doc: "The names of the headers."}},
 	New: func(config connect.Config) (connect.Transform, error) {
 		names := config.List("headers")
@@ -25,10 +25,10 @@ var dropHeadersPlugin = connect.TransformPlugin{
 
 var insertHeaderPlugin = connect.TransformPlugin{
 	Class: kafkaClasses + "InsertHeader",
-	Doc:   "Adds a header that is the same in all records.",
+	Doc:   "Adds a constant header to every record.",
 	Settings: connect.Settings{
 		{Name: "header", Type: connect.Text, Required: true, Importance: connect.High, Doc: "The name of the header."},
-		{Name: "value.literal", Type: connect.Text, Required: true, Importance: connect.High, Doc: "Its value, whose type is guessed: 5 is a number."},
+		{Name: "value.literal", Type: connect.Text, Required: true, Importance: connect.High, Doc: "The header value. Its type is inferred: 5 is a number."},
 	},
 	New: func(config connect.Config) (connect.Transform, error) {
 		header := connect.Header{Key: config.Text("header"), Value: convert.Literal(config.Text("value.literal"))}
@@ -42,7 +42,7 @@ var insertHeaderPlugin = connect.TransformPlugin{
 var headerFromPlugins = forBoth("HeaderFrom", "Copies or moves fields into headers.", connect.Settings{
 	{Name: "fields", Type: connect.List, Required: true, Importance: connect.High, Doc: "The names of the fields."},
 	{Name: "headers", Type: connect.List, Required: true, Importance: connect.High, Doc: "The names of the headers, in the order of the fields."},
-	{Name: "operation", Type: connect.Text, Required: true, Importance: connect.High, Valid: connect.OneOf("move", "copy"), Doc: "copy, or move: then the fields are gone."},
+	{Name: "operation", Type: connect.Text, Required: true, Importance: connect.High, Valid: connect.OneOf("move", "copy"), Doc: "copy keeps the fields; move removes them."},
 	defaultsSetting,
 }, func(config connect.Config, p part) (connect.Transform, error) {
 	c := &headerFrom{fields: config.List("fields"), headers: config.List("headers"), operation: config.Text("operation"), nulls: defaultsOf(config), known: remembered[selection]{}}

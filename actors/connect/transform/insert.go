@@ -10,12 +10,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-const insertDoc = " A ! behind the name makes the field required, a ? optional, which it is anyway."
+const insertDoc = " Append ! to make the field required, or ? for optional (the default)."
 
-var insertFieldPlugins = forBoth("InsertField", "Adds fields about the record, or with a value that is always the same.", connect.Settings{
+var insertFieldPlugins = forBoth("InsertField", "Adds fields with record metadata or a static value.", connect.Settings{
 	{Name: "topic.field", Type: connect.Text, Doc: "The name of a field for the topic." + insertDoc},
 	{Name: "partition.field", Type: connect.Text, Doc: "The name of a field for the partition." + insertDoc},
-	{Name: "offset.field", Type: connect.Text, Doc: "The name of a field for the offset; only of use in a sink." + insertDoc},
+	{Name: "offset.field", Type: connect.Text, Doc: "The name of a field for the offset (sinks only)." + insertDoc},
 	{Name: "timestamp.field", Type: connect.Text, Doc: "The name of a field for the timestamp." + insertDoc},
 	{Name: "static.field", Type: connect.Text, Doc: "The name of a field for static.value." + insertDoc},
 	{Name: "static.value", Type: connect.Text, Doc: "The value of static.field."},

@@ -14,11 +14,11 @@ import (
 
 var jqPlugin = connect.TransformPlugin{
 	Class: "jq",
-	Doc:   "Filters records, or makes new values, with jq. The input is the value as in JSON; $topic, $key, $headers and $timestamp are the record's.",
+	Doc:   "Filters records or rewrites values with jq. The input is the value as JSON; the variables are $topic, $key, $headers and $timestamp.",
 	Settings: connect.Settings{
 		{Name: "filter", Type: connect.Text, Importance: connect.High, Doc: "Records for which this is false or null are dropped, as in select: .amount > 100"},
 		{Name: "value", Type: connect.Text, Importance: connect.High,
-			Doc: "What the value becomes, then without a schema: {id, total: (.price * .count)}. Without a result the record is dropped; more than one are an error."},
+			Doc: "Expression for the new, schemaless value: {id, total: (.price * .count)}. No result drops the record; several results are an error."},
 	},
 	New: newJQ,
 }
@@ -43,11 +43,11 @@ func newJQ(config connect.Config) (connect.Transform, error) {
 			*s.code, err = gojq.Compile(query, gojq.WithVariables([]string{"$topic", "$key", "$headers", "$timestamp"}))
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: %q is no jq: %w", s.name, text, err)
+			return nil, fmt.Errorf("%s: invalid jq expression %q: %w", s.name, text, err)
 		}
 	}
 	if c.filter == nil && c.value == nil {
-		return nil, errors.New("filter and value are both missing: there is nothing to do")
+		return nil, errors.New("set at least one of filter and value")
 	}
 	return c.apply, nil
 }
@@ -70,7 +70,7 @@ func (c *jq) apply(r connect.Record) (connect.Record, bool, error) {
 
 func wrapJQ(name string, err error) error {
 	if err != nil {
-		return fmt.Errorf("the jq of %s: %w", name, err)
+		return fmt.Errorf("jq expression in %s: %w", name, err)
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func runJQ(code *gojq.Code, input []any) (v any, ok bool, err error) {
 		if err, failed := next.(error); failed {
 			return nil, false, err
 		}
-		return nil, false, errors.New("it has more than one result for one record: put them into an array")
+		return nil, false, errors.New("more than one result for a record: collect them in an array")
 	}
 	return v, true, nil
 }
@@ -114,7 +114,7 @@ func (b *budget) Done() <-chan struct{} {
 
 func (b *budget) Err() error {
 	if b.steps < 0 {
-		return fmt.Errorf("it takes more than %d steps for one record", jqSteps)
+		return fmt.Errorf("exceeded %d steps for one record", jqSteps)
 	}
 	return nil
 }

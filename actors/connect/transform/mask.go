@@ -10,9 +10,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 )
 
-var maskFieldPlugins = forBoth("MaskField", "Has nothing of use in some fields: 0, false, an empty text, or a replacement.", connect.Settings{
+var maskFieldPlugins = forBoth("MaskField", "Masks fields with 0, false, an empty string or a replacement.", connect.Settings{
 	{Name: "fields", Type: connect.List, Required: true, Importance: connect.High, Doc: "The names of the fields."},
-	{Name: "replacement", Type: connect.Text, Importance: connect.Low, Doc: "What numbers and texts become instead."},
+	{Name: "replacement", Type: connect.Text, Importance: connect.Low, Doc: "Replacement for numbers and strings."},
 	defaultsSetting,
 }, changes(func(config connect.Config) (change, error) {
 	c := maskField{fields: config.List("fields"), replacement: config.Text("replacement"), nulls: defaultsOf(config)}

@@ -12,25 +12,25 @@ import (
 
 var outboxPlugin = connect.TransformPlugin{
 	Class: debeziumClasses + "outbox.EventRouter",
-	Doc:   "Makes messages of the rows that an application inserts into its outbox table, and sends them to topics by a column.",
+	Doc:   "Turns rows inserted into an outbox table into messages, and routes them to topics by a column.",
 	Keys:  outboxKeys,
 	Settings: connect.Settings{
 		{Name: "table.field.event.id", Type: connect.Text, Default: "id", Importance: connect.Low, Doc: "The column that identifies the message; it becomes the header id."},
 		{Name: "table.field.event.key", Type: connect.Text, Default: "aggregateid", Importance: connect.Low, Doc: "The column that is the key."},
 		{Name: "table.field.event.payload", Type: connect.Text, Default: "payload", Importance: connect.Low, Doc: "The column that is the value."},
-		{Name: "table.field.event.timestamp", Type: connect.Text, Doc: "A column with the time of the message; without one it is that of the event."},
+		{Name: "table.field.event.timestamp", Type: connect.Text, Doc: "Column with the message timestamp. Default: the event's timestamp."},
 		{Name: "table.field.event.schema.version", Type: connect.Text, Importance: connect.Low, Doc: "A column with the version of the value's schema, if that is a struct."},
 		{Name: "table.fields.additional.placement", Type: connect.List, Importance: connect.High,
-			Doc: "Other columns, as column:header, column:envelope or column:partition, each with :alias for another name. With envelope the value is a struct, with the payload in it."},
-		{Name: "table.fields.additional.error.on.missing", Type: connect.Boolean, Default: "true", Doc: "Whether a table without such a column is an error."},
+			Doc: "Additional columns, as column:header, column:envelope or column:partition, each with an optional :alias. With envelope, the value is a struct that contains the payload."},
+		{Name: "table.fields.additional.error.on.missing", Type: connect.Boolean, Default: "true", Doc: "Whether a missing additional column is an error."},
 		{Name: "table.op.invalid.behavior", Type: connect.Text, Default: "warn", Valid: connect.OneOf("warn", "error", "fatal"),
-			Doc: "What becomes of updated rows, which no outbox should have: fatal is an error, otherwise they are left out."},
-		{Name: "table.expand.json.payload", Type: connect.Boolean, Default: "false", Doc: "Whether a payload that is JSON becomes a struct or an array, with a schema by its values."},
+			Doc: "How to handle unexpected updates of outbox rows: fatal is an error; other values skip them."},
+		{Name: "table.expand.json.payload", Type: connect.Boolean, Default: "false", Doc: "Whether to expand a JSON payload into a struct or array with an inferred schema."},
 		{Name: "table.json.payload.null.behavior", Type: connect.Text, Default: "ignore", Valid: connect.OneOf("ignore", "optional_bytes"),
-			Doc: "What becomes of null in such a payload, whose type nobody knows: it is left out, or of type bytes."},
-		{Name: "route.by.field", Type: connect.Text, Default: "aggregatetype", Importance: connect.High, Doc: "The column that says where the message goes."},
-		{Name: "route.topic.regex", Type: connect.Text, Default: "(?<routedByValue>.*)", Importance: connect.Low, Valid: validRegex, Doc: "What its value has to match."},
-		{Name: "route.topic.replacement", Type: connect.Text, Default: "outbox.event.${routedByValue}", Importance: connect.High, Doc: "The name of the topic, with what was matched."},
+			Doc: "How to handle null in an expanded payload, where its type is unknown: omit it, or use the type bytes."},
+		{Name: "route.by.field", Type: connect.Text, Default: "aggregatetype", Importance: connect.High, Doc: "Column that determines the topic."},
+		{Name: "route.topic.regex", Type: connect.Text, Default: "(?<routedByValue>.*)", Importance: connect.Low, Valid: validRegex, Doc: "Regular expression that the routing column must match."},
+		{Name: "route.topic.replacement", Type: connect.Text, Default: "outbox.event.${routedByValue}", Importance: connect.High, Doc: "Topic name, which may refer to capture groups."},
 		{Name: "route.tombstone.on.empty.payload", Type: connect.Boolean, Default: "false", Importance: connect.High, Doc: "Whether a message without a payload is a tombstone."},
 	},
 	New: newOutbox,
@@ -85,7 +85,7 @@ func (c *outbox) apply(r connect.Record) (connect.Record, bool, error) {
 	case !ok:
 		return r, true, nil
 	case e.operation == "u" && c.fatal:
-		return r, false, errors.New("a row of the outbox was updated; its messages are inserted, and perhaps deleted")
+		return r, false, errors.New("an outbox row was updated; only inserts and deletes are expected")
 	case e.after.Value == nil, e.operation == "u":
 		return r, false, nil
 	}
@@ -151,7 +151,7 @@ func (c *outbox) place(r *connect.Record, e event, row connect.Data) error {
 			return err
 		}
 		if at.Schema != nil && at.Schema.Name == "" {
-			return fmt.Errorf("table.field.event.timestamp: %s is not a column with a time", c.timestamp)
+			return fmt.Errorf("table.field.event.timestamp: %s is not a timestamp column", c.timestamp)
 		}
 	}
 	if at.Value != nil {
@@ -167,7 +167,7 @@ func milliseconds(d connect.Data) (int64, error) {
 	}
 	n, ok := d.Value.(int64)
 	if !ok {
-		return 0, fmt.Errorf("%s is no time", kind(d.Value))
+		return 0, fmt.Errorf("%s is not a timestamp", kind(d.Value))
 	}
 	if d.Schema != nil {
 		switch d.Schema.Name {

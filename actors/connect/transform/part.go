@@ -70,7 +70,7 @@ func (m remembered[V]) of(s *connect.Schema, create func() (V, error)) (V, error
 type defaults bool
 
 var defaultsSetting = connect.Setting{
-	Name: "replace.null.with.default", Type: connect.Boolean, Default: "true", Doc: "Have the default of a field instead of null.",
+	Name: "replace.null.with.default", Type: connect.Boolean, Default: "true", Doc: "Replace null with the field's default value.",
 }
 
 func defaultsOf(config connect.Config) defaults { return defaults(config.Bool(defaultsSetting.Name)) }

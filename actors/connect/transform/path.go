@@ -12,7 +12,7 @@ import (
 var syntaxSetting = connect.Setting{
 	Name: "field.syntax.version", Type: connect.Text, Default: "V1", Importance: connect.High,
 	Valid: func(v string) error { return connect.OneOf("V1", "V2")(strings.ToUpper(v)) },
-	Doc:   "V1: a name is that of a field at the root. V2: a dot leads into a field, and a name with dots stands in backticks: `foo.bar`.baz",
+	Doc:   "V1: names refer to top-level fields. V2: dots select nested fields, and names with dots need backticks: `foo.bar`.baz",
 }
 
 // path leads to a field, through others.

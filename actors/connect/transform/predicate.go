@@ -10,7 +10,7 @@ import (
 var Predicates = []connect.PredicatePlugin{
 	{
 		Class:    kafkaClasses + "predicates.HasHeaderKey",
-		Doc:      "Is true for records with a header of this name.",
+		Doc:      "Matches records that have a header with this name.",
 		Settings: connect.Settings{{Name: "name", Type: connect.Text, Required: true, Doc: "The name of the header."}},
 		New: func(config connect.Config) (connect.Predicate, error) {
 			name := config.Text("name")
@@ -21,14 +21,14 @@ var Predicates = []connect.PredicatePlugin{
 	},
 	{
 		Class: kafkaClasses + "predicates.RecordIsTombstone",
-		Doc:   "Is true for records without a value.",
+		Doc:   "Matches tombstones (records with a null value).",
 		New: func(connect.Config) (connect.Predicate, error) {
 			return func(r connect.Record) bool { return r.Value.Value == nil }, nil
 		},
 	},
 	{
 		Class:    kafkaClasses + "predicates.TopicNameMatches",
-		Doc:      "Is true for records of topics whose whole names match a regular expression.",
+		Doc:      "Matches records whose entire topic name matches a regular expression.",
 		Settings: connect.Settings{{Name: "pattern", Type: connect.Text, Required: true, Valid: validRegex, Doc: "The regular expression."}},
 		New: func(config connect.Config) (connect.Predicate, error) {
 			regex, err := wholeRegex(config.Text("pattern"))

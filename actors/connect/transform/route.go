@@ -14,7 +14,7 @@ import (
 
 var filterPlugin = connect.TransformPlugin{
 	Class: kafkaClasses + "Filter",
-	Doc:   "Drops every record that it is given; of use with a predicate.",
+	Doc:   "Drops all records. Use it with a predicate.",
 	New: func(connect.Config) (connect.Transform, error) {
 		return func(r connect.Record) (connect.Record, bool, error) { return r, false, nil }, nil
 	},
@@ -22,10 +22,10 @@ var filterPlugin = connect.TransformPlugin{
 
 var regexRouterPlugin = connect.TransformPlugin{
 	Class: kafkaClasses + "RegexRouter",
-	Doc:   "Names the topic otherwise, if its whole name matches a regular expression.",
+	Doc:   "Renames the topic if its entire name matches a regular expression.",
 	Settings: connect.Settings{
 		{Name: "regex", Type: connect.Text, Required: true, Importance: connect.High, Valid: validRegex, Doc: "The regular expression."},
-		{Name: "replacement", Type: connect.Text, Required: true, Importance: connect.High, Doc: "The new name, in which $1 or ${name} stands for what a group has matched."},
+		{Name: "replacement", Type: connect.Text, Required: true, Importance: connect.High, Doc: "The new name. $1 or ${name} refers to a capture group."},
 	},
 	New: func(config connect.Config) (connect.Transform, error) {
 		regex, err := wholeRegex(config.Text("regex"))
@@ -62,13 +62,13 @@ func parseReplacement(regex *regexp.Regexp, text string) (string, error) {
 		switch text[i] {
 		case '\\':
 			if i++; i == len(text) {
-				return "", errors.New("replacement: a character is missing behind the last \\")
+				return "", errors.New("replacement: missing character after the last \\")
 			}
 			b.WriteString(strings.ReplaceAll(text[i:i+1], "$", "$$"))
 		case '$':
 			group, length := groupIn(regex, text[i+1:])
 			if group == "" {
-				return "", fmt.Errorf("replacement: there is no such group as that of %q; a dollar alone is \\$", text[i:])
+				return "", fmt.Errorf("replacement: unknown capture group in %q; write a literal dollar sign as \\$", text[i:])
 			}
 			b.WriteString("${" + group + "}")
 			i += length
@@ -100,10 +100,10 @@ func groupIn(regex *regexp.Regexp, text string) (group string, length int) {
 
 var timestampRouterPlugin = connect.TransformPlugin{
 	Class: kafkaClasses + "TimestampRouter",
-	Doc:   "Has the record's time in the name of the topic.",
+	Doc:   "Adds the record timestamp to the topic name.",
 	Settings: connect.Settings{
 		{Name: "topic.format", Type: connect.Text, Default: "${topic}-${timestamp}", Importance: connect.High, Doc: "The new name, with ${topic} and ${timestamp}."},
-		{Name: "timestamp.format", Type: connect.Text, Default: "yyyyMMdd", Importance: connect.High, Valid: validDateFormat, Doc: "How the time is written, in UTC, as for SimpleDateFormat."},
+		{Name: "timestamp.format", Type: connect.Text, Default: "yyyyMMdd", Importance: connect.High, Valid: validDateFormat, Doc: "SimpleDateFormat pattern for the timestamp, in UTC."},
 	},
 	New: func(config connect.Config) (connect.Transform, error) {
 		topic := config.Text("topic.format")

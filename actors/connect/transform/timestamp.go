@@ -9,12 +9,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-var timestampConverterPlugins = forBoth("TimestampConverter", "Writes a time in another form: a text, a number, or one of Connect's types.", connect.Settings{
-	{Name: "field", Type: connect.Text, Empty: true, Importance: connect.High, Doc: "The field with the time; empty: the whole value is one."},
-	{Name: "target.type", Type: connect.Text, Required: true, Importance: connect.High, Valid: connect.OneOf("string", "unix", "Date", "Time", "Timestamp"), Doc: "The new form."},
-	{Name: "format", Type: connect.Text, Empty: true, Valid: validDateFormat, Doc: "How a text is written or read, in UTC, as for SimpleDateFormat."},
+var timestampConverterPlugins = forBoth("TimestampConverter", "Converts a timestamp to a string, a number or a Connect logical type.", connect.Settings{
+	{Name: "field", Type: connect.Text, Empty: true, Importance: connect.High, Doc: "The timestamp field. If empty, the whole value is converted."},
+	{Name: "target.type", Type: connect.Text, Required: true, Importance: connect.High, Valid: connect.OneOf("string", "unix", "Date", "Time", "Timestamp"), Doc: "The target type."},
+	{Name: "format", Type: connect.Text, Empty: true, Valid: validDateFormat, Doc: "SimpleDateFormat pattern for formatting and parsing strings, in UTC."},
 	{Name: "unix.precision", Type: connect.Text, Default: "milliseconds", Importance: connect.Low,
-		Valid: connect.OneOf("nanoseconds", "microseconds", "milliseconds", "seconds"), Doc: "What a number counts. Less than a millisecond is lost."},
+		Valid: connect.OneOf("nanoseconds", "microseconds", "milliseconds", "seconds"), Doc: "Unit of Unix timestamps. Sub-millisecond precision is lost."},
 	defaultsSetting,
 }, changes(newTimestampConverter))
 
@@ -144,7 +144,7 @@ func (c *timestampConverter) time(v any) (time.Time, error) {
 		return time.UnixMilli(v / int64(time.Millisecond/c.unit)).UTC(), nil
 	case string:
 		if c.format == nil {
-			return time.Time{}, errors.New("format: a text can only be read as a time with it")
+			return time.Time{}, errors.New("format: required to parse a string as a timestamp")
 		}
 		return c.format.Parse(v)
 	}

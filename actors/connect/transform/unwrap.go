@@ -16,21 +16,21 @@ var unwrapPlugin = connect.TransformPlugin{
 	Class:   debeziumClasses + "ExtractNewRecordState",
 	Aliases: []string{debeziumClasses + "UnwrapFromEnvelope"},
 	Keys:    unwrapKeys,
-	Doc:     "Has the row after a change instead of the whole event of Debezium's form. Other records pass as they are.",
+	Doc:     "Replaces a Debezium change event with the row's new state. Other records pass through unchanged.",
 	Settings: connect.Settings{
 		{Name: "delete.tombstone.handling.mode", Type: connect.Text, Default: "tombstone",
 			Valid: connect.OneOf("drop", "tombstone", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone"),
-			Doc: "What becomes of deleted rows, which come as an event and a tombstone. drop: nothing. tombstone, delete-to-tombstone: one tombstone. " +
-				"rewrite: the row as it was, with the field __deleted, which all rows then have. rewrite-with-tombstone: that, and the tombstone."},
+			Doc: "How to handle a delete event and its tombstone. drop: emit nothing. tombstone, delete-to-tombstone: one tombstone. " +
+				"rewrite: the old row; all rows get a __deleted field. rewrite-with-tombstone: the old row and the tombstone."},
 		{Name: "route.by.field", Type: connect.Text, Importance: connect.Low, Doc: "A field of the row whose value is the topic."},
 		{Name: "add.fields", Type: connect.List, Importance: connect.Low,
-			Doc: "What else of the event goes into the row: op,source.ts_ms,lsn:position adds __op, __source_ts_ms and __position."},
-		{Name: "add.fields.prefix", Type: connect.Text, Default: "__", Importance: connect.Low, Doc: "What the names of added fields begin with."},
-		{Name: "add.headers", Type: connect.List, Importance: connect.Low, Doc: "What of the event goes into headers, as for add.fields."},
-		{Name: "add.headers.prefix", Type: connect.Text, Default: "__", Importance: connect.Low, Doc: "What the names of added headers begin with."},
-		{Name: "drop.fields.header.name", Type: connect.Text, Importance: connect.Low, Doc: "A header with a list of fields that the row goes without."},
-		{Name: "drop.fields.from.key", Type: connect.Boolean, Default: "false", Importance: connect.Low, Doc: "Whether the key goes without them too."},
-		{Name: "drop.fields.keep.schema.compatible", Type: connect.Boolean, Default: "true", Importance: connect.Low, Doc: "Whether only optional fields go."},
+			Doc: "Event metadata to add to the row: op,source.ts_ms,lsn:position adds __op, __source_ts_ms and __position."},
+		{Name: "add.fields.prefix", Type: connect.Text, Default: "__", Importance: connect.Low, Doc: "Prefix for added fields."},
+		{Name: "add.headers", Type: connect.List, Importance: connect.Low, Doc: "Event metadata to add as headers, in the format of add.fields."},
+		{Name: "add.headers.prefix", Type: connect.Text, Default: "__", Importance: connect.Low, Doc: "Prefix for added headers."},
+		{Name: "drop.fields.header.name", Type: connect.Text, Importance: connect.Low, Doc: "Header that lists fields to drop from the row."},
+		{Name: "drop.fields.from.key", Type: connect.Boolean, Default: "false", Importance: connect.Low, Doc: "Whether to drop the listed fields from the key too."},
+		{Name: "drop.fields.keep.schema.compatible", Type: connect.Boolean, Default: "true", Importance: connect.Low, Doc: "Whether to drop only optional fields."},
 		defaultsSetting,
 	},
 	New: newUnwrap,
@@ -199,7 +199,7 @@ func (c *unwrap) drop(r *connect.Record) error {
 	}
 	list, ok := r.Headers[at].Value.Value.([]any)
 	if !ok {
-		return errors.New("drop.fields.header.name: the header is no list")
+		return errors.New("drop.fields.header.name: the header is not a list")
 	}
 	parts := []*connect.Data{&r.Value}
 	if c.dropFromKey {

@@ -19,10 +19,10 @@ const answerMax = 64 << 20
 
 var clientSettings = connect.Settings{
 	{Name: "http.authorization.type", Type: connect.Text, Default: "static", Valid: connect.OneOf("none", "static"), Importance: connect.Low,
-		Doc: "static: as http.headers.authorization says, if it is set; none: without."},
-	{Name: "http.headers.authorization", Type: connect.Password, Doc: "The header Authorization: Bearer and a token, say."},
+		Doc: "static: send http.headers.authorization if it is set; none: no authorization."},
+	{Name: "http.headers.authorization", Type: connect.Password, Doc: "Value of the Authorization header, such as Bearer TOKEN."},
 	{Name: "http.headers.additional", Type: connect.Password, Importance: connect.Low, Valid: validHeaders, Doc: "Other headers, as name:value,other:value"},
-	{Name: "http.timeout", Type: connect.Int, Default: "30", Valid: connect.AtLeast(1), Importance: connect.Low, Doc: "How many seconds an answer may take."},
+	{Name: "http.timeout", Type: connect.Int, Default: "30", Valid: connect.AtLeast(1), Importance: connect.Low, Doc: "Response timeout in seconds."},
 }
 
 func validHeaders(text string) error {
@@ -37,7 +37,7 @@ func validHeaders(text string) error {
 func validURL(text string) error {
 	u, err := url.Parse(strings.NewReplacer("${offset}", "0", "${topic}", "t", "${key}", "k").Replace(text))
 	if err == nil && (u.Scheme != "http" && u.Scheme != "https" || u.Host == "") {
-		err = errors.New("it is not of the form http://host/path or https://host/path")
+		err = errors.New("expected http://host/path or https://host/path")
 	}
 	return err
 }
@@ -94,7 +94,7 @@ func (r *refusal) final() bool {
 func (c *client) do(ctx context.Context, method, target string, header http.Header, body string) (*http.Response, []byte, error) {
 	if wait := time.Until(c.busy); wait > 0 {
 		pause(ctx, min(wait, time.Second))
-		return nil, nil, connect.Retriable(fmt.Errorf("%s wants to be left alone until %s", target, c.busy.UTC().Format(time.RFC3339)))
+		return nil, nil, connect.Retriable(fmt.Errorf("%s requested a backoff until %s", target, c.busy.UTC().Format(time.RFC3339)))
 	}
 	request, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
 	if err != nil {
@@ -113,10 +113,10 @@ func (c *client) do(ctx context.Context, method, target string, header http.Head
 	defer response.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(response.Body, answerMax+1))
 	if err != nil {
-		return nil, nil, connect.Retriable(fmt.Errorf("reading the answer of %s: %w", target, err))
+		return nil, nil, connect.Retriable(fmt.Errorf("reading the response from %s: %w", target, err))
 	}
 	if len(answer) > answerMax {
-		return nil, nil, fmt.Errorf("the answer of %s is larger than %d MiB", target, answerMax>>20)
+		return nil, nil, fmt.Errorf("the response from %s is larger than %d MiB", target, answerMax>>20)
 	}
 	return response, answer, c.judge(method, target, response, answer)
 }
@@ -128,7 +128,7 @@ func (c *client) judge(method, target string, response *http.Response, answer []
 	}
 	text := fmt.Sprintf("%s %s: %s", method, target, response.Status)
 	if location := response.Header.Get("Location"); location != "" {
-		text += ", it is at " + location
+		text += ", redirects to " + location
 	}
 	if said := strings.TrimSpace(string(answer[:min(len(answer), 300)])); said != "" {
 		text += ": " + said

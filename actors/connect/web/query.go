@@ -26,11 +26,11 @@ func newQuery(text string) (*query, error) {
 	}
 	parsed, err := gojq.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("it is no jq: %w", err)
+		return nil, fmt.Errorf("invalid jq expression: %w", err)
 	}
 	code, err := gojq.Compile(parsed, gojq.WithVariables([]string{"$offset"}))
 	if err != nil {
-		return nil, fmt.Errorf("it is no jq: %w", err)
+		return nil, fmt.Errorf("invalid jq expression: %w", err)
 	}
 	return &query{code}, nil
 }

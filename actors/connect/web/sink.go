@@ -23,16 +23,16 @@ var Sink = connect.Plugin{
 	Version:    "1.0",
 	Doc:        "Sends records to an HTTP server.",
 	Settings: slices.Concat(connect.Settings{
-		{Name: "http.url", Type: connect.Text, Required: true, Importance: connect.High, Valid: validURL, Doc: "Where records go. ${topic} and ${key} stand for those of the record."},
-		{Name: "http.method", Type: connect.Text, Default: "POST", Valid: connect.OneOf("POST", "PUT", "PATCH"), Doc: "How they go there."},
-		{Name: "http.headers.content.type", Type: connect.Text, Default: "application/json", Importance: connect.Low, Doc: "The header Content-Type."},
-		{Name: "batching.enabled", Type: connect.Boolean, Default: "false", Doc: "Send many records in one request. They have the same URL."},
-		{Name: "batch.max.size", Type: connect.Int, Default: "500", Valid: connect.AtLeast(1), Doc: "How many at most."},
-		{Name: "batch.prefix", Type: connect.Text, Empty: true, Doc: "What a request with many begins with."},
-		{Name: "batch.separator", Type: connect.Text, Default: "\n", Doc: "What stands between them."},
-		{Name: "batch.suffix", Type: connect.Text, Default: "\n", Doc: "What it ends with."},
+		{Name: "http.url", Type: connect.Text, Required: true, Importance: connect.High, Valid: validURL, Doc: "URL to send records to. ${topic} and ${key} are replaced with the record's topic and key."},
+		{Name: "http.method", Type: connect.Text, Default: "POST", Valid: connect.OneOf("POST", "PUT", "PATCH"), Doc: "HTTP method."},
+		{Name: "http.headers.content.type", Type: connect.Text, Default: "application/json", Importance: connect.Low, Doc: "Value of the Content-Type header."},
+		{Name: "batching.enabled", Type: connect.Boolean, Default: "false", Doc: "Batch records that have the same URL into one request."},
+		{Name: "batch.max.size", Type: connect.Int, Default: "500", Valid: connect.AtLeast(1), Doc: "Maximum number of records per batch."},
+		{Name: "batch.prefix", Type: connect.Text, Empty: true, Doc: "Text before the first record of a batch."},
+		{Name: "batch.separator", Type: connect.Text, Default: "\n", Doc: "Separator between the records of a batch."},
+		{Name: "batch.suffix", Type: connect.Text, Default: "\n", Doc: "Text after the last record of a batch."},
 		{Name: "behavior.on.null.values", Type: connect.Text, Default: "ignore", Valid: connect.OneOf("ignore", "delete", "fail"),
-			Doc: "What becomes of records without a value: nothing, a DELETE to the URL, or an error."},
+			Doc: "How to handle tombstones: skip them, send a DELETE to the URL, or fail."},
 	}, clientSettings),
 	Sink: func() connect.Sink { return &sink{} },
 }
@@ -119,7 +119,7 @@ func (s *sink) message(r connect.Record) (message, error) {
 	m := message{record: r, method: s.method}
 	key := connect.TextOf(r.Key.Value)
 	if path, _, _ := strings.Cut(s.url, "?"); strings.Contains(path, "${key}") && (key == "" || key == "." || key == "..") {
-		return m, fmt.Errorf("its key is %q, which in the path of http.url names what is above", key)
+		return m, fmt.Errorf("key %q in the path of http.url would refer to a parent resource", key)
 	}
 	m.url = strings.NewReplacer("${topic}", escaped(r.Topic), "${key}", escaped(key)).Replace(s.url)
 	switch v := r.Value.Value.(type) {

@@ -28,19 +28,19 @@ import (
 var Source = connect.Plugin{
 	Class:   "http-source",
 	Version: "1.0",
-	Doc:     "Asks an HTTP server for JSON every now and then, and makes records of it.",
+	Doc:     "Polls an HTTP server for JSON and turns it into records.",
 	Settings: slices.Concat(connect.Settings{
-		{Name: "http.url", Type: connect.Text, Required: true, Importance: connect.High, Valid: validURL, Doc: "What is asked. ${offset} stands for how far the source is."},
-		{Name: "topic", Type: connect.Text, Required: true, Importance: connect.High, Doc: "Where records go."},
+		{Name: "http.url", Type: connect.Text, Required: true, Importance: connect.High, Valid: validURL, Doc: "URL to poll. ${offset} is replaced with the current source offset."},
+		{Name: "topic", Type: connect.Text, Required: true, Importance: connect.High, Doc: "Topic to write to."},
 		{Name: "poll.interval.ms", Type: connect.Long, Default: "60000", Valid: connect.AtLeast(1), Doc: "How long to wait after the last page."},
-		{Name: "http.offset.initial", Type: connect.Text, Empty: true, Doc: "What ${offset} is the first time."},
+		{Name: "http.offset.initial", Type: connect.Text, Empty: true, Doc: "Initial value of ${offset}."},
 		{Name: "response.records", Type: connect.Text, Default: `if type == "array" then .[] else . end`, Valid: validJQ, Importance: connect.High,
-			Doc: "The records in an answer, in jq: each result is the value of one."},
+			Doc: "jq expression that extracts records from a response. Each result is one record value."},
 		{Name: "response.offset", Type: connect.Text, Valid: validJQ, Importance: connect.High,
-			Doc: "What ${offset} becomes after an answer, in jq. $offset is what it was: .[-1].id // $offset"},
+			Doc: "jq expression for the next ${offset} after a response. $offset is the previous one: .[-1].id // $offset"},
 		{Name: "response.next", Type: connect.Text, Valid: validJQ,
-			Doc: "The URL of the next page, in jq; null or nothing: this was the last. Without the setting it is that of the header Link with rel=next."},
-		{Name: "record.key", Type: connect.Text, Valid: validJQ, Doc: "The key of a record, in jq: .id"},
+			Doc: "jq expression for the URL of the next page; null or no result on the last page. Default: the Link header with rel=next."},
+		{Name: "record.key", Type: connect.Text, Valid: validJQ, Doc: "jq expression for the record key: .id"},
 	}, clientSettings),
 	Source:      func() connect.Source { return &source{} },
 	ExactlyOnce: true,
@@ -169,7 +169,7 @@ func (s *source) Poll(ctx context.Context) ([]connect.Record, error) {
 	}
 	records, next, err := s.read(ctx, target, response, body)
 	if err != nil {
-		return nil, fmt.Errorf("the answer of %s: %w", target, err)
+		return nil, fmt.Errorf("response from %s: %w", target, err)
 	}
 	if s.etag.url, s.etag.tag = target, response.Header.Get("ETag"); s.etag.tag == "" {
 		s.etag.url = ""
@@ -237,7 +237,7 @@ func (s *source) read(ctx context.Context, target string, response *http.Respons
 	}
 	// The URL is kept with the offset, where ${key} stands for a secret: one that an answer names itself would be sent to wherever it says, after a restart.
 	if next = strings.ReplaceAll(page.String(), "${", "$%7B"); next == target {
-		return nil, "", fmt.Errorf("the next page is this page again: response.next has to be null after the last")
+		return nil, "", fmt.Errorf("the next page is the current page: response.next must be null on the last page")
 	}
 	return records, next, nil
 }
@@ -252,12 +252,12 @@ func decodeBody(body []byte, contentType string) (any, error) {
 		if err := in.Decode(&v); err == io.EOF {
 			break
 		} else if err != nil {
-			return nil, fmt.Errorf("it is no JSON: %w", err)
+			return nil, fmt.Errorf("not valid JSON: %w", err)
 		}
 		values = append(values, v)
 	}
 	if !utf8.Valid(body) {
-		return nil, errors.New("it is not valid UTF-8")
+		return nil, errors.New("not valid UTF-8")
 	}
 	if len(values) == 1 && !strings.Contains(contentType, "ndjson") && !strings.Contains(contentType, "jsonl") {
 		return values[0], nil

@@ -16,7 +16,7 @@ func (w *Worker) Ready() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.member == "" {
-		return fmt.Errorf("this worker is no member of the group %s, and tries to join it: either its brokers do not answer, or they do not let it in", w.Settings["group.id"])
+		return fmt.Errorf("this worker is not a member of group %s and is trying to join: the brokers are unreachable or reject it", w.Settings["group.id"])
 	}
 	return nil
 }

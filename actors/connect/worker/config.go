@@ -28,33 +28,33 @@ type Config struct {
 
 // Settings are those of a worker that matter here, with their defaults. Those of the offsets, of converters and of the clients of connectors are in package task.
 var Settings = connect.Settings{
-	{Name: "bootstrap.servers", Type: connect.List, Default: "localhost:9092", Importance: connect.High, Doc: "Brokers to begin with, host:port."},
+	{Name: "bootstrap.servers", Type: connect.List, Default: "localhost:9092", Importance: connect.High, Doc: "Bootstrap brokers, as host:port."},
 	{Name: "group.id", Type: connect.Text, Default: "connect-cluster", Importance: connect.High, Doc: "The group of workers that share connectors."},
-	{Name: "config.storage.topic", Type: connect.Text, Default: "connect-configs", Importance: connect.High, Doc: "Where configurations are kept. It has one partition and is compacted."},
-	{Name: "offset.storage.topic", Type: connect.Text, Default: "connect-offsets", Importance: connect.High, Doc: "Where sources keep how far they are."},
-	{Name: "status.storage.topic", Type: connect.Text, Default: "connect-status", Importance: connect.High, Doc: "Where workers say what connectors do."},
-	{Name: "config.storage.replication.factor", Type: connect.Int, Doc: "How many replicas the topic gets when it is made; three unless set, or as many as there are brokers."},
+	{Name: "config.storage.topic", Type: connect.Text, Default: "connect-configs", Importance: connect.High, Doc: "Topic that stores configurations. It has one partition and is compacted."},
+	{Name: "offset.storage.topic", Type: connect.Text, Default: "connect-offsets", Importance: connect.High, Doc: "Topic that stores source offsets."},
+	{Name: "status.storage.topic", Type: connect.Text, Default: "connect-status", Importance: connect.High, Doc: "Topic that stores connector and task status."},
+	{Name: "config.storage.replication.factor", Type: connect.Int, Doc: "Replication factor used to create the topic. Default: 3, or the number of brokers if lower."},
 	{Name: "offset.storage.replication.factor", Type: connect.Int, Doc: "As config.storage.replication.factor."},
 	{Name: "status.storage.replication.factor", Type: connect.Int, Doc: "As config.storage.replication.factor."},
-	{Name: "offset.storage.partitions", Type: connect.Int, Default: "25", Valid: connect.AtLeast(1), Doc: "How many partitions the topic gets when it is made."},
-	{Name: "status.storage.partitions", Type: connect.Int, Default: "5", Valid: connect.AtLeast(1), Doc: "How many partitions the topic gets when it is made."},
-	{Name: "session.timeout.ms", Type: connect.Int, Default: "10000", Valid: connect.AtLeast(1000), Doc: "After how long the others go on without a worker of which nothing is heard."},
-	{Name: "heartbeat.interval.ms", Type: connect.Int, Default: "500", Valid: connect.AtLeast(10), Doc: "How often a worker asks its group for news. Tasks move as fast as workers hear of it."},
-	{Name: "rebalance.timeout.ms", Type: connect.Int, Default: "10000", Valid: connect.AtLeast(1000), Doc: "How long the group waits for a worker that has to say what it runs. It need not stop anything for that, so this is less than in Kafka Connect."},
-	{Name: "exactly.once.source.support", Type: connect.Text, Default: "enabled", Valid: connect.OneOf("disabled", "preparing", "enabled"), Doc: "Whether sources that can write each record once."},
+	{Name: "offset.storage.partitions", Type: connect.Int, Default: "25", Valid: connect.AtLeast(1), Doc: "Number of partitions used to create the topic."},
+	{Name: "status.storage.partitions", Type: connect.Int, Default: "5", Valid: connect.AtLeast(1), Doc: "Number of partitions used to create the topic."},
+	{Name: "session.timeout.ms", Type: connect.Int, Default: "10000", Valid: connect.AtLeast(1000), Doc: "Time without heartbeats after which a worker is removed from the group."},
+	{Name: "heartbeat.interval.ms", Type: connect.Int, Default: "500", Valid: connect.AtLeast(10), Doc: "Interval between group heartbeats. It determines how quickly workers notice a rebalance."},
+	{Name: "rebalance.timeout.ms", Type: connect.Int, Default: "10000", Valid: connect.AtLeast(1000), Doc: "How long a rebalance waits for a worker to rejoin. Workers need not stop tasks first, so this is lower than in Kafka Connect."},
+	{Name: "exactly.once.source.support", Type: connect.Text, Default: "enabled", Valid: connect.OneOf("disabled", "preparing", "enabled"), Doc: "Whether to enable exactly-once delivery for sources that support it."},
 	{Name: "offset.flush.interval.ms", Type: connect.Long, Default: "60000", Valid: connect.AtLeast(1), Doc: "How often tasks commit offsets."},
-	{Name: "key.converter", Type: connect.Class, Default: "org.apache.kafka.connect.json.JsonConverter", Doc: "How keys look in topics."},
-	{Name: "value.converter", Type: connect.Class, Default: "org.apache.kafka.connect.json.JsonConverter", Doc: "How values look in topics."},
-	{Name: restartDelay, Type: connect.Long, Default: "10000", Valid: connect.AtLeast(0), Doc: restartSettings[0].Doc + " A connector can have its own."},
-	{Name: restartDelayMax, Type: connect.Long, Default: "300000", Valid: connect.AtLeast(0), Doc: restartSettings[1].Doc + " A connector can have its own."},
-	{Name: restartLimit, Type: connect.Int, Default: "100", Valid: connect.AtLeast(-1), Doc: restartSettings[2].Doc + " A connector can have its own."},
+	{Name: "key.converter", Type: connect.Class, Default: "org.apache.kafka.connect.json.JsonConverter", Doc: "Converter for record keys."},
+	{Name: "value.converter", Type: connect.Class, Default: "org.apache.kafka.connect.json.JsonConverter", Doc: "Converter for record values."},
+	{Name: restartDelay, Type: connect.Long, Default: "10000", Valid: connect.AtLeast(0), Doc: restartSettings[0].Doc + " A connector can override it."},
+	{Name: restartDelayMax, Type: connect.Long, Default: "300000", Valid: connect.AtLeast(0), Doc: restartSettings[1].Doc + " A connector can override it."},
+	{Name: restartLimit, Type: connect.Int, Default: "100", Valid: connect.AtLeast(-1), Doc: restartSettings[2].Doc + " A connector can override it."},
 }
 
 // restartSettings are what every connector can be told besides those of Kafka Connect; the worker's hold unless it is.
 var restartSettings = connect.Settings{
-	{Name: restartDelay, Type: connect.Long, Importance: connect.Low, Group: "Error Handling", Valid: connect.AtLeast(0), Doc: "After how long a connector or a task that has failed is started again. Each time in a row the pause is twice as long."},
-	{Name: restartDelayMax, Type: connect.Long, Importance: connect.Low, Group: "Error Handling", Valid: connect.AtLeast(0), Doc: "The longest pause. Whatever has run for as long begins to count anew."},
-	{Name: restartLimit, Type: connect.Int, Importance: connect.Low, Group: "Error Handling", Valid: connect.AtLeast(-1), Doc: "How many times in a row it is started again; 0: never, as in Kafka Connect; -1: always."},
+	{Name: restartDelay, Type: connect.Long, Importance: connect.Low, Group: "Error Handling", Valid: connect.AtLeast(0), Doc: "Delay before a failed connector or task is restarted. It doubles with each consecutive failure."},
+	{Name: restartDelayMax, Type: connect.Long, Importance: connect.Low, Group: "Error Handling", Valid: connect.AtLeast(0), Doc: "Maximum restart delay. Running for this long resets the failure count."},
+	{Name: restartLimit, Type: connect.Int, Importance: connect.Low, Group: "Error Handling", Valid: connect.AtLeast(-1), Doc: "Maximum number of consecutive restarts; 0: none, as in Kafka Connect; -1: unlimited."},
 }
 
 // client has the options for a connection of the worker's own.

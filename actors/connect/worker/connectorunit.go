@@ -40,7 +40,7 @@ func (w *Worker) direct(name string, u *connectorUnit, e entry) {
 			return nil
 		}
 		for line := range strings.Lines(warning()) {
-			w.Log.Warn("a setting is not honoured", "connector", name, "reason", strings.TrimSpace(line))
+			w.Log.Warn("a setting is ignored", "connector", name, "reason", strings.TrimSpace(line))
 		}
 		for {
 			err := w.attend(ctx, name, e.config, func() {
@@ -60,7 +60,7 @@ func (w *Worker) direct(name string, u *connectorUnit, e entry) {
 		u.failed = true
 		w.mu.Unlock()
 		trace = secret.Masked(trace)
-		w.Log.Error("a connector has failed", "connector", name, "again", again.String(), "err", trace)
+		w.Log.Error("connector failed", "connector", name, "again", again.String(), "err", trace)
 		say(StateFailed, trace+promise(again))
 	}
 	u.start(func() {
@@ -127,10 +127,10 @@ func tasksOf(ctx context.Context, s task.Spec, config connect.Config, hide secre
 	}
 	tasks, err := s.Plugin.Tasks(ctx, maps.Clone(s.Config), limit)
 	if err != nil {
-		return nil, fmt.Errorf("sharing the work among tasks: %w", err)
+		return nil, fmt.Errorf("generating task configs: %w", err)
 	}
 	if len(tasks) > limit && s.Config.Bool("tasks.max.enforce") {
-		return nil, fmt.Errorf("the connector has made %d tasks, and tasks.max is %d", len(tasks), limit)
+		return nil, fmt.Errorf("the connector generated %d tasks, but tasks.max is %d", len(tasks), limit)
 	}
 	out := make([]connect.Config, len(tasks))
 	for i, t := range tasks {
@@ -187,7 +187,7 @@ func (w *Worker) fence(ctx context.Context, s task.Spec) error {
 	}
 	if before > 0 {
 		if err := task.Fence(ctx, s, before); err != nil {
-			return fmt.Errorf("shutting out tasks of the last configuration: %w", err)
+			return fmt.Errorf("fencing tasks of the previous configuration: %w", err)
 		}
 	}
 	return w.decide(ctx, func(known *ledger) ([]record, error) {

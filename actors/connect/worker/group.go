@@ -96,7 +96,7 @@ func (g *group) run(ctx context.Context) {
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), g.between+time.Second)
 		defer cancel()
 		if err := g.remove(leaving, id); err != nil {
-			g.log.Warn("leaving the group; it waits until the session ends", "group", g.id, "err", err)
+			g.log.Warn("cannot leave the group; the rebalance waits for the session timeout", "group", g.id, "err", err)
 		}
 	}
 }
@@ -126,14 +126,14 @@ func (g *group) overtaken(err error) bool {
 // failed says why this worker cannot join.
 func (g *group) failed(err error) {
 	if errors.Is(err, kerr.InconsistentGroupProtocol) {
-		err = fmt.Errorf("group %s has members of another kind, workers of Kafka Connect in Java for example: stop them first, their connectors go on here; or choose another group.id, and other topics: %w", g.id, err)
+		err = fmt.Errorf("group %s has incompatible members, such as Java Kafka Connect workers: stop them first, and their connectors resume here; or use a different group.id and topics: %w", g.id, err)
 	}
 	select {
 	case g.refused <- err:
 	default:
 	}
 	if g.told != err.Error() {
-		g.log.Warn("joining the group, which is tried again and again", "group", g.id, "err", err)
+		g.log.Warn("cannot join the group; retrying", "group", g.id, "err", err)
 	}
 	g.told = err.Error()
 }
@@ -182,7 +182,7 @@ func (g *group) round(ctx context.Context) error {
 	}
 	var a assignment
 	if err := json.Unmarshal(answer.MemberAssignment, &a); err != nil {
-		return fmt.Errorf("what the leader of group %s said makes no sense: %w", g.id, err)
+		return fmt.Errorf("invalid assignment from the leader of group %s: %w", g.id, err)
 	}
 	g.told = ""
 	g.hear(ctx, joined.MemberID, joined.Generation, asked)
@@ -246,14 +246,14 @@ func (g *group) decide(ctx context.Context, joined *kmsg.JoinGroupResponse) (out
 	for _, j := range joined.Members {
 		m := member{}
 		if err := json.Unmarshal(j.ProtocolMetadata, &m); err != nil {
-			return nil, fmt.Errorf("what member %s of group %s says of itself makes no sense: %w", j.MemberID, g.id, err)
+			return nil, fmt.Errorf("invalid metadata from member %s of group %s: %w", j.MemberID, g.id, err)
 		}
 		m.ID = j.MemberID
 		members, peers = append(members, m), append(peers, peer{m.ID, m.URL, m.Host})
 	}
 	leases, err := g.lead(ctx, members)
 	if err != nil {
-		return nil, fmt.Errorf("deciding who does what: %w", err)
+		return nil, fmt.Errorf("computing the assignment: %w", err)
 	}
 	for _, m := range members {
 		a := kmsg.NewSyncGroupRequestGroupAssignment()
@@ -283,7 +283,7 @@ func (g *group) beat(ctx context.Context) {
 		}
 		g.mu.Unlock()
 		if silent && !mutation.Is(mutation.DeafGoesOn) {
-			g.lose(fmt.Errorf("the brokers have not answered for %v, and others may go on soon", g.session*2/3))
+			g.lose(fmt.Errorf("the brokers have not responded for %v; other workers may soon take over", g.session*2/3))
 		} else {
 			_ = g.confirm(ctx) // what it means is done
 		}
@@ -329,7 +329,7 @@ func (g *group) confirm(ctx context.Context) error {
 	return err
 }
 
-var errNoMember = errors.New("this worker is no member of its group")
+var errNoMember = errors.New("this worker is not a member of its group")
 
 // succeed takes the former self of this worker out of the group, which was killed: on the same machine nobody else can have had its address. While a group meets brokers tell nothing of its
 // members but their client ids.

@@ -103,7 +103,7 @@ func (l *ledger) configure(offset int64, key string, value []byte) (*wish, error
 	return nil, nil
 }
 
-var errNull = errors.New("it is null")
+var errNull = errors.New("the value is null")
 
 func read(value []byte, into any) error {
 	if string(value) == "null" {
@@ -122,7 +122,7 @@ func (l *ledger) takeConnector(name string, offset int64, value []byte) error {
 		return nil
 	}
 	if err == nil && p.Properties == nil {
-		err = errors.New("it has no properties")
+		err = errors.New("missing properties")
 	}
 	if err != nil {
 		return err
@@ -215,7 +215,7 @@ func (l *ledger) tell(key string, value []byte) error {
 	var err error
 	if rest, ok := strings.CutPrefix(key, topicStatusKey); ok {
 		if topic, name, ok := strings.Cut(rest, topicStatusMiddle); !ok {
-			err = errors.New("it names no connector")
+			err = errors.New("missing connector name")
 		} else if l.entry(name).topics[topic] = true; value == nil {
 			delete(l.entry(name).topics, topic)
 		}

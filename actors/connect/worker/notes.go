@@ -87,7 +87,7 @@ func (n *notes) follow() {
 			return
 		}
 		fetches.EachError(func(topic string, p int32, err error) {
-			n.log.Warn("reading what workers share", "topic", topic, "partition", p, "err", err)
+			n.log.Warn("cannot read the config or status topic", "topic", topic, "partition", p, "err", err)
 		})
 		for _, w := range n.take(fetches) {
 			n.wished(w)
@@ -112,7 +112,7 @@ func (n *notes) take(fetches kgo.Fetches) (wishes []wish) {
 			err = n.ledger.tell(string(r.Key), r.Value)
 		}
 		if err != nil {
-			n.log.Warn("a record that no worker writes is left out", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "err", err)
+			n.log.Warn("skipping an unrecognised record", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "err", err)
 		}
 		if w != nil && n.live {
 			wishes = append(wishes, *w)
@@ -138,11 +138,11 @@ func (n *notes) readToEnd(ctx context.Context, topic string, silence time.Durati
 	adm := kadm.NewClient(n.client)
 	starts, err := listed(ctx, topic, adm.ListStartOffsets)
 	if err != nil {
-		return fmt.Errorf("asking where topic %s begins: %w", topic, err)
+		return fmt.Errorf("listing start offsets of topic %s: %w", topic, err)
 	}
 	ends, err := listed(ctx, topic, adm.ListEndOffsets)
 	if err != nil {
-		return fmt.Errorf("asking where topic %s ends: %w", topic, err)
+		return fmt.Errorf("listing end offsets of topic %s: %w", topic, err)
 	}
 	behind := map[place]int64{} // partitions that are not read to their ends, and from where
 	seen := func() bool {
@@ -193,9 +193,9 @@ func (n *notes) until(ctx context.Context, silence time.Duration, seen func() bo
 		case <-time.After(silence):
 			return nil
 		case <-n.ended:
-			return errors.New("reading what workers share: this worker has stopped")
+			return errors.New("cannot read the config and status topics: this worker has stopped")
 		case <-ctx.Done():
-			return fmt.Errorf("reading what workers share: %w", context.Cause(ctx))
+			return fmt.Errorf("cannot read the config and status topics: %w", context.Cause(ctx))
 		}
 	}
 }
@@ -204,7 +204,7 @@ func (n *notes) until(ctx context.Context, silence time.Duration, seen func() bo
 func (n *notes) tell(r record) {
 	n.client.Produce(context.Background(), &kgo.Record{Topic: n.statuses, Key: []byte(r.key), Value: r.value}, func(_ *kgo.Record, err error) {
 		if err != nil && !errors.Is(err, kgo.ErrClientClosed) {
-			n.log.Warn("writing what a connector does", "topic", n.statuses, "key", r.key, "err", err)
+			n.log.Warn("cannot write connector status", "topic", n.statuses, "key", r.key, "err", err)
 		}
 	})
 }

@@ -30,7 +30,7 @@ func takeOffice(ctx context.Context, c *Config) (*office, error) {
 	}
 	if _, _, err := client.ProducerID(ctx); err != nil {
 		client.Close()
-		return nil, fmt.Errorf("becoming the one that writes to topic %s: %w", c.Settings["config.storage.topic"], err)
+		return nil, fmt.Errorf("becoming the exclusive writer of topic %s: %w", c.Settings["config.storage.topic"], err)
 	}
 	return &office{topic: c.Settings["config.storage.topic"], client: client}, nil
 }
@@ -60,7 +60,7 @@ func (o *office) write(ctx context.Context, records ...record) error {
 	return nil
 }
 
-var errOver = errors.New("another worker may lead by now")
+var errOver = errors.New("this worker may no longer be the leader")
 
 // leave is called by who is not the leader any more. An open transaction ends when the next leader begins.
 func (o *office) leave() { o.client.Close() }

@@ -116,7 +116,7 @@ func (t targetState) target() (State, error) {
 	case "STOPPED":
 		return StateStopped, nil
 	}
-	return "", fmt.Errorf("there is no target state %q", state)
+	return "", fmt.Errorf("unknown target state %q", state)
 }
 
 func fencingRecord(name string, tasks int) record { return encode(fencingKey+name, fencing{tasks}) }
@@ -155,11 +155,11 @@ func topicRecord(use topicUse) record {
 func parseTask(text string) (TaskID, error) {
 	i := strings.LastIndexByte(text, '-')
 	if i < 0 {
-		return TaskID{}, fmt.Errorf("%q names no task", text)
+		return TaskID{}, fmt.Errorf("invalid task ID %q", text)
 	}
 	n, err := strconv.Atoi(text[i+1:])
 	if err != nil || n < 0 {
-		return TaskID{}, fmt.Errorf("%q names no task", text)
+		return TaskID{}, fmt.Errorf("invalid task ID %q", text)
 	}
 	return TaskID{text[:i], n}, nil
 }

@@ -37,7 +37,7 @@ func (w *Worker) leading(ctx context.Context) (*office, error) {
 			r.Leader = url
 			return nil, r
 		case ctx.Err() != nil || time.Since(began) > leaderWait:
-			return nil, refuse(http.StatusConflict, "Cannot complete request momentarily: the workers have not agreed yet who leads them. Try again.")
+			return nil, refuse(http.StatusConflict, "Cannot complete request momentarily: the workers have not elected a leader yet. Try again.")
 		}
 	}
 }

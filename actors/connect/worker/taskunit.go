@@ -68,7 +68,7 @@ func (w *Worker) begin(l lease) {
 	u.fail = func(trace string, again time.Duration) {
 		u.failed.Store(true)
 		trace = secret.Masked(hide.Replace(trace))
-		w.Log.Error("a task has failed", "connector", l.Connector, "task", l.Task, "again", again.String(), "err", trace)
+		w.Log.Error("task failed", "connector", l.Connector, "task", l.Task, "again", again.String(), "err", trace)
 		status.set(Activity{State: StateFailed, Version: plugin.Version, Trace: trace + promise(again)})
 	}
 	w.tasks[l] = u
@@ -78,9 +78,9 @@ func (w *Worker) begin(l lease) {
 // promise says in a status what happens next.
 func promise(again time.Duration) string {
 	if again < 0 {
-		return "\nIt is not started again by itself: " + restartLimit + " is reached."
+		return "\nNo further automatic restarts: " + restartLimit + " is reached."
 	}
-	return fmt.Sprintf("\nIt is started again in %v.", again)
+	return fmt.Sprintf("\nRestarting in %v.", again)
 }
 
 // finished gives a lease back when nothing of the task is left, and everybody knows.
@@ -108,7 +108,7 @@ func (w *Worker) finished(l lease, u *taskUnit, version string) {
 func (w *Worker) spec(name string, config connect.Config) (s task.Spec, hide secret.Hider, err error) {
 	plugin, ok := w.Config.Plugins.Connector(config["connector.class"])
 	if !ok {
-		return s, hide, fmt.Errorf("there is no connector class %q here; there are %s", config["connector.class"], strings.Join(w.classes(), ", "))
+		return s, hide, fmt.Errorf("unknown connector class %q; available: %s", config["connector.class"], strings.Join(w.classes(), ", "))
 	}
 	s = task.Spec{
 		Connector: name, Plugin: plugin, Plugins: w.Config.Plugins, Worker: w.Settings, Client: w.client(), Login: w.Login, Offsets: w.offsets, Log: w.Log.With("connector", name),
@@ -135,7 +135,7 @@ func (w *Worker) renew(ctx context.Context, u *taskUnit, config connect.Config, 
 					continue
 				}
 				if now, _, err := w.spec(s.Connector, config); err == nil && !maps.Equal(now.Config, s.Config) {
-					s.Log.Info("a secret has changed, and the task begins anew with it")
+					s.Log.Info("a secret changed; restarting the task")
 					u.restart()
 					return
 				}
@@ -182,7 +182,7 @@ func (w *Worker) mine(ctx context.Context, l lease) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.leases[l] {
-		return fmt.Errorf("task %s is another worker's", l)
+		return fmt.Errorf("task %s is assigned to another worker", l)
 	}
 	return nil
 }

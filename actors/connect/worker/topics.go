@@ -25,7 +25,7 @@ func prepare(ctx context.Context, c *Config) error {
 	adm, settings := kadm.NewClient(client), c.Settings
 	brokers, err := adm.ListBrokers(ctx)
 	if err != nil {
-		return fmt.Errorf("asking %s for the brokers: %w", settings["bootstrap.servers"], err)
+		return fmt.Errorf("fetching broker metadata from %s: %w", settings["bootstrap.servers"], err)
 	}
 	for _, kind := range []string{"config", "offset", "status"} {
 		factor := kind + ".storage.replication.factor"
@@ -59,10 +59,10 @@ func ensure(ctx context.Context, adm *kadm.Client, topic string, ordered bool, p
 		return notMade
 	}
 	if err != nil {
-		return fmt.Errorf("looking at topic %s: %w", topic, err)
+		return fmt.Errorf("describing topic %s: %w", topic, err)
 	}
 	if n := len(found[topic].Partitions); ordered && n != 1 {
-		return fmt.Errorf("topic %s has %d partitions, and configurations in more than one have no order: give config.storage.topic another name, or delete the topic if nothing in it is needed", topic, n)
+		return fmt.Errorf("topic %s has %d partitions, but needs exactly one to keep configurations in order: choose another config.storage.topic, or delete the topic if its data is not needed", topic, n)
 	}
 	described, err := adm.DescribeTopicConfigs(ctx, topic)
 	if err != nil || described[0].Err != nil {
@@ -70,7 +70,7 @@ func ensure(ctx context.Context, adm *kadm.Client, topic string, ordered bool, p
 	}
 	for _, c := range described[0].Configs {
 		if c.Key == "cleanup.policy" && c.MaybeValue() != policy {
-			return fmt.Errorf("topic %s has cleanup.policy=%s, by which what it keeps for connectors would be deleted: set it to compact, with  troupe topic alter %s --set cleanup.policy=compact", topic, c.MaybeValue(), topic)
+			return fmt.Errorf("topic %s has cleanup.policy=%s, which would delete connector state: set it to compact, with  troupe topic alter %s --set cleanup.policy=compact", topic, c.MaybeValue(), topic)
 		}
 	}
 	return nil

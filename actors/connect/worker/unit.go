@@ -109,7 +109,7 @@ func (u *unit) run(ctx context.Context) {
 	}
 }
 
-var errAnew = errors.New("somebody wants it started anew")
+var errAnew = errors.New("restart requested")
 
 func (u *unit) once(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -119,7 +119,7 @@ func (u *unit) once(ctx context.Context) error {
 	select {
 	case err := <-result:
 		if err == nil {
-			err = errors.New("it has ended, although nobody told it to")
+			err = errors.New("stopped unexpectedly")
 		}
 		return err
 	case <-u.anew:

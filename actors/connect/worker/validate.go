@@ -86,8 +86,8 @@ func everySetting(plugins connect.Plugins, plugin connect.Plugin, config connect
 		key, group := "transforms."+name+".type", "Transforms: "+name
 		t, ok := plugins.Transform(config[key])
 		all = append(all, connect.Setting{Name: key, Type: connect.Class, Required: true, Importance: connect.High, Group: group, Doc: "The class of the transform."},
-			connect.Setting{Name: "transforms." + name + ".predicate", Type: connect.Text, Group: group, Doc: "The predicate that decides what the transform is for; all records unless set."},
-			connect.Setting{Name: "transforms." + name + ".negate", Type: connect.Boolean, Default: "false", Group: group, Doc: "Whether it is for all other records."})
+			connect.Setting{Name: "transforms." + name + ".predicate", Type: connect.Text, Group: group, Doc: "Predicate that selects the records to transform. Default: all records."},
+			connect.Setting{Name: "transforms." + name + ".negate", Type: connect.Boolean, Default: "false", Group: group, Doc: "Whether to negate the predicate."})
 		part(key, "transform", group, ok || config[key] == "", t.Settings)
 	}
 	for _, name := range config.List("predicates") {

@@ -69,7 +69,7 @@ func Start(ctx context.Context, c Config) (*Worker, error) {
 		for _, name := range slices.Sorted(maps.Keys(wrong)) {
 			all = append(all, wrong[name]...)
 		}
-		return nil, fmt.Errorf("settings of the worker: %s", strings.Join(all, "; "))
+		return nil, fmt.Errorf("worker configuration: %s", strings.Join(all, "; "))
 	}
 	if c.Log == nil {
 		c.Log = slog.Default()
@@ -112,7 +112,7 @@ func (w *Worker) join(ctx context.Context) error {
 	}
 	w.beside, w.end = context.WithCancel(context.Background())
 	if err := w.group.succeed(ctx, w.self()); err != nil {
-		w.Log.Warn("looking for a former self of this worker; if there is one the group waits until its session ends", "group", w.group.id, "err", err)
+		w.Log.Warn("cannot check for a previous instance of this worker; if there is one, the rebalance waits for its session timeout", "group", w.group.id, "err", err)
 	}
 	w.running.Go(func() { w.group.run(w.beside) })
 	w.running.Go(func() { w.tend(w.beside) })
@@ -163,7 +163,7 @@ func (w *Worker) Stop(ctx context.Context) error {
 	w.offsets.Close()
 	if len(late) > 0 {
 		slices.Sort(late)
-		return fmt.Errorf("these do not stop: %s", strings.Join(late, ", "))
+		return fmt.Errorf("timed out stopping: %s", strings.Join(late, ", "))
 	}
 	return nil
 }
@@ -260,7 +260,7 @@ func (w *Worker) given(id string, a assignment) {
 
 // lost stops everything: others may have it soon, or already.
 func (w *Worker) lost(id string, reason error) {
-	w.Log.Warn("this worker is no member of its group any more: its tasks stop, and it joins again", "group", w.group.id, "err", reason)
+	w.Log.Warn("this worker is no longer a member of its group: stopping its tasks and rejoining", "group", w.group.id, "err", reason)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if mutation.Is(mutation.LostGoesOn) {
@@ -294,9 +294,9 @@ func (w *Worker) watch() {
 			if !mourn(ctx, p, w.dial) {
 				return
 			}
-			w.Log.Info("another worker has ended, and its tasks move", "worker", p.URL)
+			w.Log.Info("another worker has exited; reassigning its tasks", "worker", p.URL)
 			if err := w.group.remove(ctx, p.ID); err != nil && ctx.Err() == nil {
-				w.Log.Warn("taking it out of the group; it waits until the session ends", "worker", p.URL, "err", err)
+				w.Log.Warn("cannot remove the worker from the group; the rebalance waits for its session timeout", "worker", p.URL, "err", err)
 			}
 			w.group.rejoin()
 		})

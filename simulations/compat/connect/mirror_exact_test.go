@@ -277,7 +277,7 @@ func madeAnew(ctx context.Context, t *testing.T, login mirror.Login, config conn
 		while, cancel := context.WithTimeout(ctx, time.Second) // it has no records to return with
 		defer cancel()
 		s.Poll(while)
-		return strings.Contains(log.String(), "made anew")
+		return strings.Contains(log.String(), "deleted and recreated")
 	})
 	ends, _ := down.ListEndOffsets(ctx, "emptied")
 	if end, _ := ends.Lookup("emptied", 0); end.Offset != 10 {

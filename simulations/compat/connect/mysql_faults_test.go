@@ -303,7 +303,7 @@ func forbiddenTable(t *testing.T, m mysqlServer) {
 	if got := strings.Join(briefly(s.until("t.forbidden.z")), " "); got != "c2 c3 c4" || strings.Contains(said.String(), "SELECT forbidden.gone") {
 		t.Errorf("%s, want c2 c3 c4; the log has %s", got, &said)
 	}
-	saying(t, &said, "may not SELECT", "forbidden.a")
+	saying(t, &said, "lacks SELECT", "forbidden.a")
 }
 
 // fallenSilent has a proxy lose the server, and keep the connections of its clients.
@@ -404,7 +404,7 @@ func tornLog(t *testing.T, m mysqlServer) {
 	}
 	m.Kill()
 	_, err := s.Poll(t.Context())
-	if saying(t, err, "the connection to the database"); !errors.Is(err, connect.ErrRetriable) {
+	if saying(t, err, "database connection"); !errors.Is(err, connect.ErrRetriable) {
 		t.Errorf("%v is not tried again", err)
 	}
 	if err := m.Start(); err != nil {
@@ -431,9 +431,9 @@ func lostLog(t *testing.T, m mysqlServer) {
 		t.Errorf("the offset stays in %s", old["file"])
 	}
 	for want, offset := range map[string]connect.Position{
-		"has purged " + old["file"].(string): old,
-		"it has lost its end":                {"file": "binlog.000001", "pos": int64(1 << 20)},
-		"the log was reset":                  {"file": "binlog.000001", "pos": int64(4), "file_origin": "server 1 at 2020-01-01T00:00:00Z"},
+		"server purged " + old["file"].(string): old,
+		"it was truncated":                      {"file": "binlog.000001", "pos": int64(1 << 20)},
+		"the binlog was reset":                  {"file": "binlog.000001", "pos": int64(4), "file_origin": "server 1 at 2020-01-01T00:00:00Z"},
 	} {
 		config["snapshot.mode"] = "initial"
 		_, err := startAt(t, config, offset).answer()

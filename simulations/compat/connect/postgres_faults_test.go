@@ -209,7 +209,7 @@ func slotIsLost(t *testing.T, db *process.Postgres) {
 	config["slot.name"] = "dropped" // as after a fail-over
 	source, err = start()
 	source.Stop()
-	saying(t, err, "the slot dropped is not there", "snapshot.mode=when_needed")
+	saying(t, err, "the slot dropped is missing", "snapshot.mode=when_needed")
 	config["slot.name"], config["snapshot.mode"] = "lost", "when_needed"
 	source, err = start()
 	defer source.Stop()

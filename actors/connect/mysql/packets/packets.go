@@ -43,7 +43,7 @@ type Login struct {
 
 func (l *Login) Read(p []byte) (int, error) {
 	if !l.Done && l.read > loginMax {
-		return 0, fmt.Errorf("the server sends more than %d bytes to let somebody in", loginMax)
+		return 0, fmt.Errorf("the server sent more than %d bytes during authentication", loginMax)
 	}
 	n, err := l.Conn.Read(p)
 	l.read += n
@@ -111,7 +111,7 @@ func (c *checked) next() error {
 		return c.row(length)
 	}
 	if c.heading += headerSize + length; c.heading > headingMax {
-		return fmt.Errorf("an answer has more than %d bytes in front of its rows", headingMax)
+		return fmt.Errorf("response has more than %d bytes before its rows", headingMax)
 	}
 	if c.counted {
 		c.columns--
@@ -123,7 +123,7 @@ func (c *checked) next() error {
 
 func (c *checked) row(length int) error {
 	if c.chain += length; c.chain > rowMax {
-		return errors.New("a row or an event has more than 1 GiB")
+		return errors.New("row or event exceeds 1 GiB")
 	}
 	if length < full {
 		c.chain = 0
@@ -135,7 +135,7 @@ func (c *checked) row(length int) error {
 func (c *checked) count(b []byte) error {
 	switch b[0] {
 	case 0xfd, 0xfe: // in three bytes, or in eight
-		return errors.New("an answer is said to have more than 65535 columns")
+		return errors.New("response declares more than 65535 columns")
 	case 0xfc:
 		c.columns = int(b[1]) | int(b[2])<<8
 	case 0xfb, 0xff: // a file is asked for; an error

@@ -22,10 +22,10 @@ func TestRowsAreAsLargeAsAServerLetsThemBe(t *testing.T) {
 		want    string
 	}{
 		{query, []string{"\x01", fake.Column}, []int{64, 2}, ""},
-		{query, []string{"\x01", fake.Column, fake.EOF}, []int{66}, "more than 1 GiB"},
+		{query, []string{"\x01", fake.Column, fake.EOF}, []int{66}, "exceeds 1 GiB"},
 		{binlogDump, nil, []int{64, 2}, ""},
-		{binlogDump, nil, []int{66}, "more than 1 GiB"},
-		{0x16, []string{fake.OK, "\x01", fake.Column}, []int{1}, "in front of its rows"}, // to prepare a statement
+		{binlogDump, nil, []int{66}, "exceeds 1 GiB"},
+		{0x16, []string{fake.OK, "\x01", fake.Column}, []int{1}, "before its rows"}, // to prepare a statement
 	} {
 		var all []io.Reader
 		add := func(body string) {
