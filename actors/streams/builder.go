@@ -22,7 +22,7 @@ type Builder struct {
 func New(name string) *Builder {
 	b := &Builder{name: name, specs: map[string]state.Spec{}, owned: map[string]bool{}}
 	if name == "" {
-		b.fail("an application needs a name: it is that of its consumer group")
+		b.fail("an application needs a name, which is used as its group ID")
 	}
 	return b
 }
@@ -87,7 +87,7 @@ func children[K, V any](t *Task, n *node) receiver[K, V] {
 	}
 }
 
-const twoStores = "there are two stores with the name %q: each needs its own, since it names a topic"
+const twoStores = "duplicate store name %q: names must be unique because they are used in topic names"
 
 // store gives a node a store in which no other step keeps its rows.
 func (b *Builder) store(n *node, s state.Spec) {

@@ -16,7 +16,7 @@ func TestTwoStepsDoNotKeepTheirRowsInOneStore(t *testing.T) {
 		b := New("app")
 		step(From(b, lefts))
 		step(From(b, rights))
-		if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), `two stores with the name "n`) {
+		if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), `duplicate store name "n`) {
 			t.Errorf("two %s of one name: %v", name, err)
 		}
 	}

@@ -58,7 +58,7 @@ func (j foreignJoin[K, A, F, B, R]) build(serde []Serde[R]) *Table[K, R] {
 	j.a, j.b = j.a.newest(), j.b.newest()
 	b, value := j.a.b, givenOrDefault(serde)
 	if j.a.windows.kind != noWindows || j.b.windows.kind != noWindows {
-		b.fail("join %q by a foreign key has a table of windows, which forgets its rows: join ToTable(Updates(table), ...) in its place", j.name)
+		b.fail("foreign-key join %q uses a windowed table, whose rows expire: join ToTable(Updates(table), ...) instead", j.name)
 	}
 	nothing := Serde[struct{}]{
 		Append: func(b []byte, _ struct{}) ([]byte, error) { return b, nil },
@@ -205,7 +205,7 @@ func references[V any](value Serde[V]) Serde[reference[V]] {
 		Parse: func(b []byte) (r reference[V], err error) {
 			n, size := binary.Uvarint(b)
 			if size <= 0 || n > uint64(len(b)-size) {
-				return r, fmt.Errorf("a reference of %d bytes says that its key has %d", len(b), n)
+				return r, fmt.Errorf("a reference of %d bytes declares a key length of %d", len(b), n)
 			}
 			r.key, b = bytes.Clone(b[size:size+int(n)]), b[size+int(n):]
 			if r.has = len(b) > 0; r.has {

@@ -35,7 +35,7 @@ func LeftJoinGlobal[K, V, G, T, R any](s *Stream[K, V], t *GlobalTable[G, T], by
 // Source: KStreamGlobalKTableJoinProcessor; KIP-99, KIP-962.
 func joinGlobal[K, V, G, T, R any](s *Stream[K, V], table *GlobalTable[G, T], by func(K, V) (G, bool), all bool, join func(V, *T) R) *Stream[K, R] {
 	if !slices.Contains(s.b.globals, table.topic.Name) {
-		s.b.fail("global table %s is not one of application %s", table.topic.Name, s.b.name)
+		s.b.fail("global table %s does not belong to application %s", table.topic.Name, s.b.name)
 	}
 	at := step(s.b, "join global", func(t *Task, next receiver[K, R]) receiver[K, V] {
 		return func(r Record[K, V]) {
@@ -63,14 +63,14 @@ func joinGlobal[K, V, G, T, R any](s *Stream[K, V], table *GlobalTable[G, T], by
 func (g *GlobalTable[K, V]) get(from Globals, key K) (value V, ok bool, err error) {
 	encoded, err := g.topic.Key.Append(nil, key)
 	if err != nil {
-		return value, false, fmt.Errorf("writing a key of global table %s: %w", g.topic.Name, err)
+		return value, false, fmt.Errorf("serializing a key of global table %s: %w", g.topic.Name, err)
 	}
 	row, ok := from.Row(g.topic.Name, encoded)
 	if !ok {
 		return value, false, nil
 	}
 	if value, err = g.topic.Value.Parse(row); err != nil {
-		return value, false, fmt.Errorf("what global table %s has under %v is no %T: %w", g.topic.Name, key, value, err)
+		return value, false, fmt.Errorf("global table %s: the value for key %v is not a valid %T: %w", g.topic.Name, key, value, err)
 	}
 	return value, true, nil
 }

@@ -66,7 +66,7 @@ func TestAGlobalRowThatCannotBeReadEndsWhoNeedsIt(t *testing.T) {
 	Pipe(d, lefts, "a", "y")
 	expect(t, texts(d, results), "a=y")
 	var e *RecordError
-	if err := d.Step(Input{Topic: lefts.Name, Value: []byte("x")}); !errors.As(err, &e) || e.Unread || !strings.Contains(err.Error(), "global table in has under x is no int64") {
+	if err := d.Step(Input{Topic: lefts.Name, Value: []byte("x")}); !errors.As(err, &e) || e.Unread || !strings.Contains(err.Error(), "global table in: the value for key x is not a valid int64") {
 		t.Errorf("it says %v", err)
 	}
 }
@@ -74,7 +74,7 @@ func TestAGlobalRowThatCannotBeReadEndsWhoNeedsIt(t *testing.T) {
 func TestAGlobalTableOfAnotherApplicationIsRefused(t *testing.T) {
 	b := New("app")
 	JoinGlobal(From(b, lefts), GlobalTableFrom(New("other"), rights), named, func(v, _ string) string { return v })
-	if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), "global table rights is not one of application app") {
+	if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), "global table rights does not belong to application app") {
 		t.Errorf("it says %v", err)
 	}
 }

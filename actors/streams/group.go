@@ -68,7 +68,7 @@ func Reduce[K, V, R any](g Grouped[K, V, R], store string, reduce func(V, V) V) 
 // Aggregate adds each value to a result that begins as the zero of its type, and that add may change in place. serde says how the store has it, its Default unless given.
 func Aggregate[K, V, R, A any](g Grouped[K, V, R], store string, add func(A, V) A, serde ...Serde[A]) *Table[R, A] {
 	if g.windows.kind == sessionWindows {
-		g.stream.b.fail("store %q aggregates sessions, which grow together: use AggregateSessions, which says how", store)
+		g.stream.b.fail("store %q aggregates sessions, which can merge: use AggregateSessions with a merge function", store)
 	}
 	return AggregateSessions(g, store, add, nil, serde...)
 }

@@ -47,7 +47,7 @@ func OuterJoin[K, A, B, R any](a *Stream[K, A], b *Stream[K, B], w JoinWindow, n
 
 func joinStreams[K, A, B, R any](a *Stream[K, A], b *Stream[K, B], w JoinWindow, name string, allA, allB bool, join func(*A, *B) R) *Stream[K, R] {
 	if w.before+w.after < 0 || w.grace < 0 {
-		a.b.fail("join %q needs a window that does not end before it begins, and a grace that is not negative", name)
+		a.b.fail("join %q needs a non-negative window size and grace period", name)
 	}
 	a, b = a.gatheredFor(name+"-left", allA), b.gatheredFor(name+"-right", allB)
 	l := lonely[K, A, B, R]{key: a.key, a: a.value, b: b.value, window: w, join: join}

@@ -12,7 +12,7 @@ import (
 func Where[K, V any](t *Topology, table *Table[K, V], key K) (p *Part, by []byte, err error) {
 	i := slices.IndexFunc(t.Parts, func(p *Part) bool { return slices.Contains(p.nodes, table.at) })
 	if i < 0 {
-		return nil, nil, fmt.Errorf("the table is not one of application %s", t.Name)
+		return nil, nil, fmt.Errorf("the table does not belong to application %s", t.Name)
 	}
 	if by, err = table.key.Append([]byte{}, key); err == nil && table.key.partition != nil {
 		by = table.key.partition(by)
@@ -43,7 +43,7 @@ func Look[K, V any](p *Part, b state.Backend, table *Table[K, V], key K) (value 
 // LookGlobal returns what a global table of a topology has under a key.
 func LookGlobal[K, V any](t *Topology, from Globals, table *GlobalTable[K, V], key K) (value V, ok bool, err error) {
 	if !slices.Contains(t.Globals, table.topic.Name) {
-		return value, false, fmt.Errorf("global table %s is not one of application %s", table.topic.Name, t.Name)
+		return value, false, fmt.Errorf("global table %s does not belong to application %s", table.topic.Name, t.Name)
 	}
 	return table.get(from, key)
 }

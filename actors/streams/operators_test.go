@@ -131,7 +131,7 @@ func TestBuildSaysAllThatIsWrong(t *testing.T) {
 	Count(GroupByKey(s), "n")
 	Count(In(GroupByKey(s), Tumbling(time.Second)), "n")
 	_, err := b.Build()
-	for _, want := range []string{"needs a name: it is that of its consumer group", "leave records out", "needs a name for its store", `two stores with the name "n"`} {
+	for _, want := range []string{"needs a name, which is used as its group ID", "would skip records", "needs a name for its store", `duplicate store name "n"`} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v does not say %q", err, want)
 		}

@@ -14,7 +14,7 @@ type Stream[K, V any] struct {
 func From[K, V any](b *Builder, topic Topic[K, V]) *Stream[K, V] {
 	topic = topic.filled()
 	if topic.Name == "" {
-		b.fail("a topic to read needs a name")
+		b.fail("an input topic needs a name")
 	}
 	return &Stream[K, V]{b: b, at: source(b, topic, false), key: topic.Key, value: topic.Value}
 }
@@ -39,7 +39,7 @@ func source[K, V any](b *Builder, topic Topic[K, V], internal bool) *node {
 // To writes a stream to a topic, which must exist. Records go to the partition of their key, as with Kafka's own producers.
 func To[K, V any](s *Stream[K, V], topic Topic[K, V]) {
 	if topic.Name == "" {
-		s.b.fail("a topic to write needs a name")
+		s.b.fail("an output topic needs a name")
 	}
 	sink(s, topic.filled(), false, true)
 }
@@ -70,7 +70,7 @@ func repartition[K, V any](s *Stream[K, V], name string, keyless bool) *Stream[K
 	topic := Topic[K, V]{Name: s.b.name + "-" + name + "-repartition", Key: s.key, Value: s.value}
 	for _, n := range s.b.nodes {
 		if n.source == topic.Name {
-			s.b.fail("two steps repartition under the name %q: give each its own", name)
+			s.b.fail("duplicate repartition name %q: names must be unique", name)
 		}
 	}
 	sink(s, topic, true, keyless)

@@ -27,13 +27,13 @@ func TellEarlyBeyond(keys int) Bound { return Bound{keys, true} }
 func FailBeyond(keys int) Bound { return Bound{keys, false} }
 
 // ErrSuppressionFull is in the error of a task that has reached its FailBeyond.
-var ErrSuppressionFull = errors.New("a suppression is full")
+var ErrSuppressionFull = errors.New("suppression buffer is full")
 
 // UntilWindowCloses holds back what a windowed table says until a window has ended for good, its grace included: one result for each window.
 // The clock is the highest timestamp in the table, so the last windows wait for the records after them. TellEarlyBeyond is refused.
 func UntilWindowCloses[K, V any](t *Table[Windowed[K], V], name string, bound ...Bound) *Table[Windowed[K], V] {
 	if t.windows.kind == noWindows {
-		t.b.fail("suppressing %q until its windows close needs a table of windows: use In when grouping", name)
+		t.b.fail("suppressing %q until its windows close needs a windowed table: use In when grouping", name)
 	}
 	return suppress(t, suppression[Windowed[K], V]{store: name + suppressed, wait: t.windows.wait(), final: true, due: func(r *Record[Windowed[K], change[V]]) int64 { return r.Key.End }}, bound)
 }
@@ -41,7 +41,7 @@ func UntilWindowCloses[K, V any](t *Table[Windowed[K], V], name string, bound ..
 // UntilTimeLimit holds back what a table says about a key for so long after the first change that was not told yet, and then tells the last. Versioned tables are refused.
 func UntilTimeLimit[K, V any](t *Table[K, V], name string, wait time.Duration, bound ...Bound) *Table[K, V] {
 	if t.past != nil {
-		t.b.fail("suppressing %q would lose versions of a versioned table: suppress a table without them", name)
+		t.b.fail("suppressing %q would lose versions of a versioned table: suppress an unversioned table", name)
 	}
 	return suppress(t, suppression[K, V]{store: name + suppressed, wait: wait.Milliseconds(), due: func(r *Record[K, change[V]]) int64 { return r.Timestamp }}, bound)
 }
@@ -58,10 +58,10 @@ func suppress[K, V any](from *Table[K, V], s suppression[K, V], bound []Bound) *
 	if len(bound) > 0 {
 		s.bound = &bound[0]
 		if len(bound) > 1 || s.bound.keys < 0 {
-			from.b.fail("store %q takes one bound, of 0 keys or more", s.store)
+			from.b.fail("store %q accepts only one key limit, which must not be negative", s.store)
 		}
 		if s.final && s.bound.early {
-			from.b.fail("store %q would tell windows before they close: use FailBeyond, or UntilTimeLimit", s.store)
+			from.b.fail("store %q would emit windows before they close: use FailBeyond or UntilTimeLimit", s.store)
 		}
 	}
 	at := step(from.b, "suppress "+s.store, func(t *Task, next receiver[K, change[V]]) receiver[K, change[V]] {
@@ -72,7 +72,7 @@ func suppress[K, V any](from *Table[K, V], s suppression[K, V], bound []Bound) *
 			h.hold(&r)
 			h.release(next)
 			if h.full() {
-				t.fail(fmt.Errorf("%w: store %s has %d keys, and is bound to %d", ErrSuppressionFull, s.store, h.keys, s.bound.keys))
+				t.fail(fmt.Errorf("%w: store %s has %d keys, and the limit is %d", ErrSuppressionFull, s.store, h.keys, s.bound.keys))
 			}
 		}
 	}, from.at)
@@ -227,12 +227,12 @@ func changes[V any](value Serde[V]) Serde[change[V]] {
 		},
 		Parse: func(b []byte) (c change[V], err error) {
 			if len(b) < 2 {
-				return c, fmt.Errorf("a change has at least 2 bytes, not %d", len(b))
+				return c, fmt.Errorf("a change needs at least 2 bytes, got %d", len(b))
 			}
 			c.has, c.had = b[0]&1 != 0, b[0]&2 != 0
 			n, size := binary.Uvarint(b[1:])
 			if size <= 0 || n > uint64(len(b)-1-size) {
-				return c, fmt.Errorf("a change of %d bytes says that its old value has %d", len(b), n)
+				return c, fmt.Errorf("a change of %d bytes declares an old value of %d bytes", len(b), n)
 			}
 			old, now := b[1+size:1+size+int(n)], b[1+size+int(n):]
 			if c.had {

@@ -50,7 +50,7 @@ func lifeOf(t *rapid.T, b *Builder) *life {
 }
 
 func TestBoundsThatMakeNoSenseAreRefused(t *testing.T) {
-	for says, bound := range map[string][]Bound{"before they close": {TellEarlyBeyond(1)}, "0 keys or more": {FailBeyond(-1)}, "one bound": {FailBeyond(1), FailBeyond(2)}} {
+	for says, bound := range map[string][]Bound{"before they close": {TellEarlyBeyond(1)}, "must not be negative": {FailBeyond(-1)}, "one key limit": {FailBeyond(1), FailBeyond(2)}} {
 		b := New("app")
 		UntilWindowCloses(Count(In(GroupByKey(From(b, lefts)), Tumbling(time.Second)), "n"), "final", bound...)
 		if _, err := b.Build(); err == nil || !strings.Contains(err.Error(), says) {

@@ -124,7 +124,7 @@ func (r *rows[K, V]) lend(value V, has bool) V {
 func recall[T any](t *Task, in *state.Store, s *Serde[T], b []byte) T {
 	v, err := s.Parse(b)
 	if err != nil {
-		t.fail(fmt.Errorf("store %s has what is no %T; if the topology has changed, reset the application: %w", in.Name, v, err))
+		t.fail(fmt.Errorf("store %s holds data that is not a valid %T; if the topology has changed, reset the application: %w", in.Name, v, err))
 	}
 	return v
 }

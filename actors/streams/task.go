@@ -132,7 +132,7 @@ func (t *Task) fail(err error) {
 // check fails unless a row has the form that its operator gives it. Stores are restored from topics, which others can write to.
 func (t *Task) check(s *state.Store, ours bool) {
 	if !ours {
-		t.fail(fmt.Errorf("store %s has a row that is not of its form: does its changelog belong to something else?", s.Name))
+		t.fail(fmt.Errorf("store %s has a malformed row: does its changelog belong to something else?", s.Name))
 	}
 }
 
@@ -187,7 +187,7 @@ func encode[T any](t *Task, s Serde[T], v T) ([]byte, error) {
 	n := len(t.memory)
 	b, err := s.Append(t.memory, v)
 	if err != nil {
-		return nil, fmt.Errorf("writing a %T: %w", v, err)
+		return nil, fmt.Errorf("serializing a %T: %w", v, err)
 	}
 	t.memory = b
 	return b[n:len(b):len(b)], nil
@@ -217,18 +217,18 @@ const timestampMax = 1 << 62
 func parse[K, V any](topic *Topic[K, V], in *Input, r *Record[K, V]) (err error) {
 	r.Timestamp, r.Headers, r.NoKey, r.NoValue = in.Timestamp, in.Headers, in.Key == nil, in.Value == nil
 	if in.Timestamp < 0 {
-		return fmt.Errorf("it has no timestamp")
+		return fmt.Errorf("missing timestamp")
 	} else if in.Timestamp > timestampMax {
-		return fmt.Errorf("its timestamp, %d, is no time", in.Timestamp)
+		return fmt.Errorf("invalid timestamp %d", in.Timestamp)
 	}
 	if !r.NoKey {
 		if r.Key, err = topic.Key.Parse(in.Key); err != nil {
-			return fmt.Errorf("its key is no %T: %w", r.Key, err)
+			return fmt.Errorf("the key is not a valid %T: %w", r.Key, err)
 		}
 	}
 	if !r.NoValue {
 		if r.Value, err = topic.Value.Parse(in.Value); err != nil {
-			return fmt.Errorf("its value is no %T: %w", r.Value, err)
+			return fmt.Errorf("the value is not a valid %T: %w", r.Value, err)
 		}
 	}
 	return nil

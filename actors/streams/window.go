@@ -50,11 +50,11 @@ func (w Windows) Grace(d time.Duration) Windows {
 func (w Windows) check() error {
 	switch {
 	case w.kind == noWindows:
-		return fmt.Errorf("windows are made by Tumbling, Hopping, Sliding or Session")
+		return fmt.Errorf("create windows with Tumbling, Hopping, Sliding or Session")
 	case w.size < 0 || w.size == 0 && w.kind != sessionWindows || w.kind == timeWindows && w.advance <= 0 || w.grace < 0:
-		return fmt.Errorf("windows have a size of at least 1 ms, and neither their grace nor the gap of sessions is negative")
+		return fmt.Errorf("the window size must be at least 1 ms, and the grace period and session gap must not be negative")
 	case w.advance > w.size:
-		return fmt.Errorf("windows of %d ms that begin every %d ms leave records out", w.size, w.advance)
+		return fmt.Errorf("windows of %d ms that advance by %d ms would skip records", w.size, w.advance)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func windowed[K any](key Serde[K], size int, write func([]byte, Windowed[K]) []b
 		},
 		Parse: func(b []byte) (w Windowed[K], err error) {
 			if len(b) < size {
-				return w, fmt.Errorf("a windowed key has at least %d bytes, not %d", size, len(b))
+				return w, fmt.Errorf("a windowed key needs at least %d bytes, got %d", size, len(b))
 			}
 			w.Key, err = key.Parse(b[:len(b)-size])
 			w.Start, w.End = read(b[len(b)-size:])

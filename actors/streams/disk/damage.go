@@ -37,7 +37,7 @@ func (t *database) follow() error {
 	case err != nil || len(links) == 0:
 		return err
 	case len(links) != 2 || links[0] != 0:
-		return fmt.Errorf("commits are missing between others: the chain has %v", links)
+		return fmt.Errorf("gap in the commit chain: %v", links)
 	}
 	t.commits = links[1]
 	return nil

@@ -145,7 +145,7 @@ func (d *Directory) Task(name string) (state.Backend, error) {
 	path := filepath.Join(d.path, "task-"+name)
 	db, err := d.open(path)
 	if err != nil && damaged(path, err) {
-		slog.Warn("the stores of a task are damaged, and are restored from the changelogs", "directory", path, "err", err)
+		slog.Warn("task stores are corrupt; restoring from the changelogs", "directory", path, "err", err)
 		if err = os.RemoveAll(path); err == nil {
 			db, err = d.open(path)
 		}

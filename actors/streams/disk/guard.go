@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-var errUnwritable = errors.New("the disk cannot be written (make room, or mend it; the changelogs have everything)")
+var errUnwritable = errors.New("cannot write to disk (free up space or repair it; all state is safe in the changelogs)")
 
 // guard is the disk as one database sees it. Pebble ends the process, from goroutines of its own, when its log or its manifest cannot be written; so it never hears of that.
 // From the first error on nothing on the disk changes, which is then as after a crash at that moment, and new files are in memory until the database is closed. To refuse

@@ -45,7 +45,7 @@ func (t *task) commit(ctx *actors.Context) {
 	orders, missing := t.outputs()
 	if missing != "" {
 		if missing != t.missing {
-			ctx.Logger().Warn("a task waits for a topic that it writes: create it", "application", t.who.GroupID, "task", t.id.String(), "topic", missing)
+			ctx.Logger().Warn("a task is waiting for a missing output topic: create it", "application", t.who.GroupID, "task", t.id.String(), "topic", missing)
 		}
 		t.missing = missing
 		t.wake(ctx, ctx.Mono()+retryWait)
@@ -163,7 +163,7 @@ func (t *task) aborted(ctx *actors.Context, f protocol.Fault, steps int) error {
 	case protocol.ThrottlingQuotaExceeded:
 		t.most = max(1, steps/2)
 	case protocol.MessageTooLarge, protocol.InvalidRecord, protocol.InvalidTimestamp, protocol.InvalidTopic, protocol.OffsetMetadataTooLarge, protocol.TopicAuthorizationFailed:
-		return fmt.Errorf("writing what was made: %w: %s", f.Code, f.Reason)
+		return fmt.Errorf("writing output records: %w: %s", f.Code, f.Reason)
 	}
 	return nil
 }

@@ -179,7 +179,7 @@ func TestAGroupHasOneTopology(t *testing.T) {
 	other := streams.New("words")
 	streams.From(other, streams.Topic[string, string]{Name: "lines"})
 	_, told := h.perform(0, other, ensemble.Config{})
-	if m := next(h, told).(*protocol.ConsumerEnded); !strings.Contains(m.Reason, "another topology") {
+	if m := next(h, told).(*protocol.ConsumerEnded); !strings.Contains(m.Reason, "a different topology") {
 		t.Errorf("%+v", m)
 	}
 }

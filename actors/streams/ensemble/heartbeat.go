@@ -107,7 +107,7 @@ func (m *member) made(ctx *actors.Context, a *protocol.TopicsCreated) {
 func (m *member) trouble(ctx *actors.Context, what string) {
 	if !slices.Contains(m.troubles, what) {
 		m.troubles = append(m.troubles[max(0, len(m.troubles)+1-troublesMax):], what)
-		ctx.Logger().Warn("a streams application waits", "application", m.topology.Name, "for", what)
+		ctx.Logger().Warn("streams application is waiting", "application", m.topology.Name, "for", what)
 	}
 }
 

@@ -173,7 +173,7 @@ func (m *member) revokeWait() time.Duration { return 2*m.TransactionTimeout + an
 // end leaves the group if that is not done, without waiting for the answer, tells everybody, and stops.
 func (m *member) end(ctx *actors.Context, f protocol.Fault) {
 	if f.Failed() {
-		ctx.Logger().Error("an instance of a streams application ended", "application", m.topology.Name, "code", f.Code.Name(), "reason", f.Reason)
+		ctx.Logger().Error("streams application instance failed", "application", m.topology.Name, "code", f.Code.Name(), "reason", f.Reason)
 	}
 	if shard, fault := m.Routes.Streams(m.who.GroupID); !fault.Failed() && (m.epoch > 0 || m.beating != 0) {
 		bye := m.goodbye()

@@ -105,7 +105,7 @@ func (m *member) located(ctx *actors.Context, a *protocol.OffsetsFetched) {
 		its := rows[:len(r.sources)]
 		rows = rows[len(r.sources):]
 		if slices.Contains(m.roles, r) && !slices.ContainsFunc(its, func(o protocol.CommitOffset) bool { return o.Code != protocol.None }) {
-			ctx.Logger().Debug("a task begins", "application", m.topology.Name, "task", r.String(), "epoch", m.wantedAt, "offsets", its)
+			ctx.Logger().Debug("starting task", "application", m.topology.Name, "task", r.String(), "epoch", m.wantedAt, "offsets", its)
 			t := m.newTask(ctx.Self(), r, its)
 			// All that has a weight are reads, one for each partition, which no bound refuses: one of bytes would refuse finish and drop in their place.
 			r.pid = ctx.Spawn(actors.Spec{Bytes: math.MaxInt, New: func() actors.Actor { return t }})
@@ -131,7 +131,7 @@ func (m *member) failed(ctx *actors.Context, id taskID, err error) {
 	if e := (*streams.RecordError)(nil); errors.As(err, &e) && e.Stack != nil {
 		args = append(args, "stack", string(e.Stack))
 	}
-	ctx.Logger().Error("a task has ended; its partitions wait until it is tried again (RetryAfter), or the application is started again", args...)
+	ctx.Logger().Error("task failed; its partitions are paused until it is retried (RetryAfter) or the application restarts", args...)
 	if !m.Owner.IsZero() {
 		ctx.Send(m.Owner, &TaskFailed{Task: id.String(), Err: err})
 	}

@@ -229,7 +229,7 @@ func (t *task) step(ctx *actors.Context, now int64, in *streams.Input) error {
 	if e, ok := err.(*streams.RecordError); ok && e.Unread && t.Poison != nil {
 		var dead *streams.Output
 		if dead, err = t.Poison(e, in); err == nil {
-			ctx.Logger().Warn("a record cannot be read, and is left out", "application", t.who.GroupID, "task", t.id.String(), "err", e)
+			ctx.Logger().Warn("skipping an unreadable record", "application", t.who.GroupID, "task", t.id.String(), "err", e)
 		}
 		if dead != nil {
 			out = append(out, *dead)

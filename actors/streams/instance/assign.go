@@ -87,7 +87,7 @@ func (w *worker) take() error {
 	}
 	for id, role := range wanted {
 		if id.part < 0 || id.part >= len(w.topology.Parts) || id.partition >= w.member.layout.width(w.topology.Parts[id.part]) {
-			return fmt.Errorf("the group has assigned task %s, which there was not when this worker began: a topic has more partitions than it had", id)
+			return fmt.Errorf("assigned task %s did not exist when this worker started: partitions were added to a topic", id)
 		}
 		if w.tasks[id] == nil {
 			w.begin(id, role)
@@ -124,7 +124,7 @@ func (w *worker) ready(t *work) (ready bool, err error) {
 	case <-t.ready:
 		t.ready = nil
 		w.read(t)
-		w.Log.Info("a task begins", "task", t.taskID.String(), "application", w.topology.Name)
+		w.Log.Info("starting task", "task", t.taskID.String(), "application", w.topology.Name)
 	default:
 	}
 	if !t.failed.IsZero() && w.RetryAfter > 0 && time.Since(t.failed) >= w.RetryAfter {

@@ -67,11 +67,11 @@ func decodeGrant(b []byte) (g grant, err error) {
 		err = json.Unmarshal(a.UserData, &g)
 	}
 	if err != nil {
-		return g, fmt.Errorf("reading what the leader has assigned: %w", err)
+		return g, fmt.Errorf("decoding the leader's assignment: %w", err)
 	}
 	for id, r := range g.Tasks {
 		if r < 0 || r >= sticky.Roles {
-			return g, fmt.Errorf("the leader has assigned task %s in role %d, which there is not", id, int(r))
+			return g, fmt.Errorf("the leader assigned task %s with unknown role %d", id, int(r))
 		}
 	}
 	return g, nil
@@ -97,7 +97,7 @@ func lead(t *streams.Topology, l layout, rules sticky.Rules, members []kmsg.Join
 			err = json.Unmarshal(meta.UserData, &claims[i])
 		}
 		if err != nil {
-			return nil, fmt.Errorf("reading what member %s has: %w", m.MemberID, err)
+			return nil, fmt.Errorf("decoding the metadata of member %s: %w", m.MemberID, err)
 		}
 	}
 	for i, g := range share(t, l, rules, claims) {

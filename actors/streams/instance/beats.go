@@ -44,7 +44,7 @@ func splitEndpoint(endpoint string) (string, uint16, error) {
 	if n, wrong := strconv.ParseUint(port, 10, 16); err == nil && wrong == nil && host != "" {
 		return host, uint16(n), nil
 	}
-	return "", 0, fmt.Errorf("Config.Endpoint is %q: say host:port, where other instances reach the Handler of this one", endpoint)
+	return "", 0, fmt.Errorf("invalid Config.Endpoint %q: use the host:port where other instances can reach this instance's Handler", endpoint)
 }
 
 // described is a topology for the group. Repartition topics have the partitions of the layout, so that the brokers need not come to the same by their own rule.
@@ -152,7 +152,7 @@ func (b *beats) hear(r *kmsg.StreamsGroupHeartbeatResponse) (news, error) {
 		for _, row := range rows {
 			part, err := strconv.Atoi(row.SubtopologyID)
 			if err != nil || n.tasks == nil {
-				return n, fmt.Errorf("the group has assigned tasks of subtopology %q, which make no sense", row.SubtopologyID)
+				return n, fmt.Errorf("the group assigned invalid tasks for subtopology %q", row.SubtopologyID)
 			}
 			for _, p := range row.Partitions {
 				n.tasks[taskID{part, p}] = sticky.Role(role)

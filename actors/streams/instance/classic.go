@@ -26,7 +26,7 @@ func (m *member) beClassic(ctx context.Context) error {
 		},
 			func() (err error) { given, err = m.round(ctx); return err })
 		if errors.Is(err, kerr.InconsistentGroupProtocol) {
-			return fmt.Errorf("group %s has members that go by the streams protocol, run another topology, or are another program: %w", m.group, errRefused)
+			return fmt.Errorf("group %s has members that use the streams protocol, run a different topology, or belong to another program: %w", m.group, errRefused)
 		}
 		if err == nil {
 			m.seat.assign(given.Tasks)
@@ -50,7 +50,7 @@ func (m *member) anew(err error) bool {
 }
 
 // errMissed is for a static member, which is not removed if it misses a round.
-var errMissed = errors.New("the group has shared its tasks without hearing what this member has")
+var errMissed = errors.New("this member missed a rebalance")
 
 // round joins, shares the tasks if it is the leader, and returns what the member is given.
 func (m *member) round(ctx context.Context) (grant, error) {

@@ -129,7 +129,7 @@ func (w *worker) commit() error {
 // flush waits until the fate of all records is known, and returns the first that could not be written since the last commit.
 func (w *worker) flush(ctx context.Context) unwritten {
 	if err := w.client.Flush(ctx); err != nil {
-		return unwritten{err: fmt.Errorf("writing what was made: %w", or(context.Cause(ctx), err))}
+		return unwritten{err: fmt.Errorf("writing output records: %w", or(context.Cause(ctx), err))}
 	}
 	w.promised.Wait() // Flush does not wait for a record that the client refused before it was buffered
 	w.mu.Lock()

@@ -32,10 +32,10 @@ func fake(t *testing.T) (*kfake.Cluster, Config) {
 func TestWhatCannotBeIsAnErrorOfStart(t *testing.T) {
 	_, config := fake(t)
 	for want, c := range map[string]Config{
-		"the brokers have no streams groups": {Protocol: Streams},
-		`there is no protocol "consumer"`:    {Protocol: "consumer"},
-		`Config.Endpoint is "http://a:80"`:   {Endpoint: "http://a:80"},
-		"Config.CommitInterval is 30s":       {CommitInterval: 30 * time.Second},
+		"the brokers do not support streams groups": {Protocol: Streams},
+		`unknown protocol "consumer"`:               {Protocol: "consumer"},
+		`invalid Config.Endpoint "http://a:80"`:     {Endpoint: "http://a:80"},
+		"Config.CommitInterval is 30s":              {CommitInterval: 30 * time.Second},
 	} {
 		c.Brokers = config.Brokers
 		if _, err := Start(t.Context(), counting(), c); err == nil || !strings.Contains(err.Error(), want) {
@@ -167,7 +167,7 @@ func TestAStoreThatIsNotWhatItsChangelogHasHoldsUpItsTaskAlone(t *testing.T) {
 			return slices.EqualFunc(tasks, phases, func(t TaskState, phase string) bool { return t.Phase == phase }) && strings.Contains(tasks[1].Trouble, trouble), tasks
 		})
 	}
-	are("topic counting-n-changelog has what is not of store n; if the topology has changed, reset the application", "running", "restoring")
+	are("topic counting-n-changelog has a record that is invalid for store n; if the topology has changed, reset the application", "running", "restoring")
 	const log = "counting-n-changelog"
 	adm := kadm.NewClient(client(t, config.Brokers))
 	if _, err := adm.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}, log); err != nil {

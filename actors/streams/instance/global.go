@@ -41,11 +41,11 @@ func (g *globals) run(ctx context.Context, options []kgo.Opt) error {
 	defer cl.Close()
 	ends, err := g.ends(ctx, kadm.NewClient(cl))
 	if err != nil {
-		return fmt.Errorf("asking for the ends of %v: %w", g.topics, err)
+		return fmt.Errorf("listing end offsets of %v: %w", g.topics, err)
 	}
 	rows := streams.GlobalRows{}
 	if err := catchUp(ctx, cl, ends, func(f kgo.Fetches) error { g.take(rows, f); return nil }); err != nil {
-		return fmt.Errorf("reading %v to their ends: %w", g.topics, err)
+		return fmt.Errorf("reading %v up to the end offsets: %w", g.topics, err)
 	}
 	g.use(rows)
 	for {

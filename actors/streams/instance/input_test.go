@@ -59,7 +59,7 @@ func TestATaskSaysThatItsInputEndsBeforeItsOffset(t *testing.T) {
 	broker, config := fake(t)
 	copiedBefore(t, config, "a")
 	learns := replaced(broker, words.Name)
-	waits(t, start(t, copying(), config), 0, "partition 0 of words is said to end at 0, and the group is at 1")
+	waits(t, start(t, copying(), config), 0, "partition 0 of words reports end offset 0, but the group is at 1")
 	learns()
 	say(t, config.Brokers, "b")
 	copied(t, config, "a", "b")

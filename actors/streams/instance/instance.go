@@ -64,7 +64,7 @@ func Start(ctx context.Context, b *streams.Builder, c Config) (*Instance, error)
 		return nil, err
 	}
 	if c = c.filled(); !c.AtLeastOnce && c.CommitInterval >= c.TransactionTimeout {
-		return nil, fmt.Errorf("Config.CommitInterval is %v, and the brokers abort a transaction after %v: say a longer Config.TransactionTimeout", c.CommitInterval, c.TransactionTimeout)
+		return nil, fmt.Errorf("Config.CommitInterval is %v, but the brokers abort a transaction after %v: increase Config.TransactionTimeout", c.CommitInterval, c.TransactionTimeout)
 	}
 	options := append([]kgo.Opt{kgo.SeedBrokers(c.Brokers...)}, c.Client...)
 	ctx, cancel := context.WithTimeout(ctx, prepareWait)
@@ -110,7 +110,7 @@ func (i *Instance) launch(c Config, options []kgo.Opt, protocols []Protocol) {
 	} else {
 		working.Go(func() { // which has nothing to commit, and so no error for Stop
 			_ = persist(running, func() error { return i.globals.run(running, options) }, func(err error, rest time.Duration) {
-				c.Log.Warn("reading the global tables anew", "application", topology.Name, "after", rest, "err", err)
+				c.Log.Warn("cannot read the global tables; retrying", "application", topology.Name, "after", rest, "err", err)
 			})
 		})
 	}
@@ -140,7 +140,7 @@ func (i *Instance) run(ctx context.Context, begin func() *worker) error {
 	err := persist(ctx, func() error { w = begin(); return w.run(ctx) }, func(err error, rest time.Duration) {
 		i.Stats.Renewed.Add(1)
 		w.door.state.Store(&WorkerState{Trouble: err.Error()})
-		w.Log.Warn("joining the group again", "application", i.Topology.Name, "after", rest, "err", err)
+		w.Log.Warn("rejoining the group", "application", i.Topology.Name, "after", rest, "err", err)
 	})
 	if !w.open { // whatever has ended it, nothing is left to do again
 		return nil
@@ -175,6 +175,6 @@ func (i *Instance) Stop(ctx context.Context) error {
 	case <-i.done:
 		return i.err
 	case <-ctx.Done():
-		return errors.Join(errors.New("the application has not ended yet"), ctx.Err())
+		return errors.Join(errors.New("the application has not finished stopping"), ctx.Err())
 	}
 }

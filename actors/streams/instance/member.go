@@ -74,7 +74,7 @@ func (m *member) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
 	defer cancel()
 	if _, err := m.insist(ctx, req); err != nil {
-		m.Log.Debug("leaving the group", "application", m.group, "err", err)
+		m.Log.Debug("cannot leave the group", "application", m.group, "err", err)
 	}
 }
 
@@ -93,7 +93,7 @@ type abilities struct {
 func abilitiesOf(ctx context.Context, cl *kgo.Client) (abilities, error) {
 	resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, cl)
 	if err != nil {
-		return abilities{}, fmt.Errorf("asking what the brokers can: %w", err)
+		return abilities{}, fmt.Errorf("checking broker capabilities: %w", err)
 	}
 	levels, theirs := map[string]int16{}, kversion.FromApiVersionsResponse(resp)
 	for _, f := range resp.FinalizedFeatures {
@@ -121,21 +121,21 @@ func protocolsFor(ctx context.Context, cl *kgo.Client, group string, c Config) (
 		return []Protocol{Classic}, nil
 	case Streams, "":
 	default:
-		return nil, fmt.Errorf("there is no protocol %q: leave Config.Protocol empty, or say instance.Streams or instance.Classic", c.Protocol)
+		return nil, fmt.Errorf("unknown protocol %q: leave Config.Protocol empty, or use instance.Streams or instance.Classic", c.Protocol)
 	}
 	can, err := abilitiesOf(ctx, cl)
 	if err != nil {
 		return nil, err
 	}
 	level := slog.LevelDebug
-	if err = errors.New("the brokers have no streams groups (KIP-1071)"); can.streams {
+	if err = errors.New("the brokers do not support streams groups (KIP-1071)"); can.streams {
 		level, err = slog.LevelWarn, configure(ctx, cl, group, c)
 	}
 	switch {
 	case err != nil && c.Protocol == Streams:
-		return nil, fmt.Errorf("%w: leave Config.Protocol empty, and the application goes by the classic protocol", err)
+		return nil, fmt.Errorf("%w: leave Config.Protocol empty to fall back to the classic protocol", err)
 	case err != nil:
-		c.Log.Log(ctx, level, "the application goes by the classic protocol", "application", group, "why", err)
+		c.Log.Log(ctx, level, "using the classic group protocol", "application", group, "why", err)
 		return []Protocol{Classic}, nil
 	case c.Protocol == Streams:
 		return []Protocol{Streams}, nil
@@ -161,7 +161,7 @@ func configure(ctx context.Context, cl *kgo.Client, group string, c Config) erro
 		err = explained(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 	}
 	if err != nil {
-		return fmt.Errorf("making Config.Standbys and Config.AcceptableLag settings of group %s: %w", group, err)
+		return fmt.Errorf("applying Config.Standbys and Config.AcceptableLag to group %s: %w", group, err)
 	}
 	return nil
 }

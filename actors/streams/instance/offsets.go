@@ -33,7 +33,7 @@ func (c *coordinator) committed(ctx context.Context, partitions []partition) (ma
 	}
 	resp, err := c.insist(ctx, upTo{req, fetchOfOneGroup})
 	if err != nil {
-		return nil, fmt.Errorf("asking where group %s is: %w", c.group, err)
+		return nil, fmt.Errorf("fetching offsets of group %s: %w", c.group, err)
 	}
 	out := map[partition]mark{}
 	for _, t := range resp.(*kmsg.OffsetFetchResponse).Topics {
@@ -42,7 +42,7 @@ func (c *coordinator) committed(ctx context.Context, partitions []partition) (ma
 		}
 	}
 	if len(out) != len(partitions) {
-		return nil, fmt.Errorf("asking where group %s is in %v: the answer has %v", c.group, partitions, out)
+		return nil, fmt.Errorf("fetching offsets of group %s for %v: the response has %v", c.group, partitions, out)
 	}
 	return out, nil
 }
@@ -141,12 +141,12 @@ func (e edge) find(ctx context.Context, cl *kgo.Client, partitions []partition) 
 	req.IsolationLevel = e.isolation
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, fmt.Errorf("asking where %v begin or end: %w", partitions, err)
+		return nil, fmt.Errorf("listing offsets of %v: %w", partitions, err)
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return nil, fmt.Errorf("asking where partition %d of %s begins or ends: %w", p.Partition, t.Topic, err)
+				return nil, fmt.Errorf("listing offsets of partition %d of %s: %w", p.Partition, t.Topic, err)
 			}
 			out[partition{t.Topic, p.Partition}] = p.Offset
 		}

@@ -28,7 +28,7 @@ func TestAStoreDoesNotSayThatAResultWasToldWhichIsNowhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	say(t, config.Brokers, "a")
-	says(t, i, "there are no topics [counts]")
+	says(t, i, "missing topics [counts]")
 	ends, err := adm.ListEndOffsets(t.Context(), "first-told-changelog")
 	if end, _ := ends.Lookup("first-told-changelog", 0); err != nil || end.Offset > 0 {
 		t.Fatalf("the changelog ends at %d (%v)", end.Offset, err)

@@ -32,7 +32,7 @@ func (w *worker) purge(now time.Time) {
 		ctx, cancel := context.WithTimeout(context.Background(), purgeWait)
 		defer cancel()
 		if _, err := kadm.NewClient(client).DeleteRecords(ctx, offsets); err != nil {
-			w.Log.Debug("deleting what is processed", "application", w.topology.Name, "err", err)
+			w.Log.Debug("cannot purge processed records", "application", w.topology.Name, "err", err)
 		}
 	}()
 }

@@ -13,9 +13,9 @@ import (
 )
 
 // ErrElsewhere says that another instance has the key and could not be asked, or that its task is on its way, or has not begun yet. That passes if instances have endpoints.
-var ErrElsewhere = errors.New("another instance has this key")
+var ErrElsewhere = errors.New("another instance owns this key")
 
-var errEnded = errors.New("the application has ended")
+var errEnded = errors.New("the application has stopped")
 
 // Get returns what a table has under a key, as it was committed last. For the keys of tasks that other instances have it asks those, if they have a Config.Endpoint.
 func Get[K, V any](ctx context.Context, i *Instance, table *streams.Table[K, V], key K) (value V, ok bool, err error) {

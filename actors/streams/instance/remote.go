@@ -120,10 +120,10 @@ func (i *Instance) lookElsewhere(ctx context.Context, id taskID, look func(state
 			return err
 		}
 		if err := i.fetch(ctx, endpoint, e); err != nil {
-			return fmt.Errorf("asking %s, which should have task %s: %w: %w", endpoint, id, err, ErrElsewhere)
+			return fmt.Errorf("querying %s, the expected owner of task %s: %w: %w", endpoint, id, err, ErrElsewhere)
 		}
 	}
-	return fmt.Errorf("asking %s: the table needs other rows each time: %w", endpoint, ErrElsewhere)
+	return fmt.Errorf("querying %s: the lookup needs different rows on each attempt: %w", endpoint, ErrElsewhere)
 }
 
 func (i *Instance) fetch(ctx context.Context, endpoint string, e *excerpt) error {
@@ -150,7 +150,7 @@ func (i *Instance) fetch(ctx context.Context, endpoint string, e *excerpt) error
 		return fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(why)))
 	}
 	if err = json.NewDecoder(io.LimitReader(resp.Body, 2*answerMost)).Decode(e); err == nil && e.Rows == nil {
-		err = errors.New("the answer has no rows")
+		err = errors.New("the response has no rows")
 	}
 	return err
 }
@@ -162,7 +162,7 @@ func (i *Instance) serveRows(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	err := errors.New("this instance runs another topology")
+	err := errors.New("this instance runs a different topology")
 	if e.Topology == protocolName(i.Topology) {
 		err = i.ask(r.Context(), e.Task, e.fill)
 	}

@@ -36,7 +36,7 @@ func (r *restorer) run(ctx context.Context) {
 	r.told = time.Now()
 	_ = persist(ctx, func() error { return r.attempt(ctx) }, func(err error, rest time.Duration) {
 		r.trouble.Store(new(err.Error()))
-		r.by.Log.Warn("the stores of a task are not restored yet", "task", r.taskID.String(), "application", r.by.topology.Name, "again", rest, "err", err)
+		r.by.Log.Warn("cannot restore task stores; retrying", "task", r.taskID.String(), "application", r.by.topology.Name, "again", rest, "err", err)
 	})
 }
 
@@ -102,7 +102,7 @@ func reaches(ctx context.Context, cl *kgo.Client, p partition, offset int64) err
 	if err != nil || ends[p] >= offset {
 		return err
 	}
-	return fmt.Errorf("partition %d of %s is said to end at %d, and the group is at %d: that passes if its leader was replaced; if it has lost records, move the offsets of the group, or reset the application",
+	return fmt.Errorf("partition %d of %s reports end offset %d, but the group is at %d: this is transient after a leader change; after data loss, reset the group's offsets or reset the application",
 		p.number, p.topic, ends[p], offset)
 }
 
@@ -160,11 +160,11 @@ func (r *restorer) seek(ctx context.Context, cl *kgo.Client) (left map[partition
 	from, left := map[string]map[int32]kgo.Offset{}, map[partition]span{}
 	for p, store := range logs {
 		if noted := r.noted(p.topic); noted > r.ends[p] {
-			return nil, fmt.Errorf("topic %s is said to end at %d, and ended at %d when the task committed last: that passes if its leader was replaced; if it has lost records, reset the application", p.topic, r.ends[p], noted)
+			return nil, fmt.Errorf("topic %s reports end offset %d, but ended at %d at the task's last commit: this is transient after a leader change; after data loss, reset the application", p.topic, r.ends[p], noted)
 		}
 		has, _ := r.backend.Offset(store)
 		if has > r.ends[p] {
-			return nil, fmt.Errorf("topic %s ends at %d, and the store has what was there up to %d: the topic was made anew; remove the store, or reset the application", p.topic, r.ends[p], has)
+			return nil, fmt.Errorf("topic %s ends at %d, but the store is at offset %d: the topic was recreated; remove the store, or reset the application", p.topic, r.ends[p], has)
 		}
 		if r.logged[store] = max(has, starts[p]); r.logged[store] < r.ends[p] { // retention may have left nothing
 			left[p] = span{r.logged[store], r.ends[p]}
@@ -204,7 +204,7 @@ func (r *restorer) take(fetches kgo.Fetches, commit bool) (err error) {
 			r.logged[store.Name], r.ends[p] = f.Records[len(f.Records)-1].Offset+1, max(r.ends[p], f.LastStableOffset)
 		})
 		if err != nil {
-			return fmt.Errorf("topic %s has what is not of store %s; if the topology has changed, reset the application: %w", log, store.Name, err)
+			return fmt.Errorf("topic %s has a record that is invalid for store %s; if the topology has changed, reset the application: %w", log, store.Name, err)
 		}
 		r.read += int(n)
 		r.by.stats.Restored.Add(n)
@@ -221,7 +221,7 @@ func (r *restorer) tell() {
 	p := sticky.Progress{Offset: sum(r.logged), End: sum(r.ends)}
 	if r.by.shelf.note(r.taskID, p); r.role == sticky.Active && time.Since(r.told) > restoreTells {
 		r.told = time.Now()
-		r.by.Log.Info("the stores of a task are being restored", "task", r.taskID.String(), "application", r.by.topology.Name, "at", p.Offset, "of", p.End)
+		r.by.Log.Info("restoring task stores", "task", r.taskID.String(), "application", r.by.topology.Name, "at", p.Offset, "of", p.End)
 	}
 }
 

@@ -56,7 +56,7 @@ func TestAStoreIsNotRestoredToAnEndOfThePast(t *testing.T) {
 				t.Fatal(err)
 			}
 			learns := replaced(broker, "counting-n-changelog")
-			waits(t, start(t, counting(), config), 1, "topic counting-n-changelog is said to end at 0, and ended at 1 when the task committed last")
+			waits(t, start(t, counting(), config), 1, "topic counting-n-changelog reports end offset 0, but ended at 1 at the task's last commit")
 			learns()
 			say(t, config.Brokers, "a")
 			until(t, config.Brokers, map[string]int64{"a": 2})

@@ -43,7 +43,7 @@ func TestInternalTopicsAreAsWideAsTheirInput(t *testing.T) {
 	if topology, err = b.Build(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := arrange(topology, map[string]int32{"words": 6, "users": 4}); err == nil || !strings.Contains(err.Error(), "have 4 and 6 partitions") && !strings.Contains(err.Error(), "have 6 and 4 partitions") {
+	if _, err := arrange(topology, map[string]int32{"words": 6, "users": 4}); err == nil || !strings.Contains(err.Error(), "(4 and 6 partitions)") && !strings.Contains(err.Error(), "(6 and 4 partitions)") {
 		t.Errorf("joined topics of different widths are %v", err)
 	}
 }

@@ -67,7 +67,7 @@ func (s *seat) outlast(ctx context.Context, by time.Duration) {
 	select {
 	case <-s.ctx.Done():
 	case <-time.After(by):
-		s.end(fmt.Errorf("the application was stopped %v ago, and the brokers have not taken what it made", by))
+		s.end(fmt.Errorf("the application was stopped %v ago, and the brokers have not acknowledged its output", by))
 	}
 }
 

@@ -36,7 +36,7 @@ type found struct {
 }
 
 // errUnseen says that a survey has found out nothing.
-var errUnseen = errors.New("asking for the topics")
+var errUnseen = errors.New("cannot fetch topic metadata")
 
 // survey looks at the topics, and says why if the application cannot work with them.
 func (s *site) survey(ctx context.Context, cl *kgo.Client) (f found, err error) {
@@ -63,7 +63,7 @@ func (s *site) survey(ctx context.Context, cl *kgo.Client) (f found, err error) 
 			return f, fmt.Errorf("topic %s is new, and not every broker knows it yet", name)
 		}
 		if id := s.own[name]; existing[name] == 0 || id != f.ids[name] && id != (kadm.TopicID{}) { // old brokers do not say the id of what they create
-			return f, fmt.Errorf("topic %s of application %s was deleted, with what it had: stop all instances, and reset the application", name, s.topology.Name)
+			return f, fmt.Errorf("data loss: topic %s of application %s was deleted; stop all instances, and reset the application", name, s.topology.Name)
 		}
 		if err := all[name].fits(name, existing[name]); err != nil {
 			return f, err
@@ -87,7 +87,7 @@ func (s *site) watch(ctx context.Context, cl *kgo.Client, was found) error {
 		case err != nil:
 			return err
 		case !maps.Equal(now.layout, was.layout) || !maps.Equal(now.ids, was.ids):
-			return errors.New("a topic of the application has more partitions than it had, or was made anew")
+			return errors.New("an application topic has new partitions or was recreated")
 		}
 	}
 }

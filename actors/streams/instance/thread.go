@@ -19,7 +19,7 @@ func (m *member) beThread(ctx context.Context) error {
 		claims, _ := m.seat.claimed()
 		resp, err := m.insist(ctx, b.request(claims, m.shelf.progress()))
 		if b.epoch == joinEpoch && is(err, kerr.GroupIDNotFound, kerr.InvalidRequest, kerr.UnsupportedVersion, kerr.StreamsInvalidTopologyEpoch) {
-			return fmt.Errorf("group %s does not take this instance by the streams protocol: %w: %w", m.group, err, errRefused)
+			return fmt.Errorf("group %s rejected this instance under the streams protocol: %w: %w", m.group, err, errRefused)
 		}
 		var n news
 		if err == nil {
@@ -35,7 +35,7 @@ func (m *member) beThread(ctx context.Context) error {
 			m.seat.route(n.endpoints)
 		}
 		if m.seat.complain(n.trouble) {
-			m.Log.Warn("the group cannot work", "application", m.group, "why", n.trouble)
+			m.Log.Warn("the group cannot make progress", "application", m.group, "why", n.trouble)
 		}
 		if n.describe {
 			m.describe(ctx, b.id)

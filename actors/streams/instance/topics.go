@@ -58,7 +58,7 @@ func arrange(t *streams.Topology, existing map[string]int32) (layout, error) {
 		}
 	}
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("there are no topics %v, which application %s reads or writes: create them, with as many partitions as you want tasks", missing, t.Name)
+		return nil, fmt.Errorf("missing topics %v, which application %s reads or writes: create them, with one partition per desired task", missing, t.Name)
 	}
 	for _, topic := range t.Globals {
 		if existing[topic] == 0 {
@@ -96,7 +96,7 @@ func (l layout) align(joined []string, internal map[string]bool) error {
 				n = max(n, l[topic])
 			}
 		case fixed != "" && l[topic] != n:
-			return fmt.Errorf("topics %s and %s are joined, and have %d and %d partitions, so that records of one key would not meet: give them the same number, or send one through streams.Repartition",
+			return fmt.Errorf("joined topics %s and %s are not co-partitioned (%d and %d partitions): give them the same partition count, or send one through streams.Repartition",
 				fixed, topic, n, l[topic])
 		default:
 			fixed, n = topic, l[topic]
@@ -119,7 +119,7 @@ func (o own) fits(name string, has int32) error {
 	if has == o.partitions {
 		return nil
 	}
-	return fmt.Errorf("topic %s has %d partitions, and the application needs %d: its input has changed; reset the application, or give it another name", name, has, o.partitions)
+	return fmt.Errorf("topic %s has %d partitions, but the application needs %d: its input has changed; reset the application, or rename it", name, has, o.partitions)
 }
 
 // owned are the internal topics as Kafka Streams makes them.
@@ -148,7 +148,7 @@ func configs(settings map[string]string) map[string]*string {
 func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replicas int16) (s *site, era string, err error) {
 	topics, err := adm.ListTopicsWithInternal(ctx)
 	if err != nil {
-		return nil, "", fmt.Errorf("asking for the topics: %w", err)
+		return nil, "", fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	existing := map[string]int32{}
 	for name, detail := range topics {

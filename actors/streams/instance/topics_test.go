@@ -33,7 +33,7 @@ func TestAnInternalTopicOfAnotherWidthIsAnErrorOfStart(t *testing.T) {
 		t.Run(topic, func(t *testing.T) {
 			_, config := fake(t)
 			create(t, config, topic, 2)
-			if _, err := Start(t.Context(), counting(), config); err == nil || !strings.Contains(err.Error(), topic+" has 2 partitions, and the application needs 1") {
+			if _, err := Start(t.Context(), counting(), config); err == nil || !strings.Contains(err.Error(), topic+" has 2 partitions, but the application needs 1") {
 				t.Errorf("it says %v", err)
 			}
 		})
@@ -49,7 +49,7 @@ func TestResultsWaitForTheirTopicToBeThereAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	say(t, config.Brokers, "a")
-	says(t, i, "there are no topics [counts]")
+	says(t, i, "missing topics [counts]")
 	create(t, config, counts.Name, 1)
 	say(t, config.Brokers, "a b")
 	until(t, config.Brokers, map[string]int64{"a": 2, "b": 1})

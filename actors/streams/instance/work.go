@@ -40,7 +40,7 @@ func (id *taskID) UnmarshalText(b []byte) error {
 	p, err := strconv.ParseUint(part, 10, 31)
 	n, wrong := strconv.ParseUint(partition, 10, 31)
 	if *id = (taskID{int(p), int32(n)}); err != nil || wrong != nil {
-		return fmt.Errorf("%q is no name of a task", b)
+		return fmt.Errorf("invalid task ID %q", b)
 	}
 	return nil
 }

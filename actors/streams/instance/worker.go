@@ -152,7 +152,7 @@ func (w *worker) turn(fetches kgo.Fetches) error {
 // sweep closes the stores that no task has had for long.
 func (w *worker) sweep(now time.Time) {
 	if err := w.shelf.sweep(now.Add(-linger)); err != nil {
-		w.Log.Error("closing stores that no task has", "application", w.topology.Name, "err", err)
+		w.Log.Error("cannot close unused stores", "application", w.topology.Name, "err", err)
 	}
 }
 
@@ -243,7 +243,7 @@ func (w *worker) took(t *work, in *streams.Input, out []streams.Output, err erro
 	if errors.As(err, &e) && e.Unread {
 		dead, fatal := w.poison(e, in)
 		if err = fatal; fatal == nil {
-			w.Log.Warn("a record cannot be read, and is left out", "task", t.taskID.String(), "err", e)
+			w.Log.Warn("skipping an unreadable record", "task", t.taskID.String(), "err", e)
 			w.stats.Unread.Add(1)
 		}
 		if dead != nil {
@@ -280,7 +280,7 @@ func (w *worker) fail(t *work, err error) error {
 	if errors.As(err, &e) && e.Stack != nil {
 		args = append(args, "stack", string(e.Stack))
 	}
-	w.Log.Error("a task has ended; its partitions wait until it is tried again (RetryAfter), or the application is started again", args...)
+	w.Log.Error("task failed; its partitions are paused until it is retried (RetryAfter) or the application restarts", args...)
 	w.stats.Failed.Add(1)
 	if w.OnFailure != nil {
 		w.OnFailure(err)

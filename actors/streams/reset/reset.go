@@ -18,7 +18,7 @@ import (
 )
 
 // ErrRunning says that the group of an application has members. Nothing was changed.
-var ErrRunning = errors.New("stop all of its instances before it begins anew")
+var ErrRunning = errors.New("stop all of its instances before resetting it")
 
 // Plan is what a reset does.
 type Plan struct {
@@ -35,7 +35,7 @@ func (p Plan) Do(ctx context.Context, adm *kadm.Client) error {
 	case errors.Is(err, kerr.NonEmptyGroup), errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.RebalanceInProgress):
 		return fmt.Errorf("application %s is running: %w: %w", p.Application, ErrRunning, err)
 	case err != nil:
-		return fmt.Errorf("taking back the offsets of %s: %w", p.Application, err)
+		return fmt.Errorf("resetting the offsets of %s: %w", p.Application, err)
 	}
 	deleted, err := adm.DeleteTopics(ctx, p.Internal...)
 	for _, t := range deleted.Sorted() {

@@ -109,7 +109,7 @@ func skip(d *msgpack.Decoder, levels int) error {
 		return d.Skip()
 	}
 	if levels == 0 {
-		return fmt.Errorf("more than %d arrays and maps lie within each other", depthMost)
+		return fmt.Errorf("arrays and maps are nested more than %d levels deep", depthMost)
 	}
 	for ; n > 0 && err == nil; n-- {
 		err = skip(d, levels-1)
@@ -120,7 +120,7 @@ func skip(d *msgpack.Decoder, levels int) error {
 // nothingLeft refuses bytes behind a value: the record was written in another format, or by another schema.
 func nothingLeft(n int) error {
 	if n > 0 {
-		return fmt.Errorf("%d bytes are left behind the value", n)
+		return fmt.Errorf("%d trailing bytes after the value", n)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (s *Store) local(logged []byte) ([]byte, error) {
 	n := len(logged) - tail
 	switch {
 	case n < 0:
-		return nil, fmt.Errorf("the changelog of store %s has a key of %d bytes; with its time it must have %d: does the topic belong to something else?", s.Name, len(logged), tail)
+		return nil, fmt.Errorf("the changelog of store %s has a key of %d bytes, but a timestamped key needs %d: does the topic belong to something else?", s.Name, len(logged), tail)
 	case s.Kind == KeyValue:
 		return logged, nil
 	}

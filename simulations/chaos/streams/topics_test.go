@@ -69,11 +69,11 @@ func TestTopicsAreDeletedWhileItRuns(t *testing.T) {
 		i := s.start(counting(), watchful)
 		s.count(10)
 		s.delete(words.Name)
-		s.says(i, "there are no topics [words], which application counting reads or writes")
+		s.says(i, "missing topics [words], which application counting reads or writes")
 		s.CreateTopic(words.Name, 2)
 		s.count(10)
 		s.delete("counting-n-changelog")
-		s.says(i, "topic counting-n-changelog of application counting was deleted, with what it had")
+		s.says(i, "data loss: topic counting-n-changelog of application counting was deleted")
 	})
 }
 
@@ -108,7 +108,7 @@ func TestATopicGrowsWhileItRuns(t *testing.T) {
 			s.Fatal(err)
 		}
 		s.has(stateless, running, running, running)
-		s.says(stateful, "has 2 partitions, and the application needs 3: its input has changed")
+		s.says(stateful, "has 2 partitions, but the application needs 3: its input has changed")
 	})
 }
 
