@@ -12,7 +12,7 @@ import (
 )
 
 // ErrTimeout ends an Ask whose answer did not come in time.
-var ErrTimeout = errors.New("no answer in time")
+var ErrTimeout = errors.New("request timed out")
 
 // asks are the questions from outside the actors. All share one edge: the correlation id tells them apart.
 type asks struct {

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrRemote is the Cause of a Terminated for an actor of another node: it cannot be watched from here.
-var ErrRemote = errors.New("an actor of another node")
+var ErrRemote = errors.New("cannot watch an actor on another node")
 
 // Parcel is a message on its way to an actor of another node. The actor that carries it there (System.Carry) gets it in its mailbox and
 // answers for it: a Parcel weighs what its message weighs, and is refused as its message is.

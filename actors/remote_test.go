@@ -29,7 +29,7 @@ func TestMessagesAbroadGoToTheirCarrier(t *testing.T) {
 	for _, line := range s.log {
 		seen[line]++
 	}
-	for _, want := range []string{"to 2.b/router: near", "asker:near done", "asker:far refused 2", "asker:terminated(router, an actor of another node)"} {
+	for _, want := range []string{"to 2.b/router: near", "asker:near done", "asker:far refused 2", "asker:terminated(router, cannot watch an actor on another node)"} {
 		if seen[want] != 1 {
 			t.Errorf("%q was seen %d times in %q", want, seen[want], s.log)
 		}

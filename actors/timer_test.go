@@ -208,7 +208,7 @@ func TestAskCallsBackOnce(t *testing.T) {
 	ask("after", echo)
 	s.advance(time.Minute)
 	want := []string{
-		"nobody: nobody refused 2 <nil>", "echo: echo done <nil>", "deaf: <nil> no answer in time",
+		"nobody: nobody refused 2 <nil>", "echo: echo done <nil>", "deaf: <nil> request timed out",
 		"stopped: <nil> actor system stopped", "after: <nil> actor system stopped",
 	}
 	if !slices.Equal(outcomes, want) {

@@ -228,7 +228,7 @@ func (c *consumer) start(ctx *actors.Context) {
 		ctx.Watch(c.crew[i].pid)
 	}
 	if len(c.crew) == 0 {
-		c.end(ctx, protocol.Fault{Code: protocol.InvalidRequest, Reason: "a consumer without actors to deliver to"})
+		c.end(ctx, protocol.Fault{Code: protocol.InvalidRequest, Reason: "the consumer has no actors to deliver to"})
 		return
 	}
 	c.beat(ctx)
@@ -342,7 +342,7 @@ func (c *consumer) hurry(ctx *actors.Context) {
 func (c *consumer) end(ctx *actors.Context, f protocol.Fault) {
 	c.over = true
 	if f.Failed() {
-		ctx.Logger().Error("a native consumer ended", "group", c.Group, "code", f.Code.Name(), "reason", f.Reason)
+		ctx.Logger().Error("native consumer stopped", "group", c.Group, "code", f.Code.Name(), "reason", f.Reason)
 	}
 	c.tell(ctx, f)
 	ctx.StopSelf()

@@ -69,7 +69,7 @@ func (c *consumer) fetched(ctx *actors.Context, m *protocol.RecordsFetched) {
 		o.position = c.reset() // retention was faster; what is out goes on
 		c.read(ctx, o)
 	case m.Code == protocol.CorruptMessage || m.Code == protocol.TopicAuthorizationFailed:
-		c.unreadable(ctx, o, m.Code, cmp.Or(m.Reason, "it cannot be read"))
+		c.unreadable(ctx, o, m.Code, cmp.Or(m.Reason, "cannot read the partition"))
 	case m.Failed():
 		o.strict = !o.strict && m.Code != protocol.ThrottlingQuotaExceeded // Source: FetchCollector.handleInitializeErrors
 		c.readLater(ctx, o)
@@ -122,7 +122,7 @@ func (c *consumer) diverged(ctx *actors.Context, o *owned, end int64) {
 		c.renew(ctx, o)
 		return
 	}
-	ctx.Logger().Warn("a log has lost records that a native consumer had read", "group", c.Group, "topic", o.topic, "partition", o.tp.Partition, "from", end, "to", o.position)
+	ctx.Logger().Warn("data loss: the log no longer has records that a native consumer had read", "group", c.Group, "topic", o.topic, "partition", o.tp.Partition, "from", end, "to", o.position)
 	offset := min(end, o.acked)
 	c.goBack(ctx, o, offset, o.epochs.before(offset)) // the next leader may have still less
 	c.give(ctx, o)

@@ -120,7 +120,7 @@ func (p *producer) Receive(ctx *actors.Context, msg any) {
 		case protocol.None:
 			p.id = m.ProducerID
 		case protocol.ClusterAuthorizationFailed:
-			p.giveUp(ctx, protocol.Fault{Code: m.Code, Reason: "no producer id for who may write to no topic"}, math.MaxInt64)
+			p.giveUp(ctx, protocol.Fault{Code: m.Code, Reason: "cannot get a producer id: not authorized to write to any topic"}, math.MaxInt64)
 		default:
 			p.askLater(ctx)
 		}
@@ -131,7 +131,7 @@ func (p *producer) Receive(ctx *actors.Context, msg any) {
 		} else if q := p.requests[m.ID]; q != nil {
 			delete(p.requests, m.ID)
 			q.request = 0
-			p.failed(ctx, q, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "the partition did not answer in time"}, q.failed)
+			p.failed(ctx, q, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "timed out waiting for the partition"}, q.failed)
 		}
 	case againDue:
 		m.q.waits = false
@@ -205,7 +205,7 @@ func (p *producer) take(ctx *actors.Context, m *protocol.ProduceRecords) {
 	case len(m.Records) == 0:
 		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{}))
 	case p.buffered > 0 && p.buffered+m.Size() > p.BufferBytes:
-		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{Code: protocol.ThrottlingQuotaExceeded, Reason: "too much is waiting to be acknowledged"}))
+		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{Code: protocol.ThrottlingQuotaExceeded, Reason: "too many unacknowledged records"}))
 	case !p.tooEarly(ctx, m, known):
 		p.place(ctx, m, t)
 	}

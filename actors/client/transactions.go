@@ -66,7 +66,7 @@ func (p *producer) transact(ctx *actors.Context, msg any) bool {
 			t.waiting = append(t.waiting, m)
 		}
 	case *protocol.ProduceRecords:
-		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{Code: protocol.InvalidTxnState, Reason: "a producer with a TransactionalID takes Transact"}))
+		ctx.Send(m.ReplyTo, m.Failed(protocol.Fault{Code: protocol.InvalidTxnState, Reason: "a producer with a TransactionalID must use Transact"}))
 	case *protocol.RecordsProduced:
 		p.done(ctx, m.Fault)
 	case *protocol.OffsetsCommitted:
@@ -178,7 +178,7 @@ func (p *producer) committed(ctx *actors.Context, w *within, codes []protocol.Co
 	case comesBack(code) && !p.txn.fault.Failed() && ctx.Mono() < p.txn.deadline:
 		ctx.After(retryWait, withinDue{w})
 	default:
-		p.done(ctx, protocol.Fault{Code: code, Reason: "the place of what was done could not be committed: its partition may have another reader by now"})
+		p.done(ctx, protocol.Fault{Code: code, Reason: "cannot commit the consumed offset: its partition may have been assigned to another consumer"})
 	}
 }
 
@@ -253,7 +253,7 @@ func (p *producer) steered(ctx *actors.Context, request uint64, f protocol.Fault
 		t.stage = entering
 		p.steer(ctx)
 	default:
-		ctx.Logger().Error("a producer of transactions ended", "transactional.id", p.TransactionalID, "code", f.Code.Name(), "reason", f.Reason)
+		ctx.Logger().Error("transactional producer stopped", "transactional.id", p.TransactionalID, "code", f.Code.Name(), "reason", f.Reason)
 		p.endTransactions(ctx, f)
 	}
 }

@@ -46,7 +46,7 @@ func scan(s *shape, body []byte) error {
 		return err
 	}
 	if left := len(body) - sc.at; left > 0 {
-		return fmt.Errorf("%w: %d bytes after its end", ErrMalformed, left)
+		return fmt.Errorf("%w: %d trailing bytes", ErrMalformed, left)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func (sc *scanner) code(depth int) (byte, error) {
 		return 0, fmt.Errorf("%w: nested deeper than %d", ErrTooLarge, nestingMax)
 	}
 	if sc.at == len(sc.b) {
-		return 0, fmt.Errorf("%w: it ends in the middle", ErrMalformed)
+		return 0, fmt.Errorf("%w: unexpected end of data", ErrMalformed)
 	}
 	sc.at++
 	return sc.b[sc.at-1], nil

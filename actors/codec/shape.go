@@ -127,7 +127,7 @@ func (known shapes) field(f reflect.StructField, where string) (*shape, error) {
 	case tag == tagStays:
 		return nil, nil
 	case f.Type.Kind() == reflect.Interface:
-		return nil, fmt.Errorf("%s: %s cannot cross to another node: tag it `wire:\"-\"` and let nobody there miss it", where, f.Type)
+		return nil, fmt.Errorf("%s: %s cannot be sent to another node: tag it `wire:\"-\"` if the receiver does not need it", where, f.Type)
 	case tag == tagLeft && f.Type == durationType:
 		return deadline, nil
 	case tag != "":

@@ -114,7 +114,7 @@ type StopConsuming struct{ Head }
 func (m *StopConsuming) Refused(why actors.Refusal) (actors.PID, any) {
 	out := &ConsumerEnded{Answer: Answer{m.ID}}
 	if why == actors.RefusedOverload {
-		out.Fault = Fault{Code: codeOf(why), Reason: "the consumer is too busy, and has not ended yet"}
+		out.Fault = Fault{Code: codeOf(why), Reason: "the consumer is overloaded and has not stopped yet"}
 	}
 	return m.ReplyTo, out
 }

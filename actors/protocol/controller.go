@@ -18,7 +18,7 @@ type ControllerCommand interface {
 // undecided is the fault of a command that was lost on the way to the controller or within it.
 func undecided(why actors.Refusal) Fault {
 	if why == actors.RefusedLost {
-		return Fault{Code: RequestTimedOut, Reason: "The controller changed or stopped while it carried this out; it may be done or not."}
+		return Fault{Code: RequestTimedOut, Reason: "The controller changed or stopped during the request; the change may or may not have been applied."}
 	}
 	return Fault{Code: NotController}
 }

@@ -4,9 +4,9 @@ import "errors"
 
 // What can be wrong with the framing of a record. Constants, so that refusing allocates little and a bomb of bad records nothing.
 const (
-	badLength  = "length is no varint"
+	badLength  = "length is not a valid varint"
 	badSize    = "length is outside the batch"
-	badHead    = "attributes, timestamp or offset delta is cut off"
+	badHead    = "attributes, timestamp or offset delta is truncated"
 	badKey     = "key is outside the record"
 	badValue   = "value is outside the record"
 	badHeaders = "headers are outside the record"

@@ -109,9 +109,9 @@ func (w *walker) stream(in *inflow, count int32) *Invalid {
 func (w *walker) streamFailed(in *inflow, reason string) *Invalid {
 	switch {
 	case errors.Is(in.err, ErrTooLarge):
-		return invalid(TooLarge, "The records decompress to more than allowed")
+		return invalid(TooLarge, "The decompressed records exceed the size limit")
 	case in.err != nil && in.err != io.EOF:
-		return invalid(InvalidRecord, "The records do not decompress: %s", in.err.Error())
+		return invalid(InvalidRecord, "Cannot decompress the records: %s", in.err.Error())
 	}
 	return w.refuse(reason)
 }

@@ -58,7 +58,7 @@ func checkLZ4(src []byte) error {
 			size += 4
 		}
 		if size > len(src) {
-			return fmt.Errorf("%w: lz4 block of %d bytes in %d", ErrCorrupt, size, len(src))
+			return fmt.Errorf("%w: lz4 block of %d bytes with %d left", ErrCorrupt, size, len(src))
 		}
 		src = src[size:]
 	}

@@ -33,7 +33,7 @@ const (
 func snappyNext(src []byte, framed bool) (block, rest []byte, done bool, err error) {
 	for framed && bytes.HasPrefix(src, xerialMagic) {
 		if len(src) < xerialHeaderSize {
-			return nil, nil, false, fmt.Errorf("%w: snappy header is cut off", ErrCorrupt)
+			return nil, nil, false, fmt.Errorf("%w: snappy header is truncated", ErrCorrupt)
 		}
 		src = src[xerialHeaderSize:]
 	}
@@ -44,11 +44,11 @@ func snappyNext(src []byte, framed bool) (block, rest []byte, done bool, err err
 		return src, nil, false, nil
 	}
 	if len(src) < 4 {
-		return nil, nil, false, fmt.Errorf("%w: snappy chunk length is cut off", ErrCorrupt)
+		return nil, nil, false, fmt.Errorf("%w: snappy chunk length is truncated", ErrCorrupt)
 	}
 	size := binary.BigEndian.Uint32(src)
 	if src = src[4:]; uint64(size) > uint64(len(src)) {
-		return nil, nil, false, fmt.Errorf("%w: snappy chunk of %d bytes in %d", ErrCorrupt, size, len(src))
+		return nil, nil, false, fmt.Errorf("%w: snappy chunk of %d bytes with %d left", ErrCorrupt, size, len(src))
 	}
 	return src[:size], src[size:], false, nil
 }
@@ -60,7 +60,7 @@ func snappySize(block []byte, limit int) (int, error) {
 	case err != nil:
 		return 0, corruptStream(err)
 	case n > snappyRatioMax*len(block):
-		return 0, fmt.Errorf("%w: %d bytes of snappy claim to be %d", ErrCorrupt, len(block), n)
+		return 0, fmt.Errorf("%w: %d bytes of snappy data declare a decompressed size of %d", ErrCorrupt, len(block), n)
 	case n > limit:
 		return 0, ErrTooLarge
 	}

@@ -24,7 +24,7 @@ type Meter interface {
 }
 
 // ErrStopped ends the unpacking of a batch that nobody waits for any more. It says nothing about the batch.
-var ErrStopped = errors.New("unpacking was stopped")
+var ErrStopped = errors.New("decompression was cancelled")
 
 // unpackedFree is to how many times its size a batch unpacks without being paid for. Text that repeats itself a lot comes to half of it.
 const unpackedFree = 32

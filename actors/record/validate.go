@@ -126,7 +126,7 @@ func frame(b []byte, lim Limits) (Batch, *Invalid) {
 	case err == ErrOldMagic:
 		return nil, invalid(UnsupportedMagic, "Message format %d is not supported: use a client of Kafka 0.11 or newer", b[MagicAt])
 	case err == ErrShort:
-		return nil, invalid(InvalidRecord, "Record batch is cut off: %d of %d bytes", len(b), max(size, HeaderSize))
+		return nil, invalid(InvalidRecord, "Record batch is truncated: %d of %d bytes", len(b), max(size, HeaderSize))
 	case err != nil:
 		return nil, invalid(Corrupt, "%s", err.Error())
 	case size < len(b):

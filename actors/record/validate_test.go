@@ -38,8 +38,8 @@ func TestValidateRefuses(t *testing.T) {
 		about string
 	}{
 		{"nothing", nil, Limits{}, InvalidRecord, "no batches"},
-		{"a few bytes", good[:10], Limits{}, InvalidRecord, "cut off"},
-		{"half a batch", good[:len(good)/2], Limits{}, InvalidRecord, "cut off"},
+		{"a few bytes", good[:10], Limits{}, InvalidRecord, "truncated"},
+		{"half a batch", good[:len(good)/2], Limits{}, InvalidRecord, "truncated"},
 		{"two batches", append(clone(good), good...), Limits{}, InvalidRecord, "More than one"},
 		{"garbage behind", append(clone(good), 0), Limits{}, InvalidRecord, "More than one"},
 		{"message format 0", patched(good, put(MagicAt, 1, 0)), Limits{}, UnsupportedMagic, "format 0"},

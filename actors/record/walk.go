@@ -130,7 +130,7 @@ func keyAndValue(b []byte, i int, keyRequired bool) bool {
 	return i+1 == len(b) && b[i] == 0
 }
 
-const badDelta = "offset delta is not that of its place in the batch"
+const badDelta = "offset delta does not match the position in the batch"
 
 // record checks one record whose framing is right. A reason ends the walk; faults of single records are collected.
 func (w *walker) record(f *fields) (reason string) {

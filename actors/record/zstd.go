@@ -43,7 +43,7 @@ const (
 	zstdBlockCoded = 2
 )
 
-var errZstd = fmt.Errorf("%w: zstd frame is cut off or malformed", ErrCorrupt)
+var errZstd = fmt.Errorf("%w: zstd frame is truncated or malformed", ErrCorrupt)
 
 // zstdShape is what decompressing frames may take, in bytes.
 type zstdShape struct {

@@ -20,7 +20,7 @@ const FileMax = 16 << 20
 func Stat(path string) (fs.FileInfo, error) {
 	info, err := os.Stat(path)
 	if err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	return info, err
 }
@@ -100,7 +100,7 @@ type body struct {
 func (b *body) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if b.read += int64(n); b.read > b.most {
-		return 0, fmt.Errorf("the answer has more than %d bytes", b.most)
+		return 0, fmt.Errorf("the response exceeds %d bytes", b.most)
 	}
 	return n, err
 }

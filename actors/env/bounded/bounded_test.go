@@ -20,7 +20,7 @@ func TestWhatIsReadEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for path, want := range map[string]string{pipe: "no regular", dir: "no regular", "/dev/zero": "no regular", large: "more than", four + "s": "no such"} {
+	for path, want := range map[string]string{pipe: "not a regular", dir: "not a regular", "/dev/zero": "not a regular", large: "more than", four + "s": "no such"} {
 		if _, err := ReadFile(path, 4); !strings.Contains(fmt.Sprint(err), want) || !strings.Contains(fmt.Sprint(Check("", four, path)), want) {
 			t.Errorf("%s: %v, and %v", path, err, Check(path))
 		}
@@ -37,7 +37,7 @@ func TestWhatIsReadEnds(t *testing.T) {
 func TestAnswersEnd(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "four") }))
 	defer server.Close()
-	for most, want := range map[int64]string{4: "four <nil>", 3: " the answer has more than 3 bytes"} {
+	for most, want := range map[int64]string{4: "four <nil>", 3: " the response exceeds 3 bytes"} {
 		response, err := (&http.Client{Transport: Answers(http.DefaultTransport, most)}).Get(server.URL)
 		if err != nil {
 			t.Fatal(err)

@@ -153,7 +153,7 @@ func (r *rooted) explainLink(name string, err error) error {
 	if noLink != nil {
 		return err
 	}
-	return fmt.Errorf("%q is a symbolic link to %q, which is not followed: put what it stands for in its place, or remove it: %w", name, to, err)
+	return fmt.Errorf("%q is a symbolic link to %q, which is not followed: replace it with its target, or remove it: %w", name, to, err)
 }
 
 func (r *rooted) Stat(name string) (env.Entry, error) {
