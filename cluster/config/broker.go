@@ -119,7 +119,7 @@ func (b *Broker) soleVoter() error {
 	const key = "controller.quorum.voters"
 	for _, voter := range b.List(key) {
 		if id, _, _ := strings.Cut(voter, "@"); id != fmt.Sprint(b.NodeID) {
-			return unhonoured(key, fmt.Sprintf("%s=%s cannot be honoured: it does not name this node, whose node.id is %d; nodes of a cluster find each other by peer.join", key, voter, b.NodeID))
+			return unhonoured(key, fmt.Sprintf("%s=%s is not supported: it does not list this node (node.id %d); to form a cluster, remove it and set peer.listeners and peer.join", key, voter, b.NodeID))
 		}
 	}
 	return nil
@@ -129,7 +129,7 @@ func (b *Broker) soleVoter() error {
 func (b *Broker) cordon() error {
 	const key = "cordoned.log.dirs"
 	if text, _ := Find(b.values.Static, key); text != "" {
-		return unhonoured(key, key+"="+text+" cannot be honoured in a file: set it for the running broker, with troupe cluster drain or kafka-configs")
+		return unhonoured(key, key+"="+text+" is not supported in a file: set it on the running broker with troupe cluster drain or kafka-configs")
 	}
 	return nil
 }
@@ -167,11 +167,11 @@ func (b *Broker) directories() error {
 	}
 	b.LogDirs = SplitList(text)
 	if len(b.LogDirs) == 0 || slices.Contains(b.LogDirs, "") {
-		return &Invalid{Key: "log.dirs", Value: text, Reason: "At least one directory, and none empty, is needed"}
+		return &Invalid{Key: "log.dirs", Value: text, Reason: "At least one directory is required, and no path may be empty"}
 	}
 	for i, dir := range b.LogDirs {
 		if slices.Contains(b.LogDirs[:i], dir) {
-			return &Invalid{Key: "log.dirs", Value: text, Reason: "The directory " + dir + " is named twice"}
+			return &Invalid{Key: "log.dirs", Value: text, Reason: "The directory " + dir + " is listed twice"}
 		}
 	}
 	if b.MetadataLogDir = b.String("metadata.log.dir"); b.MetadataLogDir == "" {
@@ -188,7 +188,7 @@ func (b *Broker) listeners() (err error) {
 	}
 	b.keepFromClients()
 	if len(b.Listeners) == 0 {
-		return &Invalid{Key: "listeners", Value: text, Reason: "At least one listener for clients is needed; those in controller.listener.names are not served to them"}
+		return &Invalid{Key: "listeners", Value: text, Reason: "At least one client listener is required; those in controller.listener.names do not serve clients"}
 	}
 	for _, l := range b.Listeners {
 		if l.Authenticates() {
@@ -264,7 +264,7 @@ func wildcard(host string) bool {
 
 func (b *Broker) advertisable(a Listener) error {
 	if wildcard(a.Host) {
-		return fmt.Errorf("%v is not an address clients can connect to; name a host", a)
+		return fmt.Errorf("%v is not an address clients can connect to; specify a host", a)
 	}
 	if !slices.ContainsFunc(b.Listeners, func(l Listener) bool { return l.Name == a.Name }) {
 		return fmt.Errorf("%v has no listener of that name in listeners", a)
@@ -318,7 +318,7 @@ func (b *Broker) QuotaWindow(prefix string) quota.Window {
 func (b *Broker) Warnings() []Warning {
 	var out []Warning
 	for _, l := range b.NotServed {
-		out = append(out, Warning{"controller.listener.names", "listener " + l.String() + " is not opened: Kafka keeps it for controllers, and this node is its own"})
+		out = append(out, Warning{"controller.listener.names", "listener " + l.String() + " is not opened: it is a Kafka controller listener, which troupe does not need"})
 	}
 	var idle []string
 	for _, e := range b.values.Static {
@@ -331,7 +331,7 @@ func (b *Broker) Warnings() []Warning {
 		}
 	}
 	if len(idle) > 0 {
-		out = append(out, Warning{strings.Join(idle, ","), "accepted and described, but without effect in troupe: " + strings.Join(idle, ", ")})
+		out = append(out, Warning{strings.Join(idle, ","), "settings accepted but without effect in troupe: " + strings.Join(idle, ", ")})
 	}
 	return out
 }
@@ -344,15 +344,15 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 	case k == &workerKey && b.Bool("connect.enable"):
 		return ""
 	case k == &workerKey:
-		return e.Key + " is for a worker of Connect, and there is none without connect.enable=true"
+		return e.Key + " is a Connect worker setting and has no effect without connect.enable=true"
 	case k.Name == "default.replication.factor" && b.Int(k.Name) > 1 && b.String("peer.listeners") == "":
-		return e.Key + "=" + e.Value + " and one node: topics get their other replicas when there are more nodes"
+		return e.Key + "=" + e.Value + " on a single node: topics get their remaining replicas when more nodes join"
 	case k.Name == "min.insync.replicas" && b.Int(k.Name) > 1 && b.String("peer.listeners") == "":
-		return e.Key + "=" + e.Value + " and one node: records with acks=all are acknowledged with one copy, as long as their partition has one replica"
+		return e.Key + "=" + e.Value + " on a single node: records with acks=all are acknowledged with one copy while their partition has one replica"
 	case e.Key != k.Name && k.Enforced && !forSingle(k):
-		return e.Key + " has no effect: " + k.Name + " is for all listeners together"
+		return e.Key + " has no effect: " + k.Name + " cannot be set per listener"
 	case k.Name == "log.cleaner.threads" && b.Int(k.Name) > 1:
-		return e.Key + "=" + e.Value + " is as 1: one log is compacted at a time"
+		return e.Key + "=" + e.Value + " is treated as 1: one log is compacted at a time"
 	}
 	return b.Peer.unfinished(k.Name)
 }
@@ -371,7 +371,7 @@ func Unhonoured(stored []protocol.ConfigEntry) (out []Warning) {
 			out = append(out, Warning{e.Key, "a stored setting has no effect: " + err.Error()})
 		}
 		if ok && k.Sensitive() {
-			out = append(out, Warning{e.Key, e.Key + " is a secret that stands in the metadata log as it is: take it back, and change it where it is used"})
+			out = append(out, Warning{e.Key, e.Key + " is a secret stored in cleartext in the metadata log: delete the setting and rotate the secret"})
 		}
 	}
 	return out

@@ -13,11 +13,11 @@ import (
 // clientMetricsKeys are settings of subscriptions to what clients measure (KIP-714). Source: ClientMetricsConfigs.
 var clientMetricsKeys = []Key{
 	{Name: "interval.ms", Type: Int, Default: "300000", Valid: between(100, 3_600_000), Enforced: true,
-		Doc: "Milliseconds between two times that a client tells its metrics. The shortest of its subscriptions counts, and five minutes at most."},
+		Doc: "Interval between a client's metrics pushes, in milliseconds. The shortest interval among its subscriptions applies, at most five minutes."},
 	{Name: "match", Type: List, Default: "", Enforced: true,
-		Doc: "Clients that are asked, as client_id=REGEX and the like; all of these must match. Empty: every client."},
+		Doc: "Client selectors such as client_id=REGEX, all of which must match. Empty matches every client."},
 	{Name: "metrics", Type: List, Default: "", Enforced: true,
-		Doc: "Beginnings of the names of metrics that are wanted; * for all. Empty: none."},
+		Doc: "Name prefixes of the metrics to collect; * for all, empty for none."},
 }
 
 // ClientLabels are what subscriptions choose clients by. Source: ClientMetricsConfigs.ClientMatchPattern.
@@ -39,7 +39,7 @@ func ValidateClientMetrics(entries []protocol.ConfigEntry) error {
 		for _, one := range SplitList(e.Value) {
 			label, expression, ok := strings.Cut(one, "=")
 			if !ok || pattern.Check(strings.TrimSpace(expression)) != nil || !slices.Contains(ClientLabels, strings.TrimSpace(label)) {
-				return &Invalid{Key: "match", Reason: fmt.Sprintf("Illegal client matching pattern: %s; it takes LABEL=REGEX, and these labels: %s", one, strings.Join(ClientLabels, ", "))}
+				return &Invalid{Key: "match", Reason: fmt.Sprintf("Illegal client matching pattern: %s; expected LABEL=REGEX with one of these labels: %s", one, strings.Join(ClientLabels, ", "))}
 			}
 		}
 	}

@@ -80,6 +80,7 @@ func TestInvalidValuesAreNamedWithWhatIsAllowed(t *testing.T) {
 	for _, c := range []struct{ name, value, want string }{
 		{"segment.bytes", "1048575", "Invalid value 1048575 for configuration segment.bytes: Value must be at least 1048576"},
 		{"segment.bytes", "2147483648", "Invalid value 2147483648 for configuration segment.bytes: Not a number of type INT"},
+		{"retention.ms", `"3"`, `Invalid value "3" for configuration retention.ms: Not a number of type LONG; remove the quotes`},
 		{"retention.ms", "ages", "Invalid value ages for configuration retention.ms: Not a number of type LONG"},
 		{"cleanup.policy", "delete,delete", "Invalid value delete,delete for configuration cleanup.policy: String must be one of: compact, delete"},
 		{"cleanup.policy", "shred", "Invalid value shred for configuration cleanup.policy: String must be one of: compact, delete"},
@@ -124,7 +125,7 @@ func TestOnlyDynamicKeysAreAlterable(t *testing.T) {
 		{"log.retention.hours", "1", false, "dynamically"},
 		{"advertised.listeners", "PLAINTEXT://a:1", true, "broker id must be specified"},
 		{"advertised.listeners", "PLAINTEXT://a:1", false, ""},
-		{"listener.name.internal.ssl.keystore.location", "/x", false, "from server.properties alone"},
+		{"listener.name.internal.ssl.keystore.location", "/x", false, "only from server.properties"},
 		{"listener.name.internal.scram-sha-256.sasl.jaas.config", "x", false, "is a secret"},
 		{"listener.name.internal.scram-sha-256.sasl.kerberos.kinit.cmd", "x", false, ""},
 		{"listener.name.internal.nonsense", "x", false, "Unknown"},
@@ -302,9 +303,9 @@ func TestSaslListeners(t *testing.T) {
 		t.Errorf("%v %v %v", x, y, z)
 	}
 	for value, want := range map[string]string{
-		"SCRAM-SHA-256,GSSAPI": "Invalid value SCRAM-SHA-256,GSSAPI for configuration sasl.enabled.mechanisms: GSSAPI is not served, and listener SASL_PLAINTEXT would offer it; there are SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, OAUTHBEARER",
-		"":                     "Invalid value  for configuration sasl.enabled.mechanisms: Listener SASL_PLAINTEXT needs a mechanism; there are SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, OAUTHBEARER",
-		"PLAIN":                "listener SASL_PLAINTEXT would take passwords or tokens that everybody on the way can read: give it the protocol SASL_SSL, leave PLAIN to others, or set sasl.secrets.without.tls=true",
+		"SCRAM-SHA-256,GSSAPI": "Invalid value SCRAM-SHA-256,GSSAPI for configuration sasl.enabled.mechanisms: GSSAPI is not supported, but listener SASL_PLAINTEXT enables it; supported: SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, OAUTHBEARER",
+		"":                     "Invalid value  for configuration sasl.enabled.mechanisms: Listener SASL_PLAINTEXT needs a SASL mechanism; supported: SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, OAUTHBEARER",
+		"PLAIN":                "listener SASL_PLAINTEXT would receive passwords or tokens in cleartext: use SASL_SSL, disable PLAIN on this listener, or set sasl.secrets.without.tls=true",
 	} {
 		if _, err := NewBroker(Values{Static: entries("listeners", "SASL_PLAINTEXT://:1", "sasl.enabled.mechanisms", value)}); err == nil || err.Error() != want {
 			t.Errorf("%q: %v", value, err)
@@ -341,10 +342,10 @@ func TestWarnings(t *testing.T) {
 		got = append(got, w.Text)
 	}
 	want := []string{
-		"log.cleaner.threads=4 is as 1: one log is compacted at a time",
+		"log.cleaner.threads=4 is treated as 1: one log is compacted at a time",
 		"Unknown configuration log.retention.houres; did you mean log.retention.hours?; it is ignored",
 		"Unknown configuration zookeeper.connect: Kafka 4.0 removed it; it is ignored",
-		"accepted and described, but without effect in troupe: background.threads, num.io.threads",
+		"settings accepted but without effect in troupe: background.threads, num.io.threads",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("%q", got)

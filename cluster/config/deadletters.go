@@ -35,7 +35,7 @@ func (d DeadLetters) Hindrance(b *Broker, rules *acl.Rules, source string, exist
 	const prefix, create = "errors.deadletterqueue.topic.name.prefix", "errors.deadletterqueue.auto.create.topics.enable"
 	switch r := (resolver{overrides: own}); {
 	case !strings.HasPrefix(d.Topic, b.String(prefix)):
-		return fmt.Sprintf("the name of the topic does not begin with %q (%s)", b.String(prefix), prefix)
+		return fmt.Sprintf("the topic name does not start with %q (%s)", b.String(prefix), prefix)
 	case !exists && !b.Bool(create):
 		return "there is no such topic, and " + create + " is false"
 	case exists && !r.get(DeadLettersTaken).truth:
@@ -54,7 +54,7 @@ func (d DeadLetters) Hindrance(b *Broker, rules *acl.Rules, source string, exist
 	}
 	for _, a := range needed {
 		if a.Resource = protocol.ACLTopic; !b.Rights.Decide(rules, by, a).Allowed {
-			return fmt.Sprintf("%s, who set it, has no right to %s topic %s", principal, a.Operation, a.Name)
+			return fmt.Sprintf("%s, who configured it, is not authorized to %s topic %s", principal, a.Operation, a.Name)
 		}
 	}
 	return ""

@@ -24,7 +24,7 @@ func TestWhatKeepsDeadLettersBack(t *testing.T) {
 		topic, copied, by, source, taken, want string // taken is empty if there is no topic
 	}{
 		{open, "dlq.any", "true", by, "any", "true", ""},
-		{open, "any", "true", "", "any", "true", `begin with "dlq."`},
+		{open, "any", "true", "", "any", "true", `start with "dlq."`},
 		{open, "dlq.any", "true", "", "any", "false", DeadLettersTaken},
 		{open, "dlq.any", "true", "", "any", "", "no such topic"},
 		{strict, "dlq.any", "true", "", "any", "", ""},

@@ -11,13 +11,13 @@ import (
 // AbstractConfig (config.providers).
 var outside = []Key{
 	{Name: "zookeeper.connect", Type: List, Harmless: Valid{ok: func(v value) bool { return !slices.ContainsFunc(v.list, elsewhere) }},
-		Restricts: "there is no ZooKeeper, and several nodes that had one would each found a cluster; leave the key out"},
+		Restricts: "troupe does not use ZooKeeper, and each node would bootstrap a separate cluster; remove the setting, and connect several nodes with peer.listeners and peer.join"},
 	{Name: "host.name", Type: String, Harmless: Valid{ok: func(v value) bool { return wildcard(v.text) }},
-		Restricts: "Kafka 3.0 removed it, and a node without listeners listens on every address; name the host in listeners"},
-	{Name: "quota.producer.default", Type: Long, Default: maxLong, Restricts: "quotas by default are set while the brokers run, with 'troupe quota' or kafka-configs; leave the key out"},
-	{Name: "quota.consumer.default", Type: Long, Default: maxLong, Restricts: "quotas by default are set while the brokers run, with 'troupe quota' or kafka-configs; leave the key out"},
+		Restricts: "Kafka 3.0 removed it, and without listeners a node listens on all addresses; specify the host in listeners"},
+	{Name: "quota.producer.default", Type: Long, Default: maxLong, Restricts: "default quotas are set at runtime with 'troupe quota' or kafka-configs; remove the setting"},
+	{Name: "quota.consumer.default", Type: Long, Default: maxLong, Restricts: "default quotas are set at runtime with 'troupe quota' or kafka-configs; remove the setting"},
 	{Name: "config.providers", Type: List,
-		Restricts: "values are taken as they stand, and ${provider:...} would be one; write the values themselves, or set them by variables of the environment (TROUPE_...)"},
+		Restricts: "${provider:...} references are not resolved and would be used literally; write the actual values, or use environment variables (TROUPE_...)"},
 }
 
 func outsideKey(name string) (*Key, bool) {

@@ -23,13 +23,13 @@ func ParseJaas(text string) (j Jaas, err error) {
 		return j, err
 	}
 	if len(words) < 3 || words[len(words)-1] != ";" {
-		return j, errors.New("it has no login module that ends in a semicolon")
+		return j, errors.New("expected a login module terminated by a semicolon")
 	}
 	j.Module, j.Options = words[0][strings.LastIndexByte(words[0], '.')+1:], map[string]string{}
 	options := words[2 : len(words)-1]
 	for i := 0; i < len(options); i += 3 {
 		if i+2 >= len(options) || options[i+1] != "=" {
-			return j, fmt.Errorf("after %s it is not KEY=\"VALUE\"", words[1])
+			return j, fmt.Errorf("expected KEY=\"VALUE\" after %s", words[1])
 		}
 		j.Options[options[i]] = options[i+2]
 	}
@@ -67,7 +67,7 @@ func jaasWords(text string) (words []string, err error) {
 				word.WriteByte(text[i])
 			}
 			if i == len(text) {
-				return nil, errors.New("a quote is not closed")
+				return nil, errors.New("unterminated quote")
 			}
 		case c == '=' || c == ';':
 			end()

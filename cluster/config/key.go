@@ -109,9 +109,9 @@ func (k *Key) Effect() Effect {
 func (k *Key) Documentation() string {
 	switch k.Effect() {
 	case NoEffect:
-		return k.Doc + " Accepted and described, but without effect in troupe."
+		return k.Doc + " Accepted but without effect in troupe."
 	case Refused:
-		return k.Doc + " Refused if it restricts: " + k.Restricts + "."
+		return k.Doc + " Unsupported values are rejected: " + k.Restricts + "."
 	}
 	return k.Doc
 }
@@ -122,7 +122,7 @@ func (k *Key) restricts(name, text string) error {
 	if err != nil || k.Restricts == "" || k.harmless(v) {
 		return err
 	}
-	return unhonoured(k.Name, name+"="+k.Shown(text)+" cannot be honoured: "+k.Restricts)
+	return unhonoured(k.Name, name+"="+k.Shown(text)+" is not supported: "+k.Restricts)
 }
 
 // harmless reports whether a value of a key that restricts does not.

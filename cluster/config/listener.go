@@ -148,7 +148,7 @@ func splitHostPort(text string) (host string, port int32, err error) {
 func (b *Broker) CheckReachable() error {
 	const key = "max.connections.per.ip"
 	if b.Int(key) == 0 && len(b.AddressLimits)+len(b.HostLimits) == 0 {
-		return &Invalid{Key: key, Value: "0", Reason: "Without " + key + ".overrides nobody could connect any more, not even to take it back"}
+		return &Invalid{Key: key, Value: "0", Reason: "Without " + key + ".overrides no client could connect, not even to revert the setting"}
 	}
 	return nil
 }

@@ -44,9 +44,9 @@ func (b *Broker) checkOAuth(l Listener) error {
 		{o.Issuer == "", oauthKeys[2], "sasl.oauthbearer.allow.unverified.issuer"},
 	} {
 		if missing.is && (missing.allow == "" || !b.Bool(missing.allow)) {
-			reason := "Listener " + l.Name + " offers OAUTHBEARER and would not know which tokens are good"
+			reason := "Listener " + l.Name + " offers OAUTHBEARER and needs this setting to validate tokens"
 			if missing.allow != "" {
-				reason = "Listener " + l.Name + " would take tokens that were made for others; " + missing.allow + "=true says that this is meant"
+				reason = "Listener " + l.Name + " would accept tokens issued for other services; set " + missing.allow + "=true to allow this"
 			}
 			return &Invalid{Key: missing.key, Reason: reason}
 		}

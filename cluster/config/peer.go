@@ -48,13 +48,13 @@ func (b *Broker) peer() error {
 	b.Peer = p
 	switch {
 	case p.Listener == "" && (p.Reached != "" || len(p.Join) > 0 || p.Expect > 1):
-		return &Invalid{Key: "peer.listeners", Reason: "An address where the other nodes reach this one is needed to be part of their cluster: peer.listeners=HOST:PORT"}
+		return &Invalid{Key: "peer.listeners", Reason: "A cluster member needs an address that the other nodes can reach: set peer.listeners=HOST:PORT"}
 	case p.Listener == "":
 		return nil
 	case p.Clients != "" && p.Secret == "":
-		return &Invalid{Key: "peer.client.secret", Reason: "Without a peer.secret whoever reaches peer.listeners may say to be a node: give the nodes one, too"}
+		return &Invalid{Key: "peer.client.secret", Reason: "Without peer.secret anyone who reaches peer.listeners can connect as a node: set peer.secret too"}
 	case p.Clients != "" && p.Clients == p.Secret:
-		return &Invalid{Key: "peer.client.secret", Reason: "Applications would know the secret of the nodes, and could say to be one: it must not be that of peer.secret"}
+		return &Invalid{Key: "peer.client.secret", Reason: "It must differ from peer.secret, or applications could connect as nodes"}
 	case p.Clients != "" && p.Clients == p.Accepted:
 		return &Invalid{Key: "peer.secret.accepted",
 			Reason: "It must differ from peer.client.secret, or applications could connect as nodes"}
@@ -62,16 +62,16 @@ func (b *Broker) peer() error {
 		return unhonoured("peer.secret.required", "peer.secret.required=false would let anyone bypass "+
 			"peer.client.secret and the authorizer: add those after peer.secret is required on all nodes")
 	case b.Rights != nil && p.Secret == "" && elsewhere(p.Listener):
-		return unhonoured("authorizer.class.name", "authorizer.class.name cannot be honoured: whoever reaches peer.listeners may say to be a node, and needs no right; add peer.secret=SECRET, the same on all nodes")
+		return unhonoured("authorizer.class.name", "authorizer.class.name cannot be enforced: anyone who reaches peer.listeners can connect as a node and bypass ACLs; add peer.secret=SECRET, the same on all nodes")
 	case len(p.Join) == 0 && p.Expect > 1:
-		return &Invalid{Key: "peer.bootstrap.expect", Value: b.String("peer.bootstrap.expect"), Reason: "Nodes that found a cluster together must know where to find each other: peer.join=HOST:PORT,..."}
+		return &Invalid{Key: "peer.bootstrap.expect", Value: b.String("peer.bootstrap.expect"), Reason: "Nodes that bootstrap a cluster need each other's addresses: set peer.join=HOST:PORT,..."}
 	}
 	if p.Reached == "" {
 		b.Peer.Reached = p.Listener
 	}
 	host, port, err := splitHostPort(b.Peer.Reached)
 	if ip, notIP := netip.ParseAddr(host); err != nil || host == "" || port == 0 || notIP == nil && ip.IsUnspecified() {
-		return &Invalid{Key: "peer.advertised.listeners", Value: b.Peer.Reached, Reason: "Other nodes cannot reach this address: name the host and the port by which they can"}
+		return &Invalid{Key: "peer.advertised.listeners", Value: b.Peer.Reached, Reason: "Other nodes cannot connect to this address: specify a reachable host and port"}
 	}
 	return nil
 }
@@ -86,5 +86,5 @@ func (b *Broker) ProtectPeers() error {
 		return unhonoured("protected.mode", "peer.secret.required=false lets anyone who reaches peer.listeners "+
 			"connect as a node: remove it, or keep --open until all nodes have the peer.secret")
 	}
-	return unhonoured("protected.mode", "Whoever reaches peer.listeners may say to be a node, and do everything: add peer.secret=SECRET, the same on all nodes, or, in a network that you trust, --open")
+	return unhonoured("protected.mode", "Anyone who reaches peer.listeners can connect as a node with full access: add peer.secret=SECRET, the same on all nodes, or use --open on a trusted network")
 }

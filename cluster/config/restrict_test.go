@@ -184,18 +184,18 @@ func TestANodeThatWouldBeAnotherDoesNotStart(t *testing.T) {
 		pairs []string
 		want  string // part of the error, empty for none
 	}{
-		{"the only voter is another node", []string{"node.id", "2", "controller.quorum.voters", "1@a:9093"}, "does not name this node"},
+		{"the only voter is another node", []string{"node.id", "2", "controller.quorum.voters", "1@a:9093"}, "does not list this node"},
 		{"the only voter is this node", []string{"node.id", "2", "controller.quorum.voters", "2@a:9093"}, ""},
 		{"by its older name", []string{"broker.id", "3", "controller.quorum.voters", "3@a:9093"}, ""},
-		{"certificates without TLS", []string{"listeners", "PLAINTEXT://:1", "ssl.client.auth", "required"}, "no client is asked for a certificate"},
+		{"certificates without TLS", []string{"listeners", "PLAINTEXT://:1", "ssl.client.auth", "required"}, "no client certificate is requested"},
 		{"certificates beside a login", []string{"listeners", "SASL_SSL://:1", "ssl.client.auth", "requested"}, "listener.name.<listener>.ssl.client.auth"},
 		{"certificates of clients", []string{"listeners", "SSL://:1,SASL_SSL://:2", "ssl.client.auth", "required"}, ""},
-		{"certificates of controllers", []string{"listeners", "PLAINTEXT://:1,SSL://:2", "controller.listener.names", "SSL", "ssl.client.auth", "required"}, "no client is asked for a certificate"},
+		{"certificates of controllers", []string{"listeners", "PLAINTEXT://:1,SSL://:2", "controller.listener.names", "SSL", "ssl.client.auth", "required"}, "no client certificate is requested"},
 		{"certificates of nodes", []string{"peer.listeners", "a:1", "peer.security.protocol", "SSL", "ssl.client.auth", "required"}, ""},
 		{"nodes in plaintext that are believed to speak TLS", []string{"peer.listeners", "a:1", "security.inter.broker.protocol", "SSL"}, "set peer.security.protocol=SSL"},
 		{"no other nodes", []string{"security.inter.broker.protocol", "SASL_SSL"}, ""},
-		{"a certificate for nodes in plaintext", []string{"peer.listeners", "a:1", "listener.name.peer.ssl.keystore.location", "x"}, "where http.security.protocol and peer.security.protocol are SSL"},
-		{"two listeners of one name", []string{"peer.listeners", "a:1", "peer.security.protocol", "SSL", "listeners", "PEER://:1", "listener.security.protocol.map", "PEER:SSL"}, "The name PEER is taken"},
+		{"a certificate for nodes in plaintext", []string{"peer.listeners", "a:1", "listener.name.peer.ssl.keystore.location", "x"}, "only when http.security.protocol or peer.security.protocol is SSL"},
+		{"two listeners of one name", []string{"peer.listeners", "a:1", "peer.security.protocol", "SSL", "listeners", "PEER://:1", "listener.security.protocol.map", "PEER:SSL"}, "The name PEER is used"},
 		{"a certificate for a listener that there is not", []string{"listeners", "CLIENT://:1", "listener.security.protocol.map", "CLIENT:SSL", "listener.name.cleint.ssl.keystore.location", "x"}, "no listener CLEINT"},
 		{"a listener that there is not", []string{"listeners", "CLIENT://:1", "listener.security.protocol.map", "CLIENT:SASL_PLAINTEXT", "listener.name.cleint.sasl.enabled.mechanisms", "SCRAM-SHA-512"}, "no listener CLEINT"},
 		{"one of other nodes", []string{"listeners", "CLIENT://:1", "listener.security.protocol.map", "CLIENT:SASL_PLAINTEXT,X:PLAINTEXT", "listener.name.x.connections.max.reauth.ms", "5"}, ""},
@@ -253,7 +253,7 @@ func TestNoSecretIsSetWhileRunning(t *testing.T) {
 
 // Every key says what it does, and says it where it is described.
 func TestEveryKeyHasAnEffect(t *testing.T) {
-	said := map[Effect]string{NoEffect: "without effect in troupe", Refused: "Refused if it restricts: "}
+	said := map[Effect]string{NoEffect: "without effect in troupe", Refused: "Unsupported values are rejected: "}
 	for _, table := range [][]Key{TopicKeys(), BrokerKeys(), GroupKeys()} {
 		for _, k := range table {
 			if k.Enforced && k.Restricts != "" {
@@ -288,7 +288,7 @@ func TestNothingSetWhileRunningIsOpened(t *testing.T) {
 		for _, name := range []string{k.Name, "listener.name.external." + k.Name, "listener.name.external.oauthbearer." + k.Name} {
 			for _, value := range []string{"file:///etc/passwd", "/etc/passwd", "https://169.254.169.254/", "com.sun.security.auth.module.JndiLoginModule"} {
 				if k.Enforced && (ValidateDynamicBroker(name, value, false) == nil || ValidateDynamicBroker(name, value, true) == nil) {
-					t.Errorf("%s=%s is taken", name, value)
+					t.Errorf("%s=%s is used", name, value)
 				}
 			}
 		}

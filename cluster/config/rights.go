@@ -19,7 +19,7 @@ func (b *Broker) rights() error {
 	if b.String(authorizer) == "" {
 		for key, count := range map[string]bool{supers: users != "", open: !b.Bool(open)} {
 			if _, set := Find(b.values.Static, key); set && count {
-				return unhonoured(key, fmt.Sprintf("%s cannot be honoured without an authorizer: everybody who reaches a listener may do everything; add %s=%s, or leave the key out", key, authorizer, StandardAuthorizer))
+				return unhonoured(key, fmt.Sprintf("%s cannot be enforced without an authorizer: anyone who reaches a listener has full access; add %s=%s, or remove the setting", key, authorizer, StandardAuthorizer))
 			}
 		}
 		return nil

@@ -15,7 +15,7 @@ func TestRollingPeerSettingsAreNeverSilent(t *testing.T) {
 		"peer.secret.required false protected.mode false": "as a node; remove it",
 		"peer.secret.required false peer.client.secret t": "bypass",
 		mixed: "without a certificate; remove it",
-		mixed + " security.inter.broker.protocol SSL": "cannot be honoured",
+		mixed + " security.inter.broker.protocol SSL": "cannot be enforced",
 	} {
 		static := entries(strings.Fields("peer.listeners 192.0.2.1:9095 peer.secret s " + settings)...)
 		b, err := NewBroker(Values{Static: static})

@@ -52,9 +52,9 @@ func forOneListener(name string, k *Key) error {
 	case name == k.Name:
 		return nil
 	case slices.Contains(listenerLimits, k.Name):
-		return unhonoured(name, name+" cannot be honoured: "+k.Name+" is kept for all listeners together; set it without listener.name")
+		return unhonoured(name, name+" is not supported: "+k.Name+" applies to all listeners together; set it without listener.name")
 	case name != strings.ToLower(name):
-		return unhonoured(name, name+" would have no effect: after listener.name the listener stands in lower case; did you mean "+strings.ToLower(name)+"?")
+		return unhonoured(name, name+" would have no effect: the listener name after listener.name must be lower case; did you mean "+strings.ToLower(name)+"?")
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (b *Broker) checkListenerNames() error {
 		k, ok := BrokerKey(e.Key)
 		listener, _, one := cutListener(e.Key)
 		if ok && one && forSingle(k) && !b.named(listener) {
-			return unhonoured(e.Key, e.Key+" would have no effect: listeners and listener.security.protocol.map name no listener "+strings.ToUpper(listener)+"; http and peer are listeners where http.security.protocol and peer.security.protocol are SSL")
+			return unhonoured(e.Key, e.Key+" would have no effect: listeners and listener.security.protocol.map define no listener "+strings.ToUpper(listener)+"; http and peer count as listeners only when http.security.protocol or peer.security.protocol is SSL")
 		}
 	}
 	return nil
@@ -131,16 +131,16 @@ func (b *Broker) checkSasl(l Listener) error {
 	const key = "sasl.enabled.mechanisms"
 	names, all := b.forListener(l.Name, "", key).list, strings.Join(servedMechanisms, ", ")
 	if len(names) == 0 {
-		return &Invalid{Key: key, Reason: "Listener " + l.Name + " needs a mechanism; there are " + all}
+		return &Invalid{Key: key, Reason: "Listener " + l.Name + " needs a SASL mechanism; supported: " + all}
 	}
 	for _, name := range names {
 		if !slices.Contains(servedMechanisms, name) {
-			return &Invalid{Key: key, Value: strings.Join(names, ","), Reason: name + " is not served, and listener " + l.Name + " would offer it; there are " + all}
+			return &Invalid{Key: key, Value: strings.Join(names, ","), Reason: name + " is not supported, but listener " + l.Name + " enables it; supported: " + all}
 		}
 	}
 	for _, name := range []string{SaslPlain, SaslOAuthBearer} {
 		if slices.Contains(names, name) && l.Protocol == "SASL_PLAINTEXT" && !b.Bool("sasl.secrets.without.tls") {
-			return unhonoured(key, "listener "+l.Name+" would take passwords or tokens that everybody on the way can read: give it the protocol SASL_SSL, leave "+name+" to others, or set sasl.secrets.without.tls=true")
+			return unhonoured(key, "listener "+l.Name+" would receive passwords or tokens in cleartext: use SASL_SSL, disable "+name+" on this listener, or set sasl.secrets.without.tls=true")
 		}
 	}
 	if slices.Contains(names, SaslOAuthBearer) {

@@ -59,32 +59,32 @@ func (b *Broker) SSL(l Listener) func(name string) (key, value string) {
 func (b *Broker) checkSSL() error {
 	const between = "security.inter.broker.protocol"
 	if text := b.String(between); strings.HasSuffix(text, "SSL") && b.Peer.Listener != "" && b.String("peer.security.protocol") == "PLAINTEXT" {
-		return unhonoured(between, between+"="+text+" cannot be honoured: nodes reach each other by peer.listeners, in plaintext; set peer.security.protocol=SSL on all of them")
+		return unhonoured(between, between+"="+text+" cannot be enforced: nodes connect over peer.listeners, in plaintext; set peer.security.protocol=SSL on all nodes")
 	}
 	if text := b.String(between); strings.HasSuffix(text, "SSL") && b.Peer.Mixed {
-		return unhonoured(between, between+"="+text+" cannot be honoured with peer.security.protocol.mixed=true")
+		return unhonoured(between, between+"="+text+" cannot be enforced with peer.security.protocol.mixed=true")
 	}
 	encrypted := b.Encrypted()
 	for i, l := range encrypted {
 		if slices.ContainsFunc(encrypted[:i], func(o Listener) bool { return o.Name == l.Name }) {
-			return &Invalid{Key: "listeners", Value: b.String("listeners"), Reason: "The name " + l.Name + " is taken by another listener that speaks TLS: give this one another"}
+			return &Invalid{Key: "listeners", Value: b.String("listeners"), Reason: "The name " + l.Name + " is used by another TLS listener: rename this one"}
 		}
 	}
 	text := b.String(sslClientAuth)
 	if _, set := Find(b.values.Static, sslClientAuth); !set || text == "none" || slices.ContainsFunc(encrypted, func(l Listener) bool { return !l.Authenticates() }) {
 		return nil
 	}
-	return unhonoured(sslClientAuth, sslClientAuth+"="+text+" cannot be honoured: no listener has the protocol SSL, so no client is asked for a certificate; add one, or set listener.name.<listener>."+sslClientAuth+" for one with SASL_SSL")
+	return unhonoured(sslClientAuth, sslClientAuth+"="+text+" cannot be enforced: no listener uses SSL, so no client certificate is requested; add an SSL listener, or set listener.name.<listener>."+sslClientAuth+" for a SASL_SSL listener")
 }
 
 // onlyInFile refuses to set over the wire what names files: whoever may alter settings would have the broker open them. Secrets are refused in any case.
 // Nor are ports opened or closed by what is stored, as Kafka's are.
 func onlyInFile(name string, k *Key) error {
 	if k.Name == "listeners" || k.Name == "listener.security.protocol.map" {
-		return unhonoured(name, name+" is read from server.properties alone, and the listeners would stay as they are; change it there, and restart")
+		return unhonoured(name, name+" is read only from server.properties; to update the listeners, change it there and restart")
 	}
 	if !k.Enforced || k.Sensitive() || !strings.HasPrefix(k.Name, sslPrefix) {
 		return nil
 	}
-	return unhonoured(name, name+" is read from server.properties alone; to renew a certificate replace its file, which the broker reads again by itself")
+	return unhonoured(name, name+" is read only from server.properties; to renew a certificate, replace its file, which the broker reloads automatically")
 }

@@ -54,7 +54,7 @@ func fraction(low, high float64) Valid {
 // Rules of settings that take one, or some, of a few words.
 const (
 	oneRule  = "one of "
-	someRule = "a list of different ones of "
+	someRule = "a list of distinct values from "
 )
 
 // Options are the values a setting takes, if those are few; for a list they are its elements.
@@ -101,7 +101,7 @@ func someOf(options ...string) Valid {
 var (
 	gzipLevel = Valid{"between 1 and 9, or -1", func(v value) bool { return v.number >= 1 && v.number <= 9 || v.number == -1 },
 		func(value) string { return "Value must be between 1 and 9 or equal to -1" }}
-	notTrue    = Valid{Rule: "false, as there is no tiered storage", ok: func(v value) bool { return !v.truth }}
+	notTrue    = Valid{Rule: "false (tiered storage is not supported)", ok: func(v value) bool { return !v.truth }}
 	principals = Valid{Rule: "a list of type:name, separated by semicolons", ok: func(v value) bool {
 		_, err := parsePrincipals(v.text)
 		return err == nil
@@ -114,7 +114,7 @@ var (
 		u, err := url.Parse(v.text)
 		return v.text == "" || err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 	}}
-	cordon    = Valid{Rule: "*, or nothing", ok: func(v value) bool { return len(v.list) == 0 || len(v.list) == 1 && v.list[0] == "*" }}
+	cordon    = Valid{Rule: "* or empty", ok: func(v value) bool { return len(v.list) == 0 || len(v.list) == 1 && v.list[0] == "*" }}
 	throttled = Valid{Rule: "* or a list of partition:broker", ok: func(v value) bool {
 		return len(v.list) == 1 && v.list[0] == "*" || !slices.ContainsFunc(v.list, func(item string) bool {
 			partition, broker, ok := strings.Cut(item, ":")
@@ -180,6 +180,9 @@ func (k *Key) parse(text string) (value, error) {
 	v := value{text: strings.TrimSpace(text)}
 	switch reason := k.read(&v); {
 	case reason != "":
+		if unquoted := (value{text: strings.Trim(v.text, `"'`)}); k.read(&unquoted) == "" {
+			reason += "; remove the quotes"
+		}
 		return v, k.invalid(text, reason)
 	case k.Valid.ok == nil || k.Valid.ok(v):
 		return v, nil
@@ -278,10 +281,10 @@ func ValidateDynamicBroker(name, text string, clusterWide bool) error {
 		return err
 	}
 	if k.Sensitive() {
-		return unhonoured(name, name+" is a secret, and what is set while running is kept and copied as it stands; set it in server.properties, in a file that only the broker's user can read")
+		return unhonoured(name, name+" is a secret, and dynamic settings are stored and replicated in cleartext; set it in server.properties, readable only by the broker's user")
 	}
 	if n, err := strconv.Atoi(strings.TrimSpace(text)); name == "max.connections" && err == nil && n == 0 { // Kafka exempts the listener between brokers
-		return unhonoured(name, name+" cannot be 0 while running: no listener is exempt, so nobody could connect any more, not even to take it back")
+		return unhonoured(name, name+" cannot be set to 0 dynamically: no listener is exempt, so no client could connect, not even to revert the setting")
 	}
 	return ValidateBroker(name, text)
 }
@@ -307,7 +310,7 @@ func unknown(kind, name string, table []Key) error {
 	if Removed(name) {
 		e.Reason = ": Kafka 4.0 removed it"
 	} else if k, ok := TopicKey(name); ok && len(k.Synonyms) > 0 {
-		e.Reason = ": it is a setting of topics, whose default is " + k.Synonyms[0] + " here"
+		e.Reason = ": it is a topic setting; set its default with " + k.Synonyms[0]
 	} else if near := nearest(name, table); near != "" {
 		e.Reason = "; did you mean " + near + "?"
 	}
