@@ -89,7 +89,7 @@ func (a *auditCopier) Receive(ctx *actors.Context, msg any) {
 			break
 		}
 		if a.failing {
-			ctx.Logger().Info("the audit trail is copied to its topic again", slog.String("topic", a.Topic))
+			ctx.Logger().Info("resumed copying the audit trail to its topic", slog.String("topic", a.Topic))
 		}
 		a.busy, a.failing = false, false
 	case actors.RequestTimedOut:
@@ -138,7 +138,7 @@ func (a *auditCopier) send(ctx *actors.Context, m trailRead) {
 
 func (a *auditCopier) later(ctx *actors.Context, err error) {
 	if !a.failing {
-		ctx.Logger().Warn("the audit trail is not copied to its topic; it waits in its files", slog.String("topic", a.Topic), slog.Any("error", err))
+		ctx.Logger().Warn("cannot copy the audit trail to its topic; the entries remain in its files", slog.String("topic", a.Topic), slog.Any("error", err))
 	}
 	a.failing = true
 	ctx.After(auditAgain, auditRetry{})

@@ -58,7 +58,7 @@ func (m *noted) Refused(actors.Refusal) (actors.PID, any) { return m.auditor, mi
 
 // Refused implements actors.Command.
 func (m *CloseAudit) Refused(actors.Refusal) (actors.PID, any) {
-	return m.ReplyTo, &AuditClosed{protocol.Answer{ID: m.ID}, errors.New("its writer has too much to do, or has stopped")}
+	return m.ReplyTo, &AuditClosed{protocol.Answer{ID: m.ID}, errors.New("the audit writer is overloaded or has stopped")}
 }
 
 // NewAuditor is the actor that writes the trail, which belongs to it. An entry is durable a moment after it was noted, and nobody waits for that.
@@ -209,7 +209,7 @@ func (a *auditor) sumUp(ctx *actors.Context) {
 func (a *auditor) written(ctx *actors.Context, err error) {
 	if err == nil {
 		if a.failing {
-			ctx.Logger().Info("the audit trail is written again")
+			ctx.Logger().Info("resumed writing the audit trail")
 		}
 		a.writing, a.busy, a.failing, a.durable = nil, false, false, a.trail.Head().Number
 		if !a.follower.IsZero() {
@@ -219,7 +219,7 @@ func (a *auditor) written(ctx *actors.Context, err error) {
 	}
 	if !a.failing {
 		a.failing = true
-		ctx.Logger().Error("the audit trail cannot be written; entries wait, and are counted beyond a number of bytes", slog.Int("max", auditPendingMax), slog.Any("error", err))
+		ctx.Logger().Error("cannot write the audit trail; entries are buffered up to a size limit, then dropped and counted", slog.Int("max", auditPendingMax), slog.Any("error", err))
 	}
 	if a.closing != nil {
 		a.close(ctx, err)

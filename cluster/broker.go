@@ -231,7 +231,7 @@ func (b *broker) reportFailed(failed []protocol.PartitionFault) {
 	for _, f := range failed[:min(len(failed), failedNamed)] {
 		first = append(first, fmt.Sprintf("%v: %s: %s", f.Partition, f.Fault.Code.Name(), f.Fault.Reason))
 	}
-	b.ctx.Logger().Error("metadata is in force, but not all partitions can be used", slog.Int("partitions", len(failed)), slog.Any("first", first))
+	b.ctx.Logger().Error("metadata applied, but some partitions are unavailable", slog.Int("partitions", len(failed)), slog.Any("first", first))
 }
 
 // unusable makes the answer to CreateTopics and CreatePartitions say that a partition cannot be used. The topic is there all the same, as in
@@ -248,7 +248,7 @@ func unusable(answer any, f protocol.PartitionFault) {
 		if r := &rows[i]; r.ID == f.Partition.Topic && !r.Failed() {
 			r.Fault = protocol.Fault{
 				Code:   f.Fault.Code,
-				Reason: fmt.Sprintf("the topic was changed, but its partition %d cannot be used: %s", f.Partition.Partition, f.Fault.Reason),
+				Reason: fmt.Sprintf("the topic was changed, but its partition %d is unavailable: %s", f.Partition.Partition, f.Fault.Reason),
 			}
 		}
 	}
@@ -284,7 +284,7 @@ func (b *broker) reportUnfit(fitting config.Values) {
 		}
 	}
 	if len(keys) > 0 && !slices.Equal(keys, b.unfit) {
-		b.ctx.Logger().Error("dynamic settings have no effect, as they do not go with those that this broker was started with", slog.Any("keys", keys))
+		b.ctx.Logger().Error("ignoring only the listed dynamic settings: their values are invalid or conflict with this broker's configuration", slog.Any("keys", keys))
 	}
 	b.unfit = keys
 }

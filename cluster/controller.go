@@ -28,7 +28,7 @@ const (
 )
 
 // ErrClusterID is in the error of a node whose metadata log and meta.properties name different clusters.
-var ErrClusterID = errors.New("the directories come from different clusters; put back the right ones")
+var ErrClusterID = errors.New("the directories come from different clusters; restore the correct ones")
 
 // Config of a node's controller.
 type Config struct {
@@ -245,7 +245,7 @@ func (c *Controller) timedOut(m actors.RequestTimedOut) {
 		c.registrar.timedOut()
 		return
 	}
-	c.Fail(fmt.Errorf("the partition host did not carry out a metadata change within %v", hostingMax))
+	c.Fail(fmt.Errorf("the partition host did not apply a metadata change within %v", hostingMax))
 }
 
 // linkChanged heeds what the links say: where raft has to look again, and which processes are no more.
@@ -303,7 +303,7 @@ func (c *Controller) begin(o *opened) {
 		c.Restore(o.found.Index, o.found.Snapshot)
 	}
 	if o.found.Log.TruncatedBytes > 0 {
-		c.ctx.Logger().Warn("cut a torn tail off the metadata log", "bytes", o.found.Log.TruncatedBytes, "reason", o.found.Log.Reason)
+		c.ctx.Logger().Warn("truncated an incomplete write at the end of the metadata log", "bytes", o.found.Log.TruncatedBytes, "reason", o.found.Log.Reason)
 	}
 	c.member.Begin()
 	c.ctx.After(c.tick, ticked{})
@@ -318,7 +318,7 @@ func (c *Controller) step(m *protocol.MemberMessage) {
 		return
 	}
 	if err := c.member.Step(m.Message); err != nil {
-		c.ctx.Logger().Debug("a message of another member is passed over", "error", err)
+		c.ctx.Logger().Debug("ignoring a message from another quorum member", "error", err)
 	}
 }
 
@@ -475,7 +475,7 @@ func (c *Controller) Fail(err error) {
 		return
 	}
 	c.failure = err
-	c.ctx.Logger().Error("the controller cannot go on", "error", err)
+	c.ctx.Logger().Error("fatal controller error", "error", err)
 	if c.cfg.Failed != nil {
 		c.cfg.Failed(err)
 	}
@@ -489,7 +489,7 @@ func (c *Controller) stop() {
 		return
 	}
 	if err := c.member.Close(c.failure == nil); err != nil {
-		c.ctx.Logger().Error("closing the metadata log", "error", err)
+		c.ctx.Logger().Error("cannot close the metadata log", "error", err)
 	}
 }
 

@@ -139,7 +139,7 @@ func (d *decider) settle(img *image.Image, now controller.Now) (*image.Image, []
 	if d.settled = !more; len(changes) == 0 {
 		return img, records
 	}
-	d.ctx.Logger().Info("partitions have other leaders or replicas in sync", "partitions", len(changes))
+	d.ctx.Logger().Info("partition leaders or ISRs changed", "partitions", len(changes))
 	for _, e := range controller.Events(img, protocol.Requester{}, changes) {
 		d.ctx.Logger().LogAttrs(context.Background(), slog.LevelWarn, e.Text, e.Attrs...)
 	}
@@ -197,7 +197,7 @@ func (d *decider) members(img *image.Image) {
 	lost := func(n protocol.NodeID) bool { return d.sessions.lost(now, n) }
 	voters, learners := controller.QuorumOf(d.voters, img, d.cfg.Node, d.member.Voters(), lost, d.member.Knows)
 	if err := d.member.ChangeMembers(voters, learners); err != nil && !errors.Is(err, raft.ErrDropped) {
-		d.ctx.Logger().Error("the voters of the metadata cannot be changed", "voters", voters, "learners", learners, "error", err)
+		d.ctx.Logger().Error("cannot change the voters of the metadata quorum", "voters", voters, "learners", learners, "error", err)
 	}
 }
 

@@ -20,7 +20,7 @@ const (
 )
 
 // ErrNotTaken is in the error of a node that the cluster does not take. The rest of the text says why, and what to do.
-var ErrNotTaken = errors.New("the cluster does not take this node")
+var ErrNotTaken = errors.New("the cluster rejected this node")
 
 // registrar is the broker that says it is there: it registers with the controller of the cluster and then sends heartbeats.
 type registrar struct {
@@ -114,7 +114,7 @@ func (r *registrar) answered(m *protocol.BrokerRegistered) error {
 	default:
 		if r.refused == 0 {
 			r.refused = r.ctx.Mono()
-			r.ctx.Logger().Warn("the cluster does not take this broker", "code", m.Code.Name(), "reason", m.Reason)
+			r.ctx.Logger().Warn("the cluster rejected this broker's registration", "code", m.Code.Name(), "reason", m.Reason)
 		}
 		if m.Code != protocol.DuplicateBrokerRegistration || r.ctx.Mono()-r.refused > refusedMax {
 			return fmt.Errorf("%w: %s", ErrNotTaken, m.Reason)

@@ -92,13 +92,13 @@ func (s *sessions) verdicts(now time.Duration, img *image.Image, self protocol.N
 		there := !s.gone[n.ID] && now-at.heard < s.timeout
 		switch {
 		case !n.Fenced && !there:
-			log.Warn("a broker is fenced", "node", n.ID, "gone", s.gone[n.ID], "silent", (now - at.heard).Milliseconds())
+			log.Warn("broker fenced", "node", n.ID, "gone", s.gone[n.ID], "silent", (now - at.heard).Milliseconds())
 			out = append(out, &image.BrokerChanged{Node: n.ID, Epoch: n.Epoch, Fenced: true})
 		case at.leaving && !n.Fenced && !n.InControlledShutdown:
-			log.Info("a broker is about to stop", "node", n.ID)
+			log.Info("broker entered controlled shutdown", "node", n.ID)
 			out = append(out, &image.BrokerChanged{Node: n.ID, Epoch: n.Epoch, InControlledShutdown: true})
 		case n.Fenced && there && at.ready && !at.leaving:
-			log.Info("a broker serves", "node", n.ID)
+			log.Info("broker unfenced", "node", n.ID)
 			out = append(out, &image.BrokerChanged{Node: n.ID, Epoch: n.Epoch})
 		}
 	}

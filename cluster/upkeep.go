@@ -34,13 +34,13 @@ func (d *decider) tend(img *image.Image, now controller.Now, records []image.Rec
 		d.growAt = mono + growEvery
 		add(controller.Replace(img, now), "reassigning the replicas of removed nodes")
 		more := controller.Grow(img, now)
-		add(more, "partitions get more replicas")
+		add(more, "adding replicas to partitions")
 		if len(more) == 0 {
 			full := false
 			if more, full = controller.Fill(img, now); full {
 				d.balancing = true // they lead their share at once
 			}
-			add(more, "nodes that joined get their share")
+			add(more, "rebalancing replicas onto new nodes")
 		}
 		if len(records) == 0 { // else the offset is not that of this image: what is committed under it may have more
 			d.grownFrom = img.MetadataOffset
@@ -53,7 +53,7 @@ func (d *decider) tend(img *image.Image, now controller.Now, records []image.Rec
 		var more []image.Record
 		more, d.balancing = controller.Balance(img, now, recordsMax)
 		d.balanceAt = mono + d.balanceEvery
-		add(more, "preferred replicas lead again")
+		add(more, "moving leadership back to preferred replicas")
 	}
 	return img, records
 }

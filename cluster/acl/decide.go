@@ -76,11 +76,11 @@ func (v Verdict) Why() string {
 	case ByRule:
 		return v.Rule.String()
 	case SuperUser:
-		return "a super user may do everything"
+		return "the principal is a super user"
 	case NoRule:
-		return "no rule is about the resource: allow.everyone.if.no.acl.found decides"
+		return "no ACL matches the resource: allow.everyone.if.no.acl.found applies"
 	}
-	return "there are rules about the resource, and none allows it"
+	return "the resource has ACLs, but none allows the operation"
 }
 
 // Decide decides about one action.

@@ -166,7 +166,7 @@ func TestATrailGoesOnAfterACrash(t *testing.T) {
 	if err := os.WriteFile(first, []byte("{}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := Open(d.fs, 1<<20); err == nil || !strings.Contains(err.Error(), "begin a new trail") {
+	if _, _, err := Open(d.fs, 1<<20); err == nil || !strings.Contains(err.Error(), "start a new trail") {
 		t.Errorf("after what is no entry: %v", err)
 	}
 }

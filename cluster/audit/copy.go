@@ -169,11 +169,11 @@ func (c *Copy) Add(entry []byte) error {
 		c.early[n] = &early{line: c.lines, hash: hash, head: l.head}
 		return nil
 	case n < r.First && c.early[n].hash != hash, n >= r.First && n <= r.Last && c.hashes[n-r.First] != hash:
-		return bad("entry %d comes again and is another one: the trail was begun anew, or somebody else writes here", n)
+		return bad("entry %d is repeated with different content: the trail was reset, or another producer writes to the topic", n)
 	case n <= r.Last:
 		return nil
 	case r.Last > 0 && n != r.Last+1:
-		return bad("entry %d stands where %d belongs", n, r.Last+1)
+		return bad("found entry %d, expected %d", n, r.Last+1)
 	case !r.continues(l):
 		return bad(wrongHash)
 	}
@@ -186,7 +186,7 @@ func (c *Copy) Add(entry []byte) error {
 func (c *Copy) Report() (Report, error) {
 	for _, n := range slices.Sorted(maps.Keys(c.early)) {
 		if e := c.early[n]; !e.held {
-			why := fmt.Sprintf("entry %d is before the first one, and nothing hangs on it: somebody else writes here, or the node is copying it again just now", n)
+			why := fmt.Sprintf("entry %d precedes the first entry and is not in the hash chain: another producer writes to the topic, or the node is copying the trail again", n)
 			return c.report, &Tampered{c.Name, e.line, why}
 		}
 	}

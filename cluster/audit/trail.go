@@ -133,19 +133,19 @@ func (t *Trail) resume(p *part) (torn int64, err error) {
 	}
 	whole := bytes.LastIndexByte(tail[:written], '\n') + 1
 	if written-whole > 2*LineMax || whole == 0 && int64(len(tail)) < p.size {
-		return 0, fmt.Errorf("%s does not end with entries, so that nothing can follow it: move the files elsewhere to begin a new trail", p.name)
+		return 0, fmt.Errorf("cannot append to %s, which does not end with valid entries: move the files elsewhere to start a new trail", p.name)
 	}
 	if whole > 0 {
 		l, err := parse(tail[bytes.LastIndexByte(tail[:whole-1], '\n')+1 : whole])
 		if err != nil {
-			return 0, fmt.Errorf("the last line of %s is no entry, so that nothing can follow it: %w; move the files elsewhere to begin a new trail", p.name, err)
+			return 0, fmt.Errorf("cannot append to %s, whose last line is not a valid entry: %w; move the files elsewhere to start a new trail", p.name, err)
 		}
 		t.head = l.head
 	}
 	if torn = int64(len(tail) - whole); torn > 0 {
 		p.size -= torn
 		if err := t.setAside(*p, tail[whole:]); err != nil {
-			return 0, fmt.Errorf("setting the torn end of %s aside: %w", p.name, err)
+			return 0, fmt.Errorf("setting aside the incomplete end of %s: %w", p.name, err)
 		}
 	}
 	return torn, t.file.Sync() // else another power loss could mix what was cut off with what is written next

@@ -45,7 +45,7 @@ type Tampered struct {
 func (t *Tampered) Error() string { return fmt.Sprintf("%s, line %d: %s", t.File, t.Line, t.Why) }
 
 // ErrCut means that a noted entry is not in the trail.
-var ErrCut = errors.New("the entry whose hash was noted is not there: the end of the trail was cut off, or all of it was made anew")
+var ErrCut = errors.New("no entry has the given hash: the trail was truncated or replaced")
 
 // Verify reads a trail from its first entry to its last. An error that is a *Tampered says that one was changed, removed or inserted. noted is a Head that
 // the caller knows from earlier; the zero value if there is none.
@@ -55,7 +55,7 @@ func Verify(fsys env.FS, noted Head) (r Report, err error) {
 		return r, err
 	}
 	if len(files) == 0 {
-		return r, errors.New("there is no trail here: its files are named by 20 digits and end with " + suffix)
+		return r, errors.New("no audit trail found: expected file names of 20 digits followed by " + suffix)
 	}
 	r.Files = len(files)
 	for _, p := range files {
@@ -64,10 +64,10 @@ func Verify(fsys env.FS, noted Head) (r Report, err error) {
 		}
 	}
 	if r.First > max(r.kept, 1) {
-		return r, &Tampered{files[0].name, 1, fmt.Sprintf("entry %d is the first one, and the trail dropped only what was before %d", r.First, max(r.kept, 1))}
+		return r, &Tampered{files[0].name, 1, fmt.Sprintf("the first entry is %d, but retention dropped only entries before %d", r.First, max(r.kept, 1))}
 	}
 	if r.First > 1 && !r.held {
-		return r, &Tampered{files[0].name, 1, "it does not hang on an entry that the trail says it has dropped"}
+		return r, &Tampered{files[0].name, 1, "it is not chained to an entry that the trail records as dropped"}
 	}
 	return r, r.witness(noted)
 }
@@ -80,7 +80,7 @@ func (r *Report) witness(noted Head) error {
 	return nil
 }
 
-const wrongHash = "its hash is not that of its content and the entry before it"
+const wrongHash = "its hash does not match its content and the previous entry"
 
 // continues reports whether an entry hangs on the one before, as far as that is known: for the oldest see holds.
 func (r *Report) continues(l line) bool {
@@ -113,7 +113,7 @@ func (r *Report) file(fsys env.FS, p part, noted Head) error {
 		}
 		bad := func(why string, args ...any) error { return &Tampered{p.name, n, fmt.Sprintf(why, args...)} }
 		if errors.Is(err, io.EOF) {
-			return bad("it is not whole: the broker writes it just now, or was killed and has not started again")
+			return bad("it is incomplete: the broker is still writing it, or was killed and has not restarted")
 		}
 		if err != nil {
 			return err
@@ -123,7 +123,7 @@ func (r *Report) file(fsys env.FS, p part, noted Head) error {
 			return bad("%v", err)
 		}
 		if want := r.Last + 1; r.Last > 0 && l.head.Number != want || n == 1 && l.head.Number != first {
-			return bad("entry %d stands where %d belongs", l.head.Number, max(want, first))
+			return bad("found entry %d, expected %d", l.head.Number, max(want, first))
 		}
 		if !r.continues(l) {
 			return bad(wrongHash)
@@ -174,7 +174,7 @@ func parse(text []byte) (l line, err error) {
 		return l, err
 	}
 	if l.head.Number = l.Number; l.Number == 0 { // which is before all, and would hang on nothing
-		return l, errors.New("it has no number")
+		return l, errors.New("it has no sequence number")
 	}
 	return l, nil
 }
@@ -186,7 +186,7 @@ func hashOf(text []byte) (hash [sha256.Size]byte, err error) {
 		return hash, errors.New("it does not end with a hash")
 	}
 	if _, err := hex.Decode(hash[:], text[at+len(hashField):len(text)-len(lineEnd)]); err != nil {
-		return [sha256.Size]byte{}, fmt.Errorf("its hash: %w", err)
+		return [sha256.Size]byte{}, fmt.Errorf("invalid hash: %w", err)
 	}
 	return hash, nil
 }

@@ -28,7 +28,7 @@ func (d *decider) createACLs(c *protocol.CreateACLs) *protocol.ACLsCreated {
 	for _, a := range c.ACLs {
 		f := d.checkACL(a)
 		if !f.Failed() && rules.Len() >= aclsMax {
-			f = fault(protocol.PolicyViolation, fmt.Sprintf("There are %d ACLs, which is as many as a cluster can have; rules with a prefix, or for *, take the place of many.", aclsMax))
+			f = fault(protocol.PolicyViolation, fmt.Sprintf("The cluster has reached its limit of %d ACLs; use prefixed or wildcard (*) ACLs to reduce their number.", aclsMax))
 		}
 		if !f.Failed() && rules.Add(a) {
 			d.add(&image.ACLAdded{ACL: a})
@@ -62,9 +62,9 @@ func (d *decider) checkACL(a protocol.ACL) protocol.Fault {
 	case !typed || kind == "":
 		return invalid("Could not parse principal from `%s` (expected format: principalType:principalName).", a.Principal)
 	case !isHost(a.Host):
-		return invalid("The host %q is neither an address, nor a network like 10.0.0.0/8, nor *: the rule would concern nobody", a.Host)
+		return invalid("The host %q is not an IP address, a network like 10.0.0.0/8, or *: the ACL would never match", a.Host)
 	case max(len(a.Name), len(a.Principal)) > aclTextMax:
-		return invalid("A name in the rule is longer than %d bytes", aclTextMax)
+		return invalid("A name in the ACL is longer than %d bytes", aclTextMax)
 	}
 	return protocol.Fault{}
 }
@@ -89,7 +89,7 @@ func (d *decider) deleteACLs(c *protocol.DeleteACLs) *protocol.ACLsDeleted {
 	for _, by := range c.Filters {
 		f := acl.CheckFilter(by)
 		if !f.Failed() && (seen >= aclsSeenMax || named >= aclsNamedMax) {
-			f = fault(protocol.PolicyViolation, "The filters before this one went through too many ACLs: ask for it in another request.")
+			f = fault(protocol.PolicyViolation, "The preceding filters scanned too many ACLs: send this filter in a separate request.")
 		}
 		if f.Failed() {
 			out.Filters = append(out.Filters, protocol.DeletedACLs{Fault: f})

@@ -115,11 +115,11 @@ func (d *decider) stranger(c *protocol.RegisterBroker) protocol.Fault {
 		return fault(protocol.UnsupportedVersion, reason)
 	}
 	if before, ok := d.img.Node(r.Node); ok && before.Incarnation != r.Incarnation && d.now.alive(r.Node) {
-		return fault(protocol.DuplicateBrokerRegistration, fmt.Sprintf("another broker with node.id %d is alive: give one of them another", r.Node))
+		return fault(protocol.DuplicateBrokerRegistration, fmt.Sprintf("another broker with node.id %d is running: give each a unique node.id", r.Node))
 	}
 	for _, n := range d.img.Nodes() {
 		if n.Member == r.Member && n.ID != r.Node {
-			return fault(protocol.DuplicateBrokerRegistration, fmt.Sprintf("the directory of the metadata log is that of node %d: a directory cannot be copied to another node", n.ID))
+			return fault(protocol.DuplicateBrokerRegistration, fmt.Sprintf("the metadata log directory belongs to node %d: a directory cannot be copied to another node", n.ID))
 		}
 	}
 	if d.img.Level() >= image.LevelRecovery {
@@ -146,7 +146,7 @@ func (d *decider) unregisterBroker(c *protocol.UnregisterBroker) *protocol.Broke
 	case !ok:
 		out.Fault = fault(protocol.BrokerIDNotRegistered, fmt.Sprintf("Broker ID %d is not currently registered", c.Node))
 	case c.Node == d.now.Self || !n.Fenced:
-		out.Fault = fault(protocol.InvalidRequest, fmt.Sprintf("broker %d is alive: stop it first", c.Node))
+		out.Fault = fault(protocol.InvalidRequest, fmt.Sprintf("broker %d is running: stop it first", c.Node))
 	default:
 		d.add(&image.BrokerUnregistered{Node: n.ID, Epoch: n.Epoch})
 		for _, e := range d.img.BrokerConfig(n.ID) { // whoever joins under its id is another one

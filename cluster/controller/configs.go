@@ -123,7 +123,7 @@ func (d *decider) settingsOf(r protocol.AlterResource) ([]protocol.ConfigEntry, 
 		if r.Name == "" {
 			return nil, fault(protocol.InvalidRequest, "Subscription name can't be empty")
 		}
-		return d.img.ClientMetricsConfig(r.Name), d.img.Lacks(image.LevelACLs, "subscriptions to metrics")
+		return d.img.ClientMetricsConfig(r.Name), d.img.Lacks(image.LevelACLs, "client metrics subscriptions")
 	case protocol.ResourceGroup:
 		if r.Name == "" {
 			return nil, fault(protocol.InvalidRequest, "Default group resources are not allowed.")
@@ -227,7 +227,7 @@ func (d *decider) checkSettings(r protocol.AlterResource, has, will []protocol.C
 			return brokerFault(err)
 		}
 		if r.Name != "" && slices.Contains(commitKeys, e.Key) {
-			return fault(protocol.InvalidConfig, e.Key+" cannot be set for one broker, whose partitions would then be elected by another value than they commit by; "+
+			return fault(protocol.InvalidConfig, e.Key+" cannot be set per broker, because leader elections and commits would use different values; "+
 				"set it for the whole cluster, or for a topic")
 		}
 	}

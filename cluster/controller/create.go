@@ -73,7 +73,7 @@ func (d *decider) tooManyPartitions(more int64, what string) protocol.Fault {
 		return fault(protocol.PolicyViolation, "Excessively large number of "+what+" per request.")
 	}
 	if has, most := int64(d.img.NumPartitions()), d.defaults().Int("cluster.max.partitions"); more > 0 && has+more > most {
-		return fault(protocol.PolicyViolation, fmt.Sprintf("The cluster has %d partitions; %d more would be over cluster.max.partitions, which is %d", has, more, most))
+		return fault(protocol.PolicyViolation, fmt.Sprintf("The cluster has %d partitions; %d more would exceed cluster.max.partitions, which is %d", has, more, most))
 	}
 	return protocol.Fault{}
 }

@@ -56,7 +56,7 @@ const changeMax = 64 << 20
 func Decide(img *image.Image, now Now, command any) Decided {
 	out := decide(img, now, command)
 	out.Size = sizeOf(out.Records, changeMax)
-	refusal := fault(protocol.PolicyViolation, "This changes too much at once: ask for it in several requests.")
+	refusal := fault(protocol.PolicyViolation, "The change is too large: split it into several requests.")
 	if out.Size <= changeMax {
 		refusal = checkRoom(img, command, out.Records)
 	}

@@ -57,7 +57,7 @@ func (t *teller) tell(r image.Record) {
 			t.add("topic deleted", slog.String("topic", topic.Name), slog.String("id", r.ID.String()), slog.Int("partitions", int(topic.NumPartitions())))
 		}
 	case *image.TopicGone:
-		t.add("data of a topic without metadata deleted", slog.String("id", r.ID.String()))
+		t.add("deleted data of a topic that is not in the metadata", slog.String("id", r.ID.String()))
 	case *image.PartitionAdded:
 		t.partition(r)
 	case *image.PartitionChanged:
@@ -108,16 +108,16 @@ func (t *teller) election(r *image.PartitionChanged) {
 		return
 	}
 	p, ok := topic.Partition(r.Partition)
-	text := "a replica leads that may lack committed records"
+	text := "possible data loss: the elected leader may lack committed records"
 	switch {
 	case !ok || r.Leader == p.Leader:
 		return
 	case r.LeaderEpoch-p.LeaderEpoch > protocol.RecoveryEpochGap && r.UncleanEpoch == p.UncleanEpoch():
-		text = "a leader was elected without comparing all replicas: if a disk was restored, records may be missing"
+		text = "possible data loss if a disk was restored: a leader was elected without comparing all replicas"
 	case len(r.Unverified)+len(p.Unverified()) > 0 && r.UncleanEpoch == p.UncleanEpoch():
 		return // a comparison of logs begins or ends
 	case r.Leader == protocol.NoNode:
-		text = "a partition has no leader: the last broker in sync came back without its data"
+		text = "a partition has no leader: the last ISR member restarted without its data"
 	case p.Leader != protocol.NoNode && slices.Contains(slices.Concat(p.ISR, p.ELR()), r.Leader):
 		return
 	}
@@ -186,10 +186,10 @@ func (t *teller) user(name string, mechanism protocol.ScramMechanism, removed bo
 			has = append(has, m)
 		}
 	}
-	text := "credential of a user set"
+	text := "user credential set"
 	switch others := slices.ContainsFunc(has, func(m protocol.ScramMechanism) bool { return m != mechanism }); {
 	case removed && others:
-		text = "credential of a user removed"
+		text = "user credential removed"
 	case removed:
 		text = "user deleted"
 	case len(has) == 0:
@@ -202,7 +202,7 @@ func (t *teller) user(name string, mechanism protocol.ScramMechanism, removed bo
 func (t *teller) token(r *image.TokenSet) {
 	what := "delegation token created"
 	if _, ok := t.img.Token(r.ID); ok {
-		what = "delegation token has another end"
+		what = "delegation token expiry changed"
 	}
 	t.add(what, slog.String("token", r.ID), slog.String("owner", r.Owner), slog.Time("until", time.UnixMilli(r.Expiry)))
 }

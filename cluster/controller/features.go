@@ -80,7 +80,7 @@ func (d *decider) refusedLevel(u protocol.FeatureUpdate) string {
 	case u.Level > before && u.Way != protocol.Upgrade:
 		return "Can't downgrade to a newer version."
 	case u.Level < before && u.Name == image.LevelFeature:
-		return fmt.Sprintf("What is written since %d was finalised may be unreadable before it: it cannot be taken back.", before)
+		return fmt.Sprintf("Cannot downgrade: data written since level %d was finalised may be unreadable at lower levels.", before)
 	}
 	return ""
 }

@@ -19,9 +19,9 @@ func (d *decider) alterPartitions(c *protocol.AlterPartitions) *protocol.Partiti
 		row := protocol.PartitionFault{Partition: change.Partition}
 		switch {
 		case !known || asks.Incarnation != c.Incarnation:
-			row.Fault = fault(protocol.StaleBrokerEpoch, fmt.Sprintf("broker %d has registered anew since", c.Node))
+			row.Fault = fault(protocol.StaleBrokerEpoch, fmt.Sprintf("broker %d has re-registered", c.Node))
 		case done[change.Partition]:
-			row.Fault = fault(protocol.InvalidRequest, "the partition is asked for twice")
+			row.Fault = fault(protocol.InvalidRequest, "duplicate partition in the request")
 		case change.Unfit:
 			row.Fault = d.withdraw(e, c.Node, change)
 		default:
@@ -74,7 +74,7 @@ func (d *decider) withdraw(e *electorate, node protocol.NodeID, c *protocol.InSy
 	case c.LeaderEpoch != p.LeaderEpoch:
 		return fault(protocol.FencedLeaderEpoch, fmt.Sprintf("the leader epoch is %d", p.LeaderEpoch))
 	case !slices.Contains(p.Replicas, node):
-		return fault(protocol.InvalidRequest, fmt.Sprintf("node %d is no replica", node))
+		return fault(protocol.InvalidRequest, fmt.Sprintf("node %d is not a replica", node))
 	}
 	b := e.open(t, c.Partition.Partition, p)
 	if c.Conflict {
@@ -85,7 +85,7 @@ func (d *decider) withdraw(e *electorate, node protocol.NodeID, c *protocol.InSy
 		others = b.among(others) // an unverified one may be offline itself
 	}
 	if !slices.ContainsFunc(b.liveOf(others), e.heard) {
-		return fault(protocol.EligibleLeadersNotAvailable, "no other replica has all that is committed")
+		return fault(protocol.EligibleLeadersNotAvailable, "no other replica has all committed records")
 	}
 	if cached && c.Retained && b.logs != nil {
 		b.suspect(node) // it stays in the ELR: if the others lose power, it has the last copy
@@ -102,11 +102,11 @@ func (d *decider) withdraw(e *electorate, node protocol.NodeID, c *protocol.InSy
 func (d *decider) checkInSync(p *image.Partition, node protocol.NodeID, c *protocol.InSyncChange) protocol.Fault {
 	switch {
 	case c.LeaderEpoch > p.LeaderEpoch || c.LeaderEpoch == p.LeaderEpoch && c.PartitionEpoch > p.PartitionEpoch:
-		return fault(protocol.NotController, "the leader knows more than this controller: there is a newer one") // KAFKA-14154
+		return fault(protocol.NotController, "the leader has newer metadata than this controller: a newer controller exists") // KAFKA-14154
 	case c.LeaderEpoch < p.LeaderEpoch:
 		return fault(protocol.FencedLeaderEpoch, fmt.Sprintf("the leader epoch is %d", p.LeaderEpoch))
 	case node != p.Leader:
-		return fault(protocol.NotLeaderOrFollower, fmt.Sprintf("node %d leads", p.Leader))
+		return fault(protocol.NotLeaderOrFollower, fmt.Sprintf("node %d is the leader", p.Leader))
 	case c.PartitionEpoch < p.PartitionEpoch && !mutation.Is(mutation.AnyPartitionEpoch):
 		return fault(protocol.InvalidUpdateVersion, fmt.Sprintf("the partition epoch is %d", p.PartitionEpoch))
 	}
@@ -114,12 +114,12 @@ func (d *decider) checkInSync(p *image.Partition, node protocol.NodeID, c *proto
 	for i, r := range c.ISR {
 		twice := slices.ContainsFunc(c.ISR[:i], func(o protocol.InSyncReplica) bool { return o.Node == r.Node })
 		if twice || !slices.Contains(p.Replicas, r.Node) {
-			return fault(protocol.InvalidRequest, fmt.Sprintf("node %d is no replica, or there twice", r.Node))
+			return fault(protocol.InvalidRequest, fmt.Sprintf("node %d is not a replica, or is listed twice", r.Node))
 		}
 		leads = leads || r.Node == node
 	}
 	if !leads {
-		return fault(protocol.InvalidRequest, "the leader is not in the set")
+		return fault(protocol.InvalidRequest, "the leader is not in the ISR")
 	}
 	return protocol.Fault{}
 }
@@ -154,7 +154,7 @@ func (d *decider) ineligible(p *image.Partition, r protocol.InSyncReplica) strin
 	case !ok:
 		return "is not registered"
 	case n.Incarnation != r.Incarnation && !mutation.Is(mutation.AnyIncarnation):
-		return "has registered anew since"
+		return "has re-registered"
 	case slices.Contains(p.ISR, r.Node):
 		return ""
 	case n.Fenced:

@@ -58,7 +58,7 @@ func (d *decider) quotaRecords(table *quota.Table, of protocol.QuotaEntity, chan
 		}
 		key, f := quota.Check(of, c.Key, c.Value)
 		if !f.Failed() && table.Len() >= quotasMax && !table.Has(of) {
-			f = fault(protocol.PolicyViolation, fmt.Sprintf("%d users, clients and addresses have quotas, which is as many as a cluster can have; one by default takes the place of many.", quotasMax))
+			f = fault(protocol.PolicyViolation, fmt.Sprintf("The cluster has reached its limit of %d users, clients and addresses with quotas; use default quotas to reduce their number.", quotasMax))
 		}
 		if f.Failed() {
 			return nil, f

@@ -18,7 +18,7 @@ func (d *decider) reassignPartitions(c *protocol.ReassignPartitions) *protocol.P
 		r := &c.Partitions[i]
 		row := protocol.PartitionResult{NamedPartition: r.NamedPartition}
 		if done[r.NamedPartition] {
-			row.Fault = fault(protocol.InvalidRequest, "The partition is named twice.")
+			row.Fault = fault(protocol.InvalidRequest, "Duplicate partition in the request.")
 		} else {
 			row.Fault = d.reassign(e, r, c.KeepFactor)
 		}
@@ -60,8 +60,8 @@ func (d *decider) reassign(e *electorate, r *protocol.Reassignment, keepFactor b
 			return protocol.Fault{Code: protocol.NoReassignmentInProgress} // without words, as in Kafka
 		}
 		if !b.cancel() {
-			return fault(protocol.InvalidReplicaAssignment, fmt.Sprintf("Nobody who was there before the reassignment of %s:%d is alive and has all that is committed: "+
-				"it would take an unclean leader election.", r.Topic, r.Partition))
+			return fault(protocol.InvalidReplicaAssignment, fmt.Sprintf("No original replica in the reassignment of %s:%d is online with all committed records: "+
+				"an unclean leader election would be required.", r.Topic, r.Partition))
 		}
 	} else {
 		if f := d.checkReplicas(r.Replicas, p.Replicas); f.Failed() {

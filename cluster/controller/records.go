@@ -66,7 +66,7 @@ func DecodeRecords(data []byte) ([]image.Record, error) {
 		return nil, fmt.Errorf("metadata records: no version: %w", codec.ErrMalformed)
 	}
 	if data[0] != recordsVersion {
-		return nil, fmt.Errorf("metadata records of version %d, known is %d; a newer release wrote them", data[0], recordsVersion)
+		return nil, fmt.Errorf("metadata records have version %d, but this release supports %d; a newer release wrote them", data[0], recordsVersion)
 	}
 	count, rest, ok := uvarint(data[1:])
 	if !ok || count > uint64(len(rest)) { // a record takes at least a byte
@@ -86,7 +86,7 @@ func DecodeRecords(data []byte) ([]image.Record, error) {
 		rest = body[size:]
 	}
 	if len(rest) > 0 {
-		return nil, fmt.Errorf("metadata records: %d bytes too many: %w", len(rest), codec.ErrMalformed)
+		return nil, fmt.Errorf("metadata records: %d trailing bytes: %w", len(rest), codec.ErrMalformed)
 	}
 	return out, nil
 }

@@ -21,13 +21,13 @@ const (
 // remedies say what there is much of, and how it becomes less.
 var remedies = [len(image.Sizes{})]string{
 	image.PartTopics:         "topics and their partitions: delete some",
-	image.PartTopicSettings:  "settings of topics: delete long ones",
-	image.PartBrokerSettings: "settings of brokers: delete long ones",
-	image.PartGroupSettings:  "settings of groups: delete some, first those of groups that are not there or have long names",
-	image.PartClientMetrics:  "subscriptions to metrics of clients: delete some",
+	image.PartTopicSettings:  "topic configs: delete long ones",
+	image.PartBrokerSettings: "broker configs: delete long ones",
+	image.PartGroupSettings:  "group configs: delete some, starting with groups that do not exist or have long names",
+	image.PartClientMetrics:  "client metrics subscriptions: delete some",
 	image.PartCredentials:    "SCRAM credentials: delete some",
 	image.PartTokens:         "delegation tokens: expire some",
-	image.PartACLs:           "ACLs: delete some, a rule with a prefix takes the place of many",
+	image.PartACLs:           "ACLs: delete some, or combine them into prefixed ACLs",
 	image.PartQuotas:         "quotas: delete some",
 }
 
@@ -57,12 +57,12 @@ func checkRoom(img *image.Image, command any, records []image.Record) protocol.F
 	has, will := img.Sizes(), next.Sizes()
 	for _, part := range []image.Part{image.PartGroupSettings, image.PartTokens} {
 		if will[part] > max(has[part], lesserMax) {
-			return fault(protocol.PolicyViolation, fmt.Sprintf("The cluster has no room for more than %d MiB of %s.", lesserMax>>20, remedies[part]))
+			return fault(protocol.PolicyViolation, fmt.Sprintf("The cluster is limited to %d MiB of %s.", lesserMax>>20, remedies[part]))
 		}
 	}
 	if will.Total() > max(has.Total(), room) {
 		most := slices.Max(will[:])
-		return fault(protocol.PolicyViolation, fmt.Sprintf("The cluster has no room for more than %d MiB of metadata. %d MiB would be %s.",
+		return fault(protocol.PolicyViolation, fmt.Sprintf("The cluster is limited to %d MiB of metadata. %d MiB would be used by %s.",
 			room>>20, most>>20, remedies[slices.Index(will[:], most)]))
 	}
 	return protocol.Fault{}

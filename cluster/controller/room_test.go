@@ -24,15 +24,15 @@ var someone = protocol.Requester{Principal: "User:someone"}
 
 // growths are commands that add something for each number, by what their refusal advises to remove.
 var growths = map[string]func(i int) any{
-	"settings of groups": func(i int) any {
+	"group configs": func(i int) any {
 		ops := []protocol.AlterOp{setting(protocol.ConfigSet, "share.retry.backoff.ms", "1"), setting(protocol.ConfigSet, "streams.num.standby.replicas", "1")}
 		return &protocol.AlterConfigs{Resources: []protocol.AlterResource{{Type: protocol.ResourceGroup, Name: strings.Repeat(wordy(i), 8), Ops: ops}}}
 	},
-	"subscriptions to metrics of clients": func(i int) any {
+	"client metrics subscriptions": func(i int) any {
 		ops := []protocol.AlterOp{setting(protocol.ConfigSet, "interval.ms", "60000")}
 		return &protocol.AlterConfigs{Resources: []protocol.AlterResource{{Type: protocol.ResourceMetrics, Name: strings.Repeat(wordy(i), 8), Ops: ops}}}
 	},
-	"settings of topics": func(i int) any {
+	"topic configs": func(i int) any {
 		long := []protocol.ConfigEntry{{Key: "leader.replication.throttled.replicas", Value: strings.Repeat("0:1,", 10) + "0:" + strings.Repeat("0", 30_000)}}
 		return &protocol.CreateTopics{By: someone, Topics: []protocol.NewTopic{{Name: fmt.Sprint("t", i), Partitions: 1, ReplicationFactor: 1, Configs: long}}}
 	},
@@ -71,8 +71,8 @@ func TestNoClientMakesASnapshotThatCannotBeSent(t *testing.T) {
 		if size < lesserMax*9/10 || size > sizeMax || !strings.Contains(answer, what+": ") {
 			t.Errorf("%s: a snapshot of %d MiB, then %.200s", what, size>>20, strings.ReplaceAll(answer, "0", ""))
 		}
-		if what == "settings of groups" && len(Decide(img, now, growths["ACLs"](0)).Records) == 0 {
-			t.Error("the settings of groups leave no room for an ACL")
+		if what == "group configs" && len(Decide(img, now, growths["ACLs"](0)).Records) == 0 {
+			t.Error("the group configs leave no room for an ACL")
 		}
 	}
 }

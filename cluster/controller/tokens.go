@@ -39,15 +39,15 @@ func (d *decider) alterToken(c *protocol.AlterToken) *protocol.TokenAltered {
 	t, ok := d.img.Token(c.Token.ID)
 	switch {
 	case !ok:
-		out.Fault = fault(protocol.DelegationTokenNotFound, "There is no such token, or it has ended.")
+		out.Fault = fault(protocol.DelegationTokenNotFound, "The token does not exist or has expired.")
 	case !t.Of(c.By.Principal):
-		out.Fault = fault(protocol.DelegationTokenOwnerMismatch, "Only the owner of a token and its renewers may do that.")
+		out.Fault = fault(protocol.DelegationTokenOwnerMismatch, "Only the token's owner and renewers can renew or expire it.")
 	case c.Change == protocol.ExpireToken && c.Period < 0:
 		out.Token = *t
 		out.Token.Expiry = now
 		d.add(&image.TokenRemoved{ID: t.ID})
 	case t.Expiry < now:
-		out.Fault = fault(protocol.DelegationTokenExpired, "The token has ended.")
+		out.Fault = fault(protocol.DelegationTokenExpired, "The token has expired.")
 	default:
 		out.Token = *t
 		period := c.Period.Milliseconds()
@@ -86,11 +86,11 @@ func (d *decider) checkToken(t *protocol.DelegationToken, ended int) protocol.Fa
 	long := func(name string) bool { return len(name) > scramTextMax }
 	switch {
 	case len(t.Renewers) > renewersMax || long(t.Owner) || slices.ContainsFunc(t.Renewers, long):
-		return fault(protocol.InvalidRequest, fmt.Sprintf("A token has %d renewers at most, and names of %d bytes.", renewersMax, scramTextMax))
+		return fault(protocol.InvalidRequest, fmt.Sprintf("A token is limited to %d renewers, and names to %d bytes.", renewersMax, scramTextMax))
 	case d.img.Tokens()-ended >= tokensMax:
-		return fault(protocol.PolicyViolation, fmt.Sprintf("There are %d delegation tokens, and no room for more until some end.", d.img.Tokens()))
+		return fault(protocol.PolicyViolation, fmt.Sprintf("The cluster has reached its limit of %d delegation tokens; some must expire first.", d.img.Tokens()))
 	case d.tokensOf(t.Requester) >= tokensOfOne:
-		return fault(protocol.PolicyViolation, fmt.Sprintf("%s has asked for %d delegation tokens that hold: one has to end, or be taken back, before there is another.", t.Requester, tokensOfOne))
+		return fault(protocol.PolicyViolation, fmt.Sprintf("%s has reached the limit of %d active delegation tokens: one must expire or be revoked first.", t.Requester, tokensOfOne))
 	}
 	return protocol.Fault{}
 }

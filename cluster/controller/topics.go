@@ -96,7 +96,7 @@ func (d *decider) createPartitions(c *protocol.CreatePartitions) *protocol.Parti
 		case !ok:
 			row.Fault = fault(protocol.UnknownTopicOrPartition, "")
 		case sharded(g.Name) && g.Count > t.NumPartitions():
-			row.Fault = fault(protocol.InvalidPartitions, fmt.Sprintf("Topic %s keeps its number of partitions: it tells which coordinator an id belongs to.", g.Name))
+			row.Fault = fault(protocol.InvalidPartitions, fmt.Sprintf("Cannot change the partition count of topic %s: it determines the coordinator of each id.", g.Name))
 		case tooMany.Failed():
 			row.Fault = tooMany
 		default:

@@ -60,7 +60,7 @@ func (m *Image) Lacks(level int16, what string) protocol.Fault {
 		return protocol.Fault{}
 	}
 	return protocol.Fault{Code: protocol.UnsupportedVersion, Reason: fmt.Sprintf(
-		"Nodes of this cluster may not know %s: finalise %s %d when all run this release (troupe cluster upgrade).", what, LevelFeature, level)}
+		"Some nodes may not support %s: finalise %s %d once all nodes run this release (troupe cluster upgrade).", what, LevelFeature, level)}
 }
 
 // TooOld is why a node that supports levels up to newest cannot be part of the cluster, and what to do; empty if it can.
@@ -68,7 +68,7 @@ func (m *Image) TooOld(newest int16) string {
 	if newest = max(newest, LevelFirst); newest >= m.Level() {
 		return ""
 	}
-	return fmt.Sprintf("the cluster has finalised %s %d, and the build of this node supports none after %d: start it with the release that the other nodes run",
+	return fmt.Sprintf("the cluster has finalised %s %d, but this node supports only up to %d: start it with the release that the other nodes run",
 		LevelFeature, m.Level(), newest)
 }
 

@@ -171,11 +171,11 @@ func TestTheNewBoundsOfTimestampsOverruleTheOld(t *testing.T) {
 
 func TestOnlyOneNodeMoves(t *testing.T) {
 	for want, change := range map[string]func(*State){
-		"on its way from ZooKeeper": func(s *State) { s.Migrating = true },
-		"has 3 controllers":         func(s *State) { s.Voters = []protocol.NodeID{1, 2, 3} },
-		"other brokers (2)":         func(s *State) { s.Brokers[2] = true },
-		"never registered":          func(s *State) { delete(s.Brokers, 1) },
-		"does not have all of partition": func(s *State) {
+		"migrating from ZooKeeper": func(s *State) { s.Migrating = true },
+		"has 3 controllers":        func(s *State) { s.Voters = []protocol.NodeID{1, 2, 3} },
+		"other brokers (2)":        func(s *State) { s.Brokers[2] = true },
+		"never registered":         func(s *State) { delete(s.Brokers, 1) },
+		"has no complete replica of partition": func(s *State) {
 			for _, topic := range s.Topics {
 				topic.Partitions[0].Complete = []protocol.NodeID{2}
 			}
@@ -183,7 +183,7 @@ func TestOnlyOneNodeMoves(t *testing.T) {
 		"has records in tiered storage": func(s *State) {
 			s.configs[resource{protocol.ResourceTopic, "codecs"}] = map[string]string{"remote.storage.enable": "true"}
 		},
-		"number 0 is not among them": func(s *State) {
+		"partition 0 is missing": func(s *State) {
 			for _, topic := range s.Topics {
 				topic.Partitions[9] = topic.Partitions[0]
 				delete(topic.Partitions, 0)

@@ -36,7 +36,7 @@ func (s *State) Move(cluster string, self *protocol.Registration, now controller
 	m.apply(s.founding(cluster, self))
 	for _, t := range s.sorted() {
 		if _, twice := m.Image.Topic(t.Name); twice {
-			return nil, fmt.Errorf("the metadata log is damaged: it has two topics named %q", t.Name)
+			return nil, fmt.Errorf("the metadata log is corrupt: it has two topics named %q", t.Name)
 		}
 		if s.configs[resource{protocol.ResourceTopic, t.Name}]["remote.storage.enable"] == "true" {
 			return nil, fmt.Errorf("topic %q has records in tiered storage, which troupe does not read: copy the topic with MirrorMaker, or delete it", t.Name)
@@ -73,11 +73,11 @@ func (s *State) single(node protocol.NodeID) error {
 	slices.Sort(others)
 	switch {
 	case s.Migrating:
-		return errors.New("the cluster is on its way from ZooKeeper to KRaft: finish that first")
+		return errors.New("the cluster is migrating from ZooKeeper to KRaft: finish the migration first")
 	case len(s.Voters) > 1:
-		return fmt.Errorf("the cluster has %d controllers, and only one of one node can be adopted", len(s.Voters))
+		return fmt.Errorf("the cluster has %d controllers, but only a single-node cluster can be adopted", len(s.Voters))
 	case len(others) > 0:
-		return fmt.Errorf("the cluster has other brokers (%s), and only one of one node can be adopted; what is gone for good kafka-cluster.sh unregister takes out", strings.Join(others, ", "))
+		return fmt.Errorf("the cluster has other brokers (%s), but only a single-node cluster can be adopted; remove decommissioned brokers with kafka-cluster.sh unregister", strings.Join(others, ", "))
 	case !s.Brokers[node]:
 		return fmt.Errorf("broker %d never registered: there is nothing to adopt", node)
 	}
@@ -109,10 +109,10 @@ func (t *Topic) records(node protocol.NodeID) ([]image.Record, error) {
 	for number := range int32(len(t.Partitions)) {
 		p := t.Partitions[number]
 		if p == nil {
-			return nil, fmt.Errorf("topic %q has %d partitions, and number %d is not among them", t.Name, len(t.Partitions), number)
+			return nil, fmt.Errorf("topic %q has %d partitions, but partition %d is missing", t.Name, len(t.Partitions), number)
 		}
 		if !slices.Contains(p.Complete, node) {
-			return nil, fmt.Errorf("broker %d does not have all of partition %d of topic %q (replicas %v, complete ones %v): let it catch up, or delete the topic", node, number, t.Name, p.Replicas, p.Complete)
+			return nil, fmt.Errorf("broker %d has no complete replica of partition %d of topic %q (replicas %v, complete %v): let it catch up, or delete the topic", node, number, t.Name, p.Replicas, p.Complete)
 		}
 		out = append(out, &image.PartitionAdded{
 			Topic: t.ID, Partition: number, Leader: node, Replicas: []protocol.NodeID{node},
@@ -250,7 +250,7 @@ func (m *mover) acls(s *State) error {
 		anywhere := all.ACLs[i]
 		anywhere.Host = "*"
 		if f = controller.Decide(m.Image, m.now, &protocol.CreateACLs{ACLs: []protocol.ACL{anywhere}}).Answer.(*protocol.ACLsCreated).Faults[0]; f.Failed() {
-			return fmt.Errorf("the ACL %v cannot come along (%s), and without it clients might do more than before: replace it with kafka-acls.sh", all.ACLs[i], f.Reason)
+			return fmt.Errorf("cannot migrate the ACL %v (%s), and dropping it could give clients more access: replace it with kafka-acls.sh", all.ACLs[i], f.Reason)
 		}
 		m.apply([]image.Record{&image.ACLAdded{ACL: all.ACLs[i]}})
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // errShort says that a record ends before its fields do, or that a length in it cannot be.
-var errShort = errors.New("it is cut off, or a length in it is wrong")
+var errShort = errors.New("it is truncated or has an invalid length")
 
 // frameVersion is that of what stands around each record.
 const frameVersion = 1
@@ -68,7 +68,7 @@ func open(value []byte) (kind, version uint32, fields *kbin.Reader, err error) {
 	case !r.Ok():
 		return 0, 0, nil, errShort
 	case frame != frameVersion:
-		return 0, 0, nil, fmt.Errorf("it has a frame of version %d, not %d", frame, frameVersion)
+		return 0, 0, nil, fmt.Errorf("frame version %d, expected %d", frame, frameVersion)
 	}
 	return kind, version, r, nil
 }
@@ -151,7 +151,7 @@ func removeTopic(s *State, r *kbin.Reader, _ uint32) error {
 	id := protocol.TopicID(r.Uuid())
 	t := s.Topics[id]
 	if t == nil {
-		return fmt.Errorf("topic %v is not there", id)
+		return fmt.Errorf("topic %v does not exist", id)
 	}
 	delete(s.Topics, id)
 	delete(s.configs, resource{protocol.ResourceTopic, t.Name})
@@ -175,7 +175,7 @@ func partition(s *State, r *kbin.Reader, version uint32) error {
 	})
 	t := s.Topics[id]
 	if t == nil {
-		return fmt.Errorf("topic %v is not there", id)
+		return fmt.Errorf("topic %v does not exist", id)
 	}
 	t.Partitions[number] = p
 	return nil
@@ -189,7 +189,7 @@ func partitionChange(s *State, r *kbin.Reader, _ uint32) error {
 		p = t.Partitions[number]
 	}
 	if p == nil {
-		return fmt.Errorf("partition %d of topic %v is not there", number, id)
+		return fmt.Errorf("partition %d of topic %v does not exist", number, id)
 	}
 	var complete []protocol.NodeID
 	changed := false

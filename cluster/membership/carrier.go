@@ -47,7 +47,7 @@ func nodeAt(address string) (protocol.NodeID, error) {
 	}
 	ip := net.ParseIP(host).To4()
 	if ip == nil {
-		return protocol.NoNode, fmt.Errorf("%q is the address of no node", address)
+		return protocol.NoNode, fmt.Errorf("%q is not a node address", address)
 	}
 	return protocol.NodeID(binary.BigEndian.Uint32(ip)), nil
 }
@@ -56,7 +56,7 @@ func nodeAt(address string) (protocol.NodeID, error) {
 func nodeOf(n *memberlist.Node) (protocol.NodeID, error) {
 	id, err := strconv.ParseInt(n.Name, 10, 32)
 	if err != nil || id < 0 || strconv.FormatInt(id, 10) != n.Name || !n.Addr.Equal(addressOf(protocol.NodeID(id)).IP) {
-		return protocol.NoNode, fmt.Errorf("%q at %v is no node", n.Name, n.Addr)
+		return protocol.NoNode, fmt.Errorf("%q at %v is not a node", n.Name, n.Addr)
 	}
 	return protocol.NodeID(id), nil
 }
@@ -156,7 +156,7 @@ func (c *carrier) flush() {
 // written is what one side of a stream has to say, at most exchangeMax bytes.
 type written struct{ bytes.Buffer }
 
-var errLong = errors.New("too much to say to another node")
+var errLong = errors.New("gossip message too large")
 
 // Write implements net.Conn.
 func (w *written) Write(b []byte) (int, error) {
@@ -186,7 +186,7 @@ func (a *asking) Read(b []byte) (int, error) {
 			return 0, err
 		}
 		if !soundExchange(answer) {
-			return 0, fmt.Errorf("node %d answers with %d bytes that are not what it knows", a.to, len(answer))
+			return 0, fmt.Errorf("node %d responded with %d bytes of invalid gossip state", a.to, len(answer))
 		}
 		a.answer = bytes.NewReader(answer)
 	}

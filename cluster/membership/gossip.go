@@ -60,7 +60,7 @@ func Start(c Config) (*Gossip, error) {
 	l.Logger = slog.NewLogLogger(handler, slog.LevelDebug) // whatever goes wrong with hints is nobody's trouble
 	var err error
 	if g.list, err = memberlist.Create(l); err != nil {
-		return nil, fmt.Errorf("beginning to gossip: %w", err)
+		return nil, fmt.Errorf("starting gossip: %w", err)
 	}
 	return g, nil
 }

@@ -12,7 +12,7 @@ import (
 var ErrRemoved = errors.New("this node was removed from the cluster")
 
 // ErrLost is what Effects.Fail is told when the disk does not hold what this member has acknowledged: it must not go on under its old id.
-var ErrLost = errors.New("the metadata log of this node was lost or put back from an old copy")
+var ErrLost = errors.New("the metadata log of this node was lost or restored from an old copy")
 
 // askTicks is how long a member hears nothing of a leader before it asks the others whether there is one.
 const askTicks = 2 * ElectionTicks
@@ -23,7 +23,7 @@ func (m *Member) admit(msg *raftpb.Message) error {
 	switch t := msg.GetType(); {
 	case t == raftpb.MsgSnap && !belongs(snapshot.GetConfState(), m.cfg.ID):
 		if snapshot.GetIndex() < m.applied {
-			return fmt.Errorf("member %d says that this one was removed, as of entry %d, which is old news", from, snapshot.GetIndex())
+			return fmt.Errorf("member %d sent a stale notice that this member was removed as of entry %d", from, snapshot.GetIndex())
 		}
 		m.fail(fmt.Errorf("%w: to rejoin with its partitions, move %s out of the log directory and start with --join",
 			ErrRemoved, m.cfg.Dir))
@@ -39,15 +39,15 @@ func (m *Member) admit(msg *raftpb.Message) error {
 		m.fail(fmt.Errorf("%w, or that of another voter: leader %d has different committed entries", ErrLost, from))
 		return ErrLost
 	case m.applied == 0 && (t == raftpb.MsgVote || t == raftpb.MsgPreVote):
-		return fmt.Errorf("member %d wants a vote, and this one does not know the group yet", from)
+		return fmt.Errorf("member %d requested a vote before this member knows the quorum membership", from)
 	case m.Leading() && !belongs(m.conf, from):
 		if m.settled() {
 			m.dismiss(from)
 		}
-		return fmt.Errorf("%v from %d, which does not belong to the group", t, from)
+		return fmt.Errorf("%v from %d, which is not a quorum member", t, from)
 	case m.Leading() && t == raftpb.MsgReadIndex && len(m.conf.Voters) == 1 && !m.settled():
 		// Others wait with the answer until they know; raft lets an only voter answer at once.
-		return fmt.Errorf("member %d asks how far the log is committed, and this one does not know yet", from)
+		return fmt.Errorf("member %d requested the commit index, which this member does not know yet", from)
 	case !m.Leading() && t == raftpb.MsgReadIndex:
 		m.tellCommitted(from, msg.GetIndex())
 	}

@@ -74,7 +74,7 @@ func waits(err error) bool {
 func (m *Member) waitForSpace(err error) {
 	if !m.complained {
 		m.complained = true
-		m.cfg.Logger.Error("the metadata log waits for space on the disk; free some", "error", err)
+		m.cfg.Logger.Error("cannot write the metadata log: the disk is full; free disk space to resume", "error", err)
 	}
 }
 
@@ -222,7 +222,7 @@ func (m *Member) finish(r *flushed) {
 		return
 	}
 	if err != nil {
-		m.fail(fmt.Errorf("making the metadata log durable: %w", err))
+		m.fail(fmt.Errorf("flushing the metadata log: %w", err))
 		return
 	}
 	m.durable, m.complained = r.hard, false

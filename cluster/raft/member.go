@@ -209,7 +209,7 @@ func (m *Member) Step(message []byte) error {
 	}
 	msg := &raftpb.Message{}
 	if err := proto.Unmarshal(message, msg); err != nil {
-		return fmt.Errorf("message of another member: %w", err)
+		return fmt.Errorf("message from another member: %w", err)
 	}
 	if msg.GetTo() != m.cfg.ID {
 		return fmt.Errorf("%v from %d is for member %d, this is %d", msg.GetType(), msg.GetFrom(), msg.GetTo(), m.cfg.ID)

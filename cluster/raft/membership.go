@@ -21,7 +21,7 @@ func (m *Member) ChangeMembers(voters, learners []uint64) error {
 		return ErrDropped
 	}
 	if m.applied < m.changedAt || len(m.conf.VotersOutgoing) > 0 {
-		return fmt.Errorf("%w: another change of the members is under way", ErrDropped)
+		return fmt.Errorf("%w: another membership change is in progress", ErrDropped)
 	}
 	changes, err := m.changes(voters, learners)
 	if err != nil || len(changes) == 0 {
@@ -29,7 +29,7 @@ func (m *Member) ChangeMembers(voters, learners []uint64) error {
 	}
 	if !m.settled() {
 		m.pump()
-		return fmt.Errorf("%w: not all members know of the last change", ErrDropped)
+		return fmt.Errorf("%w: the last change has not reached all members", ErrDropped)
 	}
 	if err := m.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}); err != nil {
 		return err
@@ -44,20 +44,20 @@ func (m *Member) changes(voters, learners []uint64) (out []*raftpb.ConfChangeSin
 		out = append(out, &raftpb.ConfChangeSingle{Type: t.Enum(), NodeId: &id})
 	}
 	if len(voters) == 0 {
-		return nil, errors.New("a group needs a voter")
+		return nil, errors.New("a quorum needs at least one voter")
 	}
 	for _, id := range voters {
 		if slices.Contains(m.conf.Voters, id) {
 			continue
 		}
 		if m.match(id) == 0 {
-			return nil, fmt.Errorf("%w: member %d has nothing of the log yet and cannot vote", ErrDropped, id)
+			return nil, fmt.Errorf("%w: member %d has not replicated any of the log yet and cannot vote", ErrDropped, id)
 		}
 		add(raftpb.ConfChangeAddNode, id)
 	}
 	for _, id := range learners {
 		if id == 0 || slices.Contains(voters, id) {
-			return nil, fmt.Errorf("member %d cannot be a learner beside voters %v", id, voters)
+			return nil, fmt.Errorf("member %d cannot be a learner with voters %v", id, voters)
 		}
 		if !slices.Contains(m.conf.Learners, id) {
 			add(raftpb.ConfChangeAddLearnerNode, id)

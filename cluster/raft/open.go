@@ -105,12 +105,12 @@ func (m *Member) recognise(state quorumState, s *raftpb.SnapshotMetadata) error 
 	if state.Member == m.cfg.ID || state.Member == 0 && (s.GetIndex() == 0 || belongs(s.GetConfState(), m.cfg.ID)) {
 		return nil
 	}
-	return fmt.Errorf("%w: it was written in another directory, by raft member %d of %v, and here is %d",
+	return fmt.Errorf("%w: it was written in another directory, by raft member %d of %v, but this is member %d",
 		ErrLost, state.Member, s.GetConfState().GetVoters(), m.cfg.ID)
 }
 
 // errNoSnapshot is what a group is not founded over, and what nobody joins with: the member did begin once.
-var errNoSnapshot = fmt.Errorf("%w: there is no intact snapshot to begin with; restore the directory from a copy", storage.ErrCorrupt)
+var errNoSnapshot = fmt.Errorf("%w: there is no intact snapshot; restore the directory from a backup", storage.ErrCorrupt)
 
 // begin finds the newest snapshot, or founds the group by writing the first. The directory of a group that was being founded when the
 // node died holds no snapshot and no log, and is founded again. Who joins begins with an empty one, at index 0, which is nowhere on the disk.
@@ -120,7 +120,7 @@ func (m *Member) begin() (s *raftpb.Snapshot, founded bool, err error) {
 		return nil, false, err
 	}
 	s, err = readSnapshot(files, dir, func(name string, err error) {
-		m.cfg.Logger.Error("a metadata snapshot is damaged; falling back to the one before", "file", name, "error", err)
+		m.cfg.Logger.Error("a metadata snapshot is corrupt; falling back to the previous one", "file", name, "error", err)
 	})
 	if err != nil || s != nil {
 		return s, false, err
@@ -193,7 +193,7 @@ func (m *Member) load(first int64, term uint64) error {
 	}
 	for i, e := range entries { // no checksum covers the offset of a batch, and other logs may have gaps
 		if want := uint64(first) + uint64(i); e.GetIndex() != want {
-			return fmt.Errorf("%w: the log has entry %d in the place of %d", storage.ErrCorrupt, e.GetIndex(), want)
+			return fmt.Errorf("%w: found log entry %d, expected %d", storage.ErrCorrupt, e.GetIndex(), want)
 		}
 	}
 	if len(entries) > 0 && entries[0].GetTerm() < term {

@@ -67,7 +67,7 @@ func (m *Member) snapshot() (*raftpb.Snapshot, error) {
 // snapshotted removes the part of the log that a durable snapshot replaces.
 func (m *Member) snapshotted(r *snapshotWritten) {
 	if errors.Is(r.err, storage.ErrRefused) {
-		m.cfg.Logger.Warn("no space for a snapshot of the metadata; the log keeps growing", "error", r.err)
+		m.cfg.Logger.Warn("no disk space for a metadata snapshot; the log keeps growing", "error", r.err)
 		return
 	}
 	if r.err != nil {
@@ -166,7 +166,7 @@ func decodeSnapshot(raw []byte) (*raftpb.Snapshot, error) {
 	}
 	body := raw[head:]
 	if crc32.Checksum(body, castagnoli) != binary.BigEndian.Uint32(raw[head-4:]) {
-		return nil, fmt.Errorf("%w: checksum of a metadata snapshot", storage.ErrCorrupt)
+		return nil, fmt.Errorf("%w: metadata snapshot checksum mismatch", storage.ErrCorrupt)
 	}
 	s := &raftpb.Snapshot{}
 	if err := proto.Unmarshal(body, s); err != nil {
