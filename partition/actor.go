@@ -47,7 +47,7 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 		a.step(ctx, m)
 	case actors.RequestTimedOut:
 		a.step(ctx, &protocol.PartitionsAdded{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{
-			Code: protocol.NetworkException, Reason: "the transaction coordinator did not answer in time",
+			Code: protocol.NetworkException, Reason: "timed out waiting for the transaction coordinator",
 		}})
 	case *protocol.DescribeProducers:
 		a.write(ctx)

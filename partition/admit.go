@@ -33,7 +33,7 @@ func Admit(c *protocol.LogConfig, batch []byte, now time.Time, u record.Unpackin
 		return invalid(err)
 	}
 	if len(b) > limits.MaxBytes {
-		return nil, nil, protocol.Fault{Code: protocol.MessageTooLarge, Reason: fmt.Sprintf("compressed with %s as the topic demands the batch has %d bytes, more than max.message.bytes", codec, len(b))}
+		return nil, nil, protocol.Fault{Code: protocol.MessageTooLarge, Reason: fmt.Sprintf("after recompression with the topic's codec %s the batch has %d bytes, more than max.message.bytes", codec, len(b))}
 	}
 	return b, nil, protocol.Fault{}
 }

@@ -14,14 +14,14 @@ func AdmitMirrored(batches []byte) (records int32, fault protocol.Fault) {
 	for rest := record.Batch(batches); len(rest) > 0; {
 		size, err := record.Peek(rest)
 		if err != nil {
-			return 0, protocol.Fault{Code: protocol.CorruptMessage, Reason: fmt.Sprintf("not a whole batch behind offset %d: %v", next, err)}
+			return 0, protocol.Fault{Code: protocol.CorruptMessage, Reason: fmt.Sprintf("incomplete batch after offset %d: %v", next, err)}
 		}
 		b := rest[:size]
 		switch {
 		case b.ComputeCRC() != b.CRC():
 			return 0, protocol.Fault{Code: protocol.CorruptMessage, Reason: fmt.Sprintf("the checksum of the batch at offset %d does not match", b.BaseOffset())}
 		case b.BaseOffset() < next || b.LastOffsetDelta() < 0 || b.NextOffset() < b.BaseOffset() || b.NumRecords() < 0 || b.NumRecords() > b.LastOffsetDelta()+1:
-			return 0, protocol.Fault{Code: protocol.InvalidRecord, Reason: fmt.Sprintf("a batch of %d records has the offsets from %d to %d, behind %d", b.NumRecords(), b.BaseOffset(), b.LastOffset(), next)}
+			return 0, protocol.Fault{Code: protocol.InvalidRecord, Reason: fmt.Sprintf("invalid batch: %d records with offsets %d to %d, next expected offset %d", b.NumRecords(), b.BaseOffset(), b.LastOffset(), next)}
 		}
 		if id := b.ProducerID(); id >= 0 && id&record.MirroredProducer == 0 {
 			b.SetProducerID(id | record.MirroredProducer)

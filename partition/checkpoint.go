@@ -212,7 +212,7 @@ func (h *Host) eachIn(d *logDir, f func(protocol.TopicPartition, *format.Positio
 func (h *Host) checkpointed(ctx *actors.Context, m *checkpointed) {
 	m.dir.writing = false
 	if m.err != nil {
-		ctx.Logger().Error("checkpoint was not written", slog.String("dir", m.dir.name), slog.Any("error", m.err))
+		ctx.Logger().Error("cannot write checkpoint", slog.String("dir", m.dir.name), slog.Any("error", m.err))
 		m.dir.changed = true
 		if m.suspected && !storage.Passing(m.err) {
 			h.forsake(ctx, m.dir, m.err)

@@ -61,7 +61,7 @@ type segmentsReplaced struct {
 // beginRound answers at once if the log is durable that far, else after a flush. hw is the high watermark.
 func (k *keeper) beginRound(ctx *actors.Context, m *beginRound, hw int64) {
 	if k.rounding != nil {
-		ctx.Send(m.ReplyTo, &roundBegun{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{Code: protocol.InvalidRequest, Reason: "a round is being begun"}})
+		ctx.Send(m.ReplyTo, &roundBegun{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{Code: protocol.InvalidRequest, Reason: "a compaction round is already starting"}})
 		return
 	}
 	k.rounding = m
@@ -86,7 +86,7 @@ func (k *keeper) answerRound(ctx *actors.Context, hw int64) {
 		out.Fault = k.fault()
 	case k.replacing != nil || k.log.Replacing():
 		// Its files have the provisional names that another segment of the same base would get.
-		out.Fault = protocol.Fault{Code: protocol.KafkaStorageError, Reason: "what was compacted before is not in place yet"}
+		out.Fault = protocol.Fault{Code: protocol.KafkaStorageError, Reason: "the previous compacted segment has not been swapped in yet"}
 	case m.partition != k.handle.Partition || !k.config.Compact:
 		out.Fault = protocol.Fault{Code: protocol.PolicyViolation, Reason: "cleanup.policy does not include compact"}
 	default:

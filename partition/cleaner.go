@@ -138,7 +138,7 @@ func (c *cleaner) Receive(ctx *actors.Context, msg any) {
 		c.saved(ctx, m)
 	case actors.RequestTimedOut:
 		c.waiting = false
-		c.giveUp(ctx, errors.New("the partition does not answer"))
+		c.giveUp(ctx, errors.New("the partition does not respond"))
 	case closeCleaner:
 		c.closing = true
 	case actors.Started:
@@ -231,7 +231,7 @@ func (c *cleaner) load(logger *slog.Logger) {
 		d.offsets = map[protocol.TopicPartition]int64{}
 		entries, err := storage.ReadOffsets(d.fs, storage.CleanerOffsetsName)
 		if err != nil {
-			logger.Warn("cleaner checkpoint was not read: compaction begins anew", slog.String("dir", d.name), slog.Any("error", err))
+			logger.Warn("cannot read cleaner checkpoint: compaction restarts from the beginning", slog.String("dir", d.name), slog.Any("error", err))
 		}
 		for _, e := range entries {
 			d.offsets[e.Partition] = e.Offset
@@ -415,7 +415,7 @@ func (d *cleanerDir) save(table *Table) error {
 func (c *cleaner) saved(ctx *actors.Context, m *cleanerSaved) {
 	c.busy, c.job = false, nil
 	if m.err != nil {
-		ctx.Logger().Warn("cleaner checkpoint was not written", slog.Any("error", m.err))
+		ctx.Logger().Warn("cannot write cleaner checkpoint", slog.Any("error", m.err))
 	}
 	c.pick(ctx)
 }
@@ -428,7 +428,7 @@ func (c *cleaner) giveUp(ctx *actors.Context, err error) {
 		return
 	}
 	if !errors.Is(err, storage.ErrStale) && !errors.Is(err, storage.ErrOutOfRange) {
-		ctx.Logger().Error("compaction of a log was given up", slog.String("partition", j.handle.Partition.String()), slog.Any("error", err))
+		ctx.Logger().Error("log compaction aborted", slog.String("partition", j.handle.Partition.String()), slog.Any("error", err))
 		if !storage.Passing(err) {
 			c.bad[j.handle.Partition] = j.handle
 		}

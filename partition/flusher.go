@@ -112,7 +112,7 @@ func (f *flusher) Receive(ctx *actors.Context, msg any) {
 		ctx.Offload(func() any { return spoiled{storage.ForgetBoot(f.fs)} })
 	case spoiled:
 		if m.err != nil {
-			ctx.Logger().Warn("it could not be written down that a log lost records", "dir", f.dir, "error", m.err)
+			ctx.Logger().Warn("cannot remove boot-checkpoint to record data loss in a log", "dir", f.dir, "error", m.err)
 		}
 	case actors.Stopping:
 		if f.journal != nil && !f.writing {
@@ -136,7 +136,7 @@ func (f *flusher) tellQuiesced(ctx *actors.Context) {
 
 func (f *flusher) begunJournal(ctx *actors.Context, m *begunJournal) {
 	if m.err != nil {
-		ctx.Logger().Warn("there is no flush journal until the next start; flushes take longer", slog.String("dir", f.dir), slog.Any("error", m.err))
+		ctx.Logger().Warn("the flush journal is disabled until the next start; flushes take longer", slog.String("dir", f.dir), slog.Any("error", m.err))
 		return
 	}
 	f.journal = m.journal
@@ -194,13 +194,13 @@ func (f *flusher) ended(ctx *actors.Context, m *workEnded) {
 	switch {
 	case m.Way == flushing.Frame:
 		if err = nil; how == flushing.Failed {
-			ctx.Logger().Warn("the flush journal could not be written; flushes take longer", slog.String("dir", f.dir), slog.Any("error", m.err))
+			ctx.Logger().Warn("cannot write the flush journal; flushes take longer", slog.String("dir", f.dir), slog.Any("error", m.err))
 		}
 	case how != flushing.Failed:
 	case m.Way == flushing.Drain: // nobody can say what of the logs is in the segment files
 		ctx.Send(f.host, &flusherLost{flusher: ctx.Self(), err: m.err})
 	default:
-		ctx.Logger().Error("flush failed, the logs it covered go offline", slog.String("dir", f.dir), slog.Int("logs", len(m.Logs)), slog.Any("error", m.err))
+		ctx.Logger().Error("flush failed; taking the affected logs offline", slog.String("dir", f.dir), slog.Int("logs", len(m.Logs)), slog.Any("error", m.err))
 	}
 	f.plan.Ended(ctx.Mono(), m.Work, m.took, how, func(l *flush) { ctx.Send(l.from, &flushed{task: l.task, err: err}) })
 }

@@ -253,7 +253,7 @@ const (
 
 func (a *replicaActor) copyLater(ctx *actors.Context, err error) {
 	if a.copyPause == 0 {
-		ctx.Logger().Warn("records of the leader are not taken, and asked for again until they are", slog.String("partition", a.handle.Partition.String()), slog.Any("error", err))
+		ctx.Logger().Warn("cannot append records fetched from the leader; retrying", slog.String("partition", a.handle.Partition.String()), slog.Any("error", err))
 	}
 	a.giveWay(ctx, err)
 	if !a.replication.Puller.IsZero() {
@@ -285,7 +285,7 @@ func (a *replicaActor) giveWay(ctx *actors.Context, err error) {
 	}
 	if now := ctx.Mono(); a.gaveWay == 0 || now-a.gaveWay >= giveWayPause {
 		a.gaveWay = now
-		ctx.Logger().Warn("there is no room for records here: the others go on without this replica", slog.String("partition", a.handle.Partition.String()), slog.Any("error", err))
+		ctx.Logger().Warn("no disk space for replicated records: the partition continues without this replica", slog.String("partition", a.handle.Partition.String()), slog.Any("error", err))
 		ctx.Send(a.replication.Feeder, &alterISR{from: a.host, change: protocol.InSyncChange{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), Unfit: true}})
 	}
 }
@@ -315,7 +315,7 @@ func (a *replicaActor) cut(ctx *actors.Context, c *cut) {
 	invariant.Sometimes("partition: a follower's log begins anew", c.anew)
 	invariant.Sometimes("partition: a follower's log is cut", !c.anew && c.to < a.log.EndOffset())
 	invariant.Sometimes("partition: a follower's log is cut below the high watermark", !c.anew && c.to < a.machine.HighWatermark())
-	a.refuseCleaner(ctx, protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the log is being cut"})
+	a.refuseCleaner(ctx, protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the log is being truncated"})
 	c.epoch, a.cutting = a.machine.Epoch(), c
 	if a.snapshot != nil && !a.snapshot.writing { // it waits for a flush, whose end would wait for the cut. Who needs one takes another
 		a.snapshot = nil
@@ -375,7 +375,7 @@ func reviveProducers(log *storage.Log, logger *slog.Logger) (r revived, err erro
 func (a *replicaActor) wasCut(ctx *actors.Context, c *cut) {
 	a.cutting = nil
 	if c.err != nil && (c.done || !isRefusal(c.err)) { // a log without its producers is opened again
-		a.fail(ctx, fmt.Errorf("cutting the log: %w", c.err))
+		a.fail(ctx, fmt.Errorf("truncating the log: %w", c.err))
 	}
 	if c.err == nil {
 		a.producers, a.snapshotAt, a.snapshotBytes = c.producers, c.snapshotAt, c.replayed

@@ -89,7 +89,7 @@ type (
 	futureDue    struct{}
 )
 
-var movesAway = protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the partition changes its log directory"}
+var movesAway = protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the partition is moving to another log directory"}
 
 // moving handles the messages of moves.
 func (h *Host) moving(ctx *actors.Context, msg any) {
@@ -184,7 +184,7 @@ func (h *Host) copyOn(ctx *actors.Context, m *move) {
 	case p.wanted != m.to || p.state == dropping || h.leaving != nil:
 		h.stay(ctx, nil)
 	case p.state == offline || p.damage != nil || !m.to.sound():
-		h.stay(ctx, errors.New("its log is damaged or offline, or the directory takes nothing"))
+		h.stay(ctx, errors.New("the log is corrupt or offline, or the target directory is not writable"))
 	case p.state != serves || p.handle.View().Log == nil:
 		h.stall(ctx, m)
 	case h.pace.exceeded(ctx.Mono()):
@@ -264,7 +264,7 @@ func (h *Host) worked(ctx *actors.Context, err error) {
 	switch m := h.move; {
 	case m.stage == tidying:
 		if h.move = nil; err != nil {
-			ctx.Logger().Warn("what a move left takes space until the next start", slog.String("partition", m.p.tp.String()), slog.Any("error", err))
+			ctx.Logger().Warn("cannot remove files left by a replica move; they use disk space until the next start", slog.String("partition", m.p.tp.String()), slog.Any("error", err))
 		}
 	case m.stage == takingOver:
 		h.tookOver(ctx, err)
@@ -331,7 +331,7 @@ func (h *Host) tookOver(ctx *actors.Context, err error) {
 func (h *Host) stay(ctx *actors.Context, cause error) {
 	m, p := h.move, h.move.p
 	if cause != nil && p.wanted == m.to {
-		ctx.Logger().Error("a replica does not move to another log directory", slog.String("topic", p.lead.TopicName), slog.String("partition", p.tp.String()),
+		ctx.Logger().Error("cannot move a replica to another log directory", slog.String("topic", p.lead.TopicName), slog.String("partition", p.tp.String()),
 			slog.String("to", m.to.name), slog.Any("error", cause))
 		h.want(p, nil)
 	}
@@ -411,7 +411,7 @@ func (h *Host) settled(ctx *actors.Context, m futuresSettled) {
 		return
 	}
 	if m.err != nil {
-		ctx.Logger().Error("log directory cannot be used: a move that a crash met cannot be ended", slog.String("dir", m.dir.name), slog.Any("error", m.err))
+		ctx.Logger().Error("log directory is unusable: cannot finish a replica move interrupted by a crash", slog.String("dir", m.dir.name), slog.Any("error", m.err))
 		m.dir.err = m.err
 		clear(m.dir.found)
 		h.settleFutures(ctx)

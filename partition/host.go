@@ -427,7 +427,7 @@ func (p *hosted) wait(r *request) {
 // lead gives this node a replica of a partition, or passes a change on to the actor that is one.
 func (h *Host) lead(ctx *actors.Context, l *protocol.HostedPartition, r *request) {
 	if l.Leader == h.config.Node && !slices.Contains(l.ISR, h.config.Node) {
-		fault := protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: fmt.Sprintf("node %d is not in the in-sync set %v", h.config.Node, l.ISR)}
+		fault := protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: fmt.Sprintf("node %d is not in the ISR %v", h.config.Node, l.ISR)}
 		r.failed = append(r.failed, protocol.PartitionFault{Partition: l.Partition, Fault: fault})
 		return
 	}

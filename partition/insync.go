@@ -90,7 +90,7 @@ func (q *insync) answered(ctx *actors.Context, m *protocol.PartitionsAltered) {
 			fault = m.Partitions[i].Fault
 		}
 		if fault.Failed() {
-			ctx.Logger().Debug("another in-sync set is refused", "partition", a.change.Partition.String(), "code", fault.Code.Name(), "reason", fault.Reason)
+			ctx.Logger().Debug("ISR change rejected", "partition", a.change.Partition.String(), "code", fault.Code.Name(), "reason", fault.Reason)
 		}
 		q.tell(ctx, a, fault.Code)
 	}

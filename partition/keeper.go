@@ -175,7 +175,7 @@ func (k *keeper) flushEnded(ctx *actors.Context, m *flushed) (done bool, err err
 	case removed > 0: // there is room now
 		k.flush(ctx)
 	default:
-		ctx.Logger().Warn("flush put off, the disk is full", slog.String("partition", k.handle.Partition.String()), slog.Any("error", err))
+		ctx.Logger().Warn("flush postponed: the disk is full", slog.String("partition", k.handle.Partition.String()), slog.Any("error", err))
 		k.flushAt = ctx.Mono() + flushRetry
 	}
 	return false, nil
@@ -255,7 +255,7 @@ func (k *keeper) naming(ctx *actors.Context) func() {
 	metadata := storage.PartitionMetadata{Topic: k.handle.Partition.Topic, TopicName: k.handle.TopicName}
 	return func() {
 		if err := storage.WritePartitionMetadata(fsys, dir, metadata); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			logger.Warn("partition.metadata was not written", slog.String("dir", dir), slog.Any("error", err))
+			logger.Warn("cannot write partition.metadata", slog.String("dir", dir), slog.Any("error", err))
 		}
 	}
 }

@@ -54,7 +54,7 @@ type leaving struct {
 
 func (h *Host) closeLogs(ctx *actors.Context, m *CloseLogs) {
 	if h.leaving != nil {
-		ctx.Send(m.ReplyTo, &LogsClosed{Answer: protocol.Answer{ID: m.ID}, Err: errors.New("a clean stop is going on already")})
+		ctx.Send(m.ReplyTo, &LogsClosed{Answer: protocol.Answer{ID: m.ID}, Err: errors.New("a clean shutdown is already in progress")})
 		return
 	}
 	h.leaving = &leaving{by: m}
@@ -131,7 +131,7 @@ func (h *Host) left(ctx *actors.Context, p *hosted, err error) {
 	h.leaving.running--
 	p.state, p.unclean = gone, err != nil
 	if err != nil {
-		ctx.Logger().Error("log was not closed clean", slog.String("partition", p.tp.String()), slog.Any("error", err))
+		ctx.Logger().Error("cannot close log cleanly", slog.String("partition", p.tp.String()), slog.Any("error", err))
 	}
 }
 
@@ -157,7 +157,7 @@ func (h *Host) finish(ctx *actors.Context, d *logDir) {
 		switch {
 		case err != nil:
 		case unclean > 0:
-			err = fmt.Errorf("%d logs could not be closed clean", unclean)
+			err = fmt.Errorf("%d logs could not be closed cleanly", unclean)
 		case !unrecovered:
 			if err = storage.WriteCleanShutdown(fsys, marker); err == nil && prove {
 				err = storage.WriteShutdownProof(fsys, incarnation)

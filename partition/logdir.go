@@ -93,7 +93,7 @@ func scan(d *logDir, logger *slog.Logger) *scanned {
 	}
 	if s.err != nil {
 		clear(s.found) // nothing of it is to be opened
-		logger.Error("log directory cannot be read", slog.String("dir", d.name), slog.Any("error", s.err))
+		logger.Error("cannot read log directory", slog.String("dir", d.name), slog.Any("error", s.err))
 	}
 	return s
 }
@@ -101,7 +101,7 @@ func scan(d *logDir, logger *slog.Logger) *scanned {
 func (s *scanned) read(fsys env.FS, logger *slog.Logger) error {
 	positions, err := storage.ReadPositions(fsys)
 	if errors.Is(err, storage.ErrCorrupt) {
-		logger.Error("positions checkpoint is damaged: every log is scanned from its beginning", slog.Any("error", err))
+		logger.Error("positions checkpoint is corrupt: scanning every log from the beginning", slog.Any("error", err))
 		s.clean = false
 	} else if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (s *scanned) read(fsys env.FS, logger *slog.Logger) error {
 	}
 	starts, err := storage.ReadOffsets(fsys, storage.LogStartsName)
 	if errors.Is(err, storage.ErrCorrupt) {
-		logger.Error("log start checkpoint is damaged: deleted records may be readable again", slog.Any("error", err))
+		logger.Error("log start checkpoint is corrupt: deleted records may be readable again", slog.Any("error", err))
 	} else if err != nil {
 		return err
 	}
@@ -154,7 +154,7 @@ func (s *scanned) readJournal(fsys env.FS, logger *slog.Logger) error {
 		return fmt.Errorf("reading the flush journal: %w", err)
 	}
 	if content.Damaged {
-		logger.Error("the flush journal is damaged in the middle: records that were acknowledged last may be missing", slog.String("dir", s.dir.name))
+		logger.Error("possible data loss: the flush journal is corrupt before its end; recently acknowledged records may be missing", slog.String("dir", s.dir.name))
 	}
 	for tp, entries := range content.Entries {
 		if f := s.found[tp]; f != nil && f.dir {
@@ -484,7 +484,7 @@ func (h *Host) deleted(ctx *actors.Context, m *deletedLogs) {
 		fault := protocol.Fault{}
 		if err := m.errs[i]; err != nil {
 			fault, m.dir.left[p.tp] = protocol.Fault{Code: protocol.KafkaStorageError, Reason: err.Error()}, true
-			ctx.Logger().Error("deleted partition leaves its directory behind", slog.String("partition", p.tp.String()), slog.Any("error", err))
+			ctx.Logger().Error("cannot remove the directory of a deleted partition", slog.String("partition", p.tp.String()), slog.Any("error", err))
 		}
 		h.allReady(ctx, p, fault)
 		switch {

@@ -273,7 +273,7 @@ func restoreSnapshot(log *storage.View, offsets []int64, upTo int64, logger *slo
 		if !errors.Is(err, producer.ErrCorrupt) && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, storage.ErrCorrupt) {
 			return nil, 0, err
 		}
-		logger.Warn("producer snapshot passed over", slog.String("dir", log.Dir()), slog.Int64("offset", offset), slog.Any("error", err))
+		logger.Warn("skipping producer snapshot", slog.String("dir", log.Dir()), slog.Int64("offset", offset), slog.Any("error", err))
 	}
 	return producer.NewState(producer.Config{}), -1, nil
 }

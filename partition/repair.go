@@ -65,7 +65,7 @@ type (
 )
 
 // errRepair ends an actor whose log is to be cut.
-var errRepair = errors.New("a damaged batch is fetched again from another replica")
+var errRepair = errors.New("refetching a corrupt batch from another replica")
 
 func (h *Host) repairing(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
@@ -113,9 +113,9 @@ func (h *Host) damaged(ctx *actors.Context, m *damaged) {
 	}
 	next := p.repairAdvice()
 	if backed {
-		next = "it is fetched again from another replica"
+		next = "it will be refetched from another replica"
 	}
-	ctx.Logger().Error("a batch on the disk is damaged", slog.String("topic", p.lead.TopicName), slog.String("partition", p.tp.String()), slog.String("dir", p.dir.name),
+	ctx.Logger().Error("corrupt batch on disk", slog.String("topic", p.lead.TopicName), slog.String("partition", p.tp.String()), slog.String("dir", p.dir.name),
 		slog.String("file", found.File), slog.Int64("byte", found.Pos), slog.Int64("offset", found.Offset), slog.String("reason", found.Reason), slog.String("next", next))
 	h.mend(ctx, p, found)
 }
@@ -266,7 +266,7 @@ func (a *replicaActor) refilled(ctx *actors.Context) {
 }
 
 func (a *replicaActor) reportRepaired(ctx *actors.Context) {
-	ctx.Logger().Warn("a damaged log is whole again", slog.String("topic", a.handle.TopicName), slog.String("partition", a.handle.Partition.String()))
+	ctx.Logger().Warn("corrupt log repaired", slog.String("topic", a.handle.TopicName), slog.String("partition", a.handle.Partition.String()))
 	if a.onDamage != nil {
 		a.onDamage(true)
 	}

@@ -33,7 +33,7 @@ func examine(fsys env.FS, dir string, found []protocol.TopicPartition, logger *s
 		}
 		entries, err := fsys.ReadDir(name)
 		if err != nil {
-			logger.Warn("a stray directory cannot be examined", slog.String("dir", dir), slog.String("partition", name), slog.Any("error", err))
+			logger.Warn("cannot inspect a stray directory", slog.String("dir", dir), slog.String("partition", name), slog.Any("error", err))
 		}
 		for _, e := range entries {
 			s.Bytes += e.Size
@@ -65,7 +65,7 @@ func (h *Host) reportStrays(ctx *actors.Context) {
 		for _, tp := range found[:min(len(found), partitionsNamed)] {
 			first = append(first, storage.DirName(tp))
 		}
-		logger.Warn("directories of partitions that metadata does not know are left alone", slog.String("dir", d.name),
+		logger.Warn("ignoring partition directories that are not in the cluster metadata", slog.String("dir", d.name),
 			slog.Int("directories", len(found)), slog.Any("first", first))
 		ctx.Offload(func() any { return examine(d.fs, d.name, found, logger) })
 	}

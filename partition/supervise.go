@@ -27,7 +27,7 @@ const (
 func (h *Host) terminated(ctx *actors.Context, m actors.Terminated) {
 	if h.cleaner.Equal(m.Who) && !h.cleaner.IsZero() {
 		h.cleaner = actors.PID{}
-		ctx.Logger().Error("compaction has ended until the node restarts", slog.Any("cause", m.Cause))
+		ctx.Logger().Error("compaction is disabled until the node restarts", slog.Any("cause", m.Cause))
 		return
 	}
 	name := m.Who.ID()[strings.LastIndexByte(m.Who.ID(), '/')+1:]
@@ -52,7 +52,7 @@ func (h *Host) terminated(ctx *actors.Context, m actors.Terminated) {
 	switch {
 	case h.closedToMove(ctx, p):
 	case p.state == leaves:
-		h.left(ctx, p, fmt.Errorf("its actor ended: %v", m.Cause))
+		h.left(ctx, p, fmt.Errorf("its actor stopped: %v", m.Cause))
 	case p.state == dropping:
 		h.drops--
 		h.doom(ctx, p)
@@ -63,7 +63,7 @@ func (h *Host) terminated(ctx *actors.Context, m actors.Terminated) {
 	case p.state == serves && m.Cause != nil:
 		h.reopenLater(ctx, p, m.Cause)
 	case p.state == serves && p.handle.View().Passing:
-		ctx.Logger().Warn("partition is opened again: the system refused its log something", slog.String("topic", p.lead.TopicName),
+		ctx.Logger().Warn("reopening partition after a transient operating system error", slog.String("topic", p.lead.TopicName),
 			slog.String("partition", p.tp.String()), slog.Duration("in", openRetry), slog.String("reason", p.handle.View().Reason))
 		p.state = opens
 		ctx.After(openRetry, &reopen{p})
@@ -116,7 +116,7 @@ func (h *Host) reopenLater(ctx *actors.Context, p *hosted, cause error) {
 	}
 	p.restarts++
 	p.state = opens
-	ctx.Logger().Error("partition failed and is opened again", slog.String("topic", p.lead.TopicName),
+	ctx.Logger().Error("partition failed; reopening it", slog.String("topic", p.lead.TopicName),
 		slog.String("partition", p.tp.String()), slog.Duration("in", wait), slog.Any("cause", cause))
 	ctx.After(wait, &reopen{p})
 }
@@ -163,7 +163,7 @@ func (h *Host) forsake(ctx *actors.Context, d *logDir, cause error) {
 		return
 	}
 	d.forsaken = true
-	ctx.Logger().Error("a log directory cannot be written: what others have is offline here, and what is new goes elsewhere", slog.String("dir", d.name), slog.Any("error", cause))
+	ctx.Logger().Error("log directory is not writable: taking its replicated partitions offline on this broker; new partitions go elsewhere", slog.String("dir", d.name), slog.Any("error", cause))
 	h.partitions.Scan(func(p *hosted) bool {
 		if p.dir == d && p.state == serves && p.handle.View().Backed {
 			ctx.Send(p.handle.PID, failLog{err: fmt.Errorf("log directory %q: %w", d.name, cause)})

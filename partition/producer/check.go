@@ -32,7 +32,7 @@ func (s *State) Check(h Header) Verdict {
 	e := s.entries[h.ProducerID]
 	switch {
 	case e == nil && len(s.entries) >= s.cfg.MaxProducers:
-		return refuse(protocol.ThrottlingQuotaExceeded, "the partition knows %d producers, which is its bound; producer %d may try again later", len(s.entries), h.ProducerID)
+		return refuse(protocol.ThrottlingQuotaExceeded, "the partition has reached its limit of %d producers; producer %d can retry later", len(s.entries), h.ProducerID)
 	case e == nil:
 		return Verdict{}
 	}
@@ -43,7 +43,7 @@ func (s *State) Check(h Header) Verdict {
 		return Verdict{Duplicate: true, BaseOffset: b.lastOffset - int64(b.delta), Timestamp: b.timestamp}
 	}
 	if h.Epoch < e.epoch {
-		return refuse(protocol.InvalidProducerEpoch, "epoch %d of producer %d is older than its epoch %d", h.Epoch, h.ProducerID, e.epoch)
+		return refuse(protocol.InvalidProducerEpoch, "epoch %d of producer %d is older than its current epoch %d", h.Epoch, h.ProducerID, e.epoch)
 	}
 	if v := e.checkSequence(h); !v.Append() {
 		return v
@@ -82,11 +82,11 @@ func (e *entry) checkSequence(h Header) Verdict {
 	case h.BaseSequence == record.NoSequence || h.BaseSequence == next || e.overtook(h):
 		return Verdict{}
 	case h.Epoch != e.epoch:
-		return refuse(protocol.OutOfOrderSequence, "producer %d begins its epoch %d with sequence %d, not 0", h.ProducerID, h.Epoch, h.BaseSequence)
+		return refuse(protocol.OutOfOrderSequence, "producer %d started epoch %d with sequence %d, expected 0", h.ProducerID, h.Epoch, h.BaseSequence)
 	case e.count == WindowBatches && e.batches[0].lastSequence != record.NoSequence && before(h.LastSequence, e.batches[0].baseSequence()):
 		return refuse(protocol.DuplicateSequence, "sequences %d to %d of producer %d were appended before the last %d batches", h.BaseSequence, h.LastSequence, h.ProducerID, e.count)
 	}
-	return refuse(protocol.OutOfOrderSequence, "producer %d sent sequence %d where %d comes next", h.ProducerID, h.BaseSequence, next)
+	return refuse(protocol.OutOfOrderSequence, "producer %d sent sequence %d, expected %d", h.ProducerID, h.BaseSequence, next)
 }
 
 // overtook reports whether all that is known of a producer is a refused batch that comes after h: h was refused before, where nothing noted it.

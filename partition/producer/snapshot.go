@@ -133,7 +133,7 @@ func Restore(cfg Config, snapshot []byte, end int64) (*State, error) {
 		}
 	}
 	if last := s.lastKnown(); last >= end { // a file of another log, or under another name
-		return nil, fmt.Errorf("%w: it knows of offset %d, and stands for what is before %d", ErrCorrupt, last, end)
+		return nil, fmt.Errorf("%w: it refers to offset %d but covers only offsets below %d", ErrCorrupt, last, end)
 	}
 	return s, nil
 }
@@ -176,13 +176,13 @@ func (e *entry) sound() bool {
 // restoreSection reads what follows Kafka's part.
 func (s *State) restoreSection(r *reader, order []*entry) error {
 	if [4]byte(r.take(4)) != snapshotSection {
-		return fmt.Errorf("%w: %d bytes after the producers are of an unknown kind", ErrCorrupt, len(r.b))
+		return fmt.Errorf("%w: %d unrecognized bytes after the producers", ErrCorrupt, len(r.b))
 	}
 	for _, e := range order {
 		claimed, had := e.newest()
 		e.count = int(r.take(1)[0])
 		if e.count > WindowBatches || had != (e.count > 0) {
-			return fmt.Errorf("%w: producer %d remembers %d batches", ErrCorrupt, e.id, e.count)
+			return fmt.Errorf("%w: producer %d has %d cached batches", ErrCorrupt, e.id, e.count)
 		}
 		for i := range e.count {
 			e.batches[i] = batch{r.int32(), r.int32(), r.int64(), r.int64()}
@@ -190,7 +190,7 @@ func (s *State) restoreSection(r *reader, order []*entry) error {
 		last, _ := e.newest()
 		claimed.timestamp = last.timestamp
 		if r.short || !e.sound() || claimed != last {
-			return fmt.Errorf("%w: batches of producer %d", ErrCorrupt, e.id)
+			return fmt.Errorf("%w: invalid batches for producer %d", ErrCorrupt, e.id)
 		}
 	}
 	count := r.int32()

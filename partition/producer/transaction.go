@@ -46,7 +46,7 @@ func (s *State) CheckMarker(m Marker, version int16) protocol.Fault {
 	case version >= 2 && m.Epoch == e.epoch && e.txnFirst != noOffset && m.Epoch != math.MaxInt16:
 		return refuse(protocol.InvalidProducerEpoch, "marker of an earlier transaction: producer %d has written with its epoch %d since offset %d", m.ProducerID, m.Epoch, e.txnFirst).Fault
 	case m.CoordinatorEpoch < e.coordinatorEpoch:
-		return refuse(protocol.TxnCoordinatorFenced, "marker for producer %d by coordinator epoch %d, after one by epoch %d", m.ProducerID, m.CoordinatorEpoch, e.coordinatorEpoch).Fault
+		return refuse(protocol.TxnCoordinatorFenced, "marker for producer %d has coordinator epoch %d, older than the current %d", m.ProducerID, m.CoordinatorEpoch, e.coordinatorEpoch).Fault
 	}
 	return protocol.Fault{}
 }

@@ -51,7 +51,7 @@ func (s *State) Guard(id protocol.ProducerID) uint64 {
 // its way here. Source: ProducerAppendInfo.checkSequence.
 func (s *State) CheckFirst(h Header, begins bool) Verdict {
 	if begins && h.BaseSequence > 0 && s.entries[h.ProducerID] == nil {
-		return refuse(protocol.OutOfOrderSequence, "producer %d begins its epoch %d with sequence %d, not 0", h.ProducerID, h.Epoch, h.BaseSequence)
+		return refuse(protocol.OutOfOrderSequence, "producer %d started epoch %d with sequence %d, expected 0", h.ProducerID, h.Epoch, h.BaseSequence)
 	}
 	return s.Check(h)
 }

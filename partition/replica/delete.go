@@ -27,7 +27,7 @@ func (m *Machine) deleteRecords(c *protocol.DeleteRecords, out *Out) {
 	switch {
 	case fault.Failed():
 	case m.config.OnlyCompacts():
-		fault = protocol.Fault{Code: protocol.PolicyViolation, Reason: "cleanup.policy is compact alone"}
+		fault = protocol.Fault{Code: protocol.PolicyViolation, Reason: "cleanup.policy is compact without delete"}
 	case d.before < 0 || d.before > hw:
 		fault = protocol.Fault{
 			Code: protocol.OffsetOutOfRange, Reason: fmt.Sprintf("offset %d is not between 0 and the high watermark %d", c.Before, hw),

@@ -34,7 +34,7 @@ func (m *Machine) hold(now Now, p *protocol.Produce, h producer.Header, out *Out
 		return false
 	}
 	if m.questions.Full(len(p.Batch)) {
-		out.refuse(p, protocol.Fault{Code: protocol.ThrottlingQuotaExceeded, Reason: "too many batches wait for transaction coordinators"})
+		out.refuse(p, protocol.Fault{Code: protocol.ThrottlingQuotaExceeded, Reason: "too many batches are waiting for transaction coordinators"})
 		return true
 	}
 	if q, first := m.questions.Hold(h.ProducerID, p, len(p.Batch)); first {

@@ -41,7 +41,7 @@ func (m *Machine) Follow(f Follower, config *protocol.LogConfig, log Log, out *O
 	if m.role != Offline {
 		f.hw = min(m.HighWatermark(), f.end)
 	}
-	fault := protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: fmt.Sprintf("node %d leads", f.Leader)}
+	fault := protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: fmt.Sprintf("node %d is the leader", f.Leader)}
 	if f.Leader == protocol.NoNode {
 		fault.Reason = "the partition has no leader"
 	}
@@ -65,7 +65,7 @@ func (m *Machine) stopLeading(fault protocol.Fault, out *Out) {
 // what the way here may have done to them is checked. The error says why they are not taken; then nothing is.
 func (m *Machine) Copy(epoch protocol.LeaderEpoch, from int64, batches []byte, out *Out) error {
 	if m.role != Following || epoch != m.follower.Epoch || from != m.follower.end {
-		return fmt.Errorf("records of epoch %d from %d on, this replica follows in %d and ends at %d", epoch, from, m.follower.Epoch, m.follower.end)
+		return fmt.Errorf("fetched records are for epoch %d from offset %d, but this replica is in epoch %d and ends at %d", epoch, from, m.follower.Epoch, m.follower.end)
 	}
 	out.Begin, out.End = m.follower.end, m.follower.end
 	for rest := record.Batch(batches); len(rest) > 0; {
@@ -92,14 +92,14 @@ func (m *Machine) Copy(epoch protocol.LeaderEpoch, from int64, batches []byte, o
 func (m *Machine) firstOf(rest record.Batch, next int64) (record.Batch, error) {
 	size, err := record.Peek(rest) // with its magic, which no CRC covers
 	if err != nil {
-		return nil, fmt.Errorf("no whole batch at offset %d: %w", next, err)
+		return nil, fmt.Errorf("incomplete batch at offset %d: %w", next, err)
 	}
 	b := rest[:size]
 	switch {
 	case b.ComputeCRC() != b.CRC():
 		return nil, fmt.Errorf("the CRC of the batch at offset %d does not match", b.BaseOffset())
 	case b.BaseOffset() < next || b.LastOffsetDelta() < 0 || protocol.LeaderEpoch(b.LeaderEpoch()) > m.follower.Epoch:
-		return nil, fmt.Errorf("a batch from offset %d on of epoch %d, expected is %d, at most in epoch %d", b.BaseOffset(), b.LeaderEpoch(), next, m.follower.Epoch)
+		return nil, fmt.Errorf("batch has base offset %d and epoch %d, expected offset at least %d and epoch at most %d", b.BaseOffset(), b.LeaderEpoch(), next, m.follower.Epoch)
 	}
 	return b, nil
 }

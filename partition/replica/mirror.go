@@ -15,7 +15,7 @@ import (
 func (m *Machine) mirror(p *protocol.Produce, batches record.Batch, out *Out) {
 	end := m.end(out)
 	if first := batches.BaseOffset(); p.After != end || first < end {
-		out.refuse(p, protocol.Fault{Code: protocol.OffsetOutOfRange, Reason: fmt.Sprintf("the log ends at %d; records from offset %d on were to follow %d", end, first, p.After)})
+		out.refuse(p, protocol.Fault{Code: protocol.OffsetOutOfRange, Reason: fmt.Sprintf("the log ends at %d, but the records from offset %d expect it to end at %d", end, first, p.After)})
 		return
 	}
 	a := appending{msg: p, base: batches.BaseOffset(), appendTime: -1}

@@ -40,19 +40,19 @@ func (m *Machine) admit(p *protocol.Produce, b record.Batch) protocol.Fault {
 	case m.role != Leading || p.Partition != m.partition.TopicPartition:
 		return m.refuses(p.Partition)
 	case m.IsReplaced():
-		code, reason = protocol.NotLeaderOrFollower, fmt.Sprintf("another node leads since epoch %d", m.leader.next)
+		code, reason = protocol.NotLeaderOrFollower, fmt.Sprintf("another node has been the leader since epoch %d", m.leader.next)
 	case p.LeaderEpoch != protocol.NoLeaderEpoch && p.LeaderEpoch != m.leader.Epoch():
 		code, reason = CheckEpoch(p.LeaderEpoch, m.leader.Epoch()), fmt.Sprintf("leader epoch %d, current is %d", p.LeaderEpoch, m.leader.Epoch())
 	case p.Acks < -1 || p.Acks > 1:
 		code, reason = protocol.InvalidRequiredAcks, "acks must be -1, 0 or 1"
 	case p.Mirrored != m.config.Mirrored && !p.Internal:
-		code, reason = protocol.PolicyViolation, "the topic is a mirror of one in another cluster, and takes what is written there, until troupe mirror promote makes it a topic like others"
+		code, reason = protocol.PolicyViolation, "the topic is a read-only mirror of a topic in another cluster; troupe mirror promote makes it writable"
 		if p.Mirrored {
-			reason = "the topic is no mirror: its mirror.source is not set"
+			reason = "the topic is not a mirror: mirror.source is not set"
 		}
 	case p.Mirrored:
 	case len(b) < record.HeaderSize || b.Length() != len(b) || b.LastOffsetDelta() < 0:
-		code, reason = protocol.CorruptMessage, "not one whole batch"
+		code, reason = protocol.CorruptMessage, "expected exactly one complete batch"
 	case p.Internal:
 	case b.IsControl():
 		code, reason = protocol.InvalidRecord, "clients may not write control batches"
@@ -61,7 +61,7 @@ func (m *Machine) admit(p *protocol.Produce, b record.Batch) protocol.Fault {
 	}
 	if code == protocol.None {
 		if code = m.leader.Admit(p.Acks); code != protocol.None {
-			reason = "fewer replicas are in sync than min.insync.replicas asks for"
+			reason = "the ISR is smaller than min.insync.replicas"
 		}
 	}
 	return protocol.Fault{Code: code, Reason: reason}
@@ -72,7 +72,7 @@ func (m *Machine) take(now Now, p *protocol.Produce, b record.Batch, h producer.
 	switch {
 	case v.Failed() && now.OutOfTouch && m.Backed():
 		// Whoever leads instead may have taken what this producer sent before: an answer that ends the producer would be wrong.
-		out.refuse(p, protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "this node hears no controller, and another one may lead: " + v.Reason})
+		out.refuse(p, protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "broker cannot reach the controller and may no longer be the leader: " + v.Reason})
 	case v.Failed():
 		out.refuse(p, v.Fault)
 	case v.Duplicate:
@@ -98,7 +98,7 @@ func (m *Machine) produceMarker(p *protocol.Produce, b record.Batch, out *Out) {
 		return
 	}
 	if m.config.Mirrored && marker.ProducerID&record.MirroredProducer != 0 { // only an administrator names such a one
-		out.refuse(p, protocol.Fault{Code: protocol.PolicyViolation, Reason: "the topic is a mirror: its transactions end in the other cluster, or by troupe mirror promote"})
+		out.refuse(p, protocol.Fault{Code: protocol.PolicyViolation, Reason: "the topic is a mirror: only the source cluster or troupe mirror promote can end its transactions"})
 		return
 	}
 	if fault := m.producers.CheckMarker(marker, p.TransactionVersion); fault.Failed() {

@@ -96,7 +96,7 @@ func (sh *shared) takeApart(name string, size int64) (apart bool, err error) {
 		err = files.SyncDir(sh.dir)
 	}
 	if err != nil {
-		return false, fmt.Errorf("copying %q, which has another name elsewhere: %w", name, err)
+		return false, fmt.Errorf("copying hard-linked file %q: %w", name, err)
 	}
 	return true, nil
 }

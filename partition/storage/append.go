@@ -298,7 +298,7 @@ func (l *Log) refuse(m mark, cause error) error {
 	}
 	l.view = nil
 	if err := l.removeSince(m); err != nil {
-		return l.goOffline(fmt.Errorf("undoing what was refused (%v): %w", cause, err))
+		return l.goOffline(fmt.Errorf("rolling back a failed write (%v): %w", cause, err))
 	}
 	l.end, l.bytes, l.active, l.index, l.recent = m.end, m.bytes, m.active, m.index, m.recent
 	l.rolled, l.doomed = l.rolled[:m.rolled], l.doomed[:m.doomed]
@@ -309,7 +309,7 @@ func (l *Log) refuse(m mark, cause error) error {
 		s.size, s.next, s.maxTimestamp, s.maxOffset, s.firstTimestamp = m.size, m.next, m.maxTimestamp, m.maxOffset, m.firstTimestamp
 		s.file.revive() // it may have been empty and replaced
 		if err := l.cutFile(s); err != nil {
-			return l.goOffline(fmt.Errorf("undoing what was refused (%v): %w", cause, err))
+			return l.goOffline(fmt.Errorf("rolling back a failed write (%v): %w", cause, err))
 		}
 	}
 	return fmt.Errorf("%w: %w", ErrRefused, cause)

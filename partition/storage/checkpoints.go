@@ -157,7 +157,7 @@ func ReadMetaProperties(files env.FS) (MetaProperties, error) {
 	format := 0
 	if text, ok := values[formatKey]; ok {
 		if format, err = strconv.Atoi(text); err != nil || format < 1 {
-			return MetaProperties{}, &Corruption{File: metaName, Offset: -1, Reason: formatKey + " is not a number from 1 on"}
+			return MetaProperties{}, &Corruption{File: metaName, Offset: -1, Reason: formatKey + " is not a positive integer"}
 		}
 	}
 	return MetaProperties{values["cluster.id"], protocol.NodeID(node), values["directory.id"], format, values[joinedKey] == "true"}, nil

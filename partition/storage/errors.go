@@ -18,11 +18,11 @@ var (
 	ErrOutOfRange = errors.New("offset is out of range")
 	// ErrRefused: the system had nothing to give, no space or no descriptor (Passing). Nothing of the refused call is in the log; it works
 	// again once there is some.
-	ErrRefused = errors.New("refused by the system")
+	ErrRefused = errors.New("refused by the operating system")
 	// ErrStale: the log was truncated after this View was taken, so positions may have changed. Read a newer View.
-	ErrStale = errors.New("view is older than a truncation")
+	ErrStale = errors.New("the log was truncated after the view was taken")
 	// ErrOutOfOrder: the batches do not continue the log. Nothing was written; the log stays online.
-	ErrOutOfOrder = errors.New("batches do not continue the log")
+	ErrOutOfOrder = errors.New("batches are not contiguous with the log")
 )
 
 // Corruption is the error behind ErrCorrupt where a place is known.

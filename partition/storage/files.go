@@ -15,7 +15,7 @@ const DefaultOpenFiles = 2048
 const dirtySearch = 64
 
 // errGone is returned for a segment that retention, truncation or deletion has removed. It does not leave the package.
-var errGone = errors.New("segment is gone")
+var errGone = errors.New("segment was deleted")
 
 // Files keeps the open segment files of one log directory: the most recently used ones stay open, an idle partition holds none.
 // It is shared by the actors that append, the flusher and the edges that read, hence the lock; no I/O happens while it is held.

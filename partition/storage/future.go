@@ -102,7 +102,7 @@ func (v *View) listed() []*segment {
 func (f *Future) begin(v *View) error {
 	for _, name := range []string{f.dir, f.dir + wholeDirSuffix} {
 		if _, err := f.to.Stat(name); !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%q may not be there yet: %w", name, cmp.Or(err, fs.ErrExist))
+			return fmt.Errorf("%q must not exist yet: %w", name, cmp.Or(err, fs.ErrExist))
 		}
 	}
 	if err := f.Discard(); err != nil {

@@ -95,7 +95,7 @@ func ReadJournal(files env.FS, clean bool) (*JournalContent, error) {
 		}
 		format.RepairFrameMagic(b)
 		if format.LaterFrame(b) { // taken for torn, it would be lost
-			return nil, fmt.Errorf("%s was written by a later release, and may hold acknowledged records: start that release, and stop it in good order", name)
+			return nil, fmt.Errorf("%s was written by a later release and may hold acknowledged records: start that release and shut it down cleanly", name)
 		}
 		found[i] = c.read(b)
 	}
@@ -404,7 +404,7 @@ func (r *recovery) appendJournal() error {
 			continue
 		}
 		if e.From > r.end {
-			r.note("the journal goes on at offset %d, behind the end %d", e.From, r.end)
+			r.note("the journal continues at offset %d, past the log end offset %d", e.From, r.end)
 			r.report.IntactBeyond = true
 			break
 		}
@@ -447,5 +447,5 @@ func batchSize(b []byte) (int, error) {
 			return size, nil
 		}
 	}
-	return 0, &Corruption{File: "flush journal", Offset: -1, Reason: "an entry does not hold whole batches"}
+	return 0, &Corruption{File: "flush journal", Offset: -1, Reason: "an entry contains an incomplete batch"}
 }

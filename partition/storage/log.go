@@ -258,7 +258,7 @@ func (l *Log) Position() format.Position {
 func (l *Log) goOffline(err error) error {
 	if l.failure == nil {
 		l.failure = fmt.Errorf("%w: %w", ErrOffline, err)
-		l.log.Error("log goes offline", slog.String("dir", l.dir), slog.Any("error", err))
+		l.log.Error("taking log offline", slog.String("dir", l.dir), slog.Any("error", err))
 	}
 	return l.failure
 }

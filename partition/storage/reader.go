@@ -498,7 +498,7 @@ func (v *View) indexOf(p piece, f env.File) (*sparse, error) {
 		p.segment.index.CompareAndSwap(nil, x)
 		return x, nil
 	}
-	v.log.Warn("index is rebuilt from its log", "index", p.path(indexSuffix), "cause", err)
+	v.log.Warn("rebuilding index from its log", "index", p.path(indexSuffix), "cause", err)
 	return v.rebuild(p, f)
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // errIndex says that an index file cannot be what was written; it is rebuilt.
-var errIndex = errors.New("index file is damaged")
+var errIndex = errors.New("index file is corrupt")
 
 // storedEntries counts the entries at the beginning of an index file that can be right: as long as keep accepts them, at most all
 // of it. A missing file has none. ok is false if there is anything behind them.
@@ -207,7 +207,7 @@ func (v *View) rebuild(p piece, f env.File) (*sparse, error) {
 	defer v.mu.Unlock()
 	if !v.Stale() && !p.file.isGone() && p.segment.pending.Load() == nil {
 		if x, err = p.store(x, false); err != nil {
-			v.log.Warn("rebuilt index stays in memory", "index", p.path(indexSuffix), "error", err)
+			v.log.Warn("cannot write rebuilt index; keeping it in memory", "index", p.path(indexSuffix), "error", err)
 		}
 	}
 	p.segment.index.Store(&x)

@@ -361,7 +361,7 @@ func (r *recovery) findPosition() (done bool, err error) {
 	}
 	lowered, reset, err := format.ParseLowered(b)
 	if err != nil {
-		r.note("%s is damaged (%v): scanning everything", loweredName, err)
+		r.note("%s is corrupt (%v): scanning everything", loweredName, err)
 		r.position = nil
 		return false, nil
 	}

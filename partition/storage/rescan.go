@@ -77,7 +77,7 @@ func (r *recovery) scanStart() (k int, pos, next int64, err error) {
 		case s.base == p.Segment && s.size < p.Bytes:
 			return 0, 0, 0, &Corruption{
 				File: r.dir + "/" + offsetName(s.base, logSuffix), Pos: s.size, Offset: s.base,
-				Reason: fmt.Sprintf("%d bytes of %d durable ones are left", s.size, p.Bytes),
+				Reason: fmt.Sprintf("only %d of %d flushed bytes remain", s.size, p.Bytes),
 			}
 		case s.base == p.Segment:
 			return i, p.Bytes, p.Offset, nil
@@ -125,7 +125,7 @@ func (r *recovery) scan(k int, pos int64) (after int, bad *damage, err error) {
 			return i, nil, r.storeScanned()
 		}
 		if base := r.segments[i].base; !r.continues(base) {
-			return i, &damage{0, fmt.Sprintf("a segment at %d follows the end at %d", base, r.end)}, nil
+			return i, &damage{0, fmt.Sprintf("a segment starts at offset %d, but the previous one ends at %d", base, r.end)}, nil
 		}
 		if err := r.nextSegment(i); err != nil {
 			return 0, nil, err

@@ -115,7 +115,7 @@ func (s *segment) giveBack() error {
 	}
 	defer s.file.unpin()
 	if err := f.Truncate(s.size); err != nil {
-		return fmt.Errorf("giving back what was reserved for %q: %w", s.path(logSuffix), err)
+		return fmt.Errorf("releasing space reserved for %q: %w", s.path(logSuffix), err)
 	}
 	return nil
 }

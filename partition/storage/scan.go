@@ -64,7 +64,7 @@ func (w *walker) window(pos int64, size int) ([]byte, error) {
 		if n < size {
 			w.n = 0
 			if err == nil || errors.Is(err, io.EOF) {
-				return nil, &damage{pos, "the file ends early"}
+				return nil, &damage{pos, "unexpected end of file"}
 			}
 			return nil, err
 		}
@@ -101,7 +101,7 @@ func checkHeader(h record.Batch, room, minBase int64) (size int64, reason string
 	case size > room:
 		return 0, fmt.Sprintf("batch of %d bytes with %d left", size, room)
 	case h.BaseOffset() < minBase:
-		return 0, fmt.Sprintf("base offset %d where at least %d must follow", h.BaseOffset(), minBase)
+		return 0, fmt.Sprintf("base offset %d, expected at least %d", h.BaseOffset(), minBase)
 	case h.LastOffsetDelta() < 0 || h.BaseOffset() > math.MaxInt64-1-int64(h.LastOffsetDelta()):
 		return 0, fmt.Sprintf("last offset delta %d of base offset %d", h.LastOffsetDelta(), h.BaseOffset())
 	}

@@ -24,7 +24,7 @@ func ReadFile(files env.FS, name string) ([]byte, error) {
 		return nil, fmt.Errorf("reading %q: %w", name, err)
 	}
 	if size > fileSizeMax {
-		return nil, &Corruption{File: name, Offset: -1, Reason: fmt.Sprintf("%d bytes are too many", size)}
+		return nil, &Corruption{File: name, Offset: -1, Reason: fmt.Sprintf("file too large: %d bytes", size)}
 	}
 	b := make([]byte, size)
 	if _, err := readFull(f, b, 0); err != nil {

@@ -167,14 +167,14 @@ func (p piece) offsetAt(w *walker) (int64, error) {
 
 // overlap is the damage of a batch at pos that ends where the next one, or the next segment, has begun already.
 func overlap(pos, next, follows int64) *damage {
-	return &damage{pos, fmt.Sprintf("the batch ends at offset %d, what follows begins at %d", next-1, follows)}
+	return &damage{pos, fmt.Sprintf("the batch ends at offset %d, but the next one begins at %d", next-1, follows)}
 }
 
 // checkEpoch holds the leader epoch of a batch at pos, which no CRC covers either, to the history of the log. A wrong one would have followers cut their
 // logs in the wrong place, and consumers wait for a leader that there never was.
 func checkEpoch(h record.Batch, pos int64, epochs format.Epochs) error {
 	if want, got := epochs.At(h.BaseOffset()), h.LeaderEpoch(); want != got && want != format.NoEpoch && got != format.NoEpoch {
-		return &damage{pos, fmt.Sprintf("the batch at offset %d says leader epoch %d, %s says %d (if the file is wrong, remove it while the node is stopped: it is made anew)", h.BaseOffset(), got, epochsName, want)}
+		return &damage{pos, fmt.Sprintf("the batch at offset %d has leader epoch %d, but %s has %d (if that file is wrong, remove it while the node is stopped; it will be rebuilt)", h.BaseOffset(), got, epochsName, want)}
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrNotOurs is in the error of a directory that holds what troupe did not write.
-var ErrNotOurs = errors.New("the directory is not troupe's")
+var ErrNotOurs = errors.New("the directory is not a troupe data directory")
 
 // foreignNamed bounds the files that an error names.
 const foreignNamed = 5
@@ -37,15 +37,15 @@ func Whose(files env.FS) (MetaProperties, error) {
 	meta, err := ReadMetaProperties(files)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && seen.adopting:
-		return MetaProperties{}, fmt.Errorf("%w yet: the adoption of Apache Kafka's data was interrupted; troupe adopt begins it anew", ErrNotOurs)
+		return MetaProperties{}, fmt.Errorf("%w yet: adoption of the Apache Kafka data was interrupted; run troupe adopt again", ErrNotOurs)
 	case errors.Is(err, fs.ErrNotExist):
 		return MetaProperties{}, seen.unmarked()
 	case err != nil && (zooKeeperEra(files) || len(seen.kafka) > 0):
-		return MetaProperties{}, fmt.Errorf("%w: it holds the data of an Apache Kafka broker of before KRaft", ErrNotOurs)
+		return MetaProperties{}, fmt.Errorf("%w: it holds the data of an Apache Kafka broker in ZooKeeper mode", ErrNotOurs)
 	case err != nil:
 		return MetaProperties{}, err
 	case meta.Format > DirectoryFormat:
-		return MetaProperties{}, fmt.Errorf("%w to this version: a later one wrote it (%s=%d, this one knows up to %d)", ErrNotOurs, formatKey, meta.Format, DirectoryFormat)
+		return MetaProperties{}, fmt.Errorf("%w for this release: a later one wrote it (%s=%d, this release supports up to %d)", ErrNotOurs, formatKey, meta.Format, DirectoryFormat)
 	case meta.Format > 0 || (seen.ours || unnumbered(files, meta)) && len(seen.kafka) == 0:
 		return meta, nil
 	case len(seen.kafka) > 0:
@@ -93,7 +93,7 @@ func look(entries []env.Entry) (s signs) {
 func (s signs) unmarked() error {
 	switch {
 	case s.ours:
-		return fmt.Errorf("%w any more: %s is missing beside the data of a troupe node", ErrNotOurs, metaName)
+		return fmt.Errorf("%w any more: it holds troupe data, but %s is missing", ErrNotOurs, metaName)
 	case len(s.kafka) > 0:
 		return fmt.Errorf("%w: it holds the data of an Apache Kafka broker (%s), without %s", ErrNotOurs, named(s.kafka), metaName)
 	case len(s.other) > 0:

@@ -155,7 +155,7 @@ func (q *Question[M]) Request(c *Coordinators, partitions []protocol.NamedPartit
 	}
 	to, code := c.Find(t.ID)
 	if code != protocol.None {
-		return Request{}, protocol.Fault{Code: code, Reason: "the transaction coordinator cannot be asked whether the partition is in the transaction"}
+		return Request{}, protocol.Fault{Code: code, Reason: "cannot reach the transaction coordinator to verify that the partition is in the transaction"}
 	}
 	return Request{To: to, Patience: max(patienceMin, min(patienceMax, deadline-now)), Message: &protocol.AddPartitions{
 		TransactionalID: t.ID, ProducerID: t.ProducerID, ProducerEpoch: t.Epoch, VerifyOnly: t.Version < 2, ByLeader: t.Version >= 2,

@@ -82,7 +82,7 @@ func eachOffset(text string, f func(log string, offset int64) bool) error {
 		return errors.New("version is not 0")
 	}
 	if n, err := strconv.Atoi(lines[1]); err != nil || n != len(lines)-2 {
-		return fmt.Errorf("%d entries where %q are announced", len(lines)-2, lines[1])
+		return fmt.Errorf("found %d entries, but the header says %q", len(lines)-2, lines[1])
 	}
 	for _, line := range lines[2:] {
 		log, text, ok := cutLast(line, " ")
@@ -191,7 +191,7 @@ func ParseLowered(b []byte) (p Position, reset bool, err error) {
 		err = errors.New("CRC does not match")
 	}
 	if err == nil && (p.Offset < p.Segment || p.Segment < 0 || p.Bytes < 0 || p.Start < 0 || p.Start > p.Offset) {
-		err = errors.New("position is impossible")
+		err = errors.New("invalid position")
 	}
 	return p, reset, err
 }

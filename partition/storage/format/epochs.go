@@ -119,7 +119,7 @@ func ParseEpochs(b []byte) (Epochs, error) {
 		return Epochs{}, errors.New("version is not 0")
 	}
 	if n, err := strconv.Atoi(lines[1]); err != nil || n != len(lines)-2 {
-		return Epochs{}, fmt.Errorf("%d entries where %q are announced", len(lines)-2, lines[1])
+		return Epochs{}, fmt.Errorf("found %d entries, but the header says %q", len(lines)-2, lines[1])
 	}
 	var e Epochs
 	for _, line := range lines[2:] {

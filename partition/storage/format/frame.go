@@ -121,7 +121,7 @@ func (f *Frame) Each(yield func(JournalEntry)) error {
 	b := f.Body
 	for range f.Entries {
 		if len(b) < FrameEntrySize {
-			return errors.New("an entry is cut short")
+			return errors.New("an entry is truncated")
 		}
 		var e JournalEntry
 		copy(e.Partition.Topic[:], b)
