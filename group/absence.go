@@ -42,11 +42,11 @@ func (s *shard) childEnded(ctx *actors.Context, m actors.Terminated) {
 	c.failures.inRow++
 	c.failures.last = ctx.Mono()
 	if c.failures.inRow > childReloadsMax {
-		ctx.Logger().Error("coordinator failed too often; its shard is loaded again", "shard", s.String(), "id", c.id, "cause", m.Cause)
+		ctx.Logger().Error("coordinator failed too often; reloading its shard", "shard", s.String(), "id", c.id, "cause", m.Cause)
 		s.unload(ctx, "a coordinator failed too often")
 		return
 	}
-	ctx.Logger().Error("coordinator failed and is loaded again", "shard", s.String(), "id", c.id, "cause", m.Cause)
+	ctx.Logger().Error("coordinator failed; reloading it", "shard", s.String(), "id", c.id, "cause", m.Cause)
 	c.pid, c.away = actors.PID{}, &absence{}
 	ctx.After(childReloadWait, reloadChild{s.life, c})
 }

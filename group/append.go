@@ -70,7 +70,7 @@ func (s *shard) flush(ctx *actors.Context) {
 	for s.phase == active && len(s.queue) > 0 && len(s.inflight) < appendsMax {
 		h := s.place.Table.Get(s.tp)
 		if h != s.handle || !h.View().Coordinates(s.epoch) {
-			s.unload(ctx, "the partition was opened anew, is offline or has another leader epoch")
+			s.unload(ctx, "the partition was reopened, is offline or has a different leader epoch")
 			return
 		}
 		limit := int(h.View().Config.MaxMessageBytes) - record.HeaderSize
@@ -202,12 +202,12 @@ func (s *shard) produced(ctx *actors.Context, m *protocol.Produced) {
 	case f == nil: // of an earlier life
 	case m.Failed() && !s.refused(m.Code):
 		s.inflight = append(s.inflight, f)
-		s.unload(ctx, "an append was answered with "+m.Code.Name()+" "+m.Reason)
+		s.unload(ctx, "append failed with "+m.Code.Name()+" "+m.Reason)
 	case m.Failed():
 		s.settle(ctx, f.entries, -1, m.Code)
 	case m.BaseOffset != s.next:
 		s.inflight = append(s.inflight, f)
-		s.unload(ctx, fmt.Sprintf("a batch went to offset %d, not %d", m.BaseOffset, s.next))
+		s.unload(ctx, fmt.Sprintf("batch appended at offset %d, expected %d", m.BaseOffset, s.next))
 	default:
 		s.next += f.records
 		s.settle(ctx, f.entries, m.BaseOffset, protocol.None)
@@ -232,7 +232,7 @@ func (s *shard) refused(code protocol.Code) bool {
 func (s *shard) timedOut(ctx *actors.Context, m actors.RequestTimedOut) {
 	if f := s.landed(m.ID); f != nil {
 		s.inflight = append(s.inflight, f)
-		s.unload(ctx, "an append was not answered")
+		s.unload(ctx, "append timed out")
 		return
 	}
 	s.answered(ctx, m.ID, protocol.CoordinatorLoadInProgress)

@@ -117,7 +117,7 @@ func (h *Host) created(ctx *actors.Context, m *protocol.TopicsCreated) {
 			h.topics[k].creating = false
 			if row.Failed() && row.Code != protocol.TopicAlreadyExists {
 				if !row.Code.Retriable() { // else the next client asks again, perhaps another controller
-					ctx.Logger().Error("an internal topic cannot be created", "topic", row.Name, "code", row.Code.Name(), "reason", row.Reason)
+					ctx.Logger().Error("cannot create an internal topic", "topic", row.Name, "code", row.Code.Name(), "reason", row.Reason)
 				}
 				h.refuse(ctx, k)
 			}

@@ -262,7 +262,7 @@ func (h *Host) terminated(ctx *actors.Context, m actors.Terminated) {
 	}
 	at.fails++
 	at.rests = true
-	ctx.Logger().Error("coordinator shard failed and is loaded again", "topic", k.topic(), "in", wait, "cause", m.Cause)
+	ctx.Logger().Error("coordinator shard failed; reloading it", "topic", k.topic(), "in", wait, "cause", m.Cause)
 	ctx.After(wait, respawn{at})
 }
 

@@ -153,10 +153,10 @@ func (s *shard) chunkLoaded(ctx *actors.Context, m *loaded) {
 	case l.life != s.life:
 	case l.only != nil && s.children[l.only.id] != l.only:
 	case l.err != nil && l.only == nil:
-		ctx.Logger().Error("a coordinator's log cannot be read", "shard", s.String(), "offset", l.from, "err", l.err)
+		ctx.Logger().Error("cannot read a coordinator log", "shard", s.String(), "offset", l.from, "err", l.err)
 		s.retryLater(ctx)
 	case l.err != nil:
-		s.unload(ctx, "the log cannot be read: "+l.err.Error())
+		s.unload(ctx, "cannot read the log: "+l.err.Error())
 	case l.from < l.to:
 		s.read(ctx, l)
 	case l.only != nil:
@@ -169,7 +169,7 @@ func (s *shard) chunkLoaded(ctx *actors.Context, m *loaded) {
 // activate begins to serve what was loaded.
 func (s *shard) activate(ctx *actors.Context, l *loader) {
 	for _, why := range l.faults {
-		ctx.Logger().Error("a record of a coordinator's log is passed over", "shard", s.String(), "reason", why)
+		ctx.Logger().Error("skipping a record in a coordinator log", "shard", s.String(), "reason", why)
 	}
 	s.phase, s.retries, s.next = active, 0, l.to
 	s.place.Metrics.loaded(s.kind, l)

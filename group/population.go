@@ -69,7 +69,7 @@ func (p *place) refused(ctx *actors.Context, setting string) {
 	}
 	now, last := int64(ctx.Mono()), p.population.logged.Load()
 	if (last == 0 || now-last > int64(refusalPause)) && p.population.logged.CompareAndSwap(last, now) {
-		ctx.Logger().Warn("refused somebody because "+setting+" is reached", "limit", p.settings().Int(setting), "groups", p.population.count[groups].Load(),
+		ctx.Logger().Warn("rejected a request because "+setting+" is reached", "limit", p.settings().Int(setting), "groups", p.population.count[groups].Load(),
 			"transactional ids", p.population.count[transactions].Load(), "member bytes", p.population.said.Load())
 	}
 }

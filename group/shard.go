@@ -197,7 +197,7 @@ func (s *shard) stop(ctx *actors.Context, code protocol.Code) {
 
 // unload ends every child and begins anew with the log, which knows what became of what was under way.
 func (s *shard) unload(ctx *actors.Context, why string) {
-	ctx.Logger().Warn("coordinator shard is loaded again", "shard", s.String(), "reason", why)
+	ctx.Logger().Warn("reloading coordinator shard", "shard", s.String(), "reason", why)
 	s.place.Metrics.reloaded()
 	s.stop(ctx, protocol.NotCoordinator)
 	for _, id := range slices.Sorted(maps.Keys(s.children)) {
@@ -224,7 +224,7 @@ func (s *shard) retryLater(ctx *actors.Context) {
 // command passes a command on to the coordinator it is for.
 func (s *shard) command(ctx *actors.Context, m step.Command) {
 	if s.phase == active && s.handle.View().Replaced { // members would believe it, and others are given what they have
-		s.unload(ctx, "another node coordinates")
+		s.unload(ctx, "another node is the coordinator")
 	}
 	if s.phase != active {
 		if len(s.waiting) >= waitingMax {

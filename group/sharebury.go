@@ -187,7 +187,7 @@ func (s *sharing) unburied(ctx *actors.Context, p *sharePart, why string) {
 	}
 	if p.failures > 2 && why != "" && s.trouble == "" {
 		s.trouble = why
-		ctx.Logger().Warn("dead letters are not written; their records wait", "group", s.self.id, "topic", s.group.DeadLetters.Topic, "why", why)
+		ctx.Logger().Warn("cannot write to the dead-letter topic; the records stay pending", "group", s.self.id, "topic", s.group.DeadLetters.Topic, "why", why)
 	}
 	ctx.After(shareRetryWait<<min(p.failures, buryRests), shareBury{p})
 	p.failures++

@@ -175,7 +175,7 @@ func (g *Group) expireMembers(now step.Now, out *step.Out) {
 		}
 		m.expires = step.Never
 		if m.fresh || m.join == nil && m.sync == nil {
-			g.because(incident.Silent, m, "the session of member "+m.id+" ended")
+			g.because(incident.Silent, m, "the session of member "+m.id+" expired")
 			g.remove(m, protocol.UnknownMemberID, out)
 			g.shrunk(now, out)
 		}

@@ -190,7 +190,7 @@ func (g *Group) joinAgain(now step.Now, in *protocol.JoinGroup, out *step.Out) {
 		out.Answer(in, g.joined(m, in))
 		return
 	}
-	g.because(incident.Joined, m, "member "+m.id+" joins again"+said(in.Reason))
+	g.because(incident.Joined, m, "member "+m.id+" rejoins"+said(in.Reason))
 	g.count(m, -1)
 	m.update(in)
 	g.count(m, 1)
@@ -205,7 +205,7 @@ func (g *Group) joinStaticAgain(now step.Now, old *member, in *protocol.JoinGrou
 	m.assignment, m.owes = old.assignment, old.owes
 	if g.state != stable || g.voteWith(old, m) != *g.protocol {
 		m.owes = false
-		g.because(incident.Joined, m, "static member "+in.InstanceID+" came back"+said(in.Reason))
+		g.because(incident.Joined, m, "static member "+in.InstanceID+" rejoined"+said(in.Reason))
 		g.replace(old, m, out)
 		g.live(now, m, m.sessionTimeout)
 		g.parkJoin(m, in, out)

@@ -135,7 +135,7 @@ func (g *Group) completeJoin(now step.Now, out *step.Out) {
 	g.joinBy, g.initial, g.grown = step.Never, false, false
 	for _, m := range slices.Clone(g.members) {
 		if m.join == nil && m.instance == "" {
-			g.because(incident.Late, m, "member "+m.id+" did not join again")
+			g.because(incident.Late, m, "member "+m.id+" did not rejoin")
 			g.remove(m, protocol.UnknownMemberID, out)
 		}
 	}
@@ -190,7 +190,7 @@ func (g *Group) syncPhaseEnds(now step.Now, out *step.Out) {
 	invariant.Check(g.owing > 0 && (g.state == completing || g.state == stable), "group %q in state %s waits for %d to sync", g.id, g.State(), g.owing)
 	for _, m := range slices.Clone(g.members) {
 		if m.owes {
-			g.because(incident.Late, m, "member "+m.id+" did not ask for its assignment")
+			g.because(incident.Late, m, "member "+m.id+" did not send SyncGroup")
 			g.remove(m, protocol.UnknownMemberID, out)
 		}
 	}

@@ -166,7 +166,7 @@ func readMetadata(in []byte) (Metadata, error) {
 	r := reader{in: in}
 	version := r.int16()
 	if r.bad == nil && (version < 0 || version > readVersionMax) {
-		return Metadata{}, fmt.Errorf("version %d is not known", version)
+		return Metadata{}, fmt.Errorf("unknown version %d", version)
 	}
 	r.flexible = version >= readVersionMax
 	out := Metadata{ProtocolType: r.string(), Generation: r.int32(), Protocol: r.nullable(), Since: -1}
@@ -186,7 +186,7 @@ func readMetadata(in []byte) (Metadata, error) {
 			return Metadata{}, fmt.Errorf("member %q has no protocol", m.MemberID)
 		}
 		if m.MemberID == "" || ids[m.MemberID] || instances[m.InstanceID] {
-			return Metadata{}, fmt.Errorf("member %q, instance %q is there twice or has no id", m.MemberID, m.InstanceID)
+			return Metadata{}, fmt.Errorf("member %q, instance %q is a duplicate or has no id", m.MemberID, m.InstanceID)
 		}
 		ids[m.MemberID], instances[m.InstanceID] = true, m.InstanceID != ""
 		m.Protocols = []protocol.GroupProtocol{{Name: *out.Protocol, Metadata: protocolBytes}}
@@ -229,9 +229,9 @@ type reader struct {
 }
 
 var (
-	errShort  = errors.New("it is cut short")
-	errNull   = errors.New("something is null that must not be")
-	errLong   = errors.New("bytes follow its end")
+	errShort  = errors.New("unexpected end of data")
+	errNull   = errors.New("a required field is null")
+	errLong   = errors.New("unexpected trailing bytes")
 	errString = fmt.Errorf("a string has more than %d bytes", protocol.StringMax)
 )
 

@@ -18,7 +18,7 @@ func (g *Group) Replay(key, value []byte) error {
 		return fmt.Errorf("key of classic group %q: %w", g.id, err)
 	}
 	if !ok || id != g.id {
-		return fmt.Errorf("key %q is not of classic group %q", key, g.id)
+		return fmt.Errorf("key %q does not belong to classic group %q", key, g.id)
 	}
 	if value == nil {
 		g.clear()
@@ -115,7 +115,7 @@ func (g *Group) NotAppended(now step.Now, code protocol.Code, out *step.Out) {
 	g.writing, g.incoming, g.outgoing = nothing, nil, nil
 	switch was {
 	case assigned:
-		g.because(incident.Other, nil, "the assignment was not written: "+code.Name())
+		g.because(incident.Other, nil, "cannot write the assignment: "+code.Name())
 		g.cancelAssignment(now, appendCode(code), out)
 		g.prepare(now, out)
 	case emptied:

@@ -80,13 +80,13 @@ func (g *Group) validate(c *protocol.HeartbeatConsumer) protocol.Fault {
 	case c.GroupID == "":
 		return invalid("the group id is empty")
 	case longestName(c) > protocol.StringMax:
-		return fault(protocol.InvalidRequest, "ids, names and expressions have at most %d bytes", protocol.StringMax)
+		return fault(protocol.InvalidRequest, "ids, names and regular expressions must not exceed %d bytes", protocol.StringMax)
 	case c.MemberEpoch < staticLeaveEpoch:
-		return fault(protocol.InvalidRequest, "member epoch %d has no meaning", c.MemberEpoch)
+		return fault(protocol.InvalidRequest, "invalid member epoch %d", c.MemberEpoch)
 	case c.MemberID == "" && c.MemberEpoch != joinEpoch:
 		return invalid("the member id is empty")
 	case c.MemberEpoch == staticLeaveEpoch && c.InstanceID == "":
-		return invalid("only a static member, with an instance id, can leave for a while")
+		return invalid("only a static member (with an instance id) can leave temporarily")
 	case c.MemberEpoch == joinEpoch && len(c.Owned) > 0 && c.RebalanceTimeout < 0:
 		return invalid(mustSayTimeout)
 	case c.MemberEpoch == joinEpoch && len(c.Owned) > 0:
@@ -152,7 +152,7 @@ func (b *beat) identify() protocol.Fault {
 		holder = g.static[c.InstanceID]
 	}
 	if full := g.cfg.MaxSize > 0 && len(g.order) >= g.cfg.MaxSize; full && b.known == nil && holder == nil {
-		return fault(protocol.GroupMaxSizeReached, "the group has %d members, no more are allowed", len(g.order))
+		return fault(protocol.GroupMaxSizeReached, "the group has reached its maximum of %d members", len(g.order))
 	}
 	switch {
 	case c.InstanceID != "" && !joins && holder == nil:
@@ -285,7 +285,7 @@ func (b *beat) change() protocol.Fault {
 	case isNew:
 		ch.why = because(incident.Joined, next, "member "+next.id+" joins")
 	case subscribed:
-		ch.why = because(incident.Subscribed, next, "member "+next.id+" subscribes to other topics")
+		ch.why = because(incident.Subscribed, next, "member "+next.id+" changed its subscription")
 	}
 	if b.known != nil {
 		ch.minus = []*member{b.known}

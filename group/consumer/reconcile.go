@@ -50,7 +50,7 @@ func (r *reconciliation) run() protocol.Fault {
 		r.next()
 	default: // a state of a later version, which wrote the log before
 		if !r.ownedSet || len(r.owned) > 0 {
-			return fault(protocol.FencedMemberEpoch, "the member's state %d is not known: it must give up its partitions and join again", m.state)
+			return fault(protocol.FencedMemberEpoch, "unknown member state %d: the member must abandon its partitions and rejoin", m.state)
 		}
 		m.epoch = r.epoch
 		r.next()

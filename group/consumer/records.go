@@ -63,7 +63,7 @@ func decodeKey(src []byte) (k key, ok bool, err error) {
 		k.name = r.String()
 	}
 	if !r.Ok() {
-		return key{}, false, fmt.Errorf("the key of a record of type %d ends early", k.kind)
+		return key{}, false, fmt.Errorf("the key of a record of type %d is truncated", k.kind)
 	}
 	return k, true, nil
 }

@@ -19,7 +19,7 @@ func (g *Group) Replay(rawKey, rawValue []byte) error {
 	case err != nil:
 		return err
 	case !ok:
-		return fmt.Errorf("a record of another kind in consumer group %q", g.id)
+		return fmt.Errorf("unexpected record type in consumer group %q", g.id)
 	case k.group != g.id:
 		return fmt.Errorf("a record of group %q in consumer group %q", k.group, g.id)
 	}

@@ -95,7 +95,7 @@ func (ch *change) tell(members int, epoch int32, out *step.Out) {
 	}
 	why := ch.why
 	if why.Cause == "" {
-		why = step.Why{Cause: incident.Topics, Reason: "the topics subscribed to, or their partitions, changed"}
+		why = step.Why{Cause: incident.Topics, Reason: "the subscribed topics or their partitions changed"}
 	}
 	out.Rebalanced = &step.Rebalanced{Protocol: "consumer", Epoch: epoch, Members: members, Why: why}
 }
@@ -234,7 +234,7 @@ func (g *Group) validateRegex(expression string) protocol.Fault {
 		return protocol.Fault{}
 	}
 	if len(g.regexes) >= regexesMax {
-		return fault(protocol.GroupMaxSizeReached, "the members of the group have %d different regular expressions, no more are allowed", len(g.regexes))
+		return fault(protocol.GroupMaxSizeReached, "the group has reached its maximum of %d distinct regular expressions", len(g.regexes))
 	}
 	if _, err := pattern.Whole(expression); err != nil {
 		reason := err.Error()

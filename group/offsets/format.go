@@ -99,7 +99,7 @@ func GroupOfKey(key []byte) (groupID string, ok bool, err error) {
 // parseKey reads the key of an offset commit; its strings are views of key. The error is ErrMalformed.
 func parseKey(key []byte) (Key, error) {
 	if !IsKey(key) {
-		return Key{}, fmt.Errorf("%w: the key is of another kind", ErrMalformed)
+		return Key{}, fmt.Errorf("%w: unexpected key type", ErrMalformed)
 	}
 	r := kbin.Reader{Src: key[2:]}
 	k := Key{Group: r.UnsafeString(), Topic: r.UnsafeString(), Partition: r.Int32()}
@@ -114,7 +114,7 @@ func parseValue(value []byte) (Value, error) {
 	r := kbin.Reader{Src: value}
 	version := r.Int16()
 	if version < 0 || version > valueVersion {
-		return Value{}, fmt.Errorf("%w: version %d of the value", ErrMalformed, version)
+		return Value{}, fmt.Errorf("%w: unsupported value version %d", ErrMalformed, version)
 	}
 	v := Value{Offset: r.Int64(), LeaderEpoch: protocol.NoLeaderEpoch, Expires: noExpiry}
 	if version >= epochSince {

@@ -104,7 +104,7 @@ func (g *Group) Tick(now step.Now, out *step.Out) {
 		}
 	}
 	if len(gone) > 0 {
-		g.remove(now, gone, incident.Silent, "was not heard of", out)
+		g.remove(now, gone, incident.Silent, "sent no heartbeat within its session timeout", out)
 	}
 }
 
@@ -137,7 +137,7 @@ func (g *Group) MetadataChanged(now step.Now, out *step.Out) {
 		return
 	}
 	if g.looked = now.Image.TopologyOffset; hashTopics(g.members, now.Image) != g.hash {
-		g.bump(now, g.members, step.Why{Cause: incident.Topics, Reason: "the topics subscribed to, or their partitions, changed"}, out)
+		g.bump(now, g.members, step.Why{Cause: incident.Topics, Reason: "the subscribed topics or their partitions changed"}, out)
 	}
 }
 

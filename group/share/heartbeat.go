@@ -26,7 +26,7 @@ func (g *Group) heartbeat(now step.Now, c *protocol.HeartbeatShare, out *step.Ou
 	m := g.members[c.MemberID]
 	switch {
 	case longestName(c) > protocol.StringMax:
-		refuse(out, c, protocol.InvalidRequest, "ids and names have at most %d bytes", protocol.StringMax)
+		refuse(out, c, protocol.InvalidRequest, "ids and names must not exceed %d bytes", protocol.StringMax)
 		return
 	case m == nil && c.MemberEpoch != joinEpoch:
 		refuse(out, c, protocol.UnknownMemberID, "Member %s is not a member of group %s.", c.MemberID, g.id)
@@ -36,7 +36,7 @@ func (g *Group) heartbeat(now step.Now, c *protocol.HeartbeatShare, out *step.Ou
 		out.Answer(c, &protocol.ConsumerHeartbeat{Answer: protocol.Answer{ID: c.ID}, MemberID: c.MemberID, MemberEpoch: leaveEpoch})
 		return
 	case c.MemberEpoch > g.epoch || c.MemberEpoch < leaveEpoch:
-		refuse(out, c, protocol.FencedMemberEpoch, "The share group member has epoch %d, which the group has not reached: it is at %d.", c.MemberEpoch, g.epoch)
+		refuse(out, c, protocol.FencedMemberEpoch, "The share group member epoch %d is greater than the group epoch %d.", c.MemberEpoch, g.epoch)
 		return
 	case m == nil && !c.TopicsSet:
 		refuse(out, c, protocol.InvalidRequest, "SubscribedTopicNames must be set in first request.")
@@ -84,7 +84,7 @@ func (g *Group) accept(now step.Now, c *protocol.HeartbeatShare, m *member, out 
 	if m == nil || !slices.Equal(next.topics, m.topics) {
 		members = maps.Clone(g.members)
 		members[c.MemberID] = next
-		why := because(incident.Subscribed, next, "changed what it subscribes to")
+		why := because(incident.Subscribed, next, "changed its subscription")
 		if m == nil {
 			why = because(incident.Joined, next, "joined")
 		}

@@ -68,7 +68,7 @@ func decodeKey(src []byte) (k key, ok bool, err error) {
 		k.partition = protocol.TopicPartition{Topic: r.Uuid(), Partition: r.Int32()}
 	}
 	if !r.Ok() {
-		return key{}, false, fmt.Errorf("the key of a record of type %d ends early", k.kind)
+		return key{}, false, fmt.Errorf("the key of a record of type %d is truncated", k.kind)
 	}
 	return k, true, nil
 }
@@ -158,7 +158,7 @@ func (g *Group) Replay(rawKey, rawValue []byte) error {
 	case err != nil:
 		return err
 	case !ok || k.group != g.id:
-		return fmt.Errorf("a record of another group or kind in share group %q", g.id)
+		return fmt.Errorf("record of another group or of an unexpected type in share group %q", g.id)
 	case rawValue == nil:
 		g.removed(k)
 		return nil

@@ -49,13 +49,13 @@ func (g *Group) updateDescription(c *protocol.UpdateDescription) protocol.Fault 
 	case m == nil || g.topology == nil:
 		return fault(protocol.UnknownMemberID, "Member %s is not a member of group %s.", c.MemberID, g.id)
 	case c.TopologyEpoch != g.topology.Epoch || m.topologyEpoch != g.topology.Epoch:
-		return fault(protocol.InvalidRequest, "The description is of topology epoch %d, the member runs %d, and the group %d.", c.TopologyEpoch, m.topologyEpoch, g.topology.Epoch)
+		return fault(protocol.InvalidRequest, "Topology epoch mismatch: the description has %d, the member %d, and the group %d.", c.TopologyEpoch, m.topologyEpoch, g.topology.Epoch)
 	case !wellMade(&c.Description):
-		return fault(protocol.InvalidRequest, "A node is a source (1), a processor (2) or a sink (3), and a global store is a source and a processor.")
+		return fault(protocol.InvalidRequest, "A node must be a source (1), a processor (2) or a sink (3); a global store must have a source and a processor.")
 	}
 	d, said, size := &g.description, c.Description, descriptionSize(&c.Description)
 	if *d = (description{author: m.id}); size > descriptionMax { // asking again would bring the same
-		return fault(protocol.StreamsTopologyDescriptionUpdateFailed, "The description takes %d bytes; %d is the most.", size, descriptionMax)
+		return fault(protocol.StreamsTopologyDescriptionUpdateFailed, "The description has %d bytes; the maximum is %d.", size, descriptionMax)
 	}
 	d.said, d.size = &said, size
 	return protocol.Fault{}

@@ -20,7 +20,7 @@ func refuse(out *step.Out, c *protocol.HeartbeatStreams, f protocol.Fault) {
 }
 
 // topicsChanged is why the group shares its tasks anew when no member is the reason.
-var topicsChanged = step.Why{Cause: incident.Topics, Reason: "the topics of the application, their partitions, or the settings of the group changed"}
+var topicsChanged = step.Why{Cause: incident.Topics, Reason: "the application's topics, their partitions, or the group configuration changed"}
 
 // because is why the group shares its tasks anew, for a cause that lies with m.
 func because(cause string, m *member, what string) step.Why {
@@ -53,7 +53,7 @@ func (g *Group) heartbeat(now step.Now, c *protocol.HeartbeatStreams, out *step.
 	switch {
 	case f.Failed():
 	case topology == nil:
-		f = fault(protocol.UnknownMemberID, "Group %s does not know its topology: join again.", g.id)
+		f = fault(protocol.UnknownMemberID, "Group %s has no topology: the member must rejoin.", g.id)
 	default:
 		f = b.accept(topology, out)
 	}
@@ -74,7 +74,7 @@ func (b *beat) identify() protocol.Fault {
 	b.was, b.next = known, member{id: c.MemberID, says: says{rebalanceTimeout: -1}}
 	switch {
 	case c.MemberID == "" || longestName(c) > protocol.StringMax:
-		return fault(protocol.InvalidRequest, "a member has an id, and names and ids have at most %d bytes", protocol.StringMax)
+		return fault(protocol.InvalidRequest, "a member id is required, and names and ids must not exceed %d bytes", protocol.StringMax)
 	case !joins && !g.exists:
 		return fault(protocol.GroupIDNotFound, "Streams group %s not found.", g.id)
 	case !joins && c.InstanceID != "" && holder == nil:
@@ -126,7 +126,7 @@ func (b *beat) checkEpoch(m *member) protocol.Fault {
 			return protocol.Fault{}
 		}
 	}
-	return fault(protocol.FencedMemberEpoch, "The member has epoch %d, and the group knows it with %d. It must give up its tasks and join again.", epoch, m.epoch)
+	return fault(protocol.FencedMemberEpoch, "The member sent epoch %d, but the coordinator has %d. It must abandon its tasks and rejoin.", epoch, m.epoch)
 }
 
 // chooseTopology is that of the group after a join. Who is behind gets no say; a new one counts when nobody runs the old one. Source: maybeUpdateTopology, which never
@@ -137,7 +137,7 @@ func (b *beat) chooseTopology() (*protocol.Topology, protocol.Fault) {
 		return nil, fault(protocol.StreamsInvalidTopology, "%s", reason)
 	}
 	if n := named(offered); n > namedMax {
-		return nil, fault(protocol.StreamsInvalidTopology, "The topology names topics %d times in all its subtopologies; %d is the most.", n, namedMax)
+		return nil, fault(protocol.StreamsInvalidTopology, "The topology has %d topic references across its subtopologies; the maximum is %d.", n, namedMax)
 	}
 	alone := len(g.members) == 0 || len(g.members) == 1 && b.was != nil
 	switch {
@@ -148,7 +148,7 @@ func (b *beat) chooseTopology() (*protocol.Topology, protocol.Fault) {
 	case g.topology.Epoch > offered.Epoch:
 		return g.topology, protocol.Fault{}
 	}
-	return nil, fault(protocol.InvalidRequest, "Group %s runs another topology. Stop all its members before you start a new one.", g.id)
+	return nil, fault(protocol.InvalidRequest, "Group %s runs a different topology. Stop all its members before starting the new one.", g.id)
 }
 
 // namedMax bounds a topology: planning one of n takes up to n*n steps, and other groups wait meanwhile. Kafka has no such bound.
@@ -223,9 +223,9 @@ func (b *beat) accept(topology *protocol.Topology, out *step.Out) protocol.Fault
 			g.delayEnds = b.now.Mono + g.cfg.InitialDelay
 		}
 	case topology != g.topology || !next.sharesAlike(b.was):
-		why = because(incident.Subscribed, next, "runs something else, or elsewhere")
+		why = because(incident.Subscribed, next, "changed its topology or metadata")
 	case g.epoch == g.targetEpoch && next.warm(g.cfg.AcceptableLag):
-		why = because(incident.Other, next, "has caught up with a task that it warms up")
+		why = because(incident.Other, next, "has caught up on a warm-up task")
 	}
 	if b.was != nil && isNew {
 		g.tombstones(b.was, out)
@@ -316,10 +316,10 @@ func (g *Group) statuses(m *member, topology *protocol.Topology, epoch int32) (o
 	if p.trouble != nil {
 		out = append(out, *p.trouble)
 	} else if epoch > g.targetEpoch {
-		add(protocol.AssignmentDelayed, "The tasks are being shared among the members, after the configured delay.")
+		add(protocol.AssignmentDelayed, "Task assignment is pending until the configured delay has passed.")
 	}
 	if g.shutdown != "" {
-		add(protocol.ShutdownApplication, "Member %s failed and asked the whole application to stop.", g.shutdown)
+		add(protocol.ShutdownApplication, "Member %s failed and requested a shutdown of the application.", g.shutdown)
 	}
 	return out, p.missing
 }

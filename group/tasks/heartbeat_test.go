@@ -31,7 +31,7 @@ func TestAnIDThatNoRecordCanHoldIsRefused(t *testing.T) {
 		c := &protocol.HeartbeatStreams{Member: protocol.Member{GroupID: "g", MemberID: "m"}, Topology: &protocol.Topology{}}
 		change(c)
 		New("g", Config{}).Step(step.Now{}, c, &out)
-		if f := out.Replies[0].Msg.(*protocol.StreamsHeartbeat).Fault; !strings.Contains(f.Reason, "ids have at most") || len(out.Records) > 0 {
+		if f := out.Replies[0].Msg.(*protocol.StreamsHeartbeat).Fault; !strings.Contains(f.Reason, "ids must not exceed") || len(out.Records) > 0 {
 			t.Errorf("%s: %+v, %d records", what, f, len(out.Records))
 		}
 	}

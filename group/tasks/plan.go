@@ -122,7 +122,7 @@ func (p *plan) repartitions(t *protocol.Topology, _ *image.Image) *protocol.Stre
 			return true
 		})
 		if len(open) == before {
-			return trouble(protocol.IncorrectlyPartitioned, "Nothing says how many partitions these repartition topics need: %s.", strings.Join(open, ", "))
+			return trouble(protocol.IncorrectlyPartitioned, "Cannot determine the partition count of these repartition topics: %s.", strings.Join(open, ", "))
 		}
 	}
 	return nil
@@ -150,7 +150,7 @@ func (p *plan) copartitions(t *protocol.Topology, _ *image.Image) *protocol.Stre
 			names := slices.Sorted(maps.Keys(fixed))
 			for _, name := range names {
 				if most = fixed[names[0]]; fixed[name] != most {
-					return trouble(protocol.IncorrectlyPartitioned, "Joined topics need as many partitions as each other: %s has %d, %s has %d.", names[0], most, name, fixed[name])
+					return trouble(protocol.IncorrectlyPartitioned, "Joined topics must have the same partition count: %s has %d, %s has %d.", names[0], most, name, fixed[name])
 				}
 			}
 			if mutation.Is(mutation.JoinedApart) {
@@ -187,7 +187,7 @@ func (p *plan) size(t *protocol.Topology, _ *image.Image) *protocol.StreamsStatu
 		n += int64(p.reads(&t.Subtopologies[i]))
 	}
 	if n > tasksMax {
-		return trouble(protocol.IncorrectlyPartitioned, "With these partitions the topology has %d tasks; %d is the most.", n, tasksMax)
+		return trouble(protocol.IncorrectlyPartitioned, "With these partitions the topology has %d tasks; the maximum is %d.", n, tasksMax)
 	}
 	return nil
 }

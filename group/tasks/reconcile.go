@@ -23,7 +23,7 @@ func (b *beat) reconcile() protocol.Fault {
 		b.advance(epoch)
 	default: // a state of a later version, which wrote the log before
 		if b.c.Owned == nil || m.assigned.len() > 0 && b.owns(m.assigned) {
-			return fault(protocol.FencedMemberEpoch, "The member's state %d is not known: it must give up its tasks and join again.", m.state)
+			return fault(protocol.FencedMemberEpoch, "Unknown member state %d: the member must abandon its tasks and rejoin.", m.state)
 		}
 		b.advance(epoch)
 	}

@@ -60,7 +60,7 @@ func decodeKey(src []byte) (k key, ok bool, err error) {
 		k.member = r.String()
 	}
 	if !r.Ok() {
-		return key{}, false, fmt.Errorf("the key of a record of type %d ends early", k.kind)
+		return key{}, false, fmt.Errorf("the key of a record of type %d is truncated", k.kind)
 	}
 	return k, true, nil
 }

@@ -15,7 +15,7 @@ func (g *Group) Replay(rawKey, rawValue []byte) error {
 	case err != nil:
 		return err
 	case !ok || k.group != g.id:
-		return fmt.Errorf("a record of another group or kind in streams group %q", g.id)
+		return fmt.Errorf("record of another group or of an unexpected type in streams group %q", g.id)
 	case rawValue == nil:
 		g.removed(k)
 		return nil
@@ -42,7 +42,7 @@ func (g *Group) set(k key, src []byte) error {
 			return err
 		}
 		if reason := invalid(t); reason != "" {
-			return fmt.Errorf("the topology of streams group %q makes no sense: %s", g.id, reason)
+			return fmt.Errorf("the topology of streams group %q is invalid: %s", g.id, reason)
 		}
 		g.topology = t
 		g.description.forget()

@@ -36,9 +36,9 @@ func (g *Group) Tick(now step.Now, out *step.Out) {
 	}
 	if now.Mono >= g.sweepAt {
 		if gone := g.sweep(now.Mono); len(gone) > 0 {
-			cause, why := incident.Silent, "was silent for its session timeout"
+			cause, why := incident.Silent, "sent no heartbeat within its session timeout"
 			if gone[0].revokeEnds <= now.Mono {
-				cause, why = incident.Unrevoked, "did not give up its tasks in time"
+				cause, why = incident.Unrevoked, "did not revoke its tasks in time"
 			}
 			g.remove(gone, cause, why, out)
 			return

@@ -80,7 +80,7 @@ func IDOfKey(key []byte) (id string, ok bool, err error) {
 		return "", false, fmt.Errorf("transaction log key: %w", err)
 	}
 	if size := len(encodeKey(k.TransactionalID)); size != len(key) {
-		return "", false, fmt.Errorf("transaction log key of %d bytes, %d of them its own", len(key), size)
+		return "", false, fmt.Errorf("transaction log key of %d bytes, expected %d", len(key), size)
 	}
 	return k.TransactionalID, true, nil
 }
@@ -117,7 +117,7 @@ func decode(value []byte) (hard, error) {
 		return hard{}, fmt.Errorf("transaction log value of %d bytes", len(value))
 	}
 	if version := int16(value[0])<<8 | int16(value[1]); version < 0 || version > 1 {
-		return hard{}, fmt.Errorf("transaction log value of version %d; 0 and 1 are known", version)
+		return hard{}, fmt.Errorf("transaction log value has version %d; only 0 and 1 are supported", version)
 	}
 	var v kmsg.TxnMetadataValue
 	if err := v.ReadFrom(value); err != nil {

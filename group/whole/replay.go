@@ -36,7 +36,7 @@ func versionOf(key []byte) int {
 func GroupOfKey(key []byte) (id string, ok bool, err error) {
 	switch v := versionOf(key); {
 	case v < 0:
-		return "", false, fmt.Errorf("a key of %d bytes", len(key))
+		return "", false, fmt.Errorf("invalid key of %d bytes", len(key))
 	case v <= keyOffsetMax:
 		return offsets.GroupOfKey(key)
 	case v == keyClassic:
