@@ -46,21 +46,21 @@ func (c collector) cluster(out chan<- prometheus.Metric) {
 		controls = 1
 	}
 	row{name: "troupe_brokers", help: "Brokers registered in the cluster."}.gauge(out, float64(len(img.Nodes())))
-	row{name: "troupe_brokers_fenced", help: "Of these, brokers that clients are not sent to: the controller does not hear them, or they are starting."}.gauge(out, float64(fenced))
+	row{name: "troupe_brokers_fenced", help: "Registered brokers that are fenced: starting, or missing heartbeats to the controller."}.gauge(out, float64(fenced))
 	topics, partitions := 0, 0
 	for t := range img.EachTopic {
 		topics++
 		partitions += int(t.NumPartitions())
 	}
-	row{name: "troupe_cluster_topics", help: "Topics of the cluster, internal ones too; all brokers say the same."}.gauge(out, float64(topics))
-	row{name: "troupe_cluster_partitions", help: "Partitions of the cluster, each counted once; all brokers say the same."}.gauge(out, float64(partitions))
+	row{name: "troupe_cluster_topics", help: "Topics in the cluster, including internal ones; the same on all brokers."}.gauge(out, float64(topics))
+	row{name: "troupe_cluster_partitions", help: "Partitions in the cluster, not counting replicas; the same on all brokers."}.gauge(out, float64(partitions))
 	row{name: "troupe_controller_active", help: "1 on the broker that is the controller of the cluster, else 0."}.gauge(out, float64(controls))
-	row{name: "troupe_metadata_applied_offset", help: "Offset of the last change of the metadata that is in force here; brokers that know the same have the same."}.gauge(out, float64(img.MetadataOffset))
+	row{name: "troupe_metadata_applied_offset", help: "Offset of the last metadata change applied on this broker; equal on brokers with the same metadata."}.gauge(out, float64(img.MetadataOffset))
 	c.replicas(out, img)
 	ctx, cancel := context.WithTimeout(context.Background(), quorumWait)
 	defer cancel()
 	if q := c.Cluster.Quorum(ctx); q != nil {
-		row{name: "troupe_raft_term", help: "Term of the quorum; it grows with every election."}.gauge(out, float64(q.Epoch))
+		row{name: "troupe_raft_term", help: "Term of the metadata quorum; increases with every election."}.gauge(out, float64(q.Epoch))
 	}
 }
 
@@ -90,10 +90,10 @@ func (c collector) replicas(out chan<- prometheus.Metric, img *image.Image) {
 			}
 		}
 	}
-	row{name: "troupe_partitions_under_replicated", help: "Partitions led here of which a replica is not in sync."}.gauge(out, float64(behind))
-	row{name: "troupe_partitions_under_min_isr", help: "Partitions led here that refuse acks=all: fewer replicas are in sync than min.insync.replicas."}.gauge(out, float64(underMin))
-	row{name: "troupe_partitions_at_min_isr", help: "Partitions led here that will refuse acks=all when one more replica falls out of sync."}.gauge(out, float64(atMin))
-	row{name: "troupe_partitions_leaderless", help: "Partitions of the cluster that nobody leads; all brokers say the same."}.gauge(out, float64(leaderless))
+	row{name: "troupe_partitions_under_replicated", help: "Partitions led by this broker that have a replica outside the ISR."}.gauge(out, float64(behind))
+	row{name: "troupe_partitions_under_min_isr", help: "Partitions led by this broker that reject acks=all: the ISR is smaller than min.insync.replicas."}.gauge(out, float64(underMin))
+	row{name: "troupe_partitions_at_min_isr", help: "Partitions led by this broker that will reject acks=all if one more replica leaves the ISR."}.gauge(out, float64(atMin))
+	row{name: "troupe_partitions_leaderless", help: "Partitions in the cluster without a leader; the same on all brokers."}.gauge(out, float64(leaderless))
 }
 
 func (c collector) links(out chan<- prometheus.Metric) {
@@ -105,9 +105,9 @@ func (c collector) links(out chan<- prometheus.Metric) {
 		return row{name, help, append([]string{"node", "lane"}, more...)}
 	}
 	up := of("troupe_link_up", "1 while there is a connection to another broker, else 0.")
-	roundTrip := of("troupe_link_round_trip_seconds", "Time of the last ping to another broker and back.")
-	queued := of("troupe_link_queued_messages", "Messages that wait to be sent to another broker.")
-	unanswered := of("troupe_link_unanswered_commands", "Commands that another broker has not answered yet.")
+	roundTrip := of("troupe_link_round_trip_seconds", "Round-trip time of the last ping to another broker.")
+	queued := of("troupe_link_queued_messages", "Messages queued for another broker.")
+	unanswered := of("troupe_link_unanswered_commands", "In-flight requests to another broker.")
 	bytes := of("troupe_link_bytes_total", "Bytes on connections to another broker.", "dir")
 	for _, s := range l.Lanes {
 		node, lane, connected := strconv.Itoa(int(s.Node)), s.Lane.String(), 0.
@@ -123,9 +123,9 @@ func (c collector) links(out chan<- prometheus.Metric) {
 		bytes.counter(out, float64(s.BytesIn), node, lane, "in")
 		bytes.counter(out, float64(s.BytesOut), node, lane, "out")
 	}
-	row{name: "troupe_links_accepted_total", help: "Connections that other brokers made."}.counter(out, float64(l.Metrics.Accepted.Load()))
-	row{name: "troupe_links_lost_total", help: "Connections to other brokers that were up, and ended."}.counter(out, float64(l.Metrics.Lost.Load()))
-	ended := row{"troupe_links_ended_total", "Connections between brokers that ended, and attempts that came to nothing, by the reason.", []string{"reason"}}
+	row{name: "troupe_links_accepted_total", help: "Inbound connections from other brokers."}.counter(out, float64(l.Metrics.Accepted.Load()))
+	row{name: "troupe_links_lost_total", help: "Established connections to other brokers that were closed."}.counter(out, float64(l.Metrics.Lost.Load()))
+	ended := row{"troupe_links_ended_total", "Closed inter-broker connections and failed connection attempts, by reason.", []string{"reason"}}
 	l.Metrics.EachEnd(func(why peer.End, times int64) { ended.counter(out, float64(times), why.String()) })
-	row{name: "troupe_gossip_members", help: "Brokers that this one hears of by gossip, itself among them."}.gauge(out, float64(l.Hinted))
+	row{name: "troupe_gossip_members", help: "Brokers known through gossip, including this one."}.gauge(out, float64(l.Hinted))
 }

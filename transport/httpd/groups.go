@@ -26,32 +26,32 @@ func (c collector) groups(out chan<- prometheus.Metric) {
 	if m == nil {
 		return
 	}
-	groups := row{"troupe_groups", "Groups coordinated here, by state.", []string{"state"}}
+	groups := row{"troupe_groups", "Groups coordinated by this broker, by state.", []string{"state"}}
 	for i, state := range group.GroupStates {
 		groups.gauge(out, float64(m.Groups[i].Load()), state)
 	}
-	transactions := row{"troupe_transactional_ids", "Transactional ids coordinated here, by state.", []string{"state"}}
+	transactions := row{"troupe_transactional_ids", "Transactional ids coordinated by this broker, by state.", []string{"state"}}
 	for i, state := range group.TransactionStates {
 		transactions.gauge(out, float64(m.Transactions[i].Load()), state)
 	}
-	rebalances := row{"troupe_group_rebalances_total", "Times that groups coordinated here shared their partitions anew, by the cause.", []string{"cause"}}
+	rebalances := row{"troupe_group_rebalances_total", "Rebalances of groups coordinated by this broker, by cause.", []string{"cause"}}
 	for i, cause := range incident.Causes {
 		rebalances.counter(out, float64(m.Rebalances[i].Load()), cause)
 	}
-	row{name: "troupe_coordinator_reloads_total", help: "Coordinators, and shards of them, that were read anew from the log after a failure."}.counter(out, float64(m.Reloads.Load()))
-	row{name: "troupe_coordinator_refusals_total", help: "Groups, transactional ids and members refused because of a limit of the broker."}.counter(out, float64(m.Refused.Load()))
-	row{name: "troupe_coordinator_busy_total", help: "Commands refused because very many waited for the same coordinator; clients send them again."}.counter(out, float64(m.Busy.Load()))
-	row{name: "troupe_transaction_timeouts_total", help: "Transactions aborted at their timeout."}.counter(out,
+	row{name: "troupe_coordinator_reloads_total", help: "Coordinators and coordinator shards reloaded from the log after a failure."}.counter(out, float64(m.Reloads.Load()))
+	row{name: "troupe_coordinator_refusals_total", help: "Groups, transactional ids and members rejected by a broker limit."}.counter(out, float64(m.Refused.Load()))
+	row{name: "troupe_coordinator_busy_total", help: "Requests rejected because a coordinator's queue was full; clients retry them."}.counter(out, float64(m.Busy.Load()))
+	row{name: "troupe_transaction_timeouts_total", help: "Transactions aborted because they timed out."}.counter(out,
 		float64(m.TransactionTimeouts.Load()))
-	row{name: "troupe_share_dead_letters_total", help: "Dead letters that share groups have written for records of partitions led here."}.counter(out, float64(m.DeadLetters.Load()))
-	row{name: "troupe_share_dead_letter_failures_total", help: "Attempts to write dead letters that failed; their records wait, and the log says why."}.counter(out, float64(m.DeadLetterFailures.Load()))
+	row{name: "troupe_share_dead_letters_total", help: "Dead-letter records written by share groups for partitions led by this broker."}.counter(out, float64(m.DeadLetters.Load()))
+	row{name: "troupe_share_dead_letter_failures_total", help: "Failed dead-letter writes; the records stay pending and the cause is logged."}.counter(out, float64(m.DeadLetterFailures.Load()))
 	of := func(name, help string) row { return row{name, help, []string{"topic"}} }
 	for i, topic := range []string{protocol.OffsetsTopic, protocol.TransactionsTopic} {
 		of("troupe_coordinator_batches_total", "Batches that coordinators appended to their logs.").counter(out, float64(m.Batches[i].Load()), topic)
 		of("troupe_coordinator_records_total", "Records that coordinators appended to their logs.").counter(out, float64(m.Records[i].Load()), topic)
 		of("troupe_coordinator_records_loaded_total", "Records that coordinators read from their logs.").counter(out, float64(m.Loaded[i].Load()), topic)
-		of("troupe_coordinator_records_unknown_total", "Of these, records of kinds that are passed over.").counter(out, float64(m.Unknown[i].Load()), topic)
-		of("troupe_coordinator_records_damaged_total", "Of these, records that cannot be understood.").counter(out, float64(m.Damaged[i].Load()), topic)
+		of("troupe_coordinator_records_unknown_total", "Coordinator log records skipped because of their type.").counter(out, float64(m.Unknown[i].Load()), topic)
+		of("troupe_coordinator_records_damaged_total", "Coordinator log records that could not be decoded.").counter(out, float64(m.Damaged[i].Load()), topic)
 	}
 	c.lags(out)
 }
@@ -63,11 +63,11 @@ func (c collector) lags(out chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), lagWait)
 	defer cancel()
 	labels := []string{"group", "topic", "partition"}
-	lag := row{"troupe_group_lag_records", "Offsets between a group's committed position and the high watermark.", labels}.desc()
+	lag := row{"troupe_group_lag_records", "Consumer lag: the high watermark minus the group's committed offset.", labels}.desc()
 	age := row{"troupe_group_lag_seconds", "Age of the record that a group reads next; 0 if there is none.", labels}.desc()
-	at := row{"troupe_group_committed_offset", "Committed position of a group.", labels}.desc()
+	at := row{"troupe_group_committed_offset", "Committed offset of a group.", labels}.desc()
 	lags, leftOut := c.Lags(ctx, lagRowsMax)
-	row{name: "troupe_group_positions_left_out", help: "Positions of groups that this scrape has no rows for, since there are too many: those least behind."}.gauge(out, float64(leftOut))
+	row{name: "troupe_group_positions_left_out", help: "Committed offsets omitted from this scrape by the series limit; those with the least lag are omitted."}.gauge(out, float64(leftOut))
 	for _, l := range lags {
 		partition := strconv.Itoa(int(l.Partition))
 		show := func(d *prometheus.Desc, v float64) {

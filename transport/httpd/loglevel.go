@@ -45,7 +45,7 @@ func (s *Server) setLevel(r *http.Request, logger, level string) string {
 	case remove:
 		level = ""
 	case !slices.Contains(config.LogLevels, level):
-		return fmt.Sprintf("there is no level %q; %s are", level, strings.Join(config.LogLevels, ", "))
+		return fmt.Sprintf("unknown level %q; valid levels: %s", level, strings.Join(config.LogLevels, ", "))
 	}
 	s.options.Loggers.SetLevel(logger, level)
 	attrs := []slog.Attr{slog.String("logger", logger), slog.String("level", level), slog.String("by", "HTTP from "+r.RemoteAddr)}

@@ -66,18 +66,18 @@ func NewMetrics(s Sources) *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(), single: prometheus.NewRegistry(),
 		fsync: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "troupe_fsync_duration_seconds", Help: "Time of one flush of a log directory: an fdatasync of one log, or one syncfs for many.",
+			Name: "troupe_fsync_duration_seconds", Help: "Duration of a log directory flush: an fdatasync of one log, or one syncfs for many.",
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}, []string{"dir", "how"}),
 		failed: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "troupe_fsync_failures_total", Help: "Flushes that failed and took logs offline."}, []string{"dir"}),
 	}
 	m.cleaned = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "troupe_compaction_bytes_total", Help: "Bytes that compaction read, wrote and removed."}, []string{"what"})
-	m.rounds = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "troupe_compaction_rounds_total", Help: "Logs that compaction went through, by how it ended."}, []string{"end"})
-	m.dirty = prometheus.NewGauge(prometheus.GaugeOpts{Name: "troupe_compaction_last_dirty_ratio", Help: "Share of the log compacted last that was new."})
-	m.damaged = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_logs_damaged_total", Help: "Logs in which a batch was found that cannot be read."})
-	m.repaired = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_logs_repaired_total", Help: "Of these, logs that are whole again by what other replicas have."})
-	m.shrinks = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_isr_shrinks_total", Help: "Times that a partition led here had fewer replicas in sync than before."})
-	m.expands = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_isr_expands_total", Help: "Times that a partition led here had more replicas in sync than before."})
+	m.rounds = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "troupe_compaction_rounds_total", Help: "Log compaction runs, by outcome."}, []string{"end"})
+	m.dirty = prometheus.NewGauge(prometheus.GaugeOpts{Name: "troupe_compaction_last_dirty_ratio", Help: "Dirty ratio of the most recently compacted log."})
+	m.damaged = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_logs_damaged_total", Help: "Logs in which a corrupt batch was found."})
+	m.repaired = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_logs_repaired_total", Help: "Corrupt logs repaired from other replicas."})
+	m.shrinks = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_isr_shrinks_total", Help: "ISR shrinks of partitions led by this broker."})
+	m.expands = prometheus.NewCounter(prometheus.CounterOpts{Name: "troupe_isr_expands_total", Help: "ISR expansions of partitions led by this broker."})
 	s.Disks = slices.Clone(s.Disks)
 	for i, d := range s.Disks {
 		s.Disks[i] = d.timely()
@@ -156,7 +156,7 @@ type collector struct{ Sources }
 func (collector) Describe(chan<- *prometheus.Desc) {}
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	row{"troupe_build_info", "Always 1; the label says which version runs.", []string{"version"}}.gauge(out, 1, c.Version)
+	row{"troupe_build_info", "Always 1; the label holds the running version.", []string{"version"}}.gauge(out, 1, c.Version)
 	c.partitions(out)
 	c.topics(out)
 	c.actors(out)
@@ -201,19 +201,19 @@ func (c collector) partitions(out chan<- prometheus.Metric) {
 		}
 		return true
 	})
-	row{name: "troupe_partitions", help: "Partition replicas hosted here."}.gauge(out, float64(c.Table.Len()))
+	row{name: "troupe_partitions", help: "Partition replicas on this broker."}.gauge(out, float64(c.Table.Len()))
 	row{name: "troupe_partitions_led", help: "Partitions this node leads."}.gauge(out, float64(led))
-	row{name: "troupe_partitions_offline", help: "Replicas here that can be neither read nor written."}.gauge(out, float64(offline))
-	row{name: "troupe_log_size_bytes", help: "Bytes of all logs here."}.gauge(out, float64(bytes))
+	row{name: "troupe_partitions_offline", help: "Offline replicas on this broker: neither readable nor writable."}.gauge(out, float64(offline))
+	row{name: "troupe_log_size_bytes", help: "Total size of the logs on this broker, in bytes."}.gauge(out, float64(bytes))
 }
 
 func (c collector) actors(out chan<- prometheus.Metric) {
 	s := c.Actors()
 	row{name: "troupe_actors", help: "Actors alive."}.gauge(out, float64(s.Actors))
 	row{name: "troupe_actor_messages_processed_total", help: "Messages handled by actors."}.counter(out, float64(s.Processed))
-	row{name: "troupe_actor_dead_letters_total", help: "Messages nobody handled and nobody was told about."}.counter(out, float64(s.DeadLetters))
-	row{name: "troupe_actor_refusals_total", help: "Requests answered by the runtime because a mailbox was full or its actor gone."}.counter(out, float64(s.Refusals))
-	row{name: "troupe_actor_late_replies_total", help: "Answers that came after their request had timed out."}.counter(out, float64(s.LateReplies))
+	row{name: "troupe_actor_dead_letters_total", help: "Actor messages dropped without notifying the sender."}.counter(out, float64(s.DeadLetters))
+	row{name: "troupe_actor_refusals_total", help: "Requests rejected by the actor runtime because the mailbox was full or the actor had stopped."}.counter(out, float64(s.Refusals))
+	row{name: "troupe_actor_late_replies_total", help: "Responses that arrived after their request had timed out."}.counter(out, float64(s.LateReplies))
 	row{name: "troupe_actor_failures_total", help: "Panics; each is a bug."}.counter(out, float64(s.Failures))
 }
 
@@ -224,7 +224,7 @@ func (c collector) disks(out chan<- prometheus.Metric) {
 			continue // the directory is gone, and its partitions say so; or it does not answer
 		}
 		row{"troupe_disk_free_bytes", "Bytes available to the broker on the file system of a log directory.", []string{"dir"}}.gauge(out, float64(free), d.Dir)
-		row{"troupe_disk_total_bytes", "Bytes of the file system of a log directory.", []string{"dir"}}.gauge(out, float64(total), d.Dir)
+		row{"troupe_disk_total_bytes", "Size of the file system of a log directory, in bytes.", []string{"dir"}}.gauge(out, float64(total), d.Dir)
 	}
 }
 
@@ -233,7 +233,7 @@ func (c collector) certificates(out chan<- prometheus.Metric) {
 		return
 	}
 	expires := row{"troupe_certificate_expiry_timestamp_seconds", "When the certificate of a listener expires, in Unix time.", []string{"listener"}}
-	stale := row{"troupe_certificate_stale", "1 if the files of a listener's certificate have changed and cannot be used: it shows the one from before.", []string{"listener"}}
+	stale := row{"troupe_certificate_stale", "1 if a listener's changed certificate files cannot be loaded; it still serves the previous certificate.", []string{"listener"}}
 	for _, one := range c.Certificates() {
 		expires.gauge(out, float64(one.Expires.Unix()), one.Listener)
 		value := 0.0
@@ -248,7 +248,7 @@ func (c collector) connections(out chan<- prometheus.Metric) {
 	k := c.Kafka
 	row{name: "troupe_connections", help: "Kafka connections open."}.gauge(out, float64(k.Connections.Load()))
 	row{name: "troupe_connections_accepted_total", help: "Kafka connections accepted."}.counter(out, float64(k.ConnectionsAccepted.Load()))
-	ended := row{"troupe_connections_ended_total", "Kafka connections that ended, by the reason.", []string{"reason"}}
+	ended := row{"troupe_connections_ended_total", "Kafka connections closed, by reason.", []string{"reason"}}
 	var broken int64
 	k.EachEnd(func(e api.End, n int64) {
 		ended.counter(out, float64(n), e.String())
@@ -260,11 +260,11 @@ func (c collector) connections(out chan<- prometheus.Metric) {
 		counter(out, float64(k.Ends(api.EndedRefused)))
 	row{name: "troupe_connections_broken_total", help: "Kafka connections that the broker closed after an error."}.
 		counter(out, float64(broken))
-	row{name: "troupe_authentications_total", help: "Clients of SASL listeners that said who they are."}.counter(out, float64(k.Authentications.Load()))
-	row{name: "troupe_authentications_failed_total", help: "Clients of SASL listeners that failed to."}.counter(out, float64(k.AuthenticationsFailed.Load()))
-	row{name: "troupe_authorizations_denied_total", help: "Times that a client asked for something it has no right to."}.counter(out, float64(k.Denied.Load()))
-	waited := row{"troupe_quota_wait_seconds_total", "Time for which clients had to wait because they used more than their quotas, by the quota.", []string{"quota"}}
-	waits := row{"troupe_quota_waits_total", "Times that a request, or a connection, made its client wait because of a quota, by the quota.", []string{"quota"}}
+	row{name: "troupe_authentications_total", help: "Successful SASL authentications."}.counter(out, float64(k.Authentications.Load()))
+	row{name: "troupe_authentications_failed_total", help: "Failed SASL authentications."}.counter(out, float64(k.AuthenticationsFailed.Load()))
+	row{name: "troupe_authorizations_denied_total", help: "Client operations denied by the authorizer."}.counter(out, float64(k.Denied.Load()))
+	waited := row{"troupe_quota_wait_seconds_total", "Time that clients were throttled, by quota.", []string{"quota"}}
+	waits := row{"troupe_quota_waits_total", "Requests and connections throttled, by quota.", []string{"quota"}}
 	for key := range protocol.QuotaKeys {
 		times, total := k.Throttled(key)
 		waited.counter(out, total.Seconds(), key.String())
@@ -274,12 +274,12 @@ func (c collector) connections(out chan<- prometheus.Metric) {
 	bytes := row{"troupe_kafka_bytes_total", "Bytes on Kafka connections.", []string{"dir"}}
 	bytes.counter(out, float64(k.BytesIn.Load()), "in")
 	bytes.counter(out, float64(k.BytesOut.Load()), "out")
-	row{name: "troupe_kafka_sendfile_bytes_total", help: "Of the bytes out, those that never were in user space."}.counter(out, float64(k.BytesSent.Load()))
+	row{name: "troupe_kafka_sendfile_bytes_total", help: "Bytes sent on Kafka connections with zero-copy transfer."}.counter(out, float64(k.BytesSent.Load()))
 	row{name: "troupe_produced_records_total", help: "Records accepted on Kafka connections."}.counter(out, float64(k.ProducedRecords.Load()))
 	row{name: "troupe_produced_batches_total", help: "Record batches accepted on Kafka connections."}.counter(out, float64(k.ProducedBatches.Load()))
 	row{name: "troupe_produced_bytes_total", help: "Bytes of record batches accepted on Kafka connections."}.counter(out, float64(k.ProducedBytes.Load()))
-	row{name: "troupe_fetched_bytes_total", help: "Bytes of record batches given to consumers on Kafka connections."}.counter(out, float64(k.FetchedBytes.Load()))
-	row{name: "troupe_unpacking_wait_seconds_total", help: "Time that clients waited because their batches unpack to very much."}.counter(out, time.Duration(k.UnpackingWaited.Load()).Seconds())
+	row{name: "troupe_fetched_bytes_total", help: "Bytes of record batches sent to consumers on Kafka connections."}.counter(out, float64(k.FetchedBytes.Load()))
+	row{name: "troupe_unpacking_wait_seconds_total", help: "Time that clients were throttled because of the decompressed size of their batches."}.counter(out, time.Duration(k.UnpackingWaited.Load()).Seconds())
 	row{name: "troupe_fetches_parked", help: "Fetches waiting for records."}.gauge(out, float64(k.FetchesParked.Load()))
 	row{name: "troupe_fetch_sessions", help: "Incremental fetch sessions open."}.gauge(out, float64(k.FetchSessions.Load()))
 }
@@ -291,8 +291,8 @@ const (
 )
 
 func (c collector) requests(out chan<- prometheus.Metric) {
-	duration := row{"troupe_kafka_request_duration_seconds", "From the last byte of a request to its answer.", []string{"api"}}.desc()
-	requests := row{"troupe_kafka_requests_total", "Requests answered.", []string{"api"}}
+	duration := row{"troupe_kafka_request_duration_seconds", "Time from the last byte of a request to its response.", []string{"api"}}.desc()
+	requests := row{"troupe_kafka_requests_total", "Requests completed.", []string{"api"}}
 	for key := range int16(kmsg.MaxKey + 1) {
 		s := c.Kafka.Request(key)
 		if s.Count == 0 {
@@ -302,7 +302,7 @@ func (c collector) requests(out chan<- prometheus.Metric) {
 		requests.counter(out, float64(s.Count), name)
 		out <- prometheus.MustNewConstHistogram(duration, uint64(s.Count), s.Total.Seconds(), cumulative(s.Latency[:]), name)
 	}
-	errors := row{"troupe_kafka_errors_total", "Error codes answered, one for every part of a request that failed.", []string{"api", "error"}}
+	errors := row{"troupe_kafka_errors_total", "Error codes returned, one for each failed part of a request.", []string{"api", "error"}}
 	c.Kafka.EachError(func(key, code int16, times int64) {
 		errors.counter(out, float64(times), kmsg.NameForKey(key), protocol.Code(code).Name())
 	})
@@ -313,7 +313,7 @@ func (c collector) clients(out chan<- prometheus.Metric) {
 	if c.Clients == nil {
 		return
 	}
-	r := row{"troupe_client_metric", "What a client measures and told last, by the name that it has there.", []string{"client_id", "instance_id", "metric"}}
+	r := row{"troupe_client_metric", "Latest value of a metric pushed by a client, by the client's metric name.", []string{"client_id", "instance_id", "metric"}}
 	for _, m := range c.Clients() {
 		r.gauge(out, m.Value, m.Client, m.Instance, m.Name)
 	}

@@ -105,7 +105,7 @@ func (s *Server) reachable(h http.Handler) http.Handler {
 		local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 		remote, err := netip.ParseAddrPort(r.RemoteAddr)
 		if s.options.Protected && (err != nil || !wire.SameMachine(local, net.TCPAddrFromAddrPort(remote))) {
-			text(w, http.StatusForbidden, "only from this machine, as protected.mode is on: start the broker with --open if whoever reaches this port may see what topics and groups there are\n")
+			text(w, http.StatusForbidden, "available only from this machine because protected.mode is on: start the broker with --open to expose topic and group names to anyone who can reach this port\n")
 			return
 		}
 		h.ServeHTTP(w, r)

@@ -57,16 +57,16 @@ type topicRow struct {
 var topicLabel = []string{"topic"}
 
 var topicRows = []topicRow{
-	{row{"troupe_topic_partitions", "Partition replicas of a topic here.", topicLabel}, false, func(t *topicSums) int64 { return t.partitions }},
-	{row{"troupe_topic_size_bytes", "Bytes of a topic's logs here.", topicLabel}, false, func(t *topicSums) int64 { return t.size }},
-	{row{"troupe_topic_log_start_offsets", "Sum of the log start offsets of a topic's partitions here.", topicLabel}, false, func(t *topicSums) int64 { return t.start }},
-	{row{"troupe_topic_log_end_offsets", "Sum of the log end offsets of a topic's partitions here.", topicLabel}, false, func(t *topicSums) int64 { return t.end }},
-	{row{"troupe_topic_unstable_offsets", "Offsets that readers of committed records wait for, in partitions led here: a transaction before them is open.", topicLabel}, false, func(t *topicSums) int64 { return t.unstable }},
-	{row{"troupe_topic_records_in_total", "Records appended to partitions led here, markers of transactions included.", topicLabel}, true, func(t *topicSums) int64 { return t.recordsIn }},
-	{row{"troupe_topic_batches_in_total", "Record batches appended to partitions led here.", topicLabel}, true, func(t *topicSums) int64 { return t.batchesIn }},
-	{row{"troupe_topic_bytes_in_total", "Bytes of record batches appended to partitions led here.", topicLabel}, true, func(t *topicSums) int64 { return t.bytesIn }},
-	{row{"troupe_topic_records_out_total", "Offsets given to consumers.", topicLabel}, true, func(t *topicSums) int64 { return t.recordsOut }},
-	{row{"troupe_topic_bytes_out_total", "Bytes of record batches given to consumers.", topicLabel}, true, func(t *topicSums) int64 { return t.bytesOut }},
+	{row{"troupe_topic_partitions", "Partition replicas of a topic on this broker.", topicLabel}, false, func(t *topicSums) int64 { return t.partitions }},
+	{row{"troupe_topic_size_bytes", "Size of a topic's logs on this broker, in bytes.", topicLabel}, false, func(t *topicSums) int64 { return t.size }},
+	{row{"troupe_topic_log_start_offsets", "Sum of the log start offsets of a topic's partitions on this broker.", topicLabel}, false, func(t *topicSums) int64 { return t.start }},
+	{row{"troupe_topic_log_end_offsets", "Sum of the log end offsets of a topic's partitions on this broker.", topicLabel}, false, func(t *topicSums) int64 { return t.end }},
+	{row{"troupe_topic_unstable_offsets", "Offsets that an open transaction withholds from read_committed consumers, in partitions led by this broker.", topicLabel}, false, func(t *topicSums) int64 { return t.unstable }},
+	{row{"troupe_topic_records_in_total", "Records appended to partitions led by this broker, including transaction markers.", topicLabel}, true, func(t *topicSums) int64 { return t.recordsIn }},
+	{row{"troupe_topic_batches_in_total", "Record batches appended to partitions led by this broker.", topicLabel}, true, func(t *topicSums) int64 { return t.batchesIn }},
+	{row{"troupe_topic_bytes_in_total", "Bytes of record batches appended to partitions led by this broker.", topicLabel}, true, func(t *topicSums) int64 { return t.bytesIn }},
+	{row{"troupe_topic_records_out_total", "Offsets fetched by consumers.", topicLabel}, true, func(t *topicSums) int64 { return t.recordsOut }},
+	{row{"troupe_topic_bytes_out_total", "Bytes of record batches fetched by consumers.", topicLabel}, true, func(t *topicSums) int64 { return t.bytesOut }},
 }
 
 // topics shows the sums of every topic. The table is in order of topic ids, so that one topic is summed up at a time.
@@ -93,7 +93,7 @@ func (c collector) topics(out chan<- prometheus.Metric) {
 		return true
 	})
 	show()
-	row{name: "troupe_topics_left_out", help: "Topics that this scrape has no rows for, since there are too many."}.gauge(out, float64(leftOut))
+	row{name: "troupe_topics_left_out", help: "Topics omitted from this scrape by the series limit."}.gauge(out, float64(leftOut))
 }
 
 func (t *topicSums) show(out chan<- prometheus.Metric) {
@@ -113,10 +113,10 @@ func (single) Describe(chan<- *prometheus.Desc) {}
 
 func (c single) Collect(out chan<- prometheus.Metric) {
 	labels := []string{"topic", "partition"}
-	start := row{"troupe_partition_log_start_offset", "First offset of a partition.", labels}
-	end := row{"troupe_partition_log_end_offset", "Offset after the last one of a partition.", labels}
-	high := row{"troupe_partition_high_watermark", "Offset up to which consumers read a partition, exclusive.", labels}
-	size := row{"troupe_partition_size_bytes", "Bytes of a partition's log.", labels}
+	start := row{"troupe_partition_log_start_offset", "Log start offset of a partition.", labels}
+	end := row{"troupe_partition_log_end_offset", "Log end offset of a partition.", labels}
+	high := row{"troupe_partition_high_watermark", "High watermark of a partition.", labels}
+	size := row{"troupe_partition_size_bytes", "Size of a partition's log, in bytes.", labels}
 	shown := map[string]bool{}
 	c.Table.Each(func(h *partition.Handle) bool {
 		v, number := h.View(), strconv.Itoa(int(h.Partition.Partition))

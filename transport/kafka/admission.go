@@ -68,9 +68,9 @@ func (a *Admission) enter(peer netip.Addr) *refusal {
 	case left <= 0:
 		return &refusal{"max.connections", fmt.Sprintf("%d connections", a.all)}
 	case has >= limits.PerAddress:
-		return &refusal{"max.connections.per.ip", fmt.Sprintf("%d connections of this address", has)}
+		return &refusal{"max.connections.per.ip", fmt.Sprintf("%d connections from this address", has)}
 	case has >= addressShare*left:
-		return &refusal{"max.connections", fmt.Sprintf("%d connections of this address, and the %d that are left are for others", has, left)}
+		return &refusal{"max.connections", fmt.Sprintf("%d connections from this address; the remaining %d are reserved for other addresses", has, left)}
 	}
 	a.all++
 	a.peers[peer]++

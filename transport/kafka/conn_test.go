@@ -193,8 +193,8 @@ func TestForeignProtocolsAreExplainedOnce(t *testing.T) {
 	for name, row := range map[string]struct{ hello, say string }{
 		"tls":  {"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "TLS handshake"},
 		"http": {"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "HTTP request"},
-		"ssh":  {"SSH-2.0-OpenSSH_9.6\r\n", "SSH client"},
-		"peer": {"troupe\n\x00\x00\x00\x40\x00", "give that node an address of peer.listeners"},
+		"ssh":  {"SSH-2.0-OpenSSH_9.6\r\n", "SSH handshake"},
+		"peer": {"troupe\n\x00\x00\x00\x40\x00", "give that node an address from peer.listeners"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log lines
@@ -251,7 +251,7 @@ func TestRefusedRequestIsLoggedAndTheConnectionClosed(t *testing.T) {
 	}
 	gone(t, nc)
 	shut(l)
-	for _, want := range []string{"AddRaftVoter version 0", `bad`, "chooses its voters"} {
+	for _, want := range []string{"AddRaftVoter version 0", `bad`, "voters cannot be added or removed manually"} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log does not say %q: %s", want, log.String())
 		}
@@ -371,7 +371,7 @@ func TestPortInUseIsExplained(t *testing.T) {
 	if !errors.Is(err, syscall.EADDRINUSE) {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"OUTSIDE", l.Addr().String(), "another process has the port", "choose another port"} {
+	for _, want := range []string{"OUTSIDE", l.Addr().String(), "another process is using the port", "choose another port"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q does not say %q", err, want)
 		}

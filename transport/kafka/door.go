@@ -25,14 +25,14 @@ func NewDoor(s *api.Server, admission *Admission, memory *wire.Memory) *Door {
 // Enter counts a connection until Leave, and returns the memory of its address. The error names the bound that is reached.
 func (d *Door) Enter(peer netip.Addr) (*wire.Memory, error) {
 	if rate, wait := created(d.server, peer); wait > 0 {
-		return nil, &refusal{protocol.QuotaConnections.String(), fmt.Sprintf("this address may make %v connections a second", rate)}
+		return nil, &refusal{protocol.QuotaConnections.String(), fmt.Sprintf("this address is limited to %v connections per second", rate)}
 	}
 	if no := d.admission.enter(peer); no != nil {
 		return nil, no
 	}
 	if !d.admission.atOnce(d.server.Clock.Mono()) {
 		d.admission.leave(peer)
-		return nil, &refusal{"max.connection.creation.rate", "connections come too fast"}
+		return nil, &refusal{"max.connection.creation.rate", "connection rate limit exceeded"}
 	}
 	return d.accounts.join(peer).memory, nil
 }

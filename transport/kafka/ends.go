@@ -16,15 +16,15 @@ import (
 )
 
 var (
-	errStopping = &api.EndError{End: api.EndedStopping, Reason: "the broker stops"}
-	errIdle     = &api.EndError{End: api.EndedIdle, Reason: "nothing came for connections.max.idle.ms"}
-	errSlow     = &api.EndError{End: api.EndedSlow, Reason: "a request did not arrive in time"}
-	errHungUp   = &api.EndError{End: api.EndedByClient, Reason: "the client hung up while its batches were unpacked"}
+	errStopping = &api.EndError{End: api.EndedStopping, Reason: "the broker is shutting down"}
+	errIdle     = &api.EndError{End: api.EndedIdle, Reason: "idle for longer than connections.max.idle.ms"}
+	errSlow     = &api.EndError{End: api.EndedSlow, Reason: "timed out reading a request"}
+	errHungUp   = &api.EndError{End: api.EndedByClient, Reason: "the client disconnected while its batches were being decompressed"}
 
-	errCrowdedOut = &api.EndError{End: api.EndedCrowdedOut, Reason: "made room for others: this client has not yet said who it is, or has asked nothing"}
-	errNoLogin    = &api.EndError{End: api.EndedLogin, Reason: "the client did not say who it is in time"}
-	errNotReading = &api.EndError{End: api.EndedNotReading, Reason: "the client does not take its answers, and others wait for theirs"}
-	errNoTurn     = &api.EndError{End: api.EndedCrowded, Reason: "there was no room for the answer in time: other answers are not taken"}
+	errCrowdedOut = &api.EndError{End: api.EndedCrowdedOut, Reason: "evicted to admit other connections: the client had not authenticated or had sent no request"}
+	errNoLogin    = &api.EndError{End: api.EndedLogin, Reason: "timed out waiting for the client to authenticate"}
+	errNotReading = &api.EndError{End: api.EndedNotReading, Reason: "the client is not reading its responses and is blocking other clients"}
+	errNoTurn     = &api.EndError{End: api.EndedCrowded, Reason: "timed out waiting for response memory: other responses are not being read"}
 )
 
 // endOf is the reason behind an error that ends a connection.
@@ -91,7 +91,7 @@ func (c *conn) explain(end api.End, why error) {
 	var size *wire.FrameSizeError
 	switch end {
 	case api.EndedByClient, api.EndedStopping, api.EndedIdle:
-		log.Debug("connection ended", "remote", remote, "reason", why)
+		log.Debug("connection closed", "remote", remote, "reason", why)
 	case api.EndedForeign:
 		errors.As(why, &size)
 		what := foreign(size.Prefix[:])

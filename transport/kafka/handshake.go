@@ -25,8 +25,8 @@ const (
 // Until a TLS session stands nothing is known of the client, which may send what it likes: the lobby is its place, where others come before it, and
 // what it has sent counts there like what others send before a login. The time is that of a login.
 var (
-	errHandshakeSlow  = &api.EndError{End: api.EndedTLS, Reason: "the client did not finish its TLS handshake in time"}
-	errHandshakeLarge = &api.EndError{End: api.EndedTLS, Reason: fmt.Sprintf("the client sent more than %d bytes before its TLS session stood", handshakeMax)}
+	errHandshakeSlow  = &api.EndError{End: api.EndedTLS, Reason: "the TLS handshake timed out"}
+	errHandshakeLarge = &api.EndError{End: api.EndedTLS, Reason: fmt.Sprintf("the client sent more than %d bytes before completing the TLS handshake", handshakeMax)}
 )
 
 // tlsSocket is the TCP connection below a TLS session.
@@ -175,14 +175,14 @@ func untold(end api.End, why error) string {
 		if what := foreign(header.RecordHeader[:]); what != "" {
 			return "began with " + what
 		}
-		return "did not begin with a TLS handshake: this listener speaks TLS; set security.protocol=SSL in the client, or SASL_SSL if it logs in"
+		return "did not begin with a TLS handshake: this listener requires TLS; set security.protocol=SSL in the client, or SASL_SSL if it uses SASL"
 	case errors.As(why, &alert) && alert.Op == "remote error":
-		return "its client broke off in the TLS handshake (" + alert.Err.Error() + "): " + askTrust
+		return "the client aborted during the TLS handshake (" + alert.Err.Error() + "): " + askTrust
 	case errors.As(why, &alert) && alert.Op == "local error" && alert.Err.Error() == "tls: bad record MAC":
 		// OpenSSL refuses a certificate in clear, when TLS 1.3 already expects ciphertext. crypto/tls exports no value for this alert.
-		return "sent in the TLS handshake what cannot be decrypted, as librdkafka and others on OpenSSL do when they refuse a certificate: " + askTrust
+		return "sent undecryptable data in the TLS handshake, as librdkafka and other OpenSSL clients do when they reject a certificate: " + askTrust
 	}
 	return ""
 }
 
-const askTrust = "does it trust who signed this listener's certificate (ssl.truststore.location, ssl.ca.location), and is that for the name by which it came?"
+const askTrust = "check that the client trusts the CA of this listener's certificate (ssl.truststore.location, ssl.ca.location) and that the certificate matches the host name it connects to"

@@ -37,15 +37,15 @@ func TestHandshakesAreBounded(t *testing.T) {
 		{"endless small records", ListenerConfig{}, func(nc net.Conn) {
 			_, _ = nc.Write([]byte("\x16\x03\x01\x00\x04\x01\x00\xff\xff" + strings.Repeat("\x16\x03\x01\x00\x01x", 16<<10)))
 		}, "more than 65536 bytes"},
-		{"a byte and no more", ListenerConfig{LoginTime: 20 * time.Millisecond}, func(nc net.Conn) { _, _ = nc.Write([]byte("\x16")) }, "did not finish its TLS handshake in time"},
-		{"nothing at all", ListenerConfig{LoginTime: 20 * time.Millisecond}, func(net.Conn) {}, "did not finish its TLS handshake in time"},
+		{"a byte and no more", ListenerConfig{LoginTime: 20 * time.Millisecond}, func(nc net.Conn) { _, _ = nc.Write([]byte("\x16")) }, "the TLS handshake timed out"},
+		{"nothing at all", ListenerConfig{LoginTime: 20 * time.Millisecond}, func(net.Conn) {}, "the TLS handshake timed out"},
 		{"Kafka in plaintext", ListenerConfig{}, func(nc net.Conn) { _, _ = nc.Write([]byte("\x00\x00\x00\x20\x00\x12\x00\x03")) }, "set security.protocol=SSL in the client"},
 		{"HTTP", ListenerConfig{}, func(nc net.Conn) { _, _ = nc.Write([]byte("GET / HTTP/1.1\r\n\r\n")) }, "began with an HTTP request"},
-		{"a client that does not trust it", ListenerConfig{}, func(nc net.Conn) { _ = tls.Client(nc, &tls.Config{ServerName: "localhost"}).Handshake() }, "does it trust who signed this listener's certificate"},
+		{"a client that does not trust it", ListenerConfig{}, func(nc net.Conn) { _ = tls.Client(nc, &tls.Config{ServerName: "localhost"}).Handshake() }, "the client trusts the CA of this listener's certificate"},
 		{"OpenSSL that does not trust it", ListenerConfig{}, func(nc net.Conn) {
 			_ = tls.Client(deaf{nc}, &tls.Config{ServerName: "localhost"}).Handshake()
 			_, _ = nc.Write([]byte("\x15\x03\x03\x00\x02\x02\x30")) // unknown_ca, not encrypted
-		}, "does it trust who signed this listener's certificate"},
+		}, "the client trusts the CA of this listener's certificate"},
 	} {
 		t.Run(row.what, func(t *testing.T) {
 			t.Parallel()

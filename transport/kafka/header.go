@@ -39,7 +39,7 @@ func parseHeader(s *api.Server, frame []byte) (h header, err error) {
 	h.version, h.correlation = r.Int16(), r.Int32()
 	h.client, _ = r.NullableString()
 	if r.Err() != nil {
-		return h, fmt.Errorf("%w: a header of %d bytes is cut off", r.Err(), len(frame))
+		return h, fmt.Errorf("%w: truncated header of %d bytes", r.Err(), len(frame))
 	}
 	h.row = s.Row(key)
 	if h.row == nil || !h.row.Serves(h.version) {

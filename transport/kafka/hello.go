@@ -7,15 +7,15 @@ import "bytes"
 func foreign(prefix []byte) string {
 	switch {
 	case len(prefix) >= 3 && prefix[0] == 0x16 && prefix[1] == 3 && prefix[2] <= 4:
-		return "a TLS handshake: this listener speaks plaintext; set security.protocol=PLAINTEXT in the client, or connect to a TLS listener"
+		return "a TLS handshake: this listener uses plaintext; set security.protocol=PLAINTEXT in the client, or connect to a TLS listener"
 	case bytes.HasPrefix(prefix, []byte("SSH-")):
-		return "an SSH client: this is the Kafka protocol"
+		return "an SSH handshake: this port serves the Kafka protocol"
 	case bytes.HasPrefix(prefix, []byte("trou")): // troupe: see package peer
-		return "another node of a cluster: this port is for clients; give that node an address of peer.listeners"
+		return "a handshake from another node: this port is for clients; give that node an address from peer.listeners"
 	}
 	for _, method := range []string{"GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "} {
 		if bytes.HasPrefix(prefix, []byte(method)) {
-			return "an HTTP request: this is the Kafka protocol; the HTTP port is another one"
+			return "an HTTP request: this port serves the Kafka protocol; use the port of http.listener"
 		}
 	}
 	return ""

@@ -131,11 +131,11 @@ func explain(config ListenerConfig, err error) error {
 	next := "check listeners"
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		next = fmt.Sprintf("another process has the port: stop it (\"ss -ltnp 'sport = :%s'\" shows which) or choose another port in listeners", port)
+		next = fmt.Sprintf("another process is using the port: stop it (\"ss -ltnp 'sport = :%s'\" shows which) or choose another port in listeners", port)
 	case errors.Is(err, syscall.EACCES):
 		next = "ports below 1024 need privileges: choose another port in listeners"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		next = "this machine does not have that address: use one of its own or 0.0.0.0 in listeners, and tell clients the other one by advertised.listeners"
+		next = "this machine does not have that address: use a local address or 0.0.0.0 in listeners, and put the external one in advertised.listeners"
 	}
 	return fmt.Errorf("listening on %s for listener %s: %w: %s", config.Address, config.Name, err, next)
 }
@@ -166,8 +166,8 @@ func (l *Listener) serve(nc net.Conn) {
 	if l.config.Protected && !wire.SameMachine(nc.LocalAddr(), nc.RemoteAddr()) {
 		l.server.Metrics.Ended(api.EndedRefused)
 		l.limit.do("protected", func(more int) {
-			l.log.Warn("refused a client of another machine: nobody has to log in here, and protected.mode is on", "remote", nc.RemoteAddr().String(), "unlogged", more,
-				"next", "start with --secure, add a listener that wants a login, or say with --open that everybody who reaches the port may do everything")
+			l.log.Warn("refused a remote client: the listener has no authentication and protected.mode is on", "remote", nc.RemoteAddr().String(), "unlogged", more,
+				"next", "start with --secure, add a listener that requires authentication, or use --open to give full access to anyone who can reach the port")
 		})
 		_ = nc.Close()
 		return

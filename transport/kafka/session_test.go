@@ -206,7 +206,7 @@ func TestHostileFramesEndTheConnection(t *testing.T) {
 func TestRefusedRequestNamesClientKeyAndVersion(t *testing.T) {
 	w := newWorld(t)
 	err := w.connect().frame(frameOf(80, 0, 0, 0))
-	for _, want := range []string{`"bad"`, "AddRaftVoter", "version 0", "chooses its voters"} {
+	for _, want := range []string{`"bad"`, "AddRaftVoter", "version 0", "voters cannot be added or removed manually"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v does not say %s", err, want)
 		}

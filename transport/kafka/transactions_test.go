@@ -350,7 +350,7 @@ func TestWriteTxnMarkersIsLogged(t *testing.T) {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	req.Markers = []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 70, ProducerEpoch: 7, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "events", Partitions: []int32{0, 1, 2}}}}}
 	ask[*kmsg.WriteTxnMarkersResponse](w.connect(), 1, req)
-	if want := `msg="transaction ended in partitions" producer=70 epoch=7 commit=false partitions=2 failed=1 by.principal=User:ANONYMOUS by.address=127.0.0.1 by.client=tester`; !strings.Contains(log.String(), want) {
+	if want := `msg="transaction markers written" producer=70 epoch=7 commit=false partitions=2 failed=1 by.principal=User:ANONYMOUS by.address=127.0.0.1 by.client=tester`; !strings.Contains(log.String(), want) {
 		t.Errorf("no %s in %s", want, log.String())
 	}
 }

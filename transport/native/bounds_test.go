@@ -91,7 +91,7 @@ func TestAnApplicationThatGoesLeavesItsRoom(t *testing.T) {
 func TestWhoComesToThePortOfNodesIsInTheAuditTrail(t *testing.T) {
 	trail := t.TempDir()
 	cluster := troupetest.Start(t, troupetest.Set("peer.secret", "nodes"), troupetest.Set("peer.client.secret", "right"), troupetest.Set("audit.dir", trail))
-	refused(t, cluster, "wrong", "another secret")
+	refused(t, cluster, "wrong", "the application's secret is wrong")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	c, err := native.Connect(ctx, native.Config{Addresses: cluster.Peers(), Secret: "right"})

@@ -137,7 +137,7 @@ func (r *router) tellDenied(ctx *actors.Context, request string, by *caller, wan
 	}
 	if now := ctx.Mono(); r.told == 0 || now-r.told >= toldPause {
 		r.told = now
-		ctx.Logger().Info("refused what applications have no right to", "request", request, "operation", want.Operation.String(),
+		ctx.Logger().Info("authorization denied for a native application", "request", request, "operation", want.Operation.String(),
 			"resource", want.Resource.String(), "name", name, "why", v.Why(), "by", by.requester())
 	}
 }

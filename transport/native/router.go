@@ -130,7 +130,7 @@ func (r *router) Receive(ctx *actors.Context, msg any) {
 func (r *router) admit(ctx *actors.Context, m *protocol.Produce, by *caller) {
 	switch {
 	case m.Internal:
-		refuse(ctx, m, protocol.Fault{Code: protocol.InvalidRequest, Reason: "only coordinators write markers"})
+		refuse(ctx, m, protocol.Fault{Code: protocol.InvalidRequest, Reason: "only coordinators can write transaction markers"})
 		return
 	case r.admitting > 0 && r.admitting+len(m.Batch) > admittingMax:
 		ctx.Send(m.Refused(actors.RefusedOverload))
@@ -147,7 +147,7 @@ func (r *router) admit(ctx *actors.Context, m *protocol.Produce, by *caller) {
 		a.Batch, a.fault = r.routes.Admit(m.Partition, m.Batch, now)
 		a.took = clock.Mono() - began
 		if !a.fault.Failed() && record.Batch(a.Batch).IsTransactional() != (m.TransactionalID != "") {
-			a.fault = protocol.Fault{Code: protocol.InvalidTxnState, Reason: "a batch is of a transaction if, and only if, it comes with a transactional id"}
+			a.fault = protocol.Fault{Code: protocol.InvalidTxnState, Reason: "a transactional batch requires a transactional id, and other batches must not have one"}
 		}
 		return a
 	})

@@ -31,7 +31,7 @@ func (r *router) create(ctx *actors.Context, m *protocol.CreateTopics, by *calle
 	if slices.ContainsFunc(m.Topics, func(t protocol.NewTopic) bool {
 		return !strings.HasSuffix(t.Name, changelogSuffix) && !strings.HasSuffix(t.Name, repartitionSuffix) || len(t.Assignments) > 0
 	}) {
-		ctx.Send(m.FailedWith(protocol.Fault{Code: protocol.InvalidRequest, Reason: "applications make changelogs and repartition topics, and no others"}))
+		ctx.Send(m.FailedWith(protocol.Fault{Code: protocol.InvalidRequest, Reason: "applications can create only changelog and repartition topics"}))
 		return
 	}
 	for _, t := range m.Topics {

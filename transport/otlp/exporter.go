@@ -113,10 +113,10 @@ func (e *Exporter) sent(n int, err error) {
 	if err != nil {
 		e.dropped.Add(int64(n))
 		if !e.failing {
-			e.config.Logger.Warn("traces cannot be sent to tracing.endpoint, and are dropped until they can", slog.Any("error", err))
+			e.config.Logger.Warn("cannot send traces to tracing.endpoint; dropping them until it recovers", slog.Any("error", err))
 		}
 	} else if e.failing || e.dropped.Load() >= waitingMax {
-		e.config.Logger.Warn("traces were dropped: tracing.endpoint was away or too slow", slog.Int64("traces", e.dropped.Swap(0)))
+		e.config.Logger.Warn("traces were dropped: tracing.endpoint was unreachable or too slow", slog.Int64("traces", e.dropped.Swap(0)))
 	}
 	e.failing = err != nil
 }
@@ -148,7 +148,7 @@ func (e *Exporter) send(ctx context.Context, batch []*api.Trace) error {
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 4<<10) // so that the connection is used again
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("the collector answers %s", resp.Status)
+		return fmt.Errorf("the collector responded with %s", resp.Status)
 	}
 	return nil
 }

@@ -48,10 +48,10 @@ const (
 )
 
 var (
-	errUnread   = &EndError{EndedSilent, "the other side does not take its answers"}
+	errUnread   = &EndError{EndedSilent, "the peer is not reading its responses"}
 	errSlow     = &EndError{EndedSilent, fmt.Sprintf("a message did not arrive within %v", patience)}
-	errAhead    = &EndError{EndedMalformed, "the application says more than its window allows"}
-	errNoMemory = &EndError{EndedCrowded, "there is no memory for the rest of a message: too much is under way (queued.max.request.bytes)"}
+	errAhead    = &EndError{EndedMalformed, "the application exceeded its flow control window"}
+	errNoMemory = &EndError{EndedCrowded, "no memory to read the rest of a message: too many bytes in flight (queued.max.request.bytes)"}
 )
 
 // tab is what one connection of an application holds. Its inlet and its session share it. nil is that of a node, which has room for everything.

@@ -62,9 +62,9 @@ type EndError struct {
 func (e *EndError) Error() string { return e.Reason }
 
 var (
-	errSilent   = &EndError{EndedSilent, fmt.Sprintf("nothing was heard for %v", silenceMax)}
-	errCrowded  = &EndError{EndedCrowded, fmt.Sprintf("%d connections had not said yet whose they are, most of them from this host", greetingsMax)}
-	errStopping = &EndError{EndedStopping, "the link is not wanted any more"}
+	errSilent   = &EndError{EndedSilent, fmt.Sprintf("nothing received for %v", silenceMax)}
+	errCrowded  = &EndError{EndedCrowded, fmt.Sprintf("%d connections had not completed the handshake, most of them from this host", greetingsMax)}
+	errStopping = &EndError{EndedStopping, "the connection is no longer needed"}
 )
 
 // endOf finds the reason in an error of a connection; closing without an error is stopping.
@@ -83,11 +83,11 @@ func endOf(err error) *EndError {
 	case errors.Is(err, context.DeadlineExceeded):
 		return &EndError{EndedUnreachable, err.Error()}
 	case errors.As(err, new(tls.RecordHeaderError)):
-		return &EndError{EndedForeign, "the other side speaks plaintext, and this node TLS: give all nodes the same peer.security.protocol"}
+		return &EndError{EndedForeign, "the peer uses plaintext, but this node uses TLS: give all nodes the same peer.security.protocol"}
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return &EndError{EndedForeign, "the certificate of the other side is not believed: " + err.Error() + "; ssl.truststore.location names the authorities of all nodes"}
+		return &EndError{EndedForeign, "the peer's certificate is not trusted: " + err.Error() + "; ssl.truststore.location must contain the CAs of all nodes"}
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		return &EndError{EndedForeign, "the other side does not believe the certificate of this node: " + alert.Err.Error() + "; it must be for clients, too, and its authority in their ssl.truststore.location"}
+		return &EndError{EndedForeign, "the peer does not trust this node's certificate: " + alert.Err.Error() + "; it must also be valid for client authentication, and its CA must be in the peer's ssl.truststore.location"}
 	case errors.Is(err, codec.ErrMalformed), errors.Is(err, codec.ErrTooLarge), errors.Is(err, codec.ErrUnknownType):
 		return &EndError{EndedMalformed, err.Error()}
 	}

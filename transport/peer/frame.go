@@ -97,7 +97,7 @@ func (c *cutter) cut(b []byte, each func(k kind, body []byte, owned *buffer.Buff
 func (c *cutter) end(head []byte) (int, error) {
 	size := int64(binary.BigEndian.Uint32(head))
 	if size < 1 || size > int64(c.max) {
-		return 0, fmt.Errorf("%w: a frame of %d bytes, %d are allowed", codec.ErrTooLarge, size, c.max)
+		return 0, fmt.Errorf("%w: invalid frame size of %d bytes; the limit is %d", codec.ErrTooLarge, size, c.max)
 	}
 	return 4 + int(size), c.tab.allows(int(size))
 }
@@ -156,12 +156,12 @@ func (c *cutter) room() []byte {
 
 // foreign says who else connects to this port.
 func foreign(b []byte) error {
-	what := "something that is no node of troupe: this port, of peer.listeners, is for the nodes of one cluster"
+	what := "an unknown protocol: this port (peer.listeners) is for the nodes of a troupe cluster"
 	switch {
 	case len(b) >= 3 && b[0] == 0x16 && b[1] == 3:
-		what = "a TLS handshake, and this node speaks plaintext to others: give all nodes the same peer.security.protocol"
+		what = "a TLS handshake, but this node uses plaintext between nodes: give all nodes the same peer.security.protocol"
 	case len(b) >= 6 && b[0] == 0 && b[4] == 0: // the length of a request and an API key under 256
-		what = "a Kafka client: give it an address of listeners, not of peer.listeners"
+		what = "a Kafka request: give the client an address from listeners, not from peer.listeners"
 	}
 	return &EndError{EndedForeign, "the connection began with " + what}
 }

@@ -98,7 +98,7 @@ func (g *greeting) hear(msg any, frame []byte) (done bool, err error) {
 	g.heard++
 	switch m := msg.(type) {
 	case *turnedAway:
-		return false, &EndError{known(m.End), "turned away: " + m.Reason}
+		return false, &EndError{known(m.End), "rejected by the peer: " + m.Reason}
 	case *hello:
 		if !g.dialed && g.heard == 1 {
 			g.said = append(g.said, frame...)
@@ -127,14 +127,14 @@ func (g *greeting) hear(msg any, frame []byte) (done bool, err error) {
 			return true, err
 		}
 	}
-	return false, fmt.Errorf("%w: %T at the wrong time of a greeting", codec.ErrMalformed, msg)
+	return false, fmt.Errorf("%w: unexpected %T during the handshake", codec.ErrMalformed, msg)
 }
 
 // challenge answers hello with the version that both know.
 func (g *greeting) challenge(m *hello) error {
 	if m.Newest < versionOldest || m.Oldest > versionNewest || m.Lane >= lanes {
-		return g.refuse(&EndError{EndedVersion, fmt.Sprintf("one node speaks versions %d to %d of the protocol between nodes, the other %d to %d: "+
-			"upgrade the older one, by way of a release that speaks both", m.Oldest, m.Newest, versionOldest, versionNewest)})
+		return g.refuse(&EndError{EndedVersion, fmt.Sprintf("one node supports peer protocol versions %d to %d, the other %d to %d: "+
+			"upgrade the older one via a release that supports both", m.Oldest, m.Newest, versionOldest, versionNewest)})
 	}
 	g.say(&challenge{min(m.Newest, versionNewest), g.nonce})
 	return nil
@@ -154,7 +154,7 @@ func (g *greeting) judge(p *proof) error {
 	}
 	if g.dialed && g.wanted != protocol.NoNode && g.peer.Node != g.wanted {
 		return g.refuse(&EndError{EndedStranger,
-			fmt.Sprintf("node %d was looked for and node %d answers: its address is out of date", g.wanted, g.peer.Node)})
+			fmt.Sprintf("expected node %d but reached node %d: the address is out of date", g.wanted, g.peer.Node)})
 	}
 	return nil
 }
@@ -184,9 +184,9 @@ func (g *greeting) shut() bool {
 func (g *greeting) unproved() string {
 	switch {
 	case g.shut():
-		return "the nodes let no applications in: give all of them the same peer.client.secret, another than peer.secret, and give it to the application"
+		return "the nodes do not accept applications: set the same peer.client.secret, different from peer.secret, on all nodes and in the application"
 	case g.client():
-		return "the application has another secret than the nodes expect of it: give it their peer.client.secret, not their peer.secret"
+		return "the application's secret is wrong: use the nodes' peer.client.secret, not their peer.secret"
 	}
 	return "the two nodes have different secrets: give all nodes of a cluster the same peer.secret; " +
 		"to change it node by node, use peer.secret.accepted"

@@ -51,15 +51,15 @@ func (id *Identity) same(other *Identity) bool {
 func (id *Identity) meet(other *Identity) error {
 	switch {
 	case other.Incarnation == id.Incarnation:
-		return &EndError{EndedSelf, "a node reached itself: strike its own address from those of the other nodes"}
+		return &EndError{EndedSelf, "a node connected to itself: remove its own address from the list of other nodes"}
 	case id.Cluster != "" && other.Cluster != "" && other.Cluster != id.Cluster:
-		return &EndError{EndedCluster, fmt.Sprintf("one node belongs to cluster %s, the other to cluster %s: two clusters never become one; "+
-			"check the address, or give the node that shall move an empty log.dirs", id.Cluster, other.Cluster)}
+		return &EndError{EndedCluster, fmt.Sprintf("one node belongs to cluster %s, the other to cluster %s: clusters cannot be merged; "+
+			"check the address, or start the node that should move with an empty log.dirs", id.Cluster, other.Cluster)}
 	case other.Node == id.Node && other.Directory == id.Directory:
 		return &EndError{EndedDuplicate, fmt.Sprintf("two nodes run with copies of one directory (directory.id %s, node.id %d): "+
-			"stop one of them and start it with an empty log.dirs and a node.id of its own", id.Directory, id.Node)}
+			"stop one of them and start it with an empty log.dirs and a unique node.id", id.Directory, id.Node)}
 	case other.Node == id.Node:
-		return &EndError{EndedDuplicate, fmt.Sprintf("two nodes have node.id %d: give one of them another", id.Node)}
+		return &EndError{EndedDuplicate, fmt.Sprintf("two nodes have node.id %d: give each a unique node.id", id.Node)}
 	}
 	return nil
 }

@@ -178,10 +178,10 @@ func (in *inlet) decode(k kind, body []byte, owned *buffer.Buffer) (f frame, err
 		return in.part(k, body)
 	case kindMessage, kindReply, kindUnanswered, kindCredit, kindPing, kindPong:
 	default:
-		return f, fmt.Errorf("%w: a frame of kind %d", codec.ErrMalformed, k)
+		return f, fmt.Errorf("%w: unexpected frame type %d", codec.ErrMalformed, k)
 	}
 	if len(body) < 8 || !in.greeted || weighs(k) && in.cut.max == greetingFrameMax {
-		return f, fmt.Errorf("%w: %d bytes of kind %d at the wrong time", codec.ErrMalformed, len(body), k)
+		return f, fmt.Errorf("%w: unexpected frame of %d bytes, type %d", codec.ErrMalformed, len(body), k)
 	}
 	f.number, body = binary.BigEndian.Uint64(body), body[8:]
 	if t := in.cut.tab; t != nil && (k == kindMessage || k == kindReply) {
@@ -192,7 +192,7 @@ func (in *inlet) decode(k kind, body []byte, owned *buffer.Buffer) (f frame, err
 	}
 	if k == kindMessage {
 		if len(body) == 0 || len(body) <= int(body[0]) {
-			return f, fmt.Errorf("%w: a message to nobody", codec.ErrMalformed)
+			return f, fmt.Errorf("%w: message without a recipient", codec.ErrMalformed)
 		}
 		n := 1 + int(body[0])
 		f.to, body = string(body[1:n]), body[n:]
@@ -240,7 +240,7 @@ func (in *inlet) part(k kind, body []byte) (frame, error) {
 		return frame{}, err
 	}
 	if len(in.parts) > messageMax || in.cut.max == greetingFrameMax {
-		return frame{}, fmt.Errorf("%w: %d bytes in parts", codec.ErrTooLarge, len(in.parts))
+		return frame{}, fmt.Errorf("%w: fragmented message of %d bytes", codec.ErrTooLarge, len(in.parts))
 	}
 	if k == kindPart {
 		return frame{kind: k}, nil
@@ -249,7 +249,7 @@ func (in *inlet) part(k kind, body []byte) (frame, error) {
 	in.parts = nil
 	t.give(len(whole))
 	if len(whole) == 0 || kind(whole[0]) != kindMessage && kind(whole[0]) != kindReply {
-		return frame{}, fmt.Errorf("%w: parts of nothing", codec.ErrMalformed)
+		return frame{}, fmt.Errorf("%w: fragments do not form a message", codec.ErrMalformed)
 	}
 	return in.decode(kind(whole[0]), whole[1:], nil)
 }

@@ -125,7 +125,7 @@ func (l *link) encode(ctx *actors.Context, dst []byte, o outgoing) []byte {
 		err = fmt.Errorf("%w: %T of %d bytes", codec.ErrTooLarge, o.msg, len(b)-at)
 	}
 	if err != nil {
-		ctx.Logger().Error("a message cannot be sent to another node", "node", l.node, "to", name, "error", err)
+		ctx.Logger().Error("cannot send a message to another node", "node", l.node, "to", name, "error", err)
 		l.refuse(ctx, p, actors.RefusedUnknown)
 		return dst
 	}
@@ -210,13 +210,13 @@ func (l *link) tell(ctx *actors.Context, c Changed) {
 	log := ctx.Logger().With("node", c.Node, "address", l.address, "lane", l.lane.String())
 	switch {
 	case l.lane != Control || l.node == protocol.NoNode: // the control lane speaks for both
-		log.Debug("a lane to another node", "up", c.Up, "end", c.End.String(), "reason", c.Why)
+		log.Debug("peer connection state changed", "up", c.Up, "end", c.End.String(), "reason", c.Why)
 	case c.Up:
-		log.Info("linked to another node")
+		log.Info("connected to another node")
 	case c.End == EndedStopping:
-		log.Info("unlinked from another node")
+		log.Info("disconnected from another node")
 	default:
-		log.Warn("no link to another node", "end", c.End.String(), "reason", c.Why)
+		log.Warn("no connection to another node", "end", c.End.String(), "reason", c.Why)
 	}
 	switch {
 	case l.node == protocol.NoNode:
@@ -337,7 +337,7 @@ func (l *link) opened(ctx *actors.Context, m *opened) {
 // unmet says more of a connection that was closed before the other side had said a word, as a Kafka listener does.
 func (l *link) unmet(err error) error {
 	if why := endOf(err); l.phase == meeting && l.greeting.heard == 0 && why.End == EndedClosed {
-		return &EndError{EndedClosed, "it closed the connection without a word: is this a port of peer.listeners, not of listeners, and has that node the same peer.security.protocol?"}
+		return &EndError{EndedClosed, "the peer closed the connection without responding: check that the port is in its peer.listeners, not listeners, and that it has the same peer.security.protocol"}
 	}
 	return err
 }
@@ -355,7 +355,7 @@ func (l *link) arrived(ctx *actors.Context, m *arrived) {
 		case (f.kind == kindReply || f.kind == kindUnanswered) && l.phase == together:
 			l.answered(ctx, f)
 		default:
-			l.parting = fmt.Errorf("%w: a frame of kind %d from an acceptor", codec.ErrMalformed, f.kind)
+			l.parting = fmt.Errorf("%w: unexpected frame type %d on an outbound connection", codec.ErrMalformed, f.kind)
 		}
 	}
 }

@@ -425,12 +425,12 @@ func (h *hub) admit(ctx *actors.Context, m claim) (replaced []*guest, err error)
 	for _, g := range there {
 		switch {
 		case g.peer.Directory != m.peer.Directory:
-			return nil, &EndError{EndedDuplicate, fmt.Sprintf("node.id %d is taken by a node with another directory (directory.id %s): give one of them another",
+			return nil, &EndError{EndedDuplicate, fmt.Sprintf("node.id %d is in use by a node with a different directory (directory.id %s): give each a unique node.id",
 				m.peer.Node, g.peer.Directory)}
 		case g.peer.Incarnation != m.peer.Incarnation:
 			ctx.Send(g.pid, doubted{})
 			err = &EndError{EndedDuplicate, fmt.Sprintf("two processes run with the directory of node %d, or with copies of it (directory.id %s): "+
-				"stop one of them; a node of its own needs an empty log.dirs and another node.id", m.peer.Node, g.peer.Directory)}
+				"stop one of them; a separate node needs an empty log.dirs and a unique node.id", m.peer.Node, g.peer.Directory)}
 		case g.lane == m.lane:
 			replaced = append(replaced, g)
 		}
@@ -460,7 +460,7 @@ func (h *hub) log(ctx *actors.Context, m turnedDown) {
 		line.skipped++
 		return
 	}
-	ctx.Logger().Warn("refused a connection on the port for nodes",
+	ctx.Logger().Warn("refused a connection on peer.listeners",
 		"end", m.why.End.String(), "reason", m.why.Reason, "remote", m.remote, "unlogged", line.skipped)
 	*line = logLine{next: ctx.Mono() + logInterval}
 }

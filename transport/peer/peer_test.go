@@ -360,12 +360,12 @@ func TestWhoMayNotComeInHearsWhy(t *testing.T) {
 		end    End
 		says   string
 	}{
-		"another cluster":   {func(c *Config) { c.Self.Cluster = "d" }, 2, EndedCluster, "two clusters never become one"},
+		"another cluster":   {func(c *Config) { c.Self.Cluster = "d" }, 2, EndedCluster, "clusters cannot be merged"},
 		"another secret":    {func(c *Config) { c.Secret = "t" }, 2, EndedSecret, "give all nodes of a cluster the same peer.secret"},
 		"no secret":         {func(c *Config) { c.Secret = "" }, 2, EndedSecret, "give all nodes of a cluster the same peer.secret"},
-		"the same node.id":  {func(c *Config) { c.Self.Node = 2 }, 2, EndedDuplicate, "give one of them another"},
+		"the same node.id":  {func(c *Config) { c.Self.Node = 2 }, 2, EndedDuplicate, "give each a unique node.id"},
 		"a copied log.dirs": {func(c *Config) { c.Self.Node, c.Self.Directory = 2, "of n2" }, 2, EndedDuplicate, "copies of one directory"},
-		"an old address":    {nil, 3, EndedStranger, "node 3 was looked for and node 2 answers"},
+		"an old address":    {nil, 3, EndedStranger, "expected node 3 but reached node 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := sim.NewWorld(1, nil)
@@ -548,10 +548,10 @@ func TestWhatAClientKnowsMakesItNoNode(t *testing.T) {
 		says          string // empty: it is let in
 	}{
 		"its secret":               {client, "app", "app", ""},
-		"that of the nodes":        {client, "s", "app", "their peer.client.secret, not their peer.secret"},
-		"none":                     {client, "", "app", "give it their peer.client.secret"},
-		"where there is none":      {client, "", "", "let no applications in: give all of them the same peer.client.secret"},
-		"that of the nodes alone":  {client, "s", "", "let no applications in"},
+		"that of the nodes":        {client, "s", "app", "the nodes' peer.client.secret, not their peer.secret"},
+		"none":                     {client, "", "app", "use the nodes' peer.client.secret"},
+		"where there is none":      {client, "", "", "do not accept applications: set the same peer.client.secret"},
+		"that of the nodes alone":  {client, "s", "", "do not accept applications"},
 		"its secret, to be a node": {posing, "app", "app", "give all nodes of a cluster the same peer.secret"},
 		"a node.id of its own":     {Identity{Node: 7, Incarnation: [16]byte{8}, Client: true}, "app", "app", "an application with the node.id 7"},
 		"an address for itself":    {Identity{Node: protocol.NoNode, Incarnation: [16]byte{8}, Client: true, Reached: "n9:1"}, "app", "app", "an application with the node.id -1 and the address"},
@@ -647,16 +647,16 @@ func TestStrangersAtTheDoor(t *testing.T) {
 		end  End
 		says string
 	}{
-		"a Kafka client":     {"\x00\x00\x00\x19\x00\x12\x00\x04\x00\x00\x00\x01\x00\x04kcat\x00\x00", EndedForeign, "give it an address of listeners"},
-		"a TLS client":       {"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", EndedForeign, "this node speaks plaintext"},
-		"a browser":          {"GET / HTTP/1.1\r\n\r\n", EndedForeign, "no node of troupe"},
-		"a long frame":       {preface + "\x00\x10\x00\x00\x00", EndedMalformed, "4096 are allowed"},
-		"a frame of nothing": {preface + "\x00\x00\x00\x00\x00", EndedMalformed, "a frame of 0 bytes"},
-		"a message at once":  {preface + "\x00\x00\x00\x0a\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00", EndedMalformed, "at the wrong time"},
-		"a proof at once":    {preface + string(greet(&proof{})), EndedMalformed, "at the wrong time"},
+		"a Kafka client":     {"\x00\x00\x00\x19\x00\x12\x00\x04\x00\x00\x00\x01\x00\x04kcat\x00\x00", EndedForeign, "give the client an address from listeners"},
+		"a TLS client":       {"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", EndedForeign, "this node uses plaintext"},
+		"a browser":          {"GET / HTTP/1.1\r\n\r\n", EndedForeign, "an unknown protocol"},
+		"a long frame":       {preface + "\x00\x10\x00\x00\x00", EndedMalformed, "the limit is 4096"},
+		"a frame of nothing": {preface + "\x00\x00\x00\x00\x00", EndedMalformed, "invalid frame size of 0 bytes"},
+		"a message at once":  {preface + "\x00\x00\x00\x0a\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00", EndedMalformed, "unexpected frame"},
+		"a proof at once":    {preface + string(greet(&proof{})), EndedMalformed, "during the handshake"},
 		"a future release":   {preface + string(greet(&hello{Oldest: 7, Newest: 9})), EndedVersion, "upgrade the older one"},
-		"silence":            {"", EndedSilent, "nothing was heard"},
-		"half a greeting":    {preface + "\x00\x00\x00", EndedSilent, "nothing was heard"},
+		"silence":            {"", EndedSilent, "nothing received"},
+		"half a greeting":    {preface + "\x00\x00\x00", EndedSilent, "nothing received"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := sim.NewWorld(1, nil)

@@ -100,7 +100,7 @@ func (s *session) Receive(ctx *actors.Context, msg any) {
 	case actors.Reply:
 		s.answer(ctx, m.CorrelationID(), m)
 	case actors.Stopping:
-		s.end(ctx, &EndError{EndedReplaced, "the node stops, or the other one has connected anew"})
+		s.end(ctx, &EndError{EndedReplaced, "this node is shutting down, or the peer has reconnected"})
 	}
 }
 
@@ -141,7 +141,7 @@ func (s *session) arrived(ctx *actors.Context, m *arrived) {
 		case f.kind == kindMessage && s.together:
 			s.deliver(ctx, f)
 		default:
-			s.parting = fmt.Errorf("%w: a frame of kind %d from a dialer", codec.ErrMalformed, f.kind)
+			s.parting = fmt.Errorf("%w: unexpected frame type %d on an inbound connection", codec.ErrMalformed, f.kind)
 		}
 	}
 }
@@ -193,7 +193,7 @@ func (s *session) deliver(ctx *actors.Context, f frame) {
 		s.tab.give(f.cost)
 		s.reply(ctx, f.number, nil)
 	case len(s.asked) >= unansweredMax:
-		s.parting = fmt.Errorf("%w: %d commands at once", codec.ErrTooLarge, len(s.asked)+1)
+		s.parting = fmt.Errorf("%w: %d requests in flight", codec.ErrTooLarge, len(s.asked)+1)
 	case ok && (f.number != 0 || f.cost > 0): // what an application says counts until it is done, whether it wants to hear of that or not
 		s.asked[ctx.Request(to, command, answerMax)] = pending{f.number, f.cost}
 	default:
@@ -239,7 +239,7 @@ func (s *session) encode(ctx *actors.Context, dst []byte, o outgoing) []byte {
 		lent.Release()
 	}
 	if err != nil || len(b)-at > messageMax {
-		ctx.Logger().Error("an answer cannot be sent to another node",
+		ctx.Logger().Error("cannot send a response to another node",
 			"node", s.greeting.peer.Node, "answer", fmt.Sprintf("%T", o.msg), "bytes", len(b)-at, "error", err)
 		return numbered(dst, kindUnanswered, o.number)
 	}

@@ -16,13 +16,13 @@ const (
 )
 
 // errDamaged is a store or a key that no password would open.
-var errDamaged = errors.New("it is damaged")
+var errDamaged = errors.New("the data is corrupt")
 
 // guarded calls open, which gives der to a library for PKCS #8 or #12. These hash the password as often as der says, for hours if it is damaged there, and
 // panic at lengths that do not fit the cipher. A file that is read again must neither end a broker nor keep it from reading the next one.
 func guarded(der []byte, open func() error) (err error) {
 	if n := rounds(der, nestingMax); n > roundsMax {
-		return fmt.Errorf("%w, or too costly: it wants the password hashed %.0f times, and %d are allowed", errDamaged, n, roundsMax)
+		return fmt.Errorf("%w, or too expensive to decrypt: it requires %.0f password hash iterations, and the limit is %d", errDamaged, n, roundsMax)
 	}
 	defer func() {
 		if p := recover(); p != nil {

@@ -69,7 +69,7 @@ func TestWhatWouldTakeLongToOpenIsRefused(t *testing.T) {
 	_, truststore := s.truststore()
 	_, alone := s.key("ssl.keystore.key", pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: key}))
 	for _, err := range []error{keystore, truststore, alone} {
-		if !strings.Contains(fmt.Sprint(err), "hashed 8388607 times") {
+		if !strings.Contains(fmt.Sprint(err), "requires 8388607 password hash iterations") {
 			t.Error(err)
 		}
 	}

@@ -41,12 +41,12 @@ func (s Settings) certificates(name string, text []byte) (out []*x509.Certificat
 	for _, block := range blocks(text, "CERTIFICATE") {
 		c, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return nil, s.invalid(name, "a certificate cannot be read: "+err.Error(), "openssl x509 -in FILE -text shows whether it is damaged")
+			return nil, s.invalid(name, "cannot parse a certificate: "+err.Error(), "check it with openssl x509 -in FILE -text")
 		}
 		out = append(out, c)
 	}
 	if len(out) == 0 {
-		return nil, s.invalid(name, "there is no certificate in it", "name PEM with -----BEGIN CERTIFICATE-----")
+		return nil, s.invalid(name, "no certificate found", "provide PEM with -----BEGIN CERTIFICATE-----")
 	}
 	return out, nil
 }
@@ -72,14 +72,14 @@ func (s Settings) key(name string, text []byte) (any, error) {
 	const password = "ssl.key.password"
 	found := blocks(text, "PRIVATE KEY")
 	if len(found) != 1 {
-		return nil, s.invalid(name, "one private key is expected, and there are "+[]string{"none", "", "several"}[min(len(found), 2)], "name PEM with one -----BEGIN PRIVATE KEY-----")
+		return nil, s.invalid(name, "expected one private key, found "+[]string{"none", "", "several"}[min(len(found), 2)], "provide PEM with one -----BEGIN PRIVATE KEY-----")
 	}
 	block, secret := found[0], s.value(password)
 	switch {
 	case block.Headers["DEK-Info"] != "":
-		return nil, s.invalid(name, "the key is encrypted in a way that protects nothing any more", "convert it: openssl pkcs8 -topk8 -in KEY -out NEW")
+		return nil, s.invalid(name, "the key uses insecure legacy encryption", "convert it: openssl pkcs8 -topk8 -in KEY -out NEW")
 	case block.Type == "ENCRYPTED PRIVATE KEY" && secret == "":
-		return nil, s.invalid(name, "the key is encrypted", "add its password, "+password)
+		return nil, s.invalid(name, "the key is encrypted", "set its password in "+password)
 	case block.Type == "ENCRYPTED PRIVATE KEY":
 		var key any
 		err := guarded(block.Bytes, func() (err error) {
@@ -87,11 +87,11 @@ func (s Settings) key(name string, text []byte) (any, error) {
 			return err
 		})
 		if errors.Is(err, errDamaged) {
-			return nil, s.invalid(name, "the private key cannot be read: "+err.Error(), "take a copy that is whole; a costly one is made cheaper by openssl pkcs8 -topk8 -in KEY -out NEW")
+			return nil, s.invalid(name, "cannot read the private key: "+err.Error(), "use an intact copy, or lower the iteration count with openssl pkcs8 -topk8 -in KEY -out NEW")
 		} else if err != nil && strings.Contains(err.Error(), "supported") { // the library has no marker for it
-			return nil, s.invalid(name, "the key is encrypted in a way that is not read: "+strings.TrimPrefix(err.Error(), "pkcs8: "), "convert it: openssl pkcs8 -topk8 -v2 aes-256-cbc -in KEY -out NEW")
+			return nil, s.invalid(name, "unsupported key encryption: "+strings.TrimPrefix(err.Error(), "pkcs8: "), "convert it: openssl pkcs8 -topk8 -v2 aes-256-cbc -in KEY -out NEW")
 		} else if err != nil {
-			return nil, s.invalid(password, "it does not open the key: "+strings.TrimPrefix(err.Error(), "pkcs8: "), "openssl pkey -in FILE -noout tells whether a password is right")
+			return nil, s.invalid(password, "the password does not decrypt the key: "+strings.TrimPrefix(err.Error(), "pkcs8: "), "check the password with openssl pkey -in FILE -noout")
 		}
 		return key, nil
 	}
@@ -104,5 +104,5 @@ func (s Settings) key(name string, text []byte) (any, error) {
 			return key, nil
 		}
 	}
-	return nil, s.invalid(name, "the private key cannot be read", "openssl pkey -in FILE -noout -text shows whether it is damaged; RSA, ECDSA and Ed25519 keys are used")
+	return nil, s.invalid(name, "cannot read the private key", "check it with openssl pkey -in FILE -noout -text; RSA, ECDSA and Ed25519 keys are supported")
 }

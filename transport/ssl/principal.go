@@ -49,7 +49,7 @@ func parseRules(text string) (out rules, err error) {
 			return nil, err
 		}
 		if rest = strings.TrimSpace(rest); rest != "" && rest[0] != ',' {
-			return nil, fmt.Errorf("%q does not belong behind a rule", rest)
+			return nil, fmt.Errorf("unexpected %q after a rule", rest)
 		}
 		out = append(out, r)
 	}
@@ -108,7 +108,7 @@ func parseReplacement(text string, groups int) (out []piece, err error) {
 		case c != '$':
 			out = append(out, piece{text[i : i+1], -1})
 		case i+1 == len(text) || text[i+1] < '0' || text[i+1] > '9':
-			return nil, fmt.Errorf("in the replacement %q a $ stands before no number; \\$ is the character", text)
+			return nil, fmt.Errorf("in the replacement %q a $ is not followed by a group number; use \\$ for a literal $", text)
 		default:
 			i++
 			n := int(text[i] - '0')
@@ -118,7 +118,7 @@ func parseReplacement(text string, groups int) (out []piece, err error) {
 			}
 			switch {
 			case n > groups && groups == 0:
-				return nil, fmt.Errorf("the replacement %q names a group, and its pattern has none", text)
+				return nil, fmt.Errorf("the replacement %q refers to a group, but its pattern has none", text)
 			case n > groups:
 				out = append(out, piece{fmt.Sprintf("$%d", n), -1})
 			default:
@@ -171,7 +171,7 @@ func (s *Stores) Principal(c *x509.Certificate) (string, error) {
 	}
 	who, ok := s.rules.apply(name)
 	if !ok {
-		return "", fmt.Errorf("no rule of ssl.principal.mapping.rules fits the name in the client's certificate, %q: add DEFAULT to them, which takes every name", name)
+		return "", fmt.Errorf("no rule in ssl.principal.mapping.rules matches the client certificate name %q: add DEFAULT to accept any name", name)
 	}
 	return "User:" + who, nil
 }

@@ -44,7 +44,7 @@ func (s Settings) speak(c *tls.Config) error {
 	for _, name := range list(s.value(protocols)) {
 		v, ok := versions[name]
 		if !ok {
-			return s.invalid(protocols, fmt.Sprintf("%q is not spoken", name), "TLSv1.2 and TLSv1.3 are")
+			return s.invalid(protocols, fmt.Sprintf("%q is not supported", name), "use TLSv1.2 or TLSv1.3")
 		}
 		if low == 0 || v < low {
 			low = v
@@ -73,20 +73,20 @@ func (s Settings) choose(c *tls.Config) error {
 		}
 		i := slices.IndexFunc(tls.CipherSuites(), func(known *tls.CipherSuite) bool { return known.Name == name })
 		if i < 0 {
-			return s.invalid(key, fmt.Sprintf("%q is not spoken", name), "leave the key out, or name some of "+strings.Join(suiteNames(), ", "))
+			return s.invalid(key, fmt.Sprintf("%q is not supported", name), "remove the setting, or choose from "+strings.Join(suiteNames(), ", "))
 		}
 		c.CipherSuites = append(c.CipherSuites, tls.CipherSuites()[i].ID)
 	}
 	if newer == 0 {
 		c.MaxVersion = tls.VersionTLS12
 	} else if newer < len(suites13) && c.MaxVersion >= tls.VersionTLS13 {
-		return s.invalid(key, "TLS 1.3 is spoken with all of its cipher suites or not at all", "name "+strings.Join(suites13, ", ")+", or none of them")
+		return s.invalid(key, "TLS 1.3 cipher suites cannot be enabled individually", "list all of "+strings.Join(suites13, ", ")+", or none of them")
 	}
 	if len(c.CipherSuites) == 0 {
 		c.MinVersion = tls.VersionTLS13
 	}
 	if c.MinVersion > c.MaxVersion {
-		return s.invalid(key, "none of these suites belongs to a version in ssl.enabled.protocols", "leave one of the two out")
+		return s.invalid(key, "none of these suites belongs to a version in ssl.enabled.protocols", "remove one of the two settings")
 	}
 	return nil
 }

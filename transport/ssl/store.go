@@ -42,10 +42,10 @@ func (s store) kind(content []byte) (string, error) {
 	text := bytes.Contains(content, []byte("-----BEGIN "))
 	switch {
 	case bytes.HasPrefix(content, magicJKS), bytes.HasPrefix(content, magicJCEKS):
-		next := "convert it: keytool -importkeystore -srckeystore " + s.location() + " -destkeystore " + strings.TrimSuffix(s.location(), ".jks") + ".p12 -deststoretype PKCS12; name that file, with the type PKCS12"
-		return "", s.invalid(s.name("location"), s.location()+" is a key store in Java's own format, which is not read", next)
+		next := "convert it: keytool -importkeystore -srckeystore " + s.location() + " -destkeystore " + strings.TrimSuffix(s.location(), ".jks") + ".p12 -deststoretype PKCS12; then use that file with type PKCS12"
+		return "", s.invalid(s.name("location"), s.location()+" is a JKS or JCEKS key store, which is not supported", next)
 	case kind == "PEM" && !text:
-		return "", s.invalid(s.name("location"), s.location()+" holds no PEM", "is it another file, or of another "+s.name("type")+"? PEM and PKCS12 are read")
+		return "", s.invalid(s.name("location"), s.location()+" contains no PEM data", "check the path and "+s.name("type")+"; PEM and PKCS12 are supported")
 	case kind == "" && text:
 		return "PEM", nil
 	case kind == "" && bytes.HasPrefix(content, magicDER):
@@ -53,11 +53,11 @@ func (s store) kind(content []byte) (string, error) {
 	case kind == "PEM", kind == "PKCS12" && !text, kind == "JKS" && bytes.HasPrefix(content, magicDER):
 		return strings.Replace(kind, "JKS", "PKCS12", 1), nil
 	case text:
-		return "", s.invalid(s.name("type"), s.location()+" is PEM, and the type says "+kind, "set "+s.name("type")+"=PEM")
+		return "", s.invalid(s.name("type"), s.location()+" is PEM, but the configured type is "+kind, "set "+s.name("type")+"=PEM")
 	case kind == "JKS", kind == "":
-		return "", s.invalid(s.name("location"), s.location()+" is neither PKCS12 nor PEM", "name a file of one of the two")
+		return "", s.invalid(s.name("location"), s.location()+" is neither PKCS12 nor PEM", "use a file in one of these formats")
 	}
-	return "", s.invalid(s.name("type"), fmt.Sprintf("a store of type %q is not read", kind), "PEM and PKCS12 are")
+	return "", s.invalid(s.name("type"), fmt.Sprintf("store type %q is not supported", kind), "use PEM or PKCS12")
 }
 
 // read returns the file's content, and nil if none is named.
@@ -67,7 +67,7 @@ func (s store) read() ([]byte, error) {
 	}
 	info, err := os.Stat(s.location())
 	if err == nil && info.Size() > storeMax {
-		return nil, s.invalid(s.name("location"), fmt.Sprintf("%s has %d bytes, and no store is that large", s.location(), info.Size()), "name another file")
+		return nil, s.invalid(s.name("location"), fmt.Sprintf("%s has %d bytes, too large for a key store or trust store", s.location(), info.Size()), "check the path")
 	}
 	var content []byte
 	if err == nil {
@@ -76,11 +76,11 @@ func (s store) read() ([]byte, error) {
 	if err == nil {
 		return content, nil
 	}
-	next := "name a file that is there"
+	next := "check the path"
 	if errors.Is(err, fs.ErrPermission) {
 		next = "make it readable for the user of this process"
 	}
-	return nil, s.invalid(s.name("location"), "the file cannot be read: "+err.Error(), next)
+	return nil, s.invalid(s.name("location"), "cannot read the file: "+err.Error(), next)
 }
 
 // keystore is the own certificate with its key; nil if there is none.
@@ -93,13 +93,13 @@ func (s Settings) keystore() (*tls.Certificate, error) {
 	case err != nil:
 		return nil, err
 	case content != nil && certificates+private != "":
-		return nil, s.invalid(at.name("location"), "there is a certificate in the settings as well ("+chain+")", "leave one of the two out")
+		return nil, s.invalid(at.name("location"), "an inline certificate is also configured ("+chain+")", "remove one of the two settings")
 	case content == nil && certificates+private == "":
 		return nil, nil
 	case content == nil && certificates == "":
-		return nil, s.invalid(key, "there is a key, and no certificate", "add "+chain)
+		return nil, s.invalid(key, "a key is configured without a certificate", "add "+chain)
 	case content == nil && private == "":
-		return nil, s.invalid(chain, "there is a certificate, and no key", "add "+key)
+		return nil, s.invalid(chain, "a certificate is configured without a key", "add "+key)
 	case content == nil:
 		return s.pair(chain, key, []byte(lines(certificates)), []byte(lines(private)))
 	}
@@ -117,7 +117,7 @@ func (s Settings) keystore() (*tls.Certificate, error) {
 func (s store) unpack(content []byte) (*tls.Certificate, error) {
 	password := s.value(s.name("password"))
 	if other := s.value("ssl.key.password"); other != "" && other != password {
-		return nil, s.invalid("ssl.key.password", "it is another one than that of the store, and PKCS12 has one for both", "leave it out")
+		return nil, s.invalid("ssl.key.password", "it differs from the store password, but PKCS12 uses one password for both", "remove the setting")
 	}
 	var chain []*x509.Certificate
 	out := &tls.Certificate{}
@@ -143,9 +143,9 @@ func (s store) unpack(content []byte) (*tls.Certificate, error) {
 // undecoded explains why a PKCS12 file cannot be read.
 func (s store) undecoded(err error) error {
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) || errors.Is(err, pkcs12.ErrDecryption) {
-		return s.invalid(s.name("password"), "it does not open "+s.location(), "keytool -list -keystore "+s.location()+" tells whether a password is right")
+		return s.invalid(s.name("password"), "wrong password for "+s.location(), "keytool -list -keystore "+s.location()+" checks the password")
 	}
-	return s.invalid(s.name("location"), s.location()+" cannot be read as PKCS12: "+strings.TrimPrefix(err.Error(), "pkcs12: "), "keytool -list -keystore "+s.location()+" shows what it holds")
+	return s.invalid(s.name("location"), s.location()+" cannot be read as PKCS12: "+strings.TrimPrefix(err.Error(), "pkcs12: "), "keytool -list -keystore "+s.location()+" lists its contents")
 }
 
 // fits checks that the key is the certificate's.
@@ -154,7 +154,7 @@ func (s Settings) fits(name string, c *tls.Certificate) error {
 		return s.invalid(name, fmt.Sprintf("a key of type %T cannot sign", c.PrivateKey), "use an RSA, ECDSA or Ed25519 key")
 	}
 	if !belongs(c.PrivateKey, c.Leaf) {
-		return s.invalid(name, "the key does not belong to the certificate of "+Name(c.Leaf)+", which is the first", "put the key and its own certificate there, those of authorities behind it")
+		return s.invalid(name, "the key does not match the certificate of "+Name(c.Leaf)+", the first in the chain", "put the key's own certificate first, followed by the CA certificates")
 	}
 	return nil
 }
@@ -174,9 +174,9 @@ func (s Settings) inTime(c *tls.Certificate, now time.Time) error {
 	const name = "ssl.keystore.location"
 	switch {
 	case now.After(c.Leaf.NotAfter):
-		return s.invalid(name, fmt.Sprintf("the certificate of %s expired on %s", Name(c.Leaf), c.Leaf.NotAfter.Format(time.RFC1123)), "have it renewed")
+		return s.invalid(name, fmt.Sprintf("the certificate of %s expired on %s", Name(c.Leaf), c.Leaf.NotAfter.Format(time.RFC1123)), "renew it")
 	case now.Before(c.Leaf.NotBefore):
-		return s.invalid(name, fmt.Sprintf("the certificate of %s is not valid before %s", Name(c.Leaf), c.Leaf.NotBefore.Format(time.RFC1123)), "wait, or set this machine's clock right")
+		return s.invalid(name, fmt.Sprintf("the certificate of %s is not valid before %s", Name(c.Leaf), c.Leaf.NotBefore.Format(time.RFC1123)), "wait, or correct this machine's clock")
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (s Settings) truststore() (*x509.CertPool, error) {
 	case err != nil:
 		return nil, err
 	case content != nil && s.value(text) != "":
-		return nil, s.invalid(at.name("location"), "there are certificates in the settings as well ("+text+")", "leave one of the two out")
+		return nil, s.invalid(at.name("location"), "inline certificates are also configured ("+text+")", "remove one of the two settings")
 	case content == nil && s.value(text) == "":
 		return nil, nil
 	case content == nil:
@@ -218,8 +218,8 @@ func (s store) trusted(content []byte) (*x509.CertPool, error) {
 		return err
 	})
 	if err != nil && hasKey(content, password) {
-		next := "export each certificate that is to be believed, by keytool -exportcert -rfc -alias NAME -keystore " + s.location() + ", into one file; name that, with the type PEM and no password"
-		return nil, s.invalid(s.name("location"), s.location()+" holds a private key, and a key store is not read as a trust store", next)
+		next := "export each trusted certificate with keytool -exportcert -rfc -alias NAME -keystore " + s.location() + " into one file, and use that file with type PEM and no password"
+		return nil, s.invalid(s.name("location"), s.location()+" contains a private key; a key store cannot be used as a trust store", next)
 	} else if err != nil {
 		return nil, s.undecoded(err)
 	}

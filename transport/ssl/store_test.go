@@ -23,7 +23,7 @@ func TestTheCertificateOfAKeyNeedNotBeTheFirstInPKCS12(t *testing.T) {
 		}
 		return Open(settings(map[string]string{"ssl.keystore.location": ssltest.File(t, string(der)), "ssl.keystore.password": "changeit"}), true)
 	}
-	if _, err := open(ca.Sign(t, "other").Leaf); err == nil || !strings.Contains(err.Error(), "does not belong") {
+	if _, err := open(ca.Sign(t, "other").Leaf); err == nil || !strings.Contains(err.Error(), "does not match") {
 		t.Errorf("no certificate is that of the key: %v", err)
 	}
 	s, err := open(c.Leaf, ca.Leaf)

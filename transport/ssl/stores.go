@@ -54,7 +54,7 @@ func Open(s Settings, listener bool) (*Stores, error) {
 	out := &Stores{settings: s, listens: listener}
 	var err error
 	if out.rules, err = parseRules(s.value(names)); err != nil {
-		return nil, s.invalid(names, err.Error(), "DEFAULT, or rules as RULE:^CN=(.*?),.*$/$1/L, separated by commas")
+		return nil, s.invalid(names, err.Error(), "use DEFAULT, or comma-separated rules such as RULE:^CN=(.*?),.*$/$1/L")
 	}
 	out.seen = out.find()
 	own, err := s.own()
@@ -115,11 +115,11 @@ func (s Settings) replaces(was, is *tls.Certificate) error {
 	}
 	before, after := was.Leaf, is.Leaf
 	if !strings.EqualFold(Name(before), Name(after)) && s.value(names) != "true" {
-		return s.invalid(names, fmt.Sprintf("the new certificate is for %q, the one before for %q", Name(after), Name(before)), "put the right one there, or set "+names+"=true and restart")
+		return s.invalid(names, fmt.Sprintf("the new certificate is for %q, the previous one for %q", Name(after), Name(before)), "install a matching certificate, or set "+names+"=true and restart")
 	}
 	for _, name := range alternativesOf(before) {
 		if !slices.Contains(alternativesOf(after), name) && s.value(alternatives) != "true" {
-			return s.invalid(alternatives, "the new certificate is not for "+name+", as the one before is", "put the right one there, or set "+alternatives+"=true and restart")
+			return s.invalid(alternatives, "the new certificate does not cover "+name+", unlike the previous one", "install a matching certificate, or set "+alternatives+"=true and restart")
 		}
 	}
 	return nil
@@ -183,9 +183,9 @@ func (s Settings) listen(c *tls.Config, authorities *x509.CertPool) error {
 	c.ClientCAs, c.ClientAuth = authorities, s.clientAuth()
 	switch {
 	case len(c.Certificates) == 0:
-		return s.invalid("ssl.keystore.location", "a listener that speaks TLS needs a certificate and its key", "name a file with both, PEM (ssl.keystore.type=PEM) or PKCS12")
+		return s.invalid("ssl.keystore.location", "a TLS listener needs a certificate and its key", "provide a file with both, PEM (ssl.keystore.type=PEM) or PKCS12")
 	case c.ClientAuth != tls.NoClientCert && authorities == nil:
-		return s.invalid("ssl.client.auth", "nothing says whose certificates to believe, and those of every public authority would do", "add ssl.truststore.location")
+		return s.invalid("ssl.client.auth", "no trust store is configured, so certificates from any public CA would be accepted", "add ssl.truststore.location")
 	}
 	return nil
 }
@@ -198,7 +198,7 @@ func (s Settings) identify(c *tls.Config) error {
 	case "", "none": // the latter is librdkafka's word
 		c.InsecureSkipVerify, c.VerifyConnection = true, known(c.RootCAs)
 	default:
-		return s.invalid(key, "there is no such way to check a name", "https, or empty to take a certificate for any name")
+		return s.invalid(key, "unknown host name verification algorithm", "use https, or an empty value to disable host name verification")
 	}
 	return nil
 }

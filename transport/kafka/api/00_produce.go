@@ -144,7 +144,7 @@ func (p *produce) refusal() protocol.Fault {
 	case p.version < produceMin:
 		return protocol.Fault{Code: protocol.UnsupportedVersion}
 	case p.acks < -1 || p.acks > 1:
-		return protocol.Fault{Code: protocol.InvalidRequiredAcks, Reason: fmt.Sprintf("acks is %d; it can be -1 (all), 0 or 1", p.acks)}
+		return protocol.Fault{Code: protocol.InvalidRequiredAcks, Reason: fmt.Sprintf("acks is %d; it must be -1 (all), 0 or 1", p.acks)}
 	}
 	return p.transaction()
 }
@@ -433,7 +433,7 @@ func unverified(f protocol.Fault, version int16) protocol.Fault {
 func uncertain(f protocol.Fault) protocol.Fault {
 	return protocol.Fault{
 		Code:   protocol.NotEnoughReplicas,
-		Reason: "it could not be verified that the partition is in the transaction: " + f.Code.Name() + ": " + f.Reason,
+		Reason: "cannot verify that the partition is in the transaction: " + f.Code.Name() + ": " + f.Reason,
 	}
 }
 
@@ -444,7 +444,7 @@ func (p *produce) expire(now time.Duration) {
 	}
 	for j := range p.parts {
 		if part := &p.parts[j]; !part.answered {
-			part.fail(p.call.Conn.Server, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "the partition did not answer in time"})
+			part.fail(p.call.Conn.Server, protocol.Fault{Code: protocol.RequestTimedOut, Reason: "timed out waiting for the partition"})
 		}
 	}
 	p.pending = 0
@@ -466,7 +466,7 @@ func (p *produce) finish() {
 		failed = failed || p.parts[j].code != protocol.None
 	}
 	if failed {
-		c.Conn.Host.Hangup(EndedAcksZero, "a produce with acks=0 failed; the client learns it by this")
+		c.Conn.Host.Hangup(EndedAcksZero, "a produce request with acks=0 failed; closing the connection to notify the client")
 		return
 	}
 	c.Conn.Host.Answer(c, nil)

@@ -143,7 +143,7 @@ func handleFetch(c *Call) {
 func (f *fetch) refuse(r *fetchRequest) {
 	c := f.call
 	if times, ok := c.Conn.Metrics.forgedReplicas.due(c.Arrived); ok {
-		c.Conn.Log.Warn("refused a Fetch in the name of a replica", "client", quoted(c.Client), "replica", r.replica, "remote", c.Conn.Peer.Remote, "times", times)
+		c.Conn.Log.Warn("rejected a Fetch request with a replica id", "client", quoted(c.Client), "replica", r.replica, "remote", c.Conn.Peer.Remote, "times", times)
 	}
 	c.note(protocol.ACLClusterAction, protocol.ACLCluster, protocol.ACLClusterName, false) // which Kafka wants for it
 	out := &fetchResponse{conn: c.Conn, version: c.Version}

@@ -29,7 +29,7 @@ func handleSaslHandshake(c *Call) {
 	switch {
 	case conn.auth.stage == talking:
 		out.ErrorCode = c.failed(protocol.IllegalSaslState)
-		c.fail(out, "SaslHandshake came in the middle of an authentication")
+		c.fail(out, "unexpected SaslHandshake request during authentication")
 		return
 	case offer == nil || conn.auth.stage == known && !conn.mayAgain():
 		out.ErrorCode = c.failed(protocol.IllegalSaslState)

@@ -42,7 +42,7 @@ func handleApiVersions(c *Call) {
 	out := kmsg.NewPtrApiVersionsResponse()
 	if !c.Conn.asksVersions() {
 		out.ErrorCode = c.failed(protocol.IllegalSaslState)
-		c.fail(out, "ApiVersions came in the middle of an authentication")
+		c.fail(out, "unexpected ApiVersions request during authentication")
 		return
 	}
 	if c.Version >= 3 {

@@ -39,7 +39,7 @@ func handleEndTxn(c *Call) {
 			m, _ = cmd.Failed(protocol.CoordinatorNotAvailable).(*protocol.TransactionEnded)
 		}
 		if m.Code == protocol.NetworkException {
-			c.Conn.Host.Hangup(EndedOther, "an EndTxn came after one that its producer had sent by a later connection")
+			c.Conn.Host.Hangup(EndedOther, "stale EndTxn request: the producer already sent one on a newer connection")
 			return
 		}
 		if !m.Failed() {

@@ -67,7 +67,7 @@ func (c *Call) logMarkers(req *kmsg.WriteTxnMarkersRequest, out *kmsg.WriteTxnMa
 				}
 			}
 		}
-		c.Conn.Log.Info("transaction ended in partitions", "producer", m.ProducerID, "epoch", m.ProducerEpoch, "commit", m.Committed, "partitions", written,
+		c.Conn.Log.Info("transaction markers written", "producer", m.ProducerID, "epoch", m.ProducerEpoch, "commit", m.Committed, "partitions", written,
 			"failed", failed, "by", c.requester())
 	}
 }

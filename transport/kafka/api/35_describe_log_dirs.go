@@ -42,7 +42,7 @@ func handleDescribeLogDirs(c *Call) {
 		row.Dir, row.IsCordoned = dir.Path, cordoned
 		var err error
 		if row.UsableBytes, row.TotalBytes, err = dir.Space(); err != nil {
-			c.Conn.Log.Error("log directory cannot be examined", "dir", dir.Path, "error", err)
+			c.Conn.Log.Error("cannot inspect log directory", "dir", dir.Path, "error", err)
 			row.ErrorCode, row.UsableBytes, row.TotalBytes = c.failed(protocol.KafkaStorageError), -1, -1
 		}
 		row.Topics = c.logsIn(i, wanted)

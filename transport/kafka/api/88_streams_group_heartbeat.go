@@ -103,7 +103,7 @@ func (c *Call) wrongTopology(t *protocol.Topology) protocol.Fault {
 	all = slices.Compact(all)
 	for _, name := range all {
 		if protocol.IsInternal(name) || !validTopicName(name) {
-			return protocol.Fault{Code: protocol.StreamsInvalidTopology, Reason: "An application cannot have the topic " + name + "."}
+			return protocol.Fault{Code: protocol.StreamsInvalidTopology, Reason: "A topology cannot use the internal or invalid topic name " + name + "."}
 		}
 	}
 	for _, name := range all {

@@ -22,7 +22,7 @@ func handleStreamsGroupTopologyDescriptionUpdate(c *Call) {
 	}
 	reply := func(f protocol.Fault) {
 		if f.Code == protocol.GroupMaxSizeReached { // which this request does not have
-			f = protocol.Fault{Code: protocol.StreamsTopologyDescriptionUpdateFailed, Reason: "The broker has no room for it: see group.coordinator.max.member.bytes."}
+			f = protocol.Fault{Code: protocol.StreamsTopologyDescriptionUpdateFailed, Reason: "The description would exceed the broker's group.coordinator.max.member.bytes."}
 		}
 		out := kmsg.NewPtrStreamsGroupTopologyDescriptionUpdateResponse()
 		out.ErrorCode, out.ErrorMessage = c.failed(f.Code), textOrNull(f.Reason)

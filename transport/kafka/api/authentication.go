@@ -111,12 +111,12 @@ func (c *Conn) Admit(row *Row) error {
 	}
 	if c.auth.principal == "" || c.auth.stage == talking {
 		if c.auth.asked++; c.auth.asked > askedMax {
-			return &EndError{EndedLogin, "too many requests came before authentication was complete"}
+			return &EndError{EndedLogin, "too many requests before authentication completed"}
 		}
 	}
 	handshake := row.Key == keySaslHandshake
 	if handshake && c.LoginFailures.TooMany(c.Peer.Remote.Addr(), c.Clock.Mono()) {
-		return &EndError{EndedLogin, "too many failed logins from this address: try again in some seconds"}
+		return &EndError{EndedLogin, "too many failed authentication attempts from this address: retry in a few seconds"}
 	}
 	switch c.auth.stage {
 	case greeting:
@@ -133,11 +133,11 @@ func (c *Conn) Admit(row *Row) error {
 		}
 	case known:
 		if c.expired() && !(handshake && c.mayAgain()) {
-			return &EndError{EndedLogin, "the session expired (connections.max.reauth.ms) and the client did not authenticate again"}
+			return &EndError{EndedLogin, "the session expired (connections.max.reauth.ms) and the client did not re-authenticate"}
 		}
 		return nil
 	}
-	return &EndError{EndedLogin, row.Name + " came before authentication was complete"}
+	return &EndError{EndedLogin, row.Name + " received before authentication completed"}
 }
 
 func (c *Conn) expired() bool { return c.auth.expires > 0 && c.Clock.Mono() > c.auth.expires }

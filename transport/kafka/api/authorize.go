@@ -84,7 +84,7 @@ func (c *Call) tellDenied(what protocol.ACLOperation, of protocol.ACLResource, n
 	if !ok {
 		return
 	}
-	c.Conn.Log.Info("refused what the client has no right to", "request", c.Row.Name, "operation", what.String(), "resource", of.String(), "name", name, "why", v.Why(),
+	c.Conn.Log.Info("authorization denied", "request", c.Row.Name, "operation", what.String(), "resource", of.String(), "name", name, "why", v.Why(),
 		"by", c.requester(), "times", times)
 }
 

@@ -50,6 +50,6 @@ func (c *Conn) tellFailure(reason string) {
 	if !ok {
 		return
 	}
-	c.Log.Info("login failed", slog.String("user", user), slog.String("mechanism", mechanism), slog.String("address", c.Peer.Remote.Addr().Unmap().String()),
+	c.Log.Info("authentication failed", slog.String("user", user), slog.String("mechanism", mechanism), slog.String("address", c.Peer.Remote.Addr().Unmap().String()),
 		slog.String("listener", c.Peer.Listener), slog.String("reason", reason), slog.Int64("leftOut", leftOut))
 }

@@ -163,12 +163,12 @@ func NameOf(key int16) string {
 // Refusal says why a request of the key at an unserved version is not answered, for people.
 func (s *Server) Refusal(key int16) string {
 	if row := s.Row(key); row != nil {
-		return "versions " + strconv.Itoa(int(row.Min)) + " to " + strconv.Itoa(int(row.Max)) + " are served"
+		return "versions " + strconv.Itoa(int(row.Min)) + " to " + strconv.Itoa(int(row.Max)) + " are supported"
 	}
 	if why := skipped[key]; why != "" {
-		return "not served: " + why
+		return "not supported: " + why
 	}
-	return "no such request is known"
+	return "unknown request type"
 }
 
 // address is where clients of the peer's listener reach a node; false if it has only other listeners, whose addresses are not for them.

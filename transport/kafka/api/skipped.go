@@ -27,6 +27,6 @@ var skipped = map[int16]string{
 }
 
 const (
-	ownVoters     = "the cluster chooses its voters by itself: when one is lost or removed another node votes in its place (controller.Quorum), so there is none to add or to remove"
-	kraftInternal = "between Kafka's own brokers and controllers; ours speak their own protocol"
+	ownVoters     = "voters cannot be added or removed manually: the cluster automatically replaces a lost or removed voter with another node"
+	kraftInternal = "internal to Kafka's brokers and controllers; troupe nodes use their own protocol"
 )

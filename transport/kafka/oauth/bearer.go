@@ -58,7 +58,7 @@ func (x *exchange) Step(message []byte) ([]byte, error) {
 	}
 	authorization, token, ok := parse(string(message))
 	if !ok {
-		return nil, fmt.Errorf("%w: the message is not that of RFC 7628", sasl.ErrCredentials)
+		return nil, fmt.Errorf("%w: the message does not conform to RFC 7628", sasl.ErrCredentials)
 	}
 	user, until, err := r.check(token)
 	if err != nil {
@@ -100,11 +100,11 @@ func parse(message string) (authorization, token string, ok bool) {
 
 // Why a token is refused. Nothing of it is in these words.
 var (
-	errForm    = errors.New("the token is no JSON Web Token signed with an asymmetric key")
-	errKey     = errors.New("the token is not signed by a key that the broker knows")
-	errClaims  = errors.New("the claims of the token are not those of RFC 7519")
-	errSubject = errors.New("the token does not say whose it is")
-	errEnd     = errors.New("the token has no time of issue or no end (iat, exp)")
+	errForm    = errors.New("the token is not a JSON Web Token signed with an asymmetric key")
+	errKey     = errors.New("the token is not signed by a trusted key")
+	errClaims  = errors.New("the token's claims do not conform to RFC 7519")
+	errSubject = errors.New("the token has no subject")
+	errEnd     = errors.New("the token lacks an issue time or an expiry time (iat, exp)")
 )
 
 // reasons translate what the library finds.
@@ -112,8 +112,8 @@ var reasons = []struct {
 	err  error
 	text string
 }{
-	{jwt.ErrExpired, "the token has expired"}, {jwt.ErrNotValidYet, "the token is not valid yet"}, {jwt.ErrIssuedInTheFuture, "the token comes from the future"},
-	{jwt.ErrInvalidAudience, "the token is for another audience"}, {jwt.ErrInvalidIssuer, "the token is of another issuer"},
+	{jwt.ErrExpired, "the token has expired"}, {jwt.ErrNotValidYet, "the token is not valid yet"}, {jwt.ErrIssuedInTheFuture, "the token's issue time is in the future"},
+	{jwt.ErrInvalidAudience, "the token has the wrong audience"}, {jwt.ErrInvalidIssuer, "the token has the wrong issuer"},
 }
 
 // check returns whose a token is, and until when.

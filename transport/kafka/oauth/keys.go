@@ -47,7 +47,7 @@ type Keys struct {
 func OpenKeys(s Source) (*Keys, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	k := &Keys{source: s, missing: make(chan struct{}, 1), stop: stop, ended: make(chan struct{}), client: &http.Client{
-		Timeout: fetchTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("it sends us elsewhere") },
+		Timeout: fetchTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("redirects are not followed") },
 	}}
 	err := k.fetch(ctx)
 	if u, _ := url.Parse(s.URL); err != nil && u.Scheme == "file" {
@@ -72,7 +72,7 @@ func (k *Keys) run(ctx context.Context, err error) {
 	for {
 		wait := k.source.Refresh
 		if err != nil {
-			k.source.Logger.Error("the keys that sign tokens cannot be fetched", slog.String("url", address.Redacted()), slog.Any("error", err), slog.Duration("again", pause))
+			k.source.Logger.Error("cannot fetch the token signing keys (JWKS)", slog.String("url", address.Redacted()), slog.Any("error", err), slog.Duration("again", pause))
 			wait, pause = pause, min(2*pause, k.source.MaxPause)
 		} else {
 			pause = k.source.Backoff
@@ -118,7 +118,7 @@ func (k *Keys) fetch(ctx context.Context) error {
 func (k *Keys) take(text []byte) error {
 	var set struct{ Keys []json.RawMessage }
 	if err := json.Unmarshal(text, &set); err != nil {
-		return fmt.Errorf("it has no JSON Web Key Set: %w", err)
+		return fmt.Errorf("invalid JSON Web Key Set: %w", err)
 	}
 	public := &jose.JSONWebKeySet{}
 	for _, one := range set.Keys {
@@ -128,7 +128,7 @@ func (k *Keys) take(text []byte) error {
 		}
 	}
 	if len(public.Keys) == 0 {
-		return errors.New("its JSON Web Key Set has no public key for signatures")
+		return errors.New("the JSON Web Key Set has no public signing key")
 	}
 	k.current.Store(public)
 	return nil
@@ -144,7 +144,7 @@ func (k *Keys) get(ctx context.Context) (io.ReadCloser, error) {
 		return nil, err
 	}
 	if resp.StatusCode != http.StatusOK {
-		return nil, errors.Join(fmt.Errorf("it answers %s", resp.Status), resp.Body.Close())
+		return nil, errors.Join(fmt.Errorf("the endpoint responded with %s", resp.Status), resp.Body.Close())
 	}
 	return resp.Body, nil
 }

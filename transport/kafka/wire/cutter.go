@@ -29,7 +29,7 @@ type FrameSizeError struct {
 }
 
 func (e *FrameSizeError) Error() string {
-	return fmt.Sprintf("a request of %d bytes was announced; the limit (socket.request.max.bytes, before authentication sasl.server.max.receive.size) is %d", e.Size, e.Max)
+	return fmt.Sprintf("invalid request size of %d bytes; the limit (socket.request.max.bytes, or sasl.server.max.receive.size before authentication) is %d", e.Size, e.Max)
 }
 
 // Cutter cuts the bytes of one connection into frames without copying them: it hands out space to read into, and views of it.

@@ -10,7 +10,7 @@ import (
 
 var (
 	// ErrCrowded says that there was no room for the rest of a request in time.
-	ErrCrowded = errors.New("there was no memory for the rest of a request in time: too much is under way (queued.max.request.bytes)")
+	ErrCrowded = errors.New("timed out waiting for memory to read the rest of a request: too many bytes in flight (queued.max.request.bytes)")
 	// ErrStopped says that the wait for room was ended from outside.
 	ErrStopped = errors.New("stopped while waiting for memory")
 )

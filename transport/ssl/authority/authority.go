@@ -113,11 +113,11 @@ func Read(chain, private []byte) (*Issued, error) {
 		}
 	}
 	if out.Leaf == nil || out.Key == nil {
-		return nil, errors.New("there is no certificate with its key")
+		return nil, errors.New("the certificate or its private key is missing")
 	}
 	public, ok := out.Key.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(out.Leaf.PublicKey) {
-		return nil, errors.New("the key is not that of the certificate")
+		return nil, errors.New("the key does not match the certificate")
 	}
 	return &out, nil
 }
