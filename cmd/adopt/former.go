@@ -25,8 +25,8 @@ func zooKeeperMeta(text string) (meta storage.MetaProperties, ok bool) {
 
 // inZooKeeper refuses the directory of a broker that has not come to KRaft.
 func inZooKeeper(s *source) error {
-	return refuse("migrate Kafka to KRaft (KIP-866, with Kafka 3.9), then adopt; if that is done, name its metadata.log.dir, too",
-		"%s was written by Kafka in ZooKeeper mode, whose metadata is elsewhere", s.path)
+	return refuse("migrate Kafka to KRaft (KIP-866, with Kafka 3.9), then adopt; if it is already migrated, also pass its metadata.log.dir",
+		"%s was written by Kafka in ZooKeeper mode and has no cluster metadata", s.path)
 }
 
 // hasMetadata reports whether there is a metadata log in a directory.
@@ -61,8 +61,8 @@ func (a *Adoption) lookAtFormats(migrated bool) error {
 	if len(found) == 0 {
 		return nil
 	}
-	return refuse("copy what is needed of them to other topics; have Kafka delete the topics, or these segments (by retention, or kafka-delete-records.sh up to the next segment), and adopt when the files are gone",
-		"there are records in message format 0 or 1, of before Kafka 0.11, which troupe does not read: %s", strings.Join(found, ", "))
+	return refuse("copy the records you need to other topics; delete the topics or these segments in Kafka (by retention, or kafka-delete-records.sh up to the next segment), and adopt when the files are gone",
+		"found records in the unsupported message format 0 or 1 (before Kafka 0.11): %s", strings.Join(found, ", "))
 }
 
 func segmentName(base int64) string { return fmt.Sprintf("%020d.log", base) }

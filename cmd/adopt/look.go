@@ -90,7 +90,7 @@ func Look(e env.Env, c Config) (a *Adoption, err error) {
 		return a, refuse("", "%v", err)
 	}
 	for _, what := range slices.Sorted(maps.Keys(state.Unknown)) {
-		a.Left = append(a.Left, kraft.Left{What: fmt.Sprintf("%d of %s", state.Unknown[what], what), Why: "this release does not know them"})
+		a.Left = append(a.Left, kraft.Left{What: fmt.Sprintf("%d of %s", state.Unknown[what], what), Why: "not supported by this release"})
 	}
 	if a.parts, err = parts(state, a.sources); err != nil {
 		return a, err
@@ -103,7 +103,7 @@ func Look(e env.Env, c Config) (a *Adoption, err error) {
 			if strings.HasSuffix(dir, "-delete") {
 				continue // Kafka is about to remove it
 			}
-			a.Left = append(a.Left, kraft.Left{What: filepath.Join(s.path, dir), Why: "no topic of the cluster has it"})
+			a.Left = append(a.Left, kraft.Left{What: filepath.Join(s.path, dir), Why: "not part of any topic in the cluster"})
 		}
 	}
 	if err := a.lookAtTargets(); err != nil {
@@ -119,7 +119,7 @@ func (a *Adoption) identify() error {
 	a.Cluster, a.Node = first.meta.ClusterID, first.meta.NodeID
 	for _, s := range a.sources[1:] {
 		if s.meta.ClusterID != a.Cluster || s.meta.NodeID != a.Node {
-			return refuse("the log.dirs of one broker", "%s is of broker %d of cluster %s, and %s of broker %d of cluster %s",
+			return refuse("pass the log.dirs of a single broker", "%s belongs to broker %d of cluster %s, but %s to broker %d of cluster %s",
 				first.path, a.Node, a.Cluster, s.path, s.meta.NodeID, s.meta.ClusterID)
 		}
 	}
@@ -133,12 +133,12 @@ func (a *Adoption) metadata() (*kraft.State, error) {
 		case errors.Is(err, fs.ErrNotExist):
 			continue
 		case errors.Is(err, storage.ErrCorrupt):
-			return nil, refuse(restart, "the metadata log in %s is damaged: %v", s.path, err)
+			return nil, refuse(restart, "the metadata log in %s is corrupt: %v", s.path, err)
 		case err != nil:
 			return nil, refuse("", "the metadata log in %s cannot be read: %v", s.path, err)
 		}
 		if len(state.Unknown) > 0 && !a.config.SkipUnknown {
-			return nil, refuse("a later release of troupe, or --skip-unknown to leave out what they say", "the metadata has records that this release does not know: %s",
+			return nil, refuse("a later release of troupe, or --skip-unknown to ignore these records", "the metadata has records that this release does not support: %s",
 				strings.Join(slices.Sorted(maps.Keys(state.Unknown)), ", "))
 		}
 		if k := slices.IndexFunc(a.sources, func(s *source) bool { return s.zooKeeper }); k >= 0 && !state.Migrated && !state.Migrating {
@@ -147,7 +147,7 @@ func (a *Adoption) metadata() (*kraft.State, error) {
 		a.keeper = i
 		return state, nil
 	}
-	return nil, refuse("name metadata.log.dir, too, or Kafka's server.properties", "there is no %s in %s", metadataDir, strings.Join(a.config.From, ", "))
+	return nil, refuse("also pass metadata.log.dir, or pass Kafka's server.properties", "there is no %s in %s", metadataDir, strings.Join(a.config.From, ", "))
 }
 
 // target is a new directory.
@@ -162,7 +162,7 @@ type target struct {
 // lookAtTargets makes sure that nothing is in the way, and finds out where there can be links.
 func (a *Adoption) lookAtTargets() error {
 	if n := len(a.config.To); n != 1 && n != len(a.sources) {
-		return refuse("one --to, or one for each directory of Kafka's", "there are %d directories to adopt, and %d to adopt them in", len(a.sources), n)
+		return refuse("a single --to, or one for each Kafka directory", "there are %d source directories but %d target directories", len(a.sources), n)
 	}
 	if len(a.config.To) == 1 {
 		a.keeper = 0
@@ -174,7 +174,7 @@ func (a *Adoption) lookAtTargets() error {
 		}
 		for _, s := range a.sources {
 			if rel, err := filepath.Rel(s.path, path); err == nil && filepath.IsLocal(rel) {
-				return refuse("a directory beside it: --to DIR", "%s is in Kafka's %s, where Kafka would refuse to start because of it", path, s.path)
+				return refuse("a directory outside it: --to DIR", "%s is inside the Kafka directory %s and would prevent Kafka from starting", path, s.path)
 			}
 		}
 		t := &target{path: path}
@@ -197,7 +197,7 @@ func (a *Adoption) lookAtTargets() error {
 	}
 	for _, t := range a.targets {
 		if t.space < t.copied+spare {
-			return refuse("make room, or choose another --to", "%d MiB have to be copied to %s, which has %d MiB free", t.copied>>20, t.path, t.space>>20)
+			return refuse("free disk space, or choose another --to", "%d MiB have to be copied to %s, which has %d MiB free", t.copied>>20, t.path, t.space>>20)
 		}
 	}
 	return nil

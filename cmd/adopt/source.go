@@ -37,7 +37,7 @@ func refuse(next, format string, args ...any) error {
 }
 
 // restart is what helps where Kafka has something to finish.
-const restart = "start Kafka once more, stop it with kafka-server-stop.sh or SIGTERM, wait for its end, and adopt again"
+const restart = "start Kafka again, stop it with kafka-server-stop.sh or SIGTERM, wait for it to exit, and adopt again"
 
 // source is a log directory of Kafka's, locked.
 type source struct {
@@ -61,7 +61,7 @@ func openSource(e env.Env, path string) (s *source, err error) {
 	}
 	text, err := storage.ReadFile(s.fs, "meta.properties")
 	if errors.Is(err, fs.ErrNotExist) {
-		return s, refuse("the directory in log.dirs of Kafka's server.properties, or that file", "%s is no data directory of Apache Kafka: it has no meta.properties", path)
+		return s, refuse("the directory in log.dirs of Kafka's server.properties, or that file", "%s is not an Apache Kafka data directory: it has no meta.properties", path)
 	}
 	if err != nil {
 		return s, err
@@ -73,10 +73,10 @@ func openSource(e env.Env, path string) (s *source, err error) {
 		return s, err
 	}
 	if s.meta.Format > 0 {
-		return s, refuse("troupe start --set log.dirs="+path, "%s is a data directory of troupe already", path)
+		return s, refuse("troupe start --set log.dirs="+path, "%s is already a troupe data directory", path)
 	}
 	if s.lock, err = s.fs.Lock(lockName); errors.Is(err, env.ErrLocked) {
-		return s, refuse("stop it and wait for its end", "Kafka is running in %s", path)
+		return s, refuse("stop Kafka and wait for it to exit", "Kafka is running in %s", path)
 	} else if err != nil {
 		return s, err
 	}
@@ -98,7 +98,7 @@ func (s *source) read() error {
 	}
 	s.logs = ended || len(s.dirs) > 0
 	if len(s.dirs) > 0 && !ended {
-		return refuse(restart, "Kafka was not stopped in order, and has to recover the logs in %s", s.path)
+		return refuse(restart, "Kafka was not shut down cleanly and must recover the logs in %s", s.path)
 	}
 	if s.start, err = readOffsets(s.fs, storage.LogStartsName); err == nil {
 		s.clean, err = readOffsets(s.fs, storage.CleanerOffsetsName)
@@ -161,7 +161,7 @@ func readMetadata(files env.FS) (*kraft.State, error) {
 		}
 		err := storage.EachBatch(files, metadataDir+"/"+e.Name, func(b record.Batch) error {
 			if b.BaseOffset() > next {
-				return fmt.Errorf("%w: the metadata log lacks what is between the offsets %d and %d", storage.ErrCorrupt, next, b.BaseOffset())
+				return fmt.Errorf("%w: the metadata log has a gap between offsets %d and %d", storage.ErrCorrupt, next, b.BaseOffset())
 			}
 			if err := state.Replay(b, next, decoder); err != nil {
 				return err
@@ -211,7 +211,7 @@ func find(sources []*source, p *part) error {
 		p.from = i
 	}
 	if p.from < 0 {
-		return refuse("name all directories of log.dirs, or Kafka's server.properties", "%s is in none of the directories", p.dir)
+		return refuse("pass all directories of log.dirs, or Kafka's server.properties", "%s is in none of the directories", p.dir)
 	}
 	s := sources[p.from]
 	meta, err := storage.ReadPartitionMetadata(s.fs, p.dir)
@@ -239,7 +239,7 @@ func (p *part) list(s *source) error {
 		m := taken.FindStringSubmatch(e.Name)
 		switch {
 		case strings.HasSuffix(e.Name, ".swap"):
-			return refuse(restart, "Kafka has to finish what it compacted in %s/%s", s.path, p.dir)
+			return refuse(restart, "Kafka must finish an interrupted compaction in %s/%s", s.path, p.dir)
 		case m == nil && e.Name != "leader-epoch-checkpoint":
 			continue
 		case m != nil && m[2] == "log":
@@ -248,7 +248,7 @@ func (p *part) list(s *source) error {
 			}
 		}
 		if info, err := os.Lstat(filepath.Join(s.path, p.dir, e.Name)); err != nil || !info.Mode().IsRegular() { // a link leads to another's, a pipe waits for ever
-			return refuse("put the file itself there, or take it away", "%s/%s/%s is no ordinary file", s.path, p.dir, e.Name)
+			return refuse("replace it with the actual file, or remove it", "%s/%s/%s is not a regular file", s.path, p.dir, e.Name)
 		}
 		p.files = append(p.files, file{name: e.Name, size: e.Size, linked: m != nil && m[2] == "log"})
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrAudit is why a node does not start that could not say what happens there.
-var ErrAudit = errors.New("the audit trail cannot be kept")
+var ErrAudit = errors.New("cannot write the audit trail")
 
 // auditing is the audit trail of a node.
 type auditing struct {
@@ -34,9 +34,9 @@ func (n *Node) startAudit() error {
 	switch fault := controller.CheckTopicName(topic); {
 	case topic == "":
 	case dir == "":
-		return &config.Invalid{Key: "audit.topic", Value: topic, Reason: "It gets a copy of the trail in audit.dir, which is not set"}
+		return &config.Invalid{Key: "audit.topic", Value: topic, Reason: "The topic receives a copy of the audit trail and requires audit.dir"}
 	case fault.Failed() || protocol.IsInternal(topic):
-		return &config.Invalid{Key: "audit.topic", Value: topic, Reason: cmp.Or(fault.Reason, "Only coordinators write there")}
+		return &config.Invalid{Key: "audit.topic", Value: topic, Reason: cmp.Or(fault.Reason, "Only coordinators can write to an internal topic")}
 	}
 	if dir == "" {
 		return nil

@@ -189,7 +189,7 @@ func (n *Node) noteBoot() {
 			err = storage.ForgetBoot(d.fs)
 		}
 		if err != nil {
-			n.log.Warn("the next start will not know that nothing is lost", slog.String("dir", d.path), slog.Any("error", err))
+			n.log.Warn("cannot update boot-checkpoint; the next start may assume that unflushed data was lost", slog.String("dir", d.path), slog.Any("error", err))
 		}
 	}
 }
@@ -315,7 +315,7 @@ func (n *Node) controllerConfig() cluster.Config {
 // recovered tells what a log lost or kept after an unclean end; a log that was whole is not worth a line.
 func (n *Node) recovered(tp protocol.TopicPartition, r storage.Recovered) {
 	if r.TruncatedBytes > 0 {
-		n.log.Warn("cut a torn tail off a log", slog.String("partition", tp.String()), slog.Int64("bytes", r.TruncatedBytes), slog.String("reason", r.Reason), slog.Int("batchesFromJournal", r.Journaled))
+		n.log.Warn("truncated an incomplete write at the end of a log", slog.String("partition", tp.String()), slog.Int64("bytes", r.TruncatedBytes), slog.String("reason", r.Reason), slog.Int("batchesFromJournal", r.Journaled))
 	}
 }
 
@@ -337,7 +337,7 @@ func (n *Node) fail(err error) {
 	if !n.failed.CompareAndSwap(nil, &err) {
 		return
 	}
-	n.saveFlight("the node cannot go on: " + err.Error())
+	n.saveFlight("fatal node error: " + err.Error())
 	n.broken <- err
 	if n.config.Failed != nil {
 		n.config.Failed(err)

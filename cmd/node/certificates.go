@@ -99,10 +99,10 @@ func (c certificates) renew(always bool) (renewed []string, err error) {
 	for _, s := range c {
 		done, failed := s.Renew(always)
 		if failed != nil {
-			err = errors.Join(err, fmt.Errorf("listener %s keeps the certificate that it has: %w", s.listener, failed))
+			err = errors.Join(err, fmt.Errorf("listener %s keeps its current certificate: %w", s.listener, failed))
 		}
 		if done {
-			renewed = append(renewed, fmt.Sprintf("certificate of listener %s until %s", s.listener, s.Expires().Format(time.RFC3339)))
+			renewed = append(renewed, fmt.Sprintf("certificate of listener %s valid until %s", s.listener, s.Expires().Format(time.RFC3339)))
 		}
 	}
 	return renewed, err
@@ -127,10 +127,10 @@ func (c certificates) watch(ctx context.Context, log *slog.Logger) {
 		}
 		renewed, err := c.renew(false)
 		if err != nil {
-			log.Error("a certificate was not renewed", slog.Any("err", err))
+			log.Error("cannot reload a certificate", slog.Any("err", err))
 		}
 		if len(renewed) > 0 {
-			log.Info("certificates were renewed: connections from now on get them", slog.Any("renewed", renewed))
+			log.Info("certificates reloaded; new connections use them", slog.Any("renewed", renewed))
 		}
 	}
 }
@@ -138,8 +138,8 @@ func (c certificates) watch(ctx context.Context, log *slog.Logger) {
 func (c certificates) warn(now time.Time, log *slog.Logger) {
 	for _, s := range c {
 		if left := s.Expires().Sub(now); left < expirySoon {
-			log.Warn("a certificate expires soon, and clients then refuse it", slog.String("listener", s.listener), slog.Time("expires", s.Expires()),
-				slog.String("next", "put a new one into its file, which is read again by itself"))
+			log.Warn("a certificate expires soon; clients will then reject it", slog.String("listener", s.listener), slog.Time("expires", s.Expires()),
+				slog.String("next", "replace the certificate file; it is reloaded automatically"))
 		}
 	}
 }

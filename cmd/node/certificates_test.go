@@ -275,7 +275,7 @@ func TestNodesMeetByTLS(t *testing.T) {
 		says string
 	}{
 		"plaintext":                      {[]string{"peer.bootstrap.expect", "0"}, "peer.security.protocol"},
-		"a certificate of somebody else": {secure(foreign, "0"), "does not believe the certificate of this node"},
+		"a certificate of somebody else": {secure(foreign, "0"), "does not trust this node's certificate"},
 	} {
 		var log heard
 		waiting, giveUp := context.WithCancel(ctx)

@@ -151,10 +151,10 @@ func identify(dirs []*directory, node protocol.NodeID) (identity, error) {
 			return id, fmt.Errorf("directory %q: %w: node.id is %d there and %d in the settings", d.path, ErrForeign, d.meta.NodeID, node)
 		}
 		if id.cluster != "" && d.meta.ClusterID != id.cluster {
-			return id, fmt.Errorf("directory %q: %w: cluster.id is %s there and %s in the directories before it", d.path, ErrForeign, d.meta.ClusterID, id.cluster)
+			return id, fmt.Errorf("directory %q: %w: cluster.id is %s there and %s in the preceding directories", d.path, ErrForeign, d.meta.ClusterID, id.cluster)
 		}
 		if other, twice := seen[d.meta.DirectoryID]; twice {
-			return id, fmt.Errorf("directory %q: %w: it is a copy of %q, or the same one by another name", d.path, ErrForeign, other)
+			return id, fmt.Errorf("directory %q: %w: it is a copy of %q, or another path to it", d.path, ErrForeign, other)
 		}
 		seen[d.meta.DirectoryID] = d.path
 		for _, former := range d.former {

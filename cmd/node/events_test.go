@@ -69,7 +69,7 @@ func TestTheLogTellsWhatPeopleLookForLater(t *testing.T) {
 		`"msg":"configuration changed","of":"broker","name":"all","key":"log.retention.ms","value":"5",` + byAlice,
 		`"msg":"topic deleted","topic":"orders"`,
 		`"msg":"user deleted","user":"alice","mechanism":"SCRAM-SHA-256",` + byAlice,
-		`"msg":"login failed","user":"bob\u001b[31m\n","mechanism":"SCRAM-SHA-512","address":"127.0.0.1","listener":"SASL_PLAINTEXT","reason":"`,
+		`"msg":"authentication failed","user":"bob\u001b[31m\n","mechanism":"SCRAM-SHA-512","address":"127.0.0.1","listener":"SASL_PLAINTEXT","reason":"`,
 	} {
 		if strings.Count(out.String(), want) != 1 {
 			t.Errorf("not once: %s", want)

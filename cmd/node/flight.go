@@ -45,10 +45,10 @@ func (n *Node) saveFlight(why string) {
 	recording := n.system.Recording()
 	n.writers.run(n.env.Offload, func() {
 		if err := storage.ReplaceFile(n.metadata.fs, ".", flightName, fmt.Appendf(nil, "%s\n\n%v", why, recording)); err != nil {
-			n.log.Warn("what actors did before the failure cannot be written down", slog.Any("error", err))
+			n.log.Warn("cannot save the flight recording of actor messages before the failure", slog.Any("error", err))
 			return
 		}
-		n.log.Error("what actors did before the failure is written down", slog.String("file", path.Join(n.metadata.path, flightName)))
+		n.log.Error("saved the flight recording of actor messages before the failure", slog.String("file", path.Join(n.metadata.path, flightName)))
 	})
 }
 

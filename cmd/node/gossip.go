@@ -75,7 +75,7 @@ func (g grapevine) Send(to protocol.NodeID, packet []byte) {
 	}
 }
 
-var errUnlinked = errors.New("there is no link to the node, or no answer")
+var errUnlinked = errors.New("the node is not connected or does not respond")
 
 // Exchange implements membership.Links.
 func (g grapevine) Exchange(to protocol.NodeID, request []byte) ([]byte, error) {

@@ -38,7 +38,7 @@ func (n *Node) conditions() []httpd.Condition {
 // checkController does not make a node unready: without a majority that would take all out of service, and with them what can still be read.
 func (n *Node) checkController() error {
 	if !n.images.InTouch() {
-		return errors.New("not heard: this node is cut off, or half of the voters are away; 'troupe cluster health' says which")
+		return errors.New("unreachable: this node is partitioned from the network, or at least half of the voters are down; run 'troupe cluster health'")
 	}
 	return nil
 }

@@ -229,7 +229,7 @@ func (k *keeper) Receive(ctx *actors.Context, msg any) {
 		k.changed(ctx, m)
 	case *peer.Sought:
 		if m.Node == protocol.NoNode && m.End >= peer.EndedForeign {
-			ctx.Logger().Warn("an address of peer.join is of no use to this node", "address", m.Address, "reason", m.Why)
+			ctx.Logger().Warn("cannot use an address in peer.join", "address", m.Address, "reason", m.Why)
 		}
 	case linksOpen:
 		k.peer, k.control, k.gossip = m.peer, m.control, m.gossip
@@ -246,7 +246,7 @@ func (k *keeper) Receive(ctx *actors.Context, msg any) {
 		k.hear(ctx)
 	case *wroteAddresses:
 		if k.writing = m.err != nil; k.writing {
-			ctx.Logger().Warn("the addresses of the other nodes were not written down", "error", m.err, "again", addressesRest)
+			ctx.Logger().Warn("cannot persist the addresses of the other nodes", "error", m.err, "again", addressesRest)
 			ctx.After(addressesRest, writeAgain{})
 		}
 		k.write(ctx)

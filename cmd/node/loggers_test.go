@@ -184,10 +184,10 @@ func TestLevelsOfARunningBroker(t *testing.T) {
 		{"GET", "", "", 200, "\npartition.storage=DEBUG\nroot=INFO\n"},
 		{"PUT", "?logger=group&level=error", "", 200, "\ngroup=ERROR\n"},
 		{"DELETE", "?logger=group", "", 200, "\ngroup=INFO\n"},
-		{"PUT", "?level=loud", "", 400, `there is no level "LOUD"`},
+		{"PUT", "?level=loud", "", 400, `unknown level "LOUD"`},
 		{"PUT", "?logger=kafka&level=info", "", 400, `there is no logger "kafka"`},
 		{"DELETE", "", "", 400, "cannot be removed"},
-		{"PUT", "?level=fatal", "http://a.page.example", 403, "not for pages"},
+		{"PUT", "?level=fatal", "http://a.page.example", 403, "cross-site requests"},
 	} {
 		if status, body := byHTTP(c.method, c.query, c.origin); status != c.status || !strings.Contains(body, c.want) {
 			t.Errorf("%s %s: %d %s", c.method, c.query, status, body)

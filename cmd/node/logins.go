@@ -29,7 +29,7 @@ func (n *Node) authentication(l config.Listener) (*api.Authentication, error) {
 		passwords = passwords || name != config.SaslOAuthBearer
 	}
 	if set, _ := n.settings.PlainPasswords(l.Name); passwords && !n.config.ExpectsUser && len(set)+len(n.images.Load().ScramUsers()) == 0 {
-		n.log.Warn("nobody can log in by a password yet: make the first user over a PLAINTEXT listener, with troupe user create", slog.String("listener", l.Name))
+		n.log.Warn("no users exist for password authentication: create the first one over a PLAINTEXT listener with troupe user create", slog.String("listener", l.Name))
 	}
 	return out, nil
 }
@@ -95,7 +95,7 @@ func (n *Node) FirstUser(ctx context.Context, name, password string) error {
 		return err
 	}
 	if made, ok := reply.(*protocol.ScramCredentialsAltered); !ok || len(made.Users) != 1 || made.Users[0].Failed() {
-		return fmt.Errorf("the controller answers %+v", reply)
+		return fmt.Errorf("the controller responded with %+v", reply)
 	}
 	return nil
 }

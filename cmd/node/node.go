@@ -165,8 +165,8 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 	}
 	listeners, err := listen(ctx, "http.listener", host, port)
 	if errors.Is(err, syscall.EADDRINUSE) && maySpareHTTP(n.settings) {
-		n.log.Warn("this node serves no health and metrics: another has the default port of http.listener",
-			slog.String("address", n.settings.HTTPListener), slog.String("next", "give each node of this machine its own, --set http.listener=HOST:PORT, or none, --set http.listener="))
+		n.log.Warn("health and metrics endpoints are disabled: the default port of http.listener is in use",
+			slog.String("address", n.settings.HTTPListener), slog.String("next", "give each node on this machine its own port with --set http.listener=HOST:PORT, or disable it with --set http.listener="))
 		return nil
 	}
 	if err != nil {
@@ -184,7 +184,7 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 		}
 		go func() {
 			if err := n.httpd.Serve(l); err != nil {
-				n.log.Error("the HTTP listener ended", slog.String("address", l.Addr().String()), slog.Any("err", err))
+				n.log.Error("the HTTP listener stopped", slog.String("address", l.Addr().String()), slog.Any("err", err))
 			}
 		}()
 	}
@@ -334,7 +334,7 @@ func (n *Node) CreateTopics(ctx context.Context, topics []protocol.NewTopic) ([]
 	}
 	created, ok := reply.(*protocol.TopicsCreated)
 	if !ok {
-		return nil, fmt.Errorf("the controller answered with a %T", reply)
+		return nil, fmt.Errorf("unexpected response from the controller: %T", reply)
 	}
 	return created.Topics, nil
 }

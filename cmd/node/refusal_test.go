@@ -187,7 +187,7 @@ func foreignData(t *testing.T) []refusedStart {
 		{what: "Kafka, formatted", dirs: made(map[string]string{"meta.properties": kafkaMeta, "bootstrap.checkpoint": "x"}), is: ErrNotOurs, says: "Apache Kafka"},
 		{what: "Kafka, formatted for its metadata", dirs: made(metadataElsewhere), is: ErrNotOurs, says: "formatted for Apache Kafka"},
 		{what: "Kafka, formatted, its second directory", dirs: made(map[string]string{"meta.properties": kafkaMeta}), is: ErrNotOurs, says: "formatted for Apache Kafka (cluster.id=4L6g3nShT-eMCtK--X86sw)"},
-		{what: "Kafka with ZooKeeper", dirs: made(kafkaDir(map[string]string{"meta.properties": "version=0\nbroker.id=1\ncluster.id=x\n"})), is: ErrNotOurs, says: "of before KRaft"},
+		{what: "Kafka with ZooKeeper", dirs: made(kafkaDir(map[string]string{"meta.properties": "version=0\nbroker.id=1\ncluster.id=x\n"})), is: ErrNotOurs, says: "in ZooKeeper mode"},
 		{what: "Kafka without an identity", dirs: made(map[string]string{"orders-3.0123456789abcdef-delete/00000000000000000000.log": "x"}), is: ErrNotOurs, says: "without meta.properties"},
 		{what: "somebody's files", dirs: made(map[string]string{"thesis.txt": "x", "photos/cat.jpg": "x", ".bashrc": "x"}), is: ErrNotOurs, says: "it holds photos, thesis.txt"},
 		{what: "a database's", dirs: made(map[string]string{"PG_VERSION": "16", "base/1/112": "x", "postmaster.pid": "1"}), is: ErrNotOurs, says: "PG_VERSION"},

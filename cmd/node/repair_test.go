@@ -155,7 +155,7 @@ func (c *copies) rot(s *ship) int {
 // repairs counts the logs that a node has got back from another one since it started.
 func (s *ship) repairs() (n int) {
 	for _, line := range s.log {
-		if line == "a damaged log is whole again" {
+		if line == "corrupt log repaired" {
 			n++
 		}
 	}
@@ -349,7 +349,7 @@ func TestANodeWithAFullDiskGivesWay(t *testing.T) {
 	c.produce(50)
 	complaints := 0
 	for _, line := range full.log {
-		if strings.HasPrefix(line, "records of the leader are not taken") {
+		if strings.HasPrefix(line, "cannot append records fetched from the leader") {
 			complaints++
 		}
 	}

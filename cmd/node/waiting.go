@@ -91,14 +91,14 @@ func (w *wait) say(self protocol.NodeID, known []protocol.NodeID, expect int) {
 	level, missing := slog.LevelInfo, expect-len(known)-1
 	switch {
 	case expect == 0 && len(known) > 0:
-		text = "waiting for a cluster to join: the nodes found belong to none either"
-		next = fmt.Sprintf("to found one, start each with peer.bootstrap.expect=%d (--bootstrap-expect)", len(known)+1)
+		text = "waiting for a cluster to join: no discovered node belongs to one"
+		next = fmt.Sprintf("to bootstrap one, start each node with peer.bootstrap.expect=%d (--bootstrap-expect)", len(known)+1)
 	case missing > 0:
-		text = fmt.Sprintf("waiting for %d more of %d nodes to found a cluster", missing, expect)
+		text = fmt.Sprintf("waiting for %d more of %d nodes to bootstrap a cluster", missing, expect)
 		next = "start them, with the same peer.join (--join) and peer.bootstrap.expect (--bootstrap-expect)"
 	case expect > 0:
-		text = "waiting for the node with the lowest node.id to found the cluster"
-		next = "start all with the same peer.bootstrap.expect (--bootstrap-expect)"
+		text = "waiting for the node with the lowest node.id to bootstrap the cluster"
+		next = "start all nodes with the same peer.bootstrap.expect (--bootstrap-expect)"
 	}
 	unreached, refused := w.troubles()
 	if len(refused) > 0 {
@@ -115,9 +115,9 @@ func (w *wait) troubles() (unreached, refused []string) {
 		case t.end >= peer.EndedForeign:
 			refused = append(refused, where+": "+t.why)
 		case t.end == peer.EndedGone:
-			unreached = append(unreached, where+": nobody listens")
+			unreached = append(unreached, where+": connection refused")
 		case t.end == peer.EndedUnreachable:
-			unreached = append(unreached, where+": no answer")
+			unreached = append(unreached, where+": no response")
 		default:
 			unreached = append(unreached, where+": "+t.why)
 		}

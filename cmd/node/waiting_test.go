@@ -21,8 +21,8 @@ func TestANodeThatWaitsSaysForWhat(t *testing.T) {
 		news   func(*wait)
 		says   []string
 	}{
-		"nobody to join":        {nil, 0, gone, []string{"level=INFO", "a cluster to join", "b:1: nobody listens", "peer.join"}},
-		"nobody will found":     {[]protocol.NodeID{3, 2}, 0, gone, []string{"level=INFO", "belong to none either", "[1 2 3]", "--bootstrap-expect", "=3"}},
+		"nobody to join":        {nil, 0, gone, []string{"level=INFO", "a cluster to join", "b:1: connection refused", "peer.join"}},
+		"nobody will found":     {[]protocol.NodeID{3, 2}, 0, gone, []string{"level=INFO", "no discovered node belongs to one", "[1 2 3]", "--bootstrap-expect", "=3"}},
 		"too few":               {[]protocol.NodeID{2}, 3, gone, []string{"level=INFO", "1 more of 3 nodes", "[1 2]", "b:1", "start them"}},
 		"another secret":        {nil, 2, func(w *wait) { w.note("b:1", false, peer.EndedSecret, "give all the same") }, []string{"level=WARN", "b:1: give all the same"}},
 		"somebody else founds":  {[]protocol.NodeID{0}, 2, func(*wait) {}, []string{"the lowest node.id"}},
@@ -60,7 +60,7 @@ func TestATakenDefaultPortDoesNotStopANodeOfACluster(t *testing.T) {
 		return n, out.String(), err
 	}
 	n, log, err := of()
-	if err != nil || len(n.HTTPAddresses()) != 0 || strings.Count(log, "no health and metrics") != 1 || !strings.Contains(log, "--set http.listener=HOST:PORT") {
+	if err != nil || len(n.HTTPAddresses()) != 0 || strings.Count(log, "health and metrics endpoints are disabled") != 1 || !strings.Contains(log, "--set http.listener=HOST:PORT") {
 		t.Errorf("%v\n%s", err, log)
 	}
 	_, _, err = of(protocol.ConfigEntry{Key: "http.listener", Value: taken.Addr().String()})
