@@ -58,7 +58,7 @@ func TestAStallIsNoEnd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		fenced += bytes.Count(log, []byte("a broker is fenced"))
+		fenced += bytes.Count(log, []byte("broker fenced"))
 	}
 	after := epoch(t, client)
 	t.Logf("%v: %d records, %d refused, %d brokers fenced, %d elections", span, sent.Load(), failed.Load(), fenced, after-before)

@@ -121,7 +121,7 @@ func adoptFrom(t *testing.T, r release, apart bool) {
 		newFiller(t).pending(&want, "pending-when-killed")
 		want.Facts = factsOf(t.Context(), t, homeAddr)
 	})
-	isRefused(t, old+".properties", "was not stopped in order", "start Kafka once more")
+	isRefused(t, old+".properties", "was not shut down cleanly", "start Kafka again")
 	run((*process.Broker).Stop, func() { same(t, want.Facts, nil) })
 	movesIn(t, r, &want, old+".properties", old+"-troupe", metadata+"-troupe")
 }

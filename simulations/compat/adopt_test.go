@@ -133,14 +133,14 @@ func TestWhatCannotBeAdopted(t *testing.T) {
 			}
 			return err
 		},
-		"was not stopped in order":           remove(".kafka_cleanshutdown"),
+		"was not shut down cleanly":           remove(".kafka_cleanshutdown"),
 		"ZooKeeper mode":                     write("meta.properties", "version=0\nbroker.id=1\ncluster.id=x\n"),
 		"it has no meta.properties":          remove("meta.properties"),
 		"there is no __cluster_metadata-0":   remove("__cluster_metadata-0"),
 		"codecs-1 is in none of":             remove("codecs-1"),
-		"has to finish what it compacted":    write("compacted-0/00000000000000000000.log.swap", ""),
+		"must finish an interrupted compaction":    write("compacted-0/00000000000000000000.log.swap", ""),
 		"the metadata log in":                write("__cluster_metadata-0/00000000000000000000.log", "nothing"),
-		"a data directory of troupe already": write("meta.properties", "version=1\nnode.id=1\ncluster.id=x\ntroupe.format=1\n"),
+		"already a troupe data directory": write("meta.properties", "version=1\nnode.id=1\ncluster.id=x\ntroupe.format=1\n"),
 		"message format 0 or 1":              write("segments-0/00000000000000000000.log", "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0e"+strings.Repeat("\x00", 14)),
 		"belongs to another topic":           write("codecs-0/partition.metadata", "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAABQ"),
 	} {
@@ -198,7 +198,7 @@ func TestAnInterruptedAdoptionBeginsAnew(t *testing.T) {
 	if now, err := os.ReadFile(filepath.Join(data, "meta.properties")); err != nil || bytes.Equal(now, text) {
 		t.Errorf("it did not begin anew: %v", err)
 	}
-	if said := say("adopt", old, "--to", filepath.Join(old, "new")); !strings.Contains(said, "Kafka would refuse to start") {
+	if said := say("adopt", old, "--to", filepath.Join(old, "new")); !strings.Contains(said, "would prevent Kafka from starting") {
 		t.Errorf("into Kafka's own directory: %s", said)
 	}
 	if said := say("adopt", old, "--to", data); !strings.Contains(said, "is not empty") {

@@ -56,7 +56,7 @@ func TestAdoptFromAKafkaThatHadAZooKeeper(t *testing.T) {
 		stop()
 		stop = s.start(broker, quorum, inKRaft)
 		stop()
-		isRefused(t, old, "on its way from ZooKeeper")
+		isRefused(t, old, "migrating from ZooKeeper")
 
 		stopController()
 		s.start(controller, quorum)

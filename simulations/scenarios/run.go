@@ -423,7 +423,7 @@ func (r *run) result() *Result {
 		}
 	}
 	out.Violations = append(out.Violations, r.unwelcome()...)
-	if r.seen["log: a batch on the disk is damaged"] > 0 && r.plan.Rot == 0 { // a repair would hide it
+	if r.seen["log: corrupt batch on disk"] > 0 && r.plan.Rot == 0 { // a repair would hide it
 		out.Violations = append(out.Violations, "a node called a batch damaged though nothing has rotted")
 	}
 	for _, a := range r.stage.Rec.History().Check() {

@@ -26,8 +26,8 @@ var sometimesAlone = []string{
 	"kills", "power losses", "clean stops", "power losses after clean stops", "crashes in recovery", "pauses", "clock jumps", "full disks",
 	"splits", "pages dropped after a failed sync", "rotten bits", "restarts by the operator",
 
-	"log: cut a torn tail off a log", "log: cut a torn tail off the metadata log", "log: log goes offline", "log: partitions are offline",
-	"log: flush put off, the disk is full", "log: checkpoint was not written",
+	"log: truncated an incomplete write at the end of a log", "log: truncated an incomplete write at the end of the metadata log", "log: taking log offline", "log: partitions are offline",
+	"log: flush postponed: the disk is full", "log: cannot write checkpoint",
 }
 
 // sometimesTogether are the counters of invariant.Sometimes in what only several nodes do, and how those come to it.
