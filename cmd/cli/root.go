@@ -43,8 +43,8 @@ func rootCommand(a *shell.App) *cobra.Command {
 	root.SetFlagErrorFunc(shell.FlagProblem)
 	f := root.PersistentFlags()
 	f.StringSliceVarP(&a.Brokers, "brokers", "b", nil, "bootstrap `HOST:PORT,...` (default $TROUPE_BROKERS, or 127.0.0.1:9092)")
-	f.DurationVar(&a.Timeout, "timeout", 10*time.Second, "give up on a request after this long")
-	f.BoolVarP(&a.Verbose, "verbose", "v", false, "say what the client does, on standard error")
+	f.DurationVar(&a.Timeout, "timeout", 10*time.Second, "timeout of each request")
+	f.BoolVarP(&a.Verbose, "verbose", "v", false, "log client activity to standard error")
 	f.BoolVarP(&a.Quiet, "quiet", "q", false, "no progress and no summaries on standard error")
 	a.TLS.Register(f)
 	a.SASL.Register(f)
@@ -65,7 +65,7 @@ func rootCommand(a *shell.App) *cobra.Command {
 	add("data", topic.Command(a), records.Produce(a), records.Consume(a), records.Peek(a), group.Command(a), group.Share(a), group.Streams(a), group.Txn(a), connectCommand(a), mirrorcmd.Command(a), configcmd.Command(a), cluster.Command(a), security.User(a), security.ACL(a), security.Quota(a), security.Audit(a), security.Cert(a))
 	add("server", server.Dev(a), server.Start(a), server.Adopt(a))
 	add("tools", debug.Why(a), bench.Command(a), profile.Command(a), debug.Doctor(a), debug.Command(a), versionCommand(a))
-	secure := &cobra.Command{Use: "security", Short: "How to reach a Kafka that wants TLS or a password, and who could reach a broker", Long: secureHelp, GroupID: "tools"}
+	secure := &cobra.Command{Use: "security", Short: "TLS and SASL flags of clients, and a security check of broker settings", Long: secureHelp, GroupID: "tools"}
 	secure.AddCommand(server.SecurityCheck(a))
 	root.AddCommand(secure)
 	return root
@@ -74,15 +74,15 @@ func rootCommand(a *shell.App) *cobra.Command {
 // secureFlags work on every command and are shown by `troupe help security` alone.
 const secureFlags = "--tls --tls-ca --tls-cert --tls-key --tls-skip-verify --user --password --password-file --sasl-mechanism "
 
-const secureHelp = `Flags of every command that talks to a broker, or to a worker of Connect:
+const secureHelp = `Flags of every command that connects to a broker or a Connect worker:
 
-  --tls                  speak TLS; the following imply it:
-  --tls-ca FILE          trust the authorities in this file, PEM or PKCS12
-  --tls-cert FILE        show the client certificate in this file, which has its key too, or --tls-key FILE does
-  --tls-skip-verify      believe any certificate
-  --user NAME            authenticate; the password is --password, else the first line of --password-file FILE, else $TROUPE_PASSWORD,
-                         else asked for on a terminal
+  --tls                  use TLS; the next three flags imply it
+  --tls-ca FILE          trust the CA certificates in this file, PEM or PKCS12
+  --tls-cert FILE        client certificate; its key is in the same file or in --tls-key FILE
+  --tls-skip-verify      skip server certificate verification (insecure)
+  --user NAME            authenticate as this user; the password comes from --password, the first line of
+                         --password-file FILE, $TROUPE_PASSWORD or a prompt, in that order
   --sasl-mechanism M     SCRAM-SHA-256 (default), SCRAM-SHA-512 or PLAIN
 
-The same from elsewhere: -X KEY=VALUE and --config FILE take the properties of Kafka's own clients ('troupe profile properties' lists them),
-and 'troupe profile create NAME' saves a connection. 'troupe profile --help' says which of them wins.`
+-X KEY=VALUE and --config FILE take Kafka client properties; 'troupe profile properties' lists them.
+'troupe profile create NAME' saves a connection. 'troupe profile --help' explains the precedence.`

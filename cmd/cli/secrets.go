@@ -23,7 +23,7 @@ func warnOfSecrets(a *shell.App, cmd *cobra.Command, args []string) {
 		values, several := f.Value.(pflag.SliceValue)
 		switch {
 		case f.Name == "password":
-			a.Say("--password: other users of this machine can read it in the list of processes; --password-file FILE or $TROUPE_PASSWORD keeps it from them")
+			a.Say("--password is visible to other users in the process list; use --password-file FILE or $TROUPE_PASSWORD")
 		case f.Name == "add-config": // it adds to --set
 			warnOfPairs(a, cmd, f.Name, f.Value.(shell.KafkaList).Of.GetSlice())
 		case !several:
@@ -39,7 +39,7 @@ func warnOfSecrets(a *shell.App, cmd *cobra.Command, args []string) {
 func warnOfConnectPairs(a *shell.App, pairs []string) {
 	for _, pair := range pairs {
 		if name, value, _ := strings.Cut(pair, "="); rest.Shown(server.Plugins(a), name, value) != value {
-			a.Say("%s: other users of this machine can read it in the list of processes; a file, or a reference such as ${env:NAME}, keeps it from them", name)
+			a.Say("%s is visible to other users in the process list; use a file, or a reference such as ${env:NAME}", name)
 		}
 	}
 }
@@ -54,7 +54,7 @@ func warnOfPairs(a *shell.App, cmd *cobra.Command, flag string, pairs []string) 
 			secret = rest.Telling(name)
 		}
 		if secret {
-			a.Say("--%s %s: other users of this machine can read it in the list of processes%s", flag, name, fileAdvice(cmd, flag))
+			a.Say("--%s %s is visible to other users in the process list%s", flag, name, fileAdvice(cmd, flag))
 		}
 	}
 }
@@ -63,9 +63,9 @@ func warnOfPairs(a *shell.App, cmd *cobra.Command, flag string, pairs []string) 
 func fileAdvice(cmd *cobra.Command, flag string) string {
 	switch path := cmd.CommandPath(); {
 	case flag == "property" && cmd.LocalFlags().Lookup("config") != nil:
-		return "; --command-config FILE keeps it from them"
+		return "; use --command-config FILE"
 	case flag == "property", path == "troupe start", path == "troupe security check":
-		return "; --config FILE keeps it from them"
+		return "; use --config FILE"
 	}
 	return ""
 }

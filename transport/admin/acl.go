@@ -20,10 +20,10 @@ import (
 // ACL is one rule.
 type ACL struct {
 	Permission string `json:"permission" doc:"ALLOW or DENY; DENY wins"`
-	Principal  string `json:"principal" doc:"type:name; User:* is everybody"`
+	Principal  string `json:"principal" doc:"type:name; User:* is all users"`
 	Host       string `json:"host" doc:"an address, a network, or * for any"`
 	Operation  string `json:"operation"`
-	Resource   string `json:"resource" doc:"kind:name; a name that ends in * stands for all that begin so"`
+	Resource   string `json:"resource" doc:"kind:name; a name that ends in * is a prefix"`
 }
 
 type ACLs []ACL
@@ -65,7 +65,7 @@ func (c *Client) ListACLs(ctx context.Context) (out []protocol.ACL, _ error) {
 func aclError(code int16, message *string) error {
 	err := kerr.ErrorForCode(code)
 	if errors.Is(err, kerr.SecurityDisabled) {
-		return &problem.Error{What: "the brokers have no authorizer, so that everybody may do everything", Next: "start them with authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users=User:NAME", Cause: err}
+		return &problem.Error{What: "the brokers have no authorizer, so all operations are allowed", Next: "start them with authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users=User:NAME", Cause: err}
 	}
 	if err != nil && message != nil && *message != "" {
 		return &problem.BrokerError{Code: err, Message: *message}
@@ -122,7 +122,7 @@ func (c *Client) RemoveACLs(ctx context.Context, rules []protocol.ACL, dry bool)
 	case len(gone) == 0 && err != nil:
 		return nil, err
 	case len(gone) == 0:
-		err = &problem.Error{What: "there is no such rule", Next: "troupe acl list"}
+		err = &problem.Error{What: "there is no such ACL", Next: "troupe acl list"}
 	}
 	return FormatACLs(gone), err
 }
@@ -177,7 +177,7 @@ type Verdict struct {
 	Operation string `json:"operation"`
 	Resource  string `json:"resource"`
 	Allowed   bool   `json:"allowed"`
-	Why       string `json:"why" doc:"the rule that decides, or what decides without one"`
+	Why       string `json:"why" doc:"the ACL or setting that decides"`
 }
 
 type Verdicts []Verdict
@@ -215,7 +215,7 @@ func verdictOf(policy *acl.Policy, rules *acl.Rules, by acl.Client, w protocol.A
 		v = policy.DecideDeed(rules, by, acl.CreateTopic, w.Name)
 	case w.Operation == protocol.ACLDelete:
 		if v = policy.DecideDeed(rules, by, acl.DeleteTopic, w.Name); v.Allowed {
-			but = ", which deletes topics and trims none"
+			but = ", which allows deleting topics but not records"
 		}
 	}
 	return Verdict{w.Operation.String(), ResourceText(w), v.Allowed, v.Why() + but}

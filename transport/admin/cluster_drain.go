@@ -71,7 +71,7 @@ func (c *Client) Drain(ctx context.Context, ids []protocol.NodeID, how MoveLimit
 		out.Nodes = found
 		if round == 0 {
 			if err := cordon(ctx, c, found, true); err != nil {
-				c.warn("they still get replicas of new topics: %v", err)
+				c.warn("cannot cordon the nodes, so they still get replicas of new topics: %v", err)
 			}
 		}
 		if len(planned) == 0 {
@@ -83,7 +83,7 @@ func (c *Client) Drain(ctx context.Context, ids []protocol.NodeID, how MoveLimit
 			return out, err
 		}
 	}
-	return out, &problem.Error{What: "the nodes get new replicas as fast as they lose others", Next: "try again when fewer topics are created"}
+	return out, &problem.Error{What: "the nodes get new replicas as fast as they are drained", Next: "try again when fewer topics are created"}
 }
 
 // settle notes that the nodes are empty and, if forget, ends the decommission of those that are stopped.
@@ -100,7 +100,7 @@ func (d *DrainResult) settle(ctx context.Context, c *Client, forget bool) error 
 			}
 			n.Result = NodeRemoved
 		case forget:
-			n.Next = fmt.Sprintf("it runs: stop it, then: troupe cluster decommission %d", n.ID)
+			n.Next = fmt.Sprintf("it is running: stop it, then: troupe cluster decommission %d", n.ID)
 		}
 	}
 	return nil
@@ -118,7 +118,7 @@ func (c *Client) Uncordon(ctx context.Context, ids []protocol.NodeID, dry bool) 
 		}
 	}
 	for i := range out.Nodes {
-		out.Nodes[i].Result, out.Nodes[i].Next = display.WouldBe(NodeOpen, dry), "troupe cluster rebalance gives it its share"
+		out.Nodes[i].Result, out.Nodes[i].Next = display.WouldBe(NodeOpen, dry), "'troupe cluster rebalance' moves replicas back to it"
 	}
 	return out, nil
 }
@@ -176,7 +176,7 @@ func planDrain(ctx context.Context, c *Client, ids []protocol.NodeID, again bool
 		return nil, nil, err
 	case hidden > 0:
 		return nil, nil, &problem.Error{
-			What: "cannot empty node " + display.List(convertNodes[int32](ids)), Why: "this user may not describe " + display.Count(hidden, "topic") + ", whose replicas would stay where they are",
+			What: "cannot drain node " + display.List(convertNodes[int32](ids)), Why: "this user may not describe " + display.Count(hidden, "topic") + ", whose replicas would stay where they are",
 			Next: "a user who may describe all topics, internal ones too", Kind: problem.Auth,
 		}
 	}
@@ -184,8 +184,8 @@ func planDrain(ctx context.Context, c *Client, ids []protocol.NodeID, again bool
 	placement.Vacate(target, ids, s.Nodes.candidates(ids...))
 	if stuck := l.left(target, ids...); len(stuck) > 0 {
 		return nil, nil, &problem.Error{
-			What: "cannot empty node " + display.List(convertNodes[int32](ids)), Why: "no other node is free for the replicas of " + PartitionNames(stuck),
-			Next: "add a node first, or have fewer replicas: troupe topic reassign TOPIC --replication N",
+			What: "cannot drain node " + display.List(convertNodes[int32](ids)), Why: "no other node is free for the replicas of " + PartitionNames(stuck),
+			Next: "add a node first, or lower the replication factor: troupe topic reassign TOPIC --replication N",
 		}
 	}
 	placement.Vacate(target, convertNodes[protocol.NodeID](removed), s.Nodes.candidates(ids...))

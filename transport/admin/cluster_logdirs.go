@@ -19,11 +19,11 @@ type LogDir struct {
 	Dir        string       `json:"directory"`
 	Bytes      int64        `json:"bytes" doc:"of all segments in it"`
 	Partitions int          `json:"partitions"`
-	Total      int64        `json:"total_bytes" doc:"of the volume; -1 if the broker does not tell"`
-	Usable     int64        `json:"usable_bytes" doc:"free for the broker on the volume; -1 if it does not tell"`
+	Total      int64        `json:"total_bytes" doc:"of the volume; -1 if unknown"`
+	Usable     int64        `json:"usable_bytes" doc:"free space on the volume; -1 if unknown"`
 	Cordoned   bool         `json:"cordoned,omitempty" doc:"takes no new partitions (KIP-1066)"`
 	Topics     []TopicDir   `json:"topics" doc:"the largest first"`
-	Strays     []StrayTopic `json:"strays,omitempty" doc:"what belongs to no topic of the cluster; neither in bytes nor in partitions. Only troupe tells, and not if topics are named"`
+	Strays     []StrayTopic `json:"strays,omitempty" doc:"directories of unknown topics, not counted in bytes or partitions; only from troupe, and only if no topics are named"`
 	Error      string       `json:"error,omitempty"`
 }
 
@@ -59,7 +59,7 @@ func (c *Client) ListLogDirs(ctx context.Context, topics []string, brokers []int
 		out = append(out, dir)
 	}
 	if len(out) == 0 && bad == nil {
-		bad = &problem.Error{What: "none of these brokers tells of log directories", Next: "'troupe doctor' lists the brokers", Kind: problem.NotFound}
+		bad = &problem.Error{What: "none of these brokers reports log directories", Next: "'troupe doctor' lists the brokers", Kind: problem.NotFound}
 	}
 	if len(topics) == 0 {
 		bad = errors.Join(bad, out.addStrays(ctx, c))

@@ -22,7 +22,7 @@ type LogMove struct {
 	Bytes     int64  `json:"bytes"`
 	From      string `json:"from"`
 	To        string `json:"to"`
-	Done      string `json:"done" doc:"moved, or 'would be moved' with --dry-run; empty if it failed, or nobody knows"`
+	Done      string `json:"done" doc:"moved, or 'would be moved' with --dry-run; empty if it failed or is unknown"`
 	Error     string `json:"error,omitempty"`
 	DryRun    bool   `json:"dry_run,omitempty"`
 }
@@ -76,7 +76,7 @@ func (c *Client) MoveLogs(ctx context.Context, broker int32, all LogMoves) error
 	}
 	there, err := awaitLogMoves(ctx, c, broker, set, all[0].To)
 	if err != nil {
-		c.warn("what is moving goes on while the broker runs; 'troupe cluster logdirs --by partition' shows it")
+		c.warn("the moves continue while the broker runs; 'troupe cluster logdirs --by partition' shows them")
 		return err
 	}
 	failures := 0
@@ -86,7 +86,7 @@ func (c *Client) MoveLogs(ctx context.Context, broker int32, all LogMoves) error
 			continue
 		}
 		failures++
-		all[i].Error = cmp.Or(display.ErrorText(answers[m.Topic][m.Partition].Err), "the broker gave up, or was started again")
+		all[i].Error = cmp.Or(display.ErrorText(answers[m.Topic][m.Partition].Err), "the broker cancelled the move, or restarted")
 	}
 	if failures > 0 {
 		return &problem.Error{What: display.Count(failures, "replica") + " did not move", Next: "the log of the broker says why", Kind: problem.Failed}
@@ -114,7 +114,7 @@ func awaitLogMoves(ctx context.Context, c *Client, broker int32, set kadm.Topics
 			return dirs[to], err
 		}
 		if draw {
-			c.config.Progress(fmt.Sprintf("%s moving, %s there", display.Are(moving, "replica"), display.Bytes(dirs[to].Size())))
+			c.config.Progress(fmt.Sprintf("%s moving, %s at the destination", display.Are(moving, "replica"), display.Bytes(dirs[to].Size())))
 		}
 		select {
 		case <-ctx.Done():

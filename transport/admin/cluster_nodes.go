@@ -15,26 +15,26 @@ import (
 // ClusterInfo is a cluster at a glance.
 type ClusterInfo struct {
 	ClusterID  string `json:"cluster_id"`
-	Controller int32  `json:"controller" doc:"node id of who leads the metadata; -1 if nobody does"`
+	Controller int32  `json:"controller" doc:"node id of the active controller; -1 if there is none"`
 	Nodes      int    `json:"nodes"`
-	Fenced     int    `json:"nodes_fenced" doc:"registered, and not there"`
+	Fenced     int    `json:"nodes_fenced" doc:"registered, but without heartbeats"`
 	Topics     int    `json:"topics" doc:"internal ones too"`
 	Partitions int    `json:"partitions"`
-	Leaderless int    `json:"partitions_without_leader" doc:"nobody can read or write them"`
+	Leaderless int    `json:"partitions_without_leader" doc:"offline partitions"`
 	Behind     int    `json:"partitions_under_replicated" doc:"a replica is missing or behind"`
 }
 
 // Node is one broker of a cluster.
 type Node struct {
 	ID         int32  `json:"id"`
-	Address    string `json:"address" doc:"host:port that clients are told"`
+	Address    string `json:"address" doc:"advertised host:port"`
 	Rack       string `json:"rack,omitempty"`
-	State      string `json:"state" doc:"ready, or fenced: not there, and nobody is sent to it"`
-	Controller bool   `json:"controller,omitempty" doc:"leads the metadata"`
+	State      string `json:"state" doc:"ready, or fenced: it sends no heartbeats and is not advertised"`
+	Controller bool   `json:"controller,omitempty" doc:"is the active controller"`
 	Leads      int    `json:"partitions_led"`
 	Replicas   int    `json:"replicas"`
-	Cordoned   bool   `json:"cordoned,omitempty" doc:"gets no new replicas, as 'troupe cluster drain' says"`
-	Joining    bool   `json:"joining,omitempty" doc:"is being given its share of the replicas of others"`
+	Cordoned   bool   `json:"cordoned,omitempty" doc:"gets no new replicas; see 'troupe cluster drain'"`
+	Joining    bool   `json:"joining,omitempty" doc:"is new, and receives replicas from other nodes"`
 
 	only int // partitions that have no other replica
 }
@@ -160,7 +160,7 @@ func (s *Cluster) count(topics []kmsg.MetadataResponseTopic, at map[int32]*Node)
 // askQuorum asks brokers that are there, one after the other, until one answers: the client library would wait for a controller, and while there is none
 // the answer is wanted most.
 func askQuorum(ctx context.Context, c *Client, cluster *kmsg.DescribeClusterResponse) (Quorum, error) {
-	lost := errors.New("no broker of the cluster answers")
+	lost := errors.New("no broker of the cluster responds")
 	for _, b := range cluster.Brokers {
 		if b.IsFenced {
 			continue

@@ -10,20 +10,20 @@ import (
 
 // Quorum are the nodes that keep the metadata of the cluster.
 type Quorum struct {
-	Leader        int32          `json:"leader" doc:"node id; -1 if nobody leads"`
+	Leader        int32          `json:"leader" doc:"node id; -1 if there is none"`
 	Epoch         int32          `json:"epoch" doc:"rises with every election"`
-	HighWatermark int64          `json:"high_watermark" doc:"what is before it is agreed"`
+	HighWatermark int64          `json:"high_watermark" doc:"entries below it are committed"`
 	Members       []QuorumMember `json:"members"`
 }
 
 // QuorumMember is one of them. A log end is an offset of the metadata log.
 type QuorumMember struct {
 	Node     int32    `json:"node"`
-	Role     string   `json:"role" doc:"leader; voter: a majority of them must be there; observer: learns what was agreed"`
+	Role     string   `json:"role" doc:"leader, voter, or observer (replicates without voting)"`
 	LogEnd   int64    `json:"log_end" doc:"-1 if it is not known"`
-	Behind   *int64   `json:"behind" doc:"entries that the leader has and it has not; null if that is not known"`
-	Heard    *float64 `json:"heard_seconds_ago" doc:"by the leader; null if that is not known"`
-	CaughtUp *float64 `json:"caught_up_seconds_ago" doc:"when it had everything last; null if that is not known"`
+	Behind   *int64   `json:"behind" doc:"entries behind the leader; null if unknown"`
+	Heard    *float64 `json:"heard_seconds_ago" doc:"since the leader last heard from it; null if unknown"`
+	CaughtUp *float64 `json:"caught_up_seconds_ago" doc:"since it was last caught up; null if unknown"`
 }
 
 // DescribeQuorum returns the leader, voters and observers of the metadata quorum.

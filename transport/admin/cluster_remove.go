@@ -24,7 +24,7 @@ type NodeRemoval struct {
 func (n NodeRemoval) Summary() string {
 	plan := fmt.Sprintf("remove node %d from the cluster", n.ID)
 	if n.Only > 0 {
-		plan += fmt.Sprintf("; %s that only it has cannot be read any more", display.Count(n.Only, "partition"))
+		plan += fmt.Sprintf("; data loss: it has the only replica of %s", display.Count(n.Only, "partition"))
 	}
 	return plan
 }

@@ -21,7 +21,7 @@ type StrayTopic struct {
 	Broker int32   `json:"broker" doc:"node id"`
 	Dir    string  `json:"directory"`
 	ID     string  `json:"topic_id"`
-	Topic  string  `json:"topic" doc:"as partition.metadata names it; empty if that does not say. A topic of the cluster may have the same name"`
+	Topic  string  `json:"topic" doc:"from partition.metadata; empty if unknown. A live topic may have the same name"`
 	Parts  []int32 `json:"partitions"`
 	Bytes  int64   `json:"bytes" doc:"of all files"`
 

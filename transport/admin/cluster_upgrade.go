@@ -24,7 +24,7 @@ type Upgrade struct {
 
 type UpgradeNode struct {
 	ID    int32  `json:"id"`
-	Build string `json:"build,omitempty" doc:"the release it runs; missing if it is from before nodes told"`
+	Build string `json:"build,omitempty" doc:"the release it runs; missing for releases that do not report it"`
 	State string `json:"state" doc:"ready or fenced"`
 	Level int16  `json:"newest_level" doc:"that the node supports"`
 }
@@ -83,8 +83,8 @@ func readLevels(ctx context.Context, c *Client) (u Upgrade, err error) {
 		n := UpgradeNode{ID: b.NodeID, State: map[bool]string{true: NodeFenced, false: NodeReady}[b.IsFenced]}
 		var told bool
 		if n.Build, n.Level, told = api.Release(b); !told || u.Level == 0 {
-			return u, &problem.Error{What: "the brokers do not tell which levels they support", Why: "they are Apache Kafka's, or of a troupe from before there were levels",
-				Next: "restart all nodes of a troupe with one release first; for Apache Kafka use its kafka-features.sh"}
+			return u, &problem.Error{What: "the brokers do not report their feature levels", Why: "they run Apache Kafka, or a troupe release without feature levels",
+				Next: "first restart all troupe nodes with the new release; for Apache Kafka use kafka-features.sh"}
 		}
 		if u.Newest == 0 || n.Level < u.Newest {
 			u.Newest = n.Level

@@ -38,7 +38,7 @@ func ParseResource(text string) (Resource, error) {
 			return Resource{Broker: int32(id)}, nil
 		}
 	}
-	return Resource{}, problem.Usage(resourceMeant(text), "%q has no settings", text)
+	return Resource{}, problem.Usage(resourceMeant(text), "%q is not a configurable resource", text)
 }
 
 // resourceMeant is the resource that might have been meant, or those there are.
@@ -47,9 +47,9 @@ func resourceMeant(text string) string {
 	kind = strings.TrimSuffix(strings.ToLower(kind), "s")
 	switch {
 	case kind == "user":
-		return "troupe user list: users have passwords, no settings"
+		return "'troupe user list'; users have no settings"
 	case kind == "cluster", kind == "broker" && (name == "" || strings.Trim(name, "<>") == "default"), kind == "default":
-		return "cluster: what is set for all brokers"
+		return "cluster, for the defaults of all brokers"
 	case slash && name != "" && slices.Contains([]string{"topic", "group"}, kind):
 		return kind + "/" + name
 	case slash && kind == "broker" && name != "":
@@ -71,7 +71,7 @@ func (r Resource) reachable(ctx context.Context, c *Client) error {
 	if err != nil || slices.Contains(brokers.NodeIDs(), r.Broker) {
 		return err
 	}
-	return &problem.Error{What: fmt.Sprintf("no broker %d", r.Broker), Next: fmt.Sprintf("the brokers there are: %s; or cluster, for all of them", display.List(brokers.NodeIDs())), Kind: problem.NotFound}
+	return &problem.Error{What: fmt.Sprintf("no broker %d", r.Broker), Next: fmt.Sprintf("one of the brokers %s, or cluster for all of them", display.List(brokers.NodeIDs())), Kind: problem.NotFound}
 }
 
 // ResourceConfigs is what config describe prints of one resource.
@@ -119,7 +119,7 @@ func (r Resource) describe(ctx context.Context, c *Client) (kadm.ResourceConfig,
 		return kadm.ResourceConfig{}, err
 	}
 	if len(got) == 0 {
-		return kadm.ResourceConfig{}, errors.New("the broker answered nothing")
+		return kadm.ResourceConfig{}, errors.New("the broker sent an empty response")
 	}
 	return got[0], got[0].Err
 }

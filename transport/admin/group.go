@@ -21,9 +21,9 @@ import (
 // Group is a line of group list.
 type Group struct {
 	Group       string `json:"group"`
-	Type        string `json:"type" doc:"classic, consumer (KIP-848), share, streams; empty if the broker does not say"`
+	Type        string `json:"type" doc:"classic, consumer (KIP-848), share, streams; empty if unknown"`
 	State       string `json:"state"`
-	Protocol    string `json:"protocol_type" doc:"consumer, connect or what else the members speak; empty for offsets without members"`
+	Protocol    string `json:"protocol_type" doc:"consumer, connect or another protocol type; empty for a group that only has offsets"`
 	Coordinator int32  `json:"coordinator" doc:"node id"`
 }
 
@@ -63,14 +63,14 @@ type Member struct {
 	Instance   string            `json:"instance,omitempty" doc:"group.instance.id of a static member"`
 	Client     string            `json:"client"`
 	Host       string            `json:"host"`
-	Type       string            `json:"type" doc:"protocol the member speaks: classic, consumer or streams"`
+	Type       string            `json:"type" doc:"the member's protocol: classic, consumer or streams"`
 	Epoch      *int32            `json:"epoch,omitempty" doc:"member epoch under KIP-848"`
 	Rack       string            `json:"rack,omitempty"`
 	Subscribed []string          `json:"subscribed" doc:"names of topics"`
 	Regex      string            `json:"subscribed_regex,omitempty"`
 	Assigned   []TopicPartitions `json:"assigned" doc:"partitions; of a member of a streams group those that its active tasks read"`
-	Standby    []TopicPartitions `json:"standby,omitempty" doc:"partitions of whose tasks the member of a streams group keeps copies"`
-	Target     []TopicPartitions `json:"target,omitempty" doc:"what the member shall get, if that is not what it has"`
+	Standby    []TopicPartitions `json:"standby,omitempty" doc:"partitions of the member's standby tasks, in a streams group"`
+	Target     []TopicPartitions `json:"target,omitempty" doc:"the target assignment, if it differs from the current one"`
 }
 
 // TopicPartitions is a topic and some of its partitions.
@@ -95,7 +95,7 @@ type GroupInfo struct {
 	Type        string  `json:"type" doc:"classic, consumer (KIP-848) or streams (KIP-1071)"`
 	State       string  `json:"state"`
 	Protocol    string  `json:"protocol_type"`
-	Assignor    string  `json:"assignor" doc:"how partitions are shared out; empty without members"`
+	Assignor    string  `json:"assignor" doc:"partition assignor; empty without members"`
 	Epoch       *int32  `json:"epoch,omitempty" doc:"group epoch under KIP-848"`
 	Coordinator int32   `json:"coordinator" doc:"node id"`
 	Address     string  `json:"coordinator_address"`
@@ -286,7 +286,7 @@ func unknownGroup(ctx context.Context, c *Client, name string) error {
 func busyGroup(g GroupInfo) error {
 	return &problem.Error{
 		What: fmt.Sprintf("group %q is in use by %s (state %s)", g.Group, display.Count(len(g.Members), "member"), g.State),
-		Why:  "the members hold their positions and would commit them again",
+		Why:  "the members would overwrite the new offsets",
 		Next: "stop its consumers and try again; 'troupe group members " + g.Group + "' lists them",
 	}
 }

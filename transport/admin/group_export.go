@@ -87,7 +87,7 @@ func ParseExported(raw []byte, group string) (rows CommittedOffsets, err error) 
 		rows, err = parseOffsetsCSV(raw)
 	}
 	if err != nil {
-		return nil, problem.Usage("a file that 'troupe group export' wrote", "these are no exported offsets: %v", err)
+		return nil, problem.Usage("a file that 'troupe group export' wrote", "cannot read the offsets: %v", err)
 	}
 	offsets := map[CommittedOffset]int64{}
 	for i := range rows {
@@ -100,7 +100,7 @@ func ParseExported(raw []byte, group string) (rows CommittedOffsets, err error) 
 		case r.Group == "":
 			return nil, problem.Usage("--group GROUP", "row %d names no group", i+1)
 		case r.Topic == "" || r.Partition < 0 || r.Offset < 0:
-			return nil, problem.Usage("a file that 'troupe group export' wrote", "row %d is no committed offset: it needs a topic, a partition and an offset", i+1)
+			return nil, problem.Usage("a file that 'troupe group export' wrote", "row %d needs a topic, a partition and an offset", i+1)
 		case twice && other != r.Offset:
 			return nil, problem.Usage("one row for each partition of a group; with --group a file of one group", "row %d puts group %q at %d of %s partition %d, and an earlier one at %d", i+1, r.Group, r.Offset, r.Topic, r.Partition, other)
 		}
@@ -130,8 +130,11 @@ func parseOffsetsCSV(raw []byte) (CommittedOffsets, error) {
 		}
 		partition, perr := strconv.ParseInt(strings.TrimSpace(line[1]), 10, 32)
 		offset, oerr := strconv.ParseInt(strings.TrimSpace(line[2]), 10, 64)
-		if err := errors.Join(perr, oerr); err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
+		if perr != nil {
+			return nil, fmt.Errorf("line %d: partition %q is not a number", i+1, line[1])
+		}
+		if oerr != nil {
+			return nil, fmt.Errorf("line %d: offset %q is not a number", i+1, line[2])
 		}
 		r.Topic, r.Partition, r.Offset = line[0], int32(partition), offset
 		rows = append(rows, r)

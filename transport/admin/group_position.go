@@ -24,7 +24,7 @@ type Position struct {
 	End       int64    `json:"high_watermark" doc:"-1 if unknown"`
 	Lag       *int64   `json:"lag" doc:"offsets between committed and the high watermark; null if unknown"`
 	Age       *float64 `json:"lag_seconds" doc:"how long ago the next record was written; 0 without lag, null if unknown"`
-	Member    string   `json:"member,omitempty" doc:"who reads the partition"`
+	Member    string   `json:"member,omitempty" doc:"the member that is assigned the partition"`
 	Client    string   `json:"client,omitempty"`
 	Metadata  string   `json:"metadata,omitempty" doc:"what the group committed with the offset"`
 	Error     string   `json:"error,omitempty"`
@@ -131,7 +131,7 @@ func missingIn(l kadm.ListedOffsets, topic string, partition int32) string {
 	if len(l[topic]) > 0 {
 		return "there is no such partition"
 	}
-	return "the broker says nothing about this partition"
+	return "the response lacks this partition"
 }
 
 // agesAtOnce bounds how many partitions are read beside each other to learn the age of a record.

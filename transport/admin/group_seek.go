@@ -53,7 +53,7 @@ func badTarget(s string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return problem.Usage("--to earliest, latest, 1234, -10, -1h or 2026-05-01T10:00:00Z", "%q is no place to go to", s)
+	return problem.Usage("--to earliest, latest, 1234, -10, -1h or 2026-05-01T10:00:00Z", "%q is not a valid seek target", s)
 }
 
 // placeAll moves the rows to the target, and commits nothing.
@@ -82,7 +82,7 @@ func (t SeekTarget) place(r *OffsetChange, at kadm.ListedOffsets) {
 	case t.like != nil:
 		t.like.place(r)
 	case t.shift && r.Before == nil:
-		r.fail("nothing is committed to move from")
+		r.fail("there is no committed offset to shift")
 	case t.shift:
 		r.to(*r.Before + t.N)
 	case t.Kind == BoundEnd:
@@ -165,7 +165,7 @@ func (c *Client) PlanSeek(ctx context.Context, name string, target SeekTarget, s
 	rows, bad := choose(ctx, c, name, selected)
 	if len(rows) == 0 {
 		if bad == nil {
-			bad = &problem.Error{What: fmt.Sprintf("group %q has committed nothing", name), Next: "name what to move: --topic TOPIC[:P,P...]", Kind: problem.NotFound}
+			bad = &problem.Error{What: fmt.Sprintf("group %q has committed nothing", name), Next: "name the partitions: --topic TOPIC[:P,P...]", Kind: problem.NotFound}
 		}
 		return nil, bad
 	}

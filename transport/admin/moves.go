@@ -16,10 +16,10 @@ import (
 type Move struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
-	Replicas  []int32 `json:"replicas" doc:"nodes that have had it so far, preferred leader first"`
-	Target    []int32 `json:"target" doc:"nodes that are to have it"`
-	Bytes     int64   `json:"bytes" doc:"to copy between nodes; -1 if nobody tells how large the partition is"`
-	State     string  `json:"state" doc:"planned, moving, moved, taken back or failed"`
+	Replicas  []int32 `json:"replicas" doc:"current replicas, preferred leader first"`
+	Target    []int32 `json:"target" doc:"target replicas"`
+	Bytes     int64   `json:"bytes" doc:"to copy between nodes; -1 if the partition's size is unknown"`
+	State     string  `json:"state" doc:"planned, moving, moved, taken back (cancelled) or failed"`
 	Error     string  `json:"error,omitempty"`
 
 	size int64     // of one replica, in bytes
@@ -120,7 +120,7 @@ func (c *Client) Reassign(ctx context.Context, planned Moves, how MoveLimits) (M
 // interrupted says what goes on without the command.
 func (m *mover) interrupted(err error) error {
 	if n := m.all.Count(MoveMoving); n > 0 {
-		m.client.warn("%s still moving; 'troupe topic reassign' shows them, and takes them back with --cancel", display.Are(n, "partition"))
+		m.client.warn("%s still moving; 'troupe topic reassign' shows them, and --cancel cancels them", display.Are(n, "partition"))
 	}
 	return m.client.Explain(err)
 }
@@ -184,7 +184,7 @@ func (m *mover) look(ctx context.Context) error {
 		case slices.Equal(now.Target, one.Target):
 			one.seen = time.Now()
 		case time.Since(one.seen) > moveLost:
-			one.fail(&m.failed, fmt.Errorf("somebody has other plans: it is to be on %s", display.List(now.Target)), "")
+			one.fail(&m.failed, fmt.Errorf("another reassignment changed its target to %s", display.List(now.Target)), "")
 		}
 	}
 	return nil

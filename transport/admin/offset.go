@@ -83,7 +83,7 @@ func parseOne(s string, now time.Time) (OffsetRange, error) {
 }
 
 func badOffset(s string) error {
-	return problem.Usage("troupe consume --help explains offsets", "%q is no offset", s)
+	return problem.Usage("troupe consume --help explains offsets", "%q is not a valid offset", s)
 }
 
 // parseOffset reads one bound that is not a time; empty is open.
@@ -123,7 +123,7 @@ func parseTimes(s string, now time.Time) (OffsetRange, error) {
 			return r, nil
 		}
 	}
-	return OffsetRange{}, problem.Usage("@2026-05-01T10:00:00Z, @-1h, @-2d:-1d, @2026-05-01:1h", "%q is no time and no range of times", "@"+s)
+	return OffsetRange{}, problem.Usage("@2026-05-01T10:00:00Z, @-1h, @-2d:-1d, @2026-05-01:1h", "%q is not a valid time or time range", "@"+s)
 }
 
 func parseTimePair(first, last string, now time.Time) (out OffsetRange, err error) {
@@ -167,7 +167,7 @@ func parseTime(s string, now time.Time) (Bound, error) {
 			return Bound{Kind: BoundTime, At: t}, nil
 		}
 	}
-	return Bound{}, fmt.Errorf("%q is no time", s)
+	return Bound{}, fmt.Errorf("%q is not a valid time", s)
 }
 
 // parseDuration is time.ParseDuration that also knows days. A number without unit is none.
@@ -176,12 +176,12 @@ func parseDuration(s string) (time.Duration, error) {
 		days, err := strconv.ParseFloat(rest, 64)
 		nanos := days * 24 * float64(time.Hour)
 		if err != nil || !(math.Abs(nanos) < math.MaxInt64) { // also NaN: what it becomes as a whole number depends on the processor
-			return 0, fmt.Errorf("%q is no duration", s)
+			return 0, fmt.Errorf("%q is not a valid duration", s)
 		}
 		return time.Duration(nanos), nil
 	}
 	if s == "" || s[len(s)-1] >= '0' && s[len(s)-1] <= '9' {
-		return 0, fmt.Errorf("%q is no duration", s)
+		return 0, fmt.Errorf("%q is not a valid duration", s)
 	}
 	return time.ParseDuration(s)
 }

@@ -15,7 +15,7 @@ import (
 
 // Quota is one quota.
 type Quota struct {
-	Whom  string  `json:"whom" doc:"user:NAME, client:ID, both, or ip:ADDRESS; * stands for each that has no quota by name"`
+	Whom  string  `json:"whom" doc:"user:NAME, client:ID, both, or ip:ADDRESS; * is the default"`
 	Quota string  `json:"quota"`
 	Value float64 `json:"value"`
 }
@@ -66,7 +66,7 @@ func ParseQuotaEntity(args []string) (whom kadm.ClientQuotaEntity, rest []string
 			return whom, args[i:], nil
 		}
 		if name == "" {
-			return nil, nil, problem.Usage(word+":NAME", "%q names nobody", text)
+			return nil, nil, problem.Usage(word+":NAME", "%q has an empty name", text)
 		}
 		part := kadm.ClientQuotaEntityComponent{Type: whomWords[at].kind}
 		if name != "*" {

@@ -24,8 +24,8 @@ type ShareDescription struct {
 type SharePosition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	Start     int64  `json:"start" doc:"the first record that the group is not done with"`
-	Lag       *int64 `json:"lag" doc:"records that it is not done with; null if the broker does not say"`
+	Start     int64  `json:"start" doc:"the share-partition start offset"`
+	Lag       *int64 `json:"lag" doc:"unacknowledged records; null if unknown"`
 }
 
 type SharePositions []SharePosition
@@ -90,7 +90,7 @@ func noShares(err error) error {
 	if err == nil || !problem.IsUnsupported(err) {
 		return err
 	}
-	return &problem.Error{What: "this broker has no share groups", Next: "troupe group: consumer groups, which every Kafka has", Cause: err}
+	return &problem.Error{What: "this broker does not support share groups", Next: "consumer groups: troupe group", Cause: err}
 }
 
 // PlanShareSeek is where a share group is in the partitions that are chosen, or in all it has, and where it shall begin.
@@ -108,7 +108,7 @@ func (c *Client) PlanShareSeek(ctx context.Context, name string, selected []Sele
 	}
 	rows, err := chooseFrom(ctx, c, name, selected, before)
 	if len(rows) == 0 && err == nil {
-		err = &problem.Error{What: fmt.Sprintf("share group %q has read nothing", name), Next: "name what to begin with: --topic TOPIC[:P,P...]", Kind: problem.NotFound}
+		err = &problem.Error{What: fmt.Sprintf("share group %q has read nothing", name), Next: "name the partitions: --topic TOPIC[:P,P...]", Kind: problem.NotFound}
 	}
 	if err != nil || target == nil {
 		return rows, err
@@ -140,7 +140,7 @@ func (c *Client) ShareSeek(ctx context.Context, name string, rows OffsetChanges)
 	got, err := c.Admin.AlterShareGroupOffsets(ctx, name, offsets)
 	switch {
 	case errors.Is(err, kerr.NonEmptyGroup):
-		return nil, &problem.Error{What: fmt.Sprintf("share group %q has members", name), Why: "they would go on with what they have", Next: "stop them first"}
+		return nil, &problem.Error{What: fmt.Sprintf("share group %q has members", name), Why: "offsets can be reset only in an empty group", Next: "stop them first"}
 	case err != nil:
 		return nil, noShares(problem.ShardError(err))
 	}

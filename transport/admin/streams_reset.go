@@ -77,7 +77,7 @@ func planReset(ctx context.Context, c *Client, name string, w StreamsResetOption
 	}
 	for _, topic := range w.Keep {
 		if !p.owns(topic) {
-			return p, v, &problem.Error{What: fmt.Sprintf("%q is no internal topic of %s", topic, name), Next: "troupe streams describe " + name, Kind: problem.NotFound}
+			return p, v, &problem.Error{What: fmt.Sprintf("%q is not an internal topic of %s", topic, name), Next: "troupe streams describe " + name, Kind: problem.NotFound}
 		}
 	}
 	topology, err := topologyOf(ctx, c, p)
@@ -99,7 +99,7 @@ func planReset(ctx context.Context, c *Client, name string, w StreamsResetOption
 		}
 	}
 	if len(input) == 0 {
-		return p, StreamsResetPlan{}, &problem.Error{What: fmt.Sprintf("group %q does not tell what the application reads", name), Next: "name it: --topic TOPIC", Kind: problem.NotFound}
+		return p, StreamsResetPlan{}, &problem.Error{What: fmt.Sprintf("group %q does not report the application's input topics", name), Next: "name it: --topic TOPIC", Kind: problem.NotFound}
 	}
 	if v.Offsets, err = choose(ctx, c, name, input); err == nil {
 		err = w.Target.placeAll(ctx, c, v.Offsets, true)
@@ -113,9 +113,9 @@ func planReset(ctx context.Context, c *Client, name string, w StreamsResetOption
 func runningApplication(p Application) error {
 	next := "stop all of its instances and try again; 'troupe streams describe " + p.Group + "' lists them"
 	if p.Type == "classic" {
-		next += ", and --force puts out those that have stopped without leaving"
+		next += ", and --force removes members that stopped without leaving"
 	}
-	return &problem.Error{What: fmt.Sprintf("application %q is running", p.Group), Why: "it would go on with what it remembers", Next: next}
+	return &problem.Error{What: fmt.Sprintf("application %q is running", p.Group), Why: "it would keep using its old state", Next: next}
 }
 
 // putOut has the members of a classic group leave it. It cannot tell whether they have stopped.

@@ -14,9 +14,9 @@ import (
 // Topology is what streams topology prints.
 type Topology struct {
 	Application string        `json:"application"`
-	Guessed     bool          `json:"guessed" doc:"the group has no topology: one part stands for all, made of what it reads and of the names of topics"`
+	Guessed     bool          `json:"guessed" doc:"the group has no topology: one subtopology is inferred from subscriptions and topic names"`
 	Parts       []Subtopology `json:"subtopologies"`
-	Described   bool          `json:"described" doc:"a member has told the group the steps"`
+	Described   bool          `json:"described" doc:"a member has reported the processors to the group"`
 	Globals     []GlobalStore `json:"global_tables,omitempty" doc:"if described"`
 }
 
@@ -41,7 +41,7 @@ func (c *Client) DescribeTopology(ctx context.Context, name string) (Topology, e
 	}
 	v, err := topologyOf(ctx, c, p)
 	if v.Guessed {
-		c.config.Info(fmt.Sprintf("group %s has no topology: this is what it reads, and what the names of topics tell", p.Group))
+		c.config.Info(fmt.Sprintf("group %s has no topology: this one is inferred from subscriptions and topic names", p.Group))
 	}
 	return v, err
 }

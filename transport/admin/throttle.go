@@ -84,7 +84,7 @@ func (t *throttle) remove(ctx context.Context) {
 	}
 	slices.Sort(topics)
 	if err := cmp.Or(t.alterTopics(ctx, changes, topics...), t.alterBrokers(ctx, kadm.DeleteConfig, nil)); err != nil {
-		t.client.warn("the throttle is still there: %v; 'troupe config alter' takes %s away from the brokers, and %s from the topics", err,
+		t.client.warn("cannot remove the throttle: %v; with 'troupe config alter', unset %s on the brokers and %s on the topics", err,
 			strings.Join(throttledRates, " and "), strings.Join(throttledReplicas, " and "))
 	}
 }

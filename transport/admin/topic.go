@@ -21,10 +21,10 @@ import (
 // TopicInfo is a line of topic list.
 type TopicInfo struct {
 	Topic       string `json:"topic"`
-	ID          string `json:"id" doc:"identity of this incarnation of the name"`
+	ID          string `json:"id" doc:"topic id"`
 	Partitions  int    `json:"partitions"`
 	Replication int    `json:"replication" doc:"replicas of partition 0"`
-	Leaderless  int    `json:"leaderless" doc:"partitions nobody can read or write"`
+	Leaderless  int    `json:"leaderless" doc:"partitions without a leader"`
 	Lagging     int    `json:"under_replicated" doc:"partitions with fewer in-sync replicas than replicas"`
 	Internal    bool   `json:"internal"`
 	Error       string `json:"error,omitempty"`

@@ -16,7 +16,7 @@ import (
 type Election struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
-	Leader    int32   `json:"leader" doc:"who led it before; -1 for nobody"`
+	Leader    int32   `json:"leader" doc:"the leader before the election; -1 for none"`
 	Replicas  []int32 `json:"replicas" doc:"preferred leader first"`
 	ISR       []int32 `json:"isr" doc:"replicas in sync with the leader"`
 	Result    string  `json:"result" doc:"'would be ...' with --dry-run; empty if it failed"`

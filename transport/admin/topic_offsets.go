@@ -18,7 +18,7 @@ import (
 type Offset struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`
-	At          string `json:"at" doc:"what was asked for"`
+	At          string `json:"at" doc:"the requested offset or time"`
 	Offset      *int64 `json:"offset" doc:"null if there is none"`
 	Timestamp   *int64 `json:"timestamp,omitempty" doc:"of the record there, milliseconds since 1970"`
 	LeaderEpoch *int32 `json:"leader_epoch,omitempty" doc:"in which the record was written"`
@@ -74,7 +74,7 @@ func parseQuestion(s string, now time.Time) (OffsetQuery, error) {
 	}
 	at, err := parseTime(strings.TrimPrefix(s, "@"), now)
 	if err != nil {
-		return OffsetQuery{}, problem.Usage("--at start, end, stable, max-timestamp, -1h or 2026-05-01T10:00:00Z", "%q is no offset and no time", s)
+		return OffsetQuery{}, problem.Usage("--at start, end, stable, max-timestamp, -1h or 2026-05-01T10:00:00Z", "%q is not a valid offset or time", s)
 	}
 	return OffsetQuery{name: at.At.UTC().Format(time.RFC3339), byTime: true, ask: func(ctx context.Context, c *kadm.Client, t []string) (kadm.ListedOffsets, error) {
 		return c.ListOffsetsAfterMilli(ctx, at.timestamp(), t...)

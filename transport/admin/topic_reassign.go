@@ -87,10 +87,10 @@ func (f *ReassignOptions) place(ctx context.Context, c *Client, s Cluster, l Lay
 		}
 	}
 	if len(nodes) < len(f.Nodes) {
-		return &problem.Error{What: "not all of the nodes " + display.List(f.Nodes) + " are there", Next: "troupe cluster nodes", Kind: problem.NotFound}
+		return &problem.Error{What: "not all of the nodes " + display.List(f.Nodes) + " are available", Next: "troupe cluster nodes", Kind: problem.NotFound}
 	}
 	if f.Replication > len(nodes) {
-		return &problem.Error{What: fmt.Sprintf("%d replicas want as many nodes, and there are %d", f.Replication, len(nodes)), Next: "troupe cluster nodes", Kind: problem.Invalid}
+		return &problem.Error{What: fmt.Sprintf("replication factor %d needs as many nodes, but there are %d", f.Replication, len(nodes)), Next: "troupe cluster nodes", Kind: problem.Invalid}
 	}
 	if f.Replication > 0 {
 		demoteRemoved(target, removed)

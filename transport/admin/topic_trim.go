@@ -21,7 +21,7 @@ type Trim struct {
 	Start     int64  `json:"log_start_offset" doc:"first offset that could be read before"`
 	To        int64  `json:"to" doc:"first offset to keep"`
 	End       int64  `json:"high_watermark" doc:"exclusive end of what can be read"`
-	Offsets   int64  `json:"offsets" doc:"how many offsets go: the records, unless compaction took some before"`
+	Offsets   int64  `json:"offsets" doc:"number of offsets deleted; after compaction there may be fewer records"`
 	Low       *int64 `json:"low_watermark" doc:"first offset that all replicas still hold; null if nothing was done"`
 	Error     string `json:"error,omitempty"`
 	DryRun    bool   `json:"dry_run,omitempty"`
@@ -47,7 +47,7 @@ func ParseTrim(s string, now time.Time) (Bound, error) {
 	}
 	at, err := parseTime(strings.TrimPrefix(s, "@"), now)
 	if err != nil || strings.HasPrefix(s, "+") {
-		return Bound{}, problem.Usage("--to 1234, -10, end, -7d or 2026-05-01T10:00:00Z", "%q is no place for a log to begin", s)
+		return Bound{}, problem.Usage("--to 1234, -10, end, -7d or 2026-05-01T10:00:00Z", "%q is not a valid log start offset or time", s)
 	}
 	return at, nil
 }
@@ -130,7 +130,7 @@ func (r *Trim) trimmed(got kadm.DeleteRecordsResponses) {
 	switch {
 	case !ok:
 	case errors.Is(answer.Err, kerr.PolicyViolation):
-		r.Error = "the topic is compacted, and only topics with cleanup.policy=delete lose their beginning"
+		r.Error = "the topic is compacted; only topics with cleanup.policy=delete can be trimmed"
 	case answer.Err != nil:
 		r.Error = answer.Err.Error()
 	default:

@@ -74,7 +74,7 @@ func (c *Client) DescribeTransactions(ctx context.Context, ids []string) (Transa
 		case ok:
 			bad = errors.Join(bad, fmt.Errorf("transactional id %q: %w", id, t.Err))
 		case err == nil:
-			bad = errors.Join(bad, fmt.Errorf("the broker says nothing about transactional id %q", id))
+			bad = errors.Join(bad, fmt.Errorf("the response lacks transactional id %q", id))
 		}
 	}
 	return views, bad
@@ -85,7 +85,7 @@ func noTransactions(err error) error {
 	if err == nil || !problem.IsUnsupported(err) {
 		return err
 	}
-	return &problem.Error{What: "this broker cannot tell about its transactions", Why: "it is too old, or serves none", Next: "troupe doctor shows its versions", Cause: err}
+	return &problem.Error{What: "this broker cannot describe transactions", Why: "it is too old, or does not support them", Next: "troupe doctor shows its versions", Cause: err}
 }
 
 // knows reports whether the coordinator that described t has the partition in an open transaction.

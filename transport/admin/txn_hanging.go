@@ -201,7 +201,7 @@ func (c *Client) PlanAbort(ctx context.Context, selected []Selection, o AbortOpt
 	for _, r := range rows {
 		if r.State == TransactionOpen && !o.Force {
 			return rows, &problem.Error{
-				What: "the transaction on " + r.String() + " does not hang",
+				What: "the transaction on " + r.String() + " is not hanging",
 				Why:  "the coordinator of " + strconv.Quote(r.ID) + " knows of it",
 				Next: "let its producer or its timeout end it; 'troupe txn describe " + r.ID + "' shows it",
 			}
@@ -242,7 +242,7 @@ func abortOne(ctx context.Context, c *Client, r OpenTransaction) error {
 	answered := false
 	got.EachPartition(func(p kadm.TxnMarkersPartitionResponse) { answered, err = true, errors.Join(err, p.Err) })
 	if !answered {
-		return errors.New("the broker did not answer for this partition")
+		return errors.New("the response lacks this partition")
 	}
 	return err
 }

@@ -20,7 +20,7 @@ import (
 type User struct {
 	User       string `json:"user"`
 	Mechanism  string `json:"mechanism" doc:"SCRAM-SHA-256 or SCRAM-SHA-512"`
-	Iterations int32  `json:"iterations" doc:"what a guess at the password costs"`
+	Iterations int32  `json:"iterations" doc:"SCRAM iterations"`
 }
 
 type Users []User
@@ -177,7 +177,7 @@ func (c *Client) PlanDeleteUsers(ctx context.Context, users []string, mechanisms
 		}
 		p := &problem.Error{What: fmt.Sprintf("no user %q", user), Next: "troupe user list", Kind: problem.NotFound, Cause: kerr.ResourceNotFound}
 		if slices.Contains(names, user) {
-			p.What = fmt.Sprintf("user %q has nothing for that mechanism", user)
+			p.What = fmt.Sprintf("user %q has no credentials for that mechanism", user)
 		} else if near := display.Nearest(user, names); near != "" {
 			p.Next = fmt.Sprintf("did you mean %q? 'troupe user list' shows all", near)
 		}

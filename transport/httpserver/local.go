@@ -30,7 +30,7 @@ func foreign(r *http.Request) string {
 		return "only from this machine: forward a port, for example with ssh -L"
 	}
 	if !localHost(r.Host) {
-		return "only by the name localhost, or an address of the loopback"
+		return "only by the host name localhost or a loopback address"
 	}
 	for _, h := range forwarding {
 		if r.Header.Get(h) != "" {
@@ -39,7 +39,7 @@ func foreign(r *http.Request) string {
 	}
 	site := r.Header.Get("Sec-Fetch-Site")
 	if r.Header.Get("Origin") != "" || site != "" && site != "none" && site != "same-origin" {
-		return "not for pages of other sites"
+		return "cross-site requests are not allowed"
 	}
 	return ""
 }

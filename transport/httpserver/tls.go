@@ -20,9 +20,9 @@ func TLS(settings ssl.Settings, log *slog.Logger) (*tls.Config, *http.Client, er
 	}
 	renew := func() {
 		if renewed, err := stores.Renew(false); err != nil {
-			log.Error("a certificate was not renewed, and the one from before is used", "err", err)
+			log.Error("cannot reload the certificate; keeping the previous one", "err", err)
 		} else if renewed {
-			log.Info("the certificate was renewed", "expires", stores.Expires())
+			log.Info("certificate reloaded", "expires", stores.Expires())
 		}
 	}
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {

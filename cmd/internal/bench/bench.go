@@ -35,12 +35,12 @@ type benchFlags struct {
 // benchLinger is how long Kafka's producers wait for a batch to fill unless they are told otherwise (KIP-1030).
 const benchLinger = 5 * time.Millisecond
 
-const benchTopicHelp = "Without a TOPIC, one is made for the bench and deleted afterwards.\n"
+const benchTopicHelp = "\nWithout a TOPIC, a temporary topic is created and then deleted.\n"
 
 func Command(a *shell.App) *cobra.Command {
-	c := shell.Noun("bench", "Measure how fast a Kafka takes and gives records", benchProduce(a), benchConsume(a), benchEndToEnd(a))
-	c.Long = "Measure any Kafka from here, for a bounded time. Latencies are said with percentiles; with a rate they count from the moment a record was due,\n" +
-		"so that a slow broker cannot hide by slowing down the bench (coordinated omission)."
+	c := shell.Noun("bench", "Benchmark the throughput and latency of any Kafka", benchProduce(a), benchConsume(a), benchEndToEnd(a))
+	c.Long = "Benchmark any Kafka from this machine. Latency is reported in percentiles. With --rate it counts\n" +
+		"from each record's scheduled send time, which avoids coordinated omission."
 	return c
 }
 
@@ -54,14 +54,14 @@ func (b *benchFlags) registerLoad(cmd *cobra.Command, rate int64, linger time.Du
 	b.registerTime(f)
 	f.Int64Var(&b.rate, "rate", rate, "`RECORDS` a second; 0 is as fast as possible")
 	f.IntVar(&b.size, "size", 1024, "`BYTES` of a record's value: random letters")
-	f.DurationVar(&b.warm, "warmup", time.Second, "do not count this long at the beginning; with -n only if it is given")
-	f.StringVar(&b.acks, "acks", "all", "who must have a record: all (in-sync replicas), leader or none")
+	f.DurationVar(&b.warm, "warmup", time.Second, "warm-up time that is not measured; with -n there is none by default")
+	f.StringVar(&b.acks, "acks", "all", "required acknowledgements: all (the ISR), leader or none")
 	f.StringVarP(&b.codec, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
 	f.Int32Var(&b.batchBytes, "max-message-bytes", records.ProduceBatchBytesDefault, "largest batch to send, in `bytes` before compression")
-	f.DurationVar(&b.linger, "linger", linger, "wait so long for a batch to fill (linger.ms)")
-	f.Int32VarP(&b.partitions, "partitions", "p", 6, "partitions of the topic that is made")
-	f.Int16Var(&b.replication, "replication", -1, "its replicas; -1 is the broker's default")
-	f.BoolVar(&b.keep, "keep", false, "do not delete the topic that was made")
+	f.DurationVar(&b.linger, "linger", linger, "how long to wait for a batch to fill (linger.ms)")
+	f.Int32VarP(&b.partitions, "partitions", "p", 6, "partitions of the temporary topic")
+	f.Int16Var(&b.replication, "replication", -1, "replication factor of the temporary topic; -1 is the broker's default")
+	f.BoolVar(&b.keep, "keep", false, "do not delete the temporary topic")
 	shell.CompleteWords(cmd, "acks", "all", "leader", "none")
 	shell.CompleteWords(cmd, "compression", "none", "gzip", "snappy", "lz4", "zstd")
 }
@@ -77,7 +77,7 @@ func (b *benchFlags) check(f *pflag.FlagSet, low int) error {
 	case b.size < low || b.size > records.InputLineMax:
 		return problem.Usage(fmt.Sprintf("--size %d or more", low), "--size %d", b.size)
 	case b.duration <= 0 || b.warm < 0 || b.linger < 0:
-		return problem.Usage("--duration 10s --warmup 1s --linger 5ms", "--duration, --warmup and --linger are lengths of time")
+		return problem.Usage("--duration 10s --warmup 1s --linger 5ms", "invalid duration in --duration, --warmup or --linger")
 	}
 	return nil
 }
@@ -85,8 +85,8 @@ func (b *benchFlags) check(f *pflag.FlagSet, low int) error {
 func benchProduce(a *shell.App) *cobra.Command {
 	b := &benchFlags{}
 	cmd := &cobra.Command{
-		Use: "produce [TOPIC]", Short: "Measure how fast records are acknowledged", Args: shell.ArgCount(0, 1, "at most one topic"), ValidArgsFunction: a.CompleteTopics,
-		Long:    "Write records for a while and tell how many were acknowledged and after what time. " + benchTopicHelp + "\nWithout --rate a latency includes the time in this client's queue.",
+		Use: "produce [TOPIC]", Short: "Measure produce throughput and latency", Args: shell.ArgCount(0, 1, "at most one topic"), ValidArgsFunction: a.CompleteTopics,
+		Long:    "Produce records and report throughput and acknowledgement latency." + benchTopicHelp + "\nWithout --rate a latency includes the time in this client's queue.",
 		Example: "  troupe bench produce\n  troupe bench produce --rate 20000 --size 200 -z lz4\n  troupe bench produce orders -X linger.ms=5 -o json",
 	}
 	b.registerLoad(cmd, 0, benchLinger)
@@ -101,16 +101,16 @@ func benchProduce(a *shell.App) *cobra.Command {
 func benchEndToEnd(a *shell.App) *cobra.Command {
 	b := &benchFlags{}
 	cmd := &cobra.Command{
-		Use: "e2e [TOPIC]", Aliases: []string{"end-to-end", "latency"}, Short: "Measure the time from a record's due time to its consumer", Args: shell.ArgCount(0, 1, "at most one topic"),
-		Long: "Write records at a rate and read them back with another client. The latency of a record is the time from when it was due to be written until\n" +
-			"it was read; nothing waits for anything, and what does not come back is an error. " + benchTopicHelp,
+		Use: "e2e [TOPIC]", Aliases: []string{"end-to-end", "latency"}, Short: "Measure end-to-end latency", Args: shell.ArgCount(0, 1, "at most one topic"),
+		Long: "Produce records at a fixed rate and consume them with another client. Latency runs from a record's\n" +
+			"scheduled send time until it is consumed. A record that does not arrive is an error." + benchTopicHelp,
 		Example:           "  troupe bench e2e\n  troupe bench e2e --rate 50000 --duration 30s --acks leader",
 		ValidArgsFunction: a.CompleteTopics,
 	}
 	b.registerLoad(cmd, 1000, 0)
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (BenchResult, error) {
 		if b.rate == 0 {
-			return BenchResult{}, problem.Usage("--rate 1000; bench produce finds out how much is possible", "e2e wants a rate")
+			return BenchResult{}, problem.Usage("--rate 1000; bench produce finds out how much is possible", "e2e needs a rate")
 		}
 		if err := b.check(cmd.Flags(), benchStampSize); err != nil {
 			return BenchResult{}, err
@@ -122,12 +122,12 @@ func benchEndToEnd(a *shell.App) *cobra.Command {
 func benchConsume(a *shell.App) *cobra.Command {
 	b := &benchFlags{}
 	cmd := &cobra.Command{
-		Use: "consume TOPIC", Short: "Measure how fast the records of a topic are read", Args: shell.ArgCount(1, 1, "the name of one topic"), ValidArgsFunction: a.CompleteTopics,
-		Long:    "Read a topic from its start to its end, or for --duration, and tell how fast that went. Nothing is committed or printed.",
+		Use: "consume TOPIC", Short: "Measure consume throughput", Args: shell.ArgCount(1, 1, "the name of one topic"), ValidArgsFunction: a.CompleteTopics,
+		Long:    "Consume a topic from start to end, or for --duration, and report throughput. Nothing is committed or printed.",
 		Example: "  troupe bench produce --keep\n  troupe bench consume TOPIC",
 	}
 	b.registerTime(cmd.Flags())
-	committed := cmd.Flags().Bool("committed", false, "leave out records of open and aborted transactions (read_committed)")
+	committed := cmd.Flags().Bool("committed", false, "skip records of open and aborted transactions (read_committed)")
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (BenchResult, error) {
 		if err := b.check(cmd.Flags(), 0); err != nil {
 			return BenchResult{}, err
@@ -176,7 +176,7 @@ func clientRemoveBenchTopic(c *admin.Client, ctx context.Context, topic string) 
 		err = gone[topic].Err
 	}
 	if err != nil {
-		return &problem.Error{What: "the topic of the bench was not deleted", Why: err.Error(), Next: "troupe topic delete " + topic, Cause: err}
+		return &problem.Error{What: "cannot delete the temporary topic", Why: err.Error(), Next: "troupe topic delete " + topic, Cause: err}
 	}
 	return nil
 }

@@ -226,7 +226,7 @@ func (b *benchReader) await(ctx context.Context, want int64, patience time.Durat
 			return ctx.Err()
 		}
 		if late {
-			return &problem.Error{What: fmt.Sprintf("%d of %d records did not come back", want-before, want), Why: "nothing came for " + patience.String(), Next: "'troupe doctor' shows whether all brokers answer", Kind: problem.Timeout}
+			return &problem.Error{What: fmt.Sprintf("%d of %d records were not consumed", want-before, want), Why: "no record arrived for " + patience.String(), Next: "'troupe doctor' shows whether all brokers respond", Kind: problem.Timeout}
 		}
 	}
 	return nil

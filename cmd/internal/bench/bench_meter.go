@@ -58,7 +58,7 @@ func (m *meter) note(due, at time.Duration, size int) {
 type BenchResult struct {
 	Bench     string        `json:"bench" doc:"produce, consume or e2e"`
 	Topic     string        `json:"topic"`
-	Rate      int64         `json:"rate" doc:"records per second asked for; 0 is as fast as possible"`
+	Rate      int64         `json:"rate" doc:"requested records per second; 0 is as fast as possible"`
 	Size      int           `json:"value_bytes,omitempty" doc:"of each record"`
 	Acks      string        `json:"acks,omitempty"`
 	Codec     string        `json:"compression,omitempty"`
@@ -70,7 +70,7 @@ type BenchResult struct {
 	BytesPS   float64       `json:"bytes_per_second"`
 	Latency   *latencies    `json:"latency_ms" doc:"milliseconds; null for consume"`
 	Histogram []latencyBand `json:"histogram" doc:"how many records had which latency"`
-	Each      []int64       `json:"records_each_second" doc:"whole seconds alone"`
+	Each      []int64       `json:"records_each_second" doc:"complete seconds only"`
 }
 
 // latencies are percentiles in milliseconds.

@@ -15,7 +15,7 @@ import (
 )
 
 func Command(a *shell.App) *cobra.Command {
-	return shell.Noun("cluster", "See how the nodes of a cluster are, and move what they have", clusterInfo(a), clusterHealth(a), clusterNodes(a), clusterQuorum(a),
+	return shell.Noun("cluster", "Inspect nodes, check health, move replicas and upgrade", clusterInfo(a), clusterHealth(a), clusterNodes(a), clusterQuorum(a),
 		server.ClusterRecover(a), clusterVerify(a),
 		clusterUpgrade(a), clusterDrain(a), clusterRebalance(a), clusterDecommission(a), clusterRemoveNode(a), clusterLogDirs(a), clusterMoveLogs(a), clusterDeleteStrays(a))
 }
@@ -83,15 +83,16 @@ func topicDirRows(t admin.TopicDir, d admin.LogDir, by string) (out [][]string) 
 
 func clusterLogDirs(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "logdirs [TOPIC...]", Aliases: []string{"log-dirs", "size", "sizes"}, Short: "Show how much lies in each log directory of each broker",
-		Long: "Show the log directories of the brokers, how large their volumes are and what the topics in them take: all topics, or those named.\n" +
-			"The largest topics come first. A size counts the segments of a replica; -o json always has the partitions too.\n" +
-			"Strays are directories that belong to no topic of the cluster: 'troupe cluster delete-strays' deletes them.",
+		Use: "logdirs [TOPIC...]", Aliases: []string{"log-dirs", "size", "sizes"}, Short: "Show the size of each log directory of each broker",
+		Long: "Show each broker's log directories with volume size and usage by topic, largest first. Sizes count\n" +
+			"the segments of a replica. -o json always includes partitions.\n" +
+			"Strays are directories that belong to no topic of the cluster; 'troupe cluster delete-strays'\n" +
+			"deletes them.",
 		Example:           "  troupe cluster logdirs\n  troupe cluster logdirs orders --by partition\n  troupe cluster logdirs --broker 2 --by directory",
 		ValidArgsFunction: a.CompleteTopics,
 	}
 	f := cmd.Flags()
-	by := f.String("by", byTopic, "how fine the table is: directory, topic or partition")
+	by := f.String("by", byTopic, "level of detail: directory, topic or partition")
 	brokers := f.Int32Slice("broker", nil, "only these brokers, by node `ID`")
 	shell.CompleteWords(cmd, "by", byDirectory, byTopic, byPartition)
 	table := func(dirs admin.LogDirs) [][]string { return logDirsTable(dirs, *by) }

@@ -30,17 +30,18 @@ type moveOptions struct {
 
 func MoveFlags(f *pflag.FlagSet) *moveOptions {
 	o := &moveOptions{}
-	f.BoolVar(&o.Dry, "dry-run", false, "show what would move, and how much there is to copy, and move nothing")
-	f.IntVar(&o.AtOnce, "at-once", admin.MovesAtOnce, "have this many partitions move at a time")
-	f.Int64Var(&o.Throttle, "throttle", 0, "have each node send and copy at most so many `BYTES` a second of what moves, until all is done (KIP-73)")
+	f.BoolVar(&o.Dry, "dry-run", false, "only show the planned moves and the bytes to copy")
+	f.IntVar(&o.AtOnce, "at-once", admin.MovesAtOnce, "number of partitions to move at a time")
+	f.Int64Var(&o.Throttle, "throttle", 0, "limit each node's reassignment traffic to this many `BYTES` a second until the moves finish (KIP-73)")
 	return o
 }
 
 func clusterDrain(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "drain ID...", Short: "Move everything that nodes have to the others", Args: shell.ArgCount(1, -1, someNodes),
-		Long: "Move the replicas that nodes have to the others, while clients read and write them; what they lead others lead then. They may be stopped: others have copies.\n" +
-			"The nodes stay in the cluster, and get no new replicas (cordoned.log.dirs=*) until --undo lets them. 'troupe cluster rebalance' gives them their share back then.",
+		Use: "drain ID...", Short: "Move all replicas off nodes", Args: shell.ArgCount(1, -1, someNodes),
+		Long: "Move all replicas and leaders off the nodes while clients keep running. A stopped node is drained\n" +
+			"from the other replicas. The nodes stay registered and get no new replicas (cordoned.log.dirs=*)\n" +
+			"until --undo. After that, 'troupe cluster rebalance' moves replicas back.",
 		Example: "  troupe cluster drain 3 --dry-run\n  troupe cluster drain 3\n  troupe cluster drain 3 --undo",
 	}
 	undo := cmd.Flags().Bool("undo", false, "let the nodes get new replicas again, and move nothing")
@@ -55,9 +56,11 @@ func clusterDrain(a *shell.App) *cobra.Command {
 
 func clusterDecommission(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "decommission ID...", Short: "Take nodes out of the cluster for good", Args: shell.ArgCount(1, -1, someNodes),
-		Long: "Move everything that nodes have to the others and forget those that are stopped. One that runs is emptied: stop it then, and give the same command\n" +
-			"again. Nothing is lost. Name all nodes that are to go, or one gets what another had. 'troupe cluster remove-node' forgets a node whose only copies are lost.",
+		Use: "decommission ID...", Short: "Drain nodes and remove them from the cluster", Args: shell.ArgCount(1, -1, someNodes),
+		Long: "Move all replicas off the nodes, and unregister those that are stopped. A running node is only\n" +
+			"drained: stop it, then repeat the command. No data is lost. Name all leaving nodes at once, so that\n" +
+			"replicas do not move between them. To remove a node whose only replicas are lost, use\n" +
+			"'troupe cluster remove-node'.",
 		Example: "  troupe cluster decommission 4 5 --dry-run\n  troupe cluster decommission 4 5",
 	}
 	how := MoveFlags(cmd.Flags())

@@ -17,14 +17,14 @@ const healthLook = time.Second
 
 func clusterHealth(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "health", Short: "Say whether every node, partition and replica is well", Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "Look at the cluster as a whole: nodes, who agrees on the metadata, leaders, replicas in sync, what moves, room on the disks. The exit code is 4 unless all\n" +
-			"is well. With --wait it waits for that: before the next node is restarted, for one. " +
-			"'troupe doctor' shows the way of a client to each node." +
-			"\n\nWarnings about redundancy (replication factor 1, a single voter) do not change the exit code.",
+		Use: "health", Short: "Check nodes, quorum, leaders, ISRs and disks", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "Check the nodes, the metadata quorum, leaders, ISRs, reassignments and free disk space. The exit\n" +
+			"code is 4 if the cluster is unhealthy. Use --wait between the steps of a rolling restart. To check a\n" +
+			"client's connection to each node, use 'troupe doctor'.\n\n" +
+			"Warnings about redundancy (replication factor 1, a single voter) do not change the exit code.",
 		Example: "  troupe cluster health\n  troupe cluster health --wait 5m && ssh b systemctl restart troupe",
 	}
-	wait := cmd.Flags().Duration("wait", 0, "wait so long for all to be well")
+	wait := cmd.Flags().Duration("wait", 0, "how long to wait for the cluster to become healthy")
 	return shell.PrintsTable(a, cmd, shell.FindingsTable, func(ctx context.Context, _ []string) (diagnose.Findings, error) {
 		for began := time.Now(); ; {
 			h, err := shell.WithClient(a, ctx, diagnose.Health)

@@ -23,17 +23,18 @@ func logMovesTable(all admin.LogMoves) [][]string {
 func clusterMoveLogs(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "move-logs [TOPIC...]", Short: "Move replicas to another log directory of their broker",
-		Long: "Move the replicas that a broker has of topics, or all that are in one of its log directories, to another one, while clients read and write them (KIP-113).\n" +
-			"'troupe cluster logdirs' lists the directories. The broker setting replica.alter.log.dirs.io.max.bytes.per.second bounds how fast they are copied.",
+		Long: "Move a broker's replicas of some topics, or all in one log directory, to another of its log\n" +
+			"directories while clients keep running (KIP-113). 'troupe cluster logdirs' lists the directories.\n" +
+			"The broker setting replica.alter.log.dirs.io.max.bytes.per.second limits the copy rate.",
 		Example:           "  troupe cluster move-logs orders --broker 1 --to /disk2/troupe\n  troupe cluster move-logs --broker 1 --from /disk1/troupe --to /disk2/troupe --dry-run",
 		ValidArgsFunction: a.CompleteTopics,
 	}
 	f := cmd.Flags()
-	broker, from, to := f.Int32("broker", -1, "the broker, by node `ID`"), f.String("from", "", "only what is in this `DIR`"), f.String("to", "", "the log `DIR` that they shall be in")
-	dry := f.Bool("dry-run", false, "show what would move, and move nothing")
+	broker, from, to := f.Int32("broker", -1, "the broker, by node `ID`"), f.String("from", "", "only replicas in this `DIR`"), f.String("to", "", "the destination log `DIR`")
+	dry := f.Bool("dry-run", false, "only show the planned moves")
 	return shell.PrintsTable(a, cmd, logMovesTable, func(ctx context.Context, topics []string) (admin.LogMoves, error) {
 		if *broker < 0 || *to == "" || len(topics) == 0 && *from == "" {
-			return nil, problem.Usage("troupe cluster move-logs TOPIC --broker ID --to DIR", "move-logs wants --broker, --to, and topics or --from")
+			return nil, problem.Usage("troupe cluster move-logs TOPIC --broker ID --to DIR", "move-logs needs --broker, --to, and topics or --from")
 		}
 		c, err := a.Connect(ctx)
 		if err != nil {

@@ -25,7 +25,7 @@ func clusterNodesTable(nodes admin.Nodes) [][]string {
 		for _, one := range []struct {
 			is   bool
 			text string
-		}{{n.Controller, "controller"}, {n.Cordoned, "cordoned"}, {n.Joining, "gets its share of the replicas"}} {
+		}{{n.Controller, "controller"}, {n.Cordoned, "cordoned"}, {n.Joining, "receiving replicas"}} {
 			if one.is {
 				notes = append(notes, one.text)
 			}
@@ -36,7 +36,7 @@ func clusterNodesTable(nodes admin.Nodes) [][]string {
 }
 
 func clusterInfo(a *shell.App) *cobra.Command {
-	cmd := &cobra.Command{Use: "info", Short: "Show who leads the cluster and how much there is in it", Args: shell.ArgCount(0, 0, "no arguments")}
+	cmd := &cobra.Command{Use: "info", Short: "Show the cluster id, the controller, and node, topic and partition counts", Args: shell.ArgCount(0, 0, "no arguments")}
 	return shell.PrintsTable(a, cmd, clusterInfoTable, func(ctx context.Context, _ []string) (admin.ClusterInfo, error) {
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.ClusterInfo, error) {
 			s, err := c.DescribeCluster(ctx)
@@ -47,9 +47,10 @@ func clusterInfo(a *shell.App) *cobra.Command {
 
 func clusterNodes(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "nodes", Aliases: []string{"brokers"}, Short: "List the nodes, also those that are not there", Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "List the nodes of the cluster. A fenced one is registered, and the controller does not hear of it: it is down, cut off, or just starting.\n" +
-			"'troupe cluster remove-node' forgets one that does not come back. Apache Kafka lists fenced brokers since version 4.0.",
+		Use: "nodes", Aliases: []string{"brokers"}, Short: "List the nodes, including fenced ones", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "List the nodes. A fenced node is registered but sends no heartbeats: it is down, partitioned from\n" +
+			"the network, or starting. 'troupe cluster remove-node' unregisters one that will not return. Apache\n" +
+			"Kafka lists fenced brokers from version 4.0.",
 	}
 	return shell.PrintsTable(a, cmd, clusterNodesTable, func(ctx context.Context, _ []string) (admin.Nodes, error) {
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Nodes, error) {

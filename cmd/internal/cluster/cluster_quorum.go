@@ -22,9 +22,9 @@ func clusterQuorumTable(q admin.Quorum) [][]string {
 		}
 		out = append(out, []string{display.Decimal(m.Node), m.Role, end, behind, display.Ago(m.Heard)})
 	}
-	state := "epoch " + display.Decimal(q.Epoch) + ", agreed up to offset " + display.Decimal(q.HighWatermark)
+	state := "epoch " + display.Decimal(q.Epoch) + ", committed up to offset " + display.Decimal(q.HighWatermark)
 	if q.Leader < 0 {
-		state = "nobody leads: metadata cannot change until most of the voters are there; " +
+		state = "no leader: metadata cannot change until a majority of the voters is running; " +
 			"if they are lost for good: troupe cluster recover --help"
 	}
 	return append(out, nil, []string{state})
@@ -32,9 +32,9 @@ func clusterQuorumTable(q admin.Quorum) [][]string {
 
 func clusterQuorum(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "quorum", Short: "Show which nodes agree on the metadata, and how far each is", Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "Show the nodes that keep the metadata: topics, settings, who leads what. One of them leads, the voters agree with it, observers learn.\n" +
-			"As long as most of the voters are there the metadata can change; reading and writing records goes on without.",
+		Use: "quorum", Short: "Show the metadata quorum: leader, voters, observers and lag", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "Show the Raft quorum that replicates the metadata: its leader, voters and observers. Metadata\n" +
+			"changes, leader elections among them, need a majority of the voters.",
 	}
 	return shell.PrintsTable(a, cmd, clusterQuorumTable, func(ctx context.Context, _ []string) (admin.Quorum, error) {
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Quorum, error) {

@@ -11,11 +11,10 @@ import (
 
 func clusterRebalance(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rebalance", Short: "Give every node its share of the replicas and leaders", Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "Move replicas until every node has its share of each topic and of all together, on as many racks as there are, and each leads its share. As little moves\n" +
-			"as that takes, while clients read and write. " +
-			"Nodes that are not there, or were drained, keep what they have.\n" +
-			"The replicas of removed nodes move to the others.",
+		Use: "rebalance", Short: "Balance replicas and leaders over the nodes", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "Balance replicas and leaders over nodes and racks, for each topic and in total, with as few moves as\n" +
+			"possible. Clients keep running. Fenced and drained nodes keep what they have. Replicas of removed\n" +
+			"nodes move to the others.",
 		Example: "  troupe cluster rebalance --dry-run\n  troupe cluster rebalance --at-once 5 --throttle 50000000",
 	}
 	how := MoveFlags(cmd.Flags())

@@ -16,15 +16,16 @@ func removedNodeTable(n *admin.NodeRemoval) [][]string {
 
 func clusterRemoveNode(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove-node ID", Short: "Forget a node that does not come back", Args: shell.ArgCount(1, 1, oneNode),
-		Long: "Remove a node from the metadata of the cluster. It must be stopped: one that runs would register again. Its vote on the metadata goes to another.\n" +
-			"Nobody can read the partitions whose only replica it has, and its data stays on its disk. " +
-			"'troupe cluster decommission' gives others copies first.\n" +
-			"Its other replicas are reassigned as soon as a node is free for them (auto.replica.rebalance.enable).",
+		Use: "remove-node ID", Short: "Unregister a node that will not return", Args: shell.ArgCount(1, 1, oneNode),
+		Long: "Unregister a stopped node; a running one would register again. If it is a voter, another node\n" +
+			"replaces it. Partitions whose only replica is on it become unavailable; its disk is not touched.\n" +
+			"'troupe cluster decommission' copies them first.\n" +
+			"Its other replicas are reassigned as soon as a node is free for them\n" +
+			"(auto.replica.rebalance.enable).",
 		Example: "  troupe cluster remove-node 3 --dry-run\n  troupe cluster remove-node 3",
 	}
-	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
-	dry := cmd.Flags().Bool("dry-run", false, "show what would be lost and remove nothing")
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := cmd.Flags().Bool("dry-run", false, "only show what would be lost")
 	return shell.PrintsTable(a, cmd, removedNodeTable, func(ctx context.Context, args []string) (none *admin.NodeRemoval, err error) { // a pointer: node 0 is something to print
 		id, err := nodeID(args[0])
 		if err != nil {

@@ -36,13 +36,14 @@ func deletedStraysTable(rows admin.StrayDeletions) [][]string {
 func clusterDeleteStrays(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete-strays [TOPIC_ID...]", Short: "Delete data on disk that belongs to no topic of the cluster",
-		Long: "Delete what log directories hold of topics that the cluster does not know, all or those with the ids named. 'troupe cluster logdirs' lists\n" +
-			"them. They come from another cluster, with a disk or a copied directory, or from metadata that was lost: then they are the only copy.\n" +
-			"Every broker deletes what it holds of these topics, one that is away when it is back.",
+		Long: "Delete partition directories of topics that the cluster does not know: all, or those with the given\n" +
+			"ids. 'troupe cluster logdirs' lists them. They come from another cluster's disk, or remain after a\n" +
+			"loss of metadata; in that case they are the only copy, and deleting them is data loss. A broker that\n" +
+			"is down deletes its part when it returns.",
 		Example: "  troupe cluster delete-strays --dry-run\n  troupe cluster delete-strays 8OU-d6eEQ7ufFz6WY74enQ",
 	}
-	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
-	dry := cmd.Flags().Bool("dry-run", false, "show what would be deleted and delete nothing")
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := cmd.Flags().Bool("dry-run", false, "only show what would be deleted")
 	return shell.PrintsTable(a, cmd, deletedStraysTable, func(ctx context.Context, ids []string) (admin.StrayDeletions, error) {
 		c, err := a.Connect(ctx)
 		if err != nil {

@@ -20,13 +20,15 @@ func upgradeTable(u admin.Upgrade) [][]string {
 
 func clusterUpgrade(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "upgrade", Short: "Let the cluster use what a new release brings", Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "Show which release every node runs, and finalise the newest level (troupe.version) that all of them support, also those that are away. Before that a cluster\n" +
-			"whose nodes run a new release does nothing that the one before does not know: each node can go back. Afterwards none can.\n\n" +
-			"To upgrade a cluster restart one node after the other with the new release, and wait in between for 'troupe cluster health --wait 5m'.",
+		Use: "upgrade", Short: "Finalise the feature level after a rolling upgrade", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "Show each node's release, and finalise the highest feature level (troupe.version) that all\n" +
+			"registered nodes support, fenced ones included. Until then, every node can be rolled back.\n" +
+			"Afterwards none can.\n\n" +
+			"To upgrade, restart one node at a time with the new binary, and run\n" +
+			"'troupe cluster health --wait 5m' in between.",
 		Example: "  troupe cluster upgrade --dry-run\n  troupe cluster upgrade",
 	}
-	dry := cmd.Flags().Bool("dry-run", false, "show the nodes and what would be finalised, and finalise nothing")
+	dry := cmd.Flags().Bool("dry-run", false, "only show the nodes and the level that would be finalised")
 	return shell.PrintsTable(a, cmd, upgradeTable, func(ctx context.Context, _ []string) (admin.Upgrade, error) {
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.Upgrade, error) {
 			return c.UpgradeCluster(ctx, *dry)

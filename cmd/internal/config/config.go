@@ -36,11 +36,11 @@ type settingDoc struct {
 	Scope    string   `json:"scope" doc:"topic, group or broker"`
 	Type     string   `json:"type"`
 	Default  *string  `json:"default" doc:"null for none"`
-	Valid    string   `json:"valid,omitempty" doc:"what values it takes"`
+	Valid    string   `json:"valid,omitempty" doc:"valid values"`
 	Update   string   `json:"update" doc:"when it can be changed"`
-	Effect   string   `json:"effect" doc:"enforced, no effect (accepted and described), or refused if it restricts somebody"`
+	Effect   string   `json:"effect" doc:"enforced, no effect (accepted and described), or refused if it would restrict access"`
 	Enforced bool     `json:"enforced" doc:"whether effect is enforced; deprecated, use effect"`
-	Synonyms []string `json:"synonyms,omitempty" doc:"settings of the broker that give its value if it is not set, strongest first"`
+	Synonyms []string `json:"synonyms,omitempty" doc:"broker settings that supply the value if it is not set, in order of precedence"`
 	Doc      string   `json:"doc"`
 
 	found  []string // words that were looked for
@@ -115,8 +115,9 @@ func docOf(k *config.Key, scope string) settingDoc {
 
 func configDocs(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "docs [KEY|WORD...]", Short: "Explain settings, or look for them by words",
-		Long:    "List all settings that troupe knows, explain some, or find those whose name or text has all the words. Needs no broker.",
+		Use: "docs [KEY|WORD...]", Short: "Explain settings, or search them",
+		Long: "List all settings, explain the named ones, or find those whose name or description has all the\n" +
+			"words. Needs no broker.",
 		Example: "  troupe config docs retention.ms\n  troupe config docs retention\n  troupe config docs idle connection\n  troupe config docs -o json",
 		ValidArgsFunction: func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 			return shell.BegunBy(typed, settingNames()), cobra.ShellCompDirectiveNoFileComp
@@ -196,7 +197,7 @@ func resourceListTable(all admin.ResourceList) (out [][]string) {
 func configDescribe(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "describe RESOURCE...", Short: "Show settings of " + admin.ResourceUsage, Args: shell.ArgCount(1, -1, admin.ResourceUsage),
-		Long:              "Show the settings that somebody set, and where. cluster is what is set for all brokers while they run.",
+		Long:              "Show the settings that differ from the defaults, and their source. cluster has the dynamic defaults of all brokers.",
 		ValidArgsFunction: a.CompleteResources,
 	}
 	all := cmd.Flags().Bool("all", false, "show defaults as well")

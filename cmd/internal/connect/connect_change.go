@@ -24,11 +24,11 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const definitionHelp = `A connector is defined by a file, which has JSON, as Kafka Connect's REST interface takes it or the settings
-alone, or properties, as connect-standalone takes them; by KEY=VALUE; or by both, and then what is typed wins.
-- is standard input. A NAME alone is the connector's; otherwise it is the setting name.
+const definitionHelp = `Define a connector by a file, by KEY=VALUE arguments, or by both; arguments override the file. The file has JSON
+(a Kafka Connect REST request, or only its config) or connect-standalone properties. - is standard input.
+The connector's name is NAME, or else the setting name.
 
-'troupe connect plugins' lists the classes, and 'troupe connect plugins CLASS' what each can be set to.`
+'troupe connect plugins' lists the classes, and 'troupe connect plugins CLASS' their settings.`
 
 // definition is a connector as its creator describes it, and the state in which a file has it begin, if one does.
 func definition(a *shell.App, args []string) (config connect.Config, state string, err error) {
@@ -69,7 +69,7 @@ func definitionFile(a *shell.App, name string) (config connect.Config, state str
 		var bare rest.Config
 		if err := json.Unmarshal(text, &whole); err != nil || whole.Config == nil {
 			if err := json.Unmarshal(text, &bare); err != nil {
-				return nil, "", problem.Usage(`{"name": …, "config": {…}}, or the settings alone`, "%s is no connector in JSON: %v", name, err)
+				return nil, "", problem.Usage(`{"name": …, "config": {…}}, or the settings alone`, "%s is not a valid JSON connector definition: %v", name, err)
 			}
 			return bare.Set(), "", nil
 		}
@@ -123,7 +123,7 @@ func wrongSettings(v rest.Validation) (out []error) {
 	for _, c := range v.Configs {
 		for _, text := range c.Value.Errors {
 			if _, why, found := strings.Cut(text, "for configuration "+c.Value.Name+": "); found {
-				text = fmt.Sprintf("%q is not possible: %s", display.OrEmpty(c.Value.Value), why)
+				text = fmt.Sprintf("invalid value %q: %s", display.OrEmpty(c.Value.Value), why)
 			}
 			p := problem.Usage("troupe connect plugins "+server.LastPart(v.Name)+" explains it", "%s: %s", c.Value.Name, strings.TrimSuffix(text, "."))
 			if len(c.Value.Recommended) > 0 {
@@ -139,13 +139,13 @@ func wrongSettings(v rest.Validation) (out []error) {
 
 func connectCreate(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME|FILE [KEY=VALUE...]", Short: "Make a connector, and say whether it runs", Long: "Make a connector, and say whether it runs.\n\n" + definitionHelp,
+		Use: "create NAME|FILE [KEY=VALUE...]", Short: "Create a connector and report its state", Long: "Create a connector and report its state.\n\n" + definitionHelp,
 		Example: "  troupe connect create lines connector.class=FileStreamSource file=/var/log/syslog topic=lines\n  troupe connect create orders.json tasks.max=4",
 		Args:    shell.ArgCount(1, -1, "a file, or a name and KEY=VALUE"),
 	}
 	w := ToWorker(a, cmd)
-	replace := cmd.Flags().Bool("replace", false, "if there is a connector of this name, give it this configuration")
-	state := cmd.Flags().String("state", "running", "begin as running, paused or stopped")
+	replace := cmd.Flags().Bool("replace", false, "if the connector exists, replace its configuration")
+	state := cmd.Flags().String("state", "running", "initial state: running, paused or stopped")
 	shell.CompleteWords(cmd, "state", "running", "paused", "stopped")
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (connectorRows, error) {
 		config, initial, err := definition(a, args)
@@ -172,7 +172,7 @@ func connectCreate(a *shell.App) *cobra.Command {
 			err = w.Ask(ctx, http.MethodPost, []string{"connectors"}, "", map[string]any{"name": name, "config": config, "initial_state": want}, nil)
 		}
 		if p, ok := err.(*problem.Error); ok && strings.Contains(p.What, "already exists") {
-			p.Next, put = "--replace gives it this configuration", *replace
+			p.Next, put = "--replace updates its configuration", *replace
 		}
 		if put {
 			want = w.wanted(ctx, name)

@@ -34,7 +34,7 @@ type WorkerClient struct {
 // ToWorker gives a command the flag that says which worker it is about.
 func ToWorker(a *shell.App, cmd *cobra.Command) *WorkerClient {
 	w := &WorkerClient{App: a}
-	cmd.Flags().StringVar(&w.URL, "worker", "", "REST interface of a worker, `HOST:PORT` or a URL (default $TROUPE_CONNECT, or "+server.DefaultWorker+")")
+	cmd.Flags().StringVar(&w.URL, "worker", "", "REST API of a worker, `HOST:PORT` or a URL (default $TROUPE_CONNECT, or "+server.DefaultWorker+")")
 	return w
 }
 
@@ -94,7 +94,7 @@ func (w *WorkerClient) send(
 	}
 	request, err := http.NewRequestWithContext(ctx, method, at+query, body)
 	if err != nil {
-		return nil, problem.Usage("--worker HOST:PORT", "bad address of a worker: %s", problem.Innermost(err))
+		return nil, problem.Usage("--worker HOST:PORT", "invalid worker address: %s", problem.Innermost(err))
 	}
 	request.Header.Set("Content-Type", "application/json")
 	if err := w.logIn(request); err != nil {
@@ -147,11 +147,11 @@ func (w *WorkerClient) unreachable(err error) error {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return &problem.Error{What: "cannot reach a worker at " + at, Why: "connection refused", Next: "is one running? start one with: troupe connect; or name it with --worker HOST:PORT", Cause: err}
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return &problem.Error{What: at + " shows a certificate nobody here vouches for", Next: "give its authority with --tls-ca FILE", Cause: err}
+		return &problem.Error{What: at + " has a certificate from an untrusted CA", Next: "trust its CA with --tls-ca FILE", Cause: err}
 	case strings.Contains(err.Error(), "remote error: tls"):
-		return &problem.Error{What: at + " turns this client away", Why: problem.Innermost(err), Next: "show it a certificate whose authority it trusts: --tls-cert FILE", Cause: err}
+		return &problem.Error{What: at + " rejected this client", Why: problem.Innermost(err), Next: "use a client certificate from a CA that it trusts: --tls-cert FILE", Cause: err}
 	case problem.IsTimeout(err):
-		return &problem.Error{What: "no answer from " + at, Why: "it takes longer than --timeout " + w.App.Timeout.String(), Next: "a longer --timeout", Kind: problem.Timeout, Cause: err}
+		return &problem.Error{What: "no response from " + at, Why: "it exceeded --timeout " + w.App.Timeout.String(), Next: "a longer --timeout", Kind: problem.Timeout, Cause: err}
 	case strings.Contains(err.Error(), "malformed HTTP"), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return w.noWorker()
 	}
@@ -159,13 +159,13 @@ func (w *WorkerClient) unreachable(err error) error {
 }
 
 func (w *WorkerClient) noWorker() error {
-	return &problem.Error{What: "no worker of Kafka Connect at " + w.shown(), Why: "something else answers", Next: "--worker HOST:PORT with the port of its REST interface, usually 8083"}
+	return &problem.Error{What: "no Kafka Connect worker at " + w.shown(), Why: "another service responded", Next: "--worker HOST:PORT with the port of its REST API, usually 8083"}
 }
 
 // refusal is why a worker did not do something.
 func (w *WorkerClient) refusal(status int, answer []byte) error {
 	if status == http.StatusUnauthorized { // Kafka Connect says so without JSON
-		return &problem.Error{What: "the worker at " + w.shown() + " wants a user and a password that it knows", Kind: problem.Auth,
+		return &problem.Error{What: "the worker at " + w.shown() + " requires a valid user and password", Kind: problem.Auth,
 			Next: "--user NAME with --password-file FILE or $TROUPE_PASSWORD; or both in $TROUPE_CONNECT, https://NAME:PASSWORD@HOST:PORT"}
 	}
 	var e rest.Error
@@ -181,7 +181,7 @@ func (w *WorkerClient) refusal(status int, answer []byte) error {
 	case http.StatusForbidden:
 		p.Kind = problem.Auth
 	case http.StatusConflict:
-		p.Next = "try again in a moment if workers have just come or gone"
+		p.Next = "retry in a moment; the workers may be rebalancing"
 	}
 	return p
 }

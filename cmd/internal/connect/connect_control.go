@@ -32,12 +32,12 @@ func connectTurn(a *shell.App, use, short string, to worker.State) *cobra.Comman
 
 func connectRestart(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "restart CONNECTOR...", Short: "Start connectors and their tasks anew", Args: shell.ArgCount(1, -1, "the name of at least one connector"),
+		Use: "restart CONNECTOR...", Short: "Restart connectors and their tasks", Args: shell.ArgCount(1, -1, "the name of at least one connector"),
 		Example: "  troupe connect restart orders --failed\n  troupe connect restart orders --task 2",
 	}
 	w := ToWorker(a, cmd)
 	cmd.ValidArgsFunction = w.completeConnectors
-	failed := cmd.Flags().Bool("failed", false, "only what has failed")
+	failed := cmd.Flags().Bool("failed", false, "only failed connectors and tasks")
 	task := cmd.Flags().Int("task", -1, "only this task; 0 is the first")
 	return shell.Prints(a, cmd, func(ctx context.Context, names []string) (connectorRows, error) {
 		part := fmt.Sprintf("restart?includeTasks=true&onlyFailed=%t", *failed)
@@ -64,14 +64,14 @@ func connectRestart(a *shell.App) *cobra.Command {
 
 func connectDelete(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete CONNECTOR...", Aliases: []string{"rm"}, Short: "Delete connectors; what they have written stays", Args: shell.ArgCount(1, -1, "the name of at least one connector"),
-		Long: "Delete connectors. What they have written stays, and so do their offsets: a new connector of the same name goes on where the old one was, unless\n" +
-			"'troupe connect offsets NAME --reset' was there before.",
+		Use: "delete CONNECTOR...", Aliases: []string{"rm"}, Short: "Delete connectors, keeping their data and offsets", Args: shell.ArgCount(1, -1, "the name of at least one connector"),
+		Long: "Delete connectors. Their data and offsets stay: a new connector with the same name resumes from\n" +
+			"them. To prevent that, first run 'troupe connect offsets NAME --reset'.",
 	}
 	w := ToWorker(a, cmd)
 	cmd.ValidArgsFunction = w.completeConnectors
-	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
-	dry := cmd.Flags().Bool("dry-run", false, "show which connectors would be deleted and delete nothing")
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := cmd.Flags().Bool("dry-run", false, "only show which connectors would be deleted")
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, names []string) (admin.Changes, error) {
 		var rows admin.Changes
 		for _, name := range names {
@@ -92,31 +92,31 @@ func connectDelete(a *shell.App) *cobra.Command {
 	})
 }
 
-const connectOffsetsHelp = `Show how far a connector is. Stopped ones can be moved: --reset has it begin anew, and --restore FILE
-takes what -o json has printed, changed or not; an offset of null forgets that part.`
+const connectOffsetsHelp = `Show a connector's offsets, or change those of a stopped connector. --reset deletes them all.
+--restore FILE sets them from the output of -o json, which you may edit; a null offset deletes that entry.`
 
 func connectOffsets(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "offsets CONNECTOR", Short: "Show how far a connector is, or move it", Long: connectOffsetsHelp, Args: shell.ArgCount(1, 1, "the name of one connector"),
+		Use: "offsets CONNECTOR", Short: "Show, reset or set the offsets of a connector", Long: connectOffsetsHelp, Args: shell.ArgCount(1, 1, "the name of one connector"),
 		Example: "  troupe connect offsets orders -o json > offsets.json\n  troupe connect stop orders\n  troupe connect offsets orders --restore offsets.json\n  troupe connect resume orders",
 	}
 	w := ToWorker(a, cmd)
 	cmd.ValidArgsFunction = w.completeConnectors
-	reset := cmd.Flags().Bool("reset", false, "forget all, so that the connector begins anew")
-	file := cmd.Flags().String("restore", "", "move it to the offsets in this `FILE`; - is standard input")
-	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
-	dry := cmd.Flags().Bool("dry-run", false, "show the offsets that --reset would forget, or --restore set, and change nothing")
+	reset := cmd.Flags().Bool("reset", false, "delete all offsets, so that the connector starts over")
+	file := cmd.Flags().String("restore", "", "set the offsets in this `FILE`; - is standard input")
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := cmd.Flags().Bool("dry-run", false, "only show the offsets that --reset would delete or --restore would set")
 	return shell.Prints(a, cmd, func(ctx context.Context, names []string) (o connectorOffsets, err error) {
 		name := names[0]
 		switch {
 		case *reset && *file != "":
-			return o, problem.Usage("one of them", "--reset and --restore exclude each other")
+			return o, problem.Usage("use only one of them", "--reset and --restore exclude each other")
 		case *dry:
 			if a.Say(shell.DryRunNote); *file != "" {
 				return offsetsFile(a, *file)
 			}
 		case *reset:
-			if err = a.Confirm(*yes, "have "+name+" forget how far it is, and begin anew"); err == nil {
+			if err = a.Confirm(*yes, "delete the offsets of "+name+", so that it starts over"); err == nil {
 				err = w.Connector(ctx, http.MethodDelete, name, "offsets", nil, nil)
 			}
 		case *file != "":
@@ -126,7 +126,7 @@ func connectOffsets(a *shell.App) *cobra.Command {
 			}
 		}
 		if p, ok := err.(*problem.Error); ok && strings.Contains(p.What, "STOPPED") {
-			err = &problem.Error{What: "connector " + name + " is not stopped, and only then can its offsets be changed", Next: "troupe connect stop " + name}
+			err = &problem.Error{What: "connector " + name + " must be stopped before its offsets can be changed", Next: "troupe connect stop " + name}
 		}
 		if err != nil {
 			return o, err
@@ -138,7 +138,7 @@ func connectOffsets(a *shell.App) *cobra.Command {
 func offsetsFile(a *shell.App, name string) (o connectorOffsets, err error) {
 	text, err := a.FileOrInput(name)
 	if err == nil && Unmarshal(text, &o) != nil {
-		err = problem.Usage("what 'troupe connect offsets NAME -o json' prints", "%s has no offsets", name)
+		err = problem.Usage("the output of 'troupe connect offsets NAME -o json'", "%s has no offsets", name)
 	}
 	return o, err
 }
@@ -174,8 +174,9 @@ func (all connectorPlugins) Table() [][]string {
 
 func connectPlugins(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "plugins [CLASS...]", Short: "List what connectors there are, or what some of them can be set to",
-		Long: "List the classes of connectors, with --all also converters, transforms and predicates; with CLASS their settings. The last part of a class is enough.",
+		Use: "plugins [CLASS...]", Short: "List connector plugins, or show their settings",
+		Long: "List the connector classes; --all adds converters, transforms and predicates. With CLASS, show its\n" +
+			"settings. The last part of a class name is enough.",
 	}
 	w := ToWorker(a, cmd)
 	cmd.ValidArgsFunction = w.completePlugins
@@ -228,8 +229,8 @@ func (all checkedSettings) Table() [][]string {
 
 func connectValidate(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "validate NAME|FILE [KEY=VALUE...]", Short: "Say what is wrong with a connector before it is made", Args: shell.ArgCount(1, -1, "a file, or a name and KEY=VALUE"),
-		Long: "Say what is wrong with a connector before it is made, and which value each of its settings has. Nothing is changed.\n\n" + definitionHelp,
+		Use: "validate NAME|FILE [KEY=VALUE...]", Short: "Validate a connector configuration", Args: shell.ArgCount(1, -1, "a file, or a name and KEY=VALUE"),
+		Long: "Validate a connector configuration and show the value of each setting. Nothing is changed.\n\n" + definitionHelp,
 	}
 	w := ToWorker(a, cmd)
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (rows checkedSettings, err error) {

@@ -29,8 +29,8 @@ type connectorRow struct {
 	Type      string       `json:"type" doc:"source or sink"`
 	Class     string       `json:"class"`
 	State     worker.State `json:"state"`
-	Tasks     string       `json:"tasks" doc:"those that do what the connector does, of all"`
-	Worker    string       `json:"worker" doc:"where the connector is; its tasks may be elsewhere"`
+	Tasks     string       `json:"tasks" doc:"tasks in the connector's state / all tasks"`
+	Worker    string       `json:"worker" doc:"the worker that runs the connector; its tasks may run on others"`
 	Error     string       `json:"error,omitempty" doc:"why it, or the first of its tasks, has failed"`
 	Warning   string       `json:"warning,omitempty" doc:"its warnings, or those of the first task that has any"`
 }
@@ -63,8 +63,9 @@ func rowOfConnector(config connect.Config, s *rest.Status) connectorRow {
 
 func connectList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List connectors and what they do",
-		Long: "List connectors: all of them, or those whose whole name one of the expressions matches. One of which a task has failed is shown as FAILED.",
+		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List connectors and their states",
+		Long: "List all connectors, or those whose whole name matches an expression. A connector with a failed task\n" +
+			"is shown as FAILED.",
 	}
 	w := ToWorker(a, cmd)
 	cmd.ValidArgsFunction = w.completeConnectors
@@ -125,7 +126,7 @@ func statusLines(s *rest.Status) [][]string {
 }
 
 func connectStatus(a *shell.App) *cobra.Command {
-	cmd := &cobra.Command{Use: "status CONNECTOR...", Short: "Show what connectors and their tasks do, and why one has failed", Args: shell.ArgCount(1, -1, "the name of at least one connector")}
+	cmd := &cobra.Command{Use: "status CONNECTOR...", Short: "Show the states and errors of connectors and their tasks", Args: shell.ArgCount(1, -1, "the name of at least one connector")}
 	w := ToWorker(a, cmd)
 	cmd.ValidArgsFunction = w.completeConnectors
 	return shell.Prints(a, cmd, func(ctx context.Context, names []string) (connectorStatuses, error) {
@@ -189,15 +190,15 @@ func (c connectorConfig) Table() [][]string { return configLine(connect.Config(c
 
 func connectConfig(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "config CONNECTOR", Short: "Show the settings of a connector, or change some", Args: shell.ArgCount(1, 1, "the name of one connector"),
-		Long: "Show the settings of a connector, or change some; it goes on with the new ones at once.\n\n" +
+		Use: "config CONNECTOR", Short: "Show or change the settings of a connector", Args: shell.ArgCount(1, 1, "the name of one connector"),
+		Long: "Show or change the settings of a connector. Changes apply at once.\n\n" +
 			"Secrets are shown as [hidden]. References such as ${env:PGPASSWORD} are shown as they are.",
 		Example: "  troupe connect config orders -o json\n  troupe connect config orders --set tasks.max=4 --unset errors.tolerance",
 	}
 	w := ToWorker(a, cmd)
 	cmd.ValidArgsFunction = w.completeConnectors
 	set := cmd.Flags().StringArrayP("set", "c", nil, "set `KEY=VALUE`; may be repeated")
-	unset := cmd.Flags().StringArray("unset", nil, "go back to the default of `KEY`; may be repeated")
+	unset := cmd.Flags().StringArray("unset", nil, "reset `KEY` to its default; may be repeated")
 	return shell.Prints(a, cmd, func(ctx context.Context, names []string) (connectorConfig, error) {
 		changes := map[string]*string{}
 		for _, pair := range *set {
@@ -223,8 +224,8 @@ func connectConfig(a *shell.App) *cobra.Command {
 
 // connectorOffset is how far a connector is in a part of its system.
 type connectorOffset struct {
-	Partition connect.Position `json:"partition" doc:"a part of a source's system; of a sink a topic's partition"`
-	Offset    connect.Position `json:"offset" doc:"how it goes on there; null forgets it"`
+	Partition connect.Position `json:"partition" doc:"a source partition, or a sink's topic partition"`
+	Offset    connect.Position `json:"offset" doc:"where the connector resumes; null deletes the offset"`
 }
 
 // connectorOffsets have the form in which the interface gives and takes them.

@@ -19,8 +19,8 @@ import (
 )
 
 func Command(a *shell.App) *cobra.Command {
-	logs := shell.Noun("log", "Look into logs", logDump(a), logRepair(a))
-	return shell.Noun("debug", "Look into a broker, or its files", logs, debugDirs(a), debugBundle(a))
+	logs := shell.Noun("log", "Inspect and repair log files", logDump(a), logRepair(a))
+	return shell.Noun("debug", "Inspect a broker or its files", logs, debugDirs(a), debugBundle(a))
 }
 
 // Dumped is what is in one file of a log directory.
@@ -29,7 +29,7 @@ type Dumped struct {
 	Kind     string   `json:"kind" doc:"log, index, timeindex, txnindex, snapshot, metadata (a snapshot of it), checkpoint, positions or properties"`
 	Bytes    int64    `json:"bytes"`
 	Summary  string   `json:"summary"`
-	Problems []string `json:"problems,omitempty" doc:"what does not hold together"`
+	Problems []string `json:"problems,omitempty" doc:"corruption and inconsistencies"`
 
 	Batches   []batchDump    `json:"batches,omitempty" doc:"of a log"`
 	Entries   []indexDump    `json:"entries,omitempty" doc:"of an index or timeindex"`
@@ -67,10 +67,11 @@ type dumpOptions struct{ records, brief bool }
 func logDump(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dump FILE|DIR...", Short: "Show and check segments, indexes, checkpoints and snapshots", Args: shell.ArgCount(1, -1, "a file or directory"),
-		Long: "Show what is in files of a log directory, troupe's or Kafka's, and check it: the CRC of every batch, that its records can be read,\n" +
-			"that offsets and leader epochs never go back, that every index entry points at the batch it names. Of the metadata log (in\n" +
-			"__cluster_metadata-0) and its snapshots the records are shown by name and field.\n\n" +
-			"A broker that is writing may show a torn tail; that is not damage. The exit code is 4 if something does not hold together.",
+		Long: "Show and check the files of a troupe or Kafka log directory: batch CRCs, record encoding, the order\n" +
+			"of offsets and leader epochs, and index entries. Records of the metadata log (__cluster_metadata-0)\n" +
+			"and its snapshots are decoded.\n\n" +
+			"A segment that a broker is writing may show a torn tail; that is not corruption. The exit code is 4\n" +
+			"if a check fails.",
 	}
 	var o dumpOptions
 	cmd.Flags().BoolVar(&o.records, "records", false, "show the records of every batch")
@@ -114,7 +115,7 @@ func filesUnder(name string) ([]string, error) {
 	}
 	if !info.IsDir() {
 		if kindOf(name) == "" {
-			return nil, problem.Usage("a .log, .index, .timeindex, .txnindex or .snapshot file, a checkpoint, or a directory of them", "%s is no file of a log", name)
+			return nil, problem.Usage("a .log, .index, .timeindex, .txnindex or .snapshot file, a checkpoint, or a directory of them", "%s is not a log file", name)
 		}
 		return []string{name}, nil
 	}
@@ -129,7 +130,7 @@ func filesUnder(name string) ([]string, error) {
 		return err
 	})
 	if err == nil && len(out) == 0 {
-		err = &problem.Error{What: "nothing to show: no files of a log under " + name, Kind: problem.NotFound}
+		err = &problem.Error{What: "no log files under " + name, Kind: problem.NotFound}
 	}
 	slices.Sort(out)
 	return out, err

@@ -29,7 +29,7 @@ type bundle struct {
 type bundlePart struct {
 	Name  string `json:"name"`
 	Bytes int64  `json:"bytes" doc:"unpacked"`
-	Error string `json:"error,omitempty" doc:"why the broker did not tell it"`
+	Error string `json:"error,omitempty" doc:"why it could not be collected"`
 }
 
 func (b bundle) Table() [][]string {
@@ -50,13 +50,16 @@ var Bundled = []struct{ name, path string }{
 
 func debugBundle(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "bundle [FILE]", Short: "Write what a maintainer needs to look into a running broker", Args: shell.ArgCount(0, 1, "the name of the archive"),
-		Long: "Ask a broker on this machine, by its http.listener, for what a maintainer needs: versions, settings, metadata, partitions, metrics, mailboxes, the last lines of its\n" +
-			"log, what its actors did last and before the last failure, goroutines, heap and processor time. No password, key or record is in it; names of topics, groups, clients and hosts are.",
+		Use: "bundle [FILE]", Short: "Collect a support bundle from a running broker", Args: shell.ArgCount(0, 1, "the name of the archive"),
+		Long: "Collect diagnostics from the http.listener of a broker on this machine: versions, settings,\n" +
+			"metadata, partitions, metrics, mailboxes, recent log lines, recent actor messages (also before the\n" +
+			"last failure), and goroutine, heap and CPU profiles.\n" +
+			"The bundle has no passwords, keys or records. It does have the names of topics, groups, clients and\n" +
+			"hosts.",
 		Example: "  troupe debug bundle\n  troupe debug bundle broker1.zip --http localhost:9645",
 	}
 	address := cmd.Flags().String("http", "localhost:9644", "http.listener of the broker, `HOST:PORT`")
-	seconds := cmd.Flags().Int("seconds", 5, "measure the use of processors for so long")
+	seconds := cmd.Flags().Int("seconds", 5, "length of the CPU profile")
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (bundle, error) {
 		open, err := a.TLS.Dialer(a.Timeout)
 		if err != nil {
@@ -87,7 +90,7 @@ func reachable(ctx context.Context, web *http.Client, address string) error {
 	if err == nil {
 		return nil
 	}
-	return &problem.Error{What: "no broker tells of itself at " + address, Why: problem.Innermost(err), Next: "--http HOST:PORT, as http.listener has it, on the broker's machine", Cause: err}
+	return &problem.Error{What: "no broker HTTP endpoint at " + address, Why: problem.Innermost(err), Next: "run this on the broker's machine, with its http.listener as --http HOST:PORT", Cause: err}
 }
 
 // fill writes the archive. What the broker does not tell is an error of its part.

@@ -29,14 +29,14 @@ import (
 // DirRow is the directory of one partition.
 type DirRow struct {
 	Path      string `json:"path"`
-	Topic     string `json:"topic" doc:"by the metadata log, else by partition.metadata; empty if neither says it"`
-	Partition int32  `json:"partition" doc:"-1 for a directory of no partition"`
+	Topic     string `json:"topic" doc:"from the metadata log, else from partition.metadata; empty if unknown"`
+	Partition int32  `json:"partition" doc:"-1 if the directory is not a partition's"`
 	ID        string `json:"topic_id"`
 	State     string `json:"state" doc:"live, stray (metadata does not know the topic), deleted, foreign, or unknown if the metadata log is in none of the directories"`
 	Bytes     int64  `json:"bytes" doc:"of all files"`
 	Segments  int    `json:"segments"`
-	Start     int64  `json:"log_start" doc:"by the log start checkpoint and the first segment; -1 without segments"`
-	End       int64  `json:"log_end" doc:"behind the last whole batch in the files; the flush journal may hold more after a crash"`
+	Start     int64  `json:"log_start" doc:"from the log start checkpoint and the first segment; -1 without segments"`
+	End       int64  `json:"log_end" doc:"after the last complete batch in the files; the flush journal may hold more after a crash"`
 }
 
 type dirRows []DirRow
@@ -52,8 +52,9 @@ func (rows dirRows) Table() [][]string {
 func debugDirs(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dirs DIR...", Short: "List which topic each directory of log.dirs holds", Args: shell.ArgCount(1, -1, "the directories of log.dirs"),
-		Long: "List the directories of partitions in log directories: topic, partition, size, segments, offsets, and whether the metadata log knows them.\n" +
-			"Reads files only, and changes none: for a broker that is stopped. Name all of log.dirs, for one of them holds the metadata log.",
+		Long: "List the partition directories of a stopped broker: topic, partition, size, segments, offsets, and\n" +
+			"whether the metadata log knows them. No file is changed. Name all of log.dirs, since one of them\n" +
+			"holds the metadata log.",
 		Example: "  troupe debug dirs /var/lib/troupe\n  troupe debug dirs /disk1 /disk2 -o json",
 	}
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (dirRows, error) {

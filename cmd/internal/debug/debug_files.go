@@ -19,7 +19,7 @@ import (
 type indexDump struct {
 	Offset    int64  `json:"offset"`
 	Position  *int64 `json:"position,omitempty" doc:"of an index: of the batch that ends with the offset"`
-	Timestamp *int64 `json:"timestamp,omitempty" doc:"of a timeindex: no record up to the offset is younger"`
+	Timestamp *int64 `json:"timestamp,omitempty" doc:"of a timeindex: the largest timestamp up to the offset"`
 }
 
 type abortedDump struct {
@@ -118,7 +118,7 @@ func (d *Dumped) readIndex() error {
 		}
 		if n := len(d.Entries); n > 0 && !e.after(d.Entries[n-1]) {
 			if slices.ContainsFunc(raw, func(b byte) bool { return b != 0 }) {
-				d.problem("entry %d does not follow the one before it", n)
+				d.problem("entry %d is out of order", n)
 			}
 			raw = nil
 			break
@@ -126,7 +126,7 @@ func (d *Dumped) readIndex() error {
 		d.Entries = append(d.Entries, e)
 	}
 	if len(raw) > 0 {
-		d.problem("%d bytes at the end are no entry", len(raw))
+		d.problem("%d trailing bytes are not a complete entry", len(raw))
 	}
 	d.Summary = fmt.Sprintf("%d entries", len(d.Entries))
 	if d.Kind == "index" {
@@ -147,7 +147,7 @@ func (e indexDump) after(f indexDump) bool {
 func (d *Dumped) checkIndex() error {
 	s, err := openSegment(strings.TrimSuffix(d.File, ".index") + ".log")
 	if err != nil {
-		d.Summary += ", not checked: no log beside it"
+		d.Summary += ", not checked: its .log file is missing"
 		return nil
 	}
 	defer s.close()
@@ -179,7 +179,7 @@ func (d *Dumped) readAborted() error {
 		d.Aborted = append(d.Aborted, abortedDump{field(0), field(1), field(2), field(3)})
 	}
 	if len(raw) > 0 {
-		d.problem("%d bytes at the end are no entry", len(raw))
+		d.problem("%d trailing bytes are not a complete entry", len(raw))
 	}
 	d.Summary = display.Count(len(d.Aborted), "aborted transaction")
 	return nil
@@ -197,7 +197,7 @@ func (d *Dumped) readSnapshot() error {
 	}
 	const head, width = 10, 46
 	if len(raw) < head {
-		d.problem("%d bytes are no snapshot", len(raw))
+		d.problem("%d bytes are too short for a snapshot", len(raw))
 		return nil
 	}
 	if got, want := crc32.Checksum(raw[6:], crc32.MakeTable(crc32.Castagnoli)), binary.BigEndian.Uint32(raw[2:]); got != want {

@@ -22,13 +22,13 @@ import (
 type metadataDump struct {
 	Offset  int64               `json:"offset" doc:"in the metadata log, the index in raft"`
 	Term    uint64              `json:"term"`
-	Records []metadataRecordDoc `json:"records" doc:"none: a leader begins its term, or the membership changes"`
+	Records []metadataRecordDoc `json:"records" doc:"empty at the start of a leader's term and at a membership change"`
 }
 
 // metadataRecordDoc is a metadata record under its name in cluster/image.
 type metadataRecordDoc struct {
 	Type   string          `json:"type"`
-	Record json.RawMessage `json:"record" doc:"its fields by name; keys of users are hidden"`
+	Record json.RawMessage `json:"record" doc:"its fields by name; credentials are hidden"`
 }
 
 func isMetadata(file string) bool { return filepath.Base(filepath.Dir(file)) == cluster.MetadataDir }

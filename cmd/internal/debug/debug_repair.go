@@ -60,7 +60,7 @@ func logRepair(a *shell.App) *cobra.Command {
 			"stay open, or take the outcome of its producer's next one. If DIR itself is lost, create it first.",
 		Example: "  troupe debug log repair /var/lib/troupe/8OU-d6eEQ7ufFz6WY74enQ-0 --dry-run",
 	}
-	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	dry := cmd.Flags().Bool("dry-run", false, "show which offsets are lost and change nothing")
 	return shell.Prints(a, cmd, func(_ context.Context, args []string) (repairedLogs, error) {
 		return repairLog(a, args[0], *yes, *dry)

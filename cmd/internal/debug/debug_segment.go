@@ -23,7 +23,7 @@ type batchDump struct {
 	LeaderEpoch int32                `json:"leader_epoch"`
 	Codec       string               `json:"codec"`
 	Timestamp   int64                `json:"max_timestamp" doc:"milliseconds since 1970"`
-	AppendTime  bool                 `json:"log_append_time,omitempty" doc:"the broker made the timestamp"`
+	AppendTime  bool                 `json:"log_append_time,omitempty" doc:"the broker set the timestamp"`
 	ProducerID  int64                `json:"producer_id" doc:"-1 for none"`
 	Epoch       int16                `json:"producer_epoch"`
 	Sequence    int32                `json:"base_sequence"`

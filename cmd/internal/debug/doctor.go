@@ -13,12 +13,13 @@ import (
 
 func Doctor(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Say what a client would see, and what is wrong with it", Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "Go through what a client goes through, step by step: the name, TCP, TLS, Kafka's handshake, authentication, the cluster's metadata, and\n" +
-			"then the same for every address that brokers advertise. Look at this machine as well: open files, disk, the cost of an fsync.\n\n" +
-			"The exit code is 4 if something failed.",
+		Use: "doctor", Short: "Check the connection to each broker, and this machine", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "Check each step of a client's connection: DNS, TCP, TLS, ApiVersions, authentication and metadata,\n" +
+			"for the bootstrap addresses and then for every advertised address. Also check this machine: the\n" +
+			"open-file limit, free disk space and fsync latency.\n\n" +
+			"The exit code is 4 if a check fails.",
 	}
-	data := cmd.Flags().String("data", "", "look at the disk under this data `DIR` (default ./troupe-data, if there is one)")
+	data := cmd.Flags().String("data", "", "check the disk of this data `DIR` (default ./troupe-data, if it exists)")
 	return shell.PrintsTable(a, cmd, shell.FindingsTable, func(ctx context.Context, _ []string) (diagnose.Findings, error) {
 		found := diagnose.Machine(*data)
 		more, err := ExamineBrokers(a, ctx)

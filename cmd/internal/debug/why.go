@@ -38,15 +38,16 @@ const whyLook = 11 * time.Second
 
 func Why(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "why NAME", Short: "Say why a group, topic, transaction, client or connector is slow, stuck or refused", Args: shell.ArgCount(1, 1, "one name"), ValidArgsFunction: a.CompleteAnything,
-		Long: "Say in a few sentences why something is slow, stuck or refused, with what was seen and what to do next; or that nothing is wrong.\n" +
-			"NAME is a consumer or share group, a topic, a transactional id, a client.id, a user, an address, a connector or its task NAME-N; where it is several of\n" +
-			"them, each is answered for. A worker that wants a login gets that of its URL, https://NAME:PASSWORD@HOST:PORT, never that of the brokers.\n\n" +
-			"A group that is behind is watched until it has committed twice, to see how fast it reads. What clients were refused, and why groups\n" +
-			"rebalance, brokers of troupe remember for an hour; of Apache Kafka only the rest is known.",
+		Use: "why NAME", Short: "Explain why a group, topic, transaction, client or connector is slow, stuck or rejected", Args: shell.ArgCount(1, 1, "one name"), ValidArgsFunction: a.CompleteAnything,
+		Long: "Explain why something is slow, stuck or rejected, with evidence and a next step. NAME is a consumer\n" +
+			"or share group, topic, transactional id, client.id, user, address, connector, or task NAME-N. Every\n" +
+			"match is explained. A Connect worker gets only the credentials in its URL,\n" +
+			"https://NAME:PASSWORD@HOST:PORT, never those for the brokers.\n\n" +
+			"A lagging group is watched until it has committed twice, to measure its rate. troupe brokers keep\n" +
+			"rejected requests and rebalance causes for an hour; Apache Kafka does not report them.",
 		Example: "  troupe why billing\n  troupe why orders -o json",
 	}
-	look := cmd.Flags().Duration("look", whyLook, "watch a group for so long at most")
+	look := cmd.Flags().Duration("look", whyLook, "longest time to watch a group")
 	w := connectcmd.ToWorker(a, cmd)
 	return shell.PrintsTable(a, cmd, reasonsTable, func(ctx context.Context, args []string) (diagnose.Reasons, error) {
 		connector, unasked := learnConnector(a, ctx, w, args[0])
@@ -58,10 +59,10 @@ func Why(a *shell.App) *cobra.Command {
 		}
 		switch {
 		case connector != nil && err != nil: // who knows a worker need not know its brokers
-			a.Say("the brokers were not asked: %s", problem.Explain(err).Error())
+			a.Say("cannot query the brokers: %s", problem.Explain(err).Error())
 			return all, nil
 		case unasked != nil && len(all) > 0:
-			a.Say("no worker was asked: %s", problem.Explain(unasked).Error())
+			a.Say("cannot query a Connect worker: %s", problem.Explain(unasked).Error())
 			return all, err
 		}
 		return all, cmp.Or(unasked, err)

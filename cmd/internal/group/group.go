@@ -13,7 +13,7 @@ import (
 )
 
 func Command(a *shell.App) *cobra.Command {
-	c := shell.Noun("group", "See consumer groups and their lag, change their settings, move their offsets",
+	c := shell.Noun("group", "Inspect consumer groups and lag, change settings, reset offsets",
 		groupList(a), groupDescribe(a), groupMembers(a), groupLag(a), groupAlter(a), groupSeek(a), groupDelete(a), groupExport(a), groupImport(a))
 	c.Aliases = []string{"groups"}
 	return c
@@ -36,9 +36,9 @@ var (
 func groupList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List groups", ValidArgsFunction: a.CompleteGroups,
-		Long: "List groups: all of them, or those whose whole name one of the expressions matches.",
+		Long: "List all groups, or those whose whole name matches an expression.",
 	}
-	states := cmd.Flags().StringSlice("state", nil, "only groups in this `STATE`, as Stable or Empty; may be repeated")
+	states := cmd.Flags().StringSlice("state", nil, "only groups in this `STATE`, such as Stable or Empty; may be repeated")
 	shell.CompleteWords(cmd, "state", "Empty", "Stable", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Dead")
 	types := cmd.Flags().StringSlice("type", nil, "only groups of this `TYPE`: classic, consumer, share or streams; may be repeated")
 	shell.CompleteWords(cmd, "type", "classic", "consumer", "share", "streams")

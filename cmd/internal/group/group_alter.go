@@ -13,8 +13,8 @@ import (
 func groupAlter(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "alter GROUP...", Short: "Change settings of groups", Args: shell.ArgCount(1, -1, "the name of at least one group"),
-		Long: "Change settings of groups (KIP-848). A group that does not exist may have settings: they hold once it does.\n" +
-			"Classic groups do not heed them.",
+		Long: "Change settings of groups (KIP-848). A group can be configured before it exists. Classic groups\n" +
+			"ignore these settings.",
 		Example:           "  troupe group alter billing --set consumer.session.timeout.ms=60000",
 		ValidArgsFunction: a.CompleteGroups,
 	}

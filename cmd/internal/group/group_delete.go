@@ -16,15 +16,15 @@ import (
 func groupDelete(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "Delete groups with their offsets, or the offsets of some topics",
-		Long: "Delete groups that have no members, with everything they have committed. With --topic, delete only what one group has committed\n" +
-			"for that topic; the group may have members, but none that subscribes to it.",
+		Long: "Delete empty groups and their committed offsets. With --topic, delete only one group's offsets for\n" +
+			"that topic; no member may be subscribed to it.",
 		Args: shell.ArgCount(1, -1, "the name of at least one group"), ValidArgsFunction: a.CompleteGroups,
 	}
 	f := cmd.Flags()
 	topics := f.StringArrayP("topic", "t", nil, shell.TopicPartHelp)
 	regex := f.BoolP("regex", "r", false, "the names are regular expressions, each matching whole names")
-	yes := f.BoolP("yes", "y", false, "do not ask")
-	dry := f.Bool("dry-run", false, "show what would be deleted and delete nothing")
+	yes := f.BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := f.Bool("dry-run", false, "only show what would be deleted")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, names []string) (admin.Changes, error) {
 		selected, err := admin.ParseSelections(*topics)
@@ -32,7 +32,7 @@ func groupDelete(a *shell.App) *cobra.Command {
 			return nil, err
 		}
 		if len(selected) > 0 && (len(names) > 1 || *regex) {
-			return nil, problem.Usage("one group at a time with --topic", "--topic is about the offsets of one group")
+			return nil, problem.Usage("one group at a time with --topic", "--topic takes only one group")
 		}
 		c, err := a.Connect(ctx)
 		if err != nil {

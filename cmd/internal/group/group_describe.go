@@ -43,7 +43,7 @@ func groupDescribe(a *shell.App) *cobra.Command {
 
 func groupMembers(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "members GROUP", Short: "List the members of a group and what they are assigned",
+		Use: "members GROUP", Short: "List the members of a group and their assignments",
 		Args: shell.ArgCount(1, 1, "the name of one group"), ValidArgsFunction: a.CompleteGroups,
 	}
 	return shell.PrintsTable(a, cmd, memberRowsTable, func(ctx context.Context, names []string) (admin.Members, error) {

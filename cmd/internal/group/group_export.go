@@ -35,9 +35,9 @@ func writeOffsetsCSV(w io.Writer, v any) error {
 
 func groupExport(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export GROUP...", Short: "Write what groups have committed, for group import",
-		Long: "Write what groups have committed to standard output, as JSON or, with -o csv, in the form that Kafka's own\n" +
-			"kafka-consumer-groups --reset-offsets --from-file takes. 'troupe group import' reads both.",
+		Use: "export GROUP...", Short: "Export the committed offsets of groups",
+		Long: "Write committed offsets to standard output as JSON or, with -o csv, in the format of\n" +
+			"kafka-consumer-groups --reset-offsets --from-file. 'troupe group import' reads both.",
 		Example: "  troupe group export billing > billing.json\n  troupe group import billing.json",
 		Args:    shell.ArgCount(1, -1, "the name of at least one group"), ValidArgsFunction: a.CompleteGroups,
 	}
@@ -50,14 +50,14 @@ func groupExport(a *shell.App) *cobra.Command {
 
 func groupImport(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Commit the offsets that group export wrote",
-		Long: "Commit offsets from a file that 'troupe group export' wrote, or '-' for standard input: JSON, JSON lines or CSV, also the CSV of\n" +
-			"kafka-consumer-groups --export. The groups must have no members; groups that do not exist are made.",
+		Use: "import FILE", Short: "Commit exported offsets",
+		Long: "Commit the offsets in a file from 'troupe group export' or kafka-consumer-groups --export: JSON,\n" +
+			"JSON Lines or CSV. - is standard input. The groups must have no members; missing groups are created.",
 		Args: shell.ArgCount(1, 1, "one file, or - for standard input"),
 	}
 	f := cmd.Flags()
-	group := f.StringP("group", "g", "", "commit for this `GROUP` whatever the file says")
-	dry := f.Bool("dry-run", false, "show what would be committed and commit nothing")
+	group := f.StringP("group", "g", "", "commit for this `GROUP` instead of the groups in the file")
+	dry := f.Bool("dry-run", false, "only show what would be committed")
 	_ = cmd.RegisterFlagCompletionFunc("group", a.CompleteGroups)
 	return shell.PrintsTable(a, cmd, moveRowsTable, func(ctx context.Context, args []string) (admin.OffsetChanges, error) {
 		raw, err := a.FileOrInput(args[0])

@@ -50,12 +50,11 @@ func groupLagSummary(g admin.GroupLag) string {
 
 func groupLag(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "lag [GROUP...]", Short: "Show how far groups are behind, in records and in time", ValidArgsFunction: a.CompleteGroups,
-		Long: "Show how far groups are behind: each partition of the groups named, or the totals of all groups.\n\n" +
-			"LAG is the number of offsets between what the group committed and the end of the partition. WAITING is the age of the next\n" +
-			"record to read: how long the group has been behind.",
+		Use: "lag [GROUP...]", Short: "Show consumer lag, in records and in time", ValidArgsFunction: a.CompleteGroups,
+		Long: "Show the lag of each partition of the named groups, or the totals of all groups.\n\n" +
+			"LAG is the end offset minus the committed offset. WAITING is the age of the next record to read.",
 	}
-	watch := cmd.Flags().Duration("watch", 0, "show it again every so often, until interrupted")
+	watch := cmd.Flags().Duration("watch", 0, "refresh at this interval until interrupted")
 	cmd.Flags().Lookup("watch").NoOptDefVal = "2s"
 	shell.PrintsTable(a, cmd, groupLagsTable, func(ctx context.Context, names []string) (admin.GroupLags, error) {
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.GroupLags, error) { return c.Lag(ctx, names) })

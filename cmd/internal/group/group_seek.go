@@ -12,39 +12,38 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const seekHelp = `Where the group shall go on reading:
+const seekHelp = `Reset the committed offsets of a group. WHERE is one of:
 
-  earliest, latest  the beginning or the end of each partition (also start, end)
+  earliest, latest  the start or the end of each partition (also start, end)
   N                 an exact offset
-  +N, -N            N offsets after or before where the group stands
-  TIME              the first record written at that time or later:
-                    2026-05-01, 2026-05-01T10:00:00Z, -1h30m or -2d (so long
-                    ago), @1777629600 (Unix seconds or milliseconds)
+  +N, -N            N offsets after or before the committed offset
+  TIME              the first record at or after that time: 2026-05-01,
+                    2026-05-01T10:00:00Z, -1h30m or -2d (relative to now),
+                    @1777629600 (Unix seconds or milliseconds)
 
-An offset outside the log becomes the nearer end of it. The group must have no
-members: they would commit their own positions over the new ones. What was
-committed before is printed, and 'troupe group export' keeps it in a file.
+An offset outside the log is clamped to its start or end. The group must have no
+members, since they would overwrite the new offsets. The previous offsets are
+printed; 'troupe group export' saves them to a file.
 
---like OTHER goes to where another group stands, in the partitions for which
-that one has committed something.`
+--like OTHER copies the committed offsets of another group.`
 
 func groupSeek(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "seek GROUP --to WHERE|--like OTHER", Short: "Move the committed offsets of a group that has no members",
+		Use: "seek GROUP --to WHERE|--like OTHER", Short: "Reset the committed offsets of a group that has no members",
 		Long: seekHelp,
 		Example: "  troupe group seek billing --to -1h --dry-run\n  troupe group seek billing --to earliest --topic orders\n" +
-			"  troupe group seek billing --to +1 --topic orders:3   # step over a record that cannot be read\n" +
+			"  troupe group seek billing --to +1 --topic orders:3   # skip a record that cannot be processed\n" +
 			"  troupe group seek billing-new --like billing",
 		Args: shell.ArgCount(1, 1, "the name of one group"), ValidArgsFunction: a.CompleteGroups,
 	}
 	f := cmd.Flags()
-	to := f.String("to", "", "`WHERE` to go on reading (see above)")
-	like := f.String("like", "", "go to where this other `GROUP` stands")
-	f.StringVar(like, "to-group", "", "--like, as rpk has it")
+	to := f.String("to", "", "`WHERE` to resume (see above)")
+	like := f.String("like", "", "copy the committed offsets of this `GROUP`")
+	f.StringVar(like, "to-group", "", "rpk's name for --like")
 	f.Lookup("to-group").Hidden = true
 	_ = cmd.RegisterFlagCompletionFunc("like", a.CompleteGroups)
 	topics := f.StringArrayP("topic", "t", nil, shell.TopicPartHelp)
-	dry := f.Bool("dry-run", false, "show what would be moved and move nothing")
+	dry := f.Bool("dry-run", false, "only show the new offsets")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
 	return shell.PrintsTable(a, cmd, moveRowsTable, func(ctx context.Context, names []string) (admin.OffsetChanges, error) {
 		target, err := oneTarget(names[0], *to, *like, a.Now())
@@ -73,11 +72,11 @@ func groupSeek(a *shell.App) *cobra.Command {
 func oneTarget(group, to, like string, now time.Time) (admin.SeekTarget, error) {
 	switch {
 	case to != "" && like != "":
-		return admin.SeekTarget{}, problem.Usage("one of them", "--to and --like both say where to go")
+		return admin.SeekTarget{}, problem.Usage("use only one of them", "--to and --like exclude each other")
 	case like != "":
 		return admin.SeekTarget{}, nil
 	case to == "":
-		return admin.SeekTarget{}, problem.Usage("troupe group seek "+group+" --to earliest --dry-run", "seek wants --to: where the group shall go on reading")
+		return admin.SeekTarget{}, problem.Usage("troupe group seek "+group+" --to earliest --dry-run", "seek needs --to or --like")
 	}
 	return admin.ParseSeekTarget(to, now)
 }

@@ -13,11 +13,12 @@ import (
 )
 
 func Share(a *shell.App) *cobra.Command {
-	c := shell.Noun("share", "See share groups, which are queues, and where they begin", shareList(a), shareDescribe(a), shareOffsets(a))
-	c.Long = "See share groups (KIP-932), which are queues: their members take records of the same partitions, and acknowledge each by itself.\n" +
-		"'troupe consume --share GROUP' is one; 'troupe group alter' has their settings, and 'troupe group delete' removes them."
-	c.Example = "  troupe group alter workers -c share.key.order.enable=true    # records of a key one after another\n" +
-		"  troupe group alter workers -c share.retry.backoff.ms=1000    # what comes back rests, longer each time\n" +
+	c := shell.Noun("share", "Inspect share groups (queues) and reset their offsets", shareList(a), shareDescribe(a), shareOffsets(a))
+	c.Long = "Inspect share groups (KIP-932): queues whose members share partitions and acknowledge each record\n" +
+		"separately. 'troupe consume --share GROUP' joins one, 'troupe group alter' configures it, and\n" +
+		"'troupe group delete' deletes it."
+	c.Example = "  troupe group alter workers -c share.key.order.enable=true    # deliver the records of a key in order\n" +
+		"  troupe group alter workers -c share.retry.backoff.ms=1000    # growing backoff before each redelivery\n" +
 		"  troupe topic create dlq.jobs -c errors.deadletterqueue.group.enable=true\n" +
 		"  troupe group alter workers -c errors.deadletterqueue.topic.name=dlq.jobs -c errors.deadletterqueue.copy.record.enable=true"
 	return c
@@ -26,7 +27,7 @@ func Share(a *shell.App) *cobra.Command {
 func shareList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List share groups", ValidArgsFunction: a.CompleteGroups,
-		Long: "List share groups: all of them, or those whose whole name one of the expressions matches.",
+		Long: "List all share groups, or those whose whole name matches an expression.",
 	}
 	return shell.PrintsTable(a, cmd, groupRowsTable, func(ctx context.Context, args []string) (admin.Groups, error) {
 		match, err := admin.Matcher(args)
@@ -90,23 +91,23 @@ func shareDescribe(a *shell.App) *cobra.Command {
 	})
 }
 
-const shareOffsetsHelp = `Show where a share group is, or with --to move where it begins: earliest or latest,
+const shareOffsetsHelp = `Show the start offsets of a share group, or reset them with --to: earliest, latest,
 an exact offset, or a time (2026-05-01T10:00:00Z, -1h30m).
 
-What it was done with behind that it gets again, what lies before it never, and how often
-records were delivered is forgotten. The group must have no members. It is made if there is none;
-then --topic says what to begin with.`
+Records from the new offset on are delivered again, even if they were acknowledged; earlier records
+are skipped. Delivery counts are reset. The group must have no members. A missing group is created
+for the topics in --topic.`
 
 func shareOffsets(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "offsets GROUP [--to WHERE]", Short: "Show where a share group is, or move where it begins", Long: shareOffsetsHelp,
+		Use: "offsets GROUP [--to WHERE]", Short: "Show or reset the start offsets of a share group", Long: shareOffsetsHelp,
 		Example: "  troupe share offsets jobs\n  troupe share offsets jobs --to earliest --dry-run\n  troupe share offsets jobs --to -1h --topic orders:3",
 		Args:    shell.ArgCount(1, 1, "the name of one share group"), ValidArgsFunction: a.CompleteGroups,
 	}
 	f := cmd.Flags()
 	to := f.String("to", "", "`WHERE` to begin (see above)")
 	topics := f.StringArrayP("topic", "t", nil, shell.TopicPartHelp)
-	dry := f.Bool("dry-run", false, "show what would be moved and move nothing")
+	dry := f.Bool("dry-run", false, "only show the new offsets")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
 	return shell.PrintsTable(a, cmd, moveRowsTable, func(ctx context.Context, names []string) (admin.OffsetChanges, error) {
 		selected, err := admin.ParseSelections(*topics)

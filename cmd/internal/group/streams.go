@@ -10,13 +10,13 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
-const streamsHelp = `See applications of Kafka Streams and of troupe's library for Go, and have them begin anew.
+const streamsHelp = `Inspect and reset applications of Kafka Streams and of troupe's Go library.
 
-A streams group (KIP-1071) tells its topology and its tasks. A classic group tells only what its members
-read: its internal topics are known by their names, APPLICATION-...-changelog and -repartition.`
+A streams group (KIP-1071) reports its topology and tasks. A classic group reports only its subscriptions, so
+its internal topics are recognised by name: APPLICATION-...-changelog and APPLICATION-...-repartition.`
 
 func Streams(a *shell.App) *cobra.Command {
-	c := shell.Noun("streams", "See stream processors and their topologies, and reset them", streamsList(a), streamsDescribe(a), streamsTopology(a), streamsReset(a))
+	c := shell.Noun("streams", "Inspect and reset Streams applications", streamsList(a), streamsDescribe(a), streamsTopology(a), streamsReset(a))
 	c.Long = streamsHelp
 	return c
 }
@@ -32,7 +32,7 @@ func applicationsTable(rows admin.Applications) [][]string {
 func streamsList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List applications", ValidArgsFunction: a.CompleteGroups,
-		Long: "List applications: all of them, or those whose whole name one of the expressions matches.\nOne with a classic group and without internal topics is seen only while it runs.",
+		Long: "List all applications, or those whose whole name matches an expression.\nOne with a classic group and no internal topics is listed only while it runs.",
 	}
 	return shell.PrintsTable(a, cmd, applicationsTable, func(ctx context.Context, args []string) (admin.Applications, error) {
 		match, err := admin.Matcher(args)

@@ -13,13 +13,13 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
-const streamsResetHelp = `Have an application begin anew, as kafka-streams-application-reset.sh does: its group goes back to the
-start of its input, or --to any place that 'troupe group seek' knows, and its internal topics are deleted with
-all that its stores had. What it wrote to other topics stays. No instance may be running.
+const streamsResetHelp = `Reset an application like kafka-streams-application-reset.sh. Its input offsets move to the start, or --to any
+target of 'troupe group seek'. Its internal topics are deleted, and with them all its state. Output topics stay.
+No instance may be running.
 
-The internal topics of a classic group are known by their names alone: look at --dry-run first, and --keep
-what is not one. Instances in Go forget by themselves what they have on disk; those of Kafka Streams need
-KafkaStreams.cleanUp, or their state.dir removed.`
+The internal topics of a classic group are recognised only by name: check --dry-run first, and protect other topics
+with --keep. Go instances discard their local state automatically. For Kafka Streams, call KafkaStreams.cleanUp
+or delete state.dir.`
 
 func resetViewTable(v admin.StreamsResetPlan) [][]string {
 	return slices.Concat(moveRowsTable(v.Offsets), [][]string{nil}, shell.ChangeRowsTable(v.Topics))
@@ -27,19 +27,19 @@ func resetViewTable(v admin.StreamsResetPlan) [][]string {
 
 func streamsReset(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "reset APPLICATION", Short: "Have an application begin anew, without what it remembers", Long: streamsResetHelp,
+		Use: "reset APPLICATION", Short: "Reset the offsets and delete the state of an application", Long: streamsResetHelp,
 		Example: "  troupe streams reset shop --dry-run\n  troupe streams reset shop --to -1h --yes",
 		Args:    shell.ArgCount(1, 1, "the name of one application"), ValidArgsFunction: a.CompleteGroups,
 	}
 	var w admin.StreamsResetOptions
 	var yes, dry bool
 	f := cmd.Flags()
-	to := f.String("to", "earliest", "`WHERE` to go on reading")
-	topics := f.StringArrayP("topic", "t", nil, "of the input "+shell.TopicPartHelp)
+	to := f.String("to", "earliest", "`WHERE` to resume")
+	topics := f.StringArrayP("topic", "t", nil, "input to reset: "+shell.TopicPartHelp)
 	f.StringArrayVar(&w.Keep, "keep", nil, "do not delete this `TOPIC`; may be repeated")
-	f.BoolVar(&w.Force, "force", false, "put members out of a classic group: Kafka Streams leaves them behind when it stops")
-	f.BoolVarP(&yes, "yes", "y", false, "do not ask")
-	f.BoolVar(&dry, "dry-run", false, "show what would be done and do nothing")
+	f.BoolVar(&w.Force, "force", false, "remove the members of a classic group; Kafka Streams does not leave the group when it stops")
+	f.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVar(&dry, "dry-run", false, "only show what would be done")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
 	_ = cmd.RegisterFlagCompletionFunc("keep", a.CompleteTopics)
 	return shell.PrintsTable(a, cmd, resetViewTable, func(ctx context.Context, names []string) (v admin.StreamsResetPlan, err error) {
@@ -69,7 +69,7 @@ func resetApplication(a *shell.App, ctx context.Context, c *admin.Client, name s
 		internal = append(internal, t.Name)
 	}
 	if err == nil {
-		err = a.Confirm(yes, fmt.Sprintf("move application %s in %s and delete its internal topics (%s)", name, display.Count(len(v.Offsets), "partition"), display.OrDash(strings.Join(internal, ", "))))
+		err = a.Confirm(yes, fmt.Sprintf("reset the offsets of application %s in %s and delete its internal topics (%s)", name, display.Count(len(v.Offsets), "partition"), display.OrDash(strings.Join(internal, ", "))))
 	}
 	if err == nil {
 		err = c.StreamsReset(ctx, v)
@@ -78,7 +78,7 @@ func resetApplication(a *shell.App, ctx context.Context, c *admin.Client, name s
 		return admin.StreamsResetPlan{}, err
 	}
 	if !a.Quiet {
-		a.Say("%s: %s; instances of Kafka Streams must start without their state.dir", name, v.Offsets.Summary())
+		a.Say("%s: %s; delete the state.dir of Kafka Streams instances before they start", name, v.Offsets.Summary())
 	}
 	return v, nil
 }

@@ -14,11 +14,11 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
-const streamsTopologyHelp = `Show the parts of an application: what each reads, its steps and stores, and what it writes.
+const streamsTopologyHelp = `Show the subtopologies of an application: their sources, processors, stores and sinks.
 
-The steps are what a member has told its streams group (KIP-1331); Kafka Streams does so from 4.4 on. A broker
-forgets them when the group moves or the broker restarts, until a member runs. Without them each part is one step,
-and the topics of results are missing. A classic group does not know parts: all of it is shown as one.`
+Members report the processors to their streams group (KIP-1331; Kafka Streams 4.4 or later). After a coordinator
+change or restart they are unknown until a member runs; each subtopology is then shown as one step, without output
+topics. A classic group is shown as one subtopology.`
 
 func topologyViewTable(v admin.Topology) [][]string {
 	out := [][]string{{"PART", "READS", "STORES", "WRITES"}}
@@ -67,7 +67,7 @@ func drawnBy(draw func(*streams.Topology) string) func(io.Writer, any) error {
 
 func streamsTopology(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "topology APPLICATION", Short: "Show the parts of an application, as text or as a picture", Long: streamsTopologyHelp,
+		Use: "topology APPLICATION", Short: "Show the topology of an application, as text or as a diagram", Long: streamsTopologyHelp,
 		Example: "  troupe streams topology shop\n  troupe streams topology shop -o svg > shop.svg",
 		Args:    shell.ArgCount(1, 1, "the name of one application"), ValidArgsFunction: a.CompleteGroups,
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func Txn(a *shell.App) *cobra.Command {
-	c := shell.Noun("txn", "See transactions, find those that hang, and abort them", txnList(a), txnDescribe(a), txnHanging(a), txnAbort(a))
+	c := shell.Noun("txn", "Inspect transactions, and find and abort hanging ones", txnList(a), txnDescribe(a), txnHanging(a), txnAbort(a))
 	c.Aliases = []string{"txns", "transaction", "transactions"}
 	return c
 }
@@ -33,9 +33,9 @@ var transactionStates = []string{"Empty", "Ongoing", "PrepareCommit", "PrepareAb
 func txnList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List transactional ids and their states", ValidArgsFunction: a.CompleteTransactions,
-		Long: "List transactional ids: all of them, or those that one of the expressions matches as a whole.",
+		Long: "List all transactional ids, or those that an expression matches as a whole.",
 	}
-	states := cmd.Flags().StringSlice("state", nil, "only ids in this `STATE`, as Ongoing or CompleteCommit; may be repeated")
+	states := cmd.Flags().StringSlice("state", nil, "only ids in this `STATE`, such as Ongoing or CompleteCommit; may be repeated")
 	shell.CompleteWords(cmd, "state", "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "PrepareEpochFence", "Dead")
 	return shell.PrintsTable(a, cmd, txnRowsTable, func(ctx context.Context, args []string) (admin.Transactions, error) {
 		match, err := admin.Matcher(args)

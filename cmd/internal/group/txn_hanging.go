@@ -30,16 +30,17 @@ func openRowsTable(rows admin.OpenTransactions) [][]string {
 
 func txnHanging(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "hanging", Short: "Find transactions that no coordinator will ever end", Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "Find transactions that are open on a partition although their coordinator does not know of them: nobody will end them, and readers\n" +
-			"of committed records stop where they began. Every partition is asked, or those of some topics or of one broker.\n\n" +
+		Use: "hanging", Short: "Find hanging transactions", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "Find transactions that are open on a partition but unknown to their coordinator. They never end, and\n" +
+			"block read_committed consumers. All partitions are checked, or those of some topics or of one\n" +
+			"broker.\n\n" +
 			"The exit code is 4 if there are any; 'troupe txn abort' ends them.",
 	}
 	f := cmd.Flags()
 	topics := f.StringArrayP("topic", "t", nil, shell.TopicPartHelp)
 	broker := f.Int32("broker", -1, "only partitions that the broker with this `ID` leads")
 	older := f.Duration("older-than", transactionMaxTimeout, "only producers that have not written for this long: transaction.max.timeout.ms of the brokers")
-	all := f.Bool("all", false, "show every open transaction, also those that do not hang")
+	all := f.Bool("all", false, "show all open transactions")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
 	return shell.PrintsTable(a, cmd, openRowsTable, func(ctx context.Context, _ []string) (admin.OpenTransactions, error) {
 		selected, err := admin.ParseSelections(*topics)
@@ -69,20 +70,20 @@ func txnHanging(a *shell.App) *cobra.Command {
 
 func txnAbort(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "abort TOPIC:PARTITION...", Short: "Abort transactions that hang on partitions",
-		Long: "Abort transactions that hang on partitions, by writing the marker that no coordinator will write. Records of the transaction stay\n" +
-			"invisible to readers of committed records, and those after it become visible.\n\n" +
-			"A transaction that its coordinator knows of is left alone: its producer or its timeout ends it. --force aborts it all the same, on\n" +
-			"this partition only, which breaks its atomicity.",
+		Use: "abort TOPIC:PARTITION...", Short: "Abort hanging transactions",
+		Long: "Abort hanging transactions by writing an abort marker. read_committed consumers then skip their\n" +
+			"records and continue.\n\n" +
+			"A transaction that its coordinator knows is not aborted: its producer or its timeout ends it.\n" +
+			"--force aborts it anyway, on this partition only, which breaks its atomicity.",
 		Example: "  troupe txn hanging\n  troupe txn abort orders:3 --dry-run",
 		Args:    shell.ArgCount(1, -1, "at least one TOPIC:PARTITION"), ValidArgsFunction: a.CompleteTopics,
 	}
 	f := cmd.Flags()
 	producer := f.Int64("producer", -1, "only the transaction of the producer with this `ID`")
 	start := f.Int64("start-offset", -1, "only the transaction that begins at this `OFFSET`")
-	force := f.Bool("force", false, "also transactions that do not hang")
-	yes := f.BoolP("yes", "y", false, "do not ask")
-	dry := f.Bool("dry-run", false, "show what would be aborted and abort nothing")
+	force := f.Bool("force", false, "also abort transactions that are not hanging")
+	yes := f.BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := f.Bool("dry-run", false, "only show what would be aborted")
 	return shell.PrintsTable(a, cmd, openRowsTable, func(ctx context.Context, args []string) (admin.OpenTransactions, error) {
 		selected, err := admin.ParseSelections(args)
 		if err != nil {

@@ -21,13 +21,13 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const mirrorHelp = `Copy topics, and how far groups have read them, from one Kafka to another, until SIGTERM or SIGINT.
+const mirrorHelp = `Mirror topics and consumer group offsets from one Kafka to another, until SIGTERM or SIGINT.
 
-FILE is one of MirrorMaker 2, read as it is: clusters = A, B; A.bootstrap.servers; A->B.enabled; A->B.topics.
-What MirrorMaker has begun goes on where it stopped; stop it first. Several processes with the same file share the work.
+FILE is an unchanged MirrorMaker 2 file: clusters = A, B; A.bootstrap.servers; A->B.enabled; A->B.topics.
+Stop MirrorMaker first; the mirror resumes from its offsets. Processes with the same file share the work.
 
-Without a file --from and --to name two clusters. Topics then keep their names, groups without members at the target
-are kept where they are at the source, and nothing is written there.`
+Without a file, --from and --to name the clusters. Topics then keep their names, offsets are synced for groups
+that have no members on the target, and nothing is written to the source.`
 
 // mirrorFlags say which clusters, if no file does.
 type mirrorFlags struct {
@@ -41,7 +41,7 @@ func (m *mirrorFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&m.from, "from", "", "copy from the cluster at `HOST:PORT,...`")
 	f.StringVar(&m.to, "to", "", "copy to the cluster at `HOST:PORT,...`")
 	f.StringSliceVar(&m.topics, "topics", []string{".*"}, "copy these topics, names and regular `EXPRESSIONS`")
-	f.BoolVar(&m.exact, "keep-offsets", false, "to a troupe: copies have the very batches of their topics, with the same offsets (keep.offsets=true in a file)")
+	f.BoolVar(&m.exact, "keep-offsets", false, "copy batches unchanged, with the same offsets; the target must be troupe (keep.offsets=true in a file)")
 }
 
 func Command(a *shell.App) *cobra.Command {
@@ -53,7 +53,7 @@ func Command(a *shell.App) *cobra.Command {
 		Args:    shell.ArgCount(0, 1, "one file"),
 	}
 	m.register(cmd.PersistentFlags())
-	cmd.Flags().BoolVar(&resume, "resume", false, "go on although the mirror was paused, or stopped by 'troupe mirror promote'")
+	cmd.Flags().BoolVar(&resume, "resume", false, "resume a mirror that was paused or promoted")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 && m.from+m.to == "" {
 			return cmd.Help()
@@ -82,26 +82,26 @@ func (m *mirrorFlags) flows(args []string) ([]mirror.Flow, error) {
 	var file connect.Config
 	switch {
 	case len(args) > 0 && m.from+m.to != "":
-		return nil, problem.Usage(next, "both a file and --from or --to")
+		return nil, problem.Usage(next, "a file cannot be combined with --from or --to")
 	case len(args) > 0 && (m.exact || !slices.Equal(m.topics, []string{".*"})):
-		return nil, problem.Usage("topics=... or keep.offsets=true in the file", "both a file and --topics or --keep-offsets")
+		return nil, problem.Usage("topics=... or keep.offsets=true in the file", "a file cannot be combined with --topics or --keep-offsets")
 	case len(args) > 0:
 		text, err := os.ReadFile(args[0])
 		if err != nil {
-			return nil, &problem.Error{What: "cannot read the file of the mirror", Why: err.Error(), Next: next, Kind: problem.Invalid, Cause: err}
+			return nil, &problem.Error{What: "cannot read the mirror file", Why: err.Error(), Next: next, Kind: problem.Invalid, Cause: err}
 		}
 		if file, err = properties.Map(string(text)); err != nil {
 			return nil, &problem.Error{What: "cannot read " + args[0], Why: err.Error(), Kind: problem.Invalid}
 		}
 	case m.from == "" || m.to == "":
-		return nil, problem.Usage(next, "a mirror has two clusters")
+		return nil, problem.Usage(next, "a mirror needs a source and a target cluster")
 	default:
 		file = m.file()
 	}
 	m.findings = mirror.Review(file)
 	flows, err := mirror.Flows(file)
 	if err != nil {
-		return nil, &problem.Error{What: "the mirror cannot begin", Why: err.Error(), Kind: problem.Invalid, Cause: err}
+		return nil, &problem.Error{What: "cannot start the mirror", Why: err.Error(), Kind: problem.Invalid, Cause: err}
 	}
 	return flows, nil
 }
@@ -130,7 +130,7 @@ func into(flows []mirror.Flow, target string) (out []mirror.Flow, err error) {
 		}
 	}
 	if len(out) == 0 || target == "" && len(targets) > 1 {
-		return nil, problem.Usage("--cluster "+strings.Join(targets, "|"), "which cluster is it about?")
+		return nil, problem.Usage("--cluster "+strings.Join(targets, "|"), "name one target cluster")
 	}
 	return out, nil
 }

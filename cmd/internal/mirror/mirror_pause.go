@@ -14,21 +14,21 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const pauseHelp = `Copy nothing until 'troupe mirror resume', also if the processes of the mirror are started anew meanwhile.
-It needs the target, and no process of the mirror. What the source deletes meanwhile is lost for the copy.
-FILE, or --from and --to, are those of 'troupe mirror'.`
+const pauseHelp = `Pause mirroring until 'troupe mirror resume', across restarts of the mirror. Only the target must be reachable.
+Records that the source deletes during the pause are never copied.
+Give the same FILE, or --from and --to, as to 'troupe mirror'.`
 
 func mirrorPause(a *shell.App, m *mirrorFlags) *cobra.Command {
-	return mirrorTurn(a, m, &cobra.Command{Use: "pause FILE", Short: "Copy nothing for a while", Long: pauseHelp}, worker.StatePaused, "paused")
+	return mirrorTurn(a, m, &cobra.Command{Use: "pause FILE", Short: "Pause a mirror", Long: pauseHelp}, worker.StatePaused, "paused")
 }
 
 func mirrorResume(a *shell.App, m *mirrorFlags) *cobra.Command {
-	return mirrorTurn(a, m, &cobra.Command{Use: "resume FILE", Short: "Go on copying after a pause"}, worker.StateRunning, "resumed")
+	return mirrorTurn(a, m, &cobra.Command{Use: "resume FILE", Short: "Resume a paused mirror"}, worker.StateRunning, "resumed")
 }
 
 func mirrorTurn(a *shell.App, m *mirrorFlags, cmd *cobra.Command, to worker.State, done string) *cobra.Command {
-	cmd.Args = shell.ArgCount(0, 1, "the file of the mirror")
-	target := cmd.Flags().String("cluster", "", "only what is copied to the cluster of this `ALIAS`")
+	cmd.Args = shell.ArgCount(0, 1, "the mirror file")
+	target := cmd.Flags().String("cluster", "", "only flows to the cluster with this `ALIAS`")
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, args []string) (out admin.Changes, err error) {
 		flows, err := m.flows(args)
 		if err == nil && *target != "" {

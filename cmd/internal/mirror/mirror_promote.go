@@ -17,20 +17,19 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const promoteHelp = `Make a copy the cluster to work with: stop copying to it, and say what of its source it lacks: nothing, or which records
-and which groups. Stop who writes to the source first, if it still runs; it is waited for what is on its way then.
+const promoteHelp = `Fail over to the target: stop mirroring to it, and report the records and group offsets that it lacks.
+If the source still runs, stop its producers first; the command waits for records in flight.
 
-The exit code is 0 if nothing is missing, and 4 if something is, or if the source is gone and nobody knows.
-Users that the copy lacks are listed, and do not count for that.
-'troupe mirror --resume FILE' goes on copying.`
+The exit code is 0 if nothing is missing, and 4 if something is or the source is unreachable. Users that the target
+lacks are listed, but do not change the exit code. 'troupe mirror --resume FILE' resumes mirroring.`
 
 // promotion is what a cluster lacks that is not copied to any more.
 type promotion struct {
 	Source  string        `json:"source"`
 	Target  string        `json:"target"`
-	Unknown string        `json:"unknown,omitempty" doc:"why nobody knows what is missing: the source is away, or does not tell where a group is"`
+	Unknown string        `json:"unknown,omitempty" doc:"why it is unknown what is missing: the source is unreachable, or does not report a group's offsets"`
 	Records []missingPart `json:"records"`
-	Groups  []mirrorGroup `json:"groups" doc:"those that are not where they would go on"`
+	Groups  []mirrorGroup `json:"groups" doc:"groups whose offsets are not synced"`
 	Users   mirrorUsers   `json:"users"`
 }
 
@@ -38,10 +37,10 @@ type missingPart struct {
 	Topic     string `json:"topic" doc:"its name at the source"`
 	Partition int32  `json:"partition"`
 	From      int64  `json:"from" doc:"the first offset at the source that was not copied"`
-	End       *int64 `json:"end" doc:"the offset behind the last one; null if nobody knows"`
+	End       *int64 `json:"end" doc:"the end offset, exclusive; null if unknown"`
 	Records   *int64 `json:"records"`
-	Lost      int64  `json:"lost" doc:"offsets that were gone at the source before they were copied"`
-	Anew      int64  `json:"anew" doc:"how many times it was made anew at the source, or lost its end: the last records from before may be missing"`
+	Lost      int64  `json:"lost" doc:"offsets that the source deleted before they were copied"`
+	Anew      int64  `json:"anew" doc:"how often it was recreated or truncated at the source; the last records before that may be missing"`
 }
 
 type promotions []promotion
@@ -53,7 +52,7 @@ func (all promotions) Table() (out [][]string) {
 		}
 		out = append(out, []string{p.sentence()})
 		if len(p.Records) > 0 {
-			out = append(out, nil, []string{"TOPIC", "PARTITION", "FROM", "END", "RECORDS", "LOST", "MADE ANEW"})
+			out = append(out, nil, []string{"TOPIC", "PARTITION", "FROM", "END", "RECORDS", "LOST", "RECREATED"})
 		}
 		for _, r := range p.Records {
 			out = append(out, []string{r.Topic, display.Decimal(r.Partition), display.Decimal(r.From), shell.Maybe(r.End), shell.Maybe(r.Records), display.Decimal(r.Lost), display.Decimal(r.Anew)})
@@ -70,10 +69,10 @@ func (all promotions) Table() (out [][]string) {
 }
 
 func (p promotion) sentence() string {
-	done := fmt.Sprintf("%s is no copy of %s any more", p.Target, p.Source)
+	done := fmt.Sprintf("%s no longer mirrors %s", p.Target, p.Source)
 	switch {
 	case p.Unknown != "":
-		return done + "; whether something is missing behind these offsets nobody knows: " + p.Unknown
+		return done + "; it is unknown whether records after these offsets are missing: " + p.Unknown
 	case len(p.Records)+len(p.Groups) == 0 && len(p.Users.Lacking) > 0:
 		return done + ", and lacks nothing but users"
 	case len(p.Records)+len(p.Groups) == 0:
@@ -102,9 +101,9 @@ func lacking(f mirror.Flow, p *mirror.Progress) promotion {
 }
 
 func mirrorPromote(a *shell.App, m *mirrorFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "promote FILE", Short: "Stop copying to a cluster, and say what it lacks", Long: promoteHelp, Args: shell.ArgCount(0, 1, "the file of the mirror")}
-	target := cmd.Flags().String("cluster", "", "the `ALIAS` of the cluster to work with, if the file copies to several")
-	wait := cmd.Flags().Duration("wait", 10*time.Second, "wait so long for what is on its way")
+	cmd := &cobra.Command{Use: "promote FILE", Short: "Stop mirroring to a cluster, and report what it lacks", Long: promoteHelp, Args: shell.ArgCount(0, 1, "the mirror file")}
+	target := cmd.Flags().String("cluster", "", "`ALIAS` of the cluster to promote, if the file has several targets")
+	wait := cmd.Flags().Duration("wait", 10*time.Second, "how long to wait for records in flight")
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (out promotions, err error) {
 		flows, err := m.flows(args)
 		if err == nil {
@@ -128,7 +127,7 @@ func mirrorPromote(a *shell.App, m *mirrorFlags) *cobra.Command {
 		})
 		for _, p := range out {
 			if err == nil && (p.Unknown != "" || len(p.Records)+len(p.Groups) > 0) {
-				err = &problem.Error{What: "something is missing, or may be", Next: "troupe mirror --resume goes on, if the source is there", Kind: problem.Unhealthy}
+				err = &problem.Error{What: "possible data loss: the target lacks, or may lack, records or group offsets", Next: "if the source is reachable, resume with: troupe mirror --resume", Kind: problem.Unhealthy}
 			}
 		}
 		return out, err

@@ -39,9 +39,9 @@ func runMirror(a *shell.App, ctx context.Context, flows []mirror.Flow, resume bo
 				return err
 			}
 		case wanted == worker.StateStopped:
-			a.Say("%s was stopped by 'troupe mirror promote', and stays so; --resume has it go on", arrow(f))
+			a.Say("%s was stopped by 'troupe mirror promote'; use --resume to restart it", arrow(f))
 		case wanted == worker.StatePaused:
-			a.Say("%s is paused, and stays so; 'troupe mirror resume' has it go on", arrow(f))
+			a.Say("%s is paused; 'troupe mirror resume' resumes it", arrow(f))
 		}
 		log.Info("ready", "mirror", arrow(f), "copies", f.Enabled)
 		return nil
@@ -101,7 +101,7 @@ func configureMirror(ctx context.Context, w *worker.Worker, f mirror.Flow, resum
 			}
 			select {
 			case <-ctx.Done():
-				return fmt.Errorf("the process that leads has not begun with %s: %w", name, err)
+				return fmt.Errorf("the leader process has not started %s: %w", name, err)
 			case <-time.After(100 * time.Millisecond):
 			}
 		}

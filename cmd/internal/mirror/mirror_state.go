@@ -148,7 +148,7 @@ func (s *station) turn(ctx context.Context, to worker.State) error {
 		wish := &kgo.Record{Topic: topic}
 		wish.Key, wish.Value = worker.Wish(c["name"], to)
 		if err := s.ProduceSync(ctx, wish).FirstErr(); err != nil {
-			return fmt.Errorf("telling the mirror to be %s: %w", to, err)
+			return fmt.Errorf("setting the mirror's state to %s: %w", to, err)
 		}
 	}
 	for {
@@ -171,7 +171,7 @@ func (s *station) turn(ctx context.Context, to worker.State) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the mirror is to be %s, and is not yet: %s", to, busy)
+			return fmt.Errorf("the mirror is not yet %s: %s", to, busy)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

@@ -21,7 +21,7 @@ type mirrorView struct {
 	Target     string        `json:"target"`
 	Paused     bool          `json:"paused" doc:"by 'troupe mirror pause', whether a process of the mirror runs or not"`
 	Activities []activity    `json:"activities" doc:"connectors and tasks"`
-	Away       string        `json:"source_away,omitempty" doc:"why the source does not say what is missing"`
+	Away       string        `json:"source_away,omitempty" doc:"why the source could not be queried"`
 	Topics     []mirrorTopic `json:"topics"`
 	Groups     []mirrorGroup `json:"groups"`
 	Users      mirrorUsers   `json:"users"`
@@ -31,19 +31,19 @@ type mirrorTopic struct {
 	Topic      string     `json:"topic" doc:"its name at the source"`
 	Remote     string     `json:"remote" doc:"its name at the target"`
 	Partitions int        `json:"partitions"`
-	Missing    *int64     `json:"missing" doc:"records that are not at the target yet; null if the source is away"`
-	Lost       int64      `json:"lost" doc:"offsets that were gone at the source before they were copied"`
-	Anew       int64      `json:"anew" doc:"how many times a partition was made anew at the source, or lost its end"`
-	Synced     *time.Time `json:"synced" doc:"when it was last written down where records went"`
+	Missing    *int64     `json:"missing" doc:"records not yet on the target; null if the source is unreachable"`
+	Lost       int64      `json:"lost" doc:"offsets that the source deleted before they were copied"`
+	Anew       int64      `json:"anew" doc:"how often a partition was recreated or truncated at the source"`
+	Synced     *time.Time `json:"synced" doc:"time of the last offset sync"`
 }
 
 type mirrorGroup struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic" doc:"its name at the target"`
 	Partition int32  `json:"partition"`
-	Source    *int64 `json:"source_offset" doc:"where the group is at the source; null if nobody knows"`
-	Would     *int64 `json:"translated_offset" doc:"where that is at the target, or a little before; null if nobody knows yet"`
-	Target    *int64 `json:"target_offset" doc:"where the group is at the target; null if it is not there"`
+	Source    *int64 `json:"source_offset" doc:"committed offset on the source; null if unknown"`
+	Would     *int64 `json:"translated_offset" doc:"the same position on the target, or slightly earlier; null if not yet known"`
+	Target    *int64 `json:"target_offset" doc:"committed offset on the target; null if there is none"`
 }
 
 type mirrorViews []mirrorView
@@ -79,10 +79,10 @@ func (all mirrorViews) Table() (out [][]string) {
 func (v mirrorView) losses() (out [][]string) {
 	for _, t := range v.Topics {
 		if t.Lost > 0 {
-			out = append(out, []string{fmt.Sprintf("%s: %s were deleted at %s before they were copied, by retention or by somebody", t.Topic, display.Count(int(t.Lost), "offset"), v.Source)})
+			out = append(out, []string{fmt.Sprintf("data loss in %s: %s were deleted at %s before they were copied, by retention or a client", t.Topic, display.Count(int(t.Lost), "offset"), v.Source)})
 		}
 		if t.Anew > 0 {
-			out = append(out, []string{fmt.Sprintf("%s was made anew at %s, or lost its end: the copy has the new records behind the old ones, and may lack the last of those; one that keeps offsets takes no more, and is to be deleted or promoted", t.Topic, v.Source)})
+			out = append(out, []string{fmt.Sprintf("%s was recreated or truncated at %s: possible data loss. The copy appends the new records and may lack the last old ones. With keep.offsets it stops; delete or promote it", t.Topic, v.Source)})
 		}
 	}
 	return out
@@ -99,13 +99,13 @@ func (v mirrorView) trouble() string {
 	case v.Paused && v.Away != "":
 		return ": it is paused; " + v.Away
 	case v.Paused:
-		return ": it is paused; 'troupe mirror resume' has it go on"
+		return ": it is paused; 'troupe mirror resume' resumes it"
 	case v.Away != "":
 		return ": " + v.Away
 	case len(v.Activities) == 0:
 		return ": it has never run"
 	case !slices.ContainsFunc(v.Activities, func(a activity) bool { return a.State == "RUNNING" }):
-		return ": it does not run"
+		return ": it is not running"
 	}
 	return ""
 }
@@ -147,8 +147,8 @@ func mirrorViewOf(f mirror.Flow, p *mirror.Progress) mirrorView {
 
 func mirrorStatus(a *shell.App, m *mirrorFlags) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "status FILE", Short: "Show what is copied, what is missing, and where groups are", Args: shell.ArgCount(0, 1, "the file of the mirror"),
-		Long: "Show what is copied, what is missing, and where groups are. It needs the clusters, and no process of the mirror.\nFILE, or --from and --to, are those of 'troupe mirror'.",
+		Use: "status FILE", Short: "Show mirrored topics, lag and group offsets", Args: shell.ArgCount(0, 1, "the mirror file"),
+		Long: "Show mirrored topics, lag and group offsets. The mirror need not be running.\nGive the same FILE, or --from and --to, as to 'troupe mirror'.",
 	}
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (out mirrorViews, err error) {
 		flows, err := m.flows(args)

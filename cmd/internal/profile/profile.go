@@ -20,11 +20,11 @@ import (
 func Command(a *shell.App) *cobra.Command {
 	c := shell.Noun("profile", "Save connections and choose between them", profileCreate(a), profileList(a), profileUse(a), profileShow(a), profileDelete(a), a.ProfileProperties())
 	c.Aliases = []string{"profiles"}
-	c.Long = `Save connections under names. Commands use the one of --profile NAME, of $TROUPE_PROFILE, or the one in use ('troupe profile use').
+	c.Long = `Save connections as named profiles. Choose one with --profile NAME, $TROUPE_PROFILE or 'troupe profile use'.
 
-What a command uses, the strongest first: flags, -X, --config FILE, the profile that --profile or $TROUPE_PROFILE names, $TROUPE_BROKERS,
-and the profile in use, which counts only where nothing before it names brokers. The file is troupe/profiles.yaml in your configuration
-directory, or $TROUPE_PROFILES; nobody else can read it.`
+Precedence, highest first: flags, -X, --config FILE, the profile in --profile or $TROUPE_PROFILE, $TROUPE_BROKERS,
+and the profile in use, which applies only if nothing else names brokers. Profiles are stored in
+troupe/profiles.yaml in your configuration directory, or in $TROUPE_PROFILES, readable only by you.`
 	return c
 }
 
@@ -94,7 +94,7 @@ func (v profileView) Table() [][]string {
 
 func profileShow(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show [NAME]", Short: "Show the properties of a saved connection", Args: shell.ArgCount(0, 1, "at most one name; that in use without one"), ValidArgsFunction: a.CompleteProfiles,
+		Use: "show [NAME]", Short: "Show the properties of a saved connection", Args: shell.ArgCount(0, 1, "at most one name"), ValidArgsFunction: a.CompleteProfiles,
 	}
 	return shell.Prints(a, cmd, func(_ context.Context, args []string) (v profileView, err error) {
 		saved, err := a.ReadProfiles()
@@ -134,7 +134,7 @@ func profileUse(a *shell.App) *cobra.Command {
 	none := cmd.Flags().Bool("none", false, "use no saved connection")
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(_ context.Context, args []string) (admin.Changes, error) {
 		if *none != (len(args) == 0) {
-			return nil, problem.Usage("troupe profile use NAME, or troupe profile use --none", "which profile?")
+			return nil, problem.Usage("troupe profile use NAME, or troupe profile use --none", "no profile given")
 		}
 		return changeProfiles(a, func(saved *shell.SavedProfiles) (admin.Change, error) {
 			if *none {
@@ -152,7 +152,7 @@ func profileUse(a *shell.App) *cobra.Command {
 
 func profileDelete(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Forget a saved connection", Args: shell.ArgCount(1, 1, "one name"), ValidArgsFunction: a.CompleteProfiles,
+		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a saved connection", Args: shell.ArgCount(1, 1, "one name"), ValidArgsFunction: a.CompleteProfiles,
 	}
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(_ context.Context, args []string) (admin.Changes, error) {
 		return changeProfiles(a, func(saved *shell.SavedProfiles) (admin.Change, error) {
@@ -187,15 +187,16 @@ func changeProfiles(a *shell.App, change func(*shell.SavedProfiles) (admin.Chang
 func profileCreate(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Save the connection that the other flags describe", Args: shell.ArgCount(1, 1, "one name"),
-		Long: "Save what -b, --tls..., --user, --password-file, --timeout, -X and --config say. A password itself is saved only with --store-secrets:\n" +
-			"otherwise it comes from --password-file, from $TROUPE_PASSWORD, or is asked for on a terminal.",
+		Long: "Save the values of -b, --tls..., --user, --password-file, --timeout, -X and --config. A password is\n" +
+			"saved only with --store-secrets; otherwise it comes from --password-file, $TROUPE_PASSWORD or a\n" +
+			"prompt.",
 		Example: "  troupe profile create local -b localhost:9092 --use\n  troupe profile create prod -b k1:9093,k2:9093 --tls-ca ca.pem --user alice --password-file ~/.alice\n" +
 			"  troupe profile create work --config client.properties --store-secrets",
 	}
 	f := cmd.Flags()
 	use := f.Bool("use", false, "use it from now on")
 	force := f.Bool("force", false, "replace a connection of that name")
-	store := f.Bool("store-secrets", false, "save passwords and keys too, in clear, in the file that only you can read")
+	store := f.Bool("store-secrets", false, "also save passwords and keys, in cleartext, in a file that only you can read")
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(_ context.Context, args []string) (admin.Changes, error) {
 		p, err := describedConnection(a, cmd)
 		if err != nil {
@@ -203,12 +204,12 @@ func profileCreate(a *shell.App) *cobra.Command {
 		}
 		for _, key := range slices.Sorted(maps.Keys(p)) {
 			if IsSecret(key) && !*store {
-				return nil, problem.Usage("--user NAME --password-file FILE in its place, or --store-secrets", "%s would be saved in clear", key)
+				return nil, problem.Usage("--user NAME --password-file FILE instead, or --store-secrets", "%s would be saved in cleartext", key)
 			}
 		}
 		return changeProfiles(a, func(saved *shell.SavedProfiles) (admin.Change, error) {
 			if _, there := saved.Profiles[args[0]]; there && !*force {
-				return admin.Change{}, problem.Usage("--force replaces it", "there is a profile %q", args[0])
+				return admin.Change{}, problem.Usage("--force replaces it", "profile %q already exists", args[0])
 			}
 			saved.Profiles[args[0]] = p
 			done := "saved in " + a.ProfilesPath()
@@ -246,7 +247,7 @@ func describedConnection(a *shell.App, cmd *cobra.Command) (shell.SavedProfile, 
 	}
 	flagged := a.TLS.Wanted() || a.SASL.User != "" // flags count beside any security.protocol
 	if p["bootstrap.servers"] == "" {
-		return nil, problem.Usage("troupe profile create NAME -b HOST:PORT", "which brokers?")
+		return nil, problem.Usage("troupe profile create NAME -b HOST:PORT", "no brokers given")
 	}
 	s := &shell.Settler{App: a, Cmd: cmd}
 	if _, err := s.Apply([]shell.Layer{file, typed}); err != nil {

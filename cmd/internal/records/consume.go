@@ -44,13 +44,13 @@ func Consume(a *shell.App) *cobra.Command {
 		Use: "consume TOPIC...", Aliases: []string{"read"}, Short: "Read records",
 		Long: "Read records and print them: the value of each on a line, unless -f, -J or an output format says otherwise.\n" +
 			"Without an end, wait for more until interrupted.\n\nOFFSETS (-o)\n" + offsetHelp,
-		Example: "  troupe consume orders                          # everything, then what comes\n" +
+		Example: "  troupe consume orders                          # all records, then wait for new ones\n" +
 			"  troupe consume orders -o -10 --exit-at-end     # the last ten of each partition\n" +
 			"  troupe consume orders -o @-1h:end -J           # the last hour, as JSON\n" +
 			"  troupe consume orders -f '%p@%o %k: %v\\n' -n 5  # rpk's format language\n" +
 			"  troupe consume 'order.*' -r --grep error\n" +
-			"  troupe consume jobs --share workers -n 1 --ack release   # look at a record and give it back\n" +
-			"  troupe consume jobs --share workers --exec ./work.sh     # its exit status answers for each record",
+			"  troupe consume jobs --share workers -n 1 --ack release   # print a record and release it\n" +
+			"  troupe consume jobs --share workers --exec ./work.sh     # its exit status acknowledges each record",
 		Args: shell.ArgCount(1, -1, "the name of at least one topic"), ValidArgsFunction: a.CompleteTopics,
 	}
 	shell.NoteShape[RecordJSON](cmd)
@@ -58,20 +58,20 @@ func Consume(a *shell.App) *cobra.Command {
 	fs.StringArrayVarP(&f.offsets, "offset", "o", nil, "where to begin and stop (see above; default start); also takes table|json|jsonl|yaml|help")
 	fs.StringVar(&f.output, "output", "", "how to print records: value|table|json|jsonl|yaml|help (default value)")
 	fs.StringVarP(&f.format, "format", "f", "", "print records in this format, as rpk: '%t %p %o %k %v\\n'")
-	fs.BoolVarP(&f.json, "json", "J", false, "print a JSON object a line that produce -J reads without loss")
+	fs.BoolVarP(&f.json, "json", "J", false, "print one JSON object per line, which produce -J reads without loss")
 	fs.Int64VarP(&f.num, "num", "n", 0, "stop after this many records")
-	fs.BoolVarP(&f.atEnd, "exit-at-end", "e", false, "stop where the partitions ended when the command began")
+	fs.BoolVarP(&f.atEnd, "exit-at-end", "e", false, "stop at the end offsets that the partitions had when the command started")
 	tail := addTailFlag(cmd, &f.tail)
 	fs.Int32SliceVarP(&f.partitions, "partitions", "p", nil, "only these partitions")
 	fs.StringVar(&f.grep, "grep", "", "only records whose key, value or headers match this `REGEX`")
 	fs.BoolVarP(&f.regex, "regex", "r", false, "the topics are regular expressions, each matching whole names")
 	fs.StringVarP(&f.group, "group", "g", "", "read as a member of this consumer `GROUP` and commit what was read")
-	fs.StringVar(&f.protocol, "protocol", ProtocolClassic, "how the members of the group agree: classic, or consumer, where the broker assigns (KIP-848)")
+	fs.StringVar(&f.protocol, "protocol", ProtocolClassic, "group protocol: classic, or consumer (KIP-848)")
 	fs.StringVar(&f.share, "share", "", "take records as a member of this share `GROUP`, a queue (KIP-932)")
-	fs.StringVar(&f.ack, "ack", "accept", "what to say of a record taken with --share when it is printed: accept, release for somebody else, or reject for good")
+	fs.StringVar(&f.ack, "ack", "accept", "how --share acknowledges each printed record: accept, release (redeliver) or reject")
 	fs.StringVar(&f.exec, "exec", "", execHelp)
-	fs.BoolVar(&f.Committed, "committed", false, "leave out records of open and aborted transactions (read_committed)")
-	fs.BoolVar(&f.control, "control", false, "show control records too: where transactions were committed or aborted")
+	fs.BoolVar(&f.Committed, "committed", false, "skip records of open and aborted transactions (read_committed)")
+	fs.BoolVar(&f.control, "control", false, "also show control records (commit and abort markers)")
 	_ = cmd.RegisterFlagCompletionFunc("group", a.CompleteGroups)
 	_ = cmd.RegisterFlagCompletionFunc("share", a.CompleteGroups)
 	shell.CompleteWords(cmd, "ack", "accept", "release", "reject")
@@ -97,14 +97,14 @@ func (f *ConsumeFlags) splitOutput() error {
 		f.output = "jsonl"
 	}
 	if f.format != "" && f.output != "" {
-		return problem.Usage("one of -f, -J and --output", "-f and %q both say how to print records", f.output)
+		return problem.Usage("one of -f, -J and --output", "-f and %q exclude each other", f.output)
 	}
 	if f.tail < -1 {
-		return problem.Usage("--tail 10", "--tail %d is no number of records", f.tail)
+		return problem.Usage("--tail 10", "--tail %d is not a valid number of records", f.tail)
 	}
 	if f.tail >= 0 {
 		if len(f.offsets) > 0 {
-			return problem.Usage("-o -"+strconv.FormatInt(f.tail, 10)+": for the same", "--tail and -o both say where to begin")
+			return problem.Usage("-o -"+strconv.FormatInt(f.tail, 10)+" has the same effect", "--tail and -o exclude each other")
 		}
 		f.offsets = []string{"-" + strconv.FormatInt(f.tail, 10)}
 	}
@@ -140,7 +140,7 @@ func runConsume(a *shell.App, ctx context.Context, f *ConsumeFlags, topics []str
 		return consumeShare(a, ctx, f, topics, sink)
 	}
 	if f.ack != "accept" {
-		return problem.Usage("--share GROUP", "--ack is for the records of a share group")
+		return problem.Usage("--share GROUP", "--ack needs a share group")
 	}
 	if f.group != "" {
 		return consumeGroup(a, ctx, f, topics, within, sink)

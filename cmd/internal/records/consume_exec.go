@@ -35,9 +35,9 @@ func (f *ConsumeFlags) checkExec() error {
 	case f.exec == "":
 		return nil
 	case f.share == "":
-		return problem.Usage("--share GROUP", "--exec answers for the records of a queue")
+		return problem.Usage("--share GROUP", "--exec needs a share group")
 	case f.ack != "accept":
-		return problem.Usage("one of them", "--exec and --ack both say what becomes of a record")
+		return problem.Usage("use only one of them", "--exec and --ack exclude each other")
 	}
 	if said, err := exec.Command("sh", "-n", "-c", f.exec).CombinedOutput(); err != nil {
 		return problem.Usage("a command line for sh", "bad --exec: %s", strings.TrimSpace(fmt.Sprint(string(said), err)))
@@ -69,7 +69,7 @@ func (e *executor) Print(r *kgo.Record) error {
 	default: // the next records would fare no better
 		r.Ack(kgo.AckRelease)
 		return errors.Join(&problem.Error{
-			What: fmt.Sprintf("the command of --exec did not answer for offset %d of partition %d of %q, which is released", r.Offset, r.Partition, r.Topic),
+			What: fmt.Sprintf("the --exec command failed to run for offset %d of partition %d of %q; the record is released", r.Offset, r.Partition, r.Topic),
 			Why:  err.Error(), Next: "a command that ends with a status below 126", Cause: err,
 		}, clientFlushAcks(e.client, e.ctx))
 	}

@@ -23,13 +23,13 @@ func (f *ConsumeFlags) groupOptions(topics []string, within admin.OffsetRange) (
 	reset := kgo.NewOffset().AtStart()
 	switch {
 	case within.To.Kind != admin.BoundOpen || len(f.partitions) > 0: // --exit-at-end is no end of the range
-		return nil, problem.Usage("leave out -g to read a range of offsets or single partitions", "a group decides itself what its members read")
+		return nil, problem.Usage("leave out -g to read a range of offsets or single partitions", "a group member cannot choose partitions or an offset range")
 	case within.From.Kind == admin.BoundEnd && within.From.N == 0:
 		reset = kgo.NewOffset().AtEnd()
 	case within.From.Kind == admin.BoundTime:
 		reset = kgo.NewOffset().AfterMilli(within.From.At.UnixMilli())
 	case within.From.Kind != admin.BoundOpen && within.From != (admin.Bound{Kind: admin.BoundStart}):
-		return nil, problem.Usage("-o start, -o end or -o @TIME, for a group that has committed nothing yet", "a group begins where it left off")
+		return nil, problem.Usage("-o start, -o end or -o @TIME, for a group that has committed nothing yet", "a group resumes from its committed offsets")
 	}
 	opts, err := f.subscription(topics)
 	if err != nil {
@@ -98,7 +98,7 @@ func clientAssignsItself(c *admin.Client, ctx context.Context) error {
 	}
 	for _, v := range versions {
 		if highest, ok := v.KeyMaxVersion(int16(kmsg.ConsumerGroupHeartbeat)); v.Err == nil && (!ok || highest < 1) {
-			return &problem.Error{What: "this broker does not serve the consumer group protocol (KIP-848)", Next: "leave out --protocol: the classic one works"}
+			return &problem.Error{What: "this broker does not support the consumer group protocol (KIP-848)", Next: "leave out --protocol: the classic one works"}
 		}
 	}
 	return nil

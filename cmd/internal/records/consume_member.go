@@ -113,7 +113,7 @@ func (m *member) heals(c *admin.Client, err error) error {
 	}
 	if !m.upset {
 		m.upset = true
-		m.app.Say("troupe: the group is interrupted (%s); waiting for it", problem.Explain(c.Explain(err)).Error())
+		m.app.Say("troupe: the group is unavailable (%s); retrying", problem.Explain(c.Explain(err)).Error())
 	}
 	return nil
 }

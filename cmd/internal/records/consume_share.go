@@ -24,14 +24,14 @@ const strictWait = 50 * time.Millisecond
 func (f *ConsumeFlags) shareOptions(topics []string) ([]kgo.Opt, error) {
 	switch _, ok := ackWords[f.ack]; {
 	case !ok:
-		return nil, problem.Usage("--ack accept|release|reject", "nothing can be said of a record by %q", f.ack)
+		return nil, problem.Usage("--ack accept|release|reject", "invalid acknowledgement type %q", f.ack)
 	case f.group != "":
-		return nil, problem.Usage("one of them", "--share and -g both name a group")
+		return nil, problem.Usage("use only one of them", "--share and -g exclude each other")
 	case f.grep != "":
-		return nil, problem.Usage("consume without --share, which reads and takes nothing", "a queue cannot be searched: what --grep leaves out would be given up after a few deliveries")
+		return nil, problem.Usage("consume without --share, which acquires no records", "--grep cannot be used with a share group: skipped records would reach the delivery limit and be dropped")
 	case len(f.offsets) > 0 || len(f.partitions) > 0 || f.Committed || f.control:
 		return nil, problem.Usage("troupe share offsets "+f.share+" --to WHERE; troupe group alter "+f.share+" --set share.isolation.level=read_committed",
-			"a share group decides itself what its members are given")
+			"a share group member cannot choose offsets, partitions or the isolation level")
 	}
 	opts, err := f.subscription(topics)
 	if err != nil {
@@ -101,7 +101,7 @@ func consumeShare(a *shell.App, ctx context.Context, f *ConsumeFlags, topics []s
 			return c.Explain(err)
 		}
 		if err := refused.Swap(nil); err != nil {
-			a.Say("the broker has not taken what was said of some records, which may come again: %v", *err)
+			a.Say("the broker rejected some acknowledgements; those records may be redelivered: %v", *err)
 		}
 	}
 	return errors.Join(out.Print.End(), ctx.Err())

@@ -51,16 +51,16 @@ func (rows peekRows) Table() [][]string {
 
 func Peek(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "peek GROUP", Short: "Show what a group would read next, without reading it for the group",
-		Long: "Show the next record of each partition that a group has committed an offset for. Nothing is committed and no member joins: the group\n" +
-			"does not notice.",
+		Use: "peek GROUP", Short: "Show the next records of a group, without joining it",
+		Long: "Show the next record of each partition for which a group has a committed offset. The command neither\n" +
+			"joins the group nor commits.",
 		Example: "  troupe peek billing\n  troupe peek billing -t orders:3 -n 5 -o json",
 		Args:    shell.ArgCount(1, 1, "the name of one group"), ValidArgsFunction: a.CompleteGroups,
 	}
 	f := cmd.Flags()
-	num := f.IntP("num", "n", 1, "so many records of each partition")
+	num := f.IntP("num", "n", 1, "number of records per partition")
 	topics := f.StringArrayP("topic", "t", nil, shell.TopicPartHelp)
-	committed := f.Bool("committed", false, "leave out records of open and aborted transactions (read_committed)")
+	committed := f.Bool("committed", false, "skip records of open and aborted transactions (read_committed)")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
 	return shell.Prints(a, cmd, func(ctx context.Context, names []string) (peekRows, error) {
 		selected, err := admin.ParseSelections(*topics)

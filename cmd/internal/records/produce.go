@@ -46,11 +46,11 @@ type ProduceFlags struct {
 // produceSummary is what produce has done.
 type produceSummary struct {
 	Records      int64   `json:"records" doc:"read from the input"`
-	Acknowledged int64   `json:"acknowledged" doc:"confirmed by the broker as --acks asks"`
-	Failed       int64   `json:"failed" doc:"given up; a timed out record may have been written all the same"`
+	Acknowledged int64   `json:"acknowledged" doc:"acknowledged as --acks requires"`
+	Failed       int64   `json:"failed" doc:"not acknowledged; a record that timed out may still have been written"`
 	Bytes        int64   `json:"bytes" doc:"of keys, values and headers acknowledged"`
 	Seconds      float64 `json:"seconds"`
-	Transaction  string  `json:"transaction,omitempty" doc:"committed, aborted or unknown, if there was one; aborted records are for no reader of committed ones"`
+	Transaction  string  `json:"transaction,omitempty" doc:"committed, aborted or unknown, if there was one; read_committed consumers skip aborted records"`
 }
 
 func (s produceSummary) Table() [][]string {
@@ -74,10 +74,11 @@ func (s produceSummary) String() string {
 func Produce(a *shell.App) *cobra.Command {
 	p := &ProduceFlags{}
 	cmd := &cobra.Command{
-		Use: "produce [TOPIC]", Short: "Write records, a line of standard input each",
-		Long: "Write records to a topic. Every line of standard input (or of --file) is the value of one record, unless -f or -J say how a record looks.\n\n" +
-			"A topic that does not exist is created if the broker allows it. Records are written idempotently with acks=all; the command ends\n" +
-			"when all of them are acknowledged, and says how many were.\n" + transactionHelp +
+		Use: "produce [TOPIC]", Short: "Write records, one per line of standard input",
+		Long: "Write records to a topic. Each line of standard input or --file is the value of one record, unless\n" +
+			"-f or -J sets another format.\n\n" +
+			"A missing topic is created if the broker allows it. Records are written idempotently with acks=all.\n" +
+			"The command waits for all acknowledgements and reports their number.\n" + transactionHelp +
 			"\nThe topic may also come from the input: %t in -f, \"topic\" with -J.",
 		Example: "  troupe produce hello <<< 'first record'\n" +
 			"  troupe produce orders -k customer-7 -H source:web < orders.txt\n" +
@@ -94,17 +95,17 @@ func Produce(a *shell.App) *cobra.Command {
 	f.BoolVarP(&p.json, "json", "J", false, "read JSON objects, as consume -J writes them")
 	f.StringVar(&p.file, "file", "", "read `FILE` instead of standard input")
 	f.StringVarP(&p.Codec, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
-	f.StringVar(&p.Acks, "acks", "all", "who must have a record: all (in-sync replicas), leader or none")
-	f.Int32VarP(&p.partition, "partition", "p", -1, "write to this partition; otherwise keys decide")
+	f.StringVar(&p.Acks, "acks", "all", "required acknowledgements: all (the ISR), leader or none")
+	f.Int32VarP(&p.partition, "partition", "p", -1, "write to this partition instead of partitioning by key")
 	f.BoolVar(&p.repartition, "repartition", false, "with -J, do not keep the partitions the records came from")
-	f.BoolVar(&p.tombstone, "tombstones", false, "an empty value is a null one")
+	f.BoolVar(&p.tombstone, "tombstones", false, "write empty values as null (tombstones)")
 	f.BoolVar(&p.plain, "no-idempotence", false, "allow duplicates and reordering when a request is retried")
 	f.Int32Var(&p.BatchBytes, "max-message-bytes", ProduceBatchBytesDefault, "largest batch to send, in `bytes` before compression")
 	f.DurationVar(&p.delivery, "delivery-timeout", time.Minute, "give up when nothing is acknowledged for this long")
 	f.StringVar(&p.echo, "echo", "", "print where each record was written, as text, jsonl or in a `FORMAT` as rpk's: '%t %p %o %k\\n'")
 	f.Lookup("echo").NoOptDefVal = "text"
 	f.BoolVar(&p.transaction.on, "transaction", false, "write the whole input in one transaction, or nothing of it")
-	f.StringVar(&p.transaction.id, "transactional-id", "", "the transaction's `ID` (implies --transaction); one of its own otherwise")
+	f.StringVar(&p.transaction.id, "transactional-id", "", "transactional `ID` (implies --transaction); default: a generated one")
 	f.DurationVar(&p.transaction.timeout, "transaction-timeout", time.Minute, "the broker aborts a transaction that takes longer")
 	_ = cmd.RegisterFlagCompletionFunc("transactional-id", a.CompleteTransactions)
 	shell.CompleteWords(cmd, "compression", "none", "gzip", "snappy", "lz4", "zstd")
@@ -164,7 +165,7 @@ func (p *ProduceFlags) Options() ([]kgo.Opt, error) {
 	}
 	codec, ok := codecs[p.Codec]
 	if !ok {
-		return nil, problem.Usage("-z none|gzip|snappy|lz4|zstd", "no compression %q", p.Codec)
+		return nil, problem.Usage("-z none|gzip|snappy|lz4|zstd", "unknown compression %q", p.Codec)
 	}
 	opts = append(opts, kgo.ProducerBatchCompression(codec))
 	switch p.Acks {
@@ -174,7 +175,7 @@ func (p *ProduceFlags) Options() ([]kgo.Opt, error) {
 	case "none", "0":
 		opts, p.plain = append(opts, kgo.RequiredAcks(kgo.NoAck())), true
 	default:
-		return nil, problem.Usage("--acks all|leader|none", "no acks %q", p.Acks)
+		return nil, problem.Usage("--acks all|leader|none", "invalid acks %q", p.Acks)
 	}
 	if p.transaction.wanted() {
 		more, err := p.transaction.options(p.plain)
@@ -207,18 +208,18 @@ type production struct {
 
 func newProduction(a *shell.App, p *ProduceFlags, args []string) (*production, error) {
 	if p.delivery <= 0 {
-		return nil, problem.Usage("--delivery-timeout 1m", "%s is no time to wait", p.delivery)
+		return nil, problem.Usage("--delivery-timeout 1m", "%s is not a valid timeout", p.delivery)
 	}
 	run := &production{app: a, flags: p, began: time.Now()}
 	if len(args) > 0 {
 		run.topic = args[0]
 	} else if !p.json && !namesTopic(p.format) {
-		return nil, problem.Usage("troupe produce TOPIC, or %t in -f", "which topic?")
+		return nil, problem.Usage("troupe produce TOPIC, or %t in -f", "no topic given")
 	}
 	for _, h := range p.headers {
 		i := strings.IndexAny(h, ":=")
 		if i <= 0 {
-			return nil, problem.Usage("-H KEY:VALUE", "%q is no header", h)
+			return nil, problem.Usage("-H KEY:VALUE", "%q is not a valid header", h)
 		}
 		run.headers = append(run.headers, kgo.RecordHeader{Key: h[:i], Value: []byte(h[i+1:])})
 	}
@@ -397,9 +398,9 @@ func (run *production) failure(n, size int64, r *kgo.Record, err error) error {
 			Cause: err,
 		}
 	case strings.Contains(err.Error(), "invalid record partitioning choice"):
-		return &problem.Error{What: fmt.Sprintf("record %d: topic %q has no partition %d", n, r.Topic, r.Partition), Next: "troupe topic describe " + r.Topic + "; --repartition lets keys decide", Kind: problem.NotFound, Cause: err}
+		return &problem.Error{What: fmt.Sprintf("record %d: topic %q has no partition %d", n, r.Topic, r.Partition), Next: "troupe topic describe " + r.Topic + "; --repartition partitions by key", Kind: problem.NotFound, Cause: err}
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return &problem.Error{What: fmt.Sprintf("no topic %q", r.Topic), Why: "and the broker does not create topics by itself", Next: "troupe topic create " + r.Topic, Kind: problem.NotFound, Cause: err}
+		return &problem.Error{What: fmt.Sprintf("no topic %q", r.Topic), Why: "the broker does not create topics automatically", Next: "troupe topic create " + r.Topic, Kind: problem.NotFound, Cause: err}
 	case errors.Is(err, errStalled):
 		return run.stalled(err)
 	}
@@ -410,7 +411,7 @@ func (run *production) failure(n, size int64, r *kgo.Record, err error) error {
 func (run *production) stalled(err error) error {
 	return &problem.Error{
 		What: err.Error(), Why: "nothing was acknowledged for " + run.flags.delivery.String() + "; records that were sent may have been written",
-		Next: "'troupe doctor' shows whether the broker answers; --delivery-timeout waits longer", Kind: problem.Timeout, Cause: err,
+		Next: "'troupe why TOPIC' and 'troupe doctor' look for the cause; --delivery-timeout waits longer", Kind: problem.Timeout, Cause: err,
 	}
 }
 

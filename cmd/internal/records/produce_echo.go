@@ -37,7 +37,7 @@ func newEcho(out io.Writer, format, acks string) (*echo, error) {
 	case format == "":
 		return nil, nil
 	case acks == "none" || acks == "0":
-		return nil, problem.Usage("--acks all or leader", "--echo wants acknowledgements: without them nobody knows the offsets")
+		return nil, problem.Usage("--acks all or leader", "--echo needs acknowledgements, which carry the offsets")
 	case format == "text":
 		e.line = func(_ int64, r *kgo.Record) ([]byte, error) {
 			return fmt.Appendf(nil, "%s partition %d offset %d\n", r.Topic, r.Partition, r.Offset), nil

@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const transactionHelp = "With --transaction the input is written as a whole or, for readers of committed records, not at all: an error or an interrupt aborts it.\n"
+const transactionHelp = "With --transaction, read_committed consumers see all of the input or none: an error or interrupt aborts it.\n"
 
 // transaction says whether and how the input is one transaction.
 type transaction struct {
@@ -29,7 +29,7 @@ func (t *transaction) wanted() bool { return t.on || t.id != "" }
 // options are the client's for a transaction; plain is whether other flags have given up on idempotence.
 func (t *transaction) options(plain bool) ([]kgo.Opt, error) {
 	if plain {
-		return nil, problem.Usage("leave out --acks and --no-idempotence", "a transaction wants idempotent writes with acks=all")
+		return nil, problem.Usage("leave out --acks and --no-idempotence", "a transaction needs idempotent writes with acks=all")
 	}
 	if t.id == "" {
 		t.id = "troupe-produce-" + strings.ToLower(rand.Text()[:16])
@@ -64,7 +64,7 @@ func (run *production) runTransaction(ctx context.Context, c *admin.Client) (out
 		aborted = c.EndTransaction(ending, kgo.TryAbort)
 	}
 	if aborted != nil && !fenced(aborted) {
-		return transactionAborted, errors.Join(err, fmt.Errorf("the abort was not confirmed, and the broker aborts by itself after %s: %w", run.flags.transaction.timeout, aborted))
+		return transactionAborted, errors.Join(err, fmt.Errorf("the abort was not confirmed; the broker aborts the transaction after %s: %w", run.flags.transaction.timeout, aborted))
 	}
 	return transactionAborted, err
 }
@@ -79,7 +79,7 @@ func (t *transaction) uncertain(err error) error {
 	if fenced(err) {
 		return &problem.Error{What: "the transaction was aborted by the broker", Why: "it took longer than " + t.timeout.String() + ", or another producer has its id", Next: "a longer --transaction-timeout; nothing of the input was committed", Cause: err}
 	}
-	return &problem.Error{What: "nobody knows whether the transaction was committed", Why: err.Error(), Next: "troupe txn describe " + t.id, Cause: err}
+	return &problem.Error{What: "it is unknown whether the transaction was committed", Why: err.Error(), Next: "troupe txn describe " + t.id, Cause: err}
 }
 
 // namesTopic reports whether a format reads the topic of a record.

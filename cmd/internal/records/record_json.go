@@ -78,7 +78,7 @@ func TextOrBase64(b []byte) (json.RawMessage, *string) {
 // a null that somebody wrote, not a field that is missing or misspelt.
 func (j RecordJSON) record() (*kgo.Record, error) {
 	if j.Control != nil {
-		return nil, errors.New("a control record: brokers write those; leave out consume --control")
+		return nil, errors.New("cannot produce a control record; consume without --control")
 	}
 	r := &kgo.Record{Topic: j.Topic, Partition: -1}
 	var err error
@@ -120,7 +120,7 @@ func (j RecordJSON) record() (*kgo.Record, error) {
 func bytesOf(what string, raw json.RawMessage, encoded *string) ([]byte, error) {
 	if encoded != nil {
 		if raw != nil {
-			return nil, fmt.Errorf("the %s is there twice: as it is, and in base64", what)
+			return nil, fmt.Errorf("the %s is given twice: as text and in base64", what)
 		}
 		b, err := base64.StdEncoding.DecodeString(*encoded)
 		if err != nil {

@@ -23,14 +23,14 @@ type recordSource interface {
 func newSource(in io.Reader, p *ProduceFlags) (recordSource, error) {
 	switch {
 	case p.json && p.format != "":
-		return nil, problem.Usage("one of -J and -f", "-J and -f both say how to read records")
+		return nil, problem.Usage("one of -J and -f", "-J and -f exclude each other")
 	case p.json:
 		lines := &lineCounter{in: bufio.NewReaderSize(in, 256<<10)}
 		return &jsonSource{json.NewDecoder(lines), lines}, nil
 	case p.format != "":
 		r, err := kgo.NewRecordReader(in, p.format)
 		if err != nil {
-			return nil, problem.Usage("-f '%k:%v\\n' reads key and value, parted by a colon", "bad format: %v", err)
+			return nil, problem.Usage("-f '%k:%v\\n' reads key and value, separated by a colon", "bad format: %v", err)
 		}
 		return formatSource{r}, nil
 	}

@@ -17,7 +17,7 @@ import (
 func strictObject(raw []byte, what string, fields map[string]func(json.RawMessage) error) error {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	if open, err := dec.Token(); err != nil || open != json.Delim('{') {
-		return fmt.Errorf("%s is a JSON object, not %s", what, jsonKind(raw))
+		return fmt.Errorf("%s must be a JSON object, not %s", what, jsonKind(raw))
 	}
 	seen := map[string]bool{}
 	for dec.More() {
@@ -53,6 +53,8 @@ func jsonKind(raw []byte) string {
 	switch {
 	case len(raw) == 0:
 		return "nothing"
+	case raw[0] == '{':
+		return "an object"
 	case raw[0] == '[':
 		return "an array"
 	case raw[0] == '"':
@@ -73,7 +75,7 @@ func unknownField[V any](name, what string, fields map[string]V) error {
 	if near := display.Nearest(strings.ToLower(name), names); near != "" {
 		return fmt.Errorf("unknown field %q in %s; did you mean %q?", name, what, near)
 	}
-	return fmt.Errorf("unknown field %q in %s; there are %s", name, what, strings.Join(names, ", "))
+	return fmt.Errorf("unknown field %q in %s; valid fields are %s", name, what, strings.Join(names, ", "))
 }
 
 // fieldsOf are the names of the fields in the JSON form of a struct, without checks.
@@ -99,7 +101,7 @@ var (
 func strictHeaders(raw json.RawMessage) error {
 	var list []json.RawMessage
 	if err := json.Unmarshal(raw, &list); err != nil {
-		return fmt.Errorf(`headers are a JSON array of {"key":..., "value":...}, not %s`, jsonKind(raw))
+		return fmt.Errorf(`headers must be a JSON array of {"key":..., "value":...}, not %s`, jsonKind(raw))
 	}
 	for _, one := range list {
 		if err := strictObject(one, "a header", headerFields); err != nil {

@@ -14,11 +14,12 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const aclArguments = "\n\nUSER is a name, or * for everybody; OPERATION is one like read, write, describe or all, or several with commas between them. RESOURCE is cluster, or\n" +
-	"topic:NAME, group:NAME, transaction:NAME, token:NAME or user:NAME; a NAME that ends in * stands for all that begin so."
+const aclArguments = "\n\nUSER is a name, or * for all users. OPERATION is read, write, describe, all or another Kafka\n" +
+	"operation, or a comma-separated list. RESOURCE is cluster, topic:NAME, group:NAME, transaction:NAME,\n" +
+	"token:NAME or user:NAME. A NAME that ends in * is a prefix."
 
 func ACL(a *shell.App) *cobra.Command {
-	c := shell.Noun("acl", "Say who may do what, where brokers have an authorizer", aclList(a), aclAdd(a, protocol.ACLAllow), aclAdd(a, protocol.ACLDeny), aclRemove(a), aclCheck(a))
+	c := shell.Noun("acl", "Manage and check ACLs", aclList(a), aclAdd(a, protocol.ACLAllow), aclAdd(a, protocol.ACLDeny), aclRemove(a), aclCheck(a))
 	c.Aliases = []string{"acls"}
 	return c
 }
@@ -33,7 +34,7 @@ func aclRowsTable(rows admin.ACLs) [][]string {
 
 func aclList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list [USER]", Aliases: []string{"ls"}, Short: "List the rules, or those about one user", Args: shell.ArgCount(0, 1, "the name of one user, or none"),
+		Use: "list [USER]", Aliases: []string{"ls"}, Short: "List all ACLs, or those of one user", Args: shell.ArgCount(0, 1, "the name of one user, or none"),
 	}
 	return shell.PrintsTable(a, cmd, aclRowsTable, func(ctx context.Context, args []string) (admin.ACLs, error) {
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.ACLs, error) {
@@ -49,8 +50,8 @@ func aclList(a *shell.App) *cobra.Command {
 func aclAdd(a *shell.App, permission protocol.ACLPermission) *cobra.Command {
 	verb := strings.ToLower(permission.String())
 	cmd := &cobra.Command{
-		Use: verb + " USER OPERATION RESOURCE...", Short: "Add rules that " + verb + " something", Args: shell.ArgCount(3, -1, "a user, an operation and resources"),
-		Long:    "Add rules that " + verb + " a user to do something." + aclArguments,
+		Use: verb + " USER OPERATION RESOURCE...", Short: "Add ACLs that " + verb + " operations", Args: shell.ArgCount(3, -1, "a user, an operation and resources"),
+		Long:    "Add ACLs that " + verb + " operations for a user." + aclArguments,
 		Example: "  troupe acl " + verb + " alice read topic:orders-* group:billing\n  troupe acl " + verb + " '*' describe cluster",
 	}
 	host := cmd.Flags().String("host", "*", "only from this address or network, such as 10.0.0.0/8")
@@ -68,11 +69,11 @@ func aclAdd(a *shell.App, permission protocol.ACLPermission) *cobra.Command {
 
 func aclRemove(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove USER OPERATION RESOURCE...", Aliases: []string{"rm"}, Short: "Take rules away, whatever they allow or deny", Args: shell.ArgCount(3, -1, "a user, an operation and resources"),
-		Long:    "Take rules away that are about this user, operation and resource, from whatever host. What is gone is printed." + aclArguments,
+		Use: "remove USER OPERATION RESOURCE...", Aliases: []string{"rm"}, Short: "Remove ACLs, both allow and deny", Args: shell.ArgCount(3, -1, "a user, an operation and resources"),
+		Long:    "Remove the ACLs for this user, operation and resource, for all hosts, and print them." + aclArguments,
 		Example: "  troupe acl remove alice read topic:orders-*",
 	}
-	dry := cmd.Flags().Bool("dry-run", false, "show what would be taken away and take nothing")
+	dry := cmd.Flags().Bool("dry-run", false, "only show what would be removed")
 	return shell.PrintsTable(a, cmd, aclRowsTable, func(ctx context.Context, args []string) (admin.ACLs, error) {
 		rules, err := admin.ParseACLs(args, "*", protocol.ACLAnyPermission)
 		if err != nil {
@@ -95,18 +96,18 @@ func verdictRowsTable(rows admin.Verdicts) [][]string {
 
 func aclCheck(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "check USER OPERATION RESOURCE...", Short: "Say whether a user may do something, and which rule says so", Args: shell.ArgCount(3, -1, "a user, an operation and resources"),
-		Long:    "Say whether a user may do something, and why, by the rules and settings of the brokers as they are." + aclArguments + " That is for rules: a check takes whole names.",
+		Use: "check USER OPERATION RESOURCE...", Short: "Check whether a user is authorized, and by which ACL", Args: shell.ArgCount(3, -1, "a user, an operation and resources"),
+		Long:    "Check whether the current ACLs and broker settings authorize an operation, and show why." + aclArguments + "\nThis command takes only complete names, not prefixes.",
 		Example: "  troupe acl check alice write topic:orders --host 10.1.2.3",
 	}
-	host := cmd.Flags().String("host", "127.0.0.1", "the address that the user comes from")
+	host := cmd.Flags().String("host", "127.0.0.1", "the client's address")
 	return shell.PrintsTable(a, cmd, verdictRowsTable, func(ctx context.Context, args []string) (admin.Verdicts, error) {
 		wanted, err := admin.ParseACLs(args, "*", protocol.ACLAllow)
 		if err != nil {
 			return nil, err
 		}
 		if at := slices.IndexFunc(args[2:], func(text string) bool { return strings.HasSuffix(text, "*") }); at >= 0 {
-			return nil, problem.Usage("whole names; 'troupe acl list' shows the rules", "%q stands for many, and the answer may be another for each", args[2+at])
+			return nil, problem.Usage("a complete name; 'troupe acl list' shows the ACLs", "%q is a pattern, and cannot be checked", args[2+at])
 		}
 		from, err := netip.ParseAddr(*host)
 		if err != nil {
@@ -122,6 +123,6 @@ func aclCheck(a *shell.App) *cobra.Command {
 // sayIfNoUser warns of a name whose beginning is taken for a type. It is no error: Apache Kafka may have such principals.
 func sayIfNoUser(a *shell.App, user string) {
 	if kind, _, _ := strings.Cut(admin.PrincipalOf(user), ":"); kind != "User" {
-		a.Say("%s is a principal of the type %q, and clients of troupe are all of the type User: the user of that name is User:%[1]s", user, kind)
+		a.Say("%s has the principal type %q, but troupe clients always have the type User; for the user of that name write User:%[1]s", user, kind)
 	}
 }

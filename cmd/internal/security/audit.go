@@ -24,20 +24,20 @@ import (
 )
 
 func Audit(a *shell.App) *cobra.Command {
-	return shell.Noun("audit", "Prove that an audit trail is whole", auditVerify(a))
+	return shell.Noun("audit", "Verify the integrity of an audit trail", auditVerify(a))
 }
 
 // trailReport is what was found in a trail.
 type trailReport struct {
 	Dir   string    `json:"dir" doc:"or topic"`
 	Files int       `json:"files"`
-	First uint64    `json:"first" doc:"number of the first entry; those before it were dropped for want of room"`
+	First uint64    `json:"first" doc:"number of the first entry; retention deleted earlier ones"`
 	Last  uint64    `json:"last" doc:"number of the last entry"`
 	From  time.Time `json:"from" doc:"time of the first entry"`
 	To    time.Time `json:"to" doc:"time of the last entry"`
-	Lost  int64     `json:"lost" doc:"what happened and could not be written, as the trail says itself"`
-	Torn  int64     `json:"torn,omitempty" doc:"bytes that starts found behind the last whole entry, as the trail says itself"`
-	Head  string    `json:"head" doc:"number and hash of the last entry: noted elsewhere, it proves later that nothing up to it has changed"`
+	Lost  int64     `json:"lost" doc:"events that the trail reports it could not write"`
+	Torn  int64     `json:"torn,omitempty" doc:"bytes of incomplete entries that the trail reports were found at startup"`
+	Head  string    `json:"head" doc:"number and hash of the last entry; keep it elsewhere to verify later that nothing up to it has changed"`
 }
 
 func (r trailReport) Table() [][]string {
@@ -50,27 +50,27 @@ func (r trailReport) Table() [][]string {
 		{"times", r.From.Format(time.RFC3339) + " to " + r.To.Format(time.RFC3339)},
 	}
 	if r.First > 1 {
-		out = append(out, []string{"dropped", fmt.Sprintf("%d before them, for want of room (%s)", r.First-1, setting)})
+		out = append(out, []string{"dropped", fmt.Sprintf("%d earlier entries, deleted by retention (%s)", r.First-1, setting)})
 	}
 	if r.Lost > 0 {
 		out = append(out, []string{"lost", fmt.Sprintf("%d that could not be written", r.Lost)})
 	}
 	if r.Torn > 0 {
-		out = append(out, []string{"torn", fmt.Sprintf("%d bytes that starts found behind the last whole entry, as after a crash: see the files *%s in audit.dir", r.Torn, audit.TornSuffix)})
+		out = append(out, []string{"torn", fmt.Sprintf("%d bytes of incomplete entries found at startup, as after a crash: see the files *%s in audit.dir", r.Torn, audit.TornSuffix)})
 	}
 	return append(out, []string{"head", r.Head}, nil, []string{"No entry was changed, removed or inserted."})
 }
 
 func auditVerify(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "verify DIR|TOPIC", Short: "Prove that no entry of an audit trail is missing or changed", Args: shell.ArgCount(1, 1, "the audit.dir of a broker, or with --node its audit.topic"),
-		Long: "Read the audit trail of a broker and prove that no entry is missing or changed: each one carries the hash of itself and of all before it.\n" +
-			"Who can write to the directory could make the whole trail anew, or cut off its end. To see that, keep the head that this command prints somewhere\n" +
-			"else, and name it the next time.",
+		Use: "verify DIR|TOPIC", Short: "Verify that no entry of an audit trail is missing or changed", Args: shell.ArgCount(1, 1, "the audit.dir of a broker, or with --node its audit.topic"),
+		Long: "Verify the hash chain of a broker's audit trail: no entry is missing or changed. A user with write\n" +
+			"access to the directory could still rewrite or truncate the whole trail. To detect that, store the\n" +
+			"printed head elsewhere and pass it as --head next time.",
 		Example: "  troupe audit verify /var/lib/troupe/audit\n  troupe audit verify /var/lib/troupe/audit --head 1204:5f0c...\n  troupe audit verify audit --node 2",
 	}
 	noted := cmd.Flags().String("head", "", "a head that was printed earlier: NUMBER:HASH")
-	node := cmd.Flags().String("node", "", "read what the node with this `ID` has copied to a topic")
+	node := cmd.Flags().String("node", "", "read the entries that the node with this `ID` has copied to a topic")
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (r trailReport, err error) {
 		head, err := parseHead(*noted)
 		if err != nil {
@@ -86,7 +86,7 @@ func auditVerify(a *shell.App) *cobra.Command {
 			return r, distrust(args[0], err)
 		}
 		if head.Number > 0 && head.Number < found.First {
-			return r, &problem.Error{What: "the head that was noted proves nothing any more", Why: fmt.Sprintf("entry %d was dropped for want of room", head.Number), Next: "note a head more often, or raise audit.retention.bytes"}
+			return r, &problem.Error{What: "the given head can no longer be verified", Why: fmt.Sprintf("entry %d was deleted by retention", head.Number), Next: "save the head more often, or raise audit.retention.bytes"}
 		}
 		return trailReport{
 			Dir: args[0], Files: found.Files, First: found.First, Last: found.Last, From: found.From, To: found.To, Lost: found.Lost, Torn: found.Torn,
@@ -129,7 +129,7 @@ func (copiedTrail) End() error                  { return nil }
 // distrust explains why a trail is not what a broker wrote.
 func distrust(dir string, err error) error {
 	if t := (*audit.Tampered)(nil); errors.As(err, &t) || errors.Is(err, audit.ErrCut) {
-		return &problem.Error{What: "the audit trail in " + dir + " is not what was written", Why: err.Error(), Next: "compare it with a copy; what is before that place is as it was written", Kind: problem.Unhealthy, Cause: err}
+		return &problem.Error{What: "the audit trail in " + dir + " was modified or is corrupt", Why: err.Error(), Next: "compare it with a copy; earlier entries are intact", Kind: problem.Unhealthy, Cause: err}
 	}
 	return err
 }
@@ -141,7 +141,7 @@ func parseHead(s string) (h audit.Head, err error) {
 	}
 	number, hash, _ := strings.Cut(s, ":")
 	if h.Number, err = strconv.ParseUint(number, 10, 64); err != nil {
-		return h, errors.New("it begins with the number of an entry and a colon")
+		return h, errors.New("it must begin with an entry number and a colon")
 	}
 	if n, err := hex.Decode(h.Hash[:], []byte(hash)[:min(len(hash), 2*len(h.Hash))]); err != nil || n < len(h.Hash) || len(hash) > 2*n {
 		return h, fmt.Errorf("the hash has %d digits", 2*len(h.Hash))

@@ -19,14 +19,14 @@ import (
 )
 
 func Cert(a *shell.App) *cobra.Command {
-	return shell.Noun("cert", "Make certificates for brokers and clients", certInit(a), certIssue(a))
+	return shell.Noun("cert", "Create certificates for brokers and clients", certInit(a), certIssue(a))
 }
 
 // certRow is a certificate that was made.
 type certRow struct {
 	File    string    `json:"file"`
 	Name    string    `json:"name" doc:"of its subject"`
-	Hosts   []string  `json:"hosts" doc:"for which it is; none for a client's"`
+	Hosts   []string  `json:"hosts" doc:"subject alternative names; none for a client certificate"`
 	Expires time.Time `json:"expires"`
 }
 
@@ -44,15 +44,16 @@ func certOf(file string, c *authority.Issued) certRow {
 
 func certInit(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "init DIR", Short: "Make what the nodes of a secure cluster share", Args: shell.ArgCount(1, 1, "a directory, which need not exist"),
-		Long: "Make an authority, the secret between nodes and the first user's password, once for a cluster. Copied to the directory secure of each node's data\n" +
-			"it has 'troupe start --secure' do the rest. A broker without peer.listeners makes it by itself.",
+		Use: "init DIR", Short: "Create the CA and the secrets of a secure cluster", Args: shell.ArgCount(1, 1, "a directory, which need not exist"),
+		Long: "Create a certificate authority (CA), the peer secret and the first user's password, once for a\n" +
+			"cluster. Copy DIR to secure/ in each node's data directory, then run 'troupe start --secure'. A\n" +
+			"broker without peer.listeners creates them automatically.",
 		Example: "  troupe cert init secure\n  for host in a b c; do scp -r secure $host:/var/lib/troupe/data/; done",
 	}
 	return shell.Prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
 		file := filepath.Join(args[0], server.AuthorityFile)
 		if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
-			return r, &problem.Error{What: "there is an authority already", Why: file, Next: "copy the directory to the other nodes", Cause: err}
+			return r, &problem.Error{What: "a CA already exists", Why: file, Next: "copy the directory to the other nodes", Cause: err}
 		}
 		if err := server.MakeAuthority(args[0]); err != nil {
 			return r, err
@@ -67,18 +68,18 @@ func certInit(a *shell.App) *cobra.Command {
 
 func certIssue(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "issue NAME", Short: "Sign a certificate with the authority of a cluster", Args: shell.ArgCount(1, 1, "a name for the subject, such as that of a client"),
-		Long: "Make a certificate with its key, signed by the authority in a directory secure, and write both into one PEM file. A client that shows it at a listener\n" +
-			"with ssl.client.auth=required is User:CN=NAME.",
+		Use: "issue NAME", Short: "Issue a certificate from the cluster's CA", Args: shell.ArgCount(1, 1, "a name for the subject, such as that of a client"),
+		Long: "Create a key and a certificate signed by the CA in --dir, and write both to one PEM file. On a\n" +
+			"listener with ssl.client.auth=required, its principal is User:CN=NAME.",
 		Example: "  troupe cert issue billing --dir /var/lib/troupe/data/secure\n  troupe cert issue proxy --dir secure --host kafka.example.com --out proxy.pem",
 	}
 	f := cmd.Flags()
-	dir, out := f.String("dir", "secure", "`DIR` of the authority"), f.String("out", "", "`FILE` to write; NAME.pem if empty")
-	hosts := f.StringSlice("host", nil, "a name or address that the certificate is for, if it is a server's; may be repeated")
+	dir, out := f.String("dir", "secure", "`DIR` of the CA"), f.String("out", "", "`FILE` to write; NAME.pem if empty")
+	hosts := f.StringSlice("host", nil, "host name or address, for a server certificate; may be repeated")
 	return shell.Prints(a, cmd, func(_ context.Context, args []string) (r certRow, err error) {
 		s := &server.Secured{Dir: *dir}
 		if err := s.Read(); err != nil {
-			return r, &problem.Error{What: "there is no authority", Why: err.Error(), Next: "--dir DIR, the directory secure of a broker's data", Kind: problem.NotFound, Cause: err}
+			return r, &problem.Error{What: "no CA found", Why: err.Error(), Next: "--dir DIR, where DIR is secure/ in a broker's data directory", Kind: problem.NotFound, Cause: err}
 		}
 		file := *out
 		if file == "" {
@@ -86,7 +87,7 @@ func certIssue(a *shell.App) *cobra.Command {
 		}
 		if text, err := os.ReadFile(file); err == nil {
 			if had, err := authority.Read(text, text); err != nil || had.Leaf.Subject.CommonName != args[0] {
-				return r, problem.Usage("another --out FILE", "%s is there, and is no earlier certificate of %s", file, args[0])
+				return r, problem.Usage("another --out FILE", "%s exists, and is not an earlier certificate of %s", file, args[0])
 			}
 		}
 		made, err := s.CA.Issue(args[0], *hosts, time.Now())

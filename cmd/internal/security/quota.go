@@ -17,12 +17,14 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const quotaArguments = "\n\nWHOM is user:NAME, client:ID or ip:ADDRESS, or a user and a client after each other; the NAME * stands for each that has no quota by name.\n" +
-	"A QUOTA is producer_byte_rate or consumer_byte_rate (bytes a second, on each broker), request_percentage (of one processor's time, likewise),\n" +
-	"controller_mutation_rate (partitions created and deleted a second), or of addresses connection_creation_rate (connections a second)."
+const quotaArguments = "\n\nWHOM is user:NAME, client:ID, ip:ADDRESS, or a user followed by a client. The name * sets the\n" +
+	"default.\n" +
+	"QUOTA is producer_byte_rate or consumer_byte_rate (bytes a second per broker), request_percentage\n" +
+	"(of one CPU per broker), controller_mutation_rate (partitions created or deleted a second) or, for\n" +
+	"addresses, connection_creation_rate (connections a second)."
 
 func Quota(a *shell.App) *cobra.Command {
-	c := shell.Noun("quota", "Say how much users, clients and addresses may use", quotaList(a), quotaSet(a), quotaRemove(a))
+	c := shell.Noun("quota", "Manage quotas of users, clients and addresses", quotaList(a), quotaSet(a), quotaRemove(a))
 	c.Aliases = []string{"quotas"}
 	return c
 }
@@ -37,7 +39,7 @@ func quotaRowsTable(rows admin.Quotas) [][]string {
 
 func quotaList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list [WHOM]", Aliases: []string{"ls"}, Short: "List quotas, or those that somebody has a part in", ValidArgsFunction: completeQuota(a, false),
+		Use: "list [WHOM]", Aliases: []string{"ls"}, Short: "List all quotas, or those of a user, client or address", ValidArgsFunction: completeQuota(a, false),
 		Long: "List all quotas, or those that name a user, a client or an address." + quotaArguments, Example: "  troupe quota list user:alice",
 	}
 	return shell.PrintsTable(a, cmd, quotaRowsTable, func(ctx context.Context, args []string) (admin.Quotas, error) {
@@ -56,8 +58,8 @@ func quotaList(a *shell.App) *cobra.Command {
 
 func quotaSet(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "set WHOM QUOTA=VALUE...", Short: "Set quotas of a user, a client or an address", Args: shell.ArgCount(2, -1, "whom it is about, and quotas"), ValidArgsFunction: completeQuota(a, true),
-		Long:    "Set quotas. They hold at once, also for connections that are open; the closest one counts." + quotaArguments,
+		Use: "set WHOM QUOTA=VALUE...", Short: "Set quotas of a user, a client or an address", Args: shell.ArgCount(2, -1, "a user, client or address, and quotas"), ValidArgsFunction: completeQuota(a, true),
+		Long:    "Set quotas. They apply at once, also to open connections. The most specific match wins." + quotaArguments,
 		Example: "  troupe quota set user:alice producer_byte_rate=10485760\n  troupe quota set 'user:*' client:batch request_percentage=50\n  troupe quota set 'ip:*' connection_creation_rate=20",
 	}
 	return shell.PrintsTable(a, cmd, quotaRowsTable, func(ctx context.Context, args []string) (admin.Quotas, error) {
@@ -67,7 +69,7 @@ func quotaSet(a *shell.App) *cobra.Command {
 		}
 		ops, err := quotaValues(rest)
 		if err == nil && (len(whom) == 0 || len(ops) == 0) {
-			err = problem.Usage("troupe quota set --help", "it wants both: whom it is about, and quotas")
+			err = problem.Usage("troupe quota set --help", "quota set needs a user, client or address, and at least one quota")
 		}
 		if err != nil {
 			return nil, err
@@ -106,11 +108,11 @@ func quotaValues(args []string) (ops []kadm.AlterClientQuotaOp, _ error) {
 
 func quotaRemove(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove WHOM [QUOTA...]", Aliases: []string{"rm"}, Short: "Take quotas away from a user, a client or an address", Args: shell.ArgCount(1, -1, "whom it is about"), ValidArgsFunction: completeQuota(a, false),
-		Long:    "Take quotas away: those that are named, or all that are about exactly these. What is gone is printed." + quotaArguments,
+		Use: "remove WHOM [QUOTA...]", Aliases: []string{"rm"}, Short: "Remove quotas of a user, a client or an address", Args: shell.ArgCount(1, -1, "a user, client or address"), ValidArgsFunction: completeQuota(a, false),
+		Long:    "Remove the named quotas, or all, of exactly this entity, and print them." + quotaArguments,
 		Example: "  troupe quota remove user:alice\n  troupe quota remove 'user:*' client:batch request_percentage",
 	}
-	dry := cmd.Flags().Bool("dry-run", false, "show what would be taken away and take nothing")
+	dry := cmd.Flags().Bool("dry-run", false, "only show what would be removed")
 	return shell.PrintsTable(a, cmd, quotaRowsTable, func(ctx context.Context, args []string) (admin.Quotas, error) {
 		whom, names, err := admin.ParseQuotaEntity(args)
 		for _, name := range names {
@@ -148,7 +150,7 @@ func quotaRemove(a *shell.App) *cobra.Command {
 }
 
 func notWhom(text string) error {
-	return problem.Usage("user:NAME, client:ID or ip:ADDRESS, then quotas like producer_byte_rate=1048576", "%q is neither whom a quota is about, nor a quota", text)
+	return problem.Usage("user:NAME, client:ID or ip:ADDRESS, then quotas like producer_byte_rate=1048576", "%q is not a user, client, address or quota", text)
 }
 
 func quotaNames() (out []string) {

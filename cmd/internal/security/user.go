@@ -15,7 +15,7 @@ import (
 )
 
 func User(a *shell.App) *cobra.Command {
-	c := shell.Noun("user", "Create, list and delete users that log in with SCRAM", userCreate(a), userList(a), userDelete(a))
+	c := shell.Noun("user", "Create, list and delete SCRAM users", userCreate(a), userList(a), userDelete(a))
 	c.Aliases = []string{"users"}
 	return c
 }
@@ -30,8 +30,8 @@ func userRowsTable(rows admin.Users) [][]string {
 
 func userList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List users and the mechanisms they can log in with", ValidArgsFunction: a.CompleteUsers,
-		Long: "List users: all of them, or those whose whole name one of the expressions matches. One row for each mechanism of a user.",
+		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List users and their SCRAM mechanisms", ValidArgsFunction: a.CompleteUsers,
+		Long: "List all users, or those whose whole name matches an expression, with one row for each mechanism.",
 	}
 	return shell.PrintsTable(a, cmd, userRowsTable, func(ctx context.Context, args []string) (admin.Users, error) {
 		match, err := admin.Matcher(args)
@@ -48,15 +48,15 @@ func userList(a *shell.App) *cobra.Command {
 func userCreate(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create USER", Short: "Create a user, or give it another mechanism or password", Args: shell.ArgCount(1, 1, "the name of one user"),
-		Long: "Create a user that can log in with a password. The password is asked for; without a terminal it is the first line of standard input,\n" +
-			"or of --new-password-file. It does not leave this machine: the broker is sent what it needs to recognise it, and keeps no more.",
+		Long: "Create a SCRAM user. The password comes from a prompt, or from the first line of standard input or\n" +
+			"--new-password-file. Only its salted hash is sent to the broker.",
 		Example: "  troupe user create alice\n  troupe user create alice --replace --mechanism SCRAM-SHA-512 --new-password-file alice.txt",
 	}
 	f := cmd.Flags()
 	names := f.StringSlice("mechanism", []string{kadm.ScramSha256.String()}, "SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated")
-	iterations := f.Int32("iterations", 4096, "what a guess at the password costs: 4096 to 16384")
+	iterations := f.Int32("iterations", 4096, "SCRAM iterations: 4096 to 16384")
 	file := f.String("new-password-file", "", "read the password from the first line of this `FILE`")
-	replace := f.Bool("replace", false, "give a user that exists this password; without --mechanism for all that it has, without --iterations at those that it has")
+	replace := f.Bool("replace", false, "change the password of an existing user; by default its mechanisms and iterations stay")
 	return shell.PrintsTable(a, cmd, userRowsTable, func(ctx context.Context, args []string) (admin.Users, error) {
 		mechanisms, err := admin.ParseSCRAMMechanisms(*names)
 		if err != nil {
@@ -84,14 +84,14 @@ func userCreate(a *shell.App) *cobra.Command {
 
 func userDelete(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete USER...", Aliases: []string{"rm"}, Short: "Delete users, or what they have for one mechanism", Args: shell.ArgCount(1, -1, "the name of at least one user"),
-		Long:              "Delete users. Connections that they have stay; no new one can log in.",
+		Use: "delete USER...", Aliases: []string{"rm"}, Short: "Delete users, or their credentials for one mechanism", Args: shell.ArgCount(1, -1, "the name of at least one user"),
+		Long:              "Delete users. Their open connections stay; new connections cannot authenticate.",
 		ValidArgsFunction: a.CompleteUsers,
 	}
 	f := cmd.Flags()
-	names := f.StringSlice("mechanism", nil, "only what the users have for this mechanism; may be repeated")
-	yes := f.BoolP("yes", "y", false, "do not ask")
-	dry := f.Bool("dry-run", false, "show what would be deleted and delete nothing")
+	names := f.StringSlice("mechanism", nil, "only the credentials for this mechanism; may be repeated")
+	yes := f.BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := f.Bool("dry-run", false, "only show what would be deleted")
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, users []string) (admin.Changes, error) {
 		mechanisms, err := admin.ParseSCRAMMechanisms(*names)
 		if err != nil {

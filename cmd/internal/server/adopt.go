@@ -24,14 +24,14 @@ import (
 type adoption struct {
 	Cluster  string         `json:"cluster_id"`
 	Node     int32          `json:"node_id"`
-	From     []string       `json:"from" doc:"Kafka's directories, which stay as they are"`
+	From     []string       `json:"from" doc:"Kafka's directories, which are not changed"`
 	To       []string       `json:"to"`
 	Topics   []adoptedTopic `json:"topics"`
 	Settings int            `json:"settings" doc:"of topics, groups and brokers"`
 	Users    int            `json:"scram_credentials"`
 	ACLs     int            `json:"acls"`
 	Quotas   int            `json:"quotas"`
-	Linked   int64          `json:"linked" doc:"bytes that both brokers have in the same files, which neither changes"`
+	Linked   int64          `json:"linked" doc:"bytes in hard-linked files, which neither broker changes"`
 	Copied   int64          `json:"copied" doc:"bytes"`
 	Left     []leftBehind   `json:"left_behind"`
 	DryRun   bool           `json:"dry_run,omitempty"`
@@ -92,19 +92,20 @@ func Adopt(a *shell.App) *cobra.Command {
 	var to []string
 	var dry, skip bool
 	cmd := &cobra.Command{
-		Use: "adopt DIR...|FILE", Short: "Move in from Apache Kafka: take over the data of a stopped broker", Args: shell.ArgCount(1, -1, "Kafka's log.dirs, or its server.properties"),
-		Long: "Take over the data directories of an Apache Kafka broker (3.3 or later in KRaft mode, one node, stopped), or those that its server.properties names:\n" +
-			"topics with their ids and records, settings, groups with their offsets, transactions, idempotent producers, SCRAM users, ACLs and quotas.\n\n" +
-			"Nothing large is copied: segments that are full are linked into the new directory, and only the last one of each partition is copied. That needs the new\n" +
-			"directory on the same file system; elsewhere everything is copied. Kafka's directory stays as it is, and Kafka can start on it again. Who deletes it later\n" +
-			"takes nothing from troupe.\n\n" +
-			"If it is interrupted no broker starts on what there is; adopt again, and it begins anew.",
+		Use: "adopt DIR...|FILE", Short: "Migrate the data of a stopped Apache Kafka broker", Args: shell.ArgCount(1, -1, "Kafka's log.dirs, or its server.properties"),
+		Long: "Migrate the data of a stopped single-node Apache Kafka (3.3 or later, KRaft), given its log\n" +
+			"directories or its server.properties: topics with their ids and records, settings, groups and\n" +
+			"offsets, transactions, producer state, SCRAM users, ACLs and quotas.\n\n" +
+			"On the same file system, rolled segments are hard-linked and only active ones are copied; otherwise\n" +
+			"everything is copied. Kafka's directory is not changed: Kafka can start on it again, and deleting it\n" +
+			"does not affect troupe.\n\n" +
+			"A broker does not start on an interrupted migration. Repeat the command to start over.",
 		Example: "  troupe adopt /var/lib/kafka --dry-run\n  troupe adopt /var/lib/kafka --to /var/lib/troupe\n  troupe adopt /etc/kafka/server.properties --to /disk1/troupe --to /disk2/troupe",
 	}
 	f := cmd.Flags()
-	f.StringArrayVar(&to, "to", nil, "the new `DIR`, or one for each of Kafka's, in their order (default: beside it, with -troupe at the end)")
-	f.BoolVar(&dry, "dry-run", false, "show what would be taken and what would be left behind, and change nothing")
-	f.BoolVar(&skip, "skip-unknown", false, "leave out records of the metadata that this release does not know")
+	f.StringArrayVar(&to, "to", nil, "the new `DIR`, or one for each of Kafka's, in order (default: Kafka's directory with the suffix -troupe)")
+	f.BoolVar(&dry, "dry-run", false, "only show what would be migrated and what would be skipped")
+	f.BoolVar(&skip, "skip-unknown", false, "skip metadata records that this release does not know")
 	return shell.Prints(a, cmd, func(ctx context.Context, args []string) (*adoption, error) {
 		from, err := findOldHome(args)
 		if err != nil {
@@ -157,7 +158,7 @@ func findOldHome(args []string) (*oldHome, error) {
 		dirs, ok = config.Find(entries, "log.dir")
 	}
 	if !ok {
-		return nil, problem.Usage("troupe adopt DIR", "%s does not say where Kafka's data is: it has no log.dirs", out.file)
+		return nil, problem.Usage("troupe adopt DIR", "%s has no log.dirs", out.file)
 	}
 	out.dirs = config.SplitList(dirs)
 	if metadata, ok := config.Find(entries, "metadata.log.dir"); ok && metadata != "" {
@@ -177,7 +178,7 @@ func adoptionFailure(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	return &problem.Error{What: "the adoption ended in the middle", Why: err.Error(), Next: "the same command once more, which begins anew; Kafka's data is as it was", Cause: err}
+	return &problem.Error{What: "the migration was interrupted", Why: err.Error(), Next: "repeat the command to start over; Kafka's data is unchanged", Cause: err}
 }
 
 func newAdoption(found *adopt.Adoption, from *oldHome, to []string, dry bool) *adoption {
@@ -200,7 +201,7 @@ func newAdoption(found *adopt.Adoption, from *oldHome, to []string, dry bool) *a
 		out.Start += " --set metadata.log.dir=" + found.MetadataDir
 	}
 	if found.ACLs > 0 && !from.guarded {
-		out.Warning = "so started it heeds no ACL, and whoever is let in may do everything: give it the listeners and super.users that Kafka had, and authorizer.class.name=" + config.StandardAuthorizer
+		out.Warning = "this command enforces no ACLs, so every client has full access: add Kafka's listeners and super.users, and authorizer.class.name=" + config.StandardAuthorizer
 	}
 	return out
 }

@@ -61,7 +61,7 @@ func ClusterRecover(a *shell.App) *cobra.Command {
 	f.StringVarP(&o.file, "config", "c", "", "read the node's settings from this properties `FILE`")
 	f.StringArrayVar(&o.set, "set", nil, "a setting, `KEY=VALUE`, that overrides the file; may be repeated")
 	f.StringVar(&o.cluster, "cluster-id", "", "move this node to the cluster with this `ID`, recovered on another node")
-	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVar(&o.dry, "dry-run", false, "show the node's metadata and change nothing")
 	return shell.Prints(a, cmd, func(context.Context, []string) (row recoveredNode, err error) {
 		settings, err := BrokerSettings(o.file, os.Environ(), o.set)

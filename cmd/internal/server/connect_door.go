@@ -69,10 +69,10 @@ func checkLogin(config connect.Config) error {
 	users := rest.Users(config[usersSetting])
 	for _, class := range config.List("rest.extension.classes") {
 		if LastPart(class) != BasicAuthClass {
-			return problem.Usage("leave it out; "+usersSetting+"=FILE has people log in", "bad setting rest.extension.classes: %s cannot be honoured: classes of Java are not loaded", class)
+			return problem.Usage("remove it; "+usersSetting+"=FILE enables basic authentication", "bad setting rest.extension.classes: %s is not supported: Java classes cannot be loaded", class)
 		}
 		if users == "" {
-			return problem.Usage(usersSetting+"=FILE, with the file that the entry KafkaConnect of its JAAS file names", "rest.extension.classes has people log in, and nothing says who may")
+			return problem.Usage(usersSetting+"=FILE, with the password file from the KafkaConnect entry of your JAAS file", "rest.extension.classes enables basic authentication, but no password file is set")
 		}
 	}
 	if users == "" {
@@ -116,7 +116,7 @@ func (d *door) listen(config connect.Config, address string) (*url.URL, net.List
 		return at, tls.NewListener(l, session), nil
 	}
 	if d.users != "" && !l.Addr().(*net.TCPAddr).IP.IsLoopback() {
-		d.log.Warn("passwords come over the network as they are", "listener", address, "next", "listeners=https://:8083, with ssl.keystore.location")
+		d.log.Warn("basic authentication without TLS: passwords are sent in cleartext", "listener", address, "next", "listeners=https://:8083, with ssl.keystore.location")
 	}
 	return at, l, nil
 }

@@ -87,12 +87,12 @@ func (in *inside) keep(ctx context.Context, bound []string) {
 		err := in.run(ctx, bound, levels, log)
 		if ctx.Err() != nil {
 			if err != nil {
-				log.Warn("the worker has not stopped cleanly", "err", err)
+				log.Warn("the Connect worker did not stop cleanly", "err", err)
 			}
 			return
 		}
 		p := problem.Explain(err)
-		log.Error("the worker does not run, and the broker goes on without it", "err", p.Error(), "next", insideAdvice(err, p), "again", pause.String())
+		log.Error("the Connect worker failed; the broker continues without it", "err", p.Error(), "next", insideAdvice(err, p), "again", pause.String())
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -120,13 +120,13 @@ func (in *inside) run(ctx context.Context, bound []string, levels *rest.Levels, 
 func insideAdvice(err error, p *problem.Error) string {
 	switch {
 	case strings.Contains(err.Error(), "AUTHORIZATION_FAILED"):
-		return "give the worker's user the rights that docs/connect.md lists: troupe acl add"
+		return "give the worker's user the ACLs that docs/connect.md lists: troupe acl allow"
 	case errors.Is(err, kerr.InvalidReplicationFactor):
-		return "nothing, if other nodes are still to join; or lower connect.config.storage.replication.factor, and those of offset and status"
+		return "wait for the other nodes to join, or lower connect.config.storage.replication.factor and those of offset and status"
 	case p.Kind == problem.Auth:
-		return "connect.sasl.username, connect.sasl.password.file and connect.sasl.mechanism have to be those of a user: troupe user create"
+		return "set connect.sasl.username, connect.sasl.password.file and connect.sasl.mechanism to an existing user: troupe user create"
 	case strings.Contains(p.Next, "--tls"):
-		return "connect.ssl.truststore.location names the broker's authority, and connect.ssl.keystore.location a certificate for the worker"
+		return "set connect.ssl.truststore.location to the broker's CA, and connect.ssl.keystore.location to a client certificate"
 	}
 	return strings.NewReplacer("--set ", "--set "+config.WorkerPrefix, usersSetting, config.WorkerPrefix+usersSetting).Replace(p.Next)
 }
@@ -135,7 +135,7 @@ func insideAdvice(err error, p *problem.Error) string {
 func completeInside(settings connect.Config, broker *config.Broker, bound []string) error {
 	closed := broker.Rights != nil || slices.ContainsFunc(broker.Listeners, func(l config.Listener) bool { return l.Authenticates() || wantsCertificate(broker, l) })
 	if closed && !asksWho(settings) && settings["protected.mode"] != "false" {
-		return problem.Usage(usersSetting+"=FILE, with NAME: PASSWORD in each line", "the broker asks who its clients are, and the worker would not: whoever reaches it has its rights, and the broker's files")
+		return problem.Usage(usersSetting+"=FILE, with NAME: PASSWORD in each line", "the broker requires authentication but the worker does not: any REST client would get the worker's permissions and the broker's files")
 	}
 	if nodes := broker.Int("peer.bootstrap.expect"); nodes > 1 { // the worker of the first node would count too few
 		for _, kind := range []string{"config", "offset", "status"} {
@@ -153,9 +153,9 @@ func completeInside(settings connect.Config, broker *config.Broker, bound []stri
 	})
 	switch {
 	case at < 0 && speaks == "" && !logsIn:
-		return problem.Usage("connect.sasl.username=NAME and connect.sasl.password.file=FILE, of a user of the broker", "every listener of the broker wants a login, and the worker has none")
+		return problem.Usage("connect.sasl.username=NAME and connect.sasl.password.file=FILE, of a user of the broker", "every broker listener requires authentication, and the worker has no credentials")
 	case at < 0:
-		return problem.Usage("connect.security.protocol of one of listeners", "the broker has no listener for how the worker logs in and what it speaks")
+		return problem.Usage("set connect.security.protocol to the protocol of a listener", "no broker listener matches the worker's security protocol and credentials")
 	}
 	settings["security.protocol"], settings["bootstrap.servers"] = broker.Listeners[at].Protocol, reachedAt(broker, broker.Listeners[at], bound)
 	return nil

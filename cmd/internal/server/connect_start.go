@@ -33,14 +33,14 @@ const (
 
 const connectHelp = `Move data between topics and other systems: Kafka Connect without a JVM.
 
-Without a command it runs a worker until SIGTERM or SIGINT. FILE has its settings, by Kafka Connect's names, as
-connect-distributed.properties does. None is needed: it works with the Kafka of --brokers, keeps everything in topics there, and is
-reached at port 8083. Several workers with the same group.id share the work.
+Without a subcommand, run a worker until SIGTERM or SIGINT. FILE is optional and has Kafka Connect's settings, like
+connect-distributed.properties. By default the worker stores its state in the Kafka of --brokers and listens on
+port 8083. Workers with the same group.id share the work.
 
-With rest.basic.auth.file=FILE, which has NAME: PASSWORD in each line, people log in, from any machine. Where nobody has to, by a password or
-a certificate, only clients on this machine are served; --open opens that to whoever reaches the port. Workers on several machines need one of these.
+rest.basic.auth.file=FILE, with one NAME: PASSWORD per line, enables basic authentication. Without that or client
+certificates, only local clients are served, unless --open is given. Workers on several machines need one of the three.
 
-The other commands talk to a worker, also to one of Kafka Connect; they log in with --user, as 'troupe help security' says.`
+The subcommands call the REST API of a troupe or Kafka Connect worker. For authentication see 'troupe help security'.`
 
 // connectOptions are the flags of a worker.
 type connectOptions struct {
@@ -53,8 +53,8 @@ func RunsWorker(a *shell.App, cmd *cobra.Command) *cobra.Command {
 	var o connectOptions
 	cmd.Use, cmd.Long = "connect [FILE]", connectHelp
 	cmd.Example = "  troupe connect\n  troupe connect connect-distributed.properties --set group.id=orders\n  troupe connect create lines connector.class=FileStreamSource file=/var/log/syslog topic=lines"
-	cmd.Flags().StringArrayVar(&o.set, "set", nil, "a setting of the worker, `KEY=VALUE`, over those of the file; may be repeated")
-	cmd.Flags().BoolVar(&o.open, "open", false, "whoever reaches the port may do everything there, also from other machines (protected.mode=false)")
+	cmd.Flags().StringArrayVar(&o.set, "set", nil, "a worker setting, `KEY=VALUE`, that overrides the file; may be repeated")
+	cmd.Flags().BoolVar(&o.open, "open", false, "give unauthenticated clients on other machines full access (protected.mode=false)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		file := ""
 		if len(args) > 0 {
@@ -152,7 +152,7 @@ func work(a *shell.App, ctx context.Context, config connect.Config, levels *rest
 		Settings: config, Plugins: Plugins(a), URL: door.url, Client: client, Login: a.Login, Version: ConnectVersion, Commit: shell.Commit, Log: log,
 	})
 	if err != nil {
-		return &problem.Error{What: "this worker cannot run", Why: err.Error(), Cause: err}
+		return &problem.Error{What: "cannot start the worker", Why: err.Error(), Cause: err}
 	}
 	interfaces := rest.Options{Herder: w, Levels: levels, Users: door.users, Failures: &kafka.LoginFailures{}, Client: door.others, Log: log}
 	if door.protected {
@@ -184,7 +184,7 @@ func awaitBrokers(a *shell.App, ctx context.Context, log *slog.Logger) ([]string
 			return nil, nil, err
 		}
 		if p := problem.Explain(err); !told {
-			log.Warn("no broker yet", "error", p.Error(), "try", p.Next)
+			log.Warn("waiting for a broker", "error", p.Error(), "try", p.Next)
 		}
 		select {
 		case <-ctx.Done():

@@ -33,12 +33,13 @@ type devFlags struct {
 func Dev(a *shell.App) *cobra.Command {
 	d := &devFlags{}
 	cmd := &cobra.Command{
-		Use: "dev", Short: "Run a broker or a cluster for trying things out, on this machine only", Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "Run a broker that only this machine can reach, with everything at its default but this: a group that forms does not\n" +
-			"wait 3 s for more members (group.initial.rebalance.delay.ms=0). Data stays in the directory between runs. It stops cleanly at Ctrl-C\n" +
-			"and when its terminal closes.\n\n" +
-			"With --nodes 3 it is a cluster of three nodes in one process, and topics have a replica on each unless they ask for another factor. Each node\n" +
-			"has its own ports, counted up from --port and --http-port, and its own directory under --data. A later start may have more nodes, not fewer.",
+		Use: "dev", Short: "Run a local broker or cluster for development", Args: shell.ArgCount(0, 0, "no arguments"),
+		Long: "Run a broker that only this machine can reach. All settings have their defaults, except that new\n" +
+			"groups do not wait for more members (group.initial.rebalance.delay.ms=0). Data is kept between runs.\n" +
+			"The broker stops cleanly at Ctrl-C or when its terminal closes.\n\n" +
+			"--nodes 3 runs three nodes in one process; by default topics then have a replica on each. The nodes\n" +
+			"use consecutive ports from --port, from --http-port and, for peer connections, from --port + 20.\n" +
+			"Each has its own directory under --data. A later start may have more nodes, but not fewer.",
 		Example: "  troupe dev\n  troupe dev --nodes 3\n  troupe dev --topics orders:6,payments --data /tmp/try\n  troupe dev --set connect.enable=true",
 	}
 	f := cmd.Flags()

@@ -40,6 +40,10 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 	if peers+d.nodes > systemPorts {
 		peers = d.port - peerPortsApart
 	}
+	if d.nodes > 1 && max(peers-d.httpPort, d.httpPort-peers) < d.nodes && len(d.set) == 0 {
+		return nil, problem.Usage("another --http-port",
+			"--http-port %d overlaps the peer ports %d to %d", d.httpPort, peers, peers+d.nodes-1)
+	}
 	var join []string
 	for i := range d.nodes {
 		join = append(join, "127.0.0.1:"+strconv.Itoa(peers+i))
@@ -86,11 +90,11 @@ func (d *devFlags) checkData() error {
 		return err == nil
 	}
 	if d.nodes > 1 && has(d.data) {
-		return &problem.Error{What: d.data + " has the data of a single node", Why: "it cannot become one of several", Next: "--data DIR for the cluster, or leave out --nodes", Kind: problem.Invalid}
+		return &problem.Error{What: d.data + " has the data of a single node", Why: "it cannot be used for a cluster", Next: "--data DIR for the cluster, or leave out --nodes", Kind: problem.Invalid}
 	}
 	for node := devNodesMax; node > max(1, d.nodes); node-- {
 		if has(d.dirOf(node)) {
-			return &problem.Error{What: fmt.Sprintf("%s has the data of %d nodes", d.data, node), Why: "fewer would miss what the others have", Next: fmt.Sprintf("--nodes %d, or another --data DIR", node), Kind: problem.Invalid}
+			return &problem.Error{What: fmt.Sprintf("%s has the data of %d nodes", d.data, node), Why: "with fewer nodes, data would be unavailable", Next: fmt.Sprintf("--nodes %d, or another --data DIR", node), Kind: problem.Invalid}
 		}
 	}
 	return nil

@@ -101,10 +101,10 @@ func (r *reloading) reload() {
 		}
 	}
 	if wrong != nil {
-		r.log.Error("SIGHUP: the settings are wrong, nothing was changed by them", slog.Any("err", wrong), list("inForce", done), list("failed", failed))
+		r.log.Error("SIGHUP: invalid settings, nothing was changed", slog.Any("err", wrong), list("inForce", done), list("failed", failed))
 		return
 	}
-	r.log.Info("SIGHUP: settings read again", list("inForce", done), list("failed", failed), list("needRestart", r.others(now)))
+	r.log.Info("SIGHUP: settings reloaded", list("inForce", done), list("failed", failed), list("needRestart", r.others(now)))
 }
 
 // list is an attribute, or nothing if it is empty.

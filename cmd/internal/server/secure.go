@@ -55,8 +55,8 @@ func secure(settings *config.Broker) (s *Secured, extra []string, err error) {
 	}
 	if _, err := os.Stat(filepath.Join(s.Dir, AuthorityFile)); errors.Is(err, fs.ErrNotExist) {
 		if settings.Peer.Listener != "" {
-			return nil, nil, &problem.Error{What: "the nodes of a cluster share an authority, and this one has none", Why: s.Dir + " is not there",
-				Next: "make it once with troupe cert init " + s.Dir + ", and copy that directory to the same place on the other nodes"}
+			return nil, nil, &problem.Error{What: "this node lacks the cluster's CA", Why: s.Dir + " does not exist",
+				Next: "create it once with troupe cert init " + s.Dir + ", and copy that directory to the same place on the other nodes; for an existing cluster, copy it from another node"}
 		}
 		_, err := os.Lstat(s.Dir)
 		s.fresh = errors.Is(err, fs.ErrNotExist)
@@ -65,7 +65,7 @@ func secure(settings *config.Broker) (s *Secured, extra []string, err error) {
 		}
 	}
 	if err := s.Read(); err != nil {
-		return nil, nil, &problem.Error{What: "what --secure made cannot be used", Why: err.Error(), Next: "put " + s.Dir + " back from a copy; or remove it, and everybody needs a new " + AuthorityFile, Cause: err}
+		return nil, nil, &problem.Error{What: "cannot use the files of --secure", Why: err.Error(), Next: "put " + s.Dir + " back from a backup; or remove it, and give all clients the new " + AuthorityFile, Cause: err}
 	}
 	secret, _ := os.ReadFile(filepath.Join(s.Dir, peersFile))
 	s.hosts, s.peerSecret = hostsOf(settings), strings.TrimSpace(string(secret))
@@ -98,7 +98,7 @@ func stillSecure(settings *config.Broker) error {
 	if _, err := os.Stat(filepath.Join(dir, brokerFile)); err != nil || settings.Rights != nil {
 		return nil
 	}
-	return problem.Usage("troupe start --secure; to do without, remove "+filepath.Join(dir, brokerFile), "this broker was started with --secure before: without it no ACL would count, and no audit trail be kept")
+	return problem.Usage("troupe start --secure; to turn security off, remove "+filepath.Join(dir, brokerFile), "this broker was started with --secure before: without it, ACLs and the audit trail would be off")
 }
 
 // closed refuses listeners by which others get in without saying who they are.
@@ -110,7 +110,7 @@ func closed(settings *config.Broker) error {
 		ip, err := netip.ParseAddr(l.Host)
 		local := l.Host == "localhost" || err == nil && ip.IsLoopback()
 		if !local && !l.Authenticates() && !wantsCertificate(settings, l) {
-			return problem.Usage("leave listeners out, or name SASL_SSL://"+l.Address(), "with --secure nobody gets in who does not say who he is, and %s would let him", l)
+			return problem.Usage("leave listeners out, or name SASL_SSL://"+l.Address(), "--secure requires authentication on every listener, and %s has none", l)
 		}
 	}
 	return nil
@@ -306,10 +306,10 @@ func (s *Secured) admit(ctx context.Context, n *node.Node, log *slog.Logger) err
 	go s.renew(ctx, log)
 	if s.password != "" {
 		if err := n.FirstUser(ctx, adminUser, s.password); err != nil {
-			return &problem.Error{What: "the first user cannot be made", Why: err.Error(), Next: "start again", Cause: err}
+			return &problem.Error{What: "cannot create the first user", Why: err.Error(), Next: "start again", Cause: err}
 		}
 	}
-	log.Info("secured: clients need a user and the authority's certificate", slog.String("authority", filepath.Join(s.Dir, AuthorityFile)),
+	log.Info("secured: clients need a user and the CA certificate", slog.String("authority", filepath.Join(s.Dir, AuthorityFile)),
 		slog.String("next", fmt.Sprintf("troupe profile create %s --use -b %s --tls-ca %s --user %s --password-file %s", adminUser, firstOf(n.KafkaAddresses()),
 			filepath.Join(s.Dir, AuthorityFile), adminUser, filepath.Join(s.Dir, AdminSecretFile))))
 	return nil

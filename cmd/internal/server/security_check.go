@@ -15,24 +15,23 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
-	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // doorRow is one way into a broker.
 type doorRow struct {
-	Door  string `json:"door" doc:"the setting that opens it, with its address"`
+	Door  string `json:"door" doc:"the listener's setting and address"`
 	From  string `json:"from" doc:"from where it can be reached"`
-	Who   string `json:"who" doc:"gets in"`
-	May   string `json:"may" doc:"what they can do then"`
-	State string `json:"state" doc:"ok; readable: others on the way can read along; guessable: its secret is short; open: anybody gets in from other machines"`
-	Next  string `json:"next,omitempty" doc:"what closes it"`
+	Who   string `json:"who" doc:"which clients can connect"`
+	May   string `json:"may" doc:"their permissions"`
+	State string `json:"state" doc:"ok; readable: not encrypted; guessable: its secret is short; open: unauthenticated access from other machines"`
+	Next  string `json:"next,omitempty" doc:"how to secure it"`
 }
 
 type doorRows []doorRow
 
 func (rows doorRows) Table() [][]string {
-	out := [][]string{{"DOOR", "FROM", "WHO", "MAY", "STATE"}}
+	out := [][]string{{"LISTENER", "FROM", "WHO", "MAY", "STATE"}}
 	for _, r := range rows {
 		out = append(out, []string{r.Door, r.From, r.Who, r.May, r.State})
 	}
@@ -47,16 +46,17 @@ func (rows doorRows) Table() [][]string {
 func SecurityCheck(a *shell.App) *cobra.Command {
 	var o startOptions
 	cmd := &cobra.Command{
-		Use: "check", Short: "Say who could do what to a broker, from where, and why", Args: shell.ArgCount(0, 0, "no arguments; settings go into --settings and --set"),
-		Long: "Read the settings of a broker as 'troupe start' does and say for each door who gets in, from where, and what he may do then.\n" +
-			"Asks no broker. Exit 4 if anybody could get in from another machine.",
+		Use: "check", Short: "Show who can reach each listener of a broker, and with which permissions", Args: shell.ArgCount(0, 0, "no arguments; settings go into --settings and --set"),
+		Long: "Read a broker's settings like 'troupe start', and show for each listener who can connect, from\n" +
+			"where, and with which permissions. Needs no running broker. The exit code is 4 if unauthenticated\n" +
+			"clients on other machines have access.",
 		Example: "  troupe security check --settings server.properties\n  troupe security check --set listeners=PLAINTEXT://:9092 --open\n  troupe security check --secure",
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.file, "settings", "", "the properties `FILE` of the broker; --config is the same here")
-	f.BoolVar(&o.secure, "secure", false, "as 'troupe start --secure' would have them; nothing is made")
-	f.BoolVar(&o.open, "open", false, "as 'troupe start --open' would have them")
-	f.StringArrayVar(&o.set, "set", nil, "a setting, `KEY=VALUE`, over those of the file; may be repeated")
+	f.BoolVar(&o.secure, "secure", false, "check as for 'troupe start --secure'; no files are created")
+	f.BoolVar(&o.open, "open", false, "check as for 'troupe start --open'")
+	f.StringArrayVar(&o.set, "set", nil, "a setting, `KEY=VALUE`, that overrides the file; may be repeated")
 	return shell.Prints(a, cmd, func(context.Context, []string) (rows doorRows, err error) {
 		o.file = cmp.Or(o.file, a.Connection.File)
 		settings, err := o.foresee()
@@ -66,7 +66,7 @@ func SecurityCheck(a *shell.App) *cobra.Command {
 		rows = doorsOf(settings)
 		for _, r := range rows {
 			if r.State == doorOpen {
-				return rows, &problem.Error{What: "the broker would be open to other machines", Why: r.Door + " lets anybody in", Next: r.Next, Kind: problem.Unhealthy}
+				return rows, &problem.Error{What: "the broker would be open to other machines", Why: r.Door + " has no authentication", Next: r.Next, Kind: problem.Unhealthy}
 			}
 		}
 		return rows, nil
@@ -101,7 +101,7 @@ const (
 	doorGuessable = "guessable"
 	doorOpen      = "open"
 	anybody       = "anybody"
-	Certified     = "who has a certificate of a trusted authority"
+	Certified     = "clients with a certificate from a trusted CA"
 	anyMachine    = "any machine"
 )
 
@@ -110,7 +110,7 @@ func doorsOf(b *config.Broker) (out doorRows) {
 		out = append(out, clientDoor(b, l))
 	}
 	if b.Peer.Listener != "" {
-		r := doorRow{Door: "peer.listeners " + b.Peer.Listener, From: reach(b.Peer.Listener), Who: "who has the peer.secret", May: "be a node: everything", State: doorOK}
+		r := doorRow{Door: "peer.listeners " + b.Peer.Listener, From: reach(b.Peer.Listener), Who: "nodes with the peer.secret", May: "full access, as a node", State: doorOK}
 		if !b.Peer.Authenticates() {
 			r.Who = anybody
 		}
@@ -136,9 +136,9 @@ func doorsOf(b *config.Broker) (out doorRows) {
 		case wantsCertificate(b, l):
 			r.Who = Certified
 		case r.From == anyMachine && b.Bool("protected.mode"):
-			r.Who, r.May = "this machine; others for health alone", "see metrics, which name topics and groups"
+			r.Who, r.May = "this machine; others only for health", "see metrics, which name topics and groups"
 		}
-		out = append(out, r.judged(l.Encrypts(), "leave protected.mode on, or have http.listener on localhost"))
+		out = append(out, r.judged(l.Encrypts(), "leave protected.mode on, or bind http.listener to localhost"))
 	}
 	return append(out, workerDoors(b)...)
 }
@@ -151,7 +151,7 @@ func workerDoors(b *config.Broker) (out doorRows) {
 	}
 	for _, address := range workerListeners(settings) {
 		scheme, at, _ := strings.Cut(address, "://")
-		r := doorRow{Door: config.WorkerPrefix + "listeners " + address, From: reach(at), Who: anybody, May: "run connectors, with the worker's rights and the broker's files", State: doorOK}
+		r := doorRow{Door: config.WorkerPrefix + "listeners " + address, From: reach(at), Who: anybody, May: "run connectors, with the worker's permissions and the broker's files", State: doorOK}
 		switch {
 		case settings[usersSetting] != "":
 			r.Who = "users in " + config.WorkerPrefix + usersSetting
@@ -160,7 +160,7 @@ func workerDoors(b *config.Broker) (out doorRows) {
 		case settings["protected.mode"] != "false":
 			r.From = diagnose.ThisMachine
 		}
-		out = append(out, r.judged(scheme == "https", "have people log in: "+config.WorkerPrefix+usersSetting+"=FILE"))
+		out = append(out, r.judged(scheme == "https", "enable authentication: "+config.WorkerPrefix+usersSetting+"=FILE"))
 	}
 	return out
 }
@@ -171,7 +171,7 @@ func clientDoor(b *config.Broker, l config.Listener) doorRow {
 	_, certificate := b.SSL(l)("ssl.client.auth")
 	switch {
 	case l.Authenticates():
-		r.Who = "users who log in by " + strings.Join(b.SaslMechanisms(l.Name), ", ")
+		r.Who = "users that authenticate with " + strings.Join(b.SaslMechanisms(l.Name), ", ")
 	case l.Encrypts() && certificate == "required":
 		r.Who = Certified
 	}
@@ -181,7 +181,7 @@ func clientDoor(b *config.Broker, l config.Listener) doorRow {
 	if r.Who == anybody && b.HoldsStrangers() {
 		r.Who = "anybody, as " + acl.Anonymous
 	}
-	return r.judged(l.Encrypts(), "start with --secure, or have clients log in: SASL_SSL://"+l.Address())
+	return r.judged(l.Encrypts(), "start with --secure, or require authentication: SASL_SSL://"+l.Address())
 }
 
 // mayClients is what those may do who are let in.
@@ -189,9 +189,12 @@ func mayClients(b *config.Broker) string {
 	if b.Rights == nil {
 		return "do everything"
 	}
-	may := "do what ACLs allow; " + display.OrDash(b.String("super.users")) + " everything"
+	may := "do what ACLs allow"
+	if super := b.String("super.users"); super != "" {
+		may += "; full access for " + super
+	}
 	if b.Rights.Open {
-		may += ", and anybody what no ACL is about"
+		may += "; resources without ACLs are open to all users"
 	}
 	return may
 }
@@ -203,7 +206,7 @@ const secretMin = 16
 // keptBy is a door that was judged, and has the secret of a setting.
 func (r doorRow) keptBy(b *config.Broker, setting string) doorRow {
 	if r.From != diagnose.ThisMachine && r.State != doorOpen && len(b.String(setting)) < secretMin {
-		next := fmt.Sprintf("%s can be guessed: make one of %d characters or more by chance, with 'openssl rand -hex 16'", setting, secretMin)
+		next := fmt.Sprintf("%s can be guessed: generate one of at least %d characters, with 'openssl rand -hex 16'", setting, secretMin)
 		r.State, r.Next = doorGuessable, strings.TrimSuffix(next+"; "+r.Next, "; ")
 	}
 	return r
@@ -216,7 +219,7 @@ func (r doorRow) judged(encrypted bool, next string) doorRow {
 	case r.Who == anybody:
 		r.State, r.Next = doorOpen, next
 	case !encrypted && !strings.HasPrefix(r.Who, diagnose.ThisMachine):
-		r.State, r.Next = doorReadable, "what goes over the network can be read there: give it TLS"
+		r.State, r.Next = doorReadable, "traffic is not encrypted: enable TLS"
 	}
 	return r
 }

@@ -45,29 +45,33 @@ func Start(a *shell.App) *cobra.Command {
 	var expect int
 	cmd := &cobra.Command{
 		Use: "start", Short: "Run a broker in the foreground", Args: shell.ArgCount(0, 0, "no arguments; settings go into --config and --set"),
-		Long: "Run a broker until SIGTERM or SIGINT, then stop cleanly; a second signal ends it at once. SIGHUP, also that of a terminal that\n" +
-			"closes, ends nothing: the settings are read again, logging.level is taken over, files of certificates are read again, and one line says what needs a restart.\n\n" +
-			"Settings have Kafka's names; 'troupe config docs' lists them. None is needed: data goes to ./" + diagnose.DefaultDataDir + ", Kafka listens on port 9092,\n" +
-			"health and metrics on localhost:9644 (http.listener).\n\n" +
-			"--secure has clients log in over TLS, holds them to ACLs, and keeps an audit trail; what it makes is in the directory secure of the data.\n" +
-			"Where nobody has to log in only clients on this machine are served; --open opens that to whoever reaches the port.\n\n" +
-			"With connect.enable=true a worker of Connect runs in the same process; its settings are those of 'troupe connect' with connect. before them.\n\n" +
-			"With peer.listeners a node is one of a cluster. Nodes with empty directories found one as soon as --bootstrap-expect of them see each other, or\n" +
-			"join the one that they find at the addresses of --join. Later starts need neither. 'troupe dev --nodes 3' tries it on one machine.\n\n" +
-			"A variable of the environment sets a key as in Kafka's container image:\n" +
-			"TROUPE_LOG_DIRS or KAFKA_LOG_DIRS is log.dirs (__ is _, ___ is -); --set is stronger than it, the file weaker. Directories need no formatting. Logs go to standard error, as JSON unless\n" +
-			"that is a terminal.",
+		Long: "Run a broker until SIGTERM or SIGINT, then stop cleanly; a second signal stops it at once. SIGHUP,\n" +
+			"also from a closing terminal, does not stop it: it reloads logging.level and certificates, and logs\n" +
+			"which changed settings need a restart.\n\n" +
+			"Settings have Kafka's names; 'troupe config docs' lists them. All are optional. By default,\n" +
+			"data goes to ./" + diagnose.DefaultDataDir + ", Kafka clients connect to port 9092,\n" +
+			"and health and metrics are on localhost:9644 (http.listener). Directories need no formatting.\n\n" +
+			"--secure enables TLS, authentication, ACLs and an audit trail; its files are in secure/ in the data\n" +
+			"directory. Listeners without authentication serve only local clients, unless --open is given.\n\n" +
+			"connect.enable=true runs a Connect worker in the same process. Its settings are those of\n" +
+			"'troupe connect' with the prefix connect.\n\n" +
+			"With peer.listeners the broker is a node of a cluster. Empty nodes join the cluster at the --join\n" +
+			"addresses, or bootstrap one once --bootstrap-expect of them have met. Later starts need neither\n" +
+			"flag. 'troupe dev --nodes 3' runs a cluster on one machine.\n\n" +
+			"Environment variables set keys as in Kafka's container image: TROUPE_LOG_DIRS or KAFKA_LOG_DIRS is\n" +
+			"log.dirs (__ is _, ___ is -). They override the file, and --set overrides them. Logs go to standard\n" +
+			"error, as JSON unless that is a terminal.",
 		Example: "  troupe start --config server.properties\n  troupe start --set log.dirs=/var/lib/troupe --set num.partitions=6\n" +
 			"  troupe start --set node.id=1 --set peer.listeners=10.0.0.1:9095 --join 10.0.0.1:9095,10.0.0.2:9095,10.0.0.3:9095 --bootstrap-expect 3 --open",
 	}
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "config", "c", "", "read settings from this properties `FILE`")
-	f.StringArrayVar(&o.set, "set", nil, "a setting, `KEY=VALUE`, over those of the file; may be repeated")
-	f.StringVar(&o.level, "log-level", "", "fatal, error, warn, info, debug or trace, over logging.level of the settings")
-	f.StringVar(&join, "join", "", "`HOST:PORT,...` of peer.listeners of any nodes of the cluster, also this one's (peer.join)")
-	f.BoolVar(&o.secure, "secure", false, "let nobody in who does not log in: makes, once, an authority, a certificate and a first user, and says what clients need")
-	f.BoolVar(&o.open, "open", false, "whoever reaches a port that wants no login may do everything there, also from other machines (protected.mode=false)")
-	f.IntVar(&expect, "bootstrap-expect", 0, "found a cluster once so many new nodes see each other; 0: only join one (peer.bootstrap.expect)")
+	f.StringArrayVar(&o.set, "set", nil, "a setting, `KEY=VALUE`, that overrides the file; may be repeated")
+	f.StringVar(&o.level, "log-level", "", "fatal, error, warn, info, debug or trace; overrides logging.level")
+	f.StringVar(&join, "join", "", "peer listeners of any nodes of the cluster, `HOST:PORT,...`; may include this node (peer.join)")
+	f.BoolVar(&o.secure, "secure", false, "require TLS and authentication; the first start creates a CA, a certificate and an admin user")
+	f.BoolVar(&o.open, "open", false, "let other machines use listeners without authentication, with full access (protected.mode=false)")
+	f.IntVar(&expect, "bootstrap-expect", 0, "bootstrap a cluster once this many new nodes have met; 0 only joins one (peer.bootstrap.expect)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if f.Changed("join") {
 			o.set = append(o.set, "peer.join="+join)
@@ -126,7 +130,7 @@ func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
 	b := newBroker(a, settings)
 	b.firstUser = safe != nil && safe.password != ""
 	if e := ReadEnvironment(os.Environ()); len(e.settings)+len(e.others) > 0 {
-		b.log.Info("variables of the environment", slog.Any("settings", e.names()), slog.Any("passedOver", e.others))
+		b.log.Info("environment variables", slog.Any("settings", e.names()), slog.Any("passedOver", e.others))
 	}
 	r := &reloading{read: o.read, began: settings, parts: []reloader{levelReloader(b.loggers), certificateReloader(&running)}, log: slog.New(a.Handler())}
 	reloads, stop := context.WithCancel(context.WithoutCancel(ctx)) // also while it stops
@@ -201,7 +205,7 @@ func warnOfReaders(log *slog.Logger, settings *config.Broker) {
 	for _, dir := range dataDirs(settings) {
 		info, err := os.Stat(dir)
 		if err == nil && info.Mode()&0o077 != 0 {
-			log.Warn("other users of this machine can look into a data directory", slog.String("dir", dir), slog.String("mode", info.Mode().String()), slog.String("next", "chmod -R go= "+dir))
+			log.Warn("a data directory is readable by other users", slog.String("dir", dir), slog.String("mode", info.Mode().String()), slog.String("next", "chmod -R go= "+dir))
 		}
 	}
 }
@@ -230,15 +234,15 @@ func startFailure(err error, settings *config.Broker) error {
 	case errors.Is(err, node.ErrMissing):
 		return &problem.Error{
 			What: "a data directory is missing", Why: err.Error(), Cause: err,
-			Next: "mount it, or put it back into log.dirs; to give up the partitions in it, take its line out of " + storage.SiblingsName + " in the other directories",
+			Next: "mount it, or put it back into log.dirs; to accept the loss of its partitions, delete its line from " + storage.SiblingsName + " in the other directories",
 		}
 	case errors.Is(err, node.ErrTwice):
-		return &problem.Error{What: "a partition is there twice", Why: err.Error(), Cause: err,
+		return &problem.Error{What: "a partition exists twice", Why: err.Error(), Cause: err,
 			Next: "look at both with troupe debug log dump --brief DIR, and move the one that is older out of its log directory; nothing was changed"}
 	case errors.Is(err, node.ErrNotOurs):
 		return &problem.Error{What: "this data is not troupe's", Why: err.Error(), Next: "an empty directory: --set log.dirs=DIR; nothing was changed", Cause: err}
 	case errors.Is(err, cluster.ErrNotTaken), errors.Is(err, raft.ErrRemoved):
-		return &problem.Error{What: "this node cannot be part of its cluster", Why: err.Error(), Next: "troupe cluster nodes, with -b of another node, shows who is there", Cause: err}
+		return &problem.Error{What: "this node cannot join its cluster", Why: err.Error(), Next: "'troupe cluster nodes', with -b of another node, lists the registered nodes", Cause: err}
 	case errors.Is(err, node.ErrAudit):
 		return &problem.Error{What: err.Error(), Next: "choose a directory that this user may write: --set audit.dir=DIR", Cause: err}
 	case errors.Is(err, syscall.ENOTDIR):
@@ -246,9 +250,9 @@ func startFailure(err error, settings *config.Broker) error {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, fs.ErrNotExist) && !errors.Is(err, storage.ErrCorrupt), errors.Is(err, syscall.EROFS):
 		return &problem.Error{What: "cannot use the data directory", Why: err.Error(), Next: fmt.Sprintf("make %v readable and writable for this user", settings.LogDirs), Cause: err}
 	case errors.Is(err, syscall.ENOSPC):
-		return &problem.Error{What: "the disk is full", Why: err.Error(), Next: "make room, then start again", Cause: err}
+		return &problem.Error{What: "the disk is full", Why: err.Error(), Next: "free some space, then start again", Cause: err}
 	case errors.Is(err, storage.ErrCorrupt):
-		return &problem.Error{What: "the data is damaged", Why: err.Error(), Next: fmt.Sprintf("troupe debug log dump --brief %s shows where; nothing was changed", settings.LogDirs[0]), Cause: err}
+		return &problem.Error{What: "the data is corrupt", Why: err.Error(), Next: fmt.Sprintf("troupe debug log dump --brief %s shows where; nothing was changed", settings.LogDirs[0]), Cause: err}
 	}
 	return &problem.Error{What: "this node cannot run", Why: err.Error(), Next: "--log-level debug says more", Cause: err}
 }

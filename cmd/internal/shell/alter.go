@@ -44,14 +44,14 @@ func Alterations(set, unset []string) ([]kadm.AlterConfig, error) {
 	return out, nil
 }
 
-const DryAlterHelp = "let the broker check everything and change nothing"
+const DryAlterHelp = "only validate the change"
 
 // AlterFlags are --set and --unset of a command that changes settings; their keys are completed.
 func AlterFlags(cmd *cobra.Command, keys keysFor) (set, unset *[]string) {
 	set = cmd.Flags().StringArrayP("set", "c", nil, "set `KEY=VALUE`; may be repeated")
-	unset = cmd.Flags().StringArray("unset", nil, "go back to the default of `KEY`; may be repeated")
-	cmd.Flags().Var(KafkaList{cmd.Flags().Lookup("set").Value.(pflag.SliceValue)}, "add-config", "several of --set, as kafka-configs takes them: `K=V,K=[V,V]`")
-	cmd.Flags().Var(KafkaList{cmd.Flags().Lookup("unset").Value.(pflag.SliceValue)}, "delete-config", "several of --unset, as kafka-configs takes them: `K,K`")
+	unset = cmd.Flags().StringArray("unset", nil, "reset `KEY` to its default; may be repeated")
+	cmd.Flags().Var(KafkaList{cmd.Flags().Lookup("set").Value.(pflag.SliceValue)}, "add-config", "a list for --set, in the syntax of kafka-configs: `K=V,K=[V,V]`")
+	cmd.Flags().Var(KafkaList{cmd.Flags().Lookup("unset").Value.(pflag.SliceValue)}, "delete-config", "a list for --unset, in the syntax of kafka-configs: `K,K`")
 	CompleteKeys(cmd, "set", "=", keys)
 	CompleteKeys(cmd, "unset", "", keys)
 	return set, unset

@@ -59,7 +59,7 @@ func OnlySubcommands(cmd *cobra.Command, args []string) error {
 func ArgCount(low, high int, want string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) < low || high >= 0 && len(args) > high {
-			return problem.Usage(cmd.CommandPath()+" --help", "%s wants %s", cmd.CommandPath(), want)
+			return problem.Usage(cmd.CommandPath()+" --help", "%s takes %s", cmd.CommandPath(), want)
 		}
 		return nil
 	}

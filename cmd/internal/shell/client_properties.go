@@ -31,25 +31,25 @@ const PasswordFileProperty = "sasl.password.file"
 // refused; others that are known (tuningProperties) are passed over with a line.
 var clientProperties = []property{
 	{[]string{"bootstrap.servers", "metadata.broker.list"}, "--brokers", (*Settler).setBrokers},
-	{[]string{"security.protocol"}, "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL: whether to speak TLS and whether to log in", (*Settler).setProtocol},
+	{[]string{"security.protocol"}, "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", (*Settler).setProtocol},
 	{[]string{"sasl.mechanism", "sasl.mechanisms"}, "--sasl-mechanism", toFlag("sasl-mechanism")},
 	{[]string{"sasl.jaas.config"}, "--user and --password, of a PlainLoginModule or ScramLoginModule", (*Settler).setJaas},
 	{[]string{"sasl.username"}, "--user", toFlag("user")},
 	{[]string{"sasl.password"}, "--password", (*Settler).setPassword},
 	{[]string{PasswordFileProperty}, "--password-file", toFlag("password-file")},
 	{[]string{"ssl.truststore.location", "ssl.ca.location"}, "--tls-ca", toFlag("tls-ca")},
-	{[]string{"ssl.truststore.certificates", "ssl.ca.pem"}, "trust the authorities in this PEM text", toStore("ssl.truststore.certificates")},
-	{[]string{"ssl.truststore.type"}, "PEM or PKCS12; it is found out without", toStore("ssl.truststore.type")},
+	{[]string{"ssl.truststore.certificates", "ssl.ca.pem"}, "trusted CA certificates, PEM text", toStore("ssl.truststore.certificates")},
+	{[]string{"ssl.truststore.type"}, "PEM or PKCS12; detected automatically", toStore("ssl.truststore.type")},
 	{[]string{"ssl.truststore.password"}, "of a trust store in PKCS12", toStore("ssl.truststore.password")},
 	{[]string{"ssl.keystore.location"}, "--tls-cert: a file with a certificate and its key", toFlag("tls-cert")},
 	{[]string{"ssl.certificate.location"}, "--tls-cert", toFlag("tls-cert")},
 	{[]string{"ssl.key.location"}, "--tls-key", toFlag("tls-key")},
-	{[]string{"ssl.keystore.certificate.chain", "ssl.certificate.pem"}, "show this client certificate, PEM text", toStore("ssl.keystore.certificate.chain")},
+	{[]string{"ssl.keystore.certificate.chain", "ssl.certificate.pem"}, "client certificate, PEM text", toStore("ssl.keystore.certificate.chain")},
 	{[]string{"ssl.keystore.key", "ssl.key.pem"}, "its private key, PEM text", toStore("ssl.keystore.key")},
-	{[]string{"ssl.keystore.type"}, "PEM or PKCS12; it is found out without", toStore("ssl.keystore.type")},
+	{[]string{"ssl.keystore.type"}, "PEM or PKCS12; detected automatically", toStore("ssl.keystore.type")},
 	{[]string{"ssl.keystore.password"}, "of a key store in PKCS12", toStore("ssl.keystore.password")},
 	{[]string{"ssl.key.password"}, "of a private key that is encrypted, in PEM", toStore("ssl.key.password")},
-	{[]string{"ssl.endpoint.identification.algorithm"}, "https, or empty (librdkafka: none) to take a certificate for any name", toStore("ssl.endpoint.identification.algorithm")},
+	{[]string{"ssl.endpoint.identification.algorithm"}, "https, or empty (librdkafka: none) to skip host name verification", toStore("ssl.endpoint.identification.algorithm")},
 	{[]string{"ssl.cipher.suites"}, "cipher suites by their standard names, those of TLS 1.3 all or none", toStore("ssl.cipher.suites")},
 	{[]string{"ssl.protocol"}, "TLS or TLSv1.3", only("TLS", "TLSv1.3")},
 	{[]string{"ssl.enabled.protocols"}, "TLSv1.2, TLSv1.3 or both", toStore("ssl.enabled.protocols")},
@@ -61,9 +61,9 @@ var clientProperties = []property{
 	{[]string{"group.id"}, "consume: --group", onCommand("consume", "group")},
 	{[]string{"group.protocol"}, "consume: --protocol", func(s *Settler, v string) error { return s.flagOn("consume", "protocol", strings.ToLower(v)) }},
 	{[]string{"auto.offset.reset"}, "consume: -o start or -o end", (*Settler).setReset},
-	{[]string{"fetch.min.bytes"}, "consume: wait for so many bytes", numberOption(func(n int32) kgo.Opt { return kgo.FetchMinBytes(n) })},
-	{[]string{"fetch.max.bytes"}, "consume: largest answer", numberOption(func(n int32) kgo.Opt { return kgo.FetchMaxBytes(n) })},
-	{[]string{"max.partition.fetch.bytes", "fetch.message.max.bytes"}, "consume: largest answer for one partition", numberOption(func(n int32) kgo.Opt { return kgo.FetchMaxPartitionBytes(n) })},
+	{[]string{"fetch.min.bytes"}, "consume: minimum bytes of a fetch response", numberOption(func(n int32) kgo.Opt { return kgo.FetchMinBytes(n) })},
+	{[]string{"fetch.max.bytes"}, "consume: largest fetch response", numberOption(func(n int32) kgo.Opt { return kgo.FetchMaxBytes(n) })},
+	{[]string{"max.partition.fetch.bytes", "fetch.message.max.bytes"}, "consume: largest fetch response for one partition", numberOption(func(n int32) kgo.Opt { return kgo.FetchMaxPartitionBytes(n) })},
 	{[]string{"acks", "request.required.acks"}, "produce: --acks", toFlag("acks")},
 	{[]string{"compression.type", "compression.codec"}, "produce: --compression", toFlag("compression")},
 	{[]string{"enable.idempotence"}, "produce: false is --no-idempotence", func(s *Settler, v string) error { return s.inverse("no-idempotence", v) }},
@@ -71,7 +71,7 @@ var clientProperties = []property{
 	{[]string{"delivery.timeout.ms", "message.timeout.ms"}, "produce: --delivery-timeout", millisFlag("delivery-timeout")},
 	{[]string{"transactional.id"}, "produce: --transactional-id", toFlag("transactional-id")},
 	{[]string{"transaction.timeout.ms"}, "produce: --transaction-timeout", millisFlag("transaction-timeout")},
-	{[]string{"linger.ms", "queue.buffering.max.ms"}, "produce: wait so long for a batch to fill", (*Settler).setLinger},
+	{[]string{"linger.ms", "queue.buffering.max.ms"}, "produce: how long to wait for a batch to fill", (*Settler).setLinger},
 	{[]string{"metadata.max.age.ms", "topic.metadata.refresh.interval.ms"}, "how often to look for new partitions", (*Settler).setMetadataAge},
 }
 
@@ -170,7 +170,7 @@ func only(values ...string) func(*Settler, string) error {
 		if slices.ContainsFunc(values, func(one string) bool { return strings.EqualFold(one, v) }) {
 			return nil
 		}
-		return fmt.Errorf("cannot be honoured: only %s can", strings.Join(values, " or "))
+		return fmt.Errorf("not supported: only %s is", strings.Join(values, " or "))
 	}
 }
 
@@ -272,7 +272,7 @@ func (s *Settler) setReset(v string) error {
 	at := map[string]string{"earliest": "start", "smallest": "start", "beginning": "start", "latest": "end", "largest": "end", "end": "end"}[v]
 	switch {
 	case at == "" && s.Cmd.Name() == "consume":
-		return fmt.Errorf("cannot be honoured: earliest and latest can")
+		return fmt.Errorf("not supported: use earliest or latest")
 	case s.Cmd.Flags().Changed("tail"), s.Cmd.Name() != "consume":
 		return nil
 	}
@@ -294,7 +294,7 @@ func (s *Settler) Finish() error {
 		s.App.SASL.User = ""
 	}
 	if strings.HasPrefix(s.protocol, "SASL_") && s.App.SASL.User == "" {
-		return problem.Usage("--user NAME, or sasl.username or sasl.jaas.config beside it", "security.protocol=%s logs in, and nothing says who", s.protocol)
+		return problem.Usage("add --user NAME, sasl.username or sasl.jaas.config", "security.protocol=%s needs a user", s.protocol)
 	}
 	if !strings.HasSuffix(s.protocol, "SSL") && !f.Changed("tls") && !f.Changed("tls-ca") && !f.Changed("tls-cert") && !f.Changed("tls-skip-verify") {
 		s.App.TLS = tlsFlags{}
@@ -322,7 +322,7 @@ func (all propertyDocs) Table() [][]string {
 func (a *App) ProfileProperties() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "properties", Short: "List the client properties that -X, --config and profiles take", Args: ArgCount(0, 0, "no arguments"),
-		Long: "List the properties of Kafka clients that -X KEY=VALUE, --config FILE and profiles take. Needs no broker.\n\nOthers that only tune a client are passed over with a line; others of ssl. and sasl. are refused.",
+		Long: "List the Kafka client properties that -X KEY=VALUE, --config FILE and profiles take. Needs no broker.\n\nOther tuning properties are ignored with a warning. Other ssl.* and sasl.* properties are rejected.",
 	}
 	return Prints(a, cmd, func(context.Context, []string) (propertyDocs, error) {
 		var out propertyDocs

@@ -59,7 +59,7 @@ func (a *App) Settle() error {
 		return err
 	}
 	if len(passed) > 0 && !a.Quiet {
-		a.Say("passed over, for they have no effect here: %s", strings.Join(passed, ", "))
+		a.Say("ignored properties: %s", strings.Join(passed, ", "))
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func (s *Settler) Apply(layers []Layer) (passed []string, err error) {
 				continue
 			}
 			if err := p.set(s, e.Value); err != nil {
-				return nil, problem.Usage("troupe profile properties says what each takes", "client property %s (%s): %v", e.Key, l.where, err)
+				return nil, problem.Usage("'troupe profile properties' shows the valid values", "client property %s (%s): %v", e.Key, l.where, err)
 			}
 		}
 	}
@@ -181,13 +181,13 @@ func (l Layer) stranger(name string) error {
 	if slices.Contains(tuningProperties, name) {
 		return nil
 	}
-	p := problem.Usage("troupe profile properties lists what can be honoured", "client property %s (%s) is unknown", name, l.where)
+	p := problem.Usage("'troupe profile properties' lists the supported ones", "client property %s (%s) is unknown", name, l.where)
 	near := display.Nearest(name, append(PropertyNames(), tuningProperties...))
 	switch {
 	case near != "":
-		p.Next = fmt.Sprintf("did you mean %s? 'troupe profile properties' lists what can be honoured", near)
+		p.Next = fmt.Sprintf("did you mean %s? 'troupe profile properties' lists the supported ones", near)
 	case restricts(name):
-		p.What = fmt.Sprintf("client property %s (%s) cannot be honoured", name, l.where)
+		p.What = fmt.Sprintf("client property %s (%s) is not supported", name, l.where)
 	case !l.typed:
 		return nil // files hold what others read: interceptors, registries
 	}

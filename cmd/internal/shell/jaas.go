@@ -23,11 +23,11 @@ func ParseJaas(text string) (login, error) {
 		return login{}, err
 	}
 	if j.Module != "PlainLoginModule" && j.Module != "ScramLoginModule" {
-		return login{}, fmt.Errorf("%s cannot be honoured: only PlainLoginModule and ScramLoginModule can", j.Module)
+		return login{}, fmt.Errorf("%s is not supported: use PlainLoginModule or ScramLoginModule", j.Module)
 	}
 	for _, key := range slices.Sorted(maps.Keys(j.Options)) {
 		if key != "username" && key != "password" {
-			return login{}, fmt.Errorf("its option %s cannot be honoured", key)
+			return login{}, fmt.Errorf("its option %s is not supported", key)
 		}
 	}
 	if j.Options["username"] == "" {

@@ -73,7 +73,7 @@ func FirstLine(r io.Reader, where string) (string, error) {
 		return "", &problem.Error{What: "cannot read the password", Why: err.Error(), Kind: problem.Invalid, Cause: err}
 	}
 	if line = strings.TrimRight(strings.TrimPrefix(line, byteOrderMark), "\r\n"); line == "" {
-		return "", problem.Usage("a line with the password there, or --help", "no password in %s", where)
+		return "", problem.Usage("put the password on the first line, or see --help", "no password in %s", where)
 	}
 	return line, nil
 }

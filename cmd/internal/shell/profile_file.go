@@ -65,7 +65,7 @@ func (a *App) ReadProfiles() (SavedProfiles, error) {
 		err = yaml.Unmarshal(text, &out)
 	}
 	if err != nil {
-		return out, &problem.Error{What: "cannot read the saved connections", Why: fmt.Sprintf("%s: %v", path, err), Next: "mend or remove that file; $TROUPE_PROFILES names another", Kind: problem.Invalid, Cause: err}
+		return out, &problem.Error{What: "cannot read the saved connections", Why: fmt.Sprintf("%s: %v", path, err), Next: "fix or remove that file, or name another in $TROUPE_PROFILES", Kind: problem.Invalid, Cause: err}
 	}
 	if out.Profiles == nil {
 		out.Profiles = map[string]SavedProfile{}
@@ -77,11 +77,11 @@ func (a *App) ReadProfiles() (SavedProfiles, error) {
 func (a *App) WriteProfiles(saved SavedProfiles) error {
 	path := a.ProfilesPath()
 	if path == "" {
-		return &problem.Error{What: "cannot save the connection", Why: "there is no home directory", Next: "TROUPE_PROFILES=FILE says where", Kind: problem.Invalid}
+		return &problem.Error{What: "cannot save the connection", Why: "there is no home directory", Next: "set TROUPE_PROFILES=FILE", Kind: problem.Invalid}
 	}
 	err := writePrivate(path, saved)
 	if err != nil {
-		return &problem.Error{What: "cannot save the connection", Why: err.Error(), Next: "TROUPE_PROFILES=FILE says where else", Cause: err}
+		return &problem.Error{What: "cannot save the connection", Why: err.Error(), Next: "choose another file with TROUPE_PROFILES=FILE", Cause: err}
 	}
 	return nil
 }

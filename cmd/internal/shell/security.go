@@ -31,11 +31,11 @@ type tlsFlags struct {
 }
 
 func (t *tlsFlags) Register(f *pflag.FlagSet) {
-	f.BoolVar(&t.On, "tls", false, "speak TLS")
-	f.StringVar(&t.CA, "tls-ca", "", "trust the authorities in this `FILE`, PEM or PKCS12 (implies --tls)")
-	f.StringVar(&t.Cert, "tls-cert", "", "show the client certificate in this `FILE`, PEM or PKCS12 (implies --tls)")
+	f.BoolVar(&t.On, "tls", false, "use TLS")
+	f.StringVar(&t.CA, "tls-ca", "", "trust the CA certificates in this `FILE`, PEM or PKCS12 (implies --tls)")
+	f.StringVar(&t.Cert, "tls-cert", "", "client certificate `FILE`, PEM or PKCS12 (implies --tls)")
 	f.StringVar(&t.Key, "tls-key", "", "private key of --tls-cert, if it has its own PEM `FILE`")
-	f.BoolVar(&t.Insecure, "tls-skip-verify", false, "believe any certificate (implies --tls)")
+	f.BoolVar(&t.Insecure, "tls-skip-verify", false, "skip server certificate verification (insecure; implies --tls)")
 }
 
 // set keeps an ssl. setting that has no flag.

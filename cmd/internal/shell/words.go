@@ -104,7 +104,7 @@ var otherFlags = map[string]string{
 	"max-messages":       "-n N",
 	"replication-factor": "--replication N",
 	"isolation-level":    "--committed reads what read_committed reads",
-	"formatter":          "-f FORMAT says how a record looks, as '%k:%v\\n'",
+	"formatter":          "-f FORMAT sets the record format, such as '%k:%v\\n'",
 	"reset-offsets":      "troupe group seek GROUP --to WHERE",
 	"to-earliest":        "--to earliest",
 	"to-latest":          "--to latest",
@@ -112,10 +112,10 @@ var otherFlags = map[string]string{
 	"to-datetime":        "--to 2026-05-01T10:00:00Z",
 	"by-duration":        "--to -1h30m",
 	"shift-by":           "--to +N or --to=-N",
-	"execute":            "leave it out: what a command does is done unless --dry-run is there",
+	"execute":            "leave it out: commands execute unless --dry-run is given",
 	"username":           "--user NAME",
-	"entity-type":        "the kind is a part of the name: topic/NAME, group/NAME, broker/ID or cluster",
-	"entity-name":        "the name stands behind its kind: topic/NAME, group/NAME, broker/ID or cluster",
+	"entity-type":        "the type is part of the argument: topic/NAME, group/NAME, broker/ID or cluster",
+	"entity-name":        "the name follows its type: topic/NAME, group/NAME, broker/ID or cluster",
 }
 
 // FlagProblem says which flag might have been meant.

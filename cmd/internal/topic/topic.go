@@ -43,9 +43,9 @@ func topicRowState(r admin.TopicInfo) string {
 func topicList(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list [REGEX...]", Aliases: []string{"ls"}, Short: "List topics",
-		Long: "List topics: all of them, or those whose whole name one of the expressions matches.",
+		Long: "List all topics, or those whose whole name matches an expression.",
 	}
-	internal := cmd.Flags().Bool("internal", false, "show the broker's own topics as well")
+	internal := cmd.Flags().Bool("internal", false, "include internal topics")
 	return shell.PrintsTable(a, cmd, topicRowsTable, func(ctx context.Context, args []string) (admin.Topics, error) {
 		match, err := admin.Matcher(args)
 		if err != nil {

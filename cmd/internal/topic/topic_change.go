@@ -21,12 +21,12 @@ func topicCreate(a *shell.App) *cobra.Command {
 	}
 	f := cmd.Flags()
 	partitions := f.Int32P("partitions", "p", -1, "number of partitions; -1 is the broker's default")
-	replication := f.Int16("replication", -1, "replicas of each partition; -1 is the broker's default")
+	replication := f.Int16("replication", -1, "replication factor; -1 is the broker's default")
 	set := f.StringArrayP("set", "c", nil, "setting of the topic, as `KEY=VALUE`; may be repeated")
 	f.Var(f.Lookup("set").Value, "config", "--set, as kafka-topics calls it")
 	shell.CompleteKeys(cmd, "set", "=", shell.TopicKeys)
-	exists := f.Bool("if-not-exists", false, "a topic that exists is no error")
-	dry := f.Bool("dry-run", false, "let the broker check everything and create nothing")
+	exists := f.Bool("if-not-exists", false, "succeed if the topic already exists")
+	dry := f.Bool("dry-run", false, "only validate the request")
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, topics []string) (admin.Changes, error) {
 		configs, err := shell.Settings(*set)
 		if err != nil {
@@ -57,7 +57,7 @@ func topicAlter(a *shell.App) *cobra.Command {
 			return nil, err
 		}
 		if *partitions < 0 {
-			return nil, problem.Usage("--partitions N, more than there are", "--partitions %d is no number of partitions", *partitions)
+			return nil, problem.Usage("--partitions N, more than there are", "--partitions %d is not a valid number of partitions", *partitions)
 		}
 		if len(configs) == 0 && *partitions == 0 {
 			return nil, problem.Usage("--set KEY=VALUE, --unset KEY or --partitions N", "nothing to alter")
@@ -75,8 +75,8 @@ func topicDelete(a *shell.App) *cobra.Command {
 	}
 	f := cmd.Flags()
 	regex := f.BoolP("regex", "r", false, "the names are regular expressions, each matching whole names")
-	yes := f.BoolP("yes", "y", false, "do not ask")
-	dry := f.Bool("dry-run", false, "show which topics would be deleted and delete nothing")
+	yes := f.BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := f.Bool("dry-run", false, "only show which topics would be deleted")
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(ctx context.Context, args []string) (admin.Changes, error) {
 		c, err := a.Connect(ctx)
 		if err != nil {

@@ -24,18 +24,18 @@ func electionsTable(all admin.Elections) [][]string {
 func topicElect(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "elect [TOPIC...]", Short: "Run a preferred or unclean leader election",
-		Long: "Have the first replica of each partition lead again, where another one does: of these topics, or of all. Nothing is copied and nothing lost. Brokers do so by\n" +
-			"themselves, too (auto.leader.rebalance.enable).\n\n" +
-			"With --unclean a partition without a leader gets the live replica with the highest last leader epoch,\n" +
-			"then the highest log end (below feature level 3: any live replica). Records that it lacks are lost.\n" +
-			"--dry-run lists each candidate and what it would lose.",
+		Long: "Move leadership back to the preferred (first) replica of each partition, of these topics or of all.\n" +
+			"No data is copied or lost. Brokers also do this automatically (auto.leader.rebalance.enable).\n\n" +
+			"With --unclean, a leaderless partition gets the live replica with the highest last leader epoch,\n" +
+			"then the highest log end offset (below feature level 3: any live replica). That can cause data loss:\n" +
+			"records that it lacks are lost. --dry-run lists each candidate and what it would lose.",
 		Example: "  troupe topic elect --dry-run\n  troupe topic elect orders --unclean", ValidArgsFunction: a.CompleteTopics,
 	}
 	f := cmd.Flags()
 	partitions := f.Int32SliceP("partitions", "p", nil, "only these partitions")
-	unclean := f.Bool("unclean", false, "give a leader to partitions that have none, though records may be lost")
-	yes := f.BoolP("yes", "y", false, "do not ask")
-	dry := f.Bool("dry-run", false, "show what would be elected and elect nothing")
+	unclean := f.Bool("unclean", false, "elect leaders for leaderless partitions, at the risk of data loss")
+	yes := f.BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := f.Bool("dry-run", false, "only show the planned elections")
 	return shell.PrintsTable(a, cmd, electionsTable, func(ctx context.Context, topics []string) (admin.Elections, error) {
 		c, err := a.Connect(ctx)
 		if err != nil {

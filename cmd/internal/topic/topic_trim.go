@@ -13,18 +13,17 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
-const trimHelp = `Delete the records at the beginning of partitions (as kafka-delete-records does), without waiting for retention. Where the log
-shall begin (--to):
+const trimHelp = `Delete the oldest records of partitions, like kafka-delete-records. --to is the new log start offset:
 
-  N                 an exact offset: what is before it goes
-  +N                the first N offsets go
-  -N                the last N offsets stay
-  end               everything goes
-  TIME              what was written before goes: 2026-05-01,
-                    2026-05-01T10:00:00Z, -7d or -1h30m (so long ago),
+  N                 delete everything before this offset
+  +N                delete the first N offsets
+  -N                keep the last N offsets
+  end               delete everything
+  TIME              delete what was written before: 2026-05-01,
+                    2026-05-01T10:00:00Z, -7d or -1h30m (relative to now),
                     @1777629600 (Unix seconds or milliseconds)
 
-The offsets of what remains do not change. If one of the partitions cannot be trimmed there, none is.`
+The remaining records keep their offsets. If the target is invalid for one partition, none is trimmed.`
 
 func trimRowsTable(rows admin.Trims) [][]string {
 	out := [][]string{{"TOPIC", "PARTITION", "START", "END", "TRIM TO", "OFFSETS", "LOW WATERMARK", ""}}
@@ -53,13 +52,13 @@ func topicTrim(a *shell.App) *cobra.Command {
 		Args:    shell.ArgCount(1, -1, "the name of at least one topic"), ValidArgsFunction: a.CompleteTopics,
 	}
 	f := cmd.Flags()
-	to := f.String("to", "", "`WHERE` the log shall begin (see above)")
+	to := f.String("to", "", "`WHERE` the log will start (see above)")
 	partitions := f.Int32SliceP("partitions", "p", nil, "only these partitions")
-	yes := f.BoolP("yes", "y", false, "do not ask")
-	dry := f.Bool("dry-run", false, "show what would be deleted and delete nothing")
+	yes := f.BoolP("yes", "y", false, "do not ask for confirmation")
+	dry := f.Bool("dry-run", false, "only show what would be deleted")
 	return shell.PrintsTable(a, cmd, trimRowsTable, func(ctx context.Context, topics []string) (admin.Trims, error) {
 		if *to == "" {
-			return nil, problem.Usage("troupe topic trim "+topics[0]+" --to -7d --dry-run", "trim wants --to: where the log shall begin")
+			return nil, problem.Usage("troupe topic trim "+topics[0]+" --to -7d --dry-run", "trim needs --to, the new log start offset")
 		}
 		target, err := admin.ParseTrim(*to, a.Now())
 		if err != nil {

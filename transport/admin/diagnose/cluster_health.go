@@ -81,7 +81,7 @@ func (h *Report) nodes(ctx context.Context, c *admin.Client, nodes admin.Nodes) 
 		if err != nil {
 			_, why, _ := problem.ExplainConnection(err)
 			h.note("node "+display.Decimal(n.ID), StatusFail, fmt.Sprintf("does not answer at %s: %s", n.Address, cmp.Or(why, err.Error())),
-				"start it, or look at its log; if it runs, 'troupe doctor' shows the way to it")
+				"start it, or check its log; if it is running, 'troupe doctor' checks the connection")
 		} else if n.State == admin.NodeFenced {
 			h.Findings = append(h.Findings, fencedNode(h.where, n.ID, n.Address))
 		} else {
@@ -99,7 +99,7 @@ func (h *Report) nodes(ctx context.Context, c *admin.Client, nodes admin.Nodes) 
 func fencedNode(where string, id int32, addr string) Finding {
 	return Finding{
 		Where: where, Check: "node " + display.Decimal(id), Status: StatusFail, Detail: "is fenced: the controller does not hear of it at " + addr,
-		Next: fmt.Sprintf("start it, or look at its log; troupe cluster decommission %d does without it", id),
+		Next: fmt.Sprintf("start it, or check its log; if it will not return: troupe cluster decommission %d", id),
 	}
 }
 
@@ -155,9 +155,9 @@ func (h *Report) partitions(ctx context.Context, c *admin.Client, l admin.Layout
 		aside = ", except for leaderless partitions"
 	}
 	h.some(refusing(ctx, c, l, behind), "writes", StatusFail, "every partition takes acks=all"+aside,
-		"fewer in sync than min.insync.replicas: refused with acks=all are", "start the nodes that have them")
+		"fewer in sync than min.insync.replicas: refused with acks=all are", "start the nodes of their replicas")
 	h.some(behind, "replicas", StatusWarn, "all in sync"+aside,
-		"a replica is missing or behind:", "it catches up by itself if its node is there")
+		"a replica is missing or behind:", "it rejoins the ISR automatically if its node is running")
 	if len(moving) > 0 {
 		h.note("moving", StatusOK, admin.PartitionNames(moving), "")
 	}
@@ -211,7 +211,7 @@ func (h *Report) disks(ctx context.Context, c *admin.Client) {
 		case d.Err != nil:
 			h.note("disks", StatusFail, where+"has failed: "+d.Err.Error(), "look at the node's log")
 		case d.TotalBytes > 0 && d.UsableBytes >= 0 && d.UsableBytes < d.TotalBytes/volumeFull:
-			h.note("disks", StatusWarn, fmt.Sprintf("%shas %s free of %s", where, display.Bytes(d.UsableBytes), display.Bytes(d.TotalBytes)), "troupe cluster logdirs shows what takes the room")
+			h.note("disks", StatusWarn, fmt.Sprintf("%shas %s free of %s", where, display.Bytes(d.UsableBytes), display.Bytes(d.TotalBytes)), "'troupe cluster logdirs' shows the usage by topic")
 		default:
 			continue
 		}

@@ -113,7 +113,7 @@ func (d *doctor) checkAdvertised(via, addr string, node int32) {
 	host, _, _ := net.SplitHostPort(addr)
 	label := fmt.Sprintf("node %d", node)
 	if isLoopback(host) && !isLoopback(viaHost) {
-		d.note(via, label, StatusFail, "advertises "+addr+", which is every client's own machine", "set advertised.listeners on the broker to an address clients can reach", 0)
+		d.note(via, label, StatusFail, "advertises "+addr+", a loopback address that other machines cannot use", "set advertised.listeners on the broker to an address clients can reach", 0)
 		return
 	}
 	d.note(via, label, StatusOK, "advertises "+addr, "", 0)
@@ -226,7 +226,7 @@ func (d *doctor) checkHandshake(ctx context.Context, addr string, l *dial.Link) 
 
 // linkSpeaks is the version of Kafka whose APIs these are or, of a broker that serves a part of them, the versions that matter most.
 func linkSpeaks(l *dial.Link, got *kmsg.ApiVersionsResponse) string {
-	if guess := kversion.FromApiVersionsResponse(got).VersionGuess(); strings.HasPrefix(guess, "v") || strings.HasPrefix(guess, "at least") {
+	if guess := kversion.FromApiVersionsResponse(got).VersionGuess(); strings.HasPrefix(guess, "v") {
 		return "those of Kafka " + strings.TrimPrefix(guess, "v")
 	}
 	return fmt.Sprintf("Produce up to version %d, Fetch up to %d", l.Versions[int16(kmsg.Produce)], l.Versions[int16(kmsg.Fetch)])

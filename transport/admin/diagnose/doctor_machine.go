@@ -78,7 +78,7 @@ func (d *doctor) checkSpace(dir string, fsys env.FS) {
 	}
 	detail := fmt.Sprintf("%s of %s free under %s", humanize.IBytes(uint64(free)), humanize.IBytes(uint64(total)), dir)
 	if free < diskFreeWant {
-		d.note(ThisMachine, "disk", StatusFail, detail, "make room, or shorten retention.ms and retention.bytes", 0)
+		d.note(ThisMachine, "disk", StatusFail, detail, "free some space, or lower retention.ms and retention.bytes", 0)
 		return
 	}
 	d.note(ThisMachine, "disk", StatusOK, detail, "", 0)
@@ -96,14 +96,14 @@ func (d *doctor) checkSync(dir string, fsys env.FS) {
 		err = rerr
 	}
 	if err != nil {
-		d.note(ThisMachine, "fsync", StatusFail, err.Error(), "the disk under "+dir+" must take writes", 0)
+		d.note(ThisMachine, "fsync", StatusFail, err.Error(), "the disk under "+dir+" must be writable", 0)
 		return
 	}
 	slices.Sort(took)
 	median, worst := took[len(took)/2], took[len(took)-1]
 	detail := fmt.Sprintf("median %s, worst %s of %d", median.Round(time.Microsecond), worst.Round(time.Microsecond), len(took))
 	if median > fsyncWant {
-		d.note(ThisMachine, "fsync", StatusWarn, detail, "acknowledgements wait for this: a disk with a write cache that survives power loss, or durability=os on topics that may lose records", 0)
+		d.note(ThisMachine, "fsync", StatusWarn, detail, "acknowledgements wait for fsync: use a disk with power-loss protection, or durability=os for topics that tolerate data loss", 0)
 		return
 	}
 	d.note(ThisMachine, "fsync", StatusOK, detail, "", 0)

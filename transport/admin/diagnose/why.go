@@ -207,17 +207,17 @@ func transactionReasons(v admin.TransactionDescription) (out Reasons) {
 	timeout := time.Duration(v.TimeoutMillis) * time.Millisecond
 	where := strings.Join(strings.Fields(admin.FormatPartitions(v.Partitions)), ", ")
 	if v.Started == nil {
-		out.note(StatusOK, "has no transaction open ("+v.State+"), and holds nobody up", "")
+		out.note(StatusOK, "has no transaction open ("+v.State+"), and blocks no consumer", "")
 		return out
 	}
-	seen := "readers of committed records wait for it in " + where
+	seen := "read_committed consumers wait for it in " + where
 	if where == "" {
 		seen = "it has written nothing yet"
 	}
 	r := out.note(StatusOK, "has a transaction open for "+display.Age(v.Age), "", seen, fmt.Sprintf("its coordinator aborts it when it is %s old (transaction.timeout.ms)", timeout))
 	switch {
 	case strings.HasPrefix(v.State, "Prepare") && *v.Age > openLong:
-		r.Status, r.Says = StatusWarn, "was decided ("+v.State+") and has not ended for "+display.Age(v.Age)+": partitions without their marker are missing"
+		r.Status, r.Says = StatusWarn, "was decided ("+v.State+") and has not ended for "+display.Age(v.Age)+": some partitions still lack their marker"
 		r.Next = "troupe cluster health says which partitions have no leader"
 		r.Evidence = []string{"without a marker: " + where}
 	case *v.Age > openLong:

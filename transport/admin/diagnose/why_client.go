@@ -87,12 +87,12 @@ func clientReasons(of []incident.Incident, member []membership, now time.Time) (
 	out.refused(of, now, false)
 	for _, i := range of {
 		if says := causes[i.Why].says; i.Kind == incident.Rebalanced && i.Why != incident.Joined && says != "" {
-			out.note(StatusWarn, fmt.Sprintf("%s, and group %s shared its partitions anew", says, i.Name), "troupe why "+ShellWord(i.Name, "GROUP"), often(i, now), i.Detail)
+			out.note(StatusWarn, fmt.Sprintf("%s, and group %s rebalanced", says, i.Name), "troupe why "+ShellWord(i.Name, "GROUP"), often(i, now), i.Detail)
 		}
 		if i.Kind != incident.Throttled {
 			continue
 		}
-		r := out.note(StatusWarn, fmt.Sprintf("has to wait because it uses more than its quota: %s, %s", i.What, i.Detail), "troupe quota list shows who has which; 'troupe quota set' gives more",
+		r := out.note(StatusWarn, fmt.Sprintf("is throttled because it exceeds its quota: %s, %s", i.What, i.Detail), "'troupe quota list' shows the quotas; 'troupe quota set' raises one",
 			fmt.Sprintf("%s in all, %s", i.Waited.Round(time.Millisecond), often(i, now)), whose(i))
 		r.Since = &i.First
 	}
@@ -100,7 +100,7 @@ func clientReasons(of []incident.Incident, member []membership, now time.Time) (
 		out.note(StatusOK, fmt.Sprintf("is a member of group %s, and reads %s", m.group, cmp.Or(admin.FormatPartitions(m.member.Assigned), "nothing")), "troupe why "+ShellWord(m.group, "GROUP"), memberRowNamed(m.member))
 	}
 	if len(out) == 0 {
-		out.note(StatusOK, "nothing is wrong: it was refused nothing, and did not have to wait", "")
+		out.note(StatusOK, "nothing is wrong: no request was rejected or throttled", "")
 	}
 	return out
 }
@@ -113,7 +113,7 @@ func (all *Reasons) refused(of []incident.Incident, now time.Time, others bool) 
 		}
 		says, next := meaning(i)
 		if others {
-			says = "turned a client away, which " + says
+			says = "rejected a client, which " + says
 		}
 		r := all.note(StatusFail, says, next, fmt.Sprintf("%s: %s, %s", i.What, i.Why, often(i, now)), i.Detail, whose(i))
 		r.Since = &i.First
@@ -140,21 +140,21 @@ func whose(i incident.Incident) string {
 
 // meanings say of the errors that clients meet what they mean for those who run them, and what to do.
 var meanings = []struct{ errors, says, next string }{
-	{"UNKNOWN_MEMBER_ID ILLEGAL_GENERATION FENCED_MEMBER_EPOCH", "was no longer a member of the group when it asked: it was away for too long, its partitions went to others, and what it read is read again",
+	{"UNKNOWN_MEMBER_ID ILLEGAL_GENERATION FENCED_MEMBER_EPOCH", "was removed from the group after a timeout: its partitions were reassigned, and uncommitted records are read again",
 		"let it poll more often: a smaller max.poll.records, or a longer max.poll.interval.ms"},
-	{"INCONSISTENT_GROUP_PROTOCOL", "cannot join the group: its members speak another protocol, or share no way to assign partitions with it", "give all members the same group.protocol and partition.assignment.strategy"},
-	{"FENCED_INSTANCE_ID UNRELEASED_INSTANCE_ID", "has a group.instance.id that another member has, too", "give each consumer one of its own"},
-	{"GROUP_MAX_SIZE_REACHED", "finds the group full", "fewer members, or a larger group.max.size (group.consumer.max.size)"},
+	{"INCONSISTENT_GROUP_PROTOCOL", "cannot join the group: its members use another protocol, or have no assignor in common with it", "give all members the same group.protocol and partition.assignment.strategy"},
+	{"FENCED_INSTANCE_ID UNRELEASED_INSTANCE_ID", "has the same group.instance.id as another member", "give each consumer a unique one"},
+	{"GROUP_MAX_SIZE_REACHED", "cannot join because the group is full", "fewer members, or a larger group.max.size (group.consumer.max.size)"},
 	{"INVALID_SESSION_TIMEOUT", "has a session.timeout.ms that the broker does not allow", "one between group.min.session.timeout.ms and group.max.session.timeout.ms"},
-	{"UNSUPPORTED_ASSIGNOR", "wants an assignor that the broker does not have", "group.remote.assignor=uniform or range"},
-	{"OFFSET_OUT_OF_RANGE", "wants to read where there is nothing: retention removed the records, or the topic was made anew", "auto.offset.reset says where it goes on; troupe group lag shows who is too slow"},
-	{"NOT_ENOUGH_REPLICAS NOT_ENOUGH_REPLICAS_AFTER_APPEND", "cannot write with acks=all: too few replicas are in sync", "troupe why TOPIC"},
-	{"MESSAGE_TOO_LARGE", "sends batches larger than the topic takes", "troupe topic alter TOPIC --set max.message.bytes=N, or a smaller batch.size"},
-	{"PRODUCER_FENCED INVALID_PRODUCER_EPOCH", "was replaced by a newer producer with the same transactional.id, or its transaction was aborted", "give each producer a transactional.id of its own, and let nobody start it twice"},
-	{"INVALID_TRANSACTION_TIMEOUT", "wants longer transactions than the broker allows", "a transaction.timeout.ms up to transaction.max.timeout.ms"},
-	{"INVALID_TXN_STATE INVALID_PRODUCER_ID_MAPPING UNKNOWN_PRODUCER_ID OUT_OF_ORDER_SEQUENCE_NUMBER TRANSACTION_ABORTABLE", "lost the thread of its transaction, or of its sequence", "its log says whether it went on; abort the transaction, or start it anew"},
-	{"KAFKA_STORAGE_ERROR", "wants a partition whose log is offline", "troupe cluster health"},
-	{"INVALID_RECORD INVALID_TIMESTAMP UNSUPPORTED_COMPRESSION_TYPE CORRUPT_MESSAGE UNSUPPORTED_FOR_MESSAGE_FORMAT", "sends records that the topic does not take", "troupe topic describe TOPIC --configs shows what it does"},
+	{"UNSUPPORTED_ASSIGNOR", "requests an assignor that the broker does not have", "group.remote.assignor=uniform or range"},
+	{"OFFSET_OUT_OF_RANGE", "fetches an offset that is out of range: retention deleted the records, or the topic was recreated", "auto.offset.reset decides where it resumes; 'troupe group lag' shows lagging groups"},
+	{"NOT_ENOUGH_REPLICAS NOT_ENOUGH_REPLICAS_AFTER_APPEND", "cannot write with acks=all: the ISR is below min.insync.replicas", "troupe why TOPIC"},
+	{"MESSAGE_TOO_LARGE", "sends batches larger than the topic allows", "troupe topic alter TOPIC --set max.message.bytes=N, or a smaller batch.size"},
+	{"PRODUCER_FENCED INVALID_PRODUCER_EPOCH", "was fenced by a newer producer with the same transactional.id, or its transaction was aborted", "give each producer instance a unique transactional.id"},
+	{"INVALID_TRANSACTION_TIMEOUT", "requests a longer transaction timeout than the broker allows", "a transaction.timeout.ms up to transaction.max.timeout.ms"},
+	{"INVALID_TXN_STATE INVALID_PRODUCER_ID_MAPPING UNKNOWN_PRODUCER_ID OUT_OF_ORDER_SEQUENCE_NUMBER TRANSACTION_ABORTABLE", "has an invalid transaction state or sequence number", "check its log; abort the transaction, or restart the producer"},
+	{"KAFKA_STORAGE_ERROR", "uses a partition whose log is offline", "troupe cluster health"},
+	{"INVALID_RECORD INVALID_TIMESTAMP UNSUPPORTED_COMPRESSION_TYPE CORRUPT_MESSAGE UNSUPPORTED_FOR_MESSAGE_FORMAT", "sends records that are invalid for the topic", "'troupe topic describe TOPIC --configs' shows its settings"},
 }
 
 // meaning says what an incident means, and what to do about it.
@@ -166,23 +166,23 @@ func meaning(i incident.Incident) (says, next string) {
 	}
 	switch {
 	case denied && right == protocol.ACLIdempotentWrite.String(): // which is what a producer hears first, and not what it lacks (KIP-679)
-		return "wants to produce, and has the right to write to no topic", "troupe acl allow " + ShellWord(user, "USER") + " write topic:NAME, if it shall"
+		return "is not authorized to write to any topic", "troupe acl allow " + ShellWord(user, "USER") + " write topic:NAME, if that is intended"
 	case denied:
 		resource := admin.ResourceText(protocol.ACL{Resource: i.Of, Name: i.Name})
-		return fmt.Sprintf("has no right to %s %s %q", right, strings.ToLower(i.Of.String()), i.Name), fmt.Sprintf("troupe acl allow %s %s %s, if it shall", ShellWord(user, "USER"), strings.ToLower(right), ShellWord(resource, "RESOURCE"))
+		return fmt.Sprintf("is not authorized to %s %s %q", right, strings.ToLower(i.Of.String()), i.Name), fmt.Sprintf("troupe acl allow %s %s %s, if that is intended", ShellWord(user, "USER"), strings.ToLower(right), ShellWord(resource, "RESOURCE"))
 	case i.Kind == incident.Ended && i.What == api.EndedTLS.String():
-		return "did not get through the TLS handshake", "check its security.protocol and its certificates; 'troupe doctor' tries a handshake"
+		return "failed the TLS handshake", "check its security.protocol and its certificates; 'troupe doctor' tries a handshake"
 	case i.Kind == incident.Ended:
-		return "was cut off by the broker (" + i.What + ")", "a client of a release that the broker speaks with: 'troupe doctor' shows its versions"
+		return "was disconnected by the broker (" + i.What + ")", "use a supported client version: 'troupe doctor' shows the broker's API versions"
 	case strings.HasPrefix(i.What, "login"):
-		return "failed to log in", "check the name, the password and sasl.mechanism; 'troupe user list' shows who there is"
+		return "failed to authenticate", "check the name, the password and sasl.mechanism; 'troupe user list' lists the users"
 	}
 	for _, m := range meanings {
 		if slices.Contains(strings.Fields(m.errors), i.Why) {
 			return m.says, m.next
 		}
 	}
-	return "was answered " + i.Why, ""
+	return "got the error " + i.Why, ""
 }
 
 // plainWord is what means the same to a shell and to 'troupe acl' as it does to people.
@@ -226,12 +226,12 @@ func unrest(of []incident.Incident, now time.Time) (times int64, since time.Time
 // causes say of each why a group shares its partitions anew, in words, and what to do if that goes on.
 var causes = map[string]struct{ says, next string }{
 	incident.Joined:     {"joined", ""}, // which is what comes after the others
-	incident.Left:       {"left", "look at what stops and starts that client again: its supervisor, a deployment, a crash in what it does with records"},
-	incident.Silent:     {"was not heard of for session.timeout.ms", "that client dies, is paused (garbage collection, a frozen container), or is cut off from the broker: look at its machine"},
-	incident.Late:       {"did not come to a rebalance within max.poll.interval.ms", "that client takes too long for what it polls: a smaller max.poll.records, or a longer max.poll.interval.ms"},
-	incident.Unrevoked:  {"did not give up its partitions within max.poll.interval.ms", "that client takes too long for what it polls: a smaller max.poll.records, or a longer max.poll.interval.ms"},
-	incident.Subscribed: {"subscribed to other topics", "members of a group are to subscribe to the same topics"},
-	incident.Topics:     {"topics came, went, or got more partitions", "a subscription by a pattern follows every topic that it matches"},
+	incident.Left:       {"left", "find out what restarts that client: its supervisor, a deployment, or a crash while it processes records"},
+	incident.Silent:     {"sent no heartbeat for session.timeout.ms", "that client crashes, pauses (garbage collection, a frozen container) or loses its connection: check its machine"},
+	incident.Late:       {"did not rejoin within max.poll.interval.ms", "that client processes records too slowly: lower max.poll.records, or raise max.poll.interval.ms"},
+	incident.Unrevoked:  {"did not revoke its partitions within max.poll.interval.ms", "that client processes records too slowly: lower max.poll.records, or raise max.poll.interval.ms"},
+	incident.Subscribed: {"subscribed to other topics", "subscribe all members of the group to the same topics"},
+	incident.Topics:     {"topics were created, deleted or given more partitions", "a pattern subscription rebalances whenever a matching topic changes"},
 }
 
 // rebalances are why a group shared its partitions anew of late, the newest first.

@@ -32,7 +32,7 @@ type ConnectorFacts struct {
 // reasons is why a connector and its tasks are as they are.
 func (c *ConnectorFacts) reasons(now time.Time) (out Reasons) {
 	if c.WorkerErr != nil {
-		out.note(StatusFail, "the worker that was asked is not well, and what it knows may be old", "look at its log, or ask another one with --worker", c.WorkerErr.Error())
+		out.note(StatusFail, "the worker is unhealthy, so this status may be stale", "check its log, or query another one with --worker", c.WorkerErr.Error())
 	}
 	c.failures(&out)
 	c.troubles(&out, now)
@@ -45,7 +45,7 @@ func (c *ConnectorFacts) reasons(now time.Time) (out Reasons) {
 		return fmt.Sprintf("%s moved, %s behind", display.Count(int(p.Records), "record"), display.Age(&p.LagSeconds))
 	})
 	if c.Progress == nil {
-		seen = []string{"its worker does not say how far it is"}
+		seen = []string{"its worker does not report progress"}
 	}
 	out.note(StatusOK, "nothing is wrong: "+display.Count(len(c.Tasks), "task")+", running", "", seen...)
 	return out
@@ -74,11 +74,11 @@ func (c *ConnectorFacts) some(out *Reasons, status, says, next string, say func(
 
 // failures are what has ended.
 func (c *ConnectorFacts) failures(out *Reasons) {
-	again := "mend that; 'troupe connect restart " + ShellWord(c.Name, "NAME") + " --failed' then starts it at once"
+	again := "fix the cause; 'troupe connect restart " + ShellWord(c.Name, "NAME") + " --failed' then restarts it at once"
 	if c.Connector.State == worker.StateFailed {
-		out.note(StatusFail, "the connector has failed, and its tasks stay as they were", again, TraceLines(c.Connector.Trace)...)
+		out.note(StatusFail, "the connector has failed; its tasks are unchanged", again, TraceLines(c.Connector.Trace)...)
 	}
-	r := c.some(out, StatusFail, "what a failed task has to move waits", again, func(t rest.TaskStatus, _ rest.TaskProgress) string {
+	r := c.some(out, StatusFail, "a task has failed and moves no records", again, func(t rest.TaskStatus, _ rest.TaskProgress) string {
 		if t.State != worker.StateFailed {
 			return ""
 		}
@@ -87,33 +87,33 @@ func (c *ConnectorFacts) failures(out *Reasons) {
 	if r != nil && slices.ContainsFunc(r.Evidence, func(line string) bool {
 		return strings.Contains(line, "_CONVERTER") || strings.Contains(line, "TRANSFORMATION")
 	}) {
-		r.Says = "a task has failed at a record that it cannot convert or transform, and will at each start"
-		r.Next = "mend its converter or transform; or leave such records out: troupe connect config " + ShellWord(c.Name, "NAME") + " --set errors.tolerance=all"
+		r.Says = "a task has failed at a record that it cannot convert or transform, and will fail again at each restart"
+		r.Next = "fix its converter or transform; or skip such records: troupe connect config " + ShellWord(c.Name, "NAME") + " --set errors.tolerance=all"
 	}
 }
 
 // troubles are those of tasks that are said to run.
 func (c *ConnectorFacts) troubles(out *Reasons, now time.Time) {
-	c.some(out, StatusFail, "its system does not work, and it tries again and again", "mend that; it goes on by itself", func(t rest.TaskStatus, p rest.TaskProgress) string {
+	c.some(out, StatusFail, "the external system returns errors, and the task keeps retrying", "fix the cause; the task resumes automatically", func(t rest.TaskStatus, p rest.TaskProgress) string {
 		if p.Retrying == nil || t.State != worker.StateRunning {
 			return ""
 		}
 		seconds := now.Sub(p.Retrying.At).Seconds()
 		return fmt.Sprintf("for %s: %s", display.Age(&seconds), p.Retrying.What)
 	})
-	c.some(out, StatusWarn, "a worker does not confirm what was last heard of a task", "if it is gone the task moves when its session ends (session.timeout.ms); if not, look at rest.advertised.host.name",
+	c.some(out, StatusWarn, "a worker does not confirm the last known state of a task", "if the worker is down, the task moves after session.timeout.ms; otherwise check rest.advertised.host.name",
 		func(_ rest.TaskStatus, p rest.TaskProgress) string { return p.Unknown })
 }
 
 // rests are the reasons for which nothing runs although nothing has failed.
 func (c *ConnectorFacts) rests(out *Reasons) {
-	const moving = "that takes seconds after a worker has come or gone; if it stays so, the log of the worker that leads says why"
+	const moving = "a worker rebalance takes seconds; if this lasts, check the log of the leader worker"
 	switch resume := "troupe connect resume " + ShellWord(c.Name, "NAME"); c.Connector.State {
 	case worker.StatePaused:
-		out.note(StatusWarn, "somebody has paused it: its tasks keep their places and move nothing", resume, c.each(func(t rest.TaskStatus, _ rest.TaskProgress) string { return string(t.State) })...)
+		out.note(StatusWarn, "it is paused: its tasks stay assigned and move no records", resume, c.each(func(t rest.TaskStatus, _ rest.TaskProgress) string { return string(t.State) })...)
 		return
 	case worker.StateStopped:
-		out.note(StatusWarn, "somebody has stopped it: it has no tasks, and its offsets can be changed", resume)
+		out.note(StatusWarn, "it is stopped: it has no tasks, and its offsets can be changed", resume)
 		return
 	case worker.StateUnassigned, worker.StateRestarting:
 		out.note(StatusWarn, "no worker runs the connector at the moment", moving, fmt.Sprintf("it is %s, last on %s", c.Connector.State, cmp.Or(c.Connector.WorkerID, "no worker")))
@@ -122,7 +122,7 @@ func (c *ConnectorFacts) rests(out *Reasons) {
 			out.note(StatusWarn, "it runs and has no tasks: it has found nothing to move", "see whether its settings select anything: troupe connect config "+ShellWord(c.Name, "NAME"))
 		}
 	}
-	c.some(out, StatusWarn, "a task runs nowhere: it waits for a worker, or until the one that had it has stopped it, or it is still starting", moving, func(t rest.TaskStatus, _ rest.TaskProgress) string {
+	c.some(out, StatusWarn, "a task is not running: it waits for a worker, is being stopped on its previous worker, or is starting", moving, func(t rest.TaskStatus, _ rest.TaskProgress) string {
 		if t.State != worker.StateUnassigned && t.State != worker.StateRestarting {
 			return ""
 		}
@@ -132,18 +132,18 @@ func (c *ConnectorFacts) rests(out *Reasons) {
 
 // pace is what tasks leave out, and how far they are.
 func (c *ConnectorFacts) pace(out *Reasons, now time.Time) {
-	says, next := "it leaves records out (errors.tolerance=all), and keeps them nowhere", "errors.log.enable=true and errors.log.include.messages=true say which; a sink keeps them with errors.deadletterqueue.topic.name"
+	says, next := "data loss: it skips records (errors.tolerance=all) and has no dead-letter topic", "errors.log.enable=true and errors.log.include.messages=true log them; a sink keeps them with errors.deadletterqueue.topic.name"
 	if queue := c.Config["errors.deadletterqueue.topic.name"]; queue != "" && c.Type == "sink" {
-		says, next = "it leaves records out (errors.tolerance=all), and writes them to topic "+queue, "troupe consume "+ShellWord(queue, "TOPIC")
+		says, next = "it skips records (errors.tolerance=all), and writes them to topic "+queue, "troupe consume "+ShellWord(queue, "TOPIC")
 	}
 	c.some(out, StatusWarn, says, next, func(_ rest.TaskStatus, p rest.TaskProgress) string {
 		if p.LastSkipped == nil {
 			return ""
 		}
 		age := now.Sub(p.LastSkipped.At).Seconds()
-		return fmt.Sprintf("%s left out beside %d moved; the last %s: %s", display.Count(int(p.Skipped), "record"), p.Records, display.Ago(&age), p.LastSkipped.What)
+		return fmt.Sprintf("%s skipped, %d moved; the last %s: %s", display.Count(int(p.Skipped), "record"), p.Records, display.Ago(&age), p.LastSkipped.What)
 	})
-	next = "it reads or writes more slowly than its system changes, or catches up: ask again to see which"
+	next = "it is slower than its source, or is catching up: run this again to see which"
 	if c.Type == "sink" {
 		next = "troupe why " + ShellWord(cmp.Or(c.Config["consumer.override.group.id"], "connect-"+c.Name), "GROUP") + " says whether it catches up; tasks.max may be as high as there are partitions"
 	}
@@ -151,13 +151,13 @@ func (c *ConnectorFacts) pace(out *Reasons, now time.Time) {
 		if p.LagSeconds < connectorLate || p.Snapshot != nil {
 			return ""
 		}
-		line := "records are " + display.Age(&p.LagSeconds) + " old when it gets to them"
+		line := "records are " + display.Age(&p.LagSeconds) + " old when it processes them"
 		if p.LagRecords > 0 {
 			line += fmt.Sprintf(", and %d wait", p.LagRecords)
 		}
 		return line
 	})
-	c.some(out, StatusOK, "it takes a snapshot of what was there before", "", func(_ rest.TaskStatus, p rest.TaskProgress) string {
+	c.some(out, StatusOK, "it is taking a snapshot", "", func(_ rest.TaskStatus, p rest.TaskProgress) string {
 		if p.Snapshot == nil {
 			return ""
 		}

@@ -166,23 +166,23 @@ func (g *groupFacts) reasons(now time.Time, of []incident.Incident) (out Reasons
 
 func keepsUp(lag int64) string {
 	if lag == 0 {
-		return "no record waits"
+		return "there is no lag"
 	}
-	return display.Count(int(lag), "record") + " behind is what it commits next"
+	return display.Count(int(lag), "record") + " of lag will be in its next commit"
 }
 
 // empty says what it means that the group has no members.
 func (g *groupFacts) empty(out *Reasons, sum admin.GroupLag, of []incident.Incident, now time.Time) {
-	status, waits := StatusWarn, "no record waits for it"
+	status, waits := StatusWarn, "it has no lag"
 	if sum.Lag > 0 {
-		status, waits = StatusFail, display.Count(int(sum.Lag), "record")+" wait for it"
+		status, waits = StatusFail, display.Count(int(sum.Lag), "record")+" of lag"
 		if sum.Age != nil {
-			waits += ", the oldest for " + display.Age(sum.Age)
+			waits += ", the oldest waiting for " + display.Age(sum.Age)
 		}
 	} else if sum.Unknown > 0 {
-		waits = "how many records wait for it is not known for " + display.Count(sum.Unknown, "partition")
+		waits = "the lag is unknown for " + display.Count(sum.Unknown, "partition")
 	}
-	out.note(status, "has no members: nobody reads for it", "start its consumers, with group.id="+g.Group+"; if they run, their logs say why they do not join", append([]string{waits}, rebalances(of, now)...)...)
+	out.note(status, "has no members: no consumer is running", "start its consumers, with group.id="+g.Group+"; if they run, their logs say why they do not join", append([]string{waits}, rebalances(of, now)...)...)
 }
 
 // rebalancing says that members are between two assignments, or do not keep theirs.
@@ -200,12 +200,12 @@ func (g *groupFacts) rebalancing(out *Reasons, of []incident.Incident, now time.
 	}
 	seen := []string{}
 	for _, m := range gone {
-		seen = append(seen, "left while we watched: "+m)
+		seen = append(seen, "left during the check: "+m)
 	}
 	for _, m := range come {
-		seen = append(seen, "came while we watched: "+m)
+		seen = append(seen, "joined during the check: "+m)
 	}
-	next := "members that come back again and again take longer than max.poll.interval.ms for what they poll, or lose their connection for longer than session.timeout.ms"
+	next := "members that keep rejoining exceed max.poll.interval.ms, or lose their connection for longer than session.timeout.ms"
 	times, since, advice := unrest(of, now)
 	if advice != "" {
 		next = advice
@@ -213,12 +213,12 @@ func (g *groupFacts) rebalancing(out *Reasons, of []incident.Incident, now time.
 	seen = append(seen, rebalances(of, now)...)
 	switch {
 	case times >= restless:
-		r := out.note(StatusFail, fmt.Sprintf("shares its partitions anew again and again: %d times in %s", times, now.Sub(since).Round(time.Second)), next, seen...)
+		r := out.note(StatusFail, fmt.Sprintf("keeps rebalancing: %d times in %s", times, now.Sub(since).Round(time.Second)), next, seen...)
 		r.Since = &since
 	case g.later.State != "Stable":
-		out.note(StatusWarn, "shares its partitions anew ("+g.later.State+"); meanwhile members of classic groups read nothing", next, seen...)
+		out.note(StatusWarn, "is rebalancing ("+g.later.State+"); meanwhile members of classic groups read nothing", next, seen...)
 	case len(gone)+len(come) > 0:
-		out.note(StatusWarn, "does not keep its members", next, seen...)
+		out.note(StatusWarn, "has changing members", next, seen...)
 	}
 }
 
@@ -260,11 +260,11 @@ func unread(out *Reasons, paces []pace) {
 		out.note(StatusFail, "cannot read "+admin.PartitionNames(broken)+": "+why, "troupe why "+broken[0].Topic)
 	}
 	if len(lost) > 0 {
-		out.note(StatusFail, fmt.Sprintf("was too slow for the retention of %s: %s went before it read them", admin.PartitionNames(lost), display.Count(int(waits), "record")),
-			"auto.offset.reset of its consumers says where they go on; longer retention: troupe topic alter "+lost[0].Topic+" --set retention.ms=...")
+		out.note(StatusFail, fmt.Sprintf("was too slow for the retention of %s: data loss, %s deleted before it read them", admin.PartitionNames(lost), display.Count(int(waits), "record")),
+			"auto.offset.reset decides where its consumers resume; for longer retention: troupe topic alter "+lost[0].Topic+" --set retention.ms=...")
 	}
 	if len(orphans) > 0 {
-		out.note(StatusWarn, "has records waiting that none of its members reads: "+admin.PartitionNames(orphans), "subscribe to the topic again, or forget it: troupe group delete GROUP --topic "+orphans[0].Topic)
+		out.note(StatusWarn, "has lag on partitions that are assigned to no member: "+admin.PartitionNames(orphans), "subscribe to the topic again, or delete its offsets: troupe group delete GROUP --topic "+orphans[0].Topic)
 	}
 }
 
@@ -317,13 +317,13 @@ func (g *groupFacts) stuck(out *Reasons, m admin.Member, parts []pace, moves boo
 		names[i] = admin.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 	}
 	at := fmt.Sprintf("%s:%d", first.Topic, first.Partition)
-	seen := fmt.Sprintf("the record at offset %d of %s waits for %s, and %s behind it; nothing was committed there in %s", *first.Committed, at, display.Age(first.Age), display.Count(int(*first.Lag-1), "record"), first.watched.Round(time.Second))
+	seen := fmt.Sprintf("the record at offset %d of %s has waited for %s, with %s after it; no commit there in %s", *first.Committed, at, display.Age(first.Age), display.Count(int(*first.Lag-1), "record"), first.watched.Round(time.Second))
 	peek := fmt.Sprintf("troupe peek %s -t %s shows that record", ShellWord(g.Group, "GROUP"), at)
 	var r *Reason
 	if moves {
-		r = out.note(StatusFail, "stands still in "+admin.PartitionNames(names)+", while the same member gets on in others: it fails at that record again and again", peek+"; 'troupe group seek' goes past it", seen, memberRowNamed(m))
+		r = out.note(StatusFail, "is stuck in "+admin.PartitionNames(names)+", while the same member makes progress in others: it keeps failing at that record", peek+"; 'troupe group seek' skips it", seen, memberRowNamed(m))
 	} else {
-		r = out.note(StatusFail, "stands still in "+admin.PartitionNames(names)+": its member is alive and commits nothing", peek+"; the member's log says what it waits for, or whether it commits at all", seen, memberRowNamed(m))
+		r = out.note(StatusFail, "is stuck in "+admin.PartitionNames(names)+": its member is alive and commits nothing", peek+"; the member's log says what it waits for, or whether it commits at all", seen, memberRowNamed(m))
 	}
 	since := now.Add(-time.Duration(*first.Age * float64(time.Second))).UTC().Truncate(time.Second)
 	r.Since = &since
@@ -365,16 +365,16 @@ func (g *groupFacts) slow(out *Reasons, paces []pace, sum admin.GroupLag) {
 		seen = append(seen, fmt.Sprintf("it reads %.0f records a second, and %.0f are written", read, written))
 		switch {
 		case read > written/keepingUp:
-			says += "; it catches up"
-			next = "wait: at this pace it is done in " + (time.Duration(float64(lag)/(read-written)) * time.Second).String()
+			says += "; it is catching up"
+			next = "wait: at this rate it catches up in " + (time.Duration(float64(lag)/(read-written)) * time.Second).String()
 		case read < written*keepingUp:
 			says, status = says+", and falls further behind", StatusFail
 		default:
-			says += ", and stays so"
+			says += ", and the lag is steady"
 		}
 	}
 	if ones {
-		seen = append(seen, fmt.Sprintf("%.0f%% of that is one member's: %s", 100*float64(most)/float64(lag), groupInfoMember(&g.later, id)))
+		seen = append(seen, fmt.Sprintf("%.0f%% of the lag is on one member: %s", 100*float64(most)/float64(lag), groupInfoMember(&g.later, id)))
 	}
 	out.note(status, says, next, seen...)
 }

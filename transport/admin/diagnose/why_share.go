@@ -34,7 +34,7 @@ func learnShare(ctx context.Context, c *admin.Client, name string, most time.Dur
 	f, began := &shareFacts{ShareDescription: first, before: first.Offsets}, time.Now()
 	for looks := 1; !f.Idle() && len(f.still()) > 0 && f.watched < most; looks++ {
 		if looks == 2 {
-			c.Config().Info(fmt.Sprintf("watching how share group %s gets on, for %s at most", name, most))
+			c.Config().Info(fmt.Sprintf("watching the progress of share group %s, for %s at most", name, most))
 		}
 		select {
 		case <-ctx.Done():
@@ -118,25 +118,25 @@ func (f *shareFacts) reasons(now time.Time, of []incident.Incident) (out Reasons
 	name, watched := ShellWord(f.Group, "GROUP"), f.watched.Round(time.Second)
 	if still := f.still(); len(still) > 0 && f.watched > 0 {
 		at := fmt.Sprintf("%s:%d", still[0].Topic, still[0].Partition)
-		out.note(StatusWarn, "is not done with the first record of "+sharePositionsNames(still)+": a member holds it, or gives it back again and again",
-			fmt.Sprintf("troupe consume %s -p %d -o %d -n 1 shows that record; it is given up after share.delivery.count.limit deliveries", still[0].Topic, still[0].Partition, still[0].Start),
-			fmt.Sprintf("the record at offset %d of %s was not acknowledged in %s", still[0].Start, at, watched), display.Count(int(sharePositionWaits(still[0])), "record")+" there not done")
+		out.note(StatusWarn, "has not acknowledged the first record of "+sharePositionsNames(still)+": a member holds it, or keeps releasing it",
+			fmt.Sprintf("troupe consume %s -p %d -o %d -n 1 shows that record; it is archived after share.delivery.count.limit deliveries", still[0].Topic, still[0].Partition, still[0].Start),
+			fmt.Sprintf("the record at offset %d of %s was not acknowledged in %s", still[0].Start, at, watched), display.Count(int(sharePositionWaits(still[0])), "record")+" unacknowledged there")
 	}
 	if len(orphans) > 0 {
-		out.note(StatusWarn, "has records waiting that none of its members takes: "+sharePositionsNames(orphans), "subscribe to the topic again; troupe share describe "+name+" shows who takes what")
+		out.note(StatusWarn, "has lag on partitions that are assigned to no member: "+sharePositionsNames(orphans), "subscribe to the topic again; troupe share describe "+name+" shows the assignments")
 	}
 	if len(out) == 0 && waits >= max(fewRecords, done) {
 		seen := ""
 		if f.watched > 0 {
-			seen = fmt.Sprintf("%d waited %s before, and it has got past %s since", waited, watched, display.Count(int(done), "record"))
+			seen = fmt.Sprintf("the lag was %d, %s ago; since then it has completed %s", waited, watched, display.Count(int(done), "record"))
 		}
-		out.note(StatusWarn, "is behind by "+display.Count(int(waits), "record"), "start more members: any number of them take records of the same partition", seen)
+		out.note(StatusWarn, "is behind by "+display.Count(int(waits), "record"), "start more members: any number of them can share a partition", seen)
 	}
 	if len(untold) > 0 {
-		out.note(StatusWarn, "may be behind: the brokers do not say how many records wait in all of its partitions", "troupe share describe "+name)
+		out.note(StatusWarn, "may be behind: the brokers do not report the lag of all its partitions", "troupe share describe "+name)
 	}
 	if len(out) == 0 {
-		out.note(StatusOK, fmt.Sprintf("nothing is wrong: %s, and %s not done", display.Count(len(f.Members), "member"), display.Count(int(waits), "record")), "")
+		out.note(StatusOK, fmt.Sprintf("nothing is wrong: %s, and %s unacknowledged", display.Count(len(f.Members), "member"), display.Count(int(waits), "record")), "")
 	}
 	return out
 }

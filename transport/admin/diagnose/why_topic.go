@@ -124,19 +124,19 @@ func (t *topicFacts) reasons() (out Reasons) {
 	who := t.absent(missing)
 	t.unanswered(&out)
 	if len(leaderless) > 0 {
-		out.note(StatusFail, "nobody can read or write "+t.some(leaderless)+
+		out.note(StatusFail, "has no leader in "+t.some(leaderless)+
 			": no live replica is known to have all committed records", leaderAdvice, who...)
 	}
 	if len(refusing) > 0 {
-		out.note(StatusFail, fmt.Sprintf("refuses acks=all (NOT_ENOUGH_REPLICAS) in %s: fewer replicas are in sync than min.insync.replicas, %d", t.some(refusing), t.minISR),
-			"bring the replicas back; reading goes on meanwhile", who...)
+		out.note(StatusFail, fmt.Sprintf("rejects acks=all (NOT_ENOUGH_REPLICAS) in %s: the ISR is smaller than min.insync.replicas, %d", t.some(refusing), t.minISR),
+			"bring the replicas back; consumers can still read", who...)
 	}
 	if rest := len(behind) - len(refusing); rest > 0 {
 		text := ""
 		if len(edge) > 0 {
-			text = "one more that is lost, and writes with acks=all are refused in " + t.some(edge)
+			text = "if one more replica fails, writes with acks=all are rejected in " + t.some(edge)
 		}
-		out.note(StatusWarn, "a replica is missing or behind in "+t.some(behind), "it catches up by itself if its node is there: troupe cluster health", append(who, text)...)
+		out.note(StatusWarn, "a replica is missing or behind in "+t.some(behind), "it rejoins the ISR automatically if its node is running: troupe cluster health", append(who, text)...)
 	}
 	t.held(&out)
 	if len(out) == 0 {
@@ -156,13 +156,13 @@ func (t *topicFacts) unanswered(out *Reasons) {
 			followed = append(followed, p.Partition)
 		}
 	}
-	const next = "start the nodes; nobody takes their place while most of the voters are away: troupe cluster health"
-	seen := "no answer from node " + display.List(t.silent)
+	const next = "start the nodes; there is no failover without a majority of the voters: troupe cluster health"
+	seen := "no response from node " + display.List(t.silent)
 	if len(led) > 0 {
-		out.note(StatusFail, "the leader does not answer in "+t.some(led), next, seen)
+		out.note(StatusFail, "the leader does not respond in "+t.some(led), next, seen)
 	}
 	if len(followed) > 0 {
-		out.note(StatusFail, "a replica that acks=all waits for does not answer in "+t.some(followed), next, seen)
+		out.note(StatusFail, "an ISR member that acks=all waits for does not respond in "+t.some(followed), next, seen)
 	}
 }
 
@@ -178,12 +178,12 @@ func (t *topicFacts) held(out *Reasons) {
 
 // heldUp notes a transaction that readers of committed records wait for.
 func (all *Reasons) heldUp(r admin.OpenTransaction) {
-	who, next := fmt.Sprintf("producer %d, whose transactional id is %q", r.ProducerID, r.ID), "look at that producer: it has neither committed nor aborted; 'troupe txn describe "+ShellWord(r.ID, "ID")+"' says when its coordinator will"
+	who, next := fmt.Sprintf("producer %d, whose transactional id is %q", r.ProducerID, r.ID), "look at that producer: it has neither committed nor aborted; 'troupe txn describe "+ShellWord(r.ID, "ID")+"' shows when it times out"
 	if r.State == admin.TransactionHanging {
-		who = fmt.Sprintf("producer %d, of which no coordinator knows: nobody will end it", r.ProducerID)
+		who = fmt.Sprintf("producer %d, unknown to all coordinators: the transaction is hanging", r.ProducerID)
 		next = fmt.Sprintf("troupe txn abort %s:%d", r.Topic, r.Partition)
 	}
-	n := all.note(StatusFail, fmt.Sprintf("readers of committed records stand still in %s:%d at offset %d, where a transaction is open", r.Topic, r.Partition, r.Start), next,
+	n := all.note(StatusFail, fmt.Sprintf("read_committed consumers are blocked in %s:%d at offset %d by an open transaction", r.Topic, r.Partition, r.Start), next,
 		who, "it last wrote there "+display.Ago(r.Age))
 	n.Since = r.Last
 }
@@ -191,11 +191,11 @@ func (all *Reasons) heldUp(r admin.OpenTransaction) {
 // absent says of nodes that lack replicas why.
 func (t *topicFacts) absent(missing map[int32]int) (out []string) {
 	for id, n := range missing {
-		line := fmt.Sprintf("node %d is there, and behind with %s", id, display.Count(n, "replica"))
+		line := fmt.Sprintf("node %d is running, but lags with %s", id, display.Count(n, "replica"))
 		if why, broken := t.failed[id]; broken {
 			line = fmt.Sprintf("node %d has a log directory offline, %s", id, why)
 		} else if !slices.Contains(t.there, id) {
-			line = fmt.Sprintf("node %d is not there, and has %s", id, display.Count(n, "replica"))
+			line = fmt.Sprintf("node %d is down, and has %s", id, display.Count(n, "replica"))
 		}
 		out = append(out, line)
 	}

@@ -14,7 +14,7 @@ func NoGroups(err error) error {
 	if err == nil || !IsUnsupported(err) {
 		return err
 	}
-	return &Error{What: "this broker serves no consumer groups", Next: "consume without -g; its -o says where to begin", Cause: err}
+	return &Error{What: "this broker does not support consumer groups", Next: "consume without -g, and choose the start with -o", Cause: err}
 }
 
 // IsUnsupported reports whether the broker does not know the request at all.
@@ -23,12 +23,12 @@ func IsUnsupported(err error) bool {
 }
 
 // ErrNotKafka is in the error of a conversation with something that is not a Kafka broker.
-var ErrNotKafka = errors.New("the answer is not Kafka's protocol")
+var ErrNotKafka = errors.New("the response is not in the Kafka protocol")
 
 // What else may answer at a port, each with its own way on.
 var (
-	ErrWeb = fmt.Errorf("%w: a web server answers", ErrNotKafka)
-	ErrTLS = fmt.Errorf("%w: it speaks TLS", ErrNotKafka)
+	ErrWeb = fmt.Errorf("%w: it is an HTTP server", ErrNotKafka)
+	ErrTLS = fmt.Errorf("%w: it uses TLS", ErrNotKafka)
 )
 
 // ShardError is the reason why a request to several brokers failed, without the layer that counts them.
@@ -41,7 +41,7 @@ func ShardError(err error) error {
 }
 
 // ErrNoTLS is in the error of a TLS handshake that the other side ended without a word.
-var ErrNoTLS = errors.New("the other side hung up on a TLS handshake")
+var ErrNoTLS = errors.New("the server closed the connection during the TLS handshake")
 
 // BrokerError is a Kafka error with the broker's own words about this case.
 type BrokerError struct {

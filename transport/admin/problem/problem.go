@@ -114,11 +114,11 @@ func explainCode(err error, ke *kerr.Error) *Error {
 	case kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState:
 		p.Kind, p.Next = Auth, "check --user, --password and --sasl-mechanism"
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed:
-		p.Kind, p.Next = Auth, "ask for the right ('troupe why USER' tells an administrator which), or use another --user"
+		p.Kind, p.Next = Auth, "'troupe why USER' shows an administrator the missing ACL; or use another --user"
 	case kerr.InvalidTopicException:
-		p.Kind, p.Next = Invalid, "up to 249 letters, digits, dots, underscores and dashes make a name; troupe topic list EXPRESSION shows the topics that a pattern matches"
+		p.Kind, p.Next = Invalid, "a name has up to 249 letters, digits, dots, underscores and dashes; 'troupe topic list EXPRESSION' lists the topics that match a pattern"
 	case kerr.TopicAlreadyExists:
-		p.Next = "troupe topic describe shows it; --if-not-exists makes this no error"
+		p.Next = "'troupe topic describe' shows it; --if-not-exists ignores this error"
 	case kerr.InvalidReplicationFactor:
 		p.Next = "a replication factor no larger than the number of brokers; 'troupe doctor' lists them"
 	case kerr.MessageTooLarge, kerr.RecordListTooLarge:
@@ -130,7 +130,7 @@ func explainCode(err error, ke *kerr.Error) *Error {
 	case kerr.RequestTimedOut:
 		p.Kind = Timeout
 	case kerr.InvalidConfig:
-		p.Next = "troupe config docs KEY says what a setting takes"
+		p.Next = "'troupe config docs KEY' shows the valid values"
 	}
 	return p
 }
@@ -146,23 +146,23 @@ func ExplainConnection(err error) (what, why, next string) {
 	var alert *net.OpError
 	switch {
 	case errors.As(err, &dns):
-		return "cannot find " + dns.Name, "DNS: " + dns.Err, "check the host name in --brokers; if it is a name the broker advertises, set advertised.listeners on the broker"
+		return "cannot resolve " + dns.Name, "DNS: " + dns.Err, "check the host name in --brokers; if it is a name the broker advertises, set advertised.listeners on the broker"
 	case errors.As(err, &record) && string(record.RecordHeader[:4]) == "HTTP", errors.Is(err, ErrWeb):
-		return "no Kafka at " + orThere(where), "a web server answers", "the port of Kafka's listener, usually 9092, in --brokers"
+		return "no Kafka at " + orThere(where), "it is an HTTP server", "the port of Kafka's listener, usually 9092, in --brokers"
 	case errors.Is(err, ErrTLS):
-		return orThere(where) + " speaks TLS", "and was not spoken to in TLS", "--tls, with --tls-ca FILE if its certificate is your own, or the port of a plain listener"
+		return orThere(where) + " requires TLS", "the client connected without it", "--tls, with --tls-ca FILE for a private CA; or the port of a plaintext listener"
 	case errors.As(err, &record):
-		return "no TLS at " + where, "the other side does not answer a TLS handshake", "leave --tls out, or use the port of the TLS listener"
+		return "no TLS at " + where, "the server does not respond to a TLS handshake", "leave --tls out, or use the port of the TLS listener"
 	case errors.Is(err, ErrNoTLS):
 		return "no TLS at " + where, ErrNoTLS.Error(), "leave --tls out, or use the port of the TLS listener"
 	case errors.As(err, &authority):
-		return "TLS: " + where + " shows a certificate nobody here vouches for", authority.Error(), "give its authority with --tls-ca FILE"
+		return "TLS: " + where + " has a certificate from an untrusted CA", authority.Error(), "trust its CA with --tls-ca FILE"
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		return "TLS: " + where + " turns this client away", alert.Err.Error(), "show it a certificate whose authority it trusts: --tls-cert FILE"
+		return "TLS: " + where + " rejected this client", alert.Err.Error(), "use a client certificate from a CA that it trusts: --tls-cert FILE"
 	case errors.As(err, &invalid):
-		return "TLS: " + where + " shows a certificate that cannot be believed", invalid.Error(), "have it renewed, or set this machine's clock right"
+		return "TLS: " + where + " has an invalid certificate", invalid.Error(), "renew it, or check this machine's clock"
 	case errors.As(err, &host):
-		return "TLS: " + where + " shows a certificate for another name", host.Error(), "use the name in the certificate in --brokers"
+		return "TLS: " + where + " has a certificate for another host name", host.Error(), "use the name in the certificate in --brokers"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "cannot reach " + where, "connection refused", "is a broker running? start one with: troupe dev"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
@@ -170,11 +170,11 @@ func ExplainConnection(err error) (what, why, next string) {
 	case errors.Is(err, ErrNotKafka), strings.Contains(err.Error(), "exceeds BrokerMaxReadBytes"):
 		return "no Kafka at " + orThere(where), Innermost(err), "check the port: Kafka's listener is usually 9092"
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return "the other side hung up: " + where, Innermost(err), "a TLS or SASL listener hangs up on plain clients: try --tls, or --user and --password; a troupe broker without logins on clients of other machines, unless it was started with --open"
+		return "the server closed the connection: " + where, Innermost(err), "--tls for a TLS listener, or --user and --password for SASL; a troupe listener without authentication rejects other machines unless started with --open"
 	case IsTimeout(err) && where != "":
-		return "cannot reach " + where, "no answer in time", "a firewall that drops packets, or a broker too busy to accept: 'troupe doctor' shows the step"
+		return "cannot reach " + where, "timed out", "a firewall that drops packets, or a broker too busy to accept: 'troupe doctor' shows the step"
 	case errors.As(err, new(*kgo.ErrFirstReadEOF)):
-		return "the other side hung up at the first request", Innermost(err), "a TLS or SASL listener hangs up on plain clients: try --tls, or --user and --password; a troupe broker without logins on clients of other machines, unless it was started with --open"
+		return "the server closed the connection at the first request", Innermost(err), "--tls for a TLS listener, or --user and --password for SASL; a troupe listener without authentication rejects other machines unless started with --open"
 	}
 	return "", "", ""
 }
@@ -192,7 +192,7 @@ func Innermost(err error) string {
 
 func orThere(where string) string {
 	if where == "" {
-		return "the other side"
+		return "the server"
 	}
 	return where
 }

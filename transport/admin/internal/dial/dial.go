@@ -101,7 +101,7 @@ func (d *Dialer) Unreachable(err error) error {
 	return &problem.Error{
 		What:  "cannot reach " + addr + ", which " + d.seeds[0] + " advertises",
 		Why:   why,
-		Next:  "start the broker there or, if it runs, have it advertise an address that works from here (advertised.listeners); 'troupe doctor' shows each step",
+		Next:  "start that broker or, if it is running, set its advertised.listeners to a reachable address; 'troupe doctor' shows each step",
 		Cause: d.failed[addr],
 	}
 }

@@ -56,8 +56,8 @@ func Mute(addr string, err error) error {
 		return &problem.AddressError{Addr: addr, Err: err}
 	}
 	return &problem.Error{
-		What: addr + " takes connections and does not answer", Why: "no answer to a client's first request in time", Kind: problem.Timeout, Cause: err,
-		Next: "is that Kafka's port, and does it want --tls? A broker that is too busy wants a longer --timeout",
+		What: addr + " accepts connections but does not respond", Why: "the first request timed out", Kind: problem.Timeout, Cause: err,
+		Next: "check that this is a Kafka port, and whether it needs --tls; for a busy broker, raise --timeout",
 	}
 }
 
@@ -67,31 +67,31 @@ func LoginWanted(addr string, err error) error {
 		return err
 	}
 	return &problem.Error{
-		What: addr + " hung up after it said which requests it takes", Why: "it wants a login", Kind: problem.Auth, Cause: err,
+		What: addr + " closed the connection after ApiVersions", Why: "it requires authentication", Kind: problem.Auth, Cause: err,
 		Next: "--user NAME --password-file FILE, and --sasl-mechanism if it is not SCRAM-SHA-256",
 	}
 }
 
 // LoginFailure says whose login failed how.
 func LoginFailure(err error, addr string, auth sasl.Mechanism, user string) error {
-	who := fmt.Sprintf("user %q by %s", user, auth.Name())
+	who := fmt.Sprintf("user %q with %s", user, auth.Name())
 	var code *kerr.Error
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.IllegalSaslState):
-		return &problem.Error{What: addr + " does not want a login", Why: "its listener is not a SASL one", Next: "leave --user out, or use the port of the SASL listener", Kind: problem.Auth, Cause: err}
+		return &problem.Error{What: addr + " does not use authentication", Why: "it is not a SASL listener", Next: "leave --user out, or use the port of the SASL listener", Kind: problem.Auth, Cause: err}
 	case errors.Is(err, kerr.UnsupportedVersion):
-		return &problem.Error{What: addr + " knows no login", Why: "it serves no SASL requests", Next: "leave --user out", Kind: problem.Auth, Cause: err}
+		return &problem.Error{What: addr + " does not support authentication", Why: "it serves no SASL requests", Next: "leave --user out", Kind: problem.Auth, Cause: err}
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		_, takes, _ := strings.Cut(err.Error(), "; ")
-		return &problem.Error{What: "the login of " + who + " at " + addr + " failed", Why: "the mechanism is not served; " + takes, Next: "--sasl-mechanism with one of those", Kind: problem.Auth, Cause: err}
+		return &problem.Error{What: "authentication of " + who + " at " + addr + " failed", Why: "the mechanism is not enabled; " + takes, Next: "--sasl-mechanism with one of those", Kind: problem.Auth, Cause: err}
 	case errors.As(err, &code):
-		return &problem.Error{What: "the login of " + who + " at " + addr + " failed", Why: strings.TrimSuffix(err.Error(), "."), Next: "check the name, the password and --sasl-mechanism; 'troupe user list' shows who there is", Kind: problem.Auth, Cause: err}
+		return &problem.Error{What: "authentication of " + who + " at " + addr + " failed", Why: strings.TrimSuffix(err.Error(), "."), Next: "check the name, the password and --sasl-mechanism; 'troupe user list' lists the users", Kind: problem.Auth, Cause: err}
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-		return &problem.Error{What: "the login of " + who + " at " + addr + " failed", Why: "the other side hung up", Next: "check the name, the password and --sasl-mechanism", Kind: problem.Auth, Cause: err}
+		return &problem.Error{What: "authentication of " + who + " at " + addr + " failed", Why: "the broker closed the connection", Next: "check the name, the password and --sasl-mechanism", Kind: problem.Auth, Cause: err}
 	case problem.IsTimeout(err):
 		return &problem.AddressError{Addr: addr, Err: err}
 	}
-	return &problem.Error{What: "the login of " + who + " at " + addr + " failed", Why: err.Error(), Next: "check the name, the password and --sasl-mechanism", Kind: problem.Auth, Cause: err}
+	return &problem.Error{What: "authentication of " + who + " at " + addr + " failed", Why: err.Error(), Next: "check the name, the password and --sasl-mechanism", Kind: problem.Auth, Cause: err}
 }

@@ -71,7 +71,7 @@ func (l *Link) read() ([]byte, error) {
 	case string(size[:]) == "HTTP":
 		return nil, problem.ErrWeb
 	case bytes.IndexFunc(size[:], func(r rune) bool { return r < ' ' || r > '~' }) < 0:
-		return nil, fmt.Errorf("%w: it answers in text, %q...", problem.ErrNotKafka, size)
+		return nil, fmt.Errorf("%w: it responds with text, %q...", problem.ErrNotKafka, size)
 	case size[0] == 0x15 && size[1] == 0x03:
 		return nil, problem.ErrTLS
 	case n < 4 || n > linkAnswerMax:
@@ -98,7 +98,7 @@ func (l *Link) parse(req kmsg.Request, body []byte) (kmsg.Response, error) {
 		}
 	}
 	if b.Complete() != nil && !b.Ok() {
-		return nil, fmt.Errorf("%w: a header that ends early", problem.ErrNotKafka)
+		return nil, fmt.Errorf("%w: truncated header", problem.ErrNotKafka)
 	}
 	resp := req.ResponseKind()
 	if apiVersions && len(b.Src) >= 2 && binary.BigEndian.Uint16(b.Src) == uint16(kerr.UnsupportedVersion.Code) {
@@ -143,7 +143,7 @@ func (l *Link) Authenticate(ctx context.Context, how sasl.Mechanism, addr string
 	}
 	got := resp.(*kmsg.SASLHandshakeResponse)
 	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
-		return fmt.Errorf("%w; the broker takes %v", err, slices.Sorted(slices.Values(got.SupportedMechanisms)))
+		return fmt.Errorf("%w; the broker supports %v", err, slices.Sorted(slices.Values(got.SupportedMechanisms)))
 	}
 	host, _, _ := net.SplitHostPort(addr)
 	session, token, err := how.Authenticate(ctx, host)
