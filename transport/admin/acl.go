@@ -28,6 +28,7 @@ type ACL struct {
 
 type ACLs []ACL
 
+// FormatACLs returns rules as the commands show them.
 func FormatACLs(rules []protocol.ACL) ACLs {
 	out := ACLs{}
 	for _, r := range rules {
@@ -36,6 +37,7 @@ func FormatACLs(rules []protocol.ACL) ACLs {
 	return out
 }
 
+// ListACLs returns all ACLs, sorted by resource.
 func (c *Client) ListACLs(ctx context.Context) (out []protocol.ACL, _ error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny

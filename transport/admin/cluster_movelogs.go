@@ -29,7 +29,7 @@ type LogMove struct {
 
 type LogMoves []LogMove
 
-// PlanLogMoves are the replicas that are not where they shall be.
+// PlanLogMoves returns the replicas that are not where they shall be.
 func (c *Client) PlanLogMoves(ctx context.Context, broker int32, topics []string, from, to string) (out LogMoves, err error) {
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()

@@ -90,6 +90,7 @@ type Cluster struct {
 	QuorumErr error // why that is not known
 }
 
+// DescribeCluster returns the nodes, the metadata quorum and partition counts.
 func (c *Client) DescribeCluster(ctx context.Context) (s Cluster, err error) {
 	ask := kmsg.NewPtrDescribeClusterRequest()
 	ask.IncludeFencedBrokers = true

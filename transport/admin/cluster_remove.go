@@ -50,6 +50,7 @@ func (c *Client) PlanRemoveNode(ctx context.Context, id int32) (none NodeRemoval
 	return NodeRemoval{ID: id, Only: s.Nodes[i].only, Hidden: hidden}, err
 }
 
+// RemoveNode unregisters a stopped broker. PlanRemoveNode says what is lost.
 func (c *Client) RemoveNode(ctx context.Context, id int32) error {
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()

@@ -24,6 +24,7 @@ type Resource struct {
 
 const ResourceUsage = "topic/NAME, group/NAME, broker/ID or cluster"
 
+// ParseResource reads topic/NAME, group/NAME, broker/ID or cluster.
 func ParseResource(text string) (Resource, error) {
 	kind, name, _ := strings.Cut(text, "/")
 	switch {

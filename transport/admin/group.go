@@ -252,6 +252,7 @@ func classicGroup(g kadm.DescribedGroup) GroupInfo {
 	return out
 }
 
+// SortedPartitions lists a set by topic and partition.
 func SortedPartitions(set kadm.TopicsSet) []TopicPartitions {
 	out := []TopicPartitions{}
 	for _, t := range set.Sorted() {

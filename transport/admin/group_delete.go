@@ -36,8 +36,11 @@ func (c *Client) DeleteGroups(ctx context.Context, names []string) (Changes, err
 	return rows, errors.Join(bad.err(), err)
 }
 
-// PlanDeleteGroups are the groups a delete is about; every one exists.
+// PlanDeleteGroups returns the groups a delete is about; every one exists.
 func (c *Client) PlanDeleteGroups(ctx context.Context, args []string, regex bool) ([]string, error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
 	there, err := c.ListGroups(ctx, nil, nil)
@@ -97,7 +100,7 @@ func (c *Client) DeleteOffsets(ctx context.Context, group string, doomed kadm.To
 	return rows, bad.err()
 }
 
-// PlanDeleteOffsets are the chosen partitions for which the group has committed something; at least one.
+// PlanDeleteOffsets returns the chosen partitions for which the group has committed something; at least one.
 func (c *Client) PlanDeleteOffsets(ctx context.Context, group string, selected []Selection) (kadm.TopicsSet, error) {
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()

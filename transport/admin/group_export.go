@@ -38,6 +38,7 @@ func (r *CommittedOffset) UnmarshalJSON(text []byte) error {
 
 type CommittedOffsets []CommittedOffset
 
+// ExportOffsets returns the committed offsets of groups, for PlanImport.
 func (c *Client) ExportOffsets(ctx context.Context, names []string) (CommittedOffsets, error) {
 	rows := CommittedOffsets{}
 	var bad error

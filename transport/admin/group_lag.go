@@ -19,6 +19,7 @@ type GroupLag struct {
 
 type GroupLags []GroupLag
 
+// LagOf adds up the lag of the partitions of a group.
 func LagOf(g GroupInfo, rows Positions) GroupLag {
 	out := GroupLag{Group: g.Group, State: g.State, Partitions: len(rows), Offsets: rows}
 	none := 0.0

@@ -28,6 +28,7 @@ type otherGroup struct {
 	committed kadm.OffsetResponses
 }
 
+// ParseSeekTarget reads earliest, latest, an offset, a shift (+5, -5), or a time (-1h, 2026-05-01T10:00:00Z).
 func ParseSeekTarget(s string, now time.Time) (SeekTarget, error) {
 	if t, ok := strings.CutPrefix(s, "@"); ok {
 		at, err := parseTime(t, now)

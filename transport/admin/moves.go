@@ -60,6 +60,7 @@ func (all Moves) Count(state string) (n int) {
 // added are the nodes that are to get a replica.
 func (m Move) added() []int32 { return WithoutNodes(m.Target, m.Replicas) }
 
+// WithoutNodes returns a copy of ids without the others.
 func WithoutNodes(ids, others []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 }

@@ -43,6 +43,7 @@ func (c *Client) ListQuotas(ctx context.Context, whom kadm.ClientQuotaEntity, st
 	return rows, err
 }
 
+// AlterQuotas sets or removes quotas of one entity.
 func (c *Client) AlterQuotas(ctx context.Context, whom kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp) error {
 	altered, err := c.Admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{Entity: whom, Ops: ops}})
 	for _, r := range altered {

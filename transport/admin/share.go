@@ -93,7 +93,7 @@ func noShares(err error) error {
 	return &problem.Error{What: "this broker does not support share groups", Next: "consumer groups: troupe group", Cause: err}
 }
 
-// PlanShareSeek is where a share group is in the partitions that are chosen, or in all it has, and where it shall begin.
+// PlanShareSeek returns where a share group is in the partitions that are chosen, or in all it has, and where it shall begin.
 func (c *Client) PlanShareSeek(ctx context.Context, name string, selected []Selection, target *SeekTarget) (OffsetChanges, error) {
 	have, err := c.ShareOffsets(ctx, name)
 	if err != nil {

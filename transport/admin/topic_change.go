@@ -203,6 +203,9 @@ func growTopics(ctx context.Context, c *Client, topics []string, total int, dry 
 
 // PlanDeleteTopics returns the topics a delete is about; every one exists.
 func (c *Client) PlanDeleteTopics(ctx context.Context, args []string, regex bool) ([]kadm.TopicDetail, error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
 	topics, err := c.Admin.ListTopics(ctx)
@@ -234,6 +237,7 @@ func (c *Client) PlanDeleteTopics(ctx context.Context, args []string, regex bool
 	return out, nil
 }
 
+// DeleteTopics deletes the topics of a plan, with all their records.
 func (c *Client) DeleteTopics(ctx context.Context, victims []kadm.TopicDetail) (Changes, error) {
 	var names []string
 	for _, t := range victims {

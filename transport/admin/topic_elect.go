@@ -28,7 +28,7 @@ type Election struct {
 
 type Elections []Election
 
-// PlanElections are the partitions that want another leader.
+// PlanElections returns the partitions that want another leader.
 func (c *Client) PlanElections(ctx context.Context, topics []string, partitions []int32, unclean bool) (Elections, error) {
 	bounded, cancel := c.WithTimeout(ctx)
 	defer cancel()
@@ -65,6 +65,9 @@ func (c *Client) PlanElections(ctx context.Context, topics []string, partitions 
 
 // Elect runs the planned elections. An unclean election can lose data.
 func (c *Client) Elect(ctx context.Context, all Elections, unclean bool) (Elections, error) {
+	if len(all) == 0 {
+		return all, nil
+	}
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
 	set, how := kadm.TopicsSet{}, kadm.ElectPreferredReplica

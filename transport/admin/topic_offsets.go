@@ -53,6 +53,7 @@ var namedQuestions = []struct {
 	}}},
 }
 
+// ParseOffsetQueries reads start, end, stable, max-timestamp, or times as ParseSeekTarget does.
 func ParseOffsetQueries(values []string, now time.Time) (out []OffsetQuery, err error) {
 	for _, v := range values {
 		q, err := parseQuestion(v, now)

@@ -55,6 +55,9 @@ func ParseTrim(s string, now time.Time) (Bound, error) {
 // PlanTrim says for every chosen partition what a trim would delete. Partitions that cannot be trimmed there have an error; topics and
 // partitions that do not exist are errors of the whole.
 func (c *Client) PlanTrim(ctx context.Context, topics []string, partitions []int32, target Bound) (Trims, error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
 	if _, err := c.SelectTopics(ctx, topics, false); err != nil {

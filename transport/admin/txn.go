@@ -47,6 +47,7 @@ type TransactionDescription struct {
 
 type TransactionDescriptions []TransactionDescription
 
+// NewTransactionDescription converts a coordinator's response, with the age at now.
 func NewTransactionDescription(t kadm.DescribedTransaction, now time.Time) TransactionDescription {
 	v := TransactionDescription{
 		Transaction:   Transaction{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID, Coordinator: t.Coordinator},

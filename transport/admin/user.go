@@ -25,6 +25,7 @@ type User struct {
 
 type Users []User
 
+// ListUsers returns one row for each SCRAM credential.
 func (c *Client) ListUsers(ctx context.Context) (Users, error) {
 	users, err := c.Admin.DescribeUserSCRAMs(ctx)
 	rows := Users{}
@@ -154,7 +155,7 @@ func (c *Client) DeleteUsers(ctx context.Context, doomed []kadm.DeleteSCRAM) (ro
 	return rows, bad.err()
 }
 
-// PlanDeleteUsers are the credentials a delete is about; every user has one at least.
+// PlanDeleteUsers returns the credentials a delete is about; every user has one at least.
 func (c *Client) PlanDeleteUsers(ctx context.Context, users []string, mechanisms []kadm.ScramMechanism) (out []kadm.DeleteSCRAM, _ error) {
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
