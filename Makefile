@@ -86,7 +86,7 @@ NAME = troupe-$(VERSION)-linux-$(ARCH)
 dist-one:
 	mkdir -p dist/stage/$(NAME)
 	GOOS=linux GOARCH=$(ARCH) $(BUILD) -o dist/stage/$(NAME)/troupe ./cmd/troupe
-	cp -r LICENSE README.md CHANGELOG.md docs .ci/dist/server.properties .ci/dist/troupe.service dist/stage/$(NAME)/
+	cp -r LICENSE README.md CHANGELOG.md SECURITY.md docs .ci/dist/server.properties .ci/dist/troupe.service dist/stage/$(NAME)/
 	tar -C dist/stage --sort=name --mtime=@$(BUILT) --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --format=gnu -cf - $(NAME) | gzip -9n >dist/$(NAME).tar.gz
 	for kind in deb rpm; do \
 		ARCH=$(ARCH) VERSION=$(VERSION) STAGE=dist/stage/$(NAME) SOURCE_DATE_EPOCH=$(BUILT) \

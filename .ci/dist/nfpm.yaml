@@ -24,5 +24,6 @@ contents:
   - {src: LICENSE, dst: /usr/share/doc/troupe/copyright, file_info: {mode: 0644}}
   - {src: README.md, dst: /usr/share/doc/troupe/README.md, file_info: {mode: 0644}}
   - {src: CHANGELOG.md, dst: /usr/share/doc/troupe/CHANGELOG.md, file_info: {mode: 0644}}
+  - {src: SECURITY.md, dst: /usr/share/doc/troupe/SECURITY.md, file_info: {mode: 0644}}
   - {src: "docs/*.md", dst: /usr/share/doc/troupe/docs/, file_info: {mode: 0644}}
   - {src: "docs/monitoring/*", dst: /usr/share/doc/troupe/docs/monitoring/, file_info: {mode: 0644}}

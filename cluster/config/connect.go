@@ -8,7 +8,7 @@ const WorkerPrefix = "connect."
 // connectKeys are ours: Kafka's brokers have no worker.
 var connectKeys = []Key{
 	{Name: "connect.enable", Type: Boolean, Default: "false", Enforced: true,
-		Doc: "Whether troupe start and troupe dev run an embedded Connect worker; it takes the settings of troupe connect with the prefix \"connect.\"."},
+		Doc: "Whether troupe start and troupe dev run an embedded Connect worker; it takes the settings of 'troupe connect' with the prefix \"connect.\"."},
 }
 
 // workerKey stands for each setting of that worker. Only the worker knows what they mean, and which are secrets: so all are.

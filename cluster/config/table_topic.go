@@ -17,7 +17,7 @@ var topicKeys = []Key{
 	{Name: "durability", Type: String, Default: "disk", Valid: oneOf("disk", "os"), Synonyms: []string{"log.durability"}, Enforced: true,
 		Doc: "When a replica acknowledges records: disk, once they are on stable storage; os, once they are in the page cache, as in Apache Kafka."},
 	{Name: "mirror.source", Type: String, Enforced: true,
-		Doc: "Topic in another cluster that this topic mirrors, preserving offsets and rejecting producers; set by troupe mirror and removed by troupe mirror promote."},
+		Doc: "Topic in another cluster that this topic mirrors, preserving offsets and rejecting producers; set by 'troupe mirror' and removed by troupe mirror promote."},
 	{Name: "cleanup.policy", Type: List, Default: "delete", Valid: someOf("compact", "delete"), Synonyms: []string{"log.cleanup.policy"}, Enforced: true,
 		Doc: "How old data leaves the log: delete removes segments past the retention limits, compact keeps the last record of every key; both or none may be given."},
 	{Name: "retention.ms", Type: Long, Default: week, Valid: atLeast(-1), Synonyms: []string{"log.retention.ms", "log.retention.minutes", "log.retention.hours"}, Enforced: true,

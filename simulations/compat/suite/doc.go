@@ -1,4 +1,4 @@
-// Command suite runs test suites that other projects wrote against a fresh troupe and compares what passes with a kept list.
+// Command suite runs client test suites against a fresh troupe and compares what passes with a kept list.
 //
 //	go run ./simulations/compat/suite -suite java
 //	go run ./simulations/compat/suite -suite java -against kafka     # the same against Apache Kafka: are the tests themselves right?
@@ -9,7 +9,7 @@
 //	go run ./simulations/compat/suite -suite answers -kafka DIR                       # the same questions to Apache Kafka beside it
 //	go run ./simulations/compat/suite -suite kcat,franz-go -nodes 3                  # the same against a cluster
 //	go run ./simulations/compat/suite -suite java,kcat,franz-go,librdkafka -secure   # the same by TLS, with a login and an authorizer
-//	go run ./simulations/compat/suite -quick                                         # what `make test` runs
+//	go run ./simulations/compat/suite -quick                                         # what `make quick` runs
 //
 // A suite names what it needs of the machine, gets it ready, runs its own command and tells the result of each of its tests by name
 // (see suite). The list in expected/SUITE.txt says what each test shall come to, with the reason for those that fail. A run fails on
@@ -21,7 +21,8 @@
 //
 // The score is printed as a Markdown table and, with -out DIR, written there as score.md and score.json.
 //
-// One suite, answers, is our own: it puts the same requests to troupe and to an Apache Kafka beside it, and compares the answers field by
+// Only the franz-go and librdkafka suites come from those projects; see docs/compatibility.md.
+// The suite answers puts the same requests to troupe and to an Apache Kafka beside it, and compares the answers field by
 // field. -against kafka puts them to two of Apache Kafka, where nothing may differ: is the comparison itself right?
 //
 // -nodes N tests a cluster of so many nodes in place of one, whose topics have one replica as on one node. Clients are given the addresses of all, and
