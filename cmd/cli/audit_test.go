@@ -52,11 +52,11 @@ func TestAuditVerify(t *testing.T) {
 	}{
 		{dir + " --head " + head, "No entry was changed", raw, 0},
 		{dir, "No entry was changed", first, 0},
-		{dir + " --head " + head, "the end of the trail was cut off", first, shell.ExitUnhealthy},
-		{dir, "line 1: entry 2 stands where 1 belongs", raw[len(first):], shell.ExitUnhealthy},
+		{dir + " --head " + head, "the trail was truncated or replaced", first, shell.ExitUnhealthy},
+		{dir, "line 1: found entry 2, expected 1", raw[len(first):], shell.ExitUnhealthy},
 		{dir + " --head 2", "the hash has 64 digits", raw, shell.ExitUsage},
 		{dir + " --head " + head + "0", "the hash has 64 digits", raw, shell.ExitUsage},
-		{dir + " --head abc", "begins with the number", raw, shell.ExitUsage},
+		{dir + " --head abc", "must begin with an entry number", raw, shell.ExitUsage},
 		{dir + "/nowhere", "does not exist", raw, shell.ExitNotFound},
 	} {
 		if err := os.WriteFile(file, c.content, 0o600); err != nil {

@@ -110,7 +110,7 @@ func TestConnectorsAreTalkedAbout(t *testing.T) {
 		{"connect status a x", good, shell.ExitNotFound, "Connector x not found\n  try: troupe connect list"},
 		{"connect create a connector.class=Pipe", good, 0, "RUNNING"},
 		{"connect create a connector.class=Pipe --replace", good, 0, "RUNNING"},
-		{"connect create a connector.class=Pipe mode=x", bad, shell.ExitUsage, "mode: \"x\" is not possible: String must be one of: in, out\n  try: mode=in|out"},
+		{"connect create a connector.class=Pipe mode=x", bad, shell.ExitUsage, "mode: invalid value \"x\": String must be one of: in, out\n  try: mode=in|out"},
 		{"connect create a connector.class=Pip", bad, shell.ExitNotFound, "did you mean Pipe?"},
 		{"connect create a", good, shell.ExitUsage, "no connector.class"},
 		{"connect create a=b", good, shell.ExitUsage, "has no name"},
@@ -122,7 +122,7 @@ func TestConnectorsAreTalkedAbout(t *testing.T) {
 		{"connect delete a", good, shell.ExitUsage, "refused: this would delete a"},
 		{"connect delete a --dry-run", good, 0, "would be deleted"},
 		{"connect delete a --yes", good, 0, "deleted"},
-		{"connect offsets a --restore " + offsets, good, shell.ExitFailed, "connector a is not stopped, and only then can its offsets be changed\n  try: troupe connect stop a"},
+		{"connect offsets a --restore " + offsets, good, shell.ExitFailed, "connector a must be stopped before its offsets can be changed\n  try: troupe connect stop a"},
 		{"connect list", "127.0.0.1:1", shell.ExitFailed, "cannot reach a worker at http://127.0.0.1:1: connection refused\n  try: is one running?"},
 	} {
 		stdout, stderr, code := command(t, "", c.line+" --worker "+c.worker)
@@ -230,7 +230,7 @@ func TestOtherServersAreNoWorkers(t *testing.T) {
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }))
 	defer web.Close()
 	for _, line := range []string{"connect list", "connect status a", "connect plugins"} {
-		if _, stderr, code := command(t, "", line+" --worker "+web.URL); code != shell.ExitFailed || !strings.Contains(stderr, "no worker of Kafka Connect at "+web.URL) {
+		if _, stderr, code := command(t, "", line+" --worker "+web.URL); code != shell.ExitFailed || !strings.Contains(stderr, "no Kafka Connect worker at "+web.URL) {
 			t.Errorf("%s: exit %d, %s", line, code, stderr)
 		}
 	}

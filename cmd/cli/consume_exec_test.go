@@ -27,7 +27,7 @@ func TestACommandAnswersForEachRecordOfAQueue(t *testing.T) {
 		{line: "consume t", exec: "true", code: shell.ExitUsage, says: "--share GROUP"},
 		{line: "consume t --share g --ack reject", exec: "true", code: shell.ExitUsage, says: "--exec and --ack"},
 		{line: "consume t --share g", exec: "if true", code: shell.ExitUsage, says: "bad --exec"},
-		{line: "consume t --share g", exec: "./no-such-command", code: shell.ExitFailed, says: `offset 0 of partition 0 of "t", which is released`},
+		{line: "consume t --share g", exec: "./no-such-command", code: shell.ExitFailed, says: `offset 0 of partition 0 of "t"; the record is released`},
 		{line: "consume t --share g", exec: "kill -KILL $$", code: shell.ExitFailed, says: "killed"},
 		// The slow one takes longer than its lock lasts, and does not come again.
 		{line: "consume t --share g -n 5", exec: work, says: "good t/0@0:3 flaky t/0@1:1 flaky t/0@1:2 slow t/0@2:1 poison t/0@3:1"},

@@ -77,7 +77,7 @@ func TestNoSecretIsInABundle(t *testing.T) {
 		t.Fatal(errs)
 	}
 	issued := tellSecrets(t, addr, "127.0.0.1:22012")
-	s.waitFor(t, "traces cannot be sent")
+	s.waitFor(t, "cannot send traces")
 	file := filepath.Join(t.TempDir(), "b.zip")
 	out, errs, code := execute(t, addr, "debug bundle "+file+" --seconds 1 --http "+web)
 	if code != 0 {
@@ -88,7 +88,7 @@ func TestNoSecretIsInABundle(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer archive.Close()
-	told := map[string]string{"settings.json": `"name": "ssl.key.password"`, "log.jsonl": `"login failed"`, "partitions.json": `"topic": "t"`, "metrics.txt": "troupe_build_info",
+	told := map[string]string{"settings.json": `"name": "ssl.key.password"`, "log.jsonl": `"authentication failed"`, "partitions.json": `"topic": "t"`, "metrics.txt": "troupe_build_info",
 		"flight.txt": "*protocol.Produce"}
 	hidden := func(where string, content []byte) {
 		for _, secret := range append(issued, "planted-") {

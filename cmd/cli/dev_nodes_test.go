@@ -19,7 +19,7 @@ func TestDevRunsAClusterAcrossRestarts(t *testing.T) {
 	for run := range 2 {
 		s, stop := startServer(t, dev(3)...)
 		s.waitFor(t, "Stop:")
-		if strings.Contains(s.String(), "no link") {
+		if strings.Contains(s.String(), "no connection") {
 			t.Errorf("links that only begin are no news: %s", s)
 		}
 		for i := range 3 {

@@ -145,8 +145,10 @@ func TestStartSaysWhatIsInItsWay(t *testing.T) {
 	}{
 		{[]string{"dev", "--data", dir, "--port", "20623"}, "the data directory is in use", 1},
 		{[]string{"dev", "--data", t.TempDir(), "--port", "20622", "--http-port", "20624"}, "cannot listen on 127.0.0.1:20622: the address is in use\n  try: is another broker running? stop it, or choose another address with --port N", 1},
+		{[]string{"dev", "--data", t.TempDir(), "--nodes", "3", "--port", "24400", "--http-port", "24420"},
+			"--http-port 24420 overlaps the peer ports 24420 to 24422", shell.ExitUsage},
 		{[]string{"start", "--set", "log.dirs=/dev/null/x"}, "cannot", 1},
-		{[]string{"start", "--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=", "--set", "listeners=SSL://127.0.0.1:20624"}, "a listener that speaks TLS needs a certificate", 2},
+		{[]string{"start", "--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=", "--set", "listeners=SSL://127.0.0.1:20624"}, "a TLS listener needs a certificate", 2},
 	} {
 		var errs bytes.Buffer
 		code := run(context.Background(), shell.Terminal{In: strings.NewReader(""), Out: io.Discard, Err: &errs, Getenv: func(string) string { return "" }}, c.args)

@@ -41,7 +41,7 @@ func TestAnUnreachableAdvertisedAddressIsNamed(t *testing.T) {
 	unreachable(clitest.FakeCluster(t, 20192, "wall"), "127.0.0.1:20193")
 	for _, line := range []string{"consume t -e", "topic describe t", "topic create x"} {
 		_, stderr, code := command(t, "", line+" -b 127.0.0.1:20192 --timeout 1s")
-		const want = "troupe: cannot reach 127.0.0.1:20193, which 127.0.0.1:20192 advertises: connection refused\n  try: start the broker there"
+		const want = "troupe: cannot reach 127.0.0.1:20193, which 127.0.0.1:20192 advertises: connection refused\n  try: start that broker"
 		if code == 0 || !strings.HasPrefix(stderr, want) {
 			t.Errorf("%s: exit %d, want %q, got %q", line, code, want, stderr)
 		}
@@ -62,7 +62,7 @@ func TestBootstrapFailuresAreToldApart(t *testing.T) {
 		code          int
 	}{
 		{"127.0.0.1:20196", "cannot reach 127.0.0.1:20196: connection refused\n  try: is a broker running? start one with: troupe dev", 1},
-		{"nosuch.invalid:9092", "cannot find nosuch.invalid: DNS: ", 1},
+		{"nosuch.invalid:9092", "cannot resolve nosuch.invalid: DNS: ", 1},
 		{"http://x", `bad broker address "http://x"`, 2},
 		{"a:b:c", `bad broker address "a:b:c"`, 2},
 	} {

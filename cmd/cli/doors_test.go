@@ -79,12 +79,12 @@ func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
 		says        []string
 	}{
 		{"nobody listens", "-b 127.0.0.1:20723", shell.ExitFailed, []string{"127.0.0.1:20723", "connection refused", "troupe dev"}},
-		{"a port that says nothing", "-b 127.0.0.1:20725 --timeout 300ms", shell.ExitTimeout, []string{"127.0.0.1:20725", "no answer", "--timeout"}},
-		{"a web server", "-b 127.0.0.1:20724", shell.ExitFailed, []string{"127.0.0.1:20724", "a web server answers", "9092"}},
+		{"a port that says nothing", "-b 127.0.0.1:20725 --timeout 300ms", shell.ExitTimeout, []string{"127.0.0.1:20725", "timed out", "--timeout"}},
+		{"a web server", "-b 127.0.0.1:20724", shell.ExitFailed, []string{"127.0.0.1:20724", "it is an HTTP server", "9092"}},
 		{"a port that speaks TLS", "-b 127.0.0.1:20722", shell.ExitFailed, []string{"127.0.0.1:20722", "TLS", "--tls"}},
-		{"a wrong password", "-b " + l.guarded + " --user alice", shell.ExitAuth, []string{`the login of user "alice" by SCRAM-SHA-256`, "check the name, the password"}},
-		{"no login where one is wanted", "-b " + l.guarded, shell.ExitAuth, []string{l.guarded, "it wants a login", "--user"}},
-		{"a login where none is wanted", "-b " + l.open + " --user alice", shell.ExitAuth, []string{l.open, "does not want a login", "leave --user out"}},
+		{"a wrong password", "-b " + l.guarded + " --user alice", shell.ExitAuth, []string{`authentication of user "alice" with SCRAM-SHA-256`, "check the name, the password"}},
+		{"no login where one is wanted", "-b " + l.guarded, shell.ExitAuth, []string{l.guarded, "it requires authentication", "--user"}},
+		{"a login where none is wanted", "-b " + l.open + " --user alice", shell.ExitAuth, []string{l.open, "does not use authentication", "leave --user out"}},
 	} {
 		t.Run(door.name, func(t *testing.T) {
 			for _, line := range speaking(t) {

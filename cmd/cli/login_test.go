@@ -90,9 +90,9 @@ func within(t *testing.T, limit time.Duration, stdin, line string) (stdout, stde
 func TestALoginThatFailsSaysWhy(t *testing.T) {
 	l, _ := newLiveNode(t, 20_726)
 	for args, want := range map[string]string{
-		"topic list -b " + l.guarded + " --user alice --password secret --sasl-mechanism PLAIN":      "the mechanism is not served",
+		"topic list -b " + l.guarded + " --user alice --password secret --sasl-mechanism PLAIN":      "the mechanism is not enabled",
 		"topic list -b " + l.guarded + " --tls":                                                      "no TLS at",
-		"produce t -b " + l.guarded + " --user bob --password secret --sasl-mechanism SCRAM-SHA-512": `user "bob" by SCRAM-SHA-512`,
+		"produce t -b " + l.guarded + " --user bob --password secret --sasl-mechanism SCRAM-SHA-512": `user "bob" with SCRAM-SHA-512`,
 	} {
 		if _, stderr, code := within(t, 4*time.Second, "a\n", args); code == 0 || !strings.Contains(stderr, want) || strings.Count(stderr, "troupe: ") != 1 {
 			t.Errorf("%s: exit %d, %q", args, code, stderr)
@@ -193,15 +193,16 @@ func TestWhatJSONDoesNotSayIsNotGuessed(t *testing.T) {
 		`{"key":"k","payload":"x"}`:               `unknown field "payload"`,
 		`{"value":"x","value":"y"}`:               `a record has the field "value" twice`,
 		`{"value":"x","timestamp":"now"}`:         `"timestamp" cannot be a JSON string`,
-		`{"value":"x","headers":{"a":"b"}}`:       `headers are a JSON array`,
+		`{"value":"x","headers":{"a":"b"}}`:       `headers must be a JSON array`,
+		`{"value":"x","headers":{}}`:              `"value":...}, not an object`,
 		`{"value":"x","headers":[{"k":"a"}]}`:     `unknown field "k" in a header; did you mean "key"?`,
 		`{"value":"x","headers":[{"key":"a"}]}`:   `the header "a" has no value`,
-		`{"value":"x","headers":["a"]}`:           `a header is a JSON object, not text`,
-		`null`:                                    "a record is a JSON object, not null",
+		`{"value":"x","headers":["a"]}`:           `a header must be a JSON object, not text`,
+		`null`:                                    "a record must be a JSON object, not null",
 		"\n{\"value\":\n\"x\"}\n\n{\"valu\":1}":   "record 2 of the input: line 5: unknown field",
 		"{\"value\":1}\n{\"value\"\n\"x\"}":       "record 2 of the input: line 3: invalid character",
 		`{"key":"k"}`:                             "there is no value",
-		`{"value":"x","value_base64":"eA=="}`:     "the value is there twice",
+		`{"value":"x","value_base64":"eA=="}`:     "the value is given twice",
 		`{"value_base64":"?"}`:                    "not base64",
 		`{"value":"x","partition":"many"}`:        "partition",
 		`{"value":"x","headers":[{"key":1}]}`:     "headers",

@@ -41,7 +41,7 @@ func TestAPausedMirrorStaysSo(t *testing.T) {
 		run("produce orders -b "+from.open, 0)
 		stop()
 		run("mirror status"+clusters, 0, "it is paused")
-		stop = mirror("is paused, and stays so")
+		stop = mirror("is paused; 'troupe mirror resume' resumes it")
 		await("mirror status -o json"+clusters, func(out string) bool {
 			return strings.Contains(strings.Join(strings.Fields(out), ""), `"name":"MirrorSourceConnector-0","state":"PAUSED"`)
 		})

@@ -18,13 +18,13 @@ func TestMirrorsThatMakeNoSenseAreRefused(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"mirror /not/there":                     "no such file",
-		"mirror --from x:1":                     "a mirror has two clusters",
-		"mirror " + file + " --from x:1":        "both a file",
-		"mirror promote --topics a " + file:     "both a file",
-		"mirror promote --keep-offsets " + file: "both a file",
-		"mirror status":                         "a mirror has two clusters",
+		"mirror --from x:1":                     "needs a source and a target cluster",
+		"mirror " + file + " --from x:1":        "a file cannot be combined",
+		"mirror promote --topics a " + file:     "a file cannot be combined",
+		"mirror promote --keep-offsets " + file: "a file cannot be combined",
+		"mirror status":                         "needs a source and a target cluster",
 		"mirror promote " + file:                "--cluster b|c",
-		"mirror --from a:1 --to b:1 --topics (": "no expression",
+		"mirror --from a:1 --to b:1 --topics (": "invalid or unsupported regular expression",
 	} {
 		if _, stderr, code := within(t, 10*time.Second, "", line); code != shell.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %q", line, code, stderr)
@@ -63,12 +63,12 @@ func TestAMirrorIsPromoted(t *testing.T) {
 		return stop
 	}
 	stop := mirror("", "ready")
-	run("mirror promote"+clusters, 0, "target is no copy of source any more, and lacks nothing")
+	run("mirror promote"+clusters, 0, "target no longer mirrors source, and lacks nothing")
 	run("consume orders -g shop -e -b "+to.open, 0)
 	run("produce orders -b "+from.open, 0)
 	run("mirror promote --wait 0s"+clusters, shell.ExitUnhealthy, "and lacks this", "50", "--resume")
 	stop()
-	mirror("", "stays so")()
+	mirror("", "use --resume to restart it")()
 	stop = mirror(" --resume", "ready")
 	run("mirror promote"+clusters, 0, "lacks nothing")
 	stop()

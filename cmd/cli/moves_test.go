@@ -106,7 +106,7 @@ func TestANodeIsDrainedAndRebalanced(t *testing.T) {
 	if out, errs, code := execute(t, addr, "cluster decommission 3"); code != shell.ExitNotFound {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
-	if _, errs, code := execute(t, addr, "cluster drain 1 2"); code != shell.ExitFailed || !strings.Contains(errs, "cannot empty node 1,2") {
+	if _, errs, code := execute(t, addr, "cluster drain 1 2"); code != shell.ExitFailed || !strings.Contains(errs, "cannot drain node 1,2") {
 		t.Errorf("all nodes: exit %d: %s", code, errs)
 	}
 	if _, errs, code := execute(t, addr, "cluster drain 2"); code != shell.ExitFailed || !strings.Contains(errs, "--replication") {
@@ -135,7 +135,7 @@ func TestReplicasGoWhereTheyAreWanted(t *testing.T) {
 		{args: "t --replicas 2,3,1", want: [3]string{"2,3,1", "2,3,1", "2,3,1"}},
 		{args: "t --replication 1", want: [3]string{"2", "2", "2"}},
 		{args: "t --nodes 3", want: [3]string{"3", "3", "3"}},
-		{args: "t --nodes 1,2 --replication 3", exit: shell.ExitUsage, says: "3 replicas want as many nodes"},
+		{args: "t --nodes 1,2 --replication 3", exit: shell.ExitUsage, says: "replication factor 3 needs as many nodes"},
 		{args: "t --replicas 9", exit: shell.ExitFailed, says: "9"},
 		{args: "t --nodes 9", exit: shell.ExitNotFound, says: "troupe cluster nodes"},
 		{args: "t --replicas 1 -p 7", exit: shell.ExitNotFound, says: "no partition 7"},

@@ -143,7 +143,7 @@ func TestTheTopicMayComeFromTheInput(t *testing.T) {
 			t.Errorf("exit %d: %s%s", code, out, errs)
 		}
 		for line, why := range map[string]string{
-			`-f '%%t %v\n'`: "which topic?", `-f '%k %v\n'`: "which topic?", "t --echo=xml": `no echo format "xml"`, "t --echo --acks none": "acknowledgements",
+			`-f '%%t %v\n'`: "no topic given", `-f '%k %v\n'`: "no topic given", "t --echo=xml": `no echo format "xml"`, "t --echo --acks none": "acknowledgements",
 		} {
 			if _, errs, code := produceTo(addr, "x y\n", line); code != shell.ExitUsage || !strings.Contains(errs, why) {
 				t.Errorf("%s: exit %d: %s", line, code, errs)
@@ -171,7 +171,7 @@ func seeksLike(t *testing.T, addr string) {
 	for line, why := range map[string]string{
 		"group seek new --like nosuch":            `no group "nosuch"`,
 		"group seek new --like old --topic u":     "has committed nothing there",
-		"group seek new --like old --to earliest": "both say where",
+		"group seek new --like old --to earliest": "--to and --like exclude each other",
 	} {
 		if _, errs, code := execute(t, addr, line); code == 0 || !strings.Contains(errs, why) {
 			t.Errorf("%s: exit %d: %s", line, code, errs)

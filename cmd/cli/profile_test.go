@@ -104,7 +104,7 @@ func TestTheProfileInUseIsNotSentElsewhere(t *testing.T) {
 	h.must(t, "profile create prod --use -b 127.0.0.1:23031 --user alice")
 	h.refuses(t, "topic list", "127.0.0.1:23031")
 	h.reaches(t, "topic list -b 127.0.0.1:23030", "here")
-	h.refuses(t, "topic list -b 127.0.0.1:23030 --profile prod", "login")
+	h.refuses(t, "topic list -b 127.0.0.1:23030 --profile prod", "authentication of")
 	h.refuses(t, "topic list --profile prid", `did you mean "prod"?`)
 }
 
@@ -112,8 +112,8 @@ func TestProfilesAreSavedShownAndForgotten(t *testing.T) {
 	dir := t.TempDir()
 	h := home{"XDG_CONFIG_HOME": dir}
 	h.refuses(t, "profile show", "no profile is in use")
-	h.refuses(t, "profile create p", "which brokers?")
-	h.refuses(t, "profile create p -b h --user a --password secret", "saved in clear")
+	h.refuses(t, "profile create p", "no brokers given")
+	h.refuses(t, "profile create p -b h --user a --password secret", "saved in cleartext")
 	h.refuses(t, "profile create p -b h -X bootstrap.server=x", "did you mean bootstrap.servers?")
 	h.must(t, "profile create p -b h1,h2:9093 --tls-ca ca.pem --user alice --sasl-mechanism PLAIN --password secret --store-secrets --timeout 3s")
 	h.must(t, "profile create q -b h3 -X sasl.mechanisms=PLAIN")
@@ -148,7 +148,7 @@ func TestProfilesKnowEverySecretOfAFile(t *testing.T) {
 		if err := os.WriteFile(file, []byte(name+"=sesame"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		h.refuses(t, "profile create p -b h --force --config "+file, "saved in clear")
+		h.refuses(t, "profile create p -b h --force --config "+file, "saved in cleartext")
 		h.must(t, "profile create p -b h --force --store-secrets --config "+file)
 		if out := h.must(t, "profile show p"); strings.Contains(out, "sesame") {
 			t.Error(out)
@@ -161,26 +161,26 @@ func TestPropertiesThatCannotBeHonoured(t *testing.T) {
 	h := home{}
 	const list = "topic list -b 127.0.0.1:23032 "
 	for property, why := range map[string]string{
-		"ssl.engine.factory.class=com.example.X":    "ssl.engine.factory.class (-X) cannot be honoured",
-		"sasl.oauthbearer.token.endpoint.url=http:": "cannot be honoured",
-		"security.protocol=SASL_SSL":                "nothing says who",
+		"ssl.engine.factory.class=com.example.X":    "ssl.engine.factory.class (-X) is not supported",
+		"sasl.oauthbearer.token.endpoint.url=http:": "is not supported",
+		"security.protocol=SASL_SSL":                "SASL_SSL needs a user",
 		"security.protocol=TLS":                     "not PLAINTEXT, SSL",
 		"security.protocoll=SSL":                    "did you mean security.protocol?",
 		"nonsense=1":                                "client property nonsense (-X) is unknown",
 		"request.timeout.ms=soon":                   "not a number of milliseconds",
 		"linger":                                    "is not KEY=VALUE",
-		"sasl.jaas.config=x.Krb5LoginModule a;":     "Krb5LoginModule cannot be honoured",
+		"sasl.jaas.config=x.Krb5LoginModule a;":     "Krb5LoginModule is not supported",
 	} {
 		h.refuses(t, list+"-X '"+property+"'", why)
 	}
 	dir := t.TempDir()
 	clitest.Write(t, dir, "f", []byte("retries=5\nvalue.deserializer=x\nschema.registry.url=http://r\nclient.id=me\n"))
 	out, errs, code := h.run(list + "--config " + filepath.Join(dir, "f"))
-	if code != 0 || !strings.Contains(out, "here") || strings.TrimSpace(errs) != "passed over, for they have no effect here: retries, value.deserializer, schema.registry.url" {
+	if code != 0 || !strings.Contains(out, "here") || strings.TrimSpace(errs) != "ignored properties: retries, value.deserializer, schema.registry.url" {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 	clitest.Write(t, dir, "f", []byte("security.protocol=SSL\nssl.truststore.location="+filepath.Join(dir, "none")+"\n"))
-	h.refuses(t, list+"--config "+filepath.Join(dir, "f"), "--tls-ca: the file cannot be read")
+	h.refuses(t, list+"--config "+filepath.Join(dir, "f"), "--tls-ca: cannot read the file")
 }
 
 func TestPropertiesOfAJavaClientLogIn(t *testing.T) {

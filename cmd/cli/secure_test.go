@@ -20,7 +20,7 @@ func TestSecureStart(t *testing.T) {
 		s, stop := startServer(t, "start", "--secure", "--set", "log.dirs="+data, "--set", "listeners=SASL_SSL://"+addr+",SSL://"+certified, "--set", "http.listener=",
 			"--set", "listener.name.ssl.ssl.client.auth=required", "--set", "audit.topic=audit")
 		s.waitFor(t, "secured: clients need")
-		if strings.Contains(s.String(), "nobody can log in") {
+		if strings.Contains(s.String(), "no users exist") {
 			t.Errorf("it asks for the user that it makes: %s", s)
 		}
 		return stop
@@ -35,14 +35,14 @@ func TestSecureStart(t *testing.T) {
 		says string
 	}{
 		{"topic create orders" + admin, 0, "created"},
-		{"topic list -b " + addr, shell.ExitFailed, "hung up"},
-		{"topic list -b " + addr + " --tls-ca " + file(server.AuthorityFile), shell.ExitAuth, "it wants a login"},
+		{"topic list -b " + addr, shell.ExitFailed, "closed the connection"},
+		{"topic list -b " + addr + " --tls-ca " + file(server.AuthorityFile), shell.ExitAuth, "it requires authentication"},
 		{"topic list -b " + addr + " --tls --user admin --password-file " + file(server.AdminSecretFile), shell.ExitFailed, "certificate"},
 		{"acl list" + admin, 0, ""},
 		{"audit verify audit --node 7 -b " + addr + " --config " + file(server.AdminFile), shell.ExitNotFound, "audit"},
 		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
 		{"cert issue billing --dir " + file("") + " --out " + billing, 0, "billing"},
-		{"cert issue ca --dir " + file("") + " --out " + file(server.AuthorityFile), shell.ExitUsage, "no earlier certificate of ca"},
+		{"cert issue ca --dir " + file("") + " --out " + file(server.AuthorityFile), shell.ExitUsage, "not an earlier certificate of ca"},
 		{"acl allow CN=billing describe topic:orders" + admin, 0, ""},
 		{fmt.Sprintf("topic list -b %s --tls-ca %s --tls-cert %s --tls-key %[3]s", certified, file(server.AuthorityFile), billing), 0, "orders"},
 	} {
@@ -75,8 +75,8 @@ func TestSecureStart(t *testing.T) {
 
 func TestSecureRefusesOpenDoors(t *testing.T) {
 	for _, c := range []struct{ set, says string }{
-		{"listeners=PLAINTEXT://0.0.0.0:20731", "would let him"},
-		{"listeners=SSL://:20731", "would let him"},
+		{"listeners=PLAINTEXT://0.0.0.0:20731", "requires authentication on every listener"},
+		{"listeners=SSL://:20731", "requires authentication on every listener"},
 		{"peer.listeners=127.0.0.1:20731", "troupe cert init"},
 	} {
 		_, said, code := within(t, 10*time.Second, "", "start --secure --set http.listener= --set log.dirs="+t.TempDir()+" --set "+c.set)

@@ -46,13 +46,13 @@ func TestCertificatesOfAClient(t *testing.T) {
 	h.reaches(t, here+"--tls-ca "+trust+" --tls-cert "+pem, "here")
 	h.reaches(t, here+"--tls-skip-verify --tls-cert "+pem, "here")
 	h.reaches(t, elsewhere+trust+" -X ssl.endpoint.identification.algorithm=", "here")
-	h.refuses(t, elsewhere+trust, "a certificate for another name")
-	h.refuses(t, elsewhere+other+" -X ssl.endpoint.identification.algorithm=", "nobody here vouches for")
-	h.refuses(t, here+"--tls-ca "+other+" --tls-cert "+pem, "nobody here vouches for")
+	h.refuses(t, elsewhere+trust, "a certificate for another host name")
+	h.refuses(t, elsewhere+other+" -X ssl.endpoint.identification.algorithm=", "from an untrusted CA")
+	h.refuses(t, here+"--tls-ca "+other+" --tls-cert "+pem, "from an untrusted CA")
 	h.refuses(t, "topic list -b 127.0.0.1:21022 --tls-ca "+trust, "expired")
-	h.refuses(t, here+"--tls-ca "+trust, "turns this client away")
+	h.refuses(t, here+"--tls-ca "+trust, "rejected this client")
 	h.refuses(t, here+"--tls-ca "+trust+" --tls-cert "+foreign.Sign(t, "alice").Keystore(t), "--tls-cert FILE")
-	h.refuses(t, here+"--tls-ca "+trust+" --tls-cert "+keystore, "it does not open "+keystore)
+	h.refuses(t, here+"--tls-ca "+trust+" --tls-cert "+keystore, "wrong password for "+keystore)
 }
 
 func inLine(text string) string { return strings.ReplaceAll(strings.TrimSpace(text), "\n", " ") }

@@ -42,7 +42,7 @@ func TestWhyOfAShareGroup(t *testing.T) {
 		}
 	}
 	(&session{addr: addr}).run("two\n", splitWords("produce t"))
-	if out, errs, code := execute(t, addr, "why g"); code != 0 || !strings.Contains(out, "has no members") || !strings.Contains(out, "1 record wait") {
+	if out, errs, code := execute(t, addr, "why g"); code != 0 || !strings.Contains(out, "has no members") || !strings.Contains(out, "1 record of lag") {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 	member, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ShareGroup("g"), kgo.ConsumeTopics("t"))

@@ -87,7 +87,7 @@ func applicationInGo(t teller) {
 	}
 	t.says("streams reset shop --dry-run", 0, "shop t 0 3 0 would be moved", "shop-n-changelog would be deleted", "!shop-eu")
 	t.says("streams reset shop", shell.ExitUsage, "--yes")
-	t.says("streams reset shop --yes --keep shop-n-changelgo", shell.ExitNotFound, "no internal topic")
+	t.says("streams reset shop --yes --keep shop-n-changelgo", shell.ExitNotFound, "not an internal topic")
 	t.says("streams reset shop --yes -t nothing", shell.ExitNotFound)
 	t.says("streams describe shop", 0, "shop-n-changelog 2", "shop-n-repartition 2", "t 0 3 3 0")
 	t.says("streams reset shop --yes --to 1 --keep shop-n-changelog", 0, "shop t 0 3 1", "shop-n-repartition deleted", "!changelog")

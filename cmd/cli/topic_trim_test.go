@@ -59,8 +59,8 @@ func trims(t *testing.T, addr string) {
 		{line: "--to -2 --yes -p 1", low: [2]int64{-1, 8}},
 		{line: "--to end --yes", low: [2]int64{10, 10}},
 		{line: "--to end --yes", low: [2]int64{10, 10}},
-		{line: "--to tomorrow", low: [2]int64{-1, -1}, code: shell.ExitUsage, says: "no place for a log to begin", unchanged: true},
-		{line: "", low: [2]int64{-1, -1}, code: shell.ExitUsage, says: "trim wants --to", unchanged: true},
+		{line: "--to tomorrow", low: [2]int64{-1, -1}, code: shell.ExitUsage, says: "not a valid log start offset", unchanged: true},
+		{line: "", low: [2]int64{-1, -1}, code: shell.ExitUsage, says: "trim needs --to", unchanged: true},
 	} {
 		var rows admin.Trims
 		errs, code := runJSON(t, addr, "topic trim t "+c.line, &rows)

@@ -78,7 +78,7 @@ func leavesAlone(t *testing.T, addr string) {
 	if code != 0 || len(rows) != 1 || rows[0].ID != "x" || rows[0].State != admin.TransactionOpen || rows[0].Start != 0 {
 		t.Errorf("exit %d: %+v %s", code, rows, errs)
 	}
-	if _, errs, code := open(t, addr, "txn abort t:0 --yes"); code != shell.ExitFailed || !strings.Contains(errs, "does not hang") {
+	if _, errs, code := open(t, addr, "txn abort t:0 --yes"); code != shell.ExitFailed || !strings.Contains(errs, "is not hanging") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 	if rows, errs, code := open(t, addr, "txn abort t:0 --yes --force"); code != 0 || len(rows) != 1 || rows[0].Done != "aborted" {

@@ -22,17 +22,17 @@ func TestWhyAConnectorIsAsItIs(t *testing.T) {
 		says                           []string
 	}{
 		{"a", runs, `{"0":{"records":7}}`, `{}`, []string{"connector a", "ok  nothing is wrong", "task 0 on w:2: 7 records moved"}},
-		{"a-0", runs, `!404{"message":"HTTP 404 Not Found"}`, `!404{"message":"HTTP 404 Not Found"}`, []string{"task a-0", "ok  nothing is wrong", "does not say how far"}},
-		{"a", runs, `{}`, `!500{"message":"no member of the group"}`, []string{"fail  the worker that was asked", "no member of the group"}},
-		{"a", status("RUNNING", "FAILED", "no such table\n\tat Foo.java\nIt is started again in 10s."), `{}`, `{}`, []string{"fail  ", "no such table / It is started again in 10s.", "restart a --failed"}},
-		{"a", status("RUNNING", "FAILED", "the record at offset 5 of t-0: VALUE_CONVERTER (Json): no"), `{}`, `{}`, []string{"will at each start", "offset 5 of t-0", "errors.tolerance=all"}},
-		{"a", status("PAUSED", "PAUSED", ""), `{}`, `{}`, []string{"warn  somebody has paused it", "troupe connect resume a"}},
-		{"a", status("RUNNING", "UNASSIGNED", ""), `{}`, `{}`, []string{"warn  a task runs nowhere"}},
+		{"a-0", runs, `!404{"message":"HTTP 404 Not Found"}`, `!404{"message":"HTTP 404 Not Found"}`, []string{"task a-0", "ok  nothing is wrong", "does not report progress"}},
+		{"a", runs, `{}`, `!500{"message":"no member of the group"}`, []string{"fail  the worker is unhealthy", "no member of the group"}},
+		{"a", status("RUNNING", "FAILED", "no such table\n\tat Foo.java\nRestarting in 10s."), `{}`, `{}`, []string{"fail  ", "no such table / Restarting in 10s.", "restart a --failed"}},
+		{"a", status("RUNNING", "FAILED", "the record at offset 5 of t-0: VALUE_CONVERTER (Json): no"), `{}`, `{}`, []string{"will fail again at each restart", "offset 5 of t-0", "errors.tolerance=all"}},
+		{"a", status("PAUSED", "PAUSED", ""), `{}`, `{}`, []string{"warn  it is paused", "troupe connect resume a"}},
+		{"a", status("RUNNING", "UNASSIGNED", ""), `{}`, `{}`, []string{"warn  a task is not running"}},
 		{"a", runs, `{"0":{"unknown":"connection refused"}}`, `{}`, []string{"does not confirm", "w:2: connection refused"}},
-		{"a", runs, `{"0":{"retrying":{"what":"the disk is full","at":"` + then + `"}}}`, `{}`, []string{"fail  its system does not work", "for 1h0m: the disk is full"}},
+		{"a", runs, `{"0":{"retrying":{"what":"the disk is full","at":"` + then + `"}}}`, `{}`, []string{"fail  the external system returns errors", "for 1h0m: the disk is full"}},
 		{"a", runs, `{"0":{"lag_seconds":90,"lag_records":4000}}`, `{}`, []string{"warn  it is behind", "1m30s old", "4000 wait", "troupe why connect-a"}},
-		{"a", runs, `{"0":{"skipped_records":3,"last_skipped":{"what":"no JSON","at":"` + then + `"}}}`, `{}`, []string{"to topic dead", "3 records left out", "1h0m ago: no JSON"}},
-		{"a", runs, `{"0":{"lag_seconds":90,"snapshot":{"tables_left":2,"rows":5,"rows_expected":9}}}`, `{}`, []string{"a\n  ok  it takes a snapshot", "2 tables to go, 5 rows read of about 9"}},
+		{"a", runs, `{"0":{"skipped_records":3,"last_skipped":{"what":"no JSON","at":"` + then + `"}}}`, `{}`, []string{"to topic dead", "3 records skipped", "1h0m ago: no JSON"}},
+		{"a", runs, `{"0":{"lag_seconds":90,"snapshot":{"tables_left":2,"rows":5,"rows_expected":9}}}`, `{}`, []string{"a\n  ok  it is taking a snapshot", "2 tables to go, 5 rows read of about 9"}},
 	} {
 		at, _ := workerAt(t, map[string]string{
 			"GET /connectors/a/status": c.status, "GET /connectors/a/progress": c.progress, "GET /health": c.health, "GET /connectors/a/config": `{"errors.deadletterqueue.topic.name":"dead"}`,

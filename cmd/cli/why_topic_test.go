@@ -35,7 +35,7 @@ func TestWhyDoesNotCountOnAReplicaThatIsBeingAdded(t *testing.T) {
 		}}
 		return moves, nil, true
 	})
-	if out, errs, _ := execute(t, addr, "why t"); strings.Contains(out, "refuses") || !strings.Contains(out, "missing or behind") {
+	if out, errs, _ := execute(t, addr, "why t"); strings.Contains(out, "rejects") || !strings.Contains(out, "missing or behind") {
 		t.Error(out, errs)
 	}
 }
@@ -47,7 +47,7 @@ func TestWhyTellsOfNodesThatDoNotAnswer(t *testing.T) {
 	placeTopic(clitest.FakeCluster(t, 23150, "wall"), []string{addr, "127.0.0.1:23151"},
 		kmsg.MetadataResponseTopicPartition{Partition: 0, Leader: 0, Replicas: both, ISR: both}, kmsg.MetadataResponseTopicPartition{Partition: 1, Leader: 1, Replicas: both, ISR: both})
 	out, errs, _ := execute(t, addr, "why t")
-	for _, want := range []string{"the leader does not answer in 1 partition: t:1", "acks=all waits for does not answer in 1 partition: t:0", "no answer from node 1"} {
+	for _, want := range []string{"the leader does not respond in 1 partition: t:1", "acks=all waits for does not respond in 1 partition: t:0", "no response from node 1"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is not said by:\n%s%s", want, out, errs)
 		}

@@ -100,8 +100,8 @@ func TestFlagsOfOtherToolsAreTranslated(t *testing.T) {
 func TestMessagesPointTheRightWay(t *testing.T) {
 	addr := troupeAt(t, 22740)
 	for line, want := range map[string]string{
-		"config describe broker/7":                        "no broker 7\n  try: the brokers there are: 1;",
-		"config alter broker/7 --set log.retention.ms=1":  "no broker 7\n  try: the brokers there are: 1;",
+		"config describe broker/7":                        "no broker 7\n  try: one of the brokers 1, or",
+		"config alter broker/7 --set log.retention.ms=1":  "no broker 7\n  try: one of the brokers 1, or",
 		"config describe topics/t":                        "try: topic/t",
 		"config describe t":                               "try: topic/t or group/t",
 		"config describe broker/default":                  "try: cluster",
@@ -117,7 +117,7 @@ func TestMessagesPointTheRightWay(t *testing.T) {
 		"topic alter t --set retention.ms=x":              "INVALID_CONFIG",
 		"topic alter nope t --set retention.ms=1 -o json": "nope",
 		"topic create t":                                  "TOPIC_ALREADY_EXISTS",
-		"consume t --user joe --password x":               "does not want a login",
+		"consume t --user joe --password x":               "does not use authentication",
 		"topic list --tls":                                "no TLS at",
 	} {
 		stdout, stderr, code := execute(t, addr, line)
@@ -175,12 +175,12 @@ func TestOtherServersAreNamed(t *testing.T) {
 	secure.StartTLS()
 	defer secure.Close()
 	for line, want := range map[string]string{
-		"topic list -b " + web.Listener.Addr().String():          "a web server answers\n  try: the port of Kafka's listener",
-		"topic list --tls -b " + web.Listener.Addr().String():    "a web server answers\n  try: the port of Kafka's listener",
-		"produce t --tls -b " + web.Listener.Addr().String():     "a web server answers",
-		"consume t -g g -b " + web.Listener.Addr().String():      "a web server answers",
+		"topic list -b " + web.Listener.Addr().String():          "it is an HTTP server\n  try: the port of Kafka's listener",
+		"topic list --tls -b " + web.Listener.Addr().String():    "it is an HTTP server\n  try: the port of Kafka's listener",
+		"produce t --tls -b " + web.Listener.Addr().String():     "it is an HTTP server",
+		"consume t -g g -b " + web.Listener.Addr().String():      "it is an HTTP server",
 		"topic list -b " + secure.Listener.Addr().String():       "TLS",
-		"topic list --tls -b " + secure.Listener.Addr().String(): "nobody here vouches for",
+		"topic list --tls -b " + secure.Listener.Addr().String(): "from an untrusted CA",
 	} {
 		_, stderr, code := within(t, 4*time.Second, "a\n", line)
 		if code == 0 || !strings.Contains(stderr, want) || strings.Count(stderr, "troupe: ") != 1 {

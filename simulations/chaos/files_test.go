@@ -189,7 +189,7 @@ func (c *recoveryCluster) follow(i int, fix string) {
 		c.must(c.undo())
 	case strings.Contains(fix, "delete that "+storage.SiblingsName):
 		c.must(os.Remove(filepath.Join(c.Dir(i), storage.SiblingsName)))
-	case strings.Contains(fix, "take its line out"):
+	case strings.Contains(fix, "delete its line from"):
 		c.must(os.WriteFile(filepath.Join(c.Dir(i), storage.SiblingsName), []byte("0\n"), 0o600))
 	case strings.Contains(fix, "empty"):
 		c.must(os.RemoveAll(c.Dir(i)))

@@ -133,16 +133,16 @@ func TestWhatCannotBeAdopted(t *testing.T) {
 			}
 			return err
 		},
-		"was not shut down cleanly":           remove(".kafka_cleanshutdown"),
-		"ZooKeeper mode":                     write("meta.properties", "version=0\nbroker.id=1\ncluster.id=x\n"),
-		"it has no meta.properties":          remove("meta.properties"),
-		"there is no __cluster_metadata-0":   remove("__cluster_metadata-0"),
-		"codecs-1 is in none of":             remove("codecs-1"),
-		"must finish an interrupted compaction":    write("compacted-0/00000000000000000000.log.swap", ""),
-		"the metadata log in":                write("__cluster_metadata-0/00000000000000000000.log", "nothing"),
-		"already a troupe data directory": write("meta.properties", "version=1\nnode.id=1\ncluster.id=x\ntroupe.format=1\n"),
-		"message format 0 or 1":              write("segments-0/00000000000000000000.log", "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0e"+strings.Repeat("\x00", 14)),
-		"belongs to another topic":           write("codecs-0/partition.metadata", "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAABQ"),
+		"was not shut down cleanly":             remove(".kafka_cleanshutdown"),
+		"ZooKeeper mode":                        write("meta.properties", "version=0\nbroker.id=1\ncluster.id=x\n"),
+		"it has no meta.properties":             remove("meta.properties"),
+		"there is no __cluster_metadata-0":      remove("__cluster_metadata-0"),
+		"codecs-1 is in none of":                remove("codecs-1"),
+		"must finish an interrupted compaction": write("compacted-0/00000000000000000000.log.swap", ""),
+		"the metadata log in":                   write("__cluster_metadata-0/00000000000000000000.log", "nothing"),
+		"already a troupe data directory":       write("meta.properties", "version=1\nnode.id=1\ncluster.id=x\ntroupe.format=1\n"),
+		"message format 0 or 1":                 write("segments-0/00000000000000000000.log", "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0e"+strings.Repeat("\x00", 14)),
+		"belongs to another topic":              write("codecs-0/partition.metadata", "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAABQ"),
 	} {
 		t.Run(want, func(t *testing.T) {
 			old := filepath.Join(t.TempDir(), "kafka")

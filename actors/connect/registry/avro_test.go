@@ -205,7 +205,7 @@ func TestTheRegistryIsAskedOnceForASchemaThatIsMadeAnew(t *testing.T) {
 func TestAnAnswerOfTheRegistryEnds(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, answerMax+1)) }))
 	defer server.Close()
-	if _, err := start(t, server.URL, nil).Read("t", []byte{0, 0, 0, 0, 1}); !strings.Contains(fmt.Sprint(err), "more than") {
+	if _, err := start(t, server.URL, nil).Read("t", []byte{0, 0, 0, 0, 1}); !strings.Contains(fmt.Sprint(err), "exceeds") {
 		t.Error(err)
 	}
 }

@@ -492,7 +492,7 @@ func TestWhatAServerSendsTakesBoundedMemory(t *testing.T) {
 	if err := s.Start(t.Context(), connect.SourceTask{Config: (&bucket{t: t, url: server.URL}).config(Source.Settings, nil), Offset: func(connect.Position) connect.Position { return nil }}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Poll(t.Context()); !strings.Contains(fmt.Sprint(err), "more than") {
+	if _, err := s.Poll(t.Context()); !strings.Contains(fmt.Sprint(err), "exceeds") {
 		t.Errorf("a listing: %v", err)
 	}
 	s.queue = []named{{key: "t+0+0.bin", partition: zero, extension: ".bin"}}

@@ -55,7 +55,7 @@ func TestReferences(t *testing.T) {
 		"${file:" + other + "/whole:a}":                               "!allowed.paths",
 		"${file:" + dir + "/../" + filepath.Base(other) + "/whole:a}": "!allowed.paths",
 		"${file:" + dir + "x/whole:a}":                                "!allowed.paths",
-		"${file:" + dir + ":a}":                                       "!no regular file",
+		"${file:" + dir + ":a}":                                       "!not a regular file",
 		"${file:password}":                                            "!missing file path",
 		"${dirs:" + dir + ":../" + filepath.Base(other) + "/whole}":   "!invalid file name",
 		"${directory:" + dir + ":whole}":                              "!config.providers=directory",

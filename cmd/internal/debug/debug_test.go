@@ -86,7 +86,7 @@ func TestDumpFindsDamage(t *testing.T) {
 		}, []string{"index: offset 2 points at"}},
 		{"an index that goes back", func(t *testing.T, dir string, p []int) {
 			edit(t, dir, "00000000000000000000.index", func(b []byte) []byte { return append(b, b[:8]...) })
-		}, []string{"index: entry 2 does not follow"}},
+		}, []string{"index: entry 2 is out of order"}},
 		{"a preallocated index", func(t *testing.T, dir string, p []int) {
 			edit(t, dir, "00000000000000000000.index", func(b []byte) []byte { return append(b, make([]byte, 80)...) })
 		}, nil},
@@ -95,7 +95,7 @@ func TestDumpFindsDamage(t *testing.T) {
 		}, []string{"snapshot: CRC is"}},
 		{"half an aborted transaction", func(t *testing.T, dir string, p []int) {
 			clitest.Write(t, dir, "00000000000000000000.txnindex", make([]byte, 40))
-		}, []string{"txnindex: 6 bytes"}},
+		}, []string{"txnindex: 6 trailing bytes"}},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {

@@ -58,8 +58,8 @@ func TestDoctorTellsTheLayersApart(t *testing.T) {
 	defer mute.Close()
 	cases := []struct{ addr, want string }{
 		{"127.0.0.1:20183", "fail TCP: connection refused"},
-		{"127.0.0.1:20181", "fail Kafka: a web server answers"},
-		{"127.0.0.1:20182", "fail Kafka: 127.0.0.1:20182 takes connections and does not answer"},
+		{"127.0.0.1:20181", "fail Kafka: it is an HTTP server"},
+		{"127.0.0.1:20182", "fail Kafka: 127.0.0.1:20182 accepts connections but does not respond"},
 		{"name.invalid:9092", "fail name: DNS: "},
 	}
 	for _, c := range cases {

@@ -34,7 +34,7 @@ func TestNoSettingOfAConnectorHasAPipeRead(t *testing.T) {
 		for {
 			select {
 			case err := <-done:
-				if err != nil && strings.Contains(err.Error(), "no regular file") {
+				if err != nil && strings.Contains(err.Error(), "not a regular file") {
 					refused = append(refused, what+" "+name)
 				}
 				return

@@ -23,7 +23,7 @@ func TestWhatAWorkerTakesFromItsBroker(t *testing.T) {
 		"listeners=SASL_PLAINTEXT://a:1" + users:                         "try connect.sasl.username=NAME",
 		"listeners=SASL_PLAINTEXT://a:1,PLAINTEXT://a:2" + users:         "PLAINTEXT a:2",
 		"listeners=PLAINTEXT://a:2,SASL_PLAINTEXT://a:1" + users + login: "SASL_PLAINTEXT a:1",
-		"listeners=PLAINTEXT://a:1 connect.security.protocol=SSL":        "try connect.security.protocol",
+		"listeners=PLAINTEXT://a:1 connect.security.protocol=SSL":        "try set connect.security.protocol",
 	} {
 		broker, err := BrokerSettings("", nil, strings.Fields(flags))
 		if err != nil {
@@ -43,8 +43,9 @@ func TestWhatAWorkerTakesFromItsBroker(t *testing.T) {
 
 // TestAWorkerThatIsBeforeTheOtherNodesSaysSo: a node may serve before all have joined that found its cluster.
 func TestAWorkerThatIsBeforeTheOtherNodesSaysSo(t *testing.T) {
-	err := &problem.Error{What: "this worker cannot run", Cause: fmt.Errorf("creating topic connect-configs: %w", kerr.InvalidReplicationFactor)}
-	if got := insideAdvice(err, problem.Explain(err)); !strings.Contains(got, "still to join") {
+	err := &problem.Error{What: "cannot start the worker",
+		Cause: fmt.Errorf("creating topic connect-configs: %w", kerr.InvalidReplicationFactor)}
+	if got := insideAdvice(err, problem.Explain(err)); !strings.Contains(got, "wait for the other nodes to join") {
 		t.Error(got)
 	}
 }
