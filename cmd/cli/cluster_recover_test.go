@@ -97,7 +97,8 @@ func TestMetadataRunbook(t *testing.T) {
 	}
 	r.check(os.CopyFS("copy", os.DirFS("n1")), os.RemoveAll("n2/__cluster_metadata-0"), os.RemoveAll("n3"))
 	r.expect("cluster recover -c n1.properties", shell.ExitUsage, "add --yes")
-	r.expect("cluster recover -c n1.properties --yes --cluster-id=", shell.ExitUsage, "not the id of a recovered cluster")
+	r.expect("cluster recover -c n1.properties --yes --cluster-id=", shell.ExitUsage,
+		"not the id of a recovered cluster")
 	r.follow(scripts[1][1])
 	r.hasRecords()
 

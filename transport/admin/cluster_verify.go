@@ -63,6 +63,15 @@ func (c *Client) VerifyReplicas(ctx context.Context, topics []string, progress f
 	if v.report.Faults == 0 {
 		return v.report, nil
 	}
+	if !slices.ContainsFunc(v.report.Findings, func(f ReplicaFinding) bool {
+		return f.Kind != verify.Unreadable && f.Kind != verify.Skipped
+	}) {
+		return v.report, &problem.Error{
+			What: "verification found " + display.Count(v.report.Faults, "fault"), Kind: problem.Unhealthy,
+			Why:  "these replicas could not be read; the others are intact",
+			Next: "troupe cluster health; brokers of release 97e47132 or earlier must be upgraded first",
+		}
+	}
 	return v.report, &problem.Error{
 		What: "verification found " + display.Count(v.report.Faults, "fault"), Kind: problem.Unhealthy,
 		Next: "troupe cluster health; if a fault persists and the leader has none, rebuild the replica: " +

@@ -36,11 +36,13 @@ func withOrders(t *testing.T) (context.Context, *admin.Client) {
 func TestPlansChangeNothingUntilApplied(t *testing.T) {
 	ctx, c := withOrders(t)
 	orders := []string{"orders"}
-	seek := must(c.PlanSeek(ctx, "g", must(admin.ParseSeekTarget("6", time.Now())), []admin.Selection{{Topic: "orders"}}))
+	target := must(admin.ParseSeekTarget("6", time.Now()))
+	seek := must(c.PlanSeek(ctx, "g", target, []admin.Selection{{Topic: "orders"}}))
 	trim := must(c.PlanTrim(ctx, orders, nil, admin.Bound{Kind: admin.BoundOffset, N: 4}))
 	deletion := must(c.PlanDeleteTopics(ctx, orders, false))
 	start := func() int64 { return must(c.DescribeTopics(ctx, orders, false))[0].Parts[0].Start }
-	if _, err := c.Lag(ctx, []string{"g"}); err == nil || problem.Explain(err).Kind != problem.NotFound || start() != 0 {
+	_, err := c.Lag(ctx, []string{"g"})
+	if err == nil || problem.Explain(err).Kind != problem.NotFound || start() != 0 {
 		t.Fatalf("after planning: group: %v, log start %d", err, start())
 	}
 

@@ -30,7 +30,8 @@ func takeOffice(ctx context.Context, c *Config) (*office, error) {
 	}
 	if _, _, err := client.ProducerID(ctx); err != nil {
 		client.Close()
-		return nil, fmt.Errorf("becoming the exclusive writer of topic %s: %w", c.Settings["config.storage.topic"], err)
+		return nil, fmt.Errorf("becoming the exclusive writer of topic %s, with transactional id connect-cluster-%s: %w",
+			c.Settings["config.storage.topic"], c.Settings["group.id"], err)
 	}
 	return &office{topic: c.Settings["config.storage.topic"], client: client}, nil
 }

@@ -29,13 +29,15 @@ func verifyReportTable(r admin.VerifyReport) (out [][]string) {
 		if f.Last < 0 {
 			offsets = "from " + display.Decimal(f.First)
 		}
-		out = append(out, []string{f.Topic, display.Decimal(f.Partition), display.Decimal(f.Node), offsets, f.Kind, f.Detail})
+		out = append(out, []string{f.Topic, display.Decimal(f.Partition), display.Decimal(f.Node), offsets, f.Kind,
+			f.Detail})
 	}
 	if len(out) > 0 {
 		out = append(slices.Insert(out, 0, []string{"TOPIC", "PARTITION", "NODE", "OFFSETS", "FINDING", ""}), nil)
 	}
 	return append(out, []string{fmt.Sprintf("%s, %s, %s read: %s",
-		display.Count(r.Partitions, "partition"), display.Count(r.Replicas, "replica"), display.Bytes(r.Bytes), display.Count(r.Faults, "fault"))})
+		display.Count(r.Partitions, "partition"), display.Count(r.Replicas, "replica"), display.Bytes(r.Bytes),
+		display.Count(r.Faults, "fault"))})
 }
 
 func clusterVerify(a *shell.App) *cobra.Command {
@@ -45,17 +47,18 @@ func clusterVerify(a *shell.App) *cobra.Command {
 
 		ValidArgsFunction: a.CompleteTopics,
 	}
-	return shell.PrintsTable(a, cmd, verifyReportTable, func(ctx context.Context, topics []string) (none admin.VerifyReport, _ error) {
-		c, err := a.Connect(ctx)
-		if err != nil {
-			return none, err
-		}
-		defer c.Close()
-		if a.ErrTTY && !a.Quiet {
-			defer func() { _, _ = fmt.Fprint(a.Err, "\r\x1b[K") }()
-		}
-		return c.VerifyReplicas(ctx, topics, showVerifyProgress(a))
-	})
+	return shell.PrintsTable(a, cmd, verifyReportTable,
+		func(ctx context.Context, topics []string) (none admin.VerifyReport, _ error) {
+			c, err := a.Connect(ctx)
+			if err != nil {
+				return none, err
+			}
+			defer c.Close()
+			if a.ErrTTY && !a.Quiet {
+				defer func() { _, _ = fmt.Fprint(a.Err, "\r\x1b[K") }()
+			}
+			return c.VerifyReplicas(ctx, topics, showVerifyProgress(a))
+		})
 }
 
 // showVerifyProgress redraws one line on a terminal, and otherwise prints a line every few seconds.

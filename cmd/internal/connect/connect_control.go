@@ -244,6 +244,9 @@ func connectValidate(a *shell.App) *cobra.Command {
 				rows = append(rows, checkedSetting{c.Value.Name, c.Value.Value, c.Value.Errors, c.Value.Recommended})
 			}
 		}
-		return rows, errors.Join(append(wrongSettings(v), err)...)
+		if err = errors.Join(append(wrongSettings(v), err)...); err == nil && a.ErrTTY && !a.Quiet {
+			a.Say("the configuration is valid")
+		}
+		return rows, err
 	})
 }

@@ -74,7 +74,8 @@ func repairLog(a *shell.App, dir string, yes, dry bool) (repairedLogs, error) {
 	}
 	tp, ok := storage.ParseDirName(filepath.Base(dir))
 	if !ok {
-		return nil, problem.Usage("a directory named <topic id>-<partition>", "%s is not the directory of a partition", dir)
+		return nil, problem.Usage("a directory named <topic id>-<partition>", "%s is not the directory of a partition",
+			dir)
 	}
 	fsys, err := osenv.New().LookFS(filepath.Dir(dir))
 	if err != nil {
@@ -83,7 +84,8 @@ func repairLog(a *shell.App, dir string, yes, dry bool) (repairedLogs, error) {
 	defer func() { _ = fsys.Close() }()
 	lock, err := fsys.Lock(".lock")
 	if errors.Is(err, env.ErrLocked) {
-		return nil, &problem.Error{What: "a broker is using " + filepath.Dir(dir), Next: "stop it first", Kind: problem.Failed}
+		return nil, &problem.Error{What: "a broker is using " + filepath.Dir(dir), Next: "stop it first",
+			Kind: problem.Failed}
 	} else if err != nil {
 		return nil, err
 	}

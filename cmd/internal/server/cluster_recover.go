@@ -38,7 +38,8 @@ type recoveredNode struct {
 
 func (r recoveredNode) Table() [][]string {
 	return [][]string{{"NODE", "CLUSTER", "EPOCH", "OFFSET", "PARTITIONS", "RESULT"}, {
-		display.Decimal(r.Node), r.Cluster, display.Decimal(r.Epoch), display.Decimal(r.Offset), display.Decimal(r.Partitions),
+		display.Decimal(r.Node), r.Cluster, display.Decimal(r.Epoch), display.Decimal(r.Offset),
+		display.Decimal(r.Partitions),
 		display.WouldBe("recovered", r.DryRun),
 	}}
 }

@@ -56,7 +56,8 @@ func secure(settings *config.Broker) (s *Secured, extra []string, err error) {
 	if _, err := os.Stat(filepath.Join(s.Dir, AuthorityFile)); errors.Is(err, fs.ErrNotExist) {
 		if settings.Peer.Listener != "" {
 			return nil, nil, &problem.Error{What: "this node lacks the cluster's CA", Why: s.Dir + " does not exist",
-				Next: "create it once with troupe cert init " + s.Dir + ", and copy that directory to the same place on the other nodes; for an existing cluster, copy it from another node"}
+				Next: "existing cluster: restore " + s.Dir + " from a backup or another node; " +
+					"new cluster: run troupe cert init " + s.Dir + " once, and copy it to the other nodes"}
 		}
 		_, err := os.Lstat(s.Dir)
 		s.fresh = errors.Is(err, fs.ErrNotExist)

@@ -18,7 +18,8 @@ func electionsCandidateRows(all admin.Elections) (out [][]string) {
 			if c.LogEnd >= 0 {
 				end = display.Decimal(c.LogEnd)
 			}
-			out = append(out, []string{e.Topic, display.Decimal(e.Partition), display.Decimal(c.Node), epoch, end, electionCandidateLoss(c)})
+			out = append(out, []string{e.Topic, display.Decimal(e.Partition), display.Decimal(c.Node), epoch, end,
+				electionCandidateLoss(c)})
 		}
 	}
 	if len(out) == 0 {

@@ -71,7 +71,8 @@ func (h *Report) redundancy(s admin.Cluster, l admin.Layout) {
 
 // offlineReplicas reports the offline logs of running nodes, and takes them out of the layout's leaders and ISRs.
 // Only a broker's own Metadata response lists them.
-func (h *Report) offlineReplicas(ctx context.Context, c *admin.Client, nodes admin.Nodes, gone []int32, l admin.Layout) {
+func (h *Report) offlineReplicas(ctx context.Context, c *admin.Client, nodes admin.Nodes, gone []int32,
+	l admin.Layout) {
 	ctx, cancel := context.WithTimeout(ctx, dial.Timeout)
 	defer cancel()
 	offline := make([][]admin.TopicPartition, len(nodes))

@@ -11,7 +11,8 @@ import (
 
 func TestAnEndedTransactionIsNotOpen(t *testing.T) {
 	for state, open := range map[string]bool{"Ongoing": true, "PrepareAbort": true, "CompleteCommit": false} {
-		says := transactionReasons(admin.NewTransactionDescription(kadm.DescribedTransaction{State: state, StartTimestamp: 1}, noon()))[0].Says
+		says := transactionReasons(admin.NewTransactionDescription(kadm.DescribedTransaction{State: state,
+			StartTimestamp: 1}, noon()))[0].Says
 		if strings.Contains(says, "no transaction open") == open {
 			t.Errorf("%s: %s", state, says)
 		}
