@@ -81,7 +81,7 @@ func TestAClusterGrowsAndShrinksUnderLoad(t *testing.T) {
 			sleep(ctx, 100*time.Millisecond) // a stopped node is fenced a moment later
 		}
 	}
-	w.during("2 get empty", func() { decommission("it runs") })
+	w.during("2 get empty", func() { decommission("it is running") })
 	w.during("2 stop", func() {
 		c.StopOne(3)
 		c.StopOne(4)
