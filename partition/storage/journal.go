@@ -275,8 +275,8 @@ func (j *Journal) Fits(tasks int, bytes int64) bool {
 }
 
 // Write makes durable what the tasks flush, which JournalBytes says can be done: they are then to be handed to Log.Flushed without Run.
-// A task whose bytes cannot be read is left out, and all are after an error: Journaled tells. Room for them was found by Fits. The outcome
-// goes to Written. Blocks.
+// A task whose bytes cannot be read or imitate a frame is left out, and all are after an error: Journaled tells.
+// Room for them was found by Fits. The outcome goes to Written. Blocks.
 func (j *Journal) Write(tasks []*FlushTask) error {
 	j.frame = format.AppendFrameHeader(j.frame[:0], j.epoch, j.seq)
 	entries := 0
@@ -332,12 +332,23 @@ func (j *Journal) add(t *FlushTask) bool {
 	j.frame = format.AppendFrameEntry(j.frame, &format.JournalEntry{Partition: t.log.tp, From: t.fromOffset, Lowered: t.end.Lowered}, int(size))
 	at := len(j.frame)
 	j.frame = slices.Grow(j.frame, int(size))[:at+int(size)]
-	if _, err := readFull(f, j.frame[at:], t.from); err != nil {
+	if _, err := readFull(f, j.frame[at:], t.from); err != nil || imitatesFrame(j.frame, mark) {
 		j.frame = j.frame[:mark]
 		return false
 	}
 	t.journaled = true
 	return true
+}
+
+// imitatesFrame reports whether a page of the frame that ends after from begins like a frame. Recovery looks for frames
+// at every page, also in what is left of overwritten ones, so such record content must stay out of the journal.
+func imitatesFrame(frame []byte, from int) bool {
+	for at := max(1, from/journalPage) * journalPage; at < len(frame); at += journalPage {
+		if format.HasFrameMagic(frame[at:]) {
+			return true
+		}
+	}
+	return false
 }
 
 // Drainable reports whether a file waits to be drained.

@@ -90,6 +90,9 @@ func ParseFrame(b []byte) (f Frame, ok bool) {
 	return f, crc32.Checksum(whole[8:], castagnoli) == binary.BigEndian.Uint32(b[4:])
 }
 
+// HasFrameMagic reports whether b begins like a frame.
+func HasFrameMagic(b []byte) bool { return len(b) >= 4 && binary.BigEndian.Uint32(b) == frameMagic }
+
 // LaterFrame reports whether b begins with a frame of a later version than this one reads: the last byte of the magic is the version.
 func LaterFrame(b []byte) bool {
 	return len(b) >= 4 && binary.BigEndian.Uint32(b)>>8 == frameMagic>>8 && binary.BigEndian.Uint32(b) > frameMagic
