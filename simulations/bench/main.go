@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -39,6 +40,7 @@ const syncs = 2000
 var helpers = map[string]func(dir string) error{
 	"sink":        sink,
 	"triple-sink": tripleSink,
+	"direct-sink": directSink,
 	"many-sink":   manySink,
 	"source":      source,
 	"tls-source":  tlsSource,
@@ -54,6 +56,8 @@ func measure() error {
 	seconds := flag.Float64("seconds", 5, "length of one measurement")
 	work := flag.String("work", "", "working `directory` for data (default a temporary one, removed at the end)")
 	out := flag.String("out", "", "`directory` for the page, its pictures and bench.json, whose other rows stay; empty prints only")
+	baseline := flag.String("baseline", "", "an earlier troupe `binary` for the row durable")
+	loads := flag.String("loads", "", "measure only the workloads of the row durable that match this `regexp`")
 	flag.Parse()
 	dir := *work
 	if dir == "" {
@@ -82,6 +86,10 @@ func measure() error {
 	}
 	r.report = newReport(peer)
 	var err error
+	r.binary, r.baseline = *troupe, *baseline
+	if r.loads, err = regexp.Compile(*loads); err != nil {
+		return err
+	}
 	if r.report.Sync, err = syncLatency(dir, syncs, false); err != nil {
 		return err
 	}

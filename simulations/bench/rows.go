@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,17 +15,19 @@ import (
 
 // run is one invocation: what to measure, against whom, for how long.
 type run struct {
-	work     string
-	troupe   process.Subject
-	kafka    *process.Subject  // nil without a peer
-	troupes  []process.Subject // three that are a cluster
-	kafkas   []process.Subject // likewise; nil without a peer
-	jars     string            // of the peer; empty without one
-	only     string            // prefix of the subjects' labels to measure; empty means all
-	rounds   int
-	span     time.Duration // of one measurement; the warm-up before it is half of that
-	report   *report
-	progress func(format string, args ...any)
+	work             string
+	troupe           process.Subject
+	kafka            *process.Subject  // nil without a peer
+	troupes          []process.Subject // three that are a cluster
+	kafkas           []process.Subject // likewise; nil without a peer
+	jars             string            // of the peer; empty without one
+	only             string            // prefix of the subjects' labels to measure; empty means all
+	binary, baseline string            // troupe, and an earlier one or none
+	loads            *regexp.Regexp
+	rounds           int
+	span             time.Duration // of one measurement; the warm-up before it is half of that
+	report           *report
+	progress         func(format string, args ...any)
 }
 
 // rows are the measurements by name, in the order they run.
@@ -32,6 +35,7 @@ var rows = []struct {
 	name, about string
 	measure     func(*run) error
 }{
+	{"durable", "default durability beside Kafka, -baseline and direct writes, interleaved", (*run).durableRow},
 	{"produce", "256 KiB batches, 8 partitions: socket→file limit, kafka, troupe os and disk", (*run).produceRow},
 	{"small", "16 KiB and 4 KiB batches, 8 partitions", (*run).smallRow},
 	{"many", "1,000 partitions written in turn, 16 KiB batches", (*run).manyRow},

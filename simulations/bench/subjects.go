@@ -10,8 +10,9 @@ const (
 	kafkaVotes = "127.0.0.1:21193"
 
 	// First ports of clusters.
-	troupePorts = 21300
-	kafkaPorts  = 21350
+	troupePorts   = 21300
+	baselinePorts = 21400
+	kafkaPorts    = 21350
 )
 
 // kafkaJVM are the options Apache Kafka's own scripts give the JVM, as far as they bear on speed.
