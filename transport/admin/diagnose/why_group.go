@@ -260,7 +260,7 @@ func unread(out *Reasons, paces []pace) {
 		out.note(StatusFail, "cannot read "+admin.PartitionNames(broken)+": "+why, "troupe why "+broken[0].Topic)
 	}
 	if len(lost) > 0 {
-		out.note(StatusFail, fmt.Sprintf("was too slow for the retention of %s: data loss, %s deleted before it read them", admin.PartitionNames(lost), display.Count(int(waits), "record")),
+		out.note(StatusFail, fmt.Sprintf("was too slow for the retention of %s (data loss: %s deleted before it read them)", admin.PartitionNames(lost), display.Count(int(waits), "record")),
 			"auto.offset.reset decides where its consumers resume; for longer retention: troupe topic alter "+lost[0].Topic+" --set retention.ms=...")
 	}
 	if len(orphans) > 0 {
