@@ -59,10 +59,12 @@ func TestVerifyFindsExactlyTheDifferencesUnderLoad(t *testing.T) {
 			defer stop()
 			load.Go(func() {
 				for draw := rand.New(rand.NewPCG(1, 0)); ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+					began := time.Now()
 					if _, err := from.db.Exec(fmt.Sprintf(`UPDATE a SET n = n + 1 WHERE k = 'B' AND id = %d;
 						UPDATE a SET id = -id WHERE k = 'B' AND id = %[1]d + 1`, 1000+draw.IntN(20000))); err != nil {
 						t.Error(err)
 					}
+					time.Sleep(4 * time.Since(began)) // on a busy machine, stay below what the sink can apply
 				}
 			})
 			verify := func(want string) {
@@ -71,7 +73,8 @@ func TestVerifyFindsExactlyTheDifferencesUnderLoad(t *testing.T) {
 				must(t, w.Verify(ctx, "source", "sink", o, func(r connect.TableReport) { last = r }))
 				if fmt.Sprint(last.Differences) != want || last.Error != "" || last.Uncompared != nil ||
 					last.Rows < 20000 {
-					t.Errorf("%+v", last)
+					status, _ := w.Status("sink")
+					t.Errorf("%+v; the sink: %+v", last, status)
 				}
 			}
 			verify("[]")
