@@ -26,6 +26,13 @@ func directSink(dir string) error {
 	if err != nil {
 		return err
 	}
+	fill, err := contiguous(directPiece)
+	for at := int64(0); err == nil && at < directFileSize; at += directPiece {
+		_, err = f.WriteAt(fill, at)
+	}
+	if err != nil {
+		return err
+	}
 	ln, err := net.Listen("tcp", limitAddr)
 	if err != nil {
 		return err
@@ -39,8 +46,7 @@ func directSink(dir string) error {
 		var reading sync.Mutex
 		for range directInFlight {
 			go func() {
-				const writable = unix.PROT_READ | unix.PROT_WRITE
-				piece, err := unix.Mmap(-1, 0, directPiece, writable, unix.MAP_ANON|unix.MAP_PRIVATE)
+				piece, err := contiguous(directPiece)
 				for err == nil {
 					reading.Lock()
 					_, err = io.ReadFull(c, piece)
@@ -54,4 +60,15 @@ func directSink(dir string) error {
 			}()
 		}
 	}
+}
+
+// contiguous returns aligned memory, in a huge page if possible: the device then gets one segment, not one per page.
+func contiguous(size int) ([]byte, error) {
+	const hugePage = 2 << 20
+	b, err := unix.Mmap(-1, 0, max(size, hugePage), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	if err != nil {
+		return nil, err
+	}
+	_ = unix.Madvise(b, unix.MADV_HUGEPAGE)
+	return b[:size], nil
 }
