@@ -102,6 +102,9 @@ func (c *Client) DeleteOffsets(ctx context.Context, group string, doomed kadm.To
 
 // PlanDeleteOffsets returns the chosen partitions for which the group has committed something; at least one.
 func (c *Client) PlanDeleteOffsets(ctx context.Context, group string, selected []Selection) (kadm.TopicsSet, error) {
+	if len(selected) == 0 {
+		return nil, problem.Usage("select a topic", "deleting offsets needs at least one topic")
+	}
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
 	committed, err := c.Admin.FetchOffsets(ctx, group)

@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,6 +73,25 @@ func TestAnEmptySelectionPlansNoDeletion(t *testing.T) {
 		}
 		if plan, _ := c.PlanDeleteGroups(ctx, nil, regex); len(plan) > 0 {
 			t.Errorf("would delete %+v", plan)
+		}
+	}
+}
+
+func TestAnIncompleteRequestIsRefused(t *testing.T) {
+	ctx, c := withOrders(t)
+	orders := []admin.Selection{{Topic: "orders"}}
+	must(c.Seek(ctx, must(c.PlanSeek(ctx, "g", admin.SeekTarget{}, orders))))
+	errorOf := func(_ any, err error) error { return err }
+	like := admin.LikeGroup("g")
+	for want, err := range map[string]error{
+		"deleting offsets needs": errorOf(c.PlanDeleteOffsets(ctx, "g", nil)),
+		"reassignment needs":     errorOf(c.PlanReassign(ctx, nil, admin.ReassignOptions{Replication: 1})),
+		"transactions needs":     errorOf(c.PlanAbort(ctx, nil, admin.AbortOptions{Producer: -1, Start: -1})),
+		"cannot copy":            errorOf(c.PlanShareSeek(ctx, "queue", orders, &like)),
+		"password":               errorOf(c.CreateUser(ctx, "alice", admin.UserOptions{})),
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	}
 }

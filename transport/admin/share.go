@@ -95,6 +95,9 @@ func noShares(err error) error {
 
 // PlanShareSeek returns where a share group is in the partitions that are chosen, or in all it has, and where it shall begin.
 func (c *Client) PlanShareSeek(ctx context.Context, name string, selected []Selection, target *SeekTarget) (OffsetChanges, error) {
+	if target != nil && target.like != nil {
+		return nil, problem.Usage("give an offset or a time", "a share group cannot copy another group's offsets")
+	}
 	have, err := c.ShareOffsets(ctx, name)
 	if err != nil {
 		return nil, err

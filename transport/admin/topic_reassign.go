@@ -23,6 +23,9 @@ type ReassignOptions struct {
 
 // PlanReassign returns the moves that f asks for; for the zero value, those in progress.
 func (c *Client) PlanReassign(ctx context.Context, topics []string, f ReassignOptions) (Moves, error) {
+	if len(topics) == 0 && len(f.Replicas)+len(f.Nodes)+f.Replication > 0 {
+		return nil, problem.Usage("select a topic", "a reassignment needs at least one topic")
+	}
 	ctx, cancel := c.WithTimeout(ctx)
 	defer cancel()
 	l, err := readLayout(ctx, c, topics)

@@ -188,6 +188,9 @@ type AbortOptions struct {
 
 // PlanAbort returns the transactions to abort. Do not apply rows that come with an error.
 func (c *Client) PlanAbort(ctx context.Context, selected []Selection, o AbortOptions) (OpenTransactions, error) {
+	if len(selected) == 0 {
+		return nil, problem.Usage("select a topic", "aborting transactions needs at least one topic")
+	}
 	rows, err := findOpen(ctx, c, selected, c.config.Now())
 	if err != nil {
 		return nil, c.Explain(err)
