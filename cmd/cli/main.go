@@ -16,7 +16,8 @@ import (
 type Options struct {
 	// Version and Commit identify the build. Without a Commit, both come from Go's build information, if it has them.
 	Version, Commit string
-	// Plugins are added to the built-in connectors, converters, transforms and predicates.
+	// Plugins are added to the built-in connectors, converters, transforms and predicates. They take precedence over
+	// built-in plugins of the same name.
 	Plugins connect.Plugins
 }
 

@@ -20,17 +20,17 @@ import (
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
-// Plugins are what the configurations of a worker can name.
+// Plugins are what the configurations of a worker can name. The first match of a name is used.
 func Plugins(a *shell.App) connect.Plugins {
 	return connect.Plugins{
 		Connectors: slices.Concat(
+			a.ExtraPlugins.Connectors,
 			[]connect.Plugin{postgres.Plugin, mysql.Plugin, sql.Source, sql.Sink, s3.Source, s3.Sink, file.Source, file.Sink, generator.Source, web.Source, web.Sink},
 			mirror.Login(a.Login).Plugins(),
-			a.ExtraPlugins.Connectors,
 		),
-		Converters: append(append(slices.Clip(convert.All), registry.Avro, registry.Protobuf), a.ExtraPlugins.Converters...),
-		Transforms: slices.Concat(transform.All, a.ExtraPlugins.Transforms),
-		Predicates: slices.Concat(transform.Predicates, a.ExtraPlugins.Predicates),
+		Converters: append(slices.Concat(a.ExtraPlugins.Converters, convert.All), registry.Avro, registry.Protobuf),
+		Transforms: slices.Concat(a.ExtraPlugins.Transforms, transform.All),
+		Predicates: slices.Concat(a.ExtraPlugins.Predicates, transform.Predicates),
 	}
 }
 
