@@ -3,6 +3,8 @@ package shell
 import (
 	"errors"
 	"io/fs"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -56,8 +58,8 @@ func (a *App) As(properties connect.Config) (*App, error) {
 
 func LayerOf(where string, properties connect.Config) Layer {
 	out := Layer{where: where}
-	for name, value := range properties {
-		out.Entries = append(out.Entries, protocol.ConfigEntry{Key: name, Value: value})
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
+		out.Entries = append(out.Entries, protocol.ConfigEntry{Key: name, Value: properties[name]})
 	}
 	return out
 }

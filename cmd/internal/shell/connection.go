@@ -156,6 +156,9 @@ func (s *Settler) Apply(layers []Layer) (passed []string, err error) {
 		}
 	}
 	for _, l := range layers {
+		if where, set := strongest[PasswordFileProperty]; set && where == l.where {
+			_ = s.flag("password", "") // the file replaces the password of a weaker layer
+		}
 		for _, e := range l.Entries {
 			p, known := propertyNamed(e.Key)
 			if !known {
