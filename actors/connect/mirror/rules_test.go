@@ -156,9 +156,9 @@ func TestAMirrorGoesOnWithWhatIsLeft(t *testing.T) {
 		"at the end":              {was, log{"x", 100, 100}, was, ""},
 		"the first time":          {position{offset: -1, epoch: -1}, log{"x", 30, 200}, position{offset: 29, epoch: -1, topic: "x"}, ""},
 		"retention was faster":    {was, log{"x", 150, 200}, position{offset: 149, epoch: -1, topic: "x", lost: 55}, "offsets 100 to 149 were deleted"},
-		"the topic is another":    {was, log{"y", 0, 500}, position{offset: -1, epoch: -1, topic: "y", lost: 5, anew: 1}, "recreated"},
+		"the topic id changed":    {was, log{"y", 0, 500}, position{offset: -1, epoch: -1, topic: "y", lost: 5, anew: 1}, "recreated"},
 		"offsets of MirrorMaker":  {position{offset: 99, epoch: -1}, log{"x", 0, 200}, position{offset: 99, epoch: -1, topic: "x"}, ""},
-		"and a topic made anew":   {position{offset: 99, epoch: -1}, log{"x", 0, 20}, position{offset: -1, epoch: -1, topic: "x", anew: 1}, "log end offset is now"},
+		"and a recreated topic":   {position{offset: 99, epoch: -1}, log{"x", 0, 20}, position{offset: -1, epoch: -1, topic: "x", anew: 1}, "log end offset is now"},
 		"a lost end has an epoch": {was, log{"x", 0, 90}, was, ""},
 	} {
 		if next, says := c.was.resume(c.now); next != c.next || (says == "") != (c.says == "") || !strings.Contains(says, c.says) {

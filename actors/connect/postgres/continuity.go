@@ -19,7 +19,7 @@ type lineage struct {
 	system   string
 	timeline int32 // 0 on a standby, whose timeline can change during a connection
 	// confirmable bounds the slot's confirmed_flush_lsn. The slot advances only to what a committed offset allows, so
-	// one that is further was recreated or was read by somebody else.
+	// a slot that is ahead of it was recreated or has another consumer.
 	confirmable pglogrepl.LSN
 }
 

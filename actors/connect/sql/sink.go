@@ -143,7 +143,7 @@ func (s *sink) Open(ctx context.Context, partitions []connect.Partition) (map[co
 	})
 }
 
-// describeEvery is how soon the sink notices that somebody has altered a table.
+// describeEvery is how often the sink reloads a table's columns to detect schema changes.
 const describeEvery = 2 * time.Second
 
 // Put implements connect.Sink.

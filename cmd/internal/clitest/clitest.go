@@ -68,7 +68,7 @@ func Harmless(t *testing.T, text string) {
 	}
 }
 
-// AsFile writes a file anew. One that is cut and written again ext4 would send to the disk.
+// AsFile replaces a file. It does not truncate and rewrite it, because ext4 would then flush it to disk.
 func AsFile(t *testing.T, path string, b []byte) {
 	os.Remove(path)
 	Write(t, filepath.Dir(path), filepath.Base(path), b)
