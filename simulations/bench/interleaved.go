@@ -33,8 +33,8 @@ var durableLoads = []durableLoad{
 	{"RF 3 5000/s", replicas, produceLoad{Partitions: 8}, 5_000},
 }
 
-// contender is a running broker or cluster. It is idle while another one is measured.
-type contender struct {
+// rival is a running broker or cluster. It is idle while another one is measured.
+type rival struct {
 	label   string
 	brokers []*process.Broker
 	topics  int // created so far
@@ -81,14 +81,14 @@ func (r *run) compare(nodes int, loads []durableLoad) error {
 	settings, dir := maps.Clone(rolling), r.fresh()
 	settings["min.insync.replicas"] = fmt.Sprint(min(nodes, 2))
 	defer func() { _ = os.RemoveAll(dir) }()
-	var all []*contender
+	var all []*rival
 	for i, m := range r.durableSubjects(nodes) {
 		started, err := process.StartAll(m.subjects, filepath.Join(dir, fmt.Sprint(i)), settings)
 		if err != nil {
 			return err
 		}
 		defer started.Stop()
-		all = append(all, &contender{label: m.label, brokers: started.Brokers})
+		all = append(all, &rival{label: m.label, brokers: started.Brokers})
 		for _, l := range loads {
 			if _, err := all[i].measure(l, r.warmUp(m.label)/time.Duration(2*len(loads))); err != nil {
 				return err
@@ -105,7 +105,7 @@ func (r *run) compare(nodes int, loads []durableLoad) error {
 	return nil
 }
 
-func (r *run) durableRound(l durableLoad, round int, all []*contender) error {
+func (r *run) durableRound(l durableLoad, round int, all []*rival) error {
 	row := "durable " + l.name
 	if l.name == durableLoads[0].name {
 		top, err := limitProduce("direct-sink", r.work, l.produce.Conns, time.Second, r.span/2)
@@ -128,7 +128,7 @@ func (r *run) durableRound(l durableLoad, round int, all []*contender) error {
 }
 
 // measure runs a load on a new topic, and leaves neither data nor dirty pages to the next subject.
-func (c *contender) measure(l durableLoad, span time.Duration) (s sample, err error) {
+func (c *rival) measure(l durableLoad, span time.Duration) (s sample, err error) {
 	admin, err := dial(c.brokers[0].Addr)
 	if err != nil {
 		return nil, err
@@ -162,7 +162,7 @@ func (c *contender) measure(l durableLoad, span time.Duration) (s sample, err er
 	return s, c.cleanUp(admin, load.Topic)
 }
 
-func (c *contender) cleanUp(admin *client, topic string) error {
+func (c *rival) cleanUp(admin *client, topic string) error {
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Version, req.TopicNames = 4, []string{topic}
 	resp, err := admin.do(req)
@@ -174,7 +174,7 @@ func (c *contender) cleanUp(admin *client, topic string) error {
 }
 
 // settle waits until the brokers have opened or removed their logs.
-func (c *contender) settle() {
+func (c *rival) settle() {
 	for range 100 {
 		used := cpuOf(c.brokers)
 		time.Sleep(300 * time.Millisecond)

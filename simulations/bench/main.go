@@ -58,6 +58,13 @@ func measure() error {
 	out := flag.String("out", "", "`directory` for the page, its pictures and bench.json, whose other rows stay; empty prints only")
 	baseline := flag.String("baseline", "", "an earlier troupe `binary` for the row durable")
 	loads := flag.String("loads", "", "measure only the workloads of the row durable that match this `regexp`")
+	rate := flag.Int("rate", 2000, "fixed rate of the row realistic, in records/s")
+	hold := flag.Bool("hold", false, "row realistic: only hold -rate for -seconds, and print the brokers' pids")
+	warmUpMax := flag.Duration("warm-up", 2*time.Minute, "upper limit for each warm-up of Kafka")
+	overrides := map[string]string{}
+	flag.Func("set", "further settings of troupe, as `key=value,...`", func(list string) error {
+		return parseSettings(list, overrides)
+	})
 	flag.Parse()
 	dir := *work
 	if dir == "" {
@@ -85,6 +92,7 @@ func measure() error {
 		r.kafka, r.jars, peer = &s, jars, "Apache Kafka "+process.KafkaVersion+", KRaft combined, G1, 1 GB heap"
 	}
 	r.report = newReport(peer)
+	r.rate, r.hold, r.warmUpMax, r.overrides = *rate, *hold, *warmUpMax, overrides
 	var err error
 	r.binary, r.baseline = *troupe, *baseline
 	if r.loads, err = regexp.Compile(*loads); err != nil {
@@ -119,4 +127,20 @@ func rowNames() []string {
 		out = append(out, r.name)
 	}
 	return out
+}
+
+// parseSettings reads key=value,... into settings. A part without "=" continues the previous value, which is a list.
+func parseSettings(list string, settings map[string]string) error {
+	last := ""
+	for part := range strings.SplitSeq(list, ",") {
+		switch key, value, ok := strings.Cut(part, "="); {
+		case ok:
+			last, settings[key] = key, value
+		case last != "":
+			settings[last] += "," + part
+		default:
+			return fmt.Errorf("%q is not key=value", part)
+		}
+	}
+	return nil
 }

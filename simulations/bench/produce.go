@@ -124,20 +124,6 @@ func (l produceLoad) frames(i int, batch []byte) (out [][]byte) {
 	return out
 }
 
-func cpuOf(brokers []*process.Broker) (sum time.Duration) {
-	for _, b := range brokers {
-		sum += b.CPU()
-	}
-	return sum
-}
-
-func rssOf(brokers []*process.Broker) (sum int64) {
-	for _, b := range brokers {
-		sum += b.RSS()
-	}
-	return sum
-}
-
 func total(conns []*produceConn) (n int64) {
 	for _, c := range conns {
 		n += c.acked.Load()

@@ -6,9 +6,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strconv"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/simulations/chaos"
 	"github.com/troupe-broker/troupe/simulations/process"
@@ -115,28 +112,4 @@ func (r *run) withCluster(m cluster, settings map[string]string, measure func([]
 	defer c.Close()
 	c.replicas = replicas
 	return measure(started.Brokers, c)
-}
-
-// ledBy are the partitions of a topic that each broker leads.
-func (c *client) ledBy(topic string, brokers []*process.Broker) ([][]int32, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Version = 9
-	req.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(topic)}}
-	resp, err := c.do(req)
-	if err != nil {
-		return nil, err
-	}
-	meta, out := resp.(*kmsg.MetadataResponse), make([][]int32, len(brokers))
-	for _, p := range meta.Topics[0].Partitions {
-		at := slices.IndexFunc(brokers, func(b *process.Broker) bool {
-			return slices.ContainsFunc(meta.Brokers, func(m kmsg.MetadataResponseBroker) bool {
-				return m.NodeID == p.Leader && b.Addr == m.Host+":"+strconv.Itoa(int(m.Port))
-			})
-		})
-		if at < 0 {
-			return nil, fmt.Errorf("partition %d of %s is led by broker %d, which is none of these", p.Partition, topic, p.Leader)
-		}
-		out[at] = append(out[at], p.Partition)
-	}
-	return out, nil
 }

@@ -30,8 +30,9 @@ type report struct {
 	Rows     map[string]map[string][]sample `json:"rows"`
 	Order    []string                       `json:"order"`
 	// Commits say by row what was measured, Notes what else there is to know.
-	Commits map[string]string `json:"commits"`
-	Notes   map[string]string `json:"notes"`
+	Commits map[string]string                  `json:"commits"`
+	Notes   map[string]string                  `json:"notes"`
+	WarmUps map[string]map[string]warmUpResult `json:"warm_ups,omitempty"`
 	// Runs describes the host and build behind a value of Commits. It is written by hand in bench.json.
 	Runs map[string]string `json:"runs,omitempty"`
 }
@@ -49,6 +50,16 @@ func (r *report) add(row, subject string, s sample) {
 		s[metric] = math.Round(v*1000) / 1000
 	}
 	r.Rows[row][subject] = append(r.Rows[row][subject], s)
+}
+
+func (r *report) addWarmUp(row, subject string, w warmUpResult) {
+	if r.WarmUps == nil {
+		r.WarmUps = map[string]map[string]warmUpResult{}
+	}
+	if r.WarmUps[row] == nil {
+		r.WarmUps[row] = map[string]warmUpResult{}
+	}
+	r.WarmUps[row][subject] = w
 }
 
 // median is the middle of one metric over the rounds, with its spread.

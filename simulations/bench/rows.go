@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/simulations/process"
@@ -23,7 +22,11 @@ type run struct {
 	jars             string            // of the peer; empty without one
 	only             string            // prefix of the subjects' labels to measure; empty means all
 	binary, baseline string            // troupe, and an earlier one or none
+	overrides        map[string]string // settings of troupe, from -set
 	loads            *regexp.Regexp
+	rate             int  // records/s of the realistic load
+	hold             bool // the realistic load stays at that rate, without a search
+	warmUpMax        time.Duration
 	rounds           int
 	span             time.Duration // of one measurement; the warm-up before it is half of that
 	report           *report
@@ -36,6 +39,7 @@ var rows = []struct {
 	measure     func(*run) error
 }{
 	{"durable", "default durability beside Kafka, -baseline and direct writes, interleaved", (*run).durableRow},
+	{"realistic", "three nodes, TLS and SCRAM, 50 producers, three groups", (*run).realisticRow},
 	{"sustained", "70 % of the maximum with rolls, retention and a cold reader, 60 x -seconds", (*run).sustainedRow},
 	{"produce", "256 KiB batches, 8 partitions: socket→file limit, kafka, troupe os and disk", (*run).produceRow},
 	{"small", "16 KiB and 4 KiB batches, 8 partitions", (*run).smallRow},
@@ -74,9 +78,6 @@ type variant struct {
 	settings map[string]string
 }
 
-// flushingKafka is the label of Apache Kafka when it, too, acknowledges from the disk.
-const flushingKafka = "kafka flush.messages=1"
-
 // variants are the brokers that every produce row compares.
 func (r *run) variants(flushing bool) []variant {
 	out := []variant{
@@ -109,8 +110,6 @@ func (r *run) wanted(all []variant) (out []variant) {
 	}
 	return out
 }
-
-func (r *run) wants(label string) bool { return strings.HasPrefix(label, r.only) }
 
 // fresh is a data directory that is not there yet.
 func (r *run) fresh() string {

@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"net"
 	"os"
@@ -24,8 +25,8 @@ func connect(addr string, secure *tls.Config) (net.Conn, error) {
 	return tls.Dial("tcp", addr, secure)
 }
 
-// keystoreFile is in the working directory.
-const keystoreFile = "broker.pem"
+// Files in the working directory.
+const keystoreFile, truststoreFile = "broker.pem", "ca.pem"
 
 // tlsSource is source by TLS, which has to see the bytes: it reads 64 KiB, and sends their records by one system call.
 func tlsSource(dir string) error {
@@ -76,7 +77,7 @@ func (g *gathering) together(session *tls.Conn, b []byte) error {
 	return err
 }
 
-// certify makes the key store of a broker, and what a client needs to believe it.
+// certify writes a broker's key store and trust store, and returns the TLS settings of its clients.
 func (r *run) certify() (keystore string, trust *tls.Config, err error) {
 	ca, err := authority.New("bench", time.Now())
 	if err != nil {
@@ -92,6 +93,10 @@ func (r *run) certify() (keystore string, trust *tls.Config, err error) {
 	}
 	keystore, trust = filepath.Join(r.work, keystoreFile), &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
 	trust.RootCAs.AddCert(ca.Leaf)
+	root := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Leaf.Raw})
+	if err := os.WriteFile(filepath.Join(r.work, truststoreFile), root, 0o600); err != nil {
+		return "", nil, err
+	}
 	return keystore, trust, os.WriteFile(keystore, append(key, broker.Chain()...), 0o600)
 }
 

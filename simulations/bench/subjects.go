@@ -1,5 +1,7 @@
 package main
 
+import "fmt"
+
 // Addresses of the subjects, below the kernel's range for outgoing connections.
 const (
 	troupeAddr = "127.0.0.1:21092"
@@ -17,3 +19,5 @@ const (
 
 // kafkaJVM are the options Apache Kafka's own scripts give the JVM, as far as they bear on speed.
 var kafkaJVM = []string{"-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"}
+
+func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }

@@ -85,19 +85,6 @@ func (c *client) createTopic(name string, partitions int32, configs map[string]s
 	return kerr.ErrorForCode(resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode)
 }
 
-// ready makes a topic and waits until it can be produced to. Apache Kafka shows a leader before it accepts produce requests for it,
-// so a moment more is granted to everybody.
-func (c *client) ready(topic string, partitions int32) error {
-	if err := c.createTopic(topic, partitions, nil); err != nil {
-		return err
-	}
-	if _, err := c.waitLed(topic, int(partitions), time.Minute); err != nil {
-		return err
-	}
-	time.Sleep(2 * time.Second)
-	return nil
-}
-
 // waitLed waits until every partition of the topic has a leader and returns how long that took.
 func (c *client) waitLed(topic string, partitions int, limit time.Duration) (time.Duration, error) {
 	start := time.Now()
