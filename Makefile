@@ -239,11 +239,24 @@ sim-combined: checking-simulator
 checking-simulator:
 	$(FASTGO) build -tags invariants -o bin/simulate ./cmd/simulate
 
-bench: build  ## the machine's limit, Apache Kafka and troupe side by side
-	$(GO) run ./simulations/bench -troupe bin/troupe
+# The benchmarks compare with this release. Unlike RELEASES, it is built with the flags of bin/troupe.
+BENCH_RELEASE  := 3284c55b
+BENCH_BASELINE ?= $(CACHE)/optimised/$(BENCH_RELEASE)/troupe
+# further flags, such as -rows realistic
+BENCHFLAGS     ?=
+BENCH           = $(GO) run ./simulations/bench -troupe bin/troupe -jar-cache $(CACHE)/java -rounds 5 -seconds 2 \
+	-baseline $(BENCH_BASELINE) -baseline-name 'release $(BENCH_RELEASE)' $(BENCHFLAGS)
 
-side-by-side: bin/troupe  ## the same into docs/side-by-side, in more than an hour
-	$(GO) run ./simulations/bench -troupe bin/troupe -seconds 2 -out docs/side-by-side
+bench: bin/troupe $(BENCH_BASELINE)  ## troupe beside Apache Kafka and a release; needs Java and fio (BENCHFLAGS=-help)
+	$(BENCH)
+
+side-by-side: bin/troupe $(BENCH_BASELINE)  ## the same into docs/side-by-side, in about 40 minutes
+	$(BENCH) -out docs/side-by-side
+
+$(CACHE)/optimised/%/troupe:
+	@git cat-file -e $* || { echo "release $* is not in this clone: run git fetch --unshallow" >&2; exit 1; }
+	mkdir -p $(@D)/src && git archive $* | tar -x -C $(@D)/src
+	$(FASTGO) build -C $(@D)/src -tags '$(TAGS)' -ldflags '-s -w -X main.commit=$*' -o $@ ./cmd/troupe
 
 hostile:  ## damaged requests of every kind to both kinds of listeners (HOSTILE=1000000)
 	HOSTILE=$(HOSTILE) $(GO) test -count=1 -timeout 90m -run TestHostilePeers -v ./simulations/compat

@@ -19,7 +19,7 @@ const (
 )
 
 func (r *run) connectionsRow() error {
-	return r.each(r.variants(false), rolling, func(v variant, b *process.Broker, c *client) error {
+	return r.each(r.variants(), rolling, func(v variant, b *process.Broker, c *client) error {
 		before := b.RSS()
 		idle, err := greetAll(b.Addr, idleConns)
 		defer func() { closeAll(idle) }()

@@ -47,20 +47,23 @@ func productOf(label string) string {
 
 // nodesOf returns the brokers of a product, or nil if the run does not have the product.
 func (r *run) nodesOf(product string, nodes int) (out []process.Subject) {
-	troupe := func(binary string, port int) []process.Subject {
-		if nodes > 1 {
-			return process.Members(binary, nodes, port)
-		}
-		return []process.Subject{process.Troupe(binary, loopback(port), loopback(port+2))}
-	}
-	var overrides map[string]string
 	switch {
 	case product == "troupe":
-		out, overrides = troupe(r.binary, troupePorts), r.overrides
+		return troupeNodes(r.binary, nodes, troupePorts, r.overrides)
 	case product == "baseline" && r.baseline != "":
-		out = troupe(r.baseline, baselinePorts)
+		return troupeNodes(r.baseline, nodes, baselinePorts, nil)
 	case product == "kafka" && r.jars != "":
-		out = process.KafkaMembers(r.jars, nodes, kafkaPorts, kafkaJVM...)
+		for _, s := range process.KafkaMembers(r.jars, nodes, kafkaPorts, kafkaJVM...) {
+			out = append(out, supervised(s, nil))
+		}
+	}
+	return out
+}
+
+func troupeNodes(binary string, nodes, port int, overrides map[string]string) []process.Subject {
+	out := []process.Subject{process.Troupe(binary, loopback(port), loopback(port+2))}
+	if nodes > 1 {
+		out = process.Members(binary, nodes, port)
 	}
 	for i, s := range out {
 		out[i] = supervised(s, overrides)
@@ -105,6 +108,9 @@ func deploy(nodes []process.Subject, dir string, settings map[string]string) (*d
 	settings = merged(map[string]string{"min.insync.replicas": fmt.Sprint(min(len(nodes), 2))}, settings)
 	if d.jvm {
 		settings = merged(suspendable, settings)
+	}
+	if err := os.RemoveAll(dir); err != nil { // left in -work by an interrupted run
+		return nil, err
 	}
 	cluster, err := process.StartAll(nodes, dir, settings)
 	if err != nil {
@@ -217,9 +223,13 @@ type contender struct {
 	topic string
 }
 
-func (c *contender) createTopic(admin *client, partitions int32, configs map[string]string) error {
+func (c *contender) nextTopic() {
 	c.topics++
 	c.topic = fmt.Sprint("load", c.topics)
+}
+
+func (c *contender) createTopic(admin *client, partitions int32, configs map[string]string) error {
+	c.nextTopic()
 	return admin.readyWith(c.topic, partitions, merged(durabilities[c.label], configs))
 }
 

@@ -1,15 +1,19 @@
-// Command bench measures troupe against the machine's own limit and against Apache Kafka, in one run.
+// Command bench measures troupe beside Apache Kafka, an earlier release and the machine's own limits, in one run.
 //
-// A row runs its brokers one after the other, for two would share the cores, each warmed up and then measured over several rounds. Rows
-// that have a limit take it anew beside every measurement and report the ratio, because page-cache and hypervisor effects move absolute
-// figures by a factor of two between minutes but leave ratios alone; all report medians. Load comes from pre-encoded batches over raw
-// connections (wire.go), so that the figures are the broker's and not a client library's; rows that need more of the protocol than that
-// use a real client (franz-go), which is measured by itself against a broker that discards everything (discard.go).
+// A row (rows.go) measures one or more workloads. In the published rows, every subject stays up and the subjects take
+// turns in each round (rounds.go, deployment.go), because the machine's speed can change by a factor of two within
+// minutes. Kafka is first warmed up until its rate stops rising (warmup.go). Throughput loads send pre-encoded batches
+// over raw connections (wire.go), so that the figures are the broker's; the other loads use franz-go.
 //
-//	go run ./simulations/bench -rows produce,small -rounds 3 -seconds 5 -kafka DIR
+//	go run ./simulations/bench -rows produce,small -baseline OLDER -kafka DIR
 //
-// DIR is a directory of Apache Kafka's jars; without -kafka the jars are fetched with Maven into the working directory, and
-// `-kafka none` leaves the peer out, which the report then says. With -out, results are written as a page with pictures and as JSON (page.go): that is docs/side-by-side.
+// DIR holds Apache Kafka's jars. Without -kafka they are fetched with Maven, and `-kafka none` leaves Kafka out. With
+// -out, the results are written after each row as a page and as JSON: that is docs/side-by-side. A page holds one run
+// (publish.go).
 //
-// Only loopback addresses are used; every process is started by this one and ended by it.
+// To profile, hold one subject at a fixed rate. The nodes serve /debug/pprof on ports 21302, 21305 and 21308:
+//
+//	go run ./simulations/bench -kafka none -rows realistic -subjects 'troupe disk' -hold -rounds 1 -seconds 30
+//
+// Only loopback addresses are used, and only processes that this program started are ended.
 package main

@@ -72,30 +72,6 @@ func endToEnd(b *process.Broker, topic string, rate int, warm, span time.Duratio
 	return latencyOf(hist), nil
 }
 
-// saturate is how many such records a second come to a consumer when the producer does not wait.
-func saturate(b *process.Broker, topic string, warm, span time.Duration) (int, error) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
-	if err != nil {
-		return 0, err
-	}
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), warm+span)
-	defer cancel()
-	go func() {
-		for ctx.Err() == nil {
-			cl.Produce(ctx, &kgo.Record{Value: make([]byte, latencyBytes)}, nil)
-		}
-	}()
-	received := 0
-	for start := time.Now(); ctx.Err() == nil; {
-		if n := cl.PollFetches(ctx).NumRecords(); time.Since(start) >= warm {
-			received += n
-		}
-	}
-	return int(float64(received) / span.Seconds()), nil
-}
-
 // latencyOf reads microseconds.
 func latencyOf(hist *hdrhistogram.Histogram) latencyResult {
 	ms := func(q float64) float64 { return float64(hist.ValueAtQuantile(q)) / 1000 }

@@ -39,10 +39,10 @@ func newEvents(n int) [][]byte {
 			rng.IntN(1e8), word(), word(), pick("free", "plus", "business"), pick("DE", "US", "FR", "JP", "BR"))
 		e = fmt.Appendf(e, `"context":{"session":"%016x","ip":"10.%d.%d.%d","channel":"%s"},"items":[`,
 			rng.Uint64(), rng.IntN(256), rng.IntN(256), rng.IntN(256), pick("web", "android", "ios"))
-		for len(e) < eventBytes-200 {
+		for len(e) < eventBytes-220 {
 			e = fmt.Appendf(e, `{"sku":"SKU-%06d","name":"%s %s","quantity":%d,"price_cents":%d,"currency":"EUR",`+
-				`"warehouse":"%s","gift_wrap":false},`,
-				rng.IntN(1e6), word(), word(), 1+rng.IntN(4), rng.IntN(20000), pick("north", "south", "central"))
+				`"warehouse":"%s","reservation":"%016x"},`, rng.IntN(1e6), word(), word(),
+				1+rng.IntN(4), rng.IntN(20000), pick("north", "south", "central"), rng.Uint64())
 		}
 		e = append(e[:len(e)-1], `],"note":"`...)
 		for len(e) < eventBytes {

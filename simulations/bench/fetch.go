@@ -20,6 +20,8 @@ import (
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
+const fetchConns = 2
+
 // fetchLoad reads partitions that hold only whole batches of one known size, over and over from their beginning.
 type fetchLoad struct {
 	Topic          string
@@ -48,10 +50,10 @@ func (l fetchLoad) run(b *process.Broker) (throughput, error) {
 		go func() { defer wg.Done(); errs <- l.drain(c, i, &stop, &measuring, &read) }()
 	}
 	time.Sleep(l.Warm)
-	cpu0, t0 := b.CPU(), time.Now()
+	cpu0, t0 := b.ExactCPU(), time.Now()
 	measuring.Store(true)
 	time.Sleep(l.For)
-	bytes, cpu, elapsed := read.Load(), b.CPU()-cpu0, time.Since(t0)
+	bytes, cpu, elapsed := read.Load(), b.ExactCPU()-cpu0, time.Since(t0)
 	stop.Store(true)
 	wg.Wait()
 	close(errs)
@@ -131,6 +133,16 @@ func (l fetchLoad) readAnswer(r *bufio.Reader) (int, error) {
 // tailRate is what is written and read, in records a second, while others catch up.
 const tailRate = 5_000
 
+func (r *run) catchUpRow() error {
+	return r.each(r.variants(), nil, func(v variant, b *process.Broker, c *client) error {
+		load, err := store(c, "stored")
+		if err != nil {
+			return err
+		}
+		return r.catchUpRounds(v.label, b, c, load)
+	})
+}
+
 // catchUpRounds times records from producer to consumer while others read as fast as they can what the page cache does not have.
 func (r *run) catchUpRounds(label string, b *process.Broker, c *client, load fetchLoad) error {
 	if err := c.ready("latency", 8); err != nil {
@@ -158,17 +170,55 @@ func (r *run) catchUpRounds(label string, b *process.Broker, c *client, load fet
 	return nil
 }
 
-// evict takes all segments under a directory out of the page cache.
+// store fills a topic with a GiB of whole batches, and returns the load that reads them.
+func store(c *client, topic string) (fetchLoad, error) {
+	batch, records := encodeBatch(256 << 10)
+	load := fetchLoad{Topic: topic, Partitions: 8, PartitionBatch: 512, MaxBytes: 8 << 20, Conns: fetchConns,
+		BatchBytes: len(batch), BatchRecords: records}
+	return load, fill(c, load, batch)
+}
+
+func fill(c *client, load fetchLoad, batch []byte) error {
+	if err := c.readyWith(load.Topic, load.Partitions, unlimited); err != nil {
+		return err
+	}
+	for p := range load.Partitions {
+		frame := produceFrame(load.Topic, p, batch)
+		for range load.PartitionBatch {
+			c.conn.SetDeadline(time.Now().Add(time.Minute))
+			if _, err := c.conn.Write(frame); err != nil {
+				return err
+			}
+			body, err := readFrame(c.r, nil)
+			if err != nil {
+				return err
+			}
+			if code := produceError(body, len(load.Topic)); code != 0 {
+				return fmt.Errorf("storing: error code %d", code)
+			}
+		}
+	}
+	return nil
+}
+
+// evict removes all segments under a directory from the page cache. Retention may delete files meanwhile.
 func evict(dir string) error {
+	unix.Sync() // dirty pages would stay
 	return filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(name) != ".log" {
-			return err
+		if err == nil && filepath.Ext(name) == ".log" {
+			err = evictFile(name)
 		}
-		f, err := os.Open(name)
-		if err != nil {
-			return err
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
 		}
-		defer f.Close()
-		return errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
+		return err
 	})
+}
+
+func evictFile(name string) error {
+	f, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close())
 }

@@ -54,3 +54,37 @@ func (r *run) librariesRounds(label string, b *process.Broker, topic string) err
 }
 
 var javaRate = regexp.MustCompile(fmt.Sprint(libraryRecords) + ` records sent, ([0-9.]+) records/sec`)
+
+func (r *run) clientRow() error {
+	discard, err := startHelper("discard", filepath.Join(r.work, "discard"))
+	if err != nil {
+		return err
+	}
+	defer discard.Kill()
+	return r.each(r.variants(), rolling, func(v variant, b *process.Broker, c *client) error {
+		return r.clientRounds(v.label, b, discard, c)
+	})
+}
+
+func (r *run) clientRounds(label string, b, discard *process.Broker, c *client) error {
+	if err := c.ready("client", 8); err != nil {
+		return err
+	}
+	if _, err := clientProduce(b, "client", r.warmUp(label)); err != nil {
+		return err
+	}
+	for round := range r.rounds {
+		top, err := clientProduce(discard, "client", r.span)
+		if err != nil {
+			return err
+		}
+		got, err := clientProduce(b, "client", r.span)
+		if err != nil {
+			return err
+		}
+		r.report.add("franz-go producer", "discard", sample{"MB/s": top.PerSecond * valueBytes / 1e6})
+		r.report.add("franz-go producer", label, sample{"MB/s": got.PerSecond * valueBytes / 1e6, "of limit": got.PerSecond / top.PerSecond})
+		r.progress("franz-go %s round %d/%d: %.2f M records/s of %.2f", label, round+1, r.rounds, got.PerSecond/1e6, top.PerSecond/1e6)
+	}
+	return r.librariesRounds(label, b, "client")
+}

@@ -14,16 +14,13 @@ import (
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-// lifeRow measures what it costs to have a broker around, from its first start to its recovery.
-func (r *run) lifeRow() error {
+func (r *run) partitionsRow() error {
 	for _, v := range r.plain() {
-		b, took, err := startToFirstAck(v.Subject, r.fresh(), "first", 0)
-		if err != nil {
-			return err
+		b, _, err := startToFirstAck(v.Subject, r.fresh(), "first", 0)
+		if err == nil {
+			err = r.crowd("10,000 partitions", v, b, 10_000)
 		}
-		time.Sleep(10 * time.Second)
-		r.report.add("an empty broker", v.label, sample{"start ms": took, "idle CPU %": 100 * idleCPU(b), "RSS MB": float64(b.RSS()) / 1e6})
-		if err := r.crowd("10,000 partitions", v, b, 10_000); err != nil {
+		if err != nil {
 			return err
 		}
 	}

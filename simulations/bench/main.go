@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +26,7 @@ func main() {
 		return
 	}
 	debug.SetGCPercent(clientGCPercent)
-	if err := measure(); err != nil {
+	if err := measure(parseFlags()); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
@@ -33,100 +35,60 @@ func main() {
 // clientGCPercent is GOGC of the clients in this program: they share the cores with the broker that is measured.
 const clientGCPercent = 800
 
-// syncs is how many writes tell what the disk does.
+// syncs is the number of writes that measure the disk's latency.
 const syncs = 2000
 
 // helpers are the roles this program re-executes itself in.
 var helpers = map[string]func(dir string) error{
-	"sink":        sink,
-	"triple-sink": tripleSink,
-	"direct-sink": directSink,
-	"many-sink":   manySink,
-	"source":      source,
-	"tls-source":  tlsSource,
-	"discard":     func(string) error { return discardBroker(limitAddr) },
+	"source":     source,
+	"tls-source": tlsSource,
+	"discard":    func(string) error { return discardBroker(limitAddr) },
 }
 
-func measure() error {
-	troupe := flag.String("troupe", "bin/troupe", "the troupe `binary`")
-	kafka := flag.String("kafka", "", "`directory` of Apache Kafka's jars; empty fetches them with Maven, \"none\" measures without the peer")
-	only := flag.String("rows", "", "comma-separated rows to measure; empty means all of "+strings.Join(rowNames(), ","))
-	subjects := flag.String("subjects", "", "measure only subjects whose label has this `prefix`, such as \"troupe\" or \"kafka\"")
-	rounds := flag.Int("rounds", 3, "measurements of each row and subject; medians are reported")
+// options are the command line.
+type options struct {
+	binary, baseline, baselineName string
+	kafkaJars, jarCache            string
+	rowNames, only                 string
+	loads                          *regexp.Regexp
+	rounds                         int
+	span                           time.Duration // of one measurement
+	work, out                      string
+	rate                           int
+	hold                           bool
+	warmUpMax                      time.Duration
+	overrides                      map[string]string
+}
+
+func parseFlags() options {
+	o := options{loads: regexp.MustCompile(""), overrides: map[string]string{}}
+	flag.StringVar(&o.binary, "troupe", "bin/troupe", "the troupe `binary`")
+	flag.StringVar(&o.baseline, "baseline", "", "an earlier troupe `binary` to compare with")
+	flag.StringVar(&o.baselineName, "baseline-name", "baseline", "the `name` of -baseline on the page")
+	flag.StringVar(&o.kafkaJars, "kafka", "",
+		"`directory` of Apache Kafka's jars; empty fetches them with Maven, \"none\" measures without Kafka")
+	flag.StringVar(&o.jarCache, "jar-cache", "", "`directory` that keeps fetched jars (default in -work)")
+	flag.StringVar(&o.rowNames, "rows", "", "comma-separated rows, or \"all\" (default those marked *)"+describeRows())
+	flag.StringVar(&o.only, "subjects", "",
+		"measure only subjects whose label has one of these comma-separated `prefixes`, such as \"troupe disk,fio\"")
+	flag.Func("loads", "measure only the produce, end-to-end and scaling workloads that match this `regexp`",
+		func(expr string) (err error) {
+			o.loads, err = regexp.Compile(expr)
+			return err
+		})
+	flag.IntVar(&o.rounds, "rounds", 3, "measurements of each workload and subject; medians are reported")
 	seconds := flag.Float64("seconds", 5, "length of one measurement")
-	work := flag.String("work", "", "working `directory` for data (default a temporary one, removed at the end)")
-	out := flag.String("out", "", "`directory` for the page, its pictures and bench.json, whose other rows stay; empty prints only")
-	baseline := flag.String("baseline", "", "an earlier troupe `binary` for the row durable")
-	loads := flag.String("loads", "", "measure only the workloads of the row durable that match this `regexp`")
-	rate := flag.Int("rate", 2000, "fixed rate of the row realistic, in records/s")
-	hold := flag.Bool("hold", false, "row realistic: only hold -rate for -seconds, and print the brokers' pids")
-	warmUpMax := flag.Duration("warm-up", 2*time.Minute, "upper limit for each warm-up of Kafka")
-	overrides := map[string]string{}
+	flag.StringVar(&o.work, "work", "", "working `directory` for data (default a temporary one, removed at the end)")
+	flag.StringVar(&o.out, "out", "", "`directory` for the page; -rows replaces rows of the same commit and boot there")
+	flag.IntVar(&o.rate, "rate", realisticRate, "fixed rate of the row realistic, in records/s")
+	flag.BoolVar(&o.hold, "hold", false, "row realistic: only hold -rate for -seconds, and print the brokers' pids")
+	flag.DurationVar(&o.warmUpMax, "warm-up", realisticWarmMax, "upper limit for each warm-up of Kafka")
 	flag.Func("set", "further settings of troupe, as `key=value,...`", func(list string) error {
-		return parseSettings(list, overrides)
+		return parseSettings(list, o.overrides)
 	})
 	flag.Parse()
-	dir := *work
-	if dir == "" {
-		tmp, err := os.MkdirTemp("", "troupe-bench-")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(tmp)
-		dir = tmp
-	} else if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	r := &run{work: dir, troupe: process.Troupe(*troupe, troupeAddr, troupeHTTP), only: *subjects, rounds: *rounds, span: time.Duration(*seconds * float64(time.Second)), progress: func(f string, a ...any) {
-		fmt.Fprintf(os.Stderr, f+"\n", a...)
-	}}
-	r.troupes = process.Members(*troupe, replicas, troupePorts)
-	peer := "none: asked for with -kafka none"
-	if *kafka != "none" {
-		jars, err := process.KafkaJars(context.Background(), *kafka, filepath.Join(dir, "kafka"))
-		if err != nil {
-			return fmt.Errorf("%w; -kafka none measures without the peer", err)
-		}
-		s := process.Kafka(jars, kafkaAddr, kafkaVotes, kafkaJVM...)
-		r.kafkas = process.KafkaMembers(jars, replicas, kafkaPorts, kafkaJVM...)
-		r.kafka, r.jars, peer = &s, jars, "Apache Kafka "+process.KafkaVersion+", KRaft combined, G1, 1 GB heap"
-	}
-	r.report = newReport(peer)
-	r.rate, r.hold, r.warmUpMax, r.overrides = *rate, *hold, *warmUpMax, overrides
-	var err error
-	r.binary, r.baseline = *troupe, *baseline
-	if r.loads, err = regexp.Compile(*loads); err != nil {
-		return err
-	}
-	if r.report.Sync, err = syncLatency(dir, syncs, false); err != nil {
-		return err
-	}
-	if r.report.SyncBusy, err = syncLatency(dir, syncs, true); err != nil {
-		return err
-	}
-	for _, row := range rows {
-		if *only != "" && !strings.Contains(","+*only+",", ","+row.name+",") {
-			continue
-		}
-		r.progress("== %s: %s", row.name, row.about)
-		if failed := row.measure(r); failed != nil { // what the others take so long for is not lost
-			r.progress("row %s: %v", row.name, failed)
-			err = errors.Join(err, fmt.Errorf("row %s: %w", row.name, failed))
-		}
-	}
-	r.report.print(os.Stdout)
-	if *out != "" {
-		err = errors.Join(err, r.report.write(*out))
-	}
-	return err
-}
-
-func rowNames() []string {
-	var out []string
-	for _, r := range rows {
-		out = append(out, r.name)
-	}
-	return out
+	o.span = time.Duration(*seconds * float64(time.Second))
+	return o
 }
 
 // parseSettings reads key=value,... into settings. A part without "=" continues the previous value, which is a list.
@@ -144,3 +106,100 @@ func parseSettings(list string, settings map[string]string) error {
 	}
 	return nil
 }
+
+func measure(o options) error {
+	if o.rounds < 1 || o.span <= 0 || o.rate < 1 {
+		return errors.New("-rounds, -seconds and -rate must be positive")
+	}
+	selected, err := selectRows(o.rowNames)
+	if err != nil {
+		return err
+	}
+	if o.work == "" {
+		if o.work, err = os.MkdirTemp("", "troupe-bench-"); err != nil {
+			return err
+		}
+		defer func() { _ = os.RemoveAll(o.work) }()
+	}
+	r, err := newRun(o)
+	if err != nil {
+		return err
+	}
+	if r.wants(fioLabel) && slices.ContainsFunc(selected, func(row row) bool { return row.traits&usesFio != 0 }) {
+		if err := requireFio(); err != nil {
+			return err
+		}
+	}
+	defer r.shared.close()
+	for _, row := range selected {
+		err = errors.Join(err, r.measureRow(row))
+	}
+	return errors.Join(err, r.report.print(os.Stdout))
+}
+
+// run is one invocation.
+type run struct {
+	options
+	troupe process.Subject
+	kafka  *process.Subject // nil without Kafka
+	jars   string           // empty without Kafka
+	shared *arena
+	report *report
+}
+
+func newRun(o options) (_ *run, err error) {
+	if err := os.MkdirAll(o.work, 0o755); err != nil {
+		return nil, err
+	}
+	r := &run{options: o, shared: newArena(1, rolling)}
+	r.troupe = supervised(process.Troupe(o.binary, troupeAddr, troupeHTTP), o.overrides)
+	from := origin{
+		Commit: commit(), Machine: machine(), Peer: "not measured", Baseline: o.baselineName,
+		Rounds: o.rounds, RoundSeconds: o.span.Seconds(),
+	}
+	if o.kafkaJars != "none" {
+		cache := cmp.Or(o.jarCache, filepath.Join(o.work, "kafka"))
+		if r.jars, err = process.KafkaJars(context.Background(), o.kafkaJars, cache); err != nil {
+			return nil, fmt.Errorf("%w; -kafka none measures without Kafka", err)
+		}
+		r.kafka = new(supervised(process.Kafka(r.jars, kafkaAddr, kafkaVotes, kafkaJVM...), nil))
+		from.Peer = "Apache Kafka " + process.KafkaVersion + ", KRaft combined, G1, 1 GB heap"
+	}
+	if from.Fingerprint, err = fingerprint(fmt.Sprint(o.overrides), o.binary, o.baseline); err != nil {
+		return nil, err
+	}
+	r.report = newReport(from)
+	if o.out != "" && (o.rowNames != "" || o.only != "" || o.loads.String() != "") {
+		if err := r.report.resume(o.out); err != nil {
+			return nil, err
+		}
+	}
+	if r.report.Sync, err = syncLatency(o.work, syncs, false); err != nil {
+		return nil, err
+	}
+	r.report.SyncBusy, err = syncLatency(o.work, syncs, true)
+	return r, err
+}
+
+// measureRow writes the results so far even if the row fails.
+func (r *run) measureRow(row row) error {
+	r.progress("== %s: %s", row.name, row.about)
+	began := time.Now()
+	if row.traits&sharesArena == 0 {
+		r.shared.close()
+	}
+	err := row.measure(r)
+	if err != nil {
+		err = fmt.Errorf("row %s: %w", row.name, err)
+		r.progress("%v", err)
+	}
+	took := time.Since(began).Seconds()
+	r.report.finishRow(row.name, took, err != nil)
+	r.progress("== %s took %.0f s", row.name, took)
+	if r.out != "" {
+		err = errors.Join(err, r.report.write(r.out))
+	}
+	return err
+}
+
+func (r *run) progress(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -30,6 +31,8 @@ type produceLoad struct {
 	TLS       *tls.Config // nil: plaintext
 	// MBps is the rate to send at; 0 means as fast as possible.
 	MBps float64
+	// Bytes, unless 0, ends the load once that much is acknowledged. For is then a timeout.
+	Bytes int64
 }
 
 // throughput is what moved in one run of a load after its warm-up: encoded batches, or bytes of the limits.
@@ -47,13 +50,18 @@ func (t throughput) sample() sample { return sample{"MB/s": t.MBps, "CPU s/GB": 
 // produceResult is what one run of a load reached after its warm-up, counting what was acknowledged.
 type produceResult struct {
 	throughput
-	RecordsPS float64
-	P50, P99  float64 // ms from the send of a request to its acknowledgement
-	P999      float64
-	RSSBytes  int64
+	MachineCPUPerGB float64 // see usage.machine
+	RecordsPS       float64
+	P50, P99        float64 // ms from the send of a request to its acknowledgement
 	// SlowestMBps is the rate of the slowest second, PeakRSSBytes the largest RSS at the end of one.
 	SlowestMBps  float64
 	PeakRSSBytes int64
+}
+
+func (p produceResult) sample() sample {
+	s := p.throughput.sample()
+	s["M records/s"], s["machine CPU s/GB"] = p.RecordsPS/1e6, p.MachineCPUPerGB
+	return s
 }
 
 // run drives the load against a broker, or the brokers of a cluster.
@@ -63,6 +71,9 @@ func (l produceLoad) run(brokers ...*process.Broker) (produceResult, error) {
 	var conns []*produceConn
 	for i, b := range brokers {
 		frames := l.frames(i, batch)
+		if len(frames) == 0 {
+			return produceResult{}, fmt.Errorf("%s leads no partition of %s", b.Name, l.Topic)
+		}
 		for n := range l.Conns {
 			c, err := connect(b.Addr, l.TLS)
 			if err != nil {
@@ -70,7 +81,7 @@ func (l produceLoad) run(brokers ...*process.Broker) (produceResult, error) {
 			}
 			defer c.Close()
 			conns = append(conns, &produceConn{conn: c, frames: frames, next: n * len(frames) / l.Conns, depth: l.Depth, topicLen: len(l.Topic),
-				hist: hdrhistogram.New(1, 60_000_000, 3), credit: make(chan struct{}, l.Depth), issued: make(chan struct{}, l.Depth), sent: make([]time.Time, l.Depth)})
+				hist: hdrhistogram.New(1, 60_000_000, 2), credit: make(chan struct{}, l.Depth), issued: make(chan struct{}, l.Depth), sent: make([]time.Time, l.Depth)})
 		}
 	}
 	errs := make(chan error, 2*len(conns))
@@ -84,13 +95,13 @@ func (l produceLoad) run(brokers ...*process.Broker) (produceResult, error) {
 		go func() { defer wg.Done(); errs <- c.receive(&stop) }()
 	}
 	time.Sleep(l.Warm)
-	acked0, cpu0, t0 := total(conns), cpuOf(brokers), time.Now()
+	acked0, before := total(conns), readUsage(brokers)
 	for _, c := range conns {
 		c.measuring.Store(true)
 	}
-	slowest, peak := watchSeconds(l.For, conns, brokers)
-	acked, cpu, elapsed := total(conns)-acked0, cpuOf(brokers)-cpu0, time.Since(t0)
-	rss := rssOf(brokers)
+	enough := func() bool { return l.Bytes > 0 && (total(conns)-acked0)*int64(len(batch)) >= l.Bytes }
+	slowest, peak := watchSeconds(l.For, conns, brokers, func() bool { return stop.Load() || enough() })
+	acked, used := total(conns)-acked0, readUsage(brokers).since(before)
 	stop.Store(true)
 	wg.Wait()
 	close(errs)
@@ -100,14 +111,33 @@ func (l produceLoad) run(brokers ...*process.Broker) (produceResult, error) {
 		}
 	}
 	bytes := float64(acked) * float64(len(batch))
+	if l.Bytes > 0 && !enough() {
+		return produceResult{}, fmt.Errorf("%s took only %.0f of %d bytes in %v", brokers[0].Name, bytes, l.Bytes, l.For)
+	}
 	hist := hdrhistogram.New(1, 60_000_000, 3)
 	for _, c := range conns {
 		hist.Merge(c.hist)
 	}
 	ms := func(q float64) float64 { return float64(hist.ValueAtQuantile(q)) / 1000 }
-	return produceResult{throughput: moved(bytes, elapsed, cpu), RecordsPS: float64(acked) * float64(records) / elapsed.Seconds(),
-		P50: ms(50), P99: ms(99), P999: ms(99.9), RSSBytes: rss,
-		SlowestMBps: slowest * float64(len(batch)) / 1e6, PeakRSSBytes: peak}, nil
+	return produceResult{throughput: moved(bytes, used.elapsed, used.brokers), P50: ms(50), P99: ms(99),
+		MachineCPUPerGB: used.machine().Seconds() / (bytes / 1e9),
+		RecordsPS:       float64(acked) * float64(records) / used.elapsed.Seconds(),
+		SlowestMBps:     slowest * float64(len(batch)) / 1e6, PeakRSSBytes: peak}, nil
+}
+
+// watchSeconds waits for span, or until done holds at the end of a second. It returns the acknowledgements per second
+// of the slowest second and the peak RSS.
+func watchSeconds(
+	span time.Duration, conns []*produceConn, brokers []*process.Broker, done func() bool,
+) (slowest float64, rss int64) {
+	slowest = math.Inf(1)
+	for ; span > 0 && !done(); span -= time.Second {
+		acked, began := total(conns), time.Now()
+		time.Sleep(min(span, time.Second))
+		slowest = min(slowest, float64(total(conns)-acked)/time.Since(began).Seconds())
+		rss = max(rss, rssOf(brokers))
+	}
+	return slowest, rss
 }
 
 // frames are the requests for what broker i leads.

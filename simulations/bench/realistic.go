@@ -19,7 +19,8 @@ import (
 const (
 	realisticLoad    = "realistic load"
 	realisticP99Max  = 100 // ms
-	realisticWarmMax = 120 * time.Second
+	realisticWarmMax = 3 * time.Minute
+	realisticRate    = 500 // records/s
 	realisticEvents  = 8192
 	scramUser        = "bench"
 	scramPassword    = "bench-password"
@@ -46,7 +47,8 @@ func (r *run) realisticRow() error {
 	}
 	r.report.Notes[realisticLoad] = fmt.Sprintf("Three nodes, RF 3, TLS and SCRAM for clients, TLS between nodes, "+
 		"%d partitions, %d idempotent producers\nwith lz4 or zstd, 1 KB JSON records and %d consumer groups. "+
-		"CPU and latency are at %d records/s. The highest rate\nkeeps p99 under %d ms, in steps of 19 %%.",
+		"CPU and latency are at %d records/s. The highest rate\nkeeps p99 under %d ms, in steps of 19 %%. "+
+		"CPU per record excludes Kafka's JIT compiler threads.",
 		trafficPartitions, trafficProducers, trafficGroups, r.rate, realisticP99Max)
 	events := newEvents(realisticEvents)
 	var turns []turn
@@ -152,14 +154,17 @@ func (r *run) atFixedRate(t *traffic) (sample, error) {
 	if err != nil {
 		return nil, err
 	}
+	compiling := (compilerCPUOf(t.brokers) - compiled).Seconds() / time.Since(began).Seconds() // cores
+	perRecord := func(cpu time.Duration) float64 {
+		return 1e6 * (cpu.Seconds() - compiling*got.elapsed.Seconds()) / float64(got.records)
+	}
 	s := sample{
 		"broker cores": got.cores(got.brokers), "client cores": got.cores(got.clients),
-		"CPU us/record":         float64(got.brokers.Microseconds()) / float64(got.records),
-		"machine CPU us/record": float64(got.machine().Microseconds()) / float64(got.records),
-		"p50 ms":                got.P50, "p99 ms": got.P99,
+		"CPU us/record": perRecord(got.brokers), "machine CPU us/record": perRecord(got.machine()),
+		"p50 ms": got.P50, "p99 ms": got.P99,
 	}
 	if t.jvm {
-		s["JIT cores"] = (compilerCPUOf(t.brokers) - compiled).Seconds() / time.Since(began).Seconds()
+		s["JIT cores"] = compiling
 	}
 	return s, nil
 }
@@ -168,7 +173,7 @@ func (r *run) atFixedRate(t *traffic) (sample, error) {
 func (r *run) searchHighest(t *traffic, previous int, s sample) (int, error) {
 	guess, stride := previous, 1
 	if previous == 0 {
-		guess, stride = 2*r.rate, rungsPerDoubling
+		guess, stride = 4*r.rate, rungsPerDoubling
 	}
 	highest, err := highestRate(guess, stride, func(rate int) (bool, error) {
 		got, err := t.offer(trial{rate: rate, leadIn: leadIn, span: r.span, mayGiveUp: true})

@@ -51,3 +51,15 @@ func (s sample) String() string {
 	}
 	return strings.Join(parts, ", ")
 }
+
+// shareOf derives the metric share: a subject's metric divided by that of the reference in the same round.
+func shareOf(reference, metric, share string) func(round map[string]sample) {
+	return func(round map[string]sample) {
+		whole := round[reference][metric]
+		for label, s := range round {
+			if label != reference && whole > 0 {
+				s[share] = s[metric] / whole
+			}
+		}
+	}
+}

@@ -106,7 +106,7 @@ func (r *run) tlsRow() error {
 	if err != nil {
 		return err
 	}
-	for _, v := range r.variants(false) {
+	for _, v := range r.variants() {
 		listeners := "PLAINTEXT://" + v.Addr + ",SSL://" + secureAddr
 		settings := map[string]string{
 			"listeners": listeners, "advertised.listeners": listeners, "ssl.keystore.type": "PEM", "ssl.keystore.location": keystore, "fetch.max.bytes": fmt.Sprint(64 << 20),
@@ -129,12 +129,13 @@ func (r *run) tlsRounds(label string, b *process.Broker, c *client, trust *tls.C
 	writes := produceLoad{Topic: "load", Partitions: 8, BatchBytes: 256 << 10, Conns: 2, Depth: 8}
 	reads, err := store(c, "stored")
 	if err == nil {
-		err = c.createTopic(writes.Topic, writes.Partitions, map[string]string{"segment.bytes": rolling["log.segment.bytes"], "retention.bytes": rolling["log.retention.bytes"]})
+		err = c.readyWith(writes.Topic, writes.Partitions, map[string]string{
+			"segment.bytes": rolling["log.segment.bytes"], "retention.bytes": rolling["log.retention.bytes"],
+		})
 	}
 	if err != nil {
 		return err
 	}
-	time.Sleep(2 * time.Second) // see ready
 	secure := *b
 	secure.Addr = secureAddr
 	for _, load := range []struct {

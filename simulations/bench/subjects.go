@@ -21,3 +21,17 @@ const (
 var kafkaJVM = []string{"-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"}
 
 func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
+
+// replicas is the number of nodes in a cluster, and of replicas of each partition.
+const replicas = 3
+
+const segmentBytes, keepSegments = 64 << 20, 2
+
+// rolling keeps the logs of a load small: retention removes segments promptly, from the start.
+var rolling = map[string]string{
+	"log.segment.bytes": fmt.Sprint(segmentBytes), "log.retention.bytes": fmt.Sprint(keepSegments * segmentBytes),
+	"log.retention.check.interval.ms": "500", "log.segment.delete.delay.ms": "0", "log.initial.task.delay.ms": "500",
+}
+
+// atOnce lets a group form without waiting for more members.
+var atOnce = map[string]string{"group.initial.rebalance.delay.ms": "0"}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -28,7 +27,7 @@ func (r *run) sustainedRow() error {
 		return err
 	}
 	defer started.Stop()
-	broker, load := started.Brokers[0], durableLoads[0].produce
+	broker, load := started.Brokers[0], largeBatches.produce
 	admin, err := dial(broker.Addr)
 	if err != nil {
 		return err
@@ -71,7 +70,7 @@ func readColdRepeatedly(ctx context.Context, addr, topic, dir string, pause time
 			return bytes, nil
 		case <-time.After(pause):
 		}
-		if err := evict(dir); err != nil && !errors.Is(err, os.ErrNotExist) { // retention removes files meanwhile
+		if err := evict(dir); err != nil {
 			return bytes, err
 		}
 		cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic))
@@ -83,15 +82,4 @@ func readColdRepeatedly(ctx context.Context, addr, topic, dir string, pause time
 		}
 		cl.Close()
 	}
-}
-
-// watchSeconds waits for span, and returns the acknowledgements per second of its slowest second and the peak RSS.
-func watchSeconds(span time.Duration, conns []*produceConn, brokers []*process.Broker) (slowest float64, rss int64) {
-	slowest = math.Inf(1)
-	for ; span > 0; span -= time.Second {
-		acked, began := total(conns), time.Now()
-		time.Sleep(min(span, time.Second))
-		slowest, rss = min(slowest, float64(total(conns)-acked)/time.Since(began).Seconds()), max(rss, rssOf(brokers))
-	}
-	return slowest, rss
 }

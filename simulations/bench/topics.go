@@ -131,3 +131,13 @@ func (c *client) checkUndisturbed(topic string) error {
 	}
 	return nil
 }
+
+func (c *client) deleteTopic(topic string) error {
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.Version, req.TopicNames, req.TimeoutMillis = 4, []string{topic}, 60_000
+	resp, err := c.do(req)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode)
+}

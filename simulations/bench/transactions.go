@@ -45,9 +45,9 @@ func closedLoop(b *process.Broker, workers int, warm, span time.Duration, step f
 		})
 	}
 	time.Sleep(warm)
-	n0, cpu0, t0 := done.Load(), b.CPU(), time.Now()
+	n0, cpu0, t0 := done.Load(), b.ExactCPU(), time.Now()
 	time.Sleep(span)
-	n, cpu, elapsed := done.Load()-n0, b.CPU()-cpu0, time.Since(t0)
+	n, cpu, elapsed := done.Load()-n0, b.ExactCPU()-cpu0, time.Since(t0)
 	stop.Store(true)
 	wg.Wait()
 	select {

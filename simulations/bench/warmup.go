@@ -39,7 +39,8 @@ func (r *run) warm(workload string, c *contender, limit time.Duration, step func
 		compiling := (compilerCPUOf(c.brokers) - compiled).Seconds() / time.Since(stepBegan).Seconds()
 		warm := stoppedRising(rates) && compiling < compilerCoresMax
 		if took := time.Since(began); warm || took >= min(limit, r.warmUpMax) {
-			r.report.addWarmUp(workload, c.label, warmUpResult{Seconds: took.Round(time.Second).Seconds(), Capped: !warm})
+			result := warmUpResult{Seconds: took.Round(time.Second).Seconds(), Capped: !warm}
+			r.report.addWarmUp(workload, c.label, result)
 			r.progress("%s, %s: warm-up of %.0f s, capped %t, JIT %.2f cores, rates %.0f",
 				workload, c.label, took.Seconds(), !warm, compiling, rates)
 			return nil

@@ -1,0 +1,111 @@
+package main
+
+import "fmt"
+
+// cellOf names the median of one metric.
+type cellOf struct{ workload, subject, metric string }
+
+// condition bounds a median, or its ratio to another subject's.
+type condition struct {
+	cellOf
+	relativeTo string // a subject; empty: the median itself is bounded
+	atLeast    bool   // otherwise at most
+	bound      float64
+}
+
+// target is met if one of its conditions holds.
+type target []condition
+
+const atMost, atLeast = false, true
+
+func targets() []target {
+	one := func(workload, subject, metric string, direction bool, bound float64, relativeTo string) target {
+		return target{{cellOf{workload, subject, metric}, relativeTo, direction, bound}}
+	}
+	all := []target{
+		one(largeBatches.name, troupeDisk, "CPU s/GB", atMost, 0.6, baselineDisk),
+		one(smallBatches.name, troupeDisk, "CPU s/GB", atMost, 0.6, baselineDisk),
+		one(manyPartitions.name, troupeDisk, "CPU s/GB", atMost, 0.6, baselineDisk),
+		one(replicatedBatches.name, troupeOS, "CPU s/GB", atMost, 0.65, baselineOS),
+		append(one(replicatedBatches.name, troupeOS, "M records/s", atLeast, 2.5, ""),
+			one(replicatedBatches.name, troupeOS, "M records/s", atLeast, 1.4, baselineOS)...),
+		one(largeBatches.name, troupeDisk, "of fio", atLeast, 0.9, ""),
+		one(manyPartitions.name, troupeDisk, "of fio", atLeast, 0.55, ""),
+		one(lowRate.name, troupeDisk, "p99 ms", atMost, 1, defaultKafka),
+		one(lowRate.name, troupeDisk, "p99 ms", atMost, 2, troupeOS),
+		one(highRate.name, troupeDisk, "p99 ms", atMost, 1, defaultKafka),
+		one(highRate.name, troupeDisk, "p99 ms", atMost, 2, troupeOS),
+		one(realisticLoad, troupeDisk, "CPU us/record", atMost, 1.0/3, defaultKafka),
+		one(realisticLoad, troupeDisk, "highest records/s", atLeast, 2, defaultKafka),
+	}
+	for _, s := range scalings {
+		all = append(all, one(s.name, s.large.label, ofSmallScale, atMost, 1.3, ""))
+	}
+	return append(all,
+		one(cachedFetch, troupeDisk, ofCopy, atLeast, 0.75, ""),
+		one(emptyBroker, troupeDisk, "start ms", atMost, 1.1, baselineDisk),
+		one(controllerKilled, troupeDisk, "writes ms", atMost, 1.1, baselineDisk),
+		one(emptyBroker, troupeDisk, "RSS MB", atMost, 1.1, baselineDisk),
+	)
+}
+
+// verdict is a row of the table of targets.
+type verdict struct{ measurement, target, result, met string }
+
+func (r *report) judge(t target) verdict {
+	first := t[0]
+	v := verdict{measurement: fmt.Sprintf("%s, %s: %s", first.workload, first.subject, first.metric)}
+	met, incomplete := false, false
+	for i, c := range t {
+		if i > 0 {
+			v.target += ", or "
+		}
+		v.target += r.describe(c)
+		result, holds := r.evaluate(c)
+		if v.result != "" && result != "" {
+			v.result += "; "
+		}
+		v.result += result
+		met, incomplete = met || holds, incomplete || result == ""
+	}
+	switch {
+	case met:
+		v.met = "yes"
+	case incomplete:
+		v.met = "not measured"
+	default:
+		v.met = "**no**"
+	}
+	return v
+}
+
+func (r *report) describe(c condition) string {
+	text := "at most " + figure(c.bound)
+	if c.atLeast {
+		text = "at least " + figure(c.bound)
+	}
+	if c.relativeTo != "" {
+		text += " x " + r.display(c.relativeTo)
+	}
+	return text
+}
+
+// evaluate returns an empty result if a measurement is missing.
+func (r *report) evaluate(c condition) (result string, holds bool) {
+	value, ok := r.median(c.cellOf)
+	reference, result := 1.0, figure(value)
+	if ok && c.relativeTo != "" {
+		reference, ok = r.median(cellOf{c.workload, c.relativeTo, c.metric})
+		result = fmt.Sprintf("%s against %s", figure(value), figure(reference))
+		if reference > 0 {
+			result = fmt.Sprintf("%s x (%s)", figure(value/reference), result)
+		}
+	}
+	switch {
+	case !ok:
+		return "", false
+	case c.atLeast:
+		return result, value > 0 && value >= c.bound*reference
+	}
+	return result, value <= c.bound*reference
+}
