@@ -76,6 +76,9 @@ func (r *report) judge(t target) verdict {
 	default:
 		v.met = "**no**"
 	}
+	if met && r.WarmUps[first.workload][first.relativeTo].Capped {
+		v.met += ", but Kafka's warm-up hit its time limit"
+	}
 	return v
 }
 
