@@ -123,10 +123,8 @@ func FuzzVarint(f *testing.F) {
 		if n32 >= 0 && (n64 != n32 || int64(v32) != v64) {
 			t.Fatalf("32 and 64 bits differ: %d %d", v32, v64)
 		}
-		if len(b) >= 2 {
-			if v, n := shortVarint(uint64(b[0]) | uint64(b[1])<<8); n > 0 && (v != v32 || n != n32) {
-				t.Fatalf("short form differs: %d %d", v, v32)
-			}
+		if end := skipUsual(b, 0, len(b)); end < len(b) && (n32 < 0 || v32 < -1 || end != n32+int(max(v32, 0))) {
+			t.Fatalf("the short form ends at %d, but the length is %d of %d bytes", end, v32, n32)
 		}
 	})
 }

@@ -74,66 +74,88 @@ func (w *walker) plain(p []byte, count int32) *Invalid {
 
 // usual passes records as long as they are of the usual kind: no headers, numbers of at most two bytes, nothing to
 // object to. It stops at the first that is not (or at the last few bytes), which plain then looks at closely; so it may give up
-// whenever it likes, but what it passes must be right. Less than half the time of the general way: the varints before the
-// key come out of one load.
+// whenever it likes, but what it passes must be right.
 func (w *walker) usual(p []byte, count int32) (rest []byte) {
 	if w.inspector != nil {
 		return p
 	}
-	index, latest, i := w.index, w.max, 0
-	for ; index < count && len(p)-i >= 8; index++ {
-		x := binary.LittleEndian.Uint64(p[i:])
-		size, n := shortVarint(x)
-		end := i + n + int(size)
-		x >>= 8*n + 8 // the attributes too
-		delta, n1 := shortVarint(x)
-		x >>= 8 * n1
-		offset, n2 := shortVarint(x)
-		if at := i + n + 1 + n1 + n2; n == 0 || n1 == 0 || n2 == 0 || offset != index || uint(end) > uint(len(p)) || !keyAndValue(p[:end], at, w.keyRequired) {
-			break
-		}
-		ts := w.base + int64(delta)
-		if ts < w.window.Earliest || ts > w.window.Latest {
-			break
-		}
-		latest = max(latest, ts)
-		i = end
+	// A two-byte varint holds a delta below 2^13, so these bounds leave no room for an overflow.
+	if w.base < 0 || w.base > maxTimestamp-usualMax || w.base < w.window.Earliest || w.window.Latest < w.base {
+		return p
 	}
-	w.index, w.max = index, latest
-	return p[i:]
+	deltaMax := 2 * uint32(min(w.window.Latest-w.base, usualMax))
+	passed, n, latest := passUsual(p, 2*uint32(w.index), 2*uint32(count), deltaMax, w.keyRequired)
+	if n > 0 {
+		w.index, w.max = w.index+n, max(w.max, w.base+int64(latest/2))
+	}
+	return p[passed:]
+}
+
+// passUsual is the loop of usual. It works on zigzag values, in which a number that is not negative is doubled. It
+// returns the bytes and records passed, and their largest timestamp delta.
+func passUsual(p []byte, index, count, deltaMax uint32, keyRequired bool) (i int, records int32, latest uint32) {
+	first := index
+	for ; index < count && i+usualHead <= len(p); index += 2 {
+		x := binary.LittleEndian.Uint64(p[i:])
+		at := i + 1
+		size := uint32(x) & 0x7f
+		if x&0x80 != 0 {
+			x >>= 8
+			size, at = size|uint32(x&0xff)<<7, at+1
+		}
+		end := at + int(size/2)
+		x >>= 16 // the attributes too
+		delta := uint32(x) & 0x7f
+		if at += 3; x&0x80 != 0 {
+			x >>= 8
+			delta, at = delta|uint32(x&0xff)<<7, at+1
+		}
+		x >>= 8
+		offset := uint32(x) & 0x7f
+		if x&0x80 != 0 {
+			x >>= 8
+			offset, at = offset|uint32(x&0xff)<<7, at+1
+		}
+		if (size|delta|offset)&notUsual != 0 || offset != index || delta > deltaMax || end > len(p) {
+			break
+		}
+		if byte(x>>8) != zigzagNull {
+			at = skipUsual(p, at, end)
+		} else if at++; keyRequired {
+			break
+		}
+		if at = skipUsual(p, at, end); at != end-1 || p[at] != 0 {
+			break
+		}
+		i, latest = end, max(latest, delta)
+	}
+	return i, int32(index-first) / 2, latest
+}
+
+const (
+	usualHead  = 8         // bytes that hold all before the key
+	notUsual   = 1<<14 | 1 // bits of a zigzag value: it has a third byte, or is negative
+	zigzagNull = 1         // the length -1
+)
+
+// skipUsual returns where the key or value ends whose length is at p[at], or at least end if it is not a usual one.
+func skipUsual(p []byte, at, end int) int {
+	if at+2 > end {
+		return end
+	}
+	size := int(p[at])
+	if size >= 0x80 {
+		at++
+		size = size&0x7f | int(p[at])<<7
+	}
+	if size&notUsual != 0 && size != zigzagNull {
+		return end
+	}
+	return at + 1 + size>>1
 }
 
 // usualMax is what no record that usual passes is larger than, in bytes.
 const usualMax = 1 << 13
-
-// shortVarint decodes a varint of at most two bytes at the low end of x; n is 0 if it is longer.
-func shortVarint(x uint64) (v int32, n int) {
-	if x&0x80 == 0 {
-		u := uint32(x & 0x7f)
-		return int32(u>>1) ^ -int32(u&1), 1
-	}
-	if x&0x8000 == 0 {
-		u := uint32(x&0x7f | x>>1&0x3f80)
-		return int32(u>>1) ^ -int32(u&1), 2
-	}
-	return 0, 0
-}
-
-// keyAndValue reports whether b ends with a key, a value and no headers, beginning at i; lengths of at most two bytes. Either may be
-// null, the key unless it is required.
-func keyAndValue(b []byte, i int, keyRequired bool) bool {
-	for part := range 2 {
-		if i+1 >= len(b) {
-			return false
-		}
-		size, n := shortVarint(uint64(b[i]) | uint64(b[i+1])<<8)
-		if n == 0 || size < -1 || size < 0 && keyRequired && part == 0 {
-			return false
-		}
-		i += n + max(int(size), 0)
-	}
-	return i+1 == len(b) && b[i] == 0
-}
 
 const badDelta = "offset delta does not match the position in the batch"
 
