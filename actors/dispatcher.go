@@ -3,6 +3,9 @@ package actors
 import (
 	"runtime"
 	"sync"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/env"
 )
 
 // Dispatcher decides when and where actors run.
@@ -23,6 +26,7 @@ type Runnable interface{ Run() }
 // Rejected: a goroutine per wake (protoactor's default), whose fresh stack is grown on every activation: 7 us a round trip, where
 // this takes well under 1.
 type pool struct {
+	clock      env.Clock
 	mu         sync.Mutex
 	wake       sync.Cond
 	head, tail *cell
@@ -30,10 +34,25 @@ type pool struct {
 	woken      int // of these, signalled and not yet running
 	closed     bool
 	workers    sync.WaitGroup
+
+	running  int           // workers that are in a turn
+	expected time.Duration // the sum of cell.cost over the ready and the running cells
+	tookAt   time.Duration // when a worker last took a cell
+	watchdog env.Timer     // nil unless it is set
 }
 
-func newPool(workers int) *pool {
-	p := &pool{}
+const (
+	// backlogPerWorker is the expected work that each running worker may have ahead of it before another one is woken.
+	// Waking a thread costs more than most turns, and a single worker lets messages accumulate into larger turns.
+	backlogPerWorker = 200 * time.Microsecond
+	// watchdogDelay bounds the wait behind a turn that takes longer than expected, if nothing else is scheduled.
+	watchdogDelay = 2 * time.Millisecond
+	// yieldAfter is how long a worker runs before it lets connections and offloaded work use its processor.
+	yieldAfter = 100 * time.Microsecond
+)
+
+func newPool(workers int, clock env.Clock) *pool {
+	p := &pool{clock: clock}
 	p.wake.L = &p.mu
 	for range workers {
 		p.workers.Go(p.work)
@@ -41,8 +60,7 @@ func newPool(workers int) *pool {
 	return p
 }
 
-// schedule appends c to the ready list. A worker is woken only if none is on its way already: one that wakes takes what it finds, and
-// wakes the next if more is left.
+// schedule appends c to the ready list.
 func (p *pool) schedule(c *cell) {
 	p.mu.Lock()
 	if p.tail == nil {
@@ -51,31 +69,60 @@ func (p *pool) schedule(c *cell) {
 		p.tail.next = c
 	}
 	p.tail = c
-	p.rouse()
+	c.cost = c.measured
+	p.expected += time.Duration(c.cost)
+	p.wakeIfNeeded()
 	p.mu.Unlock()
 }
 
-// rouse wakes one parked worker. Called with mu held.
-func (p *pool) rouse() {
-	if p.idle > p.woken && p.woken == 0 {
+// wakeIfNeeded wakes a parked worker unless the running ones will soon reach the ready cells. Called with mu held.
+func (p *pool) wakeIfNeeded() {
+	switch {
+	case p.head == nil || p.idle == 0 || p.woken > 0:
+	case p.running == 0,
+		p.expected > time.Duration(p.running)*backlogPerWorker,
+		p.clock.Mono()-p.tookAt > backlogPerWorker:
 		p.woken++
 		p.wake.Signal()
+	case p.watchdog == nil:
+		p.watchdog = p.clock.AfterFunc(watchdogDelay, p.check)
 	}
 }
 
-// work runs cells. After each it lets other goroutines run: what an actor offloaded, and connections with input, would else wait until
-// nothing is ready any more. With 16 producers of transactions on two cores that is worth 8 % of throughput.
+// check is the watchdog's callback.
+func (p *pool) check() {
+	p.mu.Lock()
+	p.watchdog = nil
+	p.wakeIfNeeded()
+	p.mu.Unlock()
+}
+
+// work runs cells until the pool is closed and nothing is ready.
 func (p *pool) work() {
-	for c := p.next(); c != nil; c = p.next() {
-		c.Run()
-		runtime.Gosched()
-	}
-}
-
-// next waits for a ready cell; nil when the pool is closed and nothing is ready.
-func (p *pool) next() *cell {
+	var unyielded time.Duration
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	for now := p.clock.Mono(); ; {
+		if p.head == nil {
+			if !p.await() {
+				return
+			}
+			now, unyielded = p.clock.Mono(), 0
+		}
+		began := now
+		now = p.runNext(began)
+		if unyielded += now - began; unyielded >= yieldAfter && p.head != nil {
+			p.wakeIfNeeded() // other goroutines may keep the processor for long
+			p.mu.Unlock()
+			runtime.Gosched()
+			now, unyielded = p.clock.Mono(), 0
+			p.mu.Lock()
+		}
+	}
+}
+
+// await parks until a cell is ready, and returns false if the pool is closed instead. Called with mu held.
+func (p *pool) await() bool {
 	for p.head == nil && !p.closed {
 		p.idle++
 		p.wake.Wait()
@@ -84,23 +131,35 @@ func (p *pool) next() *cell {
 			p.woken--
 		}
 	}
+	return p.head != nil
+}
+
+// runNext gives the first ready cell a turn, and returns the time of its end. It releases mu meanwhile.
+func (p *pool) runNext(now time.Duration) (ended time.Duration) {
 	c := p.head
-	if c == nil {
-		return nil
-	}
-	p.head, c.next = c.next, nil
-	if p.head == nil {
+	if p.head, c.next = c.next, nil; p.head == nil {
 		p.tail = nil
-	} else {
-		p.rouse()
 	}
-	return c
+	cost := time.Duration(c.cost)
+	p.running, p.tookAt = p.running+1, now
+	p.wakeIfNeeded()
+	p.mu.Unlock()
+	defer func() {
+		p.mu.Lock()
+		p.running, p.expected = p.running-1, p.expected-cost
+		c.measured = int32((3*time.Duration(c.measured) + min(max(ended-now, 0), time.Millisecond)) / 4)
+	}()
+	c.Run()
+	return p.clock.Mono()
 }
 
 // close lets the workers finish what is ready and end.
 func (p *pool) close() {
 	p.mu.Lock()
 	p.closed = true
+	if p.watchdog != nil {
+		p.watchdog.Stop()
+	}
 	p.wake.Broadcast()
 	p.mu.Unlock()
 	p.workers.Wait()

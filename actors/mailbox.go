@@ -27,6 +27,9 @@ type cell struct {
 	user, ctl queue
 	next      *cell // in the pool's ready list
 
+	// Guarded by the pool's lock, in nanoseconds: the moving average of its turns, and that when it became ready.
+	measured, cost int32
+
 	handled uint64 // guarded by mu: messages taken off count
 
 	// Below: touched only by the cell's own turn, or before it started.

@@ -96,7 +96,7 @@ func NewSystem(config Config) *System {
 		s.turn = min(config.Dispatcher.Turn(), s.turnMessages)
 	} else {
 		s.turn = s.turnMessages
-		s.pool = newPool(cmp.Or(config.Workers, max(2, runtime.GOMAXPROCS(0))))
+		s.pool = newPool(cmp.Or(config.Workers, max(2, runtime.GOMAXPROCS(0))), s.clock)
 	}
 	return s
 }

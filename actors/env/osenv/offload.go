@@ -30,6 +30,7 @@ func (o *Offload) Run(work func()) {
 }
 
 func (o *Offload) work(task func()) {
+	growStack(0)
 	for task != nil {
 		task()
 		task = o.next()
@@ -49,4 +50,13 @@ func (o *Offload) next() func() {
 	o.waiting[0] = nil
 	o.waiting = o.waiting[1:]
 	return task
+}
+
+// growStack makes the runtime enlarge the stack of a new goroutine once, while it is empty. Growing it in steps, from
+// deep in a task, costs as much as a small task itself.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [12 << 10]byte
+	return frame[i]
 }
