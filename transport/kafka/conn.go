@@ -69,6 +69,7 @@ func newConn(l *Listener, nc net.Conn) *conn {
 	c.session = NewSession(l.server, peer, c.wake)
 	c.session.gate = &replyGate{all: l.config.Replies, conn: c}
 	c.session.Meter(newMeter(c))
+	c.session.conn.HoldProduces()
 	c.session.pipeline.backlog = l.config.Backlog
 	c.account = l.accounts.join(c.peer)
 	c.memory, c.cutter = c.account.memory, wire.NewCutter(c.account.memory, l.config.RequestMaxBytes)
@@ -139,6 +140,7 @@ func (c *conn) receive() {
 }
 
 func (c *conn) receiveAll() error {
+	defer c.session.conn.SendProduces()
 	if err := c.handshake(); err != nil {
 		return err
 	}
@@ -155,6 +157,9 @@ func (c *conn) receiveAll() error {
 		if err := c.handle(); err != nil {
 			return err
 		}
+		if !c.kernel.filled() {
+			c.session.conn.SendProduces()
+		}
 	}
 }
 
@@ -165,6 +170,10 @@ func (c *conn) admit() error {
 		c.listener.lobby.makeRoom()
 		return nil
 	}
+	if !c.memory.Contended() && !c.stopped() {
+		return nil
+	}
+	c.session.conn.SendProduces()
 	began := time.Now()
 	passed, err := c.memory.Admit(c.cutter, c.listener.config.FrameTime, c.stop)
 	if err != nil {
@@ -205,6 +214,7 @@ func (c *conn) await() error {
 	if c.session.Ready() {
 		return nil
 	}
+	c.session.conn.SendProduces()
 	began := time.Now()
 	idle := time.NewTimer(c.listener.config.IdleMax)
 	defer idle.Stop()
@@ -270,7 +280,7 @@ func (c *conn) nothingSent() bool {
 func (c *conn) readSome() (int, error) {
 	switch {
 	case c.kernel.usable():
-		return c.kernel.read(c.cutter)
+		return c.kernel.read(c)
 	case c.cutter.Partial():
 		return c.nc.Read(c.cutter.Space())
 	}

@@ -20,10 +20,10 @@ const sendFileMax = 1 << 20 // bytes
 type kernelConn struct {
 	raw syscall.RawConn
 
-	cutter *wire.Cutter // of the read under way
-	n      int
-	err    error
-	tryFn  func(fd uintptr) bool
+	conn     *conn // of the read under way
+	n, space int
+	err      error
+	tryFn    func(fd uintptr) bool
 }
 
 func (k *kernelConn) init(nc net.Conn) {
@@ -39,8 +39,8 @@ func (k *kernelConn) init(nc net.Conn) {
 func (k *kernelConn) usable() bool { return k.raw != nil }
 
 // read waits until the socket has bytes and reads them into the cutter's space. io.EOF at the end of the stream.
-func (k *kernelConn) read(c *wire.Cutter) (int, error) {
-	k.cutter = c
+func (k *kernelConn) read(c *conn) (int, error) {
+	k.conn = c
 	if err := k.raw.Read(k.tryFn); err != nil {
 		return 0, err
 	}
@@ -50,16 +50,22 @@ func (k *kernelConn) read(c *wire.Cutter) (int, error) {
 	return k.n, k.err
 }
 
+// filled reports whether the last read filled its buffer, so that more bytes are probably waiting.
+func (k *kernelConn) filled() bool { return k.n > 0 && k.n == k.space }
+
 // try reads without blocking; false means that there is nothing yet.
 func (k *kernelConn) try(fd uintptr) bool {
 	for {
-		k.n, k.err = unix.Read(int(fd), k.cutter.Space())
+		space := k.conn.cutter.Space()
+		k.n, k.err = unix.Read(int(fd), space)
+		k.space = len(space)
 		switch {
 		case k.err == nil:
 			return true
 		case errors.Is(k.err, unix.EINTR):
 		case errors.Is(k.err, unix.EAGAIN):
-			k.cutter.Rest()
+			k.conn.session.conn.SendProduces()
+			k.conn.cutter.Rest()
 			return false
 		default:
 			k.n = 0

@@ -13,7 +13,8 @@ type kernelConn struct{}
 
 func (*kernelConn) init(net.Conn)                            {}
 func (*kernelConn) usable() bool                             { return false }
-func (*kernelConn) read(*wire.Cutter) (int, error)           { panic("unusable") }
+func (*kernelConn) read(*conn) (int, error)                  { panic("unusable") }
+func (*kernelConn) filled() bool                             { return false }
 func (*kernelConn) writeMore([]byte) error                   { panic("unusable") }
 func (*kernelConn) sendFile(*conn, wire.Range) (bool, error) { return false, nil }
 func (*kernelConn) hungUp() bool                             { return false }

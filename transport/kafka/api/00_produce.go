@@ -247,7 +247,10 @@ func (p *produce) check(part *producePart, topic string, config *protocol.LogCon
 		}
 		return part.records, fault
 	}
-	batch, faults, fault := p.admission.Admit(topic, config, part.records, now, p.call.Conn.Unpacking)
+	if config.Schemas.Enabled() { // validation may wait for the registry
+		p.call.Conn.SendProduces()
+	}
+	batch, faults, fault := p.admission.Admit(topic, config, part.records, now, p.call.Conn.produceUnpacking())
 	part.faults = append(part.faults, faults...)
 	if !fault.Failed() && p.version < 7 && record.Batch(part.records).Codec() == record.Zstd {
 		fault = protocol.Fault{Code: protocol.UnsupportedCompressionType, Reason: "Produce requests below version 7 may not use ZStandard compression"}
@@ -305,6 +308,9 @@ func handleProduce(c *Call) {
 			p.send(j)
 		}
 	}
+	if c.Conn.held.full() {
+		c.Conn.SendProduces()
+	}
 }
 
 // gather notes the partitions that join the transaction by this request, unless it is one or very many.
@@ -354,7 +360,7 @@ func (p *produce) send(j int) {
 		m.Release = u
 	}
 	part.records = nil // the partition's now
-	c.Conn.System.Send(p.routes[j].PID, m)
+	c.Conn.held.hold(p.routes[j].PID, m, c.Arrived)
 }
 
 // unanswered is the place of a batch that is not answered (acks=0): giving the batch back is its answer, sent to the connection.

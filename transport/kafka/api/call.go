@@ -83,6 +83,7 @@ type Conn struct {
 	told     time.Duration // when the client told its metrics last; 0: never
 
 	stall stall
+	held  heldProduces
 }
 
 // NewConn makes the state of a new connection.
@@ -150,6 +151,9 @@ type prepared interface {
 
 // Prepare does what needs no lock. It may take as long as the client's data makes it.
 func (c *Call) Prepare() {
+	if !c.Conn.held.mayWaitFor(c) {
+		c.Conn.SendProduces()
+	}
 	if p, ok := c.task.(prepared); ok {
 		p.prepare(c)
 		if c.trace != nil {

@@ -94,7 +94,7 @@ func (c *Cutter) Space() []byte {
 // before its socket became readable.
 func (c *Cutter) mustSave() bool {
 	if c.last > bufferSizeBusy {
-		return !c.hasRoom() && c.memory.contended()
+		return !c.hasRoom() && c.memory.Contended()
 	}
 	return c.buf == nil && c.memory.Full()
 }

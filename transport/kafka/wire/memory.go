@@ -81,8 +81,8 @@ func (m *Memory) Full() bool {
 	return m.headroom() <= 0
 }
 
-// contended reports whether a reader has to queue for memory.
-func (m *Memory) contended() bool { return m.Full() || len(m.turn) > 0 }
+// Contended reports whether a reader has to queue for memory.
+func (m *Memory) Contended() bool { return m.Full() || len(m.turn) > 0 }
 
 // mayOverdraw stops readers from passing the limit one after another while the disk stalls and nothing is released.
 // Small requests of a light user still pass, and so does a reader that can only free its large buffer by finishing.
@@ -119,7 +119,7 @@ func (m *Memory) Admit(c *Cutter, limit time.Duration, stop <-chan struct{}) (pa
 		return false, ErrStopped
 	default:
 	}
-	if !m.contended() || m.root.overdraw.Load() == c || c.hasRoom() {
+	if !m.Contended() || m.root.overdraw.Load() == c || c.hasRoom() {
 		return false, nil
 	}
 	c.Rest() // otherwise the waiting readers hold the memory that they wait for
