@@ -65,7 +65,7 @@ func (l listener) serve(config *tls.Config, mixed bool, accept func(env.Conn)) {
 		case config != nil && mixed:
 			accept(newConn(newMixedConn(nc, config)))
 		case config != nil:
-			accept(newConn(tls.Server(nc, config)))
+			accept(newConn(tls.Server(&sealedConn{Conn: nc}, config)))
 		default:
 			accept(newConn(nc))
 		}
@@ -77,7 +77,10 @@ func (n TCP) Dial(address string, limit time.Duration, done func(env.Conn, error
 	name, address := splitResolved(address)
 	dial := (&net.Dialer{}).DialContext
 	if n.Client != nil {
-		dial = (&tls.Dialer{Config: withServerName(n.Client(), name)}).DialContext
+		config := withServerName(n.Client(), name)
+		dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			return dialTLS(ctx, network, address, config)
+		}
 	} else if n.Sockets != nil {
 		dial = n.Sockets.DialContext
 	}
@@ -96,15 +99,28 @@ func (n TCP) Dial(address string, limit time.Duration, done func(env.Conn, error
 // conn is a socket with a goroutine for each direction.
 type conn struct {
 	nc     net.Conn
-	socket syscall.RawConn // nil with TLS
-	writes chan []byte     // holds one, so that Write never waits
+	socket syscall.RawConn // nil unless nc, or what is below sealed, is a TCP socket
+	sealed *sealedConn     // nil without TLS
+	writes chan unsent     // holds one, so that Write never waits
 	ended  chan struct{}
 	once   sync.Once
 	err    error // why it ended; written before ended is closed
 }
 
+// unsent is what Write leaves to the writing goroutine.
+type unsent struct {
+	bytes     []byte
+	encrypted bool
+	err       error // of encrypting
+}
+
 func newConn(nc net.Conn) *conn {
-	c := &conn{nc: nc, writes: make(chan []byte, 1), ended: make(chan struct{})}
+	c := &conn{nc: nc, writes: make(chan unsent, 1), ended: make(chan struct{})}
+	if session, ok := nc.(*tls.Conn); ok {
+		if c.sealed, ok = session.NetConn().(*sealedConn); ok {
+			nc = c.sealed.Conn
+		}
+	}
 	if plain, ok := nc.(*net.TCPConn); ok {
 		c.socket, _ = plain.SyscallConn()
 	}
@@ -116,13 +132,32 @@ func (c *conn) Remote() string { return c.nc.RemoteAddr().String() }
 
 // Write implements env.Conn.
 func (c *conn) Write(b []byte) (written bool) {
-	if c.socket != nil && len(b) <= atOnceMax {
-		if b = b[writeNow(c.socket, b):]; len(b) == 0 {
+	u := unsent{bytes: b}
+	if c.socket != nil && len(b) <= atOnceMax && (c.sealed == nil || c.sealed.collecting.Load()) {
+		if u.encrypted = c.sealed != nil; u.encrypted {
+			u.bytes, u.err = c.sealed.seal(c.nc, b)
+		}
+		if u.bytes = u.bytes[writeNow(c.socket, u.bytes):]; len(u.bytes) == 0 && u.err == nil {
 			return true
 		}
 	}
-	c.writes <- b // also after an error, which the next attempt meets again
+	c.writes <- u // also after an error, which the next attempt meets again
 	return false
+}
+
+// send blocks until the socket has taken u.
+func (c *conn) send(u unsent) (err error) {
+	switch {
+	case u.err != nil:
+		err = u.err
+	case u.encrypted:
+		_, err = c.sealed.Conn.Write(u.bytes)
+	case c.sealed != nil:
+		err = c.sealed.send(c.nc.(*tls.Conn), u.bytes)
+	default:
+		_, err = c.nc.Write(u.bytes)
+	}
+	return err
 }
 
 // Close implements env.Conn.
@@ -174,8 +209,8 @@ func (c *conn) read(r env.Receiver) {
 func (c *conn) write(r env.Receiver) {
 	for {
 		select {
-		case b := <-c.writes:
-			if _, err := c.nc.Write(b); err != nil {
+		case u := <-c.writes:
+			if err := c.send(u); err != nil {
 				c.end(err)
 				return
 			}
