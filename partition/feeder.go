@@ -284,17 +284,23 @@ func (f *feeder) grown(ctx *actors.Context, m *grown) {
 
 // serve answers with what was read, and reads on: for those behind also while the answer is on its way.
 func (f *feeder) serve(ctx *actors.Context, s *feedSession) {
+	f.replyIfRead(ctx, s)
+	for s.parked != nil && !s.quiet && !s.near.reading && len(s.near.waiting) > 0 {
+		f.read(ctx, s, &s.near, pullBytesMax)
+		f.replyIfRead(ctx, s)
+	}
+	f.read(ctx, s, &s.behind, min(s.room, behindBytesMax))
+	f.readMoves(ctx, s)
+}
+
+// replyIfRead responds to a waiting request if what was read has something new.
+func (f *feeder) replyIfRead(ctx *actors.Context, s *feedSession) {
 	if s.parked != nil && !s.near.reading {
 		parts := append(s.take(&s.near, f.table), s.take(&s.behind, f.table)...)
 		if parts = append(parts, s.take(&s.moving, f.table)...); len(parts) > 0 {
 			f.reply(ctx, s, parts)
 		}
 	}
-	if s.parked != nil && !s.quiet {
-		f.read(ctx, s, &s.near, pullBytesMax)
-	}
-	f.read(ctx, s, &s.behind, min(s.room, behindBytesMax))
-	f.readMoves(ctx, s)
 }
 
 // read reads for the partitions of a queue up to a number of bytes, beside the actors: what a follower lacks may lie on the disk.
@@ -318,9 +324,15 @@ func (f *feeder) read(ctx *actors.Context, s *feedSession, q *feedQueue, most in
 	if q.waiting = nil; len(jobs) == 0 {
 		return
 	}
+	if q == &s.near {
+		if most -= readCached(out, jobs); len(out.parts) == len(jobs) {
+			q.read = out
+			return
+		}
+	}
 	q.reading = true
 	ctx.Offload(func() any {
-		for i := 0; i < len(jobs) && most > 0; i++ {
+		for i := len(out.parts); i < len(jobs) && most > 0; i++ {
 			part := jobs[i].read(min(most, jobs[i].most))
 			most -= len(part.Batches) + len(part.Producers)
 			out.parts = append(out.parts, part)

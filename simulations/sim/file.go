@@ -40,6 +40,20 @@ func (h *file) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, err
 }
 
+// ReadCached implements env.CachedFile. A quarter of the reads miss the cache, and all do while a fault is armed, so
+// that it strikes the read that follows. A miss leaves garbage in b.
+func (h *file) ReadCached(b []byte, off int64) bool {
+	evicted := uint64(off)*0x9e3779b97f4a7c15>>62 == 3
+	if !evicted && len(h.f.d.rules) == 0 {
+		_, err := h.ReadAt(b, off)
+		return err == nil
+	}
+	for i := range b {
+		b[i] = 0xee
+	}
+	return false
+}
+
 // WriteAt implements io.WriterAt.
 func (h *file) WriteAt(b []byte, off int64) (n int, err error) {
 	err = h.op(OpWrite, len(b), func(allowed int) (err error) {
