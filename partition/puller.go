@@ -22,6 +22,10 @@ const (
 	pullWait = 10 * time.Second
 	// pullGrace is how long an answer may take on the way.
 	pullGrace = 5 * time.Second
+	// progressWait is how long the next request waits for the followers' progress, so that one message carries both.
+	// It does not wait while progressWaitBytes are unsettled: the network and the disk should then work at once.
+	progressWait      = 4 * time.Millisecond
+	progressWaitBytes = 1 << 20
 	// repullPause is how long a leader is left alone that could not be asked.
 	repullPause = 50 * time.Millisecond
 )
@@ -80,6 +84,7 @@ type puller struct {
 	followed map[protocol.TopicPartition]*followed
 	throttle throttle
 	waits    bool // until throttlePause is over
+	holding  bool // until holdOver
 }
 
 // followed is a partition of this node that follows.
@@ -111,9 +116,10 @@ type stream struct {
 	overtaken []uint64                   // questions before it that are not answered, since the last that named everything; each ends within pullWait and pullGrace
 	full      bool                       // the leader knows nothing: there was no answer, or it never was asked
 	resting   bool
-	unsettled int  // bytes
-	room      int  // as said in the last question
-	throttled bool // likewise
+	heldUntil time.Duration // monotonic: the end of progressWait; 0: the next request does not wait
+	unsettled int           // bytes
+	room      int           // as said in the last question
+	throttled bool          // likewise
 }
 
 type (
@@ -123,6 +129,8 @@ type (
 	confirm struct{ node protocol.NodeID }
 	// unthrottle has the puller look whether more may come.
 	unthrottle struct{}
+	// holdOver is the timer for stream.heldUntil.
+	holdOver struct{}
 )
 
 // confirmPause is how long progress may be lost before it is said again.
@@ -151,6 +159,8 @@ func (p *puller) Receive(ctx *actors.Context, msg any) {
 		p.streams.get(m.node).resting = false
 	case unthrottle:
 		p.waits = false
+	case holdOver:
+		p.holding = false
 	case confirm:
 		if s := p.streams.get(m.node); s.confirms {
 			if s.confirms = false; len(s.unsure) > 0 && !s.resting {
@@ -166,7 +176,7 @@ func (p *puller) EndTurn(ctx *actors.Context) {
 	for _, e := range p.streams {
 		s := e.of
 		waits := s.room == 0 && s.unsettled <= behindPulledMax/2 || s.throttled && !exceeded // for what there is room for now
-		if !s.resting && s.unsettled < pulledBytesMax && (s.asking == 0 || len(s.news) > 0 || waits) {
+		if !s.resting && s.unsettled < pulledBytesMax && (len(s.news) > 0 || waits || p.due(ctx, s, exceeded)) {
 			p.pull(ctx, s)
 		}
 		if len(s.progress) > 0 {
@@ -177,6 +187,22 @@ func (p *puller) EndTurn(ctx *actors.Context) {
 		p.waits = true
 		ctx.After(throttlePause, unthrottle{})
 	}
+}
+
+// due reports whether the next request should follow the last response now. If it is held, a timer is set.
+func (p *puller) due(ctx *actors.Context, s *stream, throttled bool) bool {
+	if s.asking != 0 {
+		return false
+	}
+	left := s.heldUntil - ctx.Mono()
+	if left <= 0 || throttled != s.throttled || len(s.progress) > 0 || s.unsettled == 0 || s.unsettled >= progressWaitBytes {
+		return true
+	}
+	if !p.holding {
+		p.holding = true
+		ctx.After(left, holdOver{})
+	}
+	return false
 }
 
 // tell says how far the followers are, where no question took that along.
@@ -338,6 +364,7 @@ func (p *puller) answered(ctx *actors.Context, m *protocol.RecordsPulled) {
 			return
 		}
 		s.left, s.leftTold = slices.Delete(s.left, 0, s.leftTold), 0
+		s.heldUntil = ctx.Mono() + progressWait
 	}
 	p.throttle.count(ctx.Mono(), m.Partitions, followerThrottled, p.Node)
 	for i := range m.Partitions {

@@ -1,0 +1,36 @@
+package partition
+
+import (
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
+
+func TestTheNextPullCarriesTheProgressUnlessTheDiskIsSlow(t *testing.T) {
+	leader, replica := actors.NewPID("2", "feeder"), actors.NewPID("1", "replica")
+	reach := func(protocol.NodeID, string) actors.PID { return leader }
+	h := actortest.New(t, NewPuller(PullerConfig{Node: 1, Reach: reach}).New())
+	turn := func(msg any) []actortest.Effect { return append(h.Deliver(msg), h.EndTurn()...) }
+	respond := func(m *protocol.PullRecords) {
+		t.Helper()
+		parts := []protocol.PulledPartition{{Partition: tp0, LeaderEpoch: 3, Batches: batchOf(producing{value: "v"})}}
+		sent := turn(&protocol.RecordsPulled{Answer: protocol.Answer{ID: m.ID}, Partitions: parts})
+		if actortest.Take[*pulled](t, sent); len(actortest.Messages(sent)) != 1 {
+			t.Fatalf("the next request did not wait: %#v", sent)
+		}
+	}
+	at := protocol.PullPosition{Partition: tp0, LeaderEpoch: 3}
+	respond(actortest.Take[*protocol.PullRecords](t, turn(&follow{from: replica, leader: 2, at: at})))
+
+	flushed := protocol.ReplicaPosition{Partition: tp0, LeaderEpoch: 3, End: 1, Flushed: 1}
+	sent := turn(&progress{from: replica, at: flushed, settled: 1})
+	m := actortest.Take[*protocol.PullRecords](t, sent)
+	if len(sent) != 1 || len(m.Progress) != 1 || m.Progress[0] != flushed {
+		t.Fatalf("want one request with the progress: %#v", sent)
+	}
+
+	respond(m)
+	actortest.Take[*protocol.PullRecords](t, append(h.Advance(progressWait), h.EndTurn()...))
+}
