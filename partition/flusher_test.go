@@ -222,6 +222,7 @@ func TestFailedDrainIsToldToTheHost(t *testing.T) {
 func TestFailedSyncKeepsTheJournal(t *testing.T) {
 	b := newBasin(t)
 	flushes := b.journaling(1, 0)
+	b.flusher.plan.Add(flushes[0].(*flush))
 	b.deliver([]any{&workEnded{Work: flushing.Work[*flush]{Way: flushing.Sync, Logs: []*flush{flushes[0].(*flush)}}, err: errDiskBroken}})
 	if b.flusher.journal.Fits(1, 10) || b.flusher.journal.Drainable() {
 		t.Error("the journal goes on")

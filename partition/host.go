@@ -32,7 +32,7 @@ type HostConfig struct {
 	// JournalSize is the initial size in bytes of each of the two journal files of a log directory; 0 means
 	// storage.DefaultJournalSize.
 	JournalSize int64
-	// JournalInterval is log.journal.interval.ms.
+	// JournalInterval is log.journal.interval.ms; a negative one adapts to the load.
 	JournalInterval time.Duration
 	// CheckpointEvery is the time between checkpoints of what changed; 0 means one minute. A start scans what came after the last.
 	CheckpointEvery time.Duration

@@ -29,6 +29,12 @@ const (
 	// and 1.6 ms by fdatasync, 0.8 ms and 0.7 ms by syncfs.
 	journalLogMax   = 64 << 10
 	journalFrameMax = 1920 << 10 // with its headers, a frame fits into a huge page
+	// Syncs of large commits queue about queuedBytesMax at the disk, each at most syncStep: the storage package writes
+	// them in such steps. The backlog of an overloaded log then waits here, and not ahead of the other logs' frames.
+	queuedBytesMax = 4 << 20
+	syncStep       = 2 << 20
+	// syncAllLogMax is the mean commit size up to which a syncfs, which queues everything at once, is worth that.
+	syncAllLogMax = 512 << 10
 	// drainRetry is how long a drain rests that the system refused.
 	drainRetry = time.Second
 )
@@ -83,11 +89,15 @@ const (
 
 // Plan is that of one log directory. The zero value is ready.
 type Plan[F Flush] struct {
-	// Interval is the least time between the starts of two frames, unless a full frame is waiting.
-	Interval time.Duration
-	frameAt  time.Duration // monotonic: the end of the current interval
+	// Interval is the least time between the starts of two frames, unless a full frame is waiting. If it is
+	// negative, the plan chooses it from the load and the disk's latency.
+	Interval   time.Duration
+	pacing     pacing
+	frameAt    time.Duration // monotonic: the end of the current interval
+	frameBytes int64         // of the latest frame
 
-	journal Journal // nil: there is none
+	headroom headroom
+	journal  Journal // nil: there is none
 
 	small, waiting        []F // for the journal, for the others
 	frame, running, round []F // under way by Frame, Sync and SyncAll
@@ -108,7 +118,7 @@ func (p *Plan[F]) Use(j Journal) { p.journal = j }
 
 // Add takes what waits from now on.
 func (p *Plan[F]) Add(f F) {
-	if n := f.JournalBytes(); p.journal != nil && n > 0 && n <= journalLogMax {
+	if n := f.JournalBytes(); n > 0 && n <= p.headroom.add(n) && p.journal != nil {
 		p.small = append(p.small, f)
 	} else {
 		p.waiting = append(p.waiting, f)
@@ -122,6 +132,7 @@ func (p *Plan[F]) Has(one func(F) bool) bool {
 
 // Next calls begin with everything that is to be begun now.
 func (p *Plan[F]) Next(now time.Duration, begin func(Work[F])) {
+	p.headroom.tick(now)
 	p.nextFrame(now, begin)
 	if p.journal != nil && !p.draining && now >= p.drainAt && p.journal.Drainable() {
 		p.draining = true
@@ -131,7 +142,9 @@ func (p *Plan[F]) Next(now time.Duration, begin func(Work[F])) {
 	if len(p.waiting) == 0 || len(p.round) > 0 {
 		return
 	}
-	if len(p.running)+len(p.waiting) < SyncAllFrom || p.perLog || now < p.pauseEnd && time.Duration(len(p.waiting))*syncSlow < p.slow {
+	logs := len(p.running) + len(p.waiting)
+	large := p.headroom.pending > int64(logs)*syncAllLogMax
+	if logs < SyncAllFrom || large || p.perLog || now < p.pauseEnd && time.Duration(len(p.waiting))*syncSlow < p.slow {
 		p.nextSyncs(begin, func(F) bool { return true })
 		return
 	}
@@ -167,7 +180,9 @@ func (p *Plan[F]) nextFrame(now time.Duration, begin func(Work[F])) {
 		p.small = p.small[:0]
 		return
 	}
-	p.frameAt = now + p.Interval
+	if p.frameAt, p.frameBytes = now+p.Interval, bytes; p.Interval < 0 {
+		p.frameAt = now + p.pacing.interval()
+	}
 	p.frame = append(p.frame[:0], p.small[:n]...)
 	p.small = slices.Delete(p.small, 0, n)
 	begin(Work[F]{Frame, p.frame})
@@ -191,13 +206,13 @@ func (p *Plan[F]) nextSyncs(begin func(Work[F]), pick func(F) bool) {
 // hasSlot reports whether a sync for f may begin. Syncs that acknowledgements wait for have slots of their own, so that
 // they never queue behind deletions.
 func (p *Plan[F]) hasSlot(f F) bool {
-	taken := 0
+	taken, queued := 0, int64(0)
 	for _, r := range p.running {
 		if (r.JournalBytes() > 0) == (f.JournalBytes() > 0) {
-			taken++
+			taken, queued = taken+1, queued+min(r.JournalBytes(), syncStep)
 		}
 	}
-	return taken < SyncsBeside
+	return taken < SyncsBeside && (queued < queuedBytesMax || f.JournalBytes() <= journalLogMax)
 }
 
 // Ended takes the end of a work that took so long, and calls each with every flush that has ended with it. What the journal did not take, and what a file
@@ -205,9 +220,11 @@ func (p *Plan[F]) hasSlot(f F) bool {
 func (p *Plan[F]) Ended(now time.Duration, w Work[F], took time.Duration, how Outcome, each func(F)) {
 	switch w.Way {
 	case Frame:
+		p.pacing.wrote(now, took, p.frameBytes, len(p.small) > 0)
+		p.headroom.wrote(now, p.pacing.latency)
 		for _, f := range w.Logs {
 			if f.Journaled() {
-				each(f)
+				p.finish(f, each)
 			} else {
 				p.waiting = append(p.waiting, f)
 			}
@@ -237,8 +254,14 @@ func (p *Plan[F]) Ended(now time.Duration, w Work[F], took time.Duration, how Ou
 	p.awaits = slices.DeleteFunc(p.awaits, func(f F) bool { return slices.Contains(w.Logs, f) })
 	p.free()
 	for _, f := range w.Logs {
-		each(f)
+		p.finish(f, each)
 	}
+}
+
+func (p *Plan[F]) finish(f F, each func(F)) {
+	p.headroom.pending -= f.JournalBytes()
+	invariant.Check(p.headroom.pending >= 0, "more bytes were flushed than added")
+	each(f)
 }
 
 // Keep ends the journal: a sync of a segment failed, so that what a frame holds of it may be nowhere else, and a later sync of the same file would find nothing

@@ -11,7 +11,7 @@ import (
 // frame, instead of waiting for the response to the earlier ones.
 const (
 	commitsMax     = 16
-	commitBytesMax = 256 << 10
+	commitBytesMax = 1 << 20
 )
 
 // commits are the CommitTasks of a log that are in flight.

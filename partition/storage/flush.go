@@ -256,8 +256,9 @@ func (t *FlushTask) Run() error {
 
 func (t *FlushTask) run() error {
 	for i := range t.segments {
-		if t.background {
-			if err := new(pacer).writeBack(t.segments[i].segment); err != nil {
+		if large := t.journalBytes > writebackHurried; t.background || large {
+			p := pacer{behind: func(int64) bool { return large }}
+			if err := p.catchUp(t.segments[i].segment); err != nil {
 				return err
 			}
 		}

@@ -14,8 +14,9 @@ import (
 const (
 	// writebackStep is how many bytes background work queues at the disk, and so what a commit can find ahead of it.
 	writebackStep = 512 << 10
-	// writebackHurried replaces it while the background work is falling behind.
+	// writebackHurried replaces it while the background work is falling behind, and for large commits.
 	writebackHurried = 2 << 20
+	catchUpPasses    = 3
 )
 
 // syncState orders the syncs of one segment file. The kernel reports a write error to one sync per descriptor, and a
@@ -103,6 +104,15 @@ func (p *pacer) step() int64 {
 
 // writeBack sends what s holds now.
 func (p *pacer) writeBack(s *segment) error { return p.writeUpTo(s, s.file.syncs.appended.Load()) }
+
+// catchUp is writeBack, repeated a few times while appends leave more than a step for the sync to queue at once.
+func (p *pacer) catchUp(s *segment) error {
+	err := p.writeBack(s)
+	for i := 0; i < catchUpPasses && err == nil && s.file.syncs.dirty() > writebackHurried; i++ {
+		err = p.writeBack(s)
+	}
+	return err
+}
 
 // writeUpTo sends s up to the byte end. It skips a file that is closed or does not support that.
 func (p *pacer) writeUpTo(s *segment, end int64) error {

@@ -32,7 +32,11 @@ func (clock) Now() time.Time { return time.Now() }
 
 func (c clock) Mono() time.Duration { return time.Since(c.origin) }
 
-func (clock) AfterFunc(d time.Duration, f func()) env.Timer { return time.AfterFunc(d, f) }
+func (clock) AfterFunc(d time.Duration, f func()) env.Timer {
+	t := time.AfterFunc(d, f)
+	wakeAfter(d)
+	return t
+}
 
 // chance is the runtime's ChaCha8, seeded by the operating system, without a lock.
 type chance struct{}
