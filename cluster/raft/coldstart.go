@@ -59,7 +59,13 @@ func (m *Member) holdPreVote(msg *raftpb.Message) bool {
 		c.granted = append(c.granted, msg)
 	}
 	if m.warm && !slices.ContainsFunc(c.granted, isCold) {
-		return false
+		if !m.inForeignTerm() || m.node.BasicStatus().RaftState != raft.StatePreCandidate {
+			return false
+		}
+		if len(c.granted) >= len(m.conf.Voters)/2 {
+			m.skipTerms(false)
+		}
+		return true
 	}
 	switch unanimous := len(c.granted)+1 >= len(m.conf.Voters); {
 	case m.node.BasicStatus().RaftState != raft.StatePreCandidate: // the warm voters were enough
@@ -78,6 +84,13 @@ func (m *Member) holdPreVote(msg *raftpb.Message) bool {
 		c.until = m.ticks + unanimityTicks
 	}
 	return !m.warm || isCold(msg)
+}
+
+// inForeignTerm reports whether the member has adopted a term far beyond its log. A node that returns from a lost
+// history brings such a term, and that history has probably used the next one too.
+func (m *Member) inForeignTerm() bool {
+	last, err := m.memory.Term(m.last)
+	return err == nil && m.node.BasicStatus().GetTerm() >= last+protocol.RecoveryTermGap
 }
 
 func isCold(preVote *raftpb.Message) bool { return string(preVote.Context) == coldMark }

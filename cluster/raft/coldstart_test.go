@@ -115,3 +115,17 @@ func TestRunningVoterDoesNotTrustARestartedOne(t *testing.T) {
 		t.Errorf("leading: %v, in term %d after term %d", lagging.Leading(), got, term)
 	}
 }
+
+// A node that returns from a lost history makes the leader step down. That history may have used the next term.
+func TestAnElectionSkipsTheTermAfterOneOfALostHistory(t *testing.T) {
+	g := newGroup(t, 3)
+	leader := g.leader()
+	g.tick(3)
+	lost := leader.Status().Term + 50*protocol.RecoveryTermGap
+	from := leader.id%3 + 1
+	leader.check(leader.node.Step(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: &from, Term: &lost}))
+	g.tick(5 * ElectionTicks)
+	if term := g.leader().Status().Term; term < lost+protocol.RecoveryTermGap {
+		t.Errorf("term %d follows term %d", term, lost)
+	}
+}
