@@ -250,3 +250,26 @@ func TestWriteBehindBoundsDirtyBytesAndKeepsErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestALargeCommitIsWrittenInStepsAndReportsTheirErrors(t *testing.T) {
+	for _, failure := range []error{nil, syscall.EIO} {
+		x := newJournaled(t, 4<<20)
+		x.l.config.SegmentBytes = 1 << 30
+		f := &writebackFile{File: x.l.active.file.f, err: failure}
+		x.l.active.file.f = f
+		flushed := x.l.FlushedOffset()
+		for x.l.Size() < 2*writebackHurried {
+			x.mustAppend(500_000)
+		}
+		task := x.l.CommitTask()
+		if err := x.l.Flushed(task, task.Run()); !errors.Is(err, failure) {
+			t.Fatalf("the commit returned %v, want %v", err, failure)
+		}
+		if failure != nil && x.l.FlushedOffset() != flushed {
+			t.Error("a failed step counts as durable")
+		}
+		if failure == nil && (len(f.ranges) != 3 || f.ranges[1] != [2]int64{writebackHurried, 2 * writebackHurried}) {
+			t.Errorf("wrote back %v", f.ranges)
+		}
+	}
+}
