@@ -20,7 +20,7 @@ const (
 	realisticLoad    = "realistic load"
 	realisticP99Max  = 100 // ms
 	realisticWarmMax = 3 * time.Minute
-	realisticRate    = 500 // records/s
+	realisticRate    = 2000 // records/s
 	realisticEvents  = 8192
 	scramUser        = "bench"
 	scramPassword    = "bench-password"

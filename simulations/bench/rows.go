@@ -30,6 +30,7 @@ var rows = []row{
 	{"latency", published | sharesArena, comparing(lowRate, highRate), "end to end, 20,000 and 100,000 records/s"},
 	{"fetch", published | sharesArena, (*run).fetchRow, "256 KiB batches from the page cache"},
 	{"dirty", published | sharesArena, (*run).dirtyRow, "one run of twice the kernel's dirty limit"},
+	{"overload", published | sharesArena, (*run).overloadRow, "a light producer beside 50 that saturate the disk"},
 	{"many", published | sharesArena | usesFio, comparing(manyPartitions), "16 KiB batches, 1,000 partitions"},
 	{"replicated", published | sharesArena, comparing(replicatedBatches), "16 KiB batches, three replicas"},
 	{"replicated-latency", sharesArena, comparing(replicatedRate), "end to end, three replicas, 5,000 records/s"},

@@ -58,7 +58,7 @@ func comparing(workloads ...workload) func(*run) error {
 }
 
 // inSharedArena keeps the deployments for the next workload with as many nodes, so that Kafka starts once and stays
-// warm. After a failure they are started anew.
+// warm. After a failure they are started again.
 func (r *run) inSharedArena(nodes int, measure func(*arena) error) error {
 	if r.shared.nodes != nodes {
 		r.shared.close()
