@@ -64,6 +64,8 @@ type Plan struct {
 	Queues []workload.Queue
 	// Leisurely has nodes write checkpoints and look for old segments more rarely, so that more is in the page cache alone.
 	Leisurely bool
+	// JournalPause makes the journal pause between frames, which by default it does only under more load.
+	JournalPause bool
 	// NoErrors says that nothing is broken, so that an error answered is a violation.
 	NoErrors bool
 }
@@ -105,6 +107,7 @@ func DrawPlan(seed uint64) Plan {
 	if own := sim.NewStream(seed, "plan/descriptors"); own.Chance(0.15) {
 		p.Descriptors = own.Duration(time.Second, 5*time.Second)
 	}
+	p.JournalPause = sim.NewStream(seed, "plan/journal").Chance(0.2)
 	if p.FullDisks+p.WriteErrors+p.Descriptors > 0 {
 		// A producer that begins anywhere but at 0 is one whose past was deleted; when its first batch is refused nobody can know that
 		// the next one is not the first.

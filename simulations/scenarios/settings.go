@@ -27,6 +27,9 @@ func (n *node) settings() []protocol.ConfigEntry {
 		{Key: "transaction.state.log.num.partitions", Value: "2"},
 		{Key: "transaction.abort.timed.out.transaction.cleanup.interval.ms", Value: "1000"},
 	}
+	if plan.JournalPause {
+		entries = append(entries, protocol.ConfigEntry{Key: "log.journal.interval.ms", Value: "3"})
+	}
 	if plan.Nodes > 1 {
 		entries = append(entries, n.peerSettings()...)
 	}
