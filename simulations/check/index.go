@@ -50,6 +50,9 @@ type Entry struct {
 	By            *Op    // who observed it first
 	// First and Latest are the eras of the first and the latest observation.
 	First, Latest int
+	// summed is the latest era in which Sum was observed. A retry after a power loss can write the value to the same
+	// offset again, with another log append time, and its acknowledgement does not tell.
+	summed int
 }
 
 // Log is the version order of one era: every offset at which something was observed, by acknowledgement or by poll, ascending.
@@ -187,7 +190,7 @@ func (p *Partition) build(x *Index) {
 	}
 	add := func(op *Op, e Entry) {
 		grow(op)
-		e.First, e.Latest = p.era(op), p.era(op)
+		e.First, e.Latest, e.summed = p.era(op), p.era(op), p.era(op)
 		eras[e.First] = append(eras[e.First], e)
 	}
 	for _, op := range p.Ops {
@@ -301,6 +304,10 @@ func firstDifference(a, b []Entry) (int64, bool) {
 // And its producer must have been told of it by then: one that was not sends the batch again, by chance to the same offset. What survived
 // keeps the era in which it was first seen.
 func (p *Partition) tailMustBeGone(x *Index, tail, seen []Entry) {
+	last := tail[0].Latest
+	if slices.ContainsFunc(seen, func(e Entry) bool { return e.Offset == tail[0].Offset && e.Value == tail[0].Value }) {
+		last = tail[0].summed // only the content differs
+	}
 	for i, j := 0, 0; i < len(tail) && j < len(seen); {
 		switch {
 		case tail[i].Offset < seen[j].Offset:
@@ -310,7 +317,7 @@ func (p *Partition) tailMustBeGone(x *Index, tail, seen []Entry) {
 		default:
 			if same(tail[i], seen[j]) {
 				seen[j].First = tail[i].First
-				w, last := x.Writer[tail[i].Value], tail[0].Latest
+				w := x.Writer[tail[i].Value]
 				if tail[i].First <= last && w != nil && w.Outcome == OK && p.era(w) <= last {
 					p.Broken = append(p.Broken, p.anomaly(InconsistentOffsets, "value %d at offset %d survived a power loss that took offset %d (%v)",
 						tail[i].Value, tail[i].Offset, tail[0].Offset, tail[0].By))
@@ -333,6 +340,9 @@ func merge(a, b []Entry) []Entry {
 		default:
 			e := a[i]
 			e.Sum, e.Latest = max(e.Sum, b[j].Sum), b[j].Latest
+			if b[j].Sum != 0 {
+				e.summed = b[j].summed
+			}
 			out, i, j = append(out, e), i+1, j+1
 		}
 	}
