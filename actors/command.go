@@ -13,6 +13,9 @@ type Unrefused struct{}
 // CorrelationID is that of no request.
 func (Unrefused) CorrelationID() uint64 { return 0 }
 
+// Reservable is a message that passes the bounds of a mailbox if its sender has reserved room for it elsewhere.
+type Reservable interface{ IsReserved() bool }
+
 // Refusable is a message that must be answered even by a mailbox that cannot take it. Refused builds that answer.
 type Refusable interface {
 	Refused(why Refusal) (to PID, answer any)

@@ -81,9 +81,11 @@ func weight(msg any) int {
 
 // exempt reports whether no bound refuses msg: replies are bounded by the requests, Terminated by the watches.
 func exempt(msg any) bool {
-	switch msg.(type) {
+	switch m := msg.(type) {
 	case Reply, Terminated:
 		return true
+	case Reservable:
+		return m.IsReserved()
 	}
 	return false
 }

@@ -44,6 +44,18 @@ type Produce struct {
 	Conditional bool `wire:"-"`
 	// Remirrored is partition.Remirrored of a mirrored Batch.
 	Remirrored []int64 `wire:"-"`
+	// Reserved says that the sender bounds the memory of Batch, and stops reading at that bound. A full mailbox then
+	// takes the message. It is for local senders that cannot repeat it.
+	Reserved bool `wire:"-"`
+}
+
+// IsReserved implements actors.Reservable.
+func (m *Produce) IsReserved() bool { return m.Reserved }
+
+// FaultListener is a Releaser that wants to know why its batch was not appended, even with acks=0.
+type FaultListener interface {
+	// NotAppended is called before Release.
+	NotAppended(Fault)
 }
 
 // Releaser returns a buffer to its owner. It is an interface, not a func, so that handing one on allocates nothing.
@@ -59,10 +71,18 @@ type Borrower interface {
 func (m *Produce) Borrow(b *buffer.Buffer) { m.Release = b }
 
 // Size is what the message weighs in a mailbox.
-func (m *Produce) Size() int { return len(m.Batch) }
+func (m *Produce) Size() int {
+	if m.Reserved {
+		return 0
+	}
+	return len(m.Batch)
+}
 
 // Refused answers for a partition that cannot.
 func (m *Produce) Refused(why actors.Refusal) (actors.PID, any) {
+	if l, ok := m.Release.(FaultListener); ok {
+		l.NotAppended(Fault{Code: codeOf(why)})
+	}
 	if m.Release != nil {
 		m.Release.Release()
 	}

@@ -69,6 +69,9 @@ func (o *Out) reply(to actors.PID, msg any) { o.replies = append(o.replies, Repl
 // refuse answers a produce that is not in the log, and gives its buffer back.
 func (o *Out) refuse(p *protocol.Produce, fault protocol.Fault) {
 	r := Reply{Release: p.Release}
+	if l, ok := p.Release.(protocol.FaultListener); ok {
+		l.NotAppended(fault)
+	}
 	if p.Acks != 0 {
 		r.To = p.ReplyTo
 		r.Msg = &protocol.Produced{

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"os"
@@ -21,6 +22,8 @@ const (
 	outKeep = 256 << 10
 	// rangeBuffer is the size of the pieces in which files are sent where sendfile cannot be used, in bytes: four records of TLS.
 	rangeBuffer = 64 << 10
+	// halfClosedMax is how long a connection stays open for responses after the client has closed its side.
+	halfClosedMax = 5 * time.Second
 )
 
 // conn is one socket with its session. The receiver and the sender are one goroutine each; the sender none while it rests.
@@ -135,8 +138,26 @@ func (c *conn) receive() {
 	if c.draining.Load() && !c.stopped() {
 		c.finish()
 		err = errStopping
+	} else if errors.Is(err, io.EOF) {
+		c.finishProduces()
 	}
 	c.end(err)
+}
+
+// finishProduces sends the responses that a client may still read after it has closed its side. Other requests, such
+// as fetches and joins, can wait for long, and must not outlive a client that is gone.
+func (c *conn) finishProduces() {
+	late := time.NewTimer(halfClosedMax)
+	defer late.Stop()
+	for c.session.responding() || c.sending.Load() {
+		select {
+		case <-c.room:
+		case <-late.C:
+			return
+		case <-c.stop:
+			return
+		}
+	}
 }
 
 func (c *conn) receiveAll() error {

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/record"
@@ -101,6 +103,14 @@ func (s *Session) Idle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.pipeline.empty()
+}
+
+// responding reports whether the next response is ready, or is that of a produce request.
+func (s *Session) responding() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := &s.pipeline
+	return p.answered() || !p.empty() && p.at(p.first).Row.Key == int16(kmsg.Produce)
 }
 
 // Handle takes one request. It owns the frame and does not wait for answers, but may read from disk. An error means that the

@@ -278,6 +278,9 @@ func (p *fakePartition) produce(m *protocol.Produce) *protocol.Produced {
 		}
 		p.publish()
 	}
+	if l, ok := m.Release.(protocol.FaultListener); ok && p.fault.Failed() {
+		l.NotAppended(p.fault)
+	}
 	if m.Release != nil {
 		m.Release.Release()
 	}

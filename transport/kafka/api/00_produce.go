@@ -21,9 +21,9 @@ import (
 //     UNSUPPORTED_VERSION for every partition, and logged.
 //   - A partition gets exactly one batch. It is checked here, on the connection, off the actor: format, CRC, records, timestamps,
 //     keys where the topic is compacted, size. The partition gets a view of the receive buffer.
-//   - acks=0 is answered by silence, and an error found here by the end of the connection, which makes the client refresh its
-//     metadata. What the partition finds nobody is told. The request keeps its place until the partition gives its bytes back, which
-//     bounds how far a client can run ahead.
+//   - acks=0 gets no response, and any error closes the connection, which makes the client refresh its metadata. The
+//     request keeps its place until the partition gives its bytes back, which bounds how far a client can run ahead.
+//     A busy partition therefore slows the client down, and does not drop its batches.
 //   - Of an idempotent producer that the partition does not know, nothing is taken before its first batch, if that came by this connection.
 //   - The timeout is the partition's to keep; a partition that keeps silent is given up a little later.
 //   - compression.type other than "producer" makes us compress again.
@@ -357,7 +357,7 @@ func (p *produce) send(j int) {
 		if view {
 			u.frame = c.Frame
 		}
-		m.Release = u
+		m.Release, m.Reserved = u, view
 	}
 	part.records = nil // the partition's now
 	c.Conn.held.hold(p.routes[j].PID, m, c.Arrived)
@@ -368,7 +368,11 @@ type unanswered struct {
 	protocol.Answer
 	conn  *Conn
 	frame *buffer.Buffer // nil: the batch has memory of its own
+	fault protocol.Fault
 }
+
+// NotAppended implements protocol.FaultListener.
+func (u *unanswered) NotAppended(fault protocol.Fault) { u.fault = fault }
 
 // Release implements protocol.Releaser.
 func (u *unanswered) Release() {
@@ -385,8 +389,8 @@ func (p *produce) deliver(j int, msg any) {
 	}
 	s, part := p.call.Conn.Server, &p.parts[j]
 	m, ok := msg.(*protocol.Produced)
-	if _, silent := msg.(*unanswered); silent {
-		m, ok = &protocol.Produced{BaseOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, true
+	if u, silent := msg.(*unanswered); silent {
+		m, ok = &protocol.Produced{Fault: u.fault, BaseOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, true
 	}
 	if !ok {
 		return
@@ -476,13 +480,12 @@ func (p *produce) finish() {
 		c.Conn.Host.Answer(c, p)
 		return
 	}
-	failed := false
 	for j := range p.parts {
-		failed = failed || p.parts[j].code != protocol.None
-	}
-	if failed {
-		c.Conn.Host.Hangup(EndedAcksZero, "a produce request with acks=0 failed; closing the connection to notify the client")
-		return
+		if part := &p.parts[j]; part.code != protocol.None {
+			c.Conn.Host.Hangup(EndedAcksZero, "a produce request with acks=0 failed with "+part.code.Name()+
+				"; closing the connection to notify the client")
+			return
+		}
 	}
 	c.Conn.Host.Answer(c, nil)
 	p.done()

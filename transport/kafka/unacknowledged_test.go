@@ -1,0 +1,76 @@
+package kafka
+
+import (
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
+
+func TestABusyPartitionDropsNoBatchWithoutAcks(t *testing.T) {
+	for name, load := range map[string]struct{ connections, requests, bytes int }{
+		"more bytes than a mailbox takes":    {8, 12, actors.MailboxBytes / 80},
+		"more messages than a mailbox takes": {actors.MailboxMessages/pipelineRequestsMax + 1, pipelineRequestsMax, 1},
+	} {
+		w := newWorld(t)
+		p := w.topic("events", 1, func(c *protocol.LogConfig) { c.MaxMessageBytes, c.SegmentBytes = 1<<20, 1<<30 })[0]
+		req := produceRequest(0, "events", batch(1, strings.Repeat("v", load.bytes)))
+		for range load.connections {
+			c := w.connect()
+			for range load.requests {
+				c.push(9, req)
+			}
+		}
+		if w.run(); p.log.EndOffset() != int64(load.connections*load.requests) {
+			t.Errorf("%s: %d of %d batches were appended", name, p.log.EndOffset(), load.connections*load.requests)
+		}
+	}
+}
+
+func TestARejectedBatchWithoutAcksClosesTheConnection(t *testing.T) {
+	for name, reject := range map[string]func(*world, *fakePartition){
+		"by the partition": func(_ *world, p *fakePartition) { p.fault.Code = protocol.KafkaStorageError },
+		"by its mailbox":   func(w *world, p *fakePartition) { w.system.Stop(p.handle.PID); w.run() },
+	} {
+		w := newWorld(t)
+		reject(w, w.topic("events", 1)[0])
+		c := w.connect()
+		if c.send(9, produceRequest(0, "events", batch(1))); c.err == nil {
+			t.Errorf("%s: the client was not told", name)
+		}
+	}
+}
+
+func TestAHalfClosedConnectionGetsItsProduceResponses(t *testing.T) {
+	w := newLiveWorld(t, quiet())
+	p := w.topic("events", 1)[0]
+	p.hold = true
+	nc := dial(t, listen(t, w, ListenerConfig{}))
+	req := produceRequest(-1, "events", batch(1))
+	req.SetVersion(9)
+	const requests = 3
+	for i := range int32(requests) {
+		if _, err := nc.Write(kmsg.NewRequestFormatter().AppendRequest(nil, req, i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := nc.(*net.TCPConn).CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+	for p.handle.View().LogEndOffset < requests {
+		time.Sleep(time.Millisecond)
+	}
+	time.Sleep(50 * time.Millisecond) // for the broker to read the end of the stream
+	w.system.Send(p.handle.PID, flush{})
+	for i := range int64(requests) {
+		if got := receive(t, nc, req).(*kmsg.ProduceResponse).Topics[0].Partitions[0]; got.BaseOffset != i {
+			t.Errorf("response %d: %+v", i, got)
+		}
+	}
+	gone(t, nc)
+}
