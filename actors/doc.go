@@ -5,6 +5,7 @@
 //
 //   - Messages of one sender to one receiver arrive in order; no two are handled at once; none is lost without an answer
 //     (Refusable), a dead letter or a counter.
+//   - A Reservable message is bounded by its sender, and passes the bounds of a mailbox.
 //   - A full or stopped mailbox answers. It never blocks the sender and never grows beyond its bound, except by what the actor itself
 //     asked for: replies, timers, Terminated, messages to itself.
 //   - A Request ends exactly once, by its reply or by RequestTimedOut. A cancelled timer is silent even if it was due.

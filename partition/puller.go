@@ -175,8 +175,9 @@ func (p *puller) EndTurn(ctx *actors.Context) {
 	exceeded := p.throttle.exceeded(ctx.Mono())
 	for _, e := range p.streams {
 		s := e.of
-		waits := s.room == 0 && s.unsettled <= behindPulledMax/2 || s.throttled && !exceeded // for what there is room for now
-		if !s.resting && s.unsettled < pulledBytesMax && (len(s.news) > 0 || waits || p.due(ctx, s, exceeded)) {
+		hasRoomAgain := s.room == 0 && s.unsettled <= behindPulledMax/2 || s.throttled && !exceeded
+		due := len(s.news) > 0 || hasRoomAgain || p.due(ctx, s, exceeded)
+		if due && !s.resting && s.unsettled < pulledBytesMax {
 			p.pull(ctx, s)
 		}
 		if len(s.progress) > 0 {
@@ -195,7 +196,8 @@ func (p *puller) due(ctx *actors.Context, s *stream, throttled bool) bool {
 		return false
 	}
 	left := s.heldUntil - ctx.Mono()
-	if left <= 0 || throttled != s.throttled || len(s.progress) > 0 || s.unsettled == 0 || s.unsettled >= progressWaitBytes {
+	expectsProgress := len(s.progress) == 0 && s.unsettled > 0 && s.unsettled < progressWaitBytes
+	if left <= 0 || throttled != s.throttled || !expectsProgress {
 		return true
 	}
 	if !p.holding {

@@ -73,6 +73,9 @@ func classOf(size int) (class, capacity int) {
 // Bytes is the whole buffer. A view of it is valid while its holder holds a reference.
 func (b *Buffer) Bytes() []byte { return b.bytes }
 
+// Sibling is Get for the account of b. The caller holds a reference to b.
+func (b *Buffer) Sibling(size int) *Buffer { return Get(size, b.account) }
+
 // Alone reports whether the caller holds the only reference; then nobody can add one behind its back.
 func (b *Buffer) Alone() bool { return b.refs.Load() == 1 }
 

@@ -45,7 +45,7 @@ type Produce struct {
 	// Remirrored is partition.Remirrored of a mirrored Batch.
 	Remirrored []int64 `wire:"-"`
 	// Reserved says that the sender bounds the memory of Batch, and stops reading at that bound. A full mailbox then
-	// takes the message. It is for local senders that cannot repeat it.
+	// takes the message. It is for local senders.
 	Reserved bool `wire:"-"`
 }
 

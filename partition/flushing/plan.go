@@ -2,7 +2,7 @@
 // the whole file system; and when the journal may write over what it has.
 //
 // It is pure. A Plan is told what waits, says what is to be begun, and is told how that ended.
-// Flushes that arrive while others run are combined (group commit). Without Plan.Interval none waits for a timer.
+// Flushes that arrive while others run are combined (group commit). With a Plan.Interval of 0 none waits for a timer.
 package flushing
 
 import (

@@ -12,10 +12,15 @@ import (
 // told that their fate is unknown, as after any time-out.
 const AcksMax = 1 << 16
 
+// reservedAcksMax replaces AcksMax for Kafka connections, which bound their own requests. It leaves room for 2,048 full
+// pipelines, and only limits what closed connections leave behind.
+const reservedAcksMax = 16 * AcksMax
+
 // Ack is an acknowledgement that waits until the records below End are as safe as was asked for.
 type Ack struct {
 	End      int64 // exclusive
 	Acks     int16 // 1 or -1
+	reserved bool  // see protocol.Produce.Reserved
 	Deadline time.Duration
 	ReplyTo  actors.PID
 	Answer   *protocol.Produced // sent as it is when all is well
@@ -91,7 +96,7 @@ func (q *line) expire(now time.Duration, yield func(*Ack, protocol.Code)) bool {
 
 // Park keeps an acknowledgement until Release hands it over. False at AcksMax: the caller answers REQUEST_TIMED_OUT.
 func (l *Leader) Park(a Ack) bool {
-	if l.parked.all.len()+l.parked.leader.len() >= AcksMax {
+	if n := l.parked.all.len() + l.parked.leader.len(); n >= reservedAcksMax || n >= AcksMax && !a.reserved {
 		return false
 	}
 	if a.Acks == 1 {

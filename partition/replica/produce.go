@@ -172,6 +172,7 @@ func (m *Machine) Appended(out *Out) {
 				LeaderEpoch: m.leader.Epoch(),
 			}
 			ack := Ack{End: a.next, Acks: a.msg.Acks, Deadline: deadline(a.msg.Deadline), ReplyTo: a.msg.ReplyTo, Answer: answer}
+			ack.reserved = a.msg.Reserved
 			if a.duplicate && a.next <= m.leader.HighWatermark() {
 				r.To, r.Msg = ack.ReplyTo, answer
 			} else if !m.leader.Park(ack) {

@@ -357,9 +357,10 @@ func TestTopicWithACodecOfItsOwnCompressesAgain(t *testing.T) {
 	if p := resp.Topics[0].Partitions[0]; p.ErrorCode != 0 {
 		t.Fatalf("%+v", p)
 	}
-	got := parts[0].got[0].(protocol.Produce)
-	if b := record.Batch(got.Batch); b.Codec() != record.LZ4 || b.NumRecords() != 50 || got.Release != nil {
-		t.Errorf("codec %v, %d records, release %v", b.Codec(), b.NumRecords(), got.Release)
+	var codec record.Codec
+	err := parts[0].log.View().EachBatch(0, 50, nil, func(b record.Batch) error { codec = b.Codec(); return nil })
+	if err != nil || codec != record.LZ4 || parts[0].log.EndOffset() != 50 {
+		t.Errorf("codec %v, %d records, %v", codec, parts[0].log.EndOffset(), err)
 	}
 	if w.memory.InUse() != 0 {
 		t.Errorf("%d bytes of receive buffers are still held", w.memory.InUse())

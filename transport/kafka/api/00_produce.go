@@ -23,7 +23,7 @@ import (
 //     keys where the topic is compacted, size. The partition gets a view of the receive buffer.
 //   - acks=0 gets no response, and any error closes the connection, which makes the client refresh its metadata. The
 //     request keeps its place until the partition gives its bytes back, which bounds how far a client can run ahead.
-//     A busy partition therefore slows the client down, and does not drop its batches.
+//   - A busy partition slows its clients down and rejects nothing: a retry could reorder the batches.
 //   - Of an idempotent producer that the partition does not know, nothing is taken before its first batch, if that came by this connection.
 //   - The timeout is the partition's to keep; a partition that keeps silent is given up a little later.
 //   - compression.type other than "producer" makes us compress again.
@@ -347,17 +347,17 @@ func (p *produce) send(j int) {
 		}
 	}
 	m.SetHead(c.Conn.Edge, c.id(j))
-	view := &batch[0] == &part.records[0] // not compressed again
-	if view {
-		c.Frame.Retain()
-		m.Release = c.Frame
+	memory := c.Frame
+	if &batch[0] == &part.records[0] {
+		memory.Retain()
+	} else { // recompressed: it must count towards queued.max.request.bytes too
+		memory = c.Frame.Sibling(len(batch))
+		m.Batch = memory.Bytes()[:copy(memory.Bytes(), batch)]
+		p.batches[j] = m.Batch
 	}
+	m.Release, m.Reserved = memory, true
 	if p.acks == 0 {
-		u := &unanswered{Answer: protocol.Answer{ID: c.id(j)}, conn: c.Conn}
-		if view {
-			u.frame = c.Frame
-		}
-		m.Release, m.Reserved = u, view
+		m.Release = &unanswered{Answer: protocol.Answer{ID: c.id(j)}, conn: c.Conn, frame: memory}
 	}
 	part.records = nil // the partition's now
 	c.Conn.held.hold(p.routes[j].PID, m, c.Arrived)
@@ -367,7 +367,7 @@ func (p *produce) send(j int) {
 type unanswered struct {
 	protocol.Answer
 	conn  *Conn
-	frame *buffer.Buffer // nil: the batch has memory of its own
+	frame *buffer.Buffer
 	fault protocol.Fault
 }
 
@@ -376,9 +376,7 @@ func (u *unanswered) NotAppended(fault protocol.Fault) { u.fault = fault }
 
 // Release implements protocol.Releaser.
 func (u *unanswered) Release() {
-	if u.frame != nil {
-		u.frame.Release()
-	}
+	u.frame.Release()
 	u.conn.System.Send(u.conn.Edge, u)
 }
 

@@ -12,22 +12,35 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-func TestABusyPartitionDropsNoBatchWithoutAcks(t *testing.T) {
-	for name, load := range map[string]struct{ connections, requests, bytes int }{
-		"more bytes than a mailbox takes":    {8, 12, actors.MailboxBytes / 80},
-		"more messages than a mailbox takes": {actors.MailboxMessages/pipelineRequestsMax + 1, pipelineRequestsMax, 1},
+func TestABusyPartitionRejectsNoBatch(t *testing.T) {
+	const connections = actors.MailboxMessages/pipelineRequestsMax + 1
+	for name, load := range map[string]struct {
+		connections, requests, bytes int
+		acks                         int16
+		codec                        string
+	}{
+		"many bytes":             {8, 12, actors.MailboxBytes / 80, 0, "producer"},
+		"many messages":          {connections, pipelineRequestsMax, 1, 0, "producer"},
+		"acknowledged":           {connections, pipelineRequestsMax, 1, 1, "producer"},
+		"recompressed, acks=all": {connections, pipelineRequestsMax, 1, -1, "snappy"},
 	} {
 		w := newWorld(t)
-		p := w.topic("events", 1, func(c *protocol.LogConfig) { c.MaxMessageBytes, c.SegmentBytes = 1<<20, 1<<30 })[0]
-		req := produceRequest(0, "events", batch(1, strings.Repeat("v", load.bytes)))
+		p := w.topic("events", 1, func(c *protocol.LogConfig) {
+			c.MaxMessageBytes, c.SegmentBytes, c.CompressionType = 1<<20, 1<<30, load.codec
+		})[0]
+		req := produceRequest(load.acks, "events", batch(1, strings.Repeat("v", load.bytes)))
 		for range load.connections {
 			c := w.connect()
 			for range load.requests {
 				c.push(9, req)
 			}
 		}
+		queued := w.memory.InUse()
 		if w.run(); p.log.EndOffset() != int64(load.connections*load.requests) {
 			t.Errorf("%s: %d of %d batches were appended", name, p.log.EndOffset(), load.connections*load.requests)
+		}
+		if queued == 0 || w.memory.InUse() != 0 {
+			t.Errorf("%s: the budget counted %d bytes, and still counts %d", name, queued, w.memory.InUse())
 		}
 	}
 }
