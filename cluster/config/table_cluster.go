@@ -114,8 +114,7 @@ var brokerClusterKeys = []Key{
 		Doc: "Milliseconds to wait for absent replicas before the logs of the others are compared to elect a leader."},
 	{Name: "log.journal.interval.ms", Type: Int, Default: "-1", Valid: between(-1, 1000), Enforced: true,
 		Doc: "Minimum milliseconds between two writes of the flush journal, which saves IOPS and CPU " +
-			"but delays each acknowledgement by up to that time. With -1 the broker chooses up to 4 ms, " +
-			"while the journal is busy and the pause costs no throughput; with 0 it never pauses."},
+			"but delays acknowledgements; -1 chooses up to 4 ms while that costs little throughput, 0 never pauses."},
 	{Name: "log.scrub.rate", Type: Long, Default: "4194304", Valid: atLeast(0), Enforced: true,
 		Doc: "Bytes per second that the background scrub reads to find corrupt batches; 0 turns it off."},
 	{Name: "log.scrub.interval.ms", Type: Long, Default: "86400000", Valid: atLeast(100), Enforced: true,
