@@ -290,6 +290,9 @@ func TestBounds(t *testing.T) {
 	if l.Park(Ack{End: 10, Acks: 1}) || l.Park(Ack{End: 10, Acks: -1}) {
 		t.Error("more than AcksMax")
 	}
+	if !l.Park(Ack{End: 11, Acks: 1, Deadline: 1, reserved: true}) {
+		t.Error("a reserved acknowledgement was refused")
+	}
 	l.Flushed(10)
 	n := 0
 	l.Release(0, func(*Ack, protocol.Code) { n++ })

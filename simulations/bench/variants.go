@@ -47,17 +47,17 @@ func (r *run) wanted(all []variant) (out []variant) {
 
 // fresh is a data directory that is not there yet.
 func (r *run) fresh() string {
-	os.RemoveAll(r.data())
+	_ = os.RemoveAll(r.data())
 	return r.data()
 }
 
 func (r *run) data() string { return filepath.Join(r.work, "data") }
 
-// with starts the variant on a fresh directory for as long as measure takes. One broker at a time: two would share the cores.
+// with runs the variant on a fresh directory while measure runs.
 func (r *run) with(v variant, settings map[string]string, measure func(b *process.Broker, c *client) error) error {
 	all := merged(v.settings, settings)
 	dir := r.fresh()
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }()
 	b, err := process.Start(v.Subject, dir, all)
 	if err != nil {
 		return err
@@ -72,9 +72,12 @@ func (r *run) with(v variant, settings map[string]string, measure func(b *proces
 }
 
 // each is with for one variant after the other.
-func (r *run) each(variants []variant, settings map[string]string, measure func(v variant, b *process.Broker, c *client) error) error {
+func (r *run) each(
+	variants []variant, settings map[string]string, measure func(v variant, b *process.Broker, c *client) error,
+) error {
 	for _, v := range variants {
-		if err := r.with(v, settings, func(b *process.Broker, c *client) error { return measure(v, b, c) }); err != nil {
+		err := r.with(v, settings, func(b *process.Broker, c *client) error { return measure(v, b, c) })
+		if err != nil {
 			return err
 		}
 	}
