@@ -94,8 +94,9 @@ type frameDue struct{}
 // begunJournal and workEnded are results of an Offload.
 type (
 	begunJournal struct {
-		journal *storage.Journal
-		err     error
+		journal   *storage.Journal
+		err       error
+		smallDisk bool
 	}
 	workEnded struct {
 		flushing.Work[*flush]
@@ -116,7 +117,7 @@ func (f *flusher) Receive(ctx *actors.Context, msg any) {
 	case frameDue:
 		f.resting = false
 	case *beginJournal:
-		ctx.Offload(func() any { return &begunJournal{m.journal, m.journal.Begin()} })
+		ctx.Offload(func() any { return &begunJournal{m.journal, m.journal.Begin(), smallDisk(f.fs)} })
 	case *begunJournal:
 		f.begunJournal(ctx, m)
 	case keepJournal:
@@ -146,12 +147,19 @@ func (f *flusher) tellQuiesced(ctx *actors.Context) {
 	})
 }
 
+// smallDisk reports whether the journal's files would take a noticeable share of the file system. It blocks.
+func smallDisk(fs env.FS) bool {
+	const least = 1 << 30
+	_, total, err := fs.Space()
+	return err != nil || total < least
+}
+
 func (f *flusher) begunJournal(ctx *actors.Context, m *begunJournal) {
 	if m.err != nil {
 		ctx.Logger().Warn("the flush journal is disabled until the next start; flushes take longer", slog.String("dir", f.dir), slog.Any("error", m.err))
 		return
 	}
-	f.journal = m.journal
+	f.journal, f.plan.SmallOnly = m.journal, m.smallDisk
 	f.plan.Use(m.journal)
 }
 

@@ -96,8 +96,10 @@ type Plan[F Flush] struct {
 	frameAt    time.Duration // monotonic: the end of the current interval
 	frameBytes int64         // of the latest frame
 
-	headroom headroom
-	journal  Journal // nil: there is none
+	// SmallOnly keeps flushes above 64 KiB out of the journal, so that they do not make its files grow.
+	SmallOnly bool
+	headroom  headroom
+	journal   Journal // nil: there is none
 
 	small, waiting        []F // for the journal, for the others
 	frame, running, round []F // under way by Frame, Sync and SyncAll
@@ -118,7 +120,8 @@ func (p *Plan[F]) Use(j Journal) { p.journal = j }
 
 // Add takes what waits from now on.
 func (p *Plan[F]) Add(f F) {
-	if n := f.JournalBytes(); n > 0 && n <= p.headroom.add(n) && p.journal != nil {
+	n := f.JournalBytes()
+	if n > 0 && n <= p.headroom.add(n) && (n <= journalLogMax || !p.SmallOnly) && p.journal != nil {
 		p.small = append(p.small, f)
 	} else {
 		p.waiting = append(p.waiting, f)
