@@ -33,6 +33,8 @@ func (r *run) dirtyRow() error {
 	}
 	r.report.Notes[beyondDirtyLimit] = fmt.Sprintf("One run of %.1f GB in 256 KiB batches without retention, "+
 		"which is twice the kernel's dirty limit.", float64(2*limit)/1e9)
+	r.shared.close() // new brokers: Kafka can exit after an earlier row has deleted its topic
+	defer r.shared.close()
 	return r.inSharedArena(1, func(a *arena) error {
 		all, err := r.contenders(a, troupeDisk, defaultKafka)
 		if err != nil {
@@ -51,9 +53,6 @@ func (r *run) writeBeyond(c *contender, bytes int64) error {
 	w := largeBatches
 	w.name = beyondDirtyLimit
 	if err := r.prepare(c, w); err != nil {
-		return err
-	}
-	if err := deleteTopics([]*contender{c}); err != nil {
 		return err
 	}
 	t := c.turn(func(admin *client) (sample, error) {

@@ -105,7 +105,11 @@ func (r *run) prepare(c *contender, w workload) error {
 			limit /= 2
 		}
 		return r.warm(w.name, c, limit, func() (float64, error) {
-			_, rate, err := c.drive(admin, w, 0, warmUpStep)
+			var lead time.Duration
+			if w.rate > 0 { // the consumer starts at the end of the log, and misses the first records
+				lead = leadIn
+			}
+			_, rate, err := c.drive(admin, w, lead, warmUpStep)
 			return rate, err
 		})
 	})
