@@ -15,8 +15,10 @@ const (
 	// writebackStep is how many bytes background work queues at the disk, and so what a commit can find ahead of it.
 	writebackStep = 512 << 10
 	// writebackHurried replaces it while the background work is falling behind, and for large commits.
+	// flushing.syncStep assumes this size.
 	writebackHurried = 2 << 20
-	catchUpPasses    = 3
+	// catchUpPasses bounds how often a flush writes back what was appended during its previous pass.
+	catchUpPasses = 3
 )
 
 // syncState orders the syncs of one segment file. The kernel reports a write error to one sync per descriptor, and a

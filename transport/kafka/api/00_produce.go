@@ -413,8 +413,8 @@ func (p *produce) refused(j int, m *protocol.Produced) {
 	s, part, fault := p.call.Conn.Server, &p.parts[j], unverified(m.Fault, p.version)
 	switch fault.Code {
 	case protocol.ThrottlingQuotaExceeded:
-		// The partition's mailbox is full. Clients do not know that code here; this one all of them retry, and it says as well that nothing was
-		// written, which a timeout would leave open.
+		// The partition is at a limit, such as that of producers. Clients do not know that code here. They all retry
+		// this one, and unlike a timeout it says that nothing was written.
 		fault = protocol.Fault{Code: protocol.NotEnoughReplicas, Reason: "nothing was written, the partition is overloaded: " + fault.Reason}
 	case protocol.NotLeaderOrFollower:
 		p.hint(part, s, fault.Code, s.hint(p.routes[j].Partition))
