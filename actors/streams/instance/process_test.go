@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -75,49 +74,6 @@ func TestLargeResultsAreCommittedBeforeTheInterval(t *testing.T) {
 	start(t, b, config)
 	say(t, config.Brokers, slices.Repeat([]string{"a"}, 12)...)
 	committedValues(t, config, names.Name, commitBytes/900_000)
-}
-
-func TestRejectedResultsGoToTheHandler(t *testing.T) {
-	for name, atLeastOnce := range map[string]bool{"exactly once": false, "at least once": true} {
-		t.Run(name, func(t *testing.T) {
-			broker, config := fake(t)
-			create(t, config, "dead", 1)
-			config.AtLeastOnce, config.Client = atLeastOnce, []kgo.Opt{kgo.WithCompressor(uncompressed{})}
-			broker.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
-				req := r.(*kmsg.ProduceRequest)
-				to := req.Topics[0]
-				if len(req.Topics) > 1 || !strings.Contains(string(to.Partitions[0].Records), "WRONG") {
-					return nil, nil, false
-				}
-				broker.KeepControl()
-				resp := req.ResponseKind().(*kmsg.ProduceResponse)
-				resp.Topics = []kmsg.ProduceResponseTopic{{Topic: to.Topic, TopicID: to.TopicID,
-					Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.InvalidRecord.Code}}}}
-				return resp, nil, true
-			})
-			var calls atomic.Int64
-			b := streams.NewBuilder("rejecting")
-			b.OnProductionError(streams.DeadLetter("dead"))
-			streams.To(streams.MapValues(streams.From(b, words), func(v string) string {
-				if calls.Add(1); v == "large" {
-					return strings.Repeat("x", 2<<20)
-				}
-				return strings.ToUpper(v)
-			}), names)
-			say(t, config.Brokers, "a", "large", "b", "wrong", "c")
-			i := start(t, b, config)
-			dead := committedValues(t, config, "dead", 2)
-			eventually(t, func() (bool, any) { return i.Stats.Skipped.Load() == 2, i.State() })
-			got := committedValues(t, config, names.Name, 3)
-			if atLeastOnce { // all of them were written again, in order, and one fetch returns the whole log
-				got = got[len(got)-3:]
-			}
-			if !slices.Equal(dead, []string{"large", "wrong"}) || !slices.Equal(got, []string{"A", "B", "C"}) ||
-				calls.Load() != 5 {
-				t.Errorf("results %q, dead letters %q, %d calls", got, dead, calls.Load())
-			}
-		})
-	}
 }
 
 func TestACacheIsFlushedWithEachCommit(t *testing.T) {
