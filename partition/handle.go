@@ -19,6 +19,8 @@ type Handle struct {
 	Dir string
 	// PID of the actor; zero if the log could not be opened, and then View().Err says why. Fixed for the life of the Handle.
 	PID actors.PID
+	// Backlog bounds what Kafka connections send to PID.
+	Backlog Backlog
 
 	view    atomic.Pointer[View]
 	future  atomic.Pointer[Future]        // the host's

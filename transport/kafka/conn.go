@@ -71,6 +71,7 @@ func newConn(l *Listener, nc net.Conn) *conn {
 	c.peer = peer.Remote.Addr().Unmap()
 	c.session = NewSession(l.server, peer, c.wake)
 	c.session.gate = &replyGate{all: l.config.Replies, conn: c}
+	c.session.sleep = c.sleep
 	c.session.Meter(newMeter(c))
 	c.session.conn.HoldProduces()
 	c.session.pipeline.backlog = l.config.Backlog
@@ -117,6 +118,16 @@ func (c *conn) stopped() bool {
 	case <-c.stop:
 		return true
 	default:
+		return false
+	}
+}
+
+// sleep reports whether d has passed before the connection ended.
+func (c *conn) sleep(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-c.stop:
 		return false
 	}
 }

@@ -37,7 +37,8 @@ type Session struct {
 	conn   *api.Conn
 	wake   func()
 
-	gate *replyGate // nil: large answers are not bounded
+	gate  *replyGate               // nil: large answers are not bounded
+	sleep func(time.Duration) bool // nil: produce requests do not wait for a full partition
 
 	mu       sync.Mutex
 	pipeline pipeline // guarded by mu
@@ -129,6 +130,9 @@ func (s *Session) Handle(f wire.Frame) error {
 	work.Begin()
 	call.Prepare()
 	work.End()
+	if s.sleep != nil {
+		call.AwaitPartitions(s.sleep)
+	}
 	large := s.gate != nil && call.Large()
 	if large {
 		if err := s.gate.enter(); err != nil {

@@ -215,6 +215,8 @@ type fakePartition struct {
 	held   []func(*actors.Context)
 	waits  []*protocol.AwaitRecords
 	got    []any
+
+	blocked chan struct{} // if not nil, an append waits until it is closed
 }
 
 func (p *fakePartition) publish() {
@@ -231,6 +233,9 @@ type flush struct{}
 func (p *fakePartition) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case *protocol.Produce:
+		if p.blocked != nil {
+			<-p.blocked
+		}
 		p.got = append(p.got, *m)
 		answer := p.produce(m)
 		if m.Acks == 0 {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
@@ -23,7 +22,8 @@ import (
 //     keys where the topic is compacted, size. The partition gets a view of the receive buffer.
 //   - acks=0 gets no response, and any error closes the connection, which makes the client refresh its metadata. The
 //     request keeps its place until the partition gives its bytes back, which bounds how far a client can run ahead.
-//   - A busy partition slows its clients down and rejects nothing: a retry could reorder the batches.
+//   - A busy partition slows its clients down and rejects nothing: a retry could reorder the batches. Only one that
+//     has stalled rejects them: see Call.AwaitPartitions.
 //   - Of an idempotent producer that the partition does not know, nothing is taken before its first batch, if that came by this connection.
 //   - The timeout is the partition's to keep; a partition that keeps silent is given up a little later.
 //   - compression.type other than "producer" makes us compress again.
@@ -329,14 +329,15 @@ func (p *produce) gather() {
 // send hands part j to its partition.
 func (p *produce) send(j int) {
 	c, part, batch := p.call, &p.parts[j], p.batches[j]
-	m := &protocol.Produce{
+	q := &queuedProduce{msg: protocol.Produce{
 		Partition:   p.routes[j].Partition,
 		LeaderEpoch: protocol.NoLeaderEpoch,
 		Acks:        p.acks,
 		Deadline:    p.deadline,
 		Batch:       batch,
 		Behind:      part.behind,
-	}
+	}}
+	m := &q.msg
 	if part.after != noAfter {
 		m.Mirrored, m.After, m.Remirrored = true, part.after, part.remirrored
 	}
@@ -355,9 +356,9 @@ func (p *produce) send(j int) {
 		m.Batch = memory.Bytes()[:copy(memory.Bytes(), batch)]
 		p.batches[j] = m.Batch
 	}
-	m.Release, m.Reserved = memory, true
+	q.reserve(memory, &p.routes[j].Backlog, c.Conn.Clock)
 	if p.acks == 0 {
-		m.Release = &unanswered{Answer: protocol.Answer{ID: c.id(j)}, conn: c.Conn, frame: memory}
+		m.Release = &unanswered{Answer: protocol.Answer{ID: c.id(j)}, conn: c.Conn, batch: q}
 	}
 	part.records = nil // the partition's now
 	c.Conn.held.hold(p.routes[j].PID, m, c.Arrived)
@@ -367,7 +368,7 @@ func (p *produce) send(j int) {
 type unanswered struct {
 	protocol.Answer
 	conn  *Conn
-	frame *buffer.Buffer
+	batch protocol.Releaser
 	fault protocol.Fault
 }
 
@@ -376,7 +377,7 @@ func (u *unanswered) NotAppended(fault protocol.Fault) { u.fault = fault }
 
 // Release implements protocol.Releaser.
 func (u *unanswered) Release() {
-	u.frame.Release()
+	u.batch.Release()
 	u.conn.System.Send(u.conn.Edge, u)
 }
 
