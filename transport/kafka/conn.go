@@ -71,7 +71,7 @@ func newConn(l *Listener, nc net.Conn) *conn {
 	c.peer = peer.Remote.Addr().Unmap()
 	c.session = NewSession(l.server, peer, c.wake)
 	c.session.gate = &replyGate{all: l.config.Replies, conn: c}
-	c.session.sleep = c.sleep
+	c.session.receiver = c
 	c.session.Meter(newMeter(c))
 	c.session.conn.HoldProduces()
 	c.session.pipeline.backlog = l.config.Backlog
@@ -122,8 +122,11 @@ func (c *conn) stopped() bool {
 	}
 }
 
-// sleep reports whether d has passed before the connection ended.
-func (c *conn) sleep(d time.Duration) bool {
+// OutOfMemory implements api.Receiver.
+func (c *conn) OutOfMemory() bool { return c.memory.Contended() }
+
+// Sleep implements api.Receiver.
+func (c *conn) Sleep(d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true

@@ -1,7 +1,9 @@
 package kafka
 
 import (
+	"errors"
 	"net"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -104,4 +106,33 @@ func TestProducersWaitForAPartitionThatPauses(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The client of a request with acks=0 has no timeout. Closing its connection would lose what the broker has not read.
+func TestARequestWithoutAcksDoesNotTimeOut(t *testing.T) {
+	w := newWorld(t)
+	p := w.topic("events", 1)[0]
+	p.keep = true
+	c := w.connect()
+	c.send(9, produceRequest(0, "events", batch(1)))
+	w.advance(5 * time.Minute)
+	if c.send(9, produceRequest(0, "events", batch(1))); c.err != nil || len(p.got) != 2 {
+		t.Errorf("the partition got %d batches, and the connection ended with: %v", len(p.got), c.err)
+	}
+}
+
+func TestAStalledPartitionRejectsBatchesWithoutAcksOnlyForMemory(t *testing.T) {
+	w, l, hung, _ := hungWorld(t)
+	hung.handle.Backlog.Add(actors.MailboxBytes)
+	hung.handle.Backlog.Stalled(w.server.Clock.Mono() - time.Hour)
+	nc := flood(t, l, produceRequest(0, "hung", batch(1)), 1, 1)[0]
+	_ = nc.SetReadDeadline(time.Now().Add(300 * time.Millisecond))
+	if _, err := nc.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("with memory to spare, the connection ended with: %v", err)
+	}
+	_ = nc.SetReadDeadline(time.Now().Add(time.Minute))
+	const all = 1 << 30
+	w.memory.Take(all)
+	defer w.memory.Give(all)
+	gone(t, nc)
 }

@@ -37,8 +37,8 @@ type Session struct {
 	conn   *api.Conn
 	wake   func()
 
-	gate  *replyGate               // nil: large answers are not bounded
-	sleep func(time.Duration) bool // nil: produce requests do not wait for a full partition
+	gate     *replyGate   // nil: large answers are not bounded
+	receiver api.Receiver // nil: produce requests do not wait for a full partition
 
 	mu       sync.Mutex
 	pipeline pipeline // guarded by mu
@@ -130,8 +130,8 @@ func (s *Session) Handle(f wire.Frame) error {
 	work.Begin()
 	call.Prepare()
 	work.End()
-	if s.sleep != nil {
-		call.AwaitPartitions(s.sleep)
+	if s.receiver != nil {
+		call.AwaitPartitions(s.receiver)
 	}
 	large := s.gate != nil && call.Large()
 	if large {

@@ -216,6 +216,7 @@ type fakePartition struct {
 	waits  []*protocol.AwaitRecords
 	got    []any
 
+	keep    bool          // takes batches and never releases them
 	blocked chan struct{} // if not nil, an append waits until it is closed
 }
 
@@ -236,7 +237,9 @@ func (p *fakePartition) Receive(ctx *actors.Context, msg any) {
 		if p.blocked != nil {
 			<-p.blocked
 		}
-		p.got = append(p.got, *m)
+		if p.got = append(p.got, *m); p.keep {
+			return
+		}
 		answer := p.produce(m)
 		if m.Acks == 0 {
 			return

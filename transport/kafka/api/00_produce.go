@@ -455,9 +455,10 @@ func uncertain(f protocol.Fault) protocol.Fault {
 	}
 }
 
-// expire answers for partitions that kept silent.
+// expire answers for partitions that kept silent. A request with acks=0 has no timeout, as in Kafka: closing its
+// connection would lose the requests behind it.
 func (p *produce) expire(now time.Duration) {
-	if p.pending == 0 || now < p.deadline+produceGrace && !p.stranded() {
+	if p.pending == 0 || p.acks == 0 || now < p.deadline+produceGrace && !p.stranded() {
 		return
 	}
 	for j := range p.parts {

@@ -16,10 +16,18 @@ const (
 	backlogPauseFirst, backlogPauseLast = time.Millisecond, 16 * time.Millisecond
 )
 
+// Receiver is the goroutine that reads a connection's requests.
+type Receiver interface {
+	// Sleep reports whether d has passed before the connection ended.
+	Sleep(d time.Duration) bool
+	// OutOfMemory reports whether requests from the client's address have to wait for memory.
+	OutOfMemory() bool
+}
+
 // AwaitPartitions blocks a prepared produce request while one of its partitions has a full backlog, which is TCP
 // back-pressure. It rejects the batch for a partition that has stalled, as on a hung disk: retries would otherwise take
-// all the memory for requests. sleep returns false if the connection has ended. It needs no lock.
-func (c *Call) AwaitPartitions(sleep func(time.Duration) bool) {
+// all the memory for requests. A batch with acks=0 is not retried, so it waits while there is memory. It needs no lock.
+func (c *Call) AwaitPartitions(r Receiver) {
 	p, ok := c.task.(*produce)
 	if !ok || p.fault != nil {
 		return
@@ -30,7 +38,7 @@ func (c *Call) AwaitPartitions(sleep func(time.Duration) bool) {
 		}
 		c.Conn.SendProduces()
 		began := c.Conn.Clock.Mono()
-		if !p.await(&h.Backlog, sleep) {
+		if !p.await(&h.Backlog, r) {
 			p.parts[j].fail(c.Conn.Server, protocol.Fault{
 				Code:   protocol.NotEnoughReplicas,
 				Reason: "nothing was written, the partition has stalled: check its disk",
@@ -41,10 +49,11 @@ func (c *Call) AwaitPartitions(sleep func(time.Duration) bool) {
 }
 
 // await reports whether the backlog takes another batch.
-func (p *produce) await(b *partition.Backlog, sleep func(time.Duration) bool) bool {
+func (p *produce) await(b *partition.Backlog, r Receiver) bool {
 	limit := min(time.Duration(max(0, p.timeoutMs))*time.Millisecond+produceGrace, backlogStallMax)
 	for ticket, pause := b.Ticket(), backlogPauseFirst; !b.Admits(ticket); pause = min(2*pause, backlogPauseLast) {
-		if b.Stalled(p.call.Conn.Clock.Mono()) >= limit || !sleep(pause) {
+		stalled := b.Stalled(p.call.Conn.Clock.Mono()) >= limit
+		if stalled && (p.acks != 0 || r.OutOfMemory()) || !r.Sleep(pause) {
 			return false
 		}
 	}
