@@ -3,6 +3,7 @@ package actors
 import (
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
@@ -39,6 +40,8 @@ type pool struct {
 	expected time.Duration // the sum of cell.cost over the ready and the running cells
 	tookAt   time.Duration // when a worker last took a cell
 	watchdog env.Timer     // nil unless it is set
+
+	busySince atomic.Int64 // tookAt while a cell is ready and no worker is idle, otherwise 0; written under mu
 }
 
 const (
@@ -77,6 +80,11 @@ func (p *pool) schedule(c *cell) {
 
 // wakeIfNeeded wakes a parked worker unless the running ones will soon reach the ready cells. Called with mu held.
 func (p *pool) wakeIfNeeded() {
+	if p.head != nil && p.idle == 0 {
+		p.busySince.Store(int64(p.tookAt))
+	} else if p.busySince.Load() != 0 {
+		p.busySince.Store(0)
+	}
 	switch {
 	case p.head == nil || p.idle == 0 || p.woken > 0:
 	case p.running == 0,
@@ -87,6 +95,18 @@ func (p *pool) wakeIfNeeded() {
 	case p.watchdog == nil:
 		p.watchdog = p.clock.AfterFunc(watchdogDelay, p.check)
 	}
+}
+
+// Blocked is for how long no worker has begun a turn, if an actor is waiting for one; otherwise 0. It is always 0 with
+// a Config.Dispatcher.
+func (s *System) Blocked() time.Duration {
+	if s.pool == nil {
+		return 0
+	}
+	if since := s.pool.busySince.Load(); since != 0 {
+		return s.clock.Mono() - time.Duration(since)
+	}
+	return 0
 }
 
 // check is the watchdog's callback.

@@ -58,3 +58,22 @@ func TestActorsWithLongTurnsRunInParallel(t *testing.T) {
 		}
 	})
 }
+
+func TestASystemIsBlockedWhileNoWorkerTakesAWaitingActor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewSystem(Config{Env: newRealEnv(), Workers: 1})
+		defer shutdown(t, s)
+		a, b, began := sleepers(t, s)
+		s.Send(a, time.Minute)
+		<-began
+		if time.Sleep(time.Second); s.Blocked() != 0 {
+			t.Errorf("blocked for %v, but no actor waits", s.Blocked())
+		}
+		if s.Send(b, time.Duration(0)); s.Blocked() != time.Second {
+			t.Errorf("blocked for %v, want 1s", s.Blocked())
+		}
+		if <-began; s.Blocked() != 0 {
+			t.Errorf("blocked for %v after the turn", s.Blocked())
+		}
+	})
+}

@@ -32,6 +32,7 @@ func (n *Node) conditions() []httpd.Condition {
 		}},
 		{Name: "disk-space", Check: n.checkSpace},
 		{Name: "peer-network", Check: n.checkIsolation},
+		{Name: "actors", Check: n.checkBlocked},
 		{Name: "partitions", Check: n.checkPartitions, Degrades: true},
 		{Name: "controller", Check: n.checkController, Degrades: true},
 	}

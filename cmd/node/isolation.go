@@ -35,7 +35,7 @@ type redirects struct {
 // Isolated implements api.Isolation.
 func (r *redirects) Isolated() bool {
 	_, isolated := r.node.images.Isolation()
-	return isolated
+	return isolated || r.node.blocked()
 }
 
 // Redirect implements api.Isolation.
@@ -43,7 +43,7 @@ func (r *redirects) Redirect(host netip.Addr, clientID string, stalled bool) boo
 	client, now := redirectedClient{host, xxhash.Sum64String(clientID)}, r.node.env.Clock.Mono()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if isolation, _ := r.node.images.Isolation(); r.isolation != isolation {
+	if isolation, _ := r.node.images.Isolation(); r.isolation != isolation || r.began == nil {
 		r.isolation, r.began = isolation, map[redirectedClient]time.Duration{}
 	}
 	if _, known := r.began[client]; !known && len(r.began) >= redirectedMax {
@@ -62,6 +62,22 @@ func (n *Node) checkIsolation() error {
 	if _, isolated := n.images.Isolation(); isolated {
 		return errors.New("isolated from the controller, other brokers may lead its partitions; " +
 			"run 'troupe cluster health' against another broker")
+	}
+	return nil
+}
+
+// blocked reports that no actor has run for so long that the controller has fenced this node, if there are others. The
+// node cannot learn of that, because its heartbeats and its metadata depend on actors too.
+func (n *Node) blocked() bool {
+	const sessionTimeoutMin = 100 * time.Millisecond // spares requests the lookup of the setting
+	d := n.system.Blocked()
+	return d > sessionTimeoutMin && d > n.settings.Duration("broker.session.timeout.ms")
+}
+
+// checkBlocked makes a blocked node unready.
+func (n *Node) checkBlocked() error {
+	if n.blocked() {
+		return errors.New("all actor workers are blocked, usually in writes to a hung disk; check the log directories")
 	}
 	return nil
 }

@@ -1,0 +1,53 @@
+package node
+
+import (
+	"net/netip"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/env/osenv"
+)
+
+// hungActor blocks its worker until the channel is closed.
+type hungActor chan struct{}
+
+func (h hungActor) Receive(*actors.Context, any) { <-h }
+
+func TestANodeWithBlockedWorkersIsUnreadyAndRedirectsClients(t *testing.T) {
+	n, err := Start(t.Context(), osenv.New(), onPorts(t, t.TempDir(), "127.0.0.1:20638", ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop(t, n)
+	hung := make(hungActor)
+	resume := sync.OnceFunc(func() { close(hung) })
+	defer resume()
+	for range runtime.GOMAXPROCS(0) + 2 {
+		if _, err := n.system.Spawn(actors.Spec{New: func() actors.Actor { return hung }}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	awaitReady := func(want bool) {
+		for late := time.Now().Add(time.Minute); (n.CheckReady() == nil) != want; time.Sleep(10 * time.Millisecond) {
+			if time.Now().After(late) {
+				t.Fatalf("want ready %v, got %v", want, n.CheckReady())
+			}
+		}
+	}
+	awaitReady(false)
+	if err := n.CheckReady(); !strings.Contains(err.Error(), "hung disk") {
+		t.Errorf("unready because of: %v", err)
+	}
+	r := &redirects{node: n}
+	if !r.Isolated() || !r.Redirect(netip.MustParseAddr("10.0.0.9"), "client", true) {
+		t.Error("a stalled client is not redirected")
+	}
+	resume()
+	if awaitReady(true); r.Isolated() {
+		t.Error("clients are still redirected")
+	}
+}
