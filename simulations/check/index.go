@@ -245,6 +245,9 @@ func (p *Partition) chain(x *Index, eras [][]Entry, marks []map[int64]*Op) {
 				break
 			}
 		}
+		if at, ok := p.rewrittenLower(x, seen); ok && (!found || at < cut) {
+			cut, found = at, true
+		}
 		if found {
 			i, _ := slices.BinarySearchFunc(cur, cut, func(e Entry, o int64) int { return cmp.Compare(e.Offset, o) })
 			p.tailMustBeGone(x, cur[i:], seen)
@@ -254,6 +257,25 @@ func (p *Partition) chain(x *Index, eras [][]Entry, marks []map[int64]*Op) {
 		cur = merge(cur, seen)
 		p.Eras = append(p.Eras, newLog(slices.Clone(cur)))
 	}
+}
+
+// rewrittenLower is the first offset of an era that holds a value which the era before had only at a higher offset. A
+// retry wrote it, so the power loss truncated the log there or earlier. If the higher copy is observed again, it is a
+// duplicate all the same.
+func (p *Partition) rewrittenLower(x *Index, seen []Entry) (int64, bool) {
+	if len(p.Eras) == 0 {
+		return 0, false
+	}
+	before := p.Last()
+	for _, e := range seen {
+		if w := x.Writer[e.Value]; w == nil || w.Anew {
+			continue
+		}
+		if at := before.Ranks(e.Value); len(at) > 0 && before.Entries[at[0]].Offset > e.Offset {
+			return e.Offset, true
+		}
+	}
+	return 0, false
 }
 
 // unify sorts the observations of one era and folds equal ones; two different values at one offset are an anomaly, the first stays.
