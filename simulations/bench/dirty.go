@@ -33,7 +33,7 @@ func (r *run) dirtyRow() error {
 	}
 	r.report.Notes[beyondDirtyLimit] = fmt.Sprintf("One run of %.1f GB in 256 KiB batches without retention, "+
 		"which is twice the kernel's dirty limit.", float64(2*limit)/1e9)
-	r.shared.close() // new brokers: Kafka can exit after an earlier row has deleted its topic
+	r.shared.close() // new brokers, so that nothing from an earlier row affects this one
 	defer r.shared.close()
 	return r.inSharedArena(1, func(a *arena) error {
 		all, err := r.contenders(a, troupeDisk, defaultKafka)
