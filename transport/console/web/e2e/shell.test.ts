@@ -1,5 +1,5 @@
 import { crawl, populate } from "./crawl";
-import { assert, eventually, loaded, test } from "./harness";
+import { assert, eventually, loaded, secured, test } from "./harness";
 
 test("works with the keyboard alone", async ({ page, cluster, open, see, check }) => {
   const { keyboard } = page;
@@ -58,6 +58,37 @@ test("every page is accessible in the dark theme and fits 768 pixels", async ({ 
     await eventually(() => page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
     await check(`dark${path}`);
   });
+});
+
+test("a dialog stays open while the page reloads its data", async ({ page, signIn, allow }) => {
+  const pages = await populate(await secured(), "shell-dialogs");
+  await signIn();
+  allow(/status of 503/);
+  let failing = false;
+  await page.route(/\/api\/v1\//, (route) => (failing ? route.fulfill({ status: 503 }) : route.fallback()));
+  const reload = async () => {
+    await Promise.all([page.waitForResponse(/\/api\/v1\//), page.evaluate(() => dispatchEvent(new Event("refresh")))]);
+    await loaded(page);
+  };
+  const opened = new Set<string>();
+  const closed: string[] = [];
+  await crawl(page, pages, async (path) => {
+    const buttons = page.locator('main button[aria-haspopup="dialog"]');
+    for (const label of new Set(await buttons.allInnerTexts())) {
+      const name = `${path.split("/")[1]}: ${label}`;
+      if (opened.has(name)) continue;
+      opened.add(name);
+      await buttons.getByText(label, { exact: true }).first().click();
+      const dialog = await page.waitForSelector("dialog[open]");
+      for (failing of [true, false]) await reload();
+      if (!(await dialog.evaluate((element) => element.isConnected))) closed.push(name);
+      await page.keyboard.press("Escape");
+      await page.locator("dialog").waitFor({ state: "detached" });
+    }
+  });
+  assert.deepEqual(closed, []);
+  for (const name of ["topics: Export", "topics: Produce record", "groups: Reset offsets", "security: Change password"])
+    assert.ok(opened.has(name), `${name} is not among ${[...opened]}`);
 });
 
 test("ten tabs tail a topic while another one browses", async ({ page, cluster, open, see }) => {

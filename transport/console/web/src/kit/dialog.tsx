@@ -13,7 +13,13 @@ export function Action(props: Children & { label: string; class?: string; name?:
   if (useSession().read_only) return null;
   return (
     <Close.Provider value={() => setOpen(false)}>
-      <button type="button" class={props.class} aria-label={props.name} onClick={() => setOpen(true)}>
+      <button
+        type="button"
+        class={props.class}
+        aria-label={props.name}
+        aria-haspopup="dialog"
+        onClick={() => setOpen(true)}
+      >
         {props.label}
       </button>
       {open && props.children}

@@ -15,6 +15,7 @@ import {
   Notice,
   path,
   plural,
+  type Query,
   Select,
   setParams,
   Table,
@@ -106,7 +107,7 @@ const columns: Column<TopicRecord>[] = [
 function Progress({ scan, live }: { scan: Scan; live: boolean }) {
   const total = scan.scanned + Number(scan.last?.remaining ?? 0);
   return (
-    <div class="row" aria-busy={scan.running && !scan.last}>
+    <div class="row record-progress" aria-busy={scan.running && !scan.last}>
       {live && <Badge tone={scan.running ? "ok" : "neutral"}>{scan.running ? "Live" : "Stopped"}</Badge>}
       {!live && scan.unfinished && <progress aria-label="Search progress" value={scan.scanned} max={total || 1} />}
       <span class="muted">
@@ -166,27 +167,16 @@ const WriteActions = ({ topic }: { topic: string }) => (
   </>
 );
 
-function Results({ topic, search }: { topic: string; search: Search }) {
+function Results({ topic, search, query }: { topic: string; search: Search; query: Query }) {
   const [first, setFirst] = useState(0);
   const live = search.start === "live";
-  const decode = useSession().registry && !search.raw;
-  const query = {
-    [search.match || "contains"]: search.filter,
-    from: position(search),
-    partition: search.partition,
-    decode,
-  };
   const url = withQuery(path`/topics/${topic}/records`, { ...query, preview: 256, budget_ms: !!search.filter && 400 });
   const end = first + pageSize;
   const scan = useScan(url, live, end);
   const more = scan.rows.length > end || (!scan.ended && !scan.unfinished);
   return (
     <>
-      <div class="row record-status">
-        <Progress scan={scan} live={live} />
-        <ExportButton topic={topic} query={query} />
-        <WriteActions topic={topic} />
-      </div>
+      <Progress scan={scan} live={live} />
       <Omissions scan={scan} live={live} filtered={!!search.filter} />
       <div class="record-list">
         <Table
@@ -227,7 +217,14 @@ export function RecordsTab({ topic }: { topic: string }) {
     setParams(next);
     reload();
   };
-  if (useSession().hide_contents)
+  const { registry, hide_contents } = useSession();
+  const query = {
+    [search.match || "contains"]: search.filter,
+    from: position(search),
+    partition: search.partition,
+    decode: registry && !search.raw,
+  };
+  if (hide_contents)
     return (
       <>
         <div class="row">
@@ -239,7 +236,14 @@ export function RecordsTab({ topic }: { topic: string }) {
   return (
     <>
       <SearchForm search={search} onSearch={onSearch} />
-      <Results key={JSON.stringify([topic, search, round])} topic={topic} search={search} />
+      <div class="record-results">
+        {/* Every reload replaces Results, which would close a dialog inside it. */}
+        <div class="row record-actions">
+          <ExportButton topic={topic} query={query} />
+          <WriteActions topic={topic} />
+        </div>
+        <Results key={JSON.stringify([topic, search, round])} topic={topic} search={search} query={query} />
+      </div>
       {partition && offset && (
         <Dialog wide title={`Record of ${topic}`} onClose={() => setRecord("")}>
           <RecordAt topic={topic} partition={partition} offset={offset} raw={!!search.raw} />

@@ -51,7 +51,7 @@ export function ExportButton({ topic, query }: { topic: string; query: Query }) 
   const options = { ...query, from, format, decode: decoded || query.decode, raw: !decoded };
   return (
     <>
-      <button type="button" onClick={() => setOpen(true)}>
+      <button type="button" aria-haspopup="dialog" onClick={() => setOpen(true)}>
         Export
       </button>
       {open && (
