@@ -30,7 +30,8 @@ test("produces, shows, exports and imports awkward records", async ({ page, clus
   await check("records-produce");
   await click(page, "Produce");
   await keysAre(page, 3, "null");
-  assert.deepEqual(await page.locator(".record-list .badge").allTextContents(), ["null", "null", "empty"]);
+  const badges = page.locator(".record-list .badge"); // The list is loaded twice after a change.
+  await eventually(async () => assert.deepEqual(await badges.allTextContents(), ["null", "null", "empty"]));
   await click(page, "Open offset 2 of partition 0");
   await see("Value (tombstone)");
   assert.deepEqual(await page.locator("dialog td").allTextContents(), [markup, "empty", markup, "null"]);
