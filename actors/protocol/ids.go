@@ -136,6 +136,8 @@ type LogConfig struct {
 	LeaderThrottled, FollowerThrottled ReplicaList
 	MaxDecompressedBytes               int32 // of one record; 0 is no limit
 	Mirrored                           bool  // takes the records of a log in another cluster, and no others
+	// Remote is resolved by each node from its own metadata.
+	Remote RemoteConfig `wire:"-"`
 }
 
 // ReplicaList names replicas as partition:broker, separated by commas; * is all. It is text, so that settings can be compared.
