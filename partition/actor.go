@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/verification"
@@ -226,9 +227,9 @@ func (a *replicaActor) publish() {
 		Log: a.log.View(), Config: a.config, Leader: a.machine.Leads(), Replaced: a.machine.IsReplaced(), LeaderID: a.machine.Leader(), Backed: a.machine.Backed(),
 		InSync: a.machine.InSync(), CommonStart: a.machine.CommonStart(), PartitionEpoch: a.decided, Unhurried: a.unhurried, Contested: a.machine.Contested(),
 		LogStartOffset: shown.LogStart, LastStableOffset: shown.LastStable, HighWatermark: shown.HighWatermark, LogEndOffset: shown.LogEnd,
-		LeaderEpoch: a.machine.Epoch(), EpochStartOffset: a.machine.EpochStart(), FlushedOffset: a.log.FlushedOffset(), inTouch: a.inTouch,
-		conflict: a.conflict, matched: a.matchedEpoch,
+		LeaderEpoch: a.machine.Epoch(), EpochStartOffset: a.machine.EpochStart(), FlushedOffset: a.log.FlushedOffset(),
 	}
+	*view.OfView(v) = view.ViewInternals{InTouch: a.inTouch, Conflict: a.conflict, Matched: a.matchedEpoch}
 	a.check(was, v)
 	a.handle.Publish(v)
 }

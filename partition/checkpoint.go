@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -71,7 +72,7 @@ func (h *Host) positioned(ctx *actors.Context, m *positioned) {
 
 // committed is what is known to be: as checkpointed, or as the log's last actor knew.
 func (p *hosted) committed() int64 {
-	if p.handle == nil || p.handle.truncatedEpoch < p.truncatedEpoch {
+	if p.handle == nil || view.OfHandle(p.handle).TruncatedEpoch < p.truncatedEpoch {
 		return p.hw
 	}
 	return max(p.hw, p.handle.View().HighWatermark)
@@ -82,7 +83,7 @@ func (p *hosted) doubt() *replica.Doubt {
 	if p.handle == nil {
 		return nil
 	}
-	return p.handle.doubt.Load()
+	return view.OfHandle(p.handle).Doubt.Load()
 }
 
 func (p *hosted) moveTo(m *positioned) (moved bool) {
@@ -223,7 +224,8 @@ func (h *Host) checkpointed(ctx *actors.Context, m *checkpointed) {
 	h.checkpointedFor(ctx, m.move, m.err)
 	h.truncationsCheckpointed(ctx, m)
 	for _, s := range m.saves {
-		if p := h.find(s.tp, s.from); p != nil && m.err == nil && p.handle.truncatedEpoch >= p.truncatedEpoch {
+		if p := h.find(s.tp, s.from); p != nil && m.err == nil &&
+			view.OfHandle(p.handle).TruncatedEpoch >= p.truncatedEpoch {
 			p.start = max(p.start, s.start)
 		}
 		ctx.Send(s.from, &startSaved{start: s.start, err: m.err})

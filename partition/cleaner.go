@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/compaction"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -251,14 +252,14 @@ func (c *cleaner) dirOf(h *Handle) *cleanerDir {
 // forgetTruncated durably drops the checkpoint of a log that was truncated by order. Its new records would otherwise
 // count as clean, and their tombstones would expire without having removed anything.
 func (d *cleanerDir) forgetTruncated(h *Handle, table *Table) error {
-	if !h.checkCleaned.Load() {
+	if !view.OfHandle(h).CheckCleaned.Load() {
 		return nil
 	}
 	err := storage.ResetCleaning(d.fs, storage.DirName(h.Partition), func() error {
 		delete(d.offsets, h.Partition)
 		return d.save(table)
 	})
-	h.checkCleaned.Store(err != nil)
+	view.OfHandle(h).CheckCleaned.Store(err != nil)
 	return err
 }
 

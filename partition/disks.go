@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/invariant"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/space"
 )
 
@@ -66,12 +67,12 @@ func (h *Host) relieve(ctx *actors.Context, from *logDir, over bool) {
 	type candidate struct {
 		*hosted
 		size     int64
-		shortage shortage
+		shortage view.Shortage
 	}
 	var all []candidate
 	h.partitions.Scan(func(p *hosted) bool {
 		if p.dir == from && p.state == serves && p.damage == nil {
-			all = append(all, candidate{p, p.handle.View().Size(), p.handle.shortage.Load()})
+			all = append(all, candidate{p, p.handle.View().Size(), view.OfHandle(p.handle).Shortage.Load()})
 		}
 		return true
 	})
@@ -79,7 +80,8 @@ func (h *Host) relieve(ctx *actors.Context, from *logDir, over bool) {
 		return cmp.Or(cmp.Compare(b.shortage, a.shortage), cmp.Compare(b.size, a.size))
 	})
 	for _, c := range all {
-		if len(h.wanting) >= reliefMax || c.shortage == noShortage && (!over || left.Below(limit-2*space.Margin) >= 0) {
+		if len(h.wanting) >= reliefMax ||
+			c.shortage == view.NoShortage && (!over || left.Below(limit-2*space.Margin) >= 0) {
 			break
 		}
 		if to := h.relieving(from, c.size); to != nil {

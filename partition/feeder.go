@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -388,7 +389,7 @@ func (s *feedSession) take(q *feedQueue, table *Table) (parts []protocol.PulledP
 		}
 		if len(part.Batches) > 0 {
 			p.at.End, p.at.LastEpoch = endOf(part.Batches, p.at)
-			more = more || p.at.End < table.logEnd(part.Partition)
+			more = more || p.at.End < logEnd(table, part.Partition)
 		}
 		if p.astray = part.Diverges || part.Code == protocol.OffsetOutOfRange; more {
 			s.push(p, part.HighWatermark)
@@ -408,7 +409,7 @@ func (s *feedSession) take(q *feedQueue, table *Table) (parts []protocol.PulledP
 }
 
 // logEnd is where the log of a partition ends here, exclusive; 0 if there is none.
-func (t *Table) logEnd(tp protocol.TopicPartition) int64 {
+func logEnd(t *Table, tp protocol.TopicPartition) int64 {
 	if h := t.Get(tp); h != nil {
 		return h.View().LogEndOffset
 	}
@@ -518,7 +519,7 @@ func (j *feedJob) begin(out protocol.PulledPartition, v *View, first int64) prot
 
 // unread is what a follower hears if nothing could be read for it. If that was deleted meanwhile the log start is news, and it is asked for again.
 func unread(err error) protocol.Code {
-	if code := codeOf(err); code != protocol.OffsetOutOfRange {
+	if code := view.CodeOf(err); code != protocol.OffsetOutOfRange {
 		return code
 	}
 	return protocol.NotLeaderOrFollower

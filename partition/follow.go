@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -75,7 +76,7 @@ func (a *replicaActor) assign(ctx *actors.Context, m *lead) {
 	a.config = m.config
 	a.log.Reconfigure(*m.config)
 	before, needed := a.machine.Epoch(), !a.machine.Dispensable()
-	admitted := a.handle.shortage.Load() == awaitsRoom && !incoming(&m.HostedPartition, a.node)
+	admitted := view.OfHandle(a.handle).Shortage.Load() == view.AwaitsRoom && !incoming(&m.HostedPartition, a.node)
 	a.take(&m.HostedPartition)
 	a.moved = true
 	a.settle(ctx) // who is refused is told by the View who leads now
@@ -93,8 +94,8 @@ func (a *replicaActor) assign(ctx *actors.Context, m *lead) {
 func (a *replicaActor) take(p *protocol.HostedPartition) {
 	a.decided, a.unhurried, a.uncleanEpoch = p.PartitionEpoch, unhurried(p), p.UncleanEpoch
 	a.incoming = incoming(p, a.node)
-	if p.Leader == a.node || !a.incoming && a.handle.shortage.Load() == awaitsRoom {
-		a.handle.setShortage(noShortage)
+	if p.Leader == a.node || !a.incoming && view.OfHandle(a.handle).Shortage.Load() == view.AwaitsRoom {
+		view.SetShortage(a.handle, view.NoShortage)
 	}
 	a.possibleLossEpoch = p.PossibleLossEpoch
 	out := a.out
@@ -105,7 +106,7 @@ func (a *replicaActor) take(p *protocol.HostedPartition) {
 		a.matchedEpoch, a.conflict = p.LeaderEpoch, false
 		t := termOf(a.node, p, a.config)
 		if !a.machine.Leads() || p.LeaderEpoch != a.machine.Epoch() {
-			t = a.handle.doubt.Load().Inherit(t)
+			t = view.OfHandle(a.handle).Doubt.Load().Inherit(t)
 			a.log.AssignEpoch(int32(p.LeaderEpoch), a.log.EndOffset())
 		}
 		a.machine.Lead(t, a.config, a.stands(), out)
@@ -287,7 +288,7 @@ const giveWayPause = time.Second
 // records, and with a follower in sync they would wait until it has been behind for long. It follows then, and is in sync again when it has room. The host, which
 // asks the same for damaged logs, passes the answer over: the next record that is not taken asks again.
 func (a *replicaActor) giveWay(ctx *actors.Context, err error) {
-	if shortageOf(err) != diskFull || a.replication.Feeder.IsZero() || !a.machine.Dispensable() {
+	if shortageOf(err) != view.DiskFull || a.replication.Feeder.IsZero() || !a.machine.Dispensable() {
 		return
 	}
 	if now := ctx.Mono(); a.gaveWay == 0 || now-a.gaveWay >= giveWayPause {
@@ -465,7 +466,7 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 		a.fed = now
 	}
 	if change, ok := a.machine.Ask(a.now(ctx), a.replication.LagMax); ok {
-		a.handle.doubt.Store(a.machine.Doubt())
+		view.OfHandle(a.handle).Doubt.Store(a.machine.Doubt())
 		ctx.Send(a.replication.Feeder, &alterISR{from: ctx.Self(), change: change})
 	}
 }

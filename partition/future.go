@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -47,13 +48,6 @@ type LogDirsAltered struct {
 // Refused implements actors.Command.
 func (m *AlterLogDirs) Refused(actors.Refusal) (actors.PID, any) {
 	return m.ReplyTo, &LogDirsAltered{protocol.Answer{ID: m.ID}, slices.Repeat([]protocol.Code{protocol.ReplicaNotAvailable}, len(m.Replicas))}
-}
-
-// Future is the copy of a replica in the log directory that it moves to.
-type Future struct {
-	Dir  string
-	Size int64 // bytes
-	Lag  int64 // about how many offsets it lacks
 }
 
 // move is the one that is under way.
@@ -143,17 +137,17 @@ func (h *Host) want(p *hosted, d *logDir) {
 // showFuture lets everybody see where a replica moves, and how far it is; nil: nothing is copied yet.
 func (p *hosted) showFuture(e *storage.Extended) {
 	if p.handle != nil {
-		defer p.handle.metered.Load().markChanged()
+		defer view.MarkChanged(p.handle)
 	}
 	switch {
 	case p.handle == nil:
 	case p.wanted == nil || p.wanted == p.dir:
-		p.handle.future.Store(nil)
+		view.OfHandle(p.handle).Future.Store(nil)
 	case e == nil:
 		v := p.handle.View()
-		p.handle.future.Store(&Future{Dir: p.wanted.name, Lag: v.LogEndOffset - v.LogStartOffset})
+		view.OfHandle(p.handle).Future.Store(&Future{Dir: p.wanted.name, Lag: v.LogEndOffset - v.LogStartOffset})
 	default:
-		p.handle.future.Store(&Future{p.wanted.name, e.Size, e.Lag})
+		view.OfHandle(p.handle).Future.Store(&Future{Dir: p.wanted.name, Size: e.Size, Lag: e.Lag})
 	}
 }
 

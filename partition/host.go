@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 	"github.com/troupe-broker/troupe/partition/verification"
@@ -425,7 +426,7 @@ func (h *Host) hostPartitions(ctx *actors.Context, m *protocol.HostPartitions) {
 	r := &request{replyTo: m.ReplyTo, id: m.ID, left: 1}
 	if m.MetadataOffset >= h.offset && h.leaving == nil {
 		h.offset = m.MetadataOffset
-		h.config.Table.metadataOffset.Store(h.offset)
+		view.OfTable(h.config.Table).MetadataOffset.Store(h.offset)
 		replicas := m.Hosted(h.config.Node)
 		for i := range replicas {
 			h.lead(ctx, &replicas[i], r)

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/space"
 )
 
@@ -73,30 +74,14 @@ func (i *intake) admit(now time.Duration, piece, needed int64, write func() erro
 	return err
 }
 
-// shortage says why a replica cannot keep up with its leader.
-type shortage = uint32
-
-const (
-	noShortage shortage = iota
-	awaitsRoom          // a move is paused by intake
-	diskFull            // the file system refuses writes
-)
-
-func shortageOf(err error) shortage {
+func shortageOf(err error) view.Shortage {
 	switch {
 	case errors.Is(err, errNoRoom):
-		return awaitsRoom
+		return view.AwaitsRoom
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return diskFull
+		return view.DiskFull
 	}
-	return noShortage
-}
-
-func (h *Handle) setShortage(s shortage) {
-	if h.shortage.Load() != s {
-		h.shortage.Store(s)
-		h.metered.Load().markChanged()
-	}
+	return view.NoShortage
 }
 
 // incoming reports whether a reassignment is still copying the partition to a node. Nothing depends on such a replica.
@@ -113,7 +98,7 @@ func (a *replicaActor) copyWithinLimit(ctx *actors.Context, m *pulled) (err erro
 		err = a.copy(ctx, m)
 	}
 	if bytes > 0 {
-		a.handle.setShortage(shortageOf(err))
+		view.SetShortage(a.handle, shortageOf(err))
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/producer"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -305,4 +306,13 @@ func (k *keeper) fault() protocol.Fault {
 // isRefusal reports a refusal that leaves the log usable. One in the middle of what cannot be left half done does not.
 func isRefusal(err error) bool {
 	return errors.Is(err, storage.ErrRefused) && !errors.Is(err, storage.ErrOffline)
+}
+
+// noteWrite takes the result of an append or a flush.
+func (k *keeper) noteWrite(ctx *actors.Context, flush bool, err error) {
+	if err != nil {
+		view.OfHandle(k.handle).Refusal.Store(&view.WriteRefusal{Err: err, At: ctx.Mono(), Flush: flush})
+	} else if r := view.OfHandle(k.handle).Refusal.Load(); r != nil && r.Flush == flush {
+		view.OfHandle(k.handle).Refusal.Store(nil)
+	}
 }

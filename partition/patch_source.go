@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -23,7 +24,7 @@ type intactRead struct {
 // fetchIntact serves another replica's repair from the files, whatever the state of the log here.
 func (r *router) fetchIntact(ctx *actors.Context, m *protocol.FetchIntact) {
 	h := r.table.Get(m.Partition)
-	if h == nil || h.fs == nil || r.reads == intactReadsMax {
+	if h == nil || view.OfHandle(h).FS == nil || r.reads == intactReadsMax {
 		ctx.Send(m.Refused(actors.RefusedUnknown))
 		return
 	}
@@ -34,7 +35,7 @@ func (r *router) fetchIntact(ctx *actors.Context, m *protocol.FetchIntact) {
 func readIntact(h *Handle, m *protocol.FetchIntact) *protocol.IntactFetched {
 	out := &protocol.IntactFetched{Answer: protocol.Answer{ID: m.ID}}
 	dirs := []string{storage.DirName(m.Partition)}
-	copies, err := storage.SetAsideCopies(h.fs)
+	copies, err := storage.SetAsideCopies(view.OfHandle(h).FS)
 	for _, c := range slices.Backward(copies) {
 		if c.Partition == m.Partition {
 			dirs = append(dirs, c.Dir)
@@ -42,7 +43,7 @@ func readIntact(h *Handle, m *protocol.FetchIntact) *protocol.IntactFetched {
 	}
 	v := h.View()
 	if err == nil && m.Copy >= 0 && int(m.Copy) < len(dirs) {
-		out.Batches, err = storage.ReadIntact(h.fs, dirs[m.Copy], m.Offset, intactBytesMax)
+		out.Batches, err = storage.ReadIntact(view.OfHandle(h).FS, dirs[m.Copy], m.Offset, intactBytesMax)
 	}
 	out.Copies, out.Available = int32(len(dirs)-1), err == nil
 	if v.Err == protocol.None {

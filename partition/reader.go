@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
@@ -138,7 +139,7 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 	case offset < 0:
 		return fail(protocol.OffsetOutOfRange)
 	case m.LastEpoch != nil:
-		if end, ok := v.diverges(*m.LastEpoch, offset); ok {
+		if end, ok := view.Diverges(v, *m.LastEpoch, offset); ok {
 			out = m.Failed(protocol.OffsetOutOfRange)
 			out.DivergingEnd = &end
 			return out, 0
@@ -154,13 +155,13 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 		return out, max(offset, v.Bound(m.Committed))
 	}
 	if span.Bare { // a gap
-		out.Next, out.LastEpoch = span.NextOffset, new(v.epochAt(span.NextOffset-1))
+		out.Next, out.LastEpoch = span.NextOffset, new(view.EpochAt(v, span.NextOffset-1))
 		return out, 0
 	}
 	out.Batches = make([]byte, span.Len)
 	n, err := v.Log.Read(span, out.Batches)
 	if err != nil {
-		return fail(v.codeOf(err))
+		return fail(view.CodeFor(v, err))
 	}
 	out.Batches, out.Next = out.Batches[:n], span.NextOffset
 	if m.Committed {

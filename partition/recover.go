@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/producer"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -197,10 +198,10 @@ func openOne(p *place, logger *slog.Logger, o *opening) (l openLog, err error) {
 // newReplicaActor is the actor of an open log, with a View that can be served from at once.
 func newReplicaActor(p *place, o *opening, l *openLog) *replicaActor {
 	handle := NewHandle(o.tp, o.lead.TopicName, actors.PID{}, &View{LeaderEpoch: protocol.NoLeaderEpoch})
-	handle.Dir, handle.fs = p.dir, p.fs
-	handle.doubt.Store(o.doubt)
-	handle.truncatedEpoch = truncationEpoch(o.lead)
-	handle.checkCleaned.Store(handle.truncatedEpoch > 0)
+	handle.Dir, view.OfHandle(handle).FS = p.dir, p.fs
+	view.OfHandle(handle).Doubt.Store(o.doubt)
+	view.OfHandle(handle).TruncatedEpoch = truncationEpoch(o.lead)
+	view.OfHandle(handle).CheckCleaned.Store(view.OfHandle(handle).TruncatedEpoch > 0)
 	a := &replicaActor{
 		following: following{committed: o.hw, begunIn: protocol.NoLeaderEpoch, matchedEpoch: protocol.NoLeaderEpoch},
 		keeper:    keeper{place: p, handle: handle, config: o.config, log: l.log, producers: l.producers, snapshotBytes: l.replayed, snapshotAt: l.snapshotAt, unnamed: !l.recovered.Named},

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -16,7 +17,7 @@ func TestARefusedFlushIsShownUntilOneSucceeds(t *testing.T) {
 	if h.WriteRefusal(0) == nil {
 		t.Fatal("an append hides the refused flush")
 	}
-	if h.WriteRefusal(h.refusal.Load().at+refusalShown) != nil {
+	if h.WriteRefusal(view.OfHandle(h).Refusal.Load().At+view.RefusalShown) != nil {
 		t.Error("the refusal does not expire")
 	}
 	s.flush(append(append(effects, s.Advance(flushRetry)...), s.EndTurn()...))

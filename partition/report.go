@@ -2,6 +2,7 @@ package partition
 
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 )
 
 // describeLogs responds to the controller from the published views. It reads no file.
@@ -15,24 +16,18 @@ func (f *feeder) describeLogs(m *protocol.DescribeReplicaLogs) *protocol.Replica
 	return out
 }
 
-// corruptLog is what the checkpoints say about a log that does not open.
-type corruptLog struct {
-	lastEpoch     protocol.LeaderEpoch
-	highWatermark int64
-}
-
 func describeLog(tp protocol.TopicPartition, v *View) protocol.ReplicaLog {
-	if c := v.corrupt; c != nil {
+	if c := view.OfView(v).Corrupt; c != nil {
 		return protocol.ReplicaLog{
-			Partition: tp, Offline: true, HighWatermark: c.highWatermark,
-			Epochs: []protocol.EpochStart{{Epoch: c.lastEpoch}},
+			Partition: tp, Offline: true, HighWatermark: c.HighWatermark,
+			Epochs: []protocol.EpochStart{{Epoch: c.LastEpoch}},
 		}
 	}
 	if v.Err != protocol.None {
 		return protocol.ReplicaLog{Partition: tp, Offline: true}
 	}
 	l := protocol.ReplicaLog{
-		Partition: tp, LeaderEpoch: v.LeaderEpoch, Conflict: v.conflict,
+		Partition: tp, LeaderEpoch: v.LeaderEpoch, Conflict: view.OfView(v).Conflict,
 		Start: v.LogStartOffset, HighWatermark: v.HighWatermark, End: v.LogEndOffset,
 	}
 	for _, e := range v.Log.Epochs().Before(l.End).All() {

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -149,5 +150,5 @@ func (h *Host) joinsUncompared(p *hosted) bool {
 	}
 	v := p.handle.View()
 	return !v.InSync && !v.Leader && v.LogEndOffset > v.LogStartOffset &&
-		(v.conflict || v.matched < max(0, p.lead.UncleanEpoch, p.lead.PossibleLossEpoch))
+		(view.OfView(v).Conflict || view.OfView(v).Matched < max(0, p.lead.UncleanEpoch, p.lead.PossibleLossEpoch))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -143,7 +144,7 @@ func (r *reviewer) EndTurn(ctx *actors.Context) {
 }
 
 func (r *reviewer) rest(ctx *actors.Context) {
-	r.config.Table.setAside.Store(new(r.describe(ctx.Mono())))
+	view.OfTable(r.config.Table).SetAside.Store(new(r.describe(ctx.Mono())))
 	if ctx.Cancel(r.timer); len(r.copies) > 0 {
 		first := slices.MinFunc(r.copies, func(a, b *heldCopy) int { return int(a.due - b.due) })
 		r.timer = ctx.After(max(first.due-ctx.Mono(), reviewBackoff), reviewDue{})
@@ -176,7 +177,7 @@ func (r *reviewer) list(ctx *actors.Context) {
 				held := known[[2]string{d.Name, c.Dir}]
 				if held == nil && c.Held() {
 					held = &heldCopy{SetAsideCopy: c, dir: d, found: now, movedIn: protocol.NoLeaderEpoch}
-					held.metadataOffset = r.config.Table.metadataOffset.Load()
+					held.metadataOffset = view.OfTable(r.config.Table).MetadataOffset.Load()
 					if held.SetAsideContent, err = c.Content(d.FS); err != nil {
 						failure, held = errors.Join(failure, err), nil
 					}

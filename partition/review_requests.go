@@ -21,18 +21,6 @@ const (
 	movedGrace = 30 * time.Second
 )
 
-// SetAside is a copy of records that have left a replica, and that the partition is not known to have.
-type SetAside struct {
-	Name      string // of its directory in the set-aside folder; empty while the log is still being moved there
-	Dir       string // the log directory
-	Partition protocol.TopicPartition
-	TopicName string // the topic ID if the name is lost
-	From, End int64  // offsets; End is exclusive
-	Bytes     int64
-	// Missing says that the partition lacks the records. Otherwise the comparison with its leader is not done yet.
-	Missing bool
-}
-
 // SetAsideAction is what a SetAsideRequest does.
 type SetAsideAction uint8
 
@@ -71,14 +59,6 @@ type SetAsideResponse struct {
 	protocol.Fault
 	Copies []SetAside
 	Chunk  storage.SetAsideChunk
-}
-
-// SetAside returns the copies as of the last review, for metrics. The caller must not change the slice.
-func (t *Table) SetAside() []SetAside {
-	if s := t.setAside.Load(); s != nil {
-		return *s
-	}
-	return nil
 }
 
 func (r *reviewer) enqueue(ctx *actors.Context, m *SetAsideRequest) {

@@ -10,15 +10,6 @@ import (
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
-// Stray is the directory of a partition whose topic the metadata neither has nor deleted, as far as it remembers. It comes from elsewhere, and
-// stays until an operator has the topic deleted by its id.
-type Stray struct {
-	Partition protocol.TopicPartition
-	TopicName string // by partition.metadata; empty if that does not say
-	Dir       string // the log directory, as Handle.Dir names it
-	Bytes     int64  // of all its files
-}
-
 // examined are the strays of one log directory.
 type examined []Stray
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -182,16 +183,19 @@ func (h *Host) takeOffline(ctx *actors.Context, p *hosted, err error) {
 	p.hw = p.committed() // the next actor may lead in the same epoch, and must not know less than the last one
 	v := &View{Err: fault.Code, Reason: fault.Reason, Config: p.config, LeaderEpoch: p.lead.LeaderEpoch}
 	if p.known != nil && errors.Is(err, storage.ErrCorrupt) {
-		v.corrupt = &corruptLog{protocol.LeaderEpoch(p.known.Epoch), min(p.hw, p.known.Offset)}
-		if order, ok := nextTruncation(p.lead, v.corrupt.lastEpoch); ok {
-			v.corrupt.highWatermark = min(v.corrupt.highWatermark, order.End)
+		corrupt := &view.CorruptLog{
+			LastEpoch: protocol.LeaderEpoch(p.known.Epoch), HighWatermark: min(p.hw, p.known.Offset),
+		}
+		view.OfView(v).Corrupt = corrupt
+		if order, ok := nextTruncation(p.lead, corrupt.LastEpoch); ok {
+			corrupt.HighWatermark = min(corrupt.HighWatermark, order.End)
 		}
 	}
 	doubt := p.doubt()
 	p.handle = NewHandle(p.tp, p.lead.TopicName, actors.PID{}, v)
-	p.handle.Dir, p.handle.fs = p.dir.name, p.dir.fs
-	p.handle.doubt.Store(doubt)
-	p.handle.setShortage(shortageOf(err))
+	p.handle.Dir, view.OfHandle(p.handle).FS = p.dir.name, p.dir.fs
+	view.OfHandle(p.handle).Doubt.Store(doubt)
+	view.SetShortage(p.handle, shortageOf(err))
 	h.fresh = append(h.fresh, p.handle)
 	h.lost = append(h.lost, p.handle)
 	if h.config.OnOffline != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -75,7 +76,9 @@ func nextTruncation(p *protocol.HostedPartition, after protocol.LeaderEpoch) (pr
 	return protocol.Truncation{}, false
 }
 
-func (p *hosted) mustTruncate() bool { return truncationEpoch(p.lead) > p.handle.truncatedEpoch }
+func (p *hosted) mustTruncate() bool {
+	return truncationEpoch(p.lead) > view.OfHandle(p.handle).TruncatedEpoch
+}
 
 // closeToTruncate ends the actor instead of passing it a decision with a new order, and reports whether it did.
 func (p *hosted) closeToTruncate(ctx *actors.Context) bool {

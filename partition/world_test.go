@@ -433,3 +433,7 @@ func (e *edge) all() []any {
 var tp0 = protocol.TopicPartition{Topic: protocol.TopicID{1, 2, 3, 15: 9}, Partition: 0}
 
 var errAny = errors.New("any")
+
+func topicNumber(n int) protocol.TopicID {
+	return protocol.TopicID{0: byte(n >> 8), 1: byte(n), 15: 1}
+}

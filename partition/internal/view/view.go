@@ -1,4 +1,4 @@
-package partition
+package view
 
 import (
 	"errors"
@@ -54,11 +54,19 @@ type View struct {
 	// FlushedOffset is on this replica's stable storage, exclusive.
 	FlushedOffset int64
 
-	inTouch  func() bool          // of HostConfig
-	conflict bool                 // the replica has refused to truncate committed records
-	matched  protocol.LeaderEpoch // the last epoch whose leader had this log since it was opened
-	corrupt  *corruptLog          // with Err
+	internal ViewInternals
 }
+
+// ViewInternals are the fields of a View that are not public API.
+type ViewInternals struct {
+	InTouch  func() bool          // of HostConfig
+	Conflict bool                 // the replica has refused to truncate committed records
+	Matched  protocol.LeaderEpoch // the last epoch whose leader had this log since it was opened
+	Corrupt  *CorruptLog          // with Err
+}
+
+// OfView returns the internal fields of v. They must not change once v is published.
+func OfView(v *View) *ViewInternals { return &v.internal }
 
 // Certain reports whether the log is all committed and all there is: see protocol.UntilCertain.
 func (v *View) Certain() bool { return !v.Contested && v.HighWatermark == v.LogEndOffset }
@@ -91,7 +99,7 @@ func (v *View) CheckReader(epoch protocol.LeaderEpoch) protocol.Code {
 // Beyond is what a reader hears that asks for what comes after the log end: that there is no such thing, or that it may be on its way, from a follower
 // and from a leader that others may have replaced.
 func (v *View) Beyond() protocol.Code {
-	if v.InSync || v.Backed && v.inTouch != nil && !v.inTouch() {
+	if v.InSync || v.Backed && v.internal.InTouch != nil && !v.internal.InTouch() {
 		return protocol.OffsetNotAvailable
 	}
 	return protocol.OffsetOutOfRange
@@ -127,7 +135,7 @@ func (v *View) Fetch(offset int64, maxBytes int, committed bool) (storage.Span, 
 		return storage.Span{}, protocol.None
 	}
 	span, err := v.Log.LocateRecords(offset, bound, maxBytes)
-	return span, v.codeOf(err)
+	return span, CodeFor(v, err)
 }
 
 // Aborted lists the aborted transactions with records in [from, upTo), of which a fetch by a read_committed consumer was answered.
@@ -137,21 +145,21 @@ func (v *View) Aborted(from, upTo int64) ([]format.AbortedTxn, protocol.Code) {
 		return nil, protocol.None
 	}
 	found, err := v.Log.Aborted(from, upTo)
-	return found, v.codeOf(err)
+	return found, CodeFor(v, err)
 }
 
-// codeOf is what a client is told of a device's error. Of damage that another replica stands in for, it hears nothing that would end it: it looks for the
+// CodeFor is what a client is told of a device's error. Of damage that another replica stands in for, it hears nothing that would end it: it looks for the
 // leader again.
-func (v *View) codeOf(err error) protocol.Code {
-	code := codeOf(err)
+func CodeFor(v *View, err error) protocol.Code {
+	code := CodeOf(err)
 	if code == protocol.CorruptMessage && v.Backed {
 		return protocol.KafkaStorageError
 	}
 	return code
 }
 
-// codeOf maps a device's error to what a Kafka client is told.
-func codeOf(err error) protocol.Code {
+// CodeOf maps a device's error to what a Kafka client is told.
+func CodeOf(err error) protocol.Code {
 	switch {
 	case err == nil:
 		return protocol.None
@@ -175,7 +183,7 @@ var nowhere = Position{-1, -1, protocol.NoLeaderEpoch}
 
 // Earliest is the log start.
 func (v *View) Earliest() Position {
-	return Position{v.LogStartOffset, -1, v.epochAt(v.LogStartOffset)}
+	return Position{v.LogStartOffset, -1, EpochAt(v, v.LogStartOffset)}
 }
 
 // Latest is the offset after the last readable record; OffsetNotAvailable while a new leader's high watermark may be behind.
@@ -216,16 +224,16 @@ func (v *View) settled() protocol.Code {
 
 func (v *View) found(offset, at int64, ok bool, err error) (Position, protocol.Code) {
 	if err != nil {
-		return nowhere, v.codeOf(err)
+		return nowhere, CodeFor(v, err)
 	}
 	if !ok || offset < v.LogStartOffset {
 		return nowhere, protocol.None
 	}
-	return Position{offset, at, v.epochAt(offset)}, protocol.None
+	return Position{offset, at, EpochAt(v, offset)}, protocol.None
 }
 
-// epochAt is the epoch of the record at offset, as far as is known.
-func (v *View) epochAt(offset int64) protocol.LeaderEpoch {
+// EpochAt is the epoch of the record at offset, as far as is known.
+func EpochAt(v *View, offset int64) protocol.LeaderEpoch {
 	if v.Log == nil || offset >= v.LogEndOffset {
 		return v.LeaderEpoch
 	}
@@ -255,9 +263,9 @@ func (v *View) EpochEnd(epoch protocol.LeaderEpoch) (protocol.LeaderEpoch, int64
 	return protocol.LeaderEpoch(end), offset
 }
 
-// diverges reports whether a consumer has read, up to offset and in epoch, what this log has lost, and from where on. A replica that is behind, or has a
+// Diverges reports whether a consumer has read, up to offset and in epoch, what this log has lost, and from where on. A replica that is behind, or has a
 // tail that it will cut, must not say so: it takes a committed record of a later epoch, or a leader that knows that nothing comes after its end.
-func (v *View) diverges(epoch protocol.LeaderEpoch, offset int64) (int64, bool) {
+func Diverges(v *View, epoch protocol.LeaderEpoch, offset int64) (int64, bool) {
 	_, end := v.EpochEnd(epoch)
 	if end < 0 || end >= offset {
 		return 0, false
@@ -271,4 +279,10 @@ func (v *View) Size() int64 {
 		return 0
 	}
 	return v.Log.Size()
+}
+
+// CorruptLog is what the checkpoints say about a log that does not open.
+type CorruptLog struct {
+	LastEpoch     protocol.LeaderEpoch
+	HighWatermark int64
 }

@@ -1,4 +1,4 @@
-package partition
+package view
 
 import (
 	"sync/atomic"
@@ -23,19 +23,29 @@ type Handle struct {
 	Backlog Backlog
 
 	view    atomic.Pointer[View]
-	future  atomic.Pointer[Future]        // the host's
-	doubt   atomic.Pointer[replica.Doubt] // of the last question about who is in sync; it passes to the next Handle of the partition
-	metered atomic.Pointer[Traffic]       // traffic, once in a Table; the actor may publish during Put
+	metered atomic.Pointer[Traffic] // traffic, once in a Table; the actor may publish during Put
 	traffic *Traffic
-	fs      env.FS        // of Dir
 	watch   func(*Handle) // of the Table; nil mostly
 
-	shortage atomic.Uint32 // see shortage
-	refusal  atomic.Pointer[writeRefusal]
-
-	truncatedEpoch protocol.LeaderEpoch // of the last ordered truncation that the log was opened with, or 0
-	checkCleaned   atomic.Bool          // a truncation may have voided the cleaner's checkpoint
+	internal HandleInternals
 }
+
+// HandleInternals are the fields of a Handle that are not public API.
+type HandleInternals struct {
+	Future atomic.Pointer[Future] // the host's
+	// of the last question about who is in sync; it passes to the next Handle of the partition
+	Doubt atomic.Pointer[replica.Doubt]
+	FS    env.FS // of Dir
+
+	Shortage atomic.Uint32 // see Shortage
+	Refusal  atomic.Pointer[WriteRefusal]
+
+	TruncatedEpoch protocol.LeaderEpoch // of the last ordered truncation that the log was opened with, or 0
+	CheckCleaned   atomic.Bool          // a truncation may have voided the cleaner's checkpoint
+}
+
+// OfHandle returns the internal fields of h.
+func OfHandle(h *Handle) *HandleInternals { return &h.internal }
 
 // NewHandle builds a handle that serves v. The partition host builds the real ones; others build them for tests.
 func NewHandle(tp protocol.TopicPartition, topicName string, pid actors.PID, v *View) *Handle {
@@ -48,7 +58,7 @@ func NewHandle(tp protocol.TopicPartition, topicName string, pid actors.PID, v *
 func (h *Handle) View() *View { return h.view.Load() }
 
 // Future is the copy in the log directory that the replica moves to; nil if it stays.
-func (h *Handle) Future() *Future { return h.future.Load() }
+func (h *Handle) Future() *Future { return h.internal.Future.Load() }
 
 // Publish replaces the view. Only the partition's actor calls it (and, once that has stopped, the host).
 func (h *Handle) Publish(v *View) {
@@ -78,3 +88,30 @@ func (t *Traffic) Fetched(records, bytes int64) {
 	t.BytesOut.Add(bytes)
 	t.markChanged()
 }
+
+// Future is the copy of a replica in the log directory that it moves to.
+type Future struct {
+	Dir  string
+	Size int64 // bytes
+	Lag  int64 // about how many offsets it lacks
+}
+
+// Shortage says why a replica cannot keep up with its leader.
+type Shortage = uint32
+
+const (
+	NoShortage Shortage = iota
+	AwaitsRoom          // a move is paused by intake
+	DiskFull            // the file system refuses writes
+)
+
+// SetShortage records why the replica cannot keep up.
+func SetShortage(h *Handle, s Shortage) {
+	if h.internal.Shortage.Load() != s {
+		h.internal.Shortage.Store(s)
+		h.metered.Load().markChanged()
+	}
+}
+
+// MarkChanged has the next Table.Measure visit the replica.
+func MarkChanged(h *Handle) { h.metered.Load().markChanged() }

@@ -1,4 +1,4 @@
-package partition
+package view
 
 import (
 	"sync/atomic"
@@ -15,13 +15,21 @@ type Table struct {
 	published atomic.Value
 	writing   any // the writer's own tree; what is published is always a copy that nobody changes
 	hosted    atomic.Int64
-	strays    atomic.Pointer[[]Stray]    // nil until the first are known
-	setAside  atomic.Pointer[[]SetAside] // written by the reviewer
+	strays    atomic.Pointer[[]Stray] // nil until the first are known
 	watch     func(*Handle)
 	meter     meter
 
-	metadataOffset atomic.Int64 // of the last change that the host has begun to carry out
+	internal TableInternals
 }
+
+// TableInternals are the fields of a Table that are not public API.
+type TableInternals struct {
+	SetAside       atomic.Pointer[[]SetAside] // written by the reviewer
+	MetadataOffset atomic.Int64               // of the last change that the host has begun to carry out
+}
+
+// OfTable returns the internal fields of t.
+func OfTable(t *Table) *TableInternals { return &t.internal }
 
 type topicTree = btree.BTreeG[topicEntry]
 
@@ -185,4 +193,33 @@ func (t *Table) Remove(partitions ...protocol.TopicPartition) {
 		}
 	}
 	t.publish()
+}
+
+// Stray is the directory of a partition whose topic the metadata neither has nor deleted, as far as it remembers. It comes from elsewhere, and
+// stays until an operator has the topic deleted by its id.
+type Stray struct {
+	Partition protocol.TopicPartition
+	TopicName string // by partition.metadata; empty if that does not say
+	Dir       string // the log directory, as Handle.Dir names it
+	Bytes     int64  // of all its files
+}
+
+// SetAside is a copy of records that have left a replica, and that the partition is not known to have.
+type SetAside struct {
+	Name      string // of its directory in the set-aside folder; empty while the log is still being moved there
+	Dir       string // the log directory
+	Partition protocol.TopicPartition
+	TopicName string // the topic ID if the name is lost
+	From, End int64  // offsets; End is exclusive
+	Bytes     int64
+	// Missing says that the partition lacks the records. Otherwise the comparison with its leader is not done yet.
+	Missing bool
+}
+
+// SetAside returns the copies as of the last review, for metrics. The caller must not change the slice.
+func (t *Table) SetAside() []SetAside {
+	if s := t.internal.SetAside.Load(); s != nil {
+		return *s
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package partition
+package view
 
 import (
 	"sync/atomic"
@@ -36,14 +36,14 @@ type meter struct {
 	sizes    any                                  // a *ranking, hidden like the trees of Table
 	led      int
 	stored   int64
-	short    [diskFull + 1]int // replicas by shortage
+	short    [DiskFull + 1]int // replicas by shortage
 }
 
 // measured is what a replica contributes to the meter's totals.
 type measured struct {
 	size     int64
 	led      int // 0 or 1
-	shortage shortage
+	shortage Shortage
 }
 
 // metering links a Traffic to the meter of its Table.
@@ -87,7 +87,7 @@ func (t *Table) Measure(busiest, largest int) (u Usage) {
 	}
 	u.Led, u.Stored = m.led, m.stored
 	u.Busiest, u.Largest = topRanked(active, busiest), topRanked(m.sizes.(*ranking), largest)
-	u.Waiting, u.Stalled = m.short[awaitsRoom], m.short[diskFull]
+	u.Waiting, u.Stalled = m.short[AwaitsRoom], m.short[DiskFull]
 	return u
 }
 
@@ -99,7 +99,7 @@ func (m *meter) update(tp protocol.TopicPartition, h *Handle) (now measured) {
 			now.led = 1
 		}
 		if h.Future() == nil {
-			now.shortage = h.shortage.Load()
+			now.shortage = h.internal.Shortage.Load()
 		}
 	}
 	was := m.replicas[tp]
