@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -57,7 +58,7 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 		a.wake(ctx)
 	case *lead:
 		a.assign(ctx, m)
-	case *pulled, *cut, followAgain, *progressed, *replaced, *isrAltered:
+	case *replication.Pulled, *cut, followAgain, *replication.Progressed, *replication.Replaced, *replication.ISRAltered:
 		a.replicate(ctx, m)
 	case *flushed:
 		a.flushed(ctx, m)

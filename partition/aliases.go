@@ -3,6 +3,7 @@ package partition
 import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 )
 
@@ -39,3 +40,17 @@ func NewHandle(tp protocol.TopicPartition, topicName string, pid actors.PID, v *
 
 // NewTable is a table without partitions.
 func NewTable() *Table { return view.NewTable() }
+
+// Types of package internal/replication, which documents their fields.
+type (
+	// PullerConfig configures NewPuller.
+	PullerConfig = replication.PullerConfig
+	// FeederConfig configures NewFeeder.
+	FeederConfig = replication.FeederConfig
+)
+
+// NewPuller is the actor that fetches from the leaders on other nodes, for all followers on this node.
+func NewPuller(c PullerConfig) actors.Spec { return replication.NewPuller(c) }
+
+// NewFeeder is the actor that serves the fetches of followers on other nodes (protocol.ReplicasRouter).
+func NewFeeder(c FeederConfig) actors.Spec { return replication.NewFeeder(c) }

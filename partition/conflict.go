@@ -5,11 +5,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
 // truncateToLeader begins the truncation that the leader's response calls for, unless it would lose committed records.
-func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *pulled, c *cut) {
+func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *replication.Pulled, c *cut) {
 	hw := a.machine.HighWatermark()
 	epochs := a.log.Epochs()
 	r := removal.Truncation{
@@ -41,7 +42,7 @@ func (a *replicaActor) reportConflict(ctx *actors.Context, r removal.Truncation)
 	next := "run troupe cluster upgrade, so that the controller can elect the most complete log"
 	if a.atLevel3() {
 		next = "the controller elects the most complete log; check troupe cluster health"
-		ctx.Send(a.replication.Feeder, &alterISR{from: ctx.Self(), change: protocol.InSyncChange{
+		ctx.Send(a.replication.Feeder, &replication.AlterISR{From: ctx.Self(), Change: protocol.InSyncChange{
 			Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), Unfit: true, Conflict: true,
 		}})
 	}

@@ -37,6 +37,7 @@
 // new to it when it leads. (Apache Kafka has that only for tiered logs, KIP-405.) So does one whose last records the leader has nothing left to compare with.
 //
 // For all leaders of a node together the feeder asks the controller for other in-sync sets (insync.go).
+// The files of both actors are in internal/replication.
 //
 // # Failing
 //

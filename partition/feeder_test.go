@@ -1,13 +1,13 @@
 package partition
 
 import (
-	"log/slog"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 )
 
 // A log start may lie within a batch. A follower that begins anew begins with the whole batch, below the log start, and goes on from there.
@@ -20,22 +20,21 @@ func TestFollowerOfALogThatStartsWithinABatch(t *testing.T) {
 		t.Fatalf("%+v", out)
 	}
 	at := protocol.PullPosition{Partition: tp0, LeaderEpoch: h.View().LeaderEpoch, LastEpoch: protocol.NoLeaderEpoch}
-	job := feedJob{h, at, slog.New(slog.DiscardHandler), 0}
-	anew := job.read(1000)
+	anew := fedAt(t, h, at)
 	if anew.Code != protocol.OffsetOutOfRange || anew.DivergingEnd != 1 {
 		t.Fatalf("from 0 on: %+v, want to begin anew at 1", anew)
 	}
-	job.at.End, job.at.Forgot = anew.DivergingEnd, true
-	if out := job.read(1000); out.Code != protocol.OffsetOutOfRange || out.DivergingEnd != 1 { // else it would be told so behind the next records, and lose them
+	at.End, at.Forgot = anew.DivergingEnd, true
+	if out := fedAt(t, h, at); out.Code != protocol.OffsetOutOfRange || out.DivergingEnd != 1 { // else it would be told so behind the next records, and lose them
 		t.Errorf("without its producers: %+v", out)
 	}
-	job.at.End, job.at.Forgot = 9, false
-	if out := job.read(1000); out.Code != protocol.OffsetOutOfRange || out.DivergingEnd != 1 {
+	at.End, at.Forgot = 9, false
+	if out := fedAt(t, h, at); out.Code != protocol.OffsetOutOfRange || out.DivergingEnd != 1 {
 		t.Errorf("empty, and beyond the leader's end: %+v", out)
 	}
-	job.at.End = anew.DivergingEnd
-	if out := job.read(1000); out.Code != protocol.None || record.Batch(out.Batches).NextOffset() != 4 {
-		t.Errorf("from %d on: %+v", job.at.End, out)
+	at.End = anew.DivergingEnd
+	if out := fedAt(t, h, at); out.Code != protocol.None || record.Batch(out.Batches).NextOffset() != 4 {
+		t.Errorf("from %d on: %+v", at.End, out)
 	}
 }
 
@@ -59,7 +58,7 @@ func TestFollowerThatAskedTooEarlyHearsMore(t *testing.T) {
 		t.Errorf("before the leader is there: %+v", out)
 	}
 	w.led(tp0, diskConfig())
-	w.system.Send(feeder, &grown{tp: tp0, records: true})
+	w.system.Send(feeder, &replication.Grown{TP: tp0, Records: true})
 	if out := pull(&protocol.PullRecords{}); out.Code != protocol.None {
 		t.Errorf("when it is: %+v", out)
 	}
@@ -120,7 +119,7 @@ func TestFollowersInSyncComeFirst(t *testing.T) {
 		t.Fatalf("%+v, want that the logs of %v agree", out, tp1)
 	}
 	w.appended(near, producing{value: "c"}, 1)
-	w.system.Send(feeder, &grown{tp: tp1, hw: 1, records: true})
+	w.system.Send(feeder, &replication.Grown{TP: tp1, HW: 1, Records: true})
 	if out = pull(0); len(out) != 1 || out[0].Partition != tp1 || len(out[0].Batches) == 0 {
 		t.Errorf("without room: %+v, want what is new in %v", out, tp1)
 	}
@@ -138,8 +137,8 @@ func TestFollowerInAnEpochTheLeaderNeverHad(t *testing.T) {
 	next.LeaderEpoch, next.New = 5, false
 	w.hosts(next)
 	w.appended(h, producing{value: "b"}, 2)
-	job := feedJob{h, protocol.PullPosition{Partition: tp0, LeaderEpoch: 5, End: 2, LastEpoch: 4}, slog.New(slog.DiscardHandler), 0}
-	out := job.read(1000)
+	at := protocol.PullPosition{Partition: tp0, LeaderEpoch: 5, End: 2, LastEpoch: 4}
+	out := fedAt(t, h, at)
 	if !out.Diverges || out.DivergingEpoch != 3 || out.DivergingEnd != 2 {
 		t.Errorf("%+v, want epoch 3, which ends at 2", out)
 	}
@@ -156,7 +155,7 @@ func TestALeaderHearsOfFollowersThatWereThereFirst(t *testing.T) {
 	has := protocol.ReplicaPosition{Partition: tp0, LeaderEpoch: 3, End: 5, Flushed: 5}
 	h.Deliver(&protocol.PullRecords{Node: 2, Full: true, Partitions: []protocol.PullPosition{{Partition: tp0, LeaderEpoch: 3, End: 5}}, Progress: []protocol.ReplicaPosition{has}})
 	h.Deliver(&protocol.ReplicaProgress{Node: 2, Positions: []protocol.ReplicaPosition{{Partition: tp0, LeaderEpoch: 3, End: 2}}}) // was overtaken
-	if got := actortest.Take[*progressed](t, h.Deliver(&grown{tp: tp0, records: true, asks: clientPID})); got.node != 2 || got.at != has {
+	if got := actortest.Take[*replication.Progressed](t, h.Deliver(&replication.Grown{TP: tp0, Records: true, Asks: clientPID})); got.Node != 2 || got.At != has {
 		t.Errorf("%+v, want %+v", got, has)
 	}
 }
@@ -172,9 +171,25 @@ func TestFollowerInAnEpochTheLeaderHasDeleted(t *testing.T) {
 	w.appended(h, producing{value: "b"}, 2)
 	ask[*protocol.RecordsDeleted](w, h.PID, &protocol.DeleteRecords{Partition: tp0, Before: 3})
 	for epoch, want := range map[protocol.LeaderEpoch]protocol.Code{3: protocol.OffsetOutOfRange, 5: protocol.None, protocol.NoLeaderEpoch: protocol.None} {
-		job := feedJob{h, protocol.PullPosition{Partition: tp0, LeaderEpoch: 5, End: 3, LastEpoch: epoch}, slog.New(slog.DiscardHandler), 0}
-		if out := job.read(1000); out.Code != want || out.Diverges {
+		at := protocol.PullPosition{Partition: tp0, LeaderEpoch: 5, End: 3, LastEpoch: epoch}
+		if out := fedAt(t, h, at); out.Code != want || out.Diverges {
 			t.Errorf("with a last record of epoch %d: %+v", epoch, out)
 		}
 	}
+}
+
+// fedAt returns the first response of a new feeder to a follower at the given position.
+func fedAt(t *testing.T, leader *Handle, at protocol.PullPosition) protocol.PulledPartition {
+	t.Helper()
+	table := NewTable()
+	table.Put(NewHandle(leader.Partition, leader.TopicName, actors.PID{}, leader.View()))
+	h := actortest.New(t, NewFeeder(FeederConfig{Table: table, Node: 1}).New())
+	h.Deliver(&protocol.PullRecords{
+		Node: 2, Partitions: []protocol.PullPosition{at}, MaxBytes: 1000, Deadline: h.Mono() + patience,
+	})
+	effects := h.EndTurn()
+	if h.Offloads() > 0 {
+		effects = append(h.RunOffload(), h.EndTurn()...)
+	}
+	return actortest.Take[*protocol.RecordsPulled](t, effects).Partitions[0]
 }

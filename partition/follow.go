@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -92,7 +93,7 @@ func (a *replicaActor) assign(ctx *actors.Context, m *lead) {
 
 // take gives the replica its role.
 func (a *replicaActor) take(p *protocol.HostedPartition) {
-	a.decided, a.unhurried, a.uncleanEpoch = p.PartitionEpoch, unhurried(p), p.UncleanEpoch
+	a.decided, a.unhurried, a.uncleanEpoch = p.PartitionEpoch, replication.Unhurried(p), p.UncleanEpoch
 	a.incoming = incoming(p, a.node)
 	if p.Leader == a.node || !a.incoming && view.OfHandle(a.handle).Shortage.Load() == view.AwaitsRoom {
 		view.SetShortage(a.handle, view.NoShortage)
@@ -132,7 +133,7 @@ func (a *replicaActor) follow(ctx *actors.Context) {
 		a.cut(ctx, &cut{to: hw})
 		return
 	}
-	m := &follow{from: ctx.Self(), leader: a.machine.Leader(), at: protocol.PullPosition{
+	m := &replication.Follow{From: ctx.Self(), Leader: a.machine.Leader(), At: protocol.PullPosition{
 		Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), End: a.log.EndOffset(), LastEpoch: protocol.LeaderEpoch(a.log.Epochs().At(a.log.EndOffset() - 1)),
 		Forgot: a.forgot(),
 	}}
@@ -148,14 +149,14 @@ func (a *replicaActor) forgot() bool {
 // unfollow has the leader forget this replica.
 func (a *replicaActor) unfollow(ctx *actors.Context) {
 	if !a.replication.Puller.IsZero() {
-		ctx.Send(a.replication.Puller, &follow{from: ctx.Self(), leader: protocol.NoNode, at: protocol.PullPosition{Partition: a.handle.Partition}})
+		ctx.Send(a.replication.Puller, &replication.Follow{From: ctx.Self(), Leader: protocol.NoNode, At: protocol.PullPosition{Partition: a.handle.Partition}})
 	}
 }
 
 // replicate handles what concerns replicas elsewhere.
 func (a *replicaActor) replicate(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
-	case *pulled:
+	case *replication.Pulled:
 		a.pulled(ctx, m)
 	case *cut:
 		a.wasCut(ctx, m)
@@ -166,20 +167,20 @@ func (a *replicaActor) replicate(ctx *actors.Context, msg any) {
 		if a.asks = false; a.cutting == nil && a.ending == serving && !a.machine.Leads() && (a.gap || a.paused || m.end == a.log.EndOffset()) {
 			a.follow(ctx)
 		}
-	case *progressed:
-		a.machine.Progressed(m.node, m.incarnation, m.at)
+	case *replication.Progressed:
+		a.machine.Progressed(m.Node, m.Incarnation, m.At)
 		a.moved = true
-	case *replaced:
-		a.machine.Replaced(m.epoch)
+	case *replication.Replaced:
+		a.machine.Replaced(m.Epoch)
 		a.moved = true
-	case *isrAltered:
-		a.machine.Answered(a.now(ctx), m.epoch, m.asked, m.code)
+	case *replication.ISRAltered:
+		a.machine.Answered(a.now(ctx), m.Epoch, m.Asked, m.Code)
 		a.moved = true
 	}
 }
 
 // pulled takes what the leader has to say: that the logs part somewhere, or what comes next.
-func (a *replicaActor) pulled(ctx *actors.Context, m *pulled) {
+func (a *replicaActor) pulled(ctx *actors.Context, m *replication.Pulled) {
 	if a.ending != serving || a.machine.Leads() || m.LeaderEpoch != a.machine.Epoch() {
 		return
 	}
@@ -224,7 +225,7 @@ func (a *replicaActor) common(epoch protocol.LeaderEpoch, end int64) int64 {
 }
 
 // copy appends what the leader sent and takes over how far it is committed, and where it starts.
-func (a *replicaActor) copy(ctx *actors.Context, m *pulled) error {
+func (a *replicaActor) copy(ctx *actors.Context, m *replication.Pulled) error {
 	out := a.out
 	if err := a.machine.Copy(m.LeaderEpoch, m.From, m.Batches, out); err != nil {
 		return err
@@ -266,7 +267,7 @@ func (a *replicaActor) copyLater(ctx *actors.Context, err error) {
 	a.giveWay(ctx, err)
 	if !a.replication.Puller.IsZero() {
 		a.paused = true
-		ctx.Send(a.replication.Puller, &pause{from: ctx.Self(), tp: a.handle.Partition})
+		ctx.Send(a.replication.Puller, &replication.Pause{From: ctx.Self(), TP: a.handle.Partition})
 	}
 	a.askLater(ctx)
 }
@@ -294,7 +295,7 @@ func (a *replicaActor) giveWay(ctx *actors.Context, err error) {
 	if now := ctx.Mono(); a.gaveWay == 0 || now-a.gaveWay >= giveWayPause {
 		a.gaveWay = now
 		ctx.Logger().Warn("no disk space for replicated records: the partition continues without this replica", slog.String("partition", a.handle.Partition.String()), slog.Any("error", err))
-		ctx.Send(a.replication.Feeder, &alterISR{from: a.host, change: protocol.InSyncChange{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), Unfit: true}})
+		ctx.Send(a.replication.Feeder, &replication.AlterISR{From: a.host, Change: protocol.InSyncChange{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), Unfit: true}})
 	}
 }
 
@@ -363,11 +364,11 @@ func keepProducers(log *storage.Log, to int64, logger *slog.Logger) error {
 		return nil
 	}
 	offsets, err := log.Snapshots()
-	begin := beginning(log.View())
+	begin := replication.Beginning(log.View())
 	if err != nil || len(offsets) == 0 || slices.ContainsFunc(offsets, func(at int64) bool { return begin <= at && at <= to }) {
 		return err
 	}
-	known, err := producersBefore(log.View(), begin, logger)
+	known, err := replication.ProducersBefore(log.View(), begin, logger)
 	if err != nil {
 		return err
 	}
@@ -427,7 +428,7 @@ func (a *replicaActor) holds(msg any) bool {
 	case *lead, *flushed, *startSaved, wake, housekeep, *beginRound, *replaceSegments, closeLog, dropLog, failLog:
 		a.held = append(a.held, msg)
 		return true
-	case *pulled:
+	case *replication.Pulled:
 		return true // it comes again
 	}
 	return false
@@ -449,7 +450,7 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 		}
 		if news != a.told {
 			a.told = at
-			ctx.Send(a.replication.Puller, &progress{from: ctx.Self(), at: at, settled: settled})
+			ctx.Send(a.replication.Puller, &replication.Progress{From: ctx.Self(), At: at, Settled: settled})
 		}
 		return
 	}
@@ -458,15 +459,15 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 	}
 	now := replica.Bounds{LogStart: a.log.StartOffset(), HighWatermark: a.machine.HighWatermark(), LogEnd: a.log.EndOffset()}
 	if now != a.fed {
-		m := &grown{tp: a.handle.Partition, hw: now.HighWatermark, records: now.LogEnd != a.fed.LogEnd}
+		m := &replication.Grown{TP: a.handle.Partition, HW: now.HighWatermark, Records: now.LogEnd != a.fed.LogEnd}
 		if a.fed == unfed {
-			m.asks = ctx.Self()
+			m.Asks = ctx.Self()
 		}
 		ctx.Send(a.replication.Feeder, m)
 		a.fed = now
 	}
 	if change, ok := a.machine.Ask(a.now(ctx), a.replication.LagMax); ok {
 		view.OfHandle(a.handle).Doubt.Store(a.machine.Doubt())
-		ctx.Send(a.replication.Feeder, &alterISR{from: ctx.Self(), change: change})
+		ctx.Send(a.replication.Feeder, &replication.AlterISR{From: ctx.Self(), Change: change})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/fuzztest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/producer"
 )
 
@@ -93,7 +94,7 @@ func (x *modelled) move(what byte, much int64, data, producers []byte) {
 		x.model = nil
 	}
 	sent := record.Batch(bytes.Clone(m.Batches))
-	x.settle(&pulled{PulledPartition: m})
+	x.settle(&replication.Pulled{PulledPartition: m})
 	now := x.actor.log.EndOffset()
 	for now > end && len(sent) > 0 {
 		x.model, sent = append(x.model, sent[:sent.Length()]), sent[sent.Length():]

@@ -2,14 +2,15 @@ package partition
 
 import (
 	"fmt"
-	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -23,11 +24,13 @@ func TestFollowerTellsWhatIsFlushed(t *testing.T) {
 	s.turn(&lead{HostedPartition: l, config: &config})
 	b := batchOf(producing{records: 3})
 	b.SetLeaderEpoch(4)
-	effects := s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Batches: b}})
-	if at := actortest.Take[*progress](t, effects).at; at.End != 3 || at.Flushed != 0 {
+	effects := s.turn(&replication.Pulled{
+		PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Batches: b},
+	})
+	if at := actortest.Take[*replication.Progress](t, effects).At; at.End != 3 || at.Flushed != 0 {
 		t.Errorf("before the flush has ended: %+v", at)
 	}
-	if at := actortest.Take[*progress](t, s.flush(effects)).at; at.End != 3 || at.Flushed != 3 {
+	if at := actortest.Take[*replication.Progress](t, s.flush(effects)).At; at.End != 3 || at.Flushed != 3 {
 		t.Errorf("when it has: %+v", at)
 	}
 }
@@ -42,7 +45,7 @@ func TestWhatAFollowerCopiesIsNoTraffic(t *testing.T) {
 	s.turn(&lead{HostedPartition: l, config: &config})
 	b := batchOf(producing{records: 3})
 	b.SetLeaderEpoch(4)
-	s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Batches: b}})
+	s.turn(&replication.Pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Batches: b}})
 	if in := s.actor.handle.Traffic(); s.actor.log.EndOffset() != 3 || in.RecordsIn.Load()+in.BatchesIn.Load()+in.BytesIn.Load() != 0 {
 		t.Errorf("a log that ends at %d counts %d records, %d batches, %d bytes", s.actor.log.EndOffset(), in.RecordsIn.Load(), in.BatchesIn.Load(), in.BytesIn.Load())
 	}
@@ -65,17 +68,17 @@ func TestFollowerThatBeginsAnewKnowsTheProducers(t *testing.T) {
 	leads.Leader, leads.LeaderEpoch, leads.ISR = 1, 5, []protocol.NodeID{1}
 	s := newStage(t, config)
 	s.actor.replication.Puller = actors.NewPID("test", "puller")
-	at := actortest.Take[*follow](t, s.turn(&lead{HostedPartition: follows, config: &config})).at
+	at := actortest.Take[*replication.Follow](t, s.turn(&lead{HostedPartition: follows, config: &config})).At
 	for _, forgot := range []bool{false, true} { // as one does whose log was damaged from its start on
-		job := feedJob{leader.actor.handle, at, slog.New(slog.DiscardHandler), 0}
-		job.at.LeaderEpoch = 3
-		out := job.read(1000)
+		asked := at
+		asked.LeaderEpoch = 3
+		out := fedAt(t, leader.actor.handle, asked)
 		if out.Code != protocol.OffsetOutOfRange || out.DivergingEnd != 2 || at.Forgot != forgot {
 			t.Fatalf("%+v is answered %+v", at, out)
 		}
 		out.LeaderEpoch = 4
-		s.turn(&pulled{PulledPartition: out})
-		at = actortest.Take[*follow](t, s.RunOffload()).at
+		s.turn(&replication.Pulled{PulledPartition: out})
+		at = actortest.Take[*replication.Follow](t, s.RunOffload()).At
 		if got, err := s.actor.log.Snapshots(); err != nil || len(got) != 1 || got[0] != 2 || at.End != 2 || at.Forgot {
 			t.Errorf("snapshots %v, %v; then %+v", got, err, at)
 		}
@@ -122,12 +125,12 @@ func TestAFollowerIsNotLeftBehindAGap(t *testing.T) {
 		l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
 		s.turn(&lead{HostedPartition: l, config: &config})
 		for _, part := range c.told {
-			s.turn(&pulled{PulledPartition: part})
+			s.turn(&replication.Pulled{PulledPartition: part})
 		}
 		var asks []int64
 		for _, m := range actortest.Messages(append(s.Advance(copyRetry), s.EndTurn()...)) {
-			if f, ok := m.(*follow); ok {
-				asks = append(asks, f.at.End)
+			if f, ok := m.(*replication.Follow); ok {
+				asks = append(asks, f.At.End)
 			}
 		}
 		if !slices.Equal(asks, c.asks) {
@@ -145,7 +148,9 @@ func TestTheTimerOutlivesACut(t *testing.T) {
 	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
 	s.turn(&lead{HostedPartition: l, config: &config})
 	s.turn(&protocol.AwaitRecords{Head: protocol.Head{ReplyTo: clientPID, ID: 1}, Partition: tp0, Deadline: s.Mono() + time.Second})
-	s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Diverges: true}})
+	s.turn(&replication.Pulled{
+		PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Diverges: true},
+	})
 	s.Advance(time.Second)
 	s.RunOffload()
 	s.EndTurn()
@@ -166,12 +171,14 @@ func TestAFollowerThatEndsInAGapBeginsAnew(t *testing.T) {
 	before.SetLeaderEpoch(3)
 	behind.SetLeaderEpoch(4)
 	behind.SetBaseOffset(9)
-	s.flush(s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, HighWatermark: 10, Batches: slices.Concat(before, behind)}}))
+	s.flush(s.turn(&replication.Pulled{PulledPartition: protocol.PulledPartition{
+		Partition: tp0, LeaderEpoch: 4, HighWatermark: 10, Batches: slices.Concat(before, behind),
+	}}))
 	l.Leader, l.LeaderEpoch = 1, 5
 	s.turn(&lead{HostedPartition: l, config: &config})
 	for end, want := range map[int64]protocol.Code{2: protocol.None, 5: protocol.OffsetOutOfRange, 9: protocol.OffsetOutOfRange} {
-		job := feedJob{s.actor.handle, protocol.PullPosition{Partition: tp0, LeaderEpoch: 5, End: end, LastEpoch: 3}, slog.New(slog.DiscardHandler), 0}
-		if out := job.read(1000); out.Code != want || out.DivergingEnd != 0 {
+		at := protocol.PullPosition{Partition: tp0, LeaderEpoch: 5, End: end, LastEpoch: 3}
+		if out := fedAt(t, s.actor.handle, at); out.Code != want || out.DivergingEnd != 0 {
 			t.Errorf("epoch 3 up to %d: %+v", end, out)
 		}
 	}
@@ -192,12 +199,14 @@ func TestACutKeepsTheProducersOfDeletedRecords(t *testing.T) {
 	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{2}
 	l.UncleanEpoch = 4
 	s.turn(&lead{HostedPartition: l, config: &config})
-	diverges := &pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, From: 4, Diverges: true, DivergingEpoch: 3, DivergingEnd: 3}}
+	diverges := &replication.Pulled{PulledPartition: protocol.PulledPartition{
+		Partition: tp0, LeaderEpoch: 4, From: 4, Diverges: true, DivergingEpoch: 3, DivergingEnd: 3,
+	}}
 	if s.turn(diverges); s.actor.cutting != nil {
 		t.Fatal("the log is cut while its start is written down")
 	}
 	s.actor.replication.Puller = actors.NewPID("test", "puller")
-	actortest.Take[*follow](t, s.turn(saved))
+	actortest.Take[*replication.Follow](t, s.turn(saved))
 	s.turn(diverges)
 	s.RunOffload()
 	if known := s.actor.producers.Describe(); s.actor.log.EndOffset() != 3 || len(known) != 2 {
@@ -215,10 +224,65 @@ func TestACutDoesNotWaitForASnapshotThatWaits(t *testing.T) {
 	l := leadOf(tp0, config)
 	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{2}
 	s.turn(&lead{HostedPartition: l, config: &config})
-	s.turn(&pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, From: 2, Diverges: true, DivergingEpoch: 3}})
+	s.turn(&replication.Pulled{PulledPartition: protocol.PulledPartition{
+		Partition: tp0, LeaderEpoch: 4, From: 2, Diverges: true, DivergingEpoch: 3,
+	}})
 	s.flush(flushing)
 	s.RunOffload()
 	if s.actor.cutting != nil || s.actor.log.EndOffset() != 0 {
 		t.Errorf("the log ends at %d, and is being cut: %v", s.actor.log.EndOffset(), s.actor.cutting != nil)
+	}
+}
+
+// What a follower on a full disk passed over counted as on its way to the disk until the follower asked again, up to copyRetryMax later. So long the followers
+// on the other disks of the node got nothing from that leader.
+func TestAFollowerThatTakesNothingHoldsUpNoOthers(t *testing.T) {
+	config := diskConfig()
+	s := newStage(t, config)
+	s.actor.replication.Puller = actors.NewPID("test", "puller")
+	h := actortest.New(t, NewPuller(PullerConfig{Node: 1, Reach: func(protocol.NodeID, string) actors.PID { return actors.NewPID("2", "feeder") }}).New())
+	var question *protocol.PullRecords
+	named := false // the leader knows the follower
+	pass := func(msgs ...any) {
+		for ; len(msgs) > 0; msgs = msgs[1:] {
+			switch m := msgs[0].(type) {
+			case *replication.Pulled:
+				msgs = append(msgs, actortest.Messages(s.turn(m))...)
+			case *protocol.PullRecords:
+				for _, at := range m.Partitions {
+					named = !at.Gone
+				}
+				question = m
+			case *protocol.ReplicaProgress:
+			default:
+				msgs = append(msgs, actortest.Messages(append(h.Deliver(m), h.EndTurn()...))...)
+			}
+		}
+	}
+	l := leadOf(tp0, config)
+	l.Leader, l.LeaderEpoch, l.Replicas, l.ISR = 2, 4, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
+	pass(actortest.Messages(s.turn(&lead{HostedPartition: l, config: &config}))...)
+	s.faults.fail(&s.faults.write, errDiskFull)
+	large := batchOf(producing{value: strings.Repeat("v", replication.BehindPulledMax)})
+	large.SetLeaderEpoch(4)
+	for from := range int64(2 * replication.PulledBytesMax / replication.BehindPulledMax) {
+		id := question.ID
+		large.SetBaseOffset(from)
+		pass(&protocol.RecordsPulled{Answer: protocol.Answer{ID: id}, Partitions: []protocol.PulledPartition{{Partition: tp0, LeaderEpoch: 4, From: from, Batches: large}}})
+		if question.ID == id {
+			t.Fatalf("after %d answers the leader is asked no more", from+1)
+		}
+	}
+	if question.MaxBytes != replication.BehindPulledMax || named {
+		t.Errorf("there is room for %d; the leader goes on sending: %v", question.MaxBytes, named)
+	}
+
+	// It asks again also if it has taken something meanwhile that was on its way.
+	s.faults.fail(&s.faults.write, nil)
+	large.SetBaseOffset(0)
+	pass(&replication.Pulled{PulledPartition: protocol.PulledPartition{Partition: tp0, LeaderEpoch: 4, Batches: large}})
+	pass(actortest.Messages(append(s.Advance(copyRetry), s.EndTurn()...))...)
+	if !named || len(question.Partitions) != 1 || question.Partitions[0].End != 1 {
+		t.Errorf("after its pause the leader is told %+v", question.Partitions)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -22,7 +23,7 @@ import (
 const (
 	// futurePiece is how much is copied at a time, in bytes.
 	futurePiece = 4 << 20
-	// stallsMax is how often in a row, throttlePause apart, a move finds that it cannot go on before the next one has its turn.
+	// stallsMax is how often in a row, ThrottlePause apart, a move finds that it cannot go on before the next one has its turn.
 	stallsMax = 50
 )
 
@@ -185,12 +186,12 @@ func (h *Host) copyOn(ctx *actors.Context, m *move) {
 		h.stay(ctx, errors.New("the log is corrupt or offline, or the target directory is not writable"))
 	case p.state != serves || p.handle.View().Log == nil:
 		h.stall(ctx, m)
-	case h.pace.exceeded(ctx.Mono()):
+	case h.pace.Exceeded(ctx.Mono()):
 		m.waits = true
-		ctx.After(throttlePause, futureDue{})
+		ctx.After(replication.ThrottlePause, futureDue{})
 	default:
 		view, piece := p.handle.View().Log, int64(futurePiece)
-		if rate, ok := h.pace.on(); ok {
+		if rate, ok := h.pace.On(); ok {
 			piece = min(piece, max(rate/4, 1<<10))
 		}
 		m.waits = true
@@ -210,8 +211,8 @@ func (h *Host) copyOn(ctx *actors.Context, m *move) {
 // extended closes the log when the copy lacks only what came while the last piece was copied.
 func (h *Host) extended(ctx *actors.Context, e futureExtended) {
 	m, p := h.move, h.move.p
-	if rate, ok := h.pace.on(); ok {
-		h.pace.pace.Count(ctx.Mono(), rate, int(e.Copied))
+	if rate, ok := h.pace.On(); ok {
+		h.pace.Pace.Count(ctx.Mono(), rate, int(e.Copied))
 	}
 	m.waits, m.copied = false, e.Size
 	switch {
@@ -237,7 +238,7 @@ func (h *Host) stall(ctx *actors.Context, m *move) {
 		return
 	}
 	m.waits = true
-	ctx.After(throttlePause, futureDue{})
+	ctx.After(replication.ThrottlePause, futureDue{})
 }
 
 // closedToMove hears that the actor of a partition has ended, and reports whether that was for its move. If it failed instead, things are as if nobody had asked it to close.

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -193,9 +194,9 @@ type Host struct {
 	leaving                   *leaving                // a clean stop is going on
 	cleaner                   actors.PID              // zero when it has ended
 
-	move    *move     // to another log directory; nil: none is under way
-	wanting []*hosted // come next; each is there once
-	pace    throttle  // of all moves
+	move    *move                // to another log directory; nil: none is under way
+	wanting []*hosted            // come next; each is there once
+	pace    replication.Throttle // of all moves
 
 	reliefPause int // measurements until full directories are relieved again
 
@@ -234,7 +235,7 @@ func newHost(config HostConfig) *Host {
 	h := &Host{
 		config: config, configs: map[protocol.LogConfig]*protocol.LogConfig{}, offset: -1, former: map[protocol.TopicPartition]uint32{},
 		patchRequests: map[uint64]*patching{}, retiring: map[protocol.TopicPartition]string{},
-		pace: throttle{rate: config.FutureRate},
+		pace: replication.Throttle{Rate: config.FutureRate},
 		partitions: btree.NewBTreeGOptions(func(a, b *hosted) bool { return a.tp.Less(b.tp) },
 			btree.Options{NoLocks: true}),
 	}
@@ -265,7 +266,7 @@ func (h *Host) Receive(ctx *actors.Context, msg any) {
 		h.positioned(ctx, m)
 	case *saveStart:
 		h.saveStart(m)
-	case *damaged, withdraw, *isrAltered, patchStep, *protocol.IntactFetched, actors.RequestTimedOut:
+	case *damaged, withdraw, *replication.ISRAltered, patchStep, *protocol.IntactFetched, actors.RequestTimedOut:
 		h.repairing(ctx, m)
 	case scrubPass, scrubStep, scrubbed:
 		h.scrubbing(ctx, m)

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -167,8 +168,8 @@ func TestFollowerThatFailedIsBroughtNothing(t *testing.T) {
 	l := leadOf(tp0, diskConfig())
 	l.Leader, l.Replicas, l.ISR = 2, []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
 	h.lead(1, l)
-	m := actortest.Take[*follow](t, h.turn(actors.Terminated{Who: h.table.Get(tp0).PID, Cause: errAny}))
-	if m.at.Partition != tp0 || m.leader != protocol.NoNode {
+	m := actortest.Take[*replication.Follow](t, h.turn(actors.Terminated{Who: h.table.Get(tp0).PID, Cause: errAny}))
+	if m.At.Partition != tp0 || m.Leader != protocol.NoNode {
 		t.Errorf("the puller hears %+v", m)
 	}
 }
@@ -217,11 +218,11 @@ func TestDeletedPartitionIsNotRepaired(t *testing.T) {
 	l := leadOf(tp0, diskConfig())
 	l.Replicas, l.ISR = []protocol.NodeID{1, 2}, []protocol.NodeID{1, 2}
 	h.lead(1, l)
-	asked := actortest.Take[*alterISR](t, h.turn(&damaged{&storage.Corruption{Offset: 3}, tp0, 1}))
+	asked := actortest.Take[*replication.AlterISR](t, h.turn(&damaged{&storage.Corruption{Offset: 3}, tp0, 1}))
 	l.LeaderEpoch, l.Leader, l.ISR = l.LeaderEpoch+1, 2, l.ISR[1:]
 	h.lead(2, l)
 	actortest.Take[dropLog](t, h.turn(&protocol.HostPartitions{MetadataOffset: 3, Drop: []protocol.TopicPartition{tp0}}))
-	if effects := h.turn(&isrAltered{tp: tp0, epoch: asked.change.LeaderEpoch}); len(effects) > 0 {
+	if effects := h.turn(&replication.ISRAltered{TP: tp0, Epoch: asked.Change.LeaderEpoch}); len(effects) > 0 {
 		t.Errorf("a deleted partition is opened again: %#v", effects)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/space"
 )
@@ -90,7 +91,7 @@ func incoming(p *protocol.HostedPartition, node protocol.NodeID) bool {
 }
 
 // copyWithinLimit is copy, which an incoming replica does only while its disk stays below the limit.
-func (a *replicaActor) copyWithinLimit(ctx *actors.Context, m *pulled) (err error) {
+func (a *replicaActor) copyWithinLimit(ctx *actors.Context, m *replication.Pulled) (err error) {
 	bytes := int64(len(m.Batches))
 	if a.incoming && bytes > 0 {
 		err = a.intake.admit(ctx.Mono(), bytes, bytes, func() error { return a.copy(ctx, m) })

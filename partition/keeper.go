@@ -10,11 +10,11 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/producer"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
-	"github.com/troupe-broker/troupe/partition/storage/format"
 	"github.com/troupe-broker/troupe/partition/verification"
 )
 
@@ -103,7 +103,7 @@ func (k *keeper) append(ctx *actors.Context, out *replica.Out) error {
 		invariant.Check(false, "%v: the log ends at %d after a turn up to %d", k.handle.Partition, k.log.EndOffset(), out.End)
 	}
 	for _, ended := range out.Aborted {
-		if err := k.log.AppendAborted(abortedTxn(ended)); err != nil {
+		if err := k.log.AppendAborted(replication.AbortedTxn(ended)); err != nil {
 			return err
 		}
 	}
@@ -113,12 +113,6 @@ func (k *keeper) append(ctx *actors.Context, out *replica.Out) error {
 	k.behind += records
 	k.touch(ctx)
 	return nil
-}
-
-func abortedTxn(c producer.Completed) format.AbortedTxn {
-	return format.AbortedTxn{
-		ProducerID: int64(c.ProducerID), FirstOffset: c.First, LastOffset: c.Last, LastStableOffset: c.LastStableOffset,
-	}
 }
 
 // flushIfDue asks for the flush that the configuration wants by now: under durability=disk of everything at once; under

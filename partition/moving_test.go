@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 )
 
 // Five pieces go to node 2, at a rate of one a second.
@@ -16,10 +17,13 @@ func TestAReplicaThatIsAddedCopiesAtTheRate(t *testing.T) {
 		written          int64 // by producers meanwhile
 		takes            time.Duration
 	}{
-		"it is added":                {replicas: []protocol.NodeID{1, 2}, adding: []protocol.NodeID{2}, takes: 4 * time.Second},
-		"while producers write":      {replicas: []protocol.NodeID{1, 2}, adding: []protocol.NodeID{2}, written: 3 * movePiece, takes: time.Second},
-		"it takes nobody's place":    {replicas: []protocol.NodeID{1, 2, 3}, adding: []protocol.NodeID{2, 3}},
-		"while producers write much": {replicas: []protocol.NodeID{1, 2}, adding: []protocol.NodeID{2}, written: 9 * movePiece},
+		"it is added": {replicas: []protocol.NodeID{1, 2}, adding: []protocol.NodeID{2}, takes: 4 * time.Second},
+		"while producers write": {replicas: []protocol.NodeID{1, 2}, adding: []protocol.NodeID{2},
+			written: 3 * replication.MovePiece, takes: time.Second},
+		"it takes nobody's place": {replicas: []protocol.NodeID{1, 2, 3}, adding: []protocol.NodeID{2, 3}},
+		"while producers write much": {
+			replicas: []protocol.NodeID{1, 2}, adding: []protocol.NodeID{2}, written: 9 * replication.MovePiece,
+		},
 		"it was away":                {replicas: []protocol.NodeID{1, 2}},
 		"another one is out of sync": {replicas: []protocol.NodeID{1, 2, 3}, adding: []protocol.NodeID{2}},
 	} {
@@ -27,23 +31,31 @@ func TestAReplicaThatIsAddedCopiesAtTheRate(t *testing.T) {
 			config := diskConfig()
 			s, table := newStage(t, config), NewTable()
 			for i := range 5 {
-				m, _ := s.message(uint64(i+1), producing{value: strings.Repeat("v", movePiece-100)})
+				m, _ := s.message(uint64(i+1), producing{value: strings.Repeat("v", replication.MovePiece-100)})
 				s.flushAll(s.turn(m))
 			}
 			l := leadOf(tp0, config)
 			l.Replicas, l.Adding, l.Removing, l.PartitionEpoch = c.replicas, c.adding, []protocol.NodeID{1}, l.PartitionEpoch+1
 			s.turn(&lead{HostedPartition: l, config: &config})
 			table.Put(s.actor.handle)
-			f := NewFeeder(FeederConfig{Table: table, Node: 1, MoveRate: func() int64 { return movePiece }}).New().(*feeder)
+			f := NewFeeder(FeederConfig{
+				Table: table, Node: 1, MoveRate: func() int64 { return replication.MovePiece },
+			}).New()
 			h := actortest.New(t, f)
 			pull := func(at ...protocol.PullPosition) {
-				h.Deliver(&protocol.PullRecords{Node: 2, Partitions: at, MaxBytes: behindPulledMax, Deadline: h.Mono() + pullWait})
+				h.Deliver(&protocol.PullRecords{Node: 2, Partitions: at, MaxBytes: replication.BehindPulledMax,
+					Deadline: h.Mono() + replication.PullWait})
 			}
 			pull(protocol.PullPosition{Partition: tp0, LeaderEpoch: l.LeaderEpoch, LastEpoch: protocol.NoLeaderEpoch})
 			s.actor.handle.Traffic().BytesIn.Add(c.written)
-			began, session := h.Mono(), f.sessions.get(2)
-			for ; session.partitions[tp0].at.End < 5 && h.Mono()-began < time.Minute; h.Advance(10 * time.Millisecond) {
-				if h.EndTurn(); session.behind.reading || session.moving.reading {
+			began, sent, all := h.Mono(), 0, 5*(replication.MovePiece-100)
+			for ; sent < all && h.Mono()-began < time.Minute; h.Advance(10 * time.Millisecond) {
+				for _, m := range actortest.Messages(h.EndTurn()) {
+					for _, part := range m.(*protocol.RecordsPulled).Partitions {
+						sent += len(part.Batches)
+					}
+				}
+				if h.Offloads() > 0 {
 					h.RunOffload()
 				}
 				pull()

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -75,7 +76,7 @@ func (h *Host) repairing(ctx *actors.Context, msg any) {
 		h.damaged(ctx, m)
 	case withdraw:
 		h.withdraw(ctx, m.p)
-	case *isrAltered:
+	case *replication.ISRAltered:
 		h.withdrew(ctx, m)
 	case patchStep:
 		h.patchStep(ctx, m)
@@ -161,15 +162,15 @@ func (h *Host) withdraw(ctx *actors.Context, p *hosted) {
 		return
 	}
 	p.asked = true
-	ctx.Send(h.config.Replication.Feeder, &alterISR{from: ctx.Self(), change: protocol.InSyncChange{
+	ctx.Send(h.config.Replication.Feeder, &replication.AlterISR{From: ctx.Self(), Change: protocol.InSyncChange{
 		Partition: p.tp, LeaderEpoch: p.lead.LeaderEpoch, Unfit: true,
 		Retained: !errors.Is(p.damage, storage.ErrCorrupt),
 	}})
 }
 
 // withdrew takes the answer.
-func (h *Host) withdrew(ctx *actors.Context, m *isrAltered) {
-	p, ok := h.partitions.Get(&hosted{tp: m.tp})
+func (h *Host) withdrew(ctx *actors.Context, m *replication.ISRAltered) {
+	p, ok := h.partitions.Get(&hosted{tp: m.TP})
 	if !ok || !p.asked {
 		return
 	}
@@ -179,8 +180,8 @@ func (h *Host) withdrew(ctx *actors.Context, m *isrAltered) {
 	}
 	held := p.held
 	p.asked, p.held = false, false
-	p.indispensable = m.code == protocol.EligibleLeadersNotAvailable
-	if p.agreed, p.agreedIn = m.code == protocol.None, m.epoch; !p.agreed {
+	p.indispensable = m.Code == protocol.EligibleLeadersNotAvailable
+	if p.agreed, p.agreedIn = m.Code == protocol.None, m.Epoch; !p.agreed {
 		ctx.After(withdrawAgain, withdraw{p})
 	}
 	if !h.repairs(ctx, p) && held {

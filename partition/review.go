@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -232,7 +233,7 @@ func (r *reviewer) begin(ctx *actors.Context, c *heldCopy) {
 	case leader == r.config.Node:
 		var logs []protocol.ReplicaLog
 		if h := r.config.Table.Get(c.Partition); h != nil {
-			logs = append(logs, describeLog(c.Partition, h.View()))
+			logs = append(logs, replication.DescribeLog(c.Partition, h.View()))
 		}
 		r.described(ctx, logs)
 	default:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -48,7 +49,9 @@ func (h *Host) terminated(ctx *actors.Context, m actors.Terminated) {
 		return
 	}
 	if puller := h.config.Replication.Puller; !puller.IsZero() { // it may not have said so itself
-		ctx.Send(puller, &follow{from: m.Who, leader: protocol.NoNode, at: protocol.PullPosition{Partition: tp}})
+		ctx.Send(puller, &replication.Follow{
+			From: m.Who, Leader: protocol.NoNode, At: protocol.PullPosition{Partition: tp},
+		})
 	}
 	switch {
 	case h.closedToMove(ctx, p):

@@ -2,13 +2,9 @@ package partition
 
 import (
 	"math"
-	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/troupe-broker/troupe/actors"
-	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
@@ -42,40 +38,4 @@ func TestFollowersThatAreNamedWaitForTheRate(t *testing.T) {
 	if out := pull(false); len(out) != 1 || out[0].Partition != tp0 || len(out[0].Batches) == 0 {
 		t.Errorf("without a rate: %+v, want what is missing in %v", out, tp0)
 	}
-}
-
-// A node that was brought too much for the followers that are named says so, and when it takes more.
-func TestPullerSaysWhenTheRateIsExceeded(t *testing.T) {
-	leader, replica := actors.NewPID("2", "feeder"), actors.NewPID("1", "replica")
-	named := diskConfig()
-	named.FollowerThrottled = "*"
-	table := NewTable()
-	table.Put(NewHandle(tp0, "t", replica, &View{Config: &named}))
-	h := actortest.New(t, NewPuller(PullerConfig{
-		Node: 1, Reach: func(protocol.NodeID, string) actors.PID { return leader }, Table: table, Rate: func() int64 { return 1000 },
-	}).New())
-	h.Advance(time.Hour)
-	first := actortest.Take[*protocol.PullRecords](t, append(h.Deliver(&follow{from: replica, leader: 2, at: protocol.PullPosition{Partition: tp0, LeaderEpoch: 3}}), h.EndTurn()...))
-	if first.Throttled {
-		t.Error("nothing is taken at first")
-	}
-	large := batchOf(producing{value: strings.Repeat("v", 3000)})
-	next := actortest.Take[*protocol.PullRecords](t, append(h.Deliver(&protocol.RecordsPulled{
-		Answer: protocol.Answer{ID: first.ID}, Partitions: []protocol.PulledPartition{{Partition: tp0, LeaderEpoch: 3, Batches: large}},
-	}), h.EndTurn()...))
-	if !next.Throttled {
-		t.Error("more is taken at once")
-	}
-	waited := time.Duration(0)
-	for ; waited < pullWait; waited += throttlePause {
-		for _, m := range actortest.Messages(append(h.Advance(throttlePause), h.EndTurn()...)) {
-			if again, ok := m.(*protocol.PullRecords); ok && !again.Throttled {
-				if waited < time.Second || waited > 3*time.Second {
-					t.Errorf("more is taken after %v: 3000 bytes at 1000 a second, with one of them in advance", waited)
-				}
-				return
-			}
-		}
-	}
-	t.Error("nothing more is taken")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -32,8 +33,6 @@ type truncatedLog struct {
 	end      int64
 }
 
-var truncates = protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the mirror partition is being truncated"}
-
 // CheckTruncation returns why a leader's log cannot be truncated to end, if it cannot. It reads one batch header.
 func CheckTruncation(v *View, end int64) protocol.Fault {
 	refuse := func(code protocol.Code, format string, args ...any) protocol.Fault {
@@ -49,7 +48,7 @@ func CheckTruncation(v *View, end int64) protocol.Fault {
 	}
 	span, err := v.Log.Locate(end, v.LogEndOffset, 1)
 	if err != nil {
-		return refuse(unread(err), "reading offset %d: %v", end, err)
+		return refuse(replication.Unread(err), "reading offset %d: %v", end, err)
 	}
 	defer span.Release()
 	if span.Len > 0 && span.FirstOffset < end {
@@ -83,7 +82,7 @@ func (p *hosted) mustTruncate() bool {
 // closeToTruncate ends the actor instead of passing it a decision with a new order, and reports whether it did.
 func (p *hosted) closeToTruncate(ctx *actors.Context) bool {
 	if p.mustTruncate() {
-		ctx.Send(p.handle.PID, closeLog{why: truncates})
+		ctx.Send(p.handle.PID, closeLog{why: replication.Truncates})
 	}
 	return p.mustTruncate()
 }
@@ -124,7 +123,7 @@ func truncateByOrder(log *storage.Log, end int64, logger *slog.Logger) (err erro
 	switch {
 	case end == 0 || end >= log.EndOffset():
 	case end <= log.StartOffset():
-		producers, err = producersBefore(log.View(), end, logger)
+		producers, err = replication.ProducersBefore(log.View(), end, logger)
 	default:
 		err = keepProducers(log, end, logger)
 	}
@@ -158,7 +157,7 @@ func (h *Host) truncationsCheckpointed(ctx *actors.Context, m *checkpointed) {
 		case m.err == nil:
 			p.checkpointedEpoch, p.dir.queue = p.truncatedEpoch, append(p.dir.queue, p)
 		case storage.Passing(m.err) && p.dir.err == nil:
-			h.allReady(ctx, p, truncates)
+			h.allReady(ctx, p, replication.Truncates)
 			p.dir.truncated = append(p.dir.truncated, p)
 			h.change(ctx, p.dir)
 		default:

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/simulations/sim"
 )
@@ -189,7 +190,7 @@ func TestSetAsideCopyIsNotComparedByOlderMetadata(t *testing.T) {
 	r := newTruncationRun(1, 0)
 	h := r.table.Get(tp0)
 	last := readIntact(h, &protocol.FetchIntact{Partition: tp0, Offset: 13})
-	leader := &laggingLeader{log: describeLog(tp0, h.View()), lastBatch: last.Batches}
+	leader := &laggingLeader{log: replication.DescribeLog(tp0, h.View()), lastBatch: last.Batches}
 	r.leader, _ = r.system.Spawn(actors.Spec{Name: "leader", New: func() actors.Actor { return leader }})
 	r.placement = Placement{Exists: true, Leader: 2, LeaderEpoch: r.lead.LeaderEpoch, MetadataOffset: r.offset}
 

@@ -1,4 +1,4 @@
-package partition
+package replication
 
 import "github.com/troupe-broker/troupe/actors/protocol"
 

@@ -1,4 +1,4 @@
-package partition
+package replication
 
 import (
 	"math"
@@ -8,18 +8,19 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 )
 
 const (
 	// pullBytesMax bounds the records of one answer for followers that are nearly where their leaders are.
 	pullBytesMax = 4 << 20
-	// behindPulledMax bounds the records of one leader's node that are here and not settled, for its followers here to get more that are behind: everybody who
+	// BehindPulledMax bounds the records of one leader's node that are here and not settled, for its followers here to get more that are behind: everybody who
 	// waits for this disk waits for them to be written. Measured on a disk of 120 MB/s: with four times as many, producers waited twice as long, and the followers
-	// were no sooner there. At pulledBytesMax that node is asked no more.
-	behindPulledMax = 4 << 20
-	pulledBytesMax  = 64 << 20
-	// pullWait is how long a leader may have nothing to say. Idle partitions cost a message in that time for each pair of nodes.
-	pullWait = 10 * time.Second
+	// were no sooner there. At PulledBytesMax that node is asked no more.
+	BehindPulledMax = 4 << 20
+	PulledBytesMax  = 64 << 20
+	// PullWait is how long a leader may have nothing to say. Idle partitions cost a message in that time for each pair of nodes.
+	PullWait = 10 * time.Second
 	// pullGrace is how long an answer may take on the way.
 	pullGrace = 5 * time.Second
 	// progressWait is how long the next request waits for the followers' progress, so that one message carries both.
@@ -36,7 +37,7 @@ type PullerConfig struct {
 	Incarnation [16]byte
 	// Reach is a router of another node; the zero PID while there is no link to it.
 	Reach func(node protocol.NodeID, router string) actors.PID
-	Table *Table
+	Table *view.Table
 	// Rate is follower.replication.throttled.rate as of now; nil: there is none.
 	Rate func() int64
 }
@@ -45,34 +46,34 @@ type PullerConfig struct {
 // that are followed there: what is idle costs nothing. Source: ReplicaFetcherThread, KIP-227.
 func NewPuller(c PullerConfig) actors.Spec {
 	return actors.Spec{Name: "puller", New: func() actors.Actor {
-		return &puller{PullerConfig: c, followed: map[protocol.TopicPartition]*followed{}, throttle: throttle{table: c.Table, rate: c.Rate}}
+		return &puller{PullerConfig: c, followed: map[protocol.TopicPartition]*followed{}, throttle: Throttle{table: c.Table, Rate: c.Rate}}
 	}}
 }
 
 // Between a replica that follows and the puller.
 type (
-	// follow says where a follower stands: when it begins to follow, and whenever its log does not continue what it was brought last.
-	follow struct {
+	// Follow says where a follower stands: when it begins to follow, and whenever its log does not continue what it was brought last.
+	Follow struct {
 		control
-		from   actors.PID
-		leader protocol.NodeID // NoNode: it follows nobody any more
-		at     protocol.PullPosition
+		From   actors.PID
+		Leader protocol.NodeID // NoNode: it follows nobody any more
+		At     protocol.PullPosition
 	}
-	// pause says that a follower could not take what it was brought. Nothing that comes behind is of use to it, until its next follow.
-	pause struct {
+	// Pause says that a follower could not take what it was brought. Nothing that comes behind is of use to it, until its next follow.
+	Pause struct {
 		control
-		from actors.PID
-		tp   protocol.TopicPartition
+		From actors.PID
+		TP   protocol.TopicPartition
 	}
-	// progress is what a follower has that is its leader's too.
-	progress struct {
+	// Progress is what a follower has that is its leader's too.
+	Progress struct {
 		control
-		from    actors.PID
-		at      protocol.ReplicaPosition
-		settled int64 // exclusive: what need not be waited for, on the disk with durability=disk, and in the page cache without
+		From    actors.PID
+		At      protocol.ReplicaPosition
+		Settled int64 // exclusive: what need not be waited for, on the disk with durability=disk, and in the page cache without
 	}
-	// pulled is what the leader has to say to a follower.
-	pulled struct {
+	// Pulled is what the leader has to say to a follower.
+	Pulled struct {
 		control
 		protocol.PulledPartition
 	}
@@ -82,8 +83,8 @@ type puller struct {
 	PullerConfig
 	streams  byNode[stream]
 	followed map[protocol.TopicPartition]*followed
-	throttle throttle
-	waits    bool // until throttlePause is over
+	throttle Throttle
+	waits    bool // until ThrottlePause is over
 	holding  bool // until holdOver
 }
 
@@ -113,7 +114,7 @@ type stream struct {
 	unsure    []protocol.ReplicaPosition // said since the last question
 	confirms  bool                       // a question is due that says it again
 	asking    uint64                     // the last question that is not answered; 0 is none
-	overtaken []uint64                   // questions before it that are not answered, since the last that named everything; each ends within pullWait and pullGrace
+	overtaken []uint64                   // questions before it that are not answered, since the last that named everything; each ends within PullWait and pullGrace
 	full      bool                       // the leader knows nothing: there was no answer, or it never was asked
 	resting   bool
 	heldUntil time.Duration // monotonic: the end of progressWait; 0: the next request does not wait
@@ -139,11 +140,11 @@ const confirmPause = 500 * time.Millisecond
 // Receive implements actors.Actor.
 func (p *puller) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
-	case *follow:
+	case *Follow:
 		p.follow(m)
-	case *pause:
+	case *Pause:
 		p.pause(m)
-	case *progress:
+	case *Progress:
 		p.progressed(m)
 	case *protocol.RecordsPulled:
 		p.answered(ctx, m)
@@ -172,12 +173,12 @@ func (p *puller) Receive(ctx *actors.Context, msg any) {
 
 // EndTurn asks every leader for what one turn made necessary, and tells it how far the followers are.
 func (p *puller) EndTurn(ctx *actors.Context) {
-	exceeded := p.throttle.exceeded(ctx.Mono())
+	exceeded := p.throttle.Exceeded(ctx.Mono())
 	for _, e := range p.streams {
 		s := e.of
-		hasRoomAgain := s.room == 0 && s.unsettled <= behindPulledMax/2 || s.throttled && !exceeded
+		hasRoomAgain := s.room == 0 && s.unsettled <= BehindPulledMax/2 || s.throttled && !exceeded
 		due := len(s.news) > 0 || hasRoomAgain || p.due(ctx, s, exceeded)
-		if due && !s.resting && s.unsettled < pulledBytesMax {
+		if due && !s.resting && s.unsettled < PulledBytesMax {
 			p.pull(ctx, s)
 		}
 		if len(s.progress) > 0 {
@@ -186,7 +187,7 @@ func (p *puller) EndTurn(ctx *actors.Context) {
 	}
 	if exceeded && !p.waits {
 		p.waits = true
-		ctx.After(throttlePause, unthrottle{})
+		ctx.After(ThrottlePause, unthrottle{})
 	}
 }
 
@@ -230,43 +231,43 @@ func (p *puller) stream(node protocol.NodeID) *stream {
 }
 
 // follow takes over where a partition stands. It leaves the leader it had.
-func (p *puller) follow(m *follow) {
-	tp := m.at.Partition
+func (p *puller) follow(m *Follow) {
+	tp := m.At.Partition
 	if was := p.followed[tp]; was != nil {
 		s := p.streams.get(was.leader)
 		s.settle(was, math.MaxInt64)
 		outdated := func(at protocol.ReplicaPosition) bool { return at.Partition == tp }
 		s.progress, s.unsure = slices.DeleteFunc(s.progress, outdated), slices.DeleteFunc(s.unsure, outdated)
-		if delete(p.followed, tp); was.leader != m.leader {
-			gone := protocol.PullPosition{Partition: tp, LeaderEpoch: m.at.LeaderEpoch, Gone: true}
+		if delete(p.followed, tp); was.leader != m.Leader {
+			gone := protocol.PullPosition{Partition: tp, LeaderEpoch: m.At.LeaderEpoch, Gone: true}
 			s.news, s.left = append(s.news, gone), append(s.left, gone)
 		}
 	}
-	if m.leader != protocol.NoNode {
-		p.followed[tp] = &followed{from: m.from, leader: m.leader, at: m.at}
-		s := p.stream(m.leader)
-		s.news = append(s.news, m.at)
+	if m.Leader != protocol.NoNode {
+		p.followed[tp] = &followed{from: m.From, leader: m.Leader, at: m.At}
+		s := p.stream(m.Leader)
+		s.news = append(s.news, m.At)
 	}
 }
 
 // pause has the leader send nothing for a follower. What that passes over would never be settled, and leave no room for the others.
-func (p *puller) pause(m *pause) {
-	if f := p.followed[m.tp]; f != nil && f.from.Equal(m.from) && !f.paused {
+func (p *puller) pause(m *Pause) {
+	if f := p.followed[m.TP]; f != nil && f.from.Equal(m.From) && !f.paused {
 		s := p.streams.get(f.leader)
 		s.settle(f, math.MaxInt64)
-		f.paused, s.news = true, append(s.news, protocol.PullPosition{Partition: m.tp, Gone: true})
+		f.paused, s.news = true, append(s.news, protocol.PullPosition{Partition: m.TP, Gone: true})
 	}
 }
 
-func (p *puller) progressed(m *progress) {
-	f := p.followed[m.at.Partition]
-	if f == nil || !f.from.Equal(m.from) || f.at.LeaderEpoch != m.at.LeaderEpoch {
+func (p *puller) progressed(m *Progress) {
+	f := p.followed[m.At.Partition]
+	if f == nil || !f.from.Equal(m.From) || f.at.LeaderEpoch != m.At.LeaderEpoch {
 		return
 	}
 	s := p.streams.get(f.leader)
-	s.settle(f, m.settled)
-	f.has = &m.at
-	s.progress, s.unsure = replace(s.progress, m.at), replace(s.unsure, m.at)
+	s.settle(f, m.Settled)
+	f.has = &m.At
+	s.progress, s.unsure = replace(s.progress, m.At), replace(s.unsure, m.At)
 }
 
 // settle takes what a follower was brought up to an offset for done.
@@ -294,9 +295,9 @@ func (p *puller) pull(ctx *actors.Context, s *stream) {
 		p.rest(ctx, s)
 		return
 	}
-	s.room, s.throttled = max(0, behindPulledMax-s.unsettled), p.throttle.exceeded(ctx.Mono())
+	s.room, s.throttled = max(0, BehindPulledMax-s.unsettled), p.throttle.Exceeded(ctx.Mono())
 	m := &protocol.PullRecords{
-		Node: p.Node, Incarnation: p.Incarnation, Full: s.full, Partitions: s.news, MaxBytes: s.room, Deadline: ctx.Mono() + pullWait, Progress: s.unsure, Throttled: s.throttled,
+		Node: p.Node, Incarnation: p.Incarnation, Full: s.full, Partitions: s.news, MaxBytes: s.room, Deadline: ctx.Mono() + PullWait, Progress: s.unsure, Throttled: s.throttled,
 	}
 	if s.full {
 		m.Partitions, m.Progress = p.all(s.node)
@@ -312,7 +313,7 @@ func (p *puller) pull(ctx *actors.Context, s *stream) {
 		s.overtaken = append(s.overtaken, s.asking)
 	}
 	s.news, s.progress, s.unsure, s.full, s.leftTold = nil, nil, nil, false, len(s.left)
-	s.asking = ctx.Request(to, m, pullWait+pullGrace)
+	s.asking = ctx.Request(to, m, PullWait+pullGrace)
 }
 
 // ended takes the end of a question that a later one has overtaken. If it failed, the leader has not heard of the followers that it named, and would never be told
@@ -380,7 +381,7 @@ func (p *puller) answered(ctx *actors.Context, m *protocol.RecordsPulled) {
 			f.unsettled = append(f.unsettled, brought{f.at.End, n})
 			p.streams.get(f.leader).unsettled += n
 		}
-		ctx.Send(f.from, &pulled{PulledPartition: *part})
+		ctx.Send(f.from, &Pulled{PulledPartition: *part})
 	}
 }
 

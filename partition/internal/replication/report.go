@@ -1,4 +1,4 @@
-package partition
+package replication
 
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -9,14 +9,15 @@ import (
 func (f *feeder) describeLogs(m *protocol.DescribeReplicaLogs) *protocol.ReplicaLogsDescribed {
 	out := &protocol.ReplicaLogsDescribed{Answer: protocol.Answer{ID: m.ID}, Incarnation: f.incarnation}
 	for _, tp := range m.Partitions {
-		if h := f.table.Get(tp); h != nil && h.View().Reason != truncates.Reason {
-			out.Logs = append(out.Logs, describeLog(tp, h.View()))
+		if h := f.table.Get(tp); h != nil && h.View().Reason != Truncates.Reason {
+			out.Logs = append(out.Logs, DescribeLog(tp, h.View()))
 		}
 	}
 	return out
 }
 
-func describeLog(tp protocol.TopicPartition, v *View) protocol.ReplicaLog {
+// DescribeLog reports the offsets and leader epochs of one replica.
+func DescribeLog(tp protocol.TopicPartition, v *view.View) protocol.ReplicaLog {
 	if c := view.OfView(v).Corrupt; c != nil {
 		return protocol.ReplicaLog{
 			Partition: tp, Offline: true, HighWatermark: c.HighWatermark,
@@ -35,3 +36,6 @@ func describeLog(tp protocol.TopicPartition, v *View) protocol.ReplicaLog {
 	}
 	return l
 }
+
+// Truncates is the fault of a replica that is closed for an ordered truncation.
+var Truncates = protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the mirror partition is being truncated"}

@@ -1,4 +1,4 @@
-package partition
+package replication
 
 import (
 	"slices"
@@ -8,17 +8,17 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
-// What goes at once to replicas that move is a piece of a second's bytes, and no less than movePiece: what producers wait for comes behind it, on the link and on the disk.
+// What goes at once to replicas that move is a piece of a second's bytes, and no less than MovePiece: what producers wait for comes behind it, on the link and on the disk.
 const (
-	movePiece           = 256 << 10
+	MovePiece           = 256 << 10
 	movePiecesPerSecond = 32
 )
 
 // moveDue says that the next piece may go.
 type moveDue struct{ session *feedSession }
 
-// unhurried are the replicas that are to take the place of others, in a partition where all those are in sync: nothing is at risk while they copy.
-func unhurried(p *protocol.HostedPartition) []protocol.NodeID {
+// Unhurried are the replicas that are to take the place of others, in a partition where all those are in sync: nothing is at risk while they copy.
+func Unhurried(p *protocol.HostedPartition) []protocol.NodeID {
 	lags := func(n protocol.NodeID) bool { return !slices.Contains(p.ISR, n) && !slices.Contains(p.Adding, n) }
 	if len(p.Adding) > len(p.Removing) || slices.ContainsFunc(p.Replicas, lags) {
 		return nil
@@ -29,7 +29,7 @@ func unhurried(p *protocol.HostedPartition) []protocol.NodeID {
 // setMovesAside has those of the followers that are behind go at replica.move.rate that need not hurry, unless a throttle of KIP-73 names them. As much as
 // producers write meanwhile does not wait, so a move ends whatever the rate is.
 func (f *feeder) setMovesAside(s *feedSession) {
-	_, throttles := f.throttle.on()
+	_, throttles := f.throttle.On()
 	s.behind.waiting = slices.DeleteFunc(s.behind.waiting, func(p *fed) bool {
 		h := f.table.Get(p.at.Partition)
 		moves := h != nil && slices.Contains(h.View().Unhurried, s.node) && f.credit(p) < behindBytesMax &&
@@ -52,7 +52,7 @@ func (f *feeder) credit(p *fed) int64 {
 // readMoves reads the next piece, if it is due.
 func (f *feeder) readMoves(ctx *actors.Context, s *feedSession) {
 	if !s.moveRests && len(s.moving.waiting) > 0 {
-		piece := min(max(movePiece, f.moveRate()/movePiecesPerSecond), behindBytesMax)
+		piece := min(max(MovePiece, f.moveRate()/movePiecesPerSecond), behindBytesMax)
 		f.read(ctx, s, &s.moving, min(s.room, int(piece)))
 	}
 }

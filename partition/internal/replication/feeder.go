@@ -1,4 +1,4 @@
-package partition
+package replication
 
 import (
 	"log/slog"
@@ -26,7 +26,7 @@ const (
 func NewFeeder(c FeederConfig) actors.Spec {
 	return actors.Spec{Name: "feeder", New: func() actors.Actor {
 		return &feeder{
-			table: c.Table, throttle: throttle{table: c.Table, rate: c.Rate}, moveRate: c.MoveRate,
+			table: c.Table, throttle: Throttle{table: c.Table, Rate: c.Rate}, moveRate: c.MoveRate,
 			insync: insync{controller: c.Controller, node: c.Node, incarnation: c.Incarnation},
 		}
 	}}
@@ -34,7 +34,7 @@ func NewFeeder(c FeederConfig) actors.Spec {
 
 // FeederConfig is what the leaders of a node need of the others.
 type FeederConfig struct {
-	Table       *Table
+	Table       *view.Table
 	Controller  func() actors.PID
 	Node        protocol.NodeID
 	Incarnation [16]byte
@@ -46,33 +46,33 @@ type FeederConfig struct {
 
 // Between a leader and the feeder.
 type (
-	// grown says that there is more for followers: records, or only a high watermark or log start.
-	grown struct {
+	// Grown says that there is more for followers: records, or only a high watermark or log start.
+	Grown struct {
 		control
-		tp      protocol.TopicPartition
-		hw      int64
-		records bool
-		// asks is the leader if it may not know how far its followers are: it is new, or they are to it. They say it only when it changes.
-		asks actors.PID
+		TP      protocol.TopicPartition
+		HW      int64
+		Records bool
+		// Asks is the leader if it may not know how far its followers are: it is new, or they are to it. They say it only when it changes.
+		Asks actors.PID
 	}
-	// replaced says that a follower left for another leader, of a later epoch if it is one.
-	replaced struct {
+	// Replaced says that a follower left for another leader, of a later epoch if it is one.
+	Replaced struct {
 		control
-		epoch protocol.LeaderEpoch
+		Epoch protocol.LeaderEpoch
 	}
-	// progressed is where a follower stands.
-	progressed struct {
+	// Progressed is where a follower stands.
+	Progressed struct {
 		control
-		node        protocol.NodeID
-		incarnation [16]byte
-		at          protocol.ReplicaPosition
+		Node        protocol.NodeID
+		Incarnation [16]byte
+		At          protocol.ReplicaPosition
 	}
 )
 
 type feeder struct {
-	table    *Table
+	table    *view.Table
 	sessions byNode[feedSession]
-	throttle throttle
+	throttle Throttle
 	moveRate func() int64
 	insync
 }
@@ -90,7 +90,7 @@ type feedSession struct {
 	pausing      bool      // until quietPause is over
 	room         int       // bytes that the node still takes for those behind
 	throttled    bool      // the node takes nothing for those behind that a topic names
-	held         []*fed    // of those behind, until throttlePause is over
+	held         []*fed    // of those behind, until ThrottlePause is over
 	moving       feedQueue // of those behind, who need not hurry
 	moveRests    bool      // until moveDue
 }
@@ -139,7 +139,7 @@ func (f *feeder) Receive(ctx *actors.Context, msg any) {
 		f.progressed(ctx, m)
 	case *protocol.DescribeReplicaLogs:
 		ctx.Send(m.ReplyTo, f.describeLogs(m))
-	case *grown:
+	case *Grown:
 		f.grown(ctx, m)
 	case *readOut:
 		if m.queue.reading, m.queue.read = false, m; m.queue != &m.session.near {
@@ -156,7 +156,7 @@ func (f *feeder) Receive(ctx *actors.Context, msg any) {
 		m.session.quiet, m.session.pausing = false, false
 	case heldOver:
 		m.session.behind.waiting, m.session.held = append(m.session.behind.waiting, m.session.held...), nil
-	case *alterISR:
+	case *AlterISR:
 		f.insync.ask(m)
 	case *protocol.PartitionsAltered:
 		f.insync.answered(ctx, m)
@@ -188,7 +188,7 @@ func (f *feeder) pull(ctx *actors.Context, m *protocol.PullRecords) {
 	for _, at := range m.Partitions {
 		delete(s.partitions, at.Partition)
 		if at.Gone {
-			f.tell(ctx, at.Partition, &replaced{epoch: at.LeaderEpoch})
+			f.tell(ctx, at.Partition, &Replaced{Epoch: at.LeaderEpoch})
 		} else {
 			p, hw := &fed{at: at, hw: -1, start: -1}, int64(0)
 			if h := f.table.Get(at.Partition); h != nil {
@@ -230,7 +230,7 @@ func (f *feeder) late(ctx *actors.Context, s *feedSession) {
 func (f *feeder) progressed(ctx *actors.Context, m *protocol.ReplicaProgress) {
 	s := f.sessions.get(m.Node)
 	for _, at := range m.Positions {
-		f.tell(ctx, at.Partition, &progressed{node: m.Node, incarnation: m.Incarnation, at: at})
+		f.tell(ctx, at.Partition, &Progressed{Node: m.Node, Incarnation: m.Incarnation, At: at})
 		if s == nil || s.incarnation != m.Incarnation {
 			continue
 		}
@@ -261,14 +261,14 @@ func (s *feedSession) push(p *fed, hw int64) {
 	}
 }
 
-func (f *feeder) grown(ctx *actors.Context, m *grown) {
+func (f *feeder) grown(ctx *actors.Context, m *Grown) {
 	for _, e := range f.sessions {
 		s := e.of
-		p := s.partitions[m.tp]
+		p := s.partitions[m.TP]
 		switch {
 		case p == nil:
 			continue
-		case m.records:
+		case m.Records:
 			s.quiet = false
 		case len(s.near.waiting) == 0:
 			if s.quiet = true; !s.pausing {
@@ -276,9 +276,9 @@ func (f *feeder) grown(ctx *actors.Context, m *grown) {
 				ctx.After(quietPause, quietOver{s})
 			}
 		}
-		s.push(p, m.hw)
-		if !m.asks.IsZero() && p.has.Partition == m.tp {
-			ctx.Send(m.asks, &progressed{node: s.node, incarnation: s.incarnation, at: p.has})
+		s.push(p, m.HW)
+		if !m.Asks.IsZero() && p.has.Partition == m.TP {
+			ctx.Send(m.Asks, &Progressed{Node: s.node, Incarnation: s.incarnation, At: p.has})
 		}
 	}
 }
@@ -345,7 +345,7 @@ func (f *feeder) read(ctx *actors.Context, s *feedSession, q *feedQueue, most in
 // hold has those wait of the followers that are behind whose topics say so, as long as there is no more to be copied for them, by the leaders here or by the
 // followers there.
 func (f *feeder) hold(ctx *actors.Context, s *feedSession) {
-	exceeded := f.throttle.exceeded(ctx.Mono())
+	exceeded := f.throttle.Exceeded(ctx.Mono())
 	if !exceeded && !s.throttled {
 		return
 	}
@@ -358,20 +358,20 @@ func (f *feeder) hold(ctx *actors.Context, s *feedSession) {
 		return held
 	})
 	if had == 0 && len(s.held) > 0 {
-		ctx.After(throttlePause, heldOver{s})
+		ctx.After(ThrottlePause, heldOver{s})
 	}
 }
 
 // piece is how many bytes a follower may be sent at once: of a partition whose leader is held to a rate no more than a second's.
 func (f *feeder) piece(p *fed, most int) int {
-	if rate, ok := f.throttle.on(); ok && rate < int64(most) && f.throttle.names(p.at.Partition, leaderThrottled, f.node) {
+	if rate, ok := f.throttle.On(); ok && rate < int64(most) && f.throttle.names(p.at.Partition, leaderThrottled, f.node) {
 		return int(rate)
 	}
 	return most
 }
 
 // take is what is new of what was read for a queue. What there was no room for is the next to be read.
-func (s *feedSession) take(q *feedQueue, table *Table) (parts []protocol.PulledPartition) {
+func (s *feedSession) take(q *feedQueue, table *view.Table) (parts []protocol.PulledPartition) {
 	m := q.read
 	if m == nil {
 		return nil
@@ -409,7 +409,7 @@ func (s *feedSession) take(q *feedQueue, table *Table) (parts []protocol.PulledP
 }
 
 // logEnd is where the log of a partition ends here, exclusive; 0 if there is none.
-func logEnd(t *Table, tp protocol.TopicPartition) int64 {
+func logEnd(t *view.Table, tp protocol.TopicPartition) int64 {
 	if h := t.Get(tp); h != nil {
 		return h.View().LogEndOffset
 	}
@@ -424,7 +424,7 @@ func (f *feeder) reply(ctx *actors.Context, s *feedSession, parts []protocol.Pul
 
 // feedJob reads for one follower.
 type feedJob struct {
-	handle *Handle
+	handle *view.Handle
 	at     protocol.PullPosition
 	logger *slog.Logger
 	most   int // bytes
@@ -445,9 +445,9 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 	out.HighWatermark, out.LogStart = v.HighWatermark, v.LogStartOffset
 	switch first := j.at.End; {
 	case j.beyondComparison(v) || j.endsInAGap(v):
-		return j.begin(out, v, beginning(v.Log))
+		return j.begin(out, v, Beginning(v.Log))
 	case first < v.LogStartOffset:
-		if first = beginning(v.Log); first != j.at.End || j.at.Forgot {
+		if first = Beginning(v.Log); first != j.at.End || j.at.Forgot {
 			return j.begin(out, v, first)
 		}
 	case j.at.Forgot && first <= v.LogEndOffset:
@@ -470,14 +470,14 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 		out.Batches, err = v.Log.Copy(span, out.Buffer.Bytes())
 	}
 	if err != nil {
-		out.Batches, out.Code = nil, unread(err)
+		out.Batches, out.Code = nil, Unread(err)
 	}
 	return out
 }
 
 // beyondComparison reports whether the follower's last record is of an epoch that the leader has deleted all of. Nobody knows any more how much of it was
 // committed; what was not would stay in the follower's memory of producers, whose retries would be duplicates to it.
-func (j *feedJob) beyondComparison(v *View) bool {
+func (j *feedJob) beyondComparison(v *view.View) bool {
 	if j.at.LastEpoch == protocol.NoLeaderEpoch {
 		return j.at.End > v.LogEndOffset // it has deleted all, more than a leader has after an unclean election
 	}
@@ -486,7 +486,7 @@ func (j *feedJob) beyondComparison(v *View) bool {
 
 // endsInAGap is the same of a follower that is behind, and ends where compaction left nothing up to a later epoch: a leader that has copied that gap does
 // not know where in it the follower's epoch ended.
-func (j *feedJob) endsInAGap(v *View) bool {
+func (j *feedJob) endsInAGap(v *view.View) bool {
 	if j.at.End >= v.HighWatermark || j.at.LastEpoch == protocol.NoLeaderEpoch || j.at.LastEpoch == v.LeaderEpoch {
 		return false
 	}
@@ -499,7 +499,7 @@ func (j *feedJob) endsInAGap(v *View) bool {
 }
 
 // diverges reports whether the follower has records that the leader has not, whose epochs up to the follower's last end with one at an offset.
-func (j *feedJob) diverges(v *View, epoch protocol.LeaderEpoch, end int64) bool {
+func (j *feedJob) diverges(v *view.View, epoch protocol.LeaderEpoch, end int64) bool {
 	if j.at.End == 0 || j.at.LastEpoch == protocol.NoLeaderEpoch || mutation.Is(mutation.LengthDecides) && j.at.End <= v.LogEndOffset {
 		return false
 	}
@@ -507,26 +507,26 @@ func (j *feedJob) diverges(v *View, epoch protocol.LeaderEpoch, end int64) bool 
 }
 
 // begin has the follower begin anew at an offset, with the producers that there were before.
-func (j *feedJob) begin(out protocol.PulledPartition, v *View, first int64) protocol.PulledPartition {
-	producers, err := producersBefore(v.Log, first, j.logger)
+func (j *feedJob) begin(out protocol.PulledPartition, v *view.View, first int64) protocol.PulledPartition {
+	producers, err := ProducersBefore(v.Log, first, j.logger)
 	if err != nil {
-		out.Code = unread(err)
+		out.Code = Unread(err)
 		return out
 	}
 	out.Code, out.DivergingEnd, out.Producers = protocol.OffsetOutOfRange, first, producers
 	return out
 }
 
-// unread is what a follower hears if nothing could be read for it. If that was deleted meanwhile the log start is news, and it is asked for again.
-func unread(err error) protocol.Code {
+// Unread is what a follower hears if nothing could be read for it. If that was deleted meanwhile the log start is news, and it is asked for again.
+func Unread(err error) protocol.Code {
 	if code := view.CodeOf(err); code != protocol.OffsetOutOfRange {
 		return code
 	}
 	return protocol.NotLeaderOrFollower
 }
 
-// beginning is the log start, or the base offset of the batch that it lies within.
-func beginning(log *storage.View) int64 {
+// Beginning is the log start, or the base offset of the batch that it lies within.
+func Beginning(log *storage.View) int64 {
 	span, err := log.Locate(log.StartOffset(), log.EndOffset(), 1)
 	if err != nil || span.Len == 0 {
 		return log.StartOffset()

@@ -1,42 +1,43 @@
-package partition
+package replication
 
 import (
 	"math"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/replica"
 )
 
-// throttlePause is how long replicas wait at a time that have to: so late is it noticed that more may go, or that the settings are others.
-const throttlePause = 100 * time.Millisecond
+// ThrottlePause is how long replicas wait at a time that have to: so late is it noticed that more may go, or that the settings are others.
+const ThrottlePause = 100 * time.Millisecond
 
-// throttle holds one side of a node, that of its leaders or of its followers, to leader.replication.throttled.rate or follower.replication.throttled.rate. Only
+// Throttle holds one side of a node, that of its leaders or of its followers, to leader.replication.throttled.rate or follower.replication.throttled.rate. Only
 // replicas that topics name wait for it, and of these only who is behind; what goes for the others of them counts as well. So with a rate below what is
 // written nobody catches up, as in Kafka. Source: KIP-73; ReplicaManager.shouldLeaderThrottle, ReplicaFetcherThread.shouldFollowerThrottle.
-type throttle struct {
-	table *Table
-	rate  func() int64 // nil: there is none
-	pace  replica.Pace
+type Throttle struct {
+	table *view.Table
+	Rate  func() int64 // nil: there is none
+	Pace  replica.Pace
 }
 
-// on reports whether there is a rate, which costs nothing to ask.
-func (t *throttle) on() (rate int64, ok bool) {
-	if t.rate == nil {
+// On reports whether there is a rate, which costs nothing to ask.
+func (t *Throttle) On() (rate int64, ok bool) {
+	if t.Rate == nil {
 		return 0, false
 	}
-	rate = t.rate()
+	rate = t.Rate()
 	return rate, rate != math.MaxInt64
 }
 
-func (t *throttle) exceeded(now time.Duration) bool {
-	rate, ok := t.on()
-	return ok && t.pace.Exceeded(now, rate)
+func (t *Throttle) Exceeded(now time.Duration) bool {
+	rate, ok := t.On()
+	return ok && t.Pace.Exceeded(now, rate)
 }
 
 // count takes note of records that go between nodes, of those partitions that the topic's setting, found by of, names for a node.
-func (t *throttle) count(now time.Duration, parts []protocol.PulledPartition, of func(*protocol.LogConfig) protocol.ReplicaList, node protocol.NodeID) {
-	rate, ok := t.on()
+func (t *Throttle) count(now time.Duration, parts []protocol.PulledPartition, of func(*protocol.LogConfig) protocol.ReplicaList, node protocol.NodeID) {
+	rate, ok := t.On()
 	if !ok {
 		return
 	}
@@ -46,11 +47,11 @@ func (t *throttle) count(now time.Duration, parts []protocol.PulledPartition, of
 			bytes += n
 		}
 	}
-	t.pace.Count(now, rate, bytes)
+	t.Pace.Count(now, rate, bytes)
 }
 
 // names reports whether the topic's setting names the replica of a partition on a node.
-func (t *throttle) names(tp protocol.TopicPartition, of func(*protocol.LogConfig) protocol.ReplicaList, node protocol.NodeID) bool {
+func (t *Throttle) names(tp protocol.TopicPartition, of func(*protocol.LogConfig) protocol.ReplicaList, node protocol.NodeID) bool {
 	h := t.table.Get(tp)
 	if h == nil {
 		return false

@@ -1,4 +1,4 @@
-package partition
+package replication
 
 import (
 	"slices"
@@ -23,35 +23,35 @@ type insync struct {
 	node        protocol.NodeID
 	incarnation [16]byte
 
-	waiting []*alterISR
-	asked   []*alterISR
+	waiting []*AlterISR
+	asked   []*AlterISR
 	request uint64
 	resting bool
 }
 
 // Between a leader and the feeder.
 type (
-	alterISR struct {
+	AlterISR struct {
 		control
-		from   actors.PID
-		change protocol.InSyncChange
+		From   actors.PID
+		Change protocol.InSyncChange
 	}
-	// isrAltered answers alterISR: what came of it. With None the new set comes as metadata.
-	isrAltered struct {
+	// ISRAltered answers AlterISR: what came of it. With None the new set comes as metadata.
+	ISRAltered struct {
 		control
-		epoch protocol.LeaderEpoch
-		asked protocol.PartitionEpoch // that of the question
-		code  protocol.Code
-		tp    protocol.TopicPartition
+		Epoch protocol.LeaderEpoch
+		Asked protocol.PartitionEpoch // that of the question
+		Code  protocol.Code
+		TP    protocol.TopicPartition
 	}
 	// askRested ends the pause after a failure.
 	askRested struct{}
 )
 
-func (q *insync) ask(m *alterISR) {
-	for i := range m.change.ISR {
-		if m.change.ISR[i].Node == q.node {
-			m.change.ISR[i].Incarnation = q.incarnation
+func (q *insync) ask(m *AlterISR) {
+	for i := range m.Change.ISR {
+		if m.Change.ISR[i].Node == q.node {
+			m.Change.ISR[i].Incarnation = q.incarnation
 		}
 	}
 	q.waiting = append(q.waiting, m)
@@ -66,21 +66,21 @@ func (q *insync) send(ctx *actors.Context) {
 	q.asked, q.waiting = q.waiting[:n:n], q.waiting[n:]
 	m := &protocol.AlterPartitions{Node: q.node, Incarnation: q.incarnation}
 	for _, a := range q.asked {
-		m.Partitions = append(m.Partitions, a.change)
+		m.Partitions = append(m.Partitions, a.Change)
 	}
 	q.request = ctx.Request(q.controller(), m, decidedWait)
 }
 
 // latest leaves out the questions of leaders that have asked another one since, or whose next actor has: nobody waits for their answers. The controller would
 // refuse the later one for being the second, which seems to say that neither was decided.
-func latest(all []*alterISR) []*alterISR {
-	last := map[protocol.TopicPartition]*alterISR{}
+func latest(all []*AlterISR) []*AlterISR {
+	last := map[protocol.TopicPartition]*AlterISR{}
 	for _, a := range all {
-		if !a.change.Unfit {
-			last[a.change.Partition] = a
+		if !a.Change.Unfit {
+			last[a.Change.Partition] = a
 		}
 	}
-	return slices.DeleteFunc(all, func(a *alterISR) bool { return !a.change.Unfit && last[a.change.Partition] != a })
+	return slices.DeleteFunc(all, func(a *AlterISR) bool { return !a.Change.Unfit && last[a.Change.Partition] != a })
 }
 
 func (q *insync) answered(ctx *actors.Context, m *protocol.PartitionsAltered) {
@@ -90,7 +90,7 @@ func (q *insync) answered(ctx *actors.Context, m *protocol.PartitionsAltered) {
 			fault = m.Partitions[i].Fault
 		}
 		if fault.Failed() {
-			ctx.Logger().Debug("ISR change rejected", "partition", a.change.Partition.String(), "code", fault.Code.Name(), "reason", fault.Reason)
+			ctx.Logger().Debug("ISR change rejected", "partition", a.Change.Partition.String(), "code", fault.Code.Name(), "reason", fault.Reason)
 		}
 		q.tell(ctx, a, fault.Code)
 	}
@@ -106,9 +106,9 @@ func (q *insync) timedOut(ctx *actors.Context) {
 }
 
 // tell answers a leader. After a failure everybody rests: the controller may be on its way.
-func (q *insync) tell(ctx *actors.Context, a *alterISR, code protocol.Code) {
-	ctx.Send(a.from, &isrAltered{epoch: a.change.LeaderEpoch, asked: a.change.PartitionEpoch, code: code, tp: a.change.Partition})
-	if code != protocol.None && !a.change.Unfit && !q.resting {
+func (q *insync) tell(ctx *actors.Context, a *AlterISR, code protocol.Code) {
+	ctx.Send(a.From, &ISRAltered{Epoch: a.Change.LeaderEpoch, Asked: a.Change.PartitionEpoch, Code: code, TP: a.Change.Partition})
+	if code != protocol.None && !a.Change.Unfit && !q.resting {
 		q.resting = true
 		ctx.After(askPause, askRested{})
 	}

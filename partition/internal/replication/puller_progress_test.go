@@ -1,4 +1,4 @@
-package partition
+package replication
 
 import (
 	"testing"
@@ -15,17 +15,17 @@ func TestTheNextPullCarriesTheProgressUnlessTheDiskIsSlow(t *testing.T) {
 	turn := func(msg any) []actortest.Effect { return append(h.Deliver(msg), h.EndTurn()...) }
 	respond := func(m *protocol.PullRecords) {
 		t.Helper()
-		parts := []protocol.PulledPartition{{Partition: tp0, LeaderEpoch: 3, Batches: batchOf(producing{value: "v"})}}
+		parts := []protocol.PulledPartition{{Partition: tp0, LeaderEpoch: 3, Batches: batchOf(t, "v")}}
 		sent := turn(&protocol.RecordsPulled{Answer: protocol.Answer{ID: m.ID}, Partitions: parts})
-		if actortest.Take[*pulled](t, sent); len(actortest.Messages(sent)) != 1 {
+		if actortest.Take[*Pulled](t, sent); len(actortest.Messages(sent)) != 1 {
 			t.Fatalf("the next request did not wait: %#v", sent)
 		}
 	}
 	at := protocol.PullPosition{Partition: tp0, LeaderEpoch: 3}
-	respond(actortest.Take[*protocol.PullRecords](t, turn(&follow{from: replica, leader: 2, at: at})))
+	respond(actortest.Take[*protocol.PullRecords](t, turn(&Follow{From: replica, Leader: 2, At: at})))
 
 	flushed := protocol.ReplicaPosition{Partition: tp0, LeaderEpoch: 3, End: 1, Flushed: 1}
-	sent := turn(&progress{from: replica, at: flushed, settled: 1})
+	sent := turn(&Progress{From: replica, At: flushed, Settled: 1})
 	m := actortest.Take[*protocol.PullRecords](t, sent)
 	if len(sent) != 1 || len(m.Progress) != 1 || m.Progress[0] != flushed {
 		t.Fatalf("want one request with the progress: %#v", sent)
