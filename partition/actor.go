@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/replica"
@@ -78,10 +79,10 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 		if a.ending == serving {
 			a.fail(ctx, a.housekeep(ctx, m, a.machine.HighWatermark()))
 		}
-	case *beginRound:
+	case *cleaner.BeginRound:
 		a.write(ctx)
 		a.beginRound(ctx, m, a.machine.HighWatermark())
-	case *replaceSegments:
+	case *cleaner.ReplaceSegments:
 		a.write(ctx)
 		a.replaceSegments(ctx, m)
 	case closeLog:

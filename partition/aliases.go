@@ -3,6 +3,7 @@ package partition
 import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 )
@@ -54,3 +55,11 @@ func NewPuller(c PullerConfig) actors.Spec { return replication.NewPuller(c) }
 
 // NewFeeder is the actor that serves the fetches of followers on other nodes (protocol.ReplicasRouter).
 func NewFeeder(c FeederConfig) actors.Spec { return replication.NewFeeder(c) }
+
+// Types of package internal/cleaner, which documents their fields.
+type (
+	// CleanerConfig are the settings of compaction in force. The zero value means Kafka's defaults.
+	CleanerConfig = cleaner.CleanerConfig
+	// Cleaned is one round of compaction that ended, for metrics.
+	Cleaned = cleaner.Cleaned
+)

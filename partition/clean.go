@@ -6,69 +6,21 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/compaction"
-	"github.com/troupe-broker/troupe/partition/producer"
+	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
-// beginRound asks a partition what a round of compaction up to about the offset upTo may do; answered by roundBegun.
-type beginRound struct {
-	protocol.Head
-	partition protocol.TopicPartition
-	upTo      int64
-}
-
-// Refused answers for a partition that is gone.
-func (m *beginRound) Refused(actors.Refusal) (actors.PID, any) {
-	return m.ReplyTo, &roundBegun{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{Code: protocol.NotLeaderOrFollower}}
-}
-
-type roundBegun struct {
-	protocol.Answer
-	protocol.Fault
-	view      *storage.View
-	config    *protocol.LogConfig
-	bounds    compaction.Bounds
-	producers []producer.Last
-}
-
-// replaceSegments hands a rewritten segment to the partition; answered by segmentsReplaced when it is in place on the disk.
-type replaceSegments struct {
-	protocol.Head
-	partition   protocol.TopicPartition
-	replacement *storage.Replacement
-	// end is the offset below which the round changes anything: the producers are known from a snapshot at or above it first.
-	end   int64
-	taken bool // it is in the log
-}
-
-// Refused answers for a partition that is gone.
-func (m *replaceSegments) Refused(actors.Refusal) (actors.PID, any) {
-	return m.ReplyTo, m.answer(protocol.Fault{Code: protocol.NotLeaderOrFollower})
-}
-
-func (m *replaceSegments) answer(f protocol.Fault) *segmentsReplaced {
-	return &segmentsReplaced{Answer: protocol.Answer{ID: m.ID}, Fault: f, replacement: m.replacement, taken: m.taken}
-}
-
-// segmentsReplaced gives the replacement back with a fault, unless it was taken before.
-type segmentsReplaced struct {
-	protocol.Answer
-	protocol.Fault
-	replacement *storage.Replacement
-	taken       bool
-}
-
 // beginRound answers at once if the log is durable that far, else after a flush. hw is the high watermark.
-func (k *keeper) beginRound(ctx *actors.Context, m *beginRound, hw int64) {
+func (k *keeper) beginRound(ctx *actors.Context, m *cleaner.BeginRound, hw int64) {
 	if k.rounding != nil {
-		ctx.Send(m.ReplyTo, &roundBegun{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{Code: protocol.InvalidRequest, Reason: "a compaction round is already starting"}})
+		ctx.Send(m.ReplyTo, &cleaner.RoundBegun{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{Code: protocol.InvalidRequest, Reason: "a compaction round is already starting"}})
 		return
 	}
 	k.rounding = m
-	if k.ending == serving && k.log.Replaceable() < m.upTo {
+	if k.ending == serving && k.log.Replaceable() < m.UpTo {
 		k.flush(ctx)
 	}
-	if !k.flushing || k.log.Replaceable() >= m.upTo {
+	if !k.flushing || k.log.Replaceable() >= m.UpTo {
 		k.answerRound(ctx, hw)
 	}
 }
@@ -80,18 +32,18 @@ func (k *keeper) answerRound(ctx *actors.Context, hw int64) {
 		return
 	}
 	k.rounding = nil
-	out := &roundBegun{Answer: protocol.Answer{ID: m.ID}}
+	out := &cleaner.RoundBegun{Answer: protocol.Answer{ID: m.ID}}
 	switch {
 	case k.ending != serving:
 		out.Fault = k.fault()
 	case k.replacing != nil || k.log.Replacing():
 		// Its files have the provisional names that another segment of the same base would get.
 		out.Fault = protocol.Fault{Code: protocol.KafkaStorageError, Reason: "the previous compacted segment has not been swapped in yet"}
-	case m.partition != k.handle.Partition || !k.config.Compact:
+	case m.Partition != k.handle.Partition || !k.config.Compact:
 		out.Fault = protocol.Fault{Code: protocol.PolicyViolation, Reason: "cleanup.policy does not include compact"}
 	default:
-		out.view, out.config, out.producers = k.log.View(), k.config, k.producers.Lasts()
-		out.bounds = compaction.Bounds{
+		out.View, out.Config, out.Producers = k.log.View(), k.config, k.producers.Lasts()
+		out.Bounds = compaction.Bounds{
 			Start: k.log.StartOffset(), End: k.log.EndOffset(), LastStable: k.producers.LSO(hw), HighWatermark: hw, Replaceable: k.log.Replaceable(),
 		}
 	}
@@ -99,9 +51,9 @@ func (k *keeper) answerRound(ctx *actors.Context, hw int64) {
 }
 
 // replaceSegments waits for EndTurn.
-func (k *keeper) replaceSegments(ctx *actors.Context, m *replaceSegments) {
-	if k.replacing != nil || k.ending != serving || m.partition != k.handle.Partition || !k.config.Compact {
-		ctx.Send(m.ReplyTo, m.answer(protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the partition is not compacted here"}))
+func (k *keeper) replaceSegments(ctx *actors.Context, m *cleaner.ReplaceSegments) {
+	if k.replacing != nil || k.ending != serving || m.Partition != k.handle.Partition || !k.config.Compact {
+		ctx.Send(m.ReplyTo, m.Answer(protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the partition is not compacted here"}))
 		return
 	}
 	k.replacing = m
@@ -115,8 +67,8 @@ func (k *keeper) replaceWhenSafe(ctx *actors.Context) error {
 	if m == nil || k.ending != serving {
 		return nil
 	}
-	if !m.taken && k.snapshotIsSafe(m.end) && k.log.Settled() {
-		err := k.log.Replace(m.replacement)
+	if !m.Taken && k.snapshotIsSafe(m.End) && k.log.Settled() {
+		err := k.log.Replace(m.Replacement)
 		switch {
 		case errors.Is(err, storage.ErrStale):
 			k.refuseReplacing(ctx, protocol.Fault{Code: protocol.NotLeaderOrFollower, Reason: "the segments have changed"})
@@ -124,14 +76,14 @@ func (k *keeper) replaceWhenSafe(ctx *actors.Context) error {
 		case err != nil:
 			return err
 		}
-		m.taken, k.moved = true, true
+		m.Taken, k.moved = true, true
 		k.touch(ctx)
-	} else if !m.taken && k.snapshotAt < m.end && k.snapshot == nil {
+	} else if !m.Taken && k.snapshotAt < m.End && k.snapshot == nil {
 		k.takeSnapshot()
 	}
-	if m.taken && !k.log.Replacing() {
+	if m.Taken && !k.log.Replacing() {
 		k.replacing = nil
-		ctx.Send(m.ReplyTo, m.answer(protocol.Fault{}))
+		ctx.Send(m.ReplyTo, m.Answer(protocol.Fault{}))
 		return nil
 	}
 	if k.flushAt == 0 { // else the disk is full, or the flush comes by itself
@@ -149,7 +101,7 @@ func (k *keeper) snapshotIsSafe(end int64) bool {
 func (k *keeper) refuseCleaner(ctx *actors.Context, f protocol.Fault) {
 	if m := k.rounding; m != nil {
 		k.rounding = nil
-		ctx.Send(m.ReplyTo, &roundBegun{Answer: protocol.Answer{ID: m.ID}, Fault: f})
+		ctx.Send(m.ReplyTo, &cleaner.RoundBegun{Answer: protocol.Answer{ID: m.ID}, Fault: f})
 	}
 	k.refuseReplacing(ctx, f)
 }
@@ -158,6 +110,6 @@ func (k *keeper) refuseCleaner(ctx *actors.Context, f protocol.Fault) {
 func (k *keeper) refuseReplacing(ctx *actors.Context, f protocol.Fault) {
 	if m := k.replacing; m != nil {
 		k.replacing = nil
-		ctx.Send(m.ReplyTo, m.answer(f))
+		ctx.Send(m.ReplyTo, m.Answer(f))
 	}
 }

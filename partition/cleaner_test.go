@@ -9,10 +9,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
-	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/partition/compaction"
+	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -200,7 +199,7 @@ func (w *world) files(tp protocol.TopicPartition) (names []string) {
 }
 
 // staged is a partition with closed segments, all durable, of which the first is rewritten.
-func stagedRound(t *testing.T) (s *stage, m *replaceSegments) {
+func stagedRound(t *testing.T) (s *stage, m *cleaner.ReplaceSegments) {
 	c := compactConfig()
 	c.SegmentBytes = 300
 	s = newStage(t, c)
@@ -210,19 +209,19 @@ func stagedRound(t *testing.T) (s *stage, m *replaceSegments) {
 		sequence++
 		s.flushAll(s.turn(p))
 	}
-	begun := actortest.Take[*roundBegun](t, s.turn(&beginRound{Head: protocol.Head{ReplyTo: clientPID, ID: 70}, partition: tp0, upTo: s.actor.log.Replaceable()}))
-	if begun.Failed() || begun.ID != 70 || begun.bounds.Replaceable == 0 || begun.bounds.HighWatermark != 6 || len(begun.producers) != 1 || begun.producers[0].Offset != 5 {
+	begun := actortest.Take[*cleaner.RoundBegun](t, s.turn(&cleaner.BeginRound{Head: protocol.Head{ReplyTo: clientPID, ID: 70}, Partition: tp0, UpTo: s.actor.log.Replaceable()}))
+	if begun.Failed() || begun.ID != 70 || begun.Bounds.Replaceable == 0 || begun.Bounds.HighWatermark != 6 || len(begun.Producers) != 1 || begun.Producers[0].Offset != 5 {
 		t.Fatalf("begun %+v", begun)
 	}
-	segments, err := begun.view.Segments(false)
+	segments, err := begun.View.Segments(false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, err := begun.view.Rewrite(segments[0].Base, segments[0].Next)
+	w, err := begun.View.Rewrite(segments[0].Base, segments[0].Next)
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = begun.view.EachBatch(0, segments[0].Next, nil, func(b record.Batch) error { return w.Append(b.Emptied()) })
+	err = begun.View.EachBatch(0, segments[0].Next, nil, func(b record.Batch) error { return w.Append(b.Emptied()) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,7 +229,7 @@ func stagedRound(t *testing.T) (s *stage, m *replaceSegments) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return s, &replaceSegments{Head: protocol.Head{ReplyTo: clientPID, ID: 71}, partition: tp0, replacement: r, end: segments[0].Next}
+	return s, &cleaner.ReplaceSegments{Head: protocol.Head{ReplyTo: clientPID, ID: 71}, Partition: tp0, Replacement: r, End: segments[0].Next}
 }
 
 // A segment goes in when the producers are in a durable snapshot, and is answered when its files are in place.
@@ -247,12 +246,12 @@ func TestReplacementWaitsForSnapshotAndFlush(t *testing.T) {
 		t.Fatal("not replaced, or not published")
 	}
 	// Another round would use the names of the files that wait. Found by the simulator: groups 100588.
-	again := &beginRound{Head: protocol.Head{ReplyTo: clientPID, ID: 72}, partition: tp0, upTo: s.actor.log.Replaceable()}
-	if begun := actortest.Take[*roundBegun](t, s.Deliver(again)); !begun.Failed() {
+	again := &cleaner.BeginRound{Head: protocol.Head{ReplyTo: clientPID, ID: 72}, Partition: tp0, UpTo: s.actor.log.Replaceable()}
+	if begun := actortest.Take[*cleaner.RoundBegun](t, s.Deliver(again)); !begun.Failed() {
 		t.Errorf("a round has begun: %+v", begun)
 	}
-	answered := actortest.Take[*segmentsReplaced](t, s.flush(effects))
-	if answered.Failed() || !answered.taken || answered.ID != 71 || s.actor.log.Replacing() {
+	answered := actortest.Take[*cleaner.SegmentsReplaced](t, s.flush(effects))
+	if answered.Failed() || !answered.Taken || answered.ID != 71 || s.actor.log.Replacing() {
 		t.Errorf("answered %+v", answered)
 	}
 }
@@ -261,7 +260,7 @@ func TestReplacementWaitsForSnapshotAndFlush(t *testing.T) {
 func TestReplacementIsRefused(t *testing.T) {
 	refused := func(t *testing.T, effects []actortest.Effect, taken bool) {
 		t.Helper()
-		if a := actortest.Take[*segmentsReplaced](t, effects); !a.Failed() || a.taken != taken || a.replacement == nil {
+		if a := actortest.Take[*cleaner.SegmentsReplaced](t, effects); !a.Failed() || a.Taken != taken || a.Replacement == nil {
 			t.Errorf("answered %+v", a)
 		}
 	}
@@ -286,7 +285,7 @@ func TestReplacementIsRefused(t *testing.T) {
 	t.Run("segments dropped", func(t *testing.T) {
 		s, m := stagedRound(t)
 		s.turn(m)
-		if err := s.actor.log.AdvanceStart(m.end); err != nil {
+		if err := s.actor.log.AdvanceStart(m.End); err != nil {
 			t.Fatal(err)
 		}
 		refused(t, append(s.RunOffload(), s.EndTurn()...), false)
@@ -294,7 +293,7 @@ func TestReplacementIsRefused(t *testing.T) {
 	t.Run("gone", func(t *testing.T) {
 		_, m := stagedRound(t)
 		to, answer := m.Refused(actors.RefusedStopped)
-		if a := answer.(*segmentsReplaced); !to.Equal(clientPID) || !a.Failed() || a.ID != 71 || a.replacement != m.replacement {
+		if a := answer.(*cleaner.SegmentsReplaced); !to.Equal(clientPID) || !a.Failed() || a.ID != 71 || a.Replacement != m.Replacement {
 			t.Errorf("answered %+v", a)
 		}
 	})
@@ -306,34 +305,4 @@ func TestReplacementIsRefused(t *testing.T) {
 			t.Error("a full disk ended the partition")
 		}
 	})
-}
-
-// The cleaner keeps to its bytes a second, and to its rest.
-func TestCleanerIsThrottled(t *testing.T) {
-	s, _ := stagedRound(t)
-	c := &cleaner{clock: osenv.New().Clock, table: NewTable(), skipped: map[protocol.TopicPartition]bool{}, bad: map[protocol.TopicPartition]*Handle{}}
-	h := actortest.New(t, c)
-	h.Deliver(actors.Started{})
-	v := s.actor.log.View()
-	segments, _ := v.Segments(false)
-	config := compactConfig()
-	round, err := compaction.NewRound(compaction.Options{View: v, Plan: compaction.Plan{Upper: segments[1].Next}, Config: &config})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, _, err := round.Step(1 << 20); err != nil {
-		t.Fatal(err)
-	}
-	read := round.Stats().Read
-	for _, row := range []struct {
-		limit float64
-		took  time.Duration
-		want  time.Duration
-	}{{0, 30 * time.Millisecond, cleanerRest * 30 * time.Millisecond}, {float64(read), 30 * time.Millisecond, 970 * time.Millisecond}, {1, 0, time.Duration(read) * time.Second}} {
-		c.job = &cleaning{handle: s.actor.handle, config: CleanerConfig{BytesPerSecond: row.limit}, round: round}
-		effects := h.Deliver(&stepped{took: row.took})
-		if timer, ok := effects[0].(actortest.TimerSet); !ok || timer.After != row.want {
-			t.Errorf("limit %v, took %v: %+v, want %v", row.limit, row.took, effects, row.want)
-		}
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
@@ -425,7 +426,8 @@ func (a *replicaActor) holds(msg any) bool {
 		return false
 	}
 	switch msg.(type) {
-	case *lead, *flushed, *startSaved, wake, housekeep, *beginRound, *replaceSegments, closeLog, dropLog, failLog:
+	case *lead, *flushed, *startSaved, wake, housekeep, *cleaner.BeginRound, *cleaner.ReplaceSegments,
+		closeLog, dropLog, failLog:
 		a.held = append(a.held, msg)
 		return true
 	case *replication.Pulled:

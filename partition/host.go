@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -304,7 +305,7 @@ func (h *Host) Receive(ctx *actors.Context, msg any) {
 		h.closeLogs(ctx, m)
 	case *dirClosed:
 		h.dirClosed(ctx, m)
-	case cleanerClosed:
+	case cleaner.CleanerClosed:
 		h.cleaner = actors.PID{}
 	case actors.Terminated:
 		h.terminated(ctx, m)
@@ -389,14 +390,14 @@ func (h *Host) scan(ctx *actors.Context, d *logDir) {
 
 // startCleaner spawns the actor that compacts logs.
 func (h *Host) startCleaner(ctx *actors.Context) {
-	c := &cleaner{
-		table: h.config.Table, clock: h.config.Clock, settings: h.config.Cleaner, observe: h.config.OnCleaned, host: ctx.Self(),
-		skipped: map[protocol.TopicPartition]bool{}, bad: map[protocol.TopicPartition]*Handle{},
+	o := cleaner.Options{
+		Table: h.config.Table, Clock: h.config.Clock, Settings: h.config.Cleaner, Observe: h.config.OnCleaned,
+		Host: ctx.Self(),
 	}
 	for _, d := range h.dirs {
-		c.dirs = append(c.dirs, &cleanerDir{name: d.name, fs: d.fs})
+		o.Dirs = append(o.Dirs, cleaner.Dir{Name: d.name, FS: d.fs})
 	}
-	h.cleaner = ctx.Spawn(actors.Spec{Name: "cleaner", New: func() actors.Actor { return c }})
+	h.cleaner = ctx.Spawn(cleaner.New(o))
 }
 
 // stop answers whoever still waits.

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -332,7 +333,7 @@ func TestUnreadableDirectoryKeepsItsCheckpoints(t *testing.T) {
 	h.turn(checkpointTick{})
 	h.run()
 	h.turn(&CloseLogs{Head: protocol.Head{ReplyTo: clientPID, ID: 2}})
-	h.turn(cleanerClosed{})
+	h.turn(cleaner.CleanerClosed{})
 	if closed := actortest.Take[*LogsClosed](t, h.run()); closed.Err == nil {
 		t.Error("a clean stop of a directory that could not be read")
 	}

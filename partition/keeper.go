@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/producer"
@@ -38,10 +39,10 @@ type keeper struct {
 	log       *storage.Log
 	producers *producer.State // the machine changes it with the log
 
-	starts    []startMove      // that are not durable yet, oldest first
-	snapshot  *snapshot        // of the producers, on its way to the disk
-	rounding  *beginRound      // waits for a flush
-	replacing *replaceSegments // waits for a snapshot, or for the flush that puts it in place
+	starts    []startMove              // that are not durable yet, oldest first
+	snapshot  *snapshot                // of the producers, on its way to the disk
+	rounding  *cleaner.BeginRound      // waits for a flush
+	replacing *cleaner.ReplaceSegments // waits for a snapshot, or for the flush that puts it in place
 
 	ending      ending
 	passing     bool // failed by what passes

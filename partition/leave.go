@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
@@ -64,7 +65,7 @@ func (h *Host) closeLogs(ctx *actors.Context, m *CloseLogs) {
 		return
 	}
 	if !h.cleaner.IsZero() {
-		ctx.Send(h.cleaner, closeCleaner{})
+		ctx.Send(h.cleaner, cleaner.CloseCleaner{})
 	}
 	for _, d := range h.dirs {
 		for _, p := range d.queue {

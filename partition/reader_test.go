@@ -67,13 +67,13 @@ func TestAReaderPassesEmptiedBatches(t *testing.T) {
 	s.EndTurn()
 	v := *s.actor.handle.View()
 	out, _ := Read(&v, &protocol.FetchRecords{MaxBytes: 1})
-	if out.Failed() || out.Offset != 0 || record.Batch(out.Batches).BaseOffset() != m.end {
-		t.Errorf("%+v, want the batch at %d", out, m.end)
+	if out.Failed() || out.Offset != 0 || record.Batch(out.Batches).BaseOffset() != m.End {
+		t.Errorf("%+v, want the batch at %d", out, m.End)
 	}
-	v.HighWatermark = m.end
+	v.HighWatermark = m.End
 	out, _ = Read(&v, &protocol.FetchRecords{MaxBytes: 1})
-	if out.Failed() || len(out.Batches) != 0 || out.Next != m.end || out.LastEpoch == nil {
-		t.Errorf("%+v, want nothing up to %d", out, m.end)
+	if out.Failed() || len(out.Batches) != 0 || out.Next != m.End || out.LastEpoch == nil {
+		t.Errorf("%+v, want nothing up to %d", out, m.End)
 	}
 }
 

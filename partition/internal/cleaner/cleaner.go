@@ -1,4 +1,4 @@
-package partition
+package cleaner
 
 import (
 	"errors"
@@ -54,7 +54,7 @@ type Cleaned struct {
 // segment in place. What is lost with a crash is at most a round's work, and the cleaner's checkpoint only ever says too little.
 // Source: LogCleaner, LogCleanerManager.
 type cleaner struct {
-	table    *Table
+	table    *view.Table
 	clock    env.Clock
 	settings func() CleanerConfig
 	observe  func(Cleaned) // may be nil; called in the actor's turn
@@ -66,9 +66,37 @@ type cleaner struct {
 	waiting bool      // for an answer of the partition
 	// skipped are passed over until the next backoff, bad until they are opened again.
 	skipped map[protocol.TopicPartition]bool
-	bad     map[protocol.TopicPartition]*Handle
+	bad     map[protocol.TopicPartition]*view.Handle
 	closing bool
 	closed  bool
+}
+
+// Options are what the cleaner needs from its host.
+type Options struct {
+	Table    *view.Table
+	Clock    env.Clock
+	Settings func() CleanerConfig // nil means the defaults
+	Observe  func(Cleaned)        // may be nil; called in the actor's turn
+	Dirs     []Dir
+	Host     actors.PID // receives CleanerClosed
+}
+
+// Dir is a log directory.
+type Dir struct {
+	Name string
+	FS   env.FS
+}
+
+// New returns the cleaner actor of a broker.
+func New(o Options) actors.Spec {
+	c := &cleaner{
+		table: o.Table, clock: o.Clock, settings: o.Settings, observe: o.Observe, host: o.Host,
+		skipped: map[protocol.TopicPartition]bool{}, bad: map[protocol.TopicPartition]*view.Handle{},
+	}
+	for _, d := range o.Dirs {
+		c.dirs = append(c.dirs, &cleanerDir{name: d.Name, fs: d.FS})
+	}
+	return actors.Spec{Name: "cleaner", New: func() actors.Actor { return c }}
 }
 
 // cleanerDir is a log directory with the offsets up to which its logs are clean; nil until they are read.
@@ -80,7 +108,7 @@ type cleanerDir struct {
 
 // cleaning is the compaction of one log.
 type cleaning struct {
-	handle *Handle
+	handle *view.Handle
 	dir    *cleanerDir
 	config CleanerConfig
 	plan   compaction.Plan
@@ -115,8 +143,8 @@ type (
 
 // Between the host and the cleaner.
 type (
-	closeCleaner  struct{ control }
-	cleanerClosed struct{ control }
+	CloseCleaner  struct{ control }
+	CleanerClosed struct{ control }
 )
 
 func (c *cleaner) Receive(ctx *actors.Context, msg any) {
@@ -125,7 +153,7 @@ func (c *cleaner) Receive(ctx *actors.Context, msg any) {
 		c.pick(ctx)
 	case *picked:
 		c.picked(ctx, m)
-	case *roundBegun:
+	case *RoundBegun:
 		c.roundBegun(ctx, m)
 	case *prepared:
 		c.prepared(ctx, m)
@@ -133,14 +161,14 @@ func (c *cleaner) Receive(ctx *actors.Context, msg any) {
 		c.step(ctx)
 	case *stepped:
 		c.stepped(ctx, m)
-	case *segmentsReplaced:
+	case *SegmentsReplaced:
 		c.replaced(ctx, m)
 	case *cleanerSaved:
 		c.saved(ctx, m)
 	case actors.RequestTimedOut:
 		c.waiting = false
 		c.giveUp(ctx, errors.New("the partition does not respond"))
-	case closeCleaner:
+	case CloseCleaner:
 		c.closing = true
 	case actors.Started:
 		ctx.After(c.backoff(), cleanTick{})
@@ -157,7 +185,7 @@ func (c *cleaner) EndTurn(ctx *actors.Context) {
 		return
 	}
 	c.closed = true
-	ctx.Send(c.host, cleanerClosed{})
+	ctx.Send(c.host, CleanerClosed{})
 }
 
 func (c *cleaner) config() CleanerConfig {
@@ -201,7 +229,7 @@ func (c *cleaner) pick(ctx *actors.Context) {
 // dirtiest is the job for the log with the largest dirty ratio among those that are due. Source: LogCleanerManager.grabFilthiestCompactedLog.
 func (c *cleaner) dirtiest(config CleanerConfig, now int64, logger *slog.Logger) (best *cleaning) {
 	c.load(logger)
-	c.table.Each(func(h *Handle) bool {
+	c.table.Each(func(h *view.Handle) bool {
 		v := h.View()
 		if v.Err != protocol.None || v.Log == nil || !v.Config.Compact || c.skipped[h.Partition] || c.bad[h.Partition] == h {
 			return true
@@ -240,7 +268,7 @@ func (c *cleaner) load(logger *slog.Logger) {
 	}
 }
 
-func (c *cleaner) dirOf(h *Handle) *cleanerDir {
+func (c *cleaner) dirOf(h *view.Handle) *cleanerDir {
 	for _, d := range c.dirs {
 		if d.name == h.Dir {
 			return d
@@ -251,7 +279,7 @@ func (c *cleaner) dirOf(h *Handle) *cleanerDir {
 
 // forgetTruncated durably drops the checkpoint of a log that was truncated by order. Its new records would otherwise
 // count as clean, and their tombstones would expire without having removed anything.
-func (d *cleanerDir) forgetTruncated(h *Handle, table *Table) error {
+func (d *cleanerDir) forgetTruncated(h *view.Handle, table *view.Table) error {
 	if !view.OfHandle(h).CheckCleaned.Load() {
 		return nil
 	}
@@ -282,11 +310,11 @@ func (c *cleaner) picked(ctx *actors.Context, m *picked) {
 	}
 	c.job, c.waiting = m.job, true
 	c.job.began = ctx.Mono()
-	ctx.Request(m.job.handle.PID, &beginRound{partition: m.job.handle.Partition, upTo: m.job.plan.Upper}, cleanerAnswer)
+	ctx.Request(m.job.handle.PID, &BeginRound{Partition: m.job.handle.Partition, UpTo: m.job.plan.Upper}, cleanerAnswer)
 }
 
-// roundBegun makes the plan again, with what the partition knows.
-func (c *cleaner) roundBegun(ctx *actors.Context, m *roundBegun) {
+// RoundBegun makes the plan again, with what the partition knows.
+func (c *cleaner) roundBegun(ctx *actors.Context, m *RoundBegun) {
 	c.waiting = false
 	if c.job == nil || c.closing {
 		return
@@ -299,22 +327,22 @@ func (c *cleaner) roundBegun(ctx *actors.Context, m *roundBegun) {
 	c.offload(ctx, func() any { return prepare(j, m) })
 }
 
-func prepare(j *cleaning, m *roundBegun) *prepared {
+func prepare(j *cleaning, m *RoundBegun) *prepared {
 	out := &prepared{}
-	segments, err := m.view.Segments(compaction.NeedsTimes(m.config))
+	segments, err := m.View.Segments(compaction.NeedsTimes(m.Config))
 	if err != nil {
 		out.err = err
 		return out
 	}
-	bounds := m.bounds
+	bounds := m.Bounds
 	bounds.Checkpoint = j.dir.checkpoint(j.handle.Partition)
-	out.plan = compaction.PlanOf(segments, bounds, m.config, j.now)
-	if !out.plan.Wanted(m.config) {
+	out.plan = compaction.PlanOf(segments, bounds, m.Config, j.now)
+	if !out.plan.Wanted(m.Config) {
 		out.err = storage.ErrStale
 		return out
 	}
 	out.round, out.err = compaction.NewRound(compaction.Options{
-		View: m.view, Plan: out.plan, Config: m.config, Now: j.now, Producers: m.producers, MapBytes: j.config.MapBytes, MapFactor: j.config.MapFactor,
+		View: m.View, Plan: out.plan, Config: m.Config, Now: j.now, Producers: m.Producers, MapBytes: j.config.MapBytes, MapFactor: j.config.MapFactor,
 	})
 	return out
 }
@@ -360,7 +388,7 @@ func (c *cleaner) stepped(ctx *actors.Context, m *stepped) {
 		c.discard(ctx, m.replacement)
 	case m.replacement != nil:
 		c.waiting = true
-		ctx.Request(j.handle.PID, &replaceSegments{partition: j.handle.Partition, replacement: m.replacement, end: j.round.End()}, cleanerAnswer)
+		ctx.Request(j.handle.PID, &ReplaceSegments{Partition: j.handle.Partition, Replacement: m.replacement, End: j.round.End()}, cleanerAnswer)
 	case m.done:
 		c.finish(ctx)
 	default:
@@ -381,12 +409,12 @@ func (c *cleaner) rest(ctx *actors.Context, took time.Duration) {
 	ctx.After(max(pause, 0), cleanStep{})
 }
 
-func (c *cleaner) replaced(ctx *actors.Context, m *segmentsReplaced) {
+func (c *cleaner) replaced(ctx *actors.Context, m *SegmentsReplaced) {
 	c.waiting = false
 	switch {
 	case c.job == nil:
-	case m.Failed() && !m.taken:
-		c.discard(ctx, m.replacement)
+	case m.Failed() && !m.Taken:
+		c.discard(ctx, m.Replacement)
 	case m.Failed():
 		c.giveUp(ctx, storage.ErrStale)
 	case c.job.done:
@@ -409,7 +437,7 @@ func (c *cleaner) finish(ctx *actors.Context) {
 }
 
 // save replaces the checkpoint; partitions that are no longer here are forgotten.
-func (d *cleanerDir) save(table *Table) error {
+func (d *cleanerDir) save(table *view.Table) error {
 	entries := make([]format.PartitionOffset, 0, len(d.offsets))
 	for tp, offset := range d.offsets {
 		if h := table.Get(tp); h == nil || h.Dir != d.name {
