@@ -100,7 +100,7 @@ func (d *decider) observe(img *image.Image, now controller.Now) {
 
 // next returns when the plan after p is due.
 func (p *plan) next(img *image.Image, round *placement.Round) time.Duration {
-	changed := p.from == nil || p.from.MetadataOffset != img.MetadataOffset
+	changed := p.from == nil || p.from.ChangeOffset != img.ChangeOffset
 	switch {
 	case changed && round.Due: // for example, the next repairs
 		return p.began

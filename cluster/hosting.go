@@ -153,9 +153,13 @@ func (h *hoster) reconfigured(t *image.Topic) {
 func resolve(v config.Values, t *image.Topic) protocol.LogConfig {
 	c, err := config.InForce(v, t.Config)
 	invariant.Check(err == nil, "the settings of topic %q, checked when they were made, do not resolve: %v", t.Name, err)
+	c.Remote.Generation = t.RemoteGeneration
 	if detected, _ := config.Find(v.Default, config.RollbackDetected); detected != "" {
 		// The lost changes may have raised these settings.
 		c.RetentionTime, c.RetentionBytes, c.MinCompactionLag = -1, -1, math.MaxInt64
+		if c.Remote.Enabled {
+			c.Remote.LocalTime, c.Remote.LocalBytes = -1, -1
+		}
 	}
 	return c
 }

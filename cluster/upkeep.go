@@ -71,7 +71,7 @@ func (d *decider) tend(img *image.Image, now controller.Now, records []image.Rec
 	}
 	apply(d.endBootstrap(img, now))
 	mono := d.ctx.Mono()
-	if mono >= d.growAt && (img.MetadataOffset != d.grownFrom || d.retryAt > 0 && mono >= d.retryAt) {
+	if mono >= d.growAt && (img.ChangeOffset != d.grownFrom || d.retryAt > 0 && mono >= d.retryAt) {
 		before := len(records)
 		d.growAt = mono + growEvery
 		add(controller.Demote(img, now, recordsMax), "moving leadership off nodes in maintenance")
@@ -89,7 +89,7 @@ func (d *decider) tend(img *image.Image, now controller.Now, records []image.Rec
 		}
 		d.retryIfRefused(img, now, records[before:])
 		if len(records) == 0 { // else the offset is not that of this image: what is committed under it may have more
-			d.grownFrom = img.MetadataOffset
+			d.grownFrom = img.ChangeOffset
 		}
 	}
 	apply(d.balance(img, now))

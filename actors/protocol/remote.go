@@ -44,11 +44,19 @@ type UsedEpoch struct {
 
 // Refused implements actors.Refusable.
 func (m *NoteRemoteStore) Refused(why actors.Refusal) (actors.PID, any) {
-	return m.ReplyTo, &RemoteStoreNoted{Answer: Answer{m.ID}, Fault: Fault{Code: codeOf(why)}}
+	return m.FailedWith(undecided(why))
 }
 
-// RemoteStoreNoted is the response to NoteRemoteStore.
+// FailedWith implements ControllerCommand.
+func (m *NoteRemoteStore) FailedWith(f Fault) (actors.PID, any) {
+	return m.ReplyTo, &RemoteStoreNoted{Answer: Answer{m.ID}, Fault: f}
+}
+
+// RemoteStoreNoted is the response to NoteRemoteStore. The code is PolicyViolation if another catalog is recorded.
 type RemoteStoreNoted struct {
 	Answer
 	Fault
 }
+
+// Misdirected implements ControllerAnswer.
+func (m *RemoteStoreNoted) Misdirected() bool { return m.Code == NotController }

@@ -130,6 +130,8 @@ func ofController() []codec.Entry {
 		{ID: 232, Message: &ReserveProducerIDs{}},
 		{ID: 233, Message: &TruncateMirror{}},
 		{ID: 234, Message: &TruncationRecorded{}},
+		{ID: 235, Message: &NoteRemoteStore{}},
+		{ID: 236, Message: &RemoteStoreNoted{}},
 	}
 }
 

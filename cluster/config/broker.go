@@ -91,6 +91,9 @@ func NewBroker(v Values) (*Broker, error) {
 	if err := b.peer(); err != nil {
 		return nil, err
 	}
+	if err := b.checkRemote(); err != nil {
+		return nil, err
+	}
 	if err := b.listeners(); err != nil {
 		return nil, err
 	}
@@ -363,6 +366,8 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 		return e.Key + "=" + e.Value + " on a single node: records with acks=all are acknowledged with one copy while their partition has one replica"
 	case e.Key != k.Name && k.Enforced && !forSingle(k):
 		return e.Key + " has no effect: " + k.Name + " cannot be set per listener"
+	case k.Name == remoteSystemEnable && b.Bool(k.Name) && !b.HasRemoteStorage():
+		return e.Key + "=true has no effect: tiered storage needs " + RemoteURL
 	case k.Name == "log.cleaner.threads" && b.Int(k.Name) > 1:
 		return e.Key + "=" + e.Value + " is treated as 1: one log is compacted at a time"
 	}

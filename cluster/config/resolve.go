@@ -52,6 +52,7 @@ func InForce(v Values, overrides []protocol.ConfigEntry) (protocol.LogConfig, er
 		UncleanLeaderElection: r.get("unclean.leader.election.enable").truth,
 		Mirrored:              r.text("mirror.source") != "",
 		Schemas:               r.schemaValidation(),
+		Remote:                r.remote(),
 		LeaderThrottled:       protocol.ReplicaList(strings.Join(r.list("leader.replication.throttled.replicas"), ",")),
 		FollowerThrottled:     protocol.ReplicaList(strings.Join(r.list("follower.replication.throttled.replicas"), ",")),
 	}

@@ -101,7 +101,6 @@ func someOf(options ...string) Valid {
 var (
 	gzipLevel = Valid{"between 1 and 9, or -1", func(v value) bool { return v.number >= 1 && v.number <= 9 || v.number == -1 },
 		func(value) string { return "Value must be between 1 and 9 or equal to -1" }}
-	notTrue    = Valid{Rule: "false (tiered storage is not supported)", ok: func(v value) bool { return !v.truth }}
 	principals = Valid{Rule: "a list of type:name, separated by semicolons", ok: func(v value) bool {
 		_, err := parsePrincipals(v.text)
 		return err == nil

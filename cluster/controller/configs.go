@@ -60,6 +60,8 @@ func (d *decider) alterResource(r protocol.AlterResource, replace bool) ([]image
 	var will []protocol.ConfigEntry
 	if !replace {
 		will = slices.Clone(has)
+	} else if r.Type == protocol.ResourceTopic {
+		will = d.keptOnReplace(has)
 	}
 	byKey := func(a, b protocol.AlterOp) int { return strings.Compare(a.Key, b.Key) }
 	for _, op := range slices.SortedFunc(slices.Values(r.Ops), byKey) { // so that none of a million has to make room for the next
@@ -70,7 +72,7 @@ func (d *decider) alterResource(r protocol.AlterResource, replace bool) ([]image
 	if f := d.checkSettings(r, has, will); f.Failed() {
 		return nil, f
 	}
-	records := difference(r, has, will)
+	records := append(difference(r, has, will), d.endRemoteGeneration(r, has, will)...)
 	return records, checkLevel(d.img, records...)
 }
 
@@ -206,7 +208,8 @@ var commitKeys = []string{"log.durability", "min.insync.replicas"}
 // checkSettings checks what the resource would have.
 func (d *decider) checkSettings(r protocol.AlterResource, has, will []protocol.ConfigEntry) protocol.Fault {
 	if r.Type == protocol.ResourceTopic {
-		return cmp.Or(d.checkTopicSettings(will), d.checkSchemasTopic(r.Name, has, will))
+		return cmp.Or(d.checkTopicSettings(will), d.checkSchemasTopic(r.Name, has, will),
+			d.checkTiering(r.Name, has, will))
 	}
 	if r.Type == protocol.ResourceMetrics {
 		if err := config.ValidateClientMetrics(will); err != nil {

@@ -120,6 +120,10 @@ func (d *decider) createTopic(c *protocol.CreateTopics, t *protocol.NewTopic, ro
 	if row.Fault = cmp.Or(bad, checkSchemasMarker(t.Name, settings)); row.Failed() {
 		return
 	}
+	settings = d.withDefaultTiering(t.Name, settings)
+	if row.Fault = d.checkTiering(t.Name, nil, settings); row.Failed() {
+		return
+	}
 	replicas, bad := d.replicasOf(t)
 	if row.Fault = bad; row.Failed() {
 		return

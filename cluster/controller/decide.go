@@ -120,6 +120,9 @@ func decide(img *image.Image, now Now, command any) Decided {
 	case *protocol.TruncateMirror:
 		_, answer := c.FailedWith(d.truncateMirror(c))
 		return d.reply(c.Head, c.By, answer)
+	case *protocol.NoteRemoteStore:
+		_, answer := c.FailedWith(d.noteRemoteStore(c))
+		return Decided{Records: d.records, Head: c.Head, Answer: answer} // periodic, so neither logged nor audited
 	}
 	return Decided{}
 }

@@ -29,7 +29,7 @@
 // that has every committed record. A follower that refuses to truncate starts the same election.
 //
 // From image.LevelLineage on, a partition remembers the elections that may have lost records (PossibleLossEpoch), and
-// lineage.go guards against a rollback of the metadata itself.
+// lineage.go guards against a rollback of the metadata itself. remote.go has the rules of tiered storage.
 //
 // # Who has a partition
 //

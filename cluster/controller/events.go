@@ -85,6 +85,11 @@ func (t *teller) tell(r image.Record) {
 		t.quota(r)
 	case *image.ProducerIDFloorSet:
 		t.add("producer IDs reserved for another cluster", slog.Int64("below", int64(r.Floor)))
+	case *image.RemoteGenerationSet:
+		if topic, ok := t.img.TopicByID(r.Topic); ok {
+			t.add("tiered storage turned off; the topic's remote data will be deleted",
+				slog.String("topic", topic.Name))
+		}
 	case *image.PartitionTruncated:
 		if topic, ok := t.img.TopicByID(r.Topic); ok {
 			t.add("mirror partition truncated", slog.String("topic", topic.Name),

@@ -57,6 +57,7 @@ var kinds = []fuzztest.Kind{
 	fuzztest.Like[protocol.AlterToken]("token", nil),
 	fuzztest.Like[protocol.ReserveProducerIDs]("reserve", nil),
 	fuzztest.Like[protocol.TruncateMirror]("truncate", nil),
+	fuzztest.Like[protocol.NoteRemoteStore]("remote-store", nil),
 }
 
 func configuring(of protocol.ResourceType, name, key string) func(*protocol.AlterConfigs) {

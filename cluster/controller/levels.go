@@ -42,6 +42,10 @@ func recordLevel(img *image.Image, record image.Record) (level int16, what strin
 		if !r.Null && r.Key == "advertised.listeners" && config.ValidateBroker("listeners", r.Value) != nil {
 			return image.LevelRecovery, "advertised listeners that share a port" // earlier releases ignore the value
 		}
+		if r.Resource == protocol.ResourceTopic &&
+			config.IsTiered([]protocol.ConfigEntry{{Key: r.Key, Value: r.Value, Null: r.Null}}) {
+			return image.LevelTiering, tieredStorage // earlier releases know the key, but fail on this value
+		}
 		if !r.Null {
 			return settingLevel(r.Resource, r.Key), r.Key
 		}
@@ -59,6 +63,8 @@ func recordLevel(img *image.Image, record image.Record) (level int16, what strin
 		return image.LevelLineage, "the detection of metadata rollbacks"
 	case *image.ProducerIDFloorSet, *image.PartitionTruncated:
 		return image.LevelMigration, "migrations"
+	case *image.RemoteGenerationSet, *image.RemoteStoreSet:
+		return image.LevelTiering, tieredStorage
 	default:
 		return image.LevelNext, "this metadata change"
 	}

@@ -19,6 +19,7 @@ import (
 const (
 	producerIDGapMin, producerIDGapSpread = 1 << 32, 1 << 38
 	epochGapSpread                        = 1 << 16
+	tieredEpochGapSpread                  = 1 << 10
 )
 
 // Election is how a controller came to lead the metadata quorum.
@@ -52,8 +53,11 @@ func StartTerm(img *image.Image, now Now, e Election) []image.Record {
 	// Even if all voters took part, all may have been restored. Only an observer can then have later records.
 	if unheard || e.Unanimous && e.Observers {
 		records = append(records, skipEpochs(img, &now, 0, unheard)...)
-	} else if t, ok := img.Topic(protocol.SchemasTopic); ok && restarted { // clients still have the later schema IDs
-		records = append(records, skipTopicEpochs(t, now.Rand(), 0, false)...)
+	} else if e.Unanimous {
+		if t, ok := img.Topic(protocol.SchemasTopic); ok && restarted { // clients still have the later schema IDs
+			records = append(records, skipTopicEpochs(t, now.Rand(), 0, false)...)
+		}
+		records = append(records, skipTieredEpochs(img, &now)...)
 	}
 	invariant.Sometimes("controller: a term begins without some voter's log", unheard)
 	return records
@@ -79,15 +83,42 @@ func skipEpochs(img *image.Image, now *Now, used protocol.LeaderEpoch, possibleL
 
 func skipTopicEpochs(t *image.Topic, random uint64, used protocol.LeaderEpoch, possibleLoss bool) (out []image.Record) {
 	for i, p := range t.EachPartition {
-		change := changeOf(t.ID, i, p)
-		change.LeaderEpoch = protocol.LeaderEpoch(protocol.SkipIDs(
-			int64(max(p.LeaderEpoch, used)), math.MaxInt32, int64(protocol.RecoveryEpochGap), epochGapSpread, random))
-		if change.RestartEpoch = change.LeaderEpoch; possibleLoss {
+		change := skipTo(t.ID, i, p, distantEpoch(max(p.LeaderEpoch, used), random))
+		if possibleLoss {
 			change.PossibleLossEpoch = change.LeaderEpoch
 		}
 		out = append(out, change)
 	}
 	return out
+}
+
+// skipTieredEpochs makes it unlikely that a restored cluster and its original upload different records with the same
+// leader epoch. The gap is small, because every restart of the quorum adds one.
+func skipTieredEpochs(img *image.Image, now *Now) (out []image.Record) {
+	for t := range img.EachTopic {
+		if !config.IsTiered(t.Config) {
+			continue
+		}
+		random := now.Rand()
+		for i, p := range t.EachPartition {
+			epoch := protocol.SkipIDs(int64(p.LeaderEpoch), math.MaxInt32, 1, tieredEpochGapSpread, random)
+			out = append(out, skipTo(t.ID, i, p, protocol.LeaderEpoch(epoch)))
+		}
+	}
+	return out
+}
+
+// distantEpoch returns a leader epoch far above used.
+func distantEpoch(used protocol.LeaderEpoch, random uint64) protocol.LeaderEpoch {
+	return protocol.LeaderEpoch(
+		protocol.SkipIDs(int64(used), math.MaxInt32, int64(protocol.RecoveryEpochGap), epochGapSpread, random))
+}
+
+// skipTo moves a partition to a later leader epoch with the same leader.
+func skipTo(id protocol.TopicID, number int32, p *image.Partition, epoch protocol.LeaderEpoch) *image.PartitionChanged {
+	change := changeOf(id, number, p)
+	change.LeaderEpoch, change.RestartEpoch = epoch, epoch
+	return change
 }
 
 func rolledBack(img *image.Image, r *protocol.Registration) bool {

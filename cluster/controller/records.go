@@ -37,6 +37,8 @@ var recordTable = codec.NewTable(
 	codec.Entry{ID: 22, Message: &image.LineageBroken{}},
 	codec.Entry{ID: 23, Message: &image.ProducerIDFloorSet{}},
 	codec.Entry{ID: 24, Message: &image.PartitionTruncated{}},
+	codec.Entry{ID: 25, Message: &image.RemoteGenerationSet{}},
+	codec.Entry{ID: 26, Message: &image.RemoteStoreSet{}},
 )
 
 // AppendRecords appends the encoding of records to dst: one atomic change, or a snapshot.

@@ -49,6 +49,8 @@ func sampleRecords() []image.Record {
 		&image.LineageBroken{},
 		&image.ProducerIDFloorSet{Floor: 1 << 47},
 		&image.PartitionTruncated{Topic: id, Partition: 1, Truncation: protocol.Truncation{LeaderEpoch: 2, End: 3}},
+		&image.RemoteGenerationSet{Topic: id, Generation: 2},
+		&image.RemoteStoreSet{Store: protocol.RemoteStore{ID: "s", Sequence: 1 << 40}},
 		&image.TokenRemoved{ID: "i"},
 		&image.TopicGone{ID: id},
 		&image.ReplicasWanted{Topic: id, Factor: 3},

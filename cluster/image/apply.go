@@ -28,6 +28,9 @@ func (m *Image) Apply(offset int64, records []Record) (*Image, Delta) {
 	if len(records) > 0 && !f.termStarted && f.img.term.ID != 0 {
 		f.img.term.Changes++
 	}
+	if !onlyRemoteStore(records) {
+		f.img.ChangeOffset = offset
+	}
 	f.delta.From, f.delta.To = m.MetadataOffset, offset
 	f.delta.normalize()
 	return &f.img, f.delta
@@ -178,7 +181,7 @@ func (r *TopicDeleted) apply(f *fold) {
 	treesOf(&f.img).topicsByID.Delete(string(r.ID[:]))
 	treesOf(&f.img).unified.Delete(UnifyCollisions(t.Name))
 	f.img.partitions -= int(t.NumPartitions())
-	f.img.sizes[PartTopics] -= topicSize(t.Name)
+	f.img.sizes[PartTopics] -= topicSize(t.Name) + generationSize(t.RemoteGeneration)
 	for _, p := range t.EachPartition {
 		f.img.sizes[PartTopics] -= partitionSize(p)
 	}

@@ -17,7 +17,7 @@ type Delta struct {
 	TopicsCreated []protocol.TopicID
 	TopicsDeleted []*Topic           // as they were last, in order of name
 	TopicsGone    []protocol.TopicID // had no metadata, and are to be deleted where there is something of them
-	TopicConfigs  []protocol.TopicID // settings changed, also of created topics
+	TopicConfigs  []protocol.TopicID // settings or RemoteGeneration changed, also of created topics
 	BrokerConfigs []string           // broker ids; "" is the cluster-wide default
 	GroupConfigs  []string           // group ids
 	Users         []string           // whose credentials were set or removed
@@ -122,7 +122,7 @@ func (d *Delta) topic(from *Image, t *Topic) {
 		before = &Topic{}
 		d.TopicsCreated = append(d.TopicsCreated, t.ID)
 	}
-	if !slices.Equal(before.Config, t.Config) {
+	if !slices.Equal(before.Config, t.Config) || before.RemoteGeneration != t.RemoteGeneration {
 		d.TopicConfigs = append(d.TopicConfigs, t.ID)
 	}
 	t.EachPartition(func(number int32, p *Partition) bool {

@@ -23,6 +23,9 @@ type Image struct {
 	TopologyOffset int64
 	// ACLOffset is the same for the rules of who may do what.
 	ACLOffset int64
+	// ChangeOffset is the MetadataOffset of the last entry that was more than the periodic RemoteStoreSet. It is not
+	// part of Hash.
+	ChangeOffset int64
 	// ControllerID is the raft leader as far as this node knows, or NoNode.
 	ControllerID protocol.NodeID
 	// Lost are nodes that serve as far as was agreed, and that this one lost its link to a moment ago: others may be about to lead in their place.
@@ -41,6 +44,7 @@ type Image struct {
 	term           TermStarted
 	earlierTerms   []TermStarted // oldest first; shared with other images
 	leaderEpochMax protocol.LeaderEpoch
+	remoteStore    protocol.RemoteStore
 }
 
 // goneMax bounds the deleted topics that are remembered, about 25 bytes each in a snapshot. What a broker that was away longer still holds of
@@ -53,6 +57,7 @@ func Empty() *Image {
 		MetadataOffset: -1,
 		TopologyOffset: -1,
 		ACLOffset:      -1,
+		ChangeOffset:   -1,
 		ControllerID:   protocol.NoNode,
 		trees:          newTrees(),
 		acls:           acl.NewRules(),

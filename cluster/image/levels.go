@@ -45,6 +45,8 @@ const (
 	LevelMigration = LevelLineage
 	// LevelShareIsolation brings the isolation of a share group's last deliveries across brokers.
 	LevelShareIsolation = LevelLineage
+	// LevelTiering brings tiered storage.
+	LevelTiering = LevelLineage
 	// LevelNext is being built: it brings nothing yet, and nodes support it with unstable.feature.versions.enable only.
 	LevelNext int16 = 5
 

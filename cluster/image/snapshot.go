@@ -55,6 +55,9 @@ func (m *Image) Records(f func(Record) bool) {
 	if m.ProducerIDFloor > 0 {
 		yield(&ProducerIDFloorSet{m.ProducerIDFloor})
 	}
+	if m.remoteStore.ID != "" {
+		yield(&RemoteStoreSet{m.remoteStore})
+	}
 }
 
 func (t *Topic) records(yield func(Record) bool) bool {
@@ -62,6 +65,9 @@ func (t *Topic) records(yield func(Record) bool) bool {
 		return false
 	}
 	if t.Wanted != 0 && !yield(&ReplicasWanted{Topic: t.ID, Factor: t.Wanted}) {
+		return false
+	}
+	if t.RemoteGeneration != 0 && !yield(&RemoteGenerationSet{Topic: t.ID, Generation: t.RemoteGeneration}) {
 		return false
 	}
 	more := true
@@ -188,6 +194,10 @@ func (h *hasher) identity(m *Image) {
 	if m.ProducerIDFloor != 0 {
 		h.numbers(int64(m.ProducerIDFloor))
 	}
+	if m.remoteStore.ID != "" {
+		h.text(m.remoteStore.ID)
+		h.numbers(m.remoteStore.Sequence)
+	}
 	for _, t := range m.terms() {
 		h.numbers(int64(t.Term), int64(t.ID), t.Changes, int64(t.RaftTerm), flag(t.Discontinuous), flag(t.Restarted))
 	}
@@ -206,6 +216,9 @@ func (h *hasher) topic(t *Topic) {
 	h.text(string(t.ID[:]))
 	h.entries(t.Config)
 	h.numbers(int64(t.NumPartitions()), int64(t.Wanted))
+	if t.RemoteGeneration != 0 { // without it the hash is that of earlier releases
+		h.numbers(int64(t.RemoteGeneration))
+	}
 	t.EachPartition(func(_ int32, p *Partition) bool {
 		h.numbers(int64(p.Leader), int64(p.LeaderEpoch), int64(p.PartitionEpoch), int64(p.Recovery))
 		rare := p.less()

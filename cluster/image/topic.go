@@ -18,6 +18,8 @@ type Topic struct {
 	// Wanted is how many replicas its partitions are to have, of which there may be fewer for want of nodes: 0 if nobody said, AsAssigned if somebody
 	// chose their replicas since.
 	Wanted int16
+	// RemoteGeneration counts how often tiered storage was turned off for the topic.
+	RemoteGeneration int32
 
 	chunks []*chunk // all but the last hold chunkSize partitions
 	owner  *token

@@ -51,7 +51,8 @@ func (s *State) MoveCluster(cluster string, brokers []*protocol.Registration, lo
 		if _, twice := m.Image.Topic(t.Name); twice {
 			return nil, fmt.Errorf("the metadata log is corrupt: it has two topics named %q", t.Name)
 		}
-		if s.configs[resource{protocol.ResourceTopic, t.Name}]["remote.storage.enable"] == "true" {
+		tiered := s.configs[resource{protocol.ResourceTopic, t.Name}][config.RemoteEnable]
+		if config.IsTiered([]protocol.ConfigEntry{{Key: config.RemoteEnable, Value: tiered}}) {
 			return nil, fmt.Errorf("topic %q has records in tiered storage, which troupe does not read: copy the topic with MirrorMaker, or delete it", t.Name)
 		}
 		records, err := m.topic(s, t, logs)
