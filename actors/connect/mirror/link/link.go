@@ -33,7 +33,7 @@ type Config struct {
 	Alias string
 	// Remote returns the name of a source topic on the target. The default is the same name.
 	Remote func(topic string) string
-	// These return the reason to leave something out, or "" to copy it.
+	// These return the reason to leave something out, or "" to copy it. Tiered storage settings are never copied.
 	ExcludeTopic, ExcludeGroup, ExcludeSetting func(name string) string
 	// Skip is the parts that are only listed as left out.
 	Skip Part
@@ -84,6 +84,7 @@ func Open(ctx context.Context, cfg Config) (*Link, error) {
 			*exclude = func(string) string { return "" }
 		}
 	}
+	cfg.ExcludeSetting = excludingTiering(cfg.ExcludeSetting)
 	store, err := OpenStore(ctx, cfg.Target, cfg.Alias, cfg.OptionalStore)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -21,6 +22,17 @@ var retentionKeys = []string{
 var localKeys = []string{
 	record.MirrorSource, "schema.registry.store", schemasReadOnly,
 	"leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
+}
+
+// excludingTiering adds the settings of tiered storage to an exclusion. The other cluster may have no object store, and
+// a copied remote.storage.enable=false could delete its remote data.
+func excludingTiering(exclude func(key string) string) func(string) string {
+	return func(key string) string {
+		if strings.HasPrefix(key, "remote.") || strings.HasPrefix(key, "local.retention.") {
+			return "tiered storage is configured separately on each cluster"
+		}
+		return exclude(key)
+	}
 }
 
 const (
