@@ -75,7 +75,9 @@ func TestViewFencesEpochs(t *testing.T) {
 	if p, code := v.Latest(false); code != protocol.None || p.Offset != 1 || p.LeaderEpoch != 3 {
 		t.Errorf("latest is %+v, %s", p, code.Name())
 	}
-	if p, code := v.OffsetForTimestamp(record.Unpacking{}, 1000, false); code != protocol.None || p != (Position{0, 1000, 3}) {
+	if p, code := v.OffsetForTimestamp(record.Unpacking{}, 1000, false); code != protocol.None || p != (Position{
+		Offset: 0, Timestamp: 1000, LeaderEpoch: 3,
+	}) {
 		t.Errorf("at 1000 there is %+v, %s", p, code.Name())
 	}
 	if p, code := v.OffsetForTimestamp(record.Unpacking{}, 1001, false); code != protocol.None || p.Offset != -1 {
