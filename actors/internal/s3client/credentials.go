@@ -1,0 +1,155 @@
+package s3client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/troupe-broker/troupe/actors/env/bounded"
+)
+
+// Credentials selects the keys that sign requests. Without AccessKeyID they come from the first of: the environment,
+// the profile, web identity, the container endpoint and instance metadata (IMDS).
+type Credentials struct {
+	AccessKeyID, SecretAccessKey, SessionToken string
+	// RoleARN is a role to assume with those keys. RoleSessionName defaults to "troupe".
+	RoleARN, ExternalID, RoleSessionName string
+	// STSEndpoint defaults to $AWS_ENDPOINT_URL_STS, $AWS_ENDPOINT_URL or AWS.
+	STSEndpoint string
+	// Anonymous allows unsigned requests for as long as no source has ever had credentials.
+	Anonymous bool
+}
+
+// credentialSource fetches credentials. Unlike minio-go's chain it reports why a source failed, and does not fall back
+// from a source that the operator has selected. One goroutine uses it at a time.
+type credentialSource struct {
+	config Credentials
+	region string
+	pool   *pool
+	found  bool // credentials were found before, so a failure to reach their source is an outage
+}
+
+// static reports whether fetch always returns the same.
+func (s *credentialSource) static() bool { return s.config.AccessKeyID != "" && s.config.RoleARN == "" }
+
+func (s *credentialSource) fetch(ctx context.Context) (credentials.Value, *Error) {
+	keys := credentials.Value{
+		AccessKeyID: s.config.AccessKeyID, SecretAccessKey: s.config.SecretAccessKey,
+		SessionToken: s.config.SessionToken, SignerType: credentials.SignatureV4,
+	}
+	var failure *Error
+	if keys.AccessKeyID == "" {
+		keys, failure = s.chain(ctx)
+	}
+	if failure != nil || s.config.RoleARN == "" {
+		return keys, failure
+	}
+	assumed, failure := s.retrieve(ctx, "sts:AssumeRole of "+s.config.RoleARN, &credentials.STSAssumeRole{
+		STSEndpoint: cmp.Or(s.stsEndpoint(), "https://"+awsHost("sts", s.region)),
+		Options: credentials.STSAssumeRoleOptions{
+			AccessKey: keys.AccessKeyID, SecretKey: keys.SecretAccessKey, SessionToken: keys.SessionToken,
+			RoleARN: s.config.RoleARN, ExternalID: s.config.ExternalID, Location: cmp.Or(s.region, regionDefault),
+			RoleSessionName: cmp.Or(s.config.RoleSessionName, "troupe"),
+		},
+	})
+	if failure != nil {
+		failure.text = redact(failure.text, keys.SecretAccessKey, keys.SessionToken)
+	}
+	return assumed, failure
+}
+
+func (s *credentialSource) stsEndpoint() string {
+	return cmp.Or(s.config.STSEndpoint, os.Getenv("AWS_ENDPOINT_URL_STS"), os.Getenv("AWS_ENDPOINT_URL"))
+}
+
+// quotedLine matches the errors of the INI parser, which end in a line of the file. That line may hold a key.
+var quotedLine = regexp.MustCompile(`(?s)(delimiter not found|unclosed section|empty key name|closing key quote).*`)
+
+func (s *credentialSource) chain(ctx context.Context) (keys credentials.Value, failure *Error) {
+	defer func() { s.found = s.found || keys.AccessKeyID != "" }()
+	if keys, failure = s.retrieve(ctx, "environment", &credentials.EnvAWS{}); failure == nil {
+		return keys, nil
+	}
+	name := os.Getenv("AWS_PROFILE")
+	keys, profile := s.retrieve(ctx, "AWS profile "+cmp.Or(name, "default"), &credentials.FileAWSCredentials{})
+	if profile == nil {
+		return keys, nil
+	}
+	profile.text = quotedLine.ReplaceAllString(profile.text, "$1")
+	switch {
+	case name != "":
+		return keys, profile
+	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
+		return s.retrieve(ctx, "web identity", &credentials.IAM{Endpoint: s.stsEndpoint()})
+	case os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
+		return s.retrieve(direct(ctx), "container endpoint", &credentials.IAM{})
+	}
+	metadata := &Error{text: "instance metadata is disabled by AWS_EC2_METADATA_DISABLED"}
+	if !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
+		endpoint := strings.TrimSuffix(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/")
+		keys, metadata = s.retrieve(direct(ctx), "instance metadata", &credentials.IAM{Endpoint: endpoint})
+		if metadata == nil {
+			return keys, nil
+		}
+	}
+	if s.config.Anonymous && !s.found && s.config.RoleARN == "" {
+		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
+	}
+	failure = permanent(fs.ErrPermission, "no AWS credentials in the settings or the environment; %v; %v",
+		profile, metadata)
+	// Outside EC2 the metadata service is unreachable for good.
+	failure.BadCredentials, failure.Transient = true, s.found || transientStatus(metadata.Status)
+	return credentials.Value{}, failure
+}
+
+// retrieve queries one provider.
+func (s *credentialSource) retrieve(ctx context.Context, name string, p credentials.Provider) (
+	credentials.Value, *Error,
+) {
+	last := &statusRecorder{next: bounded.Answers(s.pool, 1<<20)}
+	client := &http.Client{Transport: last}
+	keys, err := p.RetrieveWithCredContext(&credentials.CredContext{Client: client, Context: ctx})
+	if err == nil && keys.AccessKeyID != "" && keys.SecretAccessKey != "" {
+		return keys, nil
+	}
+	failure := &Error{Status: last.status, text: name + ": "}
+	if last.status >= 300 {
+		failure.text += fmt.Sprintf("HTTP %d ", last.status)
+	}
+	if response, ok := errors.AsType[credentials.ErrorResponse](err); ok {
+		failure.Code = response.STSError.Code
+		failure.text += failure.Code + ": "
+	}
+	failure.text += cmp.Or(err, errors.New("no keys")).Error()
+	failure.Transient = last.used && last.status < 300 && err != nil || transientStatus(last.status) ||
+		failure.Code == "Throttling" || failure.Code == "IDPCommunicationError"
+	if !failure.Transient {
+		failure.kind, failure.BadCredentials = fs.ErrPermission, true
+	}
+	return credentials.Value{}, failure
+}
+
+// statusRecorder keeps the status of the last response, which the errors of minio-go's providers omit.
+type statusRecorder struct {
+	next   http.RoundTripper
+	used   bool
+	status int // 0 without a response
+}
+
+// RoundTrip implements http.RoundTripper.
+func (s *statusRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
+	s.used, s.status = true, 0
+	response, err := s.next.RoundTrip(r)
+	if err == nil {
+		s.status = response.StatusCode
+	}
+	return response, err
+}

@@ -1,0 +1,35 @@
+package s3client
+
+import (
+	"context"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// PageMax is the number of keys in one request, for listing and for deleting. Source: the limits of Amazon S3.
+const PageMax = 1000
+
+// Walk calls visit for the objects whose keys begin with prefix and follow after, in the server's order, until it
+// returns false. It requests page keys at a time, and resumes at the last key after a transient failure.
+func (c *Client) Walk(ctx context.Context, prefix, after string, page int, visit func(minio.ObjectInfo) bool) error {
+	op := Operation{Name: "ListObjectsV2", Action: "s3:ListBucket", Key: prefix}
+	options := minio.ListObjectsOptions{
+		Prefix: prefix, StartAfter: after, Recursive: true, MaxKeys: min(page, PageMax), FetchOwner: new(false),
+	}
+	for {
+		began := options.StartAfter
+		err := c.Do(ctx, op, func(ctx context.Context) error {
+			for info := range c.API.ListObjectsIter(ctx, c.config.Bucket, options) {
+				if info.Err != nil || !visit(info) {
+					return info.Err
+				}
+				options.StartAfter = info.Key
+			}
+			return ctx.Err() // the iterator ends silently when it is cancelled
+		})
+		// A long listing gets new attempts for as long as it advances.
+		if !IsTransient(err) || ctx.Err() != nil || options.StartAfter <= began {
+			return err
+		}
+	}
+}
