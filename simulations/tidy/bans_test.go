@@ -48,7 +48,10 @@ var grants = []struct{ where, what, why string }{
 
 // threaded are the packages that may hold goroutines, channels and locks: the runtime, the world behind env, the edges, the programs.
 // actors/streams/instance is part of an application's process, not of a broker's: its edge to the network; connectors are edges to all kinds of systems.
-var threaded = []string{"actors", "actors/buffer", "actors/env", "actors/actortest", "actors/invariant", "actors/streams/instance", "actors/connect", "transport", "cmd", "simulations"}
+var threaded = []string{
+	"actors", "actors/buffer", "actors/env", "actors/internal/s3client", "actors/actortest", "actors/invariant",
+	"actors/streams/instance", "actors/connect", "transport", "cmd", "simulations",
+}
 
 // singleFile narrows threaded again: these are below one of them and stay single-threaded all the same.
 var singleThreaded = []string{
@@ -58,7 +61,10 @@ var singleThreaded = []string{
 
 // earthly are the packages that may ask the operating system for time, chance, files and sockets (actors/actortest: for transcripts);
 // everybody else asks actors/env.
-var earthly = []string{"actors/env", "actors/actortest", "actors/streams/disk", "actors/streams/instance", "actors/connect", "transport", "cmd", "simulations"}
+var earthly = []string{
+	"actors/env", "actors/internal/s3client", "actors/actortest", "actors/streams/disk", "actors/streams/instance",
+	"actors/connect", "transport", "cmd", "simulations",
+}
 
 type spared struct{ used map[int]bool }
 

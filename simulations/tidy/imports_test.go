@@ -49,6 +49,9 @@ var rooms = map[string][]string{
 	},
 	"actors/streams/disk": {"actors/streams", "actors/streams/instance", "actors/streams/state"},
 
+	"actors/internal/s3client": {"actors/env/bounded"},
+	"actors/env/objectstore":   {"actors/env", "actors/internal/s3client"},
+
 	// Connectors know the interfaces, not who runs them; none of it knows a broker.
 	"actors/connect":           {},
 	"actors/connect/convert":   {"actors/connect"},
@@ -60,9 +63,10 @@ var rooms = map[string][]string{
 	"actors/connect/mysql":     {"actors/connect", "actors/connect/debezium", "actors/connect/mysql/packets", "actors/env/bounded"},
 	"actors/connect/sql": {"actors/connect", "actors/connect/mysql/packets", "actors/env/bounded",
 		"actors/connect/internal/compare", "actors/pattern"},
-	"actors/connect/file":      {"actors/connect", "actors/connect/convert", "actors/env/bounded"},
-	"actors/connect/web":       {"actors/connect", "actors/connect/convert"},
-	"actors/connect/s3":        {"actors/connect/registry", "actors/connect", "actors/connect/convert", "actors/env/bounded"},
+	"actors/connect/file": {"actors/connect", "actors/connect/convert", "actors/env/bounded"},
+	"actors/connect/web":  {"actors/connect", "actors/connect/convert"},
+	"actors/connect/s3": {"actors/connect/registry", "actors/connect", "actors/connect/convert",
+		"actors/env/bounded", "actors/internal/s3client"},
 	"actors/connect/generator": {"actors/connect", "actors/connect/convert"},
 	"actors/connect/protobuf":  {"actors/connect", "actors/env/bounded"},
 	"actors/connect/registry":  {"actors/connect", "actors/connect/protobuf", "actors/env/bounded", "actors/schema/frame"},

@@ -17,7 +17,7 @@ func TestNoconnectLeavesOutTheModulesOfConnectors(t *testing.T) {
 	full, small := dependencies(""), dependencies("noconnect")
 	for _, name := range []string{
 		"cel.dev/cel-go", "modernc.org/sqlite", "parquet-go/parquet-go", "jackc/pgx", "go-mysql-org/go-mysql",
-		"go-sql-driver/mysql", "goccy/go-json", "minio/minio-go",
+		"go-sql-driver/mysql", "goccy/go-json",
 		"brianvoe/gofakeit", "itchyny/gojq",
 	} {
 		if !strings.Contains(full, name) {

@@ -67,6 +67,18 @@ func MySQL(t testing.TB) string {
 	return Installed(t, "mysql/bin/mysqld")
 }
 
+// SeaweedFS returns the path of the program for process.StartSeaweedFS.
+func SeaweedFS(t testing.TB) string {
+	t.Helper()
+	return Installed(t, "s3/bin/weed")
+}
+
+// MinIO returns the path of the program for process.StartMinIO.
+func MinIO(t testing.TB) string {
+	t.Helper()
+	return Installed(t, "minio/bin/minio")
+}
+
 // AvroJars returns the directory of Apache Avro for Java.
 func AvroJars(t testing.TB) string {
 	t.Helper()
