@@ -2,7 +2,6 @@ package process
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -128,8 +127,13 @@ func (s *ObjectServer) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = client.PutObject(ctx, ObjectBucket, "ready", strings.NewReader("x"), 1, minio.PutObjectOptions{})
-	return errors.Join(err, client.RemoveObject(ctx, ObjectBucket, "ready", minio.RemoveObjectOptions{}))
+	for range 3 { // SeaweedFS accepts a first write, and then none until its master has led for 15 s
+		_, err = client.PutObject(ctx, ObjectBucket, "ready", strings.NewReader("x"), 1, minio.PutObjectOptions{})
+		if err != nil {
+			return err
+		}
+	}
+	return client.RemoveObject(ctx, ObjectBucket, "ready", minio.RemoveObjectOptions{})
 }
 
 // Stop ends the server with SIGTERM, if it runs.
