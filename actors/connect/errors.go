@@ -11,6 +11,11 @@ var ErrRetriable = errors.New("retriable error")
 // Retriable is err, marked with ErrRetriable.
 func Retriable(err error) error { return fmt.Errorf("%w (%w)", err, ErrRetriable) }
 
+// ErrRedeliver marks the error of a sink that has lost records which it had accepted but not flushed. Flush is called
+// once more, and must then return offsets that are not past any lost record. After a pause, a new Sink starts at the
+// committed offsets.
+var ErrRedeliver = errors.New("the uncommitted records are delivered again")
+
 // RecordError blames one record.
 type RecordError struct {
 	Record Record

@@ -88,6 +88,9 @@ func runSink(ctx context.Context, s Spec) error {
 	if err = w.run(ctx, late); err == nil {
 		err = w.flush(late)
 	}
+	if errors.Is(err, connect.ErrRedeliver) { // what is already stored need not be delivered again
+		err = errors.Join(err, w.flush(late))
+	}
 	return unlessEnded(ctx, errors.Join(err, w.closeAll(late)))
 }
 

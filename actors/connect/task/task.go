@@ -81,7 +81,7 @@ func Run(ctx context.Context, s Spec) error {
 	case s.Plugin.Source != nil:
 		return runSource(ctx, s)
 	case s.Plugin.Sink != nil:
-		return runSink(ctx, s)
+		return runSinkWithRedelivery(ctx, s)
 	}
 	return fmt.Errorf("connector %s has neither a source nor a sink", s.Connector)
 }
