@@ -2,16 +2,14 @@ package s3
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/internal/s3client"
 )
 
 var accessSettings = connect.Settings{
@@ -56,32 +54,19 @@ func creationOptions(config connect.Config) (o minio.PutObjectOptions, err error
 	return o, err
 }
 
-// ambientCredentials tries the environment, the credentials file and the machine's role. Unlike the library's chain
-// it reports why a provider failed, and does not fall back from a profile that was asked for.
-type ambientCredentials struct {
-	credentials.Provider                      // the one in use
-	role                 credentials.Provider // of the machine or the pod
-	anonymous            bool                 // is allowed if there never was a role
-}
+// roleSetting begins the names of the settings of Confluent's AwsAssumeRoleCredentialsProvider.
+const roleSetting = "s3.credentials.provider.sts.role."
 
-func newAmbientCredentials(role credentials.Provider, anonymous bool) *credentials.Credentials {
-	return credentials.New(&ambientCredentials{&credentials.EnvAWS{}, role, anonymous})
-}
-
-// RetrieveWithCredContext implements credentials.Provider.
-func (a *ambientCredentials) RetrieveWithCredContext(c *credentials.CredContext) (v credentials.Value, err error) {
-	file := &credentials.FileAWSCredentials{}
-	for _, a.Provider = range []credentials.Provider{&credentials.EnvAWS{}, file, a.role} {
-		if v, err = a.Provider.RetrieveWithCredContext(c); err == nil && v.AccessKeyID != "" {
-			a.anonymous = false
-			return v, nil
-		}
-		if profile := os.Getenv("AWS_PROFILE"); a.Provider == file && profile != "" {
-			return v, errors.Join(fmt.Errorf("the AWS profile %s has no usable credentials", profile), err)
-		}
+// credentialsOf has no setting for the STS endpoint: with it, a user of the REST API could have the worker's web
+// identity token sent to any server.
+func credentialsOf(config connect.Config) s3client.Credentials {
+	return s3client.Credentials{
+		AccessKeyID:     config.Text("aws.access.key.id"),
+		SecretAccessKey: config.Text("aws.secret.access.key"),
+		SessionToken:    config.Text("aws.session.token"),
+		RoleARN:         config.Text(roleSetting + "arn"),
+		ExternalID:      config.Text(roleSetting + "external.id"),
+		RoleSessionName: config.Text(roleSetting + "session.name"),
+		Anonymous:       config.Text("store.url") != "",
 	}
-	if a.anonymous {
-		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
-	}
-	return v, errors.Join(errors.New("no AWS credentials in the environment, the credentials file or a role"), err)
 }

@@ -30,6 +30,9 @@
 // s3.part.size bytes of an object, and about four times as many of all, unless there are so many objects that each has less than 5 MiB. Uploads that nobody
 // completed are left where a task is killed: let the bucket expire them.
 //
+// If the server has lost a multipart upload (NoSuchUpload), the task restarts at the first record of the open objects.
+// All parts of an upload but the last have one size: s3.part.size for up to four uploads at a time, otherwise 5 MiB.
+//
 // A topic that is deleted and made again begins at offset 0 again, so its objects replace those of the old one. A running task stops before that; one that
 // begins later cannot know.
 //

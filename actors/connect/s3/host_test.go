@@ -28,7 +28,7 @@ func TestStopClosesConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, task := range []interface{ Stop() }{&sink{store: s}, &source{store: s}} {
-		if _, err := s.client.BucketExists(t.Context(), "bucket"); err != nil {
+		if _, err := s.client.API.BucketExists(t.Context(), "bucket"); err != nil {
 			t.Fatal(err)
 		}
 		task.Stop()

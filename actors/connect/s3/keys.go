@@ -6,13 +6,15 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
+const assumeRoleClass = "AwsAssumeRoleCredentialsProvider"
+
 var storeKeys = slices.Concat(
 	connect.Classify(connect.KeyHarmless, "Tuning of the Java client. Transient errors are always retried.", `
 		s3.part.retries s3.retry.backoff.ms retry.backoff.ms s3.http.send.expect.continue s3.wan.mode
 		schemas.cache.config schema.cache.size shutdown.timeout.ms schema.generator.class`),
-	connect.Classify(connect.KeyUnsupported, "Use aws.access.key.id, or the AWS variables in the environment.", `
-		s3.credentials.provider.class=DefaultAWSCredentialsProviderChain|DefaultCredentialsProvider
-		s3.credentials.provider.*`),
+	connect.Classify(connect.KeyUnsupported, "Use aws.access.key.id, the AWS environment variables or a role.",
+		"s3.credentials.provider.class=DefaultAWSCredentialsProviderChain|DefaultCredentialsProvider|"+
+			assumeRoleClass+" s3.credentials.provider.*"),
 	connect.Classify(connect.KeyUnsupported, "Use s3.ssea.name.", `s3.sse.customer.key`),
 	connect.Classify(connect.KeyUnsupported, "Objects have the default names and one value in each line.", `
 		storage.class=S3Storage directory.delim=/ file.delim=+ format.bytearray.separator=\n`),

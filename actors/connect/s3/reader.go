@@ -15,6 +15,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/internal/s3client"
 	"github.com/troupe-broker/troupe/actors/textfile"
 )
 
@@ -47,8 +48,8 @@ func (s *store) open(ctx context.Context, o named) (*reader, error) {
 	defer context.AfterFunc(ctx, cancel)()
 	r := &reader{cancel: cancel}
 	var body io.ReadCloser
-	err := s.do(ctx, "opening "+o.key, func(context.Context) (err error) {
-		body, _, _, err = s.objects.GetObject(life, s.bucket, o.key, minio.GetObjectOptions{})
+	err := s.do(ctx, s3client.Get(o.key), func(context.Context) (err error) {
+		body, _, _, err = s.client.Objects.GetObject(life, s.bucket, o.key, minio.GetObjectOptions{})
 		return err
 	})
 	if err == nil {

@@ -22,6 +22,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/connecttest"
+	"github.com/troupe-broker/troupe/actors/internal/s3client"
 )
 
 var event = &connect.Schema{Type: connect.TypeStruct, Name: "event", Fields: []connect.Field{{Name: "n", Schema: connect.Int64Schema}, {Name: "kind", Schema: connect.StringSchema}}}
@@ -113,8 +114,8 @@ func (b *bucket) contents() map[string]string {
 		b.t.Fatal(err)
 	}
 	all := map[string]string{}
-	for o := range s.client.ListObjectsIter(b.t.Context(), "bucket", minio.ListObjectsOptions{Recursive: true}) {
-		body, _, _, err := s.client.GetObject(b.t.Context(), "bucket", o.Key, minio.GetObjectOptions{})
+	for o := range s.client.API.ListObjectsIter(b.t.Context(), "bucket", minio.ListObjectsOptions{Recursive: true}) {
+		body, _, _, err := s.client.API.GetObject(b.t.Context(), "bucket", o.Key, minio.GetObjectOptions{})
 		if err != nil {
 			b.t.Fatal(err)
 		}
@@ -482,7 +483,7 @@ func TestObjectsThatAreHalfCompleteTakeNoMore(t *testing.T) {
 }
 
 func TestWhatAServerSendsTakesBoundedMemory(t *testing.T) {
-	content := strings.Repeat(strings.Repeat(" ", pollBytes/2)+"\n", answerMax/(pollBytes/2))
+	content := strings.Repeat(strings.Repeat(" ", pollBytes/2)+"\n", s3client.ResponseMax/(pollBytes/2))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.ServeContent(w, r, "", time.Now(), strings.NewReader(content))
 	}))

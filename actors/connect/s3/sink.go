@@ -59,7 +59,7 @@ var Sink = connect.Plugin{
 		if _, err := partitionerOf(config); err != nil {
 			return map[string][]string{"partitioner.class": {err.Error()}}
 		}
-		return check(ctx, config)
+		return check(ctx, config, false)
 	},
 	Keys:       sinkKeys,
 	KeepsNulls: true,
@@ -189,7 +189,7 @@ func (s *sink) take(ctx context.Context, p *partition, r *connect.Record) error 
 		}
 	}
 	if f.object.kept.Len() >= s.partSize {
-		if err := f.object.send(ctx); err != nil {
+		if err := s.send(ctx, f.object); err != nil {
 			return err
 		}
 	}
@@ -258,16 +258,66 @@ func (s *sink) settle(ctx context.Context) error {
 		if size < partMin || size < s.partSize && kept < 4*s.partSize {
 			break
 		}
-		if err := o.send(ctx); err != nil {
+		if err := s.send(ctx, o); err != nil {
 			return err
 		}
-		kept -= size
+		kept -= size - o.kept.Len()
 	}
 	return nil
 }
 
+// largeUploadsMax bounds the uploads whose parts have s3.part.size. An upload cannot change to smaller parts when
+// memory is short, so the others use partMin.
+const largeUploadsMax = 4
+
+// send uploads the full parts that an object has buffered, and chooses their size before the first.
+func (s *sink) send(ctx context.Context, o *object) error {
+	if o.partSize == 0 {
+		large := 0
+		for f := range s.files {
+			if f.object.partSize > partMin {
+				large++
+			}
+		}
+		if o.partSize = partMin; o.kept.Len() >= s.partSize && large < largeUploadsMax {
+			o.partSize = s.partSize
+		}
+	}
+	return o.sendFullParts(ctx)
+}
+
+// files yields the open files of all partitions.
+func (s *sink) files(yield func(*file) bool) {
+	for _, p := range s.partitions {
+		for _, f := range p.files {
+			if !yield(f) {
+				return
+			}
+		}
+	}
+}
+
+// restartOffsets returns the offsets from which the open objects can be written again.
+func (s *sink) restartOffsets() map[connect.Partition]int64 {
+	offsets := map[connect.Partition]int64{}
+	for id, p := range s.partitions {
+		if p.next > 0 {
+			offsets[id] = p.next
+		}
+		for _, f := range p.files {
+			offsets[id] = min(offsets[id], f.offset)
+		}
+	}
+	return offsets
+}
+
 // Flush implements connect.Sink: what is in objects that are not complete is not committed.
 func (s *sink) Flush(ctx context.Context) (map[connect.Partition]int64, error) {
+	for f := range s.files {
+		if f.object.lost { // the task is about to restart
+			return s.restartOffsets(), nil
+		}
+	}
 	if err := s.settle(ctx); err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/internal/s3client"
 )
 
 // Source reads the objects that Sink writes.
@@ -29,7 +30,7 @@ var Source = connect.Plugin{
 		{Name: "record.batch.max.size", Type: connect.Int, Default: "500", Importance: connect.Low, Group: "Connector", Valid: connect.AtLeast(1),
 			Doc: "Maximum number of records per batch."},
 	}),
-	Check:       check,
+	Check:       checkSource,
 	Keys:        sourceKeys,
 	KeepsNulls:  true,
 	Tasks:       share,
@@ -78,10 +79,7 @@ func (s *source) Start(_ context.Context, task connect.SourceTask) (err error) {
 	config := task.Config
 	s.task, s.every, s.batch = task, config.Millis("s3.poll.interval.ms"), int(config.Int("record.batch.max.size"))
 	s.number, s.all = uint32(config.Int(taskNumber)), uint32(max(config.Int(taskCount), 1))
-	s.prefix, s.at = config.Text("topics.dir"), map[connect.Partition]place{}
-	if s.prefix != "" {
-		s.prefix += "/"
-	}
+	s.prefix, s.at = prefixOf(config), map[connect.Partition]place{}
 	s.store, err = newStore(config)
 	return err
 }
@@ -136,25 +134,23 @@ func (s *source) look(ctx context.Context) error {
 	defer cancel()
 	stalled := time.AfterFunc(s.store.timeout, cancel) // all of a large bucket may take longer
 	defer stalled.Stop()
-	for info := range s.store.client.ListObjectsIter(listing, s.store.bucket, minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true}) {
+	err := s.store.client.Walk(listing, s.prefix, "", s3client.PageMax, func(info minio.ObjectInfo) bool {
 		stalled.Reset(s.store.timeout)
-		if info.Err != nil {
-			return s.store.do(ctx, "listing", func(context.Context) error { return info.Err })
-		}
 		o, ok := parseName(info.Key)
 		if !ok || hash(o.partition)%s.all != s.number {
-			continue
+			return true
 		}
 		if at := s.place(o.partition); o.offset < at.offset || o.offset == at.offset && at.done {
-			continue
+			return true
 		}
 		seen[o.partition] = max(seen[o.partition], o.offset)
 		if last, ok := s.seen[o.partition]; ok && o.offset <= last {
 			unread = append(unread, o)
 		}
-	}
-	if err := listing.Err(); err != nil { // the client may end a listing half way without a word
-		return s.store.do(ctx, "listing", func(context.Context) error { return err })
+		return true
+	})
+	if err != nil {
+		return classify(err)
 	}
 	slices.SortFunc(unread, func(a, b named) int {
 		return cmp.Or(cmp.Compare(a.partition.Topic, b.partition.Topic), cmp.Compare(a.partition.Partition, b.partition.Partition), cmp.Compare(a.offset, b.offset))

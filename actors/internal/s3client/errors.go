@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
 const messageMax = 400 // bytes of a server's text
@@ -66,7 +67,9 @@ func (c *Client) describe(ctx context.Context, op Operation, err error) *Error {
 		if request, ok := errors.AsType[*url.Error](err); ok {
 			err = request.Err // without the URL, which repeats the key
 		}
-		e = Error{Transient: !untrusted && !errors.Is(err, http.ErrSchemeMismatch), text: err.Error()}
+		misnamed := s3utils.CheckValidBucketName(c.config.Bucket) != nil ||
+			s3utils.CheckValidObjectNamePrefix(op.Key) != nil
+		e = Error{Transient: !untrusted && !misnamed && !errors.Is(err, http.ErrSchemeMismatch), text: err.Error()}
 	}
 	e.text = oneLine(fmt.Sprintf("%s s3://%s/%s: %s", op.Name, c.config.Bucket, op.Key, c.redact(e.text)))
 	return &e
