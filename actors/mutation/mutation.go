@@ -150,6 +150,11 @@ const (
 	RollbackUnnoticed
 	ElectionUnrecorded
 	UncleanUnreported
+	RemoteUnfenced
+	OrphansUnproven
+	CopyOwnsBucket
+	LocalDeletedEarly
+	BucketNotElected
 	count
 )
 
@@ -297,6 +302,11 @@ var Table = []Entry{
 	{RollbackUnnoticed, "rollback-unnoticed", "a node that has seen later metadata registers like any other"},
 	{ElectionUnrecorded, "election-unrecorded", "an election without some replica is not recorded"},
 	{UncleanUnreported, "unclean-unreported", "an automatic unclean election is not reported"},
+	{RemoteUnfenced, "remote-unfenced", "a deposed leader changes the remote log"},
+	{OrphansUnproven, "orphans-unproven", "an object is deleted whose commit may still come"},
+	{CopyOwnsBucket, "copy-owns-bucket", "a restored cluster writes to the bucket without a claim"},
+	{LocalDeletedEarly, "local-deleted-early", "local retention deletes records that are not uploaded"},
+	{BucketNotElected, "bucket-not-elected", "a leader with a shorter log than the bucket's reuses its offsets"},
 }
 
 // Streamed reports whether the bug is one of the tasks of streams applications, of what runs them, or of their groups.

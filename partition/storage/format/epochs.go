@@ -19,6 +19,9 @@ type Epoch struct {
 // Invariant: Epoch and StartOffset both increase strictly. Source: LeaderEpochFileCache, KIP-101.
 type Epochs struct{ list []Epoch }
 
+// EpochsOf returns the history of a list that keeps the invariant, and owns the list.
+func EpochsOf(list []Epoch) Epochs { return Epochs{list} }
+
 // NoEpoch and NoOffset are Kafka's UNDEFINED_EPOCH and UNDEFINED_EPOCH_OFFSET.
 const (
 	NoEpoch  int32 = -1

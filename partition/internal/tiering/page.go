@@ -1,0 +1,90 @@
+package tiering
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"io"
+
+	"github.com/troupe-broker/troupe/actors/invariant"
+)
+
+// FormatVersion is that of catalog entries and pages.
+const FormatVersion = 1
+
+// documentBytesMax bounds the JSON of a catalog entry, pageBytesMax that of a page.
+const (
+	documentBytesMax = 2 << 30
+	pageBytesMax     = 1 << 20
+)
+
+type page struct {
+	Format  int      `json:"format"`
+	Extents []Extent `json:"extents"`
+}
+
+// EncodePage returns the stored form of a page, and its extent without an object.
+func EncodePage(extents []Extent) ([]byte, Extent) {
+	data, e := encodeDocument(page{FormatVersion, extents}), Summarize(extents)
+	e.Size, e.CRC = int32(len(data)), crc32.Checksum(data, castagnoli)
+	return data, e
+}
+
+// DecodePage checks the bytes of a page and returns all its extents. Those that count are Before(extents, e.End).
+// Errors wrap ErrCorrupt.
+func DecodePage(e Extent, data []byte) ([]Extent, error) {
+	if err := e.verify(data); err != nil {
+		return nil, err
+	}
+	var p page
+	if err := decodeDocument(data, pageBytesMax, &p, &p.Format); err != nil {
+		return nil, err
+	}
+	if err := checkExtents(p.Extents); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	if len(p.Extents) == 0 {
+		return nil, fmt.Errorf("%w: the page is empty", ErrCorrupt)
+	}
+	if s := Summarize(p.Extents); s.Base != e.Base || s.End < e.End || s.Level != e.Level {
+		return nil, fmt.Errorf("%w: a page of level %d with offsets [%d, %d)", ErrCorrupt, s.Level, s.Base, s.End)
+	}
+	return p.Extents, nil
+}
+
+// encodeDocument returns JSON in gzip, whose trailer has a checksum.
+func encodeDocument(v any) []byte {
+	var out bytes.Buffer
+	w, err := gzip.NewWriterLevel(&out, gzip.BestSpeed)
+	if err == nil {
+		err = json.NewEncoder(w).Encode(v)
+	}
+	invariant.Check(err == nil && w.Close() == nil, "encoding %T: %v", v, err)
+	return out.Bytes()
+}
+
+// decodeDocument fills v, of which version is a field.
+func decodeDocument(data []byte, limit int64, v any, version *int) error {
+	var text []byte
+	r, err := gzip.NewReader(bytes.NewReader(data))
+	if err == nil {
+		text, err = io.ReadAll(io.LimitReader(r, limit+1))
+	}
+	if int64(len(text)) > limit {
+		err = fmt.Errorf("more than %d bytes", limit)
+	}
+	if err == nil {
+		err = json.Unmarshal(text, v)
+	}
+	switch {
+	case *version > FormatVersion:
+		return fmt.Errorf("format version %d is from a later release, which is needed to read it", *version)
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrCorrupt, err)
+	case *version != FormatVersion:
+		return fmt.Errorf("%w: it has no format version", ErrCorrupt)
+	}
+	return nil
+}
