@@ -129,6 +129,9 @@ func originals(v *partition.View, read *protocol.FetchRecords) (*delivery.Part, 
 	if _, code := v.Latest(false); !found.Failed() && found.Next == read.Offset && code != protocol.None {
 		return nil, protocol.Fault{Code: code} // a new leader, which does not know yet that they are committed
 	}
+	if !found.Failed() && found.Next == read.Offset && v.RemoteLog().Tiered && read.Offset < v.HighWatermark {
+		return nil, protocol.Fault{Code: partition.Downloading}
+	}
 	return delivery.Found(read.Offset, found.Next, found.Batches, nil), found.Fault
 }
 
@@ -136,6 +139,10 @@ func originals(v *partition.View, read *protocol.FetchRecords) (*delivery.Part, 
 func (s *sharing) post(ctx *actors.Context, m *shareLetters) {
 	p := m.of
 	if s.parts[p.tp] != p {
+		return
+	}
+	if m.fault.Code == partition.Downloading {
+		s.unburied(ctx, p, "")
 		return
 	}
 	if m.fault.Failed() {

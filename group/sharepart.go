@@ -213,7 +213,7 @@ func beginning(v *partition.View, reset config.Reset, now time.Time) (int64, pro
 	case code != protocol.None:
 		return -1, code
 	case reset.Earliest:
-		return v.LogStartOffset, protocol.None
+		return v.LogStartOffset, v.CheckStart()
 	case reset.Ago > 0:
 		at, code := v.OffsetForTimestamp(record.Unpacking{}, now.Add(-reset.Ago).UnixMilli(), false)
 		if code == protocol.None && at.Offset >= 0 {

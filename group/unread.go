@@ -62,6 +62,9 @@ func (u *unread) read(v *partition.View, offset int64) int64 {
 		u.buf = make([]byte, unreadBuffer)
 	}
 	for range unreadBatches {
+		if max(offset, v.LogStartOffset) < v.LocalStartOffset() { // a metric is not worth a download
+			return -1
+		}
 		span, code := v.Fetch(max(offset, v.LogStartOffset), 1, false)
 		if code != protocol.None || span.Len == 0 || span.Bare {
 			span.Release()

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
+	"github.com/troupe-broker/troupe/partition/internal/uploader"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -46,8 +47,14 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 		return
 	}
 	switch m := msg.(type) {
-	case *protocol.Produce, *protocol.PartitionsAdded, *replica.AskAgain, *protocol.DeleteRecords, *protocol.AwaitRecords, *protocol.ForgetAwait:
+	case *protocol.Produce, *protocol.PartitionsAdded, *replica.AskAgain, *protocol.DeleteRecords, *protocol.ForgetAwait:
 		a.step(ctx, m)
+	case *protocol.AwaitRecords:
+		if !a.awaitsRemote(ctx, m) {
+			a.step(ctx, m)
+		}
+	case uploader.RemoteChanged, uploader.FlushWanted, *startCommitted, localRetentionDue:
+		a.receiveRemote(ctx, m)
 	case actors.RequestTimedOut:
 		a.step(ctx, &protocol.PartitionsAdded{Answer: protocol.Answer{ID: m.ID}, Fault: protocol.Fault{
 			Code: protocol.NetworkException, Reason: "timed out waiting for the transaction coordinator",
@@ -77,7 +84,7 @@ func (a *replicaActor) Receive(ctx *actors.Context, msg any) {
 	case housekeep:
 		a.write(ctx)
 		if a.ending == serving {
-			a.fail(ctx, a.housekeep(ctx, m, a.machine.HighWatermark()))
+			a.fail(ctx, a.housekeep(ctx, m, a.retainable()))
 		}
 	case *cleaner.BeginRound:
 		a.write(ctx)
@@ -115,7 +122,8 @@ func (a *replicaActor) EndTurn(ctx *actors.Context) {
 	a.flushIfDue(ctx)
 	a.fail(ctx, a.replaceWhenSafe(ctx))
 	a.settle(ctx)
-	a.fail(ctx, a.trimIfFull(ctx, a.machine.HighWatermark()))
+	a.fail(ctx, a.trimIfFull(ctx, a.retainable()))
+	a.moveRemoteStart(ctx)
 	a.saveStarts(ctx)
 	a.saveSnapshot(ctx)
 	a.tell(ctx)
@@ -149,7 +157,11 @@ func (a *replicaActor) step(ctx *actors.Context, in any) {
 		out.AskAgain = nil
 	}
 	for _, start := range out.Starts {
-		a.starts = append(a.starts, startMove{before: start})
+		if a.remote != nil {
+			a.wantedStart = max(a.wantedStart, start)
+		} else {
+			a.starts = append(a.starts, startMove{before: start})
+		}
 	}
 	out.Starts = out.Starts[:0]
 	if out.Bytes >= turnBytesMax {
@@ -232,6 +244,7 @@ func (a *replicaActor) publish() {
 		LeaderEpoch: a.machine.Epoch(), EpochStartOffset: a.machine.EpochStart(), FlushedOffset: a.log.FlushedOffset(),
 	}
 	*view.OfView(v) = view.ViewInternals{InTouch: a.inTouch, Conflict: a.conflict, Matched: a.matchedEpoch}
+	view.OfView(v).Remote = a.remoteView()
 	a.check(was, v)
 	a.handle.Publish(v)
 }
@@ -239,7 +252,7 @@ func (a *replicaActor) publish() {
 // check holds I-BOUNDS and I-HW. The arguments are only boxed when it fails: this runs every turn.
 func (a *replicaActor) check(was, v *View) {
 	if v.LogStartOffset > v.LastStableOffset || v.LastStableOffset > v.HighWatermark || v.HighWatermark > v.LogEndOffset ||
-		v.LogStartOffset != a.log.StartOffset() || v.LogEndOffset != a.log.EndOffset() {
+		v.LogStartOffset != a.startOffset() || v.LogEndOffset != a.log.EndOffset() {
 		invariant.Check(false, "%v: log start %d, last stable %d, high watermark %d, log end %d; the log goes from %d to %d", a.handle.Partition,
 			v.LogStartOffset, v.LastStableOffset, v.HighWatermark, v.LogEndOffset, a.log.StartOffset(), a.log.EndOffset())
 	}
@@ -321,7 +334,8 @@ func (a *replicaActor) trimmed(ctx *actors.Context, upTo int64, failure error) {
 	if failure != nil {
 		fault = protocol.Fault{Code: protocol.KafkaStorageError, Reason: failure.Error()}
 	}
-	a.machine.Trimmed(upTo, a.log.StartOffset(), fault, a.out)
+	a.lookAtRemote(a.machine.Epoch())
+	a.showStart(upTo, fault, a.out)
 	a.moved = true
 	a.settle(ctx)
 	a.goOnRemoving(ctx) // not with the next flush: on a full disk there may be none

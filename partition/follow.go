@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
+	"github.com/troupe-broker/troupe/partition/internal/uploader"
 	"github.com/troupe-broker/troupe/partition/internal/view"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -34,6 +35,7 @@ type following struct {
 	incoming  bool                     // by that decision: see incoming
 	told      protocol.ReplicaPosition // progress as told last
 	fed       replica.Bounds           // what the feeder knows of
+	fedStart  int64                    // likewise: the start offset for clients
 	// committed is what was known to be when the log was opened. Only the first role begins with it.
 	committed int64
 	cutting   *cut  // the log belongs to offloaded work that cuts it
@@ -104,7 +106,16 @@ func (a *replicaActor) take(p *protocol.HostedPartition) {
 	if out == nil {
 		out = new(replica.Out) // nobody waits for an answer yet
 	}
-	if p.Leader == a.node {
+	if a.assigned = nil; a.config.Remote.Enabled {
+		a.assigned = p
+	}
+	a.lookAtRemote(p.LeaderEpoch)
+	a.showStart(0, protocol.Fault{}, out)
+	leader, inSync := p.Leader, slices.Contains(p.ISR, a.node)
+	if a.yieldsToRemote(p) {
+		leader, inSync = protocol.NoNode, false
+	}
+	if leader == a.node {
 		a.matchedEpoch, a.conflict = p.LeaderEpoch, false
 		t := termOf(a.node, p, a.config)
 		if !a.machine.Leads() || p.LeaderEpoch != a.machine.Epoch() {
@@ -115,7 +126,7 @@ func (a *replicaActor) take(p *protocol.HostedPartition) {
 		return
 	}
 	a.machine.Follow(replica.Follower{
-		Leader: p.Leader, Epoch: p.LeaderEpoch, InSync: slices.Contains(p.ISR, a.node), Members: len(p.ISR), MinISR: a.config.MinISR(p.Replicas, p.Adding),
+		Leader: leader, Epoch: p.LeaderEpoch, InSync: inSync, Members: len(p.ISR), MinISR: a.config.MinISR(p.Replicas, p.Adding),
 	}, a.config, a.stands(), out)
 }
 
@@ -185,6 +196,7 @@ func (a *replicaActor) pulled(ctx *actors.Context, m *replication.Pulled) {
 	if a.ending != serving || a.machine.Leads() || m.LeaderEpoch != a.machine.Epoch() {
 		return
 	}
+	a.hearStart(m)
 	switch a.gap = m.From != a.log.EndOffset(); {
 	case a.gap: // it was sent before the leader heard where the log ends, or that passed what was under way: the leader goes on behind a gap
 		a.askLater(ctx)
@@ -247,7 +259,7 @@ func (a *replicaActor) copy(ctx *actors.Context, m *replication.Pulled) error {
 	a.machine.Heard(m.LeaderEpoch, m.HighWatermark)
 	a.moved = a.moved || a.matchedEpoch != m.LeaderEpoch && !a.handle.View().InSync // see Host.joinsUncompared
 	a.matchedEpoch, a.conflict = m.LeaderEpoch, false
-	if start := min(m.LogStart, a.machine.HighWatermark()); start > a.log.StartOffset() && len(a.starts) == 0 {
+	if start := min(a.adoptable(m), a.machine.HighWatermark()); start > a.log.StartOffset() && len(a.starts) == 0 {
 		a.starts = append(a.starts, startMove{before: start})
 	}
 	a.moved = true
@@ -400,6 +412,9 @@ func (a *replicaActor) wasCut(ctx *actors.Context, c *cut) {
 			a.begunIn = c.epoch
 		}
 		a.machine.Truncated(a.log.StartOffset(), a.log.EndOffset(), c.producers)
+		a.freshRead, a.heard = 0, min(a.heard, a.log.StartOffset())
+		a.lookAtRemote(a.machine.Epoch())
+		a.showStart(0, protocol.Fault{}, a.out)
 		if c.verdict == removal.Report { // after a restart the old high watermark would claim uncommitted records
 			a.publish()
 			a.report(ctx)
@@ -410,6 +425,9 @@ func (a *replicaActor) wasCut(ctx *actors.Context, c *cut) {
 	a.held = nil
 	for _, m := range held {
 		a.Receive(ctx, m)
+	}
+	if c.err == nil {
+		a.reconsider(ctx)
 	}
 	switch {
 	case a.ending != serving || a.machine.Leads() || a.cutting != nil:
@@ -427,10 +445,10 @@ func (a *replicaActor) holds(msg any) bool {
 	}
 	switch msg.(type) {
 	case *lead, *flushed, *startSaved, wake, housekeep, *cleaner.BeginRound, *cleaner.ReplaceSegments,
-		closeLog, dropLog, failLog:
+		closeLog, dropLog, failLog, *startCommitted, localRetentionDue:
 		a.held = append(a.held, msg)
 		return true
-	case *replication.Pulled:
+	case *replication.Pulled, uploader.RemoteChanged, uploader.FlushWanted:
 		return true // it comes again
 	}
 	return false
@@ -442,7 +460,7 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 		return
 	}
 	if a.machine.Agrees() {
-		at := protocol.ReplicaPosition{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), End: a.log.EndOffset(), Flushed: a.log.FlushedOffset(), LogStart: a.log.StartOffset()}
+		at := protocol.ReplicaPosition{Partition: a.handle.Partition, LeaderEpoch: a.machine.Epoch(), End: a.log.EndOffset(), Flushed: a.log.FlushedOffset(), LogStart: a.startOffset()}
 		if mutation.Is(mutation.FollowerUnflushed) {
 			at.Flushed = at.End
 		}
@@ -460,13 +478,13 @@ func (a *replicaActor) tell(ctx *actors.Context) {
 		return
 	}
 	now := replica.Bounds{LogStart: a.log.StartOffset(), HighWatermark: a.machine.HighWatermark(), LogEnd: a.log.EndOffset()}
-	if now != a.fed {
+	if now != a.fed || a.fedStart != a.startOffset() {
 		m := &replication.Grown{TP: a.handle.Partition, HW: now.HighWatermark, Records: now.LogEnd != a.fed.LogEnd}
 		if a.fed == unfed {
 			m.Asks = ctx.Self()
 		}
 		ctx.Send(a.replication.Feeder, m)
-		a.fed = now
+		a.fed, a.fedStart = now, a.startOffset()
 	}
 	if change, ok := a.machine.Ask(a.now(ctx), a.replication.LagMax); ok {
 		view.OfHandle(a.handle).Doubt.Store(a.machine.Doubt())

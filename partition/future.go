@@ -146,7 +146,7 @@ func (p *hosted) showFuture(e *storage.Extended) {
 		view.OfHandle(p.handle).Future.Store(nil)
 	case e == nil:
 		v := p.handle.View()
-		view.OfHandle(p.handle).Future.Store(&Future{Dir: p.wanted.name, Lag: v.LogEndOffset - v.LogStartOffset})
+		view.OfHandle(p.handle).Future.Store(&Future{Dir: p.wanted.name, Lag: v.LogEndOffset - v.LocalStartOffset()})
 	default:
 		view.OfHandle(p.handle).Future.Store(&Future{Dir: p.wanted.name, Size: e.Size, Lag: e.Lag})
 	}

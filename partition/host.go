@@ -101,6 +101,8 @@ type HostConfig struct {
 	ScrubEvery, RecoveryTimeout time.Duration
 	// FileCheckEvery is the time between checks for deleted active segments; 0 means never.
 	FileCheckEvery time.Duration
+	// Remote is the node's tiered storage; nil: there is no object store.
+	Remote *RemoteStorage
 }
 
 // Dir is one log directory. Name is for people, ID its directory.id.
@@ -349,7 +351,7 @@ func (h *Host) start(ctx *actors.Context) {
 		d.place = &place{
 			dir: d.name, fs: d.fs, files: storage.NewFiles(d.fs, h.config.OpenFiles), host: ctx.Self(), flusher: pid, node: h.config.Node,
 			producerExpiry: h.config.ProducerExpiry, inTouch: h.config.InTouch, replication: h.config.Replication, system: ctx.System(), onDamage: h.config.OnDamage,
-			level3: h.config.Level3,
+			level3: h.config.Level3, remoteStorage: h.config.Remote,
 			intake: &intake{fs: d.fs, percent: h.config.DiskPercent},
 			coordinators: verification.Coordinators{
 				Find: h.config.Coordinator, Verify: h.config.VerifyTransactions,

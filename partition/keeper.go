@@ -59,6 +59,8 @@ type keeper struct {
 
 	snapshotBytes int64 // appended since the last producer snapshot: what a start has to replay
 	snapshotAt    int64 // offset of the newest producer snapshot on the disk; -1 if there is none
+
+	tiered
 }
 
 // place is what the partitions of one log directory have in common. Immutable once the host runs.
@@ -77,6 +79,7 @@ type place struct {
 	inTouch        func() bool // of HostConfig
 	level3         func() bool // of HostConfig
 	intake         *intake
+	remoteStorage  *RemoteStorage // nil: there is none
 }
 
 // ending says why a log takes nothing any more.

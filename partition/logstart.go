@@ -27,10 +27,10 @@ func (k *keeper) retain(ctx *actors.Context, hw int64) error {
 			return nil // one at a time
 		}
 	}
-	start, err := k.log.Expired(ctx.Now(), hw)
+	start, some, err := k.expired(ctx, hw)
 	switch {
-	case err == nil && start > k.log.StartOffset():
-		k.starts = append(k.starts, startMove{before: start, retention: true})
+	case err == nil && some:
+		k.starts = append(k.starts, startMove{before: max(start, k.log.StartOffset()), retention: true})
 	case err == nil, isRefusal(err): // with a full disk the active segment is rolled another time
 	case errors.Is(err, storage.ErrOffline):
 		return err
@@ -40,11 +40,25 @@ func (k *keeper) retain(ctx *actors.Context, hw int64) error {
 	return nil
 }
 
+// expired returns the log start that retention wants, and whether that removes anything.
+func (k *keeper) expired(ctx *actors.Context, hw int64) (start int64, some bool, err error) {
+	if k.remote != nil {
+		return k.expiredLocally(ctx.Now(), hw)
+	}
+	start, err = k.log.Expired(ctx.Now(), hw)
+	return start, start > k.log.StartOffset(), err
+}
+
 // trimIfFull applies retention.bytes as soon as a whole segment is too much, instead of at the next walk: segments that go while they are
 // still in the page cache cost the disk nothing. Under durability=disk the files go with the next flush, which is under way.
 func (k *keeper) trimIfFull(ctx *actors.Context, hw int64) error {
-	c := k.config
-	if !c.Delete || c.RetentionBytes < 0 || k.log.Size()-c.RetentionBytes <= c.SegmentBytes || k.flushing && c.Durability == protocol.DurabilityOS {
+	c, limit := k.config, k.config.RetentionBytes
+	if k.remote != nil {
+		limit = localRetention(c).Bytes
+	} else if !c.Delete {
+		limit = -1
+	}
+	if limit < 0 || k.log.Size()-limit <= c.SegmentBytes || k.flushing && c.Durability == protocol.DurabilityOS {
 		return nil
 	}
 	return k.retain(ctx, hw)

@@ -47,7 +47,7 @@ func readIntact(h *Handle, m *protocol.FetchIntact) *protocol.IntactFetched {
 	}
 	out.Copies, out.Available = int32(len(dirs)-1), err == nil
 	if v.Err == protocol.None {
-		out.LogStartOffset = v.LogStartOffset
+		out.LogStartOffset = v.LocalStartOffset()
 		out.Available = out.Available && !v.Log.Stale() // a truncation may have mixed two logs
 	}
 	return out

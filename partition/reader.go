@@ -129,6 +129,9 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 	offset := m.Offset
 	switch {
 	case offset == protocol.OffsetEarliest:
+		if code := v.CheckStart(); code != protocol.None {
+			return fail(code)
+		}
 		offset = v.LogStartOffset
 	case offset == protocol.OffsetLatest:
 		at, code := v.Latest(m.Committed)
@@ -151,7 +154,9 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 	}
 	defer span.Release()
 	out = &protocol.RecordsFetched{Offset: offset, Next: offset}
-	if span.Len == 0 {
+	if span.Len == 0 && v.RemoteLog().Tiered { // the records may be on their way from the object store
+		return out, offset
+	} else if span.Len == 0 {
 		return out, max(offset, v.Bound(m.Committed))
 	}
 	if span.Bare { // a gap
@@ -166,7 +171,9 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 	out.Batches, out.Next = out.Batches[:n], span.NextOffset
 	if m.Committed {
 		aborted, code := v.Aborted(offset, span.NextOffset)
-		if code != protocol.None {
+		if code == Downloading {
+			return &protocol.RecordsFetched{Offset: offset, Next: offset}, offset
+		} else if code != protocol.None {
 			return fail(code)
 		}
 		out.Aborted = abortedOf(aborted)

@@ -208,6 +208,7 @@ func newReplicaActor(p *place, o *opening, l *openLog) *replicaActor {
 		keeper:    keeper{place: p, handle: handle, config: o.config, log: l.log, producers: l.producers, snapshotBytes: l.replayed, snapshotAt: l.snapshotAt, unnamed: !l.recovered.Named},
 		machine:   replica.NewMachine(replica.Partition{TopicPartition: o.tp, TopicName: o.lead.TopicName}, l.log.StartOffset(), l.producers),
 	}
+	a.headless = -1
 	a.take(o.lead)
 	a.publish()
 	return a

@@ -157,7 +157,7 @@ func (h *Host) withdraw(ctx *actors.Context, p *hosted) {
 		return
 	}
 	var c *storage.Corruption
-	if p.state == serves && errors.As(p.damage, &c) && c.Offset < p.handle.View().LogStartOffset { // retention was faster; if not, the next reader says so
+	if p.state == serves && errors.As(p.damage, &c) && c.Offset < p.handle.View().LocalStartOffset() { // retention was faster; if not, the next reader says so
 		p.repairing = repairing{}
 		return
 	}

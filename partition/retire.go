@@ -149,6 +149,6 @@ func (h *Host) joinsUncompared(p *hosted) bool {
 		return false
 	}
 	v := p.handle.View()
-	return !v.InSync && !v.Leader && v.LogEndOffset > v.LogStartOffset &&
+	return !v.InSync && !v.Leader && v.LogEndOffset > v.LocalStartOffset() &&
 		(view.OfView(v).Conflict || view.OfView(v).Matched < max(0, p.lead.UncleanEpoch, p.lead.PossibleLossEpoch))
 }

@@ -46,6 +46,9 @@ func CheckTruncation(v *View, end int64) protocol.Fault {
 	case end <= v.LogStartOffset || end == v.LogEndOffset:
 		return protocol.Fault{}
 	}
+	if end < v.LocalStartOffset() {
+		return refuse(protocol.InvalidRequest, "offset %d is only in the object store", end)
+	}
 	span, err := v.Log.Locate(end, v.LogEndOffset, 1)
 	if err != nil {
 		return refuse(replication.Unread(err), "reading offset %d: %v", end, err)

@@ -90,6 +90,9 @@ type PulledPartition struct {
 	Producers []byte
 	// Buffer is where Batches lie, and perhaps Producers; nil: they have memory of their own.
 	Buffer *buffer.Buffer `wire:"-"`
+	// Tiered says that LogStart is only where the leader's files begin. The log then starts at RemoteStart or later.
+	Tiered      bool
+	RemoteStart int64
 }
 
 // Release gives back the memory of Batches and Producers. Who keeps them, or drops the message, need not call it.

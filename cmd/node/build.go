@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/env/objectstore"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -79,6 +80,10 @@ type Config struct {
 	// SchemaValidator is normally validate.New of transport/schemaregistry/validate, and needs Schemas. Without it,
 	// topics that require schema validation accept no records.
 	SchemaValidator func(*store.Store) partition.SchemaValidator
+	// ObjectStore stands in for the store that remote.storage.url names, and AdjustRemote changes its limits. Both are
+	// nil in a broker.
+	ObjectStore  env.ObjectStore
+	AdjustRemote func(*partition.RemoteLimits)
 }
 
 // Node is one broker.
@@ -107,7 +112,9 @@ type Node struct {
 	commands    actors.PID // who brings commands to the controller of the cluster
 	groups      *group.Directory
 	schemas     *store.Store
-	gauges      group.Metrics // of groups and transactions
+	remote      *partition.RemoteStorage // nil: there is no object store
+	objects     *objectstore.Store       // nil also with Config.ObjectStore
+	gauges      group.Metrics            // of groups and transactions
 	incidents   kafka.Incidents
 	told        *kafka.Telemetry
 	audit       auditing
@@ -175,6 +182,7 @@ func Build(e env.Env, c Config) (*Node, error) {
 	if err := n.spawn(); err != nil {
 		n.system.StopAll()
 		n.audit.abandon()
+		n.closeObjectStore()
 		return nil, errors.Join(err, closeDirectories(n.dirs))
 	}
 	return n, nil
@@ -237,6 +245,10 @@ func (n *Node) spawn() (err error) {
 		LargeBatches:    &sync.Mutex{}, Loggers: n.loggers(), Logger: n.log, Audit: n.audit.sink,
 		Isolation: &redirects{node: n}, LoadReports: n.LoadReports,
 	})
+	if err := n.startRemoteStorage(); err != nil {
+		return err
+	}
+	n.server.Remote = n.remote
 	n.metrics = httpd.NewMetrics(n.sources())
 	hosts := n.hostConfig()
 	if n.settings.Peer.Listener != "" {
@@ -344,6 +356,7 @@ func (n *Node) hostConfig() partition.HostConfig {
 		AddPartitionsBackoffMax: n.settings.Duration("add.partitions.to.txn.retry.backoff.max.ms"),
 		OnFlush:                 n.metrics.Flushed, OnRecovered: n.recovered, OnCleaned: n.metrics.Cleaned, OnDamage: n.metrics.Damage, OnInSync: n.metrics.InSync, Cleaner: n.cleaner,
 	}
+	c.Remote = n.remote
 	n.configureDisks(&c)
 	for _, d := range n.logDirs() {
 		c.Dirs = append(c.Dirs, partition.Dir{Name: d.path, FS: d.fs})
@@ -445,6 +458,7 @@ func (n *Node) CloseLogs(timeout time.Duration, done func(error)) {
 // Release gives up the directories. The actors have ended.
 func (n *Node) Release() error {
 	n.writers.close()
+	n.closeObjectStore()
 	return closeDirectories(n.dirs)
 }
 
@@ -482,6 +496,8 @@ func (n *Node) inForce() *resolved {
 		AutoCreateTopicsEnable: b.AutoCreateTopics, FetchMaxBytes: int32(b.FetchMaxBytes), RackAware: b.String("replica.selector.class") == config.RackAwareSelector, Rights: b.Rights,
 		MaxRequestPartitionSizeLimit: int32(b.Int("max.request.partition.size.limit")), Advertised: advertised(b),
 		Tracing: api.Tracing{Clients: b.List("tracing.client.ids"), Ratio: b.Float("tracing.sample.ratio")},
+
+		RemoteListOffsetsTimeout: b.Duration("remote.list.offsets.request.timeout.ms"),
 	}, partition.CleanerConfig{
 		Disabled: !b.Bool("log.cleaner.enable") || b.Int("log.cleaner.threads") == 0, Backoff: b.Duration("log.cleaner.backoff.ms"),
 		MapBytes: b.Int("log.cleaner.dedupe.buffer.size"), MapFactor: b.Float("log.cleaner.io.buffer.load.factor"),

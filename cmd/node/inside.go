@@ -22,7 +22,7 @@ const diskFloor = 64 << 20 // bytes
 
 // conditions are what readiness consists of.
 func (n *Node) conditions() []httpd.Condition {
-	return []httpd.Condition{
+	all := []httpd.Condition{
 		{Name: "metadata-and-logs", Check: n.check},
 		{Name: "kafka-listeners", Check: func() error {
 			if !n.serving.Load() {
@@ -36,6 +36,10 @@ func (n *Node) conditions() []httpd.Condition {
 		{Name: "partitions", Check: n.checkPartitions, Degrades: true},
 		{Name: "controller", Check: n.checkController, Degrades: true},
 	}
+	if n.remote != nil {
+		all = append(all, httpd.Condition{Name: "tiered-storage", Check: n.checkRemote, Degrades: true})
+	}
+	return all
 }
 
 // CheckReady returns the first reason why /readyz would fail, or nil.
@@ -143,7 +147,7 @@ func checkVoter(voters []protocol.QuorumMember, node protocol.NodeID, limit int)
 func (n *Node) sources() httpd.Sources {
 	s := httpd.Sources{Version: n.config.Version, NodeID: n.settings.NodeID, Actors: func() actors.Stats { return n.system.Stats() }, Table: n.table, Kafka: &n.server.Metrics}
 	s.Groups, s.Clients = &n.gauges, n.told.Metrics
-	s.LoadReports = n.LoadReports
+	s.LoadReports, s.Remote = n.LoadReports, n.remote
 	s.Certificates = func() []httpd.Certificate { return n.certificates.sources() }
 	s.Lags = func(ctx context.Context, limit int) ([]group.Lag, int) {
 		return n.groups.Lags(ctx, n.table, n.env.Clock.Now(), limit)

@@ -24,6 +24,9 @@
 //	an empty batch    that holds the last sequence of a producer which the log still knows, or the last offset of a rewritten segment:
 //	                  recovery takes a gap between segments for a loss. Readers of records do not see it (storage.View.LocateRecords)
 //
+// The local log of a tiered topic keeps all tombstones and markers, because what they cancel may be in the object
+// store only. There a Pass applies the same rules to the whole log.
+//
 // Offsets, timestamps, sequences, epochs and codecs never change. A batch of which everything stays is copied as it is.
 //
 // # Invariants

@@ -16,6 +16,8 @@ type filter struct {
 	producers       map[int64]producer.Last
 	txns            *transactions
 	decoder         record.Decoder
+	// tiered says that older records are in an object store, so tombstones and markers must stay.
+	tiered bool
 }
 
 // batch returns what stays of b: b itself, another batch, or nil. next is the end of the segment that is written, whose last batch stays.
@@ -24,6 +26,7 @@ func (f *filter) batch(b record.Batch, next int64) (out record.Batch, entry *for
 	var discard, spent bool
 	if b.IsControl() {
 		spent, entry = f.txns.control(b)
+		spent = spent && !f.tiered
 		discard = mutation.Is(mutation.CompactMarkers) || spent && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.now
 	} else {
 		discard = f.txns.data(b)
@@ -34,7 +37,7 @@ func (f *filter) batch(b record.Batch, next int64) (out record.Batch, entry *for
 			return nil, nil, err
 		}
 	}
-	switch begins := !b.HasDeleteHorizon() && (kept.Tombstones || spent); {
+	switch begins := !b.HasDeleteHorizon() && !f.tiered && (kept.Tombstones || spent); {
 	case kept.Kept == 0 && (f.isLast(b) || b.NextOffset() == next):
 		if b.NumRecords() == 0 {
 			return b, entry, nil
@@ -57,7 +60,7 @@ func (f *filter) keeps(b record.Batch) func(offset int64, key []byte, tombstone 
 	if b.IsControl() {
 		return func(int64, []byte, bool) bool { return true }
 	}
-	expired := b.HasDeleteHorizon() && b.BaseTimestamp() <= f.now
+	expired := !f.tiered && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.now
 	return func(offset int64, key []byte, tombstone bool) bool {
 		if mutation.Is(mutation.CompactNewest) && key != nil && offset == f.keys.Get(key) {
 			return false

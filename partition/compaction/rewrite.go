@@ -214,6 +214,7 @@ func (r *Round) plan() error {
 	r.txns = newTransactions()
 	r.filter.keys, r.filter.mapped, r.filter.txns = r.keys, r.end, r.txns
 	r.filter.now, r.filter.deleteRetention = r.o.Now, r.o.Config.DeleteRetention.Milliseconds()
+	r.filter.tiered = r.o.Config.Remote.Enabled
 	r.filter.producers = make(map[int64]producer.Last, len(r.o.Producers))
 	for _, p := range r.o.Producers {
 		r.filter.producers[int64(p.ProducerID)] = p

@@ -55,6 +55,9 @@ func (m *Machine) Trimmed(upTo, start int64, fault protocol.Fault, out *Out) {
 	}
 }
 
+// KeepsFrom says where the files of a tiered log begin, or 0, and whether the start of the whole log is known.
+func (m *Machine) KeepsFrom(local int64, known bool) { m.local, m.unstarted = local, !known }
+
 // deletedBefore is below which records are gone here and on every replica that could be the next to lead.
 func (m *Machine) deletedBefore() int64 { return min(m.start, m.leader.lowStart()) }
 

@@ -53,6 +53,8 @@ type Machine struct {
 	leader    *Leader        // of the term it leads, or led last; nil: it followed last
 	follower  Follower
 	start     int64 // LogStartOffset
+	local     int64 // where the files of a tiered log begin, else 0
+	unstarted bool  // start is only a lower bound
 	shown     Bounds
 	contested bool // as shown
 	doubted   bool // one of awaits waits for protocol.UntilCertain
@@ -173,7 +175,8 @@ func (m *Machine) Show() Bounds {
 	hw := m.HighWatermark()
 	m.contested = m.Contested()
 	// Retention and DeleteRecords stop at the high watermark, but an open transaction may begin below the log start.
-	m.shown = Bounds{LogStart: m.start, LastStable: max(m.producers.LSO(hw), m.start), HighWatermark: hw, LogEnd: m.LogEnd()}
+	first := max(m.start, m.local)
+	m.shown = Bounds{LogStart: m.start, LastStable: max(m.producers.LSO(hw), first), HighWatermark: hw, LogEnd: m.LogEnd()}
 	if mutation.Is(mutation.StableAtWatermark) {
 		m.shown.LastStable = hw
 	}

@@ -171,6 +171,9 @@ func (m *Machine) Appended(out *Out) {
 				Answer: protocol.Answer{ID: a.msg.ID}, BaseOffset: a.base, LogAppendTime: a.appendTime, LogStartOffset: m.start,
 				LeaderEpoch: m.leader.Epoch(),
 			}
+			if m.unstarted {
+				answer.LogStartOffset = -1
+			}
 			ack := Ack{End: a.next, Acks: a.msg.Acks, Deadline: deadline(a.msg.Deadline), ReplyTo: a.msg.ReplyTo, Answer: answer}
 			ack.reserved = a.msg.Reserved
 			if a.duplicate && a.next <= m.leader.HighWatermark() {

@@ -83,6 +83,8 @@ type shared struct {
 	// truncations counts everything that invalidates positions handed out earlier. Raised before the files change.
 	truncations atomic.Uint64
 	deleted     atomic.Bool
+	// advanced is the log start as of the last AdvanceStart. It is set before segments are dropped.
+	advanced atomic.Int64
 	// txnSumsWritten is the checksum of the lines in the checkpoint of the transaction indexes.
 	txnSumsWritten atomic.Uint32
 	// replacements counts the changes of Replace.

@@ -88,6 +88,8 @@ func (s Span) File() env.File { return s.f }
 func (s Span) Release() {
 	if s.file != nil {
 		s.file.unpin()
+	} else if s.f != nil {
+		_ = s.f.Close() // it was only read
 	}
 }
 
@@ -99,6 +101,9 @@ func (v *View) Read(s Span, dst []byte) (int, error) {
 	}
 	dst = dst[:min(len(dst), s.Len)]
 	n, err := readFull(s.f, dst, s.Pos)
+	if s.file == nil { // not of this log: see Span.Of
+		return n, err
+	}
 	if v.Stale() {
 		return 0, ErrStale
 	}

@@ -12,32 +12,42 @@ import (
 // start durable and calls AdvanceStart. ErrRefused if there is no room for the new active segment. Reads a few bytes of old segments the
 // first time. Source: UnifiedLog.deleteOldSegments.
 func (l *Log) Expired(now time.Time, bound int64) (start int64, err error) {
+	r := Retention{Time: l.config.RetentionTime, Bytes: l.config.RetentionBytes}
+	if !l.config.Delete {
+		r = Retention{Time: -1, Bytes: -1}
+	}
+	start, _, err = l.ExpiredBy(r, now, bound)
+	return start, err
+}
+
+// ExpiredBy is Expired for any limits. some says that there are such segments, which may all lie below the log start.
+func (l *Log) ExpiredBy(r Retention, now time.Time, bound int64) (start int64, some bool, err error) {
 	if l.failure != nil {
-		return 0, l.failure
+		return 0, false, l.failure
 	}
-	if !l.config.Delete || l.active == nil {
-		return l.start, nil
+	if l.active == nil {
+		return l.start, false, nil
 	}
-	n, err := l.expired(now, bound)
+	n, err := l.expired(r, now, bound)
 	if err != nil || n == 0 {
-		return l.start, err
+		return l.start, false, err
 	}
 	if n > len(l.rolled) {
 		if err := l.roll(nil); err != nil {
 			if Passing(err) {
-				return l.start, fmt.Errorf("%w: %w", ErrRefused, err)
+				return l.start, false, fmt.Errorf("%w: %w", ErrRefused, err)
 			}
-			return l.start, l.goOffline(err)
+			return l.start, false, l.goOffline(err)
 		}
 	}
-	return l.nextBase(n - 1), nil
+	return l.nextBase(n - 1), true, nil
 }
 
 // expired counts the leading segments that retention may drop; the active one may be among them.
-func (l *Log) expired(now time.Time, bound int64) (n int, err error) {
+func (l *Log) expired(r Retention, now time.Time, bound int64) (n int, err error) {
 	excess := int64(-1)
-	if l.config.RetentionBytes >= 0 {
-		excess = l.bytes - l.config.RetentionBytes
+	if r.Bytes >= 0 {
+		excess = l.bytes - r.Bytes
 	}
 	for ; n <= len(l.rolled); n++ {
 		s, next := l.active, l.end
@@ -51,7 +61,7 @@ func (l *Log) expired(now time.Time, bound int64) (n int, err error) {
 		if excess >= 0 {
 			continue
 		}
-		old, err := l.isOld(s, now)
+		old, err := l.isOld(s, r, now)
 		if err != nil || !old {
 			return n, err
 		}
@@ -59,12 +69,15 @@ func (l *Log) expired(now time.Time, bound int64) (n int, err error) {
 	return n, nil
 }
 
-func (l *Log) isOld(s *segment, now time.Time) (bool, error) {
-	if l.config.RetentionTime < 0 {
+func (l *Log) isOld(s *segment, r Retention, now time.Time) (bool, error) {
+	if r.Time < 0 {
 		return false, nil
 	}
 	newest, err := l.newest(s)
-	return now.Sub(newest) > l.config.RetentionTime, err
+	if err == nil && r.Local && newest.After(now) {
+		newest, err = l.modified(s)
+	}
+	return now.Sub(newest) > r.Time, err
 }
 
 // newest is the time of the youngest record in s.
@@ -89,6 +102,11 @@ func (l *Log) newest(s *segment) (time.Time, error) {
 	if timestamp >= 0 {
 		return time.UnixMilli(timestamp), nil
 	}
+	return l.modified(s)
+}
+
+// modified is the time of the last write to s.
+func (l *Log) modified(s *segment) (time.Time, error) {
 	entry, err := l.files.fs.Stat(s.path(logSuffix))
 	if err != nil && !errors.Is(err, errGone) {
 		return time.Time{}, fmt.Errorf("segment age: %w", err)

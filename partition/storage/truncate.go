@@ -167,6 +167,7 @@ func (l *Log) invalidate() {
 	l.mu.Lock()
 	l.truncations.Add(1)
 	l.mu.Unlock()
+	l.advanced.Store(0)
 	l.view = nil
 	if l.commits != nil {
 		l.commits.journaled = false // nothing may continue those in flight
@@ -374,9 +375,10 @@ func (l *Log) AdvanceStart(offset int64) error {
 	if offset > l.end {
 		return fmt.Errorf("%w: log start %d beyond the end %d", ErrOutOfRange, offset, l.end)
 	}
-	if offset <= l.start {
+	if offset < l.start {
 		return nil
 	}
+	l.advanced.Store(offset)
 	drop := 0
 	for drop < len(l.rolled) && l.nextBase(drop) <= offset {
 		drop++

@@ -14,7 +14,7 @@ import (
 var pure = []string{
 	"actors/textfile", "actors/internal/murmur", "actors/streams/internal/lossy",
 	"actors/pattern", "actors/properties", "actors/record", "actors/streams", "actors/streams/state", "actors/streams/sticky", "actors/connect", "actors/connect/convert", "actors/connect/transform",
-	"partition/internal/removal", "group/internal/isolation",
+	"partition/internal/removal", "partition/internal/tiering", "group/internal/isolation",
 	"partition/flushing", "partition/producer", "partition/replica", "partition/space", "partition/storage/format", "partition/verification",
 	"cluster/acl", "cluster/config", "cluster/controller", "cluster/image", "cluster/incident", "cluster/kraft", "cluster/placement", "cluster/quota",
 	"group/classic", "group/consumer", "group/delivery", "group/offsets", "group/assignor", "group/share", "group/tasks", "group/txn", "group/whole",
@@ -40,6 +40,7 @@ var grants = []struct{ where, what, why string }{
 	{"cluster/membership/carrier.go", "net", "memberlist wants streams and addresses of these types; nothing is opened"},
 	{"cluster/membership/carrier.go", "chan", "memberlist takes what arrives from channels"},
 	{"cluster/membership/carrier.go", "select", "a full channel loses hints instead of blocking who brings them"},
+	{"partition/internal/cache/cache.go", "sync.Mutex", "readers on any goroutine share the index of cached chunks"},
 	{"partition/storage/files.go", "sync.Mutex", "views on any goroutine share the cache of open files"},
 	{"partition/storage/log.go", "sync.Mutex", "a flush task beside the actor must not meet a truncation half way"},
 	{"partition/storage/writeback.go", "sync.Mutex", "disk workers that sync one file must all learn of its failure"},

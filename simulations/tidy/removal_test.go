@@ -16,7 +16,7 @@ var destructive = []string{
 // removers lists every function of the broker that calls one of them, with its evidence for removal.Decide, or with the
 // reason why no record leaves.
 var removers = map[string]string{
-	"partition.replicaActor.startCut":       "removal.Truncation",
+	"partition.replicaActor.startCut":       "removal.Truncation or removal.Overtaken",
 	"partition/storage.Log.TruncateByOrder": "removal.Ordered",
 	"partition.keeper.advance":              "removal.Expiry",
 	"partition.hosted.disposal":             "removal.Replica",
@@ -28,6 +28,8 @@ var removers = map[string]string{
 	"partition.Host.tookOver":               "removal.Moved",
 	"partition/storage.Future.TakeOver":     "removal.Moved",
 	"partition/storage.SetAsideCopy.Remove": "removal.Surplus or removal.Comparison",
+
+	"partition/internal/cache.downloader.Receive": "removes cached copies of remote records",
 
 	"partition.scanned.read":              "finishes a deletion that was decided before a crash",
 	"partition/storage.recovery.finish":   "removes what is below a persisted log start offset",

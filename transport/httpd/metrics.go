@@ -27,6 +27,8 @@ type Sources struct {
 	Actors  func() actors.Stats
 	Table   *partition.Table
 	Kafka   *api.Metrics
+	// Remote is nil without an object store.
+	Remote *partition.RemoteStorage
 	// Disks are the log directories, by path.
 	Disks []Disk
 	// Certificates are those of the listeners that speak TLS; nil shows nothing.
@@ -174,6 +176,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	c.cluster(out)
 	c.links(out)
 	c.load(out)
+	remoteMetrics(out, c.Remote.Status(c.Table))
 }
 
 // row names a metric and its labels.

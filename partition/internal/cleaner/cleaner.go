@@ -240,7 +240,7 @@ func (c *cleaner) dirtiest(config CleanerConfig, now int64, logger *slog.Logger)
 			return true // it changes; another time
 		}
 		plan := compaction.PlanOf(segments, compaction.Bounds{
-			Start: v.LogStartOffset, End: v.LogEndOffset, Checkpoint: dir.checkpoint(h.Partition),
+			Start: v.LocalStartOffset(), End: v.LogEndOffset, Checkpoint: dir.checkpoint(h.Partition),
 			LastStable: v.LastStableOffset, HighWatermark: v.HighWatermark, Replaceable: math.MaxInt64,
 		}, v.Config, now)
 		if plan.Wanted(v.Config) && (best == nil || plan.Ratio() > best.plan.Ratio()) {

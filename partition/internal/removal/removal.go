@@ -66,6 +66,16 @@ type Ordered struct{}
 
 func (Ordered) verdict() Verdict { return Report }
 
+// Overtaken is the log of a new leader that the object store is ahead of. The store has its records below Common.
+type Overtaken struct{ Common, End int64 }
+
+func (o Overtaken) verdict() Verdict {
+	if o.Common < o.End {
+		return Report
+	}
+	return Delete
+}
+
 // Moved is a log whose copy in another log directory of the broker takes over.
 type Moved struct{ Bytes, CopiedBytes int64 }
 

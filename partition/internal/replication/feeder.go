@@ -112,6 +112,8 @@ type fed struct {
 	reading   bool // until what was read is answered
 	grown     bool // meanwhile
 	astray    bool // it was told so, and says next where it goes on
+
+	remoteStart int64 // as told last
 }
 
 type (
@@ -397,9 +399,11 @@ func (s *feedSession) take(q *feedQueue, table *view.Table) (parts []protocol.Pu
 		if q != &s.near {
 			s.room -= len(part.Batches) + len(part.Producers)
 		}
-		if part.Code == protocol.None && !part.Diverges && len(part.Batches) == 0 && part.HighWatermark == p.hw && part.LogStart == p.start {
+		if part.Code == protocol.None && !part.Diverges && len(part.Batches) == 0 && part.HighWatermark == p.hw && part.LogStart == p.start &&
+			part.RemoteStart == p.remoteStart {
 			continue
 		}
+		p.remoteStart = part.RemoteStart
 		if p.hw, p.start = part.HighWatermark, part.LogStart; part.Code != protocol.None || part.Diverges {
 			p.hw = -1 // it heard only that: what comes next is news, whatever it is
 		}
@@ -438,7 +442,7 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 		out.Code = protocol.NotLeaderOrFollower
 		return out
 	}
-	v := j.handle.View()
+	v := localView(j.handle, &out)
 	if out.Code = v.Check(j.at.LeaderEpoch); out.Code != protocol.None {
 		return out
 	}
@@ -473,6 +477,15 @@ func (j *feedJob) read(most int) protocol.PulledPartition {
 		out.Batches, out.Code = nil, Unread(err)
 	}
 	return out
+}
+
+// localView returns the leader's own files, which are all that followers copy, and notes in out if there is more.
+func localView(h *view.Handle, out *protocol.PulledPartition) *view.View {
+	v := h.View()
+	if view.OfView(v).Remote != nil {
+		out.Tiered, out.RemoteStart = true, v.LogStartOffset
+	}
+	return v.Local()
 }
 
 // beyondComparison reports whether the follower's last record is of an epoch that the leader has deleted all of. Nobody knows any more how much of it was

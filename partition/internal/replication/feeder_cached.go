@@ -25,14 +25,14 @@ func (j *feedJob) readCached(most int) (out protocol.PulledPartition, ok bool) {
 	if j.handle == nil {
 		return out, false
 	}
-	v, at := j.handle.View(), j.at
+	v, at := localView(j.handle, &out), j.at
 	if v.Check(at.LeaderEpoch) != protocol.None || at.LastEpoch != v.LeaderEpoch || at.Forgot ||
 		at.End < v.LogStartOffset || at.End > v.LogEndOffset || j.beyondComparison(v) {
 		return out, false
 	}
 	out = protocol.PulledPartition{
 		Partition: at.Partition, LeaderEpoch: at.LeaderEpoch, From: at.End,
-		HighWatermark: v.HighWatermark, LogStart: v.LogStartOffset,
+		HighWatermark: v.HighWatermark, LogStart: v.LogStartOffset, Tiered: out.Tiered, RemoteStart: out.RemoteStart,
 	}
 	if at.End < v.LogEndOffset {
 		out.Batches, out.Buffer = v.Log.CopyCached(at.End, most)

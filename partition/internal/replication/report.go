@@ -29,7 +29,7 @@ func DescribeLog(tp protocol.TopicPartition, v *view.View) protocol.ReplicaLog {
 	}
 	l := protocol.ReplicaLog{
 		Partition: tp, LeaderEpoch: v.LeaderEpoch, Conflict: view.OfView(v).Conflict,
-		Start: v.LogStartOffset, HighWatermark: v.HighWatermark, End: v.LogEndOffset,
+		Start: v.LocalStartOffset(), HighWatermark: v.HighWatermark, End: v.LogEndOffset,
 	}
 	for _, e := range v.Log.Epochs().Before(l.End).All() {
 		l.Epochs = append(l.Epochs, protocol.EpochStart{Epoch: protocol.LeaderEpoch(e.Epoch), Offset: e.StartOffset})

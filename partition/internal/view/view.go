@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/cache"
 	"github.com/troupe-broker/troupe/partition/replica"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
@@ -63,6 +64,7 @@ type ViewInternals struct {
 	Conflict bool                 // the replica has refused to truncate committed records
 	Matched  protocol.LeaderEpoch // the last epoch whose leader had this log since it was opened
 	Corrupt  *CorruptLog          // with Err
+	Remote   *Remote              // nil unless the topic is tiered
 }
 
 // OfView returns the internal fields of v. They must not change once v is published.
@@ -134,8 +136,11 @@ func (v *View) Fetch(offset int64, maxBytes int, committed bool) (storage.Span, 
 	if offset >= bound {
 		return storage.Span{}, protocol.None
 	}
-	span, err := v.Log.LocateRecords(offset, bound, maxBytes)
-	return span, CodeFor(v, err)
+	span, code := v.locate(cache.Query{Offset: offset, UpTo: bound, MaxBytes: maxBytes, Records: true})
+	if code == Downloading { // AwaitRecords for the offset ends when it is here
+		code = protocol.None
+	}
+	return span, code
 }
 
 // Aborted lists the aborted transactions with records in [from, upTo), of which a fetch by a read_committed consumer was answered.
@@ -144,8 +149,16 @@ func (v *View) Aborted(from, upTo int64) ([]format.AbortedTxn, protocol.Code) {
 	if mutation.Is(mutation.HideAborted) {
 		return nil, protocol.None
 	}
+	localStart := v.LocalStartOffset()
+	if r := v.internal.Remote; r != nil && r.Head != nil && upTo <= localStart {
+		found, err := r.Cache.Aborted(r.Head, from, upTo)
+		return found, remoteCode(err)
+	}
 	found, err := v.Log.Aborted(from, upTo)
-	return found, CodeFor(v, err)
+	if v.trimmed() {
+		return nil, Downloading
+	}
+	return found, v.localCode(err)
 }
 
 // CodeFor is what a client is told of a device's error. Of damage that another replica stands in for, it hears nothing that would end it: it looks for the
@@ -200,7 +213,15 @@ func (v *View) OffsetForTimestamp(u record.Unpacking, ts int64, committed bool) 
 	if code := v.settled(); code != protocol.None {
 		return nowhere, code
 	}
+	if remote, code := v.searchRemote(u, max(ts, 0), v.Bound(committed)); code != protocol.None {
+		return nowhere, code
+	} else if remote != cache.NoRecord {
+		return v.found(remote.Offset, remote.Timestamp, true, nil)
+	}
 	offset, at, ok, err := v.Log.OffsetForTimestamp(u, ts, v.Bound(committed))
+	if v.trimmed() {
+		return nowhere, Downloading
+	}
 	return v.found(offset, at, ok, err)
 }
 
@@ -209,7 +230,17 @@ func (v *View) MaxTimestamp(u record.Unpacking, committed bool) (Position, proto
 	if code := v.settled(); code != protocol.None {
 		return nowhere, code
 	}
+	remote, code := v.searchRemote(u, -1, v.Bound(committed))
+	if code != protocol.None {
+		return nowhere, code
+	}
 	offset, at, ok, err := v.Log.MaxTimestamp(u, v.Bound(committed))
+	if v.trimmed() {
+		return nowhere, Downloading
+	}
+	if err == nil && remote != cache.NoRecord && (!ok || remote.Timestamp >= at) {
+		offset, at, ok = remote.Offset, remote.Timestamp, true
+	}
 	return v.found(offset, at, ok, err)
 }
 
@@ -237,7 +268,7 @@ func EpochAt(v *View, offset int64) protocol.LeaderEpoch {
 	if v.Log == nil || offset >= v.LogEndOffset {
 		return v.LeaderEpoch
 	}
-	return protocol.LeaderEpoch(v.Log.Epochs().At(offset))
+	return protocol.LeaderEpoch(v.epochs(offset, v.LeaderEpoch).At(offset))
 }
 
 // CheckAsked tells whether the end of an epoch may be asked for here. Who has read records of a newer epoch than this leader's knows that another replica was
@@ -259,7 +290,7 @@ func (v *View) EpochEnd(epoch protocol.LeaderEpoch) (protocol.LeaderEpoch, int64
 	if v.Log == nil {
 		return protocol.NoLeaderEpoch, -1
 	}
-	end, offset := v.Log.EpochEnd(int32(epoch))
+	end, offset := v.epochs(v.LogEndOffset, epoch).End(int32(epoch), v.Log.EndOffset())
 	return protocol.LeaderEpoch(end), offset
 }
 

@@ -34,6 +34,7 @@ import (
 //     that falls out of sync sends its readers back to the leader; in Kafka they stay, and lag with it. Who names none always reads from
 //     the leader, so that it hears of a new one at once.
 //   - Who has a quota gets no more than there is room for in it, and nothing while there is none: an answer without partitions that says how long to wait.
+//   - Records of a tiered topic below the local log come from the download cache. The request is parked meanwhile.
 //   - Replica id -2 reads the local replica in any role (debugging.go).
 //   - A forged follower (replica id of 0 or more) is refused: replicas here speak another protocol (CVE-2018-1288).
 //
@@ -87,6 +88,8 @@ type fetched struct {
 	bound   int64             // where more would begin
 	records int64             // offsets from where the reader is to the end of what it is given
 	outcome outcome
+	// remote says that the object store has failed. The error waits for max.wait, because clients retry at once.
+	remote bool
 }
 
 type outcome uint8
@@ -250,7 +253,7 @@ func (f *fetch) look(it *fetchItem, img *image.Image) outcome {
 	row := f.read(it, img, &got)
 	row.fetchTopicPartition = it.fetchTopicPartition
 	f.rows, f.of = append(f.rows, row), append(f.of, got)
-	f.urgent = f.urgent || got.outcome == fetchedFailed
+	f.urgent = f.urgent || got.outcome == fetchedFailed && !got.remote
 	return got.outcome
 }
 
@@ -286,7 +289,7 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 	if code != protocol.None {
 		return f.failed(it, got, code, at)
 	}
-	row := fetchedPart{highWatermark: view.HighWatermark, lastStable: view.LastStableOffset, start: view.LogStartOffset, preferred: protocol.NoNode}
+	row := fetchedPart{highWatermark: view.HighWatermark, lastStable: view.LastStableOffset, start: view.ShownStartOffset(), preferred: protocol.NoNode}
 	if it.set.committed {
 		row.aborted = []abortedTxn{}
 	}
@@ -313,7 +316,10 @@ func (f *fetch) read(it *fetchItem, img *image.Image, got *fetched) fetchedPart 
 		}
 	}
 	switch {
+	case code == partition.Downloading:
+		row.aborted, got.outcome, got.bound = []abortedTxn{}, fetchedNothing, it.offset
 	case code != protocol.None:
+		got.remote = code == protocol.KafkaStorageError && it.offset < view.LocalStartOffset()
 		return f.failed(it, got, code, at)
 	case span.Len == 0 && f.call.stalledOn(topic, it.partition):
 		return f.failed(it, got, protocol.NotLeaderOrFollower, leaderHint{})

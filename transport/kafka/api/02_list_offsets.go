@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +29,8 @@ import (
 //   - v8: -4, the earliest local offset (KIP-405); v9: -5, the last tiered one (KIP-1005); v11: -6, the first that waits to be
 //     tiered (KIP-1023)
 //
-// Skipped: tiered storage. The earliest local offset is the log start; -5 and -6 find nothing.
+// A lookup that needs data from the object store is repeated until that is downloaded, for at most
+// remote.list.offsets.request.timeout.ms. The connection does not wait for the store.
 //
 // Source: KafkaApis.handleListOffsetRequest, ReplicaManager.fetchOffset, UnifiedLog.fetchOffsetByTimestamp.
 
@@ -48,8 +50,15 @@ var timestampSince = [...]int16{-latestTimestamp: 1, -earliestTimestamp: 1, -max
 // listOffsets is one ListOffsets request under way.
 type listOffsets struct {
 	err error // the request is malformed
+	req *kmsg.ListOffsetsRequest
 	out *kmsg.ListOffsetsResponse
+
+	pending   [][2]int // the topic and partition indexes of the rows that wait for a download
+	abandoned bool
 }
+
+// remotePollMax bounds the time between looks at rows that wait.
+const remotePollMax = 50 * time.Millisecond
 
 // prepare looks everything up. It runs outside the session's lock.
 func (l *listOffsets) prepare(c *Call) {
@@ -67,7 +76,7 @@ func (l *listOffsets) prepare(c *Call) {
 			asked[key{req.Topics[i].Topic, req.Topics[i].Partitions[j].Partition}]++
 		}
 	}
-	l.out = kmsg.NewPtrListOffsetsResponse()
+	l.req, l.out = req, kmsg.NewPtrListOffsetsResponse()
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		rows := kmsg.NewListOffsetsResponseTopic()
@@ -79,18 +88,56 @@ func (l *listOffsets) prepare(c *Call) {
 				at, code = c.listOffset(req, t.Topic, p)
 			}
 			row := kmsg.NewListOffsetsResponseTopicPartition()
-			row.Partition, row.ErrorCode = p.Partition, c.failed(code)
-			row.Offset, row.Timestamp, row.LeaderEpoch = at.Offset, at.Timestamp, int32(at.LeaderEpoch)
+			if row.Partition = p.Partition; code == partition.Downloading {
+				l.pending = append(l.pending, [2]int{i, j})
+			} else {
+				c.setOffset(&row, at, code)
+			}
 			rows.Partitions = append(rows.Partitions, row)
 		}
 		l.out.Topics = append(l.out.Topics, rows)
 	}
 }
 
-// deliver, expire and abandon have nothing to do: nothing is asked of anybody.
+func (c *Call) setOffset(row *kmsg.ListOffsetsResponseTopicPartition, at partition.Position, code protocol.Code) {
+	row.ErrorCode = c.failed(code)
+	row.Offset, row.Timestamp, row.LeaderEpoch = at.Offset, at.Timestamp, int32(at.LeaderEpoch)
+}
+
+// respond replies when no row waits any more.
+func (l *listOffsets) respond(c *Call) {
+	if len(l.pending) == 0 {
+		c.reply(l.out)
+		return
+	}
+	limit := c.Conn.Settings().RemoteListOffsetsTimeout
+	if c.Version >= 10 && l.req.TimeoutMillis > 0 {
+		limit = timeout(l.req.TimeoutMillis)
+	}
+	waited := c.Conn.Clock.Mono() - c.Arrived
+	c.Conn.Host.After(min(time.Millisecond+waited/16, remotePollMax), func() {
+		if l.abandoned {
+			return
+		}
+		l.pending = slices.DeleteFunc(l.pending, func(index [2]int) bool {
+			t := &l.req.Topics[index[0]]
+			at, code := c.listOffset(l.req, t.Topic, &t.Partitions[index[1]])
+			if code == partition.Downloading && waited < limit {
+				return false
+			} else if code == partition.Downloading {
+				code = protocol.RequestTimedOut
+			}
+			c.setOffset(&l.out.Topics[index[0]].Partitions[index[1]], at, code)
+			return true
+		})
+		l.respond(c)
+	})
+}
+
+// deliver and expire have nothing to do: nothing is asked of anybody.
 func (*listOffsets) deliver(int, any)     {}
 func (*listOffsets) expire(time.Duration) {}
-func (*listOffsets) abandon()             {}
+func (l *listOffsets) abandon()           { l.abandoned = true }
 
 func handleListOffsets(c *Call) {
 	l := c.task.(*listOffsets)
@@ -98,7 +145,7 @@ func handleListOffsets(c *Call) {
 		c.malformed()
 		return
 	}
-	c.reply(l.out)
+	l.respond(c)
 }
 
 var nowhere = partition.Position{Offset: -1, Timestamp: -1, LeaderEpoch: protocol.NoLeaderEpoch}
@@ -137,12 +184,19 @@ func lookUp(view *partition.View, u record.Unpacking, ts int64, committed bool) 
 	switch ts {
 	case latestTimestamp:
 		return view.Latest(committed)
-	case earliestTimestamp, earliestLocalTimestamp:
+	case earliestTimestamp:
+		if code := view.CheckStart(); code != protocol.None {
+			return nowhere, code
+		}
 		return view.Earliest(), protocol.None
+	case earliestLocalTimestamp:
+		return view.EarliestLocal(), protocol.None
 	case maxTimestamp:
 		return view.MaxTimestamp(u, committed)
-	case latestTieredTimestamp, earliestPendingTimestamp:
-		return nowhere, protocol.None
+	case latestTieredTimestamp:
+		return view.LatestTiered()
+	case earliestPendingTimestamp:
+		return view.EarliestPending()
 	}
 	return view.OffsetForTimestamp(u, ts, committed)
 }

@@ -132,11 +132,9 @@ func (f *shareFetchResponse) read(p *sharedPart) {
 		return
 	}
 	last := acquired[len(acquired)-1].Last
-	span, err := h.View().Log.Locate(acquired[0].First, last+1, math.MaxInt32)
-	if err != nil || span.NextOffset <= last {
-		if err == nil {
-			span.Release()
-		}
+	span := h.View().Locate(acquired[0].First, last+1, math.MaxInt32)
+	if span.NextOffset <= last {
+		span.Release()
 		return
 	}
 	h.Traffic().Fetched(span.NextOffset-acquired[0].First, int64(span.Len))

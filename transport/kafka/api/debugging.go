@@ -25,7 +25,7 @@ func (s *Server) replicaOf(t *image.Topic, number int32) (*partition.Handle, pro
 // debuggingView returns a copy of a view that serves reads in any role. It reports corruption as CORRUPT_MESSAGE, where
 // a consumer would be sent to another replica.
 func debuggingView(v *partition.View) *partition.View {
-	own := *v
+	own := *v.Local()
 	own.Leader, own.Backed, own.EpochStartOffset = true, false, 0
 	return &own
 }

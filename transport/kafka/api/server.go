@@ -62,6 +62,8 @@ type Config struct {
 	LoadReports func() map[protocol.NodeID]placement.Report
 	// Partitions is the host of this node's.
 	Partitions actors.PID
+	// Remote is the node's tiered storage; nil without an object store.
+	Remote *partition.RemoteStorage
 	// ProducerIDs is the allocator made by cluster.NewProducerIDs.
 	ProducerIDs actors.PID
 	// Coordinators finds those of groups and transactions; without it every group and transaction is COORDINATOR_NOT_AVAILABLE.
@@ -105,6 +107,8 @@ type Settings struct {
 	// the address the client itself used, and one with port 0 with its port.
 	Advertised map[string]Address
 	Tracing    Tracing
+	// RemoteListOffsetsTimeout is remote.list.offsets.request.timeout.ms.
+	RemoteListOffsetsTimeout time.Duration
 }
 
 // FetchSlots bounds the incremental fetch sessions of a node (max.incremental.fetch.session.cache.slots). Safe on any goroutine.

@@ -1,0 +1,11 @@
+// Package uploader has the actors that write a node's tiered partitions to the bucket.
+//
+//   - The uploader confirms the heads of partitions that the node has begun to lead, and uploads their records.
+//   - The maintainer applies retention, merges small chunks and moves extents into pages.
+//   - The compactor compacts remote records, one partition at a time.
+//   - The sweeper deletes garbage. It works on one node of the cluster.
+//   - The notifier tells replicas that the catalog has changed for them.
+//
+// Each works in rounds: it reads the replicas' views and the catalog, creates objects, and commits edits. It keeps
+// nothing that the next round, or the next leader, could not find out again.
+package uploader

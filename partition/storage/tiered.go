@@ -1,0 +1,47 @@
+package storage
+
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/env"
+)
+
+// What tiered storage needs of the local log.
+
+// Of returns the span as one of a file outside any log, which Release closes.
+func (s Span) Of(f env.File) Span {
+	s.file, s.f = nil, f
+	return s
+}
+
+// StartMoved reports whether the log start has advanced since the view was made.
+func (v *View) StartMoved() bool { return v.advanced.Load() > v.start }
+
+// BytesFrom returns the size of the batches from an offset to the end of the log. Errors are as of Locate.
+func (v *View) BytesFrom(offset int64) (int64, error) {
+	span, err := v.Locate(offset, v.end, 0)
+	if err != nil || span.Len == 0 {
+		return 0, err
+	}
+	defer span.Release()
+	c, bytes := v.current(), -span.Pos
+	for i := c.segmentOf(span.FirstOffset); i < c.segments(); i++ {
+		bytes += c.piece(i).size
+	}
+	return max(bytes, int64(span.Len)), nil // compaction may have replaced the segment meanwhile
+}
+
+// Retention limits a log by the age and size of its segments. -1 is no limit.
+type Retention struct {
+	Time  time.Duration
+	Bytes int64
+	// Local is for records that stay readable elsewhere. A segment is then no younger than its file, so a timestamp in
+	// the future does not keep it.
+	Local bool
+}
+
+// ClosedCleanly reports whether a log directory has the marker of a clean shutdown. Blocks.
+func ClosedCleanly(files env.FS) bool {
+	_, err := ReadFile(files, cleanShutdownName)
+	return err == nil
+}

@@ -1,0 +1,296 @@
+package partition
+
+import (
+	"errors"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/mutation"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/cache"
+	"github.com/troupe-broker/troupe/partition/internal/catalog"
+	"github.com/troupe-broker/troupe/partition/internal/replication"
+	"github.com/troupe-broker/troupe/partition/internal/tiering"
+	"github.com/troupe-broker/troupe/partition/internal/uploader"
+	"github.com/troupe-broker/troupe/partition/internal/view"
+	"github.com/troupe-broker/troupe/partition/replica"
+	"github.com/troupe-broker/troupe/partition/storage"
+)
+
+// A tiered replica has two start offsets. Its log's is local. The one that clients see is the head's in the catalog,
+// but never above the local one: records count as deleted only when no restart can show them again.
+
+// localRetentionPrompt is up to which local.retention.ms a replica does not wait for the periodic retention check.
+const localRetentionPrompt = 5 * time.Minute
+
+// tiered is what a replica remembers of the object store.
+type tiered struct {
+	remote *view.Remote // nil unless the topic is tiered
+	start  int64        // the start offset for clients, if it is
+
+	// heard is the highest such start offset that a leader has told. leaderTiered says that the last one was tiered.
+	heard        int64
+	leaderTiered bool
+	// headless is a local start offset at which the partition was known to have no remote records, or -1.
+	headless int64
+	// freshRead is the number of a catalog read after which a missing head is really missing; 0: none was requested.
+	freshRead int64
+	attempted int64 // of the catalog's state that remote is from
+
+	wantedStart    int64 // by DeleteRecords or retention, and not yet in the head
+	expiring       bool
+	retentionTimer bool
+	election
+}
+
+type (
+	// startCommitted is the result of moving the head's start offset.
+	startCommitted struct {
+		control
+		start int64
+		err   error
+	}
+	localRetentionDue struct{}
+)
+
+// noCatalog is the state of a broker without an object store.
+var noCatalog = &catalog.State{Attempted: 1<<63 - 1}
+
+func (k *keeper) catalogState() *catalog.State {
+	if k.remoteStorage == nil {
+		return noCatalog
+	}
+	return k.remoteStorage.catalog.State()
+}
+
+// startOffset is the log start offset for clients.
+func (k *keeper) startOffset() int64 {
+	if k.remote == nil {
+		return k.log.StartOffset()
+	}
+	return min(k.start, k.log.StartOffset())
+}
+
+// lookAtRemote derives the start offset from the catalog, for a leader epoch.
+func (k *keeper) lookAtRemote(epoch protocol.LeaderEpoch) {
+	local, config := k.log.StartOffset(), k.config.Remote
+	if !config.Enabled {
+		if k.remote, k.freshRead, k.headless = nil, 0, local; k.leaderTiered {
+			k.headless = -1
+		}
+		return
+	}
+	s := k.catalogState()
+	r := &view.Remote{Seen: s.For(k.handle.Partition)}
+	if k.attempted = s.Attempted; k.assigned != nil {
+		r.Truncations = k.assigned.Truncations
+	}
+	r.Leadership = tiering.Leadership{Generation: config.Generation, Claim: r.Seen.Claim, LeaderEpoch: epoch}
+	fresh := k.freshRead > 0 && s.Catalog != nil && s.Read >= k.freshRead
+	if h := r.Seen.Head; h != nil && !h.Deleted && h.Generation >= config.Generation {
+		r.Head, r.Known, k.start = h, h.End >= local || fresh || k.heard >= local, max(h.Start, k.heard)
+		r.Confirmed = s.Owned && h.Leadership == r.Leadership
+	} else if r.Known = local == 0 || k.heard >= local || k.headless == local || s.Unused || fresh; r.Known {
+		k.start, k.headless = local, local
+	} else {
+		k.start = k.heard
+	}
+	if k.remoteStorage != nil {
+		if r.Cache = k.remoteStorage.cache; !r.Known && k.freshRead == 0 {
+			k.freshRead = k.remoteStorage.catalog.Refresh(k.system)
+		}
+	}
+	r.Failed, r.Waits = !r.Known && s.Attempted >= k.freshRead, !r.Known
+	r.Deleted, k.remote = max(k.heard, k.headless), r
+}
+
+// showStart tells the machine the start offsets.
+func (a *replicaActor) showStart(upTo int64, fault protocol.Fault, out *replica.Out) {
+	local := int64(0)
+	if a.remote != nil {
+		local = a.log.StartOffset()
+	}
+	a.machine.KeepsFrom(local, a.remote == nil || a.remote.Known)
+	a.machine.Trimmed(upTo, a.startOffset(), fault, out)
+}
+
+// remoteView is the part of the next View that concerns the object store.
+func (a *replicaActor) remoteView() *view.Remote {
+	if a.remote == nil {
+		return nil
+	}
+	// A start move of the time before tiering must end before the first head records the local start.
+	settled := a.machine.Leads() && (a.remote.Head != nil || len(a.starts) == 0)
+	if waits := !a.remote.Known || a.undecided; settled != a.remote.Settled || waits != a.remote.Waits {
+		r := *a.remote
+		r.Settled, r.Waits, a.remote = settled, waits, &r
+	}
+	return a.remote
+}
+
+// receiveRemote handles the messages of tiered storage.
+func (a *replicaActor) receiveRemote(ctx *actors.Context, msg any) {
+	if a.write(ctx); a.ending != serving {
+		return
+	}
+	switch m := msg.(type) {
+	case uploader.FlushWanted:
+		a.flush(ctx)
+		return
+	case localRetentionDue:
+		a.retentionTimer = false
+	case *startCommitted:
+		if a.expiring = false; m.err != nil && a.remote != nil {
+			a.failStart(ctx, m.start, m.err)
+		}
+	}
+	if a.remote == nil {
+		return
+	}
+	before := a.remote.Head
+	if a.reconsider(ctx); a.cutting != nil || a.remote == nil {
+		return
+	}
+	a.fail(ctx, a.retain(ctx, a.retainable()))
+	keep := a.config.Remote.LocalTime
+	if a.remote.Head != before && keep >= 0 && keep <= localRetentionPrompt && !a.retentionTimer {
+		a.retentionTimer = true
+		ctx.After(keep+time.Millisecond, localRetentionDue{})
+	}
+}
+
+func (a *replicaActor) failStart(ctx *actors.Context, upTo int64, err error) {
+	if a.wantedStart <= upTo {
+		a.wantedStart = 0
+	}
+	a.moved = true
+	fault := protocol.Fault{Code: protocol.KafkaStorageError, Reason: "tiered storage: " + err.Error()}
+	a.showStart(upTo, fault, a.out)
+	a.settle(ctx)
+}
+
+// moveRemoteStart has a wanted start offset committed to the head, and the local log follow the head.
+func (a *replicaActor) moveRemoteStart(ctx *actors.Context) {
+	if a.remote == nil && a.wantedStart == 0 || a.ending != serving {
+		return
+	}
+	r, want := a.remote, a.wantedStart
+	switch {
+	case r == nil || !a.machine.Leads():
+		if a.wantedStart = 0; r == nil && a.machine.Leads() {
+			a.starts = append(a.starts, startMove{before: want})
+		}
+	case want == 0 || a.expiring:
+	case r.Confirmed && want <= r.Head.Start:
+		a.wantedStart = 0
+	case a.remoteStorage == nil:
+		a.failStart(ctx, want, errNoRemoteStorage)
+	case r.Confirmed:
+		a.commitStart(ctx, want)
+	case !a.catalogState().Writable && len(a.remoteStorage.catalog.Problems.List()) > 0:
+		a.failStart(ctx, want, errors.New(a.remoteStorage.catalog.Problems.List()[0].Reason))
+	}
+	if r != nil && r.Confirmed && len(a.starts) == 0 {
+		if start := min(r.Head.Start, a.retainable()); start > a.log.StartOffset() {
+			a.starts = append(a.starts, startMove{before: start})
+		}
+	}
+}
+
+func (a *replicaActor) commitStart(ctx *actors.Context, start int64) {
+	change := tiering.Expire{Start: start, Epoch: a.log.Epochs().At(start - 1)}
+	edit := tiering.Edit{Partition: a.handle.Partition, By: a.remote.Leadership, Change: change}
+	system, self := a.system, ctx.Self()
+	a.expiring = true
+	ctx.Send(a.remoteStorage.catalog.PID, &catalog.Commit{
+		Commit: tiering.Commit{Edits: []tiering.Edit{edit}},
+		Done:   func(_ bool, err error) { system.Send(self, &startCommitted{start: start, err: err}) },
+	})
+}
+
+// hearStart takes the start offset for clients from a leader's response.
+func (a *replicaActor) hearStart(m *replication.Pulled) {
+	if m.Code != protocol.None && m.Code != protocol.OffsetOutOfRange || m.Diverges {
+		return
+	}
+	start := m.LogStart
+	if a.leaderTiered = m.Tiered; m.Tiered {
+		start = m.RemoteStart
+	}
+	if start > a.heard && a.remote != nil {
+		a.heard, a.moved = start, true
+		a.lookAtRemote(a.machine.Epoch())
+		a.showStart(0, protocol.Fault{}, a.out)
+	}
+}
+
+// adoptable is how far a follower's log may follow the start of its leader's files.
+func (a *replicaActor) adoptable(m *replication.Pulled) int64 {
+	switch {
+	case a.remote != nil:
+		return min(m.LogStart, a.uploadedEnd())
+	case m.Tiered: // this node has yet to learn that
+		return m.RemoteStart
+	}
+	return m.LogStart
+}
+
+// retainable is the offset below which retention may remove records. A tiered follower's are in the object store only
+// if its log is the leader's.
+func (a *replicaActor) retainable() int64 {
+	if a.remote != nil && !a.machine.Leads() && !a.machine.Agrees() {
+		return a.log.StartOffset()
+	}
+	return a.machine.HighWatermark()
+}
+
+// uploadedEnd is the offset below which a tiered log may delete its records.
+func (k *keeper) uploadedEnd() int64 {
+	switch r := k.remote; {
+	case mutation.Is(mutation.LocalDeletedEarly):
+		return k.log.EndOffset()
+	case r.Confirmed:
+		return max(r.Head.End, k.heard)
+	}
+	return k.heard
+}
+
+// localRetention is the smaller of the local and the total limits.
+func localRetention(c *protocol.LogConfig) storage.Retention {
+	r := storage.Retention{Time: c.Remote.LocalTime, Bytes: c.Remote.LocalBytes, Local: true}
+	if c.Delete && c.RetentionTime >= 0 && (r.Time < 0 || c.RetentionTime < r.Time) {
+		r.Time = c.RetentionTime
+	}
+	if c.Delete && c.RetentionBytes >= 0 && (r.Bytes < 0 || c.RetentionBytes < r.Bytes) {
+		r.Bytes = c.RetentionBytes
+	}
+	return r
+}
+
+// expiredLocally is storage.Log.ExpiredBy for a tiered log. Records that were never uploaded expire through the head,
+// once it has no older ones.
+func (k *keeper) expiredLocally(now time.Time, hw int64) (start int64, some bool, err error) {
+	if r := k.remote; r.Confirmed && r.Settled && r.Head.Start == r.Head.End {
+		if start, err = k.log.Expired(now, hw); err != nil {
+			return 0, false, err
+		} else if start > max(r.Head.Start, k.log.StartOffset()) {
+			k.wantedStart = max(k.wantedStart, start)
+		}
+	}
+	return k.log.ExpiredBy(localRetention(k.config), now, min(hw, k.uploadedEnd()))
+}
+
+// awaitsRemote passes a reader that waits for records below the local log on to the cache.
+func (a *replicaActor) awaitsRemote(ctx *actors.Context, m *protocol.AwaitRecords) bool {
+	v := a.handle.View()
+	r := view.OfView(v).Remote
+	if r == nil || r.Cache == nil || m.Offset < v.LogStartOffset || m.Offset >= v.LocalStartOffset() {
+		return false
+	}
+	await := &cache.Await{AwaitRecords: m, UpTo: v.LocalStartOffset()}
+	if r.Known {
+		await.Head = r.Head
+	}
+	ctx.Send(r.Cache.PID, await)
+	return true
+}

@@ -1,0 +1,95 @@
+package partition
+
+import (
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/mutation"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/catalog"
+	"github.com/troupe-broker/troupe/partition/internal/removal"
+	"github.com/troupe-broker/troupe/partition/internal/tiering"
+)
+
+// The controller elects among replicas, and the object store may have more than the winner: after a restore from a
+// backup, an unclean election or a power loss with durability=os. So the winner compares its log with the head before
+// it leads, and follows nobody meanwhile. If the head is ahead, the log restarts at its end. If the store does not
+// respond, the replica leads anyway, and the uploader later sets aside what conflicts.
+
+// election is a tiered replica's state of that.
+type election struct {
+	assigned *protocol.HostedPartition // the last decision of the controller
+	// gateRead is the catalog read that the replica waits for, because of an election in gateEpoch.
+	gateRead  int64
+	gateEpoch protocol.LeaderEpoch
+	// compared says that the replica has led with a known catalog. It then ignores that of another cluster.
+	compared  bool
+	undecided bool // it waits for the catalog or the controller
+	catchUp   *cut
+}
+
+// yieldsToRemote reports whether a replica that the controller has made the leader must not lead yet.
+func (a *replicaActor) yieldsToRemote(p *protocol.HostedPartition) bool {
+	a.undecided, a.catchUp = false, nil
+	if a.remote == nil || a.remoteStorage == nil || p.Leader != a.node || mutation.Is(mutation.BucketNotElected) {
+		return false
+	}
+	handle, h, seen := a.remoteStorage.catalog, a.remote.Head, a.remote.Seen
+	leads := a.machine.Leads() && a.machine.Epoch() == p.LeaderEpoch
+	if suspect := max(p.UncleanEpoch, p.PossibleLossEpoch); suspect > a.gateEpoch && !leads {
+		a.gateEpoch, a.gateRead = suspect, handle.Refresh(a.system)
+	}
+	if !leads && (!seen.Attempted || a.gateRead > a.attempted) {
+		a.undecided = true
+		return true
+	}
+	if h == nil || !seen.Owned && a.compared {
+		a.compared = a.compared || seen.Loaded
+		return false
+	}
+	if h.LeaderEpoch > p.LeaderEpoch || h.LeaderEpoch == p.LeaderEpoch && (!seen.Owned || h.Claim != seen.Claim) {
+		used := protocol.UsedEpoch{Partition: p.Partition, Current: p.LeaderEpoch, Used: h.LeaderEpoch}
+		a.system.Send(handle.PID, &catalog.RaiseEpoch{UsedEpoch: used})
+		a.undecided = true
+		return !leads
+	}
+	a.catchUp = a.planCatchUp(p, h, seen.Owned)
+	a.compared, a.undecided = a.compared || a.catchUp == nil, a.catchUp != nil
+	return a.undecided
+}
+
+// planCatchUp returns the next truncation that makes the log continue the head, or nil.
+func (a *replicaActor) planCatchUp(p *protocol.HostedPartition, h *tiering.Head, owned bool) *cut {
+	local := tiering.Local{
+		Start: a.log.StartOffset(), End: a.log.EndOffset(), Epochs: a.log.Epochs(), Truncations: p.Truncations,
+	}
+	local.HighWatermark = min(max(a.machine.HighWatermark(), a.stands().HighWatermark), local.End)
+	common, ahead := local.Ahead(h)
+	// Without owning the store, the replica gives up no record that only it has.
+	if !ahead || !owned && (common < local.End || h.Start > local.Start && local.Start < local.End) {
+		return nil
+	}
+	c := &cut{to: common, verdict: removal.Decide(removal.Overtaken{Common: common, End: local.End})}
+	if common == local.End {
+		c.to, c.anew = h.End, true
+	}
+	return c
+}
+
+// reconsider takes the last decision of the controller again, with what the catalog says now.
+func (a *replicaActor) reconsider(ctx *actors.Context) {
+	if a.assigned == nil || a.ending != serving || a.cutting != nil {
+		return
+	}
+	led := a.machine.Leads()
+	a.take(a.assigned)
+	a.moved = true
+	a.settle(ctx)
+	if a.reply(ctx); led != a.machine.Leads() {
+		a.follow(ctx)
+	}
+	if c := a.catchUp; c != nil {
+		ctx.Logger().Warn("the object store has records that the elected leader lacks: continuing after them",
+			"topic", a.handle.TopicName, "partition", a.handle.Partition.Partition,
+			"localEnd", a.log.EndOffset(), "remoteEnd", a.remote.Head.End)
+		a.cut(ctx, c)
+	}
+}
