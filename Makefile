@@ -20,7 +20,8 @@ export RAPID_SEED  ?= 1
 # Tools and earlier releases are built once, into CACHE.
 CACHE    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/troupe-suites
 GOLANGCI := $(CACHE)/tools/v2.12.2/bin/golangci-lint
-APIDIFF  := $(CACHE)/tools/v0.0.0-20261211212107-2c960c75c82f/apidiff
+APISRC   := simulations/internal/releases/testdata/apidiff
+APIDIFF  := $(CACHE)/tools/apidiff-$(firstword $(shell cat $(APISRC)/* | cksum))/apidiff
 RELEASES := $(foreach commit,48bb784 97e47132 3284c55b,$(CACHE)/releases/$(commit)/troupe)
 # The first release has no clusters, and so no rolling upgrade.
 CLUSTERED := $(filter-out $(firstword $(RELEASES)),$(RELEASES))
@@ -203,7 +204,7 @@ $(CACHE)/tools/v%/bin/golangci-lint:
 		GOBIN=$(@D) $(FASTGO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$*
 
 $(CACHE)/tools/%/apidiff:
-	GOBIN=$(@D) $(FASTGO) install golang.org/x/exp/cmd/apidiff@$*
+	GOBIN=$(@D) $(FASTGO) install -C $(APISRC) .
 
 # A release compiles faster without inlining.
 $(CACHE)/releases/%/troupe:

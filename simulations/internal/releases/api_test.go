@@ -1,28 +1,26 @@
 package releases
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
 func TestGoAPI(t *testing.T) {
 	t.Parallel()
-	apidiff := variable(t, "APIDIFF")
-	args := []string{"-m", "-incompatible"}
-	for _, v := range []version{release(t, latest), current(t)} {
-		export := filepath.Join(t.TempDir(), "api")
-		cmd := exec.Command(apidiff, "-m", "-w", export, "github.com/troupe-broker/troupe")
-		cmd.Dir = v.source
-		run(t, cmd)
-		args = append(args, export)
-	}
-	changes := lines(run(t, exec.Command(apidiff, args...))) // apidiff exits with 0 even if it finds a break
+	changes := apiChanges(t, release(t, latest).source, current(t).source)
 	for _, problem := range apiProblems(changes, lines(readFile(t, "testdata/changed-constants.txt"))) {
 		t.Error(problem)
 	}
+}
+
+// apiChanges returns the incompatible changes between the modules in two directories.
+func apiChanges(t *testing.T, old, now string) []string {
+	return lines(run(t, exec.Command(variable(t, "APIDIFF"), old, now))) // it exits with 0 even if it finds a break
 }
 
 var changedConstant = regexp.MustCompile(`^- \S+: value changed from .+ to .+$`)
@@ -53,4 +51,58 @@ func TestOnlyConstantValuesCanBeAllowlisted(t *testing.T) {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}
+}
+
+func TestMovedTypesAreStillCompared(t *testing.T) {
+	t.Parallel()
+	const declared = `
+type T struct{ Field int; Next *U }
+type U struct{ Field int }
+func (T) Value() {}
+func (*T) Pointer(U) {}
+`
+	released := map[string]string{
+		"a/a.go": "package a" + declared,
+		"b/b.go": `package b; import "m/a"; func Use(map[string]*a.T) {}`,
+	}
+	moved := map[string]string{
+		"a/a.go":            `package a; import "m/a/internal/v"; type T = v.T; type U = v.U`,
+		"a/internal/v/v.go": "package v" + declared + "type Other struct{ Field int }",
+		"b/b.go":            released["b/b.go"],
+	}
+	for _, c := range []struct{ name, from, to, want string }{
+		{name: "only moved"},
+		{"field added", "Next *U", "Next *U; More int", ""},
+		{"field removed", "Field int; ", "", "./a.T.Field: removed"},
+		{"field changed", "Field int; ", "Field int64; ", "./a.T.Field: changed"},
+		{"field of a similar type", "Next *U", "Next *Other", "./a.T.Next: changed"},
+		{"method removed", "func (T) Value() {}", "", "a.T.Value: removed"},
+		{"method changed", "Pointer(U)", "Pointer(*U)", "Pointer: changed"},
+		{"not comparable", "Next *U", "Next *U; more []int", "./a.T: old is comparable"},
+		{"alias removed", "; type U = v.U", "", "./a.U: removed"},
+		{"alias of another type", "U = v.U", "U = v.Other", "./a.T.Next: changed"},
+		{"signature in another package", "*a.T", "*a.U", "./b.Use: changed"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			now := writeModule(t, moved, c.from, c.to)
+			for i, old := range []map[string]string{released, moved} { // the next release has the aliases
+				got := strings.Join(apiChanges(t, writeModule(t, old, "", ""), now), "\n")
+				if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+					t.Errorf("release %d: got %q, want %q", i, got, c.want)
+				}
+			}
+		})
+	}
+}
+
+// writeModule returns the directory of a module m with these files, after one replacement in each.
+func writeModule(t *testing.T, files map[string]string, from, to string) string {
+	dir := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module m\ngo 1.24\n"), 0o644))
+	for name, text := range files {
+		name = filepath.Join(dir, name)
+		check(t, os.MkdirAll(filepath.Dir(name), 0o755))
+		check(t, os.WriteFile(name, []byte(strings.Replace(text, from, to, 1)), 0o644))
+	}
+	return dir
 }

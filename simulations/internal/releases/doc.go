@@ -3,12 +3,15 @@
 //
 //	TEST_BINARY      the binary built from the current tree
 //	TROUPE_RELEASES  a directory with <commit>/troupe and <commit>/src for each release
-//	APIDIFF          the binary of golang.org/x/exp/cmd/apidiff
+//	APIDIFF          the binary of testdata/apidiff
 //
 // # Go API
 //
 // TestGoAPI fails on every incompatible change that apidiff reports against the latest release. To accept a new value
 // of a constant, copy apidiff's line to testdata/changed-constants.txt. No other change can be listed there.
+//
+// A released type may move to another package of the module if it leaves an alias. It then counts as the same type in
+// every signature, and its exported fields and methods are still compared.
 //
 // # Commands, flags, JSON fields, settings, metrics and routes
 //
