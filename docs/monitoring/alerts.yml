@@ -93,6 +93,20 @@ groups:
         annotations:
           summary: "Offsets {{ $labels.offsets }} of {{ $labels.topic }}-{{ $labels.partition }} may be lost"
           description: "{{ $labels.instance }} has set them aside. Run 'troupe cluster set-aside export --to DIR'."
+      - alert: TroupeTieredStorageProblem
+        expr: troupe_remote_problems{kind!="behind"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Tiered storage on {{ $labels.instance }} has a problem: {{ $labels.kind }}"
+          description: "'troupe cluster tiering' shows the reason and the next step."
+      - alert: TroupeTieredUploadsLag
+        expr: troupe_remote_upload_lag_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Uploads from {{ $labels.instance }} to the object store lag"
+          description: "Records stay on the local disks until they are uploaded. Run 'troupe cluster tiering'."
       - alert: TroupeUncleanElection
         expr: max(troupe_unclean_election_partitions) > 0
         labels: {severity: critical}
