@@ -26,6 +26,7 @@ var asking = map[string]string{
 	"topic delete": "t --yes", "topic describe": "t", "topic list": "", "topic offsets": "t", "topic trim": "t --to end --yes", "txn abort": "t:0 --yes", "txn describe": "x",
 	"cluster verify": "", "cluster actors": "", "cluster maintenance": "1",
 	"cluster set-aside list": "", "cluster set-aside export": "--to saved", "cluster set-aside discard": "--yes",
+	"cluster tiering claim": "--yes", "cluster tiering discard": "t --yes",
 	"cluster accept-loss": "--yes",
 	"streams describe":    "g", "streams list": "", "streams reset": "g --yes", "streams topology": "g",
 	"txn hanging": "", "txn list": "", "user create": "bob", "user delete": "alice --yes", "user list": "", "why": "g",

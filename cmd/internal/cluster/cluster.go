@@ -17,7 +17,7 @@ import (
 func Command(a *shell.App) *cobra.Command {
 	return shell.Noun("cluster", "Inspect nodes, check health, move replicas and upgrade", clusterInfo(a), clusterHealth(a), clusterNodes(a), clusterQuorum(a),
 		server.ClusterRecover(a), clusterVerify(a), clusterActors(a), clusterMaintenance(a), clusterSetAside(a),
-		clusterAcceptLoss(a),
+		clusterAcceptLoss(a), clusterTiering(a),
 		clusterUpgrade(a), clusterDrain(a), clusterRebalance(a), clusterDecommission(a), clusterRemoveNode(a), clusterLogDirs(a), clusterMoveLogs(a), clusterDeleteStrays(a))
 }
 

@@ -1,0 +1,38 @@
+package tagged
+
+import (
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition"
+)
+
+// The fields for the tiered storage of the broker that gets the request.
+const (
+	TieringRequest  Field[TieringQuery]  = 10_023
+	TieringResponse Field[TieringResult] = 10_023
+)
+
+// TieringAction is what a TieringQuery asks for.
+type TieringAction uint8
+
+// The actions. Each responds with the status.
+const (
+	DescribeTiering TieringAction = iota
+	ClaimStore
+	DiscardRemote
+)
+
+// TieringQuery is a request about tiered storage.
+type TieringQuery struct {
+	Action TieringAction
+	// Discard is the topic of DiscardRemote.
+	Discard protocol.TopicID
+	// Topic is optional: see TieringResult.Tiered.
+	Topic string
+}
+
+// TieringResult is a broker's status, without what the principal may not see.
+type TieringResult struct {
+	Status partition.RemoteStatus
+	// Tiered says that the query's Topic is tiered.
+	Tiered bool
+}
