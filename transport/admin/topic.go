@@ -99,6 +99,9 @@ type Partition struct {
 	Stable      int64   `json:"last_stable_offset" doc:"exclusive end of what read_committed sees, -1 if unknown"`
 	Bytes       int64   `json:"bytes" doc:"of the leader's segments, -1 if unknown"`
 	Error       string  `json:"error,omitempty"`
+
+	LocalStart *int64 `json:"local_log_start_offset,omitempty" doc:"if tiered: first on the leader's disk, or -1"`
+	LastTiered *int64 `json:"last_tiered_offset,omitempty" doc:"if tiered: last in the object store, or -1"`
 }
 
 type TopicDescriptions []TopicDescription
@@ -169,6 +172,7 @@ func (c *Client) DescribeTopics(ctx context.Context, topics []string, allConfigs
 		v.measure(sizes)
 		views = append(views, v)
 	}
+	views.addTiers(ctx, offsets, configs)
 	return views, errors.Join(missing, offsets.err(nil), configErr)
 }
 

@@ -83,14 +83,29 @@ func topicViewTable(v admin.TopicDescription) [][]string {
 	if len(v.Parts) == 0 {
 		return out
 	}
-	out = append(out, nil, []string{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START", "END", "RECORDS", "SIZE", ""})
+	head := []string{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START", "END", "RECORDS", "SIZE"}
+	if v.Parts[0].LocalStart != nil {
+		head = append(head, "LOCAL START", "LAST TIERED")
+	}
+	out = append(out, nil, append(head, ""))
 	for _, p := range v.Parts {
-		out = append(out, []string{
+		row := []string{
 			display.Decimal(p.Partition), display.Decimal(p.Leader), display.Decimal(p.LeaderEpoch), display.List(p.Replicas), display.List(p.ISR),
-			display.Decimal(p.Start), display.Decimal(p.End), partitionRowSpan(p), display.Bytes(p.Bytes), p.Error,
-		})
+			display.Decimal(p.Start), display.Decimal(p.End), partitionRowSpan(p), display.Bytes(p.Bytes),
+		}
+		if p.LocalStart != nil {
+			row = append(row, tierOffset(*p.LocalStart), tierOffset(*p.LastTiered))
+		}
+		out = append(out, append(row, p.Error))
 	}
 	return out
+}
+
+func tierOffset(offset int64) string {
+	if offset < 0 {
+		return "-"
+	}
+	return display.Decimal(offset)
 }
 
 func partitionRowSpan(p admin.Partition) string {
