@@ -31,8 +31,11 @@ type VerifyReport struct {
 	Partitions int              `json:"partitions"`
 	Replicas   int              `json:"replicas"`
 	Bytes      int64            `json:"bytes" doc:"read from all replicas"`
-	Faults     int              `json:"faults" doc:"findings other than skipped"`
+	Faults     int              `json:"faults" doc:"findings other than skipped, and tiering problems"`
 	Findings   []ReplicaFinding `json:"findings"`
+
+	LocalOnly []string         `json:"local_tier_only,omitempty" doc:"tiered topics; remote records were not read"`
+	Tiering   []TieringProblem `json:"tiering_problems,omitempty"`
 }
 
 type ReplicaFinding struct {
@@ -60,8 +63,15 @@ func (c *Client) VerifyReplicas(ctx context.Context, topics []string, progress f
 	if err := v.run(ctx); err != nil {
 		return none, err
 	}
+	unknown := v.checkTiering(ctx, topics)
 	if v.report.Faults == 0 {
-		return v.report, nil
+		return v.report, unknown
+	}
+	if v.report.Faults == len(v.report.Tiering) {
+		return v.report, &problem.Error{
+			What: "verification found " + display.Count(v.report.Faults, "fault"), Kind: problem.Unhealthy,
+			Why: "tiered storage has problems; the local replicas are intact", Next: "troupe cluster tiering",
+		}
 	}
 	if !slices.ContainsFunc(v.report.Findings, func(f ReplicaFinding) bool {
 		return f.Kind != verify.Unreadable && f.Kind != verify.Skipped
@@ -109,6 +119,9 @@ func (v *replicaVerifier) plan(ctx context.Context, topics []string) (err error)
 		if t.Err != nil && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
 			return fmt.Errorf("reading cleanup.policy of topic %q: %w", t.Name, t.Err)
 		}
+		if isTiered(t.Configs) {
+			v.report.LocalOnly = append(v.report.LocalOnly, t.Name)
+		}
 		for _, one := range t.Configs {
 			if one.Key == "cleanup.policy" {
 				v.compacted[t.Name] = strings.Contains(display.OrEmpty(one.Value), "compact")
@@ -147,6 +160,30 @@ func (v *replicaVerifier) run(ctx context.Context) error {
 	}
 	v.conclude(ctx, found)
 	return nil
+}
+
+// checkTiering adds the problems of tiered storage that concern the topics, or all. It returns why some that concern
+// a tiered topic may be missing.
+func (v *replicaVerifier) checkTiering(ctx context.Context, topics []string) error {
+	slices.Sort(v.report.LocalOnly)
+	if len(topics) > 0 && len(v.report.LocalOnly) == 0 {
+		return nil
+	}
+	r, err := v.client.DescribeTiering(ctx, slices.Collect(maps.Keys(v.down))...)
+	for _, p := range r.Problems {
+		concerns := func(topic string) bool { return p.Concerns(topic, slices.Contains(v.report.LocalOnly, topic)) }
+		if len(topics) == 0 || slices.ContainsFunc(topics, concerns) {
+			v.report.Tiering = append(v.report.Tiering, p)
+			v.report.Faults++
+		}
+	}
+	if len(r.Missing) > 0 {
+		err = r.Incomplete()
+	}
+	if err == nil || len(v.report.LocalOnly) == 0 || problem.IsUnsupported(err) {
+		return nil
+	}
+	return v.client.Explain(err)
 }
 
 // conclude counts the faults. A replica that was deleted or reassigned meanwhile has none.

@@ -21,7 +21,9 @@ The exit code is 4 if a replica is corrupt, differs, lacks records or cannot be 
 has yet to fetch are listed as skipped and do not change the exit code.
 
 In a compacted topic a record counts as missing only if its key has no newer record, and it is neither a tombstone nor
-part of a transaction. The replicas of a topic that is no longer compacted may differ in what compaction had removed.`
+part of a transaction. The replicas of a topic that is no longer compacted may differ in what compaction had removed.
+
+Of a tiered topic only the local tier is compared. Problems that the brokers report of tiered storage count as faults.`
 
 func verifyReportTable(r admin.VerifyReport) (out [][]string) {
 	for _, f := range r.Findings {
@@ -34,6 +36,12 @@ func verifyReportTable(r admin.VerifyReport) (out [][]string) {
 	}
 	if len(out) > 0 {
 		out = append(slices.Insert(out, 0, []string{"TOPIC", "PARTITION", "NODE", "OFFSETS", "FINDING", ""}), nil)
+	}
+	if len(r.Tiering) > 0 {
+		out = append(append(out, tieringProblemRows(r.Tiering)...), nil)
+	}
+	if n := len(r.LocalOnly); n > 0 {
+		out = append(out, []string{"compared only the local tier of " + display.Count(n, "tiered topic")})
 	}
 	return append(out, []string{fmt.Sprintf("%s, %s, %s read: %s",
 		display.Count(r.Partitions, "partition"), display.Count(r.Replicas, "replica"), display.Bytes(r.Bytes),

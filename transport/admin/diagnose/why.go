@@ -65,6 +65,7 @@ type facts struct {
 	transaction *admin.TransactionDescription
 	connector   *ConnectorFacts
 	loss        lossFacts
+	tiering     tieringFacts
 	unchecked   error // why it is unknown what else the name stands for
 }
 
@@ -90,7 +91,7 @@ func (f *facts) reasons() (out Reasons) {
 	if f.share != nil {
 		out = append(out, f.share.reasons(f.now, f.incidentsOf(protocol.ACLGroup, f.name)).of("group", f.name)...)
 	}
-	loss := f.loss.reasons(f.topic != nil)
+	loss := append(f.loss.reasons(f.topic != nil), f.tiering.reasons(f.topic != nil)...)
 	if f.topic != nil {
 		of := f.topic.reasons()
 		of.refused(f.incidentsOf(protocol.ACLTopic, f.name), f.now, true)
@@ -149,6 +150,7 @@ func learn(ctx context.Context, c *admin.Client, f *facts, look time.Duration) e
 	f.incidents = askIncidents(ctx, c, name)
 	f.member = memberships(ctx, c, name)
 	f.loss.SetAsideReport, f.loss.err = c.ListSetAside(ctx, []string{name})
+	f.tiering.TieringReport, f.tiering.err = c.TieringOf(ctx, name)
 	refused := cmp.Or(
 		exists(&f.topic)(learnTopic(ctx, c, name)),
 		exists(&f.transaction)(learnTransaction(ctx, c, name)),

@@ -1,0 +1,30 @@
+package diagnose
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/transport/admin"
+)
+
+func TestEveryTieringProblemIsAFault(t *testing.T) {
+	for _, kind := range partition.RemoteProblemKinds() {
+		r := admin.TieringReport{Problems: []admin.TieringProblem{{Kind: string(kind), Reason: "why", Next: "step"}}}
+		var h Report
+		if h.noteTiering(r); h.Faults() != 1 || !strings.Contains(h.Findings[0].Detail, "why") {
+			t.Errorf("health: %+v", h)
+		}
+		got := (&facts{name: "t", tiering: tieringFacts{TieringReport: r}}).reasons()
+		if len(got) != 1 || got[0].Status == StatusOK || got[0].Next != "step" {
+			t.Errorf("why: %+v", got)
+		}
+	}
+	var h Report
+	if h.noteTiering(admin.TieringReport{Brokers: []admin.TieringBroker{{}}}); len(h.Findings) != 0 {
+		t.Errorf("without a store: %+v", h)
+	}
+	if h.noteTiering(admin.TieringReport{Missing: []admin.MissingNode{{ID: 1}}}); h.Faults() != 1 {
+		t.Errorf("without a status: %+v", h)
+	}
+}
