@@ -29,6 +29,7 @@ type devFlags struct {
 	registryPort   uint16
 	consolePort    uint16
 	nodes          int
+	tiered         bool
 	topics         []string
 	set            []string
 }
@@ -43,6 +44,8 @@ func Dev(a *shell.App) *cobra.Command {
 			"--nodes 3 runs three nodes in one process; by default topics then have a replica on each. The nodes\n" +
 			"use consecutive ports from --port, from --http-port and, for peer connections, from --port + 20.\n" +
 			"Each has its own directory under --data. A later start may have more nodes, but not fewer.\n\n" +
+			"--tiered uses the directory remote under --data as the object store of all nodes, and uploads every\n" +
+			"second. Topics use it if they have remote.storage.enable=true.\n\n" +
 			"The web console is at the URL printed as Console: port 9680, or any free port if that is in use.\n" +
 			"--console-port fixes it and gives each node one; --set console.listener= disables it.\n\n" +
 			"The schema registry is at the URLs printed as Schemas: port 8081, or any free port if that is in use\n" +
@@ -59,6 +62,7 @@ func Dev(a *shell.App) *cobra.Command {
 	f.Uint16Var(&d.registryPort, "registry-port", 0, "`PORT` of the first node's schema registry; 0 chooses one")
 	f.Uint16Var(&d.consolePort, "console-port", 0, "`PORT` of the first node's web console; 0 chooses one")
 	f.IntVar(&d.nodes, "nodes", 1, "run a cluster of this many nodes")
+	f.BoolVar(&d.tiered, "tiered", false, "enable tiered storage, with a directory as the object store")
 	f.StringSliceVar(&d.topics, "topics", nil, "create these topics, `NAME[:PARTITIONS],...`, unless they exist")
 	f.StringArrayVar(&d.set, "set", nil, "a broker setting, `KEY=VALUE`; may be repeated")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -44,6 +45,10 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 		return nil, problem.Usage("another --http-port",
 			"--http-port %d overlaps the peer ports %d to %d", d.httpPort, peers, peers+d.nodes-1)
 	}
+	tiering, err := d.tieringSettings()
+	if err != nil {
+		return nil, err
+	}
 	var join []string
 	for i := range d.nodes {
 		join = append(join, "127.0.0.1:"+strconv.Itoa(peers+i))
@@ -56,6 +61,7 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 			own = append(own, "log.dirs="+d.dirOf(i+1), "node.id="+strconv.Itoa(i+1), "peer.listeners="+join[i], "peer.join="+strings.Join(join, ","), "peer.bootstrap.expect="+strconv.Itoa(d.nodes),
 				"default.replication.factor="+strconv.Itoa(min(d.nodes, 3)), "min.insync.replicas="+strconv.Itoa(min(d.nodes-1, 2)))
 		}
+		own = append(own, tiering...)
 		flags, anyConsolePort := d.withConsole(i, own)
 		settings, anyPort, err := flags.nodeSettings(i, own)
 		if err == nil {
@@ -80,6 +86,19 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 		out = append(out, b)
 	}
 	return out, nil
+}
+
+// tieringSettings are those of --tiered, the same for all nodes.
+func (d *devFlags) tieringSettings() ([]string, error) {
+	if !d.tiered {
+		return nil, nil
+	}
+	dir, err := filepath.Abs(filepath.Join(d.data, "remote"))
+	store := url.URL{Scheme: "file", Path: filepath.ToSlash(dir)}
+	return []string{
+		"remote.storage.url=" + store.String(),
+		"remote.log.manager.task.interval.ms=1000", "remote.storage.upload.interval.ms=1000",
+	}, err
 }
 
 // dirOf is the directory of one of several nodes.

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+)
+
+func TestTieringCommandsFollowTheLossOfTheStore(t *testing.T) {
+	const addr = "localhost:30400"
+	dir := filepath.Join(t.TempDir(), "my data #1")
+	start := func(flags ...string) func() int {
+		s, stop := startServer(t, append([]string{
+			"dev", "--data", dir, "--port", "30400", "--http-port", "30401", "--native-port", "30402",
+			"--registry-port", "30403", "--console-port", "30404",
+		}, flags...)...)
+		s.waitFor(t, "Stop:")
+		return stop
+	}
+	expect := func(line string, exit int, texts ...string) {
+		t.Helper()
+		awaitOutput(t, addr, line, exit, texts...)
+	}
+	stop := start()
+	expect("cluster tiering", 0, "no store")
+	expect("cluster tiering claim --yes", shell.ExitNotFound, "no broker has an object store")
+	expect("cluster tiering clam", shell.ExitUsage, "tiering claim")
+	stop()
+
+	stop = start("--tiered")
+	expect("topic create t -c remote.storage.enable=true", 0)
+	if _, errs, code := (&session{addr: addr}).run("a\nb\nc\n", []string{"produce", "t"}); code != 0 {
+		t.Fatalf("exit %d: %s", code, errs)
+	}
+	expect("topic describe t -o json", 0, `"local_log_start_offset": 0`, `"last_tiered_offset": 2`)
+	expect("topic describe t", 0, "LOCAL START LAST TIERED")
+	expect("cluster tiering", 0, "writable 1", "/remote")
+	expect("cluster health", 0, "tiered storage no problems")
+	expect("cluster verify", 0, "only the local tier of 1 tiered topic")
+	expect("cluster tiering discard t --yes", shell.ExitNotFound)
+	stop()
+
+	if err := os.RemoveAll(filepath.Join(dir, "remote")); err != nil {
+		t.Fatal(err)
+	}
+	start("--tiered")
+	for _, line := range []string{"cluster tiering", "cluster health", "cluster verify t"} {
+		expect(line, shell.ExitUnhealthy, "mismatch", "the store has no catalog", "troupe cluster tiering claim")
+	}
+	expect("why t", 0, "fail is affected", "the store has no catalog", "troupe cluster tiering claim")
+	expect("cluster tiering claim", shell.ExitUsage, "becomes read-only", "is given up")
+	expect("cluster tiering claim --dry-run", 0, "would be claimed")
+	expect("cluster tiering -o json", shell.ExitUnhealthy, `"kind": "mismatch"`)
+	expect("cluster tiering claim --yes", 0, "claimed")
+	expect("cluster tiering", 0, "writable")
+}
