@@ -36,7 +36,7 @@ func (r *run) audit(t *workload.Topic, op *check.Op) {
 			}
 		}
 	}
-	if r.journaled(disk, op) {
+	if r.journaled(disk, op) || t.Tiered && r.inBucket(op) {
 		return
 	}
 	r.world.Fail("audit: %v is not on the medium of %v", op, op.Key)

@@ -46,11 +46,13 @@ type combined struct {
 
 // Combined checks that the cluster never removes the last copy of an acknowledged record, never issues an ID twice,
 // and is not healthy while it lacks a record that one of its disks has, or that it has given up by itself.
-func Combined(seed uint64, trace io.Writer) *Result {
+func Combined(seed uint64, trace io.Writer) *Result { return runCombined(seed, nil, trace) }
+
+func runCombined(seed uint64, tiering *Tiering, trace io.Writer) *Result {
 	draw := sim.NewStream(seed, "combined")
 	plan := Plan{
 		Nodes: []int{3, 3, 4, 4, 5}[draw.IntN(5)], LogDirs: []string{"/one", "/one", "/one,/two"}[draw.IntN(3)],
-		SegmentBytes: draw.Between(200, 800), IndexBytes: 100, Leisurely: draw.Chance(0.8),
+		SegmentBytes: draw.Between(200, 800), IndexBytes: 100, Leisurely: draw.Chance(0.8), Tiering: tiering,
 	}
 	r := newRun(seed, plan, trace)
 	c := &combined{

@@ -90,7 +90,9 @@ func (c *combined) absent(from serials) (missing []topicRecord) {
 // check runs after every step. Nothing but the operator's steps removes a record from a disk or from the cluster's
 // reach, and those call check first, so a violation cannot pass unseen between two calls.
 func (c *combined) check() {
-	for _, r := range c.absent(c.onDisks(c.nodes)) {
+	copies := c.onDisks(c.nodes)
+	maps.Copy(copies, c.inBucket())
+	for _, r := range c.absent(copies) {
 		c.fail("the last copy of %s@%d was destroyed", r.topic.name, r.offset)
 	}
 	members := c.available()
@@ -102,8 +104,9 @@ func (c *combined) check() {
 		return
 	}
 	stored := c.onDisks(members)
+	c.addUploaded(stored)
 	missing := slices.DeleteFunc(c.absent(served), func(r topicRecord) bool { return !stored[r.serial] })
-	if len(missing) == 0 || c.reportsLoss(members) || c.available() == nil {
+	if len(missing) == 0 || c.reportsLoss(members) || c.available() == nil || len(c.problems()) > 0 {
 		return
 	}
 	if served, ok = c.served(); ok && !served[missing[0].serial] { // the requests took time
@@ -149,11 +152,14 @@ func (c *combined) served() (serials, bool) {
 			return nil, false
 		}
 		v := n.view(t.key)
-		c.must(v.Log.EachBatch(v.LogStartOffset, v.LogEndOffset, nil, func(b record.Batch) error {
+		c.must(v.Log.EachBatch(v.LocalStartOffset(), v.LogEndOffset, nil, func(b record.Batch) error {
 			c.read++
 			found.addFrom(b)
 			return nil
 		}))
+		if !c.addRemote(found, n, t) {
+			return nil, false
+		}
 	}
 	return found, true
 }
@@ -195,6 +201,9 @@ func (c *combined) checkReported() {
 				}
 				c.export(n, s, exported)
 			}
+		}
+		if err := c.settleBucket(); err != nil {
+			return err
 		}
 		if c.available() == nil || c.reportsLoss(c.nodes) {
 			return errors.New("the cluster is not healthy after the exports")

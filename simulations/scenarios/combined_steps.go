@@ -189,6 +189,7 @@ func (c *combined) overwrite(n *node, verb string, files diskFiles) {
 	n.host.Disk.Capacity = 0
 	c.restore(n, ".", files)
 	left := c.onDisks(c.nodes)
+	c.addUploaded(left)
 	for _, r := range c.absent(left) {
 		c.count("records destroyed by the operator")
 		c.excused[r.serial] = true
@@ -231,6 +232,9 @@ func (c *combined) createTopicOn(replicas []int32, settings ...string) {
 	t := &trackedTopic{name: fmt.Sprint("topic-", c.written)}
 	topic := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: -1, ReplicationFactor: -1}
 	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}
+	if c.bucket != nil {
+		settings = append(settings, tieredSettings...)
+	}
 	for _, setting := range settings {
 		key, value, _ := strings.Cut(setting, "=")
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})

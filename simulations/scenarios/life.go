@@ -59,6 +59,7 @@ func startLife(n *node, p *sim.Process, server check.Server) *life {
 		Settings: settings, Version: "simulated", Logger: p.Logger(func(m string) { r.count("log: " + m) }), Dispatcher: p.Dispatcher(), OnFailure: p.OnFailure,
 		OnDeliver: p.OnDeliver, AdjustLog: r.adjustLog, JournalSize: journalSize, Ready: func() { l.ready = true }, Failed: l.failed,
 	}
+	r.connectBucket(p, &c)
 	if r.configure != nil {
 		r.configure(n, &c)
 	}

@@ -57,6 +57,9 @@ func (r *run) unleash() *nemesis {
 	if p.Rot > 0 {
 		m.every("rot", p.Span/time.Duration(p.Rot+1), r.nodes[0].rot)
 	}
+	if r.bucket != nil {
+		m.breakBucket()
+	}
 	if p.plot != nil {
 		m.play(m.world.Stream("nemesis/plot"))
 	}
@@ -140,6 +143,9 @@ func (m *nemesis) heal() {
 	m.stopped = true
 	m.net.Link = sim.DefaultLink
 	m.healPrograms()
+	if m.bucket != nil {
+		m.bucket.Heal()
+	}
 	for _, n := range m.nodes {
 		n.heal()
 	}

@@ -37,17 +37,21 @@ type operator struct {
 	story    []string // the steps so far, for violations
 
 	lagging     bool // a node was down during the last writes
+	rolledBack  bool // a majority of the nodes may lack the last metadata
 	clientsWait bool // until the cluster is healthy
 }
 
 // Operator checks that, while one intact copy of a committed record exists, the cluster neither destroys it nor
 // serves a log without it, and that all replicas recover.
 func Operator(seed uint64, trace io.Writer) *Result {
+	return runOperator(seed, operatorFaults[seed%uint64(len(operatorFaults))], nil, trace)
+}
+
+func runOperator(seed uint64, fault operatorFault, tiering *Tiering, trace io.Writer) *Result {
 	draw := sim.NewStream(seed, "operator")
-	fault := operatorFaults[seed%uint64(len(operatorFaults))]
 	plan := Plan{
 		Nodes: 3 + fault.spareNodes, LogDirs: []string{"/one", "/one,/two"}[draw.IntN(2)],
-		SegmentBytes: draw.Between(200, 500), IndexBytes: 100, Leisurely: draw.Chance(0.5),
+		SegmentBytes: draw.Between(200, 500), IndexBytes: 100, Leisurely: draw.Chance(0.5), Tiering: tiering,
 	}
 	o := &operator{
 		run: newRun(seed, plan, trace), draw: draw, conns: map[*node]*blockingConn{}, refused: map[*node]error{},
@@ -61,6 +65,7 @@ func Operator(seed uint64, trace io.Writer) *Result {
 		fault.play(o)
 		o.awaitRecovery()
 		o.work()
+		o.awaitTiering()
 		o.awaitRecovery()
 	}
 	o.count("operator: " + fault.name)

@@ -58,7 +58,7 @@ func (o *operator) leader(key protocol.TopicPartition) (latest *node) {
 // checkCopies requires an intact copy of each record in some file. No fault touches all copies, so the cluster has
 // destroyed a record that has none. A flush journal counts only until the node has opened its logs.
 func (o *operator) checkCopies() {
-	var disks []diskFiles
+	disks := []diskFiles{o.bucketFiles()}
 	for _, n := range o.nodes {
 		replayed := !slices.ContainsFunc(o.topics, func(t *trackedTopic) bool { return n.view(t.key) == nil })
 		disks = append(disks, o.files(n, func(name string) string {

@@ -3,6 +3,7 @@ package scenarios
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -107,6 +108,12 @@ func (o *operator) createTopic(name string) {
 	if name == compactedTopic {
 		set("cleanup.policy", "compact")
 		set("min.cleanable.dirty.ratio", "0.01")
+	}
+	if o.bucket != nil {
+		for _, setting := range tieredSettings {
+			key, value, _ := strings.Cut(setting, "=")
+			set(key, value)
+		}
 	}
 	t := &trackedTopic{name: name}
 	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 5000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}

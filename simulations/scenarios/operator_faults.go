@@ -12,12 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// operatorFaults are taken in turn, by the seed.
-var operatorFaults = []struct {
+type operatorFault struct {
 	name       string
 	play       func(*operator)
 	spareNodes int // without replicas, to keep the metadata quorum
-}{
+}
+
+// operatorFaults are taken in turn, by the seed.
+var operatorFaults = []operatorFault{
 	{name: "delete file", play: onOneNode((*operator).deletePath, anyFile)},
 	{name: "delete segment", play: onOneNode((*operator).deletePath, segmentFile)},
 	{name: "delete directory", play: onOneNode((*operator).deletePath, path.Dir)},
@@ -102,6 +104,7 @@ func (o *operator) deletePath(name string) { o.restore(o.victim, name, nil) }
 // every replica, or clients wait for the third node (docs/recovery.md); the seed draws which.
 func (o *operator) rollBack(name string) {
 	o.restore(o.victim, name, o.snapshot)
+	o.rolledBack = o.lagging
 	if !o.lagging || name != "." && name != "one" {
 		return
 	}

@@ -66,6 +66,8 @@ type Plan struct {
 	Leisurely bool
 	// JournalPause makes the journal pause between frames, which by default it does only under more load.
 	JournalPause bool
+	// Tiering, if set, gives the nodes an object store.
+	Tiering *Tiering
 	// NoErrors says that nothing is broken, so that an error answered is a violation.
 	NoErrors bool
 }
@@ -304,6 +306,9 @@ func (p Plan) String() string {
 	}
 	for _, q := range p.Queues {
 		on = append(on, fmt.Sprintf("share group %+v", q))
+	}
+	if p.Tiering != nil {
+		on = append(on, fmt.Sprintf("%d nodes, tiering %+v", p.Nodes, *p.Tiering))
 	}
 	if p.NewDisk > 0 {
 		on = append(on, fmt.Sprintf("node %d gets a new disk", p.NewDisk))

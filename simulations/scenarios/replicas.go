@@ -93,7 +93,7 @@ func (r *run) checkCandidates(key protocol.TopicPartition) {
 
 // checkMatch holds that replicas which call a record committed mean the same one (I-MATCH, I-HWLOCAL): an epoch has one leader, who gives an offset once.
 func (r *run) checkMatch(key protocol.TopicPartition, n protocol.NodeID, v *partition.View) {
-	if v.HighWatermark == v.LogStartOffset || v.Log == nil {
+	if v.Log == nil || v.HighWatermark == v.LocalStartOffset() {
 		return
 	}
 	if r.plan.Rot > 0 && n == 1 && !v.InSync && !v.Leader {
@@ -146,7 +146,7 @@ func (r *run) compareReplicas() {
 func (r *run) compare(key protocol.TopicPartition, replicas []protocol.NodeID) {
 	from, sums := int64(0), map[uint64][]protocol.NodeID{}
 	for _, id := range replicas {
-		from = max(from, r.nodes[id-1].view(key).LogStartOffset)
+		from = max(from, r.nodes[id-1].view(key).LocalStartOffset())
 	}
 	for _, id := range replicas {
 		v, sum := r.nodes[id-1].view(key), xxhash.New()

@@ -34,6 +34,7 @@ type run struct {
 	world  *sim.World
 	nodes  []*node // by id
 	net    *sim.Network
+	bucket *sim.Bucket // nil without Plan.Tiering
 	plan   Plan
 	stage  *workload.Stage
 	env    *workload.Simulated
@@ -44,6 +45,7 @@ type run struct {
 	committed   map[protocol.TopicPartition]committed
 	epochs      map[position]int32 // of records that were called committed
 	newest      *image.Image       // of any node
+	uploaded    map[protocol.TopicPartition]int64
 	damage      damage
 	healed      bool
 	seen        map[string]int
@@ -131,6 +133,9 @@ func newRun(seed uint64, plan Plan, trace io.Writer) *run {
 		leaders: map[leadership]protocol.NodeID{}, committed: map[protocol.TopicPartition]committed{}, seen: map[string]int{},
 		epochs: map[position]int32{}, newest: image.Empty(),
 	}
+	if plan.Tiering != nil {
+		r.bucket, r.uploaded = newBucket(w), map[protocol.TopicPartition]int64{}
+	}
 	r.env = &workload.Simulated{World: w, Network: r.net}
 	for i := range plan.Nodes {
 		n := newNode(r, protocol.NodeID(i+1))
@@ -146,7 +151,7 @@ func newRun(seed uint64, plan Plan, trace io.Writer) *run {
 		by := r.committed[key].by
 		return by != 0 && by != n
 	}
-	r.stage.Home = r.home
+	r.stage.Home, r.stage.OutOfRange = r.home, r.outOfRange
 	return r
 }
 
@@ -300,6 +305,9 @@ func (r *run) drain() bool {
 		r.world.Fail("drain: after %v without faults %s", livenessMax, r.straggler())
 		return false
 	}
+	if !r.awaitUploads() {
+		return false
+	}
 	r.compareReplicas()
 	final := r.finish("final", workload.StartReader(r.stage, "final", true))
 	if final == nil {
@@ -316,7 +324,8 @@ func (r *run) drain() bool {
 	}
 	r.seen["records read"] = int(final.Reads)
 	r.final = final
-	return true
+	r.countRemoteRead()
+	return r.awaitUploads()
 }
 
 // behind describes a consumer that has not caught up.
@@ -392,7 +401,7 @@ func (r *run) restart() bool {
 	if !r.until(restartMax, func() bool { return verified }) && len(r.world.Failures()) == 0 {
 		r.world.Fail("restart: no metadata after %v", restartMax)
 	}
-	return true
+	return r.awaitUploads()
 }
 
 // topic is the one of a partition; nil if clients do not use it, or no more.
@@ -426,6 +435,7 @@ func (r *run) result() *Result {
 			r.seen[k] += n
 		}
 	}
+	r.countBucket()
 	out.Violations = append(out.Violations, r.unwelcome()...)
 	if r.seen["log: corrupt batch on disk"] > 0 && r.plan.Rot == 0 { // a repair would hide it
 		out.Violations = append(out.Violations, "a node called a batch damaged though nothing has rotted")

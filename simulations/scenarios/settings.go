@@ -33,6 +33,9 @@ func (n *node) settings() []protocol.ConfigEntry {
 	if plan.Nodes > 1 {
 		entries = append(entries, n.peerSettings()...)
 	}
+	if plan.Tiering != nil {
+		entries = append(entries, plan.Tiering.settings()...)
+	}
 	if plan.Coordinators {
 		entries = append(entries, coordinatorSettings...)
 	}

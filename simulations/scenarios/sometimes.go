@@ -5,6 +5,7 @@ package scenarios
 var Sometimes = map[string][]string{
 	"swarm": sometimesAlone, "cluster": sometimesTogether, "shares": sometimesShared, "balancing": sometimesBalanced,
 	"operator": sometimesOperated(), "schemas": sometimesRegistered, "combined": sometimesCombined,
+	"tiered": sometimesTiered,
 }
 
 var sometimesCombined = []string{

@@ -52,6 +52,7 @@ func (l *life) traceStep() {
 
 // noteChanged hears of every view.
 func (l *life) noteChanged(h *partition.Handle) {
+	l.node.run.noteUploaded(h)
 	if last := len(l.changed) - 1; last < 0 || l.changed[last] != h {
 		l.changed = append(l.changed, h)
 	}
@@ -137,6 +138,7 @@ type committed struct {
 	under protocol.PartitionEpoch // the latest decision that any of it was committed under
 	by    protocol.NodeID
 	epoch protocol.LeaderEpoch
+	since check.Instant // when by was elected
 }
 
 // elected holds a new leader to those before it: what was committed is in its log (I-COMPLETE).
@@ -152,6 +154,8 @@ func (r *run) elected(key protocol.TopicPartition, n protocol.NodeID, v *partiti
 	if c.by != 0 && c.by != n {
 		r.count("leaders replaced")
 	}
-	c.by, c.epoch = n, v.LeaderEpoch
+	if c.by, c.epoch = n, v.LeaderEpoch; r.bucket != nil {
+		c.since = r.stage.Rec.Now()
+	}
 	r.committed[key] = c
 }

@@ -107,6 +107,7 @@ func (a *Admin) create() {
 	if a.rng.Float64() < s.OS {
 		t.Durability = protocol.DurabilityOS
 	}
+	t.Tiered = s.Tiered > 0 && a.rng.Float64() < s.Tiered
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version, req.TimeoutMillis = a.version(req, 0), 5000
 	rt := kmsg.NewCreateTopicsRequestTopic()
@@ -150,6 +151,10 @@ func (a *Admin) configs(t *Topic) [][2]string {
 	}
 	if t.Retains {
 		out = append(out, [2]string{"retention.bytes", strconv.Itoa(4 * int(max(s.SegmentBytes, 4096)))})
+	}
+	if t.Tiered {
+		local := [][2]string{{"local.retention.ms", "1"}, {"local.retention.ms", "500"}, {"local.retention.bytes", "1"}}
+		out = append(out, [2]string{"remote.storage.enable", "true"}, local[a.rng.IntN(len(local))])
 	}
 	return out
 }

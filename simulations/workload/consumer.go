@@ -376,6 +376,9 @@ func (c *Consumer) take(p *place, part *kmsg.FetchResponseTopicPartition, began 
 			return true
 		}
 	case protocol.OffsetOutOfRange:
+		if c.stage.OutOfRange != nil && !p.topic.ambiguous() {
+			c.stage.OutOfRange(c.server.Node, p.key, asked, began)
+		}
 		if away {
 			return false
 		}

@@ -69,12 +69,15 @@ type Settings struct {
 	Compacted float64
 	// Retention is the chance of a topic to delete old segments by size.
 	Retention float64
+	// Tiered is the chance of a topic to use tiered storage, with short local retention.
+	Tiered float64
 }
 
 // Topic is one incarnation of a topic as the clients know it.
 type Topic struct {
 	check.Topic
 	Partitions int32
+	Tiered     bool
 	created    *check.Op
 	// again: another incarnation had the name before, so requests by name that were meant for that one may arrive here.
 	again bool
@@ -106,6 +109,8 @@ type Stage struct {
 	Excused func(*Topic) bool
 	// Replaced says that another node than this leads a partition.
 	Replaced func(protocol.TopicPartition, protocol.NodeID) bool
+	// OutOfRange, if set, is told of a fetch that began at some instant and got OFFSET_OUT_OF_RANGE from a node.
+	OutOfRange func(node protocol.NodeID, key protocol.TopicPartition, offset int64, began check.Instant)
 	// Home is the partition whose leader coordinates a group.
 	Home func(group string) protocol.TopicPartition
 	// Answers counts answers by API and error code, Seen rare things that clients met.
