@@ -210,6 +210,11 @@ func (v *replicaVerifier) read(ctx context.Context, at TopicPartition, node int3
 	if offset > 0 { // the first fetch must not wait: the partition may be empty
 		f.wait = verifyWait
 	}
+	if offset == 0 && slices.Contains(v.report.LocalOnly, at.Topic) { // 'troupe why' would report the rejected fetch
+		if start, _, err := v.offset(ctx, at, node, logStartTimestamp); err == nil {
+			f.offset = max(start, 0)
+		}
+	}
 	for retries := 0; ; {
 		got, err := v.fetch(ctx, at, node, f)
 		outOfRange := errors.Is(err, kerr.OffsetOutOfRange)

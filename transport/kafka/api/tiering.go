@@ -84,7 +84,7 @@ func (c *Call) describeTiering(topic string) tagged.TieringResult {
 }
 
 // hideTiering removes what a principal may not see, but no problem. describe and alter are its permissions on the
-// cluster. With DESCRIBE, a hidden topic appears by ID. Reasons can name the store, and that of "unowned" names a topic.
+// cluster. With DESCRIBE, a hidden topic appears by ID. Reasons can name the store, and "unowned" names a topic.
 func hideTiering(s *partition.RemoteStatus, describe, alter bool, visible func(topic string) bool) {
 	if !describe {
 		s.Store = ""
