@@ -51,6 +51,8 @@ type actor struct {
 	replies map[uint64]func(error) // by request to the controller
 
 	usable, checking bool
+	// writeFailed says that the last write has failed. Only another one ends that problem.
+	writeFailed bool
 	// These are monotonic.
 	checkAt, writeAt, beatAt time.Duration
 	noted                    protocol.RemoteStore // in the metadata, as of beatAt

@@ -70,7 +70,7 @@ func (a *actor) put(entry *tiering.Entry, data []byte, then func(error)) {
 	a.busy = true
 	a.store.Create(tiering.EntryKey(entry.Sequence), data, func(err error) {
 		taken := errors.Is(err, fs.ErrExist)
-		if err != nil && !taken {
+		if a.writeFailed = err != nil && !taken; a.writeFailed {
 			a.busy, a.writeAt = false, a.ctx.Mono()+Tick(a.Interval)
 			a.Report(a.ctx, taskWrite, err)
 			then(err)
@@ -117,6 +117,9 @@ func (a *actor) heartbeatDue(meta Metadata) bool {
 		a.noted, a.beatAt = meta.Store, a.ctx.Mono()
 	}
 	age := a.ctx.Mono() - a.beatAt
+	if a.writeFailed && a.ctx.Mono() >= a.writeAt+a.Interval {
+		return true // the node may have nothing else to write
+	}
 	if meta.Housekeeper {
 		return age >= a.Interval || meta.Store.ID == "" || a.catalog.Metadata.ID != meta.Position.ID
 	}
