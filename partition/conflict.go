@@ -31,6 +31,13 @@ func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *replication.Pull
 		a.reportConflict(ctx, r)
 		return
 	}
+	c.keepsAll = c.anew && m.Tiered && removal.Decide(removal.Bypassed{
+		RemoteStart: m.RemoteStart, Start: r.Start, End: r.End, SuspectEpoch: max(r.UncleanEpoch, r.PossibleLossEpoch),
+		AgreedEpoch: max(a.matchedEpoch, protocol.LeaderEpoch(epochs.At(r.End-1))),
+	}) == removal.Compare
+	if c.keepsAll && c.verdict != removal.Report {
+		c.verdict = removal.Compare
+	}
 	a.cut(ctx, c)
 }
 
@@ -67,7 +74,11 @@ func (c *cut) setAside(log *storage.Log) error {
 	case removal.Report:
 		hold = storage.HoldMissing
 	}
-	err := log.SetAsideAs(max(c.to, log.StartOffset()), hold)
+	from := log.StartOffset()
+	if !c.keepsAll {
+		from = max(from, c.to)
+	}
+	err := log.SetAsideAs(from, hold)
 	if c.verdict == removal.Spare && isRefusal(err) {
 		return nil
 	}

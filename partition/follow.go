@@ -68,6 +68,8 @@ type cut struct {
 	err   error
 	revived
 	verdict removal.Verdict
+	// keepsAll extends the verdict to the records below to: see removal.Bypassed.
+	keepsAll bool
 }
 
 // assign takes a decision of the controller about this replica: configuration, in-sync set, who leads in which epoch.

@@ -262,6 +262,10 @@ func (r *reviewer) described(ctx *actors.Context, logs []protocol.ReplicaLog) {
 		return
 	}
 	l := &logs[0]
+	if len(l.Epochs) > 0 && l.Epochs[0].Epoch == protocol.NoLeaderEpoch && l.Epochs[0].Offset < l.Start {
+		r.end(ctx, errNotCompared) // the leader has yet to read the epochs of its remote records
+		return
+	}
 	v.leader, v.last, v.evidence.HighWatermark = l, v.Last, l.HighWatermark
 	has := func(b storage.BatchID) bool {
 		return b.Next <= l.Start || b.Next <= l.End && l.EpochBefore(b.Next) == protocol.LeaderEpoch(b.Epoch)

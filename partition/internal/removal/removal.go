@@ -76,6 +76,22 @@ func (o Overtaken) verdict() Verdict {
 	return Delete
 }
 
+// Bypassed is the log of a follower that restarts where the files of a tiered leader begin. The records in between are
+// not deleted but remote, and the object store may have others at their offsets.
+type Bypassed struct {
+	// RemoteStart is the leader's start offset for clients.
+	RemoteStart, Start, End int64
+	// AgreedEpoch is the last epoch whose leader is known to have had this log. SuspectEpoch is as in Comparison.
+	AgreedEpoch, SuspectEpoch protocol.LeaderEpoch
+}
+
+func (b Bypassed) verdict() Verdict {
+	if max(b.RemoteStart, b.Start) < b.End && b.SuspectEpoch > max(0, b.AgreedEpoch) {
+		return Compare
+	}
+	return Delete
+}
+
 // Moved is a log whose copy in another log directory of the broker takes over.
 type Moved struct{ Bytes, CopiedBytes int64 }
 

@@ -31,7 +31,17 @@ func DescribeLog(tp protocol.TopicPartition, v *view.View) protocol.ReplicaLog {
 		Partition: tp, LeaderEpoch: v.LeaderEpoch, Conflict: view.OfView(v).Conflict,
 		Start: v.LocalStartOffset(), HighWatermark: v.HighWatermark, End: v.LogEndOffset,
 	}
-	for _, e := range v.Log.Epochs().Before(l.End).All() {
+	epochs := v.Log.Epochs()
+	if v.Leader { // a set-aside copy is compared with all that the leader serves
+		var known bool
+		if epochs, known = view.EpochsOfBothTiers(v); known {
+			l.Start = v.LogStartOffset
+		} else {
+			l.Epochs = append(l.Epochs, protocol.EpochStart{Epoch: protocol.NoLeaderEpoch, Offset: v.LogStartOffset})
+			epochs = v.Log.Epochs()
+		}
+	}
+	for _, e := range epochs.Before(l.End).All() {
 		l.Epochs = append(l.Epochs, protocol.EpochStart{Epoch: protocol.LeaderEpoch(e.Epoch), Offset: e.StartOffset})
 	}
 	return l

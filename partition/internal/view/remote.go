@@ -139,6 +139,14 @@ func (v *View) epochs(offset int64, epoch protocol.LeaderEpoch) format.Epochs {
 	return r.Head.Continue(v.Log.StartOffset(), local)
 }
 
+// EpochsOfBothTiers returns the leader epochs from LogStartOffset on. known is false while the remote ones are not.
+func EpochsOfBothTiers(v *View) (epochs format.Epochs, known bool) {
+	if v.LogStartOffset >= v.LocalStartOffset() {
+		return v.Log.Epochs(), true
+	}
+	return v.epochs(v.LogStartOffset, 0), v.checkRemote() == protocol.None
+}
+
 // locate is storage.View.LocateRecords, or Locate, over both tiers. The code may be Downloading.
 func (v *View) locate(q cache.Query) (storage.Span, protocol.Code) {
 	r, emptied, localStart := v.internal.Remote, int64(-1), v.LocalStartOffset()
