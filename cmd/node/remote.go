@@ -63,11 +63,14 @@ func (n *Node) remoteMetadata() partition.RemoteMetadata {
 		return partition.RemoteMetadata{}
 	}
 	img := n.images.Load()
-	live := img.LiveNodes()
+	var live []protocol.NodeID
+	for _, node := range img.LiveNodes() {
+		live = append(live, node.ID)
+	}
 	return partition.RemoteMetadata{
 		Ready: true, Supported: img.Level() >= image.LevelTiering && img.Term().ID != 0, Cluster: n.id.cluster,
 		Position: img.Term().MetadataPosition, Includes: img.Includes, Store: img.RemoteStore(),
-		Housekeeper: len(live) > 0 && live[0].ID == n.id.node,
+		Housekeeper: len(live) > 0 && live[0] == n.id.node, Live: live,
 		Topic: func(id protocol.TopicID) partition.RemoteTopic {
 			t, ok := img.TopicByID(id)
 			if !ok {

@@ -61,7 +61,7 @@ func (a *actor) whyReadOnly() error {
 func compare(found, known *tiering.Catalog, recorded protocol.RemoteStore) error {
 	mismatch := func(format string, args ...any) error {
 		return &bucket.Error{Kind: bucket.Mismatch, Reason: fmt.Sprintf(format, args...) +
-			": check remote.storage.url and restore the store, or give up what is missing and " + claimAdvice}
+			": check remote.storage.url and restore the store, or continue without it and " + claimAdvice}
 	}
 	seen := recorded.Sequence
 	if known != nil && found != nil && known.Store == found.Store && known.Claim >= found.Claim {

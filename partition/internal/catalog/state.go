@@ -22,6 +22,7 @@ type Metadata struct {
 	Store     protocol.RemoteStore
 	// Housekeeper is true on one live node, which does the work that belongs to no leader.
 	Housekeeper bool
+	Live        []protocol.NodeID
 	Topic       func(protocol.TopicID) TopicState
 }
 

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
+	"unicode"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/mutation"
@@ -70,6 +73,13 @@ func (c *Catalog) Writer(node protocol.NodeID, role string) string {
 	return fmt.Sprintf("%s_%d%s", c.Era, node, role)
 }
 
+// NodeOf is the inverse of Writer. It fails for a writer of another era.
+func (c *Catalog) NodeOf(writer string) (node protocol.NodeID, ok bool) {
+	rest, ok := strings.CutPrefix(writer, c.Era+"_")
+	id, err := strconv.ParseInt(strings.TrimRightFunc(rest, unicode.IsLetter), 10, 32)
+	return protocol.NodeID(id), ok && err == nil
+}
+
 // Settled reports whether the commit of a ticket has happened or can no longer happen. An object with such a ticket
 // that this catalog does not reach is reached by no later one.
 func (c *Catalog) Settled(t Ticket) bool {
@@ -101,6 +111,8 @@ type Commit struct {
 	Edits  []Edit
 	// Swept, if not 0, becomes Header.Swept.
 	Swept int64
+	// Fences are tickets of other writers that can no longer be committed after this.
+	Fences []Ticket
 }
 
 // Outcome is what some commits make of a catalog.
@@ -124,6 +136,11 @@ func (c *Catalog) Next(header Header, commits []Commit, snapshot bool) Outcome {
 		}
 		if out.Applied[i] = true; commit.Swept != 0 {
 			header.Swept, out.Changes = commit.Swept, true
+		}
+		for _, t := range commit.Fences {
+			if t.Number > header.Tickets[t.Writer] {
+				header.Tickets[t.Writer], out.Changes = t.Number, true
+			}
 		}
 		for _, edit := range commit.Edits {
 			applied := c.edit(edited, edit, header)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -20,6 +21,8 @@ const (
 	orphanIntervals = 2880
 	// pagesKept bounds the pages in memory. Keys are listed in order, so the last few are those needed.
 	pagesKept = 64
+	// abandonedAfter is how long a live node may take to commit an object.
+	abandonedAfter = time.Hour
 )
 
 var errReadOnly = errors.New("the catalog is not writable")
@@ -30,7 +33,11 @@ type sweeper struct {
 	catalog *tiering.Catalog // of this round
 	shared  map[string]bool
 	pages   map[string][]tiering.Extent
-	trimmed int64 // the catalog's entries before this one are deleted
+	live    []protocol.NodeID
+	// fences are the abandoned tickets that this round has found, and unsettled counts the objects that have one.
+	fences    []tiering.Ticket
+	unsettled int
+	trimmed   int64 // the catalog's entries before this one are deleted
 }
 
 func (s *sweeper) round() {
@@ -44,6 +51,7 @@ func (s *sweeper) round() {
 	var garbage []*tiering.Head
 	var unowned error
 	s.catalog, s.pages = state.Catalog, map[string][]tiering.Extent{}
+	s.live, s.fences = meta.Live, nil
 	s.store.Offload(func() error {
 		s.shared = s.catalog.SharedInUse()
 		for _, h := range s.catalog.Heads() {
@@ -75,8 +83,9 @@ func (s *sweeper) run(garbage []*tiering.Head, commit tiering.Commit) {
 	for _, h := range garbage {
 		steps = append(steps, func(done func(error)) {
 			from, to := tiering.KeyBefore(h.Partition, h.Garbage.From), tiering.KeyBefore(h.Partition, h.Garbage.To)
+			unsettled := s.unsettled
 			s.sweep(tiering.PartitionPrefix(h.Partition), from, to, func(err error) {
-				if err == nil {
+				if err == nil && s.unsettled == unsettled {
 					swept := tiering.Swept{Garbage: h.Garbage}
 					commit.Edits = append(commit.Edits, tiering.Edit{Partition: h.Partition, Change: swept})
 				}
@@ -107,6 +116,7 @@ func (s *sweeper) run(garbage []*tiering.Head, commit tiering.Commit) {
 			s.Report(s.ctx, taskSweep, errors.Join(err, broken))
 		}
 		s.catalog, s.shared, s.pages = nil, nil, nil
+		commit.Fences = s.fences
 		s.commit(commit, func(applied bool, _ error) { s.done(applied && err == nil, nil) })
 	})
 }
@@ -156,6 +166,7 @@ func (s *sweeper) sweep(prefix, after, before string, done func(error)) {
 		objects = slices.DeleteFunc(objects, func(o env.Object) bool { return before != "" && o.Key >= before })
 		var keys []string
 		bucket.Each(len(objects), 1, func(i int, next func(error)) {
+			s.fenceIfAbandoned(objects[i])
 			s.isGarbage(objects[i].Key, func(garbage bool, err error) {
 				if garbage && err == nil {
 					keys = append(keys, objects[i].Key)
@@ -172,6 +183,22 @@ func (s *sweeper) sweep(prefix, after, before string, done func(error)) {
 			})
 		})
 	})
+}
+
+// fenceIfAbandoned has a ticket settled whose commit is not to be expected, so that a later round can delete its
+// objects. If the writer is only slow, it uploads them again.
+func (s *sweeper) fenceIfAbandoned(o env.Object) {
+	object, ours := tiering.ParseKey(o.Key)
+	node, current := s.catalog.NodeOf(object.Ticket.Writer)
+	if !ours || !current || s.catalog.Settled(object.Ticket) {
+		return
+	}
+	h := s.catalog.Head(object.Partition)
+	if h != nil && h.Deleted || !slices.Contains(s.live, node) || s.ctx.Now().Sub(o.Modified) > abandonedAfter {
+		if s.unsettled++; !slices.Contains(s.fences, object.Ticket) {
+			s.fences = append(s.fences, object.Ticket)
+		}
+	}
 }
 
 func (s *sweeper) isGarbage(key string, then func(bool, error)) {

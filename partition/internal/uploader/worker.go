@@ -135,7 +135,7 @@ func (w *worker) takeTicket(c *tiering.Catalog) {
 }
 
 func (w *worker) commit(c tiering.Commit, then func(applied bool, err error)) {
-	if len(c.Edits) == 0 && c.Swept == 0 {
+	if len(c.Edits) == 0 && c.Swept == 0 && len(c.Fences) == 0 {
 		then(false, nil)
 		return
 	}
