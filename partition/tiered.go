@@ -21,7 +21,8 @@ import (
 // but never above the local one: records count as deleted only when no restart can show them again.
 
 // localRetentionPrompt is up to which local.retention.ms a replica does not wait for the periodic retention check.
-const localRetentionPrompt = 5 * time.Minute
+// It then looks every localRetentionTick at most, while it has uploaded records.
+const localRetentionPrompt, localRetentionTick = 5 * time.Minute, 100 * time.Millisecond
 
 // tiered is what a replica remembers of the object store.
 type tiered struct {
@@ -147,15 +148,15 @@ func (a *replicaActor) receiveRemote(ctx *actors.Context, msg any) {
 	if a.remote == nil {
 		return
 	}
-	before := a.remote.Head
 	if a.reconsider(ctx); a.cutting != nil || a.remote == nil {
 		return
 	}
 	a.fail(ctx, a.retain(ctx, a.retainable()))
 	keep := a.config.Remote.LocalTime
-	if a.remote.Head != before && keep >= 0 && keep <= localRetentionPrompt && !a.retentionTimer {
+	uploaded := a.uploadedEnd() > a.log.StartOffset()
+	if uploaded && keep >= 0 && keep <= localRetentionPrompt && !a.retentionTimer {
 		a.retentionTimer = true
-		ctx.After(keep+time.Millisecond, localRetentionDue{})
+		ctx.After(max(keep/2, localRetentionTick), localRetentionDue{})
 	}
 }
 
