@@ -1,0 +1,196 @@
+package tiered
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/simulations/troupetest"
+)
+
+const (
+	topic    = "t"
+	patience = time.Minute
+)
+
+// world is a cluster with one tiered partition.
+type world struct {
+	*testing.T
+	*troupetest.Cluster
+	ctx    context.Context
+	bucket string
+	client *kgo.Client
+	admin  *kadm.Client
+}
+
+func start(t *testing.T, bucket string, options ...troupetest.Option) *world {
+	w := &world{T: t, bucket: bucket}
+	var cancel func()
+	w.ctx, cancel = context.WithTimeout(t.Context(), 3*patience)
+	t.Cleanup(cancel)
+	w.Cluster = troupetest.Start(t, append(options,
+		troupetest.Set("remote.storage.url", "file://"+bucket),
+		troupetest.Set("remote.storage.object.bytes", "4096"),
+		troupetest.Set("remote.storage.upload.interval.ms", "50"),
+		troupetest.Set("remote.log.manager.task.interval.ms", "100"))...)
+	w.client = w.dial()
+	w.admin = kadm.NewClient(w.client)
+	return w
+}
+
+// create starts a cluster with the topic, whose records leave the local disks as soon as they are uploaded.
+func create(t *testing.T, settings []string, options ...troupetest.Option) *world {
+	t.Parallel()
+	w := start(t, t.TempDir(), options...)
+	w.CreateTopic(topic, 1)
+	w.set("remote.storage.enable=true", "local.retention.ms=1")
+	if len(settings) > 0 {
+		w.set(settings...)
+	}
+	return w
+}
+
+func (w *world) must(err error) {
+	w.Helper()
+	if err != nil {
+		w.Fatal(err)
+	}
+}
+
+func (w *world) dial(options ...kgo.Opt) *kgo.Client {
+	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(w.Bootstrap()...), kgo.DefaultProduceTopic(topic),
+		kgo.MetadataMinAge(10*time.Millisecond), kgo.FetchMaxWait(100*time.Millisecond),
+		kgo.ProducerBatchMaxBytes(1024), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	w.must(err)
+	w.Cleanup(c.Close)
+	return c
+}
+
+func (w *world) set(settings ...string) {
+	w.Helper()
+	var changes []kadm.AlterConfig
+	for _, s := range settings {
+		name, value, _ := strings.Cut(s, "=")
+		changes = append(changes, kadm.AlterConfig{Name: name, Value: &value})
+	}
+	results, err := w.admin.AlterTopicConfigs(w.ctx, changes, topic)
+	w.must(err)
+	w.must(results[0].Err)
+}
+
+func (w *world) until(what string, holds func() bool) {
+	w.Helper()
+	for deadline := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			w.Fatalf("timed out waiting until %s", what)
+		}
+	}
+}
+
+// numbered returns records whose values are the numbers in [from, to).
+func numbered(from, to int) (records []*kgo.Record) {
+	for i := from; i < to; i++ {
+		records = append(records, kgo.StringRecord(fmt.Sprintf("%0100d", i)))
+	}
+	return records
+}
+
+func (w *world) produce(records ...*kgo.Record) {
+	w.Helper()
+	w.must(w.client.ProduceSync(w.ctx, records...).FirstErr())
+}
+
+// offset is the result of ListOffsets for a timestamp, once there is one.
+func (w *world) offset(timestamp int64) (offset int64) {
+	w.Helper()
+	w.until("ListOffsets succeeds", func() bool {
+		p := kmsg.NewListOffsetsRequestTopicPartition()
+		p.Timestamp = timestamp
+		req := kmsg.NewPtrListOffsetsRequest()
+		req.Topics = []kmsg.ListOffsetsRequestTopic{
+			{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}},
+		}
+		resp, err := req.RequestWith(w.ctx, w.client)
+		if err != nil || resp.Topics[0].Partitions[0].ErrorCode != 0 {
+			return false
+		}
+		offset = resp.Topics[0].Partitions[0].Offset
+		return true
+	})
+	return offset
+}
+
+const latest, earliest, maxTimestamp, earliestLocal, latestTiered = -1, -2, -3, -4, -5
+
+func (w *world) awaitRemoteOnly() {
+	w.Helper()
+	w.until("the local log is empty", func() bool { return w.offset(earliestLocal) == w.offset(latest) })
+}
+
+// read returns the committed records from the start up to the one at an offset.
+func (w *world) read(last int64) (records []*kgo.Record) {
+	w.Helper()
+	c := w.dial(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	defer c.Close()
+	for len(records) == 0 || records[len(records)-1].Offset < last {
+		fetches := c.PollFetches(w.ctx)
+		w.must(fetches.Err())
+		records = append(records, fetches.Records()...)
+	}
+	return records
+}
+
+// expect requires that the log is the numbers in [from, to) at those offsets.
+func (w *world) expect(from, to int) {
+	w.Helper()
+	got, want := w.read(int64(to-1)), numbered(from, to)
+	if !slices.EqualFunc(got, want, func(a, b *kgo.Record) bool { return string(a.Value) == string(b.Value) }) {
+		w.Fatalf("read %d records from offset %d, want %d from %d", len(got), got[0].Offset, len(want), from)
+	}
+}
+
+// objects returns the content of the chunks and pages by path.
+func (w *world) objects() map[string]string {
+	all := map[string]string{}
+	for _, dir := range []string{"topics", "shared"} {
+		_ = filepath.WalkDir(filepath.Join(w.bucket, dir), func(path string, _ fs.DirEntry, _ error) error {
+			if data, err := os.ReadFile(path); err == nil { // not a directory, and not deleted meanwhile
+				all[path] = string(data)
+			}
+			return nil
+		})
+	}
+	return all
+}
+
+func (w *world) awaitProblem(kind string) {
+	w.Helper()
+	w.until("a problem of kind "+kind+" is reported", func() bool {
+		n := w.Node(1)
+		for _, p := range n.RemoteStorage().Status(n.Table()).Problems {
+			if string(p.Kind) == kind {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+func (w *world) claim() {
+	w.Helper()
+	w.until("the claim succeeds", func() bool {
+		done := make(chan error, 1)
+		w.Node(1).RemoteStorage().Claim(func(err error) { done <- err })
+		return <-done == nil
+	})
+}
