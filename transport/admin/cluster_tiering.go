@@ -89,7 +89,7 @@ var tieringAdvice = map[partition.RemoteProblemKind]string{
 	"unsupported":  "use a store with conditional writes (If-None-Match) and consistent reads",
 	"foreign":      "check remote.storage.url; if the other cluster is gone for good: troupe cluster tiering claim",
 	"mismatch": "check remote.storage.url and restore the store; " +
-		"or give up what is missing: troupe cluster tiering claim",
+		"or continue without what is missing: troupe cluster tiering claim",
 	"corrupt": "restore the object from a backup or an earlier version of it",
 	"missing": "restore the object from a backup or an earlier version of it, and check the store's lifecycle rules",
 	"lost": "to accept the loss, delete the records up to the end of the gap: " +
@@ -209,7 +209,7 @@ func (c *Client) PlanClaim(ctx context.Context) (TieringBroker, error) {
 }
 
 // ClaimStore makes this cluster the owner of a broker's object store. Any other cluster that uses the store becomes
-// read-only, and data that is missing from it is given up. It needs ALTER on the cluster.
+// read-only, and data that is missing from it stays missing. It needs ALTER on the cluster.
 func (c *Client) ClaimStore(ctx context.Context, node int32) error {
 	_, err := c.askTiering(ctx, node, tagged.TieringQuery{Action: tagged.ClaimStore})
 	return err

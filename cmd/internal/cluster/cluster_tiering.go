@@ -97,7 +97,7 @@ func tieringClaim(a *shell.App) *cobra.Command {
 		Long: "Only one cluster writes to an object store. A cluster that was restored from a backup or copied, or\n" +
 			"that finds the store's catalog incomplete, only reads until you claim the store for it.\n\n" +
 			"Any other cluster that uses the store then becomes read-only: it uploads and deletes nothing. Data\n" +
-			"that is missing from the store is given up, so check remote.storage.url and restore the store first.\n" +
+			"that is missing from the store stays missing, so check remote.storage.url and restore the store first.\n" +
 			"It needs ALTER on the cluster.",
 		Example: "  troupe cluster tiering claim --dry-run",
 	}
@@ -118,7 +118,7 @@ func tieringClaim(a *shell.App) *cobra.Command {
 			return out, nil
 		}
 		if err := a.Confirm(*yes, "claim "+cmp.Or(b.Store, "the object store")+" for this cluster. Any other "+
-			"cluster that uses the store becomes read-only, and data that is missing from it is given up"); err != nil {
+			"cluster that uses the store becomes read-only, and data that is missing from it stays missing"); err != nil {
 			return none, err
 		}
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (claimedStore, error) {
