@@ -50,7 +50,7 @@ func TestTieringCommandsFollowTheLossOfTheStore(t *testing.T) {
 		expect(line, shell.ExitUnhealthy, "mismatch", "the store has no catalog", "troupe cluster tiering claim")
 	}
 	expect("why t", 0, "fail is affected", "the store has no catalog", "troupe cluster tiering claim")
-	expect("cluster tiering claim", shell.ExitUsage, "becomes read-only", "is given up")
+	expect("cluster tiering claim", shell.ExitUsage, "becomes read-only", "stays missing")
 	expect("cluster tiering claim --dry-run", 0, "would be claimed")
 	expect("cluster tiering -o json", shell.ExitUnhealthy, `"kind": "mismatch"`)
 	expect("cluster tiering claim --yes", 0, "claimed")

@@ -48,7 +48,8 @@ func tieringTable(r admin.TieringReport) [][]string {
 				failed += n
 			}
 			row = append(row, display.Decimal(b.Partitions), display.Bytes(b.Bytes), display.Bytes(b.PendingBytes),
-				display.Age(&b.UploadLag), display.Bytes(b.CacheBytes), display.Decimal(failed), display.OrDash(b.Store))
+				display.Age(&b.UploadLag), display.Bytes(b.CacheBytes), display.Decimal(failed),
+				display.OrDash(b.Store))
 		}
 		out = append(out, row)
 	}
@@ -118,7 +119,7 @@ func tieringClaim(a *shell.App) *cobra.Command {
 			return out, nil
 		}
 		if err := a.Confirm(*yes, "claim "+cmp.Or(b.Store, "the object store")+" for this cluster. Any other "+
-			"cluster that uses the store becomes read-only, and data that is missing from it stays missing"); err != nil {
+			"cluster that uses the store becomes read-only, and missing data stays missing"); err != nil {
 			return none, err
 		}
 		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (claimedStore, error) {
