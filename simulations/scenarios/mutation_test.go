@@ -15,6 +15,9 @@ var survivors = map[mutation.Mutation]string{
 	mutation.ProgressOfAnyEpoch:   "a word of a follower has to be under way while its leader is replaced, cut and elected again",
 	mutation.AnswerOfAnyQuestion:  "a refusal has to be overtaken by another decision and the next question; TestAnAnswerIsNotThatToTheNextQuestion of partition/replica finds it",
 	mutation.WatermarkAfterShrink: "after every decision the feeder says again how far followers are, which moves the high watermark, too",
+
+	mutation.RemoteUnfenced: "a deposed leader uploads only committed records, and only at the head's end: " +
+		"they differ from its successor's only if it still runs after an unclean election",
 }
 
 // TestMutationsAreKilled plants every known bug and expects the scenarios to see it soon. go test -tags "mutate invariants".
