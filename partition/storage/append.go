@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -14,11 +15,14 @@ import (
 )
 
 const (
-	// vectorsKept bounds the scratch a log keeps between appends.
+	// vectorsKept bounds the scratch that is kept between appends.
 	vectorsKept = 256
 	// recentKept is how many of the newest batches a reader finds without index or file; twice that many fit before the oldest go.
 	recentKept = 64
 )
+
+// vectorPool keeps the scratch of Append, so that idle logs hold none.
+var vectorPool = sync.Pool{New: func() any { return new([][]byte) }}
 
 // recentBatch is the place of a batch in the active segment.
 type recentBatch struct {
@@ -146,7 +150,8 @@ func (l *Log) write(batches []record.Batch) error {
 		return fmt.Errorf("opening %q: %w", s.path(logSuffix), err)
 	}
 	defer s.file.unpin()
-	vectors, total := slices.Grow(l.vectors[:0], len(batches)), int64(0)
+	scratch := vectorPool.Get().(*[][]byte)
+	vectors, total := slices.Grow((*scratch)[:0], len(batches)), int64(0)
 	for _, b := range batches {
 		vectors = append(vectors, b)
 		total += int64(len(b))
@@ -157,8 +162,8 @@ func (l *Log) write(batches []record.Batch) error {
 		n, err = total, nil
 	}
 	clear(vectors) // the bytes are not ours any more
-	if l.vectors = nil; cap(vectors) <= vectorsKept {
-		l.vectors = vectors[:0]
+	if *scratch = vectors[:0]; cap(vectors) <= vectorsKept {
+		vectorPool.Put(scratch)
 	}
 	if err == nil && n != total {
 		err = fmt.Errorf("%d of %d bytes written", n, total)

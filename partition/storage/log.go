@@ -83,8 +83,6 @@ type shared struct {
 	// truncations counts everything that invalidates positions handed out earlier. Raised before the files change.
 	truncations atomic.Uint64
 	deleted     atomic.Bool
-	// advanced is the log start as of the last AdvanceStart. It is set before segments are dropped.
-	advanced atomic.Int64
 	// txnSumsWritten is the checksum of the lines in the checkpoint of the transaction indexes.
 	txnSumsWritten atomic.Uint32
 	// replacements counts the changes of Replace.
@@ -143,7 +141,6 @@ type Log struct {
 	flight  *FlushTask // running
 	commits *commits   // nil until the first one
 	spare   *FlushTask // for the next one
-	vectors [][]byte   // scratch of Append
 	failure error      // first error; set once the log is offline
 }
 

@@ -14,8 +14,8 @@ func (s Span) Of(f env.File) Span {
 	return s
 }
 
-// StartMoved reports whether the log start has advanced since the view was made.
-func (v *View) StartMoved() bool { return v.advanced.Load() > v.start }
+// StartMoved reports whether the view's oldest segment has left the log, so that a search may have skipped records.
+func (v *View) StartMoved() bool { return v.segments() > 0 && v.piece(0).file.isGone() }
 
 // BytesFrom returns the size of the batches from an offset to the end of the log. Errors are as of Locate.
 func (v *View) BytesFrom(offset int64) (int64, error) {

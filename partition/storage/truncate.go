@@ -167,7 +167,6 @@ func (l *Log) invalidate() {
 	l.mu.Lock()
 	l.truncations.Add(1)
 	l.mu.Unlock()
-	l.advanced.Store(0)
 	l.view = nil
 	if l.commits != nil {
 		l.commits.journaled = false // nothing may continue those in flight
@@ -378,7 +377,6 @@ func (l *Log) AdvanceStart(offset int64) error {
 	if offset < l.start {
 		return nil
 	}
-	l.advanced.Store(offset)
 	drop := 0
 	for drop < len(l.rolled) && l.nextBase(drop) <= offset {
 		drop++
