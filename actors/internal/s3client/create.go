@@ -89,7 +89,7 @@ func (c *Client) verifiesCRC32C(ctx context.Context) bool {
 // runProbe requires that a wrong checksum is rejected and a correct one accepted: a server may also reject the header
 // as such.
 func (c *Client) runProbe(parent context.Context) (verified bool, err error) {
-	key, data := c.config.ProbeKey, []byte("troupe tests whether this server verifies CRC32C checksums\n")
+	key, data := c.config.ProbeKey, []byte("This object tests whether this server verifies CRC32C checksums\n")
 	defer func() {
 		ctx, cancel := context.WithTimeout(parent, probeTimeout)
 		defer cancel()

@@ -22,7 +22,7 @@ type check struct {
 	failures []error
 }
 
-var probeData = []byte("troupe checks its access to this store\n")
+var probeData = []byte("A broker checks its access to this store\n")
 
 // Check tries every kind of request. Its error names all that is missing. usable says that uploads are safe, which
 // they also are if only deletion fails.
