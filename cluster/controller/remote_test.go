@@ -244,7 +244,7 @@ func TestNoteRemoteStoreSkipsUsedEpochs(t *testing.T) {
 func TestRemoteMetadataSurvivesSnapshotsAndRecovery(t *testing.T) {
 	c := newTiering(t, 4, withStore)
 	store := protocol.RemoteStore{ID: "a", Sequence: 3}
-	c.note(protocol.NoteRemoteStore{Store: store})
+	_ = c.note(protocol.NoteRemoteStore{Store: store})
 	empty := c.img.Sizes()
 	c.expect(c.create("t", tierOn), "")
 	c.expect(c.alter("t", deletesRemote, true), "")

@@ -63,14 +63,14 @@ func (c *Call) alterTiering(q *tagged.TieringQuery, respond func(protocol.Fault)
 		})
 	}
 	if q.Action == tagged.ClaimStore {
-		c.Conn.Server.Remote.Claim(done)
+		c.Conn.Remote.Claim(done)
 	} else {
-		c.Conn.Server.Remote.Discard(q.Discard, done)
+		c.Conn.Remote.Discard(q.Discard, done)
 	}
 }
 
 func (c *Call) describeTiering(topic string) tagged.TieringResult {
-	out := tagged.TieringResult{Status: c.Conn.Server.Remote.Status(c.Conn.Table)}
+	out := tagged.TieringResult{Status: c.Conn.Remote.Status(c.Conn.Table)}
 	if t, ok := c.Conn.Images.Load().Topic(topic); ok && c.may(protocol.ACLDescribe, protocol.ACLTopic, topic) {
 		out.Tiered = config.IsTiered(t.Config)
 	}
