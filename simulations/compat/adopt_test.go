@@ -388,7 +388,7 @@ func (f *filler) idempotent(out *left) {
 
 // produceAs sends one record of an idempotent producer.
 func produceAs(ctx context.Context, cl *kgo.Client, producer int64, sequence int32) (offset int64, err error) {
-	b := record.NewBuilder(record.Options{ProducerID: producer, BaseSequence: sequence})
+	b := record.NewBuilder(record.Options{Idempotent: true, ProducerID: producer, BaseSequence: sequence})
 	b.Append(time.Now().UnixMilli(), nil, line(int(sequence)), nil) // by its time an idle producer is forgotten
 	batch, err := b.Build()
 	if err != nil {
