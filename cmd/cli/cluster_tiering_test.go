@@ -3,6 +3,7 @@ package cli
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -35,7 +36,11 @@ func TestTieringCommandsFollowTheLossOfTheStore(t *testing.T) {
 		t.Fatalf("exit %d: %s", code, errs)
 	}
 	expect("topic describe t -o json", 0, `"local_log_start_offset": 0`, `"last_tiered_offset": 2`)
-	expect("topic describe t", 0, "LOCAL START LAST TIERED")
+	expect("topic describe t", 0, "local size", "remote size", "LOCAL START LAST TIERED REMOTE SIZE")
+	described, _, _ := execute(t, addr, "topic describe t -o json")
+	if n := len(regexp.MustCompile(`"remote_bytes": [1-9]`).FindAllString(described, -1)); n != 2 {
+		t.Errorf("the topic or its partition has no remote size: %s", described)
+	}
 	expect("cluster tiering", 0, "writable 1", "/remote")
 	expect("cluster health", 0, "tiered storage no problems")
 	expect("cluster verify", 0, "only the local tier of 1 tiered topic")

@@ -86,6 +86,8 @@ type TopicDescription struct {
 	Copies  int64       `json:"bytes_with_replicas" doc:"on the disks of all replicas, -1 if unknown"`
 	Configs []Setting   `json:"configs" doc:"settings that differ from the default; all of them with --configs"`
 	Parts   []Partition `json:"partition_list"`
+
+	RemoteBytes *int64 `json:"remote_bytes,omitempty" doc:"if tiered: in the object store, -1 if unknown"`
 }
 
 type Partition struct {
@@ -102,6 +104,8 @@ type Partition struct {
 
 	LocalStart *int64 `json:"local_log_start_offset,omitempty" doc:"if tiered: first on the leader's disk, or -1"`
 	LastTiered *int64 `json:"last_tiered_offset,omitempty" doc:"if tiered: last in the object store, or -1"`
+
+	RemoteBytes *int64 `json:"remote_bytes,omitempty" doc:"if tiered: in the object store, -1 if unknown"`
 }
 
 type TopicDescriptions []TopicDescription

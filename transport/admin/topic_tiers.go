@@ -4,10 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // The timestamps of ListOffsets for tiered storage (KIP-405, KIP-1005).
@@ -22,7 +24,7 @@ func isTiered(configs []kadm.Config) bool {
 	})
 }
 
-// addTiers adds the offsets of tiered topics. Their failure is no error, because older brokers lack them.
+// addTiers adds the offsets and sizes of tiered topics. Their failure is no error, because older brokers lack them.
 func (views TopicDescriptions) addTiers(ctx context.Context, all *offsetLister, configs kadm.ResourceConfigs) {
 	l := &offsetLister{client: all.client, topics: kadm.TopicDetails{}, failed: maps.Clone(all.failed)}
 	for _, rc := range configs {
@@ -37,12 +39,59 @@ func (views TopicDescriptions) addTiers(ctx context.Context, all *offsetLister, 
 		}
 		return new(offsetIn(listed, topic, partition))
 	}
-	for _, v := range views {
+	sizes := l.remoteSizes(ctx)
+	for n := range views {
+		v := &views[n]
 		if _, tiered := l.topics[v.Topic]; tiered {
 			for i := range v.Parts {
 				p := &v.Parts[i]
 				p.LocalStart, p.LastTiered = offset(local, v.Topic, p.Partition), offset(last, v.Topic, p.Partition)
 			}
+			v.measureRemote(sizes)
 		}
 	}
+}
+
+// measureRemote adds the sizes in the object store. Their sum is unknown if one of them is.
+func (v *TopicDescription) measureRemote(sizes replicaSizes) {
+	sum := int64(0)
+	for i := range v.Parts {
+		p := &v.Parts[i]
+		size := sizes.of(v.Topic, p.Partition, p.Leader)
+		if p.RemoteBytes = &size; size < 0 || sum < 0 {
+			sum = -1
+		} else {
+			sum += size
+		}
+	}
+	v.RemoteBytes = &sum
+}
+
+// remoteSizes requests the bytes in the object store from the leaders that have listed their offsets. Apache Kafka
+// does not report them.
+func (l *offsetLister) remoteSizes(ctx context.Context) replicaSizes {
+	leaders := map[int32]bool{}
+	l.topics.EachPartition(func(p kadm.PartitionDetail) {
+		if l.failed[TopicPartition{p.Topic, p.Partition}] == nil && p.Leader >= 0 {
+			leaders[p.Leader] = true
+		}
+	})
+	nodes, query := slices.Collect(maps.Keys(leaders)), tagged.TieringQuery{Measure: l.topics.Names()}
+	results := make([]tagged.TieringResult, len(nodes))
+	var wait sync.WaitGroup
+	for i, node := range nodes {
+		wait.Go(func() { results[i], _ = l.client.askTiering(ctx, node, query) })
+	}
+	wait.Wait()
+	sizes := replicaSizes{}
+	for i, node := range nodes {
+		for topic, partitions := range results[i].Sizes {
+			for partition, size := range partitions {
+				if l.topics[topic].Partitions[partition].Leader == node {
+					sizes[TopicPartition{topic, partition}] = map[int32]int64{node: size}
+				}
+			}
+		}
+	}
+	return sizes
 }

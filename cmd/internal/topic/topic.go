@@ -76,8 +76,15 @@ func topicViewTable(v admin.TopicDescription) [][]string {
 		{"replication", strconv.Itoa(v.Replication)},
 		{"state", topicRowState(v.TopicInfo)},
 	}
+	size := "size"
+	if v.RemoteBytes != nil {
+		size = "local size"
+	}
 	if v.Bytes >= 0 {
-		out = append(out, []string{"size", v.SizeText()})
+		out = append(out, []string{size, v.SizeText()})
+	}
+	if v.RemoteBytes != nil {
+		out = append(out, []string{"remote size", display.Bytes(*v.RemoteBytes)})
 	}
 	out = append(out, shell.ConfigLines(v.Configs)...)
 	if len(v.Parts) == 0 {
@@ -85,7 +92,7 @@ func topicViewTable(v admin.TopicDescription) [][]string {
 	}
 	head := []string{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START", "END", "RECORDS", "SIZE"}
 	if v.Parts[0].LocalStart != nil {
-		head = append(head, "LOCAL START", "LAST TIERED")
+		head = append(head, "LOCAL START", "LAST TIERED", "REMOTE SIZE")
 	}
 	out = append(out, nil, append(head, ""))
 	for _, p := range v.Parts {
@@ -94,7 +101,7 @@ func topicViewTable(v admin.TopicDescription) [][]string {
 			display.Decimal(p.Start), display.Decimal(p.End), partitionRowSpan(p), display.Bytes(p.Bytes),
 		}
 		if p.LocalStart != nil {
-			row = append(row, tierOffset(*p.LocalStart), tierOffset(*p.LastTiered))
+			row = append(row, tierOffset(*p.LocalStart), tierOffset(*p.LastTiered), display.Bytes(*p.RemoteBytes))
 		}
 		out = append(out, append(row, p.Error))
 	}
@@ -118,6 +125,8 @@ func partitionRowSpan(p admin.Partition) string {
 func topicDescribe(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "describe TOPIC...", Short: "Show partitions, offsets, sizes and settings of topics",
+		Long: "Show partitions, offsets, sizes and settings of topics. For a tiered topic, SIZE is on the leader's\n" +
+			"disk and REMOTE SIZE in the object store. Uploaded records that are still local count in both.",
 		Args: shell.ArgCount(1, -1, "the name of at least one topic"), ValidArgsFunction: a.CompleteTopics,
 	}
 	all := cmd.Flags().Bool("configs", false, shell.AllConfigsHelp)

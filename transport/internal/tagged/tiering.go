@@ -28,6 +28,8 @@ type TieringQuery struct {
 	Discard protocol.TopicID
 	// Topic is optional: see TieringResult.Tiered.
 	Topic string
+	// Measure lists the topics for TieringResult.Sizes.
+	Measure []string `json:",omitempty"`
 }
 
 // TieringResult is a broker's status, without what the principal may not see.
@@ -35,4 +37,7 @@ type TieringResult struct {
 	Status partition.RemoteStatus
 	// Tiered says that the query's Topic is tiered.
 	Tiered bool
+	// Sizes are the remote bytes of the partitions that the broker leads, by topic and partition. Those that it does
+	// not know yet are absent. Like local sizes, they need DESCRIBE on the cluster.
+	Sizes map[string]map[int32]int64 `json:",omitempty"`
 }

@@ -26,7 +26,7 @@ func (c *Call) replyWithTiering(req *kmsg.DescribeClusterRequest, out *kmsg.Desc
 		if fault.Failed() {
 			out.ErrorCode, out.ErrorMessage = c.failed(fault.Code), messageOf(fault)
 		} else {
-			tagged.TieringResponse.Set(&out.UnknownTags, c.describeTiering(q.Topic))
+			tagged.TieringResponse.Set(&out.UnknownTags, c.describeTiering(q))
 		}
 		c.reply(out)
 	}
@@ -69,18 +69,38 @@ func (c *Call) alterTiering(q *tagged.TieringQuery, respond func(protocol.Fault)
 	}
 }
 
-func (c *Call) describeTiering(topic string) tagged.TieringResult {
-	out := tagged.TieringResult{Status: c.Conn.Remote.Status(c.Conn.Table)}
+func (c *Call) describeTiering(q *tagged.TieringQuery) tagged.TieringResult {
+	out, topic := tagged.TieringResult{Status: c.Conn.Remote.Status(c.Conn.Table)}, q.Topic
 	if t, ok := c.Conn.Images.Load().Topic(topic); ok && c.may(protocol.ACLDescribe, protocol.ACLTopic, topic) {
 		out.Tiered = config.IsTiered(t.Config)
 	}
 	onCluster := func(what protocol.ACLOperation) bool {
 		return c.may(what, protocol.ACLCluster, protocol.ACLClusterName)
 	}
+	if len(q.Measure) > 0 && onCluster(protocol.ACLDescribe) {
+		out.Sizes = c.remoteSizes(q.Measure)
+	}
 	hideTiering(&out.Status, onCluster(protocol.ACLDescribe), onCluster(protocol.ACLAlter), func(topic string) bool {
 		return c.may(protocol.ACLDescribe, protocol.ACLTopic, topic)
 	})
 	return out
+}
+
+// remoteSizes returns tagged.TieringResult.Sizes for those of the topics that the principal may describe.
+func (c *Call) remoteSizes(topics []string) map[string]map[int32]int64 {
+	sizes, img := map[string]map[int32]int64{}, c.Conn.Images.Load()
+	for _, name := range topics {
+		if _, ok := img.Topic(name); ok && sizes[name] == nil && c.may(protocol.ACLDescribe, protocol.ACLTopic, name) {
+			sizes[name] = map[int32]int64{}
+		}
+	}
+	c.Conn.Table.Each(func(h *partition.Handle) bool {
+		if view, of := h.View(), sizes[h.TopicName]; of != nil && view.Leader && view.RemoteLog().Known {
+			of[h.Partition.Partition] = view.RemoteLog().Bytes
+		}
+		return true
+	})
+	return sizes
 }
 
 // hideTiering removes what a principal may not see, but no problem. describe and alter are its permissions on the
