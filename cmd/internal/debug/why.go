@@ -44,7 +44,8 @@ func Why(a *shell.App) *cobra.Command {
 			"match is explained. A Connect worker gets only the credentials in its URL,\n" +
 			"https://NAME:PASSWORD@HOST:PORT, never those for the brokers.\n\n" +
 			"A lagging group is watched until it has committed twice, to measure its rate. troupe brokers keep\n" +
-			"rejected requests and rebalance causes for an hour; Apache Kafka does not report them.",
+			"rejected requests and rebalance causes for an hour; Apache Kafka does not report them.\n\n" +
+			"The exit code is 0 whatever the diagnosis is. For a check that fails, use 'troupe cluster health'.",
 		Example: "  troupe why billing\n  troupe why orders -o json",
 	}
 	look := cmd.Flags().Duration("look", whyLook, "longest time to watch a group")
