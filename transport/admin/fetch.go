@@ -17,7 +17,8 @@ import (
 // probeBytes is asked for by one probe for the end of a partition; a broker always answers with at least one batch.
 const probeBytes = 1 << 16
 
-// FetchFrom asks the leader that about names for the batches from offset on, without waiting for any.
+// FetchFrom asks the leader that about names for the batches from offset on. It waits for no new records, but
+// does wait for those that the leader has to download from an object store.
 func (c *Client) FetchFrom(ctx context.Context, about kadm.TopicDetail, partition int32, offset int64, committed bool) (*kmsg.FetchResponseTopicPartition, error) {
 	return c.FetchUpTo(ctx, about, partition, offset, committed, probeBytes)
 }
@@ -26,7 +27,23 @@ func (c *Client) FetchFrom(ctx context.Context, about kadm.TopicDetail, partitio
 func (c *Client) FetchUpTo(ctx context.Context, about kadm.TopicDetail, partition int32, offset int64, committed bool,
 	maxBytes int32,
 ) (*kmsg.FetchResponseTopicPartition, error) {
-	leader, known := about.Partitions[partition]
+	return c.fetchBothTiers(ctx, partitionFetch{about, partition, offset, committed, maxBytes})
+}
+
+// partitionFetch is a Fetch request for one partition.
+type partitionFetch struct {
+	about     kadm.TopicDetail
+	partition int32
+	offset    int64
+	committed bool
+	maxBytes  int32
+}
+
+// fetch sends the request, which the leader may hold for up to wait while it has no batch.
+func (c *Client) fetch(ctx context.Context, f partitionFetch, wait time.Duration,
+) (*kmsg.FetchResponseTopicPartition, error) {
+	about := f.about
+	leader, known := about.Partitions[f.partition]
 	switch {
 	case about.Err != nil:
 		return nil, about.Err
@@ -36,13 +53,16 @@ func (c *Client) FetchUpTo(ctx context.Context, about kadm.TopicDetail, partitio
 		return nil, leader.Err
 	}
 	req := kmsg.NewPtrFetchRequest()
-	req.MaxBytes, req.MinBytes, req.SessionEpoch = maxBytes, 0, -1
-	if committed {
+	req.MaxBytes, req.MinBytes, req.SessionEpoch = f.maxBytes, 0, -1
+	if wait > 0 {
+		req.MinBytes, req.MaxWaitMillis = 1, int32(wait.Milliseconds())
+	}
+	if f.committed {
 		req.IsolationLevel = 1
 	}
 	part := kmsg.NewFetchRequestTopicPartition()
-	part.Partition, part.CurrentLeaderEpoch, part.FetchOffset = partition, leader.LeaderEpoch, offset
-	part.PartitionMaxBytes = maxBytes
+	part.Partition, part.CurrentLeaderEpoch, part.FetchOffset = f.partition, leader.LeaderEpoch, f.offset
+	part.PartitionMaxBytes = f.maxBytes
 	topic := kmsg.NewFetchRequestTopic()
 	topic.Topic, topic.TopicID, topic.Partitions = about.Topic, about.ID, []kmsg.FetchRequestTopicPartition{part}
 	req.Topics = append(req.Topics, topic)
@@ -53,7 +73,7 @@ func (c *Client) FetchUpTo(ctx context.Context, about kadm.TopicDetail, partitio
 	got := resp.(*kmsg.FetchResponse)
 	if len(got.Topics) == 0 && got.ThrottleMillis > 0 { // a quota withheld the records
 		sleepContext(ctx, time.Duration(got.ThrottleMillis)*time.Millisecond)
-		return c.FetchUpTo(ctx, about, partition, offset, committed, maxBytes)
+		return c.fetch(ctx, f, wait)
 	}
 	if len(got.Topics) != 1 || len(got.Topics[0].Partitions) != 1 {
 		return nil, errors.Join(problem.ErrNotKafka, kerr.ErrorForCode(got.ErrorCode))
@@ -62,14 +82,25 @@ func (c *Client) FetchUpTo(ctx context.Context, about kadm.TopicDetail, partitio
 	return rp, kerr.ErrorForCode(rp.ErrorCode)
 }
 
-// ReadRecords reads up to want records from offset on, without waiting for any. Control records are passed over.
+// ReadRecords reads up to want records from offset on, and waits only as FetchFrom does. It skips control records.
 func (c *Client) ReadRecords(ctx context.Context, about kadm.TopicDetail, partition int32, offset int64, want int, committed bool) (out []*kgo.Record, err error) {
-	opts := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: about.Topic, Partition: partition}
-	if committed {
+	return c.readRecords(ctx, partitionFetch{about, partition, offset, committed, probeBytes}, want, c.fetchBothTiers)
+}
+
+// fetchAtOnce is a fetch that does not wait for downloads: it returns no batch for records that need one.
+func (c *Client) fetchAtOnce(ctx context.Context, f partitionFetch) (*kmsg.FetchResponseTopicPartition, error) {
+	return c.fetch(ctx, f, 0)
+}
+
+func (c *Client) readRecords(ctx context.Context, f partitionFetch, want int,
+	fetch func(context.Context, partitionFetch) (*kmsg.FetchResponseTopicPartition, error),
+) (out []*kgo.Record, err error) {
+	opts := kgo.ProcessFetchPartitionOpts{Offset: f.offset, Topic: f.about.Topic, Partition: f.partition}
+	if f.committed {
 		opts.IsolationLevel = kgo.ReadCommitted()
 	}
 	for len(out) < want {
-		rp, err := c.FetchFrom(ctx, about, partition, opts.Offset, committed)
+		rp, err := fetch(ctx, f)
 		if err != nil {
 			return out, err
 		}
@@ -84,7 +115,7 @@ func (c *Client) ReadRecords(ctx context.Context, about kadm.TopicDetail, partit
 		if next <= opts.Offset {
 			break // nothing more is there
 		}
-		opts.Offset = next
+		opts.Offset, f.offset = next, next
 	}
 	return out, nil
 }

@@ -191,7 +191,8 @@ func ageOf(ctx context.Context, c *Client, about kadm.TopicDetail, p Position, n
 	if *p.Lag == 0 {
 		return &age
 	}
-	records, err := c.ReadRecords(ctx, about, p.Partition, max(*p.Committed, p.Start), 1, false)
+	next := partitionFetch{about, p.Partition, max(*p.Committed, p.Start), false, probeBytes}
+	records, err := c.readRecords(ctx, next, 1, c.fetchAtOnce) // a slow object store must not delay the lag
 	if err != nil || len(records) == 0 {
 		return nil
 	}
