@@ -23,6 +23,7 @@ func clusterRoutes() []route {
 		get("/cluster/history", "Get recent throughput, latency, lag and disk usage", getClusterHistory),
 		get("/cluster/map", "List where the leaders and followers of each topic are", getClusterMap),
 		get("/cluster/actors", "List the busiest actors, measured for one second", listActors),
+		get("/cluster/tiering", "Get the state and the problems of tiered storage", getClusterTiering),
 		post("/cluster/rebalance", "Balance replicas and leaders, and wait for the moves", rebalanceCluster).
 			withTimeout(24 * time.Hour).withBodyMax(16 << 20),
 	}
@@ -55,6 +56,14 @@ func getClusterHistory(ctx context.Context, c *caller, in *struct {
 	Minutes int `query:"minutes" minimum:"1" maximum:"60" default:"60"`
 }) (admin.History, error) {
 	return c.History(ctx, time.Duration(in.Minutes)*time.Minute)
+}
+
+func getClusterTiering(ctx context.Context, c *caller, _ *struct{}) (admin.TieringReport, error) {
+	r, err := c.DescribeTiering(ctx)
+	if err != nil && problem.IsUnsupported(err) {
+		return admin.TieringReport{Brokers: []admin.TieringBroker{}, Problems: []admin.TieringProblem{}}, nil
+	}
+	return r, err
 }
 
 type replicaMap struct {

@@ -1,5 +1,9 @@
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
-import { assert, test } from "./harness";
+import { assert, Cluster, eventually, test } from "./harness";
 
 /** Clicks a button of the open dialog, or of the page if there is none. */
 const press = (page: Page, name: string) =>
@@ -61,4 +65,28 @@ test("counts are labelled as offsets, and a setting returns to unset", async ({ 
   await check("topic-settings");
   for (const name of ["Unset retention.ms", "Apply"]) await press(page, name);
   await page.getByRole("row", { name: /^retention.ms .+ 7 d default/ }).waitFor();
+});
+
+test("a tiered topic shows both tiers, and the overview shows the store", async ({ page, open, see, check }) => {
+  const store = pathToFileURL(mkdtempSync(join(tmpdir(), "store-"))).href;
+  const settings = { "remote.storage.url": store, "remote.storage.upload.interval.ms": 100 };
+  const broker = await Cluster.start({ settings });
+  await broker.cli("topic create history -c remote.storage.enable=true");
+  await broker.cli("produce history", "a\nb\nc\n");
+  await eventually(async () => (await broker.cli("topic describe history -o json")).includes('tiered_offset": 2'));
+  await open(`${broker.url()}/topics/history?tab=partitions`);
+  await see(/^Remote size[1-9]\d* B$/);
+  await page.getByRole("row", { name: /Local start Last tiered Local size Remote size$/ }).waitFor();
+  await page.getByRole("row", { name: / 3 0 2 \d+ B [1-9]\d* B$/ }).waitFor();
+  await check("topic-tiers");
+
+  await page.route("**/api/v1/cluster/tiering", async (route) => {
+    const problems = [{ node: 1, kind: "denied", partition: -1, reason: "<b>refused</b>", next: "fix the policy" }];
+    await route.fulfill({ json: { ...(await broker.api<object>("GET", "/cluster/tiering")), problems } });
+  });
+  await open(`${broker.url()}/`);
+  await page.getByRole("row", { name: `1 ${store} Writable` }).waitFor();
+  await see("<b>refused</b>");
+  await check("overview-tiering");
+  await page.close();
 });

@@ -20,6 +20,7 @@ import {
 } from "../kit";
 import { DemoPanel } from "./demo";
 import { type Cluster, missingNodes, NodeSummary, outage, pace, rate } from "./overview_node";
+import { Tiering } from "./overview_tiering";
 
 export const routes: Route[] = [["/", () => <Overview />]];
 
@@ -65,6 +66,7 @@ function Summary({ cluster }: { cluster: Cluster }) {
         }}
       />
       {!cluster.restricted && <Activity />}
+      {!cluster.restricted && <Tiering cluster={cluster} />}
       <header class="section-head">
         <h2>Nodes</h2>
         <a href="/map">Open the actor map</a>

@@ -5,6 +5,7 @@ import {
   bytes,
   Checkbox,
   CliHint,
+  type Column,
   count,
   Empty,
   ErrorState,
@@ -104,6 +105,8 @@ function TopicList() {
   );
 }
 
+const isTiered = (topic: Topic) => topic.remote_bytes !== undefined;
+
 function TopicPage({ name }: { name: string }) {
   const resource = useApi<Topic>(path`/topics/${name}`);
   const topic = resource.data;
@@ -133,13 +136,16 @@ function TopicPage({ name }: { name: string }) {
               items={{
                 Status: (
                   <>
-                    <Health {...t} /> {policy.includes("compact") && <Badge>Compacted</Badge>}
+                    <Health {...t} /> {policy.includes("compact") && <Badge>Compacted</Badge>}{" "}
+                    {isTiered(t) && <Badge>Tiered</Badge>}
                   </>
                 ),
                 Partitions: count(t.partitions),
                 Replicas: t.replication,
                 "Offset range": count(t.offsets),
-                Size: bytes(t.bytes),
+                ...(isTiered(t)
+                  ? { "Local size": bytes(t.bytes), "Remote size": bytes(t.remote_bytes) }
+                  : { Size: bytes(t.bytes) }),
               }}
             />
             <Tabs
@@ -174,7 +180,15 @@ function Replicas({ replicas, isr }: Schemas["AdminPartition"]) {
 }
 
 function Partitions({ topic }: { topic: Topic }) {
-  const offset = (n: number) => count(n < 0 ? null : n);
+  const offset = (n = -1) => count(n < 0 ? null : n);
+  const sizes: Column<Schemas["AdminPartition"]>[] = isTiered(topic)
+    ? [
+        { title: "Local start", numeric: true, cell: (p) => offset(p.local_log_start_offset) },
+        { title: "Last tiered", numeric: true, cell: (p) => offset(p.last_tiered_offset) },
+        { title: "Local size", numeric: true, cell: (p) => bytes(p.bytes) },
+        { title: "Remote size", numeric: true, cell: (p) => bytes(p.remote_bytes) },
+      ]
+    : [{ title: "Size", numeric: true, cell: (p) => bytes(p.bytes) }];
   return (
     <>
       <Table
@@ -187,11 +201,12 @@ function Partitions({ topic }: { topic: Topic }) {
           { title: "Log start", numeric: true, cell: (p) => offset(p.log_start_offset) },
           { title: "Last stable", numeric: true, cell: (p) => offset(p.last_stable_offset) },
           { title: "High watermark", numeric: true, cell: (p) => offset(p.high_watermark) },
-          { title: "Size", numeric: true, cell: (p) => bytes(p.bytes) },
+          ...sizes,
         ]}
       />
       <p class="muted">
         The offset range is not a record count: compaction leaves gaps, and transaction markers take offsets.
+        {isTiered(topic) && " Uploaded records that are still on the leader's disk count in both sizes."}
       </p>
       <CliHint args={["topic", "describe", topic.topic]} />
     </>
