@@ -3,6 +3,7 @@ package deploy
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"slices"
@@ -47,12 +48,15 @@ func refused(t *testing.T, err error, reason string) {
 // manifest has the fields of the StatefulSet and the Secret that a kubelet needs.
 type manifest struct {
 	secrets  map[string]map[string][]byte
+	accounts map[string]map[string]string // the annotations of each ServiceAccount
 	Metadata struct{ Name string }
 	Spec     struct {
 		ServiceName string
 		Template    struct {
 			Metadata struct{ Annotations map[string]string }
 			Spec     struct {
+				ServiceAccountName string
+
 				Containers [1]containerSpec
 				Volumes    []struct {
 					Name   string
@@ -82,7 +86,7 @@ type containerSpec struct {
 func render(t *testing.T, release, values string) *manifest {
 	text, err := helm(values, "template", release, chart)
 	must(t, err)
-	m := &manifest{secrets: map[string]map[string][]byte{}}
+	m := &manifest{secrets: map[string]map[string][]byte{}, accounts: map[string]map[string]string{}}
 	for document := range strings.SplitSeq(text, "\n---\n") {
 		var object map[string]any
 		must(t, yaml.Unmarshal([]byte(document), &object))
@@ -91,6 +95,15 @@ func render(t *testing.T, release, values string) *manifest {
 		switch object["kind"] {
 		case "StatefulSet":
 			must(t, json.Unmarshal(encoded, m))
+		case "ServiceAccount":
+			var account struct {
+				Metadata struct {
+					Name        string
+					Annotations map[string]string
+				}
+			}
+			must(t, json.Unmarshal(encoded, &account))
+			m.accounts[account.Metadata.Name] = account.Metadata.Annotations
 		case "Secret":
 			var secret struct {
 				Metadata struct{ Name string }
@@ -154,6 +167,42 @@ func TestTheRegistryUsesTLSOnSecureBrokers(t *testing.T) {
 	}
 }
 
+func TestTieredStorageTakesItsKeysFromASecret(t *testing.T) {
+	needNetwork(t)
+	t.Parallel()
+	m := render(t, "n", `security: {open: true}, tieredStorage: {url: "s3://b/p", endpoint: "http://127.0.0.1:9000",
+		region: r, roleArn: "arn:a", cacheBytes: 10737418240, credentials: {secret: s3, secretAccessKeyKey: k}}`)
+	got, err := properties.Map(string(m.secrets["n-troupe-config"]["n-troupe-0.properties"]))
+	must(t, err)
+	maps.DeleteFunc(got, func(key, _ string) bool { return !strings.HasPrefix(key, "remote.") })
+	if want := map[string]string{
+		"remote.storage.url": "s3://b/p", "remote.storage.endpoint": "http://127.0.0.1:9000",
+		"remote.storage.region": "r", "remote.storage.role.arn": "arn:a", "remote.storage.cache.bytes": "10737418240",
+	}; !maps.Equal(got, want) {
+		t.Errorf("settings %q, want %q", got, want)
+	}
+	m.secrets["s3"] = map[string][]byte{"AWS_ACCESS_KEY_ID": []byte("id"), "k": []byte("key")}
+	want := []string{"TROUPE_REMOTE_STORAGE_ACCESS_KEY_ID=id", "TROUPE_REMOTE_STORAGE_SECRET_ACCESS_KEY=key"}
+	if _, env := m.command(0); !slices.Equal(env[1:], want) {
+		t.Errorf("environment %q, want %q", env, want)
+	}
+}
+
+func TestBrokersUseTheServiceAccount(t *testing.T) {
+	needNetwork(t)
+	t.Parallel()
+	for values, want := range map[string]string{
+		"{}":            " map[]",
+		"{name: other}": "other map[]",
+		"{create: true, annotations: {role: 'arn:a'}}": "n-troupe map[n-troupe:map[role:arn:a]]",
+	} {
+		m := render(t, "n", "security: {open: true}, serviceAccount: "+values)
+		if got := fmt.Sprint(m.Spec.Template.Spec.ServiceAccountName, " ", m.accounts); got != want {
+			t.Errorf("%s: got %q, want %q", values, got, want)
+		}
+	}
+}
+
 func TestBadValuesAreRefused(t *testing.T) {
 	needNetwork(t)
 	t.Parallel()
@@ -168,6 +217,10 @@ func TestBadValuesAreRefused(t *testing.T) {
 		{"config: {a: b}, secretConfig: {a: {name: s, key: k}}", "in both"},
 		{"env: {KAFKA_NODE_ID: 1}", "is reserved"},
 		{"podLabels: {app.kubernetes.io/name: x}", "managed by the chart"},
+		{"tieredStorage: {region: r}", "need tieredStorage.url"},
+		{"tieredStorage: {url: 'file:///d'}", "does not match pattern"},
+		{"tieredStorage: {url: 's3://b'}, config: {remote.storage.url: 's3://c'}", "set by tieredStorage"},
+		{"serviceAccount: {annotations: {a: b}}", "needs serviceAccount.create"},
 		{"external: {type: NodePort}", "need external.addresses"},
 		{"external: {addresses: ['a:1']}", "one address for each"},
 		{"external: {addresses: ['a:1', 'b:1', 'c:1']}", "needs security.secret"},

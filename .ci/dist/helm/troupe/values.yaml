@@ -23,6 +23,22 @@ secretConfig: {}  # broker settings from Secrets, as SETTING: {name: SECRET, key
 secretMounts: []  # names of Secrets to mount at /etc/troupe/secrets/NAME
 env: {}  # variables other than broker settings, as NAME: VALUE
 
+tieredStorage:
+  url: ""  # s3://BUCKET/PREFIX: turns on tiered storage; each cluster needs a prefix of its own
+  endpoint: ""  # of an S3-compatible store; default: Amazon S3
+  region: ""
+  credentials:  # static keys; without them, the AWS chain, which includes web identity
+    secret: ""  # an existing Secret
+    accessKeyIdKey: AWS_ACCESS_KEY_ID
+    secretAccessKeyKey: AWS_SECRET_ACCESS_KEY
+  roleArn: ""  # a role to assume with those credentials; web identity does not need it
+  cacheBytes: 0  # the download cache, on the broker's volume; 0 is the broker's default of 1 GiB
+
+serviceAccount:
+  create: false  # the brokers get no token for the Kubernetes API
+  name: ""  # default: that of the StatefulSet with create, otherwise the namespace's default
+  annotations: {}  # for web identity, as eks.amazonaws.com/role-arn: ARN; needs create
+
 rack:
   fromZone: false  # take broker.rack from the pod's label topology.kubernetes.io/zone, and spread pods over zones
 

@@ -34,9 +34,35 @@ labels:
   {{- kindIs "string" $value | ternary $value (toJson $value) }}
 {{- end }}
 
-{{/* The value of config as a properties file. */}}
+{{/* The brokers' service account, or nothing. The values are absent after an upgrade with --reuse-values. */}}
+{{- define "troupe.serviceAccount" }}
+  {{- with .Values.serviceAccount }}
+    {{- .name | default (ternary (include "troupe.name" $) "" (not (empty .create))) }}
+  {{- end }}
+{{- end }}
+
+{{/* The broker settings that tieredStorage stands for, as JSON with the fields config and secretConfig. */}}
+{{- define "troupe.tiering" }}
+  {{- $config := dict }}
+  {{- $secretConfig := dict }}
+  {{- with .Values.tieredStorage }}
+    {{- range $key, $value := dict "url" .url "endpoint" .endpoint "region" .region "role.arn" .roleArn
+      "cache.bytes" .cacheBytes }}
+      {{- if $value }}{{ $_ := set $config (print "remote.storage." $key) $value }}{{ end }}
+    {{- end }}
+    {{- with .credentials }}
+      {{- if .secret }}
+        {{- $secretConfig = dict "remote.storage.access.key.id" (dict "name" .secret "key" .accessKeyIdKey)
+          "remote.storage.secret.access.key" (dict "name" .secret "key" .secretAccessKeyKey) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- dict "config" $config "secretConfig" $secretConfig | toJson }}
+{{- end }}
+
+{{/* The values of config and tieredStorage as a properties file. */}}
 {{- define "troupe.properties" }}
-  {{- range $key, $value := .Values.config }}
+  {{- range $key, $value := merge (include "troupe.tiering" . | fromJson).config (.Values.config | default dict) }}
     {{- $text := include "troupe.text" (list $key $value) | replace "\\" "\\\\" | replace " " "\\u0020" }}
     {{- $text = $text | replace "\n" "\\n" | replace "\r" "\\r" | replace "\t" "\\t" | replace "\f" "\\f" }}
     {{- printf "%s=%s\n" $key $text }}

@@ -26,6 +26,9 @@ spec:
         {{- with $v.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       automountServiceAccountToken: false
+      {{- with include "troupe.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       enableServiceLinks: false  # a Service named kafka or troupe would add variables that look like settings
       terminationGracePeriodSeconds: 60
       securityContext: {{ toJson $v.podSecurityContext }}
@@ -82,7 +85,8 @@ spec:
             - name: POD_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             {{- end }}
-            {{- range $key, $ref := $v.secretConfig }}
+            {{- $storeKeys := (include "troupe.tiering" . | fromJson).secretConfig }}
+            {{- range $key, $ref := merge $storeKeys ($v.secretConfig | default dict) }}
             - name: TROUPE_{{ $key | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
               valueFrom: {secretKeyRef: {{ toJson $ref }}}
             {{- end }}

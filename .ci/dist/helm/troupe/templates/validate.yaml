@@ -26,6 +26,14 @@
   {{- end }}
 {{- end }}
 
+{{- $tiering := include "troupe.tiering" . | fromJson }}
+{{- $storeSettings := keys $tiering.config $tiering.secretConfig }}
+{{- if and $storeSettings (not $v.tieredStorage.url) }}
+  {{- fail "the values under tieredStorage need tieredStorage.url" }}
+{{- else if and ($v.serviceAccount).annotations (not $v.serviceAccount.create) }}
+  {{- fail "serviceAccount.annotations needs serviceAccount.create" }}
+{{- end }}
+
 {{- $managed := list "node.id" "broker.id" "log.dir" "log.dirs" "metadata.log.dir" "listeners" "advertised.listeners"
   "listener.security.protocol.map" "http.listener" "http.security.protocol" "protected.mode" "peer.listeners"
   "peer.advertised.listeners" "peer.join" "peer.bootstrap.expect" "controller.quorum.voters"
@@ -33,6 +41,8 @@
 {{- range keys $v.config $v.secretConfig }}
   {{- if or (has . $managed) (and $v.rack.fromZone (eq . "broker.rack")) }}
     {{- fail (printf "%s is managed by the chart: remove it from config and secretConfig" .) }}
+  {{- else if has . $storeSettings }}
+    {{- fail (printf "%s is set by tieredStorage: remove it from config and secretConfig" .) }}
   {{- else if and (hasKey $v.config .) (hasKey $v.secretConfig .) }}
     {{- fail (printf "%s is in both config and secretConfig" .) }}
   {{- else if and $v.security.open (regexMatch "^(listener\\.name\\.internal\\.)?(ssl|sasl)\\." .) }}
