@@ -26,6 +26,8 @@ type demoRun struct {
 		State        string
 	}
 	Verifier struct{ Acknowledged, Pending, Lost int }
+
+	RemoteBytes int64 `json:"remote_bytes"` // of a topic
 }
 
 // startDemo starts the demo with its first port in use and with variables that would stop a broker or a client.
@@ -84,6 +86,12 @@ func (d *demoRun) awaitVerified() {
 	}
 }
 
+func (d *demoRun) remoteBytes(topic string) int64 {
+	api := demoRun{t: d.t, url: strings.TrimSuffix(d.url, "/demo")}
+	api.request("GET", "/topics/"+topic, http.StatusOK, nil)
+	return api.RemoteBytes
+}
+
 // end sends a signal and checks that no process and no file remains.
 func (d *demoRun) end(s syscall.Signal) {
 	_ = d.cmd.Process.Signal(s)
@@ -120,6 +128,7 @@ func TestDemoLosesNoRecordWhenANodeIsKilled(t *testing.T) {
 	d.request("POST", "/nodes/1/restart", http.StatusOK, nil)
 	d.await("recovery", func() bool { return d.Nodes[0].State == "running" })
 	d.awaitVerified()
+	d.await("records in the object store", func() bool { return d.remoteBytes("page-views") > 0 })
 	d.end(syscall.SIGINT)
 }
 

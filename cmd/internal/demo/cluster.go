@@ -58,7 +58,7 @@ func (c *cluster) runOnce(ctx context.Context, id int32) error {
 	alive, kill := context.WithCancel(cycle)
 	defer kill()
 	n, path := &c.nodes[id-1], nodePath(c.dir, id)
-	cmd, err := startNode(alive, path, nodeSettings(c.ports, id))
+	cmd, err := startNode(alive, path, nodeSettings(c.dir, c.ports, id))
 	if err != nil {
 		return fmt.Errorf("starting node %d: %w", id, err)
 	}

@@ -71,7 +71,7 @@ func run(ctx context.Context, a *shell.App, o options) error {
 		return err
 	}
 	defer client.Close()
-	dir, err := os.MkdirTemp("", dirPrefix)
+	dir, err := newDataDir()
 	if err != nil {
 		return &problem.Error{What: "cannot create the data directory", Why: err.Error(), Next: "set TMPDIR"}
 	}
@@ -85,6 +85,15 @@ func run(ctx context.Context, a *shell.App, o options) error {
 		err = nil // a signal is the normal end
 	}
 	return errors.Join(err, os.RemoveAll(dir))
+}
+
+// newDataDir returns an absolute path, which the URL of the object store needs.
+func newDataDir() (string, error) {
+	parent, err := filepath.Abs(os.TempDir())
+	if err != nil {
+		return "", err
+	}
+	return os.MkdirTemp(parent, dirPrefix)
 }
 
 // runApplications waits for the cluster, then adds its clients to tasks and serves the console on port.

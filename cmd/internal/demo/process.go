@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -33,20 +34,25 @@ leader.imbalance.check.interval.seconds=3
 log.segment.bytes=1048576
 log.retention.bytes=3145728
 log.retention.check.interval.ms=30000
+remote.storage.upload.interval.ms=5000
+remote.storage.cache.bytes=16777216
+remote.log.manager.task.interval.ms=5000
 `
 
 // nodePath is a node's data directory. Its settings and its log have the same name with an extension.
 func nodePath(dir string, id int32) string { return filepath.Join(dir, fmt.Sprint("node-", id)) }
 
-func nodeSettings(p ports, id int32) []byte {
+func nodeSettings(dir string, p ports, id int32) []byte {
 	peers := p.addresses("", peerPorts)
+	store := url.URL{Scheme: "file", Path: filepath.ToSlash(filepath.Join(dir, "remote"))}
 	return fmt.Appendf([]byte(commonSettings), `node.id=%d
 listeners=PLAINTEXT://%s
 schema.registry.listeners=%s
 peer.listeners=%s
 peer.join=%s
 peer.bootstrap.expect=%d
-`, id, p.brokers()[id-1], p.registries()[id-1], peers[id-1], strings.Join(peers, ","), nodeCount)
+remote.storage.url=%s
+`, id, p.brokers()[id-1], p.registries()[id-1], peers[id-1], strings.Join(peers, ","), nodeCount, &store)
 }
 
 // startNode starts this binary as a node. The end of ctx kills it with SIGKILL.

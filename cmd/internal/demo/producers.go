@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -46,12 +47,21 @@ var feeds = []feed{
 }
 
 func createTopics(ctx context.Context, client *kgo.Client) error {
-	created, err := kadm.NewClient(client).CreateTopics(ctx, partitions, nodeCount, nil,
-		viewsTopic, countsTopic, logsTopic, alertsTopic, metricsTopic, positionsTopic, probesTopic)
-	if err != nil {
-		return fmt.Errorf("creating the topics: %w", err)
+	create := func(settings map[string]*string, topics ...string) error {
+		created, err := kadm.NewClient(client).CreateTopics(ctx, partitions, nodeCount, settings, topics...)
+		if err = cmp.Or(err, created.Error()); err != nil {
+			return fmt.Errorf("creating the topics: %w", err)
+		}
+		return nil
 	}
-	return created.Error()
+	if err := create(nil, countsTopic, logsTopic, alertsTopic, metricsTopic, positionsTopic, probesTopic); err != nil {
+		return err
+	}
+	// Short segments and a short local retention move the local start within the demo's first minute.
+	return create(map[string]*string{
+		"remote.storage.enable": new("true"), "segment.ms": new("10000"), "local.retention.ms": new("10000"),
+		"retention.bytes": new("16777216"),
+	}, viewsTopic)
 }
 
 // newClient returns a client that finds new leaders promptly and abandons its requests when ctx ends.
