@@ -254,6 +254,11 @@ bench: bin/troupe $(BENCH_BASELINE)  ## troupe beside Apache Kafka and a release
 side-by-side: bin/troupe $(BENCH_BASELINE)  ## the same into docs/side-by-side, in about 40 minutes
 	$(BENCH) -out docs/side-by-side
 
+.PHONY: bench-tiered
+bench-tiered: bin/troupe  ## tiered storage, in about 20 minutes; needs Java, MinIO and 41 GB of free space
+	$(GO) run ./simulations/bench -troupe bin/troupe -jar-cache $(CACHE)/java -rows tiered -rounds 3 -seconds 3 \
+		$(BENCHFLAGS)
+
 $(CACHE)/optimised/%/troupe:
 	@git cat-file -e $* || { echo "release $* is not in this clone: run git fetch --unshallow" >&2; exit 1; }
 	mkdir -p $(@D)/src && git archive $* | tar -x -C $(@D)/src

@@ -43,6 +43,7 @@ var helpers = map[string]func(dir string) error{
 	"source":     source,
 	"tls-source": tlsSource,
 	"discard":    func(string) error { return discardBroker(limitAddr) },
+	"memory-s3":  serveMemoryS3,
 }
 
 // options are the command line.
@@ -58,6 +59,7 @@ type options struct {
 	hold                           bool
 	warmUpMax                      time.Duration
 	overrides                      map[string]string
+	tiered                         tieredSizes
 }
 
 func parseFlags() options {
@@ -68,7 +70,9 @@ func parseFlags() options {
 	flag.StringVar(&o.kafkaJars, "kafka", "",
 		"`directory` of Apache Kafka's jars; empty fetches them with Maven, \"none\" measures without Kafka")
 	flag.StringVar(&o.jarCache, "jar-cache", "", "`directory` that keeps fetched jars (default in -work)")
-	flag.StringVar(&o.rowNames, "rows", "", "comma-separated rows, or \"all\" (default those marked *)"+describeRows())
+	flag.StringVar(&o.rowNames, "rows", "",
+		"comma-separated rows, \"tiered\" for tiered-*, or \"all\" for the others (default those marked *)"+
+			describeRows())
 	flag.StringVar(&o.only, "subjects", "",
 		"measure only subjects whose label has one of these comma-separated `prefixes`, such as \"troupe disk,fio\"")
 	flag.Func("loads", "measure only the produce, end-to-end and scaling workloads that match this `regexp`",
@@ -86,6 +90,7 @@ func parseFlags() options {
 	flag.Func("set", "further settings of troupe, as `key=value,...`", func(list string) error {
 		return parseSettings(list, o.overrides)
 	})
+	o.tiered.addFlags()
 	flag.Parse()
 	o.span = time.Duration(*seconds * float64(time.Second))
 	return o
@@ -110,6 +115,9 @@ func parseSettings(list string, settings map[string]string) error {
 func measure(o options) error {
 	if o.rounds < 1 || o.span <= 0 || o.rate < 1 {
 		return errors.New("-rounds, -seconds and -rate must be positive")
+	}
+	if err := o.tiered.check(); err != nil {
+		return err
 	}
 	selected, err := selectRows(o.rowNames)
 	if err != nil {
@@ -158,8 +166,8 @@ func newRun(o options) (_ *run, err error) {
 		Rounds: o.rounds, RoundSeconds: o.span.Seconds(),
 	}
 	if o.kafkaJars != "none" {
-		cache := cmp.Or(o.jarCache, filepath.Join(o.work, "kafka"))
-		if r.jars, err = process.KafkaJars(context.Background(), o.kafkaJars, cache); err != nil {
+		r.jarCache = cmp.Or(o.jarCache, filepath.Join(o.work, "kafka"))
+		if r.jars, err = process.KafkaJars(context.Background(), o.kafkaJars, r.jarCache); err != nil {
 			return nil, fmt.Errorf("%w; -kafka none measures without Kafka", err)
 		}
 		r.kafka = new(supervised(process.Kafka(r.jars, kafkaAddr, kafkaVotes, kafkaJVM...), nil))

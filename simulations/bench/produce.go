@@ -31,6 +31,8 @@ type produceLoad struct {
 	TLS       *tls.Config // nil: plaintext
 	// MBps is the rate to send at; 0 means as fast as possible.
 	MBps float64
+	// FromDue measures latency from when MBps makes a request due, so that a stall counts for all that it delays.
+	FromDue bool
 	// Bytes, unless 0, ends the load once that much is acknowledged. For is then a timeout.
 	Bytes int64
 }
@@ -89,6 +91,7 @@ func (l produceLoad) run(brokers ...*process.Broker) (produceResult, error) {
 	for _, c := range conns {
 		if l.MBps > 0 {
 			c.interval = time.Duration(float64(len(batch)*len(conns)) / l.MBps * float64(time.Microsecond))
+			c.fromDue = l.FromDue
 		}
 		wg.Add(2)
 		go func() { defer wg.Done(); errs <- c.send(&stop) }()
@@ -169,6 +172,7 @@ type produceConn struct {
 	depth     int
 	topicLen  int
 	interval  time.Duration // between requests; 0: none
+	fromDue   bool          // see produceLoad
 	credit    chan struct{} // a token is held by every request in flight
 	issued    chan struct{} // a token for every request written, for receive to wait for
 	sent      []time.Time   // by correlation id modulo depth; written before the request is issued
@@ -182,13 +186,17 @@ type produceConn struct {
 func (c *produceConn) send(stop *atomic.Bool) error {
 	defer close(c.issued)
 	w := bufio.NewWriterSize(c.conn, min(256<<10, c.depth*len(c.frames[0])))
-	start := time.Now()
+	start, wait := time.Now(), time.Sleep
+	if c.fromDue {
+		wait = sleep
+	}
 	for corr := uint32(0); !stop.Load(); corr++ {
+		due := start.Add(time.Duration(corr) * c.interval)
 		if c.interval > 0 {
 			if err := w.Flush(); err != nil {
 				return err
 			}
-			time.Sleep(time.Duration(corr)*c.interval - time.Since(start))
+			wait(time.Until(due))
 		}
 		select {
 		case c.credit <- struct{}{}:
@@ -200,7 +208,10 @@ func (c *produceConn) send(stop *atomic.Bool) error {
 		}
 		frame := c.frames[c.next]
 		c.next = (c.next + 1) % len(c.frames)
-		c.sent[corr%uint32(c.depth)] = time.Now()
+		if !c.fromDue {
+			due = time.Now()
+		}
+		c.sent[corr%uint32(c.depth)] = due
 		var head [12]byte
 		copy(head[:], frame)
 		binary.BigEndian.PutUint32(head[8:], corr)

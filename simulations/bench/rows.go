@@ -21,6 +21,7 @@ const (
 	sharesArena                   // leaves its brokers running for the next row
 	usesFio
 	shorthand // repeats workloads of other rows, so "all" omits it
+	tiering   // selected by "tiered", and not by "all"
 )
 
 // rows run in this order. Those that share single nodes are adjacent, so that Kafka starts once for them.
@@ -56,6 +57,12 @@ var rows = []row{
 	{"console-tails", 0, (*run).consoleTailsRow, "256 KiB batches with and without ten live tails"},
 	{"partitions", 0, (*run).partitionsRow, "10,000 partitions: creation, idle, recovery"},
 	{"huge", 0, (*run).hugeRow, "100,000 partitions: creation, idle, recovery"},
+	{"tiered-produce", tiering, (*run).tieredProduceRow, "throughput, and p99 at half of it, with tiering on and off"},
+	{"tiered-history", tiering, (*run).tieredHistoryRow, "one consumer of remote records, and a plain download"},
+	{"tiered-tail", tiering, (*run).tieredTailRow, "a live tail with and without four readers of remote records"},
+	{"tiered-rebuild", tiering, (*run).tieredRebuildRow, "a new replica with tiering on and off"},
+	{"tiered-objects", tiering, (*run).tieredObjectsRow, "start, fetch and lookup with 1,000 and 1,000,000 objects"},
+	{"tiered-requests", tiering, (*run).tieredRequestsRow, "store requests of 1,000 partitions at 1 KB/s each"},
 }
 
 // selectRows interprets -rows.
@@ -66,7 +73,9 @@ func selectRows(list string) ([]row, error) {
 	case "":
 		wanted = func(r row) bool { return r.traits&published != 0 }
 	case "all":
-		wanted = func(r row) bool { return r.traits&shorthand == 0 }
+		wanted = func(r row) bool { return r.traits&(shorthand|tiering) == 0 }
+	case "tiered":
+		wanted = func(r row) bool { return r.traits&tiering != 0 }
 	default:
 		for _, name := range names {
 			if !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {

@@ -102,6 +102,13 @@ func KafkaStreamsJars(ctx context.Context, dir string) (string, error) {
 	return fetchJars(ctx, dir, KafkaVersion, "kafka-streams-test-utils")
 }
 
+// KafkaTieredStorageJar is the jar with LocalTieredStorage, fetched below dir with Maven once.
+func KafkaTieredStorageJar(ctx context.Context, dir string) (string, error) {
+	jars, err := fetchMaven(ctx, filepath.Join(dir, "tiered-"+KafkaVersion),
+		"org.apache.kafka:kafka-storage:"+KafkaVersion+":test-fixtures")
+	return filepath.Join(jars, "kafka-storage-"+KafkaVersion+"-test-fixtures.jar"), err
+}
+
 func hasJar(dir, artifact string) bool {
 	found, _ := filepath.Glob(filepath.Join(dir, artifact+"-*.jar"))
 	return len(found) > 0
@@ -116,7 +123,8 @@ func fetchJars(ctx context.Context, dir, version string, artifacts ...string) (s
 	return fetchMaven(ctx, filepath.Join(dir, "lib-"+version), needed...)
 }
 
-// fetchMaven fetches artifacts, each as group:artifact:version, and what they need into a directory, unless the first of them is there. The answer is its absolute name.
+// fetchMaven fetches artifacts, each as group:artifact:version[:classifier], and what they need into a directory,
+// unless the first of them is there. It returns the directory's absolute name.
 func fetchMaven(ctx context.Context, jars string, artifacts ...string) (string, error) {
 	jars, err := filepath.Abs(jars)
 	if err == nil {
@@ -143,7 +151,11 @@ func fetchMaven(ctx context.Context, jars string, artifacts ...string) (string, 
 `)
 	for _, a := range artifacts {
 		part := strings.Split(a, ":")
-		fmt.Fprintf(&pom, "<dependency><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version></dependency>\n", part[0], part[1], part[2])
+		pom.WriteString("<dependency>")
+		for i, tag := range []string{"groupId", "artifactId", "version", "classifier"}[:len(part)] {
+			fmt.Fprintf(&pom, "<%s>%s</%[1]s>", tag, part[i])
+		}
+		pom.WriteString("</dependency>\n")
 	}
 	pom.WriteString("</dependencies></project>\n")
 	name := filepath.Join(jars, "..", "pom.xml")

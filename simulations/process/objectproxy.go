@@ -44,11 +44,20 @@ type objectFault struct{ status, times int }
 
 // StartObjectProxy starts a proxy on a free port for a loopback endpoint.
 func StartObjectProxy(endpoint string) (*ObjectProxy, error) {
+	return startObjectProxy(endpoint, ListenLoopback)
+}
+
+// StartObjectProxyOn is StartObjectProxy with a fixed port.
+func StartObjectProxyOn(endpoint string, port int) (*ObjectProxy, error) {
+	return startObjectProxy(endpoint, func() (net.Listener, error) { return net.Listen("tcp", loopback(port)) })
+}
+
+func startObjectProxy(endpoint string, listen func() (net.Listener, error)) (*ObjectProxy, error) {
 	target, err := url.Parse(endpoint)
 	if err != nil || !net.ParseIP(target.Hostname()).IsLoopback() {
 		return nil, fmt.Errorf("%q is not a loopback endpoint", endpoint)
 	}
-	listener, err := ListenLoopback()
+	listener, err := listen()
 	if err != nil {
 		return nil, err
 	}

@@ -88,6 +88,9 @@ func (s *ObjectServer) Config(prefix string) objectstore.Config {
 	}
 }
 
+// Process returns the server's process, or nil while it is stopped.
+func (s *ObjectServer) Process() *Broker { return s.running }
+
 // Start starts the server again after Stop or Kill, with its objects, and waits until it accepts writes.
 func (s *ObjectServer) Start() error {
 	listener, err := net.Listen("tcp", s.subject.Addr) // or another process would be mistaken for the server
