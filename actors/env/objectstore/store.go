@@ -18,6 +18,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode"
 
@@ -26,6 +27,9 @@ import (
 
 // callTimeout bounds a call that keeps making progress, retries included. It allows 10 MiB at 18 KiB/s.
 const callTimeout = 10 * time.Minute
+
+// closeTimeout bounds the wait for cancelled calls.
+const closeTimeout = 5 * time.Second
 
 // ErrClosed is wrapped by the errors of calls that Close has cancelled or that follow it.
 var ErrClosed = errors.New("the object store is closed")
@@ -46,6 +50,7 @@ type Store struct {
 	url     string
 	life    context.Context
 	cancel  context.CancelCauseFunc
+	calls   atomic.Int64 // in the backend
 }
 
 var _ env.ObjectStore = (*Store)(nil)
@@ -53,10 +58,14 @@ var _ env.ObjectStore = (*Store)(nil)
 // String returns the URL, which has no secrets.
 func (s *Store) String() string { return s.url }
 
-// Close cancels the requests in flight and does not wait for them. Later calls fail through done.
+// Close cancels the requests in flight. It waits briefly for them, so that a directory no longer changes afterwards
+// unless its file system hangs. Later calls fail through done.
 func (s *Store) Close() {
 	s.cancel(ErrClosed)
 	s.backend.close()
+	for end := time.Now().Add(closeTimeout); s.calls.Load() > 0 && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // Create implements env.ObjectStore.
@@ -102,6 +111,7 @@ func (s *Store) Delete(keys []string, done func(error)) {
 // start runs call in a new goroutine, unless its arguments are invalid or the store is closed.
 func (s *Store) start(invalid error, done func(error), call func(context.Context) error) {
 	go func() {
+		s.calls.Add(1)
 		err := invalid
 		if err == nil {
 			err = context.Cause(s.life)
@@ -111,6 +121,7 @@ func (s *Store) start(invalid error, done func(error), call func(context.Context
 			err = call(ctx)
 			cancel()
 		}
+		s.calls.Add(-1)
 		done(err)
 	}()
 }
