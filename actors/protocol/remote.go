@@ -15,6 +15,9 @@ type RemoteConfig struct {
 	// LocalTime and LocalBytes are local.retention.ms and local.retention.bytes, with -2 resolved. -1 is unlimited.
 	LocalTime  time.Duration
 	LocalBytes int64
+	// CopyLagTime and CopyLagBytes are remote.copy.lag.ms and remote.copy.lag.bytes.
+	CopyLagTime  time.Duration
+	CopyLagBytes int64
 }
 
 // RemoteStore identifies the catalog in the object store that a cluster uses. It is zero before the first use.

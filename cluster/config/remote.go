@@ -68,6 +68,8 @@ func (r *resolver) remote() protocol.RemoteConfig {
 		CopyDisabled: r.get(remoteCopyDisable).truth,
 		LocalTime:    milliseconds(r.localLimit("retention.ms")),
 		LocalBytes:   r.localLimit("retention.bytes"),
+		CopyLagTime:  milliseconds(r.number("remote.copy.lag.ms")),
+		CopyLagBytes: r.number("remote.copy.lag.bytes"),
 	}
 }
 

@@ -42,6 +42,7 @@ var grants = []struct{ where, what, why string }{
 	{"cluster/membership/carrier.go", "select", "a full channel loses hints instead of blocking who brings them"},
 	{"partition/internal/cache/cache.go", "sync.Mutex", "readers on any goroutine share the index of cached chunks"},
 	{"partition/internal/synthetic", "os", "a command that writes a bucket for benchmarks; no broker imports it"},
+	{"partition/internal/tiering/page.go", "sync", "a pool of gzip writers (sync.Pool only)"},
 	{"partition/storage/files.go", "sync.Mutex", "views on any goroutine share the cache of open files"},
 	{"partition/storage/log.go", "sync.Mutex", "a flush task beside the actor must not meet a truncation half way"},
 	{"partition/storage/writeback.go", "sync.Mutex", "disk workers that sync one file must all learn of its failure"},

@@ -48,6 +48,11 @@ func TestDeletionNeedsProof(t *testing.T) {
 		"a moved replica below level 3":  {Replica{InSync: true}, Delete},
 		"a former replica below level 3": {Replica{}, Compare},
 
+		"a log below a tiered leader's files":    {Bypassed{End: 9, AgreedEpoch: 3, SuspectEpoch: 3}, Delete},
+		"the same after an unclean election":     {Bypassed{End: 9, AgreedEpoch: 3, SuspectEpoch: 4}, Compare},
+		"the same with all its records expired":  {Bypassed{RemoteStart: 9, End: 9, SuspectEpoch: 4}, Delete},
+		"the same without a suspicious election": {Bypassed{End: 9, AgreedEpoch: -1}, Delete},
+
 		"retention":                      {Expiry{Before: 5, HighWatermark: 5}, Delete},
 		"retention of the tail":          {Expiry{Before: 6, HighWatermark: 5}, Refuse},
 		"a complete copy elsewhere":      {Moved{Bytes: 9, CopiedBytes: 9}, Delete},

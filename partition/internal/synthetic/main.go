@@ -140,7 +140,7 @@ func (g *generator) writeChunk(e *tiering.Extent) error {
 func (g *generator) seal() error {
 	h, config := &g.head, &protocol.LogConfig{Delete: true, RetentionTime: -1, RetentionBytes: -1}
 	for {
-		work := tiering.DefaultLimits.NextWork(h, config, g.now, true)
+		work := tiering.DefaultLimits.NextWork(h, config, g.now)
 		if work.Kind == tiering.NoWork {
 			return nil
 		} else if work.Kind != tiering.Seal {

@@ -125,6 +125,9 @@ func (e Extent) verify(data []byte) error {
 // LastChunk parses the chunk with which data ends, and returns its stored size. It does not check the batches' CRCs.
 func LastChunk(data []byte) (tp protocol.TopicPartition, c Chunk, size int, err error) {
 	if len(data) < FooterSize || string(data[len(data)-len(chunkMagic):]) != chunkMagic {
+		if n := len(data); n >= FooterSize && string(data[n-4:n-1]) == chunkMagic[:3] && data[n-1] > FormatVersion {
+			return tp, c, 0, errLaterFormat(int(data[n-1]))
+		}
 		return tp, c, 0, fmt.Errorf("%w: no chunk footer of format version 1", ErrCorrupt)
 	}
 	be, footer := binary.BigEndian, data[len(data)-FooterSize:]

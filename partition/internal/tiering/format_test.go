@@ -284,16 +284,15 @@ func TestLaterFormatIsRefused(t *testing.T) {
 	_, ofPage := DecodePage(sealed(Summarize(sampleExtents()), page), page)
 	_, ofEntry := DecodeEntry(9, later(goldenEntry))
 	_, ofOtherTypes := DecodeEntry(9, later(`{"heads":7,"format":1}`))
-	for _, err := range []error{ofPage, ofEntry, ofOtherTypes} {
+	data, e := sampleChunk(t).Encode(testPartition, 5)
+	data[len(data)-1] = 2
+	_, ofChunk := DecodeChunk(testPartition, sealed(e, data), data)
+	for _, err := range []error{ofPage, ofEntry, ofOtherTypes, ofChunk} {
 		// A claim skips corrupt entries, which it must not do to these.
 		if err == nil || errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "later release") {
 			t.Errorf("got %v", err)
 		}
 	}
-	data, e := sampleChunk(t).Encode(testPartition, 5)
-	data[len(data)-1] = 2
-	_, err := DecodeChunk(testPartition, sealed(e, data), data)
-	corrupt(t, "chunk", err)
 }
 
 func FuzzChunk(f *testing.F) {

@@ -4,14 +4,16 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
+	"sync"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
-// FormatVersion is that of catalog entries and pages.
+// FormatVersion is that of catalog entries, pages and chunks.
 const FormatVersion = 1
 
 // documentBytesMax bounds the JSON of a catalog entry, pageBytesMax that of a page.
@@ -57,13 +59,20 @@ func DecodePage(e Extent, data []byte) ([]Extent, error) {
 // encodeDocument returns JSON in gzip, whose trailer has a checksum.
 func encodeDocument(v any) []byte {
 	var out bytes.Buffer
-	w, err := gzip.NewWriterLevel(&out, gzip.BestSpeed)
-	if err == nil {
-		err = json.NewEncoder(w).Encode(v)
-	}
-	invariant.Check(err == nil && w.Close() == nil, "encoding %T: %v", v, err)
+	w := compressors.Get().(*gzip.Writer)
+	w.Reset(&out)
+	err := errors.Join(json.NewEncoder(w).Encode(v), w.Close())
+	invariant.Check(err == nil, "encoding %T: %v", v, err)
+	w.Reset(io.Discard)
+	compressors.Put(w)
 	return out.Bytes()
 }
+
+// compressors are reused because each has a megabyte of state.
+var compressors = sync.Pool{New: func() any {
+	w, _ := gzip.NewWriterLevel(io.Discard, gzip.BestSpeed) // fails only for an invalid level
+	return w
+}}
 
 // decodeDocument fills v, of which version is a field.
 func decodeDocument(data []byte, limit int64, v any, version *int) error {
@@ -80,11 +89,15 @@ func decodeDocument(data []byte, limit int64, v any, version *int) error {
 	}
 	switch {
 	case *version > FormatVersion:
-		return fmt.Errorf("format version %d is from a later release, which is needed to read it", *version)
+		return errLaterFormat(*version)
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	case *version != FormatVersion:
 		return fmt.Errorf("%w: it has no format version", ErrCorrupt)
 	}
 	return nil
+}
+
+func errLaterFormat(version int) error {
+	return fmt.Errorf("format version %d is from a later release, which is needed to read it", version)
 }

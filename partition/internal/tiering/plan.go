@@ -44,6 +44,19 @@ func (l Limits) Interval(c *protocol.LogConfig) time.Duration {
 	return l.UploadInterval
 }
 
+// CopyLag returns how old records must be for their upload, or how many bytes must follow them. Either suffices, and -1
+// is a condition that does not apply. delays is false if records are due at once. Source: KIP-1241.
+func CopyLag(c protocol.RemoteConfig) (age time.Duration, bytes int64, delays bool) {
+	age, bytes = c.CopyLagTime, c.CopyLagBytes
+	if age < 0 || c.LocalTime >= 0 && age > c.LocalTime {
+		age = c.LocalTime
+	}
+	if bytes < 0 || c.LocalBytes >= 0 && bytes > c.LocalBytes {
+		bytes = c.LocalBytes
+	}
+	return age, bytes, age != 0 && bytes != 0 && (age > 0 || bytes > 0)
+}
+
 // Expired returns the start offset that retention.ms and retention.bytes want. local is the size of the records that
 // are not uploaded yet, so that records in both tiers count once.
 func (h *Head) Expired(c *protocol.LogConfig, now, local int64) int64 {
@@ -88,8 +101,8 @@ const (
 	Seal
 )
 
-// NextWork returns what is due for a head. Without merges, it returns none of that kind.
-func (l Limits) NextWork(h *Head, c *protocol.LogConfig, now int64, merges bool) Work {
+// NextWork returns what is due for a head.
+func (l Limits) NextWork(h *Head, c *protocol.LogConfig, now int64) Work {
 	if len(h.Extents) == 0 {
 		return Work{}
 	}
@@ -97,7 +110,7 @@ func (l Limits) NextWork(h *Head, c *protocol.LogConfig, now int64, merges bool)
 	if first := h.Extents[0]; first.IsPage() && (expires || first.Base < h.Start) {
 		return Work{Expand, h.Extents[:1]}
 	}
-	if run := l.mergeable(h, c, now); merges && len(run) > 0 {
+	if run := l.mergeable(h, c, now); len(run) > 0 {
 		return Work{Merge, run}
 	}
 	if run := l.sealable(h); len(run) > 0 {

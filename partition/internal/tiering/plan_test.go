@@ -39,7 +39,7 @@ func TestRetentionTime(t *testing.T) {
 // maintain does the work that is due. It edits the head directly, since a catalog would check all of it at each step.
 func (w *world) maintain(h *Head, config *protocol.LogConfig) {
 	for range 20 {
-		work := DefaultLimits.NextWork(h, config, 0, true)
+		work := DefaultLimits.NextWork(h, config, 0)
 		r := Replace{Old: work.Extents}
 		switch work.Kind {
 		case NoWork:
@@ -101,9 +101,8 @@ func TestSharedChunksAreMergedAndNeverSealed(t *testing.T) {
 		a.Extents[0].Shared = true
 		equal(t, "applied", a.apply(&h, w.by, 1), true)
 	}
-	equal(t, "without merges", DefaultLimits.NextWork(&h, config, 0, false).Kind, NoWork)
 	w.maintain(&h, config)
 	equal(t, "extents", len(h.Extents), 200/32+200%32)
 	late := (32 * time.Minute).Milliseconds()
-	equal(t, "the rest, once it is old", DefaultLimits.NextWork(&h, config, late, true), Work{Merge, h.Extents[6:]})
+	equal(t, "the rest, once it is old", DefaultLimits.NextWork(&h, config, late), Work{Merge, h.Extents[6:]})
 }

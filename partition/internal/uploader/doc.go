@@ -4,6 +4,7 @@
 //   - The maintainer applies retention, merges small chunks and moves extents into pages.
 //   - The compactor compacts remote records, one partition at a time.
 //   - The sweeper deletes garbage. It works on one node of the cluster.
+//   - The auditor, on the same node, looks for objects that are missing.
 //   - The notifier tells replicas that the catalog has changed for them.
 //
 // Each works in rounds: it reads the replicas' views and the catalog, creates objects, and commits edits. It keeps

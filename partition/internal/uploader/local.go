@@ -2,7 +2,9 @@ package uploader
 
 import (
 	"slices"
+	"time"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/internal/tiering"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -10,6 +12,41 @@ import (
 )
 
 // These functions read the local log, outside the actor.
+
+// futureMargin is how far a producer's clock may be ahead. A later timestamp does not delay uploads.
+const futureMargin = time.Minute
+
+// due returns the end and the size of the records from an offset on that remote.copy.lag.* does not hold back.
+func due(log *storage.View, c protocol.RemoteConfig, from, now int64) (end, bytes int64, err error) {
+	age, lagBytes, delays := tiering.CopyLag(c)
+	if bytes, err = log.BytesFrom(from); err != nil || !delays {
+		return log.EndOffset(), bytes, err
+	}
+	if end = from; age > 0 {
+		young, timestamp, ok, err := log.OffsetForTimestamp(record.Unpacking{}, now-age.Milliseconds(), log.EndOffset())
+		if err != nil || !ok || timestamp > now+futureMargin.Milliseconds() {
+			return log.EndOffset(), bytes, err
+		}
+		end = max(end, young)
+	}
+	if lagBytes > 0 && bytes > lagBytes {
+		followed, size, _, err := measure(log, from, log.EndOffset(), min(bytes-lagBytes, tiering.ObjectBytesMax))
+		if err != nil {
+			return from, 0, err
+		}
+		if size <= bytes-lagBytes { // else not even the first batch is due
+			end = max(end, followed)
+		}
+	}
+	// A batch is uploaded whole, so the one with the end is held back too.
+	span, err := log.Locate(end, log.EndOffset(), 0)
+	if err != nil || span.Len == 0 {
+		return log.EndOffset(), bytes, err
+	}
+	span.Release()
+	held, err := log.BytesFrom(end)
+	return span.FirstOffset, max(0, bytes-held), err
+}
 
 // measure returns where a chunk of about size bytes from an offset ends, and its size. full says that more follows.
 func measure(log *storage.View, from, bound, size int64) (end, bytes int64, full bool, err error) {

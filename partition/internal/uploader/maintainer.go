@@ -59,7 +59,7 @@ func (m maintainer) expired(l led, now int64) int64 {
 
 // work is the head's next, unless it would move extents into a page that the compactor is about to rewrite.
 func (m maintainer) work(l led, now int64) tiering.Work {
-	w := m.Limits.NextWork(l.head, l.view.Config, now, true)
+	w := m.Limits.NextWork(l.head, l.view.Config, now)
 	if c := m.compacting.Load(); w.Kind == tiering.Seal && c != nil && c.partition == l.Partition &&
 		w.Extents[len(w.Extents)-1].End > c.from && w.Extents[0].Base < c.end {
 		return tiering.Work{}

@@ -26,6 +26,8 @@ type piece struct {
 type backlog struct {
 	led
 	bytes int64
+	// bound is the offset from which remote.copy.lag.* holds records back.
+	bound int64
 	// aged says that all of them are due, and not only those that fill chunks.
 	aged   bool
 	pieces []*piece
@@ -79,7 +81,7 @@ func (u *uploader) plan(state *catalog.State, now time.Duration, wall int64) *pl
 
 // backlogOf measures what a partition has to upload, and plans its confirmation if that must come first.
 func (u *uploader) backlogOf(l led, state *catalog.State, p *plan, wall int64) *backlog {
-	v, b := l.view, &backlog{led: l}
+	v, b := l.view, &backlog{led: l, bound: l.view.LogEndOffset}
 	from := v.LocalStartOffset()
 	if l.head != nil && (l.head.End < from || l.head.End > v.LogEndOffset && l.head == l.remote.Head) {
 		b.head = nil
@@ -94,7 +96,7 @@ func (u *uploader) backlogOf(l led, state *catalog.State, p *plan, wall int64) *
 		from = max(from, h.End)
 	}
 	if b.err == nil && from < v.LastStableOffset && !v.Config.Remote.CopyDisabled {
-		b.bytes, b.err = v.Log.BytesFrom(from)
+		b.bound, b.bytes, b.err = due(v.Log, v.Config.Remote, from, wall)
 	}
 	if outdated(b.err) {
 		b.err = nil
@@ -123,7 +125,7 @@ func (u *uploader) cut(p *plan) {
 
 // cut makes pieces of committed, decided and flushed records, and returns their size.
 func (b *backlog) cut(size, room int64) (total int64) {
-	bound := min(b.view.LastStableOffset, b.view.FlushedOffset)
+	bound := min(b.bound, b.view.LastStableOffset, b.view.FlushedOffset)
 	for from := b.head.End; total < room && len(b.pieces) < 8*roundObjects; {
 		end, bytes, full, err := measure(b.view.Log, from, bound, size)
 		if err != nil {

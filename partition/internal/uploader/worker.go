@@ -36,7 +36,7 @@ type Node struct {
 	Metadata func() catalog.Metadata
 
 	// Problems has one element for each actor.
-	Problems [5]bucket.Problems
+	Problems [6]bucket.Problems
 	// PendingBytes is the size of the records that wait for their upload, and Lag how long the oldest have waited.
 	PendingBytes, Lag atomic.Int64
 
@@ -69,6 +69,7 @@ func (n *Node) Specs() []actors.Spec {
 		spec(2, "remote-compactor", n.Interval, func(w *worker) func() { return (&compactor{worker: w}).round }),
 		spec(3, "remote-sweeper", n.Interval, func(w *worker) func() { return (&sweeper{worker: w}).round }),
 		spec(4, NotifierName, tick, func(w *worker) func() { return notifier{w}.round }),
+		spec(5, "remote-auditor", n.Interval, func(w *worker) func() { return (&auditor{worker: w}).round }),
 	}
 }
 
