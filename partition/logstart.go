@@ -58,7 +58,7 @@ func (k *keeper) trimIfFull(ctx *actors.Context, hw int64) error {
 	} else if !c.Delete {
 		limit = -1
 	}
-	if limit < 0 || k.log.Size()-limit <= c.SegmentBytes || k.flushing && c.Durability == protocol.DurabilityOS {
+	if limit < 0 || k.log.Size()-limit <= storage.RollBytes(c) || k.flushing && c.Durability == protocol.DurabilityOS {
 		return nil
 	}
 	return k.retain(ctx, hw)

@@ -266,7 +266,7 @@ func (l *Log) goOffline(err error) error {
 }
 
 func (l *Log) segmentBytes() int64 {
-	if n := l.config.SegmentBytes; n > 0 {
+	if n := RollBytes(&l.config); n > 0 {
 		return min(n, segmentSizeMax)
 	}
 	return 1 << 30

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 // What tiered storage needs of the local log.
@@ -38,6 +39,18 @@ type Retention struct {
 	// Local is for records that stay readable elsewhere. A segment is then no younger than its file, so a timestamp in
 	// the future does not keep it.
 	Local bool
+}
+
+// tieredSegmentMin is the least size to which local.retention.bytes shrinks segments.
+const tieredSegmentMin = 16 << 20
+
+// RollBytes is the size at which a segment is rolled. A tiered log has segments that are small beside its local size
+// limit, because retention deletes only whole ones.
+func RollBytes(c *protocol.LogConfig) int64 {
+	if !c.Remote.Enabled || c.Remote.LocalBytes < 0 {
+		return c.SegmentBytes
+	}
+	return min(c.SegmentBytes, max(c.Remote.LocalBytes/4, tieredSegmentMin))
 }
 
 // ClosedCleanly reports whether a log directory has the marker of a clean shutdown. Blocks.
