@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
 // availableWait is the least that a leader that may be down is waited for. A longer Config.Timeout extends it.
@@ -26,6 +28,9 @@ func (c *Client) ResolveAvailable(ctx context.Context, topic kadm.TopicDetail, r
 ) {
 	l := &offsetLister{client: c, topics: kadm.TopicDetails{topic.Topic: topic}, failed: map[TopicPartition]error{}}
 	start, end := l.list(ctx, logStartTimestamp, committed), l.list(ctx, logEndTimestamp, committed)
+	if r.From.Kind != BoundOpen && r.From.Kind != BoundStart && r.To.Kind != BoundStart {
+		l.assumeUnknownStarts(start, end)
+	}
 	at := map[Bound]kadm.ListedOffsets{}
 	for _, b := range []Bound{r.From, r.To} {
 		if b.Kind == BoundTime {
@@ -42,6 +47,18 @@ func (c *Client) ResolveAvailable(ctx context.Context, topic kadm.TopicDetail, r
 	}
 	slices.SortFunc(ranges, func(a, b PartitionRange) int { return cmp.Compare(a.Partition, b.Partition) })
 	return ranges, failed
+}
+
+// assumeUnknownStarts takes 0 for each start offset that only an unavailable object store could tell, so that the local
+// records can still be read.
+func (l *offsetLister) assumeUnknownStarts(start, end kadm.ListedOffsets) {
+	end.Each(func(e kadm.ListedOffset) {
+		if s := start[e.Topic][e.Partition]; e.Err == nil && errors.Is(s.Err, kerr.KafkaStorageError) {
+			s.Offset, s.Err = 0, nil
+			start[e.Topic][e.Partition] = s
+			delete(l.failed, TopicPartition{e.Topic, e.Partition})
+		}
+	})
 }
 
 // offsetLister lists offsets so that an unavailable partition fails only itself, and is waited for only once. kadm's
@@ -72,6 +89,9 @@ func (l *offsetLister) list(ctx context.Context, timestamp int64, committed bool
 		asked := kmsg.ListOffsetsRequestTopic{Topic: name}
 		for id, p := range t.Partitions {
 			err := l.failed[TopicPartition{name, id}]
+			if timestamp == logEndTimestamp && errors.Is(err, kerr.KafkaStorageError) {
+				err = nil // the end is known without the object store
+			}
 			if err == nil && p.Leader >= 0 {
 				row := kmsg.NewListOffsetsRequestTopicPartition()
 				row.Partition, row.Timestamp = id, timestamp
@@ -119,7 +139,7 @@ func (l *offsetLister) request(ctx context.Context, req *kmsg.ListOffsetsRequest
 				if _, asked := into[t.Topic][p.Partition]; asked {
 					into[t.Topic][p.Partition] = kadm.ListedOffset{
 						Topic: t.Topic, Partition: p.Partition, Timestamp: p.Timestamp, Offset: p.Offset,
-						LeaderEpoch: p.LeaderEpoch, Err: kerr.ErrorForCode(p.ErrorCode),
+						LeaderEpoch: p.LeaderEpoch, Err: problem.ForCode(p.ErrorCode),
 					}
 				}
 			}

@@ -59,3 +59,14 @@ func (d *BrokerError) Error() string {
 	return d.Message
 }
 func (d *BrokerError) Unwrap() error { return d.Code }
+
+// ForCode is kerr.ErrorForCode, with Reworded applied.
+func ForCode(code int16) error { return Reworded(kerr.ErrorForCode(code)) }
+
+// Reworded replaces Kafka's text for KAFKA_STORAGE_ERROR, which blames a disk also if tiered storage is at fault.
+func Reworded(err error) error {
+	if ke, ok := err.(*kerr.Error); ok && ke == kerr.KafkaStorageError {
+		return &BrokerError{Code: ke, Message: "a log directory or the object store of tiered storage is failing"}
+	}
+	return err
+}

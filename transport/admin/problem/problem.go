@@ -129,6 +129,8 @@ func explainCode(err error, ke *kerr.Error) *Error {
 		p.Next = "the broker is too old (or too new) for this; 'troupe doctor' shows its versions"
 	case kerr.RequestTimedOut:
 		p.Kind = Timeout
+	case kerr.KafkaStorageError:
+		p.Next = "troupe cluster health"
 	case kerr.InvalidConfig:
 		p.Next = "'troupe config docs KEY' shows the valid values"
 	}
