@@ -55,8 +55,19 @@ type VerifyProgress struct {
 // VerifyReplicas compares the replicas of the topics, or of all. Faults are in the report and an error.
 // progress, unless nil, is called after each fetch.
 func (c *Client) VerifyReplicas(ctx context.Context, topics []string, progress func(VerifyProgress),
+) (VerifyReport, error) {
+	return c.verifyReplicas(ctx, topics, progress, false)
+}
+
+// VerifyBothTiers is VerifyReplicas, and also has the leaders download the remote records of tiered topics.
+func (c *Client) VerifyBothTiers(ctx context.Context, topics []string, progress func(VerifyProgress),
+) (VerifyReport, error) {
+	return c.verifyReplicas(ctx, topics, progress, true)
+}
+
+func (c *Client) verifyReplicas(ctx context.Context, topics []string, progress func(VerifyProgress), remote bool,
 ) (none VerifyReport, _ error) {
-	v := &replicaVerifier{replicaReader: newReplicaReader(c, Layout{}), progress: progress}
+	v := &replicaVerifier{replicaReader: newReplicaReader(c, Layout{}), progress: progress, remote: remote}
 	if err := v.plan(ctx, topics); err != nil {
 		return none, c.Explain(err)
 	}
@@ -64,10 +75,13 @@ func (c *Client) VerifyReplicas(ctx context.Context, topics []string, progress f
 		return none, err
 	}
 	unknown := v.checkTiering(ctx, topics)
+	if !remote {
+		v.report.LocalOnly = v.tiered
+	}
 	if v.report.Faults == 0 {
 		return v.report, unknown
 	}
-	if v.report.Faults == len(v.report.Tiering) {
+	if v.report.Faults <= len(v.report.Tiering)+v.remoteFaults {
 		return v.report, &problem.Error{
 			What: "verification found " + display.Count(v.report.Faults, "fault"), Kind: problem.Unhealthy,
 			Why: "tiered storage has problems; the local replicas are intact", Next: "troupe cluster tiering",
@@ -93,8 +107,13 @@ func (c *Client) VerifyReplicas(ctx context.Context, topics []string, progress f
 type replicaVerifier struct {
 	*replicaReader
 	compacted map[string]bool
-	report    VerifyReport
-	progress  func(VerifyProgress)
+	tiered    []string
+	// remote says to read the remote tier too. remoteFaults counts the partitions for which that failed.
+	remote       bool
+	remoteFaults int
+
+	report   VerifyReport
+	progress func(VerifyProgress)
 }
 
 // plan finds the replicas and the compacted topics. It needs no controller.
@@ -120,7 +139,7 @@ func (v *replicaVerifier) plan(ctx context.Context, topics []string) (err error)
 			return fmt.Errorf("reading cleanup.policy of topic %q: %w", t.Name, t.Err)
 		}
 		if isTiered(t.Configs) {
-			v.report.LocalOnly = append(v.report.LocalOnly, t.Name)
+			v.tiered = append(v.tiered, t.Name)
 		}
 		for _, one := range t.Configs {
 			if one.Key == "cleanup.policy" {
@@ -152,6 +171,11 @@ func (v *replicaVerifier) run(ctx context.Context) error {
 		for _, f := range verify.Partition(replicas, v.compacted[at.Topic], read) {
 			found = append(found, ReplicaFinding{at.Topic, at.Partition, f})
 		}
+		if v.remote && slices.Contains(v.tiered, at.Topic) {
+			if f := v.verifyRemote(ctx, at); f != nil {
+				found, v.remoteFaults = append(found, ReplicaFinding{at.Topic, at.Partition, *f}), v.remoteFaults+1
+			}
+		}
 		if err := cmp.Or(denied, ctx.Err()); err != nil {
 			return err
 		}
@@ -165,13 +189,13 @@ func (v *replicaVerifier) run(ctx context.Context) error {
 // checkTiering adds the problems of tiered storage that concern the topics, or all. It returns why some that concern
 // a tiered topic may be missing.
 func (v *replicaVerifier) checkTiering(ctx context.Context, topics []string) error {
-	slices.Sort(v.report.LocalOnly)
-	if len(topics) > 0 && len(v.report.LocalOnly) == 0 {
+	slices.Sort(v.tiered)
+	if len(topics) > 0 && len(v.tiered) == 0 {
 		return nil
 	}
 	r, err := v.client.DescribeTiering(ctx, slices.Collect(maps.Keys(v.down))...)
 	for _, p := range r.Problems {
-		concerns := func(topic string) bool { return p.Concerns(topic, slices.Contains(v.report.LocalOnly, topic)) }
+		concerns := func(topic string) bool { return p.Concerns(topic, slices.Contains(v.tiered, topic)) }
 		if len(topics) == 0 || slices.ContainsFunc(topics, concerns) {
 			v.report.Tiering = append(v.report.Tiering, p)
 			v.report.Faults++
@@ -180,7 +204,7 @@ func (v *replicaVerifier) checkTiering(ctx context.Context, topics []string) err
 	if len(r.Missing) > 0 {
 		err = r.Incomplete()
 	}
-	if err == nil || len(v.report.LocalOnly) == 0 || problem.IsUnsupported(err) {
+	if err == nil || len(v.tiered) == 0 || problem.IsUnsupported(err) {
 		return nil
 	}
 	return v.client.Explain(err)
@@ -210,7 +234,7 @@ func (v *replicaVerifier) read(ctx context.Context, at TopicPartition, node int3
 	if offset > 0 { // the first fetch must not wait: the partition may be empty
 		f.wait = verifyWait
 	}
-	if offset == 0 && slices.Contains(v.report.LocalOnly, at.Topic) { // 'troupe why' would report the rejected fetch
+	if offset == 0 && slices.Contains(v.tiered, at.Topic) { // 'troupe why' would report the rejected fetch
 		if start, _, err := v.offset(ctx, at, node, logStartTimestamp); err == nil {
 			f.offset = max(start, 0)
 		}

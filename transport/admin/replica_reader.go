@@ -14,6 +14,7 @@ import (
 
 const (
 	debuggingReplicaID = -2 // makes a broker read its own replica, leader or not
+	consumerReplicaID  = -1
 	logEndTimestamp    = -1
 	logStartTimestamp  = -2
 )
@@ -49,8 +50,15 @@ func (r *replicaReader) request(ctx context.Context, node int32, req kmsg.Reques
 
 // offset returns the start or end of a replica's log, and the leader epoch of the record there.
 func (r *replicaReader) offset(ctx context.Context, at TopicPartition, node int32, ts int64) (int64, int32, error) {
+	return r.offsetAs(ctx, at, node, ts, debuggingReplicaID)
+}
+
+// offsetAs is offset with a replica ID. Only that of a consumer sees the remote tier.
+func (r *replicaReader) offsetAs(ctx context.Context, at TopicPartition, node int32, ts int64, replicaID int32) (
+	int64, int32, error,
+) {
 	req, p := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
-	req.ReplicaID, p.Partition, p.Timestamp = debuggingReplicaID, at.Partition, ts
+	req.ReplicaID, p.Partition, p.Timestamp = replicaID, at.Partition, ts
 	req.Topics = []kmsg.ListOffsetsRequestTopic{
 		{Topic: at.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}},
 	}
@@ -74,6 +82,8 @@ type replicaFetch struct {
 	lastEpoch int32 // of the record before offset, to detect divergence; -1 for none
 	maxBytes  int32
 	wait      time.Duration
+	// asConsumer reads the remote tier too.
+	asConsumer bool
 }
 
 func (r *replicaReader) fetch(ctx context.Context, at TopicPartition, node int32, f replicaFetch) (
@@ -81,6 +91,9 @@ func (r *replicaReader) fetch(ctx context.Context, at TopicPartition, node int32
 ) {
 	req, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 	req.ReplicaID, req.ReplicaState.ID, req.SessionEpoch = debuggingReplicaID, debuggingReplicaID, -1
+	if f.asConsumer {
+		req.ReplicaID, req.ReplicaState.ID = consumerReplicaID, consumerReplicaID
+	}
 	req.MinBytes, req.MaxWaitMillis = 1, int32(f.wait.Milliseconds())
 	p.Partition, p.FetchOffset = at.Partition, f.offset
 	p.LastFetchedEpoch, p.PartitionMaxBytes = f.lastEpoch, f.maxBytes

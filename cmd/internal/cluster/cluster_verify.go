@@ -23,7 +23,8 @@ has yet to fetch are listed as skipped and do not change the exit code.
 In a compacted topic a record counts as missing only if its key has no newer record, and it is neither a tombstone nor
 part of a transaction. The replicas of a topic that is no longer compacted may differ in what compaction had removed.
 
-Of a tiered topic only the local tier is compared. Problems that the brokers report of tiered storage count as faults.`
+Of a tiered topic only the local tier is compared. With --remote, the leaders also download and check the records that
+are only in the object store, except those that they have cached. Problems of tiered storage count as faults.`
 
 func verifyReportTable(r admin.VerifyReport) (out [][]string) {
 	for _, f := range r.Findings {
@@ -41,7 +42,8 @@ func verifyReportTable(r admin.VerifyReport) (out [][]string) {
 		out = append(append(out, tieringProblemRows(r.Tiering)...), nil)
 	}
 	if n := len(r.LocalOnly); n > 0 {
-		out = append(out, []string{"compared only the local tier of " + display.Count(n, "tiered topic")})
+		out = append(out, []string{"compared only the local tier of " + display.Count(n, "tiered topic") +
+			"; --remote reads both"})
 	}
 	return append(out, []string{fmt.Sprintf("%s, %s, %s read: %s",
 		display.Count(r.Partitions, "partition"), display.Count(r.Replicas, "replica"), display.Bytes(r.Bytes),
@@ -55,6 +57,7 @@ func clusterVerify(a *shell.App) *cobra.Command {
 
 		ValidArgsFunction: a.CompleteTopics,
 	}
+	remote := cmd.Flags().Bool("remote", false, "also download and check the remote tier of tiered topics")
 	return shell.PrintsTable(a, cmd, verifyReportTable,
 		func(ctx context.Context, topics []string) (none admin.VerifyReport, _ error) {
 			c, err := a.Connect(ctx)
@@ -64,6 +67,9 @@ func clusterVerify(a *shell.App) *cobra.Command {
 			defer c.Close()
 			if a.ErrTTY && !a.Quiet {
 				defer func() { _, _ = fmt.Fprint(a.Err, "\r\x1b[K") }()
+			}
+			if *remote {
+				return c.VerifyBothTiers(ctx, topics, showVerifyProgress(a))
 			}
 			return c.VerifyReplicas(ctx, topics, showVerifyProgress(a))
 		})

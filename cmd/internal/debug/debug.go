@@ -20,7 +20,7 @@ import (
 
 func Command(a *shell.App) *cobra.Command {
 	logs := shell.Noun("log", "Inspect and repair log files", logDump(a), logRepair(a))
-	return shell.Noun("debug", "Inspect a broker or its files", logs, debugDirs(a), debugBundle(a))
+	return shell.Noun("debug", "Inspect a broker or its files", logs, debugRemote(a), debugDirs(a), debugBundle(a))
 }
 
 // Dumped is what is in one file of a log directory.
