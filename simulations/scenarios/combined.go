@@ -113,6 +113,7 @@ func (c *combined) startNodes() {
 // heal ends the faults, starts every node and applies the runbooks until the cluster serves all partitions.
 func (c *combined) heal() {
 	c.note("heal")
+	c.healStore()
 	c.reconnect()
 	for _, n := range c.nodes {
 		n.host.Disk.Capacity = 0

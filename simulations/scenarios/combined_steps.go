@@ -15,6 +15,7 @@ import (
 // play takes random steps. Few random sequences leave a majority of stale nodes behind, so most seeds steer there and
 // take random steps before, between and after.
 func (c *combined) play() {
+	c.breakRequests()
 	c.randomSteps(3)
 	if c.draw.Chance(0.7) {
 		c.startStaleNodesFirst()
@@ -31,6 +32,9 @@ func (c *combined) randomSteps(most int) {
 		func() { c.replaceDisk(c.anyNode()) }, c.fillDisk,
 		func() { c.isolate(c.anyNode()) }, func() { c.stopNode(c.anyNode()) }, func() { c.start(c.anyNode()) },
 		func() { c.takeSnapshot(c.anyNode()) }, func() { c.restoreSnapshot(c.anyNode()) },
+	}
+	if c.bucket != nil {
+		steps = append(steps, c.breakStore, c.breakStore)
 	}
 	for range c.draw.IntN(most + 1) {
 		steps[c.draw.IntN(len(steps))]()

@@ -62,6 +62,7 @@ func runOperator(seed uint64, fault operatorFault, tiering *Tiering, trace io.Wr
 	invariant.Reset()
 	o.damage.all = true // a corrupt log may fail to close
 	if o.bootstrap(); o.ok() {
+		o.breakRequests()
 		fault.play(o)
 		o.awaitRecovery()
 		o.work()

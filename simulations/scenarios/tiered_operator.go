@@ -23,21 +23,59 @@ func TieredOperator(seed uint64, trace io.Writer) *Result {
 	if seed%4 != 0 {
 		fault = operatorFaults[seed%uint64(len(operatorFaults))]
 	}
-	r := runOperator(seed, fault, drawQuietTiering(seed), trace)
+	r := runOperator(seed, fault, drawOperatorTiering(seed), trace)
 	r.Scenario = "tiered-operator"
 	return r
 }
 
 // TieredCombined is Combined with tiered topics. The object store counts as a copy.
 func TieredCombined(seed uint64, trace io.Writer) *Result {
-	r := runCombined(seed, drawQuietTiering(seed), trace)
+	r := runCombined(seed, drawOperatorTiering(seed), trace)
 	r.Scenario = "tiered-combined"
 	return r
 }
 
-// drawQuietTiering draws limits for an object store without faults.
-func drawQuietTiering(seed uint64) *Tiering {
-	return &Tiering{Limits: drawTiering(sim.NewStream(seed, "tiered")).Limits, Faults: sim.QuietBucket}
+// drawOperatorTiering draws limits and, for most seeds, faults of single requests. The scenarios add the outages.
+func drawOperatorTiering(seed uint64) *Tiering {
+	s := sim.NewStream(seed, "tiered")
+	t := drawTiering(s)
+	if s.Chance(0.3) {
+		t.Faults = sim.QuietBucket
+	}
+	return t
+}
+
+// breakRequests has single requests to the object store fail, until the bucket is healed.
+func (o *operator) breakRequests() {
+	if o.bucket != nil {
+		o.bucket.Faults = o.plan.Tiering.Faults
+	}
+}
+
+// breakStore begins or ends an outage, a period of 403 or the isolation of one node from the object store.
+func (o *operator) breakStore() {
+	switch b := o.bucket; o.draw.IntN(4) {
+	case 0:
+		o.note("store down")
+		b.Down = true
+	case 1:
+		o.note("store denies")
+		b.Denied = true
+	case 2:
+		n := o.nodes[o.draw.IntN(len(o.nodes))]
+		o.note("store unreachable from %d", n.id)
+		b.Unreachable = n.host
+	default:
+		o.note("store up")
+		b.Down, b.Denied, b.Unreachable = false, false, nil
+	}
+}
+
+// healStore ends all faults of the object store.
+func (o *operator) healStore() {
+	if o.bucket != nil {
+		o.bucket.Heal()
+	}
 }
 
 // bucketFiles are the objects that have records, if there is an object store.
@@ -91,6 +129,8 @@ func (o *operator) awaitTiering() {
 	if o.bucket == nil {
 		return
 	}
+	o.healStore()
+	defer o.breakRequests()
 	o.await(func() error {
 		o.claimIfForeign(o.rolledBack)
 		return o.tieringPending(func(p partition.RemoteProblem) bool {
@@ -118,9 +158,11 @@ func (o *operator) restoreCluster() {
 	o.writeSome()
 	o.awaitRecovery()
 	o.awaitTiering()
+	o.healStore()
 	o.sleep(time.Second) // the catalog gets a metadata position that the backup lacks
 	o.stopAtLeast(o.nodes...)
-	o.sleep(time.Second) // requests in flight end
+	o.until(time.Minute, o.bucket.Idle)
+	o.breakRequests()
 	o.note("restore all")
 	for _, n := range o.nodes {
 		o.restore(n, ".", backups[n])

@@ -51,6 +51,7 @@ type Bucket struct {
 
 	world   *World
 	draw    *Stream
+	pending int      // requests on their way, and late writes
 	keys    []string // of objects, sorted
 	objects map[string]object
 	sums    map[string]uint64 // of every key that was written
@@ -73,6 +74,9 @@ func (w *World) NewBucket() *Bucket {
 
 // Heal ends all faults. Requests in flight stay as they were drawn.
 func (b *Bucket) Heal() { b.Faults, b.Down, b.Denied, b.Unreachable = QuietBucket, false, false, nil }
+
+// Idle reports whether every request has taken effect or never will.
+func (b *Bucket) Idle() bool { return b.pending == 0 }
 
 // Objects yields keys and contents in order, for checkers. They must not change them.
 func (b *Bucket) Objects() iter.Seq2[string, []byte] {
@@ -139,7 +143,9 @@ func (c bucketClient) send(r bucketRequest) {
 	if c.process.dead {
 		return
 	}
+	c.pending++
 	c.world.After(c.delay(), func() {
+		c.pending--
 		outcome, err := c.serve(r)
 		c.Seen[outcome]++
 		if err != nil {
@@ -169,7 +175,9 @@ func (c bucketClient) serve(r bucketRequest) (outcome string, err error) {
 		}
 		return "response lost", errBucket
 	case r.writes && c.draw.Chance(f.Late):
+		c.pending++
 		c.world.After(c.draw.Exp(f.LateMean), func() {
+			c.pending--
 			c.world.Trace.Event("late write", int64(xxhash.Sum64String(r.key)))
 			c.world.Trace.Printf("bucket: late %s %s: %v", r.op, r.key, r.apply())
 		})
