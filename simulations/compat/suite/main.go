@@ -21,7 +21,7 @@ import (
 type options struct {
 	suites, against, binary, jars, cache, out string
 	only                                      *regexp.Regexp
-	accept, keep, quick, secure               bool
+	accept, keep, quick, secure, tiered       bool
 	jobs, count, port, nodes                  int
 }
 
@@ -64,6 +64,7 @@ func parse(args []string) (*options, error) {
 	only := f.String("only", "", "only tests whose whole name matches this expression")
 	f.BoolVar(&o.quick, "quick", false, "the quick tests of "+quickSuites+" instead; what the machine lacks is named, and fails only with CI=true")
 	f.BoolVar(&o.secure, "secure", false, "clients of java, kcat, franz-go and librdkafka come by TLS, say who they are, and are held to ACLs")
+	f.BoolVar(&o.tiered, "tiered", false, "every topic is tiered, with a local retention of one second")
 	f.BoolVar(&o.accept, "accept", false, "write the expected lists of this tree anew; run in the root of the tree")
 	f.BoolVar(&o.keep, "keep", false, "keep the data directories and say where")
 	if err := f.Parse(args); err != nil {
@@ -87,6 +88,9 @@ func parse(args []string) (*options, error) {
 	}
 	if err == nil && o.secure && o.against == "kafka" {
 		err = errors.New("-secure is for troupe")
+	}
+	if err == nil && o.tiered && (o.against == "kafka" || o.secure || o.accept) {
+		err = errors.New("-tiered cannot be combined with -against kafka, -secure or -accept")
 	}
 	if err == nil && o.accept && (o.secure || o.nodes > 1) {
 		err = errors.New("-accept writes the lists of one broker in plaintext: what is otherwise with -secure or -nodes is written by hand")
@@ -198,6 +202,9 @@ func (o *options) measure(ctx context.Context, s suite, dir string, only *regexp
 	if err != nil {
 		return nil, err
 	}
+	if o.tiered {
+		useTieredStorage(subjects, filepath.Join(dir, "store"))
+	}
 	secure := o.secured(filepath.Join(dir, "secure"))
 	if d, ok := s.(doorSuite); o.secure {
 		if err := secure.close(subjects); err != nil {
@@ -218,6 +225,9 @@ func (o *options) measure(ctx context.Context, s suite, dir string, only *regexp
 		}
 	}
 	results, err := s.run(ctx, t, only)
+	if o.tiered && err == nil {
+		err = o.checkTieredStorage(ctx, t)
+	}
 	if slices.ContainsFunc(results, func(r result) bool { return !r.Passed }) {
 		for _, b := range logs {
 			fmt.Fprintf(os.Stderr, "\nthe log of %s ends:\n%s\n", b.Name, b.Tail())
