@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -73,11 +72,7 @@ func TestDeleteRecordsAndRetentionApplyToTheStore(t *testing.T) {
 	w := create(t, nil)
 	w.produce(numbered(0, 1000)...)
 	w.awaitRemoteOnly()
-	var before kadm.Offsets
-	before.AddOffset(topic, 0, 123, -1)
-	deleted, err := w.admin.DeleteRecords(w.ctx, before)
-	w.must(err)
-	w.must(deleted.Error())
+	w.deleteBefore(123)
 	w.Kill(1)
 	w.Restart(1)
 	w.expect(123, 1000)

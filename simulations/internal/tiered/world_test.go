@@ -2,6 +2,7 @@ package tiered
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -38,11 +40,12 @@ func start(t *testing.T, bucket string, options ...troupetest.Option) *world {
 	var cancel func()
 	w.ctx, cancel = context.WithTimeout(t.Context(), 3*patience)
 	t.Cleanup(cancel)
-	w.Cluster = troupetest.Start(t, append(options,
+	w.Cluster = troupetest.Start(t, append([]troupetest.Option{
 		troupetest.Set("remote.storage.url", "file://"+bucket),
 		troupetest.Set("remote.storage.object.bytes", "4096"),
 		troupetest.Set("remote.storage.upload.interval.ms", "50"),
-		troupetest.Set("remote.log.manager.task.interval.ms", "100"))...)
+		troupetest.Set("remote.log.manager.task.interval.ms", "100"),
+	}, options...)...)
 	w.client = w.dial()
 	w.admin = kadm.NewClient(w.client)
 	return w
@@ -68,9 +71,11 @@ func (w *world) must(err error) {
 }
 
 func (w *world) dial(options ...kgo.Opt) *kgo.Client {
-	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(w.Bootstrap()...), kgo.DefaultProduceTopic(topic),
-		kgo.MetadataMinAge(10*time.Millisecond), kgo.FetchMaxWait(100*time.Millisecond),
-		kgo.ProducerBatchMaxBytes(1024), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	c, err := kgo.NewClient(append([]kgo.Opt{
+		kgo.SeedBrokers(w.Bootstrap()...), kgo.DefaultProduceTopic(topic),
+		kgo.MetadataMinAge(10 * time.Millisecond), kgo.FetchMaxWait(100 * time.Millisecond),
+		kgo.ProducerBatchMaxBytes(1024), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	}, options...)...)
 	w.must(err)
 	w.Cleanup(c.Close)
 	return c
@@ -176,8 +181,7 @@ func (w *world) objects() map[string]string {
 func (w *world) awaitProblem(kind string) {
 	w.Helper()
 	w.until("a problem of kind "+kind+" is reported", func() bool {
-		n := w.Node(1)
-		for _, p := range n.RemoteStorage().Status(n.Table()).Problems {
+		for _, p := range w.status(1).Problems {
 			if string(p.Kind) == kind {
 				return true
 			}
@@ -193,4 +197,45 @@ func (w *world) claim() {
 		w.Node(1).RemoteStorage().Claim(func(err error) { done <- err })
 		return <-done == nil
 	})
+}
+
+func (w *world) discard() {
+	w.Helper()
+	t, _ := w.Node(1).Images().Load().Topic(topic)
+	done := make(chan error, 1)
+	w.Node(1).RemoteStorage().Discard(t.ID, func(err error) { done <- err })
+	w.must(<-done)
+}
+
+func (w *world) status(node int) partition.RemoteStatus {
+	n := w.Node(node)
+	return n.RemoteStorage().Status(n.Table())
+}
+
+func (w *world) expectNoProblem() {
+	w.Helper()
+	if problems := w.status(1).Problems; len(problems) > 0 {
+		w.Errorf("the broker reports %+v", problems)
+	}
+}
+
+func (w *world) awaitUploaded() {
+	w.Helper()
+	w.until("all records are uploaded", func() bool { return w.offset(latestTiered) == w.offset(latest)-1 })
+}
+
+// awaitRounds waits for as long as the leader's periodic tasks need to run a few times, however slow the machine is.
+func (w *world) awaitRounds() {
+	w.Helper()
+	leader := w.Leader(topic, 0)
+	want := w.status(leader).Sequence + 5
+	w.until("the catalog has five more entries", func() bool { return w.status(leader).Sequence >= want })
+}
+
+func (w *world) deleteBefore(offset int64) {
+	w.Helper()
+	var before kadm.Offsets
+	before.AddOffset(topic, 0, offset, -1)
+	deleted, err := w.admin.DeleteRecords(w.ctx, before)
+	w.must(errors.Join(err, deleted.Error()))
 }

@@ -1,0 +1,90 @@
+package tiered
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/record"
+)
+
+func TestAnObjectThatIsGoneIsReportedBeforeAnyoneReadsIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		suffix, kind string
+		damage       func(path string) error
+	}{
+		"a chunk":       {".log", "missing", os.Remove},
+		"a short chunk": {".log", "corrupt", func(path string) error { return os.Truncate(path, 100) }},
+		"a page":        {".page.json.gz", "missing", os.Remove},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := create(t, []string{"retention.ms=-1"})
+			w.produce(numbered(0, 6000)...)
+			w.awaitRemoteOnly()
+			var paths []string
+			w.until("a page exists", func() bool {
+				paths = slices.Sorted(maps.Keys(w.objects()))
+				return slices.ContainsFunc(paths, func(p string) bool { return strings.HasSuffix(p, ".page.json.gz") })
+			})
+			w.awaitRounds()
+			w.Stop(1)
+			paths = slices.DeleteFunc(paths, func(p string) bool {
+				return !strings.HasSuffix(p, c.suffix) || strings.Contains(p, "/shared/")
+			})
+			victim := paths[len(paths)/2]
+			intact := w.objects()[victim]
+			w.must(c.damage(victim))
+			w.Restart(1)
+			w.awaitProblem(c.kind)
+			w.must(os.WriteFile(victim, []byte(intact), 0o600))
+			w.until("the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
+			w.expect(0, 6000)
+		})
+	}
+}
+
+func TestATruncatedMirrorSetsItsRemoteRecordsAside(t *testing.T) {
+	w := create(t, nil)
+	w.produce(numbered(0, 25)...)
+	w.produce(numbered(25, 50)...)
+	w.awaitRemoteOnly()
+	w.set("local.retention.ms=86400000")
+	w.produce(numbered(50, 100)...)
+	w.produce(kgo.StringRecord("surplus"))
+	w.produce(numbered(101, 200)...)
+	w.awaitUploaded()
+	w.set(record.MirrorSource + "=other")
+	err := link.TruncateMirror(w.ctx, w.client, topic, map[int32]int64{0: 25})
+	if err == nil || !strings.Contains(err.Error(), "only in the object store") {
+		t.Errorf("a truncation below the local log: %v", err)
+	}
+	w.must(link.TruncateMirror(w.ctx, w.client, topic, map[int32]int64{0: 100}))
+	w.set(record.MirrorSource+"=", "local.retention.ms=1")
+	w.client = w.dial()
+	w.produce(numbered(100, 150)...)
+	w.awaitRemoteOnly()
+	w.expect(0, 150)
+	w.awaitProblem("set_aside")
+	w.discard()
+	w.until("the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
+	w.expect(0, 150)
+}
+
+func TestAMirrorThatIsTruncatedToItsStartBeginsAgain(t *testing.T) {
+	w := create(t, nil)
+	w.produce(kgo.StringRecord("surplus"))
+	w.awaitRemoteOnly()
+	w.set(record.MirrorSource + "=other")
+	w.must(link.TruncateMirror(w.ctx, w.client, topic, map[int32]int64{0: 0}))
+	w.set(record.MirrorSource + "=")
+	w.client = w.dial()
+	w.produce(numbered(0, 50)...)
+	w.awaitRemoteOnly()
+	w.expect(0, 50)
+	w.awaitProblem("set_aside")
+}
