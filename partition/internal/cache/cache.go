@@ -22,6 +22,8 @@ const (
 	chunksMax, pagesMax, queuedMax = 8192, 512, 16384
 	// windowFirst and windowMax are the numbers of chunks that are read ahead.
 	windowFirst, windowMax = 2, 16
+	// A reader that has passed scanDepth chunks is a scan. passedBytesMax bounds the chunks that scans leave behind.
+	scanDepth, passedBytesMax = 8, 128 << 20
 	// inUse is how long an entry counts as wanted after a reader has asked for it.
 	inUse = 5 * time.Second
 	// retryAfter is how long a failed download is not repeated.
@@ -55,6 +57,9 @@ type Cache struct {
 	queue   []*entry // to be downloaded, oldest first
 	changed bool     // the actor has work, and has not been told
 	uses    uint64
+	// passed are the chunks that scans have read to their end, oldest first, and passedBytes is their size.
+	passed      []*entry
+	passedBytes int64
 }
 
 // New returns an empty cache.
@@ -100,8 +105,10 @@ type entry struct {
 	usedAt   time.Duration // monotonic
 	demanded bool          // a reader has asked for it, so it is no longer only read ahead
 	finished bool          // the last reader has reached its end
+	awaited  bool          // a reader has asked for it before it was ready
 	reads    int
 	window   int // chunks to read ahead of it; 0 once that is done
+	depth    int // how many chunks its reader has passed before it; 0 once it is in Cache.passed
 }
 
 // wake tells the actor that the queue has changed.
@@ -146,6 +153,7 @@ func (c *Cache) request(h *tiering.Head, e tiering.Extent, window int) (*entry, 
 	if en.state == ready {
 		return en, nil
 	}
+	en.awaited = en.awaited || window == 0
 	return nil, c.failure(h, en)
 }
 
@@ -202,16 +210,30 @@ func (c *Cache) noteRead(h *tiering.Head, en *entry, next, upTo int64) {
 	en.reads++
 	finished := next >= min(en.index.recordsEnd, upTo)
 	c.changed = c.changed || finished && len(c.queue) > 0 // there is room for those that wait
-	if en.finished = finished; en.window == 0 || en.reads < 2 && !finished && en.window == windowFirst {
-		return
+	if en.finished = finished; en.window > 0 && (en.reads > 1 || finished || en.depth > 0) {
+		c.readAhead(h, en, upTo)
 	}
-	window, offset := min(2*en.window, windowMax), en.extent.End
-	for n := en.window; n > 0 && offset < min(upTo, h.End); n-- {
+	if finished && en.depth >= scanDepth {
+		en.depth, c.passed, c.passedBytes = 0, append(c.passed, en), c.passedBytes+cost(en)
+	}
+}
+
+// readAhead queues the chunks after one. The window grows only while the reader has to wait, so that a slow reader
+// causes no burst of downloads.
+func (c *Cache) readAhead(h *tiering.Head, en *entry, upTo int64) {
+	window, offset := en.window, en.extent.End
+	if en.awaited && en.depth > 0 {
+		window = min(4*window, windowMax)
+	}
+	for n := 1; n <= window && offset < min(upTo, h.End); n++ {
 		e, err := c.extentAt(h, offset, window)
 		if err != nil {
 			return // the next read tries again, when the page is here
 		}
 		_, _ = c.request(h, e, window) // only queues it
+		if next := c.entries[keyOf(e)]; next != nil && next.window > 0 {
+			next.window, next.depth = max(next.window, window), en.depth+n
+		}
 		offset = e.End
 	}
 	en.window = 0

@@ -28,6 +28,7 @@ func (d *downloader) admit(now time.Duration) (begun []*entry) {
 	if len(d.queue) == 0 {
 		return nil
 	}
+	d.evictPassed()
 	limit, _ := d.Limits()
 	room := room{downloader: d, now: now}
 	for _, demanded := range []bool{true, false} {
@@ -60,6 +61,18 @@ func (d *downloader) admit(now time.Duration) (begun []*entry) {
 		return en.state != queued
 	})
 	return begun
+}
+
+// evictPassed keeps a scan from filling the cache. Its files are mostly gone before the kernel writes them to the disk,
+// which leaves that to the producers.
+func (d *downloader) evictPassed() {
+	for d.passedBytes > passedBytesMax || len(d.passed) > chunksMax {
+		en := d.passed[0]
+		d.passed, d.passedBytes = d.passed[1:], d.passedBytes-cost(en)
+		if d.entries[keyOf(en.extent)] == en && en.finished {
+			d.evict(en)
+		}
+	}
 }
 
 // room evicts entries for one pass over the queue.

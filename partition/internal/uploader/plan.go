@@ -49,6 +49,7 @@ type plan struct {
 	backlogs []*backlog
 	flush    []actors.PID
 	lag      time.Duration
+	behind   bool // the round has no room for all that is due
 }
 
 // plan runs outside the actor, which leaves the uploader's state alone meanwhile.
@@ -120,6 +121,7 @@ func (u *uploader) cut(p *plan) {
 				u.last = b.Partition
 			}
 		}
+		p.behind = p.behind || left <= 0
 	}
 }
 

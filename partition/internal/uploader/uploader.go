@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/buffer"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/catalog"
 	"github.com/troupe-broker/troupe/partition/internal/tiering"
 )
 
@@ -75,8 +76,15 @@ func (u *uploader) uploadAll(c *tiering.Catalog, p *plan, more bool) {
 	if len(objects) > 0 {
 		u.takeTicket(c)
 	}
+	// A tick's uploads are spread out, because a burst would delay produce requests. A backlog does not wait.
+	began, pace := u.ctx.Mono(), catalog.Tick(u.Interval)*3/4/roundObjects
+	var ahead int64
 	bucket.Each(len(objects), u.Settings().Uploads, func(i int, done func(error)) {
-		u.put(objects[i], done)
+		wait := began + pace*time.Duration(ahead)/time.Duration(u.Limits.ObjectBytes) - u.ctx.Mono()
+		if ahead += objects[i].bytes; p.behind {
+			wait = 0
+		}
+		u.store.After(wait, func() { u.put(objects[i], done) })
 	}, func(failure error) {
 		if len(objects) > 0 || u.PendingBytes.Load() == 0 {
 			u.Report(u.ctx, taskUpload, failure)
