@@ -44,6 +44,7 @@ var helpers = map[string]func(dir string) error{
 	"tls-source": tlsSource,
 	"discard":    func(string) error { return discardBroker(limitAddr) },
 	"memory-s3":  serveMemoryS3,
+	"tail":       tailHelper,
 }
 
 // options are the command line.

@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"sync/atomic"
@@ -20,6 +23,11 @@ const (
 	tieredHistory = "tiered: one consumer of history; MinIO behind 50 ms"
 	tieredTail    = "tiered: a live tail beside four cold readers; MinIO behind 50 ms"
 	plainDownload = "plain download"
+
+	tieredHistorySlow = "tiered: one consumer of history; MinIO behind 200 ms"
+
+	// pacedReaderBytes is the rate of a reader that leaves the machine some CPU.
+	pacedReaderBytes = 25e6
 
 	coldReaders = 4
 	downloads   = 10 // in parallel: the default of remote.log.reader.threads
@@ -126,7 +134,12 @@ func (r *run) tieredHistoryRow() error {
 		if h.store.proxy != nil {
 			turns = append(turns, turn{label: plainDownload, measure: h.download})
 		}
-		return r.interleave(tieredHistory, turns, shareOf(plainDownload, "MB/s", "of download"))
+		share := shareOf(plainDownload, "MB/s", "of download")
+		if err := r.interleave(tieredHistory, turns, share); err != nil || h.store.proxy == nil {
+			return err
+		}
+		h.store.proxy.SetLatency(4 * storeLatency) // now the store is the limit, and not the CPU that it shares
+		return r.interleave(tieredHistorySlow, turns, share)
 	})
 }
 
@@ -230,7 +243,7 @@ func (r *run) tieredTailRow() error {
 			return err
 		}
 		err = r.warmTiered(tieredTail, h.tieredSubject, func() (float64, error) {
-			s, err := h.tail(coldReaders, warmUpStep)
+			s, err := h.tail(coldReaders, 0, warmUpStep)
 			return s["MB/s"], err
 		})
 		if err != nil {
@@ -238,14 +251,18 @@ func (r *run) tieredTailRow() error {
 		}
 		alone := h.label + ", alone"
 		return r.interleave(tieredTail, []turn{
-			{label: alone, measure: func() (sample, error) { return h.tail(0, r.span) }},
-			{label: h.label, measure: func() (sample, error) { return h.tail(coldReaders, r.span) }},
+			{label: alone, measure: func() (sample, error) { return h.tail(0, 0, r.span) }},
+			{label: h.label + ", 25 MB/s each", measure: func() (sample, error) {
+				return h.tail(coldReaders, pacedReaderBytes, r.span)
+			}},
+			{label: h.label, measure: func() (sample, error) { return h.tail(coldReaders, 0, r.span) }},
 		}, shareOf(alone, "p99 ms", "of alone"))
 	})
 }
 
-// tail times records from producer to consumer, while each reader repeats its own part of the log as fast as it can.
-func (h *history) tail(readers int, span time.Duration) (s sample, err error) {
+// tail times records from producer to consumer, while each reader repeats its own part of the log: at rate
+// bytes per second, or as fast as it can with 0.
+func (h *history) tail(readers int, rate float64, span time.Duration) (s sample, err error) {
 	err = h.cold(func(*client) error {
 		var stop atomic.Bool
 		var read atomic.Int64
@@ -254,10 +271,10 @@ func (h *history) tail(readers int, span time.Duration) (s sample, err error) {
 		err := inParallel(readers+1, readers+1, func(i int) (err error) {
 			if i < readers {
 				part := h.log.batches / int64(readers) * h.log.batchRecords
-				return h.reread(int64(i)*part, int64(i+1)*part, &stop, &read)
+				return h.reread(int64(i)*part, int64(i+1)*part, rate, &stop, &read)
 			}
 			defer stop.Store(true)
-			got, err = endToEnd(h.brokers[0], h.topic, tailRate, time.Second, span)
+			got, err = tailApart(tailJob{h.brokers[0].Addr, h.topic, span})
 			return err
 		})
 		if s = (sample{"p50 ms": got.P50, "p99 ms": got.P99}); readers > 0 {
@@ -268,18 +285,56 @@ func (h *history) tail(readers int, span time.Duration) (s sample, err error) {
 	return s, err
 }
 
-func (h *history) reread(from, end int64, stop *atomic.Bool, read *atomic.Int64) error {
+func (h *history) reread(from, end int64, rate float64, stop *atomic.Bool, read *atomic.Int64) error {
 	c, err := dial(h.brokers[0].Addr)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	reader := logReader{client: c, topic: h.log.topic, next: from}
-	for err == nil && !stop.Load() {
+	for began := time.Now(); err == nil && !stop.Load(); {
+		if rate > 0 {
+			time.Sleep(time.Duration(float64(reader.bytes)/rate*float64(time.Second)) - time.Since(began))
+		}
 		if err = reader.advance(end); reader.next == end {
 			reader.next = from
 		}
 	}
 	read.Add(reader.bytes)
 	return err
+}
+
+// tailJob is the argument of the helper "tail".
+type tailJob struct {
+	Addr, Topic string
+	Span        time.Duration
+}
+
+// tailApart measures in another process, so that the tail does not wait for the goroutines of the proxy and readers.
+func tailApart(job tailJob) (got latencyResult, _ error) {
+	self, err := os.Executable()
+	argument, failure := json.Marshal(job)
+	if err = errors.Join(err, failure); err != nil {
+		return got, err
+	}
+	cmd := exec.Command(self, "tail", string(argument))
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err == nil {
+		err = json.Unmarshal(out, &got)
+	}
+	return got, err
+}
+
+func tailHelper(argument string) error {
+	var job tailJob
+	if err := json.Unmarshal([]byte(argument), &job); err != nil {
+		return err
+	}
+	b := &process.Broker{Name: "the broker", Addr: job.Addr}
+	got, err := endToEnd(b, job.Topic, tailRate, time.Second, job.Span)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(got)
 }

@@ -67,7 +67,7 @@ func startObjectProxy(endpoint string, listen func() (net.Listener, error)) (*Ob
 		counts:    map[ObjectRequest]int{}, faults: map[ObjectRequest]objectFault{},
 	}
 	forward := &httputil.ReverseProxy{
-		Transport: p.transport,
+		Transport: p.transport, BufferPool: &proxyBuffers{},
 		Rewrite: func(r *httputil.ProxyRequest) { // keeps the Host header, which is signed
 			r.Out.URL.Scheme, r.Out.URL.Host = target.Scheme, target.Host
 		},
@@ -155,3 +155,15 @@ func failObjectRequest(w http.ResponseWriter, r *http.Request, status int) {
 	w.WriteHeader(status)
 	_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>from the test proxy</Message></Error>", code)
 }
+
+// proxyBuffers are large, so that the proxy needs few system calls and little of the CPU that it shares.
+type proxyBuffers struct{ pool sync.Pool }
+
+func (p *proxyBuffers) Get() []byte {
+	if b, ok := p.pool.Get().(*[]byte); ok {
+		return *b
+	}
+	return make([]byte, 256<<10)
+}
+
+func (p *proxyBuffers) Put(b []byte) { p.pool.Put(&b) }
