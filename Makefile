@@ -255,7 +255,7 @@ side-by-side: bin/troupe $(BENCH_BASELINE)  ## the same into docs/side-by-side, 
 	$(BENCH) -out docs/side-by-side
 
 .PHONY: bench-tiered
-bench-tiered: bin/troupe  ## tiered storage, in about 20 minutes; needs Java, MinIO and 41 GB of free space
+bench-tiered: bin/troupe  ## tiered storage, in about 25 minutes; needs Java, MinIO and 56 GB of free space
 	$(GO) run ./simulations/bench -troupe bin/troupe -jar-cache $(CACHE)/java -rows tiered -rounds 3 -seconds 3 \
 		$(BENCHFLAGS)
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"golang.org/x/sys/unix"
 
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -94,6 +95,8 @@ func (h *history) cold(work func(admin *client) error) error {
 			return err
 		}
 		h.store.awaitQuiet()
+		unix.Sync() // the deletion of the last cache would delay the first writes
+		time.Sleep(time.Second)
 		if err := work(admin); err != nil {
 			return err
 		}

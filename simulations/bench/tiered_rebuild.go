@@ -18,7 +18,8 @@ const tieredRebuild = "tiered: a new replica, until it is in the ISR"
 // tieredRebuildRow has the target "times faster" at least 20. The log is filled with one replica, and a reassignment
 // adds an empty second one, so no process start or failure detection is timed. Without tiering there is one round.
 func (r *run) tieredRebuildRow() error {
-	if err := r.requireSpace(2 * r.tiered.rebuildMB * 1e6); err != nil {
+	// troupe refuses a move that would fill the file system to 85 %.
+	if err := r.requireSpace(r.tiered.rebuildMB * 2.75e6); err != nil {
 		return err
 	}
 	layout := tieredLayout{nodes: 2, settings: merged(promptly, map[string]string{
@@ -131,7 +132,10 @@ func (c *client) reassign(topic string, brokers ...int32) error {
 	}
 	altered := resp.(*kmsg.AlterPartitionAssignmentsResponse)
 	if err = kerr.ErrorForCode(altered.ErrorCode); err == nil {
-		err = kerr.ErrorForCode(altered.Topics[0].Partitions[0].ErrorCode)
+		p := altered.Topics[0].Partitions[0]
+		if err = kerr.ErrorForCode(p.ErrorCode); err != nil && p.ErrorMessage != nil {
+			err = fmt.Errorf("%w %s", err, *p.ErrorMessage)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("reassigning %s: %w", topic, err)
