@@ -93,8 +93,8 @@ func (r *tieredRun) start(url, endpoint string) {
 	r.Cleanup(r.brokers.Stop)
 	r.client = r.dial(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytes(50_000))
-	r.awaitCommand(0, "", "topic", "create", "t", "-p", fmt.Sprint(tieredPartitions), "--replication", "3", "--if-not-exists",
-		"-c", "remote.storage.enable=true", "-c", "local.retention.ms=200")
+	r.awaitCommand(0, "", "topic", "create", "t", "-p", fmt.Sprint(tieredPartitions), "--replication", "3",
+		"--if-not-exists", "-c", "remote.storage.enable=true", "-c", "local.retention.ms=200")
 }
 
 func (r *tieredRun) dial(options ...kgo.Opt) *kgo.Client {
@@ -126,10 +126,11 @@ func (r *tieredRun) consume(options ...kgo.Opt) {
 		fetches := c.PollFetches(r.ctx)
 		r.must(fetches.Err())
 		for _, got := range fetches.Records() {
-			if want := next[got.Partition]; got.Offset != want || string(got.Value) != string(tieredValue(got.Partition, want)) {
-				r.Fatalf("partition %d has offset %d with %.20q, want offset %d", got.Partition, got.Offset, got.Value, want)
+			p := got.Partition
+			if got.Offset != next[p] || string(got.Value) != string(tieredValue(p, next[p])) {
+				r.Fatalf("partition %d has offset %d with %.20q, want offset %d", p, got.Offset, got.Value, next[p])
 			}
-			next[got.Partition]++
+			next[p]++
 			read++
 		}
 	}
@@ -165,7 +166,8 @@ func (r *tieredRun) awaitCommand(exit int, text string, args ...string) {
 		cmd.Env = append(os.Environ(), "TROUPE_BROKERS="+strings.Join(r.brokers.Addrs(), ","),
 			"AWS_ACCESS_KEY_ID="+process.ObjectAccessKey, "AWS_SECRET_ACCESS_KEY="+process.ObjectSecretKey,
 			"AWS_REGION="+process.ObjectRegion, "AWS_EC2_METADATA_DISABLED=true")
-		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != exit || !strings.Contains(string(out), text) {
+		out, err := cmd.CombinedOutput()
+		if cmd.ProcessState.ExitCode() != exit || !strings.Contains(string(out), text) {
 			return fmt.Errorf("%v: %v\n%s", args, err, out)
 		}
 		return nil

@@ -21,7 +21,8 @@ func (v *replicaVerifier) verifyRemote(ctx context.Context, at TopicPartition) *
 	leader := v.layout.Parts[at].Leader
 	f := replicaFetch{lastEpoch: -1, maxBytes: verifyFetchBytes, wait: verifyWait, asConsumer: true}
 	finding := func(kind string, err error) *verify.Finding {
-		return &verify.Finding{Node: leader, Kind: kind, First: f.offset, Last: -1, Detail: "remote tier: " + err.Error()}
+		detail := "remote tier: " + err.Error()
+		return &verify.Finding{Node: leader, Kind: kind, First: f.offset, Last: -1, Detail: detail}
 	}
 	if leader < 0 {
 		return finding(verify.Unreadable, errors.New("the partition has no leader"))

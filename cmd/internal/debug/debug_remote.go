@@ -197,7 +197,8 @@ func (s remoteSelection) of(logs []remotelog.Log) ([]remotelog.Log, error) {
 		}
 	}
 	logs = slices.DeleteFunc(logs, func(l remotelog.Log) bool {
-		return l.SetAside != s.setAside || len(s.partitions) > 0 && !slices.Contains(s.partitions, l.Partition.Partition)
+		wanted := len(s.partitions) == 0 || slices.Contains(s.partitions, l.Partition.Partition)
+		return !wanted || l.SetAside != s.setAside
 	})
 	if len(logs) == 0 {
 		return nil, &problem.Error{What: "the store has no set-aside records of " + first.Topic, Kind: problem.NotFound}

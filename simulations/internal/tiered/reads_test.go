@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -87,7 +86,7 @@ func TestReadCommittedDownloadsEachChunkOnce(t *testing.T) {
 	last := kgo.StringRecord("last")
 	w.produce(last)
 	w.awaitRemoteOnly()
-	w.until("the small chunks are merged", func() bool { return !strings.Contains(fmt.Sprint(w.objects()), "/shared/") })
+	w.until("the small chunks are merged", func() bool { return !w.stores("/shared/") })
 	for range 3 {
 		if got := w.read(last.Offset); len(got) != 401 {
 			t.Fatalf("read %d records", len(got))
@@ -109,7 +108,8 @@ func TestANewReplicaCopiesOnlyTheTailAndServesTheRest(t *testing.T) {
 	w.set("local.retention.ms=86400000")
 	w.produce(numbered(1000, 1100)...)
 	old := w.Leader(topic, 0)
-	moved, err := w.admin.AlterPartitionAssignments(w.ctx, kadm.AlterPartitionAssignmentsReq{topic: {0: {int32(3 - old)}}})
+	target := kadm.AlterPartitionAssignmentsReq{topic: {0: {int32(3 - old)}}}
+	moved, err := w.admin.AlterPartitionAssignments(w.ctx, target)
 	w.must(errors.Join(err, moved.Error()))
 	w.until("the partition has moved", func() bool { return w.Leader(topic, 0) != old })
 	if start := w.offset(earliestLocal); start != 1000 || w.status(3-old).CacheMisses != 0 {
@@ -162,4 +162,27 @@ func TestAShareGroupGetsRemoteRecordsOnceAndDeadLettersKeepThem(t *testing.T) {
 		}
 		return len(got) > 0
 	})
+}
+
+func TestALongScanLeavesMostOfTheCacheFree(t *testing.T) {
+	t.Parallel()
+	const records, recordBytes = 400, 500_000
+	w := start(t, t.TempDir(), troupetest.Set("remote.storage.object.bytes", "1100000"))
+	w.CreateTopic(topic, 1)
+	w.set("remote.storage.enable=true", "local.retention.ms=1", "durability=os")
+	producer, value := w.dial(kgo.ProducerBatchMaxBytes(1_000_000)), make([]byte, recordBytes)
+	for range records {
+		producer.Produce(w.ctx, &kgo.Record{Value: value}, nil)
+	}
+	w.must(producer.Flush(w.ctx))
+	w.awaitRemoteOnly()
+	c := w.dial(kgo.ConsumeTopics(topic))
+	for read := 0; read < records; {
+		fetches := c.PollFetches(w.ctx)
+		w.must(fetches.Err())
+		read += fetches.NumRecords()
+	}
+	if size := w.status(1).CacheBytes; size > records*recordBytes*9/10 {
+		t.Errorf("the cache has %d bytes", size)
+	}
 }

@@ -1,8 +1,6 @@
 package tiered
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -90,7 +88,7 @@ func TestNewTopicsAreTieredButInternalOnesAreNot(t *testing.T) {
 	w.must(w.admin.CommitAllOffsets(w.ctx, "some-group", offsets))
 	w.produce(numbered(0, 100)...)
 	w.awaitRemoteOnly()
-	if w.awaitRounds(); w.status(1).Partitions != 1 || strings.Contains(fmt.Sprint(w.objects()), "some-group") {
+	if w.awaitRounds(); w.status(1).Partitions != 1 || w.stores("some-group") {
 		t.Errorf("the store has %d partitions", w.status(1).Partitions)
 	}
 }
@@ -110,7 +108,7 @@ func TestARecreatedTopicHasNoneOfTheOldRecords(t *testing.T) {
 	w.produce(numbered(0, 50)...)
 	w.awaitRemoteOnly()
 	w.expect(0, 50)
-	w.until("the old objects are deleted", func() bool { return !strings.Contains(fmt.Sprint(w.objects()), "old topic") })
+	w.until("the old objects are deleted", func() bool { return !w.stores("old topic") })
 }
 
 func TestTheLocalSizeLimitAppliesWithLargeSegments(t *testing.T) {

@@ -178,6 +178,9 @@ func (w *world) objects() map[string]string {
 	return all
 }
 
+// stores reports whether the path or the content of an object has a text.
+func (w *world) stores(text string) bool { return strings.Contains(fmt.Sprint(w.objects()), text) }
+
 func (w *world) awaitProblem(kind string) {
 	w.Helper()
 	w.until("a problem of kind "+kind+" is reported", func() bool {
