@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"time"
+	"unique"
 
 	"github.com/troupe-broker/troupe/actors"
 )
@@ -15,9 +16,14 @@ type RemoteConfig struct {
 	// LocalTime and LocalBytes are local.retention.ms and local.retention.bytes, with -2 resolved. -1 is unlimited.
 	LocalTime  time.Duration
 	LocalBytes int64
-	// CopyLagTime and CopyLagBytes are remote.copy.lag.ms and remote.copy.lag.bytes.
-	CopyLagTime  time.Duration
-	CopyLagBytes int64
+	// CopyLag is zero if records are uploaded at once. It is a handle because every log has a copy of this struct.
+	CopyLag unique.Handle[CopyLag]
+}
+
+// CopyLag is remote.copy.lag.ms and remote.copy.lag.bytes. Neither is 0.
+type CopyLag struct {
+	Time  time.Duration
+	Bytes int64
 }
 
 // RemoteStore identifies the catalog in the object store that a cluster uses. It is zero before the first use.

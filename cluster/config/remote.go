@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"unique"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
@@ -68,9 +69,16 @@ func (r *resolver) remote() protocol.RemoteConfig {
 		CopyDisabled: r.get(remoteCopyDisable).truth,
 		LocalTime:    milliseconds(r.localLimit("retention.ms")),
 		LocalBytes:   r.localLimit("retention.bytes"),
-		CopyLagTime:  milliseconds(r.number("remote.copy.lag.ms")),
-		CopyLagBytes: r.number("remote.copy.lag.bytes"),
+		CopyLag:      r.copyLag(),
 	}
+}
+
+func (r *resolver) copyLag() (none unique.Handle[protocol.CopyLag]) {
+	ms, bytes := r.number("remote.copy.lag.ms"), r.number("remote.copy.lag.bytes")
+	if ms == 0 || bytes == 0 {
+		return none
+	}
+	return unique.Make(protocol.CopyLag{Time: milliseconds(ms), Bytes: bytes})
 }
 
 // localLimit returns the local counterpart of retention.ms or retention.bytes; -1 is unlimited.

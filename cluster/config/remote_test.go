@@ -58,11 +58,11 @@ func TestLocalRetentionResolvesOnlyForTieredTopics(t *testing.T) {
 	}{
 		{[]string{"local.retention.ms", "5", remoteCopyDisable, "true"}, protocol.RemoteConfig{}},
 		{[]string{RemoteEnable, "TRUE", "cleanup.policy", "compact"},
-			protocol.RemoteConfig{Enabled: true, LocalTime: 2 * time.Hour, LocalBytes: 7, CopyLagBytes: -1}},
+			protocol.RemoteConfig{Enabled: true, LocalTime: 2 * time.Hour, LocalBytes: 7}},
 		{[]string{RemoteEnable, "true", "local.retention.ms", "0", "local.retention.bytes", "-2",
-			"retention.bytes", "-9"}, protocol.RemoteConfig{Enabled: true, LocalBytes: -1, CopyLagBytes: -1}},
+			"retention.bytes", "-9"}, protocol.RemoteConfig{Enabled: true, LocalBytes: -1}},
 		{[]string{RemoteEnable, "true", "retention.ms", "-1", remoteCopyDisable, "true"},
-			protocol.RemoteConfig{Enabled: true, CopyDisabled: true, LocalTime: -1, LocalBytes: 7, CopyLagBytes: -1}},
+			protocol.RemoteConfig{Enabled: true, CopyDisabled: true, LocalTime: -1, LocalBytes: 7}},
 	} {
 		if got, err := InForce(v, entries(c.topic...)); err != nil || got.Remote != c.want {
 			t.Errorf("%v: %+v, %v", c.topic, got.Remote, err)

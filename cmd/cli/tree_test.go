@@ -11,12 +11,14 @@ import (
 
 // silent are the commands that print no data of their own, with the reason.
 var silent = map[string]string{
-	"troupe dev":             "a server",
-	"troupe console":         "a server",
-	"troupe start":           "a server",
-	"troupe healthcheck":     "the exit code is the result",
-	"troupe demo":            "a server",
-	"troupe security":        "a help topic",
+	"troupe dev":               "a server",
+	"troupe console":           "a server",
+	"troupe start":             "a server",
+	"troupe healthcheck":       "the exit code is the result",
+	"troupe demo":              "a server",
+	"troupe security":          "a help topic",
+	"troupe debug remote read": "records, as JSON lines",
+
 	"troupe completion":      "cobra's: shell code",
 	"troupe completion bash": "cobra's: shell code",
 }

@@ -76,8 +76,10 @@ func (n *Node) remoteMetadata() partition.RemoteMetadata {
 			if !ok {
 				return partition.RemoteTopic{Deleted: slices.Contains(img.Gone(), id)}
 			}
-			tiered := config.IsTiered(t.Config)
-			return partition.RemoteTopic{Exists: true, Tiered: tiered, Generation: t.RemoteGeneration}
+			return partition.RemoteTopic{
+				Exists: true, Tiered: config.IsTiered(t.Config), Generation: t.RemoteGeneration,
+				Partitions: int(t.NumPartitions()),
+			}
 		},
 	}
 }

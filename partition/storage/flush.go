@@ -28,7 +28,7 @@ type FlushTask struct {
 	segments []flushSegment
 	// dir and parent say which directories have entries that are not durable.
 	dir, parent bool
-	dirChanges  uint64
+	dirChanges  uint32
 
 	aborted       []*segment // with .txnindex files to sync
 	doomed        []*segment

@@ -134,8 +134,8 @@ type Log struct {
 	doomed       []*segment     // removed from the log, still to be removed from the disk
 	abortedDirty []*segment     // with .txnindex files that are not durable; a segment may be there twice
 	installs     []*Replacement // in the log, not yet in place on the disk
-	dirChanges   uint64         // files created in dir
-	dirSynced    uint64
+	dirChanges   uint32         // files created in dir
+	dirSynced    uint32
 
 	view    *View
 	flight  *FlushTask // running

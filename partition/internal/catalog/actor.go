@@ -126,6 +126,12 @@ func (a *actor) EndTurn(ctx *actors.Context) {
 		a.read(nil, func(error) {})
 	case writes && a.mayCreate(meta):
 		a.create(meta)
+	case writes && a.incomplete && state.Writable: // the next snapshot needs none of the lost entries
+		if (a.catalog.Sequence+1)%a.SnapshotEvery == 0 {
+			ctx.Logger().Warn("catalog entries were deleted from the object store: writing a new snapshot",
+				"next", "remove any lifecycle rule that expires objects")
+		}
+		a.write(nil, true)
 	case writes && a.mayWrite(meta) && a.heartbeatDue(meta):
 		a.heartbeat()
 	}

@@ -81,7 +81,8 @@ func compare(found, known *tiering.Catalog, recorded protocol.RemoteStore) error
 
 func damaged(err error) error {
 	return &bucket.Error{Kind: bucket.Mismatch, Reason: fmt.Sprintf(
-		"the catalog is damaged (%v): restore its objects, or keep what can be read and %s", err, claimAdvice)}
+		"the catalog is damaged (%v): restore its objects, or give up the records that only they name, "+
+			"which can be all uploaded ones, and %s", err, claimAdvice)}
 }
 
 // reportOwner keeps the problem of a catalog that this cluster must not write to.

@@ -1,9 +1,11 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
@@ -17,6 +19,8 @@ const (
 	entriesListed = 1000
 	// entryReads is how many entries are downloaded at once.
 	entryReads = 16
+	// quickRetry is the pause between the first failed reads.
+	quickRetry = 100 * time.Millisecond
 )
 
 // reading is the actor's state of following the log.
@@ -24,6 +28,10 @@ type reading struct {
 	catalog *tiering.Catalog // as last read; nil: none was found
 	// failure is that of the last read, and mismatch says why what it found is not the cluster's catalog.
 	failure, mismatch error
+	// incomplete says that the store lacks an entry since the last snapshot, so that no start could read the catalog.
+	incomplete bool
+	// failedAt is when the reads began to fail, or 0. It is monotonic.
+	failedAt time.Duration
 	// storeAtRead is the ID that the metadata had when the last read began.
 	storeAtRead string
 
@@ -50,10 +58,17 @@ func (a *actor) read(own *tiering.Entry, then func(error)) {
 	a.busy, a.storeAtRead = true, recorded.ID
 	a.awaitRead()
 	a.tail(own, func(found *tiering.Catalog, err error) {
-		a.busy, a.attempted, a.readAt = false, max(a.attempted, number), a.ctx.Mono()+a.Interval
+		a.busy, a.readAt = false, a.ctx.Mono()+a.Interval
+		retries := a.retriesSoon(err)
+		if !retries {
+			a.attempted = max(a.attempted, number)
+		}
 		switch {
 		case isDamage(err):
 			a.failure, a.mismatch = nil, damaged(err)
+		case retries:
+			a.failure, a.readAt = err, a.ctx.Mono()+quickRetry
+			a.store.After(quickRetry, func() {}) // only causes a turn
 		case err != nil:
 			a.failure, a.readAt = err, a.ctx.Mono()+min(a.Interval, retryMax/5)
 		default:
@@ -73,6 +88,16 @@ func (a *actor) read(own *tiering.Entry, then func(error)) {
 	})
 }
 
+// retriesSoon reports whether a read has failed too briefly for a new leader to give up on the catalog.
+func (a *actor) retriesSoon(err error) bool {
+	if err == nil || isDamage(err) {
+		a.failedAt = 0
+		return false
+	}
+	a.failedAt = cmp.Or(a.failedAt, a.ctx.Mono())
+	return a.ctx.Mono()-a.failedAt < readPatience-quickRetry
+}
+
 // isDamage reports whether an error is about the entries themselves.
 func isDamage(err error) bool {
 	return errors.Is(err, tiering.ErrBrokenChain) || errors.Is(err, tiering.ErrCorrupt)
@@ -81,12 +106,16 @@ func isDamage(err error) bool {
 // tail reads the entries after the known one, or the whole catalog if they do not continue it.
 func (a *actor) tail(own *tiering.Entry, then func(*tiering.Catalog, error)) {
 	known := a.catalog
-	if known == nil || a.mismatch != nil {
+	if a.incomplete = false; known == nil || a.mismatch != nil {
 		a.load(then)
 		return
 	}
-	a.list(known.Sequence, nil, func(sequences []int64, err error) {
+	snapshot := known.Sequence - known.Sequence%a.SnapshotEvery
+	a.list(snapshot, nil, func(sequences []int64, err error) {
+		older, _ := slices.BinarySearch(sequences, known.Sequence)
+		sequences = sequences[older:]
 		n := int64(len(sequences))
+		a.incomplete = n > 0 && sequences[n-1] < snapshot+a.SnapshotEvery && int64(older) < known.Sequence-snapshot
 		switch {
 		case err != nil:
 			then(nil, err)

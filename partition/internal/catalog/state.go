@@ -32,6 +32,7 @@ type TopicState struct {
 	Exists, Deleted bool
 	Tiered          bool
 	Generation      int32
+	Partitions      int
 }
 
 // State is what a node knows of the catalog. It is immutable.

@@ -2,6 +2,7 @@ package tiering
 
 import (
 	"time"
+	"unique"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 )
@@ -47,7 +48,10 @@ func (l Limits) Interval(c *protocol.LogConfig) time.Duration {
 // CopyLag returns how old records must be for their upload, or how many bytes must follow them. Either suffices, and -1
 // is a condition that does not apply. delays is false if records are due at once. Source: KIP-1241.
 func CopyLag(c protocol.RemoteConfig) (age time.Duration, bytes int64, delays bool) {
-	age, bytes = c.CopyLagTime, c.CopyLagBytes
+	if c.CopyLag == (unique.Handle[protocol.CopyLag]{}) {
+		return 0, 0, false
+	}
+	age, bytes = c.CopyLag.Value().Time, c.CopyLag.Value().Bytes
 	if age < 0 || c.LocalTime >= 0 && age > c.LocalTime {
 		age = c.LocalTime
 	}

@@ -1,11 +1,13 @@
 package uploader
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/bucket"
 	"github.com/troupe-broker/troupe/partition/internal/catalog"
 	"github.com/troupe-broker/troupe/partition/internal/tiering"
 )
@@ -87,10 +89,17 @@ func (u *uploader) backlogOf(l led, state *catalog.State, p *plan, wall int64) *
 	if l.head != nil && (l.head.End < from || l.head.End > v.LogEndOffset && l.head == l.remote.Head) {
 		b.head = nil
 	}
-	if b.head == nil && state.Writable && l.remote.Settled && l.remote.Seen == state.For(l.Partition) {
-		var c tiering.Confirm
-		if c, b.err = confirmation(l, wall); b.err == nil {
+	if b.head == nil && l.remote.Settled && l.remote.Seen == state.For(l.Partition) {
+		c, err := confirmation(l, wall)
+		switch h := l.remote.Head; {
+		case err == nil && state.Writable:
 			p.confirms = append(p.confirms, l.edit(c))
+		case err == nil && h != nil && c.Common < min(h.End, v.LogEndOffset):
+			b.err = &bucket.Error{Kind: bucket.SetAside, Reason: fmt.Sprintf(
+				"the leader's log differs from the uploaded offsets %d to %d, which will be set aside",
+				c.Common, h.End-1)}
+		default:
+			b.err = err
 		}
 	}
 	if h := state.Catalog.Head(l.Partition); h != nil && !h.Deleted {

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/catalog"
 	"github.com/troupe-broker/troupe/partition/internal/tiering"
 )
 
@@ -60,10 +61,8 @@ func (s *sweeper) round() {
 			case t.Deleted || t.Exists && t.Generation > h.Generation:
 				drop := tiering.Drop{Generation: h.Generation}
 				commit.Edits = append(commit.Edits, tiering.Edit{Partition: h.Partition, Change: drop})
-			case !t.Tiered && unowned == nil && h.Start < h.End:
-				unowned = &bucket.Error{Kind: bucket.Unowned, Reason: fmt.Sprintf(
-					"the store has records of topic %s (ID %v), which does not exist or is not tiered; they are kept",
-					h.Topic, h.Partition.Topic)}
+			case unowned == nil && h.Start < h.End:
+				unowned = whyUnowned(h, t)
 			}
 			if h.Garbage.To != 0 && len(garbage) < headsSwept {
 				garbage = append(garbage, h)
@@ -74,6 +73,24 @@ func (s *sweeper) round() {
 		s.Report(s.ctx, taskUnowned, unowned)
 		s.run(garbage, commit)
 	})
+}
+
+// whyUnowned returns nil if a partition of the cluster serves the records of a head.
+func whyUnowned(h *tiering.Head, t catalog.TopicState) error {
+	var why string
+	switch {
+	case !t.Exists:
+		why = "no topic has that ID; 'troupe debug remote read' prints them"
+	case !t.Tiered:
+		why = "the topic is not tiered; set remote.storage.enable=true"
+	case int(h.Partition.Partition) >= t.Partitions:
+		why = "the topic has fewer partitions; add them again"
+	default:
+		return nil
+	}
+	return &bucket.Error{Kind: bucket.Unowned, Reason: fmt.Sprintf(
+		"the store keeps records of partition %d of topic %s (ID %v), but %s",
+		h.Partition.Partition, h.Topic, h.Partition.Topic, why)}
 }
 
 func (s *sweeper) run(garbage []*tiering.Head, commit tiering.Commit) {

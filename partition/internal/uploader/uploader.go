@@ -47,6 +47,7 @@ func (u *uploader) round() {
 		return nil
 	}, func(error) {
 		u.forgetOthers()
+		u.Forget(func(open bucket.Problem) bool { return open.Kind == bucket.SetAside && state.Writable })
 		u.reportLag(p)
 		for _, pid := range p.flush {
 			u.ctx.Send(pid, FlushWanted{})

@@ -17,6 +17,7 @@ func useTieredStorage(subjects []process.Subject, dir string) {
 		subjects[i] = s.With(map[string]string{
 			"remote.storage.url": "file://" + dir, "remote.storage.new.topics": "true",
 			"log.local.retention.ms": "1000", "remote.log.manager.task.interval.ms": "500",
+			"log.retention.ms": "-1", // librdkafka's test 0052 reads records with timestamps of 1970
 		})
 	}
 }

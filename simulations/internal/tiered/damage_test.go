@@ -3,6 +3,7 @@ package tiered
 import (
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
 func TestAnObjectThatIsGoneIsReportedBeforeAnyoneReadsIt(t *testing.T) {
@@ -87,4 +89,38 @@ func TestAMirrorThatIsTruncatedToItsStartBeginsAgain(t *testing.T) {
 	w.awaitRemoteOnly()
 	w.expect(0, 50)
 	w.awaitProblem("set_aside")
+}
+
+func TestARunningBrokerReplacesDeletedCatalogEntries(t *testing.T) {
+	t.Parallel()
+	w := start(t, t.TempDir(), troupetest.Set("remote.log.manager.task.interval.ms", "3000"))
+	w.CreateTopic(topic, 1)
+	w.set("remote.storage.enable=true", "local.retention.ms=1")
+	w.produce(numbered(0, 100)...)
+	w.awaitRemoteOnly()
+	w.must(os.Remove(filepath.Join(w.bucket, "catalog", "00000000000000000000.json.gz")))
+	w.until("there is another snapshot", func() bool { return w.status(1).Sequence >= 64 })
+	w.Stop(1)
+	w.Restart(1)
+	w.expect(0, 100)
+}
+
+func TestAPartitionThatARestoreHasLostIsReported(t *testing.T) {
+	original, backup := backedUp(t)
+	_, err := original.admin.CreatePartitions(original.ctx, 1, topic)
+	original.must(err)
+	producer := original.dial(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	original.until("the new partition takes a record", func() bool {
+		return producer.ProduceSync(original.ctx, &kgo.Record{Partition: 1, Value: []byte("added")}).FirstErr() == nil
+	})
+	original.until("it is uploaded", func() bool {
+		starts, _ := original.admin.ListLocalLogStartOffsets(original.ctx, topic)
+		start, _ := starts.Lookup(topic, 1)
+		return start.Offset > 0
+	})
+	original.Kill(1)
+	w := start(t, original.bucket, troupetest.Set("log.dirs", backup))
+	w.awaitProblem("foreign")
+	w.claim()
+	w.awaitProblem("unowned")
 }
