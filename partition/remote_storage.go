@@ -185,11 +185,24 @@ func (r *RemoteStorage) Status(table *Table) RemoteStatus {
 	}
 	if c := state.Catalog; c != nil {
 		s.Sequence = c.Sequence
-		for _, h := range c.Heads() {
+		heads := c.Heads()
+		for _, h := range heads {
 			s.Partitions, s.Bytes = s.Partitions+1, s.Bytes+h.Bytes()
 		}
+		s.Problems = r.withUnowned(s.Problems, heads)
 	}
 	return s
+}
+
+// withUnowned adds the problem that the sweeper reports only in its next round, so that health never passes before.
+func (r *RemoteStorage) withUnowned(problems []RemoteProblem, heads []*tiering.Head) []RemoteProblem {
+	known := slices.ContainsFunc(problems, func(p RemoteProblem) bool { return p.Kind == bucket.Unowned })
+	if meta := r.writers.Metadata(); meta.Housekeeper && !known {
+		if err := uploader.Unowned(heads, meta); err != nil {
+			return append(problems, RemoteProblem{Kind: bucket.Unowned, Task: "log", Reason: err.Error()})
+		}
+	}
+	return problems
 }
 
 // partitionProblems are those that the heads of this node's leaders show.

@@ -54,15 +54,11 @@ func (s *sweeper) round() {
 	s.catalog, s.pages = state.Catalog, map[string][]tiering.Extent{}
 	s.live, s.fences = meta.Live, nil
 	s.store.Offload(func() error {
-		s.shared = s.catalog.SharedInUse()
+		s.shared, unowned = s.catalog.SharedInUse(), Unowned(s.catalog.Heads(), meta)
 		for _, h := range s.catalog.Heads() {
-			switch t := meta.Topic(h.Partition.Topic); {
-			case h.Deleted:
-			case t.Deleted || t.Exists && t.Generation > h.Generation:
+			if !h.Deleted && isDropped(h, meta.Topic(h.Partition.Topic)) {
 				drop := tiering.Drop{Generation: h.Generation}
 				commit.Edits = append(commit.Edits, tiering.Edit{Partition: h.Partition, Change: drop})
-			case unowned == nil && h.Start < h.End:
-				unowned = whyUnowned(h, t)
 			}
 			if h.Garbage.To != 0 && len(garbage) < headsSwept {
 				garbage = append(garbage, h)
@@ -73,6 +69,23 @@ func (s *sweeper) round() {
 		s.Report(s.ctx, taskUnowned, unowned)
 		s.run(garbage, commit)
 	})
+}
+
+// isDropped reports whether the metadata records the deletion of a head's topic, or of its remote log.
+func isDropped(h *tiering.Head, t catalog.TopicState) bool {
+	return t.Deleted || t.Exists && t.Generation > h.Generation
+}
+
+// Unowned describes the first of some heads whose records no partition of the cluster serves, or returns nil.
+func Unowned(heads []*tiering.Head, meta catalog.Metadata) error {
+	for _, h := range heads {
+		if t := meta.Topic(h.Partition.Topic); !h.Deleted && h.Start < h.End && !isDropped(h, t) {
+			if err := whyUnowned(h, t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // whyUnowned returns nil if a partition of the cluster serves the records of a head.
