@@ -73,7 +73,8 @@ func (a *auditor) round() {
 		if a.own, a.shared = (listing{}), (listing{}); err == nil {
 			a.queue = a.queue[n:]
 		}
-		a.done(false, err) // the catalog reports an outage
+		a.Report(a.ctx, taskAudit, err)
+		a.done(false, err)
 	})
 }
 
