@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -159,6 +160,7 @@ func (s *shard) produce(ctx *actors.Context, to actors.PID, entries []entry) {
 // build is the batch of entries; all are of one producer, or one is a marker.
 func (s *shard) build(now int64, entries []entry) (record.Batch, int64) {
 	if m := entries[0].markers; len(m) > 0 {
+		now = cmp.Or(m[0].Timestamp, now)
 		return record.EndTxnMarker(int64(m[0].ProducerID), int16(m[0].ProducerEpoch), m[0].Commit, m[0].CoordinatorEpoch, now), 1
 	}
 	o := record.Options{}

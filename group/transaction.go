@@ -184,7 +184,7 @@ func (t *transactionActor) markerFor(ctx *actors.Context, m *txn.Marker) (actors
 		}
 		return to, &protocol.EndOffsets{
 			Partition: m.Partition.Partition, ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch, Commit: m.Commit,
-			TransactionVersion: m.TransactionVersion,
+			TransactionVersion: m.TransactionVersion, Timestamp: m.Timestamp,
 		}, protocol.None
 	}
 	tp := protocol.TopicPartition{Topic: topic.ID, Partition: m.Partition.Partition}
@@ -192,7 +192,7 @@ func (t *transactionActor) markerFor(ctx *actors.Context, m *txn.Marker) (actors
 	if to.IsZero() {
 		return to, nil, protocol.NotLeaderOrFollower
 	}
-	batch := record.EndTxnMarker(int64(m.ProducerID), int16(m.ProducerEpoch), m.Commit, m.CoordinatorEpoch, ctx.Now().UnixMilli())
+	batch := record.EndTxnMarker(int64(m.ProducerID), int16(m.ProducerEpoch), m.Commit, m.CoordinatorEpoch, m.Timestamp)
 	return to, &protocol.Produce{
 		Partition: tp, LeaderEpoch: protocol.NoLeaderEpoch, Acks: -1, Deadline: ctx.Mono() + markerWait, Batch: batch, Internal: true,
 		TransactionVersion: m.TransactionVersion,

@@ -180,6 +180,8 @@ type EndOffsets struct {
 	Commit           bool
 	// TransactionVersion of the end: from 2 on ProducerEpoch is newer than that of the offsets (KIP-1228).
 	TransactionVersion int16
+	// Timestamp is that of the marker, in milliseconds. 0 is the time of the append.
+	Timestamp int64
 }
 
 // Failed is the answer with code.

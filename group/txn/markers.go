@@ -18,6 +18,9 @@ type Marker struct {
 	Commit           bool
 	// TransactionVersion of the end: from 2 on ProducerEpoch is newer than that of the records (KIP-1228).
 	TransactionVersion int16
+	// Timestamp is that of the decision, in milliseconds. With the producer and its epoch, it identifies the
+	// transaction in all its partitions, which backups rely on.
+	Timestamp int64
 }
 
 // await is a marker that is not in.
@@ -58,6 +61,7 @@ func (t *Transaction) repeatMarkers(now step.Now) {
 		t.markers = append(t.markers, Marker{
 			Partition: a.partition, ProducerID: t.hard.producer, ProducerEpoch: t.hard.epoch,
 			CoordinatorEpoch: t.cfg.CoordinatorEpoch, Commit: t.hard.status == PrepareCommit, TransactionVersion: t.hard.version,
+			Timestamp: t.hard.updated,
 		})
 	}
 }
@@ -94,3 +98,25 @@ func exists(m *image.Image, p protocol.NamedPartition) bool {
 
 // Fenced reports that a partition knows a newer coordinator: this one has been replaced, and every command is answered NOT_COORDINATOR.
 func (t *Transaction) Fenced() bool { return t.fenced }
+
+// clockStepMax is how far the clock may go back, in milliseconds, before decisions follow it.
+const clockStepMax = 60_000
+
+// decisionTime returns Marker.Timestamp. Below TV2 all transactions of a producer share an epoch, so it must rise. It
+// does not stay far ahead of the clock, because a marker from the future would hold up retention.
+func decisionTime(now, previous int64, version int16) int64 {
+	switch {
+	case previous-now > clockStepMax:
+		return now
+	case version < tv2:
+		return max(now, previous+1)
+	}
+	return max(now, previous)
+}
+
+// Committing reports whether a value of __transaction_state is a decision to commit. Its markers may be missing until
+// the next record of the transactional ID.
+func Committing(value []byte) bool {
+	h, err := decode(value)
+	return err == nil && h.status == PrepareCommit
+}

@@ -151,7 +151,9 @@ func (t *Transaction) write(now step.Now, next hard, last protocol.ProducerEpoch
 		next.previous = cur.producer
 	}
 	next.known = true
-	next.updated = max(now.Wall.UnixMilli(), cur.updated)
+	if next.updated = max(now.Wall.UnixMilli(), cur.updated); next.preparing() {
+		next.updated = decisionTime(now.Wall.UnixMilli(), cur.updated, next.version)
+	}
 	if n := len(out.Records); t.drafted && n > 0 && cur.status == Ongoing && next.status == Ongoing {
 		out.Records = out.Records[:n-1] // nobody misses what partitions were in it for a moment
 	}
