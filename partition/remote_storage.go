@@ -49,8 +49,9 @@ type RemoteStorageConfig struct {
 	Node  protocol.NodeID
 	Table *Table
 	Store env.ObjectStore
-	// Name is the store's URL, for people.
-	Name string
+	// Name is the store's URL, for people. Location, if set, returns it instead.
+	Name     string
+	Location func() string
 	// CacheFS is the log directory of the download cache.
 	CacheFS    env.FS
 	CacheBytes int64
@@ -68,7 +69,7 @@ type RemoteStorageConfig struct {
 
 // RemoteStorage is the tiered storage of a node. Any goroutine may use it. nil is a node without an object store.
 type RemoteStorage struct {
-	name    string
+	name    func() string
 	system  *actors.System
 	bucket  *bucket.Bucket
 	catalog *catalog.Handle
@@ -81,8 +82,11 @@ func StartRemoteStorage(system *actors.System, c RemoteStorageConfig) (*RemoteSt
 	const catalogName, cacheName = "remote-catalog", "remote-cache"
 	pid := func(name string) actors.PID { return actors.NewPID(system.Address(), name) }
 	r := &RemoteStorage{
-		name: c.Name, system: system, bucket: &bucket.Bucket{Store: c.Store},
+		name: c.Location, system: system, bucket: &bucket.Bucket{Store: c.Store},
 		catalog: &catalog.Handle{PID: pid(catalogName)},
+	}
+	if r.name == nil {
+		r.name = func() string { return c.Name }
 	}
 	r.cache = cache.New(cache.Config{
 		PID: pid(cacheName), System: system, FS: c.CacheFS, Bucket: r.bucket, Catalog: r.catalog,
@@ -170,7 +174,7 @@ func (r *RemoteStorage) Status(table *Table) RemoteStatus {
 	}
 	state := r.catalog.State()
 	s := RemoteStatus{
-		Configured: true, Store: r.name, Owned: state.Owned, Writable: state.Writable,
+		Configured: true, Store: r.name(), Owned: state.Owned, Writable: state.Writable,
 		PendingBytes: r.writers.PendingBytes.Load(), UploadLag: time.Duration(r.writers.Lag.Load()),
 		Requests: map[string]int64{}, Errors: map[string]int64{},
 		Uploaded: r.bucket.Uploaded.Load(), Downloaded: r.bucket.Downloaded.Load(),

@@ -62,6 +62,10 @@ func (a *replicaActor) inherited() bool {
 // yieldsToRemote reports whether a replica that the controller has made the leader must not lead yet.
 func (a *replicaActor) yieldsToRemote(p *protocol.HostedPartition) bool {
 	a.undecided, a.catchUp = false, nil
+	if p.Leader == a.node && a.awaitsImport(p) {
+		a.undecided = true
+		return true
+	}
 	if a.remote == nil || a.remoteStorage == nil || p.Leader != a.node || mutation.Is(mutation.BucketNotElected) {
 		return false
 	}
@@ -87,6 +91,13 @@ func (a *replicaActor) yieldsToRemote(p *protocol.HostedPartition) bool {
 	a.catchUp = a.planCatchUp(p, h, seen.Owned)
 	a.compared, a.undecided = a.compared || a.catchUp == nil, a.catchUp != nil
 	return a.undecided
+}
+
+// awaitsImport reports whether an empty replica does not know yet where its restored records end. It would give their
+// offsets to others.
+func (a *replicaActor) awaitsImport(p *protocol.HostedPartition) bool {
+	r := a.remote
+	return p.Restoring && r != nil && a.log.EndOffset() == 0 && (r.Head == nil || r.Head.Restored.ID == "")
 }
 
 // planCatchUp returns the next truncation that makes the log continue the head, or nil.
@@ -136,9 +147,11 @@ func (a *replicaActor) reconsider(ctx *actors.Context) {
 		a.follow(ctx)
 	}
 	if c := a.catchUp; c != nil {
-		ctx.Logger().Warn("the object store has records that the elected leader lacks: continuing after them",
-			"topic", a.handle.TopicName, "partition", a.handle.Partition.Partition,
-			"localEnd", a.log.EndOffset(), "remoteEnd", a.remote.Head.End)
+		if !a.assigned.Restoring || a.log.EndOffset() > 0 {
+			ctx.Logger().Warn("the object store has records that the elected leader lacks: continuing after them",
+				"topic", a.handle.TopicName, "partition", a.handle.Partition.Partition,
+				"localEnd", a.log.EndOffset(), "remoteEnd", a.remote.Head.End)
+		}
 		a.cut(ctx, c)
 	}
 }

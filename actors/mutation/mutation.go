@@ -155,6 +155,12 @@ const (
 	CopyOwnsBucket
 	LocalDeletedEarly
 	BucketNotElected
+	PointSplitsTransactions
+	PointIgnoresReads
+	PointSkipsBarrier
+	BackupMissesTombstones
+	BackupIgnoresDivergence
+	BackupCollectsEarly
 	count
 )
 
@@ -307,6 +313,12 @@ var Table = []Entry{
 	{CopyOwnsBucket, "copy-owns-bucket", "a restored cluster writes to the bucket without a claim"},
 	{LocalDeletedEarly, "local-deleted-early", "local retention deletes records that are not uploaded"},
 	{BucketNotElected, "bucket-not-elected", "a leader with a shorter log than the bucket's reuses its offsets"},
+	{PointSplitsTransactions, "point-splits-transactions", "a restore point has only the markers that its logs have"},
+	{PointIgnoresReads, "point-ignores-reads", "a restore point has a transaction without the records that it read"},
+	{PointSkipsBarrier, "point-skips-barrier", "a restore point does not wait for the markers of decided transactions"},
+	{BackupMissesTombstones, "backup-misses-tombstones", "a backup continues after compaction has removed tombstones"},
+	{BackupIgnoresDivergence, "backup-ignores-divergence", "a backup continues a log that has other records now"},
+	{BackupCollectsEarly, "backup-collects-early", "an object is deleted that a later restore point introduces"},
 }
 
 // Streamed reports whether the bug is one of the tasks of streams applications, of what runs them, or of their groups.

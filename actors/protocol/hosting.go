@@ -45,6 +45,8 @@ type HostedPartition struct {
 	PossibleLossEpoch LeaderEpoch
 	// Truncations are those of image.Partition. Each node takes them from its own metadata.
 	Truncations []Truncation `wire:"-"`
+	// Restoring says that the partition's first records come from a backup, so an empty replica must not lead.
+	Restoring bool `wire:"-"`
 }
 
 // Refused answers for a host that is gone.

@@ -91,7 +91,7 @@ func NewBroker(v Values) (*Broker, error) {
 	if err := b.peer(); err != nil {
 		return nil, err
 	}
-	if err := b.checkRemote(); err != nil {
+	if err := cmp.Or(b.checkRemote(), b.checkBackup()); err != nil {
 		return nil, err
 	}
 	if err := b.listeners(); err != nil {

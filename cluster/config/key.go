@@ -154,7 +154,8 @@ var (
 
 	clientMetricsTable = sorted(clientMetricsKeys)
 
-	brokerTable = sorted(brokerLogKeys, brokerNetworkKeys, brokerClusterKeys, peerKeys, connectKeys, brokerGroupKeys, brokerTransactionKeys, brokerSecurityKeys, brokerRemoteKeys)
+	brokerTable = sorted(brokerLogKeys, brokerNetworkKeys, brokerClusterKeys, peerKeys, connectKeys, brokerGroupKeys, brokerTransactionKeys, brokerSecurityKeys, brokerRemoteKeys,
+		brokerBackupKeys)
 )
 
 // brokerIndex is brokerTable by name. Resolving a broker's settings takes hundreds of lookups.

@@ -16,7 +16,10 @@ import (
 // ErrExpired is the Err of a chunk whose records a running cluster has deleted since the log was listed.
 var ErrExpired = errors.New("the records were deleted meanwhile")
 
-var errLost = errors.New("the records are in neither tier")
+var (
+	errLost     = errors.New("the records are in neither tier")
+	errBorrowed = errors.New("a restore has not copied the records out of its backup yet")
+)
 
 // Chunk is the records with the offsets [Start, End), or the reason why they cannot be read.
 type Chunk struct {
@@ -46,6 +49,9 @@ func (c Chunk) Aborted(b record.Batch) bool {
 func (r *Reader) download(tp protocol.TopicPartition, e tiering.Extent, c *Chunk) (below []tiering.Extent, err error) {
 	if e.IsLost() {
 		return nil, errLost
+	}
+	if e.IsBorrowed() {
+		return nil, errBorrowed
 	}
 	data := make([]byte, e.Size)
 	if err := r.store.ReadAt(e.Key(tp), int64(e.Position), data); err != nil {
@@ -78,5 +84,5 @@ func verifiedChunk(tp protocol.TopicPartition, e tiering.Extent, data []byte) (n
 // isDamage reports whether an error is about one object, and not about the access to the store.
 func isDamage(err error) bool {
 	return errors.Is(err, tiering.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) ||
-		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errLost)
+		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errLost) || errors.Is(err, errBorrowed)
 }

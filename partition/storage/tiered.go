@@ -58,3 +58,9 @@ func ClosedCleanly(files env.FS) bool {
 	_, err := ReadFile(files, cleanShutdownName)
 	return err == nil
 }
+
+// Compactions counts the segments that compaction has replaced since the log was opened, also after the view was made.
+func (v *View) Compactions() uint64 { return v.shared.replacements.Load() }
+
+// SameLog reports whether both views are of one opened log, without a truncation between them.
+func (v *View) SameLog(o *View) bool { return v.shared == o.shared && v.truncations == o.truncations }

@@ -14,7 +14,7 @@ import (
 var pure = []string{
 	"actors/textfile", "actors/internal/murmur", "actors/streams/internal/lossy",
 	"actors/pattern", "actors/properties", "actors/record", "actors/streams", "actors/streams/state", "actors/streams/sticky", "actors/connect", "actors/connect/convert", "actors/connect/transform",
-	"partition/internal/removal", "partition/internal/tiering", "group/internal/isolation",
+	"partition/internal/removal", "partition/internal/tiering", "partition/internal/points", "group/internal/isolation",
 	"partition/flushing", "partition/producer", "partition/replica", "partition/space", "partition/storage/format", "partition/verification",
 	"cluster/acl", "cluster/config", "cluster/controller", "cluster/image", "cluster/incident", "cluster/kraft", "cluster/placement", "cluster/quota",
 	"group/classic", "group/consumer", "group/delivery", "group/offsets", "group/assignor", "group/share", "group/tasks", "group/txn", "group/whole",

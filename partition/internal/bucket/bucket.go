@@ -42,21 +42,53 @@ type Step struct {
 	Run func()
 }
 
+// Loop runs callbacks one at a time.
+type Loop struct {
+	// Resume has f called in the loop. Any goroutine may call it.
+	Resume func(f func())
+	// Offload runs work beside the loop, and afterwards then in it.
+	Offload func(work, then func())
+}
+
+// LoopOf returns that of the actor that ctx belongs to, which must run each Step that it receives.
+func LoopOf(ctx *actors.Context) Loop {
+	system, self := ctx.System(), ctx.Self()
+	return Loop{
+		Resume: func(f func()) { system.Send(self, &Step{Run: f}) },
+		Offload: func(work, then func()) {
+			ctx.Offload(func() any {
+				work()
+				return &Step{Run: then}
+			})
+		},
+	}
+}
+
 // Client is one actor's access to a bucket.
 type Client struct {
 	bucket *Bucket
 	ctx    *actors.Context
-	system *actors.System
-	self   actors.PID
+	loop   Loop
+	prefix string
 }
 
 // NewClient returns the client of the actor that ctx belongs to.
-func NewClient(ctx *actors.Context, b *Bucket) Client {
-	return Client{b, ctx, ctx.System(), ctx.Self()}
+func NewClient(ctx *actors.Context, b *Bucket) Client { return Client{b, ctx, LoopOf(ctx), ""} }
+
+// NewLoopClient returns a client for use outside actors. It has neither After nor Check.
+func NewLoopClient(loop Loop, b *Bucket) Client { return Client{bucket: b, loop: loop} }
+
+// Under returns a client whose keys are relative to a prefix.
+func (c Client) Under(prefix string) Client {
+	c.prefix += prefix
+	return c
 }
 
+// Path returns a key as the store knows it.
+func (c Client) Path(key string) string { return c.prefix + key }
+
 // Resume has the actor call f. Any goroutine may call it.
-func (c Client) Resume(f func()) { c.system.Send(c.self, &Step{Run: f}) }
+func (c Client) Resume(f func()) { c.loop.Resume(f) }
 
 // After calls f after a delay.
 func (c Client) After(d time.Duration, f func()) {
@@ -69,10 +101,8 @@ func (c Client) After(d time.Duration, f func()) {
 
 // Offload runs work outside the actor.
 func (c Client) Offload(work func() error, then func(error)) {
-	c.ctx.Offload(func() any {
-		err := work()
-		return &Step{Run: func() { then(err) }}
-	})
+	var err error
+	c.loop.Offload(func() { err = work() }, func() { then(err) })
 }
 
 // finish counts a request. A missing object and a taken key are results, not failures of the store.
@@ -85,7 +115,7 @@ func (c Client) finish(op Operation, err error, then func()) {
 
 // Create is env.ObjectStore.Create.
 func (c Client) Create(key string, data []byte, then func(error)) {
-	c.bucket.Store.Create(key, data, func(err error) {
+	c.bucket.Store.Create(c.prefix+key, data, func(err error) {
 		if err == nil {
 			c.bucket.Uploaded.Add(int64(len(data)))
 		}
@@ -95,7 +125,7 @@ func (c Client) Create(key string, data []byte, then func(error)) {
 
 // Read is env.ObjectStore.Read.
 func (c Client) Read(key string, limit int64, then func([]byte, error)) {
-	c.bucket.Store.Read(key, limit, func(data []byte, err error) {
+	c.bucket.Store.Read(c.prefix+key, limit, func(data []byte, err error) {
 		c.bucket.Downloaded.Add(int64(len(data)))
 		c.finish(Get, err, func() { then(data, err) })
 	})
@@ -103,7 +133,7 @@ func (c Client) Read(key string, limit int64, then func([]byte, error)) {
 
 // ReadAt is env.ObjectStore.ReadAt.
 func (c Client) ReadAt(key string, offset int64, into []byte, then func(error)) {
-	c.bucket.Store.ReadAt(key, offset, into, func(err error) {
+	c.bucket.Store.ReadAt(c.prefix+key, offset, into, func(err error) {
 		if err == nil {
 			c.bucket.Downloaded.Add(int64(len(into)))
 		}
@@ -113,7 +143,13 @@ func (c Client) ReadAt(key string, offset int64, into []byte, then func(error)) 
 
 // List is env.ObjectStore.List.
 func (c Client) List(prefix, after string, limit int, then func([]env.Object, error)) {
-	c.bucket.Store.List(prefix, after, limit, func(objects []env.Object, err error) {
+	if after != "" {
+		after = c.prefix + after
+	}
+	c.bucket.Store.List(c.prefix+prefix, after, limit, func(objects []env.Object, err error) {
+		for i := range objects {
+			objects[i].Key = objects[i].Key[len(c.prefix):]
+		}
 		c.finish(List, err, func() { then(objects, err) })
 	})
 }
@@ -124,7 +160,11 @@ func (c Client) Delete(keys []string, then func(error)) {
 		then(nil)
 		return
 	}
-	c.bucket.Store.Delete(keys, func(err error) { c.finish(Delete, err, func() { then(err) }) })
+	paths := make([]string, len(keys))
+	for i, key := range keys {
+		paths[i] = c.prefix + key
+	}
+	c.bucket.Store.Delete(paths, func(err error) { c.finish(Delete, err, func() { then(err) }) })
 }
 
 // Each runs the jobs 0 to n-1, at most limit at once. After an error it starts no more, and passes the first to then.
@@ -151,6 +191,11 @@ func Each(n, limit int, job func(i int, done func(error)), then func(error)) {
 		}
 	}
 	advance()
+}
+
+// Steps runs some jobs in order, up to the first error.
+func Steps(then func(error), jobs ...func(done func(error))) {
+	Each(len(jobs), 1, func(i int, done func(error)) { jobs[i](done) }, then)
 }
 
 // Quota spaces transfers out to a rate. Any goroutine may use it.

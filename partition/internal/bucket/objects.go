@@ -22,10 +22,10 @@ func (c Client) Upload(key string, data []byte, then func(error)) {
 
 // Chunk downloads and verifies a chunk, and passes it to use outside the actor. It is valid during that call.
 func (c Client) Chunk(tp protocol.TopicPartition, e tiering.Extent, use func(tiering.Chunk) error, then func(error)) {
-	c.extent(tp, e, then, func(data []byte) error {
+	c.Extent(tp, e, then, func(data []byte) error {
 		chunk, err := tiering.DecodeChunk(tp, e, data)
 		if err != nil {
-			return fmt.Errorf("%s: %w", e.Key(tp), err)
+			return fmt.Errorf("%s: %w", c.Path(e.Key(tp)), err)
 		}
 		return use(chunk)
 	})
@@ -34,15 +34,16 @@ func (c Client) Chunk(tp protocol.TopicPartition, e tiering.Extent, use func(tie
 // Page downloads and verifies a page, and returns the extents of it that count.
 func (c Client) Page(tp protocol.TopicPartition, e tiering.Extent, then func([]tiering.Extent, error)) {
 	var extents []tiering.Extent
-	c.extent(tp, e, func(err error) { then(tiering.Before(extents, e.End), err) }, func(data []byte) (err error) {
+	c.Extent(tp, e, func(err error) { then(tiering.Before(extents, e.End), err) }, func(data []byte) (err error) {
 		if extents, err = tiering.DecodePage(e, data); err != nil {
-			return fmt.Errorf("%s: %w", e.Key(tp), err)
+			return fmt.Errorf("%s: %w", c.Path(e.Key(tp)), err)
 		}
 		return nil
 	})
 }
 
-func (c Client) extent(tp protocol.TopicPartition, e tiering.Extent, then func(error), use func([]byte) error) {
+// Extent downloads the bytes of an extent, and passes them to use outside the actor. They are valid during that call.
+func (c Client) Extent(tp protocol.TopicPartition, e tiering.Extent, then func(error), use func([]byte) error) {
 	memory := buffer.Get(int(e.Size), nil)
 	data := memory.Bytes()[:e.Size]
 	c.ReadAt(e.Key(tp), int64(e.Position), data, func(err error) {

@@ -69,9 +69,11 @@ type key struct {
 	object   string
 	position int32
 	end      int64
+	// Two restores can make different things of one object.
+	from, aborted string
 }
 
-func keyOf(e tiering.Extent) key { return key{e.Object, e.Position, e.End} }
+func keyOf(e tiering.Extent) key { return key{e.Object, e.Position, e.End, e.From, e.Aborted} }
 
 type state uint8
 

@@ -115,7 +115,7 @@ func (a *actor) EndTurn(ctx *actors.Context) {
 		return
 	}
 	if !state.Writable {
-		a.finish(a.take(), nil, a.whyReadOnly())
+		a.finish(a.take(), nil, a.Handle.WhyReadOnly())
 	}
 	switch writes := now >= a.writeAt; {
 	case len(a.claims) > 0:

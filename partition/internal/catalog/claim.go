@@ -29,7 +29,7 @@ func (a *actor) claim(meta Metadata) {
 		case a.failure != nil:
 			done(a.failure)
 		case !a.usable:
-			done(a.whyReadOnly())
+			done(a.Handle.WhyReadOnly())
 		case a.mismatch != nil:
 			a.salvage(done)
 		case a.catalog == nil || owns(a.Metadata(), a.catalog):

@@ -49,8 +49,9 @@ func (a *actor) mayWrite(meta Metadata) bool {
 	return a.alone
 }
 
-func (a *actor) whyReadOnly() error {
-	if open := a.List(); len(open) > 0 {
+// WhyReadOnly is the error for a commit to a catalog that is not writable.
+func (h *Handle) WhyReadOnly() error {
+	if open := h.Problems.List(); len(open) > 0 {
 		return errors.New(open[0].Reason)
 	}
 	return errors.New("the catalog of the object store is not writable yet")

@@ -41,7 +41,7 @@ func (a *actor) random() string { return fmt.Sprintf("%016x", a.ctx.Rand()) }
 func (a *actor) write(commits []*Commit, forced bool) {
 	base, meta := a.catalog, a.Metadata()
 	if !a.mayWrite(meta) {
-		a.finish(commits, nil, a.whyReadOnly())
+		a.finish(commits, nil, a.Handle.WhyReadOnly())
 		return
 	}
 	header, edits := a.header(base, meta), make([]tiering.Commit, len(commits))

@@ -99,7 +99,7 @@ func (c *Catalog) SharedInUse() map[string]bool {
 	used := map[string]bool{}
 	add := func(extents []Extent) {
 		for _, e := range extents {
-			if e.Shared {
+			if e.sharesOwn() {
 				used[e.Object] = true
 			}
 		}
@@ -169,14 +169,17 @@ func (c *Catalog) edit(edited map[protocol.TopicPartition]*Head, e Edit, header 
 	} else if before := c.heads[e.Partition]; before != nil {
 		h = *before
 	}
-	if _, confirms := e.Change.(Confirm); confirms && e.By.Claim != header.Claim {
-		return false
+	switch e.Change.(type) {
+	case Confirm, Import:
+		if e.By.Claim != header.Claim {
+			return false
+		}
 	}
 	if !e.Change.apply(&h, e.By, header.Sequence) {
 		return false
 	}
 	h.Version = header.Sequence
-	err := h.check()
+	err := h.Check()
 	invariant.Check(err == nil, "%v after %T: %v", e.Partition, e.Change, err)
 	edited[e.Partition] = &h
 	return true

@@ -55,6 +55,21 @@ func (c Chunk) Each(yield func(position int, b record.Batch) bool) {
 	}
 }
 
+// Between returns the batches with an offset in [from, to), as a view.
+func (c Chunk) Between(from, to int64) []byte {
+	begin, end := len(c.Batches), len(c.Batches)
+	for at, b := range c.Each {
+		if b.BaseOffset() >= to {
+			end = at
+			break
+		}
+		if b.NextOffset() > from {
+			begin = min(begin, at)
+		}
+	}
+	return c.Batches[min(begin, end):end]
+}
+
 // Append adds the chunk that follows c.
 func (c *Chunk) Append(next Chunk) {
 	c.End, c.Batches = next.End, append(c.Batches, next.Batches...)
@@ -88,23 +103,29 @@ func (c Chunk) Encode(tp protocol.TopicPartition, now int64) ([]byte, Extent) {
 	out = be.AppendUint64(be.AppendUint64(out, uint64(c.Base)), uint64(c.End))
 	out = be.AppendUint32(be.AppendUint32(out, uint32(bytes)), uint32(len(c.Aborted)))
 	out = append(out, chunkMagic...)
-	e.Size, e.CRC = int32(len(out)), crc32.Checksum(out, castagnoli)
-	return out, e
+	return out, e.Of(out)
+}
+
+// Of returns the extent with the size and the checksum of some data.
+func (e Extent) Of(data []byte) Extent {
+	e.Size, e.CRC = int32(len(data)), crc32.Checksum(data, castagnoli)
+	return e
 }
 
 // DecodeChunk checks the bytes of an extent and returns its records, as a view of data. Errors wrap ErrCorrupt.
 func DecodeChunk(tp protocol.TopicPartition, e Extent, data []byte) (Chunk, error) {
-	if err := e.verify(data); err != nil {
+	if err := e.Verify(data); err != nil {
 		return Chunk{}, err
 	}
 	of, c, size, err := LastChunk(data)
 	if err != nil {
 		return Chunk{}, err
 	}
-	if of != tp || c.Base != e.Base || c.End < e.End || size != len(data) {
+	if _, tp = e.origin(tp); of != tp || c.Base != e.Base || c.End < e.End || size != len(data) {
 		return Chunk{}, fmt.Errorf("%w: it has offsets [%d, %d) of %v", ErrCorrupt, c.Base, c.End, of)
 	}
 	c.End = e.End
+	c.amend(e.aborted())
 	for at, b := range c.Each {
 		if b.BaseOffset() >= e.End {
 			c.Batches = c.Batches[:at]
@@ -114,7 +135,8 @@ func DecodeChunk(tp protocol.TopicPartition, e Extent, data []byte) (Chunk, erro
 	return c, nil
 }
 
-func (e Extent) verify(data []byte) error {
+// Verify checks that data has the extent's size and checksum. The error wraps ErrCorrupt.
+func (e Extent) Verify(data []byte) error {
 	if sum := crc32.Checksum(data, castagnoli); len(data) != int(e.Size) || sum != e.CRC {
 		return fmt.Errorf("%w: %d bytes with CRC %08x, expected %d with %08x",
 			ErrCorrupt, len(data), sum, e.Size, e.CRC)

@@ -16,6 +16,7 @@
 //   - The extents of a head cover [Start, End) without a gap.
 //   - A replica deletes local records only below the End of a head that its leader has confirmed (Confirm).
 //   - Only heads refer to shared objects, pages never do. The catalog alone therefore says which of them are in use.
+//   - Only heads refer to the objects of a backup (Extent.IsBorrowed), so the catalog shows when a restore is complete.
 //   - An object's name has the ticket of the one commit that can introduce it. Once the catalog has passed that ticket,
 //     an object that no head reaches is garbage for ever (Catalog.Settled).
 package tiering

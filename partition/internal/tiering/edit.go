@@ -170,7 +170,7 @@ func (h *Head) dropBelowStart(sequence int64) {
 
 func (h *Head) releaseExtents(extents []Extent, sequence int64) {
 	for _, e := range extents {
-		if !e.Shared && !e.IsLost() { // shared objects are found by listing them all
+		if !e.Shared && !e.IsLost() && !e.IsBorrowed() { // shared objects are found by listing them all
 			h.release(e.Base, e.End, sequence)
 		}
 	}

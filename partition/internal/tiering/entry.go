@@ -63,12 +63,12 @@ func (c *Catalog) entry(header Header, edited map[protocol.TopicPartition]*Head,
 }
 
 // Encode returns the stored form.
-func (e *Entry) Encode() []byte { return encodeDocument(e) }
+func (e *Entry) Encode() []byte { return EncodeDocument(e) }
 
 // DecodeEntry parses the object of a sequence.
 func DecodeEntry(sequence int64, data []byte) (*Entry, error) {
 	e := &Entry{}
-	if err := decodeDocument(data, documentBytesMax, e, &e.Format); err != nil {
+	if err := DecodeDocument(data, DocumentBytesMax, e, &e.Format); err != nil {
 		return nil, err
 	}
 	if e.Sequence != sequence || e.Store == "" || e.ID == "" || e.Tickets == nil {
@@ -137,7 +137,7 @@ func (c *Catalog) apply(e *Entry) error {
 		}
 		h := change.Head
 		h.Partition, h.Extents = tp, slices.Concat(old[change.Skip:][:change.Keep], change.Extents)
-		if err := h.check(); err != nil {
+		if err := h.Check(); err != nil {
 			return fmt.Errorf("%v: %w", tp, err)
 		}
 		c.heads[tp] = &h

@@ -24,6 +24,11 @@ type Extent struct {
 	// MaxTimestamp is an upper bound of the records' timestamps, or -1 if they have none.
 	MaxTimestamp int64 `json:"max_timestamp"`
 	Uploaded     int64 `json:"uploaded"` // of a page: the latest. All times are Unix milliseconds.
+
+	// From is set while the object is that of a backup: see Borrow. The extents in a page inherit it.
+	From string `json:"from,omitempty"`
+	// Aborted has transactions that were open at the end of a chunk when it was uploaded: see Abort.
+	Aborted string `json:"aborted,omitempty"`
 }
 
 // IsPage reports whether the extent's object lists further extents.
@@ -61,8 +66,8 @@ func Before(extents []Extent, end int64) []Extent {
 	return append(extents[:n:n], last)
 }
 
-// checkExtents fails unless the extents are well-formed and follow each other without a gap.
-func checkExtents(extents []Extent) error {
+// CheckExtents fails unless the extents are well-formed and follow each other without a gap.
+func CheckExtents(extents []Extent) error {
 	for i, e := range extents {
 		switch {
 		case e.Base < 0 || e.End <= e.Base || i > 0 && e.Base != extents[i-1].End:
@@ -74,6 +79,9 @@ func checkExtents(extents []Extent) error {
 		}
 		if _, ok := parseName(e.Object); !ok && !e.IsLost() {
 			return fmt.Errorf("extent %d names the object %q", i, e.Object)
+		}
+		if err := e.checkAdditions(); err != nil {
+			return fmt.Errorf("extent %d: %w", i, err)
 		}
 	}
 	return nil

@@ -350,7 +350,7 @@ func FuzzEntry(f *testing.F) {
 			}
 			if c, err := Apply(before, e); err == nil {
 				for _, h := range c.Heads() {
-					must(t, h.check())
+					must(t, h.Check())
 				}
 			}
 		}

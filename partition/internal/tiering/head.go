@@ -28,6 +28,7 @@ type Head struct {
 	// SetAside has records that were committed, and whose offsets a later leader has used again.
 	SetAside []SetAside `json:"set_aside,omitempty"`
 	Garbage  Garbage    `json:"garbage,omitzero"`
+	Restored Restored   `json:"restored,omitzero"`
 }
 
 // Leadership is what a writer must match to edit a head.
@@ -115,8 +116,9 @@ func (h *Head) setEpochs(all format.Epochs) {
 	}
 }
 
-func (h *Head) check() error {
-	if err := checkExtents(h.Extents); err != nil {
+// Check returns why the head is not well-formed, or nil.
+func (h *Head) Check() error {
+	if err := CheckExtents(h.Extents); err != nil {
 		return err
 	}
 	covered := h.Start == h.End && len(h.Extents) == 0
@@ -132,7 +134,7 @@ func (h *Head) check() error {
 		}
 	}
 	for _, s := range h.SetAside {
-		if err := checkExtents(s.Extents); err != nil || len(s.Extents) == 0 {
+		if err := CheckExtents(s.Extents); err != nil || len(s.Extents) == 0 {
 			return fmt.Errorf("the set-aside extents from offset %d are invalid", s.From)
 		}
 	}

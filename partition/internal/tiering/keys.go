@@ -42,10 +42,11 @@ func KeyBefore(tp protocol.TopicPartition, base int64) string {
 
 // Key is that of the extent's object.
 func (e Extent) Key(tp protocol.TopicPartition) string {
+	prefix, tp := e.origin(tp)
 	if e.Shared {
-		return SharedPrefix + e.Object
+		return prefix + SharedPrefix + e.Object
 	}
-	return PartitionPrefix(tp) + e.Object
+	return prefix + PartitionPrefix(tp) + e.Object
 }
 
 // Ticket identifies one attempt of a writer to commit objects. A writer's numbers increase.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"sync"
 
@@ -16,9 +15,9 @@ import (
 // FormatVersion is that of catalog entries, pages and chunks.
 const FormatVersion = 1
 
-// documentBytesMax bounds the JSON of a catalog entry, pageBytesMax that of a page.
+// DocumentBytesMax bounds the JSON of a catalog entry, pageBytesMax that of a page.
 const (
-	documentBytesMax = 2 << 30
+	DocumentBytesMax = 2 << 30
 	pageBytesMax     = 1 << 20
 )
 
@@ -29,22 +28,21 @@ type page struct {
 
 // EncodePage returns the stored form of a page, and its extent without an object.
 func EncodePage(extents []Extent) ([]byte, Extent) {
-	data, e := encodeDocument(page{FormatVersion, extents}), Summarize(extents)
-	e.Size, e.CRC = int32(len(data)), crc32.Checksum(data, castagnoli)
-	return data, e
+	data := EncodeDocument(page{FormatVersion, extents})
+	return data, Summarize(extents).Of(data)
 }
 
 // DecodePage checks the bytes of a page and returns all its extents. Those that count are Before(extents, e.End).
 // Errors wrap ErrCorrupt.
 func DecodePage(e Extent, data []byte) ([]Extent, error) {
-	if err := e.verify(data); err != nil {
+	if err := e.Verify(data); err != nil {
 		return nil, err
 	}
 	var p page
-	if err := decodeDocument(data, pageBytesMax, &p, &p.Format); err != nil {
+	if err := DecodeDocument(data, pageBytesMax, &p, &p.Format); err != nil {
 		return nil, err
 	}
-	if err := checkExtents(p.Extents); err != nil {
+	if err := CheckExtents(p.Extents); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	if len(p.Extents) == 0 {
@@ -53,11 +51,12 @@ func DecodePage(e Extent, data []byte) ([]Extent, error) {
 	if s := Summarize(p.Extents); s.Base != e.Base || s.End < e.End || s.Level != e.Level {
 		return nil, fmt.Errorf("%w: a page of level %d with offsets [%d, %d)", ErrCorrupt, s.Level, s.Base, s.End)
 	}
+	e.handDown(p.Extents)
 	return p.Extents, nil
 }
 
-// encodeDocument returns JSON in gzip, whose trailer has a checksum.
-func encodeDocument(v any) []byte {
+// EncodeDocument returns JSON in gzip, whose trailer has a checksum.
+func EncodeDocument(v any) []byte {
 	var out bytes.Buffer
 	w := compressors.Get().(*gzip.Writer)
 	w.Reset(&out)
@@ -74,8 +73,8 @@ var compressors = sync.Pool{New: func() any {
 	return w
 }}
 
-// decodeDocument fills v, of which version is a field.
-func decodeDocument(data []byte, limit int64, v any, version *int) error {
+// DecodeDocument fills v, of which version is a field. Errors wrap ErrCorrupt, unless the format is a later one.
+func DecodeDocument(data []byte, limit int64, v any, version *int) error {
 	var text []byte
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err == nil {
@@ -98,6 +97,9 @@ func decodeDocument(data []byte, limit int64, v any, version *int) error {
 	return nil
 }
 
+// ErrLaterFormat marks an object that this release cannot read.
+var ErrLaterFormat = errors.New("from a later release, which is needed to read it")
+
 func errLaterFormat(version int) error {
-	return fmt.Errorf("format version %d is from a later release, which is needed to read it", version)
+	return fmt.Errorf("format version %d is %w", version, ErrLaterFormat)
 }

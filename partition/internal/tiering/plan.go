@@ -76,6 +76,9 @@ func (h *Head) Expired(c *protocol.LogConfig, now, local int64) int64 {
 		if newest < 0 || e.IsPage() { // a page may have chunks without timestamps
 			newest = max(newest, e.Uploaded)
 		}
+		if e.Base < h.Restored.End {
+			newest += h.Restored.Paused
+		}
 		old := c.RetentionTime >= 0 && now-newest > c.RetentionTime.Milliseconds()
 		if excess -= e.Bytes; excess < 0 && !old {
 			break
@@ -126,11 +129,11 @@ func (l Limits) NextWork(h *Head, c *protocol.LogConfig, now int64) Work {
 // mergeable returns the first run of shared chunks, if it is complete or old.
 func (l Limits) mergeable(h *Head, c *protocol.LogConfig, now int64) []Extent {
 	from := 0
-	for from < len(h.Extents) && !h.Extents[from].Shared {
+	for from < len(h.Extents) && !h.Extents[from].sharesOwn() {
 		from++
 	}
 	to, bytes := from, int64(0)
-	for to < len(h.Extents) && h.Extents[to].Shared && bytes < l.ChunkBytes(c)/2 && to-from < l.SharedExtents {
+	for to < len(h.Extents) && h.Extents[to].sharesOwn() && bytes < l.ChunkBytes(c)/2 && to-from < l.SharedExtents {
 		bytes += h.Extents[to].Bytes
 		to++
 	}
@@ -160,7 +163,7 @@ func (l Limits) sealable(h *Head) []Extent {
 			size *= 2
 		}
 		switch {
-		case e.Shared || e.IsLost(): // health checks look for lost extents in the root
+		case e.Shared || e.IsLost() || e.IsBorrowed(): // the root must show these
 			from = i + 1
 		case e.Level != h.Extents[from].Level:
 			from = i

@@ -77,7 +77,7 @@ func TestMillionChunksKeepTheRootSmall(t *testing.T) {
 		}
 		do(a)
 	}
-	must(t, h.check())
+	must(t, h.Check())
 	equal(t, "levels of pages", Summarize(h.Extents).Level-1, 2)
 	equal(t, "bytes", h.Bytes(), chunks)
 	next := int64(0)

@@ -113,7 +113,7 @@ func (a *auditor) walk(
 	extents = extents[tiering.Find(extents, from):]
 	bucket.Each(len(extents), 1, func(i int, done func(error)) {
 		switch last = extents[i]; {
-		case last.IsLost(): // its leader reports it
+		case last.IsLost(), last.IsBorrowed(): // its leader reports it
 			done(nil)
 		case !last.IsPage():
 			a.probe(tp, last, done)

@@ -5,6 +5,7 @@
 //   - The compactor compacts remote records, one partition at a time.
 //   - The sweeper deletes garbage. It works on one node of the cluster.
 //   - The auditor, on the same node, looks for objects that are missing.
+//   - The restorer gives restored partitions their heads, and copies the objects that these borrow from a backup.
 //   - The notifier tells replicas that the catalog has changed for them.
 //
 // Each works in rounds: it reads the replicas' views and the catalog, creates objects, and commits edits. It keeps

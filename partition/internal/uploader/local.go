@@ -30,7 +30,7 @@ func due(log *storage.View, c protocol.RemoteConfig, from, now int64) (end, byte
 		end = max(end, young)
 	}
 	if lagBytes > 0 && bytes > lagBytes {
-		followed, size, _, err := measure(log, from, log.EndOffset(), min(bytes-lagBytes, tiering.ObjectBytesMax))
+		followed, size, _, err := Measure(log, from, log.EndOffset(), min(bytes-lagBytes, tiering.ObjectBytesMax))
 		if err != nil {
 			return from, 0, err
 		}
@@ -48,8 +48,8 @@ func due(log *storage.View, c protocol.RemoteConfig, from, now int64) (end, byte
 	return span.FirstOffset, max(0, bytes-held), err
 }
 
-// measure returns where a chunk of about size bytes from an offset ends, and its size. full says that more follows.
-func measure(log *storage.View, from, bound, size int64) (end, bytes int64, full bool, err error) {
+// Measure returns where a chunk of about size bytes from an offset ends, and its size. full says that more follows.
+func Measure(log *storage.View, from, bound, size int64) (end, bytes int64, full bool, err error) {
 	for end = from; end < bound; {
 		span, err := log.Locate(end, bound, int(size-bytes))
 		if err != nil || span.Len == 0 {
@@ -64,8 +64,24 @@ func measure(log *storage.View, from, bound, size int64) (end, bytes int64, full
 	return end, bytes, bytes >= size, nil
 }
 
-// readLocal appends the batches of [base, end) to memory, and checks their CRCs.
+// readLocal is ReadBatches with the aborted transactions.
 func readLocal(log *storage.View, base, end int64, memory []byte) (c tiering.Chunk, last tiering.LastBatch, err error) {
+	if c, last, err = ReadBatches(log, base, end, memory); err != nil {
+		return c, last, err
+	}
+	if c.Aborted, err = log.Aborted(base, end); err == nil && log.StartMoved() {
+		// The index of a segment that retention has removed meanwhile reads as empty.
+		var span storage.Span
+		span, err = log.Locate(base, end, 0)
+		span.Release()
+	}
+	return c, last, err
+}
+
+// ReadBatches appends the batches of [base, end) to memory, and checks their CRCs.
+func ReadBatches(
+	log *storage.View, base, end int64, memory []byte,
+) (c tiering.Chunk, last tiering.LastBatch, err error) {
 	c, last = tiering.Chunk{Base: base, End: end, Batches: memory}, tiering.LastBatch{Epoch: format.NoEpoch}
 	for from := base; from < end; {
 		span, err := log.Locate(from, end, tiering.ObjectBytesMax)
@@ -88,13 +104,7 @@ func readLocal(log *storage.View, base, end int64, memory []byte) (c tiering.Chu
 			}
 		}
 	}
-	if c.Aborted, err = log.Aborted(base, end); err == nil && log.StartMoved() {
-		// The index of a segment that retention has removed meanwhile reads as empty.
-		var span storage.Span
-		span, err = log.Locate(base, end, 0)
-		span.Release()
-	}
-	return c, last, err
+	return c, last, nil
 }
 
 // confirmation compares a leader's log with the head that its replica has seen.

@@ -108,7 +108,7 @@ func (u *uploader) backlogOf(l led, state *catalog.State, p *plan, wall int64) *
 	if b.err == nil && from < v.LastStableOffset && !v.Config.Remote.CopyDisabled {
 		b.bound, b.bytes, b.err = due(v.Log, v.Config.Remote, from, wall)
 	}
-	if outdated(b.err) {
+	if Outdated(b.err) {
 		b.err = nil
 	}
 	return b
@@ -138,7 +138,7 @@ func (u *uploader) cut(p *plan) {
 func (b *backlog) cut(size, room int64) (total int64) {
 	bound := min(b.bound, b.view.LastStableOffset, b.view.FlushedOffset)
 	for from := b.head.End; total < room && len(b.pieces) < 8*roundObjects; {
-		end, bytes, full, err := measure(b.view.Log, from, bound, size)
+		end, bytes, full, err := Measure(b.view.Log, from, bound, size)
 		if err != nil {
 			b.err = err
 			break

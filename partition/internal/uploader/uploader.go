@@ -92,7 +92,7 @@ func (u *uploader) uploadAll(c *tiering.Catalog, p *plan, more bool) {
 		}
 		commit, complete := tiering.Commit{Ticket: u.ticket}, []*backlog(nil)
 		for _, b := range p.backlogs {
-			if outdated(b.err) {
+			if Outdated(b.err) {
 				b.err = nil
 			}
 			u.ReportPartition(u.ctx, taskUpload, b.Partition, b.TopicName, b.err)

@@ -36,7 +36,7 @@ type Node struct {
 	Metadata func() catalog.Metadata
 
 	// Problems has one element for each actor.
-	Problems [6]bucket.Problems
+	Problems [7]bucket.Problems
 	// PendingBytes is the size of the records that wait for their upload, and Lag how long the oldest have waited.
 	PendingBytes, Lag atomic.Int64
 
@@ -51,6 +51,7 @@ type Wake struct{}
 const (
 	UploaderName = "remote-uploader"
 	NotifierName = "remote-notifier"
+	RestorerName = "remote-restorer"
 )
 
 // Specs returns the actors.
@@ -70,6 +71,7 @@ func (n *Node) Specs() []actors.Spec {
 		spec(3, "remote-sweeper", n.Interval, func(w *worker) func() { return (&sweeper{worker: w}).round }),
 		spec(4, NotifierName, tick, func(w *worker) func() { return notifier{w}.round }),
 		spec(5, "remote-auditor", n.Interval, func(w *worker) func() { return (&auditor{worker: w}).round }),
+		spec(6, RestorerName, tick, newRestorer),
 	}
 }
 
@@ -91,6 +93,7 @@ type worker struct {
 	busy, due        bool
 	backoff, retryAt time.Duration
 	ticket           tiering.Ticket
+	imports          []*Import // of the restorer
 }
 
 // Receive implements actors.Actor.
@@ -104,6 +107,8 @@ func (w *worker) Receive(ctx *actors.Context, msg any) {
 		ctx.After(w.every, tick{})
 	case Wake:
 		w.due = true
+	case *Import:
+		w.imports, w.due = append(w.imports, m), true
 	case *bucket.Step:
 		m.Run()
 	}
@@ -204,15 +209,15 @@ func (n *Node) eachLed(c *tiering.Catalog, yield func(led)) {
 	})
 }
 
-// outdated reports whether an error only says that the local log has changed since its view was taken.
-func outdated(err error) bool {
+// Outdated reports whether an error only says that the local log has changed since its view was taken.
+func Outdated(err error) bool {
 	return errors.Is(err, storage.ErrStale) || errors.Is(err, storage.ErrOutOfRange)
 }
 
 // reportFor keeps the problem of a partition's work, unless its objects were deleted after the work was planned.
 func (w *worker) reportFor(task string, l led, needed tiering.Extent, err error) {
 	now := w.Catalog.State().Catalog.Head(l.Partition)
-	if outdated(err) || now == nil || now.Deleted || now.Leadership != l.remote.Leadership || now.Start >= needed.End {
+	if Outdated(err) || now == nil || now.Deleted || now.Leadership != l.remote.Leadership || now.Start >= needed.End {
 		err = nil
 	}
 	w.ReportPartition(w.ctx, task, l.Partition, l.TopicName, err)

@@ -1,0 +1,148 @@
+package backup
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/archiver"
+	"github.com/troupe-broker/troupe/partition/internal/points"
+	"github.com/troupe-broker/troupe/partition/internal/tiering"
+	"github.com/troupe-broker/troupe/partition/storage/format"
+)
+
+// Point is a restore point.
+type Point struct {
+	Ref
+	Series, Cluster string
+	// Latest is the last restore point of the series.
+	Latest Ref
+	// Settings is what Metadata.Settings has returned.
+	Settings []byte
+	// NextProducerID is above every producer ID that the cluster had used. LeaderEpoch is its highest one.
+	NextProducerID protocol.ProducerID
+	LeaderEpoch    protocol.LeaderEpoch
+	// Deleted are the topics that only earlier points have, in the order of their deletion. Some may have expired.
+	Deleted []Deleted
+
+	reader  *Reader
+	series  archiver.Series
+	catalog *points.Catalog
+	byTopic map[string][]Partition
+}
+
+// Partition is one in a restore point.
+type Partition struct {
+	protocol.TopicPartition
+	Name string
+	Kind Kind
+	// Start and End are its offsets. End is exclusive, and a restore may append transaction markers there.
+	Start, End int64
+	// Bytes is about the size of its records.
+	Bytes int64
+}
+
+func (p *Point) load(sequence int64, done func(error)) {
+	p.series.Load(nil, sequence, func(c *points.Catalog, err error) {
+		if err == nil && c.Point == nil {
+			err = fmt.Errorf("%w: entry %d is no restore point; the one before it is %d", ErrNoPoint, sequence, c.Latest.Point)
+		}
+		if err != nil {
+			done(err)
+			return
+		}
+		p.catalog, p.Ref, p.Cluster, p.Deleted = c, c.Latest, c.Cluster, c.Deleted
+		p.NextProducerID, p.LeaderEpoch = protocol.ProducerID(c.Point.NextProducerID), c.Point.LeaderEpoch
+		p.byTopic = map[string][]Partition{}
+		for _, l := range c.Logs() {
+			at := Partition{l.Partition, l.Topic, l.Kind, l.Start, c.Cut(l).End, l.Bytes()}
+			p.byTopic[l.Topic] = append(p.byTopic[l.Topic], at)
+			p.LeaderEpoch = max(p.LeaderEpoch, protocol.LeaderEpoch(l.Last.Epoch))
+		}
+		done(nil)
+	})
+}
+
+// Partitions returns those of a topic in order; none if the point lacks it. The caller must not change the slice.
+func (p *Point) Partitions(topic string) []Partition { return p.byTopic[topic] }
+
+// Import returns a partition for a restore, as one of the topic with an ID and a name.
+func (p *Point) Import(of Partition, restore string, id protocol.TopicID, name string, started time.Time) Import {
+	return p.catalog.Import(p.catalog.Log(of.TopicPartition), restore, id, name, started.UnixMilli())
+}
+
+// Records passes those of a partition that a read_committed consumer gets after a restore to visit, in order and
+// outside the loop. Each is valid during that call.
+func (p *Point) Records(of Partition, visit func(record.Record) error, then func(error)) {
+	l := p.catalog.Log(of.TopicPartition)
+	cut := p.catalog.Cut(l)
+	var decoder record.Decoder
+	l = l.At(cut)
+	p.series.Walk(l, func(e tiering.Extent, failure error, next func(error)) {
+		if e.IsPage() || e.End <= l.Start {
+			next(failure)
+			return
+		}
+		p.series.Chunk(l, e, p.reader.keys, func(c tiering.Chunk) error {
+			for _, b := range c.Each {
+				if b.IsControl() || aborted(c, b) || !b.IsTransactional() && b.BaseOffset() >= cut.Plain {
+					continue
+				}
+				if err := b.Each(&decoder, func(r record.Record) error {
+					if r.Offset < l.Start {
+						return nil
+					}
+					return visit(r)
+				}); err != nil {
+					return fmt.Errorf("%w: the batch at offset %d: %w", tiering.ErrCorrupt, b.BaseOffset(), err)
+				}
+			}
+			return nil
+		}, next)
+	}, then)
+}
+
+func aborted(c tiering.Chunk, b record.Batch) bool {
+	return b.IsTransactional() && slices.ContainsFunc(c.Aborted, func(t format.AbortedTxn) bool {
+		return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.BaseOffset() && b.BaseOffset() <= t.LastOffset
+	})
+}
+
+// Pin keeps a restore point from being deleted until a time, and removes the restore's other pins. A zero time only
+// removes them.
+func (r *Reader) Pin(series string, point int64, restore string, until time.Time, then func(error)) {
+	s, own := archiver.Open(r.root, series), points.Pin{Point: point, Restore: restore, Expires: until.UnixMilli()}
+	Steps(then, func(done func(error)) {
+		if until.IsZero() {
+			done(nil)
+			return
+		}
+		s.Store.Upload(own.Key(), []byte("A restore reads this backup\n"), done)
+	}, func(done func(error)) {
+		s.Pins(func(pins []points.Pin, err error) {
+			var keys []string
+			for _, pin := range pins {
+				if pin.Restore == restore && (until.IsZero() || pin.Expires < own.Expires) {
+					keys = append(keys, pin.Key())
+				}
+			}
+			if err != nil {
+				done(err)
+				return
+			}
+			s.Store.Delete(keys, done)
+		})
+	})
+}
+
+// CheckExpiry fails if the point has expired since it was opened. After a pin, success means that it stays.
+func (p *Point) CheckExpiry(then func(error)) {
+	p.reader.header(p.Series, func(h points.Header, _, err error) {
+		if err == nil && h.Oldest.Point > p.Point {
+			err = fmt.Errorf("%w: restore point %d has just expired", ErrNoPoint, p.Point)
+		}
+		then(err)
+	})
+}

@@ -1,0 +1,141 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/partition/internal/archiver"
+	"github.com/troupe-broker/troupe/partition/internal/points"
+	"github.com/troupe-broker/troupe/partition/internal/tiering"
+)
+
+// downloadsAtOnce bounds the chunks in memory.
+const downloadsAtOnce = 8
+
+// Damage is a range of offsets that a restore could not serve.
+type Damage struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Start     int64  `json:"start"`
+	End       int64  `json:"end"` // exclusive
+	// Reason names the object.
+	Reason string `json:"reason"`
+}
+
+func (d Damage) String() string {
+	return fmt.Sprintf("offsets %d to %d of partition %d of topic %s: %s", d.Start, d.End-1, d.Partition, d.Topic, d.Reason)
+}
+
+// Verification says what Verify does.
+type Verification struct {
+	Partitions []Partition
+	// Download has every chunk downloaded and its batches checked. Otherwise the objects must only exist and be long
+	// enough.
+	Download bool
+	// Progress, if set, hears of the bytes of each chunk.
+	Progress func(bytes int64)
+}
+
+// verifier is one run of Verify.
+type verifier struct {
+	*Point
+	Verification
+	shared map[string]int64
+	damage []Damage
+}
+
+// Verify returns the damage in some partitions, in order. The error is one of the access to the store, or says that the
+// point has expired meanwhile.
+func (p *Point) Verify(how Verification, then func([]Damage, error)) {
+	v := &verifier{Point: p, Verification: how}
+	Steps(func(err error) {
+		slices.SortFunc(v.damage, func(a, b Damage) int {
+			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Start, b.Start))
+		})
+		then(v.damage, err)
+	}, func(done func(error)) {
+		v.list(tiering.SharedPrefix, func(sizes map[string]int64, err error) {
+			v.shared = sizes
+			done(err)
+		})
+	}, func(done func(error)) {
+		limit := readsAtOnce
+		if how.Download {
+			limit = downloadsAtOnce
+		}
+		Each(len(how.Partitions), limit, func(i int, done func(error)) { v.partition(how.Partitions[i], done) }, done)
+	}, func(done func(error)) {
+		if len(v.damage) == 0 {
+			done(nil)
+			return
+		}
+		p.CheckExpiry(done)
+	})
+}
+
+func (v *verifier) list(prefix string, then func(map[string]int64, error)) {
+	if v.Download {
+		then(nil, nil)
+		return
+	}
+	sizes := map[string]int64{}
+	v.series.Each(prefix, "", func(objects []env.Object, next func(error)) {
+		for _, o := range objects {
+			sizes[o.Key] = o.Size
+		}
+		next(nil)
+	}, func(err error) { then(sizes, err) })
+}
+
+func (v *verifier) partition(of Partition, done func(error)) {
+	l := v.catalog.Log(of.TopicPartition)
+	l = l.At(v.catalog.Cut(l))
+	walk := func(own map[string]int64, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		v.series.Walk(l, func(e tiering.Extent, failure error, next func(error)) {
+			finish := func(err error) { next(v.note(l, e, err)) }
+			switch {
+			case e.IsPage() || e.End <= l.Start:
+				finish(failure)
+			case v.Download:
+				v.series.Chunk(l, e, v.reader.keys, checkBatches, finish)
+			case e.Shared:
+				finish(v.series.CheckSize(l, e, v.shared))
+			default:
+				finish(v.series.CheckSize(l, e, own))
+			}
+		}, done)
+	}
+	if !slices.ContainsFunc(l.Extents, func(e tiering.Extent) bool { return !e.Shared }) {
+		walk(nil, nil)
+		return
+	}
+	v.list(tiering.PartitionPrefix(l.Partition), walk)
+}
+
+func (v *verifier) note(l *points.Log, e tiering.Extent, err error) error {
+	if v.Progress != nil && !e.IsPage() {
+		v.Progress(e.Bytes)
+	}
+	if !archiver.IsDamage(err) {
+		return err
+	}
+	if e.End > l.Start {
+		v.damage = append(v.damage, Damage{l.Topic, l.Partition.Partition, max(e.Base, l.Start), e.End, err.Error()})
+	}
+	return nil
+}
+
+func checkBatches(c tiering.Chunk) error {
+	for _, b := range c.Each {
+		if err := b.Verify(); err != nil {
+			return fmt.Errorf("%w: the batch at offset %d: %w", tiering.ErrCorrupt, b.BaseOffset(), err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,129 @@
+package archiver
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/mutation"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/view"
+	"github.com/troupe-broker/troupe/partition/storage"
+)
+
+// A coordinator sends markers only for a decision that is committed in __transaction_state, and writes the next record
+// of that transactional ID only when they are all committed. So the log alone shows which may be missing.
+
+// scanBytes bounds what one offloaded job reads of a partition.
+const scanBytes = 16 << 20
+
+var errEnough = errors.New("enough for one job")
+
+// scan follows a partition of __transaction_state.
+type scan struct {
+	log  *storage.View
+	next int64
+	// committing has the offset of each transactional ID's last record, if that is a decision to commit.
+	committing map[string]int64
+}
+
+// barrier is a partition whose commits below an offset are waited for.
+type barrier struct {
+	*scan
+	*marked
+	end int64
+}
+
+// settle waits until the transactions that this node has committed so far have all their markers.
+func (a *agent) settle(s *session, then func(error)) {
+	if a.scanning {
+		then(errors.New("it is still reading " + protocol.TransactionsTopic))
+		return
+	}
+	var waiting []barrier
+	scans := map[protocol.TopicPartition]*scan{}
+	for _, tp := range s.partitions() {
+		m := s.marked[tp]
+		if m.err != nil || m.copied() || mutation.Is(mutation.PointSkipsBarrier) {
+			continue
+		}
+		if scans[tp] = a.scans[tp]; scans[tp] == nil || !scans[tp].log.SameLog(m.first.Log) {
+			scans[tp] = &scan{committing: map[string]int64{}}
+		}
+		scans[tp].log = m.first.Log
+		waiting = append(waiting, barrier{scans[tp], m, m.handle.View().HighWatermark})
+	}
+	a.scans, a.scanning = scans, true
+	a.awaitMarkers(waiting, pollEvery, a.ctx.Mono()+a.stepTimeout()*9/10, func(err error) {
+		a.scanning = false
+		then(err)
+	})
+}
+
+func (a *agent) awaitMarkers(waiting []barrier, pause, deadline time.Duration, then func(error)) {
+	if len(waiting) == 0 {
+		then(nil)
+		return
+	}
+	var rest []barrier
+	a.root.Offload(func() error {
+		for _, b := range waiting {
+			if passed, err := b.read(b.handle.View(), a.config.Committing); err != nil {
+				return fmt.Errorf("reading %s: %w", protocol.TransactionsTopic, err)
+			} else if !passed {
+				rest = append(rest, b)
+			}
+		}
+		return nil
+	}, func(err error) {
+		switch {
+		case err != nil || len(rest) == 0:
+			then(err)
+		case a.ctx.Mono() < deadline:
+			a.root.After(pause, func() { a.awaitMarkers(rest, min(2*pause, 20*pollEvery), deadline, then) })
+		default:
+			// Compaction may have removed the end of a transaction before it was read.
+			maps.DeleteFunc(a.scans, func(_ protocol.TopicPartition, s *scan) bool {
+				return s == rest[0].scan && s.next >= rest[0].end
+			})
+			then(errors.New("a committed transaction still lacks a marker: see 'troupe txn list'"))
+		}
+	})
+}
+
+// read continues the scan, and reports whether the barrier is passed.
+func (b barrier) read(v *view.View, committing func([]byte) bool) (passed bool, err error) {
+	if !leads(v) || v.LeaderEpoch != b.epoch {
+		return false, errLeaderChanged
+	}
+	var decoder record.Decoder
+	bytes := 0
+	err = v.Log.EachBatch(max(b.next, v.LogStartOffset), v.HighWatermark, nil, func(batch record.Batch) error {
+		if bytes += len(batch); bytes > scanBytes+len(batch) {
+			return errEnough
+		}
+		if b.next = batch.NextOffset(); batch.IsControl() {
+			return nil
+		}
+		return batch.Each(&decoder, func(r record.Record) error {
+			if delete(b.committing, string(r.Key)); committing(r.Value) {
+				b.committing[string(r.Key)] = r.Offset
+			}
+			return nil
+		})
+	})
+	if errors.Is(err, errEnough) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	b.next = v.HighWatermark
+	for _, offset := range b.committing {
+		if offset < b.end {
+			return false, nil
+		}
+	}
+	return true, nil
+}

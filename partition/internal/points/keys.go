@@ -1,0 +1,66 @@
+package points
+
+import (
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+)
+
+// The key prefixes of backups. The others are relative to a series, as are those of chunks and pages.
+const (
+	Root           = "backups/"
+	MetadataPrefix = "metadata/"
+	PinsPrefix     = "pins/"
+)
+
+// SeriesPrefix begins the keys of a series.
+func SeriesPrefix(series string) string { return Root + series + "/" }
+
+// SeriesName names one of a cluster's series. The first has the number 1.
+func SeriesName(cluster string, number int) string {
+	return fmt.Sprintf("%s_%d", url.PathEscape(cluster), number)
+}
+
+// SeriesNumber is the inverse of SeriesName. It fails for a series of another cluster.
+func SeriesNumber(cluster, series string) (number int, ok bool) {
+	number, err := strconv.Atoi(series[strings.LastIndexByte(series, '_')+1:])
+	return number, err == nil && series == SeriesName(cluster, number)
+}
+
+// Pin keeps a restore point, and all later ones, while a restore still reads it.
+type Pin struct {
+	Point   int64
+	Restore string
+	// Expires is in Unix milliseconds. A restore that takes longer creates another pin.
+	Expires int64
+}
+
+// Key is that of the pin's object, whose content means nothing.
+func (p Pin) Key() string {
+	return fmt.Sprintf("%s%d-%s-%d", PinsPrefix, p.Point, p.Restore, p.Expires)
+}
+
+// ParsePin is the inverse of Key.
+func ParsePin(key string) (p Pin, ok bool) {
+	parts := strings.Split(strings.TrimPrefix(key, PinsPrefix), "-")
+	if len(parts) != 3 {
+		return p, false
+	}
+	p.Restore = parts[1]
+	p.Point, _ = strconv.ParseInt(parts[0], 10, 64) // the comparison finds the errors
+	p.Expires, _ = strconv.ParseInt(parts[2], 10, 64)
+	return p, p.Key() == key
+}
+
+// MetadataKey names an object with the cluster's metadata.
+func MetadataKey(ticket int64, random uint64) string {
+	return fmt.Sprintf("%s%020d-%016x", MetadataPrefix, ticket, random)
+}
+
+// MetadataTicket returns the ticket in such a key.
+func MetadataTicket(key string) (ticket int64, ok bool) {
+	digits, _, _ := strings.Cut(strings.TrimPrefix(key, MetadataPrefix), "-")
+	ticket, err := strconv.ParseInt(digits, 10, 64)
+	return ticket, err == nil && len(digits) == 20
+}
