@@ -81,6 +81,8 @@ type Config struct {
 	// Reports returns the latest gossiped load of each broker, this one included. It is called on any thread and does
 	// not block. Nil: no load is known.
 	Reports func() map[protocol.NodeID]placement.Report
+	// Restore is what the cluster begins with if this node founds it; nil: it begins empty.
+	Restore *protocol.Restore
 }
 
 // NewController describes the controller actor of a node.

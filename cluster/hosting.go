@@ -101,6 +101,7 @@ func (h *hoster) partition(tp protocol.TopicPartition) {
 		Partition: tp, TopicName: t.Name, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Replicas: p.Replicas, ISR: p.ISR,
 		Config: h.config, New: !had, Leader: p.Leader, Adding: p.Adding(), Removing: p.Removing(),
 		UncleanEpoch: p.UncleanEpoch(), PossibleLossEpoch: possibleLoss, Truncations: p.Truncations(),
+		Restoring: h.config.Remote.Enabled && t.RemoteGeneration == 0 && h.to.Restoring(tp),
 	})
 }
 

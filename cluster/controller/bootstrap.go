@@ -33,11 +33,14 @@ func configuredNodes(static []protocol.ConfigEntry) int {
 }
 
 // beginBootstrap returns the records that accompany image.ClusterFounded.
-func beginBootstrap(now *Now) []image.Record {
+func beginBootstrap(now *Now) (records []image.Record) {
 	if n := configuredNodes(now.Static); n > 1 {
-		return []image.Record{expectedNodes(n)}
+		records = append(records, expectedNodes(n))
 	}
-	return nil
+	if now.Restore != nil {
+		records = append(records, &image.RestoreSet{Restore: *now.Restore})
+	}
+	return records
 }
 
 // EndBootstrap returns the record that makes a new cluster ready, once the expected nodes are live and the metadata

@@ -37,6 +37,8 @@ type Now struct {
 	Spending *Spending
 	// ProducerIDFloor is the lowest producer ID that this controller may allocate.
 	ProducerIDFloor protocol.ProducerID
+	// Restore is what a cluster begins with if this controller founds it; nil: it begins empty.
+	Restore *protocol.Restore
 }
 
 func (n *Now) alive(node protocol.NodeID) bool {
@@ -120,6 +122,12 @@ func decide(img *image.Image, now Now, command any) Decided {
 	case *protocol.TruncateMirror:
 		_, answer := c.FailedWith(d.truncateMirror(c))
 		return d.reply(c.Head, c.By, answer)
+	case *protocol.BeginRestore:
+		_, answer := c.FailedWith(d.beginRestore(c))
+		return d.reply(c.Head, c.By, answer)
+	case *protocol.AdvanceRestore:
+		_, answer := c.FailedWith(d.advanceRestore(c))
+		return Decided{Records: d.records, Head: c.Head, Answer: answer} // the restorer logs it
 	case *protocol.NoteRemoteStore:
 		_, answer := c.FailedWith(d.noteRemoteStore(c))
 		return Decided{Records: d.records, Head: c.Head, Answer: answer} // periodic, so neither logged nor audited

@@ -56,6 +56,9 @@ func (t *teller) tell(r image.Record) {
 		if topic, ok := t.img.TopicByID(r.ID); ok {
 			t.add("topic deleted", slog.String("topic", topic.Name), slog.String("id", r.ID.String()), slog.Int("partitions", int(topic.NumPartitions())))
 		}
+	case *image.RestoreSet:
+		t.add("restore began", slog.String("restore", r.Restore.ID), slog.String("topic", r.Restore.Name),
+			slog.String("series", r.Restore.Series), slog.Int64("point", r.Restore.Point))
 	case *image.TopicGone:
 		t.add("deleted data of a topic that is not in the metadata", slog.String("id", r.ID.String()))
 	case *image.PartitionAdded:

@@ -39,6 +39,7 @@ var recordTable = codec.NewTable(
 	codec.Entry{ID: 24, Message: &image.PartitionTruncated{}},
 	codec.Entry{ID: 25, Message: &image.RemoteGenerationSet{}},
 	codec.Entry{ID: 26, Message: &image.RemoteStoreSet{}},
+	codec.Entry{ID: 27, Message: &image.RestoreSet{}},
 )
 
 // AppendRecords appends the encoding of records to dst: one atomic change, or a snapshot.

@@ -51,6 +51,10 @@ func sampleRecords() []image.Record {
 		&image.PartitionTruncated{Topic: id, Partition: 1, Truncation: protocol.Truncation{LeaderEpoch: 2, End: 3}},
 		&image.RemoteGenerationSet{Topic: id, Generation: 2},
 		&image.RemoteStoreSet{Store: protocol.RemoteStore{ID: "s", Sequence: 1 << 40}},
+		&image.RestoreSet{Restore: protocol.Restore{
+			ID: "r", URL: "s3://b", Point: 7, Source: id, Topics: []protocol.TopicID{id}, Partitions: []int32{2},
+			Warnings: []string{"w"},
+		}},
 		&image.TokenRemoved{ID: "i"},
 		&image.TopicGone{ID: id},
 		&image.ReplicasWanted{Topic: id, Factor: 3},

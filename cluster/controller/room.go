@@ -39,7 +39,7 @@ func roomFor(command any) (bytes int) {
 			return reserveMax
 		}
 		return sizeMax
-	case *protocol.ReassignPartitions, *protocol.TruncateMirror:
+	case *protocol.ReassignPartitions, *protocol.TruncateMirror, *protocol.BeginRestore:
 		return reserveMax
 	case *protocol.CreatePartitions, *protocol.AlterConfigs, *protocol.AlterScramCredentials, *protocol.AlterToken, *protocol.CreateACLs, *protocol.AlterQuotas:
 		return sizeMax

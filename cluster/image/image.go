@@ -45,6 +45,7 @@ type Image struct {
 	earlierTerms   []TermStarted // oldest first; shared with other images
 	leaderEpochMax protocol.LeaderEpoch
 	remoteStore    protocol.RemoteStore
+	restores       []*protocol.Restore
 }
 
 // goneMax bounds the deleted topics that are remembered, about 25 bytes each in a snapshot. What a broker that was away longer still holds of

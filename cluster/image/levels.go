@@ -47,6 +47,8 @@ const (
 	LevelShareIsolation = LevelLineage
 	// LevelTiering brings tiered storage.
 	LevelTiering = LevelLineage
+	// LevelBackups brings backups and restores.
+	LevelBackups = LevelTiering
 	// LevelNext is being built: it brings nothing yet, and nodes support it with unstable.feature.versions.enable only.
 	LevelNext int16 = 5
 

@@ -58,6 +58,9 @@ func (m *Image) Records(f func(Record) bool) {
 	if m.remoteStore.ID != "" {
 		yield(&RemoteStoreSet{m.remoteStore})
 	}
+	for _, r := range m.restores {
+		yield(&RestoreSet{*r})
+	}
 }
 
 func (t *Topic) records(yield func(Record) bool) bool {
@@ -197,6 +200,9 @@ func (h *hasher) identity(m *Image) {
 	if m.remoteStore.ID != "" {
 		h.text(m.remoteStore.ID)
 		h.numbers(m.remoteStore.Sequence)
+	}
+	for _, r := range m.restores {
+		h.restore(r)
 	}
 	for _, t := range m.terms() {
 		h.numbers(int64(t.Term), int64(t.ID), t.Changes, int64(t.RaftTerm), flag(t.Discontinuous), flag(t.Restarted))

@@ -14,14 +14,15 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
-	"github.com/troupe-broker/troupe/actors/env/objectstore"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/membership"
+	"github.com/troupe-broker/troupe/cmd/internal/restore"
 	"github.com/troupe-broker/troupe/group"
 	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/transport/httpd"
 	"github.com/troupe-broker/troupe/transport/kafka"
@@ -84,6 +85,11 @@ type Config struct {
 	// nil in a broker.
 	ObjectStore  env.ObjectStore
 	AdjustRemote func(*partition.RemoteLimits)
+	// OpenStore stands in for the stores of other URLs, which have backups. It is nil in a broker.
+	OpenStore func(url string) (env.ObjectStore, error)
+	// Restore makes the node part of a restored cluster: it founds that, joins it or starts again in it, and fails in
+	// any other. Only its URL is needed if the directories are in use; a series or point must then be the cluster's.
+	Restore *protocol.Restore
 }
 
 // Node is one broker.
@@ -113,7 +119,9 @@ type Node struct {
 	groups      *group.Directory
 	schemas     *store.Store
 	remote      *partition.RemoteStorage // nil: there is no object store
-	objects     *objectstore.Store       // nil also with Config.ObjectStore
+	stores      *restore.Stores          // likewise
+	restorer    *restore.Service         // likewise
+	backups     *backup.Service          // nil without backup.enable
 	gauges      group.Metrics            // of groups and transactions
 	incidents   kafka.Incidents
 	told        *kafka.Telemetry
@@ -129,6 +137,7 @@ type Node struct {
 	endpoints   []endpoint
 	current     atomic.Pointer[resolved]
 
+	joined atomic.Bool // the node has current metadata; it is ready unless the cluster is being restored
 	ready  atomic.Bool
 	failed atomic.Pointer[error] // why the node cannot go on
 
@@ -271,6 +280,9 @@ func (n *Node) spawn() (err error) {
 	if err := n.spawnSchemas(); err != nil {
 		return err
 	}
+	if err := n.startBackups(); err != nil {
+		return err
+	}
 	if err := n.spawnCluster(); err != nil {
 		return err
 	}
@@ -322,6 +334,7 @@ func (n *Node) spawnCluster() (err error) {
 		n.links.follow(n.images.Load(), delta)
 		n.notifyApplications(delta)
 		n.overrides.notify()
+		n.followRestores()
 	})
 	// Their addresses are there before they are: what the controller begins asks for them, and may do so before Spawn has returned.
 	controller, courier := cluster.NewController(n.controllerConfig()), cluster.NewCourier(n.settings.NodeID, n.images, n.links, func() actors.PID { return n.control })
@@ -367,11 +380,14 @@ func (n *Node) hostConfig() partition.HostConfig {
 func (n *Node) controllerConfig() cluster.Config {
 	c := cluster.Config{
 		Node: n.settings.NodeID, ClusterID: n.id.cluster, Directory: n.metadata.meta.DirectoryID, Rack: n.settings.Rack, Static: n.settings.Values().Static, FS: n.metadata.fs,
-		Files: storage.NewFiles(n.metadata.fs, metadataFilesMax), Host: n.host, Images: n.images, Ready: n.becameReady,
+		Files: storage.NewFiles(n.metadata.fs, metadataFilesMax), Host: n.host, Images: n.images, Ready: n.hasJoined,
 		Failed: n.controllerFailed, Former: n.metadata.formerMembers(), Empty: n.metadata.empty,
 		Reports: n.LoadReports,
 		Clean:   n.intact, Incarnation: n.self.Incarnation, Peer: n.self.Reached, Join: n.metadata.meta.Joined,
 		Audit: n.audit.sink, Build: n.config.Version, Level: image.SupportedLevel(n.settings.Bool("unstable.feature.versions.enable")),
+	}
+	if r := n.config.Restore; r != nil && r.ID != "" {
+		c.Restore = r
 	}
 	if n.links != nil {
 		c.Peers, c.Replicas, c.ShutDownBy = n.links, n.links.replication.Feeder, n.shutDownBy()
@@ -392,6 +408,15 @@ func (n *Node) recovered(tp protocol.TopicPartition, r storage.Recovered) {
 	if r.TruncatedBytes > 0 {
 		n.log.Warn("truncated an incomplete write at the end of a log", slog.String("partition", tp.String()), slog.Int64("bytes", r.TruncatedBytes), slog.String("reason", r.Reason), slog.Int("batchesFromJournal", r.Journaled))
 	}
+}
+
+func (n *Node) hasJoined() {
+	if err := n.checkRestored(); err != nil {
+		n.fail(err)
+		return
+	}
+	n.joined.Store(true)
+	n.followRestores()
 }
 
 func (n *Node) becameReady() {
@@ -516,7 +541,7 @@ func (n *Node) check() error {
 		return fmt.Errorf("failed: %w", *err)
 	}
 	if !n.ready.Load() {
-		return cmp.Or(n.checkBootstrap(), errNotReady)
+		return cmp.Or(n.checkBootstrap(), n.checkRestoring(), errNotReady)
 	}
 	return nil
 }

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/env/objectstore"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/cmd/internal/restore"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -25,48 +25,49 @@ func (n *Node) startRemoteStorage() (err error) {
 		return nil
 	}
 	c := partition.RemoteStorageConfig{
-		Node: s.NodeID, Table: n.table, Store: n.config.ObjectStore, Name: s.String(config.RemoteURL),
+		Node: s.NodeID, Table: n.table,
 		CacheFS: n.dirs[0].fs, CacheBytes: s.Int("remote.storage.cache.bytes"),
-		Limits: partition.DefaultRemoteLimits(), Interval: s.Duration("remote.log.manager.task.interval.ms"),
+		Limits: n.remoteLimits(), Interval: s.Duration("remote.log.manager.task.interval.ms"),
 		CleanStart: storage.ClosedCleanly(n.dirs[0].fs),
 		Metadata:   n.remoteMetadata, Controller: n.controller, Uploads: n.remoteUploads, Downloads: n.remoteDownloads,
 	}
-	c.Limits.ObjectBytes = s.Int("remote.storage.object.bytes")
-	if c.Limits.UploadInterval = s.Duration("remote.storage.upload.interval.ms"); n.config.AdjustRemote != nil {
-		n.config.AdjustRemote(&c.Limits)
+	n.stores = restore.NewStores(s, n.images.Load, n.config.ObjectStore, n.config.OpenStore)
+	if c.Store, err = n.stores.Tiered(); err != nil {
+		return err
 	}
-	if c.Store == nil {
-		setting := func(name string) string { return s.String("remote.storage." + name) }
-		n.objects, err = objectstore.Open(objectstore.Config{
-			URL: setting("url"), Endpoint: setting("endpoint"), Region: setting("region"),
-			AccessKeyID: setting("access.key.id"), SecretAccessKey: setting("secret.access.key"),
-			SessionToken: setting("session.token"), RoleARN: setting("role.arn"),
-			ExternalID: setting("role.external.id"), STSEndpoint: setting("sts.endpoint"),
-		})
-		if err != nil {
-			return err
-		}
-		c.Store, c.Name = n.objects, n.objects.String()
-	}
+	c.Location = n.stores.TieredURL
 	n.remote, err = partition.StartRemoteStorage(n.system, c)
 	return err
 }
 
+func (n *Node) remoteLimits() partition.RemoteLimits {
+	limits := partition.DefaultRemoteLimits()
+	limits.ObjectBytes = n.settings.Int("remote.storage.object.bytes")
+	if limits.UploadInterval = n.settings.Duration("remote.storage.upload.interval.ms"); n.config.AdjustRemote != nil {
+		n.config.AdjustRemote(&limits)
+	}
+	return limits
+}
+
 func (n *Node) closeObjectStore() {
-	if n.objects != nil {
-		n.objects.Close()
+	if n.stores != nil {
+		n.stores.Close()
 	}
 }
 
-func (n *Node) remoteMetadata() partition.RemoteMetadata {
-	if !n.ready.Load() {
-		return partition.RemoteMetadata{}
-	}
-	img := n.images.Load()
-	var live []protocol.NodeID
+func liveNodes(img *image.Image) (live []protocol.NodeID) {
 	for _, node := range img.LiveNodes() {
 		live = append(live, node.ID)
 	}
+	return live
+}
+
+func (n *Node) remoteMetadata() partition.RemoteMetadata {
+	if !n.joined.Load() {
+		return partition.RemoteMetadata{}
+	}
+	img := n.images.Load()
+	live := liveNodes(img)
 	return partition.RemoteMetadata{
 		Ready: true, Supported: img.Level() >= image.LevelTiering && img.Term().ID != 0, Cluster: n.id.cluster,
 		Position: img.Term().MetadataPosition, Includes: img.Includes, Store: img.RemoteStore(),

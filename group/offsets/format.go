@@ -153,3 +153,13 @@ func readTags(r *kbin.Reader, v *Value) {
 		copy(v.TopicID[:], body)
 	}
 }
+
+// Parse reads an offset commit that is no tombstone. Its strings are views of the arguments. The error is ErrMalformed.
+func Parse(key, value []byte) (Key, Value, error) {
+	k, err := parseKey(key)
+	if err != nil {
+		return k, Value{}, err
+	}
+	v, err := parseValue(value)
+	return k, v, err
+}

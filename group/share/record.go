@@ -229,6 +229,21 @@ func readState(r *kbin.Reader, tp protocol.TopicPartition) *protocol.ShareState 
 	return s
 }
 
+// ParseState reads a record that is no tombstone. The state is nil if the record is not that of a share-partition.
+func ParseState(rawKey, rawValue []byte) (groupID string, state *protocol.ShareState, err error) {
+	k, ok, err := decodeKey(rawKey)
+	if err != nil || !ok || k.kind != kindState {
+		return "", nil, err
+	}
+	r := &kbin.Reader{Src: rawValue}
+	if version := r.Int16(); version == valueVersion {
+		if state = readState(r, k.partition); r.Ok() {
+			return k.group, state, nil
+		}
+	}
+	return "", nil, fmt.Errorf("the state of share group %q is malformed, or has a later version", k.group)
+}
+
 // Tombstone is what removes all of the group from the log.
 func (g *Group) Tombstone() []step.Record {
 	var out []step.Record

@@ -41,7 +41,9 @@ var processWideExceptions = map[string]string{
 }
 
 // ownsProcess reports whether a package runs only under cli.Main, which takes over the process.
-func ownsProcess(pkg string) bool { return pkg == "cmd/cli" || within(pkg, "cmd/internal") }
+func ownsProcess(pkg string) bool {
+	return pkg == "cmd/cli" || within(pkg, "cmd/internal") && pkg != "cmd/internal/restore" // a part of every node
+}
 
 func TestLibrariesDoNotChangeTheirProcess(t *testing.T) {
 	tr, used := load(t), map[string]bool{}

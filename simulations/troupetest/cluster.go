@@ -48,6 +48,9 @@ func Racks(names ...string) Option { return func(c *Cluster) { c.racks = names }
 // Set gives a setting to every node, by Kafka's name for it.
 func Set(key, value string) Option { return func(c *Cluster) { c.settings[key] = value } }
 
+// Restore starts the cluster from a restore point of a backup. It needs remote.storage.url and backup.encryption.key.
+func Restore(from protocol.Restore) Option { return func(c *Cluster) { c.restore = &from } }
+
 // Log has the nodes write what they have to say, from a level on, to the output of the test.
 func Log(level slog.Level) Option {
 	return func(c *Cluster) {
@@ -58,6 +61,8 @@ func Log(level slog.Level) Option {
 // Cluster is the nodes of a test, which are numbered from 1 on, as their node.id is. Its methods fail the test if they cannot do what they are
 // asked; they are for the test's goroutine.
 type Cluster struct {
+	restore *protocol.Restore
+
 	t        testing.TB
 	dir      string
 	port     int // the first: node n has port+2(n-1) for clients, and the next one for nodes
@@ -138,7 +143,7 @@ func (c *Cluster) start(i int, found node.Cluster) error {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
 	how := node.Config{Version: "troupetest", Settings: settings, Cluster: found, Logger: c.log.With("at", i+1), OnFailure: func(f actors.Failure) { c.failed(i, f) }}
-	how.Schemas, how.SchemaValidator = state.New(), validate.New
+	how.Schemas, how.SchemaValidator, how.Restore = state.New(), validate.New, c.restore
 	if c.sockets != nil {
 		how.Listen = c.sockets.Listen
 	}

@@ -55,7 +55,7 @@ func locate(img *image.Image, broker *config.Broker, self protocol.NodeID) (loca
 // only an earlier topic of this name may have been lost with metadata. v is the leader's log, or nil without a topic.
 func possibleLoss(img *image.Image, topic protocol.TopicID, v *partition.View) (offset int64, possible bool) {
 	_, p := img.Find(protocol.TopicPartition{Topic: topic})
-	topicLost := img.Term().Discontinuous || img.Term().Restarted
+	topicLost := img.Term().Discontinuous || img.Term().Restarted || img.ClusterRestore() != nil
 	if p == nil || v == nil {
 		return 0, topicLost
 	}

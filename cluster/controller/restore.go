@@ -1,0 +1,211 @@
+package controller
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/image"
+)
+
+const (
+	restores = "restores"
+	// restoreWarningsMax bounds those of one restore.
+	restoreWarningsMax = 20
+)
+
+// keptDefaults are the topic settings whose other value would delete or change records. A restored topic keeps the
+// value that it had, also if that was a default of the brokers.
+var keptDefaults = []string{
+	"cleanup.policy", "delete.retention.ms", "max.message.bytes", "message.timestamp.type", "min.compaction.lag.ms",
+	"retention.bytes", "retention.ms",
+}
+
+// RestoreDefaults returns BeginRestore.Defaults for brokers with some settings.
+func RestoreDefaults(v config.Values) (out []protocol.ConfigEntry) {
+	for _, e := range config.DescribeTopic(v, nil, keptDefaults) {
+		out = append(out, protocol.ConfigEntry{Key: e.Name, Value: e.Value})
+	}
+	return out
+}
+
+// Restorable reports whether a record belongs in BeginRestore.Records. Those about nodes do not: a restored cluster has
+// others.
+func Restorable(r image.Record) bool {
+	switch r := r.(type) {
+	case *image.ScramCredentialSet, *image.TokenSet, *image.ACLAdded, *image.QuotaChanged:
+		return true
+	case *image.ConfigChanged:
+		return r.Resource == protocol.ResourceGroup || r.Resource == protocol.ResourceMetrics ||
+			r.Resource == protocol.ResourceBroker && r.Name == "" && r.Key != config.RollbackDetected
+	}
+	return false
+}
+
+// beginRestore decides BeginRestore. A refused command changes nothing.
+func (d *decider) beginRestore(c *protocol.BeginRestore) (f protocol.Fault) {
+	r, was := c.Restore, d.img.Restore(c.Restore.ID)
+	if was != nil && was.Phase > protocol.RestorePending {
+		return f // it was sent again
+	}
+	if f = cmp.Or(d.img.Lacks(image.LevelBackups, restores), d.bootstrapping(), d.checkRestore(c, was)); f.Failed() {
+		return f
+	}
+	img := d.img
+	defer func() {
+		if d.img = img; f.Failed() || c.ValidateOnly {
+			d.records = nil
+		}
+	}()
+	epoch := c.LeaderEpoch + 1
+	if r.OfCluster() {
+		// Clients that have outlived the original would ignore metadata with lower epochs than its last.
+		epoch += epochJump + protocol.LeaderEpoch(d.now.Rand()%epochGapSpread)
+		if f = d.restoreCluster(c); f.Failed() {
+			return f
+		}
+	}
+	names, defaults := newNameSet(d.img, 0), RestoreDefaults(d.values())
+	r.Topics, r.Partitions, r.Phase = nil, nil, protocol.RestoreLoading
+	partitions := map[protocol.TopicID]int32{}
+	for _, t := range c.Topics {
+		if t.ID.IsZero() {
+			t.ID = d.newTopicID()
+		}
+		t.Config = restoredSettings(t, c.Defaults, defaults)
+		if f = names.check(t.Name); !f.Failed() {
+			f = d.restoreTopic(t, epoch)
+		}
+		if f.Failed() {
+			return f
+		}
+		names.take(t.Name)
+		r.Topics, partitions[t.ID] = append(r.Topics, t.ID), t.Partitions
+	}
+	slices.SortFunc(r.Topics, func(a, b protocol.TopicID) int { return bytes.Compare(a[:], b[:]) })
+	for _, id := range r.Topics {
+		r.Partitions = append(r.Partitions, partitions[id])
+	}
+	r.ProducerID = max(d.img.NextProducerID, d.now.ProducerIDFloor)
+	d.add(&image.ProducerIDsReserved{Node: protocol.NoNode, First: r.ProducerID, Next: r.ProducerID + 1},
+		&image.RestoreSet{Restore: r})
+	return f
+}
+
+func (d *decider) checkRestore(c *protocol.BeginRestore, was *protocol.Restore) protocol.Fault {
+	running, partitions := 0, int64(0)
+	for _, r := range d.img.Restores() {
+		if r.Phase != protocol.RestoreDone || r.OfCluster() {
+			running++
+		}
+	}
+	for _, t := range c.Topics {
+		partitions += int64(t.Partitions)
+	}
+	switch {
+	case !d.defaults().HasRemoteStorage():
+		return fault(protocol.InvalidConfig, fmt.Sprintf("A restore needs %s, which node %d lacks.",
+			config.RemoteURL, d.now.Self))
+	case c.LeaderEpoch < 0 || c.LeaderEpoch > usedEpochMax-2*epochJump || c.NextProducerID >= record.MirroredProducer/2:
+		return fault(protocol.InvalidRequest, "The backup has no leader epochs or producer IDs left.")
+	case c.Restore.OfCluster() && was == nil:
+		return fault(protocol.InvalidRequest, "Only a new cluster can be restored.")
+	case c.Restore.OfCluster():
+		return protocol.Fault{}
+	case running >= image.RestoresMax:
+		return fault(protocol.PolicyViolation, fmt.Sprintf("%d restores are running: wait for one to finish.", running))
+	}
+	return d.tooManyPartitions(partitions, "partitions")
+}
+
+// restoreCluster adds the records that are not about topics, and decides the rest with them in force.
+func (d *decider) restoreCluster(c *protocol.BeginRestore) protocol.Fault {
+	records, err := DecodeRecords(c.Records)
+	if err != nil {
+		return fault(protocol.InvalidRequest, "The metadata of the backup cannot be read: "+err.Error())
+	}
+	d.add(slices.DeleteFunc(records, func(r image.Record) bool { return !Restorable(r) })...)
+	// The original may still run, or have run for longer than its last restore point.
+	d.reserveProducerIDs(&protocol.ReserveProducerIDs{Above: max(c.NextProducerID, 0)})
+	d.img, _ = d.img.Apply(d.img.MetadataOffset+1, d.records)
+	d.broker = nil
+	return protocol.Fault{}
+}
+
+func restoredSettings(t protocol.RestoredTopic, inherited, defaults []protocol.ConfigEntry) []protocol.ConfigEntry {
+	settings := slices.DeleteFunc(slices.Clone(t.Config), func(e protocol.ConfigEntry) bool {
+		switch e.Key {
+		case config.RemoteEnable, "leader.replication.throttled.replicas", "follower.replication.throttled.replicas":
+			return true
+		}
+		return t.Local && e.Key == record.MirrorSource
+	})
+	for _, e := range inherited {
+		_, own := config.Find(t.Config, e.Key)
+		if now, known := config.Find(defaults, e.Key); known && !own && now != e.Value {
+			settings = append(settings, e)
+		}
+	}
+	if !t.Local {
+		settings = append(settings, protocol.ConfigEntry{Key: config.RemoteEnable, Value: "true"})
+	}
+	return config.Sort(settings)
+}
+
+// restoreTopic accepts every setting that the brokers can apply, because the original has accepted them.
+func (d *decider) restoreTopic(t protocol.RestoredTopic, epoch protocol.LeaderEpoch) protocol.Fault {
+	_, err := config.InForce(d.values(), t.Config)
+	switch _, taken := d.img.TopicByID(t.ID); {
+	case err != nil:
+		return fault(protocol.InvalidConfig, "Topic "+t.Name+": "+err.Error())
+	case taken || t.Partitions < 1 || t.ReplicationFactor < 1 || staysLocal(t.Name) && !t.Local:
+		return fault(protocol.InvalidRequest, "Topic "+t.Name+" cannot be restored under this name.")
+	}
+	replicas := &replicaSets{topic: t.ID, live: liveIn(d.img)}
+	factor := min(int(t.ReplicationFactor), max(1, len(d.img.Open(d.img.Nodes()))))
+	if f := d.place(replicas, nil, int(t.Partitions), factor); f.Failed() {
+		return f
+	}
+	d.add(&image.TopicCreated{Name: t.Name, ID: t.ID})
+	if factor < int(t.ReplicationFactor) {
+		d.add(&image.ReplicasWanted{Topic: t.ID, Factor: t.ReplicationFactor})
+	}
+	d.add(difference(protocol.AlterResource{Type: protocol.ResourceTopic, Name: t.Name}, nil, t.Config)...)
+	first := len(d.records)
+	d.addPartitions(replicas, 0)
+	for _, r := range d.records[first:] {
+		r.(*image.PartitionAdded).LeaderEpoch = epoch
+	}
+	return protocol.Fault{}
+}
+
+// advanceRestore decides AdvanceRestore.
+func (d *decider) advanceRestore(c *protocol.AdvanceRestore) protocol.Fault {
+	was := d.img.Restore(c.Restore)
+	if was == nil || was.Phase == protocol.RestorePending || c.Phase > protocol.RestoreDone {
+		return fault(protocol.InvalidRequest, "The restore has not begun.")
+	}
+	r := *was
+	for _, w := range c.Warnings {
+		if len(r.Warnings) < restoreWarningsMax && !slices.Contains(r.Warnings, w) {
+			r.Warnings = append(slices.Clip(r.Warnings), w)
+		}
+	}
+	if r.Phase = max(r.Phase, c.Phase); r.Phase == was.Phase && len(r.Warnings) == len(was.Warnings) {
+		return protocol.Fault{}
+	}
+	// Clients may have schema IDs from after the restore point. The registry skips IDs after a possible loss.
+	if t, ok := d.img.Topic(protocol.SchemasTopic); ok && slices.Contains(r.Topics, t.ID) &&
+		was.Phase == protocol.RestoreLoading && r.Phase > was.Phase {
+		d.add(skipTopicEpochs(t, d.now.Rand(), 0, true)...)
+	}
+	if r.Phase == protocol.RestoreDone {
+		r.Topics, r.Partitions = nil, nil
+	}
+	d.add(&image.RestoreSet{Restore: r})
+	return protocol.Fault{}
+}

@@ -1,0 +1,107 @@
+package restore
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/controller"
+	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/partition/backup"
+)
+
+const settingsFormat = 1
+
+// Settings is the metadata in a restore point. It has nothing that changes with an election, so most points share it.
+type Settings struct {
+	Format int     `json:"format"`
+	Topics []Topic `json:"topics"`
+	// Defaults are those of protocol.BeginRestore.
+	Defaults []Setting `json:"defaults"`
+	// Records are the other metadata records, as in the metadata log.
+	Records []byte `json:"records"`
+	// Authorizer says that the ACLs were enforced, and NodeSettings counts the dynamic settings of single brokers.
+	Authorizer   bool `json:"authorizer"`
+	NodeSettings int  `json:"node_settings"`
+}
+
+// Topic is one in Settings.
+type Topic struct {
+	Name              string    `json:"name"`
+	Partitions        int32     `json:"partitions"`
+	ReplicationFactor int16     `json:"replication_factor"`
+	Config            []Setting `json:"config,omitempty"`
+}
+
+// Setting is a key and its value.
+type Setting struct {
+	Key   string `json:"key"`
+	Value string `json:"value"`
+}
+
+func settingsOf(entries []protocol.ConfigEntry) (out []Setting) {
+	for _, e := range entries {
+		out = append(out, Setting{e.Key, e.Value})
+	}
+	return out
+}
+
+func entriesOf(settings []Setting) (out []protocol.ConfigEntry) {
+	for _, s := range settings {
+		out = append(out, protocol.ConfigEntry{Key: s.Key, Value: s.Value})
+	}
+	return out
+}
+
+func enforcesACLs(v config.Values) bool {
+	name, _ := config.Find(v.Static, "authorizer.class.name")
+	return name != ""
+}
+
+// EncodeSettings returns those of an image, on a broker with some settings.
+func EncodeSettings(img *image.Image, v config.Values) ([]byte, error) {
+	s := Settings{Format: settingsFormat, Defaults: settingsOf(controller.RestoreDefaults(v)), Authorizer: enforcesACLs(v)}
+	for t := range img.EachTopic {
+		if t.Name != protocol.TransactionsTopic {
+			factor := max(t.ReplicationFactor(), t.Wanted)
+			s.Topics = append(s.Topics, Topic{t.Name, t.NumPartitions(), factor, settingsOf(t.Config)})
+		}
+	}
+	for _, n := range img.Nodes() {
+		s.NodeSettings += len(img.BrokerConfig(n.ID))
+	}
+	var records []image.Record
+	for r := range img.Records {
+		if controller.Restorable(r) {
+			records = append(records, r)
+		}
+	}
+	var err error
+	if s.Records, err = controller.AppendRecords(nil, records); err != nil {
+		return nil, err
+	}
+	return json.Marshal(s)
+}
+
+// DecodeSettings returns them with their records.
+func DecodeSettings(data []byte) (*Settings, []image.Record, error) {
+	s := &Settings{}
+	err := json.Unmarshal(data, s)
+	if s.Format > settingsFormat {
+		err = fmt.Errorf("format version %d is %w", s.Format, backup.ErrLaterFormat)
+	}
+	var records []image.Record
+	if err == nil {
+		records, err = controller.DecodeRecords(s.Records)
+	}
+	if err != nil {
+		return nil, nil, permanent{fmt.Errorf("the metadata of the restore point: %w", err)}
+	}
+	return s, records, nil
+}
+
+// permanent is an error that another attempt would get too.
+type permanent struct{ error }
+
+func (p permanent) Unwrap() error { return p.error }

@@ -1,0 +1,142 @@
+package restore
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/partition/backup"
+)
+
+// Source is a restore point with its metadata.
+type Source struct {
+	*backup.Point
+	Settings *Settings
+	Metadata []image.Record
+
+	reader *backup.Reader
+}
+
+// Open loads a restore point, and checks that it has every partition of its topics.
+func Open(r *backup.Reader, sel backup.Selector, then func(*Source, error)) {
+	r.Open(sel, func(p *backup.Point, err error) {
+		s := &Source{Point: p, reader: r}
+		if err == nil {
+			s.Settings, s.Metadata, err = DecodeSettings(p.Settings)
+		}
+		if err != nil {
+			then(nil, err)
+			return
+		}
+		for _, t := range s.Settings.Topics {
+			if n := len(p.Partitions(t.Name)); n != int(t.Partitions) || n == 0 {
+				then(nil, permanent{fmt.Errorf("the restore point has %d of the %d partitions of topic %s",
+					n, t.Partitions, t.Name)})
+				return
+			}
+		}
+		then(s, nil)
+	})
+}
+
+// selection is a topic of the source that a restore brings back.
+type selection struct {
+	Topic
+	as         string
+	partitions []backup.Partition
+}
+
+func (t selection) id() protocol.TopicID { return t.partitions[0].Topic }
+
+// local reports whether its records are written again.
+func (t selection) local() bool {
+	return slices.ContainsFunc(t.partitions, func(p backup.Partition) bool { return p.Kind != backup.Data })
+}
+
+// selected returns the topics of a restore. The brokers create their internal ones themselves.
+func (s *Source) selected(r *protocol.Restore) (out []selection) {
+	for _, t := range s.Settings.Topics {
+		switch one := (selection{t, t.Name, s.Partitions(t.Name)}); {
+		case protocol.IsInternal(t.Name):
+		case r.OfCluster():
+			out = append(out, one)
+		case one.id() == r.Source:
+			one.as = r.Name
+			out = append(out, one)
+		}
+	}
+	return out
+}
+
+// command returns the one that begins a restore.
+func (s *Source) command(r *protocol.Restore) *protocol.BeginRestore {
+	c := &protocol.BeginRestore{
+		Restore: *r, Defaults: entriesOf(s.Settings.Defaults), NextProducerID: s.NextProducerID, LeaderEpoch: s.LeaderEpoch,
+	}
+	if r.OfCluster() {
+		c.Records = s.Settings.Records
+	}
+	for _, t := range s.selected(r) {
+		topic := protocol.RestoredTopic{
+			Name: t.as, Partitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Local: t.local(),
+			Config: slices.DeleteFunc(entriesOf(t.Config), func(e protocol.ConfigEntry) bool {
+				return t.as != t.Name && slices.Contains(
+					[]string{record.MirrorSource, protocol.SchemasMarker, protocol.SchemasReadOnly}, e.Key)
+			}),
+		}
+		if r.OfCluster() {
+			topic.ID = t.id()
+		}
+		c.Topics = append(c.Topics, topic)
+	}
+	return c
+}
+
+func (s *Source) compacted(t Topic) bool {
+	policy, own := config.Find(entriesOf(t.Config), "cleanup.policy")
+	if !own {
+		policy, _ = config.Find(entriesOf(s.Settings.Defaults), "cleanup.policy")
+	}
+	return slices.Contains(config.SplitList(policy), "compact")
+}
+
+// read returns the committed records of a partition. With compact, it is only the last one of each key.
+func (s *Source) read(p backup.Partition, compact bool, then func([]record.Record, error)) {
+	var all []record.Record
+	last, replaced := map[string]int{}, 0
+	squeeze := func() {
+		all, replaced = slices.DeleteFunc(all, func(r record.Record) bool { return r.Offset < 0 }), 0
+		for i, r := range all {
+			if _, keyed := last[string(r.Key)]; keyed && r.Key != nil {
+				last[string(r.Key)] = i
+			}
+		}
+	}
+	s.Records(p, func(r record.Record) error {
+		if compact && r.Key != nil {
+			if i, ok := last[string(r.Key)]; ok {
+				all[i], replaced = record.Record{Offset: -1}, replaced+1
+			}
+			last[string(r.Key)] = len(all)
+		}
+		if all = append(all, clone(r)); replaced > 1024 && replaced > len(all)/2 {
+			squeeze()
+		}
+		return nil
+	}, func(err error) {
+		squeeze()
+		then(all, err)
+	})
+}
+
+func clone(r record.Record) record.Record {
+	r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i] = record.Header{Key: string([]byte(h.Key)), Value: bytes.Clone(h.Value)}
+	}
+	return r
+}
