@@ -116,6 +116,17 @@ func (n *Node) FirstUsers(ctx context.Context, passwords map[string]string) erro
 	return n.setPasswords(ctx, protocol.ScramSHA512, passwords)
 }
 
+// AcceptsPassword reports whether it is a user's password for SCRAM-SHA-256.
+func (n *Node) AcceptsPassword(name, password string) bool {
+	has, ok := n.images.Load().Scram(protocol.ScramSHA256, name)
+	return ok && sasl.Matches(has, password)
+}
+
+// SetPassword sets a user's password for SCRAM-SHA-256.
+func (n *Node) SetPassword(ctx context.Context, name, password string) error {
+	return n.setPasswords(ctx, protocol.ScramSHA256, map[string]string{name: password})
+}
+
 func (n *Node) setPasswords(ctx context.Context, m protocol.ScramMechanism, passwords map[string]string) error {
 	var request protocol.AlterScramCredentials
 	for _, name := range slices.Sorted(maps.Keys(passwords)) {

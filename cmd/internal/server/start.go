@@ -44,14 +44,13 @@ type startOptions struct {
 	open, secure bool
 	secureFrom   string
 	secureHosts  []string
+	restoring    *restoring // nil unless the command is troupe restore
 
 	deployment container.Deployment // of the last read
 }
 
 func Start(a *shell.App) *cobra.Command {
 	var o startOptions
-	var join string
-	var expect int
 	cmd := &cobra.Command{
 		Use: "start", Short: "Run a broker in the foreground", Args: shell.ArgCount(0, 0, "no arguments; settings go into --config and --set"),
 		Long: "Run a broker until SIGTERM or SIGINT, then stop cleanly; a second signal stops it at once. SIGHUP,\n" +
@@ -75,6 +74,18 @@ func Start(a *shell.App) *cobra.Command {
 		Example: "  troupe start --config server.properties\n  troupe start --set log.dirs=/var/lib/troupe --set num.partitions=6\n" +
 			"  troupe start --set node.id=1 --set peer.listeners=10.0.0.1:9095 --join 10.0.0.1:9095,10.0.0.2:9095,10.0.0.3:9095 --bootstrap-expect 3 --open",
 	}
+	applyFlags := o.flags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		applyFlags()
+		return runBroker(a, cmd.Context(), &o)
+	}
+	return cmd
+}
+
+// flags adds those of a start. Once they are parsed, apply turns some into settings.
+func (o *startOptions) flags(cmd *cobra.Command) (apply func()) {
+	var join string
+	var expect int
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "config", "c", "", "read settings from this properties `FILE`")
 	f.StringArrayVar(&o.set, "set", nil, "a setting, `KEY=VALUE`, that overrides the file; may be repeated")
@@ -84,7 +95,7 @@ func Start(a *shell.App) *cobra.Command {
 	f.BoolVar(&o.open, "open", false, "let other machines use listeners without authentication, with full access (protected.mode=false)")
 	f.IntVar(&expect, "bootstrap-expect", 0, "bootstrap a cluster once this many new nodes have met; 0 only joins one (peer.bootstrap.expect)")
 	o.podFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	return func() {
 		if f.Changed("join") {
 			o.set = append(o.set, "peer.join="+join)
 		}
@@ -94,9 +105,7 @@ func Start(a *shell.App) *cobra.Command {
 		if o.open {
 			o.set = append(o.set, "protected.mode=false")
 		}
-		return runBroker(a, cmd.Context(), &o)
 	}
-	return cmd
 }
 
 // read reads the settings, now or once more.
@@ -113,6 +122,12 @@ func (o *startOptions) settings() (settings *config.Broker, safe *Secured, err e
 	o.set = append(o.set, strongest...)
 	if settings, err = o.readFirst(); err != nil {
 		return nil, nil, err
+	}
+	if store := ownStore(settings); store != nil {
+		o.set = append(o.set, store...)
+		if settings, err = o.readFirst(); err != nil {
+			return nil, nil, err
+		}
 	}
 	if !o.secure {
 		return settings, nil, cmp.Or(stillSecure(settings), checkPeerSecret(o.deployment))
@@ -143,7 +158,7 @@ func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
 		return err
 	}
 	b := newBroker(a, settings)
-	b.deployment, b.secured = o.deployment, safe
+	b.deployment, b.secured, b.restoring = o.deployment, safe, o.restoring
 	b.firstUser = safe != nil && safe.password != "" || len(b.deployment.Users) > 0
 	if e := ReadEnvironment(os.Environ()); len(e.settings)+len(e.others) > 0 {
 		b.log.Info("environment variables", slog.Any("settings", e.names()), slog.Any("passedOver", e.others))
@@ -158,6 +173,9 @@ func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
 			return err
 		}
 		err := safe.admit(ctx, n, b.log)
+		if err == nil {
+			err = b.restoring.started(ctx, n, safe, b.log)
+		}
 		if err == nil {
 			b.worker.start(n.KafkaAddresses())
 		}
@@ -178,6 +196,7 @@ type broker struct {
 	consoleAnyPort  bool // likewise
 	console         httpserver.Switch
 	secured         *Secured // nil without --secure
+	restoring       *restoring
 }
 
 func newBroker(a *shell.App, settings *config.Broker) *broker {
@@ -197,7 +216,7 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 		return err
 	}
 	n, err := node.Start(ctx, osenv.New(), node.Config{Settings: settings, Version: shell.Version, Logger: log,
-		Loggers: b.loggers, ExpectsUser: b.firstUser, NewClusterID: b.deployment.ClusterID,
+		Loggers: b.loggers, ExpectsUser: b.firstUser, NewClusterID: b.deployment.ClusterID, Restore: b.restoring.config(),
 		Schemas: state.New(), SchemaValidator: validate.New, Services: append(b.services(), b.consoleServices()...)})
 	if err != nil {
 		return startFailure(err, settings)
@@ -267,6 +286,9 @@ func startFailure(err error, settings *config.Broker) error {
 		return badSetting(setting)
 	case errors.Is(err, node.ErrLocked):
 		return &problem.Error{What: "the data directory is in use", Why: err.Error(), Next: "stop the other broker, or give this one its own --set log.dirs=DIR", Cause: err}
+	case errors.Is(err, node.ErrNotRestored):
+		return &problem.Error{What: "this node is in another cluster than the restored one", Why: err.Error(), Cause: err,
+			Next: "check --join; then empty the data directories of the new nodes, and run troupe restore on each"}
 	case errors.Is(err, node.ErrForeign):
 		return &problem.Error{What: "this data belongs to another broker", Why: err.Error(), Next: "the node.id it was written with, or another --set log.dirs=DIR", Cause: err}
 	case errors.Is(err, node.ErrMissing):

@@ -232,7 +232,7 @@ func (l Layer) stranger(name string) error {
 var offline = []string{cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd, "version", "dev", "start",
 	"healthcheck", "connect", "mirror", "adopt", "debug", "audit", "cert", "profile", "completion", "help",
 	"security", "config docs", "schema",
-	"cluster recover", "demo", "migrate"}
+	"cluster recover", "demo", "migrate", "restore", "backup list", "backup verify"}
 
 // SettleFor is settle before cmd runs, unless it talks to no broker or only prints its shape.
 func (a *App) SettleFor(cmd *cobra.Command) error {

@@ -85,6 +85,12 @@ func NewCredential(m protocol.ScramMechanism, user, password string, salt []byte
 	return c, err
 }
 
+// Matches reports whether c was made from a password.
+func Matches(c *image.ScramCredential, password string) bool {
+	stored, _, err := keysOf(c, password)
+	return err == nil && subtle.ConstantTimeCompare(stored, c.StoredKey) == 1
+}
+
 // keysOf are the keys of a password with the salt and the iterations of c.
 func keysOf(c *image.ScramCredential, password string) (stored, server protocol.Secret, err error) {
 	salted, err := pbkdf2.Key(hasher(c.Mechanism), password, c.Salt, int(c.Iterations), hasher(c.Mechanism)().Size())

@@ -1,0 +1,256 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"net/url"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
+	backupcmd "github.com/troupe-broker/troupe/cmd/internal/backup"
+	"github.com/troupe-broker/troupe/cmd/internal/restore"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/node"
+	"github.com/troupe-broker/troupe/partition/backup"
+	"github.com/troupe-broker/troupe/partition/storage"
+	"github.com/troupe-broker/troupe/transport/admin/problem"
+)
+
+// In metadata.log.dir. Names with a dot may be there before the first start.
+const (
+	restoreFile = ".restore.json"
+	// ownStoreDir is the tiered storage of a single node that was restored without remote.storage.url.
+	ownStoreDir = ".remote-storage"
+)
+
+const restoreHelp = `Start a new cluster from a restore point (by default the latest), and run a broker like 'troupe start'.
+Run it on every node, with empty data directories. The cluster may have any size and any addresses.
+It serves at once, reads old records from the backup, and copies them to its own remote.storage.url in
+the background; 'troupe backup status' says when it no longer needs the backup.
+
+The original may keep running. The restore only adds a pin to its backup, which keeps the point.
+
+It needs the original's backup.encryption.key. A single node without remote.storage.url keeps the
+records in its data directory. After an interruption, run the same command or 'troupe start'.
+
+--dry-run lists what would be restored and what is newer, and writes nothing.`
+
+// restoring is the part of a start that troupe restore adds. Its methods accept nil.
+type restoring struct {
+	savedRestore
+	allowDamage, resetAdmin bool
+}
+
+// savedRestore is restoreFile, from which an interrupted restore continues with the same point.
+type savedRestore struct {
+	Flags     backupcmd.Choice `json:"flags"`
+	ID        string           `json:"id"`
+	URL       string           `json:"url"`
+	Series    string           `json:"series"`
+	Point     int64            `json:"point"`
+	PointTime int64            `json:"point_time"`
+	Started   int64            `json:"started"`
+}
+
+// Restore is troupe restore.
+func Restore(a *shell.App) *cobra.Command {
+	r := &restoring{}
+	o := startOptions{restoring: r}
+	cmd := &cobra.Command{
+		Use: "restore URL", Short: "Start a new cluster from a backup", Long: restoreHelp,
+		Args: shell.ArgCount(1, 1, "the URL of the backup: s3://BUCKET/PREFIX or file:///DIR"),
+		Example: "  troupe restore s3://backups/prod --config server.properties --at 2h --dry-run\n" +
+			"  troupe restore file:///mnt/backup --config server.properties",
+	}
+	applyFlags := o.flags(cmd)
+	r.Flags.Register(cmd)
+	f := cmd.Flags()
+	dry := f.Bool("dry-run", false, "show what would be restored, and exit")
+	f.BoolVar(&r.allowDamage, "allow-damage", false, "restore although objects are missing; reading their offsets fails")
+	f.BoolVar(&r.resetAdmin, "reset-admin", false, "with --secure: give the restored user admin the password in secure/")
+	return shell.PrintsTable(a, cmd, backupcmd.PlanTable, func(ctx context.Context, args []string) (*backup.Plan, error) {
+		applyFlags()
+		sel, err := r.Flags.Selector(cmd, a.Now())
+		switch {
+		case err != nil:
+			return nil, err
+		case r.resetAdmin && !o.secure:
+			return nil, problem.Usage("add --secure", "--reset-admin needs --secure")
+		case f.Changed("output") && !*dry:
+			return nil, problem.Usage("add --dry-run", "--output is the format of a dry run")
+		}
+		settings, err := o.readFirst()
+		if err != nil {
+			return nil, err
+		}
+		req := restore.Request{Selector: sel, URL: args[0], Values: settings.Values(), AllowDamage: r.allowDamage}
+		if req.Now = a.Now(); *dry {
+			p, err := backupcmd.Plan(ctx, settings, req)
+			if p == nil {
+				return nil, err
+			}
+			return &p.Plan, err
+		}
+		if err := r.prepare(ctx, a, settings, req); err != nil {
+			return nil, err
+		}
+		return nil, runBroker(a, ctx, &o)
+	})
+}
+
+// StoreSettings reads a broker's settings for a command that only needs its object store.
+func StoreSettings(file string, flags []string) (*config.Broker, error) {
+	o := startOptions{file: file, set: flags}
+	settings, err := o.readFirst()
+	if err != nil { // the file may be that of a broker with --secure
+		o.secure = true
+		if secured, other := o.readFirst(); other == nil {
+			return secured, nil
+		}
+	}
+	return settings, err
+}
+
+// prepare plans the restore and saves it, or finds the one that the data directory has begun.
+func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.Broker, req restore.Request) error {
+	if !settings.HasRemoteStorage() && settings.Peer.Listener != "" {
+		return problem.Usage("--set "+config.RemoteURL+"=URL on every node; it may be the URL of the backup",
+			"a restored cluster of several nodes keeps its records in tiered storage")
+	}
+	for _, dir := range dataDirs(settings) {
+		if _, err := os.Stat(filepath.Join(dir, "meta.properties")); err == nil {
+			return r.resume(settings, dir, req.URL)
+		}
+	}
+	req.ID = restore.NewID(rand.Uint64())
+	p, err := backupcmd.Plan(ctx, settings, req)
+	if p != nil {
+		for _, d := range p.Damage {
+			a.Say("damaged: %v", d)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	log := slog.New(a.Handler())
+	log.Info("restoring", slog.String("url", p.URL), slog.String("series", p.Series), slog.Int64("point", p.Point.Point),
+		slog.String("pointTime", backup.FormatTime(p.Point.Time)), slog.Int("topics", len(p.Topics)),
+		slog.Int("groups", len(p.Groups)))
+	for _, w := range p.Warnings {
+		log.Warn(w)
+	}
+	r.savedRestore = savedRestore{r.Flags, req.ID, p.URL, p.Series, p.Point.Point, p.Point.Time, p.Restore.Started}
+	if err := r.save(settings); err != nil {
+		return startFailure(err, settings)
+	}
+	return nil
+}
+
+func (r *restoring) save(settings *config.Broker) error {
+	dir := settings.MetadataLogDir
+	if !settings.HasRemoteStorage() {
+		dir = filepath.Join(dir, ownStoreDir)
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	data, err := json.Marshal(r.savedRestore)
+	if err != nil {
+		return err
+	}
+	files, err := osenv.New().OpenFS(settings.MetadataLogDir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(storage.ReplaceFile(files, ".", restoreFile, data), files.Close())
+}
+
+// resume loads the restore of a node that has data in dir. It must be the one that the flags ask for.
+func (r *restoring) resume(settings *config.Broker, dir, url string) error {
+	const empty = "a restore needs empty data directories: move the data away, or --set log.dirs=DIR; nothing was changed"
+	var saved savedRestore
+	file := filepath.Join(settings.MetadataLogDir, restoreFile)
+	data, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return &problem.Error{What: dir + " has the data of a cluster", Kind: problem.Invalid,
+			Next: empty + "; 'troupe topic restore' restores a topic in a running cluster"}
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &saved)
+	}
+	if err == nil && (saved.ID == "" || saved.Series == "" || saved.Point <= 0) {
+		err = errors.New("it names no restore point")
+	}
+	if err != nil {
+		return &problem.Error{What: "cannot read " + file, Why: err.Error(), Next: "troupe start", Cause: err}
+	}
+	same := backupcmd.Choice{Series: saved.Series, At: saved.Flags.At, Point: saved.Point}
+	if f := r.Flags; url != saved.URL || f.Series != "" && f.Series != same.Series ||
+		f.Point != 0 && f.Point != same.Point || f.At != "" && f.At != same.At {
+		return &problem.Error{What: dir + " was restored from another point", Kind: problem.Invalid, Next: empty,
+			Why: fmt.Sprintf("point %d (%s) of series %s in %s",
+				saved.Point, backup.FormatTime(saved.PointTime), saved.Series, saved.URL)}
+	}
+	r.savedRestore = saved
+	return nil
+}
+
+// config returns node.Config.Restore.
+func (r *restoring) config() *protocol.Restore {
+	if r == nil {
+		return nil
+	}
+	return &protocol.Restore{
+		ID: r.ID, URL: r.URL, Series: r.Series, Point: r.Point, PointTime: r.PointTime, Started: r.Started,
+	}
+}
+
+// started says what differs from what the operator may expect of the running node.
+func (r *restoring) started(ctx context.Context, n *node.Node, safe *Secured, log *slog.Logger) error {
+	if r == nil {
+		return nil
+	}
+	_, restores := n.BackupStatus()
+	for _, p := range restores {
+		if p.Topic != "" {
+			continue
+		}
+		say, text := log.Info, "the cluster is restored"
+		if p.Point.Point != r.Point {
+			say, text = log.Warn, "the cluster is restored from another point, which the node that bootstrapped it chose"
+		}
+		say(text, slog.Int64("point", p.Point.Point), slog.String("pointTime", backup.FormatTime(p.Point.Time)),
+			slog.Bool("independent", p.Independent), slog.String("next", "troupe backup status"))
+	}
+	if safe == nil || safe.password == "" || n.AcceptsPassword(adminUser, safe.password) {
+		return nil
+	}
+	if r.resetAdmin {
+		return n.SetPassword(ctx, adminUser, safe.password)
+	}
+	log.Warn("the restored users have their old passwords, so "+AdminSecretFile+" does not log in",
+		slog.String("next", "use the original's password, or run this command again with --reset-admin"))
+	return nil
+}
+
+// ownStore returns the setting for ownStoreDir, if the node has one and no remote.storage.url.
+func ownStore(settings *config.Broker) []string {
+	dir, err := filepath.Abs(filepath.Join(settings.MetadataLogDir, ownStoreDir))
+	if err == nil {
+		_, err = os.Stat(dir)
+	}
+	if err != nil || settings.HasRemoteStorage() {
+		return nil
+	}
+	return []string{config.RemoteURL + "=" + (&url.URL{Scheme: "file", Path: dir}).String()}
+}
