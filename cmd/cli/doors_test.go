@@ -27,6 +27,7 @@ var asking = map[string]string{
 	"cluster verify": "", "cluster actors": "", "cluster maintenance": "1",
 	"cluster set-aside list": "", "cluster set-aside export": "--to saved", "cluster set-aside discard": "--yes",
 	"cluster tiering claim": "--yes", "cluster tiering discard": "t --yes",
+	"backup status": "", "topic restore": "t",
 	"cluster accept-loss": "--yes",
 	"streams describe":    "g", "streams list": "", "streams reset": "g --yes", "streams topology": "g",
 	"txn hanging": "", "txn list": "", "user create": "bob", "user delete": "alice --yes", "user list": "", "why": "g",

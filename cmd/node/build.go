@@ -257,7 +257,7 @@ func (n *Node) spawn() (err error) {
 	if err := n.startRemoteStorage(); err != nil {
 		return err
 	}
-	n.server.Remote = n.remote
+	n.server.Remote, n.server.Backups = n.remote, n
 	n.metrics = httpd.NewMetrics(n.sources())
 	hosts := n.hostConfig()
 	if n.settings.Peer.Listener != "" {

@@ -22,7 +22,7 @@ type ReadSettings func(file string, flags []string) (*config.Broker, error)
 // Command is troupe backup.
 func Command(a *shell.App, read ReadSettings) *cobra.Command {
 	return shell.Noun("backup", "Show, list and verify the restore points of a cluster",
-		list(a, read), verify(a, read))
+		statusCommand(a), list(a, read), verify(a, read))
 }
 
 // ParseTime reads the value of --at. The empty text is the zero time.

@@ -17,8 +17,8 @@ import (
 //   - Brokers are shown under the listener the client came through, and not if they lack it. Fenced ones only on demand (v2).
 //   - Which release a broker runs, and the newest level of a cluster that it supports, stand in a tagged field that others pass over: see Release.
 //   - Who names somebody in a tagged field of the request hears in one of the answer what went wrong for it here: see AskIncidents.
-//   - Other tagged fields request load reports, history, actor listings, set-aside records and the status of tiered
-//     storage: see package tagged.
+//   - Other tagged fields request load reports, history, actor listings, set-aside records, the status of tiered
+//     storage and backups, and the restore of a topic: see package tagged.
 //   - record.MigrationTag reserves producer IDs and truncates mirror topics: see migration.go.
 //   - Controllers (endpoint type 2) are not reached through a broker's listener: MISMATCHED_ENDPOINT_TYPE, as in Kafka.
 //
@@ -83,7 +83,9 @@ func handleDescribeCluster(c *Call) {
 		out.ErrorCode, out.ErrorMessage = c.failed(fault.Code), messageOf(fault)
 	}
 	c.addWriteRefusals(req, out)
-	if !c.replyWithMigration(req, out) && !c.replyWithSetAside(req, out) && !c.replyWithTiering(req, out) {
+	c.addBackupStatus(req, out)
+	if !c.replyWithMigration(req, out) && !c.replyWithSetAside(req, out) && !c.replyWithTiering(req, out) &&
+		!c.replyWithRestore(req, out) {
 		c.replyWithActors(req, out)
 	}
 }

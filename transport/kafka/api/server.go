@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/placement"
 	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/transport/kafka/sasl"
 )
 
@@ -64,6 +65,8 @@ type Config struct {
 	Partitions actors.PID
 	// Remote is the node's tiered storage; nil without an object store.
 	Remote *partition.RemoteStorage
+	// Backups may be nil: requests about them are then ignored, as by Apache Kafka.
+	Backups backup.Operations
 	// ProducerIDs is the allocator made by cluster.NewProducerIDs.
 	ProducerIDs actors.PID
 	// Coordinators finds those of groups and transactions; without it every group and transaction is COORDINATOR_NOT_AVAILABLE.
