@@ -147,6 +147,22 @@ func (n *Node) BackupStatus() (backup.Status, []backup.Progress) {
 	return n.backups.Status(), n.restorer.Progress()
 }
 
+// checkBackup gives no reason, because reasons name the store and topics, which need a permission.
+func (n *Node) checkBackup() error {
+	if n.backups.Status().Problem != "" {
+		return errors.New("the last restore point is overdue, or there is another problem; run 'troupe backup status'")
+	}
+	return nil
+}
+
+// checkRestores gives no reason either.
+func (n *Node) checkRestores() error {
+	if slices.ContainsFunc(n.restorer.Progress(), func(p backup.Progress) bool { return p.Problem != "" }) {
+		return errors.New("a restore is held up; run 'troupe backup status'")
+	}
+	return nil
+}
+
 // RestoreTopic implements backup.Operations.
 func (n *Node) RestoreTopic(r backup.TopicRequest, by protocol.Requester, done func(*backup.Plan, protocol.Fault)) {
 	if n.restorer == nil || len(n.settings.BackupKeys()) == 0 {

@@ -39,6 +39,12 @@ func (n *Node) conditions() []httpd.Condition {
 	if n.remote != nil {
 		all = append(all, httpd.Condition{Name: "tiered-storage", Check: n.checkRemote, Degrades: true})
 	}
+	if n.backups != nil {
+		all = append(all, httpd.Condition{Name: "backup", Check: n.checkBackup, Degrades: true})
+	}
+	if n.restorer != nil && len(n.settings.BackupKeys()) > 0 {
+		all = append(all, httpd.Condition{Name: "restores", Check: n.checkRestores, Degrades: true})
+	}
 	return all
 }
 
@@ -147,7 +153,7 @@ func checkVoter(voters []protocol.QuorumMember, node protocol.NodeID, limit int)
 func (n *Node) sources() httpd.Sources {
 	s := httpd.Sources{Version: n.config.Version, NodeID: n.settings.NodeID, Actors: func() actors.Stats { return n.system.Stats() }, Table: n.table, Kafka: &n.server.Metrics}
 	s.Groups, s.Clients = &n.gauges, n.told.Metrics
-	s.LoadReports, s.Remote = n.LoadReports, n.remote
+	s.LoadReports, s.Remote, s.Backups = n.LoadReports, n.remote, n.BackupStatus
 	s.Certificates = func() []httpd.Certificate { return n.certificates.sources() }
 	s.Lags = func(ctx context.Context, limit int) ([]group.Lag, int) {
 		return n.groups.Lags(ctx, n.table, n.env.Clock.Now(), limit)

@@ -107,6 +107,27 @@ groups:
         annotations:
           summary: "Uploads from {{ $labels.instance }} to the object store lag"
           description: "Records stay on the local disks until they are uploaded. Run 'troupe cluster tiering'."
+      - alert: TroupeBackupOverdue
+        expr: troupe_backup_point_age_seconds > 3 * troupe_backup_interval_seconds + 60
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The last restore point that {{ $labels.instance }} knows is {{ $value | humanizeDuration }} old"
+          description: "Newer records cannot be restored. 'troupe backup status' shows the reason."
+      - alert: TroupeBackupProblem
+        expr: troupe_backup_problem > 0 unless troupe_backup_point_age_seconds > 3 * troupe_backup_interval_seconds + 60
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The backup has a problem on {{ $labels.instance }}"
+          description: "'troupe backup status' shows the reason."
+      - alert: TroupeRestoreHeldUp
+        expr: troupe_restore_problems > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A restore is held up on {{ $labels.instance }}"
+          description: "Keep the backup until the restore is independent. 'troupe backup status' shows the reason."
       - alert: TroupeUncleanElection
         expr: max(troupe_unclean_election_partitions) > 0
         labels: {severity: critical}

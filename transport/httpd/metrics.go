@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/placement"
 	"github.com/troupe-broker/troupe/group"
 	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
@@ -29,6 +30,8 @@ type Sources struct {
 	Kafka   *api.Metrics
 	// Remote is nil without an object store.
 	Remote *partition.RemoteStorage
+	// Backups is backup.Operations.BackupStatus; nil shows nothing.
+	Backups func() (backup.Status, []backup.Progress)
 	// Disks are the log directories, by path.
 	Disks []Disk
 	// Certificates are those of the listeners that speak TLS; nil shows nothing.
@@ -177,6 +180,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	c.links(out)
 	c.load(out)
 	remoteMetrics(out, c.Remote.Status(c.Table))
+	c.backups(out)
 }
 
 // row names a metric and its labels.

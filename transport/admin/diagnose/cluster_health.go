@@ -54,6 +54,7 @@ func Health(ctx context.Context, c *admin.Client) (h Report, _ error) {
 	h.disks(ctx, c, s.Nodes, gone)
 	h.dataLoss(ctx, c, gone)
 	h.tiering(ctx, c, gone)
+	h.backup(ctx, c, gone)
 	h.configuredRedundancy(ctx, c, len(s.Nodes), l)
 	if s.Info.Stale {
 		h.distrustMetadata()
