@@ -15,5 +15,6 @@ func allRoutes() []route {
 		topicRoutes(),
 		recordRoutes(),
 		clusterRoutes(),
+		backupRoutes(),
 	)
 }

@@ -90,3 +90,27 @@ test("a tiered topic shows both tiers, and the overview shows the store", async 
   await check("overview-tiering");
   await page.close();
 });
+
+test("the overview shows the backup and its restores", async ({ page, open, see, check }) => {
+  const settings = {
+    "remote.storage.url": pathToFileURL(mkdtempSync(join(tmpdir(), "store-"))).href,
+    "backup.enable": "true",
+    "backup.interval.ms": 100,
+    "backup.encryption.key": "k".repeat(32),
+  };
+  const broker = await Cluster.start({ settings });
+  await broker.cli("topic create history");
+  await broker.cli("produce history", "a\nb\nc\n");
+  await broker.cli("backup status --wait 1m");
+  await broker.cli("topic restore history --as earlier --wait 1m");
+  await page.route("**/api/v1/cluster/backup", async (route) => {
+    const problems = ["<b>refused</b>"];
+    await route.fulfill({ json: { ...(await broker.api<object>("GET", "/cluster/backup")), problems } });
+  });
+  await open(`${broker.url()}/`);
+  await see(/^Last restore point.+ ago$/);
+  await see("<b>refused</b>");
+  await page.getByRole("row", { name: /^earlier .+ Independent/ }).waitFor();
+  await check("overview-backup");
+  await page.close();
+});

@@ -19,6 +19,7 @@ import {
   useParam,
 } from "../kit";
 import { DemoPanel } from "./demo";
+import { Backup } from "./overview_backup";
 import { type Cluster, missingNodes, NodeSummary, outage, pace, rate } from "./overview_node";
 import { Tiering } from "./overview_tiering";
 
@@ -66,6 +67,7 @@ function Summary({ cluster }: { cluster: Cluster }) {
         }}
       />
       {!cluster.restricted && <Activity />}
+      {!cluster.restricted && <Backup cluster={cluster} />}
       {!cluster.restricted && <Tiering cluster={cluster} />}
       <header class="section-head">
         <h2>Nodes</h2>
