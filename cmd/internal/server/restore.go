@@ -236,7 +236,11 @@ func (r *restoring) started(ctx context.Context, n *node.Node, safe *Secured, lo
 		return nil
 	}
 	if r.resetAdmin {
-		return n.SetPassword(ctx, adminUser, safe.password)
+		if err := n.SetPassword(ctx, adminUser, safe.password); err != nil {
+			return &problem.Error{What: "cannot reset the password of admin", Why: err.Error(), Cause: err}
+		}
+		log.Info("the password of admin is reset", slog.String("file", filepath.Join(safe.Dir, AdminSecretFile)))
+		return nil
 	}
 	log.Warn("the restored users have their old passwords, so "+AdminSecretFile+" does not log in",
 		slog.String("next", "use the original's password, or run this command again with --reset-admin"))
