@@ -188,6 +188,25 @@ func TestTieredStorageTakesItsKeysFromASecret(t *testing.T) {
 	}
 }
 
+func TestBackupsTakeTheirKeyFromASecret(t *testing.T) {
+	needNetwork(t)
+	t.Parallel()
+	m := render(t, "n", `security: {open: true}, tieredStorage: {url: "s3://b/p"},
+		backup: {enabled: true, url: "s3://c", retentionMs: 2592000000, encryptionKey: {secret: s}}`)
+	got, err := properties.Map(string(m.secrets["n-troupe-config"]["n-troupe-0.properties"]))
+	must(t, err)
+	maps.DeleteFunc(got, func(key, _ string) bool { return !strings.HasPrefix(key, "backup.") })
+	if want := map[string]string{
+		"backup.enable": "true", "backup.url": "s3://c", "backup.retention.ms": "2592000000",
+	}; !maps.Equal(got, want) {
+		t.Errorf("settings %q, want %q", got, want)
+	}
+	m.secrets["s"] = map[string][]byte{"BACKUP_ENCRYPTION_KEY": []byte("key")}
+	if _, env := m.command(0); !slices.Equal(env[1:], []string{"TROUPE_BACKUP_ENCRYPTION_KEY=key"}) {
+		t.Errorf("environment %q", env)
+	}
+}
+
 func TestBrokersUseTheServiceAccount(t *testing.T) {
 	needNetwork(t)
 	t.Parallel()
@@ -220,6 +239,9 @@ func TestBadValuesAreRefused(t *testing.T) {
 		{"tieredStorage: {region: r}", "need tieredStorage.url"},
 		{"tieredStorage: {url: 'file:///d'}", "does not match pattern"},
 		{"tieredStorage: {url: 's3://b'}, config: {remote.storage.url: 's3://c'}", "set by tieredStorage"},
+		{"backup: {enabled: true, encryptionKey: {secret: s}}", "need tieredStorage.url"},
+		{"tieredStorage: {url: 's3://b'}, backup: {enabled: true}", "needs backup.encryptionKey.secret"},
+		{"tieredStorage: {url: 's3://b'}, backup: {url: 's3://c'}, config: {backup.url: 's3://d'}", "set by backup"},
 		{"serviceAccount: {annotations: {a: b}}", "needs serviceAccount.create"},
 		{"external: {type: NodePort}", "need external.addresses"},
 		{"external: {addresses: ['a:1']}", "one address for each"},

@@ -34,6 +34,15 @@ tieredStorage:
   roleArn: ""  # a role to assume with those credentials; web identity does not need it
   cacheBytes: 0  # the download cache, on the broker's volume; 0 is the broker's default of 1 GiB
 
+backup:
+  enabled: false  # continuous backup of all topics and the metadata; needs tieredStorage.url and encryptionKey.secret
+  url: ""  # s3://BUCKET/PREFIX, with the endpoint and credentials of tieredStorage; default: tieredStorage.url
+  encryptionKey:  # random text of at least 32 characters; a restore needs it, so keep a copy outside Kubernetes
+    secret: ""  # an existing Secret
+    key: BACKUP_ENCRYPTION_KEY
+  intervalMs: 0  # between restore points; 0 is the broker's default of one minute
+  retentionMs: 0  # 0 is the broker's default of 7 days, and -1 is unlimited
+
 serviceAccount:
   create: false  # the brokers get no token for the Kubernetes API
   name: ""  # default: that of the StatefulSet with create, otherwise the namespace's default

@@ -41,7 +41,7 @@ labels:
   {{- end }}
 {{- end }}
 
-{{/* The broker settings that tieredStorage stands for, as JSON with the fields config and secretConfig. */}}
+{{/* The broker settings that tieredStorage and backup stand for, as JSON with the fields config and secretConfig. */}}
 {{- define "troupe.tiering" }}
   {{- $config := dict }}
   {{- $secretConfig := dict }}
@@ -57,10 +57,18 @@ labels:
       {{- end }}
     {{- end }}
   {{- end }}
+  {{- with .Values.backup }}
+    {{- range $key, $value := dict "enable" .enabled "url" .url "interval.ms" .intervalMs "retention.ms" .retentionMs }}
+      {{- if $value }}{{ $_ := set $config (print "backup." $key) $value }}{{ end }}
+    {{- end }}
+    {{- with .encryptionKey }}
+      {{- if .secret }}{{ $_ := set $secretConfig "backup.encryption.key" (dict "name" .secret "key" .key) }}{{ end }}
+    {{- end }}
+  {{- end }}
   {{- dict "config" $config "secretConfig" $secretConfig | toJson }}
 {{- end }}
 
-{{/* The values of config and tieredStorage as a properties file. */}}
+{{/* The values of config, tieredStorage and backup as a properties file. */}}
 {{- define "troupe.properties" }}
   {{- range $key, $value := merge (include "troupe.tiering" . | fromJson).config (.Values.config | default dict) }}
     {{- $text := include "troupe.text" (list $key $value) | replace "\\" "\\\\" | replace " " "\\u0020" }}

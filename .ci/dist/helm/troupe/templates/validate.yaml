@@ -28,8 +28,10 @@
 
 {{- $tiering := include "troupe.tiering" . | fromJson }}
 {{- $storeSettings := keys $tiering.config $tiering.secretConfig }}
-{{- if and $storeSettings (not $v.tieredStorage.url) }}
-  {{- fail "the values under tieredStorage need tieredStorage.url" }}
+{{- if and $storeSettings (not ($v.tieredStorage).url) }}
+  {{- fail "the values under tieredStorage and backup need tieredStorage.url" }}
+{{- else if and ($v.backup).enabled (not (($v.backup).encryptionKey).secret) }}
+  {{- fail "backup.enabled needs backup.encryptionKey.secret" }}
 {{- else if and ($v.serviceAccount).annotations (not $v.serviceAccount.create) }}
   {{- fail "serviceAccount.annotations needs serviceAccount.create" }}
 {{- end }}
@@ -42,7 +44,8 @@
   {{- if or (has . $managed) (and $v.rack.fromZone (eq . "broker.rack")) }}
     {{- fail (printf "%s is managed by the chart: remove it from config and secretConfig" .) }}
   {{- else if has . $storeSettings }}
-    {{- fail (printf "%s is set by tieredStorage: remove it from config and secretConfig" .) }}
+    {{- $by := ternary "backup" "tieredStorage" (hasPrefix "backup." .) }}
+    {{- fail (printf "%s is set by %s: remove it from config and secretConfig" . $by) }}
   {{- else if and (hasKey $v.config .) (hasKey $v.secretConfig .) }}
     {{- fail (printf "%s is in both config and secretConfig" .) }}
   {{- else if and $v.security.open (regexMatch "^(listener\\.name\\.internal\\.)?(ssl|sasl)\\." .) }}
