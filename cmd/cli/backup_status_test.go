@@ -30,7 +30,8 @@ func backupFlags(store string) []string {
 // startAlone starts one broker, and returns a function that runs a command once and checks its outcome.
 func startAlone(t *testing.T, addr string, flags ...string) func(line string, exit int, texts ...string) string {
 	s, _ := startServer(t, append([]string{
-		"start", "--set", "listeners=PLAINTEXT://" + addr, "--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=",
+		"start", "--set", "listeners=PLAINTEXT://" + addr, "--set", "log.dirs=" + t.TempDir(),
+		"--set", "http.listener=",
 	}, flags...)...)
 	s.waitFor(t, `"ready"`)
 	return expectOnce(t, addr)
@@ -90,7 +91,8 @@ func TestATopicIsRestoredInARunningCluster(t *testing.T) {
 	expect("topic restore nothing", shell.ExitNotFound, "has no topic nothing")
 	expect("topic restore t --as bad/name", shell.ExitUsage)
 	expect("topic restore t --point 1 --at 1m", shell.ExitUsage)
-	expect("topic restore t --as old --dry-run --point "+string(point), 0, "t 1 more offsets", "is tiered", "live topic")
+	expect("topic restore t --as old --dry-run --point "+string(point), 0, "t 1 more offsets", "is tiered",
+		"live topic")
 	expect("topic describe old", shell.ExitNotFound)
 	expect("topic restore t --as old --wait 1m --point "+string(point), 0, "deleting topic old cancels it",
 		"no longer needs the backup")
@@ -140,6 +142,10 @@ func TestTopicRestoreNamesAMissingObject(t *testing.T) {
 	})
 	expect("topic restore t", shell.ExitFailed, "the restore point is damaged", removed, "--allow-damage")
 	expect("topic restore t --allow-damage --dry-run", 0, "damaged: offsets 0 to 0")
+	// The problem must last for --timeout, so the command as a whole takes longer than that.
+	expect("topic restore t --allow-damage --wait 1m --timeout 2s", shell.ExitFailed, "is held up", removed)
+	awaitOutput(t, addr, "backup status", shell.ExitUnhealthy, "independent no", removed)
+	awaitOutput(t, addr, "cluster health", shell.ExitUnhealthy, "the restore of topic t is held up")
 }
 
 func TestBackupCommandsHonourACLs(t *testing.T) {

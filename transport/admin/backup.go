@@ -96,7 +96,7 @@ func (c *Client) DescribeBackup(ctx context.Context, skip ...int32) (BackupRepor
 		}
 	}
 	wait.Wait()
-	if err := ctx.Err(); err != nil {
+	if err := ctx.Err(); errors.Is(err, context.Canceled) { // after a deadline, the slow nodes are missing
 		return BackupReport{}, err
 	}
 	return mergeBackup(responses), nil
@@ -125,7 +125,9 @@ func (c *Client) askBackup(ctx context.Context, node int32) (none tagged.BackupR
 }
 
 func mergeBackup(responses []*backupResponse) BackupReport {
-	r := BackupReport{Pins: []BackupPin{}, Problems: []string{}, Restores: []backup.Progress{}, Brokers: []BackupBroker{}}
+	r := BackupReport{
+		Pins: []BackupPin{}, Problems: []string{}, Restores: []backup.Progress{}, Brokers: []BackupBroker{},
+	}
 	var known, enabled []*backupResponse
 	var off, silent []int32
 	for _, b := range responses {

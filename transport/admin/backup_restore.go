@@ -210,6 +210,9 @@ func (c *Client) AwaitRestore(ctx context.Context, id string, independent bool, 
 	}
 	for well := time.Now(); ; {
 		r, err := c.DescribeBackup(ctx)
+		if ctx.Err() != nil {
+			return last, ctx.Err()
+		}
 		i := slices.IndexFunc(r.Restores, func(p backup.Progress) bool { return p.ID == id })
 		if err = cmp.Or(err, r.Unknown()); err == nil && i < 0 {
 			err = &problem.Error{What: "no broker knows restore " + id, Kind: problem.NotFound}
@@ -232,7 +235,7 @@ func (c *Client) AwaitRestore(ctx context.Context, id string, independent bool, 
 		}
 		if err == nil {
 			well = time.Now()
-		} else if ctx.Err() == nil && time.Since(well) >= c.config.Timeout {
+		} else if time.Since(well) >= c.config.Timeout {
 			return last, err
 		}
 		select {

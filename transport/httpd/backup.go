@@ -33,7 +33,8 @@ func backupMetrics(out chan<- prometheus.Metric, s backup.Status) {
 	gauge("troupe_backup_point_age_seconds", "Age of the last restore point, or of the process until it knows one.",
 		s.Age.Seconds())
 	gauge("troupe_backup_interval_seconds", "The configured time between restore points.", s.Interval.Seconds())
-	gauge("troupe_backup_problem", "1 if the last restore point is overdue, or the backup has another problem.", problem)
+	gauge("troupe_backup_problem", "1 if the last restore point is overdue, or the backup has another problem.",
+		problem)
 	gauge("troupe_backup_size_bytes", "Bytes of the records in the last restore point.", float64(s.Bytes))
 	gauge("troupe_backup_pending_bytes", "Bytes that wait for their backup from this broker.", float64(s.PendingBytes))
 }

@@ -28,13 +28,13 @@ func statusCommand(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the state of a running cluster's backup and restores",
 		Args: shell.ArgCount(0, 0, "no arguments"),
-		Long: "Show the last restore point, the problems of the backup, and the progress of every restore. The exit\n" +
-			"code is 0 if the backup is healthy and has a restore point, or if backups are off and there is a\n" +
-			"restore. It is 4 otherwise, and if a restore is held up. URLs, topic names and reasons need DESCRIBE on\n" +
-			"the cluster.\n\n" +
-			"--wait waits until the backup has everything that was acknowledged before the command, which takes up\n" +
-			"to two backup.interval.ms, and until no restore needs the backup any more. If the time runs out without\n" +
-			"a problem, the exit code is 124.",
+		Long: "Show the last restore point, the problems of the backup, and the progress of every restore. The\n" +
+			"exit code is 0 if the backup is healthy and has a restore point, or if backups are off and there is\n" +
+			"a restore. It is 4 otherwise, and if a restore is held up. URLs, topic names and reasons need\n" +
+			"DESCRIBE on the cluster.\n\n" +
+			"--wait waits until the backup has everything that was acknowledged before the command, which takes\n" +
+			"about two backup.interval.ms, and until no restore needs the backup any more. If the time runs out\n" +
+			"without a problem, the exit code is 124.",
 		Example: "  troupe backup status\n  troupe backup status --wait 5m && troupe topic delete orders --yes",
 	}
 	wait := cmd.Flags().Duration("wait", 0, "how long to wait for a new restore point, and for restores to finish")

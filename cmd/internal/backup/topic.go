@@ -51,7 +51,7 @@ func TopicRestore(a *shell.App) *cobra.Command {
 	r, choice, f := &topicRestore{App: a}, Choice{}, cmd.Flags()
 	choice.Register(cmd)
 	f.StringVar(&r.request.As, "as", "", "restore it under this `NAME`")
-	f.BoolVar(&r.request.Groups, "groups", false, "also restore the positions of its groups, which must have no members")
+	f.BoolVar(&r.request.Groups, "groups", false, "also restore the positions of its groups, which must be empty")
 	f.BoolVar(&r.request.AllowDamage, "allow-damage", false,
 		"restore it although objects are missing; reading their offsets then fails")
 	f.BoolVar(&r.request.DryRun, "dry-run", false, "only show and check the plan")
@@ -65,9 +65,16 @@ func TopicRestore(a *shell.App) *cobra.Command {
 			return admin.TopicRestore{}, err
 		}
 		r.request.Topic, r.request.Series, r.request.Point, r.request.At = args[0], sel.Series, sel.Point, sel.At
-		return shell.WithClient(a, ctx, func(ctx context.Context, c *admin.Client) (admin.TopicRestore, error) {
-			return r.run(ctx, c, f.Lookup("output").Value.String() == "table")
-		})
+		c, err := a.Connect(ctx) // shell.WithClient would end the plan and the waits after --timeout
+		if err != nil {
+			return admin.TopicRestore{}, err
+		}
+		defer c.Close()
+		out, err := r.run(ctx, c, f.Lookup("output").Value.String() == "table")
+		if err != nil && !errors.As(err, new(*problem.Error)) {
+			err = c.Explain(err)
+		}
+		return out, err
 	})
 }
 
