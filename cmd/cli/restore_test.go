@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/server"
+	"github.com/troupe-broker/troupe/cmd/internal/shell"
+)
+
+const restoreAddr = "127.0.0.1:20786"
+
+var restoreKey = " --set backup.encryption.key=" + strings.Repeat("k", 32)
+
+func nodeFlags(protocol, dir string) string {
+	return " --set http.listener= --set listeners=" + protocol + "://" + restoreAddr + " --set log.dirs=" + dir
+}
+
+// serveUntil runs a broker's command line, and returns when its log has a text.
+func serveUntil(t *testing.T, line, text string) (stop func() int) {
+	t.Helper()
+	s, stop := startServer(t, strings.Fields(line)...)
+	s.waitFor(t, text)
+	return stop
+}
+
+func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
+	store, original, restored := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "new")
+	url, expect := " file://"+store, expectOnce(t, restoreAddr)
+	stop := serveUntil(t, "start "+strings.Join(backupFlags(store), " ")+nodeFlags("PLAINTEXT", original), `"ready"`)
+	expect("topic create orders", 0)
+	produceLines(t, restoreAddr, "orders", "first\nsecond\n")
+	expect("backup status --wait 1m", 0)
+	stop()
+
+	command := "restore" + url + restoreKey + nodeFlags("PLAINTEXT", restored)
+	expect("backup list"+url, 0, "SERIES POINT")
+	expect("backup list file://"+t.TempDir(), shell.ExitNotFound, "no backup")
+	expect("backup verify"+url+restoreKey, 0, "orders 1 1 2", "can be restored")
+	expect("backup verify"+url, shell.ExitUsage, "backup.encryption.key")
+	expect("backup verify"+url+restoreKey+"x", shell.ExitAuth, "wrong encryption key", "metadata/")
+	expect(command+" --at 2999-01-01", shell.ExitUsage, "in the future")
+	expect(command+" --at 2001-01-01", shell.ExitNotFound, "no restore point is as early")
+	expect(command+" --at=", shell.ExitUsage, "empty")
+	expect(command+" --set peer.listeners=127.0.0.1:20787", shell.ExitUsage, "remote.storage.url")
+	expect(command+" --set log.dirs="+original, shell.ExitUsage, "has the data of a cluster")
+	expect(command+" --dry-run", 0, "orders 1 1 2")
+	if _, err := os.Stat(restored); err == nil {
+		t.Fatal("a dry run or a refused restore has created the data directory")
+	}
+
+	serveUntil(t, command, "the cluster is restored")()
+	expect(command+" --point 1000000", shell.ExitUsage, "restored from another point")
+	stop = serveUntil(t, command, "the cluster is restored")
+	expect("backup status --wait 1m", 0, "independent yes")
+	stop()
+
+	objects, _ := filepath.Glob(filepath.Join(store, "backups", "*", "shared", "*"))
+	if len(objects) == 0 {
+		t.Fatal("the backup has no shared object")
+	}
+	for _, name := range objects {
+		if err := os.Remove(name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect("backup verify"+url+restoreKey, shell.ExitUnhealthy, "partition 0 of topic orders", "/shared/")
+	expect(command+" --set log.dirs="+t.TempDir(), shell.ExitUnhealthy, "/shared/", "--allow-damage")
+	serveUntil(t, "start"+nodeFlags("PLAINTEXT", restored), `"ready"`)
+	expect("consume orders -o :end", 0, "first second")
+}
+
+func TestSecureRestoreKeepsPasswordsUnlessAskedTo(t *testing.T) {
+	store, original, restored, expect := t.TempDir(), t.TempDir(), t.TempDir(), expectOnce(t, restoreAddr)
+	admin := func(ca, password string) string {
+		return " --user admin --tls-ca " + filepath.Join(ca, "secure", server.AuthorityFile) +
+			" --password-file " + filepath.Join(password, "secure", server.AdminSecretFile)
+	}
+	stop := serveUntil(t, "start --secure "+strings.Join(backupFlags(store), " ")+nodeFlags("SASL_SSL", original),
+		"secured: clients need")
+	expect("acl allow billing read topic:orders"+admin(original, original), 0)
+	expect("backup status --wait 1m"+admin(original, original), 0)
+	stop()
+
+	command := "restore file://" + store + restoreKey
+	expect(command+" --dry-run", 0, "1 user", "every client can do everything")
+	command += " --secure" + nodeFlags("SASL_SSL", restored)
+	stop = serveUntil(t, command, "--reset-admin")
+	expect("acl list"+admin(restored, original), 0, "billing")
+	expect("acl list"+admin(restored, restored), shell.ExitAuth)
+	stop()
+	serveUntil(t, command+" --reset-admin", "password of admin is reset")
+	expect("acl list"+admin(restored, restored), 0, "billing")
+}
