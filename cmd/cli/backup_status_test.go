@@ -146,6 +146,8 @@ func TestTopicRestoreNamesAMissingObject(t *testing.T) {
 	expect("topic restore t --allow-damage --wait 1m --timeout 2s", shell.ExitFailed, "is held up", removed)
 	awaitOutput(t, addr, "backup status", shell.ExitUnhealthy, "independent no", removed)
 	awaitOutput(t, addr, "cluster health", shell.ExitUnhealthy, "the restore of topic t is held up")
+	expect("topic trim t --to 1 --yes", 0)
+	expect("backup status --wait 1m", 0, "independent yes")
 }
 
 func TestBackupCommandsHonourACLs(t *testing.T) {

@@ -55,6 +55,7 @@ func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
 	expect(command+" --point 1000000", shell.ExitUsage, "restored from another point")
 	stop = serveUntil(t, command, "the cluster is restored")
 	expect("backup status --wait 1m", 0, "independent yes")
+	expect("backup status", shell.ExitUnhealthy, "backups are off")
 	stop()
 
 	objects, _ := filepath.Glob(filepath.Join(store, "backups", "*", "shared", "*"))

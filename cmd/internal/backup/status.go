@@ -29,9 +29,9 @@ func statusCommand(a *shell.App) *cobra.Command {
 		Use: "status", Short: "Show the state of a running cluster's backup and restores",
 		Args: shell.ArgCount(0, 0, "no arguments"),
 		Long: "Show the last restore point, the problems of the backup, and the progress of every restore. The\n" +
-			"exit code is 0 if the backup is healthy and has a restore point, or if backups are off and there is\n" +
-			"a restore. It is 4 otherwise, and if a restore is held up. URLs, topic names and reasons need\n" +
-			"DESCRIBE on the cluster.\n\n" +
+			"exit code is 0 if the backup is healthy and has a restore point, and no restore is held up. It is\n" +
+			"4 otherwise, also if backups are off, unless --wait has waited for a restore. URLs, topic names and\n" +
+			"reasons need DESCRIBE on the cluster.\n\n" +
 			"--wait waits until the backup has everything that was acknowledged before the command, which takes\n" +
 			"about two backup.interval.ms, and until no restore needs the backup any more. If the time runs out\n" +
 			"without a problem, the exit code is 124.",
@@ -44,7 +44,7 @@ func statusCommand(a *shell.App) *cobra.Command {
 			r, err := shell.WithClient(a, ctx, describeBackup)
 			if err == nil {
 				fresh.observe(r)
-				if err = statusError(r); err == nil && *wait > 0 {
+				if err = statusError(r, *wait > 0); err == nil && *wait > 0 {
 					err = fresh.awaited(r)
 				}
 			}
@@ -72,7 +72,7 @@ func describeBackup(ctx context.Context, c *admin.Client) (admin.BackupReport, e
 }
 
 // statusError is nil if the report deserves the exit code 0.
-func statusError(r admin.BackupReport) error {
+func statusError(r admin.BackupReport, waits bool) error {
 	if len(r.Problems) > 0 {
 		return &problem.Error{What: "the backup is unhealthy", Why: r.Problems[0], Kind: problem.Unhealthy}
 	}
@@ -89,7 +89,7 @@ func statusError(r admin.BackupReport) error {
 			What: "the backup has no restore point yet", Why: r.Failure, Next: "troupe backup status --wait 5m",
 			Kind: problem.Unhealthy,
 		}
-	case !r.Enabled && len(r.Restores) == 0:
+	case !r.Enabled && (len(r.Restores) == 0 || !waits):
 		return errBackupsOff
 	}
 	return nil

@@ -22,7 +22,7 @@ func TestStatusSucceedsOnlyWithAHealthyBackupOrRestore(t *testing.T) {
 		{admin.BackupReport{Enabled: true, Latest: point, Restores: held}, shell.ExitUnhealthy},
 		{admin.BackupReport{Restores: held}, shell.ExitUnhealthy},
 	} {
-		if got := shell.ExitCode(t.Context(), statusError(c.report)); got != c.exit {
+		if got := shell.ExitCode(t.Context(), statusError(c.report, true)); got != c.exit {
 			t.Errorf("%+v: exit %d, want %d", c.report, got, c.exit)
 		}
 	}

@@ -243,6 +243,9 @@ func (p *planner) verify(done func(error)) {
 			if err = fmt.Errorf("%w: %v", ErrDamaged, damage[0]); len(damage) > 1 {
 				err = fmt.Errorf("%w, and %d more", err, len(damage)-1)
 			}
+		} else if len(damage) > 0 {
+			p.warn("the damaged offsets hold up the restore, and all new restore points, until the objects are back " +
+				"or 'troupe topic trim' has passed them")
 		}
 		done(err)
 	})
