@@ -21,6 +21,9 @@ func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 	defer mutation.Set(mutation.None)
 	all := All()
 	switch {
+	case m >= mutation.PointSplitsTransactions && m <= mutation.BackupCollectsEarly:
+		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "backup" })
+		seedsMax *= combinedSeeds
 	case m >= mutation.RemoteUnfenced && m <= mutation.BucketNotElected:
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "tiered" && s.Name != "tiered-operator" })
 		seedsMax *= replicatedSeeds

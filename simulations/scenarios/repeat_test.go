@@ -8,7 +8,9 @@ import (
 // TestSameSeedSameHash runs seeds twice in one process, and once with the trace printed: nothing may differ. Fresh processes are
 // compared by cmd/simulate --again 1.
 func TestSameSeedSameHash(t *testing.T) {
-	for _, name := range []string{"swarm", "cluster", "streams", "i2-crash-points", "storage", "raft", "operator"} {
+	for _, name := range []string{
+		"swarm", "cluster", "streams", "i2-crash-points", "storage", "raft", "operator", "backup", "backup-restore",
+	} {
 		s, err := Named(name)
 		if err != nil {
 			t.Fatal(err)

@@ -53,6 +53,8 @@ func All() []Scenario {
 		{"tiered", "any of the swarms with tiered topics and a faulty object store: uploads catch up", Tiered},
 		{"tiered-operator", "operator with tiered topics, and restores of the whole cluster", TieredOperator},
 		{"tiered-combined", "combined with tiered topics: the object store counts as a copy", TieredCombined},
+		{"backup", "every restore point has what the clients did, under faults of nodes and the bucket", Backup},
+		{"backup-restore", "backup, with restores of topics and of the whole cluster under the same faults", BackupRestore},
 		{"balancing", "automatic balancing and repair are safe and settle, whatever gossip reports", Balancing},
 		{"schemas", "the schema registry on three nodes: no id is given twice, no schema is lost", Schemas},
 		{"storage", "one log under every kind of crash (D-RECOVER)", overWorld("storage", StorageLog)},

@@ -48,6 +48,8 @@ type Bucket struct {
 	Contested func(key string) bool
 	// Seen counts requests and faults by kind.
 	Seen map[string]int
+	// Changed, if set, is called when an object has been created or deleted.
+	Changed func(key string, created bool)
 
 	world   *World
 	draw    *Stream
@@ -113,16 +115,35 @@ func (b *Bucket) create(key string, data []byte) error {
 	b.world.Trace.Bytes(data)
 	b.keys, b.sums[key] = slices.Insert(b.keys, i, key), sum
 	b.objects[key] = object{data, Epoch.Add(b.world.now)}
+	if b.Changed != nil {
+		b.Changed(key, true)
+	}
 	return nil
 }
 
-func (b *Bucket) remove(keys []string) {
+// Remove deletes objects at once.
+func (b *Bucket) Remove(keys []string) {
 	for _, key := range keys {
 		if i, ok := slices.BinarySearch(b.keys, key); ok {
 			b.keys = slices.Delete(b.keys, i, i+1)
 			delete(b.objects, key)
+			if b.Changed != nil {
+				b.Changed(key, false)
+			}
 		}
 	}
+}
+
+func (b *Bucket) list(prefix, after string, limit int) (out []env.Object) {
+	first, _ := slices.BinarySearch(b.keys, max(prefix, after+"\x00"))
+	for _, key := range b.keys[first:] {
+		if len(out) == limit || !strings.HasPrefix(key, prefix) {
+			break
+		}
+		o := b.objects[key]
+		out = append(out, env.Object{Key: key, Size: int64(len(o.data)), Modified: o.modified})
+	}
+	return out
 }
 
 type bucketClient struct {
@@ -250,14 +271,7 @@ func (c bucketClient) ReadAt(key string, offset int64, into []byte, done func(er
 func (c bucketClient) List(prefix, after string, limit int, done func([]env.Object, error)) {
 	var out []env.Object
 	c.send(bucketRequest{op: "list", key: prefix, done: func(err error) { done(out, err) }, apply: func() error {
-		first, _ := slices.BinarySearch(c.keys, max(prefix, after+"\x00"))
-		for _, key := range c.keys[first:] {
-			if len(out) == limit || !strings.HasPrefix(key, prefix) {
-				break
-			}
-			o := c.objects[key]
-			out = append(out, env.Object{Key: key, Size: int64(len(o.data)), Modified: o.modified})
-		}
+		out = c.list(prefix, after, limit)
 		return nil
 	}})
 }
@@ -267,9 +281,9 @@ func (c bucketClient) Delete(keys []string, done func(error)) {
 	keys = slices.Clone(keys)
 	c.send(bucketRequest{
 		op: "delete", key: strings.Join(keys, " "), writes: true, done: done,
-		apply: func() error { c.remove(keys); return nil },
+		apply: func() error { c.Remove(keys); return nil },
 		partly: func() {
-			c.remove(slices.DeleteFunc(slices.Clone(keys), func(string) bool { return c.draw.Chance(0.5) }))
+			c.Remove(slices.DeleteFunc(slices.Clone(keys), func(string) bool { return c.draw.Chance(0.5) }))
 		},
 	})
 }

@@ -40,6 +40,8 @@ type Host struct {
 	Skew time.Duration
 	// Split parts the host from the clients: every dial fails and every frame hangs. The nemesis may change it at any time.
 	Split bool
+	// Lag, if set, returns how much later than usual the actor with an ID takes its next step.
+	Lag func(actor string) time.Duration
 
 	// drift is what the clocks gain per second since the world's time since, when they showed shown.
 	drift        float64
@@ -85,6 +87,9 @@ type Process struct {
 	onDeath []func()
 	// Check, if set, runs after everything that the process does and survives: the step invariants.
 	Check func()
+	// running is the event at hand. With Host.Lag, names has the ID of each actor that has had a message.
+	running actors.Runnable
+	names   map[actors.Runnable]string
 }
 
 // Boot starts a new process. The one before must be dead.
@@ -95,6 +100,7 @@ func (h *Host) Boot() *Process {
 	h.lives++
 	h.dark = false
 	h.process = &Process{Host: h, Life: h.lives, origin: h.clock.Duration(0, time.Hour)}
+	h.process.names = map[actors.Runnable]string{}
 	h.World.Trace.Event("boot", int64(h.lives))
 	h.World.Trace.Printf("%s boots, life %d", h.Name, h.lives)
 	return h.process
@@ -184,6 +190,7 @@ func (p *Process) now(run actors.Runnable) {
 	case p.paused:
 		p.held = append(p.held, run)
 	default:
+		p.running = run
 		run.Run()
 		if p.Check != nil && !p.dead {
 			p.Check()
@@ -216,6 +223,9 @@ func (p *Process) OnFailure(f actors.Failure) {
 func (p *Process) OnDeliver(to actors.PID, msg any) {
 	t := &p.Host.World.Trace
 	t.Event(to.ID())
+	if _, plain := p.running.(call); p.Host.Lag != nil && !plain {
+		p.names[p.running] = to.ID()
+	}
 	if t.On() {
 		t.Printf("%s <- %T", to.ID(), msg)
 	}
@@ -232,6 +242,9 @@ func (d dispatcher) Schedule(actor actors.Runnable) {
 	delay := h.sched.Duration(0, h.Timing.Step)
 	if h.sched.Chance(h.Timing.Stall) {
 		delay += h.sched.Exp(h.Timing.StallMean)
+	}
+	if h.Lag != nil {
+		delay += h.Lag(d.p.names[actor])
 	}
 	h.World.after(delay, d.p, actor)
 }
