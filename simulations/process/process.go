@@ -58,6 +58,19 @@ func Troupe(binary, addr, http string) Subject {
 	}}
 }
 
+// Restoring is the Troupe s with `troupe restore` and its arguments in place of `troupe start`.
+func (s Subject) Restoring(args ...string) Subject {
+	command := s.Command
+	s.Command = func(dir string, settings map[string]string) (*exec.Cmd, error) {
+		cmd, err := command(dir, settings)
+		if err == nil {
+			cmd.Args = slices.Concat(cmd.Args[:1], []string{"restore"}, args, cmd.Args[2:])
+		}
+		return cmd, err
+	}
+	return s
+}
+
 // Build compiles cmd/troupe into dir and returns the binary. If TEST_BINARY is set it returns that binary instead,
 // so that the tests of one run share a build.
 func Build(dir string) (string, error) {
