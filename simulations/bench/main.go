@@ -61,6 +61,7 @@ type options struct {
 	warmUpMax                      time.Duration
 	overrides                      map[string]string
 	tiered                         tieredSizes
+	backupMB                       int64
 }
 
 func parseFlags() options {
@@ -72,8 +73,8 @@ func parseFlags() options {
 		"`directory` of Apache Kafka's jars; empty fetches them with Maven, \"none\" measures without Kafka")
 	flag.StringVar(&o.jarCache, "jar-cache", "", "`directory` that keeps fetched jars (default in -work)")
 	flag.StringVar(&o.rowNames, "rows", "",
-		"comma-separated rows, \"tiered\" for tiered-*, or \"all\" for the others (default those marked *)"+
-			describeRows())
+		"comma-separated rows, \"tiered\" for tiered-*, \"backup\" for backup-*, or \"all\" for the others "+
+			"(default those marked *)"+describeRows())
 	flag.StringVar(&o.only, "subjects", "",
 		"measure only subjects whose label has one of these comma-separated `prefixes`, such as \"troupe disk,fio\"")
 	flag.Func("loads", "measure only the produce, end-to-end and scaling workloads that match this `regexp`",
@@ -92,6 +93,7 @@ func parseFlags() options {
 		return parseSettings(list, o.overrides)
 	})
 	o.tiered.addFlags()
+	flag.Int64Var(&o.backupMB, "backup-mb", 2000, "row backup-restore: the small backup, a tenth of the large")
 	flag.Parse()
 	o.span = time.Duration(*seconds * float64(time.Second))
 	return o

@@ -22,6 +22,7 @@ const (
 	usesFio
 	shorthand // repeats workloads of other rows, so "all" omits it
 	tiering   // selected by "tiered", and not by "all"
+	backups   // selected by "backup", and not by "all"
 )
 
 // rows run in this order. Those that share single nodes are adjacent, so that Kafka starts once for them.
@@ -63,6 +64,8 @@ var rows = []row{
 	{"tiered-rebuild", tiering, (*run).tieredRebuildRow, "a new replica with tiering on and off"},
 	{"tiered-objects", tiering, (*run).tieredObjectsRow, "start, fetch and lookup with 1,000 and 1,000,000 objects"},
 	{"tiered-requests", tiering, (*run).tieredRequestsRow, "store requests of 1,000 partitions at 1 KB/s each"},
+	{"backup-produce", backups, (*run).backupProduceRow, "throughput, and p99 at half of it, with backups on and off"},
+	{"backup-restore", backups, (*run).backupRestoreRow, "troupe restore until records are served, 2 GB and 20 GB"},
 }
 
 // selectRows interprets -rows.
@@ -73,9 +76,11 @@ func selectRows(list string) ([]row, error) {
 	case "":
 		wanted = func(r row) bool { return r.traits&published != 0 }
 	case "all":
-		wanted = func(r row) bool { return r.traits&(shorthand|tiering) == 0 }
+		wanted = func(r row) bool { return r.traits&(shorthand|tiering|backups) == 0 }
 	case "tiered":
 		wanted = func(r row) bool { return r.traits&tiering != 0 }
+	case "backup":
+		wanted = func(r row) bool { return r.traits&backups != 0 }
 	default:
 		for _, name := range names {
 			if !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {

@@ -49,7 +49,7 @@ func (s *tieredSizes) addFlags() {
 	flag.Int64Var(&s.historyMB, "history-mb", 2000, "rows tiered-history and tiered-tail: size of the log")
 	flag.Int64Var(&s.rebuildMB, "rebuild-mb", 20_000, "row tiered-rebuild: size of the log; 1 % stays local")
 	flag.IntVar(&s.objects, "objects", 1_000_000, "row tiered-objects: objects of the large partition")
-	flag.IntVar(&s.partitions, "partitions", 1000, "row tiered-requests: partitions")
+	flag.IntVar(&s.partitions, "partitions", 1000, "rows tiered-requests and backup-restore: partitions")
 	flag.IntVar(&s.speedup, "speedup", 15, "row tiered-requests: time compression; 1 takes 40 minutes")
 }
 
@@ -246,7 +246,10 @@ func (r *run) withTiered(l tieredLayout, label string, measure func(*tieredSubje
 }
 
 // remoteMetric sums the series of a troupe_remote_ metric of the first troupe node.
-func remoteMetric(name string) (sum float64, err error) {
+func remoteMetric(name string) (float64, error) { return brokerMetric("troupe_remote_" + name) }
+
+// brokerMetric sums the series of a metric of the first troupe node.
+func brokerMetric(name string) (sum float64, err error) {
 	resp, err := (&http.Client{Timeout: time.Minute}).Get("http://" + loopback(troupePorts+2) + "/metrics")
 	if err != nil {
 		return 0, err
@@ -255,7 +258,7 @@ func remoteMetric(name string) (sum float64, err error) {
 	if err = errors.Join(err, resp.Body.Close()); err != nil {
 		return 0, err
 	}
-	name, found := "troupe_remote_"+name, false
+	found := false
 	for line := range strings.Lines(string(text)) {
 		if fields := strings.Fields(line); strings.HasPrefix(line, name) {
 			value, err := strconv.ParseFloat(fields[len(fields)-1], 64)

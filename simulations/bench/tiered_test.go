@@ -6,14 +6,15 @@ import (
 	"testing"
 )
 
-func TestTieredRowsRunOnlyOnRequest(t *testing.T) {
-	for _, list := range []string{"", "all", "tiered"} {
+func TestTieredAndBackupRowsRunOnlyOnRequest(t *testing.T) {
+	for _, list := range []string{"", "all", "tiered", "backup"} {
 		selected, err := selectRows(list)
 		if err != nil || len(selected) == 0 {
 			t.Fatalf("-rows %q: %d rows, %v", list, len(selected), err)
 		}
 		for _, r := range selected {
-			if strings.HasPrefix(r.name, "tiered-") != (list == "tiered") {
+			family, _, _ := strings.Cut(r.name, "-")
+			if (family == "tiered") != (list == "tiered") || (family == "backup") != (list == "backup") {
 				t.Errorf("-rows %q selects %s", list, r.name)
 			}
 		}

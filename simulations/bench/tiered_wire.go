@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -60,14 +61,21 @@ func (l filledLog) end() int64 { return l.batches * l.batchRecords }
 
 // fillLog writes about the given bytes to an empty partition 0 that c's broker leads.
 func (c *client) fillLog(topic string, bytes int64) (filledLog, error) {
-	const inFlight = 64
 	batch, records := encodeBatch(tieredBatchBytes)
 	l := filledLog{topic, bytes / int64(len(batch)), int64(len(batch)), int64(records)}
-	frame := produceFrame(topic, 0, batch)
-	for i := range l.batches + inFlight {
+	if err := c.fill(topic, [][]byte{produceFrame(topic, 0, batch)}, l.batches); err != nil {
+		return l, err
+	}
+	return l, c.expectOffset(topic, latestOffset, l.end(), l.end())
+}
+
+// fill sends a number of produce requests, cycling through the frames, and waits for their acknowledgements.
+func (c *client) fill(topic string, frames [][]byte, requests int64) error {
+	inFlight := min(64, requests)
+	for i := range requests + inFlight {
 		err := c.conn.SetDeadline(time.Now().Add(time.Minute))
-		if err == nil && i < l.batches {
-			_, err = c.conn.Write(frame)
+		if err == nil && i < requests {
+			_, err = c.conn.Write(frames[i%int64(len(frames))])
 		}
 		if err == nil && i >= inFlight {
 			var body []byte
@@ -76,10 +84,10 @@ func (c *client) fillLog(topic string, bytes int64) (filledLog, error) {
 			}
 		}
 		if err != nil {
-			return l, fmt.Errorf("filling %s: %w", topic, err)
+			return fmt.Errorf("filling %s: %w", topic, err)
 		}
 	}
-	return l, c.expectOffset(topic, latestOffset, l.end(), l.end())
+	return nil
 }
 
 // awaitTail waits until at most the given bytes of the log are local.
@@ -90,13 +98,15 @@ func (c *client) awaitTail(l filledLog, bytes int64) error {
 	})
 }
 
-// logReader consumes partition 0 with one request in flight. It checks the offsets and the CRC of every batch.
+// logReader consumes a partition with one request in flight. It checks the offsets and the CRC of every batch.
 type logReader struct {
 	*client
-	topic  string
-	next   int64 // the base offset of a batch
-	bytes  int64 // read so far
-	buffer []byte
+	topic      string
+	partition  int32
+	fetchBytes int32 // 0 means 8 MiB
+	next       int64 // the base offset of a batch
+	bytes      int64 // read so far
+	buffer     []byte
 }
 
 // advance fetches until it has at least one batch. It ignores those from end on.
@@ -118,7 +128,7 @@ func (l *logReader) advance(end int64) error {
 }
 
 func (l *logReader) fetch() (_ []byte, err error) {
-	if _, err := l.conn.Write(fetchFrame(l.topic, 0, l.next, 8<<20)); err != nil {
+	if _, err := l.conn.Write(fetchFrame(l.topic, l.partition, l.next, cmp.Or(l.fetchBytes, 8<<20))); err != nil {
 		return nil, err
 	}
 	if l.buffer, err = readFrame(l.r, l.buffer); err != nil {
