@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -41,7 +42,8 @@ the background; 'troupe backup status' says when it no longer needs the backup.
 The original may keep running. The restore only adds a pin to its backup, which keeps the point.
 
 It needs the original's backup.encryption.key. A single node without remote.storage.url keeps the
-records in its data directory. After an interruption, run the same command or 'troupe start'.
+records in its data directory. After an interruption, run the same command. Once the node has served,
+'troupe start' works too.
 
 --dry-run lists what would be restored and what is newer, and writes nothing.`
 
@@ -51,7 +53,8 @@ type restoring struct {
 	allowDamage, resetAdmin bool
 }
 
-// savedRestore is restoreFile, from which an interrupted restore continues with the same point.
+// savedRestore is restoreFile, from which an interrupted restore continues with the same point. It has only the URL
+// while that is planned.
 type savedRestore struct {
 	Flags     backupcmd.Choice `json:"flags"`
 	ID        string           `json:"id"`
@@ -60,6 +63,8 @@ type savedRestore struct {
 	Point     int64            `json:"point"`
 	PointTime int64            `json:"point_time"`
 	Started   int64            `json:"started"`
+	// Served says that the node has been ready. Until then, troupe start could bootstrap an empty cluster.
+	Served bool `json:"served"`
 }
 
 // Restore is troupe restore.
@@ -132,7 +137,12 @@ func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.
 			return r.resume(settings, dir, req.URL)
 		}
 	}
-	req.ID = restore.NewID(rand.Uint64())
+	_, err := os.Stat(settings.MetadataLogDir)
+	created := errors.Is(err, fs.ErrNotExist)
+	r.URL, req.ID = req.URL, restore.NewID(rand.Uint64())
+	if err := r.save(settings); err != nil {
+		return startFailure(err, settings)
+	}
 	p, err := backupcmd.Plan(ctx, settings, req)
 	if p != nil {
 		for _, d := range p.Damage {
@@ -140,6 +150,11 @@ func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.
 		}
 	}
 	if err != nil {
+		if ctx.Err() == nil { // it was refused, not interrupted
+			if _ = os.Remove(filepath.Join(settings.MetadataLogDir, restoreFile)); created {
+				_ = os.Remove(settings.MetadataLogDir)
+			}
+		}
 		return err
 	}
 	log := slog.New(a.Handler())
@@ -149,21 +164,17 @@ func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.
 	for _, w := range p.Warnings {
 		log.Warn(w)
 	}
-	r.savedRestore = savedRestore{r.Flags, req.ID, p.URL, p.Series, p.Point.Point, p.Point.Time, p.Restore.Started}
-	if err := r.save(settings); err != nil {
+	r.ID, r.Series, r.Point, r.PointTime, r.Started = req.ID, p.Series, p.Point.Point, p.Point.Time, p.Restore.Started
+	if !settings.HasRemoteStorage() {
+		err = os.MkdirAll(filepath.Join(settings.MetadataLogDir, ownStoreDir), 0o700)
+	}
+	if err = cmp.Or(err, r.save(settings)); err != nil {
 		return startFailure(err, settings)
 	}
 	return nil
 }
 
 func (r *restoring) save(settings *config.Broker) error {
-	dir := settings.MetadataLogDir
-	if !settings.HasRemoteStorage() {
-		dir = filepath.Join(dir, ownStoreDir)
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
 	data, err := json.Marshal(r.savedRestore)
 	if err != nil {
 		return err
@@ -178,21 +189,17 @@ func (r *restoring) save(settings *config.Broker) error {
 // resume loads the restore of a node that has data in dir. It must be the one that the flags ask for.
 func (r *restoring) resume(settings *config.Broker, dir, url string) error {
 	const empty = "a restore needs empty data directories: move the data away, or --set log.dirs=DIR; nothing was changed"
-	var saved savedRestore
-	file := filepath.Join(settings.MetadataLogDir, restoreFile)
-	data, err := os.ReadFile(file)
+	saved, file, err := loadRestore(settings)
 	if errors.Is(err, fs.ErrNotExist) {
 		return &problem.Error{What: dir + " has the data of a cluster", Kind: problem.Invalid,
 			Next: empty + "; 'troupe topic restore' restores a topic in a running cluster"}
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &saved)
 	}
 	if err == nil && (saved.ID == "" || saved.Series == "" || saved.Point <= 0) {
 		err = errors.New("it names no restore point")
 	}
 	if err != nil {
-		return &problem.Error{What: "cannot read " + file, Why: err.Error(), Next: "troupe start", Cause: err}
+		return &problem.Error{What: "cannot read " + file, Why: err.Error(), Cause: err,
+			Next: "if the cluster has served, delete that file and run troupe start; else " + empty}
 	}
 	same := backupcmd.Choice{Series: saved.Series, At: saved.Flags.At, Point: saved.Point}
 	if f := r.Flags; url != saved.URL || f.Series != "" && f.Series != same.Series ||
@@ -203,6 +210,26 @@ func (r *restoring) resume(settings *config.Broker, dir, url string) error {
 	}
 	r.savedRestore = saved
 	return nil
+}
+
+func loadRestore(settings *config.Broker) (saved savedRestore, file string, err error) {
+	file = filepath.Join(settings.MetadataLogDir, restoreFile)
+	data, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(data, &saved)
+	}
+	return saved, file, err
+}
+
+// checkInterrupted refuses a plain start in the place of an interrupted restore.
+func (r *restoring) checkInterrupted(settings *config.Broker) error {
+	saved, file, err := loadRestore(settings)
+	if _, unreadable := errors.AsType[*fs.PathError](err); r != nil || unreadable || saved.Served {
+		return nil // the node reports a directory that it cannot use
+	}
+	return &problem.Error{What: "the restore of this node was interrupted", Kind: problem.Invalid, Cause: err,
+		Why:  file + " does not say that it has served",
+		Next: "repeat troupe restore " + cmp.Or(saved.URL, "URL") + "; to give it up, delete that file and the data"}
 }
 
 // config returns node.Config.Restore.
@@ -216,9 +243,14 @@ func (r *restoring) config() *protocol.Restore {
 }
 
 // started says what differs from what the operator may expect of the running node.
-func (r *restoring) started(ctx context.Context, n *node.Node, safe *Secured, log *slog.Logger) error {
+func (r *restoring) started(ctx context.Context, n *node.Node, b *broker) error {
 	if r == nil {
 		return nil
+	}
+	log, safe := b.log, b.secured
+	r.Served = true
+	if err := r.save(b.settings); err != nil {
+		return startFailure(err, b.settings)
 	}
 	_, restores := n.BackupStatus()
 	for _, p := range restores {

@@ -174,7 +174,7 @@ func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
 		}
 		err := safe.admit(ctx, n, b.log)
 		if err == nil {
-			err = b.restoring.started(ctx, n, safe, b.log)
+			err = b.restoring.started(ctx, n, b)
 		}
 		if err == nil {
 			b.worker.start(n.KafkaAddresses())
@@ -207,6 +207,9 @@ func newBroker(a *shell.App, settings *config.Broker) *broker {
 // serve runs the node until ctx ends. ready is called once clients are served.
 func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.Node) error) error {
 	began, settings, log := time.Now(), b.settings, b.log
+	if err := b.restoring.checkInterrupted(settings); err != nil {
+		return err
+	}
 	spareProcessor()
 	for _, w := range slices.Concat(settings.Warnings(), b.deployment.Warnings) {
 		log.Warn(w.Text, slog.String("key", w.Key))
