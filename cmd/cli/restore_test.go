@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
@@ -51,6 +53,14 @@ func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
 		t.Fatal("a dry run or a refused restore has created the data directory")
 	}
 
+	busy, err := net.Listen("tcp", restoreAddr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(command, shell.ExitFailed, "the address is in use")
+	_ = busy.Close()
+	expect("start"+nodeFlags("PLAINTEXT", restored), shell.ExitUsage, "was interrupted", "troupe restore"+url)
+
 	serveUntil(t, command, "the cluster is restored")()
 	expect(command+" --point 1000000", shell.ExitUsage, "restored from another point")
 	stop = serveUntil(t, command, "the cluster is restored")
@@ -94,4 +104,33 @@ func TestSecureRestoreKeepsPasswordsUnlessAskedTo(t *testing.T) {
 	stop()
 	serveUntil(t, command+" --reset-admin", "password of admin is reset")
 	expect("acl list"+admin(restored, restored), 0, "billing")
+}
+
+func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
+	for name, c := range map[string]struct{ flags, trigger string }{
+		"found by the periodic check": {flags: " --set backup.retention.ms=10000", trigger: "topic list"},
+		"found through a restore":     {trigger: "topic restore orders --as copy"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			store, expect := t.TempDir(), expectOnce(t, restoreAddr)
+			s, _ := startServer(t, strings.Fields("start "+strings.Join(backupFlags(store), " ")+c.flags+
+				nodeFlags("PLAINTEXT", t.TempDir()))...)
+			s.waitFor(t, `"ready"`)
+			expect("topic create orders", 0)
+			produceLines(t, restoreAddr, "orders", "first\n")
+			expect("backup status --wait 1m", 0)
+			objects, _ := filepath.Glob(filepath.Join(store, "backups", "*", "*", "*.log"))
+			for _, name := range objects {
+				if data, err := os.ReadFile(name); err == nil {
+					data[len(data)/3] ^= 1
+					clitest.AsFile(t, name, data)
+				}
+			}
+			execute(t, restoreAddr, c.trigger)
+			s.waitFor(t, "restore points are damaged")
+			execute(t, restoreAddr, "topic delete copy --yes")
+			expect("backup status --wait 1m", 0)
+			expect("backup verify file://"+store+restoreKey, 0, "orders 1 1 1")
+		})
+	}
 }

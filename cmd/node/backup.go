@@ -82,10 +82,16 @@ func (n *Node) backupMetadata() backup.Metadata {
 		return backup.Metadata{}
 	}
 	img, values := n.images.Load(), n.images.Broker().Values()
+	restores := map[string]protocol.TopicID{}
+	for _, r := range img.Restores() {
+		if !r.OfCluster() && r.Phase != protocol.RestoreDone {
+			restores[r.ID] = r.Source
+		}
+	}
 	return backup.Metadata{
 		Ready: true, Supported: img.Level() >= image.LevelBackups && img.Term().ID != 0, InTouch: n.images.InTouch(),
 		Cluster: n.id.cluster, Offset: img.MetadataOffset, Position: img.Term().MetadataPosition,
-		Includes: img.Includes, Live: liveNodes(img),
+		Includes: img.Includes, Live: liveNodes(img), Restores: restores,
 		NextProducerID: img.NextProducerID, LeaderEpoch: img.Seen().LeaderEpoch,
 		Partitions: func(yield func(backup.Leadership) bool) {
 			for t := range img.EachTopic {

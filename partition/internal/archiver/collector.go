@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/bucket"
 	"github.com/troupe-broker/troupe/partition/internal/points"
 	"github.com/troupe-broker/troupe/partition/internal/tiering"
@@ -32,6 +33,7 @@ type findings struct {
 // collector makes passes over all objects of the series.
 type collector struct {
 	task
+	scrubber
 	busy   bool
 	nextAt time.Duration // monotonic
 }
@@ -46,16 +48,23 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 		c.findings.Store(nil)
 		return
 	}
+	if c.suspects == nil {
+		c.suspects = map[protocol.TopicPartition]bool{}
+	}
+	if c.noteRestores(c.config.Metadata().Restores, w.catalog) {
+		c.nextAt = 0
+	}
 	if w.catalog.Latest.Point == 0 || was != nil && was.series == w.series && ctx.Mono() < c.nextAt {
 		return
 	}
 	c.busy = true
 	p := &sweep{Series: Open(c.root, w.series), keys: c.keys, latest: w.catalog, now: ctx.Now().UnixMilli()}
 	p.findings = findings{series: w.series, redo: map[string]int64{}}
-	p.run(c.config.Retention, func(err error) {
-		every := max(c.config.Interval, min(c.config.Retention/10, passEveryMax))
+	every := max(c.config.Interval, min(c.config.Retention/10, passEveryMax))
+	scrub := func(done func(error)) { c.scrub(p, every, ctx.Rand(), done) }
+	p.run(c.config.Retention, scrub, func(err error) {
 		if err != nil {
-			err = fmt.Errorf("cannot expire restore points: %w", err)
+			err = fmt.Errorf("cannot check or expire restore points: %w", err)
 		}
 		if p.err = cmp.Or(p.damage, err); p.err != nil {
 			if every = min(every, 5*c.config.Interval); was == nil || was.err == nil {
@@ -78,7 +87,7 @@ type sweep struct {
 	damage        error
 }
 
-func (s *sweep) run(retention time.Duration, then func(error)) {
+func (s *sweep) run(retention time.Duration, scrub func(func(error)), then func(error)) {
 	var blocked error // keeps garbage from being found, but not missing objects
 	bucket.Steps(func(err error) { then(cmp.Or(err, blocked)) },
 		func(done func(error)) {
@@ -105,7 +114,7 @@ func (s *sweep) run(retention time.Duration, then func(error)) {
 				done(err)
 			})
 		},
-		s.sweepShared, s.sweepPartitions, s.sweepMetadata, s.sweepEntries)
+		s.sweepShared, s.sweepPartitions, s.sweepMetadata, s.sweepEntries, scrub)
 }
 
 func (s *sweep) noteDamage(err error) {
@@ -269,7 +278,7 @@ func (s *sweep) sweepMetadata(done func(error)) {
 	})
 }
 
-// sweepEntries comes last, so that an interrupted pass can load its first catalog again.
+// sweepEntries is the last to delete, so that an interrupted pass can load its first catalog again.
 func (s *sweep) sweepEntries(done func(error)) {
 	if s.first == nil {
 		done(nil)

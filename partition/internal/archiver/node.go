@@ -55,6 +55,8 @@ type Metadata struct {
 	NextProducerID     protocol.ProducerID
 	LeaderEpoch        protocol.LeaderEpoch // the highest
 	Partitions         iter.Seq[Partition]
+	// Restores has the topic that each restore of one reads, by the restore's ID.
+	Restores map[string]protocol.TopicID
 	// Settings encodes what a restore needs beside the records. It may take a while.
 	Settings func() ([]byte, error)
 }
