@@ -102,7 +102,7 @@ func (a *replicaActor) assign(ctx *actors.Context, m *lead) {
 // take gives the replica its role.
 func (a *replicaActor) take(p *protocol.HostedPartition) {
 	a.decided, a.unhurried, a.uncleanEpoch = p.PartitionEpoch, replication.Unhurried(p), p.UncleanEpoch
-	a.incoming = incoming(p, a.node)
+	a.incoming, a.fullISR = incoming(p, a.node), len(p.ISR) >= len(p.Replicas)
 	if p.Leader == a.node || !a.incoming && view.OfHandle(a.handle).Shortage.Load() == view.AwaitsRoom {
 		view.SetShortage(a.handle, view.NoShortage)
 	}

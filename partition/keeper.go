@@ -51,6 +51,7 @@ type keeper struct {
 	nameAtClose bool // closeLog said so
 	touched     bool // the host knows that there is something to checkpoint
 	reporting   bool // housekeep is answered when the flush that runs has ended
+	fullISR     bool // the controller's last decision has every replica in the ISR
 
 	flushing  bool          // a flush is with the flusher
 	unflushed int64         // bytes appended since the last flush was asked for

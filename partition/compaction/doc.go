@@ -17,6 +17,8 @@
 //
 // # What stays
 //
+// No delete horizon passes while a replica is outside the ISR.
+//
 //	a record          that is the newest of its key up to where the map reaches; any record above that
 //	a tombstone       likewise, until its batch's delete horizon: delete.retention.ms after the round that first kept it (KIP-534)
 //	a marker          as long as anything of its transaction is left; from then on until its own delete horizon

@@ -18,6 +18,13 @@ type filter struct {
 	decoder         record.Decoder
 	// tiered says that older records are in an object store, so tombstones and markers must stay.
 	tiered bool
+	// replicaLags is Options.ReplicaLags.
+	replicaLags bool
+}
+
+// expired reports whether the tombstones of a batch may go, or the marker that it is.
+func (f *filter) expired(b record.Batch) bool {
+	return !f.tiered && !f.replicaLags && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.now
 }
 
 // batch returns what stays of b: b itself, another batch, or nil. next is the end of the segment that is written, whose last batch stays.
@@ -27,7 +34,7 @@ func (f *filter) batch(b record.Batch, next int64) (out record.Batch, entry *for
 	if b.IsControl() {
 		spent, entry = f.txns.control(b)
 		spent = spent && !f.tiered
-		discard = mutation.Is(mutation.CompactMarkers) || spent && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.now
+		discard = mutation.Is(mutation.CompactMarkers) || spent && f.expired(b)
 	} else {
 		discard = f.txns.data(b)
 	}
@@ -60,7 +67,7 @@ func (f *filter) keeps(b record.Batch) func(offset int64, key []byte, tombstone 
 	if b.IsControl() {
 		return func(int64, []byte, bool) bool { return true }
 	}
-	expired := !f.tiered && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.now
+	expired := f.expired(b)
 	return func(offset int64, key []byte, tombstone bool) bool {
 		if mutation.Is(mutation.CompactNewest) && key != nil && offset == f.keys.Get(key) {
 			return false

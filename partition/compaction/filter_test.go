@@ -126,6 +126,19 @@ func TestTombstonesStayUntilTheirHorizon(t *testing.T) {
 	expect(t, got, "0:b 2:a-c<10500 4:z", "0:b 2:a-c<10500 4:z", "0:b 2:c<10500 4:z")
 }
 
+func TestNoHorizonPassesWhileAReplicaLags(t *testing.T) {
+	for _, b := range []record.Batch{batchAt(t, 0, record.Options{}, "a", "-"), marker(0, 1, false)} {
+		f := filter{keys: NewOffsetMap(0, 0), mapped: 2, now: 10_000, txns: newTransactions()}
+		for round, lags := range []bool{true, true, false} {
+			f.replicaLags = lags
+			out, _, err := f.batch(b, 2)
+			if b = out; err != nil || (out != nil) != lags {
+				t.Fatalf("round %d: kept=%v, %v", round, out != nil, err)
+			}
+		}
+	}
+}
+
 func TestMarkersStayWithTheirTransactionAndThenUntilTheirHorizon(t *testing.T) {
 	log := []record.Batch{
 		batchAt(t, 0, transactional(1), "a", "1"), batchAt(t, 1, transactional(2), "b", "1"), marker(2, 1, true), marker(3, 2, false),

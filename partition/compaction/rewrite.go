@@ -21,6 +21,9 @@ type Options struct {
 	Now int64
 	// Producers are those the log knew when the round began, or later.
 	Producers []producer.Last
+	// ReplicaLags says that a replica is outside the ISR. Tombstones and markers then stay beyond their delete horizon:
+	// it may have the records that they cancel, and would serve those again as a leader.
+	ReplicaLags bool
 	// MapBytes and MapFactor bound the OffsetMap.
 	MapBytes  int64
 	MapFactor float64
@@ -214,7 +217,7 @@ func (r *Round) plan() error {
 	r.txns = newTransactions()
 	r.filter.keys, r.filter.mapped, r.filter.txns = r.keys, r.end, r.txns
 	r.filter.now, r.filter.deleteRetention = r.o.Now, r.o.Config.DeleteRetention.Milliseconds()
-	r.filter.tiered = r.o.Config.Remote.Enabled
+	r.filter.tiered, r.filter.replicaLags = r.o.Config.Remote.Enabled, r.o.ReplicaLags
 	r.filter.producers = make(map[int64]producer.Last, len(r.o.Producers))
 	for _, p := range r.o.Producers {
 		r.filter.producers[int64(p.ProducerID)] = p

@@ -30,6 +30,8 @@ type RoundBegun struct {
 	Config    *protocol.LogConfig
 	Bounds    compaction.Bounds
 	Producers []producer.Last
+	// ReplicaLags is that of compaction.Options.
+	ReplicaLags bool
 }
 
 // ReplaceSegments hands a rewritten segment to the partition; answered by SegmentsReplaced when it is in place on
