@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -45,6 +46,7 @@ type Partition struct {
 }
 
 func (p *Point) load(sequence int64, done func(error)) {
+	p.Point = sequence
 	p.series.Load(nil, sequence, func(c *points.Catalog, err error) {
 		if err == nil && c.Point == nil {
 			err = fmt.Errorf("%w: entry %d is no restore point; the one before it is %d", ErrNoPoint, sequence, c.Latest.Point)
@@ -145,4 +147,14 @@ func (p *Point) CheckExpiry(then func(error)) {
 		}
 		then(err)
 	})
+}
+
+// UnlessExpired passes on an error from reading the point. A missing object is no damage if the point has expired since
+// it was chosen, so the error then says that, or why it is not known.
+func (p *Point) UnlessExpired(err error, then func(error)) {
+	if !IsDamage(err) {
+		then(err)
+		return
+	}
+	p.CheckExpiry(func(expired error) { then(cmp.Or(expired, err)) })
 }

@@ -65,7 +65,11 @@ const headersTried = 256
 
 // header returns that of a series' last readable entry. damage is why later ones are not.
 func (r *Reader) header(name string, then func(h points.Header, damage, err error)) {
-	s := archiver.Open(r.root, name)
+	r.headerAfter(archiver.Open(r.root, name), -1, then)
+}
+
+// headerAfter lists again if an entry above last is missing, because it may have expired since the listing.
+func (r *Reader) headerAfter(s archiver.Series, last int64, then func(h points.Header, damage, err error)) {
 	s.Sequences(0, func(all []int64, err error) {
 		var damage error
 		var try func(i int)
@@ -80,6 +84,8 @@ func (r *Reader) header(name string, then func(h points.Header, damage, err erro
 					then(e.Header, damage, nil)
 				case !archiver.IsDamage(err):
 					then(points.Header{}, damage, err)
+				case errors.Is(err, archiver.ErrMissing) && all[i] > last:
+					r.headerAfter(s, all[len(all)-1], then)
 				case damage == nil:
 					damage = err
 					fallthrough
@@ -199,10 +205,14 @@ func (r *Reader) Open(sel Selector, then func(*Point, error)) {
 	p := &Point{reader: r}
 	var last points.Header
 	bucket.Steps(func(err error) {
-		if err != nil {
-			p = nil
+		switch {
+		case err == nil:
+			then(p, nil)
+		case IsDamage(err) && !sel.Pinned && p.Point != 0:
+			p.UnlessExpired(err, func(err error) { then(nil, err) })
+		default:
+			then(nil, err)
 		}
-		then(p, err)
 	}, func(done func(error)) {
 		r.Choose(sel.Series, func(name string, err error) {
 			p.Series, p.series = name, archiver.Open(r.root, name)
@@ -241,6 +251,7 @@ func (p *Point) find(sel Selector, last points.Header, done func(error)) {
 		p.series.Search(last, sel.At.UnixMilli(), func(found Ref, err error) {
 			switch {
 			case archiver.IsDamage(err):
+				p.Point = last.Oldest.Point // the first that the search may have needed
 				done(fmt.Errorf("%w; the last restore point before it is %d, which --point chooses", err, found.Point))
 			case err != nil:
 				done(err)

@@ -33,6 +33,8 @@ type Request struct {
 	Download    bool
 	Progress    func(bytes, total int64)
 	AllowDamage bool
+	// MustPin fails the plan without a pin. Otherwise that is a warning, because the store may be read-only.
+	MustPin bool
 	// ID is that of the restore, which pins the point. Empty is a dry run.
 	ID  string
 	Now time.Time
@@ -67,10 +69,12 @@ func Plan(r *backup.Reader, req Request, then func(*Planned, error)) {
 			Started: req.Now.UnixMilli(),
 		}
 		backup.Steps(func(err error) {
-			if err != nil && !errors.Is(err, ErrDamaged) {
-				p.Planned = nil
-			}
-			then(p.Planned, err)
+			s.UnlessExpired(err, func(err error) {
+				if err != nil && !errors.Is(err, ErrDamaged) {
+					p.Planned = nil
+				}
+				then(p.Planned, err)
+			})
 		}, p.compare, p.verify, p.readGroups, p.readLocal, p.pin)
 	})
 }
@@ -296,7 +300,10 @@ func (p *planner) pin(done func(error)) {
 	}
 	s := p.source
 	s.reader.Pin(s.Series, s.Ref.Point, p.ID, p.Now.Add(planPin), func(err error) {
-		if err != nil {
+		if err != nil && p.MustPin {
+			done(fmt.Errorf("cannot pin the restore point: %w", err))
+			return
+		} else if err != nil {
 			p.warn("%s", unpinned(err))
 		}
 		s.CheckExpiry(done)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/partition/backup"
 )
 
@@ -281,6 +282,7 @@ func (r *restorer) plan(m *topicRequest) {
 	req := Request{
 		Selector: backup.Selector{Series: m.Series, Point: m.Point, At: m.At, Topic: m.Topic},
 		URL:      url, As: m.As, Groups: m.Groups, AllowDamage: m.AllowDamage, Now: r.ctx.Now(),
+		MustPin: r.Settings.Bool(config.BackupEnable), // this cluster would delete the point under its own restore
 	}
 	if r.plans++; !m.DryRun {
 		req.ID = NewID(r.ctx.Rand())
