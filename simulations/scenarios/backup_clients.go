@@ -19,18 +19,18 @@ const sourceTopic, middleTopic, sinkTopic, tableTopic = 0, 1, 2, 3
 
 func (b *backupRun) createTopics() {
 	replicas := min(len(b.nodes), []int{1, 1, 2, 3}[b.draw.IntN(4)])
-	sometimesTiered := func(settings ...string) []string {
+	maybeTiered := func(settings ...string) []string {
 		if b.draw.Chance(0.25) {
 			return append(settings, tieredSettings...)
 		}
 		return settings
 	}
 	s := b.spawn("creator", func(s *script) {
-		s.create("source", 1+s.rng.IntN(2), replicas, sometimesTiered()...)
-		s.create("middle", 1, replicas, sometimesTiered()...)
-		s.create("sink", 1, replicas, sometimesTiered()...)
+		s.create("source", 1+s.rng.IntN(2), replicas, maybeTiered()...)
+		s.create("middle", 1, replicas, maybeTiered()...)
+		s.create("sink", 1, replicas, maybeTiered()...)
 		retention := s.rng.Duration(20*time.Millisecond, 400*time.Millisecond).Round(time.Millisecond)
-		compacted := sometimesTiered("cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01",
+		compacted := maybeTiered("cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01",
 			fmt.Sprint("delete.retention.ms=", retention.Milliseconds()))
 		if t := s.create("table", 1, replicas, compacted...); t != nil {
 			t.deleteRetention = retention
@@ -123,6 +123,7 @@ func (b *backupRun) startWorkloads() {
 	start("recreator", chances{0.4, 0, 0.1, 0.2}, (*script).recreateTopic)
 	if len(b.nodes) > 1 {
 		start("mover", chances{0.4, 0.1, 0.4, 0.1}, (*script).moveReplicas)
+		start("outlaster", chances{0, 0, 0.6, 0}, (*script).outlastTombstones)
 	}
 	if b.secret != nil {
 		b.spawn("secret-producer", func(s *script) { s.produceTo(b.secret.logs, 2*s.pace) })
@@ -132,12 +133,12 @@ func (b *backupRun) startWorkloads() {
 	}
 }
 
-// compose returns the records of a batch. A few keys of a compacted topic change often, and the others rarely.
+// compose returns the records of a batch. The keys of a compacted topic fall out of use, so a wrong value stays.
 func (s *script) compose(l *modelLog, txn *modelTxn) (writes []*write) {
 	for range 1 + s.rng.IntN(3) {
 		w := s.newWrite(l, txn)
 		if w.key = fmt.Sprint(w.serial); l.topic.compacted {
-			w.key, w.tombstone = fmt.Sprint("k", s.rng.IntN([]int{2, 12}[s.rng.IntN(2)])), s.rng.Chance(0.35)
+			w.key, w.tombstone = fmt.Sprint("k", len(l.writes)/6+s.rng.IntN(4)), s.rng.Chance(0.35)
 		}
 		writes, l.writes = append(writes, w), append(l.writes, w)
 	}

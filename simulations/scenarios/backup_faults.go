@@ -79,38 +79,51 @@ func (b *backupRun) spreadMark(n *node, mark int) {
 
 // loseRecords makes the lossy topic lose acknowledged records: by a power loss, or by an unclean election.
 func (s *script) loseRecords(m *nemesis) {
-	key := s.lossy.logs[0].key
 	for s.pause(s.plan.Span / 3); !m.stopped && s.active(); s.pause(s.plan.Span / 2) {
-		leader := s.leaderOf(key)
-		if leader == nil || !leader.ready() {
-			continue
-		}
-		_, p := leader.life.broker.Images().Load().Find(key)
-		if p == nil || len(p.Replicas) == 1 {
+		switch leader, follower := s.replicasOf(s.lossy.logs[0]); {
+		case leader == nil:
+		case follower == nil:
 			leader.crash(true)
-			continue
+		default:
+			s.keepDown(follower, 2*s.interval+s.rng.Duration(100*time.Millisecond, 400*time.Millisecond))
+			s.keepDown(leader, s.rng.Duration(time.Second, 2*time.Second))
 		}
-		follower := s.nodes[p.Replicas[slices.IndexFunc(p.Replicas, func(id protocol.NodeID) bool {
-			return id != leader.id
-		})]-1]
-		if follower.restarting {
-			continue
-		}
-		s.keepDown(follower, 2*s.interval+s.rng.Duration(100*time.Millisecond, 400*time.Millisecond), func() {
-			if !leader.restarting {
-				leader.restarting = true
-				leader.crash(false)
-				s.world.After(s.rng.Duration(time.Second, 2*time.Second), leader.bootLater)
-			}
-		})
 	}
 }
 
-// keepDown kills a node, and starts it again after some time and a call of then.
-func (s *script) keepDown(n *node, d time.Duration, then func()) {
+// outlastTombstones keeps a follower of the compacted topic down for longer than delete.retention.ms, and then has it
+// lead.
+func (s *script) outlastTombstones() {
+	s.wait(s.rng.Duration(100*time.Millisecond, s.plan.Span/3), nil)
+	t := s.modelled[tableTopic]
+	if leader, follower := s.replicasOf(t.logs[0]); follower != nil {
+		s.count("replicas down for longer than delete.retention.ms")
+		s.keepDown(follower, t.deleteRetention+500*time.Millisecond)
+		if s.wait(400*time.Millisecond, nil); s.alive() {
+			leader.stopCleanly()
+		}
+	}
+}
+
+// replicasOf returns the leader of a partition and one follower. Each may be nil.
+func (s *script) replicasOf(l *modelLog) (leader, follower *node) {
+	_, p := s.metadata().Find(l.key)
+	if p == nil || p.Leader == protocol.NoNode {
+		return nil, nil
+	}
+	if i := slices.IndexFunc(p.Replicas, func(id protocol.NodeID) bool { return id != p.Leader }); i >= 0 {
+		follower = s.nodes[p.Replicas[i]-1]
+	}
+	return s.nodes[p.Leader-1], follower
+}
+
+// keepDown kills a node that is running, and returns when it is about to start again.
+func (s *script) keepDown(n *node, d time.Duration) {
+	if n.restarting || !s.alive() {
+		return
+	}
 	n.restarting = true
 	n.crash(false)
 	s.wait(d, nil)
-	then()
 	n.bootLater()
 }

@@ -5,7 +5,21 @@ package scenarios
 var Sometimes = map[string][]string{
 	"swarm": sometimesAlone, "cluster": sometimesTogether, "shares": sometimesShared, "balancing": sometimesBalanced,
 	"operator": sometimesOperated(), "schemas": sometimesRegistered, "combined": sometimesCombined,
-	"tiered": sometimesTiered,
+	"tiered": sometimesTiered, "backup": sometimesBackedUp, "backup-restore": sometimesRestored,
+}
+
+var sometimesBackedUp = []string{
+	"restore points", "restore points expired", "entries without a restore point", "backups without garbage",
+	"compacted records in restore points", "losses of committed records", "records deleted", "topics deleted",
+	"marks held up", "transactions committed, TV2=false, with offsets=true",
+	"transactions committed, TV2=true, with offsets=true", "kills", "power losses", "networks rewired", "bucket: late",
+	"bucket: response lost",
+}
+
+var sometimesRestored = []string{
+	"topics restored", "clusters restored", "restored positions", "restored topics in restore points",
+	"crashes in the restore phase pending", "crashes in the restore phase loading",
+	"crashes in the restore phase copying",
 }
 
 var sometimesCombined = []string{
