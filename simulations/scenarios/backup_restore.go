@@ -45,8 +45,8 @@ func BackupRestore(seed uint64, trace io.Writer) *Result {
 			b.underFaults(b.plan.Span/2, func() { readers = b.readCopies("early") })
 		}
 		b.awaitScripts(readers)
-		b.await(b.dependent)
 		b.awaitPoint()
+		b.await(b.dependent)
 		b.deleteBackup()
 		b.awaitScripts(b.readCopies("late"))
 		b.awaitPoint()
@@ -126,9 +126,10 @@ func (s *script) requestRestore(req backup.TopicRequest) {
 	if n == nil || len(points) == 0 {
 		return
 	}
-	if s.rng.Chance(0.7) {
-		req.Point = points[s.rng.IntN(len(points))].Point
+	if s.rng.Chance(0.7) { // often the oldest, which may expire meanwhile
+		req.Point = points[s.rng.IntN(2)*s.rng.IntN(len(points))].Point
 	}
+	process := n.host.Process()
 	n.life.broker.RestoreTopic(req, protocol.Requester{}, func(_ *backup.Plan, f protocol.Fault) {
 		s.world.Trace.Printf("%s: %+v: %v", s.name, req, f)
 		if f.Code == protocol.CorruptMessage {
@@ -137,7 +138,10 @@ func (s *script) requestRestore(req backup.TopicRequest) {
 		responded = true
 		s.notify()
 	})
-	s.wait(2*time.Second, func() bool { return responded })
+	// An abandoned request could begin its restore when the backup is about to be deleted.
+	for s.alive() && !responded && !process.Dead() {
+		s.wait(500*time.Millisecond, func() bool { return responded })
+	}
 }
 
 func (b *backupRun) noteCopy(

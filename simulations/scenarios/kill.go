@@ -23,7 +23,7 @@ func Kill(m mutation.Mutation, seedsMax int) (k Killed) {
 	switch {
 	case m >= mutation.PointSplitsTransactions && m <= mutation.BackupCollectsEarly:
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "backup" })
-		seedsMax *= combinedSeeds
+		seedsMax *= backupSeeds
 	case m >= mutation.RemoteUnfenced && m <= mutation.BucketNotElected:
 		all = slices.DeleteFunc(all, func(s Scenario) bool { return s.Name != "tiered" && s.Name != "tiered-operator" })
 		seedsMax *= replicatedSeeds
@@ -65,6 +65,9 @@ const replicatedSeeds = 8
 
 // combinedSeeds: the rules against silent loss overlap, so one of them alone matters in few seeds.
 const combinedSeeds = 32
+
+// backupSeeds: an upload in the background spans two restore points in about one seed of 300.
+const backupSeeds = 64
 
 // streamedSeeds: likewise a rule of a task's start, only when its last owner has ended in a certain moment.
 const streamedSeeds = 8
