@@ -4,8 +4,13 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/backup"
+	"github.com/troupe-broker/troupe/partition/internal/catalog"
 	"github.com/troupe-broker/troupe/partition/internal/uploader"
 )
+
+// ErrCatalogWaits is that of an Import that is too early. After a crash, that lasts for one and a half
+// remote.log.manager.task.interval.ms.
+var ErrCatalogWaits = catalog.ErrNotYet
 
 // Import gives restored partitions their records in a backup, all at once. Their leaders serve them from then on, and
 // copy them into the object store. It can be repeated. done is called as for Claim.

@@ -17,7 +17,8 @@ func Table() *codec.Table { return table }
 var table = newTable()
 
 func newTable() *codec.Table {
-	return codec.NewTable(slices.Concat(ofController(), ofShares(), ofRepair(), ofSchemas(), ofBackups(), native(), []codec.Entry{
+	others := slices.Concat(ofController(), ofShares(), ofRepair(), ofSchemas(), ofBackups(), native())
+	return codec.NewTable(slices.Concat(others, []codec.Entry{
 		{ID: 16, Message: &Produce{}},
 		{ID: 17, Message: &Produced{}},
 		{ID: 18, Message: &AwaitRecords{}},

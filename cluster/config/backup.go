@@ -53,7 +53,8 @@ func (b *Broker) checkBackup() error {
 	for _, key := range b.BackupKeys() {
 		if len(key) < backupKeyMin {
 			return &Invalid{Key: BackupKey, Conflict: true, Reason: fmt.Sprintf(
-				"%s has a key of fewer than %d characters: %s", BackupKey, backupKeyMin, generate)}
+				"%s has a key of fewer than %d characters (commas and spaces separate keys): %s",
+				BackupKey, backupKeyMin, generate)}
 		}
 	}
 	switch {

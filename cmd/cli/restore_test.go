@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -132,5 +133,24 @@ func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
 			expect("backup status --wait 1m", 0)
 			expect("backup verify file://"+store+restoreKey, 0, "orders 1 1 1")
 		})
+	}
+}
+
+func TestTopicRestoreDoesNotGuessBetweenTopicsOfOneName(t *testing.T) {
+	expect := startAlone(t, restoreAddr, backupFlags(t.TempDir())...)
+	for _, lines := range []string{"wanted\n", "unwanted\n"} {
+		expect("topic create orders", 0)
+		produceLines(t, restoreAddr, "orders", lines)
+		expect("backup status --wait 1m", 0)
+		expect("topic delete orders --yes", 0)
+	}
+	_, said, code := execute(t, restoreAddr, "topic restore orders")
+	first := regexp.MustCompile(`last points (\d+) `).FindStringSubmatch(said)
+	if code == 0 || first == nil {
+		t.Fatalf("exit %d: %s", code, said)
+	}
+	expect("topic restore orders --point "+first[1], 0)
+	if got := expect("consume orders -o :end", 0); got != "wanted\n" {
+		t.Errorf("%q", got)
 	}
 }

@@ -71,7 +71,7 @@ func (n *Node) remoteMetadata() partition.RemoteMetadata {
 	return partition.RemoteMetadata{
 		Ready: true, Supported: img.Level() >= image.LevelTiering && img.Term().ID != 0, Cluster: n.id.cluster,
 		Position: img.Term().MetadataPosition, Includes: img.Includes, Store: img.RemoteStore(),
-		Housekeeper: len(live) > 0 && live[0] == n.id.node, Live: live,
+		Housekeeper: len(live) > 0 && live[0] == n.id.node, Live: live, Restoring: n.checkRestoring() != nil,
 		Topic: func(id protocol.TopicID) partition.RemoteTopic {
 			t, ok := img.TopicByID(id)
 			if !ok {

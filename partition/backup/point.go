@@ -49,7 +49,8 @@ func (p *Point) load(sequence int64, done func(error)) {
 	p.Point = sequence
 	p.series.Load(nil, sequence, func(c *points.Catalog, err error) {
 		if err == nil && c.Point == nil {
-			err = fmt.Errorf("%w: entry %d is no restore point; the one before it is %d", ErrNoPoint, sequence, c.Latest.Point)
+			err = fmt.Errorf("%w: entry %d is no restore point; the one before it is %d", ErrNoPoint, sequence,
+				c.Latest.Point)
 		}
 		if err != nil {
 			done(err)

@@ -16,11 +16,16 @@ import (
 // readsAtOnce bounds the small requests in flight.
 const readsAtOnce = 16
 
+// choicesNamed bounds the restore points in an error.
+const choicesNamed = 10
+
 var (
 	// ErrNoPoint is in the error for a series, restore point or topic that the store does not have.
 	ErrNoPoint = errors.New("nothing to restore")
 	// ErrAmbiguous is in the error for a store with several series, of which none was chosen.
 	ErrAmbiguous = errors.New("the store has several backup series")
+	// ErrSeveralTopics is in the error for a name that several topics have had, if no point was chosen.
+	ErrSeveralTopics = errors.New("the backup has several topics of this name")
 )
 
 // Reader reads the backups in a store, and changes nothing but pins. It must be used in its loop.
@@ -224,7 +229,8 @@ func (r *Reader) Open(sel Selector, then func(*Point, error)) {
 			case err != nil:
 				done(err)
 			case damage != nil && sel.Point == 0 && (sel.At.IsZero() || sel.At.UnixMilli() >= h.Latest.Time):
-				done(fmt.Errorf("%w; the last restore point before it is %d, which --point chooses", damage, h.Latest.Point))
+				done(fmt.Errorf("%w; the last restore point before it is %d, which --point chooses", damage,
+					h.Latest.Point))
 			case h.Latest.Point == 0 && sel.Point == 0:
 				done(fmt.Errorf("%w: the store has no restore point of the series %s", ErrNoPoint, p.Series))
 			default:
@@ -264,17 +270,37 @@ func (p *Point) find(sel Selector, last points.Header, done func(error)) {
 		})
 	default:
 		p.load(last.Latest.Point, func(err error) {
-			if err != nil || sel.Topic == "" || len(p.Partitions(sel.Topic)) > 0 {
+			if err != nil || sel.Topic == "" {
 				done(err)
 				return
 			}
-			for _, d := range slices.Backward(p.catalog.Deleted) {
-				if d.Topic == sel.Topic && d.Last.Point >= last.Oldest.Point {
-					p.load(d.Last.Point, done)
-					return
-				}
-			}
-			done(nil)
+			p.findTopic(sel.Topic, last, done)
 		})
+	}
+}
+
+// findTopic goes back from the latest point to the last one that has a topic.
+func (p *Point) findTopic(name string, last points.Header, done func(error)) {
+	var found []Ref
+	for _, d := range p.Deleted {
+		if d.Topic == name && d.Last.Point >= last.Oldest.Point {
+			found = append(found, d.Last)
+		}
+	}
+	if len(p.Partitions(name)) > 0 {
+		found = append(found, p.Ref)
+	}
+	switch {
+	case len(found) > 1: // typically, a client has created an empty one after a deletion
+		var choices []string
+		for _, r := range found[max(0, len(found)-choicesNamed):] {
+			choices = append(choices, fmt.Sprintf("%d (%s)", r.Point, FormatTime(r.Time)))
+		}
+		done(fmt.Errorf("%w: %s was deleted and created again; choose with --point or --at among their last points %s",
+			ErrSeveralTopics, name, strings.Join(choices, ", ")))
+	case len(found) == 1 && found[0] != p.Ref:
+		p.load(found[0].Point, done)
+	default:
+		done(nil)
 	}
 }

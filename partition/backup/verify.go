@@ -25,7 +25,8 @@ type Damage struct {
 }
 
 func (d Damage) String() string {
-	return fmt.Sprintf("offsets %d to %d of partition %d of topic %s: %s", d.Start, d.End-1, d.Partition, d.Topic, d.Reason)
+	return fmt.Sprintf("offsets %d to %d of partition %d of topic %s: %s", d.Start, d.End-1, d.Partition, d.Topic,
+		d.Reason)
 }
 
 // Verification says what Verify does.
@@ -52,7 +53,8 @@ func (p *Point) Verify(how Verification, then func([]Damage, error)) {
 	v := &verifier{Point: p, Verification: how}
 	Steps(func(err error) {
 		slices.SortFunc(v.damage, func(a, b Damage) int {
-			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Start, b.Start))
+			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition),
+				cmp.Compare(a.Start, b.Start))
 		})
 		then(v.damage, err)
 	}, func(done func(error)) {

@@ -122,7 +122,8 @@ func (f *freshPoint) awaited(r admin.BackupReport) error {
 	if r.Enabled && !f.found {
 		return &problem.Error{
 			What: "timed out waiting for a new restore point", Why: r.Failure, Kind: problem.Timeout,
-			Next: fmt.Sprintf("a --wait above twice the interval of %s", formatMillis(r.Interval)),
+			Next: fmt.Sprintf("remove any cause that is named, and --wait for more than twice the interval of %s",
+				formatMillis(r.Interval)),
 		}
 	}
 	return nil

@@ -43,7 +43,8 @@ func TestARestoredClusterHasTheRecordsSettingsAndPositions(t *testing.T) {
 			if got := [2]int64{r.committed("g", "plain"), r.committed("ahead", "plain")}; got != [2]int64{120, 300} {
 				t.Errorf("the groups are at %v", got)
 			}
-			if got := r.setting("plain", "retention.ms") + " " + r.setting("plain", "max.message.bytes"); got != "-1 5000" {
+			got := r.setting("plain", "retention.ms") + " " + r.setting("plain", "max.message.bytes")
+			if got != "-1 5000" {
 				t.Errorf("the topic has the settings %s", got)
 			}
 			if users := r.Node(1).Images().Load().ScramUsers(); !slices.Equal(users, []string{"alice"}) {
@@ -108,11 +109,14 @@ func TestRestoredRecordsDoNotExpireOnArrival(t *testing.T) {
 	w.must(w.client.ProduceSync(w.ctx, records...).FirstErr())
 	p, err := w.plan(requestFor(w.awaitPoint()))
 	w.must(err)
-	p.Restore.ID, p.Restore.Started = "1", p.Restore.PointTime+(2*time.Hour).Milliseconds() // as if the point were that old
+	// As if the point were two hours old.
+	p.Restore.ID, p.Restore.Started = "1", p.Restore.PointTime+(2*time.Hour).Milliseconds()
 	r := launch(t, troupetest.Restore(p.Restore))
 	r.awaitIndependent()
 	rounds := r.Node(1).RemoteStorage().Status(r.Node(1).Table()).Sequence + 5
-	r.until("retention has run", func() bool { return r.Node(1).RemoteStorage().Status(r.Node(1).Table()).Sequence > rounds })
+	r.until("retention has run", func() bool {
+		return r.Node(1).RemoteStorage().Status(r.Node(1).Table()).Sequence > rounds
+	})
 	r.expect("t", numbers(0, 100)...)
 }
 
@@ -179,7 +183,8 @@ func TestARestoredClusterSharesItsOriginalsURLAndIsBackedUpThere(t *testing.T) {
 	w := start(t)
 	w.create("t", 1, "remote.storage.enable=true")
 	w.produce("t", numbers(0, 200)...)
-	r := w.restored(w.awaitPoint(), troupetest.Set("remote.storage.url", w.url()), troupetest.Set("backup.enable", "true"))
+	r := w.restored(w.awaitPoint(), troupetest.Set("remote.storage.url", w.url()),
+		troupetest.Set("backup.enable", "true"))
 	r.produce("t", "branch")
 	w.produce("t", "original")
 	r.bucket = w.bucket

@@ -112,7 +112,8 @@ func (j *job) produce(t target, number int32, records []record.Record, sequence 
 		done(nil)
 		return
 	}
-	b := record.NewBuilder(record.Options{Idempotent: true, ProducerID: int64(j.ProducerID), BaseSequence: int32(sequence)})
+	b := record.NewBuilder(record.Options{Idempotent: true, ProducerID: int64(j.ProducerID),
+		BaseSequence: int32(sequence)})
 	for _, r := range records[sequence:] {
 		if b.Append(r.Timestamp, r.Key, r.Value, r.Headers); b.Size() >= batchBytes {
 			break

@@ -138,7 +138,8 @@ func (p *planner) choose(latest *Source) error {
 		hint := ""
 		for _, d := range latest.Deleted {
 			if d.Topic == p.Topic {
-				hint = fmt.Sprintf("; the last one that has it is %d (%s)", d.Last.Point, backup.FormatTime(d.Last.Time))
+				hint = fmt.Sprintf("; the last one that has it is %d (%s)", d.Last.Point,
+					backup.FormatTime(d.Last.Time))
 			}
 		}
 		return fmt.Errorf("%w: restore point %d (%s) has no topic %s%s",
@@ -180,7 +181,8 @@ func (p *planner) describeCluster() {
 		return // there is no new cluster to compare with
 	}
 	if p.source.Settings.Authorizer && !enforcesACLs(p.Values) {
-		p.warn("the original enforced its ACLs, but this node has no authorizer.class.name: every client can do everything")
+		p.warn("the original enforced its ACLs, but this node has no authorizer.class.name: " +
+			"every client can do everything")
 	}
 	if n := p.source.Settings.NodeSettings; n > 0 {
 		p.warn("%d dynamic settings of single brokers are not restored", n)
@@ -208,7 +210,8 @@ func (p *planner) describeNewer(latest *Source) {
 			p.Newer.Settings = true
 		}
 		if p.Topic == "" && !protocol.IsInternal(t.Name) && (len(then) == 0 || then[0].Topic != now[0].Topic) {
-			p.Newer.Topics = append(p.Newer.Topics, backup.NewerTopic{Name: t.Name, Offsets: endsOf(now), Created: true})
+			p.Newer.Topics = append(p.Newer.Topics, backup.NewerTopic{Name: t.Name, Offsets: endsOf(now),
+				Created: true})
 		}
 	}
 	if p.Topic == "" && !bytes.Equal(latest.Settings.Records, p.source.Settings.Records) {

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/partition/backup"
 )
 
@@ -54,6 +56,7 @@ type job struct {
 	// warnings are not in the metadata yet.
 	warnings []string
 
+	seenAt                                      time.Duration
 	busy                                        bool
 	backoff, retryAt, pinAt, progressAt, readAt time.Duration
 }
@@ -91,7 +94,7 @@ func (r *restorer) look() {
 		}
 		j := r.jobs[state.ID]
 		if j == nil {
-			j = &job{restorer: r, Restore: state}
+			j = &job{restorer: r, Restore: state, seenAt: now}
 		}
 		if jobs[state.ID] = j; j.busy {
 			continue
@@ -134,7 +137,9 @@ func (j *job) end(err error) {
 // report shows a failure once it has lasted a little: leaders and coordinators need a moment at the start.
 func (j *job) report(err error) {
 	problems, text := *j.problems.Load(), ""
-	if err != nil && (j.backoff >= time.Second || isPermanent(err)) {
+	wait := 2 * j.Settings.Duration("remote.log.manager.task.interval.ms")
+	expected := errors.Is(err, partition.ErrCatalogWaits) && j.ctx.Mono() < j.seenAt+wait
+	if err != nil && !expected && (j.backoff >= time.Second || isPermanent(err)) {
 		text = err.Error()
 	}
 	if problems[j.ID] == text {
@@ -198,10 +203,14 @@ func (j *job) awaitCopy(done func(error)) {
 	if !b.Copied {
 		if now := j.ctx.Mono(); now >= j.progressAt {
 			j.progressAt = now + progressEvery
-			j.ctx.Logger().Info("copying restored records out of the backup", "restore", j.ID, "remainingBytes", b.Bytes)
+			j.ctx.Logger().Info("copying restored records out of the backup", "restore", j.ID, "remainingBytes",
+				b.Bytes)
 		}
 		done(nil)
 		return
+	}
+	if !j.OfCluster() && !slices.ContainsFunc(j.Topics, j.exists) {
+		j.warnings = []string{"the topic was deleted before its restore had ended"}
 	}
 	j.reader.Pin(j.Series, j.Point, j.ID, time.Time{}, func(error) { // a pin that stays expires
 		j.advance(protocol.RestoreDone, func(err error) {
@@ -276,7 +285,8 @@ func (r *restorer) plan(m *topicRequest) {
 		m.done(nil, protocol.Fault{Code: protocol.InvalidTopic, Reason: "The topic name is empty."})
 		return
 	case r.plans >= plansMax:
-		m.done(nil, protocol.Fault{Code: protocol.ThrottlingQuotaExceeded, Reason: "Too many restores are being planned."})
+		m.done(nil, protocol.Fault{Code: protocol.ThrottlingQuotaExceeded,
+			Reason: "Too many restores are being planned."})
 		return
 	}
 	req := Request{

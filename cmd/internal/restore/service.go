@@ -135,7 +135,8 @@ func awaitsHeads(t *image.Topic) bool { return config.IsTiered(t.Config) && t.Re
 func faultOf(err error) protocol.Fault {
 	code := protocol.KafkaStorageError
 	switch {
-	case errors.Is(err, backup.ErrNoPoint), errors.Is(err, backup.ErrAmbiguous):
+	case errors.Is(err, backup.ErrNoPoint), errors.Is(err, backup.ErrAmbiguous),
+		errors.Is(err, backup.ErrSeveralTopics):
 		code = protocol.InvalidRequest
 	case errors.Is(err, backup.ErrKey):
 		code = protocol.InvalidConfig

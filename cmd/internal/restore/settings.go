@@ -61,7 +61,8 @@ func enforcesACLs(v config.Values) bool {
 
 // EncodeSettings returns those of an image, on a broker with some settings.
 func EncodeSettings(img *image.Image, v config.Values) ([]byte, error) {
-	s := Settings{Format: settingsFormat, Defaults: settingsOf(controller.RestoreDefaults(v)), Authorizer: enforcesACLs(v)}
+	s := Settings{Format: settingsFormat, Defaults: settingsOf(controller.RestoreDefaults(v)),
+		Authorizer: enforcesACLs(v)}
 	for t := range img.EachTopic {
 		if t.Name != protocol.TransactionsTopic {
 			factor := max(t.ReplicationFactor(), t.Wanted)

@@ -75,7 +75,8 @@ func (s *Source) selected(r *protocol.Restore) (out []selection) {
 // command returns the one that begins a restore.
 func (s *Source) command(r *protocol.Restore) *protocol.BeginRestore {
 	c := &protocol.BeginRestore{
-		Restore: *r, Defaults: entriesOf(s.Settings.Defaults), NextProducerID: s.NextProducerID, LeaderEpoch: s.LeaderEpoch,
+		Restore: *r, Defaults: entriesOf(s.Settings.Defaults), NextProducerID: s.NextProducerID,
+		LeaderEpoch: s.LeaderEpoch,
 	}
 	if r.OfCluster() {
 		c.Records = s.Settings.Records

@@ -132,7 +132,9 @@ func TestABrokenBranchSaysSo(t *testing.T) {
 	path := w.objectWith(numbers(7, 8)[0])
 	w.must(os.Rename(path, path+".away"))
 	r := launch(t, troupetest.Restore(p.Restore))
-	r.until("the object is reported", func() bool { return strings.Contains(r.progress().Problem, filepath.Base(path)) })
+	r.until("the object is reported", func() bool {
+		return strings.Contains(r.progress().Problem, filepath.Base(path))
+	})
 	r.until("the rest is copied", func() bool { return r.progress().RemainingBytes <= 4096 })
 	if r.progress().Independent {
 		t.Error("the restore counts as independent")

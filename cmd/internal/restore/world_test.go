@@ -213,7 +213,8 @@ func (w *world) plan(req restore.Request, keys ...string) (*restore.Planned, err
 // restored launches another cluster from a restore point.
 func (w *world) restored(point backup.Ref, options ...troupetest.Option) *world {
 	w.Helper()
-	p, err := w.plan(restore.Request{Selector: backup.Selector{Point: point.Point}, ID: restore.NewID(uint64(point.Point))})
+	p, err := w.plan(restore.Request{Selector: backup.Selector{Point: point.Point},
+		ID: restore.NewID(uint64(point.Point))})
 	w.must(err)
 	return launch(w.T, append(options, troupetest.Restore(p.Restore))...)
 }

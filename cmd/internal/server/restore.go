@@ -34,10 +34,10 @@ const (
 	ownStoreDir = ".remote-storage"
 )
 
-const restoreHelp = `Start a new cluster from a restore point (by default the latest), and run a broker like 'troupe start'.
-Run it on every node, with empty data directories. The cluster may have any size and any addresses.
-It serves at once, reads old records from the backup, and copies them to its own remote.storage.url in
-the background; 'troupe backup status' says when it no longer needs the backup.
+const restoreHelp = `Start a new cluster from a restore point (by default the latest), and run a broker like
+'troupe start'. Run it on every node, with empty data directories. The cluster may have any size and
+any addresses. It serves at once, reads old records from the backup, and copies them to its own
+remote.storage.url in the background; 'troupe backup status' says when it no longer needs the backup.
 
 The original may keep running. The restore only adds a pin to its backup, which keeps the point.
 
@@ -81,9 +81,12 @@ func Restore(a *shell.App) *cobra.Command {
 	r.Flags.Register(cmd)
 	f := cmd.Flags()
 	dry := f.Bool("dry-run", false, "show what would be restored, and exit")
-	f.BoolVar(&r.allowDamage, "allow-damage", false, "restore although objects are missing; reading their offsets fails")
-	f.BoolVar(&r.resetAdmin, "reset-admin", false, "with --secure: give the restored user admin the password in secure/")
-	return shell.PrintsTable(a, cmd, backupcmd.PlanTable, func(ctx context.Context, args []string) (*backup.Plan, error) {
+	f.BoolVar(&r.allowDamage, "allow-damage", false,
+		"restore although objects are missing; reading their offsets fails")
+	f.BoolVar(&r.resetAdmin, "reset-admin", false,
+		"with --secure: give the restored user admin the password in secure/")
+	return shell.PrintsTable(a, cmd, backupcmd.PlanTable, func(ctx context.Context, args []string) (*backup.Plan,
+		error) {
 		applyFlags()
 		sel, err := r.Flags.Selector(cmd, a.Now())
 		switch {
@@ -158,7 +161,8 @@ func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.
 		return err
 	}
 	log := slog.New(a.Handler())
-	log.Info("restoring", slog.String("url", p.URL), slog.String("series", p.Series), slog.Int64("point", p.Point.Point),
+	log.Info("restoring", slog.String("url", p.URL), slog.String("series", p.Series),
+		slog.Int64("point", p.Point.Point),
 		slog.String("pointTime", backup.FormatTime(p.Point.Time)), slog.Int("topics", len(p.Topics)),
 		slog.Int("groups", len(p.Groups)))
 	for _, w := range p.Warnings {
@@ -188,7 +192,7 @@ func (r *restoring) save(settings *config.Broker) error {
 
 // resume loads the restore of a node that has data in dir. It must be the one that the flags ask for.
 func (r *restoring) resume(settings *config.Broker, dir, url string) error {
-	const empty = "a restore needs empty data directories: move the data away, or --set log.dirs=DIR; nothing was changed"
+	const empty = "a restore needs empty data directories: move the data away, or --set log.dirs=DIR"
 	saved, file, err := loadRestore(settings)
 	if errors.Is(err, fs.ErrNotExist) {
 		return &problem.Error{What: dir + " has the data of a cluster", Kind: problem.Invalid,
@@ -259,7 +263,7 @@ func (r *restoring) started(ctx context.Context, n *node.Node, b *broker) error 
 		}
 		say, text := log.Info, "the cluster is restored"
 		if p.Point.Point != r.Point {
-			say, text = log.Warn, "the cluster is restored from another point, which the node that bootstrapped it chose"
+			say, text = log.Warn, "the cluster is restored from another point, which another node chose"
 		}
 		say(text, slog.Int64("point", p.Point.Point), slog.String("pointTime", backup.FormatTime(p.Point.Time)),
 			slog.Bool("independent", p.Independent), slog.String("next", "troupe backup status"))

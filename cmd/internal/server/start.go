@@ -219,7 +219,8 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 		return err
 	}
 	n, err := node.Start(ctx, osenv.New(), node.Config{Settings: settings, Version: shell.Version, Logger: log,
-		Loggers: b.loggers, ExpectsUser: b.firstUser, NewClusterID: b.deployment.ClusterID, Restore: b.restoring.config(),
+		Loggers: b.loggers, ExpectsUser: b.firstUser, NewClusterID: b.deployment.ClusterID,
+		Restore: b.restoring.config(),
 		Schemas: state.New(), SchemaValidator: validate.New, Services: append(b.services(), b.consoleServices()...)})
 	if err != nil {
 		return startFailure(err, settings)
@@ -290,8 +291,9 @@ func startFailure(err error, settings *config.Broker) error {
 	case errors.Is(err, node.ErrLocked):
 		return &problem.Error{What: "the data directory is in use", Why: err.Error(), Next: "stop the other broker, or give this one its own --set log.dirs=DIR", Cause: err}
 	case errors.Is(err, node.ErrNotRestored):
-		return &problem.Error{What: "this node is in another cluster than the restored one", Why: err.Error(), Cause: err,
-			Next: "check --join; then empty the data directories of the new nodes, and run troupe restore on each"}
+		return &problem.Error{What: "this node is in another cluster than the restored one", Why: err.Error(),
+			Cause: err,
+			Next:  "check --join; then empty the data directories of the new nodes, and run troupe restore on each"}
 	case errors.Is(err, node.ErrForeign):
 		return &problem.Error{What: "this data belongs to another broker", Why: err.Error(), Next: "the node.id it was written with, or another --set log.dirs=DIR", Cause: err}
 	case errors.Is(err, node.ErrMissing):

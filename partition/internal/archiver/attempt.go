@@ -122,7 +122,9 @@ func (a *attempt) resolve(done func(error)) {
 				seen = append(seen, points.Seen{Log: l, Window: o.Window})
 			}
 		}
-		slices.SortFunc(a.logs, func(x, y *points.Log) int { return tiering.ComparePartitions(x.Partition, y.Partition) })
+		slices.SortFunc(a.logs, func(x, y *points.Log) int {
+			return tiering.ComparePartitions(x.Partition, y.Partition)
+		})
 		if a.behind = a.behind && a.incomplete != nil; a.incomplete == nil {
 			a.makePoint(seen)
 		}
@@ -146,7 +148,8 @@ func (a *attempt) accept(p Partition, o *offer) (l *points.Log, err error) {
 			return nil, fmt.Errorf("node %d: %w", p.Leader, err)
 		}
 	}
-	if failure == nil && p.Name != protocol.TransactionsTopic && (l == nil || l.End != o.Window.Marks[points.MarkLast]) {
+	if failure == nil && p.Name != protocol.TransactionsTopic &&
+		(l == nil || l.End != o.Window.Marks[points.MarkLast]) {
 		failure = errors.New("its upload does not end where the restore point needs it")
 	}
 	if failure != nil {

@@ -56,7 +56,10 @@ func (s Series) EachPartition(logs []*points.Log, visit func(Listed, func(error)
 		flush,
 		func(done func(error)) {
 			rest := slices.DeleteFunc(slices.Clone(logs), func(l *points.Log) bool { return visited[l.Partition] })
-			bucket.Each(len(rest), 1, func(i int, next func(error)) { visit(Listed{Partition: rest[i].Partition}, next) }, done)
+			bucket.Each(len(rest), 1, func(i int, next func(error)) {
+				visit(Listed{Partition: rest[i].Partition},
+					next)
+			}, done)
 		})
 }
 

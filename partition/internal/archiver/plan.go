@@ -110,7 +110,8 @@ func (a *agent) worksOf(p *plan, h *view.Handle, v *view.View, d *draft) []*work
 }
 
 func (a *agent) sessionWork(p *plan, v *view.View, d *draft, m *marked) *work {
-	w, start := &work{draft: d, view: v, marked: m, bound: m.window.Marks[points.MarkLast], all: true}, m.first.LogStartOffset
+	w, start := &work{draft: d, view: v, marked: m, bound: m.window.Marks[points.MarkLast], all: true},
+		m.first.LogStartOffset
 	if m.window.Marks[points.MarkFirst] == 0 { // it may be new since
 		start = 0
 	}
@@ -207,7 +208,9 @@ func (w *work) backlog() (int64, error) {
 // divide makes pieces as far as the round has room. Small backlogs come first, and the others take turns.
 func (a *agent) divide(p *plan) {
 	_, rate := a.config.Uploads()
-	turn := max(0, slices.IndexFunc(p.works, func(w *work) bool { return w.log != nil && a.last.Less(w.log.Partition) }))
+	turn := max(0, slices.IndexFunc(p.works, func(w *work) bool {
+		return w.log != nil && a.last.Less(w.log.Partition)
+	}))
 	p.works = slices.Concat(p.works[turn:], p.works[:turn])
 	for _, small := range []bool{true, false} {
 		room := min(roundObjects*a.config.Limits.ObjectBytes, rate)

@@ -44,17 +44,20 @@ func (a *actor) mayWrite(meta Metadata) bool {
 	}
 	// Writing needs no new read first: if the original has written meanwhile, the sequence is taken.
 	silence := a.Interval*3/2 + Tick(a.Interval)
-	a.alone = a.alone || a.CleanStart || c.Metadata.ID == meta.Position.ID ||
+	a.alone = a.alone || a.CleanStart || meta.Restoring || c.Metadata.ID == meta.Position.ID ||
 		a.ctx.Now().Sub(time.UnixMilli(c.Time)) > silence || a.ctx.Mono()-a.firstReadAt > silence
 	return a.alone
 }
+
+// ErrNotYet is the error of a commit before the catalog was read, or during the wait for an original after a crash.
+var ErrNotYet = errors.New("the catalog of the object store is not writable yet")
 
 // WhyReadOnly is the error for a commit to a catalog that is not writable.
 func (h *Handle) WhyReadOnly() error {
 	if open := h.Problems.List(); len(open) > 0 {
 		return errors.New(open[0].Reason)
 	}
-	return errors.New("the catalog of the object store is not writable yet")
+	return ErrNotYet
 }
 
 // compare returns why a catalog that was found, or its absence, is not what the cluster has used. known is the one

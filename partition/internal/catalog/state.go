@@ -21,6 +21,8 @@ type Metadata struct {
 	Position  protocol.MetadataPosition
 	Includes  func(protocol.MetadataPosition) bool
 	Store     protocol.RemoteStore
+	// Restoring says that the cluster is being restored from a backup, so no original can use its part of the store.
+	Restoring bool
 	// Housekeeper is true on one live node, which does the work that belongs to no leader.
 	Housekeeper bool
 	Live        []protocol.NodeID

@@ -189,7 +189,8 @@ func DecodeEntry(sequence int64, data []byte) (*Entry, error) {
 	}
 	ordered := 0 <= e.Snapshot && e.Snapshot <= sequence && 0 <= e.Oldest.Point &&
 		e.Oldest.Point <= e.Latest.Point && e.Latest.Point <= sequence
-	if e.Sequence != sequence || e.ID == "" || !ordered || sequence > 0 && e.Point != nil != (e.Latest.Point == sequence) {
+	if e.Sequence != sequence || e.ID == "" || !ordered || sequence > 0 &&
+		e.Point != nil != (e.Latest.Point == sequence) {
 		return nil, fmt.Errorf("%w: it is not entry %d of a backup", tiering.ErrCorrupt, sequence)
 	}
 	return e, nil

@@ -85,7 +85,8 @@ func (r *restorer) importHeads(m *Import, done func(error)) {
 			h, data = l.With(e), append(data, chunk...)
 		}
 		by := tiering.Leadership{Claim: state.Catalog.Claim, LeaderEpoch: protocol.LeaderEpoch(h.Last.Epoch)}
-		commit.Edits = append(commit.Edits, tiering.Edit{Partition: h.Partition, By: by, Change: tiering.Import{Head: h}})
+		commit.Edits = append(commit.Edits,
+			tiering.Edit{Partition: h.Partition, By: by, Change: tiering.Import{Head: h}})
 	}
 	finish := func(err error) {
 		if err != nil {
@@ -94,7 +95,8 @@ func (r *restorer) importHeads(m *Import, done func(error)) {
 		}
 		r.commit(commit, func(_ bool, err error) {
 			for _, l := range m.Logs {
-				if h := r.Catalog.State().Catalog.Head(l.Head.Partition); err == nil && (h == nil || h.Restored.ID == "") {
+				if h := r.Catalog.State().Catalog.Head(l.Head.Partition); err == nil &&
+					(h == nil || h.Restored.ID == "") {
 					err = errors.New("the catalog of the object store has not taken the restored partitions")
 				}
 			}
