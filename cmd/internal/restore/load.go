@@ -154,7 +154,7 @@ func (j *job) leader(tp protocol.TopicPartition) (none actors.PID) {
 }
 
 func (j *job) writeGroups(targets []target, done func(error)) {
-	if !j.OfCluster() && !j.Restore.Groups {
+	if !j.OfCluster() && !j.Groups {
 		done(nil)
 		return
 	}

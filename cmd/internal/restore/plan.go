@@ -64,7 +64,7 @@ func Plan(r *backup.Reader, req Request, then func(*Planned, error)) {
 		}
 		p := &planner{Request: req, Planned: &Planned{source: s}}
 		p.Plan = backup.Plan{Restore: req.ID, URL: req.URL, Series: s.Series, Cluster: s.Cluster, Point: s.Ref}
-		p.Planned.Restore = protocol.Restore{
+		p.Restore = protocol.Restore{
 			ID: req.ID, URL: req.URL, Series: s.Series, Point: s.Ref.Point, PointTime: s.Time,
 			Started: req.Now.UnixMilli(),
 		}
@@ -129,7 +129,7 @@ func (p *planner) openLatest(point int64, then func(*Source)) {
 }
 
 func (p *planner) choose(latest *Source) error {
-	s, r := p.source, &p.Planned.Restore
+	s, r := p.source, &p.Restore
 	switch found := s.Partitions(p.Topic); {
 	case p.Topic == "":
 	case protocol.IsInternal(p.Topic):
@@ -145,7 +145,7 @@ func (p *planner) choose(latest *Source) error {
 		return fmt.Errorf("%w: restore point %d (%s) has no topic %s%s",
 			backup.ErrNoPoint, s.Ref.Point, backup.FormatTime(s.Time), p.Topic, hint)
 	default:
-		if r.Source, r.Name, r.Groups = found[0].Topic, p.As, p.Request.Groups; p.As == "" {
+		if r.Source, r.Name, r.Groups = found[0].Topic, p.As, p.Groups; p.As == "" {
 			r.Name = p.Topic
 		}
 	}
@@ -226,7 +226,7 @@ func endsOf(partitions []backup.Partition) (sum int64) {
 	return sum
 }
 
-func (p *planner) withGroups() bool { return p.Topic == "" || p.Request.Groups }
+func (p *planner) withGroups() bool { return p.Topic == "" || p.Groups }
 
 func (p *planner) verify(done func(error)) {
 	how, total, checked := backup.Verification{Download: p.Download}, int64(0), int64(0)

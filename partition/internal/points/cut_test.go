@@ -134,10 +134,11 @@ func (t *modelTxn) visible(cuts []Cut) (all bool, err error) {
 		}
 		cut, marked := cuts[p], e.Marker >= 0 && e.Marker < cuts[p].End
 		i := slices.IndexFunc(cut.Open, func(o Ending) bool { return o.Producer == e.Producer && o.First == e.First })
+		committed := marked && e.Commit || i >= 0 && cut.Open[i].Commit
 		switch {
 		case e.First < cut.End && marked == (i >= 0):
 			return false, fmt.Errorf("partition %d has not exactly one marker", p)
-		case !(marked && e.Commit || i >= 0 && cut.Open[i].Commit):
+		case !committed:
 			hidden++
 		case e.Next > cut.End:
 			return false, fmt.Errorf("partition %d lacks some of its records", p)
