@@ -154,3 +154,34 @@ func TestTopicRestoreDoesNotGuessBetweenTopicsOfOneName(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestBackupKeepsSecretsAndReportsALostKey(t *testing.T) {
+	store, expect := t.TempDir(), expectOnce(t, restoreAddr)
+	start := "start --set backup.secret.topics=vault " + strings.Join(backupFlags(store), " ") +
+		nodeFlags("PLAINTEXT", t.TempDir())
+	stop := serveUntil(t, start, `"ready"`)
+	expect("topic create vault", 0)
+	produceLines(t, restoreAddr, "vault", "the-password\n")
+	expect("backup status --wait 1m", 0)
+	expect("topic restore vault --as copy", shell.ExitUsage, "vault.restored")
+	expect("topic restore vault --as vault.restored-1 --wait 1m", 0)
+	expect("consume vault.restored-1 -o :end", 0, "the-password")
+	expect("backup status --wait 1m", 0)
+	stop()
+	objects, _ := filepath.Glob(filepath.Join(store, "backups", "*", "shared", "*"))
+	if len(objects) < 2 {
+		t.Fatalf("objects: %v", objects)
+	}
+	for _, name := range objects {
+		if data, err := os.ReadFile(name); err != nil || strings.Contains(string(data), "the-password") {
+			t.Errorf("%s: %q, %v", name, data, err)
+		}
+	}
+
+	newKey := " --set backup.encryption.key=" + strings.Repeat("n", 32)
+	stop = serveUntil(t, start+newKey, `"ready"`)
+	awaitOutput(t, restoreAddr, "backup status", shell.ExitUnhealthy, "oldest restore points", "wrong encryption key")
+	stop()
+	serveUntil(t, start+newKey+","+strings.Repeat("k", 32), `"ready"`)
+	expect("backup status --wait 1m", 0)
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -27,6 +28,7 @@ func (n *Node) startBackups() (err error) {
 	n.restorer, err = restore.Start(n.system, restore.Config{
 		Node: n.id.node, Settings: s, Images: n.images, Stores: n.stores, Remote: n.remote, Table: n.table,
 		Groups: n.groups, Controller: n.controller, Reach: n.reach, Joined: n.joined.Load, Failed: n.fail,
+		Kind: topicKinds(s),
 	})
 	if err != nil || !s.Bool(config.BackupEnable) {
 		return err
@@ -68,7 +70,9 @@ func topicKinds(s *config.Broker) func(string) backup.Kind {
 		switch {
 		case slices.Contains(offsets, topic):
 			return backup.Positions
-		case slices.Contains(secret, topic):
+		case slices.ContainsFunc(secret, func(name string) bool {
+			return topic == name || name != "" && strings.HasPrefix(topic, name+restore.SecretSuffix)
+		}):
 			return backup.Secret
 		case topic == protocol.SchemasTopic:
 			return backup.Schemas

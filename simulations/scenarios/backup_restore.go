@@ -84,18 +84,21 @@ func (s *script) restoreTopic() {
 		source = s.modelled[tableTopic] // the name may stand for several
 	}
 	req := backup.TopicRequest{Topic: source.name, As: s.name, Groups: s.rng.Chance(0.8)}
+	if source == s.secret {
+		req.As = source.name + ".restored-" + s.name
+	}
 	var copied *restoredTopic
 	if s.retry(func() error {
 		img := s.metadata()
 		for _, r := range img.Restores() {
-			t, ok := img.Topic(s.name)
-			if !ok || r.Name != s.name {
+			t, ok := img.Topic(req.As)
+			if !ok || r.Name != req.As {
 				continue
 			} else if source == s.secret && r.Phase < protocol.RestoreCopying {
 				return errNoResponse // such a topic is served while its records are written
 			}
 			i := slices.IndexFunc(s.points, func(p *restorePoint) bool { return p.Point == r.Point })
-			copied = s.noteCopy(s.name, t.ID, source, s.points[i], req.Groups)
+			copied = s.noteCopy(req.As, t.ID, source, s.points[i], req.Groups)
 			return nil
 		}
 		s.requestRestore(req)

@@ -82,7 +82,7 @@ func explain(err error, url string) error {
 	case errors.Is(err, backup.ErrAmbiguous):
 		p.Kind, p.Next = problem.Invalid, "troupe backup list "+url
 	case errors.Is(err, backup.ErrNoPoint):
-		p.Kind, p.Next = problem.NotFound, "check the URL and its prefix; troupe backup list shows the restore points"
+		p.Kind, p.Next = problem.NotFound, "troupe backup list shows the restore points under a URL"
 	case errors.Is(err, backup.ErrKey):
 		p.Kind, p.Next = problem.Auth, "give the original cluster's "+config.BackupKey
 	case errors.Is(err, backup.ErrLaterFormat):

@@ -155,7 +155,7 @@ func (r *topicRestore) table(t admin.TopicRestore) [][]string {
 	out := PlanTable(&t.Plan)
 	for _, topic := range t.Plan.Topics {
 		if t.NotInBackup != nil {
-			out = append(out, []string{fmt.Sprintf("The live topic %s has %s with later timestamps.",
+			out = append(out, []string{fmt.Sprintf("The live topic %s has %s with timestamps after that point.",
 				topic.Source, display.Count(int(*t.NotInBackup), "offset"))})
 		}
 		if !topic.Local {

@@ -111,13 +111,18 @@ func TestRestoredRecordsDoNotExpireOnArrival(t *testing.T) {
 	w.must(err)
 	// As if the point were two hours old.
 	p.Restore.ID, p.Restore.Started = "1", p.Restore.PointTime+(2*time.Hour).Milliseconds()
-	r := launch(t, troupetest.Restore(p.Restore))
-	r.awaitIndependent()
-	rounds := r.Node(1).RemoteStorage().Status(r.Node(1).Table()).Sequence + 5
-	r.until("retention has run", func() bool {
-		return r.Node(1).RemoteStorage().Status(r.Node(1).Table()).Sequence > rounds
-	})
-	r.expect("t", numbers(0, 100)...)
+	first := launch(t, troupetest.Restore(p.Restore), troupetest.Set("backup.enable", "true"))
+	first.expectAfterRetention("t", numbers(0, 100)...)
+	first.restored(first.awaitPoint()).expectAfterRetention("t", numbers(0, 100)...)
+}
+
+func (w *world) expectAfterRetention(topic string, values ...string) {
+	w.Helper()
+	w.awaitIndependent()
+	sequence := func() int64 { return w.Node(1).RemoteStorage().Status(w.Node(1).Table()).Sequence }
+	rounds := sequence() + 5
+	w.until("retention has run", func() bool { return sequence() > rounds })
+	w.expect(topic, values...)
 }
 
 func (w *world) registry(method, path, body string) string {

@@ -17,6 +17,12 @@ import (
 // planPin is how long a plan's pin lasts. The restorer replaces it.
 const planPin = 15 * time.Minute
 
+// SecretSuffix makes the name of a secret topic's copy that is secret too. Anything may follow it.
+const SecretSuffix = ".restored"
+
+// errNotSecret is in the error for a copy that the backup would not encrypt.
+var errNotSecret = errors.New("the backup would not encrypt the copy of this secret topic")
+
 // ErrDamaged is in the error for a restore point that lacks objects. The plan lists them.
 var ErrDamaged = errors.New("the restore point is damaged")
 
@@ -27,6 +33,8 @@ type Request struct {
 	// As and Groups are those of a backup.TopicRequest, if the Selector has a topic.
 	As     string
 	Groups bool
+	// Kind is backup.Config.Kind of the cluster that gets the topic. It may be nil.
+	Kind func(topic string) backup.Kind
 	// Values are the settings of the brokers that will have the restored data.
 	Values config.Values
 	// Download checks the content of all objects, and not only their sizes. Progress may be nil.
@@ -135,7 +143,7 @@ func (p *planner) choose(latest *Source) error {
 	case protocol.IsInternal(p.Topic):
 		return fmt.Errorf("%w: %s is restored only with its cluster", backup.ErrNoPoint, p.Topic)
 	case len(found) == 0:
-		hint := ""
+		hint := ", and a deleted topic is only kept for backup.retention.ms"
 		for _, d := range latest.Deleted {
 			if d.Topic == p.Topic {
 				hint = fmt.Sprintf("; the last one that has it is %d (%s)", d.Last.Point,
@@ -144,7 +152,13 @@ func (p *planner) choose(latest *Source) error {
 		}
 		return fmt.Errorf("%w: restore point %d (%s) has no topic %s%s",
 			backup.ErrNoPoint, s.Ref.Point, backup.FormatTime(s.Time), p.Topic, hint)
+	case found[0].Kind == backup.Secret && p.As != "" && p.Kind != nil && p.Kind(p.As) != backup.Secret:
+		return fmt.Errorf("%w: name it %s%s, or list %s in backup.secret.topics", errNotSecret, p.Topic, SecretSuffix,
+			p.As)
 	default:
+		if p.Groups && found[0].Kind != backup.Data {
+			p.warn("the positions of groups are not restored, because the records get new offsets")
+		}
 		if r.Source, r.Name, r.Groups = found[0].Topic, p.As, p.Groups; p.As == "" {
 			r.Name = p.Topic
 		}

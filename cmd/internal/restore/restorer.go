@@ -291,7 +291,7 @@ func (r *restorer) plan(m *topicRequest) {
 	}
 	req := Request{
 		Selector: backup.Selector{Series: m.Series, Point: m.Point, At: m.At, Topic: m.Topic},
-		URL:      url, As: m.As, Groups: m.Groups, AllowDamage: m.AllowDamage, Now: r.ctx.Now(),
+		URL:      url, As: m.As, Groups: m.Groups, AllowDamage: m.AllowDamage, Now: r.ctx.Now(), Kind: r.Kind,
 		MustPin: r.Settings.Bool(config.BackupEnable), // this cluster would delete the point under its own restore
 	}
 	if r.plans++; !m.DryRun {

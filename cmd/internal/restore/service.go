@@ -29,6 +29,8 @@ type Config struct {
 	Table      *partition.Table
 	Groups     *group.Directory
 	Controller func() actors.PID
+	// Kind is backup.Config.Kind.
+	Kind func(topic string) backup.Kind
 	// Reach returns a router of another node. It is zero without a link.
 	Reach func(node protocol.NodeID, router string) actors.PID
 	// Joined says that the node has current metadata.
@@ -138,6 +140,8 @@ func faultOf(err error) protocol.Fault {
 	case errors.Is(err, backup.ErrNoPoint), errors.Is(err, backup.ErrAmbiguous),
 		errors.Is(err, backup.ErrSeveralTopics):
 		code = protocol.InvalidRequest
+	case errors.Is(err, errNotSecret):
+		code = protocol.InvalidTopic
 	case errors.Is(err, backup.ErrKey):
 		code = protocol.InvalidConfig
 	case isPermanent(err):

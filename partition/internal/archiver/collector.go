@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -114,7 +115,7 @@ func (s *sweep) run(retention time.Duration, scrub func(func(error)), then func(
 				done(err)
 			})
 		},
-		s.sweepShared, s.sweepPartitions, s.sweepMetadata, s.sweepEntries, scrub)
+		s.sweepShared, s.sweepPartitions, s.sweepMetadata, s.checkKeys, s.sweepEntries, scrub)
 }
 
 func (s *sweep) noteDamage(err error) {
@@ -275,6 +276,21 @@ func (s *sweep) sweepMetadata(done func(error)) {
 			}
 			done(nil) // after a change of the key, the next point has another object
 		})
+	})
+}
+
+// checkKeys reports a key that was removed before its restore points have expired.
+func (s *sweep) checkKeys(done func(error)) {
+	if s.first == nil {
+		done(nil)
+		return
+	}
+	s.Settings(s.first.Settings, s.keys, func(_ []byte, err error) {
+		if errors.Is(err, points.ErrKey) {
+			s.damage = cmp.Or(s.damage, fmt.Errorf(
+				"the oldest restore points cannot be restored; add their key after a comma until they expire: %w", err))
+		}
+		done(nil)
 	})
 }
 

@@ -103,6 +103,18 @@ func (d *draft) restart(like points.Log, v *view.View, start, ticket, now int64)
 	d.pending, d.unoffered, d.synced, d.pass, d.next = noTicket, noTicket, 0, &pass{now, compactionsOf(v)}, nil
 }
 
+// notePause keeps the time that does not count for the retention of restored records. Without it, they could expire on
+// arrival in the next restore.
+func (d *draft) notePause(v *view.View) {
+	r, paused := view.OfView(v).Remote, int64(0)
+	if r != nil && r.Head != nil && d.log.Start < r.Head.Restored.End {
+		paused = r.Head.Restored.Paused
+	}
+	if l := *d.log; l.Paused != paused {
+		l.Paused, d.log = paused, &l
+	}
+}
+
 func (d *draft) checkedFor(h *view.Handle, epoch protocol.LeaderEpoch) bool {
 	return d.handle == h && d.epoch == epoch && !d.checked.Stale()
 }

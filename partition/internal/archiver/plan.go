@@ -127,6 +127,7 @@ func (a *agent) sessionWork(p *plan, v *view.View, d *draft, m *marked) *work {
 	if m.begun = true; d.log.Start < start {
 		d.log = d.log.From(start)
 	}
+	d.notePause(v)
 	if d.log.End < v.LogStartOffset {
 		w.view, w.bound = m.first, min(w.bound, m.first.HighWatermark)
 		if d.log.End >= w.bound && w.bound < m.window.Marks[points.MarkLast] {

@@ -37,6 +37,8 @@ type Log struct {
 	Began int64 `json:"began"`
 	// Synced is a time at which the log had all committed records, in Unix milliseconds; 0 if it never had.
 	Synced int64 `json:"synced,omitempty"`
+	// Paused is tiering.Restored.Paused of a partition that still has restored records. A restore adds its own.
+	Paused int64 `json:"paused,omitempty"`
 
 	Start   int64             `json:"start"`
 	End     int64             `json:"end"` // exclusive

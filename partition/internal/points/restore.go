@@ -51,7 +51,7 @@ func (c *Catalog) Import(l *Log, restore string, as protocol.TopicID, name strin
 		marker.SetLeaderEpoch(max(h.Last.Epoch, 0))
 		m.Markers.Batches, m.Markers.End = append(m.Markers.Batches, marker...), m.Markers.End+1
 	}
-	h.Restored = tiering.Restored{ID: restore, End: m.Markers.End, Paused: max(0, now-c.Latest.Time)}
+	h.Restored = tiering.Restored{ID: restore, End: m.Markers.End, Paused: max(0, l.Paused) + max(0, now-c.Latest.Time)}
 	return m
 }
 
