@@ -81,12 +81,16 @@ func (a *agent) findRemote(w *work, extents []tiering.Extent, then func(error)) 
 	}, then)
 }
 
+// sharedBytesMax is lower than the limit of tiered storage. A shared chunk is stored twice from its merge until the
+// earlier restore points expire, and above this size that costs about as much as a request of its own.
+const sharedBytesMax = 512 << 10
+
 // pack gives each large piece an object, and has the small ones share.
 func (a *agent) pack(works []*work) (objects []*object) {
 	var open *object
 	for _, w := range works {
 		for _, p := range w.pieces {
-			if !a.config.Limits.Shares(w.view.Config, p.bytes) {
+			if p.bytes >= sharedBytesMax || !a.config.Limits.Shares(w.view.Config, p.bytes) {
 				objects = append(objects, &object{parts: []part{{p, w}}, bytes: p.bytes})
 				continue
 			}
