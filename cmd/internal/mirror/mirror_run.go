@@ -153,7 +153,7 @@ func mirrorWorker(a *shell.App, ctx context.Context, login mirror.Login, f mirro
 	if err != nil {
 		return nil, err
 	}
-	plugins := server.Plugins(a)
+	plugins, login := server.Plugins(a), guarded(login, f)
 	plugins.Connectors = slices.Concat(a.ExtraPlugins.Connectors, login.Plugins(), plugins.Connectors) // first match
 	return worker.Start(ctx, worker.Config{
 		Settings: f.Worker, Client: client, Login: a.Login, Plugins: plugins,
