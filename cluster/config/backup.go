@@ -10,6 +10,8 @@ import (
 const (
 	BackupEnable = "backup.enable"
 	BackupKey    = "backup.encryption.key"
+	// BackupSeries is the cluster-wide dynamic setting in which the cluster remembers its series.
+	BackupSeries = "backup.series"
 
 	backupURL = "backup.url"
 	// backupKeyMin is the least length of a key. Nothing slows down guessing it.
@@ -31,6 +33,9 @@ var brokerBackupKeys = []Key{
 	{Name: "backup.retention.ms", Type: Long, Default: "604800000", Valid: atLeast(-1), Enforced: true,
 		Doc: "Milliseconds for which restore points and their records are kept; -1 is unlimited, and the latest " +
 			"point always stays."},
+	{Name: BackupSeries, Type: String, Default: "", Update: ClusterWide, Enforced: true,
+		Doc: "Set by the cluster to its backup series and URL; while the store lacks that series, health checks fail " +
+			"until you delete this setting."},
 	{Name: "backup.secret.topics", Type: List, Default: "", Enforced: true,
 		Doc: "Topics whose records a backup encrypts, beside Connect's config topic; a restore gives them " +
 			"new offsets."},
@@ -57,7 +62,9 @@ func (b *Broker) checkBackup() error {
 				BackupKey, backupKeyMin, generate)}
 		}
 	}
-	switch {
+	switch series, _ := Find(b.values.Static, BackupSeries); {
+	case series != "":
+		return unhonoured(BackupSeries, BackupSeries+" is not supported in a file: the cluster sets it")
 	case !b.Bool(BackupEnable):
 	case !b.HasRemoteStorage():
 		return &Invalid{Key: BackupEnable, Conflict: true, Reason: BackupEnable + "=true requires " + RemoteURL}

@@ -122,7 +122,7 @@ var addedSettings = []struct {
 	}},
 	{4, protocol.ResourceTopic, []string{protocol.SchemasReadOnly}},
 	{4, protocol.ResourceGroup, []string{"share.stop.on.data.loss"}},
-	{4, protocol.ResourceBroker, []string{config.RollbackDetected}},
+	{4, protocol.ResourceBroker, []string{config.RollbackDetected, config.BackupSeries}},
 }
 
 // settingLevel returns the feature level from which a setting may be stored in the metadata.

@@ -41,7 +41,8 @@ func Restorable(r image.Record) bool {
 		return true
 	case *image.ConfigChanged:
 		return r.Resource == protocol.ResourceGroup || r.Resource == protocol.ResourceMetrics ||
-			r.Resource == protocol.ResourceBroker && r.Name == "" && r.Key != config.RollbackDetected
+			r.Resource == protocol.ResourceBroker && r.Name == "" && r.Key != config.RollbackDetected &&
+				r.Key != config.BackupSeries
 	}
 	return false
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -184,4 +185,27 @@ func TestBackupKeepsSecretsAndReportsALostKey(t *testing.T) {
 	stop()
 	serveUntil(t, start+newKey+","+strings.Repeat("k", 32), `"ready"`)
 	expect("backup status --wait 1m", 0)
+}
+
+func TestBackupReportsAStoreThatHasLostItsSeries(t *testing.T) {
+	disk, expect := filepath.Join(t.TempDir(), "disk"), expectOnce(t, restoreAddr)
+	start := "start " + strings.Join(backupFlags(t.TempDir()), " ") + " --set backup.url=file://" + disk +
+		nodeFlags("PLAINTEXT", t.TempDir())
+	stop := serveUntil(t, start, `"ready"`)
+	awaitOutput(t, restoreAddr, "config describe cluster", 0, "backup.series")
+	move := func(from, to string) {
+		stop()
+		if err := errors.Join(os.RemoveAll(to), os.Rename(from, to)); err != nil {
+			t.Fatal(err)
+		}
+		stop = serveUntil(t, start, `"ready"`)
+	}
+	move(disk, disk+".unmounted")
+	awaitOutput(t, restoreAddr, "backup status", shell.ExitUnhealthy, "has lost the series")
+	move(disk+".unmounted", disk)
+	expect("backup status --wait 1m", 0, "_1 latest point")
+	move(disk, disk+".lost")
+	awaitOutput(t, restoreAddr, "cluster health", shell.ExitUnhealthy, "has lost the series")
+	expect("config alter cluster --unset backup.series", 0)
+	expect("backup status --wait 1m", 0, "_2 latest point")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -37,7 +38,8 @@ func (n *Node) startBackups() (err error) {
 		Node: n.id.node, Table: n.table, URL: s.BackupURL(), Keys: s.BackupKeys(), Limits: n.remoteLimits(),
 		Interval: s.Duration("backup.interval.ms"), Retention: s.Duration("backup.retention.ms"),
 		Metadata: n.backupMetadata, Kind: topicKinds(s), Reads: restore.Reads, Committing: txn.Committing,
-		Reach: func(node protocol.NodeID) actors.PID { return n.reach(node, protocol.BackupsRouter) },
+		Remember: n.rememberSeries,
+		Reach:    func(node protocol.NodeID) actors.PID { return n.reach(node, protocol.BackupsRouter) },
 		Uploads: func() (int, int64) {
 			u := n.remoteUploads()
 			return u.Uploads, u.Rate
@@ -50,6 +52,16 @@ func (n *Node) startBackups() (err error) {
 		n.backups, err = backup.Start(n.system, c)
 	}
 	return err
+}
+
+func (n *Node) rememberSeries(text string) {
+	set := protocol.AlterOp{Op: protocol.ConfigSet, ConfigEntry: protocol.ConfigEntry{Key: config.BackupSeries,
+		Value: text}}
+	if to := n.controller(); !to.IsZero() {
+		n.system.Ask(to, &protocol.AlterConfigs{
+			Resources: []protocol.AlterResource{{Type: protocol.ResourceBroker, Ops: []protocol.AlterOp{set}}},
+		}, time.Minute, func(any, error) {})
+	}
 }
 
 // reach returns a router of another node. It is zero without a link.
@@ -86,6 +98,7 @@ func (n *Node) backupMetadata() backup.Metadata {
 		return backup.Metadata{}
 	}
 	img, values := n.images.Load(), n.images.Broker().Values()
+	series, _ := config.Find(img.DefaultBrokerConfig(), config.BackupSeries)
 	restores := map[string]protocol.TopicID{}
 	for _, r := range img.Restores() {
 		if !r.OfCluster() && r.Phase != protocol.RestoreDone {
@@ -95,7 +108,7 @@ func (n *Node) backupMetadata() backup.Metadata {
 	return backup.Metadata{
 		Ready: true, Supported: img.Level() >= image.LevelBackups && img.Term().ID != 0, InTouch: n.images.InTouch(),
 		Cluster: n.id.cluster, Offset: img.MetadataOffset, Position: img.Term().MetadataPosition,
-		Includes: img.Includes, Live: liveNodes(img), Restores: restores,
+		Includes: img.Includes, Live: liveNodes(img), Restores: restores, Remembered: series,
 		NextProducerID: img.NextProducerID, LeaderEpoch: img.Seen().LeaderEpoch,
 		Partitions: func(yield func(backup.Leadership) bool) {
 			for t := range img.EachTopic {

@@ -202,7 +202,8 @@ func (p *planner) describeCluster() {
 		p.warn("%d dynamic settings of single brokers are not restored", n)
 	}
 	if slices.ContainsFunc(p.topics, func(t selection) bool { return t.partitions[0].Kind == backup.Secret }) {
-		p.warn("Connect workers of the new cluster will run the original's connectors, and write to the same systems")
+		p.warn("if the original ran Connect, workers of the new cluster will run its connectors, " +
+			"and write to the same systems")
 	}
 }
 

@@ -76,14 +76,14 @@ func TestThePlanNamesAnEarlierTopicOfTheSameName(t *testing.T) {
 	w.awaitPoint()
 	w.delete("t")
 	w.create("t", 1)
-	w.awaitPoint()
-	plan := w.mustRestoreTopic(backup.TopicRequest{Topic: "t", As: "u", DryRun: true})
+	plan := w.mustRestoreTopic(backup.TopicRequest{Topic: "t", As: "u", Point: w.awaitPoint().Point, DryRun: true})
 	if len(plan.Warnings) != 1 || !strings.Contains(plan.Warnings[0], "another topic named t") {
 		t.Errorf("warnings: %q", plan.Warnings)
 	}
 	for _, r := range []backup.TopicRequest{
 		{Topic: "never"}, {Topic: protocol.OffsetsTopic}, {Topic: "t", As: "u", At: time.Now().Add(-time.Hour)},
 		{Topic: "t", As: "u", Point: 1 << 40}, {Topic: "t", As: "u", Series: "../x"}, {Topic: "t", As: "_schemas"},
+		{Topic: "t", As: "u"},
 	} {
 		if _, fault := w.restoreTopic(r); fault.Code != protocol.InvalidRequest {
 			t.Errorf("%+v: %v", r, fault)

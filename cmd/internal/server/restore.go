@@ -206,7 +206,11 @@ func (r *restoring) resume(settings *config.Broker, dir, url string) error {
 			Next: "if the cluster has served, delete that file and run troupe start; else " + empty}
 	}
 	same := backupcmd.Choice{Series: saved.Series, At: saved.Flags.At, Point: saved.Point}
-	if f := r.Flags; url != saved.URL || f.Series != "" && f.Series != same.Series ||
+	if url != saved.URL {
+		return &problem.Error{What: dir + " was restored from " + saved.URL, Kind: problem.Invalid,
+			Next: "give that URL, and keep the backup there until the restore is independent"}
+	}
+	if f := r.Flags; f.Series != "" && f.Series != same.Series ||
 		f.Point != 0 && f.Point != same.Point || f.At != "" && f.At != same.At {
 		return &problem.Error{What: dir + " was restored from another point", Kind: problem.Invalid, Next: empty,
 			Why: fmt.Sprintf("point %d (%s) of series %s in %s",

@@ -33,6 +33,8 @@ type coordinator struct {
 	foreignSince time.Duration
 	// doubted is the last findings whose damage to the entries was acted on.
 	doubted *findings
+	// lost says that the store lacks the series that the cluster remembers.
+	lost error
 
 	attempt *attempt // nil between them
 	// These are monotonic.
@@ -68,7 +70,7 @@ func (c *coordinator) begin(meta Metadata) {
 		return func(done func(error)) { a.ask(&request{Mark: mark, Settle: settle}, c.stepTimeout(), done) }
 	}
 	bucket.Steps(func(err error) { c.end(a, err) },
-		a.check, a.open, a.checkLeaders,
+		a.check, a.open, a.remember, a.checkLeaders,
 		mark(points.MarkFirst, false), mark(points.MarkPlain, true), mark(points.MarkSeed, false),
 		mark(points.MarkLimit, false), mark(-1, true), mark(points.MarkLast, false),
 		a.awaitMetadata, a.flush, a.resolve, a.storeSettings, a.write)
@@ -115,6 +117,9 @@ func (c *coordinator) report() report {
 		if r.Pins = f.pins; f.err != nil {
 			r.Problem = f.err.Error()
 		}
+	}
+	if c.lost != nil {
+		r.Problem = c.lost.Error()
 	}
 	if c.failure != nil {
 		if r.Failure = c.failure.Error(); isStoreError(c.failure) {

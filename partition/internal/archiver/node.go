@@ -32,6 +32,8 @@ type Config struct {
 
 	Uploads  func() (atOnce int, bytesPerSecond int64)
 	Metadata func() Metadata
+	// Remember asks for Metadata.Remembered to be set. It is called again until that has happened.
+	Remember func(string)
 	// Reach returns the agent of another node. It is zero without a link.
 	Reach func(protocol.NodeID) actors.PID
 	Kind  func(topic string) points.Kind
@@ -55,6 +57,8 @@ type Metadata struct {
 	NextProducerID     protocol.ProducerID
 	LeaderEpoch        protocol.LeaderEpoch // the highest
 	Partitions         iter.Seq[Partition]
+	// Remembered is the text that Config.Remember was last given in this cluster.
+	Remembered string
 	// Restores has the topic that each restore of one reads, by the restore's ID.
 	Restores map[string]protocol.TopicID
 	// Settings encodes what a restore needs beside the records. It may take a while.

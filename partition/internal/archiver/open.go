@@ -42,6 +42,9 @@ func (a *attempt) open(done func(error)) {
 func (a *attempt) discover(done func(error)) {
 	var found []candidate
 	highest := 0
+	if number, own := points.SeriesNumber(a.meta.Cluster, a.remembered(a.meta)); own {
+		highest = number // the name of a lost series is not used again
+	}
 	ListSeries(a.root, func(names []string, err error) {
 		if err != nil {
 			done(storeError{err})
