@@ -53,6 +53,9 @@ func TestNoSecretIsInABundle(t *testing.T) {
 		if k.Name == "sasl.jaas.config" {
 			value = `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="planted-1" user_alice="planted-2";`
 		}
+		if k.Name == config.BackupKey {
+			value += "-of-32-characters"
+		}
 		if k.Name == "tracing.headers" {
 			value = "Authorization=" + value
 		}
