@@ -6,8 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
@@ -208,4 +212,31 @@ func TestBackupReportsAStoreThatHasLostItsSeries(t *testing.T) {
 	awaitOutput(t, restoreAddr, "cluster health", shell.ExitUnhealthy, "has lost the series")
 	expect("config alter cluster --unset backup.series", 0)
 	expect("backup status --wait 1m", 0, "_2 latest point")
+}
+
+func TestTopicsAreRestoredAtOnceWithAWordOnOpenTransactions(t *testing.T) {
+	expect := startAlone(t, restoreAddr, backupFlags(t.TempDir())...)
+	expect("topic create orders", 0)
+	client, err := kgo.NewClient(kgo.SeedBrokers(restoreAddr), kgo.TransactionalID("open"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if err = client.BeginTransaction(); err == nil {
+		err = client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect("backup status --wait 1m", 0)
+	var restores sync.WaitGroup
+	for i := range 12 {
+		restores.Go(func() {
+			out, said, code := execute(t, restoreAddr, "topic restore orders --as copy-"+strconv.Itoa(i))
+			if code != 0 || !strings.Contains(out, "transactions were open") {
+				t.Errorf("exit %d: %s%s", code, out, said)
+			}
+		})
+	}
+	restores.Wait()
 }

@@ -43,6 +43,8 @@ type Partition struct {
 	Start, End int64
 	// Bytes is about the size of its records.
 	Bytes int64
+	// Aborts is the number of transactions that are open at End, and that a restore aborts.
+	Aborts int
 }
 
 func (p *Point) load(sequence int64, done func(error)) {
@@ -60,7 +62,12 @@ func (p *Point) load(sequence int64, done func(error)) {
 		p.NextProducerID, p.LeaderEpoch = protocol.ProducerID(c.Point.NextProducerID), c.Point.LeaderEpoch
 		p.byTopic = map[string][]Partition{}
 		for _, l := range c.Logs() {
-			at := Partition{l.Partition, l.Topic, l.Kind, l.Start, c.Cut(l).End, l.Bytes()}
+			at := Partition{l.Partition, l.Topic, l.Kind, l.Start, c.Cut(l).End, l.Bytes(), 0}
+			for _, t := range c.Cut(l).Open {
+				if !t.Commit {
+					at.Aborts++
+				}
+			}
 			p.byTopic[l.Topic] = append(p.byTopic[l.Topic], at)
 			p.LeaderEpoch = max(p.LeaderEpoch, protocol.LeaderEpoch(l.Last.Epoch))
 		}

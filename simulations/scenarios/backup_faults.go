@@ -19,7 +19,7 @@ func (b *backupRun) slowDownActors(m *nemesis) {
 	var mean time.Duration
 	draw := b.world.Stream("lag")
 	for _, n := range b.nodes {
-		n.host.Lag = func(actor string) time.Duration {
+		n.host.Lag = new(func(actor string) time.Duration {
 			if n == b.held && actor == agentActor && b.heldUntil > b.world.Now() {
 				return b.heldUntil - b.world.Now()
 			}
@@ -27,7 +27,7 @@ func (b *backupRun) slowDownActors(m *nemesis) {
 				return 0
 			}
 			return draw.Exp(mean)
-		}
+		})
 	}
 	if b.draw.Chance(0.2) {
 		return

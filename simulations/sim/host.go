@@ -40,8 +40,9 @@ type Host struct {
 	Skew time.Duration
 	// Split parts the host from the clients: every dial fails and every frame hangs. The nemesis may change it at any time.
 	Split bool
-	// Lag, if set, returns how much later than usual the actor with an ID takes its next step.
-	Lag func(actor string) time.Duration
+	// Lag, if set, returns how much later than usual the actor with an ID takes its next step. It is a pointer so
+	// that a Host stays comparable.
+	Lag *func(actor string) time.Duration
 
 	// drift is what the clocks gain per second since the world's time since, when they showed shown.
 	drift        float64
@@ -244,7 +245,7 @@ func (d dispatcher) Schedule(actor actors.Runnable) {
 		delay += h.sched.Exp(h.Timing.StallMean)
 	}
 	if h.Lag != nil {
-		delay += h.Lag(d.p.names[actor])
+		delay += (*h.Lag)(d.p.names[actor])
 	}
 	h.World.after(delay, d.p, actor)
 }

@@ -131,8 +131,23 @@ func (c *Client) checkGroupsIdle(ctx context.Context, names []string) error {
 	}
 }
 
-// askRestore sends the request once, to the broker that knows the backup best.
+// askRestore waits for its turn: a broker makes only a few plans at once, and refuses the others without any effect.
 func (c *Client) askRestore(ctx context.Context, q backup.TopicRequest) (*backup.Plan, error) {
+	for began := time.Now(); ; {
+		plan, err := c.sendRestore(ctx, q)
+		if !errors.Is(err, kerr.ThrottlingQuotaExceeded) || time.Since(began) > restorePlanWait {
+			return plan, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(restorePoll):
+		}
+	}
+}
+
+// sendRestore sends the request once, to the broker that knows the backup best.
+func (c *Client) sendRestore(ctx context.Context, q backup.TopicRequest) (*backup.Plan, error) {
 	report, err := c.DescribeBackup(ctx)
 	if err = cmp.Or(err, report.Unknown()); err != nil {
 		return nil, err

@@ -143,7 +143,7 @@ func (p *planner) choose(latest *Source) error {
 	case protocol.IsInternal(p.Topic):
 		return fmt.Errorf("%w: %s is restored only with its cluster", backup.ErrNoPoint, p.Topic)
 	case len(found) == 0:
-		hint := ", and a deleted topic is only kept for backup.retention.ms"
+		hint := "; it may be newer than that, or deleted for longer than backup.retention.ms"
 		for _, d := range latest.Deleted {
 			if d.Topic == p.Topic {
 				hint = fmt.Sprintf("; the last one that has it is %d (%s)", d.Last.Point,
@@ -158,6 +158,10 @@ func (p *planner) choose(latest *Source) error {
 	default:
 		if p.Groups && found[0].Kind != backup.Data {
 			p.warn("the positions of groups are not restored, because the records get new offsets")
+		}
+		if slices.ContainsFunc(found, func(part backup.Partition) bool { return part.Aborts > 0 }) {
+			p.warn("transactions were open at the restore point, and are aborted in this topic; " +
+				"other topics keep their part of those that commit")
 		}
 		if r.Source, r.Name, r.Groups = found[0].Topic, p.As, p.Groups; p.As == "" {
 			r.Name = p.Topic
