@@ -72,7 +72,11 @@ func (s *session) observe(table *view.Table, mark int) {
 			m = &marked{}
 			// A partition in its first epoch that was not here before has had no records so far.
 			if s.marked[h.Partition] = m; leads(v) && (mark == points.MarkFirst || v.LeaderEpoch == 0) {
-				m.handle, m.epoch, m.first, m.compacted = h, v.LeaderEpoch, v, compactionsOf(v)
+				m.handle, m.epoch, m.first = h, v.LeaderEpoch, v
+			}
+			// Any compaction of a partition that is newer than the first mark has happened during the session.
+			if m.handle != nil && mark == points.MarkFirst {
+				m.compacted = compactionsOf(v)
 			}
 		}
 		m.take(h, v, mark)
