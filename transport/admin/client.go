@@ -65,6 +65,8 @@ type Client struct {
 	dial    *dial.Dialer
 	routing *routing
 	config  Config
+
+	permissions *permissionCache // nil unless the client avoids denials
 }
 
 // Config returns the client's configuration, with defaults.

@@ -6,6 +6,7 @@ import "slices"
 func allRoutes() []route {
 	return slices.Concat(
 		sessionRoutes(),
+		permissionRoutes(),
 		securityRoutes(),
 		schemaRoutes(),
 		connectorRoutes(),

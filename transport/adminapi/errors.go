@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -52,11 +54,29 @@ func (c *caller) explain(err error) *apiError {
 		err = c.Explain(err)
 	}
 	p := problem.Explain(err)
-	e := &apiError{Status: problemStatus(p), What: p.What, Why: p.Why, Next: p.Next}
+	e := &apiError{Status: problemStatus(p), What: p.What, Why: p.Why, Next: advice(p)}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		e.Code = code.Message
 	}
 	return e
+}
+
+const askForACL = "ask an administrator for the ACL; Security > Check access shows them which one decides"
+
+var cliFlag = regexp.MustCompile(`(^|[\s'])--[a-z]`)
+
+// advice returns the problem's next step without the parts that are about flags of the command that failed. A complete
+// command stays: it can be copied.
+func advice(p *problem.Error) string {
+	code, coded := errors.AsType[*kerr.Error](p)
+	if coded && strings.HasSuffix(code.Message, "_AUTHORIZATION_FAILED") {
+		return askForACL
+	}
+	steps := slices.DeleteFunc(strings.Split(p.Next, "; "), func(step string) bool {
+		before, _, _ := strings.Cut(step, "troupe ")
+		return cliFlag.MatchString(before)
+	})
+	return strings.TrimPrefix(strings.Join(steps, "; "), "or ")
 }
 
 func problemStatus(p *problem.Error) int {

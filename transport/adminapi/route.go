@@ -81,6 +81,9 @@ func rawRoute[I, O any](method, path, summary string, h handler[I, *O]) route {
 	register := func(api huma.API, op huma.Operation) {
 		huma.Register(api, op, func(ctx context.Context, in *I) (*O, error) {
 			c := ctx.Value(callerKey{}).(*caller)
+			if c.Client != nil && method == http.MethodGet {
+				c.Client = c.AvoidingDenials()
+			}
 			out, err := h(ctx, c, in)
 			if err != nil {
 				return out, c.explain(err)

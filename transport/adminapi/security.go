@@ -18,14 +18,15 @@ import (
 
 func securityRoutes() []route {
 	return []route{
-		get("/users", "List SCRAM credentials", listUsers),
+		get("/users", "List SCRAM credentials", onCluster(protocol.ACLDescribe, listUsers)),
 		post("/users", "Create a user or replace its password", createUser),
 		del("/users/{name}", "Delete all SCRAM credentials of a user", deleteUser),
-		get("/acls", "List ACLs", listACLs),
+		get("/acls", "List ACLs", onCluster(protocol.ACLDescribe, listACLs)),
 		post("/acls", "Create ACLs", createACLs),
 		del("/acls", "Remove ACLs, both allow and deny, for all hosts", removeACLs),
-		get("/acls/check", "Check whether a user is authorized, and by which ACL", checkACLs),
-		get("/quotas", "List quotas", listQuotas),
+		get("/acls/check", "Check whether a user is authorized, and by which ACL",
+			onCluster(protocol.ACLDescribe, checkACLs)),
+		get("/quotas", "List quotas", onCluster(protocol.ACLDescribeConfigs, listQuotas)),
 		put("/quotas", "Set a quota", setQuota),
 		del("/quotas", "Remove a quota", removeQuota),
 	}

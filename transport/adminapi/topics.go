@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
@@ -130,5 +131,8 @@ func describeTopic(ctx context.Context, c *caller, in *topicName) (topicDetails,
 }
 
 func listTopicSettings(ctx context.Context, c *caller, in *topicName) ([]admin.TopicSetting, error) {
+	if err := c.require(ctx, protocol.ACLDescribeConfigs, protocol.ACLTopic, in.Name); err != nil {
+		return nil, err
+	}
 	return c.TopicSettings(ctx, in.Name)
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/binary"
 	"strconv"
 
@@ -18,7 +19,7 @@ import (
 //   - Which release a broker runs, and the newest level of a cluster that it supports, stand in a tagged field that others pass over: see Release.
 //   - Who names somebody in a tagged field of the request hears in one of the answer what went wrong for it here: see AskIncidents.
 //   - Other tagged fields request load reports, history, actor listings, set-aside records, the status of tiered
-//     storage and backups, and the restore of a topic: see package tagged.
+//     storage and backups, the client's own permissions, and the restore of a topic: see package tagged.
 //   - record.MigrationTag reserves producer IDs and truncates mirror topics: see migration.go.
 //   - Controllers (endpoint type 2) are not reached through a broker's listener: MISMATCHED_ENDPOINT_TYPE, as in Kafka.
 //
@@ -79,7 +80,7 @@ func handleDescribeCluster(c *Call) {
 	if wanted, _ := tagged.LoadRequest.Get(&req.UnknownTags); wanted != nil {
 		tagged.LoadResponse.Set(&out.UnknownTags, c.describeLoad(img))
 	}
-	if fault := c.describeHistory(req, out); fault.Failed() {
+	if fault := cmp.Or(c.describeHistory(req, out), c.describeOperations(req, out)); fault.Failed() {
 		out.ErrorCode, out.ErrorMessage = c.failed(fault.Code), messageOf(fault)
 	}
 	c.addWriteRefusals(req, out)

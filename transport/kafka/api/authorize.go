@@ -1,10 +1,13 @@
 package api
 
 import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/incident"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // Every handler asks here, with the right that Kafka wants for it; TestNobodyIsServedWithoutTheRight walks through all of them. Where there is no
@@ -138,4 +141,29 @@ func transactionRight(cmd coordinatorCommand) protocol.ACLOperation {
 		return protocol.ACLDescribe
 	}
 	return protocol.ACLWrite
+}
+
+// describeOperations responds to tagged.OperationsRequest. Like KIP-430 it is no attempt, so nothing counts as denied.
+// It needs no permission, because it tells neither whether a resource exists nor what others may do.
+func (c *Call) describeOperations(req *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse) protocol.Fault {
+	q, err := tagged.OperationsRequest.Get(&req.UnknownTags)
+	if q == nil && err == nil {
+		return protocol.Fault{}
+	}
+	if err == nil {
+		err = q.Check()
+	}
+	if err != nil {
+		return protocol.Fault{Code: protocol.InvalidRequest, Reason: err.Error()}
+	}
+	results := make([]tagged.OperationsResult, len(q.Names))
+	for i, name := range q.Names {
+		results[i].Operations = acl.AllOperations
+		if c.rights != nil {
+			results[i].Operations = c.rights.Operations(c.Conn.Images.Load().ACLs(), c.by, q.Of, name)
+		}
+		results[i].DeleteTopic = q.Of == protocol.ACLTopic && c.deedVerdict(acl.DeleteTopic, name).Allowed
+	}
+	tagged.OperationsResponse.Set(&out.UnknownTags, results)
+	return protocol.Fault{}
 }

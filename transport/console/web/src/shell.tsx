@@ -1,5 +1,19 @@
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { api, Badge, Empty, ErrorState, match, Page, toast, toError, useLocation, useSession } from "./kit";
+import {
+  api,
+  Badge,
+  Empty,
+  ErrorState,
+  isUtc,
+  match,
+  Page,
+  switchZone,
+  toast,
+  toError,
+  useLocation,
+  useSession,
+  zoneName,
+} from "./kit";
 import { Palette } from "./palette";
 import { routes, sections } from "./sections";
 import { switchTheme } from "./theme";
@@ -52,6 +66,9 @@ function Sidebar({ pathname, onGoTo }: { pathname: string; onGoTo: () => void })
           </small>
         )}
       </div>
+      <button type="button" title={isUtc() ? "Switch to local time" : "Switch to UTC"} onClick={switchZone}>
+        <Item label={isUtc() ? "Times in UTC" : `Local time (${zoneName()})`} icon="M12 3a9 9 0 1 0 .1 0M12 7v5l3 3" />
+      </button>
       <button type="button" onClick={switchTheme}>
         <Item label="Switch theme" icon="M21 13A9 9 0 1 1 11 3a7 7 0 0 0 10 10" />
       </button>
@@ -109,6 +126,12 @@ function Content({ pathname }: { pathname: string }) {
 export function Shell() {
   const { pathname } = useLocation();
   const [palette, setPalette] = useState(false);
+  const [, setUtc] = useState(isUtc());
+  useEffect(() => {
+    const update = () => setUtc(isUtc());
+    addEventListener("zone", update);
+    return () => removeEventListener("zone", update);
+  }, []);
   const main = useRef<HTMLElement>(null);
   const previous = useRef(pathname);
   useLayoutEffect(() => {

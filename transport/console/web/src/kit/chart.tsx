@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
-import { compact } from "./format";
+import { clock, compact, isUtc, zoneName } from "./format";
 
 type ChartProps = {
   title: string;
@@ -15,7 +15,6 @@ const height = 170;
 const powersOfTwo = Array.from({ length: 52 }, (_, i) => 2 ** i);
 const colours = 5;
 const colour = (name: string) => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
-const clock = (seconds: number) => new Date(seconds * 1000).toLocaleTimeString("en-GB");
 
 /** A card with a time chart. The legend shows the values under the pointer, or the latest ones. */
 export function Chart({ title, times, series, format = compact }: ChartProps) {
@@ -38,6 +37,7 @@ export function Chart({ title, times, series, format = compact }: ChartProps) {
     const options: uPlot.Options = {
       width: element.clientWidth,
       height,
+      ...(isUtc() && { tzDate: (t: number) => uPlot.tzDate(new Date(t * 1000), "Etc/UTC") }),
       legend: { show: false },
       cursor: { y: false, drag: { x: false } },
       hooks: { setCursor: [(u) => setCursor(u.cursor.idx)] },
@@ -47,7 +47,13 @@ export function Chart({ title, times, series, format = compact }: ChartProps) {
       },
       series: [{}, ...lines],
       axes: [
-        { ...axis, size: 24, space: 90, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
+        {
+          ...axis,
+          size: 24,
+          space: 90,
+          grid: { show: false },
+          values: (_, ticks) => ticks.map((t) => clock(t * 1000)),
+        },
         {
           ...axis,
           size: 72,
@@ -68,7 +74,7 @@ export function Chart({ title, times, series, format = compact }: ChartProps) {
       observer.disconnect();
       chart.destroy();
     };
-  }, [labels.length]);
+  }, [labels.length, isUtc()]);
   useEffect(() => plot.current?.setData([times, ...Object.values(series)]), [times, series]);
   return (
     <section class="card chart">
@@ -86,6 +92,7 @@ export function Chart({ title, times, series, format = compact }: ChartProps) {
         </div>
       </header>
       <div ref={box} class="plot" role="img" aria-label={`${title} over time`} />
+      <small class="muted zone">{zoneName()}</small>
     </section>
   );
 }

@@ -7,10 +7,10 @@ import { useSession } from "./session";
 
 const Close = createContext(() => {});
 
-/** A button that opens its child, a dialog that changes something. Absent in read-only mode. */
-export function Action(props: Children & { label: string; class?: string; name?: string }) {
+/** A button that opens its child, a dialog that changes something. Absent in read-only mode, or unless `allowed`. */
+export function Action(props: Children & { label: string; class?: string; name?: string; allowed?: boolean }) {
   const [open, setOpen] = useState(false);
-  if (useSession().read_only) return null;
+  if (useSession().read_only || props.allowed === false) return null;
   return (
     <Close.Provider value={() => setOpen(false)}>
       <button

@@ -5,6 +5,8 @@ export * from "./form";
 export * from "./format";
 export * from "./layout";
 export * from "./listing";
+export * from "./parse";
+export * from "./permissions";
 export * from "./router";
 export * from "./session";
 export * from "./table";

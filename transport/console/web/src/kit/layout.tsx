@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import type { ApiError, Resource } from "./api";
 import { shellQuote } from "./format";
+import type { Can, Operation } from "./permissions";
 import { useParam } from "./router";
 import { useSession } from "./session";
 
@@ -87,6 +88,19 @@ export const ErrorState = ({ error }: { error?: ApiError }) =>
     </Notice>
   ) : null;
 
+/** Shows its children if the user may perform the operation, and otherwise names the ACL that is missing. */
+export function Needs({ can, operation, on, children }: Children & { can: Can; operation: Operation; on: string }) {
+  if (!can.loaded) return <Loading />;
+  if (can(operation)) return <>{children}</>;
+  return <Empty title={`Needs ${operation.toUpperCase()} on ${on}`}>An administrator can grant it.</Empty>;
+}
+
+const Loading = () => (
+  <div class="loading" aria-busy="true">
+    Loading…
+  </div>
+);
+
 /** Names what a partial result lacks. */
 export const Missing = ({ items }: { items?: string[] | null }) =>
   items?.length ? (
@@ -103,13 +117,7 @@ export function Loaded<T>({ of, children }: { of: Resource<T>; children: (data: 
   return (
     <>
       <ErrorState error={of.error} />
-      {of.data !== undefined
-        ? children(of.data)
-        : !of.error && (
-            <div class="loading" aria-busy="true">
-              Loading…
-            </div>
-          )}
+      {of.data !== undefined ? children(of.data) : !of.error && <Loading />}
     </>
   );
 }

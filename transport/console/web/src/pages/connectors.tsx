@@ -77,14 +77,20 @@ const columns: Column<Detail["summary"]>[] = [
   { title: "Problem", cell: (c) => (c.error || c.warning)?.split("\n")[0] ?? "–" },
 ];
 
-function Connectors() {
+/** A worker has no ACLs: a user whom it accepts may do everything. */
+export function useCanCreateConnector() {
   const { connect, hide_contents } = useSession();
+  return !!useApi(connect && !hide_contents ? "/connector-plugins" : undefined, 0).data;
+}
+
+function Connectors() {
+  const { connect } = useSession();
+  const allowed = useCanCreateConnector();
   return (
     <Page
       title="Connectors"
       actions={
-        connect &&
-        !hide_contents && (
+        allowed && (
           <Action label="Create connector" class="primary">
             <ConnectorForm />
           </Action>

@@ -7,12 +7,16 @@ import {
   Notice,
   navigate,
   PlanDialog,
+  parseCount,
+  parsePosition,
   path,
   plural,
   type Schemas,
   Select,
   Table,
+  valid,
   withQuery,
+  zoneName,
 } from "../kit";
 import type { Group } from "./groups_parts";
 
@@ -24,26 +28,37 @@ const targets = {
   time: "A time",
   offset: "An offset, or a shift",
 };
-const inputs: Record<string, { label: string; hint: string }> = {
-  time: { label: "Time", hint: "-1h, -2d or 2026-05-01T10:00:00Z" },
+const inputs = (): Record<string, { label: string; hint: string }> => ({
+  time: { label: "Time", hint: `An age (1 h, 2 d) or a time (2026-05-01 10:00, in ${zoneName()})` },
   offset: { label: "Offset", hint: "1234 is an offset, +1 skips one, -10 goes back by ten" },
   like: { label: "Other group", hint: "Its committed offsets are copied" },
-};
+});
+
+/** The target as the API and the CLI take it, if it is valid. */
+function argument(target: string, value: string) {
+  if (target === "like") return value;
+  if (target === "offset") return parseCount(value);
+  return target === "time" ? parsePosition(value)?.replace(/^/, "@") : target;
+}
 
 export function ResetOffsets({ group }: { group: Group }) {
   const [target, setTarget] = useState("earliest");
   const [value, setValue] = useState("");
   const [scope, setScope] = useState("");
   const share = group.type === "share";
-  const input = inputs[target];
+  const input = inputs()[target];
   const key = target === "like" ? "like" : "to";
-  const where = target === "time" ? `@${value}` : input ? value : target;
+  const where = argument(target, value);
   const topics = scope.match(/\S+/g) ?? [];
   const url = path`/groups/${group.group}/reset`;
   const run = (dry_run: boolean, plan?: Reset) =>
-    api<Reset>("POST", withQuery(url, { dry_run }), dry_run ? { [key]: where, topics } : { offsets: plan?.offsets });
+    api<Reset>(
+      "POST",
+      withQuery(url, { dry_run }),
+      dry_run ? { [key]: valid(where, value, `a valid ${target}`), topics } : { offsets: plan?.offsets },
+    );
   const command = share ? ["share", "offsets"] : ["group", "seek"];
-  const cli = [...command, group.group, `--${key}`, where, ...topics.flatMap((topic) => ["--topic", topic])];
+  const cli = [...command, group.group, `--${key}`, where ?? "WHERE", ...topics.flatMap((topic) => ["--topic", topic])];
   return (
     <PlanDialog
       wide

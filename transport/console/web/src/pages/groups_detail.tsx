@@ -8,6 +8,7 @@ import {
   Empty,
   Loaded,
   Missing,
+  Needs,
   Notice,
   Page,
   path,
@@ -16,6 +17,7 @@ import {
   Table,
   Tabs,
   useApi,
+  useCan,
   useParam,
   useSession,
 } from "../kit";
@@ -30,6 +32,7 @@ type Position = Schemas["AdminPosition"];
 export function GroupPage({ name }: { name: string }) {
   const group = useApi<Group>(path`/groups/${name}`);
   const { data } = group;
+  const can = useCan("group", name);
   const subtitle = data && (
     <>
       <GroupState state={data.state} />
@@ -38,10 +41,10 @@ export function GroupPage({ name }: { name: string }) {
   );
   const actions = data && (
     <>
-      <Action label="Reset offsets" class="primary">
+      <Action label="Reset offsets" class="primary" allowed={can("read")}>
         <ResetOffsets group={data} />
       </Action>
-      <Action label="Delete group" class="danger">
+      <Action label="Delete group" class="danger" allowed={can("delete")}>
         <DeleteGroup name={name} />
       </Action>
     </>
@@ -111,11 +114,7 @@ function Partitions({ group }: { group: Group }) {
     <>
       <div class="grid">
         <Why key={group.state === "Empty"} name={group.group} />
-        {shown && (
-          <Card title={`Next record in ${nameOf(shown)}`}>
-            <RecordAt topic={shown.topic} partition={shown.partition} offset={shown.committed ?? 0} />
-          </Card>
-        )}
+        {shown && <NextRecord {...shown} />}
       </div>
       <Card
         title="Partitions"
@@ -147,6 +146,14 @@ function Partitions({ group }: { group: Group }) {
     </>
   );
 }
+
+const NextRecord = (p: Position) => (
+  <Card title={`Next record in ${nameOf(p)}`}>
+    <Needs can={useCan("topic", p.topic)} operation="read" on={p.topic}>
+      <RecordAt topic={p.topic} partition={p.partition} offset={p.committed ?? 0} />
+    </Needs>
+  </Card>
+);
 
 function Why({ name }: { name: string }) {
   const reasons = useApi<Schemas["DiagnoseReason"][]>(path`/groups/${name}/why`, 30_000);
@@ -198,6 +205,8 @@ const Members = ({ group }: { group: Group }) => (
 function DeadLetters({ group }: { group: Group }) {
   const key = "errors.deadletterqueue.topic.name";
   const topic = group.configs?.find((setting) => setting.key === key)?.value;
+  const can = useCan("group", group.group);
+  if (!can("describe_configs")) return <Needs can={can} operation="describe_configs" on="this group" />;
   return topic ? (
     <>
       <Notice>

@@ -2,6 +2,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import {
   Card,
   Checkbox,
+  clock,
   count,
   Empty,
   ErrorState,
@@ -18,9 +19,11 @@ import {
   Table,
   useAction,
   useApi,
+  useCan,
   useList,
   useParam,
   withQuery,
+  zoneName,
 } from "../kit";
 import { DemoPanel } from "./demo";
 import { type Change, changes, type Snapshot } from "./map_changes";
@@ -62,6 +65,7 @@ function ActorMap() {
     allowed ? "/cluster/actors?limit=500" : undefined,
     3 * pace(cluster),
   );
+  const can = useCan("cluster");
   const rebalance = useAction();
   return (
     <Page
@@ -76,7 +80,7 @@ function ActorMap() {
             onChange={(on) => setParams({ unsettled: on ? "true" : "", offset: "" })}
           />
           <Search label="Filter topics" value={list.search} onChange={list.setSearch} />
-          {allowed && !rebalance.busy && <Rebalance start={rebalance.run} />}
+          {allowed && can("alter") && !rebalance.busy && <Rebalance start={rebalance.run} />}
         </>
       }
     >
@@ -100,7 +104,7 @@ function ActorMap() {
             <Footer snapshot={snapshot} offset={list.query.offset} setOffset={list.setOffset} />
             <Missing items={snapshot.topics.missing} />
             <div class="grid">
-              <Card title="Changes">
+              <Card title="Changes" actions={<small class="muted">{zoneName()}</small>}>
                 <Changes log={log} />
               </Card>
               <Card title="Busiest actors">
@@ -165,7 +169,7 @@ function Changes({ log }: { log: Logged[] }) {
     <div class="map-changes" role="log" aria-label="Changes" tabIndex={0}>
       {log.map(({ time, tone, text, partitions }) => (
         <div key={time.getTime() + text}>
-          <small class="muted">{time.toLocaleTimeString("en-GB")}</small>
+          <small class="muted">{clock(time.getTime())}</small>
           <span class={`lamp ${tone}`} />
           <div>
             <p>{text}</p>

@@ -10,9 +10,10 @@ import {
   type Route,
   type Schemas,
   useApi,
+  useCan,
   useSession,
 } from "../kit";
-import { Control, State, UsedTopics } from "./connectors";
+import { Control, State, UsedTopics, useCanCreateConnector } from "./connectors";
 import { ConnectorForm } from "./connectors_form";
 
 type Mirror = Schemas["ConnectorsMirror"];
@@ -20,7 +21,8 @@ type Mirror = Schemas["ConnectorsMirror"];
 export const routes: Route[] = [["/mirrors", () => <Mirrors />]];
 
 function Mirrors() {
-  const { connect, hide_contents, bootstrap } = useSession();
+  const { bootstrap } = useSession();
+  const allowed = useCanCreateConnector();
   const mirrors = useApi<{ items: Mirror[]; missing?: string[] }>("/mirrors?limit=10000", 3000);
   const initial = {
     "connector.class": "org.apache.kafka.connect.mirror.MirrorSourceConnector",
@@ -31,8 +33,7 @@ function Mirrors() {
     <Page
       title="Mirrors"
       actions={
-        connect &&
-        !hide_contents && (
+        allowed && (
           <Action label="Create mirror" class="primary">
             <ConnectorForm initial={initial} />
           </Action>
@@ -58,6 +59,7 @@ function Mirrors() {
 
 function Flow({ source, connector, state, activities, topics }: Mirror) {
   const url = connector ? path`/connectors/${connector}` : path`/mirrors/${source}`;
+  const can = useCan("topic", `mm2-configs.${source}.internal`);
   const action = state === "PAUSED" ? "Resume" : state === "RUNNING" && "Pause";
   return (
     <Card
@@ -65,7 +67,7 @@ function Flow({ source, connector, state, activities, topics }: Mirror) {
       actions={
         <>
           <State state={state} />
-          {action && <Control url={url} action={action} />}
+          {action && (connector || can("write")) && <Control url={url} action={action} />}
         </>
       }
     >

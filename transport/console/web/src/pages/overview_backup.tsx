@@ -1,4 +1,16 @@
-import { Badge, bytes, CliHint, duration, ErrorState, Notice, type Schemas, Stats, Table, useApi } from "../kit";
+import {
+  Badge,
+  bytes,
+  CliHint,
+  duration,
+  ErrorState,
+  Notice,
+  type Schemas,
+  Stats,
+  Table,
+  timestamp,
+  useApi,
+} from "../kit";
 import { type Cluster, missingNodes, pace } from "./overview_node";
 
 type Report = Schemas["AdminBackupReport"];
@@ -49,7 +61,7 @@ export function Backup({ cluster }: { cluster: Cluster }) {
           rows={data.restores}
           columns={[
             { title: "Restore of", cell: (r) => r.topic ?? "the whole cluster" },
-            { title: "Point", cell: (r) => `${r.point.point} (${new Date(r.point.time).toISOString()})` },
+            { title: "Point", cell: (r) => `${r.point.point} (${timestamp(r.point.time)})` },
             { title: "State", cell: (r) => <State restore={r} /> },
             { title: "Remaining", numeric: true, cell: (r) => bytes(r.remaining_bytes) },
             { title: "Notes", cell: (r) => [r.problem, ...(r.warnings ?? [])].filter(Boolean).join("; ") || "–" },

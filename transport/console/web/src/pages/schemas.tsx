@@ -18,6 +18,7 @@ import {
   Stats,
   setParams,
   useApi,
+  useCan,
   useParam,
   useSession,
   withQuery,
@@ -54,20 +55,17 @@ const columns: Column<Summary>[] = [
   { title: "Schema ID", numeric: true, cell: (s) => orMissing(s, s.id) },
 ];
 
+const Register = () => (
+  <Action label="Register schema" class="primary" allowed={useCan("subject")("write")}>
+    <RegisterSchema />
+  </Action>
+);
+
 function Subjects() {
   const { registry } = useSession();
   const [deleted, setDeleted] = useParam("deleted");
   return (
-    <Page
-      title="Schemas"
-      actions={
-        registry && (
-          <Action label="Register schema" class="primary">
-            <RegisterSchema />
-          </Action>
-        )
-      }
-    >
+    <Page title="Schemas" actions={registry && <Register />}>
       {registry ? (
         <Listing
           label="Subjects"
@@ -94,15 +92,16 @@ function Subject({ subject }: { subject: string }) {
   const [version] = useParam("version");
   const detail = useApi<Detail>(withQuery(path`/schemas/${subject}`, { version }));
   const { data } = detail;
+  const can = useCan("subject", subject);
   const actions = data && (
     <>
-      <Action label="New version" class="primary">
+      <Action label="New version" class="primary" allowed={can("write")}>
         <RegisterSchema subject={subject} from={data.text} />
       </Action>
-      <Action label="Set compatibility">
+      <Action label="Set compatibility" allowed={can("alter_configs")}>
         <CompatibilityForm {...data.summary} />
       </Action>
-      <Action label="Delete" class="danger">
+      <Action label="Delete" class="danger" allowed={can("delete")}>
         <DeleteSubject subject={subject} versions={versionLabels(data.summary)} />
       </Action>
     </>

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import {
   Action,
@@ -6,7 +7,9 @@ import {
   Field,
   FormDialog,
   Listing,
+  Needs,
   Notice,
+  type Operation,
   Page,
   PlanDialog,
   path,
@@ -14,6 +17,7 @@ import {
   type Schemas,
   Select,
   Tabs,
+  useCan,
   useSession,
   withQuery,
 } from "../kit";
@@ -22,20 +26,35 @@ import { Quotas } from "./security_quotas";
 
 export const routes: Route[] = [["/security", () => <Security />]];
 
-const Security = () => (
-  <Page title="Security">
-    <Tabs tabs={{ Users: <Users />, ACLs: <Acls />, "Check access": <CheckAccess />, Quotas: <Quotas /> }} />
-  </Page>
-);
+function Security() {
+  const can = useCan("cluster");
+  const needs = (operation: Operation, view: ComponentChildren) => (
+    <Needs can={can} operation={operation} on="the cluster">
+      {view}
+    </Needs>
+  );
+  return (
+    <Page title="Security">
+      <Tabs
+        tabs={{
+          Users: needs("describe", <Users editable={can("alter")} />),
+          ACLs: needs("describe", <Acls editable={can("alter")} />),
+          "Check access": needs("describe", <CheckAccess />),
+          Quotas: needs("describe_configs", <Quotas editable={can("alter_configs")} />),
+        }}
+      />
+    </Page>
+  );
+}
 
-const Users = () => (
+const Users = ({ editable }: { editable: boolean }) => (
   <Listing<Schemas["AdminUser"]>
     label="Users"
     url="/users"
     cli={["user", "list"]}
     rowKey={(u) => u.mechanism + u.user}
     tools={
-      <Action label="Create user" class="primary">
+      <Action label="Create user" class="primary" allowed={editable}>
         <UserForm />
       </Action>
     }
@@ -48,16 +67,17 @@ const Users = () => (
       { title: "Permissions", cell: (u) => <a href={withQuery("?tab=acls", { q: `User:${u.user} ` })}>Show ACLs</a> },
       {
         title: "",
-        cell: ({ user }) => (
-          <>
-            <Action label="Change password" class="small quiet">
-              <UserForm user={user} />
-            </Action>
-            <Action label="Delete" class="small quiet">
-              <DeleteUser user={user} />
-            </Action>
-          </>
-        ),
+        cell: ({ user }) =>
+          editable && (
+            <>
+              <Action label="Change password" class="small quiet">
+                <UserForm user={user} />
+              </Action>
+              <Action label="Delete" class="small quiet">
+                <DeleteUser user={user} />
+              </Action>
+            </>
+          ),
       },
     ]}
   />

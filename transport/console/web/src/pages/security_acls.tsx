@@ -34,18 +34,18 @@ const columns: Column<Acl>[] = [
   { title: "Host", cell: (a) => a.host },
 ];
 
-export const Acls = () => (
+export const Acls = ({ editable }: { editable: boolean }) => (
   <Listing<Acl>
     label="ACLs"
     url="/acls"
     cli={["acl", "list"]}
     rowKey={(a) => JSON.stringify(a)}
     tools={
-      <Action label="Add ACL" class="primary">
+      <Action label="Add ACL" class="primary" allowed={editable}>
         <AddAcl />
       </Action>
     }
-    columns={[...columns, { title: "", cell: (a) => <RemoveAcl {...a} /> }]}
+    columns={[...columns, { title: "", cell: (a) => editable && <RemoveAcl {...a} /> }]}
     empty={(noAuthorizer) =>
       noAuthorizer ? (
         <Empty title="Authorization is off">

@@ -8,6 +8,8 @@ import {
   FormDialog,
   Listing,
   PlanDialog,
+  parseBytes,
+  parseQuantity,
   type Schemas,
   Select,
   withQuery,
@@ -24,16 +26,23 @@ const units: Record<string, string> = {
 };
 const limit = (q: Quota) =>
   q.quota.endsWith("byte_rate") ? `${bytes(q.value)}/s` : `${q.value} ${units[q.quota] ?? ""}`;
+function parseLimit(quota: string, text: string) {
+  const amount = text
+    .trim()
+    .replace(units[quota] ?? "", "")
+    .replace(/\/s$|%$/, "");
+  return (quota.endsWith("byte_rate") ? parseBytes(amount) : undefined) ?? parseQuantity(amount);
+}
 const entityOf = (whom = "") => /^(user:.*?) (client:.*)$/s.exec(whom)?.slice(1) ?? [whom];
 
-export const Quotas = () => (
+export const Quotas = ({ editable }: { editable: boolean }) => (
   <Listing<Quota>
     label="Quotas"
     url="/quotas"
     cli={["quota", "list"]}
     rowKey={(q) => q.quota + q.whom}
     tools={
-      <Action label="Set quota" class="primary">
+      <Action label="Set quota" class="primary" allowed={editable}>
         <QuotaForm />
       </Action>
     }
@@ -44,16 +53,17 @@ export const Quotas = () => (
       { title: "Limit", numeric: true, cell: limit },
       {
         title: "",
-        cell: (q) => (
-          <>
-            <Action label="Edit" class="small quiet">
-              <QuotaForm old={q} />
-            </Action>
-            <Action label="Remove" class="small quiet">
-              <RemoveQuota {...q} />
-            </Action>
-          </>
-        ),
+        cell: (q) =>
+          editable && (
+            <>
+              <Action label="Edit" class="small quiet">
+                <QuotaForm old={q} />
+              </Action>
+              <Action label="Remove" class="small quiet">
+                <RemoveQuota {...q} />
+              </Action>
+            </>
+          ),
       },
     ]}
   />
@@ -67,15 +77,16 @@ function QuotaForm({ old }: { old?: Quota }) {
     quota === "connection_creation_rate" ? { ip: "Address" } : { user: "User", client: "Client ID" },
   );
   const entity = old ? entityOf(old.whom) : kinds.flatMap(([kind]) => (names[kind] ? `${kind}:${names[kind]}` : []));
-  const error = value && !(Number(value) > 0) ? "Enter a number above 0." : undefined;
+  const amount = parseLimit(quota, value);
+  const error = value && !amount ? "Enter a number above 0." : undefined;
   return (
     <FormDialog
       title={old ? `Edit the quota of ${old.whom}` : "Set quota"}
       submit="Save"
       done="Saved the quota"
       disabled={!!error}
-      cli={["quota", "set", ...entity, `${quota}=${value}`]}
-      onSubmit={() => api("PUT", "/quotas", { entity, quota, value: Number(value) })}
+      cli={["quota", "set", ...entity, `${quota}=${amount ?? "LIMIT"}`]}
+      onSubmit={() => api("PUT", "/quotas", { entity, quota, value: amount })}
     >
       <Select label="Quota" disabled={!!old} options={Object.keys(units)} value={quota} onChange={setQuota} />
       {!old &&

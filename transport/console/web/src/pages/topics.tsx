@@ -11,6 +11,7 @@ import {
   ErrorState,
   Loaded,
   Missing,
+  Needs,
   Page,
   path,
   plural,
@@ -21,6 +22,7 @@ import {
   Table,
   Tabs,
   useApi,
+  useCan,
   useList,
   useParam,
   withQuery,
@@ -55,6 +57,7 @@ function useSettled<T>(value: T) {
 
 function TopicList() {
   const list = useList("name");
+  const can = useCan("topic");
   const [internal, setInternal] = useParam("internal");
   const url = withQuery("/topics", { ...list.query, internal });
   const topics = useApi<Schemas["PageTopicRow"]>(url, 10_000);
@@ -66,7 +69,7 @@ function TopicList() {
       subtitle={topics.data && plural(topics.data.total, "topic")}
       cli={["topic", "list"]}
       actions={
-        <Action label="Create topic" class="primary">
+        <Action label="Create topic" class="primary" allowed={can("create")}>
           <CreateTopic />
         </Action>
       }
@@ -110,18 +113,19 @@ const isTiered = (topic: Topic) => topic.remote_bytes !== undefined;
 function TopicPage({ name }: { name: string }) {
   const resource = useApi<Topic>(path`/topics/${name}`);
   const topic = resource.data;
+  const can = useCan("topic", name);
   const policy = topic?.configs?.find((s) => s.key === "cleanup.policy")?.value ?? "delete";
   const actions = topic && !topic.internal && (
     <>
-      <Action label="Add partitions">
+      <Action label="Add partitions" allowed={can("alter")}>
         <AddPartitions topic={topic} />
       </Action>
       {policy.includes("delete") && (
-        <Action label="Trim">
+        <Action label="Trim" allowed={can("delete")}>
           <TrimTopic name={name} />
         </Action>
       )}
-      <Action label="Delete" class="danger">
+      <Action label="Delete" class="danger" allowed={can("delete_topic")}>
         <DeleteTopic topic={topic} />
       </Action>
     </>
@@ -153,7 +157,11 @@ function TopicPage({ name }: { name: string }) {
                 Records: <RecordsTab topic={name} />,
                 Partitions: <Partitions topic={t} />,
                 Consumers: <Consumers name={name} />,
-                Settings: <Settings name={name} />,
+                Settings: (
+                  <Needs can={can} operation="describe_configs" on="this topic">
+                    <Settings name={name} editable={can("alter_configs")} />
+                  </Needs>
+                ),
               }}
             />
           </>

@@ -8,13 +8,19 @@ import {
   Notice,
   navigate,
   PlanDialog,
+  parseCount,
+  parsePosition,
   path,
   plural,
   type Schemas,
   Stats,
+  settingValue,
   Table,
   useApi,
+  valid,
+  wholeNumber,
   withQuery,
+  zoneName,
 } from "../kit";
 
 export type Topic = Schemas["TopicDetails"];
@@ -23,9 +29,8 @@ export const alterTopic = (name: string, change: Schemas["TopicChange"], dry_run
   api("PATCH", withQuery(path`/topics/${name}`, { dry_run }), change);
 
 function parseSetting(line: string) {
-  const parts = /^(.+?)\s*=\s*(.*)$/.exec(line);
-  if (!parts) throw new Error(`The setting "${line}" is not of the form key=value`);
-  return parts.slice(1);
+  const [, key, value = ""] = /^(.+?)\s*=\s*(.*)$/.exec(line) ?? [];
+  return key ? [key, settingValue(key, value)] : undefined;
 }
 
 export function CreateTopic() {
@@ -37,19 +42,28 @@ export function CreateTopic() {
   const create = () =>
     api("POST", "/topics", {
       name,
-      partitions: Number(partitions) || undefined,
-      replication: Number(replication) || undefined,
-      configs: Object.fromEntries(lines.map(parseSetting)),
+      partitions: partitions ? wholeNumber(partitions) : undefined,
+      replication: replication ? wholeNumber(replication) : undefined,
+      configs: Object.fromEntries(lines.map((line) => valid(parseSetting(line), line, "of the form key=value"))),
     });
-  const flags = [!!partitions && `--partitions=${partitions}`, !!replication && `--replication=${replication}`];
-  const number = { type: "number", min: 1, placeholder: "Broker default" };
+  const flags = [
+    !!partitions && `--partitions=${parseCount(partitions) ?? "N"}`,
+    !!replication && `--replication=${replication}`,
+  ];
+  const number = { placeholder: "Broker default" };
   return (
     <FormDialog
       title="Create topic"
       submit="Create"
       done={`Created ${name}`}
       onSubmit={create}
-      cli={["topic", "create", name || "NAME", ...flags, ...lines.flatMap((line) => ["--set", line])]}
+      cli={[
+        "topic",
+        "create",
+        name || "NAME",
+        ...flags,
+        ...lines.flatMap((line) => ["--set", parseSetting(line)?.join("=") ?? line]),
+      ]}
     >
       <Field
         label="Name"
@@ -80,8 +94,8 @@ export function AddPartitions({ topic: { topic, partitions } }: { topic: Topic }
       title={`Add partitions to ${topic}`}
       submit="Add partitions"
       done="Partitions added"
-      cli={["topic", "alter", topic, "--partitions", total]}
-      run={(dryRun) => alterTopic(topic, { partitions: Number(total) }, dryRun)}
+      cli={["topic", "alter", topic, "--partitions", parseCount(total) ?? "N"]}
+      run={(dryRun) => alterTopic(topic, { partitions: wholeNumber(total) }, dryRun)}
       plan={() => (
         <Notice tone="warn">
           <strong>{`From ${partitions} to ${total} partitions`}</strong>
@@ -92,7 +106,7 @@ export function AddPartitions({ topic: { topic, partitions } }: { topic: Topic }
         </Notice>
       )}
     >
-      <Field label="New total" type="number" min={partitions + 1} required value={total} onChange={setTotal} />
+      <Field label="New total" required value={total} onChange={setTotal} />
     </PlanDialog>
   );
 }
@@ -103,7 +117,10 @@ export function TrimTopic({ name }: { name: string }) {
   const run = (dry_run: boolean, plan?: Schemas["AdminTrim"][]) => {
     const target = plan
       ? { offsets: Object.fromEntries(plan.map((p) => [p.partition, p.to])) }
-      : { to, partitions: partition ? [Number(partition)] : [] };
+      : {
+          to: valid(parsePosition(to), to, "an offset, an age or a time"),
+          partitions: partition ? [Number(partition)] : [],
+        };
     return api<Schemas["AdminTrim"][]>("POST", withQuery(path`/topics/${name}/trim`, { dry_run }), target);
   };
   return (
@@ -112,7 +129,7 @@ export function TrimTopic({ name }: { name: string }) {
       submit="Delete records"
       done="Topic trimmed"
       run={run}
-      cli={["topic", "trim", name, "--to", to || "WHERE", !!partition && `--partitions=${partition}`]}
+      cli={["topic", "trim", name, "--to", parsePosition(to) ?? "WHERE", !!partition && `--partitions=${partition}`]}
       plan={(rows) => (
         <>
           <Notice tone="warn">Records before the new log start are deleted permanently.</Notice>
@@ -131,7 +148,7 @@ export function TrimTopic({ name }: { name: string }) {
       <Field
         label="Delete records before"
         required
-        hint="An offset (1234), an age (-7d), a time (2026-05-01T10:00:00Z), or end for all records."
+        hint={`An offset (1,234), an age (7 d), a time (2026-05-01 10:00, in ${zoneName()}), or end for all records.`}
         value={to}
         onChange={setTo}
       />

@@ -11,6 +11,7 @@ import {
   path,
   type Schemas,
   Search,
+  settingValue,
   Table,
   useApi,
   useParam,
@@ -34,7 +35,8 @@ function Value({ name, value }: { name: string; value: string | null }) {
 
 function Change({ name, setting, unset }: { name: string; setting: Setting; unset?: boolean }) {
   const { key } = setting;
-  const [value, setValue] = useState(setting.value ?? "");
+  const [text, setText] = useState(setting.value ?? "");
+  const value = settingValue(key, text);
   return (
     <PlanDialog
       title={`${unset ? "Unset" : "Edit"} ${key}`}
@@ -54,27 +56,28 @@ function Change({ name, setting, unset }: { name: string; setting: Setting; unse
         </>
       )}
     >
-      {!unset && <Field label="Value" hint={setting.doc} value={value} onChange={setValue} />}
+      {!unset && <Field label="Value" hint={setting.doc} value={text} onChange={setText} />}
     </PlanDialog>
   );
 }
 
-export function Settings({ name }: { name: string }) {
+export function Settings({ name, editable }: { name: string; editable: boolean }) {
   const [search, setSearch] = useParam("q");
   const settings = useApi<Setting[]>(path`/topics/${name}/settings`);
   const matches = (s: Setting) => `${s.key} ${s.doc}`.toLowerCase().includes(search.toLowerCase());
-  const actions = (s: Setting) => (
-    <>
-      {overridden(s) && (
-        <Action label="Unset" name={`Unset ${s.key}`} class="small">
-          <Change name={name} setting={s} unset />
+  const actions = (s: Setting) =>
+    editable && (
+      <>
+        {overridden(s) && (
+          <Action label="Unset" name={`Unset ${s.key}`} class="small">
+            <Change name={name} setting={s} unset />
+          </Action>
+        )}
+        <Action label="Edit" name={`Edit ${s.key}`} class="small">
+          <Change name={name} setting={s} />
         </Action>
-      )}
-      <Action label="Edit" name={`Edit ${s.key}`} class="small">
-        <Change name={name} setting={s} />
-      </Action>
-    </>
-  );
+      </>
+    );
   return (
     <>
       <Search label="Search settings" value={search} onChange={setSearch} />

@@ -20,6 +20,7 @@ import {
   Tabs,
   type Tone,
   useApi,
+  useCan,
   useList,
   withQuery,
 } from "../kit";
@@ -79,6 +80,7 @@ const openPath = (t: Open) => path`/open-transactions/${t.topic}/${t.partition}/
 
 function OpenTransactions() {
   const list = useList("state");
+  const can = useCan("cluster");
   const page = useApi<Schemas["PageOpenTransaction"]>(withQuery("/open-transactions", list.query), 15_000);
   return (
     <>
@@ -102,7 +104,7 @@ function OpenTransactions() {
               { title: "Transactional ID", cell: link },
               { title: "First offset", numeric: true, cell: (t) => count(t.start_offset) },
               { title: "Idle for", numeric: true, cell: (t) => age(t.age_seconds) },
-              { title: "", cell: (t) => t.state === "hanging" && <Abort {...t} /> },
+              { title: "", cell: (t) => t.state === "hanging" && can("alter") && <Abort {...t} /> },
             ]}
           />
         )}
