@@ -42,7 +42,7 @@ func compile(text string, refs []struct{ Name, Text string }) (_ *Schema, err er
 		return nil, err
 	}
 	s := &Schema{
-		canonical: text, explicitMaps: explicitMaps, files: new(protoregistry.Files),
+		canonical: text, verbatim: explicitMaps, files: new(protoregistry.Files),
 		extensions: map[protoreflect.FullName]map[protoreflect.FieldNumber]field{},
 	}
 	if s.file, err = s.register(linked[0]); err != nil {

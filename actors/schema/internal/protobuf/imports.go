@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bufbuild/protocompile"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	// These register google/type/*.proto.
@@ -27,9 +28,11 @@ import (
 	_ "google.golang.org/genproto/googleapis/type/timeofday"
 )
 
+const metaFile = "confluent/meta.proto"
+
 // confluentImports declares the names and numbers that Confluent's clients import without a reference.
 var confluentImports = map[string]string{
-	"confluent/meta.proto": `syntax = "proto3"; package confluent; import "google/protobuf/descriptor.proto";
+	metaFile: `syntax = "proto3"; package confluent; import "google/protobuf/descriptor.proto";
 		message Meta {
 			string doc = 1; map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4;
 		}
@@ -49,10 +52,11 @@ var confluentImports = map[string]string{
 
 var standardImports = protocompile.WithStandardImports(protocompile.CompositeResolver{})
 
-// findImport resolves an import. A reference replaces a built-in file, except those under google/protobuf.
-func findImport(name string, refs []struct{ Name, Text string }) (protocompile.SearchResult, error) {
+// findSource resolves an import to a compiled file or to text. A reference replaces a built-in file, except those
+// under google/protobuf.
+func findSource(name string, refs []struct{ Name, Text string }) (protoreflect.FileDescriptor, string, error) {
 	if file, err := standardImports.FindFileByPath(name); err == nil {
-		return file, nil
+		return file.Desc, "", nil
 	}
 	text, found := confluentImports[name]
 	for _, ref := range refs {
@@ -61,12 +65,20 @@ func findImport(name string, refs []struct{ Name, Text string }) (protocompile.S
 		}
 	}
 	if found {
-		file, _, err := parseFile(name, text)
-		return file, err
+		return nil, text, nil
 	}
 	file, err := protoregistry.GlobalFiles.FindFileByPath(name)
 	if err != nil || !strings.HasPrefix(name, "google/type/") {
-		return protocompile.SearchResult{}, fmt.Errorf("import %q not found: add a reference with that name", name)
+		return nil, "", fmt.Errorf("import %q not found: add a reference with that name", name)
 	}
-	return protocompile.SearchResult{Desc: file}, nil
+	return file, "", nil
+}
+
+func findImport(name string, refs []struct{ Name, Text string }) (protocompile.SearchResult, error) {
+	compiled, text, err := findSource(name, refs)
+	if err != nil || compiled != nil {
+		return protocompile.SearchResult{Desc: compiled}, err
+	}
+	file, _, err := parseFile(name, text)
+	return file, err
 }

@@ -63,6 +63,9 @@ func (s *Schema) ToJSON(payload []byte) ([]byte, error) {
 
 // FromJSON converts ProtoJSON to a payload of the named message, with or without its package; "" selects the first.
 func (s *Schema) FromJSON(doc []byte, name string) ([]byte, error) {
+	if s.defect != nil {
+		return nil, s.defect
+	}
 	m := s.named(name)
 	if m == nil {
 		return nil, fmt.Errorf("the schema has no message %q", name)
@@ -83,12 +86,23 @@ func (s *Schema) named(name string) message {
 		return s.indexed([]int64{0}, true)
 	}
 	for _, full := range []string{strings.TrimPrefix(name, "."), string(s.file.Package()) + "." + name} {
-		found, _ := s.files.FindDescriptorByName(protoreflect.FullName(full))
-		if m, ok := found.(message); ok && m.ParentFile() == s.file && !m.IsMapEntry() {
-			return m
+		if local, ok := strings.CutPrefix(full, string(s.file.Package())+"."); ok || s.file.Package() == "" {
+			if m := nested(s.file.Messages(), local); m != nil && !m.IsMapEntry() {
+				return m
+			}
 		}
 	}
 	return nil
+}
+
+// nested returns the message with a dotted name, or nil.
+func nested(messages protoreflect.MessageDescriptors, name string) message {
+	outer, inner, dotted := strings.Cut(name, ".")
+	m := messages.ByName(protoreflect.Name(outer))
+	if m == nil || !dotted {
+		return m
+	}
+	return nested(m.Messages(), inner)
 }
 
 // encodeIndexes writes the path to m as zigzag varints, the count first. A single 0 stands for the first message.
@@ -109,6 +123,9 @@ func encodeIndexes(m message) []byte {
 
 // split returns the message that a payload's indexes select, and the bytes after them.
 func (s *Schema) split(payload []byte) (message, []byte, error) {
+	if s.defect != nil {
+		return nil, nil, s.defect
+	}
 	count, n := binary.Varint(payload)
 	if n <= 0 || count < 0 || count > nestingMax {
 		return nil, nil, errIndexes

@@ -4,7 +4,10 @@ package protobuf
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
@@ -29,15 +32,26 @@ type Schema struct {
 	extensions map[protoreflect.FullName]map[protoreflect.FieldNumber]field // by extended message
 
 	canonical, identity string
-	// explicitMaps marks text that declares map entry messages, as the Java client's does. Such text is not
-	// reformatted, because that client counts those declarations in its message indexes.
-	explicitMaps bool
+	// verbatim marks text that is not reformatted: what protoc would refuse, and what declares map entry messages,
+	// because the Java client counts those declarations in its message indexes.
+	verbatim bool
+	defect   error // why payloads are ambiguous
 }
 
 // Parse parses .proto text or a base64 FileDescriptorProto. References may have either form too.
 func Parse(text string, refs []struct{ Name, Text string }) (*Schema, error) {
 	s, err := compile(text, refs)
-	if _, isDescriptor := decodeBase64(text); err == nil && isDescriptor {
+	_, isDescriptor := decodeBase64(text)
+	if err != nil && !isDescriptor {
+		lenient, lenientErr := compileLeniently(text, refs)
+		if lenientErr == nil {
+			return lenient, nil
+		}
+		if errors.Is(lenientErr, errUnknownType) && !strings.Contains(err.Error(), "unknown type") {
+			err = fmt.Errorf("%w; %w", lenientErr, err)
+		}
+	}
+	if err == nil && isDescriptor {
 		// The registry stores text, so a descriptor counts only for what its text form says.
 		s, err = compile(s.identity, refs)
 	}
@@ -45,12 +59,23 @@ func Parse(text string, refs []struct{ Name, Text string }) (*Schema, error) {
 		return nil, fmt.Errorf("invalid Protobuf schema: %w", err)
 	}
 	// Formatted text replaces the source only if it compiles to the same schema.
-	if formatted, err := s.print(style{}); err == nil && formatted != s.canonical && !s.explicitMaps {
+	if formatted, err := s.print(style{}); err == nil && formatted != s.canonical && !s.verbatim {
 		if again, err := compile(formatted, refs); err == nil && again.identity == s.identity {
 			s.canonical = formatted
 		}
 	}
 	return s, nil
+}
+
+// CheckStrict reports names and field numbers that are declared twice. Confluent's registry stores such schemas, but
+// no client can use them.
+func (s *Schema) CheckStrict() error { return s.defect }
+
+// HasField reports whether a top-level message has a field with the name.
+func (s *Schema) HasField(name string) bool {
+	return slices.ContainsFunc(list(s.file.Messages()), func(m message) bool {
+		return m.Fields().ByName(protoreflect.Name(name)) != nil
+	})
 }
 
 // Canonical returns formatted text without comments.
@@ -59,7 +84,7 @@ func (s *Schema) Canonical() string { return s.canonical }
 // Normalized also qualifies type names and sorts fields by number. Messages keep their indexes.
 func (s *Schema) Normalized() string {
 	text, err := s.print(style{qualified: true, sorted: true})
-	if err != nil || s.explicitMaps {
+	if err != nil || s.verbatim {
 		return s.canonical
 	}
 	return text

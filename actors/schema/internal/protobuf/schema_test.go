@@ -90,8 +90,11 @@ func TestMapEntriesOfTheJavaClient(t *testing.T) {
 func TestParseErrors(t *testing.T) {
 	for _, c := range [][2]string{
 		{"", "empty"}, {"abcd", "neither"}, {"message {", "1:9"}, {proto3 + "message A { B b = 1; }", "unknown type"},
-		{proto3 + "message A { int32 a = 1; int32 b = 1; }", "same tag"},
-		{`import "schema.go";`, "add a reference"}, {`import "loop";`, "cycle"},
+		{`import "schema.go"; message A { optional B b = 1; }`, "add a reference"},
+		{`import "loop"; message A { optional B b = 1; }`, "cycle"},
+		{"message A { int32 a = 1; }", "no label"}, {proto3 + "message A { required int32 a = 1; }", "required"},
+		{proto3 + "message A { int32 a = 0; }", "tag number"}, {`syntax = "proto4";`, "syntax"},
+		{proto3 + "message A { message E { option map_entry = true; } repeated E e = 1; }", "map"},
 		{`import "confluent/types/decimal.proto"; import "confluent/type/variant.proto";
 			import "google/type/color.proto"; message A { optional confluent.type.Decimal d = 1; }`, ""},
 		{strings.Repeat(`message A { /* } */`, 101), "nesting"}, {"option " + strings.Repeat("a.", 101), "nesting"},
