@@ -36,22 +36,19 @@ func TestBadRequestsAreRefusedByName(t *testing.T) {
 	r.call("POST /exporters {}", 404, "exporters")
 	r.call("PUT /subjects", 405)
 	r.call("GET /subjects/a/versions/0", 42202)
-	for _, parameter := range []string{"aliases=true", "format=resolved", "deleted=yes", "offset=-1", "subject=%ff"} {
+	for _, parameter := range []string{"limit=many", "offset=-1", "subject=%ff"} {
 		r.call("GET /schemas?"+parameter, 400, strings.Split(parameter, "=")[0])
 	}
-	r.call("POST /subjects/a/versions?force=true "+intBody, 400, "force")
-	r.call(`PUT /config {"alias":"b"}`, 422, "alias")
 	r.call(`PUT /config {"compatibility":"SIDEWAYS"}`, 42203)
 	r.call(`PUT /mode {"mode":"FORWARD"}`, 42204, "FORWARD")
-	r.register("a", body(`"int"`, `"ruleSet":{"domainRules":[{"name":"x"}]}`), 422, "ruleSet")
-	r.register("a", body(`"int"`, `"metadata":{"sensitive":["x"]}`), 422, "metadata.sensitive")
+	r.register("a", body(`"int"`, `"propagateSchemaTags":true`), 422, "propagateSchemaTags")
 	r.register("a", body(`"int"`, `"schemaType":"XML"`), 42201, "XML")
 	r.register("a", body(record(`{"name":"x","type":"int","default":"y"}`)), 42201)
 	r.register("a", body(`"int"`+strings.Repeat(" ", 1<<20)), 42209)
 	r.register("a", strings.Repeat(" ", bodySizeMax+1), 413)
 	r.register("a", referrerBody, 42201, "reference")
 	r.register("a", "null", 42201)
-	for _, bad := range []string{"", "[]", `{"schema":1}`, "{\"schema\":\"\xff\"}", `{"schema":"\ud800"}`, "{}{}"} {
+	for _, bad := range []string{"", "[]", `{"schema":{}}`, "{\"schema\":\"\xff\"}", `{"schema":"\ud800"}`, "{}{}"} {
 		r.register("a", bad, 400)
 	}
 	for _, subject := range []string{"%00", "%ff", "*", ":.c:", ":.::.c:a", ":.__GLOBAL:a", strings.Repeat("a", 1025)} {

@@ -48,6 +48,7 @@ type Config struct {
 type handler struct {
 	Config
 	mux      http.ServeMux
+	warned   warningSet
 	unlogged atomic.Int64 // the offset from which the state's problems have not been logged
 }
 

@@ -1,6 +1,7 @@
 package schemaregistry
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -11,62 +12,51 @@ import (
 	"github.com/troupe-broker/troupe/transport/schemaregistry/state"
 )
 
-// flags are the boolean parameters. Clients send one set of parameters with a series of requests, so every route
-// accepts all that are implemented.
-var flags = []string{
-	"deleted", "deletedOnly", "deletedAsNegative", "latestOnly", "normalize", "permanent", "force", "verbose",
-	"defaultToGlobal", "fetchMaxId",
-	"deleted_only", // how the Python client spells deletedOnly
-}
+// Clients send one set of parameters with a series of requests, so every route accepts all that are implemented.
+var (
+	flags = []string{
+		"deleted", "deletedOnly", "deletedAsNegative", "latestOnly", "normalize", "permanent", "force", "verbose",
+		"defaultToGlobal", "fetchMaxId", "aliases", "recursive",
+		"deleted_only", // how the Python client spells deletedOnly
+	}
+	textParameters = []string{
+		"subject", "subjectPrefix", "contextPrefix", "key", "value", "ruleType", "referenceFormat",
+	}
+	formats = []string{"default", "serialized", "resolved", "ignore_extensions"}
+)
 
-// query holds validated query parameters.
+// query holds validated query parameters. The first value of a repeated one counts.
 type query struct{ url.Values }
 
-func (q *query) parse(raw string) *state.Error {
+// parseQuery warns of what it does not know, which Confluent's registry ignores.
+func (r *request) parseQuery() *state.Error {
 	var err error
-	if q.Values, err = url.ParseQuery(raw); err != nil {
+	if r.query.Values, err = url.ParseQuery(strings.ReplaceAll(r.http.URL.RawQuery, ";", "%3B")); err != nil {
 		return fail(http.StatusBadRequest, "Invalid query: %v", err)
 	}
-	for name, values := range q.Values {
-		for _, value := range values {
-			problem := parameterProblem(name, value)
-			if value != values[0] && name != "key" && name != "value" {
-				problem = "is repeated with different values"
+	for _, name := range slices.Sorted(maps.Keys(r.query.Values)) {
+		value := r.query.Get(name)
+		switch lower := strings.ToLower(value); {
+		case value == "":
+		case slices.Contains(textParameters, name):
+			if !utf8.ValidString(value) {
+				return fail(http.StatusBadRequest, "The query parameter %s is not valid UTF-8", name)
 			}
-			if problem != "" {
-				return fail(http.StatusBadRequest, "The query parameter %.50s=%.50q %s", name, value, problem)
+		case name == "offset", name == "limit":
+			if n, err := strconv.Atoi(value); err != nil || n < 0 && name == "offset" {
+				return fail(http.StatusBadRequest, "The query parameter %s=%.50q is not a whole number", name, value)
 			}
+		case name == "format" && slices.Contains(formats, lower), lower == "false":
+		case lower != "true" || !slices.Contains(flags, name):
+			r.warn("ignored the query parameter %.50s=%.50s", name, value)
 		}
 	}
 	return nil
 }
 
-func parameterProblem(name, value string) string {
-	switch {
-	case value == "":
-	case !utf8.ValidString(value):
-		return "is not valid UTF-8"
-	case name == "subject", name == "subjectPrefix", name == "contextPrefix", name == "key", name == "value":
-	case name == "offset", name == "limit":
-		if n, err := strconv.Atoi(value); err != nil || n < 0 && name == "offset" {
-			return "must be a non-negative integer"
-		}
-	case name == "format":
-		if !strings.EqualFold(value, "serialized") && !strings.EqualFold(value, "default") {
-			return `is not supported; the formats are "default" and "serialized"`
-		}
-	case strings.EqualFold(value, "false"):
-	case !slices.Contains(flags, name):
-		return "is not supported"
-	case !strings.EqualFold(value, "true"):
-		return "must be true or false"
-	}
-	return ""
-}
-
 func (q query) is(flag string) bool { return strings.EqualFold(q.Get(flag), "true") }
 
-func (q query) serialized() bool { return strings.EqualFold(q.Get("format"), "serialized") }
+func (q query) format() string { return strings.ToLower(q.Get("format")) }
 
 // selects applies "deleted" and "deletedOnly".
 func (q query) selects(deleted bool) bool {

@@ -38,7 +38,7 @@ func (r *request) run() any {
 	if kind == static {
 		return r.route.serve(r)
 	}
-	err := cmp.Or(r.parsePath(), r.query.parse(r.http.URL.RawQuery))
+	err := cmp.Or(r.parsePath(), r.parseQuery())
 	if err == nil && (kind == reads || kind == changes) {
 		err = r.authorize(r.route.op, r.subject)
 	}

@@ -1,6 +1,7 @@
 package schemaregistry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,8 @@ type schemaBody struct {
 // render returns a version in the requested format. Only Protobuf has a serialized form.
 func (r *request) render(v *state.Version) (*schemaBody, *state.Error) {
 	body := &schemaBody{v.Subject, v.Version, v.ID, uuid.UUID(v.GUID).String(), v.Content, v.Deleted, 0}
-	if v.Type != schema.Protobuf || !r.query.serialized() {
+	body.Type = cmp.Or(v.Type, schema.Avro)
+	if v.Type != schema.Protobuf || r.query.format() != "serialized" {
 		return body, nil
 	}
 	parsed, failure := r.state.Parse(v)

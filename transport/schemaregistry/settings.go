@@ -23,7 +23,7 @@ func getConfig(r *request) any { return orError(r.state.Config(r.subject, r.inhe
 func setConfig(r *request) any {
 	var config state.Config
 	var level string // under the name that GET uses
-	err := r.decodeBody(fields{
+	_, err := r.decodeBody(fields{
 		"compatibility": &config.Level, "compatibilityLevel": &level, "compatibilityPolicy": &config.Policy,
 		"normalize": &config.Normalize,
 	})
@@ -53,7 +53,7 @@ func getMode(r *request) any {
 
 func setMode(r *request) any {
 	c := state.Command{Force: r.query.is("force")}
-	if err := r.decodeBody(fields{"mode": &c.Mode}); err != nil {
+	if _, err := r.decodeBody(fields{"mode": &c.Mode}); err != nil {
 		return err
 	}
 	// An import chooses IDs, which all subjects of the context share.

@@ -16,7 +16,7 @@ func register(r *request) any {
 		return err
 	}
 	result := r.write(c)
-	if result.Error == nil && r.query.serialized() {
+	if result.Error == nil && r.query.format() != "" {
 		result.Error = r.sync() // to resolve the references
 	}
 	return r.found(result.Registered, result.Error)
