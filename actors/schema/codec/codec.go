@@ -1,5 +1,6 @@
-// Package codec converts keys and values between a schema registry's wire format and JSON. It works with any registry
-// that has Confluent's API. Schemas are cached; records with a cached schema cause no request.
+// Package codec resolves schema ids and references for the command line, the console, Connect and Streams, and converts
+// keys and values between a schema registry's wire format and JSON. It works with any registry that has Confluent's
+// API. Schemas are cached; records with a cached schema cause no request.
 package codec
 
 import (
@@ -26,11 +27,15 @@ var (
 // Codec is safe for concurrent use. Callers with different permissions must not share one, because of its cache.
 type Codec struct {
 	client *sr.Client
+	retry  Retry
 	cache  cache
 }
 
 // New returns a codec that fetches schemas with client.
 func New(client *sr.Client) *Codec { return &Codec{client: client} }
+
+// NewRetrying is New for applications that should outlast a short outage of the registry.
+func NewRetrying(client *sr.Client, retry Retry) *Codec { return &Codec{client: client, retry: retry} }
 
 // Schema is a parsed schema with the texts that it was parsed from. Do not modify it.
 type Schema struct {
@@ -60,26 +65,19 @@ func (c *Codec) Decode(ctx context.Context, subject string, data, header []byte)
 // the time of this call. message names a Protobuf message; "" is the first.
 func (c *Codec) Encoder(ctx context.Context, subject string, version int, message string,
 ) (func(doc []byte) ([]byte, error), error) {
-	found, err := c.client.SchemaByVersion(ctx, subject, version)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrRegistry, err)
-	}
-	if rules := found.SchemaRuleSet; rules != nil && len(rules.DomainRules) > 0 {
-		return nil, fmt.Errorf("subject %q has rules, such as field encryption, which are not supported", subject)
-	}
-	if message != "" && found.Type != sr.TypeProtobuf {
-		return nil, fmt.Errorf("subject %q is %s: only Protobuf takes a message name", subject, found.Type)
-	}
-	s, err := c.Parse(ctx, subject, found.Schema)
+	s, id, err := c.Version(ctx, subject, version)
 	if err != nil {
 		return nil, err
+	}
+	if message != "" && s.Type() != schema.Protobuf {
+		return nil, fmt.Errorf("subject %q is %s: only Protobuf takes a message name", subject, s.Type())
 	}
 	return func(doc []byte) ([]byte, error) {
 		payload, err := s.FromJSON(doc, message)
 		if err != nil {
 			return nil, err
 		}
-		return append(frame.Append(nil, int32(found.ID)), payload...), nil
+		return append(frame.Append(nil, id), payload...), nil
 	}, nil
 }
 
@@ -91,7 +89,11 @@ func (c *Codec) Resolve(ctx context.Context, subject string, id frame.ID) (*Sche
 		return e.schema, e.err
 	}
 	var e entry
-	if e.schema, e.err = c.fetch(ctx, subject, id); e.err != nil {
+	e.err = c.retry.Do(ctx, func(ctx context.Context) (err error) {
+		e.schema, err = c.fetch(ctx, subject, id)
+		return err
+	})
+	if e.err != nil {
 		e.err, e.expires = fmt.Errorf("schema id %s: %w", id, e.err), time.Now().Add(failureLifetime)
 	}
 	if !errors.Is(e.err, ErrRegistry) {
@@ -109,7 +111,7 @@ func (c *Codec) fetch(ctx context.Context, subject string, id frame.ID) (*Schema
 	case isUnknown(err):
 		return nil, ErrUnknownID
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", ErrRegistry, err)
+		return nil, failed(err)
 	case found.Schema.Schema == "":
 		return nil, fmt.Errorf("%w: the response has no schema", ErrRegistry)
 	}
@@ -143,9 +145,6 @@ func isUnknown(err error) bool {
 func (c *Codec) Parse(ctx context.Context, subject string, s sr.Schema) (*Schema, error) {
 	return Parse(subject, s, func(ref sr.SubjectVersion) (sr.Schema, error) {
 		found, err := c.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
-		if err != nil {
-			err = fmt.Errorf("%w: %w", ErrRegistry, err)
-		}
-		return found.Schema, err
+		return found.Schema, failed(err)
 	})
 }

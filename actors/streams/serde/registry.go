@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -20,8 +21,8 @@ import (
 // It reads the id from the header __key_schema_id or __value_schema_id if the record has one, and removes that header.
 // Otherwise the id precedes the payload. Global tables do not keep headers, so their values need the prefix.
 //
-// The first write, and the first read of each id, wait for the registry, up to the timeout of Client. If that fails,
-// the error is [streams.ErrUnavailable]: the task fails and no record is skipped.
+// The first write, and the first read of each id, wait for the registry, up to the timeout of Client. After three
+// retries the error is [streams.ErrUnavailable]: the task fails and no record is skipped.
 type Registry struct {
 	Client  *sr.Client
 	Subject string // usually TOPIC-value or TOPIC-key
@@ -41,21 +42,25 @@ func (r Registry) check() error {
 	return nil
 }
 
+func (r Registry) codec() *codec.Codec {
+	return codec.NewRetrying(r.Client, codec.Retry{Max: 3, Backoff: 100 * time.Millisecond, Timeout: 30 * time.Second})
+}
+
 func (r Registry) parse(ctx context.Context, s sr.Schema) (*codec.Schema, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	return codec.New(r.Client).Parse(ctx, r.Subject, s)
+	return r.codec().Parse(ctx, r.Subject, s)
 }
 
 // lookup returns the id and version of s under subject.
 func (r Registry) lookup(subject string, s sr.Schema) (found sr.SubjectSchema, err error) {
 	if r.AutoRegister {
-		if _, err := r.Client.RegisterSchema(context.Background(), subject, s, -1, -1); err != nil {
+		if _, err := r.codec().Register(context.Background(), subject, s); err != nil {
 			return found, fmt.Errorf("registering the schema under subject %q: %w", subject, err)
 		}
 	}
-	if found, err = r.Client.LookupSchema(context.Background(), subject, s); err != nil {
+	if found, err = r.codec().Lookup(context.Background(), subject, s); err != nil {
 		err = fmt.Errorf("looking up the schema under subject %q (AutoRegister is %t): %w",
 			subject, r.AutoRegister, err)
 	}
@@ -91,7 +96,7 @@ type framing struct {
 }
 
 func (f *framed[T]) serde(r Registry) streams.Serde[T] {
-	f.subject, f.inHeader, f.codec = r.Subject, r.IDInHeader, codec.New(r.Client)
+	f.subject, f.inHeader, f.codec = r.Subject, r.IDInHeader, r.codec()
 	f.parsers.Store(&map[frame.ID]parser[T]{})
 	return streams.Serde[T]{
 		Append: f.append, Parse: f.parse, AppendRecord: f.appendRecord, ParseRecord: f.parseRecord, Loses: f.loses,

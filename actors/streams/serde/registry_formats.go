@@ -28,7 +28,7 @@ func RegistryAvro[T any](ctx context.Context, r Registry, text string, refs ...s
 	if err != nil {
 		return streams.Serde[T]{}, err
 	}
-	reader, err := compileAvro(parsed)
+	reader, err := parsed.AvroModel()
 	if err != nil {
 		return streams.Serde[T]{}, err
 	}
@@ -42,7 +42,7 @@ func RegistryAvro[T any](ctx context.Context, r Registry, text string, refs ...s
 		}
 	}
 	f.parserFor = func(s *codec.Schema) (parser[T], error) {
-		writer, err := compileAvro(s)
+		writer, err := s.AvroModel()
 		if err != nil {
 			return nil, err
 		}
@@ -61,16 +61,6 @@ func RegistryAvro[T any](ctx context.Context, r Registry, text string, refs ...s
 
 // isAvroBytes finds the schema whose values Confluent's serializers write without their length.
 func isAvroBytes(s *avro.Schema) bool { return string(s.Canonical()) == `"bytes"` }
-
-func compileAvro(s *codec.Schema) (*avro.Schema, error) {
-	var names avro.SchemaCache
-	for _, ref := range s.References {
-		if _, err := names.Parse(ref.Text); err != nil {
-			return nil, fmt.Errorf("reference %q: %w", ref.Name, err)
-		}
-	}
-	return names.Parse(s.Text)
-}
 
 // RegistryJSON is [streams.JSON] with a schema id. It validates what it writes against text, a JSON Schema, and what it
 // reads against the writer's schema. ctx applies only to fetching refs, during this call.
