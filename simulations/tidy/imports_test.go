@@ -68,9 +68,13 @@ var rooms = map[string][]string{
 	"actors/connect/s3": {"actors/connect/registry", "actors/connect", "actors/connect/convert",
 		"actors/env/bounded", "actors/internal/s3client"},
 	"actors/connect/generator": {"actors/connect", "actors/connect/convert"},
-	"actors/connect/protobuf":  {"actors/connect", "actors/env/bounded"},
-	"actors/connect/registry":  {"actors/connect", "actors/connect/protobuf", "actors/env/bounded", "actors/schema/frame"},
-	"actors/connect/mirror":    {"actors/connect", "actors/connect/mirror/link", "actors/pattern"},
+	"actors/connect/protobuf":  {"actors/connect", "actors/env/bounded", "actors/schema"},
+	"actors/connect/registry": {"actors/connect", "actors/connect/internal/jsonschema", "actors/connect/protobuf",
+		"actors/env/bounded", "actors/schema", "actors/schema/codec", "actors/schema/frame"},
+
+	"actors/connect/internal/jsonschema": {"actors/connect", "actors/connect/convert", "actors/schema"},
+
+	"actors/connect/mirror": {"actors/connect", "actors/connect/mirror/link", "actors/pattern"},
 
 	"transport/peer": {"actors", "actors/buffer", "actors/codec", "actors/env", "actors/invariant", "actors/protocol"},
 }
@@ -80,6 +84,8 @@ var rootFree = []string{"partition", "cluster", "group"}
 
 // only says which packages alone may import a module of others, with the replacement.
 var only = []struct{ module, importers, instead string }{
+	{"github.com/bufbuild/protocompile", "actors/schema/internal/protobuf simulations/compat/registry",
+		"use package actors/schema; the other one stands in for protoc"},
 	{"github.com/asynkron/protoactor-go", "actors transport/protoclient cmd/example/protoactor",
 		"use package actors; the others serve applications that have their own actor system"},
 	{"github.com/orcaman/concurrent-map", "actors cmd/troupe", "it only sizes the registry of protoactor-go"},

@@ -8,6 +8,8 @@
 //	message, repeated, map         struct, array, map
 //	google.protobuf.Timestamp      Connect's Timestamp
 //	google.protobuf.Int32Value …   what they wrap
+//	confluent.type.Decimal         Connect's Decimal, if the option confluent.field_meta gives the scale
+//	int32 with a connect.type      int8 or int16, if that option says so
 //
 // A field may be null if a message can tell that it is not set: messages, optional fields, and the members of a oneof, which are fields like the others.
 //

@@ -1,20 +1,20 @@
 package protobuf
 
 import (
-	"context"
+	"errors"
 	"fmt"
-	"io"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/schema"
 	"github.com/troupe-broker/troupe/actors/textfile"
 )
 
@@ -22,7 +22,9 @@ import (
 // What that imports is looked for in the directories imports, and beside it. The first file is the one that was asked for.
 func Load(path string, imports []string) ([]protoreflect.FileDescriptor, error) {
 	if filepath.Ext(path) == ".proto" {
-		file, err := compile(filepath.Base(path), &protocompile.SourceResolver{ImportPaths: append([]string{filepath.Dir(path)}, imports...), Accessor: source})
+		file, err := schema.CompileProtobufFile(filepath.Base(path), func(name string) (string, error) {
+			return source(name, append([]string{filepath.Dir(path)}, imports...))
+		})
 		return []protoreflect.FileDescriptor{file}, err
 	}
 	b, err := bounded.ReadFile(path, bounded.FileMax)
@@ -48,30 +50,29 @@ func Load(path string, imports []string) ([]protoreflect.FileDescriptor, error) 
 }
 
 // source is a file for the compiler, whose errors quote what it stumbles over: so it gets no other files than those that are meant for it.
-func source(path string) (io.ReadCloser, error) {
-	if filepath.Ext(path) != ".proto" {
-		return nil, fmt.Errorf("the name of %s does not end in .proto", path)
+func source(name string, directories []string) (string, error) {
+	if filepath.Ext(name) != ".proto" {
+		return "", errors.New("the name does not end in .proto")
 	}
-	b, err := bounded.ReadFile(path, bounded.FileMax)
-	if err != nil {
-		return nil, err
+	for _, directory := range directories {
+		path := filepath.Join(directory, name)
+		if b, err := bounded.ReadFile(path, bounded.FileMax); err == nil {
+			return textfile.DecodeLegacy(path, b)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return "", err
+		}
 	}
-	text, err := textfile.DecodeLegacy(path, b)
-	return io.NopCloser(strings.NewReader(text)), err
+	return "", fmt.Errorf("%w in %s", fs.ErrNotExist, strings.Join(directories, ", "))
 }
 
 // Compile has one of some files, whose texts are given by their names.
 func Compile(name string, texts map[string]string) (protoreflect.FileDescriptor, error) {
-	return compile(name, &protocompile.SourceResolver{Accessor: protocompile.SourceAccessorFromMap(texts)})
-}
-
-func compile(name string, from protocompile.Resolver) (protoreflect.FileDescriptor, error) {
-	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(from)}
-	files, err := compiler.Compile(context.Background(), name)
-	if err != nil {
-		return nil, err
-	}
-	return files[0], nil
+	return schema.CompileProtobufFile(name, func(name string) (string, error) {
+		if text, ok := texts[name]; ok {
+			return text, nil
+		}
+		return "", fs.ErrNotExist
+	})
 }
 
 // Find is the message of a full name, as shop.Order.Line; without a name, the first one of the first file.

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
@@ -138,7 +137,13 @@ func FuzzRead(f *testing.F) {
 
 func TestAFileThatOnlyHasTheNameOfTheWrappersHasNone(t *testing.T) {
 	const name = "google/protobuf/wrappers.proto"
-	file, err := compile(name, &protocompile.SourceResolver{Accessor: protocompile.SourceAccessorFromMap(map[string]string{name: `syntax = "proto3"; message A { A a = 1; }`})})
+	var descriptor descriptorpb.FileDescriptorProto
+	text := `name: "` + name + `" syntax: "proto3"
+		message_type { name: "A" field { name: "a" number: 1 type: TYPE_MESSAGE type_name: ".A" } }`
+	if err := prototext.Unmarshal([]byte(text), &descriptor); err != nil {
+		t.Fatal(err)
+	}
+	file, err := protodesc.NewFile(&descriptor, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,6 +162,31 @@ func TestErrorsHaveNothingOfOtherFiles(t *testing.T) {
 	for _, name := range []string{"a.proto", "password"} {
 		if _, err := Load(filepath.Join(dir, name), nil); err == nil || strings.Contains(err.Error(), "sesame") {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestFilesMayBeWhatARegistryAccepts(t *testing.T) {
+	file, err := Compile("a.proto", map[string]string{"empty.proto": "", "a.proto": `syntax = "proto3";
+		import "empty.proto"; import "confluent/type/decimal.proto";
+		message A {
+			int32 n = 1 [(confluent.field_meta) = {params: [{key: "connect.type", value: "int8"}]}];
+			confluent.type.Decimal d = 2 [(confluent.field_meta) = {params: [{key: "scale", value: "1"}]}];
+		}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := NewReader(file.Messages().Get(0))
+	if err != nil || file.Path() != "a.proto" {
+		t.Fatal(file.Path(), err)
+	}
+	for message, want := range map[string]string{
+		"\x08\x7f\x12\x03\x0a\x01\x07": "Struct{n=127,d=7.0}", "\x12\x05\x0a\x01\x14\x18\x02": "Struct{n=0,d=0.2}",
+		"\x08\x80\x01": "", "\x12\x05\x0a\x01\x15\x18\x02": "", // 128 and 0.21 do not fit
+	} {
+		d, err := r.Read([]byte(message))
+		if (err != nil) != (want == "") || err == nil && connect.TextOf(d.Value) != want {
+			t.Errorf("%x: %s, %v", message, connect.TextOf(d.Value), err)
 		}
 	}
 }

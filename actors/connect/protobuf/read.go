@@ -33,7 +33,9 @@ func (r *Reader) Read(b []byte) (connect.Data, error) {
 	if err := unmarshal(b, m); err != nil {
 		return connect.Data{}, fmt.Errorf("not a valid %s message: %w", r.message.FullName(), err)
 	}
-	return connect.Data{Schema: r.schema, Value: readMessage(r.schema, m)}, nil
+	var state reading
+	value := state.message(r.schema, m)
+	return connect.Data{Schema: r.schema, Value: value}, state.err
 }
 
 // unmarshal stands in for the library's, which panics at an entry of a map that has its key again with another wire type, unless the message is of generated code.
@@ -112,62 +114,80 @@ func (all schemas) field(f protoreflect.FieldDescriptor) (*connect.Schema, error
 
 // single is the schema of one value of a field, which may have many.
 func (all schemas) single(f protoreflect.FieldDescriptor) (*connect.Schema, error) {
+	if s := annotated(f); s != nil {
+		return s, nil
+	}
 	if f.Message() != nil {
 		return all.message(f.Message())
 	}
 	return scalars[f.Kind()], nil
 }
 
-func readMessage(s *connect.Schema, m protoreflect.Message) any {
+// reading converts one message, and keeps the first error.
+type reading struct{ err error }
+
+func (r *reading) checked(value any, err error) any {
+	if r.err == nil {
+		r.err = err
+	}
+	return value
+}
+
+func (r *reading) message(s *connect.Schema, m protoreflect.Message) any {
 	fields := m.Descriptor().Fields()
 	switch {
 	case s.Name == connect.TimestampName:
 		return time.Unix(m.Get(fields.Get(0)).Int(), m.Get(fields.Get(1)).Int()).UTC()
+	case s.Name == connect.DecimalName:
+		return r.checked(readDecimal(s, m))
 	case s.Type != connect.TypeStruct:
-		return readSingle(s, fields.Get(0), m.Get(fields.Get(0)))
+		return r.single(s, fields.Get(0), m.Get(fields.Get(0)))
 	}
 	out := connect.NewStruct(s)
 	for i, field := range s.Fields {
 		if f := fields.Get(i); !field.Schema.Optional || m.Has(f) {
-			out.Values[i] = readField(field.Schema, f, m.Get(f))
+			out.Values[i] = r.field(field.Schema, f, m.Get(f))
 		}
 	}
 	return out
 }
 
-func readField(s *connect.Schema, f protoreflect.FieldDescriptor, v protoreflect.Value) any {
+func (r *reading) field(s *connect.Schema, f protoreflect.FieldDescriptor, v protoreflect.Value) any {
 	switch {
 	case f.IsMap() && s.Key.Type == connect.TypeString:
-		return readMap[string](s, f, v.Map())
+		return readMap[string](r, s, f, v.Map())
 	case f.IsMap():
-		return readMap[any](s, f, v.Map())
+		return readMap[any](r, s, f, v.Map())
 	case f.IsList():
 		all := make([]any, v.List().Len())
 		for i := range all {
-			all[i] = readSingle(s.Element, f, v.List().Get(i))
+			all[i] = r.single(s.Element, f, v.List().Get(i))
 		}
 		return all
 	}
-	return readSingle(s, f, v)
+	return r.single(s, f, v)
 }
 
-func readMap[K comparable](s *connect.Schema, f protoreflect.FieldDescriptor, m protoreflect.Map) map[K]any {
+func readMap[K comparable](r *reading, s *connect.Schema, f protoreflect.FieldDescriptor, m protoreflect.Map,
+) map[K]any {
 	all := make(map[K]any, m.Len())
 	for key, v := range m.Range {
-		all[readSingle(s.Key, f.MapKey(), key.Value()).(K)] = readSingle(s.Element, f.MapValue(), v)
+		all[r.single(s.Key, f.MapKey(), key.Value()).(K)] = r.single(s.Element, f.MapValue(), v)
 	}
 	return all
 }
 
-func readSingle(s *connect.Schema, f protoreflect.FieldDescriptor, v protoreflect.Value) any {
+func (r *reading) single(s *connect.Schema, f protoreflect.FieldDescriptor, v protoreflect.Value) any {
 	switch v := v.Interface().(type) {
 	case protoreflect.Message:
-		return readMessage(s, v)
+		return r.message(s, v)
 	case protoreflect.EnumNumber:
 		if known := f.Enum().Values().ByNumber(v); known != nil {
 			return string(known.Name())
 		}
 		return strconv.Itoa(int(v))
+	case int32:
+		return r.checked(narrow(s, v))
 	case uint32:
 		return int64(v)
 	case uint64:

@@ -37,6 +37,9 @@ func writeMessage(m protoreflect.Message, value any) error {
 	if t, ok := value.(time.Time); ok && d.FullName() == timestampName {
 		value = map[string]any{"seconds": t.Unix(), "nanos": int32(t.Nanosecond())}
 	}
+	if number, ok := value.(connect.Decimal); ok && isDecimal(d) {
+		value = decimalFields(number)
+	}
 	switch v := value.(type) {
 	case *connect.Struct:
 		for i, field := range v.Schema.Fields {

@@ -1,18 +1,17 @@
 package registry
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/schema"
+	"github.com/troupe-broker/troupe/actors/schema/codec"
 	"github.com/troupe-broker/troupe/actors/schema/frame"
 )
 
@@ -21,10 +20,7 @@ var Avro = connect.ConverterPlugin{
 	Class: "io.confluent.connect.avro.AvroConverter",
 	Doc:   "Avro, with schemas in a schema registry.",
 	Settings: append(connect.Settings{
-		{Name: "schema.registry.url", Type: connect.List, Required: true, Importance: connect.High, Doc: "URLs of the registry."},
-		{Name: "auto.register.schemas", Type: connect.Boolean, Default: "true", Doc: "Whether to register new schemas. If false, they must already be registered."},
-		{Name: "ignore.default.for.nullables", Type: connect.Boolean, Default: "false", Doc: "Write null instead of the field's default value."},
-		{Name: "normalize.schemas", Type: connect.Boolean, Default: "false", Doc: "Have the registry normalize schemas."},
+		urlSetting, registerSetting, keepNullsSetting, normalizeSetting,
 		{Name: "connect.meta.data", Type: connect.Boolean, Default: "true",
 			Doc: "Keep Connect's names and parameters in attributes of the schema. sql-sink needs them."},
 		{Name: lengthPrefix, Type: connect.Boolean, Importance: connect.Low,
@@ -37,19 +33,12 @@ var Avro = connect.ConverterPlugin{
 
 // converter belongs to one goroutine.
 type converter struct {
-	registry *sr.Client
-	retries  retries
-	strategy string // of subject names
+	client
 	prefixed string // lengthPrefix: true, false or empty
 	metadata bool   // connect.meta.data
-	idHeader string
-	register bool
 	nulls    bool   // ignore.default.for.nullables
-	suffix   string // of subjects
 	written  map[writing]*format
-	read     map[frame.ID]*format
-	// ids has the numbers of schemas by subject and text: some who make records make the same schema anew for each.
-	ids map[[2]string]int
+	read     map[reference]*format
 }
 
 type writing struct {
@@ -59,19 +48,17 @@ type writing struct {
 
 // format is a schema in both forms, with its number in the registry.
 type format struct {
-	id     int
+	id     int32
 	avro   *avro.Schema
 	schema *connect.Schema
 }
 
 func newAvro(config connect.Config, isKey bool) (connect.Converter, error) {
-	client, err := newClient(config)
+	client, err := newClient(config, isKey)
 	return &converter{
-		registry: client, register: config.Bool("auto.register.schemas"), nulls: config.Bool("ignore.default.for.nullables"), suffix: suffix(isKey),
-		retries: retriesOf(config), metadata: config.Bool("connect.meta.data"), idHeader: idHeader(isKey),
+		client: client, nulls: config.Bool("ignore.default.for.nullables"), metadata: config.Bool("connect.meta.data"),
 		prefixed: strings.ToLower(config.Text(lengthPrefix)),
-		strategy: simpleName(config.Text(suffix(isKey)[1:] + ".subject.name.strategy")),
-		written:  map[writing]*format{}, read: map[frame.ID]*format{}, ids: map[[2]string]int{},
+		written:  map[writing]*format{}, read: map[reference]*format{},
 	}, err
 }
 
@@ -84,11 +71,8 @@ func (c *converter) Write(topic string, d connect.Data) ([]byte, error) {
 	}
 	f, ok := c.written[writing{topic, d.Schema}]
 	if !ok {
-		subject, err := c.subject(topic, d.Schema)
-		if err == nil {
-			f, err = retried(c.retries, func() (*format, error) { return c.registered(subject, d.Schema) })
-		}
-		if err != nil {
+		var err error
+		if f, err = c.registered(topic, d.Schema); err != nil {
 			return nil, err
 		}
 		remember(c.written, writing{topic, d.Schema}, f)
@@ -97,10 +81,7 @@ func (c *converter) Write(topic string, d connect.Data) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := new(sr.ConfluentHeader).AppendEncode(nil, f.id, nil)
-	if err != nil {
-		return nil, err
-	}
+	b := frame.Append(nil, f.id)
 	if raw, ok := value.([]byte); ok && f.raw() && c.prefixed != "true" {
 		return append(b, raw...), nil
 	}
@@ -108,30 +89,17 @@ func (c *converter) Write(topic string, d connect.Data) ([]byte, error) {
 }
 
 // registered has the number of a schema.
-func (c *converter) registered(subject string, s *connect.Schema) (*format, error) {
+func (c *converter) registered(topic string, s *connect.Schema) (*format, error) {
+	subject, err := c.subject(topic, s, namespace+"."+unnamedRecord)
+	if err != nil {
+		return nil, err
+	}
 	parsed, err := writerSchema(s, c.metadata)
 	if err != nil {
 		return nil, err
 	}
-	key := [2]string{subject, parsed.String()}
-	id, ok := c.ids[key]
-	if !ok {
-		if id, err = c.ask(subject, sr.Schema{Schema: parsed.String(), Type: sr.TypeAvro}); err != nil {
-			return nil, unanswered(fmt.Errorf("the schema of %s: %w", subject, err))
-		}
-		remember(c.ids, key, id)
-	}
-	return &format{id, parsed, s}, nil
-}
-
-func (c *converter) ask(subject string, schema sr.Schema) (int, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
-	defer cancel()
-	if c.register {
-		return c.registry.RegisterSchema(ctx, subject, schema, -1, -1)
-	}
-	found, err := c.registry.LookupSchema(ctx, subject, schema)
-	return found.ID, err
+	id, err := c.idOf(subject, sr.Schema{Schema: parsed.String(), Type: sr.TypeAvro})
+	return &format{id, parsed, s}, err
 }
 
 func (c *converter) Read(topic string, b []byte) (connect.Data, error) {
@@ -139,7 +107,7 @@ func (c *converter) Read(topic string, b []byte) (connect.Data, error) {
 }
 
 // ReadWithHeaders implements connect.HeaderReader: Confluent's serializers can name the schema in a header.
-func (c *converter) ReadWithHeaders(_ string, b []byte, header func(string) []byte) (connect.Data, error) {
+func (c *converter) ReadWithHeaders(topic string, b []byte, header func(string) []byte) (connect.Data, error) {
 	if b == nil {
 		return connect.Data{}, nil
 	}
@@ -147,12 +115,11 @@ func (c *converter) ReadWithHeaders(_ string, b []byte, header func(string) []by
 	if err != nil {
 		return connect.Data{}, err
 	}
-	f, ok := c.read[id]
-	if !ok {
-		if f, err = retried(c.retries, func() (*format, error) { return c.known(id) }); err != nil {
-			return connect.Data{}, err
-		}
-		remember(c.read, id, f)
+	f, err := resolved(&c.client, c.read, reference{topic, id}, func(s *codec.Schema) (*format, error) {
+		return newFormat(id.Number, s.Schema)
+	})
+	if err != nil {
+		return connect.Data{}, err
 	}
 	return c.decode(f, rest)
 }
@@ -180,21 +147,6 @@ func (c *converter) decode(f *format, b []byte) (connect.Data, error) {
 	return connect.Data{Schema: f.schema, Value: v}, err
 }
 
-// known fetches a schema and its references.
-func (c *converter) known(id frame.ID) (*format, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
-	defer cancel()
-	found, err := schemaByID(ctx, c.registry, id)
-	if err != nil {
-		return nil, unanswered(fmt.Errorf("schema %s: %w", id, err))
-	}
-	references, err := referenced(ctx, c.registry, found)
-	if err != nil {
-		return nil, fmt.Errorf("schema %s: %w", id, err)
-	}
-	return newFormat(int(id.Number), found.Schema, slices.Sorted(maps.Values(references))...)
-}
-
 // plainNumber has the library read a kind of time as it was written: fromAvro would take it for microseconds.
 func plainNumber(logicalType string) avro.CustomType {
 	return avro.CustomType{LogicalType: logicalType, AvroType: "long"}
@@ -205,28 +157,16 @@ var readerOptions = []avro.SchemaOpt{
 	plainNumber("local-timestamp-millis"), plainNumber("timestamp-nanos"), plainNumber("local-timestamp-nanos"),
 }
 
-// parseStored is as lenient as Confluent's deserializer: stored schemas may have invalid names and defaults.
-func parseStored(text string, references []string) (parsed *avro.Schema, err error) {
-	for _, noDefaults := range []bool{false, true} {
-		var whole string
-		if whole, err = standAlone(text, references, noDefaults); err == nil {
-			parsed, err = avro.Parse(whole, readerOptions...)
-		}
-		if err == nil {
-			break
-		}
-	}
-	return parsed, err
-}
-
-func newFormat(id int, text string, references ...string) (*format, error) {
-	parsed, err := parseStored(text, references)
+func newFormat(id int32, s *schema.Schema) (*format, error) {
+	parsed, err := s.AvroModel(readerOptions...)
 	if err != nil {
-		return nil, fmt.Errorf("schema %d: %w", id, err)
+		return nil, err
 	}
-	schema, err := connectSchema(parsed.Root())
-	if err != nil {
-		return nil, fmt.Errorf("schema %d: %w", id, err)
+	if root := parsed.Root(); tagUnions(root) {
+		if parsed, err = root.Schema(readerOptions...); err != nil {
+			return nil, err
+		}
 	}
-	return &format{id, parsed, schema}, nil
+	mapped, err := connectSchema(parsed.Root())
+	return &format{id, parsed, mapped}, err
 }

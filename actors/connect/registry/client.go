@@ -1,9 +1,7 @@
 package registry
 
 import (
-	"errors"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +9,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/schema/codec"
+	"github.com/troupe-broker/troupe/actors/schema/frame"
 )
 
 const (
@@ -19,6 +19,18 @@ const (
 	answerMax = 16 << 20
 	// knownMax bounds how many schemas are remembered; with one more all are forgotten.
 	knownMax = 1000
+)
+
+// The settings of the converters that derive schemas.
+var (
+	urlSetting = connect.Setting{Name: "schema.registry.url", Type: connect.List, Required: true,
+		Importance: connect.High, Doc: "URLs of the registry."}
+	registerSetting = connect.Setting{Name: "auto.register.schemas", Type: connect.Boolean, Default: "true",
+		Doc: "Whether to register new schemas. If false, they must already be registered."}
+	keepNullsSetting = connect.Setting{Name: "ignore.default.for.nullables", Type: connect.Boolean, Default: "false",
+		Doc: "Write null instead of the field's default value."}
+	normalizeSetting = connect.Setting{Name: "normalize.schemas", Type: connect.Boolean, Default: "false",
+		Doc: "Have the registry normalize schemas."}
 )
 
 var login = connect.Settings{
@@ -34,7 +46,34 @@ var login = connect.Settings{
 // asks gives up on one URL in time to try the next.
 var asks = &http.Client{Timeout: 5 * time.Second, Transport: bounded.Answers(http.DefaultTransport, answerMax)}
 
-func newClient(config connect.Config) (*sr.Client, error) {
+// client is a converter's access to the registry. It belongs to one goroutine.
+type client struct {
+	codec    *codec.Codec
+	suffix   string // of subjects
+	idHeader string
+	strategy string // of subject names
+	register bool
+	// ids has the numbers of schemas by subject and text: some who make records make the same schema anew for each.
+	ids map[[2]string]int32
+}
+
+func newClient(config connect.Config, isKey bool) (client, error) {
+	api, err := newAPI(config)
+	retry := codec.Retry{
+		Max: int(config.Int("max.retries")), Backoff: config.Millis("retries.wait.ms"), Timeout: answerTime,
+	}
+	c := client{
+		codec: codec.NewRetrying(api, retry), suffix: "-value", idHeader: frame.ValueHeader,
+		register: config.Bool("auto.register.schemas"), ids: map[[2]string]int32{},
+	}
+	if isKey {
+		c.suffix, c.idHeader = "-key", frame.KeyHeader
+	}
+	c.strategy = simpleName(config.Text(c.suffix[1:] + ".subject.name.strategy"))
+	return c, err
+}
+
+func newAPI(config connect.Config) (*sr.Client, error) {
 	options := []sr.ClientOpt{sr.URLs(config.List("schema.registry.url")...), sr.UserAgent("troupe"), sr.HTTPClient(asks)}
 	who := config.Text("schema.registry.basic.auth.user.info")
 	if who == "" {
@@ -52,31 +91,9 @@ func newClient(config connect.Config) (*sr.Client, error) {
 	return sr.NewClient(options...)
 }
 
-// suffix makes the subject of a topic.
-func suffix(isKey bool) string {
-	if isKey {
-		return "-key"
-	}
-	return "-value"
-}
-
 func remember[K comparable, V any](all map[K]V, k K, v V) {
 	if len(all) >= knownMax {
 		clear(all)
 	}
 	all[k] = v
-}
-
-// unanswered marks what is no answer of the registry, or one that says that it is ill.
-func unanswered(err error) error {
-	var said *sr.ResponseError
-	if errors.As(err, &said) && said.StatusCode < 500 && !slices.Contains(notTheRecordsFault, said.StatusCode) {
-		return err
-	}
-	return connect.Retriable(err)
-}
-
-// notTheRecordsFault are statuses that every record would get, so errors.tolerance must not drop one for them.
-var notTheRecordsFault = []int{
-	http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, http.StatusTooManyRequests,
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/avro/ocf"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/schema"
 )
 
 // FileWriter writes values of one schema as an Avro object container file.
@@ -70,11 +71,23 @@ func NewFileReader(r io.Reader, blockMax int64) (*FileReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := newFormat(0, string(file.Metadata()["avro.schema"]))
+	s, err := fileSchema(string(file.Metadata()["avro.schema"]))
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &FileReader{f.schema, file}, nil
+	return &FileReader{s, file}, nil
+}
+
+func fileSchema(text string) (*connect.Schema, error) {
+	s, err := schema.Parse(schema.Avro, text, nil)
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := s.AvroModel(readerOptions...)
+	if err != nil {
+		return nil, err
+	}
+	return connectSchema(parsed.Root())
 }
 
 // Read returns the next value, or io.EOF.

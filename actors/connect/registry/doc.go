@@ -18,15 +18,24 @@
 // the schema, which of its messages it is, and the message. Package protobuf says what values messages are.
 //
 // Unlike Confluent's converter this one makes no schemas: it writes by the one that is the latest of its subject when the task first needs it, as that one does with
-// use.latest.version. Of the files that Confluent's registry has built in it knows Google's well-known types; others must be references of the schema.
+// use.latest.version.
+//
+// # JSON Schema
+//
+//	value.converter=io.confluent.connect.json.JsonSchemaConverter
+//	value.converter.schema.registry.url=http://registry:8081
+//
+// The schema ID precedes a JSON document. docs/connectors.md describes the mapping.
 //
 // # What goes wrong
 //
+// Package codec resolves schema IDs and references.
 // A transient error is retried (max.retries, then errors.retry.timeout), and never skips a record.
 // A registry that refuses a schema, since it is not compatible with the last one of its subject,
 // makes an error of each record. Values without a schema cannot be written as Avro: JSON is for these.
 //
 // In Avro the entries of a map are written in no order, so a map is of no use as a key.
 //
-// Avro's unions of several types are not read, nor are types that contain themselves. Enums are strings.
+// An Avro union of several types is read as a struct with a field for each, and written as a record. Enums are strings.
+// Avro and Protobuf types that contain themselves are not read.
 package registry

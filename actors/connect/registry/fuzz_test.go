@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/protobuf"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
+	schemas "github.com/troupe-broker/troupe/actors/schema"
 	"github.com/troupe-broker/troupe/actors/schema/frame"
 )
 
@@ -27,6 +28,7 @@ func FuzzAvro(f *testing.F) {
 	}
 	many := []byte("\xfe\xff\xff\xff\x07\x00") // a thousand million
 	for _, schema := range []string{
+		`["null","int",{"type":"array","items":["long","string"]}]`,
 		`"string"`, `{"type":"array","items":"long"}`, `{"type":"map","values":"int"}`, `{"type":"array","items":{"type":"record","name":"R","fields":[]}}`,
 		`{"type":"array","items":{"type":"fixed","name":"F","size":0}}`, `{"type":"fixed","name":"F","size":2000000000}`, `{"type":"enum","name":"E","symbols":["a"]}`,
 		`{"type":"int","connect.type":{}}`, `{"type":"long","connect.name":"org.apache.kafka.connect.data.Decimal"}`, `{"type":"string","logicalType":"uuid"}`,
@@ -44,11 +46,15 @@ func FuzzAvro(f *testing.F) {
 	f.Add(doubled, []byte{})
 	f.Add(`{"type":"array","items":"long"}`, bytes.Repeat([]byte{2}, 20<<10)) // blocks of one item
 	ofASchema.Run(f, func(t *testing.T, schema string, value []byte) {
-		known, err := newFormat(1, schema)
+		parsed, err := schemas.Parse(schemas.Avro, schema, nil)
 		if err != nil {
 			return
 		}
-		c := &converter{read: map[frame.ID]*format{{Number: 1}: known}}
+		known, err := newFormat(1, parsed)
+		if err != nil {
+			return
+		}
+		c := &converter{read: map[reference]*format{{"t", frame.ID{Number: 1}}: known}}
 		if d, err := c.Read("t", append([]byte{0, 0, 0, 0, 1}, value...)); err == nil {
 			withSchemas(t).Write("t", d)
 		}

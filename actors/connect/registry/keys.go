@@ -35,8 +35,10 @@ var converterKeys = slices.Concat(
 
 var avroKeys = slices.Concat(converterKeys,
 	connect.Classify(connect.KeyHarmless, "Values are the same either way; enums are read as strings.", `
-		enhanced.avro.schema.support generalized.sum.type.support avro.reflection.allow.null discard.type.doc.default
-		avro.use.logical.type.converters avro.remove.java.properties`),
+		avro.reflection.allow.null discard.type.doc.default avro.use.logical.type.converters
+		avro.remove.java.properties`),
+	connect.Classify(connect.KeyIgnored, "The branches of a union are named by their types, without namespaces.", `
+		enhanced.avro.schema.support=false generalized.sum.type.support=false`),
 	connect.Classify(connect.KeyUnsupported, "The Avro schema is always derived from the record's.", `
 		use.latest.version=false allow.optional.map.keys=false flatten.singleton.unions=true
 		avro.fail.on.trailing.data=false`),
@@ -51,4 +53,16 @@ var protobufKeys = slices.Concat(converterKeys,
 		int.for.enums=false optional.for.nullables=false optional.for.proto2=true wrapper.for.nullables=false
 		wrapper.for.raw.primitives=true generate.struct.for.nulls=false generate.index.for.unions=true
 		flatten.unions=false *.subject.name.strategy=TopicNameStrategy|AssociatedNameStrategy`),
+)
+
+var jsonKeys = slices.Concat(converterKeys,
+	connect.Classify(connect.KeyHarmless, "They apply to Java objects, which a converter does not use.", `
+		json.fail.unknown.properties json.write.dates.iso8601 json.schema.spec.version json.oneof.for.nullables
+		json.key.type json.value.type json.type.allowed.packages json.schema.scan.packages type.property
+		json.default.property.inclusion json.envelope.detection json.validate.before.domain.rules
+		connect.meta.data`),
+	connect.Classify(connect.KeyIgnored, "Output is compact, and each schema is read in the draft that it names.", `
+		json.indent.output=false ignore.modern.dialects=false`),
+	connect.Classify(connect.KeyUnsupported, "The manual of the connectors describes how schemas are mapped.", `
+		generalized.sum.type.support=false flatten.singleton.unions=true schema.backup.enabled=false`),
 )

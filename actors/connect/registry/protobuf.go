@@ -1,22 +1,17 @@
 package registry
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/sr"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/protobuf"
+	"github.com/troupe-broker/troupe/actors/schema"
+	"github.com/troupe-broker/troupe/actors/schema/codec"
 	"github.com/troupe-broker/troupe/actors/schema/frame"
-)
-
-const (
-	referencesMax = 1000 // files that a schema imports, also by others
-	nestingMax    = 100  // of messages that are declared in one another
 )
 
 // Protobuf is the converter.
@@ -39,10 +34,9 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 		return nil, errors.New("set exactly one of schema.file and schema.registry.url")
 	}
 	if path == "" {
-		client, err := newClient(config)
+		client, err := newClient(config, isKey)
 		return &framed{
-			registry: client, retries: retriesOf(config), name: name, suffix: suffix(isKey), idHeader: idHeader(isKey),
-			written: map[string]target{}, read: map[messageID]*protobuf.Reader{},
+			client: client, name: name, written: map[string]target{}, read: map[reference]*messages{},
 		}, err
 	}
 	files, err := protobuf.Load(path, config.List("schema.import.paths"))
@@ -81,12 +75,10 @@ func (c *bare) Read(_ string, b []byte) (connect.Data, error) {
 
 // framed has messages behind a header that names their type in a registry. It belongs to one goroutine.
 type framed struct {
-	registry     *sr.Client
-	retries      retries
-	name, suffix string
-	idHeader     string
-	written      map[string]target // by topics
-	read         map[messageID]*protobuf.Reader
+	client
+	name    string
+	written map[string]target // by topics
+	read    map[reference]*messages
 }
 
 type target struct {
@@ -100,55 +92,54 @@ func (c *framed) Write(topic string, d connect.Data) (_ []byte, err error) {
 	}
 	f, ok := c.written[topic]
 	if !ok {
-		if f, err = retried(c.retries, func() (target, error) { return c.latest(topic + c.suffix) }); err != nil {
-			return nil, fmt.Errorf("schema of %s, which must be registered first: %w", topic+c.suffix, err)
+		if f, err = c.target(topic + c.suffix); err != nil {
+			return nil, err
 		}
 		remember(c.written, topic, f)
 	}
 	return protobuf.Append(slices.Clone(f.header), f.message, d.Value)
 }
 
-func (c *framed) latest(subject string) (f target, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
-	defer cancel()
-	found, err := c.registry.SchemaByVersion(ctx, subject, -1)
+func (c *framed) target(subject string) (target, error) {
+	s, id, err := c.latest(subject)
 	if err != nil {
-		return f, unanswered(err)
+		return target{}, err
 	}
-	file, err := c.compile(ctx, found.Schema)
+	model, err := s.ProtobufModel()
 	if err != nil {
-		return f, err
+		return target{}, fmt.Errorf("schema of %s: %w", subject, err)
 	}
-	if f.message, err = protobuf.Find(c.name, file); err != nil {
-		return f, err
+	message, err := protobuf.Find(c.name, model.File())
+	if err != nil {
+		return target{}, fmt.Errorf("schema of %s: %w", subject, err)
 	}
-	var path []int
-	for d := protoreflect.Descriptor(f.message); d.Parent() != nil; d = d.Parent() {
-		path = slices.Insert(path, 0, slices.Index(declared(d.Parent().(parent)), d.(protoreflect.MessageDescriptor)))
-	}
-	f.header, err = new(sr.ConfluentHeader).AppendEncode(nil, found.ID, path)
-	return f, err
+	return target{append(frame.Append(nil, id), model.DeclaredIndexes(message)...), message}, nil
 }
 
-// parent is a file or a message.
-type parent interface {
-	Messages() protoreflect.MessageDescriptors
+// messages has the readers of one schema's messages.
+type messages struct {
+	model   schema.ProtobufModel
+	readers map[protoreflect.FullName]*protobuf.Reader
 }
 
-// declared are the messages that headers count: those in the text, without the ones that a compiler makes for maps.
-func declared(in parent) (all []protoreflect.MessageDescriptor) {
-	for i := range in.Messages().Len() {
-		if m := in.Messages().Get(i); !m.IsMapEntry() {
-			all = append(all, m)
+func newMessages(s *codec.Schema) (*messages, error) {
+	model, err := s.ProtobufModel()
+	return &messages{model, map[protoreflect.FullName]*protobuf.Reader{}}, err
+}
+
+func (m *messages) read(payload []byte) (connect.Data, error) {
+	message, body, err := m.model.Message(payload)
+	if err != nil {
+		return connect.Data{}, err
+	}
+	r, ok := m.readers[message.FullName()]
+	if !ok {
+		if r, err = protobuf.NewReader(message); err != nil {
+			return connect.Data{}, err
 		}
+		remember(m.readers, message.FullName(), r)
 	}
-	return all
-}
-
-// messageID identifies a message type by its schema and its encoded message indexes.
-type messageID struct {
-	schema  frame.ID
-	indexes string
+	return r.Read(body)
 }
 
 func (c *framed) Read(topic string, b []byte) (connect.Data, error) {
@@ -156,7 +147,7 @@ func (c *framed) Read(topic string, b []byte) (connect.Data, error) {
 }
 
 // ReadWithHeaders implements connect.HeaderReader.
-func (c *framed) ReadWithHeaders(_ string, b []byte, header func(string) []byte) (connect.Data, error) {
+func (c *framed) ReadWithHeaders(topic string, b []byte, header func(string) []byte) (connect.Data, error) {
 	if b == nil {
 		return connect.Data{}, nil
 	}
@@ -164,52 +155,13 @@ func (c *framed) ReadWithHeaders(_ string, b []byte, header func(string) []byte)
 	if err != nil {
 		return connect.Data{}, err
 	}
-	path, rest, err := new(sr.ConfluentHeader).DecodeIndex(b, nestingMax)
+	m, err := resolved(&c.client, c.read, reference{topic, id}, newMessages)
 	if err != nil {
-		return connect.Data{}, fmt.Errorf("invalid message indexes after schema ID %s: %w", id, err)
+		return connect.Data{}, err
 	}
-	key := messageID{id, string(b[:len(b)-len(rest)])}
-	r, ok := c.read[key]
-	if !ok {
-		if r, err = retried(c.retries, func() (*protobuf.Reader, error) { return c.known(id, path) }); err != nil {
-			return connect.Data{}, fmt.Errorf("schema %s: %w", id, err)
-		}
-		remember(c.read, key, r)
-	}
-	return r.Read(rest)
-}
-
-func (c *framed) known(id frame.ID, path []int) (*protobuf.Reader, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
-	defer cancel()
-	schema, err := schemaByID(ctx, c.registry, id)
+	d, err := m.read(b)
 	if err != nil {
-		return nil, unanswered(err)
+		return d, fmt.Errorf("schema id %s: %w", id, err)
 	}
-	var in parent
-	if in, err = c.compile(ctx, schema); err != nil {
-		return nil, err
-	}
-	for _, i := range path {
-		all := declared(in)
-		if i < 0 || i >= len(all) {
-			return nil, fmt.Errorf("no message at index %v", path)
-		}
-		in = all[i]
-	}
-	return protobuf.NewReader(in.(protoreflect.MessageDescriptor))
-}
-
-// compile fetches what a schema refers to.
-func (c *framed) compile(ctx context.Context, schema sr.Schema) (protoreflect.FileDescriptor, error) {
-	if schema.Type != sr.TypeProtobuf {
-		return nil, fmt.Errorf("schema type is %s, not Protobuf", schema.Type)
-	}
-	const name = "registered schema"
-	texts, err := referenced(ctx, c.registry, schema)
-	if err != nil {
-		return nil, err
-	}
-	texts[name] = schema.Schema
-	return protobuf.Compile(name, texts)
+	return d, nil
 }

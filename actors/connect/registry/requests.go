@@ -4,51 +4,74 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/schema/codec"
+	"github.com/troupe-broker/troupe/actors/schema/frame"
 )
 
-// retries says how often a request to the registry is repeated after a transient error.
-type retries struct {
-	max  int64
-	wait time.Duration
+// reference is a schema ID in a topic. Topics whose subjects are in different contexts reuse IDs.
+type reference struct {
+	topic string
+	id    frame.ID
 }
 
-func retriesOf(config connect.Config) retries {
-	return retries{config.Int("max.retries"), config.Millis("retries.wait.ms")}
-}
+func noHeaders(string) []byte { return nil }
 
-// retried calls request until it has no transient error, with doubling pauses, and starts no attempt after answerTime.
-func retried[T any](r retries, request func() (T, error)) (T, error) {
-	for deadline := time.Now().Add(answerTime); ; r.max, r.wait = r.max-1, 2*r.wait {
-		result, err := request()
-		if r.max <= 0 || !errors.Is(err, connect.ErrRetriable) || time.Until(deadline) < r.wait {
-			return result, err
-		}
-		time.Sleep(r.wait)
+// resolved returns what derive makes of a record's schema, and keeps it in known. Any failed request is retriable: it
+// says nothing about the record, which errors.tolerance must therefore not skip.
+func resolved[T any](c *client, known map[reference]T, r reference, derive func(*codec.Schema) (T, error)) (T, error) {
+	result, ok := known[r]
+	if ok {
+		return result, nil
 	}
+	s, err := c.codec.Resolve(context.Background(), r.topic+c.suffix, r.id)
+	if errors.Is(err, codec.ErrRegistry) {
+		return result, connect.Retriable(err)
+	} else if err != nil {
+		return result, err
+	}
+	if result, err = derive(s); err != nil {
+		return result, fmt.Errorf("schema id %s: %w", r.id, err)
+	}
+	remember(known, r, result)
+	return result, nil
 }
 
-// referenced returns the texts of the schemas that one refers to, also indirectly, by the names of the references.
-func referenced(ctx context.Context, registry *sr.Client, schema sr.Schema) (map[string]string, error) {
-	texts := map[string]string{}
-	for wanted := slices.Clone(schema.References); len(wanted) > 0; wanted = wanted[1:] {
-		r := wanted[0]
-		if _, ok := texts[r.Name]; ok {
-			continue
-		}
-		if len(texts) >= referencesMax {
-			return nil, fmt.Errorf("it refers to more than %d others", referencesMax)
-		}
-		found, err := registry.SchemaByVersion(ctx, r.Subject, r.Version)
-		if err != nil {
-			return nil, unanswered(fmt.Errorf("%s: %w", r.Name, err))
-		}
-		texts[r.Name], wanted = found.Schema.Schema, append(wanted, found.References...)
+// latest returns the latest schema of a subject, and its ID.
+func (c *client) latest(subject string) (*codec.Schema, int32, error) {
+	s, id, err := c.codec.Version(context.Background(), subject, -1)
+	if err != nil {
+		err = unanswered(fmt.Errorf("schema of %s, which must be registered first: %w", subject, err))
 	}
-	return texts, nil
+	return s, id, err
+}
+
+// idOf registers a schema, or with auto.register.schemas=false looks it up.
+func (c *client) idOf(subject string, s sr.Schema) (_ int32, err error) {
+	key := [2]string{subject, s.Schema}
+	if id, ok := c.ids[key]; ok {
+		return id, nil
+	}
+	var found sr.SubjectSchema
+	if c.register {
+		found.ID, err = c.codec.Register(context.Background(), subject, s)
+	} else {
+		found, err = c.codec.Lookup(context.Background(), subject, s)
+	}
+	if err != nil {
+		return 0, unanswered(fmt.Errorf("the schema of %s: %w", subject, err))
+	}
+	remember(c.ids, key, int32(found.ID))
+	return int32(found.ID), nil
+}
+
+// unanswered marks the failures that every record would get, so that errors.tolerance does not drop one for them.
+func unanswered(err error) error {
+	if codec.IsTransient(err) {
+		return connect.Retriable(err)
+	}
+	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -203,15 +204,19 @@ func fullName(n *avro.SchemaNode) string {
 	return n.Namespace + "." + n.Name
 }
 
-// union is a type that can be null; other unions have no place in Connect.
+// union is a type that can be null, or a struct with a field for each type.
 func (r reading) union(n *avro.SchemaNode) (*connect.Schema, error) {
+	if !slices.ContainsFunc(n.Branches, func(b avro.SchemaNode) bool { return !isNull(b) && !isTagged(b) }) &&
+		slices.ContainsFunc(n.Branches, isTagged) {
+		return r.tagged(n)
+	}
 	var one *avro.SchemaNode
 	for i := range n.Branches {
 		if n.Branches[i].Type == "null" {
 			continue
 		}
 		if one != nil {
-			return nil, errors.New("unions of several types are not supported")
+			return nil, errors.New("unions of several types are not supported in files")
 		}
 		one = &n.Branches[i]
 	}

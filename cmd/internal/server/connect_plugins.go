@@ -28,7 +28,8 @@ func Plugins(a *shell.App) connect.Plugins {
 			[]connect.Plugin{postgres.Plugin, mysql.Plugin, sql.Source, sql.Sink, s3.Source, s3.Sink, file.Source, file.Sink, generator.Source, web.Source, web.Sink},
 			mirror.Login(a.Login).Plugins(),
 		),
-		Converters: append(slices.Concat(a.ExtraPlugins.Converters, convert.All), registry.Avro, registry.Protobuf),
+		Converters: append(slices.Concat(a.ExtraPlugins.Converters, convert.All),
+			registry.Avro, registry.Protobuf, registry.JSONSchema),
 		Transforms: slices.Concat(a.ExtraPlugins.Transforms, transform.All),
 		Predicates: slices.Concat(a.ExtraPlugins.Predicates, transform.Predicates),
 	}
