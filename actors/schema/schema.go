@@ -47,6 +47,7 @@ type format interface {
 	Canonical() string
 	Normalized() string
 	Identity() string
+	HasField(name string) bool
 	RecordName(payload []byte) (string, error)
 	Validate(payload []byte) error
 	ToJSON(payload []byte) ([]byte, error)
@@ -113,12 +114,41 @@ func Incompatibilities(reader, writer *Schema, lenient bool) []string {
 // Type returns the schema's format.
 func (s *Schema) Type() Type { return s.typ }
 
-// CheckStrict reports the invalid Avro names and defaults that Parse tolerates because existing registries hold them.
+// CheckStrict reports what Parse tolerates because existing registries hold it: invalid Avro names and defaults,
+// Protobuf names and field numbers that are declared twice, and a $ref to a URL without a reference.
 func (s *Schema) CheckStrict() error {
 	if f, ok := s.format.(interface{ CheckStrict() error }); ok {
 		return f.CheckStrict()
 	}
 	return nil
+}
+
+// CheckFields applies the registry's setting validateFields, apart from reserved names.
+func (s *Schema) CheckFields() error {
+	if f, ok := s.format.(interface{ CheckFields() error }); ok {
+		return f.CheckFields()
+	}
+	return nil
+}
+
+// HasField reports whether the top-level record or object, or any top-level message, has a field with the name.
+func (s *Schema) HasField(name string) bool { return s.format.HasField(name) }
+
+// Resolved returns an Avro schema with the referenced types inline. For other formats it is Canonical.
+func (s *Schema) Resolved() string {
+	if f, ok := s.format.(interface{ Resolved() string }); ok {
+		return f.Resolved()
+	}
+	return s.Canonical()
+}
+
+// WithoutExtensions returns a Protobuf schema without extensions and custom options, other than Confluent's. For other
+// formats it is Canonical.
+func (s *Schema) WithoutExtensions() (string, error) {
+	if f, ok := s.format.(interface{ WithoutExtensions() (string, error) }); ok {
+		return f.WithoutExtensions()
+	}
+	return s.Canonical(), nil
 }
 
 // Canonical returns the text that the registry stores.

@@ -1,8 +1,10 @@
 package avro
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -16,18 +18,57 @@ const (
 // builder turns documents into a graph of types. It checks only what it needs for that; the library checks the rest.
 type builder struct {
 	named     map[string]*node
-	defined   map[string]bool // by the current document
-	records   []*node         // of the current document
+	defined   map[string]*value     // by the current document
+	ahead     map[string]definition // all of the current document, for uses before the definition
+	open      map[string]bool       // being defined
+	records   []*node               // of the current document
 	namesSize int
 }
 
 func (b *builder) document(text string) (*node, error) {
-	v, err := parseJSON([]byte(text), 4*nestingMax) // a record takes three levels of JSON
+	v, err := parseSchemaJSON(text, 4*nestingMax) // a record takes three levels of JSON
 	if err != nil {
 		return nil, err
 	}
-	b.defined, b.records = map[string]bool{}, nil
+	b.defined, b.ahead, b.records = map[string]*value{}, map[string]definition{}, nil
+	b.open = map[string]bool{}
+	spent := b.namesSize
+	b.collect(v, "")
+	b.namesSize = spent // build counts the names again
 	return b.build(v, "", 0)
+}
+
+// definition is the text of a named type, and the namespace that encloses it.
+type definition struct {
+	source    *value
+	namespace string
+}
+
+// collect notes the definitions in a type.
+func (b *builder) collect(v *value, namespace string) {
+	inner := []*value{v.get("items"), v.get("values")}
+	switch typ := v.get("type").str(); {
+	case v == nil:
+		return
+	case v.is(jsonArray):
+		inner = v.children
+	case typ == "record", typ == "error", typ == "enum", typ == "fixed":
+		n := node{kind: kindRecord, source: v}
+		if b.setNames(&n, namespace) != nil {
+			return // build reports it, with its place
+		}
+		if b.ahead[n.fullName].source == nil {
+			b.ahead[n.fullName] = definition{v, namespace}
+		}
+		if inner, namespace = nil, n.namespace; v.get("fields") != nil {
+			for _, f := range v.get("fields").children {
+				inner = append(inner, f.get("type"))
+			}
+		}
+	}
+	for _, child := range inner {
+		b.collect(child, namespace)
+	}
 }
 
 func (b *builder) build(v *value, namespace string, depth int) (n *node, err error) {
@@ -48,7 +89,7 @@ func (b *builder) build(v *value, namespace string, depth int) (n *node, err err
 	}
 	k := slices.Index(kindNames, name)
 	if k < 0 || kind(k) == kindUnion || kind(k) > kindString && v.is(jsonString) {
-		return b.resolve(name, namespace)
+		return b.resolve(name, namespace, depth)
 	}
 	n = &node{kind: kind(k), fullName: name, source: v}
 	switch n.kind {
@@ -105,7 +146,7 @@ func splitName(fullName string) (namespace, name string) {
 	return fullName[:max(dot, 0)], fullName[dot+1:]
 }
 
-func (b *builder) resolve(name, namespace string) (*node, error) {
+func (b *builder) resolve(name, namespace string, depth int) (*node, error) {
 	fullName, err := b.qualify(name, namespace)
 	if err != nil {
 		return nil, err
@@ -115,18 +156,28 @@ func (b *builder) resolve(name, namespace string) (*node, error) {
 			return n, nil
 		}
 	}
-	return nil, fmt.Errorf("unknown type %.200q: define it before its first use or add a reference", name)
+	for _, candidate := range []string{fullName, name} {
+		if later, found := b.ahead[candidate]; found {
+			return b.build(later.source, later.namespace, depth)
+		}
+	}
+	return nil, fmt.Errorf("unknown type %.200q: define it or add a reference", name)
 }
 
-// define builds a named type. As in Java, it may repeat the definition in an earlier document.
+// define builds a named type. As in Java, it may repeat an earlier definition.
 func (b *builder) define(n *node, namespace string, depth int) (*node, error) {
 	if err := b.setNames(n, namespace); err != nil {
 		return nil, err
 	}
-	if b.defined[n.fullName] {
-		return nil, fmt.Errorf("%s is defined twice: refer to it by name the second time", n)
+	source := b.defined[n.fullName]
+	if source == n.source { // built at an earlier use
+		return b.named[n.fullName], nil
 	}
-	b.defined[n.fullName] = true
+	if b.open[n.fullName] {
+		return nil, definedTwice(n)
+	}
+	b.defined[n.fullName], b.open[n.fullName] = cmp.Or(source, n.source), true
+	defer delete(b.open, n.fullName)
 	if b.named[n.fullName] == nil {
 		b.named[n.fullName] = n
 	}
@@ -144,10 +195,23 @@ func (b *builder) define(n *node, namespace string, depth int) (*node, error) {
 		n.setLogical()
 	}
 	first := b.named[n.fullName]
+	if err == nil && source != nil && (!sameDefinition(first, n) || !sameDefaults(first, n)) {
+		err = definedTwice(n)
+	}
 	if err == nil && first != n && !sameDefinition(first, n) {
 		err = fmt.Errorf("%s differs from its definition in a reference", n)
 	}
 	return first, err
+}
+
+func definedTwice(n *node) error {
+	return fmt.Errorf("%s is defined twice, differently: refer to it by name the second time", n)
+}
+
+func sameDefaults(a, b *node) bool {
+	return slices.EqualFunc(a.fields, b.fields, func(f, g field) bool {
+		return reflect.DeepEqual(f.defaultValue, g.defaultValue)
+	})
 }
 
 func sameDefinition(a, b *node) bool {
@@ -187,7 +251,7 @@ func (b *builder) setFields(n *node, depth int) error {
 	n.index = make(map[string]int, len(fields.children))
 	for i, v := range fields.children {
 		f := field{name: v.get("name").str(), defaultValue: v.get("default"), source: v}
-		if f.name == "" {
+		if !v.get("name").is(jsonString) {
 			return fmt.Errorf(`field %d of %s has no "name"`, i+1, n)
 		}
 		aliases, err := v.stringList("aliases")

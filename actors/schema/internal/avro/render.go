@@ -15,6 +15,7 @@ const (
 	canonical  form = iota // Java's Schema.toString
 	normalized             // Confluent's normalize=true
 	structural             // without aliases, field defaults and properties, where the library differs from Java
+	padded                 // structural, with a name for empty fields and symbols, which even the lax library refuses
 )
 
 // The attributes that are not properties. Java drops those that do not apply to a type.
@@ -102,11 +103,11 @@ func (r *renderer) named(n *node, namespace string) {
 		attributes = enumAttributes
 		r.key("symbols").token("[")
 		for _, symbol := range n.symbols {
-			r.quoted(symbol)
+			r.quoted(r.member(symbol))
 		}
 		r.end(']')
 		if symbol := n.source.get("default"); symbol.is(jsonString) {
-			r.key("default").quoted(symbol.text)
+			r.key("default").quoted(r.member(symbol.text))
 		}
 	default:
 		r.key("size").token(strconv.Itoa(n.size))
@@ -116,15 +117,23 @@ func (r *renderer) named(n *node, namespace string) {
 	r.end('}')
 }
 
+// member returns the name of a field or symbol.
+func (r *renderer) member(name string) string {
+	if r.form == padded && name == "" {
+		return "(empty)"
+	}
+	return name
+}
+
 func (r *renderer) field(f field, namespace string) {
 	r.token("{")
-	r.key("name").quoted(f.name)
+	r.key("name").quoted(r.member(f.name))
 	r.key("type")
 	r.node(f.typ, namespace)
-	if doc := f.source.get("doc"); doc.is(jsonString) && r.form != structural {
+	if doc := f.source.get("doc"); doc.is(jsonString) && r.form < structural {
 		r.key("doc").quoted(doc.text)
 	}
-	if f.defaultValue != nil && r.form != structural {
+	if f.defaultValue != nil && r.form < structural {
 		r.key("default")
 		if x, ok := f.quotedFloat(); ok {
 			r.token(javaDouble(x))
@@ -141,7 +150,7 @@ func (r *renderer) field(f field, namespace string) {
 }
 
 func (r *renderer) aliases(names []string, namespace string) {
-	if len(names) == 0 || r.form == structural {
+	if len(names) == 0 || r.form >= structural {
 		return
 	}
 	if r.form == normalized {
@@ -157,7 +166,7 @@ func (r *renderer) aliases(names []string, namespace string) {
 // properties returns an object's members other than the attributes. The normalized form sorts them, after those that
 // define the logical type of n, which may be nil.
 func (r *renderer) properties(object *value, attributes []string, n *node) []*value {
-	if object == nil || r.form == structural {
+	if object == nil || r.form >= structural {
 		return nil
 	}
 	members := slices.DeleteFunc(slices.Clone(object.children), func(v *value) bool {

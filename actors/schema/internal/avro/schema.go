@@ -43,7 +43,7 @@ func Parse(text string, refs []struct{ Name, Text string }) (*Schema, error) {
 	if s.root, err = b.document(text); err != nil {
 		return nil, err
 	}
-	if err = s.check(library.WithLaxNames(nil)); err != nil {
+	if err = s.check(padded, library.WithLaxNames(nil)); err != nil {
 		return nil, err
 	}
 	s.records = b.records
@@ -51,19 +51,21 @@ func Parse(text string, refs []struct{ Name, Text string }) (*Schema, error) {
 }
 
 // CheckStrict checks names and defaults as Java does by default.
-func (s *Schema) CheckStrict() error { return errors.Join(s.check(), checkDefaults(s.records)) }
+func (s *Schema) CheckStrict() error {
+	return errors.Join(s.check(structural), checkDefaults(s.records))
+}
 
 // enclosingTypes matches what the library puts before an error for each enclosing type, including those of check.
 var enclosingTypes = regexp.MustCompile(`^(invalid (union|array|map|record field): )+`)
 
 // check has the library parse one document that defines the references and then the schema. That takes linear time;
 // its SchemaCache would parse every reference again for each schema that depends on it.
-func (s *Schema) check(options ...library.SchemaOpt) error {
+func (s *Schema) check(f form, options ...library.SchemaOpt) error {
 	all := s.root
 	if len(s.references) > 0 {
 		all = &node{kind: kindUnion, branches: slices.Concat(s.references, []*node{{kind: kindArray, items: s.root}})}
 	}
-	if _, err := library.Parse(render(all, structural, nil), options...); err != nil {
+	if _, err := library.Parse(render(all, f, nil), options...); err != nil {
 		return errors.New(enclosingTypes.ReplaceAllString(err.Error(), ""))
 	}
 	return nil
@@ -71,6 +73,15 @@ func (s *Schema) check(options ...library.SchemaOpt) error {
 
 // Canonical returns the text of Java's Schema.toString, with referenced types by name.
 func (s *Schema) Canonical() string { return render(s.root, canonical, s.references) }
+
+// Resolved is Canonical with the referenced types inline.
+func (s *Schema) Resolved() string { return render(s.root, canonical, nil) }
+
+// HasField reports whether the schema is a record with a field of the name.
+func (s *Schema) HasField(name string) bool {
+	_, found := s.root.index[name]
+	return found && s.root.kind == kindRecord
+}
 
 // Normalized is Canonical with properties, aliases and the keys of defaults sorted.
 func (s *Schema) Normalized() string { return render(s.root, normalized, s.references) }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -35,8 +36,8 @@ type value struct {
 }
 
 // parseJSON refuses duplicate keys, invalid Unicode and more than depth levels.
-func parseJSON(doc []byte, depth int) (*value, error) {
-	d := jsontext.NewDecoder(bytes.NewBuffer(doc))
+func parseJSON(doc []byte, depth int, options ...jsontext.Options) (*value, error) {
+	d := jsontext.NewDecoder(bytes.NewBuffer(doc), options...)
 	v, err := readValue(d, depth)
 	if err != nil {
 		return nil, fmt.Errorf("invalid JSON: %s", strings.TrimPrefix(err.Error(), "jsontext: "))
@@ -45,6 +46,39 @@ func parseJSON(doc []byte, depth int) (*value, error) {
 		return nil, errors.New("invalid JSON: more text follows the first value")
 	}
 	return v, nil
+}
+
+var stringOrComment = regexp.MustCompile(`"(?:\\.|[^"\\])*"|//.*|(?s:/\*.*?\*/)`)
+
+// parseSchemaJSON reads JSON as Java's schema parser does: it skips comments, and of two members with one key it keeps
+// the place of the first and the value of the last.
+func parseSchemaJSON(text string, depth int) (*value, error) {
+	if strings.Contains(text, "//") || strings.Contains(text, "/*") {
+		text = stringOrComment.ReplaceAllStringFunc(text, func(s string) string {
+			if s[0] == '"' {
+				return s
+			}
+			return strings.Repeat(" ", len(s))
+		})
+	}
+	v, err := parseJSON([]byte(text), depth, jsontext.AllowDuplicateNames(true))
+	if err == nil {
+		v.mergeDuplicates()
+	}
+	return v, err
+}
+
+func (v *value) mergeDuplicates() {
+	places, kept := map[string]int{}, v.children[:0]
+	for _, child := range v.children {
+		child.mergeDuplicates()
+		if i, repeated := places[child.key]; repeated && v.kind == jsonObject {
+			kept[i] = child
+		} else {
+			places[child.key], kept = len(kept), append(kept, child)
+		}
+	}
+	v.children = kept
 }
 
 func readValue(d *jsontext.Decoder, depth int) (*value, error) {

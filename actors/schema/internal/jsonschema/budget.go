@@ -3,6 +3,7 @@ package jsonschema
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	library "github.com/santhosh-tekuri/jsonschema/v6"
 )
@@ -47,6 +48,9 @@ func (b *budget) charge(s *node, value any, chain int) bool {
 	}
 	if s == nil || !b.spend(1) || typesOf(s)&typesOfValue(value) == 0 {
 		return b.err == nil
+	}
+	if location, unloaded := strings.CutPrefix(s.Title, unloadedTitle); unloaded {
+		return b.fail(fmt.Errorf("$ref to %.300q: %w", location, errNoReference))
 	}
 	if s.Enum != nil {
 		b.spend(len(s.Enum.Values) / 32)

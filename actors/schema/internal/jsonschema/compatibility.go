@@ -18,8 +18,9 @@ const (
 // where the proof fails. It splits the writer into variants and checks each keyword of the reader against each one.
 // Ignoring a keyword of the writer is sound; ignoring one of the reader is not.
 //
-// The lenient policy makes three assumptions: an open writer writes only the properties that it names, a required
-// property with a default may be absent, and the branches of a oneOf do not overlap.
+// The lenient policy makes these assumptions: an open writer writes only the properties that it names, a closed reader
+// ignores those that it does not name, a required property with a default may be absent, "format" is an annotation,
+// and the branches of a oneOf do not overlap.
 func Incompatibilities(reader, writer *Schema, lenient bool) (messages []string) {
 	c := comparison{
 		budget: budget{steps: comparisonSteps}, lenient: lenient,
@@ -136,7 +137,9 @@ func (c *comparison) accepts(r *node, v variant) (found problems) {
 		found.add(c.accepts(sub, v))
 	}
 	for _, keyword := range unmetLimits(r, v) {
-		found.add(stricter(keyword))
+		if keyword != "format" || !c.lenient {
+			found.add(stricter(keyword))
+		}
 	}
 	switch v.typ {
 	case typeObject:
@@ -182,7 +185,8 @@ func (c *comparison) union(keyword string, branches []*node, v variant) (found p
 	}
 	var candidates []int
 	for i, branch := range branches {
-		if !c.rejects(branch, v, 0) {
+		// An object that requires a property is rejected by the closed branch that lost it.
+		if !c.rejects(branch, v, 0) || c.lenient && v.typ == typeObject && c.accepts(branch, v) == nil {
 			candidates = append(candidates, i)
 		}
 	}

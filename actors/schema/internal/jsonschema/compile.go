@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
 	library "github.com/santhosh-tekuri/jsonschema/v6"
 )
 
@@ -20,21 +21,39 @@ const (
 	loadsMax = 16
 )
 
-// compile may change doc. It also reports whether a dynamic reference may have several targets.
-func compile(doc any, refs []struct{ Name, Text string }) (root *node, dynamic bool, err error) {
+var (
+	errNoReference       = errors.New("add a reference with that name; URLs and files are never loaded")
+	errTooManySubschemas = fmt.Errorf("more than %d subschemas, including those of references", subschemasMax)
+)
+
+// compile returns the schema, and the loader with what it found. A document that the library refuses is repaired.
+func compile(text string, refs []struct{ Name, Text string }) (*node, *loader, error) {
+	l := &loader{refs: refs}
+	root, err := l.compile(text)
+	if err != nil && l.subschemas <= subschemasMax {
+		l = &loader{refs: refs, repairs: true, segments: pathSegments(text, refs)}
+		root, err = l.compile(text)
+	}
+	return root, l, err
+}
+
+func (l *loader) compile(text string) (*node, error) {
 	// The metaschema of 2020-12 declares the anchor "meta".
-	l := &loader{refs: refs, loads: make([]int, len(refs)), anchors: map[string]bool{"meta": true}}
+	l.loads, l.anchors = make([]int, len(l.refs)), map[string]bool{"meta": true}
+	doc, err := l.read(text)
+	if err != nil {
+		return nil, err
+	}
 	patterns := &patternCompiler{compiled: map[string]*expression{}}
 	defer patterns.finish()
 	compiler := library.NewCompiler()
 	compiler.DefaultDraft(library.Draft7)
 	compiler.UseLoader(l) // the default loader reads files
 	compiler.UseRegexpEngine(patterns.compile)
-	if err := errors.Join(l.admit(doc), compiler.AddResource(rootURL, doc)); err != nil {
-		return nil, false, err
+	if err := compiler.AddResource(rootURL, doc); err != nil {
+		return nil, err
 	}
-	root, err = compiler.Compile(rootURL)
-	return root, l.dynamic, err
+	return compiler.Compile(rootURL)
 }
 
 // loader serves references to the compiler, and counts what they contain.
@@ -43,7 +62,12 @@ type loader struct {
 	loads      []int
 	subschemas int
 	anchors    map[string]bool
-	dynamic    bool
+	dynamic    bool // a dynamic reference may have several targets
+
+	repairs  bool
+	segments map[string]bool // see pathSegments
+	targets  []*url.URL      // of all $refs so far
+	unloaded string          // a URL that has no reference
 }
 
 // Load returns the reference with the longest name that ends location. The compiler has resolved location against
@@ -62,24 +86,34 @@ func (l *loader) Load(location string) (any, error) {
 			best, longest = i, len(suffix)
 		}
 	}
+	if best < 0 && l.repairs && (strings.HasPrefix(location, "http://") || strings.HasPrefix(location, "https://")) {
+		if l.subschemas += 1 + len(l.targets)/10; l.subschemas > subschemasMax {
+			return nil, errTooManySubschemas
+		}
+		l.unloaded = cmp.Or(l.unloaded, location)
+		return standIn(location, l.targets), nil
+	}
 	if best < 0 {
-		return nil, errors.New("add a reference with that name; URLs and files are never loaded")
+		return nil, errNoReference
 	}
 	if l.loads[best]++; l.loads[best] > loadsMax {
 		return nil, fmt.Errorf("reference %q is used under more than %d paths", l.refs[best].Name, loadsMax)
 	}
-	doc, err := decode([]byte(l.refs[best].Text))
+	return l.read(l.refs[best].Text)
+}
+
+func (l *loader) read(text string) (any, error) {
+	doc, err := decode([]byte(text), jsontext.AllowDuplicateNames(true))
 	if err != nil {
 		return nil, err
 	}
-	return doc, l.admit(doc)
-}
-
-func (l *loader) admit(doc any) error {
-	if l.scan(doc, false); l.subschemas > subschemasMax {
-		return fmt.Errorf("more than %d subschemas, including those of references", subschemasMax)
+	if l.repairs {
+		repair(doc, l.segments)
 	}
-	return nil
+	if l.scan(doc, false); l.subschemas > subschemasMax {
+		return nil, errTooManySubschemas
+	}
+	return doc, nil
 }
 
 // scan counts subschemas and dynamic anchors. It also makes a relative $ref absolute if the $id in scope is a URN,
@@ -102,6 +136,9 @@ func (l *loader) scan(value any, underURN bool) {
 		}
 		if ref := parseURL(value["$ref"]); underURN && ref != nil && !ref.IsAbs() && ref.Path != "" {
 			value["$ref"] = baseURL + ref.String()
+		}
+		if ref := parseURL(value["$ref"]); ref != nil && ref.Path != "" {
+			l.targets = append(l.targets, ref)
 		}
 		isRoot := l.subschemas == 0
 		l.dynamic = l.dynamic || value["$recursiveAnchor"] == true && !isRoot

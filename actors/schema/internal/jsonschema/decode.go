@@ -18,9 +18,9 @@ const (
 	digitsMax = 1000
 )
 
-// decode parses one JSON document with exact numbers. It refuses duplicate keys and invalid UTF-8.
-func decode(data []byte) (any, error) {
-	d := jsontext.NewDecoder(bytes.NewBuffer(data))
+// decode parses one JSON document with exact numbers. By default it refuses duplicate keys and invalid UTF-8.
+func decode(data []byte, options ...jsontext.Options) (any, error) {
+	d := jsontext.NewDecoder(bytes.NewBuffer(data), options...)
 	value, err := decodeValue(d)
 	if err != nil {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "jsontext: "))

@@ -33,6 +33,9 @@ func (c *comparison) object(r *node, v variant) (found problems) {
 		undeclared := !required[name] && !slices.ContainsFunc(writers, constrains) &&
 			!slices.ContainsFunc(written, func(s shape) bool { return s.named[name] != nil })
 		for _, sub := range c.property(read, name) {
+			if c.lenient && sub == read.rest && typesOf(sub) == 0 {
+				continue // a closed reader has lost the property
+			}
 			if !undeclared {
 				found.add(c.includes(sub, writers...), name)
 			} else if !c.lenient && c.includes(sub) != nil {
@@ -90,6 +93,9 @@ func (c *comparison) unnamed(read shape, written []shape) (found problems) {
 		if !slices.ContainsFunc(written, func(w shape) bool { return !c.spend(1+len(w.patterns)) || implies(w) }) {
 			found.add(stricter("patternProperties"), re.String())
 		}
+	}
+	if c.lenient && read.rest != nil && typesOf(read.rest) == 0 {
+		return found
 	}
 	if !slices.ContainsFunc(written, func(w shape) bool { return c.includesUnnamed(read.rest, w, handled) }) {
 		found.add(problemf(`the writer allows undeclared properties that the reader's "additionalProperties" or ` +

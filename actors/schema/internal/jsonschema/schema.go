@@ -4,12 +4,16 @@ package jsonschema
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
 	library "github.com/santhosh-tekuri/jsonschema/v6"
 )
 
@@ -20,6 +24,8 @@ type node = library.Schema
 type Schema struct {
 	root                         *node
 	canonical, normalized, title string
+	fields                       []string // of the top-level "properties", sorted
+	unloaded                     string   // a URL that a $ref names and no reference has
 	// dynamic is set if the target of a $dynamicRef or $recursiveRef may depend on the path that leads to it.
 	// It is a digest of the schema and its references.
 	dynamic [sha256.Size]byte
@@ -27,28 +33,57 @@ type Schema struct {
 
 // Parse compiles a schema. A $ref finds a reference by its name.
 func Parse(text string, refs []struct{ Name, Text string }) (*Schema, error) {
-	doc, err := decode([]byte(text))
+	doc, err := decode([]byte(text), jsontext.AllowDuplicateNames(true)) // the last one counts
 	if err != nil {
 		return nil, fmt.Errorf("invalid JSON Schema: %w", err)
 	}
-	var compact, sorted bytes.Buffer
+	var dense, sorted bytes.Buffer
 	encoder := json.NewEncoder(&sorted)
 	encoder.SetEscapeHTML(false)
-	if err := errors.Join(json.Compact(&compact, []byte(text)), encoder.Encode(doc)); err != nil {
+	if err := errors.Join(json.Compact(&dense, []byte(text)), encoder.Encode(doc)); err != nil {
 		return nil, err
 	}
-	root, dynamic, err := compile(doc, refs)
+	root, found, err := compile(text, refs)
 	if err != nil {
 		return nil, fmt.Errorf("invalid JSON Schema: %s", explain(err))
 	}
-	s := &Schema{root: root, canonical: compact.String(), normalized: strings.TrimSpace(sorted.String())}
+	s := &Schema{root: root, canonical: dense.String(), normalized: strings.TrimSpace(sorted.String())}
+	if s.unloaded = found.unloaded; !jsontext.Value(text).IsValid() { // other parsers may refuse the repeated keys
+		s.canonical = s.normalized
+	}
 	if object, ok := doc.(map[string]any); ok {
 		s.title, _ = object["title"].(string)
+		properties, _ := object["properties"].(map[string]any)
+		s.fields = slices.Sorted(maps.Keys(properties))
 	}
-	if dynamic {
+	if found.dynamic {
 		s.dynamic = sha256.Sum256(fmt.Appendf(nil, "%s%q", s.normalized, refs))
 	}
 	return s, nil
+}
+
+// CheckStrict reports a $ref to a URL for which there is no reference.
+func (s *Schema) CheckStrict() error {
+	if s.unloaded != "" {
+		return fmt.Errorf("$ref to %.300q: %w", s.unloaded, errNoReference)
+	}
+	return nil
+}
+
+// CheckFields refuses the top-level names that Confluent reserves.
+func (s *Schema) CheckFields() error {
+	for _, name := range s.fields {
+		if strings.HasPrefix(name, "$$") {
+			return fmt.Errorf("field %.100q: names cannot start with $$", name)
+		}
+	}
+	return nil
+}
+
+// HasField reports whether the top-level "properties" has the name.
+func (s *Schema) HasField(name string) bool {
+	_, found := slices.BinarySearch(s.fields, name)
+	return found
 }
 
 // Canonical returns the text without white space.
@@ -70,35 +105,50 @@ func (s *Schema) RecordName([]byte) (string, error) {
 
 // Validate checks that payload is one JSON document that the schema accepts.
 func (s *Schema) Validate(payload []byte) error {
-	if s.isDynamic() {
-		return errDynamic
-	}
+	invalid, undecided := s.validate(payload)
+	return cmp.Or(invalid, undecided)
+}
+
+// validate returns why the payload is invalid, or else why that cannot be decided.
+func (s *Schema) validate(payload []byte) (invalid, undecided error) {
 	value, err := decode(payload)
 	if err != nil {
-		return fmt.Errorf("invalid JSON: %w", err)
+		return fmt.Errorf("invalid JSON: %w", err), nil
+	}
+	if s.isDynamic() {
+		return nil, errDynamic
 	}
 	b := budget{steps: validationSteps + validationStepsPerByte*len(payload)}
 	if !b.charge(s.root, value, 0) {
-		return b.err
+		return nil, b.err
 	}
 	if err := s.root.Validate(value); err != nil {
-		return errors.New(explain(err))
+		return errors.New(explain(err)), nil
 	}
-	return nil
+	return nil, nil
 }
 
-// ToJSON validates a payload and removes its white space.
+// ToJSON removes the white space of a payload, unless it is known to be invalid.
 func (s *Schema) ToJSON(payload []byte) ([]byte, error) {
-	if err := s.Validate(payload); err != nil {
+	if invalid, _ := s.validate(payload); invalid != nil {
+		return nil, invalid
+	}
+	return compact(payload)
+}
+
+// FromJSON removes the white space of a document that is known to be valid.
+func (s *Schema) FromJSON(doc []byte, _ string) ([]byte, error) {
+	if err := s.Validate(doc); err != nil {
 		return nil, err
 	}
-	var out bytes.Buffer
-	err := json.Compact(&out, payload)
-	return out.Bytes(), err
+	return compact(doc)
 }
 
-// FromJSON is ToJSON: payloads are JSON.
-func (s *Schema) FromJSON(doc []byte, _ string) ([]byte, error) { return s.ToJSON(doc) }
+func compact(doc []byte) ([]byte, error) {
+	var out bytes.Buffer
+	err := json.Compact(&out, doc)
+	return out.Bytes(), err
+}
 
 var errDynamic = errors.New("a $dynamicAnchor or $recursiveAnchor that can be overridden is not supported: use $ref")
 

@@ -48,10 +48,8 @@ func TestInvalidSchemas(t *testing.T) {
 	}
 	for _, c := range [][2]string{
 		{`{"$ref":"file://` + file + `"}`, "never loaded"},
-		{`{"$schema":"file://` + file + `"}`, "never loaded"},
 		{`{"$ref":"a/loop.json"}`, "16 paths"},
 		{`{"properties":{"a":{"type":"text"}}}`, "properties.a.type"},
-		{`{"type":"null","type":"null"}`, "duplicate"},
 		{`{"pattern":"("}`, "missing closing"},
 		{`{"minimum":1e999999999}`, "1000 digits"},
 		{`{}{}`, "after the end"},

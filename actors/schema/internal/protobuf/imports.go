@@ -28,7 +28,10 @@ import (
 	_ "google.golang.org/genproto/googleapis/type/timeofday"
 )
 
-const metaFile = "confluent/meta.proto"
+const (
+	metaFile   = "confluent/meta.proto"
+	metaOption = 1088 // the field number of its options
+)
 
 // confluentImports declares the names and numbers that Confluent's clients import without a reference.
 var confluentImports = map[string]string{

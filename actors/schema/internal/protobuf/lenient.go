@@ -4,19 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/bufbuild/protocompile/options"
-	"github.com/bufbuild/protocompile/parser"
-	"github.com/bufbuild/protocompile/reporter"
 	"github.com/bufbuild/protocompile/walk"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/runtime/protoimpl"
-	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 )
 
@@ -36,7 +31,7 @@ type lenientLinker struct {
 func compileLeniently(text string, refs []struct{ Name, Text string }) (_ *Schema, err error) {
 	defer recoverMalformed(&err)
 	s := &Schema{
-		canonical: text, identity: tokens(text), verbatim: true, files: new(protoregistry.Files),
+		canonical: text, verbatim: true, files: new(protoregistry.Files),
 		extensions: map[protoreflect.FullName]map[protoreflect.FieldNumber]field{},
 	}
 	l := lenientLinker{
@@ -91,13 +86,25 @@ func (l *lenientLinker) link(name, text string) (protoreflect.FileDescriptor, er
 		if l.load(path) == nil || slices.Contains(source.Dependency, path) {
 			continue
 		}
+		if name == rootName { // of two types with one name, that of a direct import counts
+			l.declare(l.files[path])
+		}
 		if slices.Contains(public, int32(i)) {
 			source.PublicDependency = append(source.PublicDependency, int32(len(source.Dependency)))
 		}
 		source.Dependency = append(source.Dependency, path)
 	}
+	imported := len(source.Dependency)
 	if err := l.resolveNames(source); err != nil {
 		return nil, err
+	}
+	for _, path := range source.Dependency[imported:] {
+		if name == rootName && !l.exports(source.Dependency[:imported], path, map[string]bool{}) {
+			l.schema.unimported = fmt.Errorf("a type of %q is used, but that file is not imported", path)
+		}
+	}
+	if name == rootName {
+		l.schema.identity = lenientIdentity(source, imports)
 	}
 	l.interpretOptions(source)
 	raw, err := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(source)
@@ -109,11 +116,29 @@ func (l *lenientLinker) link(name, text string) (protoreflect.FileDescriptor, er
 	return file, walk.Descriptors(file, checkMap)
 }
 
+// exports reports whether one of the files imports path publicly, directly or not.
+func (l *lenientLinker) exports(files []string, path string, seen map[string]bool) bool {
+	return slices.ContainsFunc(files, func(name string) bool {
+		if name == path || seen[name] || l.files[name] == nil {
+			return name == path
+		}
+		seen[name] = true
+		return slices.ContainsFunc(list(l.files[name].Imports()), func(imported protoreflect.FileImport) bool {
+			return imported.IsPublic && l.exports([]string{imported.Path()}, path, seen)
+		})
+	})
+}
+
 // RegisterFile, FindFileByPath and FindDescriptorByName are the registry of protoimpl.DescBuilder.
 func (l *lenientLinker) RegisterFile(file protoreflect.FileDescriptor) error {
 	l.files[file.Path()] = file
 	_ = l.schema.files.RegisterFile(file) // after a conflict of names, its messages cannot be the content of an Any
-	return walk.Descriptors(file, func(d protoreflect.Descriptor) error {
+	l.declare(file)
+	return nil
+}
+
+func (l *lenientLinker) declare(file protoreflect.FileDescriptor) {
+	_ = walk.Descriptors(file, func(d protoreflect.Descriptor) error {
 		switch d := d.(type) {
 		case message, protoreflect.EnumDescriptor:
 			l.symbols[d.FullName()] = d
@@ -145,72 +170,6 @@ func (l *lenientLinker) FindDescriptorByName(name protoreflect.FullName) (protor
 	return nil, protoregistry.NotFound
 }
 
-// hyphen stands for "-" in a name while the parser reads the text.
-const hyphen = "_U002D_"
-
-// token matches a comment, a string, a word or number, or any other character but white space.
-var token = regexp.MustCompile(commentOrString.String() + `|\w[\w.-]*|\S`)
-
-// tokens returns text without comments and with uniform spacing.
-func tokens(text string) string {
-	return strings.Join(slices.DeleteFunc(token.FindAllString(text, -1), func(t string) bool {
-		return strings.HasPrefix(t, "//") || strings.HasPrefix(t, "/*")
-	}), " ")
-}
-
-// fatalRule matches the parser's complaints that Confluent's parser shares.
-var fatalRule = regexp.MustCompile(`has no label|label 'required'|tag number -?\d+ (must be|is higher)|syntax value`)
-
-func parseLeniently(name, text string) (*descriptorpb.FileDescriptorProto, error) {
-	if data, ok := decodeBase64(text); ok {
-		return parseDescriptor(name, data)
-	}
-	if err := checkNesting(text); err != nil {
-		return nil, err
-	}
-	text = token.ReplaceAllStringFunc(text, func(t string) string {
-		if t[0] < 'A' { // not a name
-			return t
-		}
-		return strings.ReplaceAll(t, "-", hyphen)
-	})
-	tree, err := parser.Parse(name, strings.NewReader(text), reporter.NewHandler(nil))
-	if err != nil {
-		return nil, err
-	}
-	handler := reporter.NewHandler(reporter.NewReporter(func(err reporter.ErrorWithPos) error {
-		if fatalRule.MatchString(err.Error()) {
-			return err
-		}
-		return nil
-	}, nil))
-	result, _ := parser.ResultFromAST(tree, true, handler) // its error includes the tolerated ones
-	if err := handler.ReporterError(); err != nil {
-		return nil, err
-	}
-	if _, err := options.InterpretUnlinkedOptions(result); err != nil {
-		return nil, err
-	}
-	source := result.FileDescriptorProto()
-	restoreHyphens(source)
-	return source, walk.DescriptorProtos(source, func(_ protoreflect.FullName, element proto.Message) error {
-		restoreHyphens(element)
-		return nil
-	})
-}
-
-// restoreHyphens restores the names in one element of a descriptor.
-func restoreHyphens(element proto.Message) {
-	m := element.ProtoReflect()
-	m.Range(func(f field, value protoreflect.Value) bool {
-		if text, ok := value.Interface().(string); ok {
-			text = strings.NewReplacer(hyphen, "-", strings.Trim(hyphen, "_"), "-").Replace(text)
-			m.Set(f, protoreflect.ValueOfString(text))
-		}
-		return true
-	})
-}
-
 // checkMap refuses the map entries that the Protobuf library cannot handle.
 func checkMap(d protoreflect.Descriptor) error {
 	m, ok := d.(message)
@@ -230,7 +189,8 @@ func checkDeclarations(file protoreflect.FileDescriptor) error {
 	names := map[protoreflect.FullName]bool{}
 	return walk.Descriptors(file, func(d protoreflect.Descriptor) error {
 		name := d.Parent().FullName().Append(d.Name()) // as in Java, an enum is the scope of its values
-		if _, isOneof := d.(protoreflect.OneofDescriptor); isOneof {
+		switch d.(type) {
+		case protoreflect.OneofDescriptor, protoreflect.MethodDescriptor:
 			return nil
 		}
 		if names[name] {

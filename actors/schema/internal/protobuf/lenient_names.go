@@ -2,10 +2,10 @@ package protobuf
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/bufbuild/protocompile/walk"
@@ -84,37 +84,71 @@ func (l *lenientLinker) resolveNames(source *descriptorpb.FileDescriptorProto) e
 			} else if e.Type == nil {
 				e.Type = descriptorpb.FieldDescriptorProto_TYPE_MESSAGE.Enum()
 			}
-			if source.GetSyntax() == "proto3" {
-				e.DefaultValue = nil
-			}
 			return cmp.Or(extendeeErr, err)
 		}
 		return nil
 	})
 }
 
+// eachDeclaration visits the file and every declaration in it.
+func eachDeclaration(source *descriptorpb.FileDescriptorProto, visit func(protoreflect.FullName, proto.Message)) {
+	visit(protoreflect.FullName(source.GetPackage()), source)
+	_ = walk.DescriptorProtos(source, func(name protoreflect.FullName, element proto.Message) error {
+		visit(name, element)
+		return nil
+	})
+}
+
+// optionsOf returns the options of a declaration, or nil, and those among them that are uninterpreted.
+func optionsOf(element proto.Message) (protoreflect.Message, []*descriptorpb.UninterpretedOption) {
+	m := element.ProtoReflect()
+	f := m.Descriptor().Fields().ByName("options")
+	if !m.Has(f) {
+		return nil, nil
+	}
+	set := m.Mutable(f).Message()
+	return set, set.Interface().(interface {
+		GetUninterpretedOption() []*descriptorpb.UninterpretedOption
+	}).GetUninterpretedOption()
+}
+
+// lenientIdentity covers the descriptor with the text of its options, apart from their optional punctuation.
+func lenientIdentity(source *descriptorpb.FileDescriptorProto, imports []string) string {
+	source = proto.CloneOf(source)
+	marked := slices.Clone(imports)
+	for _, i := range source.PublicDependency {
+		marked = append(marked, "public "+source.Dependency[i])
+	}
+	source.Dependency, source.PublicDependency = slices.Sorted(slices.Values(marked)), nil
+	eachDeclaration(source, func(_ protoreflect.FullName, element proto.Message) {
+		_, pending := optionsOf(element)
+		for _, option := range pending {
+			if len(option.Name) > 0 && option.Name[0].GetIsExtension() {
+				words := slices.DeleteFunc(tokenize(string(option.StringValue)), func(t string) bool {
+					return t == "," || t == ";" || t == ":"
+				})
+				option.StringValue = []byte(strings.Join(words, " "))
+			}
+		}
+	})
+	data, _ := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(source) // link reports errors
+	return base64.StdEncoding.EncodeToString(data)
+}
+
 // interpretOptions applies the custom options that other files declare, and drops the rest from the descriptor.
 func (l *lenientLinker) interpretOptions(source *descriptorpb.FileDescriptorProto) {
-	interpret := func(scope protoreflect.FullName, element proto.Message) error {
-		m := element.ProtoReflect()
-		f := m.Descriptor().Fields().ByName("options")
-		if !m.Has(f) {
-			return nil
+	eachDeclaration(source, func(scope protoreflect.FullName, element proto.Message) {
+		if f, ok := element.(*descriptorpb.FieldDescriptorProto); ok && source.GetSyntax() == "proto3" {
+			f.DefaultValue = nil
 		}
-		set := m.Mutable(f).Message()
-		pending := set.Interface().(interface {
-			GetUninterpretedOption() []*descriptorpb.UninterpretedOption
-		}).GetUninterpretedOption()
-		set.Clear(set.Descriptor().Fields().ByName("uninterpreted_option"))
+		set, pending := optionsOf(element)
 		for _, option := range pending {
+			set.Clear(set.Descriptor().Fields().ByName("uninterpreted_option"))
 			if extension := l.extension(scope, option); extension != nil && applyOption(set, extension, option) {
 				use(source, extension)
 			}
 		}
-		return nil
-	}
-	_ = interpret(protoreflect.FullName(source.GetPackage()), source)
-	_ = walk.DescriptorProtos(source, interpret)
+	})
 }
 
 // extension returns the extension with which an option's name starts, or nil.
@@ -131,19 +165,7 @@ func (l *lenientLinker) extension(scope protoreflect.FullName, option *descripto
 
 // applyOption merges an option into a set by way of the text format, and reports whether its value was valid.
 func applyOption(set protoreflect.Message, extension field, option *descriptorpb.UninterpretedOption) bool {
-	text := option.GetIdentifierValue()
-	switch {
-	case option.AggregateValue != nil:
-		text = "{" + strings.ReplaceAll(option.GetAggregateValue(), hyphen, "-") + "}"
-	case option.StringValue != nil:
-		text = strconv.Quote(string(option.StringValue))
-	case option.PositiveIntValue != nil:
-		text = fmt.Sprint(option.GetPositiveIntValue())
-	case option.NegativeIntValue != nil:
-		text = fmt.Sprint(option.GetNegativeIntValue())
-	case option.DoubleValue != nil:
-		text = fmt.Sprint(option.GetDoubleValue())
-	}
+	text := string(option.StringValue) // see rewrite
 	for _, part := range slices.Backward(option.Name[1:]) {
 		text = "{" + part.GetNamePart() + ":" + text + "}"
 	}

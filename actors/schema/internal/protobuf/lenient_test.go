@@ -17,7 +17,7 @@ func TestWhatOnlyProtocRefusesIsUsable(t *testing.T) {
 	for _, c := range [][2]string{
 		{`message A { int32 a = 1 [(nowhere.flag) = true, json_name = "b"]; option (x).y = {z: [1]}; }`, `{"a":1}`},
 		{`import "buf/validate/validate.proto"; message A { string a = 1 [(buf.validate.field).x = 1]; }`, `{"a":"x"}`},
-		{`option unheard_of = 1; message A { int32 a = 1 [default = 7]; }`, `{"a":7}`},
+		{`option unheard_of = 1; option java_package = a.b; message A { int32 a = 1 [default = 7]; }`, `{"a":7}`},
 		{`package crm-db.public; message A { crm-db.public.B b = 1; } message B { sint32 n = 1; }`, `{"b":{"n":-1}}`},
 		{`message A { E e = 1; F f = 2; } enum E { NONE = 0; X = 1; } enum F { NONE = 0; X = 2; }`,
 			`{"e":"X","f":"X"}`},
@@ -26,6 +26,9 @@ func TestWhatOnlyProtocRefusesIsUsable(t *testing.T) {
 		{`import "outer.proto"; message A { map<string, dep.Inner> m = 1; }`, `{"m":{"k":{"n":1}}}`},
 		{`message A { google.protobuf.Duration d = 1; confluent.type.Decimal c = 2; optional bool o = 3; }`,
 			`{"d":"3s","c":{"scale":2},"o":false}`},
+		{`option (x) = [1, {a.b: c.D}]; message A { int32 a = 1 [(y) = "^\d\.` + "\n" + `", (z) = 1.2.3]; }`,
+			`{"a":1}`},
+		{`package db.2024; message A { .db.2024.A a = 1; double d = 2 [(x) = -1e+3]; }`, `{"a":{"d":0.5}}`},
 		{`message A { int32 a = 19000; } service S { rpc Get(A) returns (Unknown); }`, `{"a":1}`},
 	} {
 		s, err := Parse(proto3+c[0], refs)
@@ -45,6 +48,7 @@ func TestWhatOnlyProtocRefusesIsUsable(t *testing.T) {
 
 func TestConfluentOptionsNeedNoImport(t *testing.T) {
 	const text = proto3 + `package a-b; message A { int32 h = 1 [(other) = 1, (confluent.field_meta).doc = "height",
+		(confluent.field_meta).tags = ["PII", "a-b"],
 		(confluent.field_meta) = { params: [{ key: "connect.type", value: "int16" }] }]; }`
 	s := must(Parse(text, nil))
 	var file descriptorpb.FileDescriptorProto
@@ -53,11 +57,25 @@ func TestConfluentOptionsNeedNoImport(t *testing.T) {
 	}
 	expect(t, "imports", file.Dependency, metaFile)
 	expect(t, "name", must(s.RecordName(nil)), "a-b.A")
-	for _, want := range []string{"height", "int16"} {
+	for _, want := range []string{"height", "int16", "PII", "a-b"} {
 		expect(t, "options", string(file.MessageType[0].Field[0].Options.ProtoReflect().GetUnknown()), want)
 	}
 	if must(Parse(strings.Replace(text, "(other) = 1", "(other) = 2", 1), nil)).Identity() == s.Identity() {
 		t.Error("an undeclared option is not part of the identity")
+	}
+}
+
+func TestLenientIdentityIgnoresLayout(t *testing.T) {
+	a := must(Parse(proto3+`import "x"; import "y"; message A { message B {} B b = 1 [(o) = {k: 1, v {}}]; }`, nil))
+	b := must(Parse(proto3+`import "y"; import "x"; message A { .A.B b = 1 [(o) = {k: 1 v: {}}]; message B {} }`, nil))
+	expect(t, "identity", a.Identity(), b.Identity())
+}
+
+func TestCheckFieldsRequiresImports(t *testing.T) {
+	refs := []ref{{"b", proto3 + "message B {}"}, {"private", `import "b";`}, {"public", `import public "b";`}}
+	for name, want := range map[string]string{"b": "", "public": "", "private": "not imported"} {
+		s := must(Parse(proto3+`import "`+name+`"; message A { B b = 1 [(x) = 1]; }`, refs))
+		expect(t, name, s.CheckFields(), want)
 	}
 }
 

@@ -6,13 +6,17 @@ import (
 	"slices"
 
 	"github.com/jhump/protoreflect/v2/protoprint"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
 // style selects fully qualified type names, and fields sorted by number.
-type style struct{ qualified, sorted bool }
+// plain omits extensions and custom options.
+type style struct{ qualified, sorted, plain bool }
 
 // Field numbers of descriptor.proto, which make up source paths.
 const (
@@ -27,6 +31,9 @@ func (s *Schema) print(st style) (_ string, err error) {
 	defer recoverMalformed(&err)
 	l := layout{sorted: st.sorted}
 	source := protodesc.ToFileDescriptorProto(s.file)
+	if st.plain {
+		removeExtensions(source)
+	}
 	for _, name := range slices.Sorted(slices.Values(source.Dependency)) {
 		l.place(nil, pathImport, slices.Index(source.Dependency, name))
 	}
@@ -41,6 +48,42 @@ func (s *Schema) print(st style) (_ string, err error) {
 	printer := protoprint.Printer{Compact: true, ForceFullyQualifiedNames: st.qualified}
 	text, err := printer.PrintProtoToString(file)
 	return section.ReplaceAllString(text, "\n$0"), err
+}
+
+// WithoutExtensions returns the text without extensions and custom options, other than Confluent's.
+// Text that cannot be formatted is returned as it is.
+func (s *Schema) WithoutExtensions() (string, error) {
+	text, err := s.print(style{plain: true})
+	if err != nil && s.verbatim {
+		return s.canonical, nil
+	}
+	return text, err
+}
+
+func removeExtensions(source *descriptorpb.FileDescriptorProto) {
+	source.Extension = nil
+	eachDeclaration(source, func(_ protoreflect.FullName, element proto.Message) {
+		if m, ok := element.(*descriptorpb.DescriptorProto); ok {
+			m.Extension, m.ExtensionRange = nil, nil
+		}
+		set, _ := optionsOf(element)
+		if set == nil {
+			return
+		}
+		// Reading the options again without a resolver turns all custom ones into unknown fields.
+		data, _ := proto.MarshalOptions{AllowPartial: true}.Marshal(set.Interface())
+		unresolved := proto.UnmarshalOptions{AllowPartial: true, Resolver: new(protoregistry.Types)}
+		_ = unresolved.Unmarshal(data, set.Interface())
+		var kept []byte
+		for rest := set.GetUnknown(); len(rest) > 0; {
+			number, _, size := protowire.ConsumeField(rest)
+			if number == metaOption {
+				kept = append(kept, rest[:size]...)
+			}
+			rest = rest[size:]
+		}
+		set.SetUnknown(kept)
+	})
 }
 
 // layout gives the printer an order, as source locations. A map or group field declares a nested message, so the

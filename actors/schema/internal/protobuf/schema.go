@@ -3,6 +3,7 @@
 package protobuf
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -34,8 +35,9 @@ type Schema struct {
 	canonical, identity string
 	// verbatim marks text that is not reformatted: what protoc would refuse, and what declares map entry messages,
 	// because the Java client counts those declarations in its message indexes.
-	verbatim bool
-	defect   error // why payloads are ambiguous
+	verbatim   bool
+	defect     error // why payloads are ambiguous
+	unimported error // a type is used without an import
 }
 
 // Parse parses .proto text or a base64 FileDescriptorProto. References may have either form too.
@@ -70,6 +72,9 @@ func Parse(text string, refs []struct{ Name, Text string }) (*Schema, error) {
 // CheckStrict reports names and field numbers that are declared twice. Confluent's registry stores such schemas, but
 // no client can use them.
 func (s *Schema) CheckStrict() error { return s.defect }
+
+// CheckFields also reports a type that is used without an import.
+func (s *Schema) CheckFields() error { return cmp.Or(s.defect, s.unimported) }
 
 // HasField reports whether a top-level message has a field with the name.
 func (s *Schema) HasField(name string) bool {

@@ -94,6 +94,8 @@ func TestParseErrors(t *testing.T) {
 		{`import "loop"; message A { optional B b = 1; }`, "cycle"},
 		{"message A { int32 a = 1; }", "no label"}, {proto3 + "message A { required int32 a = 1; }", "required"},
 		{proto3 + "message A { int32 a = 0; }", "tag number"}, {`syntax = "proto4";`, "syntax"},
+		{`option (x) = 1 message A {};`, "syntax"},
+		{"option (x) = ;", "syntax"}, {"option (x) = {", "syntax"}, {`option (x) = "a;`, "1:14"},
 		{proto3 + "message A { message E { option map_entry = true; } repeated E e = 1; }", "map"},
 		{`import "confluent/types/decimal.proto"; import "confluent/type/variant.proto";
 			import "google/type/color.proto"; message A { optional confluent.type.Decimal d = 1; }`, ""},
