@@ -51,7 +51,7 @@ func TestBadRequestsAreRefusedByName(t *testing.T) {
 	for _, bad := range []string{"", "[]", `{"schema":{}}`, "{\"schema\":\"\xff\"}", `{"schema":"\ud800"}`, "{}{}"} {
 		r.register("a", bad, 400)
 	}
-	for _, subject := range []string{"%00", "%ff", "*", ":.c:", ":.::.c:a", ":.__GLOBAL:a", strings.Repeat("a", 1025)} {
+	for _, subject := range []string{"%00", "%ff", ":.c:", ":.::.c:a", ":.__GLOBAL:a", strings.Repeat("a", 1025)} {
 		r.register(subject, intBody, 42208)
 	}
 	r.call("GET /subjects", 200, "[]")

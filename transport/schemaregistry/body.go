@@ -58,6 +58,9 @@ func (r *request) decodeSchema() (state.Command, *state.Error) {
 	}
 	// Empty metadata and rule sets are part of the GUID, so an import keeps them.
 	if !isEmpty(rules) || c.ID != nil && rules.Kind() == '{' {
+		if err := checkRuleSet(rules, "ruleSet"); err != nil {
+			return c, err
+		}
 		c.Content.RuleSet = rules
 	}
 	if !isEmpty(metadata) || c.ID != nil && metadata.Kind() == '{' {
@@ -96,4 +99,12 @@ func (r *request) decodeMetadata(data jsontext.Value, name string) (*state.Metad
 		r.warn("%s.sensitive: the properties are stored without encryption", name)
 	}
 	return m, err
+}
+
+// checkRuleSet checks what a command needs to carry a rule set; package state checks the rest.
+func checkRuleSet(data jsontext.Value, name string) *state.Error {
+	if data.Kind() != '{' || !data.IsValid() {
+		return fail(http.StatusBadRequest, "The field %q must be an object without repeated names", name)
+	}
+	return nil
 }

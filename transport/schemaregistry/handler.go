@@ -10,6 +10,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync/atomic"
 
@@ -77,9 +78,11 @@ func NewHandler(config Config) http.Handler {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if path := cmp.Or(r.URL.RawPath, r.URL.Path); len(path) > 1 && strings.HasSuffix(path, "/") {
+	// A base URL that ends in a slash doubles it, and the redirect of http.ServeMux would lose the body.
+	if path := r.URL.EscapedPath(); strings.Contains(path, "//") || len(path) > 1 && strings.HasSuffix(path, "/") {
 		r = r.Clone(r.Context())
-		r.URL.Path, r.URL.RawPath = strings.TrimSuffix(r.URL.Path, "/"), strings.TrimSuffix(r.URL.RawPath, "/")
+		r.URL.RawPath = "/" + strings.Join(strings.FieldsFunc(path, func(c rune) bool { return c == '/' }), "/")
+		r.URL.Path, _ = url.PathUnescape(r.URL.RawPath) // EscapedPath is always valid
 	}
 	h.mux.ServeHTTP(w, r)
 }

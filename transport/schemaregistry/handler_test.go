@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -25,11 +26,14 @@ type registry struct {
 	storeErr, refusedErr error
 	grants               []string // "READ subject"; nil allows everything
 	audited              []string
+	warnings             string // of the last response
+	log                  strings.Builder
 }
 
 func newRegistry(t testing.TB) *registry {
 	r := &registry{TB: t, current: state.New()}
-	r.Handler = NewHandler(Config{Store: r, Guard: r, ClusterID: "cluster"})
+	logger := slog.New(slog.NewTextHandler(&r.log, nil))
+	r.Handler = NewHandler(Config{Store: r, Guard: r, ClusterID: "cluster", Logger: logger})
 	return r
 }
 
@@ -62,6 +66,7 @@ func (r *registry) call(request string, code int, parts ...string) string {
 	words := strings.SplitN(request+" ", " ", 3)
 	w := httptest.NewRecorder()
 	r.ServeHTTP(w, httptest.NewRequest(words[0], words[1], strings.NewReader(words[2])))
+	r.warnings = strings.Join(w.Header().Values("Warning"), "\n")
 	if code >= 400 {
 		parts = append(parts, fmt.Sprintf(`{"error_code":%d,"message":"`, code))
 	}

@@ -10,11 +10,15 @@ import (
 	"github.com/troupe-broker/troupe/transport/schemaregistry/state"
 )
 
+func (r *request) subjectParameter() string {
+	return r.state.Target(state.Qualify(r.context, r.query.Get("subject")))
+}
+
 // holders yields the versions that have the path's ID or GUID. If the "subject" parameter names one of their
 // subjects, named is its version; otherwise the parameter only selects the context.
 func (r *request) holders() (all iter.Seq[*state.Version], named *state.Version) {
 	if id, err := strconv.ParseInt(r.http.PathValue("id"), 10, 32); err == nil {
-		subject := state.Qualify(r.context, r.query.Get("subject"))
+		subject := r.subjectParameter()
 		if resource(subject) != "" {
 			if named = r.state.Locate(subject, int32(id)); named != nil {
 				subject = named.Subject
@@ -58,7 +62,7 @@ func (r *request) snapshotHolder() *state.Version {
 	if r.state, _ = r.handler.Store.Snapshot().(*state.State); r.state == nil || r.query.is("fetchMaxId") {
 		return nil
 	}
-	v, subject := r.readableHolder(), resource(state.Qualify(r.context, r.query.Get("subject")))
+	v, subject := r.readableHolder(), resource(r.subjectParameter())
 	if v != nil && subject != "" && v.Subject != subject {
 		return nil
 	}

@@ -1,27 +1,27 @@
 package schemaregistry
 
 import (
-	"iter"
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/transport/schemaregistry/state"
 )
 
-// withPrefix applies "subjectPrefix". The default is the base URL's context, or else every context.
-func (r *request) withPrefix() iter.Seq[*state.Version] {
+// prefix returns "subjectPrefix". The default is the base URL's context, or else every context.
+func (r *request) prefix() string {
 	prefix := r.query.Get("subjectPrefix")
 	if r.http.PathValue("context") != "" {
 		prefix = strings.TrimPrefix(prefix, ":*:")
 	} else if prefix == "" {
 		prefix = ":*:"
 	}
-	return r.state.WithPrefix(state.Qualify(r.context, prefix))
+	return state.Qualify(r.context, prefix)
 }
 
 func listSubjects(r *request) any {
 	var newest []*state.Version // of each subject; soft-deleted only if all its versions are
-	for v := range r.withPrefix() {
+	for v := range r.state.WithPrefix(r.prefix()) {
 		if last := len(newest) - 1; last < 0 || newest[last].Subject != v.Subject {
 			newest = append(newest, v)
 		} else if !v.Deleted {
@@ -37,9 +37,32 @@ func listSubjects(r *request) any {
 	return page(r.query, subjects)
 }
 
+// withAliases returns the versions with the prefix. If "aliases" is set, it also returns the aliases with the prefix
+// that the caller may read, by their targets, and adds the versions of these.
+func (r *request) withAliases() (versions []*state.Version, aliases map[string][]string) {
+	versions = slices.Collect(r.state.WithPrefix(r.prefix()))
+	if !r.query.is("aliases") {
+		return versions, nil
+	}
+	aliases = r.state.Aliases(r.prefix())
+	for target, names := range aliases {
+		aliases[target] = slices.DeleteFunc(names, func(name string) bool {
+			return !r.caller.Allowed(r.route.op, name)
+		})
+		if more, _ := r.state.Versions(target, true); len(aliases[target]) > 0 {
+			versions = append(versions, more...)
+		}
+	}
+	slices.SortFunc(versions, func(a, b *state.Version) int {
+		return cmp.Or(strings.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
+	})
+	return slices.Compact(versions), aliases
+}
+
 func listSchemas(r *request) any {
 	var versions []*state.Version
-	for v := range r.withPrefix() {
+	all, aliases := r.withAliases()
+	for _, v := range all {
 		if !r.query.selects(v.Deleted) || !r.allowed(v) {
 			continue
 		}
@@ -48,12 +71,16 @@ func listSchemas(r *request) any {
 		}
 		versions = append(versions, v)
 	}
+	if typ := r.query.Get("ruleType"); typ != "" {
+		versions = slices.DeleteFunc(versions, func(v *state.Version) bool { return !v.HasRule(typ) })
+	}
 	var bodies []*schemaBody
 	for _, v := range page(r.query, versions) {
 		body, err := r.render(v)
 		if err != nil {
 			return err
 		}
+		body.Aliases = aliases[v.Subject]
 		bodies = append(bodies, body)
 	}
 	return bodies

@@ -22,7 +22,6 @@ var (
 	textParameters = []string{
 		"subject", "subjectPrefix", "contextPrefix", "key", "value", "ruleType", "referenceFormat",
 	}
-	formats = []string{"default", "serialized", "resolved", "ignore_extensions"}
 )
 
 // query holds validated query parameters. The first value of a repeated one counts.
@@ -36,7 +35,8 @@ func (r *request) parseQuery() *state.Error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.query.Values)) {
 		value := r.query.Get(name)
-		switch lower := strings.ToLower(value); {
+		lower := strings.ToLower(value)
+		switch _, isFormat := formats[lower]; {
 		case value == "":
 		case slices.Contains(textParameters, name):
 			if !utf8.ValidString(value) {
@@ -46,7 +46,7 @@ func (r *request) parseQuery() *state.Error {
 			if n, err := strconv.Atoi(value); err != nil || n < 0 && name == "offset" {
 				return fail(http.StatusBadRequest, "The query parameter %s=%.50q is not a whole number", name, value)
 			}
-		case name == "format" && slices.Contains(formats, lower), lower == "false":
+		case name == "format" && isFormat, lower == "false":
 		case lower != "true" || !slices.Contains(flags, name):
 			r.warn("ignored the query parameter %.50s=%.50s", name, value)
 		}

@@ -45,10 +45,22 @@ func (r *request) run() any {
 	if err == nil && (kind == reads || kind == lists) {
 		err = r.sync()
 	}
+	if err == nil && kind == reads && strings.Contains(r.route.pattern, "/subjects/{subject}") {
+		err = r.follow(r.state.Target(r.subject))
+	}
 	if err != nil {
 		return err
 	}
 	return r.route.serve(r)
+}
+
+// follow makes the target of an alias the request's subject. The caller needs the permission on both.
+func (r *request) follow(target string) *state.Error {
+	if target == r.subject {
+		return nil
+	}
+	r.subject = target
+	return r.authorize(r.route.op, target)
 }
 
 func (r *request) parsePath() *state.Error {
@@ -58,7 +70,7 @@ func (r *request) parsePath() *state.Error {
 	}
 	r.context = "." + strings.TrimPrefix(context, ".")
 	r.subject = state.Qualify(r.context, r.http.PathValue("subject"))
-	switch text := strings.ToLower(r.http.PathValue("version")); text {
+	switch text := strings.ToLower(strings.TrimSpace(r.http.PathValue("version"))); text {
 	case "":
 	case "latest", "-1":
 		r.version = state.Latest
@@ -112,9 +124,30 @@ func (r *request) sync() *state.Error {
 	return nil
 }
 
-// write sends the route's action on the request's subject to the writer.
+// write has the writer carry out the route's action on the request's subject or, if that is an alias, on its target.
 func (r *request) write(c state.Command) state.Result {
+	result := r.send(c)
+	if result.Target == "" {
+		return result
+	}
+	err := r.follow(result.Target)
+	if err == nil {
+		err = r.authorizeReferences(c) // the target may be in another context
+	}
+	if err != nil {
+		return state.Result{Error: err}
+	}
+	c.Resolved = true
+	return r.send(c)
+}
+
+func (r *request) send(c state.Command) state.Result {
 	c.Action, c.Subject = r.route.action, r.subject
+	if c.Force && c.Action == state.Register { // as much as setting compatibility NONE
+		if err := r.authorize(protocol.ACLAlterConfigs, r.subject); err != nil {
+			return state.Result{Error: err}
+		}
+	}
 	response, err := r.handler.Store.Write(r.http.Context(), c.Encode())
 	if err != nil {
 		return state.Result{Error: storeFailure(err)}

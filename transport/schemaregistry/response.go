@@ -1,7 +1,6 @@
 package schemaregistry
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +9,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
-	"github.com/google/uuid"
 
-	"github.com/troupe-broker/troupe/actors/schema"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/transport/schemaregistry/state"
 	"github.com/troupe-broker/troupe/transport/schemaregistry/store"
 )
@@ -36,33 +34,11 @@ var encoding = json.JoinOptions(json.Deterministic(true), jsontext.AllowInvalidU
 // rawText is a response body that is sent without JSON encoding.
 type rawText string
 
-// schemaBody is a schema in a response.
-type schemaBody struct {
-	Subject string `json:"subject"`
-	Version int32  `json:"version"`
-	ID      int32  `json:"id"`
-	GUID    string `json:"guid"`
-	state.Content
-	Deleted bool  `json:"deleted,omitzero"`
-	MaxID   int32 `json:"maxId,omitzero"`
-}
-
-// render returns a version in the requested format. Only Protobuf has a serialized form.
-func (r *request) render(v *state.Version) (*schemaBody, *state.Error) {
-	body := &schemaBody{v.Subject, v.Version, v.ID, uuid.UUID(v.GUID).String(), v.Content, v.Deleted, 0}
-	body.Type = cmp.Or(v.Type, schema.Avro)
-	if v.Type != schema.Protobuf || r.query.format() != "serialized" {
-		return body, nil
-	}
-	parsed, failure := r.state.Parse(v)
-	if failure != nil {
-		return nil, failure
-	}
-	var err error
-	if body.Text, err = parsed.Serialized(); err != nil {
-		return nil, fail(codeInvalidSchema, "Cannot serialize the schema: %v", err)
-	}
-	return body, nil
+// marshal encodes a value that came from valid JSON.
+func marshal(value any) jsontext.Value {
+	data, err := json.Marshal(value, encoding)
+	invariant.Check(err == nil, "encoding %T: %v", value, err)
+	return data
 }
 
 // textOf reduces a route's response to the text of the schema.

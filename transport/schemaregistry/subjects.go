@@ -1,20 +1,17 @@
 package schemaregistry
 
 import (
-	"net/http"
 	"slices"
 
 	"github.com/troupe-broker/troupe/transport/schemaregistry/state"
 )
 
 func register(r *request) any {
-	if r.query.is("force") {
-		return fail(http.StatusBadRequest, "The query parameter force is not supported here; use compatibility NONE")
-	}
 	c, err := r.decodeSchema()
 	if err != nil {
 		return err
 	}
+	c.Force = r.query.is("force")
 	result := r.write(c)
 	if result.Error == nil && r.query.format() != "" {
 		result.Error = r.sync() // to resolve the references
@@ -45,7 +42,9 @@ func findSchema(r *request) any {
 func findByMetadata(r *request) any {
 	keys, values := r.query.Values["key"], r.query.Values["value"]
 	if len(keys) != len(values) {
-		return fail(http.StatusBadRequest, "The query parameters key and value must come in pairs")
+		pairs := min(len(keys), len(values))
+		keys, values = keys[:pairs], values[:pairs]
+		r.warn("ignored the query parameters key and value that are not in pairs")
 	}
 	versions, err := r.state.Versions(r.subject, r.query.is("deleted"))
 	if err != nil {

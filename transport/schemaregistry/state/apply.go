@@ -127,6 +127,9 @@ func (s *State) applySchema(k key, r store.Record) error {
 	if conflict {
 		s.report(r, fmt.Sprintf("an earlier record has ID %d with a different schema", v.ID))
 	}
+	if _, encoded := v.Metadata.property(encodedProperty); encoded {
+		s.report(r, "another registry encrypted the sensitive metadata properties; they are served encrypted")
+	}
 	last, _ := s.lastID.Get(v.context)
 	if s.put(v); v.ID > last && !v.Deleted {
 		s.lastIDAt.Set(v.context, r.Offset)

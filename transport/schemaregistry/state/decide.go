@@ -35,7 +35,11 @@ type Command struct {
 	Mode      string  `json:"mode,omitzero"`
 	Normalize bool    `json:"normalize,omitzero"`
 	Permanent bool    `json:"permanent,omitzero"`
-	Force     bool    `json:"force,omitzero"`
+	Force     bool    `json:"force,omitzero"` // for Register: skip the compatibility check
+
+	Unset     []string `json:"unset,omitempty"`    // the fields that SetConfig or SetMode removes
+	Recursive bool     `json:"recursive,omitzero"` // DeleteMode of a context includes its subjects
+	Resolved  bool     `json:"resolved,omitzero"`  // Subject is a Result's Target, and is not followed as an alias
 }
 
 // Encode returns the argument for Decide.
@@ -48,6 +52,7 @@ type Result struct {
 	Deleted    []int32  `json:"deleted,omitzero"` // version numbers
 	Config     Config   `json:"config,omitzero"`  // what was set or deleted
 	Mode       string   `json:"mode,omitzero"`    // likewise
+	Target     string   `json:"target,omitzero"`  // the subject is an alias of this one, and nothing was changed
 }
 
 // DecodeResult decodes the response of Decide.
@@ -86,9 +91,12 @@ func (d *decision) decide(command []byte) *Error {
 		return fail(codeStore, "The registry's writer cannot decode the command: %v", err)
 	}
 	c.Subject = Qualify(DefaultContext, c.Subject)
+	if d.redirect(c) {
+		return nil
+	}
 	mode := d.mode(c.Subject)
 	if (mode == modeReadOnly || mode == modeOverride) && c.Action != SetMode && c.Action != DeleteMode {
-		if c.Action == Register && d.findRegistered(c) {
+		if c.Action == Register && d.findRegistered(c, d.Find) {
 			return nil // producers that register their schema on start keep working
 		}
 		return fail(codeNotPermitted, "Subject '%s' is in read-only mode", c.Subject)
@@ -103,13 +111,13 @@ func (d *decision) decide(command []byte) *Error {
 	case DeleteContext:
 		return d.deleteContext(contextOf(c.Subject))
 	case SetConfig:
-		return d.setConfig(c.Subject, c.Config)
+		return d.setConfig(c)
 	case DeleteConfig:
 		return d.deleteConfig(c.Subject)
 	case SetMode:
 		return d.setMode(c)
 	case DeleteMode:
-		return d.deleteMode(c.Subject)
+		return d.deleteMode(c)
 	}
 	return fail(codeStore, "The registry's writer does not support the action %q", c.Action)
 }

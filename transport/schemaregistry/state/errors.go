@@ -30,6 +30,7 @@ const (
 	codeIDMismatch        = 42207
 	codeInvalidSubject    = 42208
 	codeTooLarge          = 42209
+	codeInvalidRuleSet    = 42210
 	codeContextNotEmpty   = 42211
 	codeStore             = 50001
 )

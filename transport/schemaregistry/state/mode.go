@@ -36,6 +36,10 @@ func (d *decision) setMode(c Command) *Error {
 	if err := checkScope(c.Subject); err != nil {
 		return err
 	}
+	if len(c.Unset) > 0 {
+		d.write(d.tombstones(key{Type: keyMode, Subject: c.Subject})...)
+		return nil
+	}
 	mode := strings.ToUpper(c.Mode)
 	if !slices.Contains(modes, mode) {
 		return fail(codeInvalidMode, "Invalid mode %.50q; use %s", c.Mode, strings.Join(modes, ", "))
@@ -52,10 +56,24 @@ func (d *decision) setMode(c Command) *Error {
 	return nil
 }
 
-func (d *decision) deleteMode(scope string) (err *Error) {
-	if d.result.Mode, err = d.Mode(scope, false); err != nil {
-		return noSubject(scope)
+func (d *decision) deleteMode(c Command) (err *Error) {
+	if d.result.Mode, err = d.Mode(c.Subject, c.Recursive); err != nil {
+		return noSubject(c.Subject)
 	}
-	d.write(d.tombstones(key{Type: keyMode, Subject: scope})...)
+	scopes := []string{c.Subject}
+	if c.Recursive {
+		scopes = append(scopes, d.SubjectsWithMode(c.Subject)...)
+	}
+	for _, scope := range scopes {
+		d.write(d.tombstones(key{Type: keyMode, Subject: scope})...)
+	}
 	return nil
+}
+
+// SubjectsWithMode returns the subjects that have a mode of their own in the context of a scope.
+func (s *State) SubjectsWithMode(scope string) []string {
+	return slices.DeleteFunc(s.modes.Keys(), func(subject string) bool {
+		context, name := SplitSubject(subject)
+		return name == "" || context != contextOf(scope)
+	})
 }

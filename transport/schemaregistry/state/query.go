@@ -60,24 +60,31 @@ func (s *State) Version(subject string, version int32, deleted bool) (*Version, 
 // WithPrefix yields all versions, in order, of the subjects that have the prefix and are in its context.
 // The context ":*:" matches every context.
 func (s *State) WithPrefix(prefix string) iter.Seq[*Version] {
-	start := ""
-	namePrefix, anyContext := strings.CutPrefix(prefix, ":*:")
-	if !anyContext {
-		start, namePrefix = prefix, ""
+	start := prefix
+	if strings.HasPrefix(prefix, anyContext) {
+		start = ""
 	}
 	return func(yield func(*Version) bool) {
 		s.bySubject.Ascend(&Version{Subject: start}, func(v *Version) bool {
-			context, name := SplitSubject(v.Subject)
-			matches := strings.HasPrefix(name, namePrefix) && (anyContext || context == contextOf(prefix))
-			return strings.HasPrefix(v.Subject, start) && (!matches || yield(v))
+			return strings.HasPrefix(v.Subject, start) && (!hasPrefix(v.Subject, prefix) || yield(v))
 		})
 	}
+}
+
+const anyContext = ":*:"
+
+func hasPrefix(subject, prefix string) bool {
+	context, name := SplitSubject(subject)
+	if namePrefix, ok := strings.CutPrefix(prefix, anyContext); ok {
+		return strings.HasPrefix(name, namePrefix)
+	}
+	return context == contextOf(prefix) && strings.HasPrefix(subject, prefix)
 }
 
 // inScope yields all versions of a subject, of a context or of GlobalScope.
 func (s *State) inScope(scope string) iter.Seq[*Version] {
 	if scope == GlobalScope {
-		return s.WithPrefix(":*:")
+		return s.WithPrefix(anyContext)
 	}
 	if _, name := SplitSubject(scope); name == "" {
 		return s.WithPrefix(scope)

@@ -1,10 +1,10 @@
 package state
 
 import (
+	"cmp"
 	"encoding/base64"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
@@ -14,22 +14,29 @@ import (
 const recordSizeMax = 4 << 20
 
 func (d *decision) register(c Command, importing bool) *Error {
-	if err := checkScope(c.Subject); err != nil {
+	if err := cmp.Or(checkScope(c.Subject), checkRules(c.Content.RuleSet)); err != nil {
 		return err
+	}
+	config := d.config(c.Subject)
+	if !importing {
+		c.Content = d.annotated(c)
+	}
+	if !importing && config.completes() { // a version that lacks the configured metadata or rules does not count
+		c.Content = d.complete(c.Subject, c.Content)
 	}
 	switch _, name := SplitSubject(c.Subject); {
 	case name == "":
 		return fail(codeInvalidSubject, "The subject name is empty")
 	case c.Version < Latest:
 		return fail(codeInvalidVersion, "Version %d is invalid", c.Version)
-	case d.findRegistered(c):
+	case (!importing || c.ID == nil) && d.findRegistered(c, d.find):
 		return nil
 	case importing && (c.ID == nil || *c.ID < 0):
 		return fail(codeNotPermitted, `Subject '%s' is in IMPORT mode: a new schema needs an "id"`, c.Subject)
 	case !importing && c.ID != nil:
 		return fail(codeNotPermitted, `Subject '%s' is not in import mode: omit "id" or set mode IMPORT`, c.Subject)
 	}
-	v, err := d.candidate(c, importing)
+	v, err := d.candidate(c, importing || !config.validatesNewSchemas())
 	if err != nil {
 		return err
 	}
@@ -40,7 +47,7 @@ func (d *decision) register(c Command, importing bool) *Error {
 	switch {
 	case c.Normalize || !importing && d.normalizes(c):
 		v.Text = parsed.Normalized()
-		slices.SortFunc(v.References, compareNames)
+		slices.SortStableFunc(v.References, compareNames)
 	case !importing || isDescriptor(v.Content):
 		v.Text = parsed.Canonical()
 	}
@@ -60,10 +67,23 @@ func isDescriptor(c Content) bool {
 	return c.Type == schema.Protobuf && err == nil
 }
 
-// findRegistered responds with the existing version if the command repeats a registration.
-func (d *decision) findRegistered(c Command) bool {
-	if c.ID == nil {
-		d.result.Registered, _ = d.Find(c, false)
+// annotated returns the command's content. If that has metadata or rules but no schema, it gets the latest one.
+func (s *State) annotated(c Command) Content {
+	content, latest := c.Content, first(s.newestFirst(c.Subject, false))
+	if latest != nil && strings.TrimSpace(content.Text) == "" && (content.Metadata != nil || content.RuleSet != nil) {
+		content.Type, content.Text, content.References = latest.Type, latest.Text, latest.References
+	}
+	return content
+}
+
+// findRegistered responds with the existing version if the command repeats a registration. With the version Latest,
+// only the latest version counts.
+func (d *decision) findRegistered(c Command, find func(Command, bool) (*Version, *Error)) bool {
+	if latest := first(d.newestFirst(c.Subject, false)); latest != nil && c.Version == Latest {
+		c.Version = latest.Version
+	}
+	if v, _ := find(c, false); v != nil && (c.ID == nil || *c.ID == v.ID) {
+		d.result.Registered = v
 	}
 	return d.result.Registered != nil
 }
@@ -90,17 +110,12 @@ func (d *decision) addVersion(c Command, v *Version, parsed *schema.Schema) (err
 	if c.Version > 0 && c.Version != v.Version {
 		return fail(codeInvalidSchema, "Version %d is not the next version, which is %d", c.Version, v.Version)
 	}
-	earlier := slices.Collect(d.newestFirst(v.Subject, false))
-	if err := v.inherit(earlier); err != nil {
-		return err
+	v.Content = d.complete(v.Subject, v.Content)
+	if _, numbered := v.Metadata.property(versionProperty); numbered || c.Version != 0 {
+		v.Metadata = v.Metadata.withVersion(v.Version)
 	}
-	messages, err := d.incompatibilities(v.Subject, parsed, earlier)
-	if err != nil {
+	if err := d.admit(v, parsed, c.Force); err != nil {
 		return err
-	}
-	if len(messages) > 0 {
-		return fail(codeIncompatible, "Schema being registered is incompatible with an earlier schema for subject "+
-			"%q (compatibility %s): %s", v.Subject, d.config(v.Subject).Level, strings.Join(messages, "; "))
 	}
 	contents := []Content{v.Content}
 	if !d.normalizes(c) { // another registry may have stored the text as it was sent
@@ -122,23 +137,18 @@ func (d *decision) addVersion(c Command, v *Version, parsed *schema.Schema) (err
 	return d.writeVersion(v)
 }
 
-// inherit gives a version without metadata that of the newest earlier version.
-func (v *Version) inherit(earlier []*Version) *Error {
-	if len(earlier) > 0 && len(earlier[0].RuleSet) > 0 && len(appendRules(nil, earlier[0].RuleSet)) > 0 {
-		return fail(codeNotPermitted, `Version %d has a "ruleSet", which is not supported: a new version would `+
-			"lose its rules", earlier[0].Version)
+// admit validates a new version and, unless force is set, checks its compatibility.
+func (d *decision) admit(v *Version, parsed *schema.Schema, force bool) *Error {
+	config := d.config(v.Subject)
+	if err := config.validate(parsed); err != nil || force {
+		return err
 	}
-	inherited := v.Metadata == nil && len(earlier) > 0
-	if inherited {
-		v.Metadata = earlier[0].Metadata
+	messages, err := d.incompatibilities(v, parsed, slices.Collect(d.newestFirst(v.Subject, false)))
+	if err != nil || len(messages) == 0 {
+		return err
 	}
-	if v.Metadata = v.Metadata.forVersion(v.Version, inherited); v.Metadata == nil {
-		return nil
-	}
-	if stated := v.Metadata.Properties[versionProperty]; stated != "" && stated != strconv.Itoa(int(v.Version)) {
-		return fail(codeInvalidSchema, "%s is %q, but the next version is %d", versionProperty, stated, v.Version)
-	}
-	return nil
+	return fail(codeIncompatible, "Schema being registered is incompatible with an earlier schema for subject "+
+		"%q (compatibility %s): %s", v.Subject, config.Level, strings.Join(messages, "; "))
 }
 
 func (d *decision) importVersion(c Command, v *Version) (err *Error) {

@@ -9,10 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/schema/frame"
 )
 
-const (
-	directReferencesMax = 100
-	referencesMax       = 1000
-)
+const referencesMax = 1000 // direct and indirect
 
 // Entry is a schema with everything needed to parse it.
 type Entry struct {
@@ -33,9 +30,19 @@ func (e Entry) Parse() (*schema.Schema, error) {
 	return schema.Parse(e.Type, e.Text, e.References)
 }
 
-// Lookup returns the schema that has the ID or GUID in the subject's context.
+// Lookup returns the schema that has the ID or GUID in the subject's context. An alias has the schemas of its target,
+// and within one context also those that it had before it became an alias.
 func (s *State) Lookup(subject string, id frame.ID) (Entry, bool) {
 	subject = Qualify(DefaultContext, subject)
+	if target := s.Target(subject); target != subject {
+		if entry, found := s.lookup(target, id); entry.Registered || contextOf(target) != contextOf(subject) {
+			return entry, found
+		}
+	}
+	return s.lookup(subject, id)
+}
+
+func (s *State) lookup(subject string, id frame.ID) (Entry, bool) {
 	context, index := contextOf(subject), &s.byID
 	if id.IsGUID {
 		index = &s.byGUID
@@ -75,6 +82,16 @@ func (s *State) entry(v *Version) Entry {
 	return Entry{
 		ID: v.ID, GUID: v.GUID, Type: cmp.Or(v.Type, schema.Avro), Text: v.Text, References: r.closure, Err: err,
 	}
+}
+
+// ReferencedSubjects returns the subjects that a version references directly or indirectly.
+func (s *State) ReferencedSubjects(v *Version) (subjects []string) {
+	r := resolver{state: s, seen: map[Reference]bool{}, named: map[string]bool{}}
+	_ = r.visit(v) // Parse reports what is missing
+	for ref := range r.seen {
+		subjects = append(subjects, ref.Subject)
+	}
+	return sortedSet(subjects)
 }
 
 // resolver walks references depth first, each once, so cycles in an adopted log end.

@@ -95,6 +95,8 @@ func randomCommand(random *rand.Rand) Command {
 	case n < len(actions):
 		c.Action, c.Version, c.Permanent, c.Force = actions[n], 1+random.Int32N(3), random.IntN(2) == 0, true
 		c.Mode, c.Config.Level = pick(modeImport, modeReadWrite), pick("NONE", "FULL")
+		c.Config.Alias, c.Config.Group = pick("", "", "", "a"), pick("", "g")
+		c.Config.DefaultMetadata = []*Metadata{nil, {Properties: map[string]string{"g": pick("1", "2")}}}[n%2]
 	case n < 11:
 		c.ID, c.Version = new(1+random.Int32N(20)), random.Int32N(4)
 	case n == 11:
@@ -174,14 +176,27 @@ func TestGUIDCoversAllContentAndCyclesEnd(t *testing.T) {
 	}
 }
 
-func TestAdoptedFeaturesAreNotIgnored(t *testing.T) {
-	for name, p := range map[string]*topic{
-		"ruleSet": load(confluentKey, `{"id":1,"schema":"S","ruleSet":{"domainRules":[{"name":"r"}]}}`),
-		"alias":   load(`{"keytype":"CONFIG","subject":"a"}`, `{"alias":"b"}`),
-	} {
-		if err := p.do(registration("a", 0)).Error; err == nil || !strings.Contains(err.Message, name) {
-			t.Errorf("%s: %v", name, err)
-		}
+func TestAdoptedFeaturesAreHonouredOrReported(t *testing.T) {
+	const rules = `{"domainRules":[{"name":"r"}]}`
+	p := load(confluentKey, `{"id":1,"schema":"\"int\"","ruleSet":`+rules+`}`,
+		`{"keytype":"CONFIG","subject":"b"}`, `{"subject":"b","alias":"a","offset":1,"ts":5,"aliasForDeks":null}`,
+		`{"keytype":"CONFIG","subject":"a","magic":0}`,
+		`{"compatibilityLevel":"NONE","compatibilityPolicy":"LOGICAL","validateRules":true,"novel":{"k":1}}`)
+	p.do(Command{Action: SetConfig, Subject: "a", Config: Config{Normalize: new(true)}})
+	if p.restart(always); p.do(registration("b", 0)).Target != "a" {
+		t.Error("the alias is not followed")
+	}
+	if got := p.do(registration("a", 0)); got.Error != nil || string(got.Registered.RuleSet) != rules {
+		t.Errorf("the new version lacks the rules: %s", encode(got))
+	}
+	const want = `{"compatibilityLevel":"NONE","compatibilityPolicy":"LOGICAL","normalize":true,"novel":{"k":1},` +
+		`"validateRules":true}`
+	if got := string(encode(p.config("a").Fields())); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	problems := p.problems.Values()
+	if len(problems) != 1 || !strings.HasSuffix(problems[0], "novel, validateRules, compatibilityPolicy=LOGICAL") {
+		t.Errorf("reported %q", problems)
 	}
 }
 

@@ -49,7 +49,7 @@ func checkScope(scope string) *Error {
 		return fail(codeInvalidSubject, "The subject is longer than %d bytes", subjectSizeMax)
 	case !utf8.ValidString(scope) || strings.ContainsFunc(scope, unicode.IsControl):
 		return fail(codeInvalidSubject, "Subject %q contains control characters or invalid UTF-8", scope)
-	case name == "*", name == "__GLOBAL", name == "__EMPTY", strings.HasPrefix(name, ":*:"),
+	case name == "__GLOBAL", name == "__EMPTY", strings.HasPrefix(name, ":*:"),
 		strings.HasPrefix(name, ":."), name != "" && strings.HasPrefix(scope, GlobalScope):
 		return fail(codeInvalidSubject, "The subject name %q is reserved", scope)
 	}

@@ -34,7 +34,7 @@ type Content struct {
 	Type       schema.Type    `json:"schemaType,omitempty"` // empty for Avro
 	References []Reference    `json:"references,omitempty"`
 	Metadata   *Metadata      `json:"metadata,omitzero"`
-	RuleSet    jsontext.Value `json:"ruleSet,omitzero"` // served as another registry wrote it
+	RuleSet    jsontext.Value `json:"ruleSet,omitzero"` // served as it was written
 	Text       string         `json:"schema"`
 }
 
@@ -84,9 +84,9 @@ func (m *Metadata) equal(other *Metadata) bool {
 	if m == nil || other == nil {
 		return m == other
 	}
-	return maps.Equal(m.Properties, other.Properties) && maps.EqualFunc(m.Tags, other.Tags, func(a, b []string) bool {
-		return slices.Equal(sortedSet(a), sortedSet(b))
-	})
+	sameSet := func(a, b []string) bool { return slices.Equal(sortedSet(a), sortedSet(b)) }
+	return maps.Equal(m.Properties, other.Properties) && maps.EqualFunc(m.Tags, other.Tags, sameSet) &&
+		sameSet(m.Sensitive, other.Sensitive)
 }
 
 // guid is Confluent's: the MD5 of text, references, metadata and rule set, concatenated without separators.

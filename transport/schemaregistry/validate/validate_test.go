@@ -91,6 +91,32 @@ const accepted, retry = "NONE []", "NOT_ENOUGH_REPLICAS []"
 
 var strict = protocol.SchemaValidation{Value: protocol.SchemaRule{ID: true, Payload: true}}
 
+func TestAliasHasTheSchemasOfItsTarget(t *testing.T) {
+	l := newLagging()
+	l.put("t-value", 1, "AVRO", order)
+	l.put("shared", 2, "AVRO", order)
+	l.put("other", 3, "AVRO", order)
+	l.put(":.c:shared", 1, "AVRO", `"null"`)
+	v := newValidator(l)
+	for _, c := range []struct {
+		alias string
+		value []byte
+		want  string
+	}{
+		{"shared", framed(2, "\x00"), accepted}, {"shared", framed(1, "\x00"), accepted},
+		{"shared", framed(3, "\x00"), "not registered"}, {"shared", framed(2, ""), "does not conform"},
+		{":.c:shared", framed(1, ""), accepted}, {":.c:shared", framed(1, "\x00"), "does not conform"},
+		{"", framed(2, "\x00"), "not registered"},
+	} {
+		next := l.log.Load().(store.Machine).Apply([]store.Record{{
+			Key: []byte(`{"keytype":"CONFIG","subject":"t-value"}`), Value: fmt.Appendf(nil, `{"alias":%q}`, c.alias),
+		}})
+		l.log.Store(next)
+		l.snapshot.Store(next)
+		expect(t, admit(request(v), strict, nil, c.value), c.want)
+	}
+}
+
 func TestRules(t *testing.T) {
 	l := newLagging()
 	l.put("t-value", 1, "AVRO", order)
