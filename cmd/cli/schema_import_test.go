@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -72,4 +73,37 @@ func TestSchemaImport(t *testing.T) {
 	target.expect(`"string"`, "schema register own -", 0)
 	target.expect("", command, shell.ExitFailed, "taken@1 needs id 74, which own@1 uses")
 	target.expect("", "schema get free", shell.ExitNotFound)
+}
+
+func TestSchemaImportKeepsSettingsAliasesAndRules(t *testing.T) {
+	source, target := newSchemaUser(t), newSchemaUser(t)
+	source.request("PUT", "/config", `{"validateNewSchemas":false,"validateRules":true,"compatibilityGroup":"major"}`)
+	source.request("PUT", "/config/ruled", `{"defaultMetadata":{"properties":{"owner":"me"}},"validateFields":true}`)
+	source.request("POST", "/subjects/ruled/versions",
+		`{"schema":"\"int\"","ruleSet":{"domainRules":[{"name":"r","expr":"x"}],"enableAt":"CLIENT"}}`)
+	source.expect(`syntax = "proto3"; package a-b; message V { int32 n = 1 [(gone) = 1]; }`,
+		"schema register lax - --type protobuf", 0)
+	source.expect(moneyAvro, "schema register money -", 0)
+	source.expect("", "schema delete -y money", 0)
+	source.request("POST", "/subjects/referrer/versions",
+		`{"schema":`+strconv.Quote(orderAvro)+`,"references":[{"name":"Money","subject":"money","version":1}]}`)
+	source.expect(`"long"`, "schema register former -", 0)
+	for _, alias := range []string{"former", "short", ":.eu:short"} {
+		source.request("PUT", "/config/"+alias, `{"alias":":.:ruled"}`)
+	}
+
+	command := "schema import -o jsonl --from " + source.url
+	target.expect("", command, 0, `"copied":5`, "validateRules=true of the registry has no effect")
+	target.expect("", command, 0, `"copied":0,"present":5,"soft_deleted":0,"configs":0`)
+	for _, path := range []string{
+		"/schemas?deleted=true&aliases=true", "/config", "/config/ruled", "/subjects/:.eu:short/versions/1",
+	} {
+		if got, want := target.request("GET", path, ""), source.request("GET", path, ""); got != want {
+			t.Errorf("%s: got %s, want %s", path, got, want)
+		}
+	}
+
+	source.request("DELETE", "/config/short", "")
+	source.expect(`"float"`, "schema register short -", 0)
+	target.expect("", command+" --no-configs", shell.ExitFailed, "short@1 cannot be written")
 }

@@ -39,7 +39,7 @@ func importCommand(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "import --from URL [EXPRESSION...]", Short: "Copy schemas from another registry, keeping their ids",
 		Long: `Copy all subjects, or those that match, from another registry to --registry. Ids, versions, text,
-references, metadata, soft-deleted versions, contexts and compatibility settings are kept.
+references, metadata, rule sets, soft-deleted versions, contexts, settings and aliases are kept.
 
 Both registries are compared first; a conflict or an invalid schema changes nothing. The target is in
 IMPORT mode meanwhile, and then gets its mode back. Repeat the command to copy what is new.
@@ -50,7 +50,7 @@ The source gets only the credentials and TLS settings in --from and --from-confi
 	i, f := &importFlags{}, cmd.Flags()
 	f.StringVar(&i.from, "from", "", "`URL` of the source registry")
 	f.StringVar(&i.fromConfig, "from-config", "", "read the source's client properties from this `FILE`")
-	f.BoolVar(&i.noConfigs, "no-configs", false, "do not copy compatibility settings")
+	f.BoolVar(&i.noConfigs, "no-configs", false, "do not copy settings and aliases")
 	f.BoolVar(&i.dry, "dry-run", false, "only compare and validate")
 	f.BoolVarP(&i.yes, "yes", "y", false, "do not ask before changing settings or deleting versions of the target")
 	run := func(ctx context.Context, target *sr.Client, args []string) (*importSummary, error) {
@@ -77,6 +77,9 @@ func (i *importFlags) readSource(ctx context.Context, a *shell.App, expressions 
 	}
 	source, err := readSnapshot(ctx, c, func(s string) bool { return len(expressions) == 0 || wanted.MatchString(s) })
 	if err == nil && !i.noConfigs {
+		source.aliases, err = source.readAliases(ctx, c)
+	}
+	if err == nil && !i.noConfigs {
 		source.configs, err = readConfigs(ctx, c, source.scopes())
 	}
 	if err != nil {
@@ -97,6 +100,9 @@ func (i *importFlags) copy(ctx context.Context, a *shell.App, source *snapshot, 
 	}
 	if err := p.refusal(a, "nothing was imported"); err != nil {
 		return nil, err
+	}
+	for _, warning := range p.warnings {
+		a.Say("warning: %s", warning)
 	}
 	present := len(source.versions) - len(p.copies)
 	summary := &importSummary{len(p.copies), present, len(p.deletes), len(p.configs), i.dry}
@@ -131,7 +137,7 @@ func (i *importFlags) copy(ctx context.Context, a *shell.App, source *snapshot, 
 
 func planFor(ctx context.Context, source *snapshot, c *sr.Client) (*importPlan, error) {
 	target, err := readSnapshot(ctx, c, func(string) bool { return true })
-	if err == nil && source.configs != nil {
+	if err == nil { // also without configs to copy: an alias would redirect writes
 		target.configs, err = readConfigs(ctx, c, source.scopes())
 	}
 	if err != nil {

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -94,26 +95,47 @@ func restoreMode(ctx context.Context, c *sr.Client, scope string, m mode) error 
 
 // write sets the configs last, because deleting a subject's last version removes its config.
 func (p *importPlan) write(ctx context.Context, c *sr.Client) error {
+	for _, v := range p.deletes {
+		if p.target.versions[v.at()] != nil {
+			if err := p.softDelete(ctx, c, v, true); err != nil {
+				return err
+			}
+		}
+	}
 	for _, v := range p.copies {
 		body := struct {
 			sr.Schema
-			ID      int              `json:"id"` // package sr would omit id 0
-			Version int              `json:"version"`
-			Rules   map[string][]any `json:"ruleSet,omitzero"` // empty, but part of the GUID
+			ID      int             `json:"id"` // package sr would omit id 0
+			Version int             `json:"version"`
+			Rules   json.RawMessage `json:"ruleSet,omitzero"` // part of the GUID even if empty
 		}{v.Schema, v.ID, v.Version, v.Rules}
 		if err := c.Do(ctx, http.MethodPost, scopePath("/subjects", v.Subject)+"/versions", body, nil); err != nil {
 			return fmt.Errorf("copying %s: %w", schemas.Label(v.at()), err)
 		}
+		if err := p.softDelete(ctx, c, v, true); err != nil {
+			return err
+		}
 	}
 	for _, v := range p.deletes {
-		if err := c.DeleteSchema(ctx, v.Subject, v.Version, sr.SoftDelete); err != nil {
-			return fmt.Errorf("soft-deleting %s: %w", schemas.Label(v.at()), err)
+		if err := p.softDelete(ctx, c, v, false); err != nil {
+			return err
 		}
 	}
 	for _, scope := range slices.Sorted(maps.Keys(p.configs)) {
 		if err := c.Do(ctx, http.MethodPut, scopePath("/config", scope), p.configs[scope], nil); err != nil {
 			return fmt.Errorf("configuring %s: %w", scopeName(scope), err)
 		}
+	}
+	return nil
+}
+
+// softDelete deletes a version if this is its turn: early, or after all copies.
+func (p *importPlan) softDelete(ctx context.Context, c *sr.Client, v *version, early bool) error {
+	if p.early[v] != early {
+		return nil
+	}
+	if err := c.DeleteSchema(ctx, v.Subject, v.Version, sr.SoftDelete); err != nil {
+		return fmt.Errorf("soft-deleting %s: %w", schemas.Label(v.at()), err)
 	}
 	return nil
 }

@@ -6,14 +6,20 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/transport/admin/schemas"
 )
 
-// configFields maps the settings that import copies from their names in responses to those in requests.
-var configFields = map[string]string{
-	"compatibilityLevel": "compatibility", "compatibilityPolicy": "compatibilityPolicy", "normalize": "normalize",
-}
+var (
+	// inheritedFlags are the settings for which false differs from no value.
+	inheritedFlags = []string{"normalize", "validateFields", "validateNewSchemas"}
+	// configFields are the settings that import copies.
+	configFields = append([]string{
+		"compatibilityLevel", "compatibilityPolicy", "compatibilityGroup", "alias", "defaultMetadata",
+		"overrideMetadata", "defaultRuleSet", "overrideRuleSet", "aliasForDeks", "validateRules",
+	}, inheritedFlags...)
+)
 
 // importPlan is what makes a target contain a source. Planning does no I/O.
 type importPlan struct {
@@ -21,9 +27,11 @@ type importPlan struct {
 
 	copies     []*version        // references first
 	deletes    []*version        // references last
+	early      map[*version]bool // deletes that must precede the copy of a live version that refers to them
 	configs    map[string]config // requests by scope
 	overwrites []string          // the steps that affect what the target already has
-	conflicts  []string          // if there is one, the plan must not be applied
+	warnings   []string
+	conflicts  []string // if there is one, the plan must not be applied
 }
 
 type contextID struct {
@@ -32,7 +40,7 @@ type contextID struct {
 }
 
 func planImport(source, target *snapshot) *importPlan {
-	p := &importPlan{source: source, target: target, configs: map[string]config{}}
+	p := &importPlan{source: source, target: target, configs: map[string]config{}, early: map[*version]bool{}}
 	owners := map[contextID]*version{}
 	for _, v := range target.ordered() {
 		owners[contextID{contextOf(v.Subject), v.ID}] = v
@@ -44,6 +52,7 @@ func planImport(source, target *snapshot) *importPlan {
 	}
 	slices.Reverse(p.deletes)
 	p.checkDeletes()
+	p.checkAliases()
 	for _, scope := range slices.Sorted(maps.Keys(source.configs)) {
 		p.addConfig(scope)
 	}
@@ -67,9 +76,6 @@ func (p *importPlan) addVersion(v, owner *version) {
 	case existing == nil:
 		if _, err := p.source.parse(v); err != nil {
 			p.conflict("%s: %v", name, err)
-		}
-		if len(slices.Concat(slices.Collect(maps.Values(v.Rules))...)) > 0 {
-			p.conflict("%s has a ruleSet, which is not supported", name)
 		}
 		if p.copies = append(p.copies, v); v.deleted {
 			p.deletes = append(p.deletes, v)
@@ -101,7 +107,11 @@ func (p *importPlan) checkDeletes() {
 	maps.Copy(after.versions, p.source.versions)
 	for _, v := range after.ordered() {
 		for _, used := range after.referenced(v) {
-			if !v.deleted && used.deleted && slices.Contains(p.deletes, used) {
+			switch {
+			case v.deleted || !used.deleted || !slices.Contains(p.deletes, used):
+			case p.target.versions[v.at()] == nil:
+				p.early[used] = true
+			default:
 				p.conflict("%s is soft-deleted at the source, but %s refers to it",
 					schemas.Label(used.at()), schemas.Label(v.at()))
 			}
@@ -113,21 +123,38 @@ func (p *importPlan) addConfig(scope string) {
 	want, have := p.source.configs[scope], p.target.configs[scope]
 	request, differs := config{}, false
 	for _, name := range slices.Sorted(maps.Keys(want)) {
-		field, supported := configFields[name]
-		if supported {
-			request[field] = want[name]
-		}
-		if reflect.DeepEqual(want[name], have[name]) {
+		if !slices.Contains(configFields, name) {
+			p.warnings = append(p.warnings, fmt.Sprintf("the setting %q of %s is unknown and is not copied",
+				name, scopeName(scope)))
 			continue
 		}
-		if differs = true; !supported {
-			p.conflict("%s has the setting %s, which is not supported; --no-configs copies only schemas",
-				scopeName(scope), name)
-		} else if have != nil && len(p.target.versions) > 0 {
+		logical := name == "compatibilityPolicy" && want[name] == "LOGICAL"
+		if name == "aliasForDeks" || name == "validateRules" || logical {
+			p.warnings = append(p.warnings, fmt.Sprintf("the setting %s=%v of %s has no effect in troupe's registry",
+				name, want[name], scopeName(scope)))
+		}
+		field := strings.TrimSuffix(name, "Level") // the name of compatibilityLevel in requests
+		if request[field] = want[name]; sameSetting(want[name], have[name]) {
+			continue
+		}
+		if differs = true; have != nil && len(p.target.versions) > 0 {
 			p.overwrites = append(p.overwrites, fmt.Sprintf("set %s of %s to %v", field, scopeName(scope), want[name]))
 		}
 	}
 	if differs {
 		p.configs[scope] = request
 	}
+}
+
+// sameSetting ignores the empty members of an object, which registries may omit.
+func sameSetting(x, y any) bool {
+	a, isObject := x.(map[string]any)
+	b, _ := y.(map[string]any)
+	if !isObject {
+		return reflect.DeepEqual(x, y)
+	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	return !slices.ContainsFunc(names, func(name string) bool {
+		return !reflect.DeepEqual(a[name], b[name]) && (!isEmpty(a[name]) || !isEmpty(b[name]))
+	})
 }

@@ -3,6 +3,7 @@ package schema
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -23,6 +24,7 @@ const globalContext = ":.__GLOBAL:"
 type snapshot struct {
 	versions map[sr.SubjectVersion]*version
 	configs  map[string]config // by scope: a subject, ":.context:", or "" for the default context
+	aliases  []string          // of its subjects
 }
 
 // config holds the fields of /config that are set.
@@ -30,7 +32,8 @@ type config map[string]any
 
 type version struct {
 	sr.SubjectSchema
-	Rules    map[string][]any `json:"ruleSet"` // hides the typed field, which would drop newer kinds of rules
+	Rules    json.RawMessage `json:"ruleSet"` // hides the typed field, which would drop newer kinds of rules
+	Aliases  []string        `json:"aliases"`
 	deleted  bool
 	previous *version // of the same subject
 }
@@ -71,6 +74,9 @@ func readSnapshot(ctx context.Context, c *sr.Client, wanted func(subject string)
 // readHistory returns the newest version of a subject, which links to the others.
 func readHistory(ctx context.Context, c *sr.Client, subject string) (v *version, err error) {
 	all, live, err := schemas.Versions(ctx, c, subject)
+	if schemas.HasCode(err, sr.ErrSubjectNotFound) {
+		return readHidden(ctx, c, subject)
+	}
 	for _, number := range all {
 		at := sr.SubjectVersion{Subject: subject, Version: number}
 		v = &version{deleted: !slices.Contains(live, number), previous: v}
@@ -78,15 +84,22 @@ func readHistory(ctx context.Context, c *sr.Client, subject string) (v *version,
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", schemas.Label(at), err)
 		}
+		if v.Subject != "" && v.Subject != subject {
+			return readHidden(ctx, c, subject)
+		}
 		v.Subject, v.Version = subject, number
 	}
 	return v, err
 }
 
-// scopes lists the subjects and their contexts.
-func (s *snapshot) scopes() (out []string) {
+// scopes lists the subjects, their aliases and their contexts.
+func (s *snapshot) scopes() []string {
+	out := slices.Clone(s.aliases)
 	for at := range s.versions {
-		if out = append(out, at.Subject, contextOf(at.Subject)); contextOf(at.Subject) != "" {
+		out = append(out, at.Subject)
+	}
+	for _, subject := range out {
+		if out = append(out, contextOf(subject)); contextOf(subject) != "" {
 			out = append(out, globalContext)
 		}
 	}
@@ -101,7 +114,7 @@ func readConfigs(ctx context.Context, c *sr.Client, scopes []string) (map[string
 			return nil, nil
 		}
 		maps.DeleteFunc(found, func(name string, value any) bool {
-			return value == nil || value == "" || value == false && name != "normalize"
+			return isEmpty(value) || value == false && !slices.Contains(inheritedFlags, name)
 		})
 		return found, err
 	})
@@ -112,6 +125,17 @@ func readConfigs(ctx context.Context, c *sr.Client, scopes []string) (map[string
 		}
 	}
 	return out, err
+}
+
+// isEmpty reports whether a JSON value is null, "", or objects and arrays that hold nothing else.
+func isEmpty(value any) bool {
+	switch value := value.(type) {
+	case map[string]any:
+		return isEmpty(slices.Collect(maps.Values(value)))
+	case []any:
+		return !slices.ContainsFunc(value, func(item any) bool { return !isEmpty(item) })
+	}
+	return value == nil || value == ""
 }
 
 // parse resolves the references of v within the snapshot.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/url"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -29,7 +31,7 @@ func Check(ctx context.Context, c *sr.Client, at sr.SubjectVersion, name string,
 	}
 	_, err = c.SubjectVersions(ctx, at.Subject)
 	if HasCode(err, sr.ErrSubjectNotFound) && at.Version == AllVersions {
-		if err := parsed.CheckStrict(); err != nil {
+		if err := parsed.CheckStrict(); err != nil && validatesNewSchemas(ctx, c, at.Subject) {
 			return v, problem.Usage("", "%s: %v", name, err)
 		}
 		return Compatibility{at.Subject, true, []string{"the subject has no versions yet"}}, nil
@@ -44,6 +46,16 @@ func Check(ctx context.Context, c *sr.Client, at sr.SubjectVersion, name string,
 		err = &problem.Error{What: fmt.Sprintf("%s is incompatible with %s", name, at.Subject), Kind: problem.Unhealthy}
 	}
 	return Compatibility{at.Subject, result.Is, append([]string{}, result.Messages...)}, err
+}
+
+// validatesNewSchemas reports whether a subject refuses what CheckStrict does. If that is unknown, it is assumed.
+func validatesNewSchemas(ctx context.Context, c *sr.Client, subject string) bool {
+	config := struct {
+		Validate bool `json:"validateNewSchemas"`
+	}{true}
+	ctx = sr.WithParams(ctx, sr.DefaultToGlobal)
+	err := c.Do(ctx, http.MethodGet, "/config/"+url.PathEscape(subject), nil, &config)
+	return err != nil || config.Validate
 }
 
 // parse reports an invalid schema under name.
