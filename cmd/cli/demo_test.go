@@ -25,7 +25,8 @@ type demoRun struct {
 		PID, Leaders int
 		State        string
 	}
-	Verifier struct{ Acknowledged, Pending, Lost int }
+	Verifier  struct{ Acknowledged, Pending, Lost int }
+	SourcePID int `json:"source_pid"`
 
 	RemoteBytes int64 `json:"remote_bytes"` // of a topic
 }
@@ -101,6 +102,7 @@ func (d *demoRun) end(s syscall.Signal) {
 	for _, n := range d.Nodes {
 		d.await("end of the nodes", func() bool { return processEnded(n.PID) })
 	}
+	d.await("end of the source cluster", func() bool { return processEnded(d.SourcePID) })
 	if left, err := os.ReadDir(d.dir); len(left) > 0 || err != nil {
 		d.t.Errorf("%v: left %v (%v)", s, left, err)
 	}

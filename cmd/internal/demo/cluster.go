@@ -3,9 +3,7 @@ package demo
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -39,9 +37,12 @@ type cluster struct {
 	ports  ports
 	client *kgo.Client // its seed brokers are the nodes, in order
 
-	mu    sync.Mutex
-	nodes [nodeCount]node
-	kills int
+	workerPassword string
+
+	mu        sync.Mutex
+	nodes     [nodeCount]node
+	kills     int
+	sourcePID int
 }
 
 // supervise runs a node until ctx ends, and restarts it after any kill. It fails if the node exits with an error.
@@ -71,9 +72,7 @@ func (c *cluster) runOnce(ctx context.Context, id int32) error {
 	kill()
 	watcher.Wait()
 	if cmd.ProcessState.ExitCode() > 0 {
-		log, _ := os.ReadFile(path + ".log")
-		return &problem.Error{What: fmt.Sprintf("node %d failed: %v", id, err),
-			Why: strings.TrimSpace(string(log[max(0, len(log)-4096):]))}
+		return nodeFailure(fmt.Sprint("node ", id), path, err)
 	}
 	c.mu.Lock()
 	n.State = down
@@ -111,6 +110,12 @@ func (c *cluster) status() (nodes []node, kills int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.nodes[:]), c.kills
+}
+
+// live selects the address of a running node, from one address for each node.
+func (c *cluster) live(addresses []string) string {
+	nodes, _ := c.status()
+	return addresses[max(0, slices.IndexFunc(nodes, func(n node) bool { return n.State == running }))]
 }
 
 // kill sends SIGKILL to a node, provided that all are running.

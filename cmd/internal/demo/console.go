@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 
 	"github.com/troupe-broker/troupe/cmd/internal/server"
@@ -21,14 +20,14 @@ func serveConsole(port uint16, c *cluster, p *probe) (url string, stop func(), e
 	if port != 0 {
 		address = fmt.Sprint("127.0.0.1:", port)
 	}
-	liveRegistry := func() string {
-		nodes, _ := c.status()
-		return c.ports.registries()[max(0, slices.IndexFunc(nodes, func(n node) bool { return n.State == running }))]
-	}
-	url, stop, err = server.ServeConsole(address, adminapi.Config{
+	config := adminapi.Config{
 		Kafka:    admin.Config{Brokers: c.ports.brokers(), Version: shell.Version},
-		Registry: adminapi.Upstream{URL: liveRegistry}, Demo: routes(c, p),
-	})
+		Registry: adminapi.Upstream{URL: func() string { return c.live(c.ports.registries()) }}, Demo: routes(c, p),
+	}
+	if withConnect {
+		config.Connect.URL = c.workerURL
+	}
+	url, stop, err = server.ServeConsole(address, config)
 	if failure, ok := errors.AsType[*problem.Error](err); ok {
 		failure.Next = "another --console-port"
 	}
@@ -40,8 +39,11 @@ func routes(c *cluster, p *probe) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /api/v1/demo", func(w http.ResponseWriter, _ *http.Request) {
 		nodes, kills := c.status()
-		respond(w, http.StatusOK,
-			object{"nodes": nodes, "kills": kills, "downtime_ms": downtime.Milliseconds(), "verifier": p.status()})
+		c.mu.Lock()
+		sourcePID := c.sourcePID
+		c.mu.Unlock()
+		respond(w, http.StatusOK, object{"nodes": nodes, "kills": kills, "source_pid": sourcePID,
+			"downtime_ms": downtime.Milliseconds(), "verifier": p.status()})
 	})
 	mux.Handle("POST /api/v1/demo/nodes/{id}/kill", nodeAction(c.kill))
 	mux.Handle("POST /api/v1/demo/nodes/{id}/restart", nodeAction(c.restart))

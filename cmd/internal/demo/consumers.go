@@ -49,7 +49,7 @@ func (c consumer) run(ctx context.Context, p ports) error {
 	return nil
 }
 
-// analytics counts the views of each page and turns logged errors into alerts.
+// analytics counts the views of each page, turns logged errors into alerts, and sums the payments by method.
 func analytics() *streams.Builder {
 	topic := func(name string) streams.Topic[string, object] { return streams.Topic[string, object]{Name: name} }
 	b := streams.NewBuilder("shop-analytics")
@@ -59,14 +59,24 @@ func analytics() *streams.Builder {
 	streams.To(streams.MapValues(counts, func(n int64) object { return object{"views": n} }), topic(countsTopic))
 	failures := streams.Filter(logs, func(_ string, line object) bool { return line["level"] == "ERROR" })
 	streams.To(failures, topic(alertsTopic))
+	type payment struct {
+		Cents  int64  `json:"cents"`
+		Method string `json:"method"`
+	}
+	payments := streams.From(b, streams.Topic[string, payment]{Name: paymentsTopic})
+	byMethod := streams.GroupBy(payments, func(_ string, p payment) string { return p.Method })
+	add := func(sum int64, p payment) int64 { return sum + p.Cents }
+	sums := streams.Updates(streams.Aggregate(byMethod, "revenue", add))
+	streams.To(streams.MapValues(sums, func(sum int64) object { return object{"cents": sum} }), topic(revenueTopic))
 	return b
 }
 
-// runAnalytics skips records that are not JSON, which the user may produce.
+// runAnalytics writes the records that are not JSON to the dead-letter topic.
 func runAnalytics(ctx context.Context, p ports, log *slog.Logger) error {
 	app, err := retry(ctx, func() (*instance.Instance, error) {
-		return instance.Start(ctx, analytics(),
-			instance.Config{Brokers: p.brokers(), CommitInterval: time.Second, Poison: streams.Skip, Log: log})
+		return instance.Start(ctx, analytics(), instance.Config{
+			Brokers: p.brokers(), CommitInterval: time.Second, Poison: streams.DeadLetter(deadTopic), Log: log,
+		})
 	})
 	if err != nil {
 		return fmt.Errorf("starting the Streams application: %w", err)

@@ -3,6 +3,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/cmd/internal/server"
@@ -31,16 +33,16 @@ func Command(a *shell.App) *cobra.Command {
 	var o options
 	cmd := &cobra.Command{
 		Use: "demo", Short: "Run a three-node cluster with sample applications and the web console",
-		Long: "Run three local nodes with producers, consumers and a Streams application for website activity,\n" +
-			"logs, metrics and a truck fleet's positions. A button in the console kills a node with SIGKILL,\n" +
-			"while a verifier counts acknowledged and lost records.\n\n" +
+		Long: "Run three local nodes with producers, consumers, connectors and a Streams application for a web shop\n" +
+			"and a truck fleet. A mirror and a migration copy from a fourth node, a cluster of its own. A button\n" +
+			"in the console kills a node with SIGKILL, while a verifier counts acknowledged and lost records.\n\n" +
 			"Data goes to a new directory in $TMPDIR and is deleted on exit. Profiles and settings in the\n" +
 			"environment do not apply. 'troupe dev' runs a cluster that keeps its data.",
 		Example: "  troupe demo\n  troupe demo --port 19092 --console-port 18080",
 		Args:    shell.ArgCount(0, 0, "no arguments"),
 	}
 	f := cmd.Flags()
-	f.Uint16Var(&o.port, "port", 9092, "use the first ten consecutive free ports from this `PORT`")
+	f.Uint16Var(&o.port, "port", 9092, "use the first 17 consecutive free ports from this `PORT`")
 	f.Uint16Var(&o.consolePort, "console-port", 0, "`PORT` of the console; 0 is 9680, or any if that is in use")
 	f.StringVar(&o.node, "node", "", "run as the node with this data `DIR`")
 	_ = f.MarkHidden("node")
@@ -76,10 +78,14 @@ func run(ctx context.Context, a *shell.App, o options) error {
 		return &problem.Error{What: "cannot create the data directory", Why: err.Error(), Next: "set TMPDIR"}
 	}
 	c := &cluster{dir: dir, ports: ports, client: client}
+	if err := c.createWorkerUser(); err != nil {
+		return errors.Join(err, os.RemoveAll(dir))
+	}
 	tasks, active := errgroup.WithContext(ctx)
 	for i := range int32(nodeCount) {
 		tasks.Go(func() error { return c.supervise(active, i+1) })
 	}
+	tasks.Go(func() error { return c.superviseSource(active) })
 	tasks.Go(func() error { return runApplications(active, a, tasks, c, o.consolePort) })
 	if err = tasks.Wait(); ctx.Err() != nil {
 		err = nil // a signal is the normal end
@@ -104,7 +110,7 @@ func runApplications(ctx context.Context, a *shell.App, tasks *errgroup.Group, c
 	if err := c.awaitRunning(setup); err != nil {
 		return err
 	}
-	if err := createTopics(setup, c.client); err != nil {
+	if err := cmp.Or(createTopics(setup, c.client), createSourceTopics(setup, c.ports)); err != nil {
 		return err
 	}
 	p, log := &probe{}, slog.New(slog.DiscardHandler)
@@ -119,7 +125,18 @@ func runApplications(ctx context.Context, a *shell.App, tasks *errgroup.Group, c
 	tasks.Go(func() error { return p.produce(ctx, c.ports) })
 	tasks.Go(func() error { return p.consume(ctx, c.ports) })
 	for _, f := range feeds {
-		tasks.Go(func() error { return f.run(ctx, c.ports) })
+		tasks.Go(func() error { return f.run(ctx, c) })
+	}
+	for _, f := range sourceFeeds {
+		tasks.Go(func() error { return f.run(ctx, c, kgo.SeedBrokers(c.ports.source())) })
+	}
+	tasks.Go(func() error { return runCheckout(ctx, c) })
+	tasks.Go(func() error {
+		runMigration(ctx, c.ports, log)
+		return nil
+	})
+	if withConnect {
+		tasks.Go(func() error { return createConnectors(ctx, c) })
 	}
 	for _, member := range consumers {
 		tasks.Go(func() error { return member.run(ctx, c.ports) })
@@ -138,6 +155,9 @@ func banner(a *shell.App, c *cluster, console string, took time.Duration) {
 	a.Say("  Console  %s", console)
 	a.Say("  Kafka    %s", strings.Join(brokers, ","))
 	a.Say("  Schemas  %s", strings.Join(c.ports.registries(), ","))
+	if withConnect {
+		a.Say("  Connect  %s, with the user in %s", c.ports.workers("")[0], workerUsersPath(c.dir))
+	}
 	a.Say("Try:   open the console and kill a node")
 	a.Say("       %s consume %s -b %s", self, alertsTopic, brokers[0])
 	a.Say("       %s group describe log-archiver -b %s", self, brokers[0])

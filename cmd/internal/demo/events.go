@@ -88,3 +88,15 @@ func truckPosition(n int, now time.Time) (string, object) {
 		"destination": to.city,
 	}
 }
+
+func storeSale(int, time.Time) (string, object) {
+	return fmt.Sprint("register-", 1+rand.IntN(4)), object{
+		"article": popular("socks", "bottle", "map", "stove"), "cents": 95 + 5*rand.IntN(900),
+	}
+}
+
+func invoice(n int, now time.Time) (string, object) {
+	return fmt.Sprint("invoice-", 5000+n), object{
+		"cents": 1000 + rand.IntN(90000), "due": now.AddDate(0, 0, 30).Format(time.DateOnly),
+	}
+}

@@ -18,7 +18,11 @@ const (
 	registryPorts
 	lockPort // the parent listens here, so that demos that start together choose different blocks
 
-	blockSize = lockPort + 1
+	sourcePort  = lockPort + 1
+	saslPorts   = sourcePort + 1
+	workerPorts = saslPorts + nodeCount
+
+	blockSize = workerPorts + nodeCount
 	blocksMax = 100
 )
 
@@ -39,7 +43,10 @@ func reservePorts(first int) (p ports, lock net.Listener, err error) {
 }
 
 func (p ports) checkFree() error {
-	for i := range lockPort {
+	for i := range blockSize {
+		if i == lockPort {
+			continue
+		}
 		l, err := net.Listen("tcp", p.address(i))
 		if err != nil {
 			return err
@@ -59,5 +66,10 @@ func (p ports) addresses(prefix string, position int) (all []string) {
 	return all
 }
 
-func (p ports) brokers() []string    { return p.addresses("", kafkaPorts) }
-func (p ports) registries() []string { return p.addresses("http://", registryPorts) }
+func (p ports) brokers() []string     { return p.addresses("", kafkaPorts) }
+func (p ports) registries() []string  { return p.addresses("http://", registryPorts) }
+func (p ports) saslBrokers() []string { return p.addresses("", saslPorts) }
+func (p ports) source() string        { return p.address(sourcePort) }
+
+// workers lists the URLs of the Connect workers. userInfo is empty or "USER:PASSWORD@".
+func (p ports) workers(userInfo string) []string { return p.addresses("http://"+userInfo, workerPorts) }

@@ -22,8 +22,6 @@ const dirPrefix = "troupe-demo-"
 // commonSettings keep the cluster small and its disk use bounded. Durability and failure detection have their defaults.
 const commonSettings = `http.listener=127.0.0.1:0
 logging.level=WARN
-default.replication.factor=3
-min.insync.replicas=2
 offsets.topic.num.partitions=3
 offsets.topic.segment.bytes=1048576
 transaction.state.log.num.partitions=3
@@ -34,10 +32,27 @@ leader.imbalance.check.interval.seconds=3
 log.segment.bytes=1048576
 log.retention.bytes=3145728
 log.retention.check.interval.ms=30000
+`
+
+// clusterSettings are for the three nodes. ACLs apply to the SASL listener; clients of the other one may do anything.
+const clusterSettings = `default.replication.factor=3
+min.insync.replicas=2
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:ANONYMOUS
+schema.registry.allow.anonymous=true
 remote.storage.upload.interval.ms=5000
 remote.storage.cache.bytes=16777216
 remote.log.manager.task.interval.ms=5000
 `
+
+const workerSettings = `connect.enable=true
+connect.offset.storage.partitions=1
+connect.status.storage.partitions=1
+connect.listeners=%s
+connect.rest.basic.auth.file=%s
+`
+
+var propertyValue = strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`)
 
 // nodePath is a node's data directory. Its settings and its log have the same name with an extension.
 func nodePath(dir string, id int32) string { return filepath.Join(dir, fmt.Sprint("node-", id)) }
@@ -45,14 +60,19 @@ func nodePath(dir string, id int32) string { return filepath.Join(dir, fmt.Sprin
 func nodeSettings(dir string, p ports, id int32) []byte {
 	peers := p.addresses("", peerPorts)
 	store := url.URL{Scheme: "file", Path: filepath.ToSlash(filepath.Join(dir, "remote"))}
-	return fmt.Appendf([]byte(commonSettings), `node.id=%d
-listeners=PLAINTEXT://%s
+	settings := commonSettings + clusterSettings
+	if withConnect {
+		settings += fmt.Sprintf(workerSettings, p.workers("")[id-1], propertyValue.Replace(workerUsersPath(dir)))
+	}
+	return fmt.Appendf([]byte(settings), `node.id=%d
+listeners=PLAINTEXT://%s,SASL_PLAINTEXT://%s
 schema.registry.listeners=%s
 peer.listeners=%s
 peer.join=%s
 peer.bootstrap.expect=%d
 remote.storage.url=%s
-`, id, p.brokers()[id-1], p.registries()[id-1], peers[id-1], strings.Join(peers, ","), nodeCount, &store)
+`, id, p.brokers()[id-1], p.saslBrokers()[id-1], p.registries()[id-1],
+		peers[id-1], strings.Join(peers, ","), nodeCount, &store)
 }
 
 // startNode starts this binary as a node. The end of ctx kills it with SIGKILL.
@@ -76,6 +96,13 @@ func startNode(ctx context.Context, path string, settings []byte) (*exec.Cmd, er
 		return nil, err
 	}
 	return cmd, cmd.Start()
+}
+
+// nodeFailure explains the exit of a node with the end of its log.
+func nodeFailure(name, path string, err error) error {
+	log, _ := os.ReadFile(path + ".log")
+	return &problem.Error{What: fmt.Sprintf("%s failed: %v", name, err),
+		Why: strings.TrimSpace(string(log[max(0, len(log)-4096):]))}
 }
 
 // runNode is the child's side of startNode. Its input ends only if the parent has died, so it then removes the demo's

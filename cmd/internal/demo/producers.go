@@ -22,6 +22,11 @@ const (
 	metricsTopic   = "host-metrics"
 	positionsTopic = "truck-positions"
 	probesTopic    = "verifier"
+	ordersTopic    = "orders"
+	paymentsTopic  = "payments"
+	revenueTopic   = "revenue"
+	deadTopic      = "dead-letters"
+	signupsTopic   = "signups"
 
 	partitions = 3
 	tick       = 500 * time.Millisecond // between a producer's batches; the CPU cost is per batch
@@ -35,7 +40,8 @@ type feed struct {
 	rate            float64 // records per second
 	steady          bool    // the rate does not follow the traffic
 	event           func(n int, now time.Time) (key string, value object)
-	schema          string // Avro; without one, values are JSON
+	schema          string   // Avro; without one, values are JSON
+	account         *account // nil for an unauthenticated client
 }
 
 var feeds = []feed{
@@ -43,22 +49,23 @@ var feeds = []feed{
 	{clientID: "log-shipper", topic: logsTopic, rate: logRate, event: logLine},
 	{clientID: "metrics-agent", topic: metricsTopic, rate: hosts, steady: true, event: hostMetrics},
 	{clientID: "fleet-gateway", topic: positionsTopic, rate: trucks, steady: true, event: truckPosition,
-		schema: positionSchema},
+		schema: positionSchema, account: &fleetAccount},
 }
 
 func createTopics(ctx context.Context, client *kgo.Client) error {
-	create := func(settings map[string]*string, topics ...string) error {
+	create := func(partitions int32, settings map[string]*string, topics ...string) error {
 		created, err := kadm.NewClient(client).CreateTopics(ctx, partitions, nodeCount, settings, topics...)
 		if err = cmp.Or(err, created.Error()); err != nil {
 			return fmt.Errorf("creating the topics: %w", err)
 		}
 		return nil
 	}
-	if err := create(nil, countsTopic, logsTopic, alertsTopic, metricsTopic, positionsTopic, probesTopic); err != nil {
+	if err := cmp.Or(create(1, nil, ordersTopic, revenueTopic, deadTopic, signupsTopic), create(partitions, nil,
+		countsTopic, logsTopic, alertsTopic, metricsTopic, positionsTopic, probesTopic, paymentsTopic)); err != nil {
 		return err
 	}
 	// Short segments and a short local retention move the local start within the demo's first minute.
-	return create(map[string]*string{
+	return create(partitions, map[string]*string{
 		"remote.storage.enable": new("true"), "segment.ms": new("10000"), "local.retention.ms": new("10000"),
 		"retention.bytes": new("16777216"),
 	}, viewsTopic)
@@ -66,9 +73,9 @@ func createTopics(ctx context.Context, client *kgo.Client) error {
 
 // newClient returns a client that finds new leaders promptly and abandons its requests when ctx ends.
 func newClient(ctx context.Context, p ports, id string, opts ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(opts, kgo.WithContext(ctx), kgo.SeedBrokers(p.brokers()...), kgo.ClientID(id),
+	return kgo.NewClient(append([]kgo.Opt{kgo.WithContext(ctx), kgo.SeedBrokers(p.brokers()...), kgo.ClientID(id),
 		kgo.MetadataMinAge(backoff), kgo.FetchMaxWait(time.Second),
-		kgo.RetryBackoffFn(func(int) time.Duration { return backoff }))...)
+		kgo.RetryBackoffFn(func(int) time.Duration { return backoff })}, opts...)...)
 }
 
 // awaitTick wakes all clients together, so that their batches share flushes and replica fetches.
@@ -76,12 +83,18 @@ func awaitTick(ctx context.Context) bool {
 	return sleep(ctx, time.Until(time.Now().Truncate(tick).Add(tick)))
 }
 
-func (f feed) run(ctx context.Context, p ports) error {
-	encode, err := f.encoder(ctx, p)
-	if err != nil {
-		return fmt.Errorf("registering the schema of %s: %w", f.topic, err)
+func (f feed) run(ctx context.Context, c *cluster, opts ...kgo.Opt) (err error) {
+	var encode encoder
+	if f.schema != "" {
+		encode, err = register(ctx, c.ports, f.topic, f.schema)
 	}
-	client, err := newClient(ctx, p, f.clientID)
+	if f.account != nil && err == nil {
+		opts, err = f.account.login(ctx, c)
+	}
+	if err != nil {
+		return err
+	}
+	client, err := newClient(ctx, c.ports, f.clientID, opts...)
 	if err != nil {
 		return err
 	}
@@ -109,22 +122,32 @@ func (f feed) run(ctx context.Context, p ports) error {
 
 type encoder func(document []byte) ([]byte, error)
 
-// encoder registers the feed's schema and returns the conversion from JSON, or nil if there is no schema.
-func (f feed) encoder(ctx context.Context, p ports) (encoder, error) {
-	if f.schema == "" {
-		return nil, nil
+// register adds the versions of a topic's Avro schema, and returns the conversion from JSON to the last one.
+func register(ctx context.Context, p ports, topic string, versions ...string) (encode encoder, err error) {
+	for _, text := range versions {
+		if encode, err = registerSchema(ctx, p, topic, sr.Schema{Schema: text}); err != nil {
+			break
+		}
 	}
+	return encode, err
+}
+
+func registerSchema(ctx context.Context, p ports, topic string, schema sr.Schema) (encoder, error) {
 	registry, err := sr.NewClient(sr.URLs(p.registries()...))
 	if err != nil {
 		return nil, err
 	}
-	return retry(ctx, func() (encoder, error) {
-		s, err := registry.CreateSchema(ctx, f.topic+"-value", sr.Schema{Schema: f.schema})
+	encode, err := retry(ctx, func() (encoder, error) {
+		s, err := registry.CreateSchema(ctx, topic+"-value", schema)
 		if err != nil {
 			return nil, err
 		}
 		return codec.New(registry).Encoder(ctx, s.Subject, s.Version, "")
 	})
+	if err != nil {
+		return nil, fmt.Errorf("registering the schema of %s: %w", topic, err)
+	}
+	return encode, nil
 }
 
 // retry repeats a setup step for up to startTimeout, because the user may already have killed a node.
@@ -134,4 +157,10 @@ func retry[T any](ctx context.Context, step func() (T, error)) (T, error) {
 			return result, err
 		}
 	}
+}
+
+// retryStep is retry for a step without a result.
+func retryStep(ctx context.Context, step func() error) error {
+	_, err := retry(ctx, func() (struct{}, error) { return struct{}{}, step() })
+	return err
 }

@@ -9,6 +9,33 @@ test("the demo's button kills a node, and no record is lost", async ({ page, ope
     Number((await page.innerText(`.demo dt:text-is("${name}") + dd`)).replace(/,/g, ""));
 
   await open(`http://127.0.0.1:${port}/`);
+  const links = (nav: string) =>
+    page.$$eval(`nav[aria-label="${nav}"] a`, (all) => all.map((a) => (a as HTMLAnchorElement).href));
+  const filled = (url: string) =>
+    eventually(async () => {
+      await open(url);
+      assert.deepEqual(await page.locator("main .empty, main .notice.bad").allInnerTexts(), [], url);
+      return true;
+    });
+  const sections = await links("Main");
+  assert.ok(sections.length >= 10, `${sections}`);
+  for (const section of sections) {
+    await filled(section);
+    for (const tab of (await links("Views")).slice(1)) await filled(tab);
+  }
+  const shows = async (path: string, ...texts: (string | RegExp)[]) => {
+    await filled(`http://127.0.0.1:${port}${path}`);
+    for (const text of texts) await see(text);
+  };
+  await shows("/mirrors", "store.sales");
+  await shows("/migrations", "invoices", "following");
+  await shows("/topics/orders", /placed_at/);
+  await shows("/topics/payments", /cents/);
+  await shows("/topics/dead-letters", /order=\d+;cents/);
+  await shows("/topics/signups", /@example\.com/);
+  await shows("/topics/store.sales", /article/);
+
+  await open(`http://127.0.0.1:${port}/`);
   await eventually(async () => (await stat("Read back")) > 0);
   await page.getByRole("link", { name: "Open the map" }).click();
   await button("Kill node 2").click();

@@ -1,0 +1,5 @@
+//go:build noconnect
+
+package demo
+
+const withConnect = false
