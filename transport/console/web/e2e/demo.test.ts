@@ -14,7 +14,9 @@ test("the demo's button kills a node, and no record is lost", async ({ page, ope
   const filled = (url: string) =>
     eventually(async () => {
       await open(url);
-      assert.deepEqual(await page.locator("main .empty, main .notice.bad").allInnerTexts(), [], url);
+      // The map lists only the changes that happen while it is open.
+      const gaps = page.locator("main .empty, main .notice.bad").filter({ hasNotText: "No changes yet" });
+      assert.deepEqual(await gaps.allInnerTexts(), [], url);
       return true;
     });
   const sections = await links("Main");
