@@ -78,7 +78,8 @@ var importedSchemas = []imported{
 			confluent.type.Decimal price = 2 [(confluent.field_meta) = {
 				params: [{value: "2", key: "scale"}, {value: "9", key: "precision"}]}]; }`,
 		payload: "\x00\x08\x07\x12\x08\x0a\x02\x04\xe2\x10\x04\x18\x02",
-		json:    `{"height":7,"price":{"value":"BOI=","precision":4,"scale":2}}`, connect: `{"height":7,"price":12.50}`},
+		json:    `{"height":7,"price":{"value":"BOI=","precision":4,"scale":2}}`,
+		connect: `{"height":7,"price":12.50}`},
 	{name: "protobuf-reference", typ: sr.TypeProtobuf,
 		reference: proto3 + `package lib; message Part { int32 n = 1 [(gone.rule).min = 1]; }`,
 		text: proto3 + `import "lib.proto"; import "google/type/latlng.proto";
