@@ -60,6 +60,10 @@ var importedSchemas = []imported{
 		{"name":"a","type":{"type":"int","logicalType":"timestamp-millis"}},
 		{"name":"b","type":{"type":"string","logicalType":"decimal","precision":"many"}}]}`,
 		payload: "\x02\x02x", json: `{"a":1,"b":"x"}`},
+	{name: "java-spellings", text: `/* a comment */ {"type":"record","name":"R","fields":[{"name":"a","type":"E"},
+		{"name":"b","type":{"type":"enum","name":"E","symbols":["X","Y"]}},
+		{"name":"c","type":{"type":"enum","name":"E","symbols":["X","Y"]}}]}`,
+		payload: "\x00\x02\x00", json: `{"a":"X","b":"Y","c":"X"}`},
 	{name: "avro-reference", reference: avroPart, text: `{"type":"record","name":"R","namespace":"lib","fields":[
 		{"name":"a","type":"Part"},{"name":"b","type":["null",{"type":"lib.Part"}]}]}`,
 		payload: "\x02\x02\x04", json: `{"a":{"n":1},"b":{"n":2}}`},

@@ -34,12 +34,18 @@ func (s *Schema) Outline(refs []struct{ Name, Text string }) (*Outline, error) {
 	if s.isDynamic() {
 		return nil, errDynamic
 	}
-	root, err := decode([]byte(s.canonical))
-	o := outliner{
-		loader:    &loader{refs: refs, loads: make([]int, len(refs)), anchors: map[string]bool{}},
-		documents: map[string]any{rootURL: root}, done: map[*node]*Outline{},
+	// The keywords must come from the documents that the compiler saw, which may have been repaired.
+	compiled, used, err := compile(s.canonical, refs)
+	if err != nil {
+		return nil, err
 	}
-	outline := o.outline(s.root)
+	l := &loader{
+		refs: refs, loads: make([]int, len(refs)), anchors: map[string]bool{},
+		repairs: used.repairs, segments: used.segments,
+	}
+	root, err := l.read(s.canonical)
+	o := outliner{loader: l, documents: map[string]any{rootURL: root}, done: map[*node]*Outline{}}
+	outline := o.outline(compiled)
 	return outline, errors.Join(err, o.err)
 }
 
@@ -53,6 +59,9 @@ type outliner struct {
 func (o *outliner) outline(n *node) *Outline {
 	if n == nil || o.done[n] != nil {
 		return o.done[n]
+	}
+	if strings.HasPrefix(n.Title, unloadedTitle) { // a URL without a reference counts as any value
+		return &Outline{node: n}
 	}
 	out := &Outline{Keywords: o.keywords(n.Location), Properties: map[string]*Outline{}, node: n}
 	o.done[n] = out
