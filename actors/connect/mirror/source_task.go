@@ -43,6 +43,7 @@ type sourceTask struct {
 	session     *session                   // nil until the first Poll
 	claims      map[string]link.TopicState // see checkClaims
 	claimsTime  time.Time
+	lag         *lagMeter
 
 	mu      sync.Mutex // Written and Committed are called beside Poll
 	paces   map[connect.Partition]*pace
@@ -60,6 +61,7 @@ func (t *sourceTask) Start(_ context.Context, task connect.SourceTask) (err erro
 	if err != nil {
 		return err
 	}
+	t.lag = newLagMeter(mine)
 	for _, p := range mine {
 		t.at[p] = readPosition(task.Offset(sourcePartition(t.source, p)))
 	}
@@ -70,6 +72,7 @@ func (t *sourceTask) Start(_ context.Context, task connect.SourceTask) (err erro
 }
 
 func (t *sourceTask) Stop() {
+	t.lag.close()
 	t.session.close()
 	if t.reader != nil {
 		t.reader.Close()
@@ -88,6 +91,7 @@ func (t *sourceTask) Poll(ctx context.Context) ([]connect.Record, error) {
 		if err != nil {
 			return nil, err
 		}
+		t.lag.start(s, t.id)
 		if t.session = s; t.keeps() {
 			t.exact = newExactTask(t)
 		}
@@ -112,7 +116,7 @@ func (t *sourceTask) Poll(ctx context.Context) ([]connect.Record, error) {
 		return nil, err
 	}
 	records := make([]connect.Record, 0, fetches.NumRecords())
-	fetches.EachPartition(func(p kgo.FetchTopicPartition) { records = t.take(records, p.Records) })
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) { records = t.take(records, t.lag.read(p.Records)) })
 	checkpoints, err := t.troubles(fetches)
 	records = append(records, checkpoints...)
 	if len(records) > 0 || ctx.Err() != nil { // what is wrong will be so next time
@@ -187,7 +191,8 @@ func (t *sourceTask) begin(ctx context.Context) error {
 	if consumer.Text("isolation.level") == "read_uncommitted" {
 		isolation = kgo.ReadUncommitted()
 	}
-	reader, err := t.open(atSource, "consumer", kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchIsolationLevel(isolation), kgo.KeepRetryableFetchErrors())
+	reader, err := t.open(atSource, "consumer", kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchIsolationLevel(isolation), kgo.KeepRetryableFetchErrors(),
+		kgo.KeepControlRecords())
 	if err != nil {
 		return err
 	}
@@ -216,6 +221,7 @@ func (t *sourceTask) look(ctx context.Context, source cluster, reset string) (ma
 	out := map[string]map[int32]kgo.Offset{}
 	for p, at := range t.at {
 		if t.claims != nil && !t.claims[p.Topic].Follows {
+			t.lag.forget(p)
 			continue
 		}
 		at = t.inCopy(at, p.Topic, t.claims[p.Topic].CopyID)
@@ -238,6 +244,7 @@ func (t *sourceTask) look(ctx context.Context, source cluster, reset string) (ma
 		if t.at[p] = next; out[p.Topic] == nil {
 			out[p.Topic] = map[int32]kgo.Offset{}
 		}
+		t.lag.moved(p, next.offset+1)
 		out[p.Topic][p.Partition] = kgo.NewOffset().At(next.offset + 1).WithEpoch(next.epoch)
 	}
 	return out, nil
