@@ -52,7 +52,11 @@ func (d *Directory) EachLag(ctx context.Context, table *partition.Table, visit f
 }
 
 func (d *Directory) surveyLags(ctx context.Context, table *partition.Table, visit func(behind)) *survey {
-	s := &survey{Directory: d, table: table, visit: visit}
+	return d.runSurvey(ctx, &survey{table: table, visit: visit, expect: func(Lag) {}})
+}
+
+func (d *Directory) runSurvey(ctx context.Context, s *survey) *survey {
+	s.Directory = d
 	s.far, s.silent = map[protocol.NodeID][]behind{}, map[protocol.NodeID]bool{}
 	for _, shard := range d.GroupShards() {
 		reply, err := d.system.AskWait(ctx, shard, &protocol.ListGroups{})
@@ -110,6 +114,7 @@ func (w *worst) cut() {
 type survey struct {
 	*Directory
 	worst
+	expect func(Lag) // gets each committed offset before visit, which gets only those that could be measured
 	visit  func(behind)
 	table  *partition.Table
 	far    map[protocol.NodeID][]behind // what is still to be asked, by the leader
@@ -130,6 +135,7 @@ func (s *survey) position(ctx context.Context, id string, row *protocol.CommitOf
 		Lag: Lag{Group: id, Topic: row.Topic, Partition: row.Partition, Committed: row.Offset}, leader: p.Leader,
 		at: protocol.Position{Partition: protocol.TopicPartition{Topic: topic.ID, Partition: row.Partition}, Offset: row.Offset},
 	}
+	s.expect(b.Lag)
 	if b.leader != s.node {
 		if s.far[b.leader] = append(s.far[b.leader], b); len(s.far[b.leader]) == measuredMax {
 			s.count(ctx, b.leader)

@@ -19,6 +19,15 @@ import (
 type History struct {
 	Points  []HistoryPoint `json:"points" nullable:"false" doc:"oldest first; every 10 s, and lately every second"`
 	Missing []MissingNode  `json:"missing_nodes,omitempty" doc:"nodes whose share is absent or incomplete"`
+	Events  []HistoryEvent `json:"events,omitempty" doc:"oldest first, as the longest-running node saw them"`
+}
+
+// HistoryEvent is what happened in the interval before a point.
+type HistoryEvent struct {
+	Time      int64   `json:"time" doc:"Unix seconds"`
+	Down      []int32 `json:"nodes_down,omitempty" doc:"were killed, stopped or fenced"`
+	Started   []int32 `json:"nodes_started,omitempty"`
+	Elections int64   `json:"leader_changes,omitempty" doc:"partitions that got another leader"`
 }
 
 // HistoryPoint describes the interval since the previous point.
@@ -30,7 +39,7 @@ type HistoryPoint struct {
 	P50      int64   `json:"produce_p50_us,omitempty" doc:"estimate for the slowest node; absent without requests"`
 	P99      int64   `json:"produce_p99_us,omitempty"`
 	Lag      int64   `json:"largest_lag" doc:"offsets, of one group in one topic that the principal may describe"`
-	Stored   int64   `json:"stored_bytes" doc:"size of all replicas"`
+	Stored   int64   `json:"stored_bytes" doc:"size of all replicas; of a node that is down, the last known"`
 }
 
 // History returns what the running brokers recorded in the last span, at most an hour. It needs DESCRIBE on the
@@ -50,6 +59,8 @@ func (c *Client) History(ctx context.Context, span time.Duration) (History, erro
 	tagged.HistoryRequest.Set(&tags, tagged.HistoryQuery{Ages: ages})
 	responses, missing := c.probeBrokers(ctx, list, tags)
 	sums, uptimes := make([]HistoryPoint, len(ages)-1), map[int32]time.Duration{}
+	var witness []*history.Point // of the node with the longest history, which also remembers the nodes that are gone
+	var longest time.Duration
 	for _, b := range list.Brokers {
 		if responses[b.NodeID] == nil {
 			continue
@@ -65,10 +76,22 @@ func (c *Client) History(ctx context.Context, span time.Duration) (History, erro
 				uptimes[b.NodeID] = ages[i+1]
 			}
 		}
+		if uptimes[b.NodeID] > longest {
+			witness, longest = *points, uptimes[b.NodeID]
+		}
+	}
+	var events []HistoryEvent
+	for i, p := range slices.Backward(witness) {
+		if p == nil {
+			continue
+		}
+		if sums[i].Stored = max(sums[i].Stored, p.ClusterStored); p.Events != nil {
+			events = append(events, HistoryEvent{sums[i].Time, p.Events.Down, p.Events.Started, p.Events.Elections})
+		}
 	}
 	missing = append(missing, startedLate(uptimes)...)
 	slices.Reverse(sums)
-	return History{slices.DeleteFunc(sums, func(p HistoryPoint) bool { return p.Time == 0 }), missing}, nil
+	return History{slices.DeleteFunc(sums, func(p HistoryPoint) bool { return p.Time == 0 }), missing, events}, nil
 }
 
 // startedLate names the nodes whose history is clearly shorter than another's. A restart clears it.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -66,6 +67,19 @@ func (c *Client) ListLogDirs(ctx context.Context, topics []string, brokers []int
 		bad = errors.Join(bad, out.addStrays(ctx, c))
 	}
 	return out, bad
+}
+
+// BrokerLogDirs returns the log directories of one broker, without strays. A directory that has failed has an Error.
+func (c *Client) BrokerLogDirs(ctx context.Context, broker int32) (LogDirs, error) {
+	if err := (Resource{Broker: broker}).reachable(ctx, c); err != nil {
+		return nil, err
+	}
+	described, err := c.Admin.DescribeBrokerLogDirs(ctx, broker, nil)
+	out := LogDirs{}
+	for _, d := range described.Sorted() {
+		out = append(out, logDirOf(d))
+	}
+	return out, err
 }
 
 // addStrays asks the brokers of the directories for what belongs to no topic.
@@ -127,6 +141,9 @@ type replicaSizes map[TopicPartition]map[int32]int64
 // sizesOf asks for the sizes of the topics' replicas. What a broker does not tell is missing: who may see a topic may not be allowed to
 // see directories, and topic describe has more to show.
 func sizesOf(ctx context.Context, c *Client, topics []string) replicaSizes {
+	if !c.MayOnCluster(ctx, protocol.ACLDescribe) {
+		return nil
+	}
 	described, _ := describeLogDirs(ctx, c, topics)
 	return sizesIn(described)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -84,7 +85,8 @@ func (c *Client) MapCluster(ctx context.Context) (ClusterMap, error) {
 	}
 	s.setNodes(list, gone, metadata.Topics)
 	out := ClusterMap{Info: s.Info, Nodes: append(Nodes{}, s.Nodes...), Missing: missing}
-	out.Restricted = list.load != nil && list.load.Denied
+	out.Restricted = list.load != nil && list.load.Denied ||
+		list.load == nil && !c.MayOnCluster(ctx, protocol.ACLDescribe)
 	var adding map[TopicPartition][]int32
 	if s.Info.Behind > 0 && !out.Restricted && live[metadata.ControllerID] != nil { // a new replica is not in the ISR
 		adding = c.addingReplicas(ctx, metadata.ControllerID)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
@@ -81,7 +82,7 @@ func addGroupConfigs(ctx context.Context, c *Client, views GroupDescriptions, al
 	for _, v := range views {
 		names = append(names, v.Group)
 	}
-	if len(names) == 0 {
+	if names = c.Permitted(ctx, protocol.ACLDescribeConfigs, protocol.ACLGroup, names...); len(names) == 0 {
 		return nil
 	}
 	got, err := describeGroupConfigs(ctx, c, names...)

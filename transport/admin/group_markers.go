@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
 )
 
 const (
@@ -38,9 +40,11 @@ func discountMarkers(ctx context.Context, c *Client, all []Positions) {
 		return
 	}
 	about, _ := c.Admin.ListTopicsWithInternal(ctx, topics.Topics()...)
+	unreadable := c.forbiddenTopics(ctx, protocol.ACLRead, topics.Topics())
 	probes := map[markerProbe]map[TopicPartition][]*Position{}
 	for _, p := range near {
-		if partition, ok := about[p.Topic].Partitions[p.Partition]; ok && partition.Leader >= 0 {
+		partition, ok := about[p.Topic].Partitions[p.Partition]
+		if ok && partition.Leader >= 0 && !unreadable[p.Topic] {
 			probe, at := markerProbe{partition.Leader, *p.Lag}, TopicPartition{p.Topic, p.Partition}
 			if probes[probe] == nil {
 				probes[probe] = map[TopicPartition][]*Position{}

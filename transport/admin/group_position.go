@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
@@ -69,6 +71,11 @@ func groupPositions(ctx context.Context, c *Client, groups []GroupInfo, withStar
 		for _, p := range out[i] {
 			topics.Add(p.Topic, p.Partition)
 		}
+	}
+	hidden := c.forbiddenTopics(ctx, protocol.ACLDescribe, topics.Topics()) // known only from assignments
+	maps.DeleteFunc(topics, func(topic string, _ map[int32]struct{}) bool { return hidden[topic] })
+	for i := range out {
+		out[i] = slices.DeleteFunc(out[i], func(p Position) bool { return hidden[p.Topic] })
 	}
 	if len(topics) == 0 {
 		return out, bad
@@ -168,11 +175,12 @@ func (c *Client) MeasureAges(ctx context.Context, now time.Time, all ...Position
 		return
 	}
 	var wait sync.WaitGroup
+	unreadable := c.forbiddenTopics(ctx, protocol.ACLRead, topics.Topics())
 	slots := make(chan struct{}, agesAtOnce)
 	for _, rows := range all {
 		for i := range rows {
 			p := &rows[i]
-			if p.Lag == nil {
+			if p.Lag == nil || *p.Lag > 0 && unreadable[p.Topic] {
 				continue
 			}
 			slots <- struct{}{}

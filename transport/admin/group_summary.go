@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -20,6 +21,8 @@ type GroupSummary struct {
 	positions Positions
 }
 
+var errNotDescribed = errors.New("the members and the lag of a group need DESCRIBE on it")
+
 // SummarizeGroups returns all groups, sorted by name and without ages, using batched requests. An error that comes
 // with rows says what is missing from them.
 func (c *Client) SummarizeGroups(ctx context.Context) ([]GroupSummary, error) {
@@ -33,9 +36,19 @@ func (c *Client) SummarizeListedGroups(ctx context.Context, listed Groups) (_ []
 	rows, byName := make([]GroupSummary, len(listed)), map[string]*GroupSummary{}
 	var groups []GroupInfo
 	var active, shares []string
+	var names []string
+	for _, g := range listed {
+		names = append(names, g.Group)
+	}
+	described := map[string]bool{} // DESCRIBE on the cluster lists all groups
+	for _, name := range c.Permitted(ctx, protocol.ACLDescribe, protocol.ACLGroup, names...) {
+		described[name] = true
+	}
 	for i, g := range listed {
 		rows[i].Group, rows[i].Topics, byName[g.Group] = g, map[string]int64{}, &rows[i]
 		switch {
+		case !described[g.Group]:
+			bad = errNotDescribed
 		case g.Type == "share":
 			shares = append(shares, g.Group)
 		case g.State == "Empty":
@@ -45,8 +58,8 @@ func (c *Client) SummarizeListedGroups(ctx context.Context, listed Groups) (_ []
 		}
 	}
 	if len(active) > 0 {
-		described, err := c.GroupInfos(ctx, active)
-		groups, bad = append(groups, described...), err
+		infos, err := c.GroupInfos(ctx, active)
+		groups, bad = append(groups, infos...), errors.Join(bad, err)
 	}
 	positions, err := groupPositions(ctx, c, groups, false)
 	for i, g := range groups {

@@ -114,3 +114,15 @@ func (c *Client) May(ctx context.Context, what protocol.ACLOperation, of protoco
 func (c *Client) MayOnCluster(ctx context.Context, what protocol.ACLOperation) bool {
 	return c.May(ctx, what, protocol.ACLCluster, protocol.ACLClusterName)
 }
+
+// forbiddenTopics is the complement of Permitted.
+func (c *Client) forbiddenTopics(ctx context.Context, what protocol.ACLOperation, topics []string) map[string]bool {
+	out := map[string]bool{}
+	for _, topic := range topics {
+		out[topic] = true
+	}
+	for _, topic := range c.Permitted(ctx, what, protocol.ACLTopic, topics...) {
+		delete(out, topic)
+	}
+	return out
+}

@@ -156,7 +156,8 @@ func (c *Client) DescribeTopics(ctx context.Context, topics []string, allConfigs
 	offsets := &offsetLister{client: c, topics: meta, failed: map[TopicPartition]error{}}
 	start, end := offsets.list(ctx, logStartTimestamp, false), offsets.list(ctx, logEndTimestamp, false)
 	stable := offsets.list(ctx, logEndTimestamp, true)
-	configs, configErr := c.Admin.DescribeTopicConfigs(ctx, found...)
+	configs, configErr := c.Admin.DescribeTopicConfigs(ctx,
+		c.Permitted(ctx, protocol.ACLDescribeConfigs, protocol.ACLTopic, found...)...)
 	sizes := sizesOf(ctx, c, found)
 	var views TopicDescriptions
 	for _, name := range found {

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -35,14 +37,29 @@ func (c *Client) TopicSizes(ctx context.Context, topics []string) (map[string]in
 // TopicSetting is a setting with the broker's documentation of it.
 type TopicSetting struct {
 	Setting
-	Doc *string `json:"doc"`
+	Doc      *string `json:"doc"`
+	ReadOnly bool    `json:"read_only,omitempty" doc:"cannot be changed while the broker runs"`
+	NoEffect bool    `json:"no_effect,omitempty" doc:"troupe accepts it only for compatibility"`
 }
 
 // TopicSettings returns all settings of a topic, sorted by key.
 func (c *Client) TopicSettings(ctx context.Context, topic string) ([]TopicSetting, error) {
+	return c.documentedSettings(ctx, kmsg.ConfigResourceTypeTopic, topic)
+}
+
+// BrokerSettings is TopicSettings for a broker.
+func (c *Client) BrokerSettings(ctx context.Context, broker int32) ([]TopicSetting, error) {
+	if err := (Resource{Broker: broker}).reachable(ctx, c); err != nil {
+		return nil, err
+	}
+	return c.documentedSettings(ctx, kmsg.ConfigResourceTypeBroker, display.Decimal(broker))
+}
+
+func (c *Client) documentedSettings(ctx context.Context, of kmsg.ConfigResourceType, name string,
+) ([]TopicSetting, error) {
 	req := kmsg.DescribeConfigsRequest{IncludeDocumentation: true}
 	req.Resources = []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic},
+		{ResourceType: of, ResourceName: name},
 	}
 	resp, err := req.RequestWith(ctx, c)
 	if err != nil || len(resp.Resources) == 0 {
@@ -51,7 +68,8 @@ func (c *Client) TopicSettings(ctx context.Context, topic string) ([]TopicSettin
 	var rows []TopicSetting
 	for _, e := range resp.Resources[0].Configs {
 		setting := Setting{e.Name, e.Value, sourceName(e.Source), e.IsSensitive}
-		rows = append(rows, TopicSetting{setting, e.Documentation})
+		noEffect := strings.HasSuffix(display.OrEmpty(e.Documentation), "without effect in troupe.")
+		rows = append(rows, TopicSetting{setting, e.Documentation, e.ReadOnly, noEffect})
 	}
 	slices.SortFunc(rows, func(a, b TopicSetting) int { return cmp.Compare(a.Key, b.Key) })
 	return rows, kerr.ErrorForCode(resp.Resources[0].ErrorCode)

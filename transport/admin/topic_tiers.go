@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
@@ -70,6 +71,9 @@ func (v *TopicDescription) measureRemote(sizes replicaSizes) {
 // remoteSizes requests the bytes in the object store from the leaders that have listed their offsets. Apache Kafka
 // does not report them.
 func (l *offsetLister) remoteSizes(ctx context.Context) replicaSizes {
+	if len(l.topics) == 0 || !l.client.MayOnCluster(ctx, protocol.ACLDescribe) {
+		return nil
+	}
 	leaders := map[int32]bool{}
 	l.topics.EachPartition(func(p kadm.PartitionDetail) {
 		if l.failed[TopicPartition{p.Topic, p.Partition}] == nil && p.Leader >= 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -64,13 +65,13 @@ func (c *Client) OpenTransactions(ctx context.Context, selected []Selection, bro
 	if err != nil {
 		return nil, err
 	}
-	ask := kadm.TopicsSet{}
+	ask, unreadable := kadm.TopicsSet{}, c.forbiddenTopics(ctx, protocol.ACLRead, topics.Names())
 	for _, t := range topics {
 		if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
 			return nil, unknownTopic(ctx, c, t.Topic)
 		}
 		for _, p := range t.Partitions {
-			if Selects(selected, t.Topic, p.Partition) && (broker < 0 || p.Leader == broker) {
+			if !unreadable[t.Topic] && Selects(selected, t.Topic, p.Partition) && (broker < 0 || p.Leader == broker) {
 				ask.Add(t.Topic, p.Partition)
 			}
 		}
@@ -158,6 +159,7 @@ func judgeOpen(ctx context.Context, c *Client, rows OpenTransactions) error {
 			return fmt.Errorf("transactional id %q: %w", t.TxnID, t.Err)
 		}
 	}
+	seesAll := c.May(ctx, protocol.ACLDescribe, protocol.ACLTransaction, "*")
 	for i := range rows {
 		r := &rows[i]
 		r.State = TransactionHanging
@@ -169,6 +171,9 @@ func judgeOpen(ctx context.Context, c *Client, rows OpenTransactions) error {
 			if knows(t, r.Topic, r.Partition) {
 				r.State = TransactionOpen
 			}
+		}
+		if r.ID == "" && !seesAll { // its coordinator may know it under an ID that is hidden from the principal
+			r.State = TransactionOpen
 		}
 	}
 	return nil

@@ -16,6 +16,7 @@ func allRoutes() []route {
 		topicRoutes(),
 		recordRoutes(),
 		clusterRoutes(),
+		brokerRoutes(),
 		backupRoutes(),
 	)
 }

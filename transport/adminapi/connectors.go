@@ -154,9 +154,14 @@ func listMirrors(ctx context.Context, c *caller, in *Paging) (page[connectors.Mi
 		if err == nil {
 			more, err = w.Mirrors(ctx)
 		}
+		if err != nil && c.explain(err).Status == http.StatusForbidden {
+			err = nil // like topics, the connectors that the user may not see are left out
+		}
 		all, missing = append(all, more...), errors.Join(missing, err)
 	}
-	for _, m := range all {
+	for i := range all {
+		m := &all[i]
+		missing = errors.Join(missing, m.ReadLags(ctx, c.Client))
 		for i := range m.Activities {
 			c.redactTraces(&m.Activities[i].Error)
 		}

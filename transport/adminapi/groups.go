@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -24,6 +25,8 @@ func groupRoutes() []route {
 		get("/groups/{name}", "Describe a group", describeGroup),
 		get("/groups/{name}/why", "Explain why a group is slow or stuck", explainGroup),
 		get("/groups/{name}/topology", "Describe the topology of a Streams application", describeTopology),
+		get("/groups/{name}/history", "Get the lag of a group over the last hour", getGroupHistory),
+		del("/groups/{name}/offsets", "Delete a group's offsets in some partitions", deleteOffsets),
 		post("/groups/{name}/reset", "Reset the offsets of a group without members", resetGroup),
 		del("/groups/{name}", "Delete a group and its offsets", deleteGroup),
 	}
@@ -96,7 +99,8 @@ type groupPath struct {
 
 type groupDetail struct {
 	admin.GroupDetail
-	Missing []string `json:"missing,omitempty" doc:"What could not be read, and why."`
+	Missing  []string `json:"missing,omitempty" doc:"What could not be read, and why."`
+	Readable []string `json:"readable_topics" doc:"Those of its topics that the user may read."`
 }
 
 func describeGroup(ctx context.Context, c *caller, in *groupPath) (*groupDetail, error) {
@@ -104,7 +108,12 @@ func describeGroup(ctx context.Context, c *caller, in *groupPath) (*groupDetail,
 	if g == nil {
 		return nil, err
 	}
-	return &groupDetail{*g, c.lacking(err)}, nil
+	var topics []string
+	for _, p := range g.Offsets {
+		topics = append(topics, p.Topic)
+	}
+	readable := c.Permitted(ctx, protocol.ACLRead, protocol.ACLTopic, slices.Compact(topics)...)
+	return &groupDetail{*g, c.lacking(err), readable}, nil
 }
 
 func explainGroup(ctx context.Context, c *caller, in *struct {
@@ -116,6 +125,41 @@ func explainGroup(ctx context.Context, c *caller, in *struct {
 
 func describeTopology(ctx context.Context, c *caller, in *groupPath) (admin.Topology, error) {
 	return c.DescribeTopology(ctx, in.Name)
+}
+
+type groupHistory struct {
+	Points []admin.LagPoint     `json:"points" nullable:"false"`
+	Events []admin.HistoryEvent `json:"events,omitempty" doc:"Only with DESCRIBE on the cluster."`
+}
+
+func getGroupHistory(ctx context.Context, c *caller, in *groupPath) (out groupHistory, err error) {
+	if err := c.require(ctx, protocol.ACLDescribe, protocol.ACLGroup, in.Name); err != nil {
+		return out, err
+	}
+	if out.Points, err = c.GroupHistory(ctx, in.Name, time.Hour); err != nil {
+		return out, err
+	}
+	if c.MayOnCluster(ctx, protocol.ACLDescribe) {
+		cluster, err := c.History(ctx, time.Hour)
+		return groupHistory{out.Points, cluster.Events}, err
+	}
+	return out, nil
+}
+
+func deleteOffsets(ctx context.Context, c *caller, in *struct {
+	Name string `path:"name"`
+	Destructive
+	Topic string `query:"topic" required:"true" doc:"TOPIC or TOPIC:0,2."`
+}) (admin.Changes, error) {
+	selected, err := admin.ParseSelections([]string{in.Topic})
+	if err != nil {
+		return nil, err
+	}
+	plan, err := c.PlanDeleteOffsets(ctx, in.Name, selected)
+	if err != nil {
+		return nil, err
+	}
+	return c.DeleteOffsets(ctx, in.Name, plan, in.DryRun)
 }
 
 type resetRequest struct {

@@ -79,6 +79,7 @@ func newRoute[I, O any](method, path, summary string, h handler[I, O]) route {
 // the context and the caller.
 func rawRoute[I, O any](method, path, summary string, h handler[I, *O]) route {
 	register := func(api huma.API, op huma.Operation) {
+		op.Middlewares = append(huma.Middlewares{unescapeDots}, op.Middlewares...)
 		huma.Register(api, op, func(ctx context.Context, in *I) (*O, error) {
 			c := ctx.Value(callerKey{}).(*caller)
 			if c.Client != nil && method == http.MethodGet {

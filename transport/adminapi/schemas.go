@@ -13,6 +13,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/admin/schemas"
 )
@@ -98,14 +100,33 @@ func (s *subjectSummary) note(field string, err error) {
 	}
 }
 
+// mayOnSubject is false if the registry is known to deny the request's user.
+func mayOnSubject(ctx context.Context, what protocol.ACLOperation, subject string) bool {
+	c := ctx.Value(callerKey{}).(*caller)
+	return !c.registryHasACLs() || c.May(ctx, what, protocol.ACLTopic, acl.SubjectPrefix+subject)
+}
+
+func describeVersions(ctx context.Context, registry *sr.Client, name string) (schemas.Subject, error) {
+	all, live, err := schemas.Versions(ctx, registry, name)
+	deleted := slices.DeleteFunc(all, func(version int) bool { return slices.Contains(live, version) })
+	return schemas.Subject{Subject: name, Versions: append([]int{}, live...), Deleted: deleted}, err
+}
+
 // summarizeSubject leaves out the fields whose requests fail. It also returns the error if the versions are unknown.
 func summarizeSubject(ctx context.Context, registry *sr.Client, name string) (s subjectSummary, err error) {
-	if s.Subject, err = schemas.Describe(ctx, registry, name); err != nil && len(s.Versions) > 0 {
+	describe := schemas.Describe
+	if !mayOnSubject(ctx, protocol.ACLRead, name) {
+		describe = describeVersions
+	}
+	if s.Subject, err = describe(ctx, registry, name); err != nil && len(s.Versions) > 0 {
 		s.note("the latest schema", err)
 		s.Type, err = "", nil
 	} else if err != nil {
 		s.note("the versions", err)
 		s.Deleted = nil
+	}
+	if !mayOnSubject(ctx, protocol.ACLDescribeConfigs, name) {
+		return s, err
 	}
 	config := registry.Compatibility(sr.WithParams(ctx, sr.DefaultToGlobal), name)[0]
 	s.Compatibility = config.Level.String()
@@ -160,6 +181,9 @@ func getSubject(ctx context.Context, registry *sr.Client, in *struct {
 	}
 	versions := slices.Concat([]int{schemas.Latest}, out.Summary.Deleted, out.Summary.Versions)
 	out.Version = cmp.Or(in.Version, versions[len(versions)-1])
+	if !mayOnSubject(ctx, protocol.ACLRead, string(in.Subject)) {
+		return out, nil
+	}
 	s, err := registry.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), string(in.Subject), out.Version)
 	if out.Summary.note(fmt.Sprint("version ", out.Version), err); err == nil {
 		out.ID, out.Text = s.ID, &schemaText{s.Type.String(), schemas.Indented(s.Schema.Schema), s.References}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -23,6 +24,8 @@ func topicRoutes() []route {
 		del("/topics/{name}", "Delete a topic", deleteTopic),
 		get("/topics/{name}/settings", "List a topic's settings with their documentation", listTopicSettings),
 		post("/topics/{name}/trim", "Delete the oldest records", trimTopic),
+		post("/topics/{name}/reassign", "Move a topic's replicas, and wait for the moves", reassignTopic).
+			withTimeout(24 * time.Hour).withBodyMax(16 << 20),
 	}
 }
 

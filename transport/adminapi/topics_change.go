@@ -47,15 +47,19 @@ func alterTopic(ctx context.Context, c *caller, in *struct {
 	if (len(in.Body.Configs) == 0) == (in.Body.Partitions == 0) { // with both, one could fail and the other apply
 		return nil, problem.Usage(`{"configs":{"retention.ms":"60000"}}`, "send either configs or partitions")
 	}
-	var configs []kadm.AlterConfig
-	for _, key := range slices.Sorted(maps.Keys(in.Body.Configs)) {
-		change := kadm.AlterConfig{Name: key, Value: in.Body.Configs[key]}
+	return c.AlterTopics(ctx, []string{in.Name}, alterations(in.Body.Configs), in.Body.Partitions, in.DryRun)
+}
+
+// alterations unsets the settings whose value is nil.
+func alterations(values map[string]*string) (out []kadm.AlterConfig) {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		change := kadm.AlterConfig{Name: key, Value: values[key]}
 		if change.Value == nil {
 			change.Op = kadm.DeleteConfig
 		}
-		configs = append(configs, change)
+		out = append(out, change)
 	}
-	return c.AlterTopics(ctx, []string{in.Name}, configs, in.Body.Partitions, in.DryRun)
+	return out
 }
 
 func deleteTopic(ctx context.Context, c *caller, in *struct {

@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -30,13 +32,32 @@ type Mirror struct {
 	State      worker.State `json:"state"`
 	Activities []Activity   `json:"activities"`
 	Topics     []string     `json:"topics" doc:"the topics that it has written to, by their names on the target"`
+
+	Lags map[string]link.ReportedLag `json:"lags,omitempty" doc:"by topic, as the mirror's tasks last reported"`
+}
+
+// ReadLags adds what the flow has reported to this cluster, if the principal may read that.
+func (m *Mirror) ReadLags(ctx context.Context, c *admin.Client) error {
+	if !c.May(ctx, protocol.ACLRead, protocol.ACLTopic, link.StateTopic(m.Source)) {
+		return nil
+	}
+	ctx, cancel := c.WithTimeout(ctx)
+	defer cancel()
+	store, err := link.OpenStore(ctx, c.Client, m.Source, true)
+	if err != nil {
+		return fmt.Errorf("the lag of the mirror of %s: %w", m.Source, err)
+	}
+	defer store.Close()
+	m.Lags = store.ReportedLags(c.Config().Now())
+	return nil
 }
 
 // Mirrors finds the flows of troupe mirror and MirrorMaker by their status topics. With an error it returns the rest.
 func Mirrors(ctx context.Context, c *admin.Client) (out []Mirror, _ error) {
 	topics, err := c.Admin.ListTopics(ctx)
 	for _, topic := range topics.Names() {
-		if match := mirrorStatuses.FindStringSubmatch(topic); match != nil {
+		if match := mirrorStatuses.FindStringSubmatch(topic); match != nil &&
+			c.May(ctx, protocol.ACLRead, protocol.ACLTopic, topic) {
 			m, failed := readMirror(ctx, c, match[1], topic)
 			if err = errors.Join(err, failed); len(m.Activities) > 0 {
 				out = append(out, m)
@@ -70,6 +91,10 @@ func readMirror(ctx context.Context, c *admin.Client, source, topic string) (Mir
 	slices.Sort(m.Topics)
 	slices.SortFunc(m.Activities, func(a, b Activity) int { return cmp.Compare(a.Name, b.Name) })
 	// A process that was killed leaves its last states behind.
+	if !c.May(ctx, protocol.ACLDescribe, protocol.ACLGroup, source+"-mm2") {
+		return m, fmt.Errorf("the state of the mirror of %s is as last reported: "+
+			"only DESCRIBE on the group %[1]s-mm2 shows whether it runs", source)
+	}
 	groups, err := c.Admin.DescribeGroups(ctx, source+"-mm2")
 	group := groups[source+"-mm2"]
 	if err = cmp.Or(err, group.Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
@@ -107,7 +132,7 @@ func (w Worker) Mirrors(ctx context.Context) (out []Mirror, _ error) {
 			topics, failed := w.Topics(ctx, c.Connector)
 			err = errors.Join(err, failed)
 			out = append(out, Mirror{cmp.Or(one.Info.Config["source.cluster.alias"], "source"), c.Connector, c.State,
-				[]Activity{{c.Connector, string(c.State), c.Error}}, topics})
+				[]Activity{{c.Connector, string(c.State), c.Error}}, topics, nil})
 		}
 	}
 	return out, err

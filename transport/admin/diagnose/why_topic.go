@@ -194,6 +194,9 @@ func (all *Reasons) heldUp(r admin.OpenTransaction) {
 	if r.State == admin.TransactionHanging {
 		who = fmt.Sprintf("producer %d, unknown to all coordinators: the transaction is hanging", r.ProducerID)
 		next = fmt.Sprintf("troupe txn abort %s:%d", r.Topic, r.Partition)
+	} else if r.ID == "" {
+		who = fmt.Sprintf("producer %d, whose transactional id is not known", r.ProducerID)
+		next = "with DESCRIBE on all transactional ids, 'troupe txn hanging' shows whether it will end"
 	}
 	n := all.note(StatusFail, fmt.Sprintf("read_committed consumers are blocked in %s:%d at offset %d by an open transaction", r.Topic, r.Partition, r.Start), next,
 		who, "it last wrote there "+display.Ago(r.Age))

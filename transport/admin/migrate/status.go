@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -192,7 +193,8 @@ func List(ctx context.Context, target *admin.Client) ([]Status, error) {
 	topics, err := target.Admin.ListTopics(ctx)
 	for _, name := range topics.Names() {
 		alias, ok := link.AliasOf(name)
-		if !ok || !strings.HasPrefix(alias, aliasPrefix) {
+		if !ok || !strings.HasPrefix(alias, aliasPrefix) ||
+			!target.May(ctx, protocol.ACLRead, protocol.ACLTopic, name) {
 			continue
 		}
 		store, failure := link.OpenStore(ctx, target.Client, alias, false)

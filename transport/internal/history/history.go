@@ -22,18 +22,25 @@ type Sample struct {
 	Latency                    []int64 // bucket i counts Produce requests of less than 2^i microseconds
 	Stored                     int64
 	Lags                       []Lag // descending
+
+	ClusterStored int64  // of all nodes; for one that is down, its last report
+	Nodes         []Node // empty until the broker has the metadata
+	Elections     int64
 }
 
 // Lag is the lag of a group, summed over the partitions of a topic.
 type Lag struct {
 	Group, Topic string
 	Offsets      int64
+	Partial      bool // Offsets, or the sample, lacks a part of the group's lag
 }
 
 // Point describes an interval: rates per second, latencies in microseconds (0 without requests), and gauges at its end.
 type Point struct {
 	BytesIn, BytesOut, Records float64 `json:",omitempty"`
 	P50, P99, Stored, Lag      int64   `json:",omitempty"`
+	ClusterStored              int64   `json:",omitempty"`
+	Events                     *Events `json:",omitempty"` // nil if there were none
 }
 
 // Samples is an immutable list in ascending order of time.
@@ -60,23 +67,35 @@ func (all Samples) Between(from, to time.Duration, visible func(Lag) bool) *Poin
 		return nil
 	}
 	p, latency := &Point{}, make([]float64, len(all[0].Latency))
-	i, _ := slices.BinarySearchFunc(all, from+1, func(s *Sample, at time.Duration) int { return cmp.Compare(s.At, at) })
+	i, events := all.firstFrom(from+1), Events{}
 	for ; all[i-1].At < to; i++ {
 		a, b := all[i-1], all[i]
 		weight := float64(min(to, b.At)-max(from, a.At)) / float64(b.At-a.At) / (to - from).Seconds()
 		p.BytesIn += weight * float64(b.BytesIn-a.BytesIn)
 		p.BytesOut += weight * float64(b.BytesOut-a.BytesOut)
 		p.Records += weight * float64(b.Records-a.Records)
+		if b.At <= to && len(a.Nodes) > 0 {
+			events.add(a, b)
+		}
 		for k := range latency {
 			latency[k] += weight * float64(b.Latency[k]-a.Latency[k])
 		}
 	}
 	end := all[i-1]
 	p.P50, p.P99, p.Stored = quantile(latency, 0.5), quantile(latency, 0.99), end.Stored
+	if p.ClusterStored = end.ClusterStored; len(events.Down)+len(events.Started) > 0 || events.Elections > 0 {
+		p.Events = &events
+	}
 	if k := slices.IndexFunc(end.Lags, visible); k >= 0 {
 		p.Lag = end.Lags[k].Offsets
 	}
 	return p
+}
+
+// firstFrom returns the index of the first sample at or after a time.
+func (all Samples) firstFrom(at time.Duration) int {
+	i, _ := slices.BinarySearchFunc(all, at, func(s *Sample, at time.Duration) int { return cmp.Compare(s.At, at) })
+	return i
 }
 
 // quantile interpolates linearly within a bucket.

@@ -1,13 +1,14 @@
 package history
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
 
 func TestPointsInterpolateCountersAndShowOnlyVisibleLag(t *testing.T) {
 	const s = time.Second
-	lags := []Lag{{"hidden", "t", 90}, {"g", "t", 7}}
+	lags := []Lag{{"hidden", "t", 90, false}, {"g", "t", 7, false}}
 	all := Samples{
 		{At: 8 * s, Latency: make([]int64, 9)},
 		{At: 16 * s, BytesIn: 800, Latency: []int64{4: 100, 8: 100}, Stored: 5, Lags: lags},
@@ -35,5 +36,40 @@ func TestSamplesAreBoundedAndCoverTheSpan(t *testing.T) {
 	}
 	if len(all) > 480 || all[0].At > Span {
 		t.Errorf("%d samples since %v", len(all), all[0].At)
+	}
+}
+
+func TestEachEventIsInOneInterval(t *testing.T) {
+	const s = time.Second
+	up, down, again := Node{2, true, [16]byte{1}}, Node{2, false, [16]byte{1}}, Node{2, true, [16]byte{2}}
+	all := Samples{
+		{}, {At: 5 * s, Nodes: []Node{up}}, {At: 10 * s, Nodes: []Node{down}, Elections: 4},
+		{At: 21 * s, Nodes: []Node{again}, Elections: 4}, {At: 35 * s, Nodes: []Node{up}, Elections: 5},
+	}
+	var got []*Events
+	for from := 0 * s; from < 40*s; from += 10 * s {
+		got = append(got, all.Between(from, from+10*s, nil).Events)
+	}
+	if text := fmt.Sprint(got[0], got[1], got[2], got[3]); text != "&{[2] [] 4} <nil> &{[] [2] 0} &{[2] [2] 1}" {
+		t.Error(text)
+	}
+}
+
+func TestAGroupsLagIsCompleteOrUnknown(t *testing.T) {
+	lags := []Lag{{"watched", "a", 1, false}, {"watched", "b", 2, false}, {"watched", "hidden", 4, false},
+		{"cut", "a", 9000, false}, {"cut", "b", 1, false}, {"offline", "a", 8000, true}}
+	for i := range 2 * LagsMax {
+		lags = append(lags, Lag{fmt.Sprint("g", i), "a", int64(1000 - i), false})
+	}
+	kept := KeepLags(lags, func(group string) bool { return group == "watched" })
+	if len(kept) != LagsMax || kept[0].Group != "cut" {
+		t.Fatalf("%d lags, first %v", len(kept), kept[0])
+	}
+	all := Samples{{}, {At: time.Second, Lags: kept}}
+	for group, want := range map[string]int64{"watched": 3, "g0": 1000, "cut": -1, "offline": -1, "g255": -1} {
+		got := all.GroupLag(0, time.Second, group, func(l Lag) bool { return l.Topic != "hidden" })
+		if (got == nil) != (want < 0) || got != nil && *got != want {
+			t.Errorf("%s: got %v, want %d", group, got, want)
+		}
 	}
 }

@@ -14,6 +14,18 @@ const (
 	HistoryResponse Field[[]*history.Point] = 10_010
 )
 
+// The response has the group's lag for each interval of the query: null if the broker does not know it.
+const (
+	GroupHistoryRequest  Field[GroupHistoryQuery] = 10_029
+	GroupHistoryResponse Field[[]*int64]          = 10_029
+)
+
+// GroupHistoryQuery is a HistoryQuery for one group.
+type GroupHistoryQuery struct {
+	Group string
+	Ages  []time.Duration
+}
+
 const agesMax = 500
 
 // HistoryQuery selects the intervals between ascending ages. Unlike times, ages need no synchronized clocks.

@@ -80,7 +80,8 @@ func handleDescribeCluster(c *Call) {
 	if wanted, _ := tagged.LoadRequest.Get(&req.UnknownTags); wanted != nil {
 		tagged.LoadResponse.Set(&out.UnknownTags, c.describeLoad(img))
 	}
-	if fault := cmp.Or(c.describeHistory(req, out), c.describeOperations(req, out)); fault.Failed() {
+	fault := cmp.Or(c.describeHistory(req, out), c.describeGroupHistory(req, out), c.describeOperations(req, out))
+	if fault.Failed() {
 		out.ErrorCode, out.ErrorMessage = c.failed(fault.Code), messageOf(fault)
 	}
 	c.addWriteRefusals(req, out)

@@ -1,8 +1,9 @@
 package api
 
 import (
-	"cmp"
 	"context"
+	"errors"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -19,8 +20,8 @@ import (
 const (
 	// historyPause is the least time between two stored samples.
 	historyPause = 900 * time.Millisecond
-	// historyLagsMax bounds the lags of a sample; the largest are kept.
-	historyLagsMax = 16
+	// historyWatchedMax bounds the groups whose lag is kept because a client has read it; the oldest is dropped.
+	historyWatchedMax = 32
 	// historyLagWait bounds one measurement of the lags.
 	historyLagWait = 2 * time.Second
 	// The next measurement waits this long per committed offset, so that its share of the CPU is bounded.
@@ -36,11 +37,13 @@ type recorder struct {
 
 	measuring bool
 	lags      lagsMeasured
+	watched   []string
+	cluster   clusterView
 }
 
 type (
 	historyDue   struct{}
-	historyRead  struct{}
+	historyRead  struct{ group string } // empty for the cluster's history
 	lagsMeasured struct {
 		at      time.Duration
 		offsets int
@@ -65,6 +68,9 @@ func (r *recorder) Receive(ctx *actors.Context, msg any) {
 		ctx.After(history.Step, historyDue{})
 		r.record(ctx, lagPauseIdle)
 	case historyRead:
+		if m.group != "" && !slices.Contains(r.watched, m.group) {
+			r.watched = append(slices.Clone(r.watched[max(0, len(r.watched)+1-historyWatchedMax):]), m.group)
+		}
 		r.record(ctx, lagPauseWatched)
 	case lagsMeasured:
 		r.measuring, r.lags = false, m
@@ -76,10 +82,13 @@ func (r *recorder) record(ctx *actors.Context, lagPause time.Duration) {
 	if now-all[len(all)-1].At < historyPause {
 		return
 	}
-	r.samples.Store(new(all.With(r.sample(r.lags.largest))))
+	sample := r.sample(r.lags.largest)
+	r.cluster.observe(r.server.Images.Load(), r.server.LoadReports(), sample)
+	r.samples.Store(new(all.With(sample)))
 	if !r.measuring && now-r.lags.at >= time.Duration(r.lags.offsets)*lagPause {
 		r.measuring = true
-		ctx.Offload(func() any { return r.measureLags() })
+		watched := r.watched
+		ctx.Offload(func() any { return r.measureLags(watched) })
 	}
 }
 
@@ -94,25 +103,67 @@ func (r *recorder) sample(lags []history.Lag) *history.Sample {
 }
 
 // measureLags blocks on the coordinators and on the partition leaders.
-func (r *recorder) measureLags() lagsMeasured {
+func (r *recorder) measureLags(watched []string) lagsMeasured {
 	ctx, cancel := context.WithTimeout(context.Background(), historyLagWait)
 	defer cancel()
-	out, index := lagsMeasured{at: r.server.Clock.Mono()}, map[history.Lag]int{}
+	out := lagsMeasured{at: r.server.Clock.Mono()}
 	var sums []history.Lag
-	r.groups.EachLag(ctx, r.server.Table, func(l group.Lag) {
-		out.offsets++
-		key := history.Lag{Group: l.Group, Topic: l.Topic}
-		if _, seen := index[key]; !seen {
-			index[key], sums = len(sums), append(sums, key)
-		}
-		sums[index[key]].Offsets += l.Records
-	})
-	slices.SortFunc(sums, func(a, b history.Lag) int { return cmp.Compare(b.Offsets, a.Offsets) })
-	out.largest = slices.Clone(sums[:min(len(sums), historyLagsMax)])
+	for _, l := range r.groups.TopicLags(ctx, r.server.Table) {
+		out.offsets += l.Partitions
+		sums = append(sums, history.Lag{Group: l.Group, Topic: l.Topic, Offsets: l.Records, Partial: l.Unknown > 0})
+	}
+	out.largest = history.KeepLags(sums, func(group string) bool { return slices.Contains(watched, group) })
 	return out
 }
 
-// describeHistory responds to tagged.HistoryRequest. A lag needs the same permissions as OffsetFetch.
+// read returns the samples with one of this moment, and has the recorder take the next if that is due.
+func (r *recorder) read(group string) (all history.Samples, now time.Duration) {
+	all = *r.samples.Load()
+	last := all[len(all)-1]
+	current := r.sample(last.Lags)
+	current.ClusterStored, current.Nodes, current.Elections = last.ClusterStored, last.Nodes, last.Elections
+	if current.At-last.At >= historyPause || group != "" {
+		r.server.System.Send(r.pid, historyRead{group})
+	}
+	return all.With(current), current.At
+}
+
+// seesLag reports whether the client has the permissions of OffsetFetch.
+func (c *Call) seesLag(l history.Lag) bool {
+	return c.may(protocol.ACLDescribe, protocol.ACLGroup, l.Group) &&
+		c.may(protocol.ACLDescribe, protocol.ACLTopic, l.Topic)
+}
+
+// describeGroupHistory responds to tagged.GroupHistoryRequest.
+func (c *Call) describeGroupHistory(req *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse,
+) protocol.Fault {
+	q, err := tagged.GroupHistoryRequest.Get(&req.UnknownTags)
+	r := c.Conn.recorder.Load()
+	if q == nil && err == nil || r == nil {
+		return protocol.Fault{}
+	}
+	if err == nil {
+		err = tagged.HistoryQuery{Ages: q.Ages}.Check()
+	}
+	if err == nil && len(q.Group) > math.MaxInt16 {
+		err = errors.New("the group ID is too long")
+	}
+	if err != nil {
+		return protocol.Fault{Code: protocol.InvalidRequest, Reason: err.Error()}
+	}
+	if code := c.denied(protocol.ACLDescribe, protocol.ACLGroup, q.Group); code != protocol.None {
+		return protocol.Fault{Code: code}
+	}
+	all, now := r.read(q.Group)
+	lags := make([]*int64, len(q.Ages)-1)
+	for i := range lags {
+		lags[i] = all.GroupLag(now-q.Ages[i+1], now-q.Ages[i], q.Group, c.seesLag)
+	}
+	tagged.GroupHistoryResponse.Set(&out.UnknownTags, lags)
+	return protocol.Fault{}
+}
+
+// describeHistory responds to tagged.HistoryRequest.
 func (c *Call) describeHistory(req *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse) protocol.Fault {
 	q, err := tagged.HistoryRequest.Get(&req.UnknownTags)
 	r := c.Conn.recorder.Load()
@@ -128,19 +179,10 @@ func (c *Call) describeHistory(req *kmsg.DescribeClusterRequest, out *kmsg.Descr
 	if err != nil {
 		return protocol.Fault{Code: protocol.InvalidRequest, Reason: err.Error()}
 	}
-	all := *r.samples.Load()
-	last := all[len(all)-1]
-	now := r.sample(last.Lags)
-	if now.At-last.At >= historyPause {
-		c.Conn.System.Send(r.pid, historyRead{})
-	}
-	visible := func(l history.Lag) bool {
-		return c.may(protocol.ACLDescribe, protocol.ACLGroup, l.Group) &&
-			c.may(protocol.ACLDescribe, protocol.ACLTopic, l.Topic)
-	}
-	all, points := all.With(now), make([]*history.Point, len(q.Ages)-1)
+	all, now := r.read("")
+	points := make([]*history.Point, len(q.Ages)-1)
 	for i := range points {
-		points[i] = all.Between(now.At-q.Ages[i+1], now.At-q.Ages[i], visible)
+		points[i] = all.Between(now-q.Ages[i+1], now-q.Ages[i], c.seesLag)
 	}
 	tagged.HistoryResponse.Set(&out.UnknownTags, points)
 	return protocol.Fault{}

@@ -23,7 +23,7 @@ func Operations(ctx context.Context, c kmsg.Requestor, of protocol.ACLResource, 
 		case name == "" || acl.IsSubject(of, name):
 		case of == protocol.ACLCluster:
 			out[name], err = onCluster(ctx, c)
-		case of == protocol.ACLGroup:
+		case of == protocol.ACLGroup && len(names) == 1: // for a list it would double the cost of describing them
 			out[name] = onGroup(ctx, c, name)
 		case of == protocol.ACLTopic:
 			if topics == nil {

@@ -1,4 +1,4 @@
-import { assert, Cluster, eventually, secured, test } from "./harness";
+import { assert, Cluster, eventually, secured, test } from "./narrow";
 
 test("the overview shows health and moving charts", async ({ page, cluster, open, see, check }) => {
   await cluster.cli("topic create map-orders -p 6");
@@ -37,7 +37,7 @@ test("16: pages name a node that is down, and the map shows the elections", asyn
   await check("map-node-down");
   await open("/");
   await see("Node 3 is down");
-  await see(/Not in the charts: .*node 3/);
+  await see(/Not in throughput, latency and lag: .*node 3/);
   await check("overview-node-down");
   await cluster.cli("topic delete map-wide --yes");
 });

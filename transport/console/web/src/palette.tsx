@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { Dialog, Empty, navigate, path, useApi, withQuery } from "./kit";
+import { Dialog, Empty, navigate, path, segment, useApi, withQuery } from "./kit";
 import { sections } from "./sections";
 
 function useMatches(area: string, kind: string, search: string) {
@@ -7,7 +7,7 @@ function useMatches(area: string, kind: string, search: string) {
   const items = useApi<{ items: Record<string, string>[] }>(url, 0).data?.items ?? [];
   return items
     .flatMap((item) => item[kind.toLowerCase()] ?? [])
-    .map((name) => ({ label: name, kind, href: path`/${area}/${name}` }));
+    .map((name) => ({ label: name, kind, href: path`/${area}/${segment(name)}` }));
 }
 
 /** Goes to a page, topic or group by name. */

@@ -7,6 +7,7 @@ export const routes: Route[] = Object.values(areas).flat();
 export const sections = [
   { label: "Overview", href: "/", icon: "M3 12h4l3-8 4 16 3-8h4" },
   { label: "Actor map", href: "/map", icon: "M9 3h6v6H9zM2 16h6v5H2zM16 16h6v5h-6zM12 9v3M5 16v-4h14v4" },
+  { label: "Brokers", href: "/brokers", icon: "M3 4h18v7H3zM3 13h18v7H3zM7 7.5h.1M7 16.5h.1" },
   { label: "Topics", href: "/topics", icon: "m12 3 9 5-9 5-9-5zM3 12l9 5 9-5M3 16l9 5 9-5" },
   { label: "Groups", href: "/groups", icon: "M9 4a4 4 0 1 0 .1 0M2 21c0-8 14-8 14 0M17 4c3 2 3 6 0 8M19 16q3 1 3 5" },
   { label: "Schemas", href: "/schemas", icon: "M9 4H6v6l-3 2 3 2v6h3M15 4h3v6l3 2-3 2v6h-3" },

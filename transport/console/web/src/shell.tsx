@@ -4,6 +4,7 @@ import {
   Badge,
   Empty,
   ErrorState,
+  fromSegment,
   isUtc,
   match,
   Page,
@@ -112,7 +113,7 @@ function Content({ pathname }: { pathname: string }) {
     );
   for (const [pattern, render] of routes) {
     const parameters = match(pattern, pathname);
-    if (parameters) return <>{render(...parameters)}</>;
+    if (parameters) return <>{render(...parameters.map(fromSegment))}</>;
   }
   return (
     <Page title="Page not found">

@@ -8,5 +8,6 @@ export * from "./listing";
 export * from "./parse";
 export * from "./permissions";
 export * from "./router";
+export * from "./segment";
 export * from "./session";
 export * from "./table";

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useApi, withQuery } from "./api";
 import { Search } from "./form";
-import { CliHint, type Command, Loaded } from "./layout";
+import { CliHint, type Command, Empty, Loaded } from "./layout";
 import { type Column, Table, useList } from "./table";
 
 type Props<T> = {
@@ -19,6 +19,8 @@ type Props<T> = {
 export function Listing<T>({ url, empty, tools, cli, ...table }: Props<T>) {
   const list = useList();
   const page = useApi<{ items: T[]; total: number; missing?: string[] }>(withQuery(url, list.query));
+  if (page.error?.status === 403)
+    return <Empty title="No access">{[page.error.message, page.error.next].filter(Boolean).join(". Next: ")}</Empty>;
   return (
     <>
       <div class="row">

@@ -80,7 +80,7 @@ export function Table<T>({ label, columns, rows, rowKey, empty, list, total = ro
             {shown?.map((row, i) => (
               <tr key={rowKey?.(row) ?? i}>
                 {columns.map((c) => (
-                  <td key={c.title} class={c.numeric ? "num" : c.title ? undefined : "actions"}>
+                  <td key={c.title} data-label={c.title} class={c.numeric ? "num" : c.title ? undefined : "actions"}>
                     {c.cell(row)}
                   </td>
                 ))}

@@ -40,7 +40,7 @@ export const State = ({ state }: { state: string }) => (
   <Badge tone={tones[state]}>{state === "UNASSIGNED" ? "not running" : state.toLowerCase()}</Badge>
 );
 
-export const UsedTopics = ({ label, topics }: { label: string; topics: string[] | null }) => (
+const UsedTopics = ({ label, topics }: { label: string; topics: string[] | null }) => (
   <Table
     label={label}
     rows={topics}

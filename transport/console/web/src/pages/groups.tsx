@@ -5,7 +5,6 @@ import {
   Loaded,
   Missing,
   Page,
-  path,
   type Route,
   type Schemas,
   Search,
@@ -18,7 +17,7 @@ import {
   withQuery,
 } from "../kit";
 import { GroupPage } from "./groups_detail";
-import { age, GroupState, Lag, TopicLinks } from "./groups_parts";
+import { age, GroupState, groupPath, Lag, TopicLinks } from "./groups_parts";
 
 export const routes: Route[] = [
   ["/groups", () => <Groups />],
@@ -74,7 +73,7 @@ function Groups() {
             list={list}
             empty={empty}
             columns={[
-              { title: "Group", sort: "name", cell: (g) => <a href={path`/groups/${g.group}`}>{g.group}</a> },
+              { title: "Group", sort: "name", cell: (g) => <a href={groupPath(g.group)}>{g.group}</a> },
               { title: "Type", sort: "type", cell: (g) => g.type || "classic" },
               { title: "State", sort: "state", cell: (g) => <GroupState state={g.state} /> },
               { title: "Topics", cell: (g) => <TopicLinks topics={Object.keys(g.topics)} max={2} /> },

@@ -9,7 +9,6 @@ import {
   PlanDialog,
   parseCount,
   parsePosition,
-  path,
   plural,
   type Schemas,
   Select,
@@ -18,7 +17,7 @@ import {
   withQuery,
   zoneName,
 } from "../kit";
-import type { Group } from "./groups_parts";
+import { type Group, groupPath } from "./groups_parts";
 
 type Reset = Schemas["ResetResult"];
 
@@ -50,7 +49,7 @@ export function ResetOffsets({ group }: { group: Group }) {
   const key = target === "like" ? "like" : "to";
   const where = argument(target, value);
   const topics = scope.match(/\S+/g) ?? [];
-  const url = path`/groups/${group.group}/reset`;
+  const url = `${groupPath(group.group)}/reset`;
   const run = (dry_run: boolean, plan?: Reset) =>
     api<Reset>(
       "POST",
@@ -121,7 +120,7 @@ export const DeleteGroup = ({ name }: { name: string }) => (
     submit="Delete"
     done="Group deleted"
     cli={["group", "delete", name]}
-    run={(dry_run) => api("DELETE", withQuery(path`/groups/${name}`, { dry_run }))}
+    run={(dry_run) => api("DELETE", withQuery(groupPath(name), { dry_run }))}
     blocked={(g) =>
       !!g.members?.length && `The group has ${plural(g.members.length, "member")}. Stop its consumers first.`
     }
@@ -137,3 +136,22 @@ export const DeleteGroup = ({ name }: { name: string }) => (
     )}
   />
 );
+
+export function DeleteOffset({ group, position }: { group: string; position: Schemas["AdminPosition"] }) {
+  const topic = `${position.topic}:${position.partition}`;
+  return (
+    <PlanDialog
+      title={`Delete the offset of ${topic}`}
+      submit="Delete"
+      done="Offset deleted"
+      cli={["group", "delete", group, "--topic", topic]}
+      run={(dry_run) => api("DELETE", withQuery(`${groupPath(group)}/offsets`, { topic, dry_run }))}
+      plan={() => (
+        <p>
+          This deletes the committed offset {count(position.committed)}. The records stay. A consumer that reads the
+          partition again starts where its auto.offset.reset says.
+        </p>
+      )}
+    />
+  );
+}

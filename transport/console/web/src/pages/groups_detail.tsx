@@ -21,8 +21,9 @@ import {
   useParam,
   useSession,
 } from "../kit";
-import { DeleteGroup, ResetOffsets } from "./groups_actions";
-import { age, type Group, GroupState, Lag, partitionNames, TopicLinks } from "./groups_parts";
+import { DeleteGroup, DeleteOffset, ResetOffsets } from "./groups_actions";
+import { LagHistory } from "./groups_history";
+import { age, type Group, GroupState, groupPath, Lag, partitionNames, TopicLinks } from "./groups_parts";
 import { Tasks, Topology } from "./groups_streams";
 import { RecordsTab } from "./records";
 import { RecordAt } from "./records_view";
@@ -30,7 +31,7 @@ import { RecordAt } from "./records_view";
 type Position = Schemas["AdminPosition"];
 
 export function GroupPage({ name }: { name: string }) {
-  const group = useApi<Group>(path`/groups/${name}`);
+  const group = useApi<Group>(groupPath(name));
   const { data } = group;
   const can = useCan("group", name);
   const subtitle = data && (
@@ -66,7 +67,7 @@ export function GroupPage({ name }: { name: string }) {
             />
             <Tabs
               tabs={{
-                Lag: <Partitions group={g} />,
+                Lag: <Partitions group={g} deletable={can("delete") && g.type !== "share"} />,
                 Members: <Members group={g} />,
                 Tasks: g.type === "streams" && <Tasks group={g} />,
                 Topology: g.streams && <Topology name={name} />,
@@ -92,17 +93,20 @@ const csvFields = [
   "client",
 ] as const;
 
-function Partitions({ group }: { group: Group }) {
+function Partitions({ group, deletable }: { group: Group; deletable: boolean }) {
   const [chosen, choose] = useParam("at");
   const rows = [...(group.offsets ?? [])].sort((a, b) => (b.lag ?? -1) - (a.lag ?? -1));
   const visible = !useSession().hide_contents;
-  const waiting = rows.filter((p) => visible && p.lag).sort((a, b) => (b.lag_seconds ?? 0) - (a.lag_seconds ?? 0));
+  const readable = (p: Position) => group.readable_topics?.includes(p.topic);
+  const waiting = rows
+    .filter((p) => visible && readable(p) && p.lag)
+    .sort((a, b) => (b.lag_seconds ?? 0) - (a.lag_seconds ?? 0));
   const shown = waiting.find((p) => nameOf(p) === chosen) ?? waiting[0];
   const save = () =>
     downloadCsv(`${group.group}-lag.csv`, [[...csvFields], ...rows.map((p) => csvFields.map((f) => p[f]))]);
   const show = (p: Position) => {
     choose(nameOf(p));
-    scrollTo(0, 0);
+    document.querySelector(".grid")?.scrollIntoView({ block: "nearest" });
   };
   const button = (p: Position) =>
     waiting.includes(p) && (
@@ -112,9 +116,14 @@ function Partitions({ group }: { group: Group }) {
     );
   return (
     <>
+      <LagHistory group={group} />
       <div class="grid">
         <Why key={group.state === "Empty"} name={group.group} />
-        {shown && <NextRecord {...shown} />}
+        {shown && (
+          <Card title={`Next record in ${nameOf(shown)}`}>
+            <RecordAt topic={shown.topic} partition={shown.partition} offset={shown.committed ?? 0} />
+          </Card>
+        )}
       </div>
       <Card
         title="Partitions"
@@ -139,7 +148,19 @@ function Partitions({ group }: { group: Group }) {
             { title: "Lag", numeric: true, cell: (p) => <Lag lag={p.lag} /> },
             { title: "Behind by", numeric: true, cell: (p) => age(p.lag_seconds) },
             { title: "Client", cell: (p) => <span title={p.member}>{p.client ?? "–"}</span> },
-            { title: "", cell: (p) => (p.error ? <span class="bad">{p.error}</span> : button(p)) },
+            {
+              title: "",
+              cell: (p) => (
+                <>
+                  {p.error ? <span class="bad">{p.error}</span> : button(p)}
+                  {deletable && readable(p) && p.committed !== null && !p.member && (
+                    <Action label="Delete offset" name={`Delete offset of ${nameOf(p)}`} class="small quiet">
+                      <DeleteOffset group={group.group} position={p} />
+                    </Action>
+                  )}
+                </>
+              ),
+            },
           ]}
         />
       </Card>
@@ -147,16 +168,8 @@ function Partitions({ group }: { group: Group }) {
   );
 }
 
-const NextRecord = (p: Position) => (
-  <Card title={`Next record in ${nameOf(p)}`}>
-    <Needs can={useCan("topic", p.topic)} operation="read" on={p.topic}>
-      <RecordAt topic={p.topic} partition={p.partition} offset={p.committed ?? 0} />
-    </Needs>
-  </Card>
-);
-
 function Why({ name }: { name: string }) {
-  const reasons = useApi<Schemas["DiagnoseReason"][]>(path`/groups/${name}/why`, 30_000);
+  const reasons = useApi<Schemas["DiagnoseReason"][]>(`${groupPath(name)}/why`, 30_000);
   return (
     <Card title="Diagnosis">
       {!reasons.data && !reasons.error ? (

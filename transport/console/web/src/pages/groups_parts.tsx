@@ -1,6 +1,8 @@
-import { Badge, count, duration, path, plural, type Schemas } from "../kit";
+import { Badge, count, duration, path, plural, type Schemas, segment } from "../kit";
 
 export type Group = Schemas["GroupDetail"];
+
+export const groupPath = (name: string) => path`/groups/${segment(name)}`;
 
 export const age = (seconds: number | null) => duration(seconds ? seconds * 1000 : null);
 

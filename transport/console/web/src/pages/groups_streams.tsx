@@ -1,5 +1,6 @@
-import { Badge, Card, CliHint, Empty, Loaded, Notice, path, type Schemas, Table, useApi } from "../kit";
-import { type Group, TopicLinks } from "./groups_parts";
+import { Badge, Card, CliHint, Empty, Loaded, Notice, type Schemas, Table, useApi } from "../kit";
+import { TopologyGraph } from "./groups_graph";
+import { type Group, groupPath, TopicLinks } from "./groups_parts";
 
 export const Tasks = ({ group }: { group: Group }) => (
   <Table
@@ -17,12 +18,13 @@ export const Tasks = ({ group }: { group: Group }) => (
 );
 
 export const Topology = ({ name }: { name: string }) => (
-  <Loaded of={useApi<Schemas["AdminTopology"]>(path`/groups/${name}/topology`, 0)}>
-    {({ guessed, subtopologies, global_tables }) => (
+  <Loaded of={useApi<Schemas["AdminTopology"]>(`${groupPath(name)}/topology`, 0)}>
+    {({ guessed, subtopologies, global_tables, ...rest }) => (
       <>
         {guessed && (
           <Notice>The group reports no topology. This one is inferred from subscriptions and topic names.</Notice>
         )}
+        <TopologyGraph topology={{ guessed, subtopologies, global_tables, ...rest }} />
         <Table
           label="Subtopologies"
           rows={subtopologies}

@@ -1,4 +1,5 @@
 // The routes of each area.
+export { routes as brokers } from "./brokers";
 export { routes as connectors } from "./connectors";
 export { routes as groups } from "./groups";
 export { routes as map } from "./map";

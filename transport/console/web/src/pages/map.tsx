@@ -91,34 +91,34 @@ function ActorMap() {
       )}
       <Loaded of={map}>
         {(snapshot) => (
-          <>
-            <Grid snapshot={snapshot} actors={actors.data?.actors ?? []} />
-            {snapshot.topics.total === 0 &&
-              (list.search || unsettled ? (
-                <Empty title="No topic matches" />
-              ) : (
-                <Empty title="No partitions yet">
-                  <a href="/topics">Create a topic</a> to see its replicas on the nodes.
-                </Empty>
-              ))}
-            <Footer snapshot={snapshot} offset={list.query.offset} setOffset={list.setOffset} />
-            <Missing items={snapshot.topics.missing} />
-            <div class="grid">
-              <Card title="Changes" actions={<small class="muted">{zoneName()}</small>}>
-                <Changes log={log} />
-              </Card>
+          <div class="map-layout">
+            <div class="stack">
+              <Toolbar snapshot={snapshot} offset={list.query.offset} setOffset={list.setOffset} />
+              <Grid snapshot={snapshot} actors={actors.data?.actors ?? []} />
+              {snapshot.topics.total === 0 &&
+                (list.search || unsettled ? (
+                  <Empty title="No topic matches" />
+                ) : (
+                  <Empty title="No partitions yet">
+                    <a href="/topics">Create a topic</a> to see its replicas on the nodes.
+                  </Empty>
+                ))}
+              <Missing items={snapshot.topics.missing} />
               <Card title="Busiest actors">
                 {allowed ? <Busiest {...actors} /> : <Empty title="Needs DESCRIBE on the cluster" />}
               </Card>
             </div>
-          </>
+            <Card title="Changes" actions={<small class="muted">{zoneName()}</small>}>
+              <Changes log={log} />
+            </Card>
+          </div>
         )}
       </Loaded>
     </Page>
   );
 }
 
-function Footer({
+function Toolbar({
   snapshot,
   offset,
   setOffset,
@@ -169,11 +169,12 @@ function Changes({ log }: { log: Logged[] }) {
     <div class="map-changes" role="log" aria-label="Changes" tabIndex={0}>
       {log.map(({ time, tone, text, partitions }) => (
         <div key={time.getTime() + text}>
-          <small class="muted">{clock(time.getTime())}</small>
           <span class={`lamp ${tone}`} />
           <div>
             <p>{text}</p>
             <small class="muted">
+              {clock(time.getTime())}
+              {partitions.length > 0 && " · "}
               {partitions
                 .slice(0, 3)
                 .map((p) => p.join(":"))

@@ -53,7 +53,7 @@ export function Grid({ snapshot: { cluster, topics }, actors }: { snapshot: Snap
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll through many nodes
     <section class="map" aria-label="Replicas by node" tabIndex={0}>
-      <table style={{ minWidth: `${130 + 175 * cluster.nodes.length}px` }}>
+      <table style={{ "--nodes": cluster.nodes.length }}>
         <thead>
           <tr>
             <th scope="col">Topic</th>

@@ -21,30 +21,32 @@ export function Rebalance({ start }: { start: (task: () => Promise<unknown>) => 
         cli={["cluster", "rebalance"]}
         run={run}
         blocked={({ moves }) => moves.length === 0 && "There is nothing to move."}
-        plan={({ moves, missing }) => (
-          <>
-            <Missing items={missing} />
-            {moves.length > 0 && (
-              <p>
-                {plural(moves.length, "partition")} will move while clients keep running. The first node in a list is
-                the preferred leader.
-              </p>
-            )}
-            <Table
-              label="Moves"
-              rows={moves}
-              empty=""
-              columns={[
-                { title: "Partition", cell: (m) => `${m.topic}:${m.partition}` },
-                { title: "From nodes", cell: (m) => m.replicas?.join(", ") },
-                { title: "To nodes", cell: (m) => m.target?.join(", ") },
-                { title: "To copy", numeric: true, cell: (m) => bytes(m.bytes) },
-                { title: "Reason", cell: (m) => m.reason },
-              ]}
-            />
-          </>
-        )}
+        plan={movesPlan}
       />
     </Action>
   );
 }
+
+export const movesPlan = ({ moves, missing }: Plan) => (
+  <>
+    <Missing items={missing} />
+    {moves.length > 0 && (
+      <p>
+        {plural(moves.length, "partition")} will move while clients keep running. The first node in a list is the
+        preferred leader.
+      </p>
+    )}
+    <Table
+      label="Moves"
+      rows={moves}
+      empty=""
+      columns={[
+        { title: "Partition", cell: (m) => `${m.topic}:${m.partition}` },
+        { title: "From nodes", cell: (m) => m.replicas?.join(", ") },
+        { title: "To nodes", cell: (m) => m.target?.join(", ") },
+        { title: "To copy", numeric: true, cell: (m) => bytes(m.bytes) },
+        { title: "Reason", cell: (m) => m.reason },
+      ]}
+    />
+  </>
+);

@@ -1,6 +1,7 @@
 import {
   Action,
   Card,
+  count,
   Empty,
   Loaded,
   Missing,
@@ -9,12 +10,16 @@ import {
   path,
   type Route,
   type Schemas,
+  Stats,
+  Table,
+  timestamp,
   useApi,
   useCan,
   useSession,
 } from "../kit";
-import { Control, State, UsedTopics, useCanCreateConnector } from "./connectors";
+import { Control, State, useCanCreateConnector } from "./connectors";
 import { ConnectorForm } from "./connectors_form";
+import { Lag, TopicLinks } from "./groups_parts";
 
 type Mirror = Schemas["ConnectorsMirror"];
 
@@ -57,7 +62,15 @@ function Mirrors() {
   );
 }
 
-function Flow({ source, connector, state, activities, topics }: Mirror) {
+function Flow({ source, connector, state, activities, topics, lags = {} }: Mirror) {
+  const reported = Object.values(lags);
+  const unknown = reported.filter(({ offsets }) => offsets === null).length;
+  const sum = reported.reduce((total, { offsets }) => total + Number(offsets), 0);
+  const lagOf = new Map(Object.entries(lags));
+  const rows = [...new Set([...(topics ?? []), ...lagOf.keys()])]
+    .sort()
+    .map((topic) => ({ topic, ...lagOf.get(topic) }));
+  const [oldest] = reported.map(({ time }) => Date.parse(time)).sort((a, b) => a - b);
   const url = connector ? path`/connectors/${connector}` : path`/mirrors/${source}`;
   const can = useCan("topic", `mm2-configs.${source}.internal`);
   const action = state === "PAUSED" ? "Resume" : state === "RUNNING" && "Pause";
@@ -78,7 +91,7 @@ function Flow({ source, connector, state, activities, topics }: Mirror) {
           </>
         ) : (
           <>
-            Has its own process. <code>troupe mirror status</code> shows its lag.
+            Has its own process. <code>troupe mirror status</code> compares the clusters.
           </>
         )}
       </p>
@@ -90,7 +103,22 @@ function Flow({ source, connector, state, activities, topics }: Mirror) {
             <pre>{a.error}</pre>
           </Notice>
         ))}
-      <UsedTopics label={`Topics of ${connector ?? source}`} topics={topics} />
+      <Stats
+        items={{
+          Lag: unknown === reported.length ? "unknown" : unknown ? `≥ ${count(sum)}` : <Lag lag={sum} />,
+          Topics: count(rows.length),
+          Reported: oldest && <small>{timestamp(oldest)}</small>,
+        }}
+      />
+      <Table
+        label={`Topics of ${connector ?? source}`}
+        rows={rows.sort((a, b) => Number(b.offsets ?? -1) - Number(a.offsets ?? -1))}
+        empty={<p class="muted">A topic is listed here when the mirror begins to copy it.</p>}
+        columns={[
+          { title: "Topic", cell: (t) => <TopicLinks topics={[t.topic]} /> },
+          { title: "Lag", numeric: true, cell: (t) => <Lag lag={t.offsets ?? null} /> },
+        ]}
+      />
     </Card>
   );
 }

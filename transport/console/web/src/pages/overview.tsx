@@ -20,6 +20,7 @@ import {
 } from "../kit";
 import { DemoPanel } from "./demo";
 import { Backup } from "./overview_backup";
+import { marksOf } from "./overview_marks";
 import { type Cluster, missingNodes, NodeSummary, outage, pace, rate } from "./overview_node";
 import { Tiering } from "./overview_tiering";
 
@@ -120,7 +121,7 @@ function Health({ cluster }: { cluster: Cluster }) {
 }
 
 const spans = { 2: "2 min", 15: "15 min", 60: "1 hour" };
-const latency = (micros: number) => (!micros ? "–" : micros < 1000 ? `${count(micros)} µs` : duration(micros / 1000));
+const latency = (micros: number) => (micros < 1000 ? `${count(micros)} µs` : duration(micros / 1000));
 
 function Activity() {
   const [minutes, setMinutes] = useParam("minutes", "60");
@@ -156,9 +157,9 @@ function Activity() {
   );
 }
 
-function Charts({ points, missing_nodes }: Schemas["AdminHistory"]) {
-  const times = points.map((point) => point.time);
-  const of = (field: keyof Schemas["AdminHistoryPoint"]) => points.map((point) => point[field] ?? 0);
+function Charts({ points, missing_nodes, events }: Schemas["AdminHistory"]) {
+  const common = { times: points.map((point) => point.time), marks: marksOf(events) };
+  const of = (field: keyof Schemas["AdminHistoryPoint"]) => points.map((point) => point[field] ?? null);
   return (
     <>
       {!points.some((point) => point.records_in) && (
@@ -167,17 +168,17 @@ function Charts({ points, missing_nodes }: Schemas["AdminHistory"]) {
         </div>
       )}
       <div class="charts">
-        <Chart title="Throughput" times={times} format={rate} series={{ In: of("bytes_in"), Out: of("bytes_out") }} />
+        <Chart title="Throughput" {...common} format={rate} series={{ In: of("bytes_in"), Out: of("bytes_out") }} />
         <Chart
           title="Produce latency"
-          times={times}
+          {...common}
           format={latency}
           series={{ p99: of("produce_p99_us"), Median: of("produce_p50_us") }}
         />
-        <Chart title="Largest consumer lag" times={times} series={{ Offsets: of("largest_lag") }} />
-        <Chart title="Disk usage" times={times} format={bytes} series={{ "All replicas": of("stored_bytes") }} />
+        <Chart title="Largest consumer lag" {...common} series={{ Offsets: of("largest_lag") }} />
+        <Chart title="Disk usage" {...common} format={bytes} series={{ "All replicas": of("stored_bytes") }} />
       </div>
-      {missing_nodes && <Notice tone="warn">Not in the charts: {missingNodes(missing_nodes)}.</Notice>}
+      {missing_nodes && <Notice tone="warn">Not in throughput, latency and lag: {missingNodes(missing_nodes)}.</Notice>}
     </>
   );
 }

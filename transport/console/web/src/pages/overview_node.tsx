@@ -1,4 +1,4 @@
-import { Badge, bytes, count, type Schemas } from "../kit";
+import { Badge, bytes, count, path, type Schemas } from "../kit";
 import "./overview.css";
 
 export type Cluster = Schemas["AdminClusterMap"];
@@ -11,6 +11,14 @@ export const rate = (n?: number) => (n === undefined ? "–" : `${bytes(n)}/s`);
 
 /** Milliseconds between polls. Each reads all metadata, so a large cluster is polled less often. */
 export const pace = (cluster?: Cluster) => ((cluster?.info.partitions ?? 0) > 5000 ? 4000 : 1000);
+
+export const NodeBadges = ({ node, cluster }: { node: Schemas["AdminNode"]; cluster: Cluster }) => (
+  <>
+    {outage(cluster, node.id) && <Badge tone="bad">{node.state === "fenced" ? "fenced" : "unreachable"}</Badge>}
+    {node.controller && <Badge tone="info">controller</Badge>}
+    {node.maintenance && <Badge tone="warn">maintenance</Badge>}
+  </>
+);
 
 export function NodeSummary({ node, cluster }: { node: Schemas["AdminNode"]; cluster: Cluster }) {
   const down = outage(cluster, node.id);
@@ -25,10 +33,10 @@ export function NodeSummary({ node, cluster }: { node: Schemas["AdminNode"]; clu
     <div class="node">
       <div class="row">
         <span class={`lamp ${down ? "bad" : "ok"}`} />
-        <strong>Node {node.id}</strong>
-        {down && <Badge tone="bad">{node.state === "fenced" ? "fenced" : "unreachable"}</Badge>}
-        {node.controller && <Badge tone="info">controller</Badge>}
-        {node.maintenance && <Badge tone="warn">maintenance</Badge>}
+        <a href={path`/brokers/${node.id}`}>
+          <strong>Node {node.id}</strong>
+        </a>
+        <NodeBadges node={node} cluster={cluster} />
       </div>
       <small class="muted">
         {[node.address, node.rack, load?.disk_bytes && `${bytes(load.disk_free_bytes)} free`.replaceAll(" ", "\u00a0")]

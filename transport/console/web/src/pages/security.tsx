@@ -16,6 +16,7 @@ import {
   type Route,
   type Schemas,
   Select,
+  segment,
   Tabs,
   useCan,
   useSession,
@@ -129,7 +130,7 @@ function DeleteUser({ user }: { user: string }) {
       done={`Deleted ${user}`}
       cli={["user", "delete", user]}
       confirm={self ? user : undefined}
-      run={(dry_run) => api("DELETE", withQuery(path`/users/${user}`, { dry_run }))}
+      run={(dry_run) => api("DELETE", withQuery(path`/users/${segment(user)}`, { dry_run }))}
       plan={(plan) => (
         <>
           <p>Deletes the credentials for {plan.mechanisms?.join(" and ")}. The user's ACLs and quotas stay.</p>

@@ -12,6 +12,7 @@ import {
   Loaded,
   Missing,
   Needs,
+  Notice,
   Page,
   path,
   plural,
@@ -21,15 +22,18 @@ import {
   Stats,
   Table,
   Tabs,
+  useAction,
   useApi,
   useCan,
   useList,
   useParam,
   withQuery,
 } from "../kit";
+import { groupPath } from "./groups_parts";
 import { RecordsTab } from "./records";
+import { Settings } from "./settings";
 import { AddPartitions, CreateTopic, DeleteTopic, type Topic, TrimTopic } from "./topics_change";
-import { Settings } from "./topics_settings";
+import { Reassign } from "./topics_reassign";
 
 export const routes: Route[] = [
   ["/topics", () => <TopicList />],
@@ -114,11 +118,16 @@ function TopicPage({ name }: { name: string }) {
   const resource = useApi<Topic>(path`/topics/${name}`);
   const topic = resource.data;
   const can = useCan("topic", name);
+  const canOnCluster = useCan("cluster");
+  const moves = useAction();
   const policy = topic?.configs?.find((s) => s.key === "cleanup.policy")?.value ?? "delete";
   const actions = topic && !topic.internal && (
     <>
       <Action label="Add partitions" allowed={can("alter")}>
         <AddPartitions topic={topic} />
+      </Action>
+      <Action label="Reassign" allowed={canOnCluster("alter") && !moves.busy}>
+        <Reassign topic={topic} start={moves.run} />
       </Action>
       {policy.includes("delete") && (
         <Action label="Trim" allowed={can("delete")}>
@@ -132,6 +141,10 @@ function TopicPage({ name }: { name: string }) {
   );
   return (
     <Page title={name} parent={["Topics", "/topics"]} actions={actions}>
+      <ErrorState error={moves.error} />
+      {moves.busy && (
+        <Notice>Moving replicas. If you close this tab, the current moves finish and no more start.</Notice>
+      )}
       <Loaded of={resource}>
         {(t) => (
           <>
@@ -159,7 +172,13 @@ function TopicPage({ name }: { name: string }) {
                 Consumers: <Consumers name={name} />,
                 Settings: (
                   <Needs can={can} operation="describe_configs" on="this topic">
-                    <Settings name={name} editable={can("alter_configs")} />
+                    <Settings
+                      list={path`/topics/${name}/settings`}
+                      change={path`/topics/${name}`}
+                      cli={["topic", "alter", name]}
+                      source="topic"
+                      editable={can("alter_configs")}
+                    />
                   </Needs>
                 ),
               }}
@@ -240,7 +259,7 @@ function Consumers({ name }: { name: string }) {
               </Empty>
             }
             columns={[
-              { title: "Group", sort: "name", cell: (g) => <a href={path`/groups/${g.group}`}>{g.group}</a> },
+              { title: "Group", sort: "name", cell: (g) => <a href={groupPath(g.group)}>{g.group}</a> },
               { title: "Type", cell: (g) => g.type },
               { title: "State", cell: (g) => <Badge tone={g.state === "Stable" ? "ok" : "neutral"}>{g.state}</Badge> },
               { title: "Members", numeric: true, cell: (g) => count(g.members) },

@@ -25,7 +25,7 @@ import {
 
 export type Topic = Schemas["TopicDetails"];
 
-export const alterTopic = (name: string, change: Schemas["TopicChange"], dry_run: boolean) =>
+const alterTopic = (name: string, change: Schemas["TopicChange"], dry_run: boolean) =>
   api("PATCH", withQuery(path`/topics/${name}`, { dry_run }), change);
 
 function parseSetting(line: string) {

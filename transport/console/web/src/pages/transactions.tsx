@@ -16,6 +16,7 @@ import {
   type Schemas,
   Search,
   Stats,
+  segment,
   Table,
   Tabs,
   type Tone,
@@ -36,7 +37,7 @@ export const routes: Route[] = [
 const tones: Record<string, Tone> = { Ongoing: "info", open: "info", CompleteCommit: "ok", hanging: "bad" };
 const state = (t: { state: string }) => <Badge tone={tones[t.state]}>{t.state}</Badge>;
 const link = ({ transactional_id: id }: { transactional_id?: string }) =>
-  id ? <a href={path`/transactions/${id}`}>{id}</a> : "–";
+  id ? <a href={path`/transactions/${segment(id)}`}>{id}</a> : "–";
 
 const Transactions = () => (
   <Page title="Transactions">
@@ -142,7 +143,7 @@ const Abort = (open: Open) => (
 );
 
 function Transaction({ id }: { id: string }) {
-  const found = useApi<Schemas["AdminTransactionDescription"]>(path`/transactions/${id}`);
+  const found = useApi<Schemas["AdminTransactionDescription"]>(path`/transactions/${segment(id)}`);
   const subtitle = found.data && (
     <>
       {state(found.data)}Coordinator: node {found.data.coordinator}
