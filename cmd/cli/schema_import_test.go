@@ -103,6 +103,7 @@ func TestSchemaImportKeepsSettingsAliasesAndRules(t *testing.T) {
 		}
 	}
 
+	source.expect("", "schema delete -y short", shell.ExitFailed, "alias of ruled")
 	source.request("DELETE", "/config/short", "")
 	source.expect(`"float"`, "schema register short -", 0)
 	target.expect("", command+" --no-configs", shell.ExitFailed, "short@1 cannot be written")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/actors/schema/codec"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -28,6 +29,11 @@ func (d *Deletion) Plan(ctx context.Context, c *sr.Client, at sr.SubjectVersion,
 	all, live, err := Versions(ctx, c, at.Subject)
 	if err != nil {
 		return err
+	}
+	if len(all) > 0 {
+		if err := checkNoAlias(ctx, c, sr.SubjectVersion{Subject: at.Subject, Version: all[0]}); err != nil {
+			return err
+		}
 	}
 	if at.Version == Latest && len(live) > 0 {
 		at.Version = slices.Max(live)
@@ -50,6 +56,18 @@ func (d *Deletion) Plan(ctx context.Context, c *sr.Client, at sr.SubjectVersion,
 			Next: "troupe schema list --deleted; --permanent removes soft-deleted versions"}
 	}
 	return nil
+}
+
+// checkNoAlias keeps a plan from naming one subject and deleting another.
+func checkNoAlias(ctx context.Context, c *sr.Client, at sr.SubjectVersion) error {
+	found, err := c.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), at.Subject, at.Version)
+	// The registry's URL may select a context, which the response then names.
+	if err != nil || found.Subject == "" ||
+		codec.Qualify(found.Subject, at.Subject) == found.Subject || at.Subject == ":.:"+found.Subject {
+		return err
+	}
+	return &problem.Error{What: "cannot delete " + at.Subject, Why: "it is an alias of " + found.Subject,
+		Next: "name that subject to delete its versions, or remove the alias from the subject's configuration"}
 }
 
 func checkUnreferenced(ctx context.Context, c *sr.Client, at sr.SubjectVersion) error {

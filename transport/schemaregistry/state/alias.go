@@ -40,6 +40,12 @@ func (d *decision) redirect(c Command) bool {
 	if target == c.Subject || c.Resolved || !followsAlias {
 		return false
 	}
+	// A tool that deletes what GET /subjects lists means the alias's own versions, not the target's.
+	if c.Action != Register && first(d.newestFirst(c.Subject, true)) != nil {
+		d.result.Error = fail(codeNotPermitted, "Subject '%s' is an alias and has versions of its own; remove the "+
+			"alias to delete those, or name its target", c.Subject)
+		return true
+	}
 	// A node of an earlier release knows only the error.
 	d.result = Result{Target: target, Error: fail(codeNotPermitted, "Subject '%s' is an alias", c.Subject)}
 	return true
