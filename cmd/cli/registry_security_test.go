@@ -172,6 +172,11 @@ func TestRegistryAuthorizesEveryRoute(t *testing.T) {
 		b.command("acl check alice read subject:"+subject, " yes ")
 		alice.expect(200, "GET /subjects/:.:"+subject+"/versions/1")
 	}
+	b.admin.expect(200, `PUT /config/shared.hidden {"alias":"secret"}`)
+	b.admin.expect(200, `PUT /config/orders-key {"alias":"shared.money"}`)
+	alice.expect(403, "GET /subjects/shared.hidden/versions/1")
+	alice.expect(403, "POST /subjects/shared.hidden/versions"+stringSchema)
+	alice.expect(200, "GET /subjects/orders-key/versions/1")
 	b.stop()
 	for _, want := range []string{`"alice".*"Basic".*"REGISTRY"`, `subject:secret.*"allowed":false.*User:alice`,
 		`"WRITE".*subject:shared.money.*"allowed":true.*User:alice`} {
