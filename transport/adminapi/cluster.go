@@ -71,6 +71,15 @@ type replicaMap struct {
 	Topics  page[admin.TopicMap] `json:"topics" doc:"A topic of more than 64 partitions has only its counts."`
 }
 
+// internalRank puts the topics of Connect and mirrors after those of users, and those of brokers last.
+func internalRank(t admin.TopicMap) int {
+	if strings.HasSuffix(t.Name, ".internal") ||
+		slices.Contains([]string{"connect-configs", "connect-offsets", "connect-status"}, t.Name) {
+		return 1
+	}
+	return len(t.Name) - len(strings.TrimLeft(t.Name, "_"))
+}
+
 func getClusterMap(ctx context.Context, c *caller, in *struct {
 	Paging
 	Unsettled bool `query:"unsettled" doc:"Only topics with offline, under-replicated or moving partitions."`
@@ -80,9 +89,8 @@ func getClusterMap(ctx context.Context, c *caller, in *struct {
 	}
 	topics := slices.DeleteFunc(out.Cluster.Topics, func(t admin.TopicMap) bool { return in.Unsettled && !t.Unsettled })
 	in.Sort = cmp.Or(in.Sort, "internal")
-	underscores := func(t admin.TopicMap) int { return len(t.Name) - len(strings.TrimLeft(t.Name, "_")) }
 	out.Topics, err = paginate(in.Paging, topics, func(t admin.TopicMap) string { return t.Name },
-		columns[admin.TopicMap]{"internal": by(underscores)})
+		columns[admin.TopicMap]{"internal": by(internalRank)})
 	for i, t := range out.Topics.Items {
 		if len(t.Partitions) > mapPartitionsMax {
 			out.Topics.Items[i].Partitions = nil

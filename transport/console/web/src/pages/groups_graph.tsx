@@ -50,12 +50,12 @@ function curve(route: Point[]) {
 /** Generated names differ at both ends. */
 const shorten = (name: string) => (name.length > 25 ? `${name.slice(0, 13)}…${name.slice(-11)}` : name);
 
-function Box({ kind, name, note, x, y }: Node & Point) {
+function Box({ kind, name, note, x, y, application }: Node & Point & { application: string }) {
   const shape = (
     <g class={kind} transform={`translate(${x} ${y})`}>
       <title>{name}</title>
       <rect x={-box.width / 2} y={-box.height / 2} {...box} rx={kind === "topic" ? box.height / 2 : 7} />
-      <text y={-2}>{shorten(name)}</text>
+      <text y={-2}>{shorten(name.length > 25 ? name.replace(`${application}-`, "…") : name)}</text>
       <text y={13} class="note">
         {note}
       </text>
@@ -83,7 +83,13 @@ export function TopologyGraph({ topology }: { topology: Schemas["AdminTopology"]
           <path key={from + to} class={state ? "edge state" : "edge"} d={curve(routes[i] ?? [])} />
         ))}
         {[...nodes].map(([id, node]) => (
-          <Box key={id} {...node} x={centres.get(id)?.x ?? 0} y={centres.get(id)?.y ?? 0} />
+          <Box
+            key={id}
+            application={topology.application}
+            {...node}
+            x={centres.get(id)?.x ?? 0}
+            y={centres.get(id)?.y ?? 0}
+          />
         ))}
       </svg>
     </section>
