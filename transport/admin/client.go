@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -66,7 +67,8 @@ type Client struct {
 	routing *routing
 	config  Config
 
-	permissions *permissionCache // nil unless the client avoids denials
+	clusterDenied *atomic.Pointer[time.Time] // see reportedOperations
+	permissions   *permissionCache           // nil unless the client avoids denials
 }
 
 // Config returns the client's configuration, with defaults.
@@ -110,7 +112,8 @@ func Connect(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	admin := kadm.NewClient(cl)
 	admin.SetTimeoutMillis(int32(cfg.Timeout.Milliseconds()))
-	return &Client{Client: cl, Admin: admin, dial: dial, routing: routing, config: cfg}, nil
+	return &Client{Client: cl, Admin: admin, dial: dial, routing: routing, config: cfg,
+		clusterDenied: new(atomic.Pointer[time.Time])}, nil
 }
 
 // reach fills in the defaults, finds the cluster, and authenticates once.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,7 +24,7 @@ type Permissions struct {
 	DeleteTopic bool // which an ACL on the cluster may allow, unlike the deletion of records
 }
 
-// Permissions returns the principal's own permissions by name, without causing a denial. The names are those of
+// Permissions returns the principal's own permissions by name; troupe counts no denial. The names are those of
 // acl.Policy.Operations. What Apache Kafka cannot report, such as CREATE on some topic, counts as allowed.
 func (c *Client) Permissions(ctx context.Context, of protocol.ACLResource, names ...string,
 ) (map[string]Permissions, error) {
@@ -35,7 +36,7 @@ func (c *Client) Permissions(ctx context.Context, of protocol.ACLResource, names
 			return nil, err
 		}
 		if results == nil {
-			reported, err := kip430.Operations(ctx, c, of, names)
+			reported, err := c.reportedOperations(ctx, of, names)
 			for name, operations := range reported {
 				out[name] = Permissions{operations, of == protocol.ACLTopic && operations.Has(protocol.ACLDelete)}
 			}
@@ -46,6 +47,22 @@ func (c *Client) Permissions(ctx context.Context, of protocol.ACLResource, names
 		}
 	}
 	return out, nil
+}
+
+// reportedOperations uses KIP-430. Apache Kafka logs a denial whenever a principal without DESCRIBE on the cluster asks
+// for its operations there, so that result is kept for a while.
+func (c *Client) reportedOperations(ctx context.Context, of protocol.ACLResource, names []string,
+) (map[string]acl.Operations, error) {
+	const keptFor = 5 * time.Minute
+	cluster, now := of == protocol.ACLCluster, c.config.Now()
+	if at := c.clusterDenied.Load(); cluster && at != nil && now.Sub(*at) < keptFor {
+		return map[string]acl.Operations{protocol.ACLClusterName: 0}, nil
+	}
+	reported, err := kip430.Operations(ctx, c, of, names)
+	if operations, ok := reported[protocol.ACLClusterName]; cluster && ok && operations == 0 {
+		c.clusterDenied.Store(&now)
+	}
+	return reported, err
 }
 
 // operations returns nil if the broker does not know the tagged field.
