@@ -20,14 +20,16 @@ const lagInterval = 5 * time.Second
 // lagMeter reports a task's lag to the link's store. It runs beside Poll, so it also reports while the task is paused
 // or waits for a cluster.
 type lagMeter struct {
-	stop func() // nil until it is started
+	connector string
+	task      int
+	stop      func() // nil until it is started
 
 	mu   sync.Mutex
 	next map[connect.Partition]int64 // the next source offset to read; -1 until that is known
 }
 
-func newLagMeter(partitions []connect.Partition) *lagMeter {
-	m := &lagMeter{next: map[connect.Partition]int64{}}
+func newLagMeter(task connect.SourceTask, partitions []connect.Partition) *lagMeter {
+	m := &lagMeter{connector: task.Connector, task: task.ID, next: map[connect.Partition]int64{}}
 	for _, p := range partitions {
 		m.next[p] = -1
 	}
@@ -58,7 +60,7 @@ func (m *lagMeter) read(records []*kgo.Record) []*kgo.Record {
 }
 
 // start uses only the session's clients and store, which are safe for concurrent use.
-func (m *lagMeter) start(s *session, task int) {
+func (m *lagMeter) start(s *session) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	m.stop = func() { cancel(); running.Wait() }
@@ -76,7 +78,7 @@ func (m *lagMeter) start(s *session, task int) {
 			}
 			lags, now := m.measure(ctx, s), time.Now()
 			due := !reflect.DeepEqual(lags, reported) || now.Sub(reportTime) >= link.LagReportAgeMax/2
-			if due && ctx.Err() == nil && s.link.Store().ReportLag(ctx, task, now, lags) == nil { // else next time
+			if due && ctx.Err() == nil && s.link.Store().ReportLag(ctx, m.connector, m.task, now, lags) == nil {
 				reported, reportTime = lags, now
 			}
 		}

@@ -61,7 +61,7 @@ func (t *sourceTask) Start(_ context.Context, task connect.SourceTask) (err erro
 	if err != nil {
 		return err
 	}
-	t.lag = newLagMeter(mine)
+	t.lag = newLagMeter(task, mine)
 	for _, p := range mine {
 		t.at[p] = readPosition(task.Offset(sourcePartition(t.source, p)))
 	}
@@ -91,7 +91,7 @@ func (t *sourceTask) Poll(ctx context.Context) ([]connect.Record, error) {
 		if err != nil {
 			return nil, err
 		}
-		t.lag.start(s, t.id)
+		t.lag.start(s)
 		if t.session = s; t.keeps() {
 			t.exact = newExactTask(t)
 		}

@@ -48,7 +48,7 @@ func (m *Mirror) ReadLags(ctx context.Context, c *admin.Client) error {
 		return fmt.Errorf("the lag of the mirror of %s: %w", m.Source, err)
 	}
 	defer store.Close()
-	m.Lags = store.ReportedLags(c.Config().Now())
+	m.Lags = store.ReportedLags(cmp.Or(m.Connector, mirrorConnectors[0]), c.Config().Now())
 	return nil
 }
 

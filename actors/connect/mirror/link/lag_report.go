@@ -2,11 +2,12 @@ package link
 
 import (
 	"context"
+	"net/url"
 	"strconv"
 	"time"
 )
 
-const keyLag = "lag/" // TASK: lagReport
+const keyLag = "lag/" // CONNECTOR/TASK: lagReport; several connectors may share an alias
 
 // lagReport lets clients of the target see the lag without access to the source.
 type lagReport struct {
@@ -17,9 +18,13 @@ type lagReport struct {
 // LagReportAgeMax is the age above which a report says nothing about the present. A task reports twice as often.
 const LagReportAgeMax = 2 * time.Minute
 
+func lagKeys(connector string) string { return keyLag + url.PathEscape(connector) + "/" }
+
 // ReportLag stores the offsets that a task has yet to copy, by target topic and partition; -1 if unknown.
-func (s *Store) ReportLag(ctx context.Context, task int, now time.Time, topics map[string]map[int32]int64) error {
-	return s.Put(ctx, map[string]any{keyLag + strconv.Itoa(task): lagReport{now.UTC(), topics}})
+func (s *Store) ReportLag(ctx context.Context, connector string, task int, now time.Time,
+	topics map[string]map[int32]int64,
+) error {
+	return s.Put(ctx, map[string]any{lagKeys(connector) + strconv.Itoa(task): lagReport{now.UTC(), topics}})
 }
 
 // ReportedLag is the lag of a topic according to the tasks that copy it.
@@ -28,12 +33,12 @@ type ReportedLag struct {
 	Time    time.Time `json:"time" doc:"of the oldest report that counts"`
 }
 
-// ReportedLags adds up the latest report of each partition, by target topic. A topic is left out if only tasks that
-// have long been silent name it, while others report: it is no longer copied.
-func (s *Store) ReportedLags(now time.Time) map[string]ReportedLag {
+// ReportedLags adds up the latest reports of a connector's tasks, by target topic. A topic is left out if only tasks
+// that have long been silent name it, while others report: it is no longer copied.
+func (s *Store) ReportedLags(connector string, now time.Time) map[string]ReportedLag {
 	var reports []lagReport
-	for _, task := range s.Names(keyLag) {
-		if r := (lagReport{}); s.Get(keyLag+task, &r) {
+	for _, task := range s.Names(lagKeys(connector)) {
+		if r := (lagReport{}); s.Get(lagKeys(connector)+task, &r) {
 			reports = append(reports, r)
 		}
 	}

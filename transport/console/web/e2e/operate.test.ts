@@ -204,6 +204,29 @@ for (const flag of ["--keep-offsets=false", "--keep-offsets"]) {
   });
 }
 
+test("two mirror connectors with one alias each show their own lag", async ({ page, cluster, open }) => {
+  const target = await Cluster.start({ settings: { "schema.registry.listeners": "" } });
+  const names = ["operate-east", "operate-west"];
+  await cluster.cli(["topic", "create", ...names, "-p", "1"]);
+  for (const name of names)
+    await target.api("POST", "/connectors", {
+      name,
+      topics: name,
+      "connector.class": "org.apache.kafka.connect.mirror.MirrorSourceConnector",
+      "source.cluster.alias": "far",
+      "source.cluster.bootstrap.servers": cluster.address("kafka"),
+      "target.cluster.bootstrap.servers": target.address("kafka"),
+    });
+  await open(`${target.url()}/mirrors`);
+  for (const name of names) {
+    const rows = page.getByRole("table", { name: `Topics of ${name}` }).locator("tbody tr");
+    await eventually(async () =>
+      assert.match((await rows.allInnerTexts()).join(), new RegExp(`^far.${name}\\s+Caught up$`)),
+    );
+  }
+  await page.close();
+});
+
 test("the map's legend and changes are above the fold", async ({ page, cluster, open }) => {
   const topics = [..."abcdefghijklmno"].map((letter) => `operate-fold-${letter}`);
   await cluster.cli(["topic", "create", ...topics, "-p", "3"]);
