@@ -214,6 +214,7 @@ test("two mirror connectors with one alias each show their own lag", async ({ pa
       topics: name,
       "connector.class": "org.apache.kafka.connect.mirror.MirrorSourceConnector",
       "source.cluster.alias": "far",
+      "replication.factor": "1",
       "source.cluster.bootstrap.servers": cluster.address("kafka"),
       "target.cluster.bootstrap.servers": target.address("kafka"),
     });
