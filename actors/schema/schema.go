@@ -52,6 +52,7 @@ type format interface {
 	Validate(payload []byte) error
 	ToJSON(payload []byte) ([]byte, error)
 	FromJSON(doc []byte, message string) ([]byte, error)
+	Sample(message string) ([]byte, error)
 }
 
 // Parse parses a schema; Protobuf may be text or a base64 FileDescriptorProto. refs holds the direct and indirect

@@ -111,7 +111,7 @@ func (e *encoder) binary(n *node, v *value) (err error) {
 	if n.logical == "decimal" && (!e.inDefault || v.kind == jsonNumber) {
 		content, err = parseDecimal(n, v.text)
 	} else {
-		content, err = latin1(v.text)
+		content, err = fixedContent(n, v.text)
 	}
 	switch {
 	case err != nil:

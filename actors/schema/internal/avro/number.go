@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -63,15 +64,13 @@ func appendInteger(dst []byte, n *node, v *value) ([]byte, error) {
 var (
 	timeLayouts = map[string]string{
 		"date": time.DateOnly, "timestamp": time.RFC3339, "local-timestamp": "2006-01-02T15:04:05",
+		"time": time.TimeOnly,
 	}
 	belowNanosecond = regexp.MustCompile(`[.,]\d{9}0*[1-9]`) // time.Parse drops such digits
 )
 
 func parseTime(n *node, v *value) (int64, error) {
-	family, unit := n.logical, ""
-	if dash := strings.LastIndexByte(family, '-'); dash >= 0 {
-		family, unit = family[:dash], family[dash+1:]
-	}
+	family, unit := n.temporal()
 	layout, ok := timeLayouts[family]
 	if !ok {
 		return 0, mismatch(n, v)
@@ -79,7 +78,11 @@ func parseTime(n *node, v *value) (int64, error) {
 	t, err := time.Parse(layout, v.text)
 	if err != nil {
 		example := time.Unix(1e9, 0).UTC().Format(layout)
-		return 0, fmt.Errorf("%.60q is not a %s: use a number or a string like %q", v.text, n.logical, example)
+		return 0, fmt.Errorf("%.60q is not a %s: use a number or a string like %q", v.text, cmp.Or(n.logical, family),
+			example)
+	}
+	if family == "time" {
+		t = t.AddDate(1970, 0, 0)
 	}
 	i, stored := t.Unix()/(24*60*60), t
 	switch unit {
@@ -91,7 +94,7 @@ func parseTime(n *node, v *value) (int64, error) {
 		i, stored = t.UnixNano(), time.Unix(0, t.UnixNano())
 	}
 	if !stored.Equal(t) || belowNanosecond.MatchString(v.text) {
-		return 0, fmt.Errorf("%.60q exceeds the precision or range of %s", v.text, n.logical)
+		return 0, fmt.Errorf("%.60q exceeds the precision or range of %s", v.text, cmp.Or(n.logical, family))
 	}
 	return i, nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+
+	"github.com/google/uuid"
 )
 
 // expansionMax bounds the bytes that names add to JSON, and that defaults add to a payload.
@@ -14,19 +16,22 @@ const expansionMax = 64 << 20
 // decoder converts a payload that has passed Validate, so it does not check bounds.
 type decoder struct {
 	jsonWriter
-	data []byte
-	at   int
+	data     []byte
+	at       int
+	readable bool
 }
 
 // ToJSON converts a payload to the JSON form that the package comment describes.
-func (s *Schema) ToJSON(payload []byte) ([]byte, error) {
+func (s *Schema) ToJSON(payload []byte) ([]byte, error) { return s.toJSON(payload, false) }
+
+func (s *Schema) toJSON(payload []byte, readable bool) ([]byte, error) {
 	if err := s.Validate(payload); err != nil {
 		return nil, err
 	}
 	if s.unprefixed() {
 		payload = append(binary.AppendVarint(nil, int64(len(payload))), payload...)
 	}
-	d := decoder{data: payload}
+	d := decoder{data: payload, readable: readable}
 	if err := d.value(s.root); err != nil {
 		return nil, err
 	}
@@ -70,7 +75,7 @@ func (d *decoder) value(n *node) error {
 	case kindBoolean:
 		d.token(strconv.FormatBool(d.take(1)[0] == 1))
 	case kindInt, kindLong:
-		d.token(strconv.FormatInt(d.long(), 10))
+		d.integer(n)
 	case kindFloat, kindDouble:
 		d.token(formatFloat(d.float(n)))
 	case kindString:
@@ -87,7 +92,7 @@ func (d *decoder) value(n *node) error {
 		return d.items(n, "{}")
 	case kindUnion:
 		branch := n.branches[d.long()]
-		if d.isAmbiguous(n, branch) {
+		if d.isAmbiguous(n, branch) || d.readable && timeIsAmbiguous(n, branch) {
 			d.token("{")
 			d.key(branch.fullName)
 			defer d.end('}')
@@ -111,6 +116,9 @@ func (d *decoder) binary(n *node, content []byte) error {
 		text, err := formatDecimal(n, content)
 		d.token(text)
 		return err
+	} else if d.readable && n.isFixedUUID() {
+		d.quoted(uuid.UUID(content).String())
+		return nil
 	}
 	runes := make([]rune, len(content))
 	for i, c := range content {

@@ -41,24 +41,30 @@ func (s *Schema) Validate(payload []byte) error {
 
 // ToJSON converts a payload to ProtoJSON with the schema's field names. It refuses data that JSON would lose.
 func (s *Schema) ToJSON(payload []byte) ([]byte, error) {
+	_, doc, err := s.toJSON(payload, false)
+	return doc, err
+}
+
+func (s *Schema) toJSON(payload []byte, defaults bool) (message, []byte, error) {
 	m, body, err := s.split(payload)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := (validator{Schema: s, lossless: true}).check(m, body); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	value := dynamicpb.NewMessage(m)
 	if err := (proto.UnmarshalOptions{Resolver: s.types}).Unmarshal(body, value); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	doc, err := protojson.MarshalOptions{Resolver: s.types, UseProtoNames: true}.Marshal(value)
+	options := protojson.MarshalOptions{Resolver: s.types, UseProtoNames: true, EmitDefaultValues: defaults}
+	doc, err := options.Marshal(value)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var out bytes.Buffer
 	err = json.Compact(&out, doc) // protojson varies its spacing between builds
-	return out.Bytes(), err
+	return m, out.Bytes(), err
 }
 
 // FromJSON converts ProtoJSON to a payload of the named message, with or without its package; "" selects the first.
@@ -70,7 +76,7 @@ func (s *Schema) FromJSON(doc []byte, name string) ([]byte, error) {
 	if m == nil {
 		return nil, fmt.Errorf("the schema has no message %q", name)
 	}
-	value := dynamicpb.NewMessage(m)
+	value, doc := dynamicpb.NewMessage(m), s.fromReadableJSON(m, doc)
 	options := protojson.UnmarshalOptions{Resolver: s.types, RecursionLimit: nestingMax}
 	if err := options.Unmarshal(doc, value); err != nil {
 		return nil, fmt.Errorf("message %s: %w", m.FullName(), err)
