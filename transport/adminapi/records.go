@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/schema/codec"
 	"github.com/troupe-broker/troupe/transport/admin/browse"
+	"github.com/troupe-broker/troupe/transport/admin/decoders"
 )
 
 const (
@@ -22,6 +23,7 @@ const (
 	exportTimeout   = time.Hour
 	exportStallMax  = time.Minute // for the client to take one page
 	exportPageLimit = 10_000
+	protoBodyMax    = 3 << 20
 )
 
 // recordsAPI holds the bounds of one server.
@@ -43,7 +45,16 @@ func recordRoutes() []route {
 		get("/topics/{name}/records", "Read, search or tail committed records", a.read).showsContents(),
 		rawRoute(http.MethodGet, "/topics/{name}/records/export", "Download records", a.export).
 			changesNothing().showsContents().withTimeout(exportTimeout),
+		post("/topics/{name}/records/search", "Read records with .proto files", a.readWithFiles).
+			changesNothing().showsContents().withBodyMax(protoBodyMax),
+		rawRoute(http.MethodPost, "/topics/{name}/records/export", "Download with .proto files", a.exportWithFiles).
+			changesNothing().showsContents().withTimeout(exportTimeout).withBodyMax(protoBodyMax),
 		produce,
+		get("/topics/{name}/sample", "Find the schema of keys or values, and generate a sample", sampleRecord),
+		post("/protobuf/messages", "List the messages of .proto files", listMessages).
+			changesNothing().withBodyMax(protoBodyMax),
+		post("/protobuf/encode", "Encode JSON with .proto files", encodeMessage).
+			changesNothing().withBodyMax(2 * protoBodyMax),
 	}
 }
 
@@ -72,15 +83,28 @@ type RecordFilter struct {
 	Regex     string  `query:"regex" maxLength:"1000" doc:"A Go regular expression for the same."`
 	Decode    bool    `query:"decode" doc:"Decode data with a schema ID through the registry, before filtering."`
 	Raw       bool    `query:"raw" doc:"Decode only for the filter, and return the original bytes."`
+
+	Filter       string `query:"filter" doc:"A CEL expression, such as value.cents > 100."`
+	Columns      string `query:"columns" doc:"Fields to add to each record, such as value.cents,headers.source."`
+	KeyDecoder   string `query:"key_decoder" doc:"auto, or a format such as int64, hex, msgpack or windowed."`
+	ValueDecoder string `query:"value_decoder" doc:"As key_decoder, for values."`
 }
 
-func (f RecordFilter) query(c *caller) (q browse.Query, err error) {
+// ProtoFiles is the body of the requests that may use a decoder protobuf:MESSAGE.
+type ProtoFiles struct {
+	Files []decoders.File `json:"files,omitempty" doc:"The .proto files or descriptor sets."`
+}
+
+func (f RecordFilter) query(c *caller, files []decoders.File) (q browse.Query, err error) {
 	q = browse.Query{
 		Topic: f.Name, Partitions: f.Partition, From: f.From, Key: f.Key, Contains: f.Contains, Regex: f.Regex,
-		Raw: f.Raw,
+		Raw: f.Raw, Filter: f.Filter, Columns: f.Columns, KeyDecoder: f.KeyDecoder, ValueDecoder: f.ValueDecoder,
+		Files: files,
 	}
 	if f.Decode {
 		q.Codec, err = recordCodec(c)
+	} else if f.Filter+f.Columns+f.KeyDecoder+f.ValueDecoder != "" && c.server.config.Registry.url() != "" {
+		q.Registry, err = recordCodec(c)
 	}
 	return q, err
 }
@@ -106,15 +130,45 @@ func (a recordsAPI) scan(ctx context.Context, c *caller, q browse.Query) (browse
 	return browse.Read(ctx, c.Client, q)
 }
 
-func (a recordsAPI) read(ctx context.Context, c *caller, in *struct {
+// RecordSearch selects one page. Like RecordExport, it is exported because huma skips unexported fields.
+type RecordSearch struct {
 	RecordFilter
 	Cursor  string `query:"cursor" doc:"From the previous page of the same query."`
 	Limit   int    `query:"limit" default:"50" minimum:"1" maximum:"1000"`
 	Budget  int    `query:"budget_ms" default:"5000" minimum:"1" maximum:"5000" doc:"Respond after about this long."`
 	Preview int    `query:"preview" minimum:"0" doc:"Truncate fields to this many bytes; decoded JSON becomes text."`
+
+	files []decoders.File
+}
+
+// RecordExport selects the records of a file.
+type RecordExport struct {
+	RecordFilter
+	Format string `query:"format" enum:"jsonl,csv" default:"jsonl"`
+
+	files []decoders.File
+}
+
+func (a recordsAPI) readWithFiles(ctx context.Context, c *caller, in *struct {
+	RecordSearch
+	Body ProtoFiles
 },
 ) (browse.RecordPage, error) {
-	q, err := in.query(c)
+	in.files = in.Body.Files
+	return a.read(ctx, c, &in.RecordSearch)
+}
+
+func (a recordsAPI) exportWithFiles(ctx context.Context, c *caller, in *struct {
+	RecordExport
+	Body ProtoFiles
+},
+) (*huma.StreamResponse, error) {
+	in.files = in.Body.Files
+	return a.export(ctx, c, &in.RecordExport)
+}
+
+func (a recordsAPI) read(ctx context.Context, c *caller, in *RecordSearch) (browse.RecordPage, error) {
+	q, err := in.query(c, in.files)
 	if err != nil {
 		return browse.RecordPage{}, err
 	}
@@ -125,17 +179,16 @@ func (a recordsAPI) read(ctx context.Context, c *caller, in *struct {
 	return a.scan(ctx, c, q)
 }
 
-func (a recordsAPI) export(ctx context.Context, c *caller, in *struct {
-	RecordFilter
-	Format string `query:"format" enum:"jsonl,csv" default:"jsonl"`
-},
-) (*huma.StreamResponse, error) {
-	q, err := in.query(c)
+func (a recordsAPI) export(ctx context.Context, c *caller, in *RecordExport) (*huma.StreamResponse, error) {
+	q, err := in.query(c, in.files)
 	if err != nil {
 		return nil, err
 	}
 	if q.From == "newest" || q.From == "live" {
 		return nil, refuse(http.StatusBadRequest, "an export reads forward", "from=-100 takes each partition's end")
+	}
+	if in.Columns != "" && in.Format != "csv" {
+		return nil, refuse(http.StatusBadRequest, "only CSV has columns", "add format=csv")
 	}
 	q.From, q.Limit, q.Unordered = cmp.Or(q.From, "oldest"), exportPageLimit, true
 	if err := a.exports.acquire(ctx); err != nil {

@@ -23,6 +23,7 @@ type produceInput struct {
 	Message     string `query:"message" doc:"The Protobuf message of values; default the first."`
 	KeySchema   string `query:"key_schema" doc:"As schema, for keys."`
 	KeyMessage  string `query:"key_message" doc:"As message, for keys."`
+	Atomic      string `query:"atomic" enum:"true,false" doc:"Use a transaction; by default if the ACLs allow one."`
 
 	request huma.Context
 }
@@ -68,7 +69,8 @@ func (a recordsAPI) produce(ctx context.Context, c *caller, in *produceInput) (n
 			r.Partition = -1
 		}
 	}
-	return browse.Write(ctx, c.Client, in.Name, records, in.DryRun)
+	return browse.WriteWith(ctx, c.Client, in.Name, records,
+		browse.WriteOptions{DryRun: in.DryRun, Atomic: in.Atomic != "false", OrPlain: in.Atomic == ""})
 }
 
 func recordEncoder(ctx context.Context, c *caller, subject, message string) (recordjson.Encoder, error) {

@@ -2,6 +2,7 @@ package browse
 
 import (
 	"bufio"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,7 +10,9 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/textfile"
+	"github.com/troupe-broker/troupe/transport/admin/decoders"
 	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/recordjson"
 )
 
 // Gap returns an error if the page may lack records that its query selects.
@@ -29,7 +32,11 @@ func (p RecordPage) Gap() error {
 func Export(w io.Writer, csv bool, page RecordPage, next func(cursor string) (RecordPage, error)) (err error) {
 	out := bufio.NewWriterSize(w, 64<<10) // keeps the first error for Flush
 	if csv {
-		_, _ = out.WriteString("partition,offset,timestamp,key,key_format,value,value_format,headers\r\n")
+		_, _ = out.WriteString("partition,offset,timestamp,key,key_format,value,value_format,headers")
+		for _, path := range page.Columns {
+			_, _ = out.WriteString("," + csvCell(path))
+		}
+		_, _ = out.WriteString("\r\n")
 	}
 	var unavailable error
 	for ; err == nil; page, err = next(page.Cursor) {
@@ -66,25 +73,44 @@ func csvRow(r PageRecord) string {
 	if len(r.Headers) > 0 {
 		headers, _ = display.JSON(r.Headers)
 	}
-	return fmt.Sprintf("%d,%d,%s,%s,%s,%s\r\n", *r.Partition, *r.Offset,
+	row := fmt.Sprintf("%d,%d,%s,%s,%s,%s", *r.Partition, *r.Offset,
 		csvCell(time.UnixMilli(*r.Timestamp).UTC().Format("2006-01-02T15:04:05.000Z")),
-		csvData(r.Key, r.KeyBase64, r.KeySchemaID), csvData(r.Value, r.ValueBase64, r.ValueSchemaID),
+		csvData(r.Key, r.KeyBase64, r.KeyDecoded()), csvData(r.Value, r.ValueBase64, r.ValueDecoded()),
 		csvCell(string(headers)))
+	for _, doc := range r.Columns {
+		row += "," + csvValue(doc)
+	}
+	return row + "\r\n"
 }
 
 // csvData returns two cells: a key or value, and its format.
-func csvData(raw json.RawMessage, base64 *string, schemaID string) string {
+func csvData(raw json.RawMessage, encoded *string, decoded recordjson.Decoded) string {
 	switch {
-	case base64 != nil:
-		return csvCell(*base64) + ",base64"
-	case schemaID != "":
+	case encoded != nil:
+		return csvCell(*encoded) + ",base64"
+	case decoded.SchemaID != "":
 		return csvCell(string(raw)) + ",json"
+	case decoded.Decoder != "":
+		return csvValue(string(raw)) + "," + decoded.Decoder
 	case string(raw) == "null":
 		return ",null"
 	}
 	var text string
-	_ = json.Unmarshal(raw, &text)
+	if _ = json.Unmarshal(raw, &text); !decoders.IsText([]byte(text)) {
+		return csvCell(base64.StdEncoding.EncodeToString([]byte(text))) + ",base64"
+	}
 	return csvCell(text) + ",text"
+}
+
+// csvValue returns the cell of a JSON value: a string without its quotes, and a negative number unprotected.
+func csvValue(doc string) string {
+	var text string
+	if strings.HasPrefix(doc, `"`) && json.Unmarshal([]byte(doc), &text) == nil && decoders.IsText([]byte(text)) {
+		return csvCell(text)
+	} else if strings.HasPrefix(doc, "-") && json.Valid([]byte(doc)) {
+		return doc
+	}
+	return csvCell(doc)
 }
 
 // csvCell protects only what could be a formula, so that JSON and timestamps stay usable.

@@ -2,12 +2,16 @@ package browse
 
 import (
 	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/transport/admin/decoders"
 	"github.com/troupe-broker/troupe/transport/admin/recordjson"
 )
 
@@ -19,7 +23,9 @@ const (
 // PageRecord is a record of a page. A truncated one cannot be produced, because its extra field is rejected.
 type PageRecord struct {
 	recordjson.Record
-	TruncatedFrom int `json:"truncated_from,omitempty" doc:"the full size in bytes, if a preview left anything out"`
+	TruncatedFrom int      `json:"truncated_from,omitempty" doc:"the full size in bytes, if a preview left anything out"`
+	Size          int      `json:"size,omitempty" doc:"in a preview: the stored bytes of key, value and headers"`
+	Columns       []string `json:"columns,omitempty" doc:"the JSON of each requested field; empty if it is absent"`
 }
 
 // match is a selected record. It shares no memory with its batch.
@@ -27,22 +33,37 @@ type match struct {
 	kgo.Record
 	key, value          recordjson.Decoded
 	size, truncatedFrom int
+	storedSize          int
+	columns             []string
 	span                *span
 	rank                int64
 }
 
-func newMatch(r record.Record, preview int) *match {
-	m := &match{Record: kgo.Record{Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp)}}
-	full := len(r.Key) + len(r.Value)
+func sizeOf(r record.Record) int {
+	size := len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
-		full += len(h.Key) + len(h.Value)
+		size += len(h.Key) + len(h.Value)
 	}
+	return size
+}
+
+// truncate returns the start of b for a preview. Text stays valid UTF-8.
+func truncate(b []byte, preview int) []byte {
+	if preview <= 0 || len(b) <= preview {
+		return b
+	}
+	end := preview
+	for end > max(0, preview-utf8.UTFMax) && !utf8.RuneStart(b[end]) {
+		end--
+	}
+	return b[:end]
+}
+
+func newMatch(r record.Record, preview int) *match {
+	m, full := &match{Record: kgo.Record{Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp)}}, sizeOf(r)
 	keep := func(b []byte) []byte {
-		if end := preview; end > 0 && len(b) > end {
-			for end > max(0, preview-utf8.UTFMax) && !utf8.RuneStart(b[end]) {
-				end-- // text must stay valid UTF-8
-			}
-			b, m.truncatedFrom = b[:end], full
+		if start := truncate(b, preview); len(start) < len(b) {
+			b, m.truncatedFrom = start, full
 		}
 		m.size += len(b)
 		return bytes.Clone(b)
@@ -59,15 +80,31 @@ func newMatch(r record.Record, preview int) *match {
 	return m
 }
 
-// json returns the record of the page. asText puts decoded JSON in a string, where it may be incomplete and where a
-// browser does not round its numbers.
-func (m *match) json(asText bool) PageRecord {
-	j := recordjson.OfDecoded(&m.Record, m.key, m.value)
-	if asText && j.KeySchemaID != "" {
-		j.Key, j.KeyBase64 = recordjson.TextOrBase64(m.Key)
+func (m *match) addColumn(doc string, preview int) {
+	if start := truncate([]byte(doc), preview); len(start) < len(doc) {
+		doc = string(start) + "…"
 	}
-	if asText && j.ValueSchemaID != "" {
-		j.Value, j.ValueBase64 = recordjson.TextOrBase64(m.Value)
+	m.columns, m.size = append(m.columns, strings.Clone(doc)), m.size+len(doc)
+}
+
+// json returns the record of the page. A preview has decoded JSON in a string, where it may be incomplete and where a
+// browser does not round its numbers. It has all that is not text in base64.
+func (m *match) json(preview bool) PageRecord {
+	j := PageRecord{Record: recordjson.OfDecoded(&m.Record, m.key, m.value), Columns: m.columns}
+	if preview {
+		j.TruncatedFrom, j.Size = m.truncatedFrom, m.storedSize
+		j.Key, j.KeyBase64 = previewOf(m.Key)
+		j.Value, j.ValueBase64 = previewOf(m.Value)
+		for i, h := range m.Headers {
+			j.Headers[i].Value, j.Headers[i].ValueBase64 = previewOf(h.Value)
+		}
 	}
-	return PageRecord{j, m.truncatedFrom}
+	return j
+}
+
+func previewOf(data []byte) (json.RawMessage, *string) {
+	if decoders.IsText(data) {
+		return recordjson.TextOrBase64(data)
+	}
+	return nil, new(base64.StdEncoding.EncodeToString(data))
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/schema/codec"
 	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/admin/decoders"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -33,6 +34,14 @@ type Query struct {
 	Key      string // the whole key
 	Contains string // in the key, the value or a header
 	Regex    string // likewise
+	Filter   string // an expression for [recordfilter.Compile]
+	Columns  string // fields for [recordfilter.ParseColumns]
+
+	// KeyDecoder and ValueDecoder are names for [decoders.New]. Where one is empty, Codec decides what is returned, and
+	// Filter and Columns read what "auto" decodes.
+	KeyDecoder, ValueDecoder string
+	Files                    []decoders.File
+	Registry                 *codec.Codec // for these decoders; default Codec
 
 	Limit     int           // records; default 50
 	Budget    time.Duration // the page ends after about this time, even if it is not full; default 5 s
@@ -52,6 +61,10 @@ type RecordPage struct {
 	Uncommitted int64        `json:"uncommitted,omitempty" doc:"offsets found held back by open transactions"`
 	Undecoded   int64        `json:"undecoded,omitempty" doc:"keys and values filtered as bytes after decoding failed"`
 	Missing     []string     `json:"missing,omitempty" doc:"the partitions that could not be read, and why"`
+
+	Columns     []string `json:"columns,omitempty" doc:"the fields that each record's columns hold"`
+	Unfiltered  int64    `json:"unfiltered,omitempty" doc:"records left out because the filter failed on them"`
+	FilterError string   `json:"filter_error,omitempty" doc:"the first of those failures"`
 
 	registryErr error
 }
@@ -82,6 +95,9 @@ func Read(ctx context.Context, c *admin.Client, q Query) (RecordPage, error) {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return RecordPage{}, &problem.Error{What: fmt.Sprintf("not authorized to read topic %q", q.Topic),
 			Next: "troupe acl allow USER read topic:" + q.Topic, Kind: problem.Auth, Cause: err}
+	case errors.Is(err, context.DeadlineExceeded) && page.Scanned == 0 && q.Filter+q.Regex != "" && s.fetched > 0:
+		return RecordPage{}, &problem.Error{What: "the filter takes too long for these records",
+			Next: "a simpler one, or troupe consume, which has no time limit", Kind: problem.Timeout, Cause: err}
 	case err != nil && page.Scanned == 0: // otherwise only the last step was too slow, for example under a quota
 		return RecordPage{}, err
 	default:
@@ -158,6 +174,12 @@ func (s *scan) extend(ctx context.Context) {
 func (s *scan) finish(before []span) RecordPage {
 	page := RecordPage{Records: []PageRecord{}, Skipped: s.deleted, Undecoded: s.filter.undecoded}
 	page.registryErr = s.filter.registryErr
+	if e := s.filter.expression; e != nil {
+		page.Unfiltered, page.FilterError = e.Failed, e.Example
+	}
+	for _, c := range s.filter.columns {
+		page.Columns = append(page.Columns, c.Path)
+	}
 	for _, m := range s.best {
 		page.Records = append(page.Records, m.json(s.query.Preview > 0))
 	}

@@ -106,7 +106,7 @@ func (s *scan) step(ctx context.Context, p *span) error {
 
 func (s *scan) stepForward(ctx context.Context, p *span) error {
 	offer := func(r record.Record) error {
-		if m := s.filter.match(ctx, r); m != nil {
+		if m := s.filter.match(p.partition, r); m != nil {
 			if p.from = r.Offset + 1; !s.offer(p, m) {
 				return errEnough
 			}
@@ -135,7 +135,7 @@ func (s *scan) stepBackward(ctx context.Context, p *span) error {
 	var last []*match // the matches from start on
 	start, size, before := p.to-min(p.window, p.size()), 0, s.fetched
 	keep := func(r record.Record) error {
-		if m := s.filter.match(ctx, r); m != nil {
+		if m := s.filter.match(p.partition, r); m != nil {
 			last, size = append(last, m), size+m.size
 			for s.overflows(len(last)-1, size) {
 				start, size = last[0].Offset+1, size-last[0].size

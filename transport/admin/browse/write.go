@@ -2,12 +2,15 @@ package browse
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/batches"
@@ -27,6 +30,7 @@ const (
 type Written struct {
 	Records    int                `json:"records" doc:"acknowledged, or valid in a dry run"`
 	Partitions []WrittenPartition `json:"partitions,omitempty"`
+	Atomic     bool               `json:"atomic" doc:"there is one record, or a transaction holds them all"`
 }
 
 // WrittenPartition tells where records went.
@@ -36,26 +40,56 @@ type WrittenPartition struct {
 	Records   int   `json:"records"`
 }
 
+// WriteOptions are the options of WriteWith.
+type WriteOptions struct {
+	DryRun bool
+	// Atomic writes several records in a transaction. With OrPlain, a user who may not use one writes without.
+	Atomic, OrPlain bool
+}
+
 // Write checks all records against the topic and then, unless dry, produces them with acks=all. Partition -1 chooses by
 // key. It is not atomic: an error says how many records were acknowledged.
 func Write(ctx context.Context, c *admin.Client, topic string, records []*kgo.Record, dry bool) (Written, error) {
-	batchSize, err := validate(ctx, c, topic, records)
+	return WriteWith(ctx, c, topic, records, WriteOptions{DryRun: dry})
+}
+
+// WriteWith is Write with options.
+func WriteWith(ctx context.Context, c *admin.Client, topic string, records []*kgo.Record, o WriteOptions,
+) (Written, error) {
+	options, err := validate(ctx, c, topic, records)
 	if err != nil {
 		return Written{}, err
-	} else if dry {
-		return Written{Records: len(records)}, nil
 	}
 	config := c.Config()
-	config.Options = append(slices.Clone(config.Options), kgo.RecordPartitioner(recordjson.Partitioner()),
-		kgo.ProducerBatchMaxBytes(batchSize), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.AllowIdempotentProduceCancellation())
+	config.Options = slices.Concat(config.Options, options, []kgo.Opt{kgo.RecordPartitioner(recordjson.Partitioner()),
+		kgo.ProducerBatchCompression(kgo.NoCompression())})
+	if o.Atomic && len(records) > 1 {
+		out, err := writeTransaction(ctx, config, records, o.DryRun)
+		if !o.OrPlain || !errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
+			return out, err
+		}
+	}
+	if o.DryRun {
+		return Written{Records: len(records), Atomic: len(records) == 1}, nil
+	}
+	config.Options = append(config.Options, kgo.AllowIdempotentProduceCancellation())
 	producer, err := admin.Connect(ctx, config)
 	if err != nil {
 		return Written{}, err
 	}
 	defer producer.Close()
 	results := producer.ProduceSync(ctx, records...)
-	out, partitions := Written{}, map[int32]WrittenPartition{}
+	out := summarize(results)
+	if out.Atomic = len(records) == 1; results.FirstErr() != nil {
+		p := problem.Explain(producer.Explain(results.FirstErr()))
+		p.What = fmt.Sprintf("%d of %d records were acknowledged: %s", out.Records, len(records), p.What)
+		return out, p
+	}
+	return out, nil
+}
+
+func summarize(results kgo.ProduceResults) (out Written) {
+	partitions := map[int32]WrittenPartition{}
 	for _, r := range results {
 		if p := partitions[r.Record.Partition]; r.Err == nil {
 			if p.Records++; p.Records == 1 {
@@ -68,19 +102,14 @@ func Write(ctx context.Context, c *admin.Client, topic string, records []*kgo.Re
 	for _, p := range slices.Sorted(maps.Keys(partitions)) {
 		out.Partitions = append(out.Partitions, partitions[p])
 	}
-	if err := results.FirstErr(); err != nil {
-		p := problem.Explain(producer.Explain(err))
-		p.What = fmt.Sprintf("%d of %d records were acknowledged: %s", out.Records, len(records), p.What)
-		return out, p
-	}
-	return out, nil
+	return out
 }
 
-// validate sets the records' topic and returns a batch size that suits both.
-func validate(ctx context.Context, c *admin.Client, name string, records []*kgo.Record) (int32, error) {
+// validate sets the records' topic and returns the producer options that suit both.
+func validate(ctx context.Context, c *admin.Client, name string, records []*kgo.Record) (options []kgo.Opt, _ error) {
 	topic, err := describe(ctx, c, name, nil)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	sizeMax, compacted := int64(clientBatchMax), false
 	resources, _ := c.Admin.DescribeTopicConfigs(ctx, name) // without DESCRIBE_CONFIGS, only the broker checks
@@ -103,9 +132,18 @@ func validate(ctx context.Context, c *admin.Client, name string, records []*kgo.
 			err = fmt.Errorf("the compacted topic %q needs a key", name)
 		}
 		if err != nil {
-			return 0, problem.Usage("nothing was written", "record %d: %v", i+1, err)
+			return nil, problem.Usage("nothing was written", "record %d: %v", i+1, err)
+		}
+		if p, named := topic.Partitions[r.Partition]; named && p.Leader < 0 {
+			return nil, &problem.Error{What: fmt.Sprintf("partition %d of topic %q has no leader", r.Partition, name),
+				Next: "nothing was written; try again later", Cause: kerr.LeaderNotAvailable}
 		}
 		r.Topic, batchSize = name, max(batchSize, size)
 	}
-	return int32(batchSize), nil
+	for _, p := range topic.Partitions {
+		if p.Leader < 0 { // a key may belong there
+			options = []kgo.Opt{kgo.RecordDeliveryTimeout(max(time.Second, c.Config().Timeout))}
+		}
+	}
+	return append(options, kgo.ProducerBatchMaxBytes(int32(batchSize))), nil
 }

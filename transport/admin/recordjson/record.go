@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/clienttime"
+	"github.com/troupe-broker/troupe/transport/admin/decoders"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
@@ -37,6 +38,9 @@ type Record struct {
 	ValueError    string `json:"value_error,omitempty" doc:"with --decode: why the value is left undecoded"`
 	KeyMessage    string `json:"key_message,omitempty" doc:"with --decode: the Protobuf message, unless the first"`
 	ValueMessage  string `json:"value_message,omitempty" doc:"with --decode: the Protobuf message, unless the first"`
+
+	KeyDecoder   string `json:"key_decoder,omitempty" doc:"such as int64 or hex; key is then its JSON, also for produce"`
+	ValueDecoder string `json:"value_decoder,omitempty" doc:"as key_decoder, for the value"`
 }
 
 // Header is one header of a record.
@@ -98,10 +102,10 @@ func (j Record) Kafka() (*kgo.Record, error) {
 	if j.Value == nil && j.ValueBase64 == nil {
 		return nil, errors.New(`there is no value; a tombstone is "value":null`)
 	}
-	if r.Key, err = bytesOf("key", j.Key, j.KeyBase64); err != nil {
+	if r.Key, err = encodedBytes("key", j.Key, j.KeyBase64, j.KeyDecoder); err != nil {
 		return nil, err
 	}
-	if r.Value, err = bytesOf("value", j.Value, j.ValueBase64); err != nil {
+	if r.Value, err = encodedBytes("value", j.Value, j.ValueBase64, j.ValueDecoder); err != nil {
 		return nil, err
 	}
 	for _, h := range j.Headers {
@@ -131,6 +135,20 @@ func (j Record) Kafka() (*kgo.Record, error) {
 		r.Timestamp = time.UnixMilli(*j.Timestamp)
 	}
 	return r, nil
+}
+
+// encodedBytes is bytesOf for a key or value that a decoder may have replaced.
+func encodedBytes(what string, raw json.RawMessage, encoded *string, decoder string) ([]byte, error) {
+	if decoder == "" {
+		return bytesOf(what, raw, encoded)
+	} else if encoded != nil {
+		return nil, fmt.Errorf("%s_decoder excludes %[1]s_base64", what)
+	}
+	data, err := decoders.Encode(decoder, nil, raw)
+	if err != nil {
+		return nil, fmt.Errorf("the %s: %w", what, err)
+	}
+	return data, nil
 }
 
 func bytesOf(what string, raw json.RawMessage, encoded *string) ([]byte, error) {

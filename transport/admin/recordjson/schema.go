@@ -13,16 +13,39 @@ import (
 	"github.com/troupe-broker/troupe/actors/schema"
 	"github.com/troupe-broker/troupe/actors/schema/codec"
 	"github.com/troupe-broker/troupe/actors/schema/frame"
+	"github.com/troupe-broker/troupe/transport/admin/decoders"
 )
 
 // Decoded is the outcome of decoding a key or value. It is zero if there was nothing to decode.
-type Decoded struct{ SchemaID, Failure, Message string }
+type Decoded struct {
+	SchemaID, Failure, Message string
+	Decoder                    string // instead of SchemaID
+}
+
+// DecodedBy returns the outcome of a decoder.
+func DecodedBy(r decoders.Result) Decoded {
+	d := Decoded{SchemaID: r.SchemaID, Message: r.Message}
+	if r.SchemaID == "" {
+		d.Decoder = r.Decoder
+	}
+	if r.Err != nil {
+		d.Failure = r.Err.Error()
+	}
+	return d
+}
+
+// IsJSON reports whether the key or value was replaced.
+func (d Decoded) IsJSON() bool { return d.SchemaID != "" || d.Decoder != "" }
 
 // KeyDecoded tells how the key was decoded.
-func (j Record) KeyDecoded() Decoded { return Decoded{j.KeySchemaID, j.KeyError, j.KeyMessage} }
+func (j Record) KeyDecoded() Decoded {
+	return Decoded{j.KeySchemaID, j.KeyError, j.KeyMessage, j.KeyDecoder}
+}
 
 // ValueDecoded tells how the value was decoded.
-func (j Record) ValueDecoded() Decoded { return Decoded{j.ValueSchemaID, j.ValueError, j.ValueMessage} }
+func (j Record) ValueDecoded() Decoded {
+	return Decoded{j.ValueSchemaID, j.ValueError, j.ValueMessage, j.ValueDecoder}
+}
 
 // Decode replaces a key or value with JSON. After an error the data is unchanged and Failure is set.
 func Decode(ctx context.Context, c *codec.Codec, subject string, data *[]byte, header []byte) (Decoded, error) {
@@ -47,10 +70,11 @@ func Decode(ctx context.Context, c *codec.Codec, subject string, data *[]byte, h
 func OfDecoded(r *kgo.Record, key, value Decoded) Record {
 	j := Of(r)
 	j.KeyMessage, j.ValueMessage = key.Message, value.Message
-	if j.KeySchemaID, j.KeyError = key.SchemaID, key.Failure; j.KeySchemaID != "" {
+	j.KeyDecoder, j.ValueDecoder = key.Decoder, value.Decoder
+	if j.KeySchemaID, j.KeyError = key.SchemaID, key.Failure; key.IsJSON() {
 		j.Key, j.KeyBase64 = bytes.Clone(r.Key), nil
 	}
-	if j.ValueSchemaID, j.ValueError = value.SchemaID, value.Failure; j.ValueSchemaID != "" {
+	if j.ValueSchemaID, j.ValueError = value.SchemaID, value.Failure; value.IsJSON() {
 		j.Value, j.ValueBase64 = bytes.Clone(r.Value), nil
 	}
 	return j
@@ -96,7 +120,7 @@ func (s *Encoder) Document(flag string, data *[]byte, raw json.RawMessage, from 
 	case s.Encode == nil:
 	case from.Message != "" && !strings.HasSuffix("."+from.Message, "."+strings.TrimPrefix(s.Message, ".")):
 		return fmt.Errorf("the record is a Protobuf %s: select it with --message or --key-message", from.Message)
-	case from.Failure != "" || raw == nil && *data != nil:
+	case from.Failure != "" || from.Decoder != "" || raw == nil && *data != nil:
 		return fmt.Errorf("%s takes JSON, not base64 or undecoded data", flag)
 	case *data != nil || from.SchemaID != "": // a decoded null is not a tombstone
 		*data = raw
