@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
+	"github.com/troupe-broker/troupe/transport/admin/recordfilter"
 	"github.com/troupe-broker/troupe/transport/admin/recordjson"
 )
 
@@ -40,6 +41,7 @@ type ConsumeFlags struct {
 	control    bool
 	stopOnLoss bool
 	decode     string
+	fields     fieldFlags
 }
 
 func Consume(a *shell.App) *cobra.Command {
@@ -53,6 +55,8 @@ func Consume(a *shell.App) *cobra.Command {
 			"  troupe consume orders -o @-1h:end -J           # the last hour, as JSON\n" +
 			"  troupe consume orders -f '%p@%o %k: %v\\n' -n 5  # rpk's format language\n" +
 			"  troupe consume 'order.*' -r --grep error\n" +
+			"  troupe consume orders --filter 'value.cents > 100'\n" +
+			"  troupe consume counts -J --key-decoder windowed --value-decoder int64\n" +
 			"  troupe consume jobs --share workers -n 1 --ack release   # print a record and release it\n" +
 			"  troupe consume jobs --share workers --exec ./work.sh     # its exit status acknowledges each record",
 		Args: shell.ArgCount(1, -1, "the name of at least one topic"), ValidArgsFunction: a.CompleteTopics,
@@ -80,6 +84,7 @@ func Consume(a *shell.App) *cobra.Command {
 		"fail if unread records are deleted or a log is truncated; default: warn")
 	fs.StringVar(&f.decode, "decode", "", "print data that has a schema id as JSON; `PART` is key, value or all")
 	fs.Lookup("decode").NoOptDefVal = "all"
+	f.fields.add(fs)
 	a.RegistryFlag(fs)
 	_ = cmd.RegisterFlagCompletionFunc("group", a.CompleteGroups)
 	_ = cmd.RegisterFlagCompletionFunc("share", a.CompleteGroups)
@@ -170,9 +175,10 @@ func (f *ConsumeFlags) filter() (func(*kgo.Record) bool, error) {
 	if err != nil {
 		return nil, problem.Usage("a Go regular expression", "bad --grep: %v", err)
 	}
+	match := recordfilter.Unescaping(re.Match)
 	return func(r *kgo.Record) bool {
-		return re.Match(r.Value) || re.Match(r.Key) || slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
-			return re.MatchString(h.Key) || re.Match(h.Value)
+		return match(r.Value) || match(r.Key) || slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
+			return re.MatchString(h.Key) || match(h.Value)
 		})
 	}, nil
 }
@@ -192,7 +198,7 @@ func (s *Sink) put(r *kgo.Record) error {
 	if s.Full || r.Attrs.IsControl() && !s.control {
 		return nil
 	}
-	if err := s.decoder.decode(r); err != nil || !s.Keep(r) {
+	if selected, err := s.decoder.decode(r); err != nil || !selected || !s.Keep(r) {
 		return err
 	}
 	if s.Left > 0 {

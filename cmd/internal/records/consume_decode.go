@@ -18,25 +18,31 @@ import (
 // decodeWarningsMax bounds the warnings about single records; the rest are only counted.
 const decodeWarningsMax = 10
 
-// decoder implements consume --decode. What it cannot decode keeps its bytes and is reported. A failure of the registry
-// stops the command before the record is printed or committed.
+// decoder implements consume --decode, the named decoders and --filter. What it cannot decode keeps its bytes and is
+// reported. A failure of the registry stops the command before the record is printed or committed.
 type decoder struct {
 	app          *shell.App
 	ctx          context.Context
 	codec        *codec.Codec
 	keys, values bool
-	failed       int // records
+	failed       int     // records
+	fields       *fields // nil without their flags
 }
 
 // decodedRecord travels to the printers in the record's context, with its zero value as the key.
 type decodedRecord struct{ key, value recordjson.Decoded }
 
-// newDecoder returns nil without --decode.
-func newDecoder(a *shell.App, ctx context.Context, f *ConsumeFlags) (*decoder, error) {
-	d := &decoder{app: a, ctx: ctx, keys: f.decode == "key", values: f.decode != "key"}
+// newDecoder returns nil if no flag needs one.
+func newDecoder(a *shell.App, ctx context.Context, f *ConsumeFlags) (d *decoder, err error) {
+	d = &decoder{app: a, ctx: ctx, keys: f.decode == "key", values: f.decode != "key" && f.decode != ""}
+	if d.fields, err = newFields(ctx, f); err != nil {
+		return nil, err
+	}
 	switch f.decode {
 	case "":
-		return nil, nil
+		if d.fields == nil {
+			return nil, nil
+		}
 	case "all":
 		d.keys = f.format != "" || f.grep != "" || f.output != "" && f.output != "value" // otherwise they are unused
 	case "key", "value":
@@ -48,19 +54,26 @@ func newDecoder(a *shell.App, ctx context.Context, f *ConsumeFlags) (*decoder, e
 	return d, err
 }
 
-// decode replaces the key and value of r with JSON.
-func (d *decoder) decode(r *kgo.Record) (err error) {
+// decode replaces the key and value of r with JSON, and reports whether --filter selects it.
+func (d *decoder) decode(r *kgo.Record) (selected bool, err error) {
 	if d == nil || r.Attrs.IsControl() {
-		return nil
+		return d == nil || d.fields == nil || d.fields.expression == nil, nil
 	}
 	var result decodedRecord
-	if header := recordjson.LastHeader(r, frame.KeyHeader); d.keys {
+	var keyDone, valueDone bool
+	if d.fields != nil {
+		if selected, err = d.applyFields(r, &result); !selected || err != nil {
+			return false, err
+		}
+		keyDone, valueDone = d.fields.showsKey, d.fields.showsValue
+	}
+	if header := recordjson.LastHeader(r, frame.KeyHeader); d.keys && !keyDone {
 		// Plain keys are usual beside values with a schema.
 		if _, _, plain := frame.Split(r.Key, nil); plain == nil || header != nil || !d.values {
 			result.key, err = d.replace(r, "key", &r.Key, header)
 		}
 	}
-	if d.values && err == nil {
+	if d.values && !valueDone && err == nil {
 		result.value, err = d.replace(r, "value", &r.Value, recordjson.LastHeader(r, frame.ValueHeader))
 	}
 	if result.key.Failure != "" || result.value.Failure != "" {
@@ -70,7 +83,7 @@ func (d *decoder) decode(r *kgo.Record) (err error) {
 		r.Context = d.ctx
 	}
 	r.Context = context.WithValue(r.Context, decodedRecord{}, result)
-	return err
+	return true, err
 }
 
 func (d *decoder) replace(r *kgo.Record, part string, data *[]byte, header []byte) (recordjson.Decoded, error) {
@@ -78,23 +91,31 @@ func (d *decoder) replace(r *kgo.Record, part string, data *[]byte, header []byt
 		return recordjson.Decoded{}, nil
 	}
 	result, err := recordjson.Decode(d.ctx, d.codec, r.Topic+"-"+part, data, header)
+	return result, d.report(r, part, err)
+}
+
+// report warns of a key or value that was not decoded, and returns an error if the registry failed.
+func (d *decoder) report(r *kgo.Record, part string, err error) error {
 	if err == nil {
-		return result, nil
+		return nil
 	}
 	where := fmt.Sprintf("cannot decode the %s at offset %d of %s-%d", part, r.Offset, r.Topic, r.Partition)
 	if errors.Is(err, codec.ErrRegistry) {
-		return recordjson.Decoded{}, shell.RegistryProblem(fmt.Errorf("%s: %w", where, err))
+		return shell.RegistryProblem(fmt.Errorf("%s: %w", where, err))
 	}
 	if d.failed < decodeWarningsMax {
 		d.app.Say("warning: %s: %v", where, err)
 	} else if d.failed == decodeWarningsMax {
 		d.app.Say("warning: more records cannot be decoded; their number follows at the end")
 	}
-	return result, nil
+	return nil
 }
 
 // finish adds the undecoded records to err, the result of consuming.
 func (d *decoder) finish(err error) error {
+	if d != nil && d.fields != nil {
+		err = d.finishFilter(err)
+	}
 	if d == nil || d.failed == 0 {
 		return err
 	}
