@@ -1,12 +1,38 @@
 package config
 
 import (
+	"maps"
 	"net/netip"
+	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-const consoleListener = "console.listener"
+const (
+	consoleListener = "console.listener"
+	oidcIssuer      = "console.oidc.issuer.url"
+)
+
+var (
+	pathPrefix = Valid{Rule: "a path such as /kafka, outside /api and /assets", ok: func(v value) bool {
+		first, _, _ := strings.Cut(strings.TrimPrefix(v.text, "/"), "/")
+		plain, _ := regexp.MatchString(`^(/[\w~-][\w.~-]*)*/?$`, v.text)
+		return plain && first != "api" && first != "assets"
+	}}
+	issuerURL = Valid{Rule: "an https URL without a query, or an http URL on loopback", ok: func(v value) bool {
+		u, err := url.Parse(v.text)
+		return v.text == "" ||
+			err == nil && webAddress.ok(v) && u.RawQuery == "" && u.User == nil && !OAuth{KeysURL: v.text}.KeysInCleartext()
+	}}
+	oidcParameters = Valid{Rule: "NAME=VALUE&..., without the parameters of the flow itself", ok: func(v value) bool {
+		query, err := url.ParseQuery(v.text)
+		own := "client_id client_secret scope state redirect_uri response_type response_mode code_challenge " +
+			"code_challenge_method"
+		repeated := slices.ContainsFunc(slices.Collect(maps.Values(query)), func(all []string) bool { return len(all) > 1 })
+		return err == nil && !repeated && !slices.ContainsFunc(strings.Fields(own), query.Has)
+	}}
+)
 
 // ConsoleListeners returns the listener of the web console, or none.
 func (b *Broker) ConsoleListeners() []Listener {
@@ -47,6 +73,21 @@ func (b *Broker) checkConsole() error {
 			return unhonoured(consoleListener, "the console would receive passwords in cleartext: set "+
 				"console.security.protocol=SSL, bind it to localhost, or set sasl.secrets.without.tls=true")
 		}
+		if err := b.checkOIDC(target); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *Broker) checkOIDC(target Listener) error {
+	switch issuer, client := b.String(oidcIssuer), b.String("console.oidc.client.id"); {
+	case issuer == "" && client == "":
+	case issuer == "" || client == "":
+		return unhonoured(oidcIssuer, "sign-in by redirect needs both this and console.oidc.client.id")
+	case !target.Authenticates() || !slices.Contains(b.SaslMechanisms(target.Name), SaslOAuthBearer):
+		return unhonoured(oidcIssuer, "the console presents tokens to the listener "+target.Name+
+			", which does not accept them: add OAUTHBEARER to its sasl.enabled.mechanisms")
 	}
 	return nil
 }

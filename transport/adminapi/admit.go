@@ -29,7 +29,8 @@ func (s *Server) checkSource(r *http.Request) *apiError {
 		r.Header.Get("Origin") == "" && !strings.HasPrefix(r.URL.Path, "/api/")
 	switch {
 	case source.CrossSite && !link:
-		return refuse(http.StatusForbidden, "cross-site requests are not allowed", "")
+		return refuse(http.StatusForbidden, "cross-site requests are not allowed",
+			"behind a proxy, add the name in the browser's address to the broker's console.allowed.hosts")
 	case !source.Local && (!s.config.SignIn || s.config.AdmitRemote == nil):
 		return refuse(http.StatusForbidden, "this console serves only its own machine",
 			"use an SSH tunnel, or console.listener on a broker that was started with --secure")
@@ -80,7 +81,16 @@ func (c *caller) authenticate(ctx context.Context) error {
 	if c.request.Header.Get("Authorization") != "" {
 		return c.actAs(ctx, headerCredentials(c.request))
 	}
-	err := c.actAs(ctx, c.server.sessions.find(c.sessionID(), c.server.now()))
+	user, grant := c.server.sessions.find(c.sessionID(), c.server.now())
+	var err error
+	if grant != nil {
+		if user.Token, err = grant.Token(ctx); err != nil {
+			err = explainProvider(err)
+		}
+	}
+	if err == nil {
+		err = c.actAs(ctx, user)
+	}
 	if unauthenticated(err) {
 		c.server.sessions.end(c.sessionID())
 	}

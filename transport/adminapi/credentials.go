@@ -39,6 +39,12 @@ func (c credentials) valid() bool {
 		!strings.ContainsAny(c.User+c.Password+c.Token, "\x00\x01")
 }
 
+// sameUser is also true for two tokens of one subject, so that a user cannot displace the sessions of others.
+func (c credentials) sameUser(other credentials) bool {
+	subject := tokenUser(c.Token, "sub")
+	return c == other || subject != "" && subject == tokenUser(other.Token, "sub")
+}
+
 func (c credentials) mechanisms() []sasl.Mechanism {
 	if c.Token != "" {
 		return []sasl.Mechanism{oauth.Auth{Token: c.Token}.AsMechanism()}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/transport/admin"
+	"github.com/troupe-broker/troupe/transport/adminapi/internal/oidc"
+	"github.com/troupe-broker/troupe/transport/httpserver"
 )
 
 // Config configures a Server.
@@ -26,6 +28,9 @@ type Config struct {
 	// is empty for a token, and the address is invalid behind a proxy.
 	AdmitRemote func(user string, from netip.Addr) error
 	Hosts       []string // accepted in the Host header, besides localhost and the server's address
+	OIDC        *OIDC    // adds sign-in by redirect; may be nil
+	UserClaim   string   // has the user's name in a token; default "sub"
+	PathPrefix  string   // under which the console is served too, such as /kafka
 
 	ReadOnly     bool // refuse every change
 	HideContents bool // refuse to show keys, values and headers
@@ -50,6 +55,7 @@ type Server struct {
 	routes   sync.Once // registered at the first request, which keeps that work out of a broker's start
 	clients  *clientPool
 	sessions sessionStore
+	provider *oidc.Provider // nil without Config.OIDC
 	running  context.Context
 	stop     context.CancelFunc
 }
@@ -61,6 +67,9 @@ func New(config Config) *Server {
 	}
 	s := &Server{config: config, mux: http.NewServeMux()}
 	s.clients = newClientPool(config.Kafka)
+	if config.SignIn {
+		s.provider = config.OIDC.provider(config.Kafka.Now)
+	}
 	s.running, s.stop = context.WithCancel(context.Background())
 	if config.Demo != nil {
 		s.mux.Handle(apiPrefix+"/demo", config.Demo)
@@ -76,6 +85,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for name, value := range securityHeaders {
 		w.Header().Set(name, value)
 	}
+	r = httpserver.WithoutPrefix(r, s.config.PathPrefix)
 	if refused := s.checkSource(r); refused != nil {
 		w.Header().Set("Connection", "close")
 		refused.write(w)

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/transport/adminapi/internal/oidc"
 )
 
 func sessionRoutes() []route {
@@ -14,13 +16,16 @@ func sessionRoutes() []route {
 		get("/session", "Show the user and what this console offers", getSession).withoutClient(),
 		post("/session", "Sign in and get a session cookie", signIn).withoutClient().withBodyMax(32 << 10),
 		del("/session", "Sign out", signOut).withoutClient(),
+		post("/oidc", "Begin a browser's sign-in at the identity provider", beginSignIn).withoutClient(),
+		put("/oidc", "Finish that sign-in", finishSignIn).withoutClient().withBodyMax(32 << 10),
 	}
 }
 
 type session struct {
-	User           string `json:"user" doc:"Empty without authentication, and with a token."`
+	User           string `json:"user" doc:"Empty without authentication."`
 	Authentication bool   `json:"authentication" doc:"Users sign in to this console."`
 	SignInRequired bool   `json:"sign_in_required" doc:"The request has no valid session; the rest is empty."`
+	OIDC           bool   `json:"oidc,omitempty" doc:"Set with sign_in_required if an identity provider is configured."`
 	ReadOnly       bool   `json:"read_only"`
 	HideContents   bool   `json:"hide_contents"`
 	Registry       bool   `json:"registry"`
@@ -32,7 +37,11 @@ type session struct {
 	Version        string `json:"version"`
 }
 
-var signedOut = session{Authentication: true, SignInRequired: true}
+const sessionCookie = "troupe_session"
+
+func (c *caller) signedOut() session {
+	return session{Authentication: true, SignInRequired: true, OIDC: c.server.provider != nil}
+}
 
 func getSession(ctx context.Context, c *caller, _ *struct{}) (session, error) {
 	if !c.server.config.SignIn {
@@ -40,7 +49,7 @@ func getSession(ctx context.Context, c *caller, _ *struct{}) (session, error) {
 	}
 	err := c.authenticate(ctx)
 	if unauthenticated(err) && c.request.Header.Get("Authorization") == "" {
-		return signedOut, nil
+		return c.signedOut(), nil
 	}
 	return c.session(), err
 }
@@ -52,9 +61,14 @@ func signIn(ctx context.Context, c *caller, in *struct{ Body credentials }) (ses
 	if err := c.actAs(ctx, in.Body); err != nil {
 		return session{}, err
 	}
+	return c.beginSession(nil), nil
+}
+
+// beginSession gives the browser a cookie for the caller's credentials.
+func (c *caller) beginSession(grant *oidc.Grant) session {
 	c.server.sessions.end(c.sessionID())
-	c.setCookie(c.server.sessions.begin(in.Body, c.server.now()), sessionLifetime)
-	return c.session(), nil
+	c.setCookie(sessionCookie, c.server.sessions.begin(c.credentials, grant, c.server.now()), sessionLifetime)
+	return c.session()
 }
 
 func signOut(_ context.Context, c *caller, _ *struct{}) (session, error) {
@@ -62,14 +76,15 @@ func signOut(_ context.Context, c *caller, _ *struct{}) (session, error) {
 		return c.session(), nil
 	}
 	c.server.sessions.end(c.sessionID())
-	c.setCookie("", -time.Second)
-	return signedOut, nil
+	c.setCookie(sessionCookie, "", -time.Second)
+	return c.signedOut(), nil
 }
 
 func (c *caller) session() session {
 	config := c.server.config
+	user := cmp.Or(c.credentials.User, tokenUser(c.credentials.Token, cmp.Or(config.UserClaim, "sub")))
 	return session{
-		User: cmp.Or(c.credentials.User, config.Kafka.User), Authentication: config.SignIn,
+		User: cmp.Or(user, config.Kafka.User), Authentication: config.SignIn,
 		ReadOnly: config.ReadOnly, HideContents: config.HideContents,
 		Registry: config.Registry.url() != "", Connect: config.Connect.url() != "", Demo: config.Demo != nil,
 		Bootstrap: cmp.Or(config.Bootstrap, strings.Join(config.Kafka.Brokers, ",")), Version: config.Kafka.Version,
@@ -86,22 +101,27 @@ func withoutCredentials(address string) string {
 }
 
 // cookieName includes the port, because browsers share cookies among the consoles of one host.
-func (c *caller) cookieName() string {
-	return "troupe_session" + (&url.URL{Host: c.request.Host}).Port()
+func (c *caller) cookieName(name string) string {
+	return name + (&url.URL{Host: c.request.Host}).Port()
 }
 
-func (c *caller) sessionID() string {
-	cookie, err := c.request.Cookie(c.cookieName())
+func (c *caller) cookie(name string) string {
+	cookie, err := c.request.Cookie(c.cookieName(name))
 	if err != nil {
 		return ""
 	}
 	return cookie.Value
 }
 
-func (c *caller) setCookie(id string, lifetime time.Duration) {
+func (c *caller) sessionID() string { return c.cookie(sessionCookie) }
+
+// setCookie sets no path. The default is the directory of the route as the browser sees it: /api/v1 under any prefix.
+// Likewise the page's origin decides whether the cookie needs TLS, because a proxy may use another scheme.
+func (c *caller) setCookie(name, value string, lifetime time.Duration) {
+	origin := c.request.Header.Get("Origin")
 	http.SetCookie(c.response, &http.Cookie{
-		Name: c.cookieName(), Value: id, Path: apiPrefix, MaxAge: int(lifetime.Seconds()),
+		Name: c.cookieName(name), Value: value, MaxAge: int(lifetime.Seconds()),
 		HttpOnly: true, SameSite: http.SameSiteStrictMode,
-		Secure: c.request.TLS != nil || strings.HasPrefix(c.request.Header.Get("Origin"), "https:"),
+		Secure: strings.HasPrefix(origin, "https:") || origin == "" && c.request.TLS != nil,
 	})
 }

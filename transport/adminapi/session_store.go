@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/troupe-broker/troupe/transport/adminapi/internal/oidc"
 )
 
 const (
@@ -17,6 +19,7 @@ const (
 type storedSession struct {
 	id      [sha256.Size]byte // hashed, so that the time of a comparison reveals nothing
 	user    credentials
+	grant   *oidc.Grant // renews the user's token; may be nil
 	expires time.Time
 }
 
@@ -26,12 +29,12 @@ type sessionStore struct {
 	sessions []storedSession // oldest first
 }
 
-func (s *sessionStore) begin(user credentials, now time.Time) (id string) {
+func (s *sessionStore) begin(user credentials, grant *oidc.Grant, now time.Time) (id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var own []int
 	for i, other := range s.sessions {
-		if other.user == user {
+		if other.user.sameUser(user) {
 			own = append(own, i)
 		}
 	}
@@ -41,19 +44,19 @@ func (s *sessionStore) begin(user credentials, now time.Time) (id string) {
 		s.sessions = slices.Delete(s.sessions, 0, 1)
 	}
 	id = rand.Text()
-	s.sessions = append(s.sessions, storedSession{sha256.Sum256([]byte(id)), user, now.Add(sessionLifetime)})
+	s.sessions = append(s.sessions, storedSession{sha256.Sum256([]byte(id)), user, grant, now.Add(sessionLifetime)})
 	return id
 }
 
 // find returns empty credentials for an unknown or expired session.
-func (s *sessionStore) find(id string, now time.Time) credentials {
+func (s *sessionStore) find(id string, now time.Time) (credentials, *oidc.Grant) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sessions = slices.DeleteFunc(s.sessions, func(e storedSession) bool { return !now.Before(e.expires) })
 	if i := slices.IndexFunc(s.sessions, hasSessionID(id)); i >= 0 {
-		return s.sessions[i].user
+		return s.sessions[i].user, s.sessions[i].grant
 	}
-	return credentials{}
+	return credentials{}, nil
 }
 
 func (s *sessionStore) end(id string) {

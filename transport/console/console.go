@@ -33,7 +33,6 @@ var (
 // Handler serves the bundle under /assets/, and the application at every other path outside /api/, so that deep
 // links work. The caller adds the security headers.
 func Handler() http.Handler {
-	page := file("text/html", index)
 	assets := map[string]http.HandlerFunc{
 		"/assets/app.js":       file("text/javascript", script),
 		"/assets/app.css":      file("text/css", style),
@@ -50,7 +49,7 @@ func Handler() http.Handler {
 		case assets[path] != nil:
 			assets[path](w, r)
 		default:
-			page(w, r)
+			servePage(w, r)
 		}
 	})
 }

@@ -24,6 +24,9 @@ func SourceOf(r *http.Request, hosts []string) Source {
 	if slices.ContainsFunc(hosts, func(host string) bool { return namesHost(r, host) }) {
 		s.ForeignHost = false
 	}
+	if s.CrossSite && sameOriginBehindProxy(r, hosts) {
+		s.CrossSite = false
+	}
 	if remote, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && !httpserver.Forwarded(r) {
 		s.Address = remote.Addr().Unmap()
 		s.Local = isLocal(r, s.Address)
@@ -33,4 +36,19 @@ func SourceOf(r *http.Request, hosts []string) Source {
 
 func namesHost(r *http.Request, host string) bool {
 	return strings.EqualFold((&url.URL{Host: r.Host}).Hostname(), host)
+}
+
+// sameOriginBehindProxy reports whether a page of one of the server's names sent the request to its own origin, while a
+// proxy changed the Host header. Browsers omit Sec-Fetch-Site without TLS. X-Requested-With proves the same, because a
+// page can send it to another origin only after a CORS preflight, which no service here grants.
+func sameOriginBehindProxy(r *http.Request, hosts []string) bool {
+	site := r.Header.Get("Sec-Fetch-Site")
+	origin, err := url.Parse(r.Header.Get("Origin"))
+	if err != nil || origin.Host == "" || site != "same-origin" && (site != "" || r.Header["X-Requested-With"] == nil) {
+		return false
+	}
+	page := r.WithContext(r.Context())
+	page.Host = origin.Host
+	named := func(host string) bool { return namesHost(page, host) }
+	return !foreignHost(page, "localhost") || slices.ContainsFunc(hosts, named)
 }

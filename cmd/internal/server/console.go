@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -63,7 +64,8 @@ func (b *broker) consoleConfig(n *node.Node) adminapi.Config {
 		Kafka:    admin.Config{Brokers: []string{reachedAt(s, target, n.KafkaAddresses())}, Version: shell.Version},
 		ReadOnly: s.Bool("console.read.only"), HideContents: s.Bool("console.hide.record.contents"),
 		SignIn: target.Authenticates(), AdmitRemote: b.checkHostACLs(n), Pages: consolePages(),
-		Hosts: slices.Concat(s.List("console.allowed.hosts"), []string{s.ConsoleListeners()[0].Host}),
+		Hosts:      slices.Concat(s.List("console.allowed.hosts"), []string{s.ConsoleListeners()[0].Host}),
+		PathPrefix: s.String("console.path.prefix"), UserClaim: s.OAuth(target.Name).Subject, OIDC: b.consoleOIDC(),
 	}
 	if c.SignIn {
 		c.Hosts, _ = hostsOf(s, c.Hosts...) // the address that a request arrives on is accepted anyway
@@ -79,6 +81,27 @@ func (b *broker) consoleConfig(n *node.Node) adminapi.Config {
 		c.Connect = ownUpstream(workerListeners(b.worker.settings)[0], httpsSettings(b.worker.settings))
 	}
 	return c
+}
+
+// consoleOIDC returns nil without an identity provider.
+func (b *broker) consoleOIDC() *adminapi.OIDC {
+	s := b.settings
+	if s.String("console.oidc.issuer.url") == "" {
+		return nil
+	}
+	o := &adminapi.OIDC{
+		Issuer: s.String("console.oidc.issuer.url"), ClientID: s.String("console.oidc.client.id"),
+		ClientSecret: s.String("console.oidc.client.secret"), UseIDToken: s.String("console.oidc.token") == "id",
+		Scopes: s.List("console.oidc.scopes"),
+	}
+	o.Parameters, _ = url.ParseQuery(s.String("console.oidc.parameters")) // the setting is validated
+	if file := caFile(s.String("console.oidc.ca.location")); file != "" {
+		if _, err := file.pool(); err != nil {
+			b.log.Warn("users cannot sign in by redirect until console.oidc.ca.location is readable", "error", err)
+		}
+		o.Transport = file
+	}
+	return o
 }
 
 // consolePages loads the pages at the first request, which keeps that work out of the broker's start.

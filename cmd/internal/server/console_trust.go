@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/textfile"
 	"github.com/troupe-broker/troupe/transport/adminapi"
 	"github.com/troupe-broker/troupe/transport/ssl"
 )
@@ -80,4 +82,32 @@ func ownUpstream(listener string, settings ssl.Settings) adminapi.Upstream {
 	}}
 	transport := &http.Transport{TLSClientConfig: pinned, IdleConnTimeout: time.Minute}
 	return adminapi.Upstream{URL: at.String, Transport: transport, Trusted: true}
+}
+
+// caFile is an http.RoundTripper that trusts the certificates in a PEM file. It reads the file for each request, which
+// suits the few that a sign-in takes.
+type caFile string
+
+func (f caFile) pool() (*x509.CertPool, error) {
+	content, err := bounded.ReadFile(string(f), 4<<20)
+	if err != nil {
+		return nil, err
+	}
+	text, err := textfile.Decode(string(f), content)
+	pool := x509.NewCertPool()
+	if err == nil && !pool.AppendCertsFromPEM([]byte(text)) {
+		err = errors.New(string(f) + " has no PEM certificate")
+	}
+	return pool, err
+}
+
+func (f caFile) RoundTrip(r *http.Request) (*http.Response, error) {
+	roots, err := f.pool()
+	if err != nil {
+		return nil, err
+	}
+	transport := http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: roots}, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
+	}
+	return transport.RoundTrip(r)
 }

@@ -1,5 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import type { components } from "../openapi";
+import { base } from "./router";
 
 /** The types of the OpenAPI document, by name. */
 export type Schemas = components["schemas"];
@@ -34,22 +35,33 @@ export function withQuery(url: string, query: Query): string {
 const exact = (_: string, value: unknown, context?: { source?: string }) =>
   Number.isInteger(value) && !Number.isSafeInteger(value) ? (context?.source ?? value) : value;
 
-/** Calls a route under /api/v1. A Blob is sent as it is, any other body as JSON. */
-export async function api<T>(method: string, url: string, body?: unknown, signal?: AbortSignal): Promise<T> {
-  const response = await fetch(`/api/v1${url}`, {
+async function bodyOf(response: Response) {
+  const text = await response.text();
+  return text && response.headers.get("Content-Type")?.includes("json") ? JSON.parse(text, exact) : text;
+}
+
+/** Calls a route under /api/v1, and throws unless it succeeds. A Blob is sent as it is, any other body as JSON. */
+export async function request(method: string, url: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
+  const json = body !== undefined && !(body instanceof Blob);
+  const response = await fetch(`${base}/api/v1${url}`, {
     method,
     signal,
-    headers: body === undefined || body instanceof Blob ? {} : { "Content-Type": "application/json" },
+    // Behind a proxy without TLS, only this header tells the server that the request is not cross-site.
+    headers: { "X-Requested-With": "console", ...(json && { "Content-Type": "application/json" }) },
     body: body instanceof Blob ? body : JSON.stringify(body),
   }).catch(() => {
     throw new ApiError(0, "Cannot reach the console's server", "", "check that troupe is running");
   });
-  const text = await response.text();
-  const data = text && response.headers.get("Content-Type")?.includes("json") ? JSON.parse(text, exact) : text;
-  if (response.ok) return data;
+  if (response.ok) return response;
   if (response.status === 401 && url !== "/session") dispatchEvent(new Event("unauthenticated"));
-  throw new ApiError(response.status, data.what ?? (text || response.statusText), data.why, data.next);
+  const data = await bodyOf(response);
+  // A proxy's own error is a page.
+  const other = typeof data === "string" && /^[^<]/.test(data) ? data : `HTTP status ${response.status}`;
+  throw new ApiError(response.status, data.what ?? other, data.why, data.next);
 }
+
+export const api = <T>(method: string, url: string, body?: unknown, signal?: AbortSignal): Promise<T> =>
+  request(method, url, body, signal).then(bodyOf);
 
 export type Resource<T> = { data?: T; error?: ApiError; reload: () => void };
 

@@ -1,5 +1,18 @@
-import type { ComponentChildren } from "preact";
+import { type ComponentChildren, options } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
+
+/** The path under which a proxy serves the console, such as "/kafka", or "". Only this file and api.ts know of it. */
+export const base = new URL("..", (document.currentScript as HTMLScriptElement).src).pathname.slice(0, -1);
+
+/** Adds the prefix to a path that starts at the console's root. */
+export const withBase = (url: string) => (/^\/(?!\/)/.test(url) ? base + url : url);
+
+// Every link and image gets the prefix, so that no page can forget it.
+options.vnode = ({ type, props }) => {
+  const name = type === "a" ? "href" : type === "img" ? "src" : "";
+  const attributes = props as Record<string, unknown>;
+  if (typeof attributes[name] === "string") attributes[name] = withBase(attributes[name]);
+};
 
 /** A page. Each `:parameter` of the pattern is passed to `render`, decoded, in order. */
 export type Route = [pattern: string, render: (...parameters: string[]) => ComponentChildren];
@@ -13,20 +26,22 @@ export function match(pattern: string, pathname: string): string[] | undefined {
 }
 
 export function navigate(url: string, replace = false) {
-  history[replace ? "replaceState" : "pushState"](null, "", url);
+  history[replace ? "replaceState" : "pushState"](null, "", withBase(url));
   dispatchEvent(new PopStateEvent("popstate"));
 }
 
 /** Follows plain links to pages without loading the document again. */
 export function followLink(event: MouseEvent) {
   const link = (event.target as Element).closest("a");
-  const href = link?.getAttribute("href") ?? "";
+  const written = link?.getAttribute("href") ?? "";
+  const href = written.startsWith(`${base}/`) ? written.slice(base.length) : written;
   if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
   if (!/^(\?|\/(?!\/|api\/|assets\/))/.test(href) || link?.hasAttribute("download")) return;
   event.preventDefault();
   navigate(href);
 }
 
+/** The page's URL, without the prefix. */
 export function useLocation(): URL {
   const [, setHref] = useState(location.href);
   useLayoutEffect(() => {
@@ -34,7 +49,9 @@ export function useLocation(): URL {
     addEventListener("popstate", update);
     return () => removeEventListener("popstate", update);
   }, []);
-  return new URL(location.href);
+  const url = new URL(location.href);
+  url.pathname = url.pathname.slice(base.length);
+  return url;
 }
 
 /** Changes query parameters of the page's URL; an empty value removes one. */
