@@ -1,5 +1,6 @@
 export * from "./api";
 export * from "./chart";
+export * from "./code";
 export * from "./dialog";
 export * from "./form";
 export * from "./format";

@@ -1,254 +1,153 @@
 import { useEffect, useState } from "preact/hooks";
-import {
-  Action,
-  Badge,
-  Checkbox,
-  CliHint,
-  type Column,
-  type Command,
-  count,
-  Dialog,
-  Empty,
-  ErrorState,
-  Field,
-  Missing,
-  Notice,
-  path,
-  plural,
-  type Query,
-  Select,
-  setParams,
-  Table,
-  timestamp,
-  useLocation,
-  useParam,
-  useSession,
-  withQuery,
-} from "../kit";
-import { ProduceDialog } from "./records_produce";
-import { pageSize, type Scan, type TopicRecord, useScan } from "./records_scan";
+import { Action, CliHint, CopyButton, Needs, setParams, useCan, useLocation, useSession } from "../kit";
+import { DecoderFields, linkTo, type Part, type ProtoFile, usedFiles, useView } from "./records_decoders";
+import type { FieldActions } from "./records_json";
+import { idOf, Omissions, Progress, RecordList } from "./records_list";
+import { RecordPanel } from "./records_panel";
+import { NewRecordDialog } from "./records_produce";
+import { pageSize, type TopicRecord, useScan } from "./records_scan";
+import { command, queryOf, type Search, SearchForm, searchFields } from "./records_search";
 import { ExportButton, ImportDialog } from "./records_transfer";
-import { Data, Hidden, RecordAt } from "./records_view";
+import { Hidden, RecordAt } from "./records_view";
 
-/** The search, which is kept in the page's URL. An empty field has its default. */
-const fields = ["start", "at", "partition", "match", "filter", "raw"] as const;
-type Search = Record<(typeof fields)[number], string>;
+type WriteProps = { topic: string; allowed: boolean; like?: TopicRecord; files?: ProtoFile[] };
 
-const starts = { "": "Newest", oldest: "Oldest", offset: "From offset", time: "From time", live: "Live tail" };
-const matches = { "": "Contains", key: "Key equals", regex: "Regex" };
-
-const position = ({ start, at }: Search) => ({ offset: at, time: `@${at}` })[start] ?? (start || "newest");
-
-function command(topic: string, search: Search): Command {
-  const from = { "": `--tail=${pageSize}`, live: "--offset=end" }[search.start] ?? `--offset=${position(search)}`;
-  const literal = search.filter.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&");
-  const grep = { regex: search.filter, key: `^${literal}$` }[search.match] ?? literal;
-  const partitions = search.partition ? ["-p", search.partition] : [];
-  const range = [search.filter && !search.start ? "--offset=start" : from, search.start !== "live" && "-e"];
-  return ["consume", topic, "-J", "--committed", ...range, ...partitions, ...(search.filter ? ["--grep", grep] : [])];
-}
-
-function SearchForm({ search, onSearch }: { search: Search; onSearch: (search: Search) => void }) {
-  const [edits, setEdits] = useState<Partial<Search>>({});
-  const draft = { ...search, ...edits };
-  const edit = (change: Partial<Search>) => setEdits({ ...edits, ...change });
-  const bind = (name: keyof Search) => ({ value: draft[name], onChange: (value: string) => edit({ [name]: value }) });
-  const apply = (change?: Partial<Search>) => {
-    setEdits({});
-    onSearch({ ...draft, at: draft.at.trim(), partition: draft.partition.replaceAll(" ", ""), ...change });
-  };
-  const submit = (event: Event) => {
-    event.preventDefault();
-    apply();
-  };
-  const setStart = (start: string) => apply({ start, at: { offset: "0", time: "-1h" }[start] ?? "" });
-  return (
-    <form class="toolbar record-fields" aria-label="Record search" onSubmit={submit}>
-      <Select label="Show" options={starts} value={draft.start} onChange={setStart} />
-      {draft.start === "offset" && <Field label="Offset" required placeholder="42 or 100:200" {...bind("at")} />}
-      {draft.start === "time" && <Field label="Time (UTC)" required placeholder="2026-05-01T10:00" {...bind("at")} />}
-      <Field label="Partitions" placeholder="all" {...bind("partition")} />
-      <Select label="Match" options={matches} {...bind("match")} />
-      <Field
-        label="Filter"
-        type="search"
-        placeholder={draft.match === "key" ? "the whole key" : "key, value or header"}
-        {...bind("filter")}
-      />
-      {useSession().registry && (
-        <Checkbox label="Decode" value={!draft.raw} onChange={(on) => apply({ raw: on ? "" : "1" })} />
-      )}
-      <button type="submit">Search</button>
-    </form>
-  );
-}
-
-const columns: Column<TopicRecord>[] = [
-  { title: "Time (UTC)", cell: (r) => <span class="muted">{timestamp(r.timestamp ?? 0).replace("Z", "")}</span> },
-  { title: "Partition", numeric: true, cell: (r) => r.partition },
-  {
-    title: "Offset",
-    numeric: true,
-    cell: (r) => (
-      <button
-        type="button"
-        class="small"
-        aria-label={`Open offset ${r.offset} of partition ${r.partition}`}
-        onClick={() => setParams({ record: `${r.partition}:${r.offset}` })}
-      >
-        {r.offset}
-      </button>
-    ),
-  },
-  { title: "Key", cell: (r) => <Data of={r} part="key" /> },
-  { title: "Value", cell: (r) => <Data of={r} part="value" /> },
-];
-
-function Progress({ scan, live }: { scan: Scan; live: boolean }) {
-  const total = scan.scanned + Number(scan.last?.remaining ?? 0);
-  return (
-    <div class="row record-progress" aria-busy={scan.running && !scan.last}>
-      {live && <Badge tone={scan.running ? "ok" : "neutral"}>{scan.running ? "Live" : "Stopped"}</Badge>}
-      {!live && scan.unfinished && <progress aria-label="Search progress" value={scan.scanned} max={total || 1} />}
-      <span class="muted">
-        {plural(scan.rows.length, "record")}
-        {!live && total > 0 && ` · scanned ${count(scan.scanned)} of ${plural(total, "offset")}`}
-      </span>
-      {scan.unfinished && (
-        <button type="button" class="small" onClick={scan.toggle}>
-          {scan.running ? "Stop" : "Resume"}
-        </button>
-      )}
-    </div>
-  );
-}
-
-/** Says what the list leaves out. */
-const Omissions = ({ scan, live, filtered }: { scan: Scan; live: boolean; filtered: boolean }) => (
+const WriteActions = ({ topic, allowed, like, files }: WriteProps) => (
   <>
-    <ErrorState error={scan.error} />
-    <Missing items={scan.missing} />
-    {scan.skipped > 0 && (
-      <Notice tone="warn">
-        Skipped {plural(scan.skipped, "offset")}{" "}
-        {live ? "to keep up. Choose Newest to read or search all records." : "that were deleted during the search."}
-      </Notice>
-    )}
-    {!live && scan.last?.uncommitted && (
-      <Notice>Open transactions hold back {plural(scan.last.uncommitted, "newer offset")}.</Notice>
-    )}
-    {filtered && scan.undecoded > 0 && (
-      <Notice tone="warn">Some keys or values could not be decoded, and were searched as bytes.</Notice>
-    )}
-  </>
-);
-
-function NoRecords({ scan, search }: { scan: Scan; search: Search }) {
-  if (scan.error || !scan.last) return null;
-  if (search.start === "live") return <Empty title="Waiting for new records" />;
-  if (!scan.ended) return <Empty title="No matches so far" />;
-  if (search.filter)
-    return <Empty title="No matching records">The filter is case-sensitive; a regex with (?i) is not.</Empty>;
-  return (
-    <Empty title="No records">
-      {search.at ? "Try an earlier start." : "Produce one, or choose Live tail to watch them arrive."}
-    </Empty>
-  );
-}
-
-const WriteActions = ({ topic }: { topic: string }) => (
-  <>
-    <Action label="Import">
+    <Action label="Import" allowed={allowed}>
       <ImportDialog topic={topic} />
     </Action>
-    <Action label="Produce record" class="primary">
-      <ProduceDialog topic={topic} />
+    <Action label="Produce record" class="primary" allowed={allowed}>
+      <NewRecordDialog topic={topic} like={like} files={files} />
     </Action>
   </>
 );
 
-function Results({ topic, search, query }: { topic: string; search: Search; query: Query }) {
-  const [first, setFirst] = useState(0);
-  const live = search.start === "live";
-  const url = withQuery(path`/topics/${topic}/records`, { ...query, preview: 256, budget_ms: !!search.filter && 400 });
-  const end = first + pageSize;
-  const scan = useScan(url, live, end);
-  const more = scan.rows.length > end || (!scan.ended && !scan.unfinished);
+/** The decoders that the server guessed for the rows. */
+function guessed(rows: TopicRecord[], part: Part): string | undefined {
+  const of = (r: TopicRecord) => (r[`${part}_schema_id`] ? "schema" : (r[`${part}_decoder`] ?? (r[part] && "text")));
+  const names = [...new Set(rows.map(of).filter(Boolean))];
+  return names.length > 1 ? "mixed" : (names[0] as string | undefined);
+}
+
+/** Counts the times that the records should be read again. */
+function useRounds(live: boolean): [number, () => void] {
+  const [round, setRound] = useState(0);
+  const reload = () => setRound((n) => n + 1);
+  useEffect(() => {
+    if (!live) addEventListener("refresh", reload);
+    return () => removeEventListener("refresh", reload);
+  }, [live]);
+  return [round, reload];
+}
+
+function Browser({ topic, mayWrite }: { topic: string; mayWrite: boolean }) {
+  const { searchParams } = useLocation();
+  const search = Object.fromEntries(searchFields.map((name) => [name, searchParams.get(name) ?? ""])) as Search;
+  const [view, setView] = useView(topic);
+  const [round, reload] = useRounds(search.start === "live");
+  const page = Math.max(1, Math.trunc(Number(searchParams.get("page"))) || 1);
+  const filtered = !!(search.filter || search.where);
+  const query = queryOf(search, view);
+  const listQuery = { ...query, columns: view.columns, preview: 256, budget_ms: filtered && 400 };
+  const selected = searchParams.get("record") ?? "";
+  const [wantsNext, setWantsNext] = useState(false); // while the next page loads
+  const scan = useScan(topic, listQuery, usedFiles(view), page * pageSize + Number(wantsNext), round);
+  const at = scan.rows.findIndex((r) => idOf(r) === selected);
+  const setPage = (n: number) => setParams({ page: n > 1 ? String(n) : "" });
+  const select = (index: number) => {
+    const row = scan.rows[index];
+    setWantsNext(!row && !scan.ended && !scan.live);
+    if (!row) return;
+    setPage(1 + Math.floor(index / pageSize));
+    setParams({ record: idOf(row) });
+  };
+  useEffect(() => {
+    if (wantsNext) select(at + 1);
+  }, [scan.last]);
+  const close = () => {
+    document.querySelector<HTMLElement>('.record-offset[aria-current="true"]')?.focus();
+    setWantsNext(false);
+    setParams({ record: "" });
+  };
+  const onSearch = ({ columns, ...next }: Search & { columns: string }) => {
+    setParams({ ...next, page: "" });
+    if (columns !== view.columns) setView({ columns });
+    reload();
+  };
+  const actions: FieldActions = {
+    filter(path, literal) {
+      const before = /\|\||\?/.test(search.where) ? `(${search.where})` : search.where;
+      setParams({ where: `${before && `${before} && `}${path} == ${literal}`, page: "" });
+    },
+    column(path) {
+      const shown = scan.last?.columns ?? [];
+      if (!shown.includes(path)) setView({ columns: [...shown, path].join(", ") });
+    },
+  };
+  const [partition, offset] = selected.split(":");
+  const more = scan.rows.length > page * pageSize || (!scan.ended && !scan.unfinished);
+  const guesses = { key: guessed(scan.rows, "key"), value: guessed(scan.rows, "value") };
+  const decoded = Object.values(guesses).some((name) => name && name !== "text");
   return (
     <>
-      <Progress scan={scan} live={live} />
-      <Omissions scan={scan} live={live} filtered={!!search.filter} />
-      <div class="record-list">
-        <Table
-          label="Records"
-          columns={columns}
-          rows={scan.rows.slice(first, end)}
-          rowKey={(r) => `${r.partition}:${r.offset}`}
-          empty={first && scan.ended ? <Empty title="No more records" /> : <NoRecords scan={scan} search={search} />}
+      <SearchForm search={{ ...search, columns: view.columns }} onSearch={onSearch}>
+        <DecoderFields view={view} onChange={setView} guessed={guesses} />
+      </SearchForm>
+      <div class="row record-bar">
+        <Progress scan={scan} />
+        <CopyButton text={linkTo(view)} label="Copy link to this view" />
+        <ExportButton topic={topic} query={query} view={view} />
+        <WriteActions
+          topic={topic}
+          allowed={mayWrite}
+          like={scan.rows.find((r) => r.value !== null)}
+          files={view.files}
         />
       </div>
-      {(first > 0 || more) && (
+      <Omissions scan={scan} filtered={filtered} />
+      <RecordList
+        {...{ scan, search, selected }}
+        rows={scan.rows.slice((page - 1) * pageSize, page * pageSize)}
+        onSelect={(record) => setParams({ record })}
+      />
+      {(page > 1 || more) && (
         <div class="row">
-          <button type="button" disabled={!first} onClick={() => setFirst(first - pageSize)}>
+          <button type="button" disabled={page === 1} onClick={() => setPage(page - 1)}>
             Previous
           </button>
-          <button type="button" disabled={!more} onClick={() => setFirst(end)}>
+          <button type="button" disabled={!more} onClick={() => setPage(page + 1)}>
             Next
           </button>
         </div>
       )}
-      <CliHint args={[...command(topic, search), scan.rows.some((r) => r.value_schema_id) && "--decode"]} />
+      <CliHint args={command(topic, search, view, decoded)} />
+      {partition && offset && (
+        <RecordPanel
+          onClose={close}
+          previous={at > 0 ? () => select(at - 1) : undefined}
+          next={at + 1 < scan.rows.length || !(scan.ended || scan.live) ? () => select(at + 1) : undefined}
+        >
+          <RecordAt {...{ topic, partition, offset, view, actions }} link={location.href} />
+        </RecordPanel>
+      )}
     </>
   );
 }
 
 export function RecordsTab({ topic }: { topic: string }) {
-  const { searchParams } = useLocation();
-  const search = Object.fromEntries(fields.map((name) => [name, searchParams.get(name) ?? ""])) as Search;
-  const [record, setRecord] = useParam("record");
-  const [partition, offset] = record.split(":");
-  const [round, setRound] = useState(0);
-  const reload = () => setRound((n) => n + 1);
-  useEffect(() => {
-    if (search.start !== "live") addEventListener("refresh", reload);
-    return () => removeEventListener("refresh", reload);
-  }, [search.start]);
-  const onSearch = (next: Search) => {
-    setParams(next);
-    reload();
-  };
-  const { registry, hide_contents } = useSession();
-  const query = {
-    [search.match || "contains"]: search.filter,
-    from: position(search),
-    partition: search.partition,
-    decode: registry && !search.raw,
-  };
-  if (hide_contents)
-    return (
-      <>
-        <div class="row">
-          <WriteActions topic={topic} />
-        </div>
-        <Hidden />
-      </>
-    );
+  const can = useCan("topic", topic);
+  const { hide_contents } = useSession();
+  // The browser stays if READ is revoked, so that its error says why the records end.
+  const [opened, setOpened] = useState(false);
+  if (can("read") && !opened) setOpened(true);
+  if ((opened || can("read")) && !hide_contents) return <Browser topic={topic} mayWrite={can("write")} />;
   return (
     <>
-      <SearchForm search={search} onSearch={onSearch} />
-      <div class="record-results">
-        {/* Every reload replaces Results, which would close a dialog inside it. */}
-        <div class="row record-actions">
-          <ExportButton topic={topic} query={query} />
-          <WriteActions topic={topic} />
-        </div>
-        <Results key={JSON.stringify([topic, search, round])} topic={topic} search={search} query={query} />
+      <div class="row">
+        <WriteActions topic={topic} allowed={can("write")} />
       </div>
-      {partition && offset && (
-        <Dialog wide title={`Record of ${topic}`} onClose={() => setRecord("")}>
-          <RecordAt topic={topic} partition={partition} offset={offset} raw={!!search.raw} />
-        </Dialog>
-      )}
+      {hide_contents ? <Hidden /> : <Needs can={can} operation="read" on="this topic" />}
     </>
   );
 }

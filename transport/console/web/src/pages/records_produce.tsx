@@ -1,28 +1,76 @@
+// The form that produces one record.
 import { useState } from "preact/hooks";
-import { api, Field, FormDialog, path, type Schemas, Select, toast, useSession, withQuery } from "../kit";
+import {
+  api,
+  type Children,
+  Dialog,
+  ErrorState,
+  Field,
+  FormDialog,
+  Loaded,
+  Notice,
+  parseCount,
+  path,
+  type Query,
+  type Schemas,
+  Select,
+  toast,
+  useAction,
+  useApi,
+  useSession,
+  wholeNumber,
+  withQuery,
+} from "../kit";
+import { decoderLabel, type Part, type ProtoFile } from "./records_decoders";
+import { indent } from "./records_json";
+import type { TopicRecord } from "./records_scan";
 
-type Input = { format: string; text: string; subject?: string; message?: string };
-type Header = Input & { id: number; name: string };
+export type Sample = Schemas["RecordSample"];
 
-const formats = { text: "Text", base64: "Base64", null: "Null" };
+/** A key or value. `format` is text, base64, null, schema or a decoder. */
+export type Input = {
+  format: string;
+  text: string;
+  /** The bytes of an existing record, which are sent until the input is edited. */
+  stored?: Stored;
+  subject?: string;
+  message?: string;
+  messages?: string[] | null;
+};
+export type Stored = { text?: unknown; base64?: string };
+export type Header = Input & { id: number; name: string; name_base64?: string };
+export type Draft = { key: Input; value: Input; headers: Header[]; partition: string };
 
-/** One member of a record's JSON. JSON for a schema is passed on as typed, so that its numbers are not rounded. */
-function member(name: string, { format, text }: Input): string {
-  if (format === "base64") return `"${name}_base64":${JSON.stringify(text.trim())}`;
-  if (format !== "schema") return `"${name}":${JSON.stringify(format === "null" ? null : text)}`;
+const scalars = ["int16", "int32", "int64", "float", "double", "uuid", "hex"];
+const plainFormats = { text: "Text", base64: "Base64", null: "Null" };
+const binaryFormats = Object.fromEntries([...scalars, "msgpack"].map((name) => [name, decoderLabel(name)]));
+
+export const sampleUrl = (topic: string, query: Query) => withQuery(path`/topics/${topic}/sample`, query);
+
+/** One member of a record's JSON. JSON is passed on as typed, so that its numbers are not rounded. */
+async function member(name: string, { format, text, stored }: Input, files: ProtoFile[]): Promise<string> {
+  const as = (suffix: string, value: unknown) => `"${name}${suffix}":${JSON.stringify(value)}`;
+  if (stored) return stored.base64 ? as("_base64", stored.base64) : as("", stored.text);
+  if (format === "base64") return as("_base64", text.trim());
+  if (format === "text" || format === "null") return as("", format === "null" ? null : text);
+  if (scalars.includes(format)) return `${as("", parseCount(text) ?? text)},${as("_decoder", format)}`;
   try {
     JSON.parse(text);
   } catch (e) {
     throw new Error(`The ${name} is not JSON: ${(e as Error).message}`);
   }
-  return `"${name}":${text}`;
+  if (format === "schema") return `"${name}":${text}`;
+  if (!format.includes("protobuf:")) return `"${name}":${text},${as("_decoder", format)}`;
+  const body = { files, decoder: format, json: text };
+  return as("_base64", (await api<Schemas["EncodedMessage"]>("POST", "/protobuf/encode", body)).base64);
 }
 
-function DataFields<T extends Input>(props: { label: string; rows?: number; value: T; onChange: (value: T) => void }) {
-  const { label, value, rows } = props;
-  const set = (change: Partial<Input>) => props.onChange({ ...value, ...change });
+type FieldsProps<T> = { label: string; rows?: number; value: T; onChange: (value: T) => void };
+
+function DataFields<T extends Input>(props: FieldsProps<T> & { formats: Record<string, string> }) {
+  const { label, value, rows, formats } = props;
+  const set = (change: Partial<Input>) => props.onChange({ ...value, ...change, stored: undefined });
   const isNull = value.format === "null";
-  const options = useSession().registry && "subject" in value ? { ...formats, schema: "JSON with a schema" } : formats;
   return (
     <>
       <Field
@@ -32,59 +80,116 @@ function DataFields<T extends Input>(props: { label: string; rows?: number; valu
         placeholder={isNull ? "null" : "empty"}
         onChange={(text) => set({ text, format: isNull ? "text" : value.format })}
       />
-      <Select label={`${label} format`} options={options} value={value.format} onChange={(format) => set({ format })} />
+      <Select label={`${label} format`} options={formats} value={value.format} onChange={(format) => set({ format })} />
     </>
   );
 }
 
-function PartFields(props: { label: string; rows?: number; value: Input; onChange: (value: Input) => void }) {
-  const { label, value, onChange } = props;
+function PartFields(props: FieldsProps<Input> & { topic: string; part: Part; schema?: string }) {
+  const { label, topic, part, schema, value, onChange } = props;
+  const { error, run } = useAction();
+  const [first] = useState(value.format);
+  const formats = {
+    ...(useSession().registry && { schema: "JSON with a schema" }),
+    ...plainFormats,
+    ...binaryFormats,
+  };
+  const set = (change: Partial<Input>) => onChange({ ...value, ...change, stored: undefined });
+  const generate = (message = value.message) =>
+    run(async () => {
+      const found = await api<Sample>("GET", sampleUrl(topic, { schema: value.subject, message }));
+      set({ text: indent(found.sample ?? ""), message, messages: found.messages });
+    });
+  const rows = Math.min(12, Math.max(props.rows ?? 0, value.text.split("\n").length));
   return (
     <>
       <div class="toolbar record-fields">
-        <DataFields {...props} />
+        <DataFields {...props} rows={rows} formats={first in formats ? formats : { ...formats, [first]: first }} />
       </div>
+      {schema && value.format !== "schema" && value.format !== "null" && !value.stored && (
+        <Notice tone="warn">
+          The topic's {part}s have the schema {schema}. Its consumers cannot read a {part} without one.
+        </Notice>
+      )}
       {value.format === "schema" && (
         <div class="toolbar record-fields">
           <Field
             label={`${label} subject`}
-            required
+            required={!value.stored}
             placeholder="SUBJECT or SUBJECT@VERSION"
             value={value.subject ?? ""}
-            onChange={(subject) => onChange({ ...value, subject })}
+            onChange={(subject) => set({ subject, message: "", messages: undefined })}
           />
-          <Field
-            label={`${label} message (Protobuf)`}
-            placeholder="the first"
-            value={value.message ?? ""}
-            onChange={(message) => onChange({ ...value, message })}
-          />
+          {value.messages?.[1] && (
+            <Select
+              label={`${label} message`}
+              options={value.messages}
+              value={value.message || (value.messages[0] ?? "")}
+              onChange={generate}
+            />
+          )}
+          <button type="button" aria-label={`Generate a sample ${part}`} onClick={() => generate()}>
+            Sample
+          </button>
         </div>
       )}
+      <ErrorState error={error} />
     </>
   );
 }
 
-export function ProduceDialog({ topic }: { topic: string }) {
-  const [key, setKey] = useState<Input>({ format: "null", text: "", subject: `${topic}-key` });
-  const [value, setValue] = useState<Input>({ format: "text", text: "", subject: `${topic}-value` });
-  const [headers, setHeaders] = useState<Header[]>([]);
-  const [partition, setPartition] = useState("");
-  const schemas = {
-    ...(key.format === "schema" && { key_schema: key.subject, key_message: key.message }),
-    ...(value.format === "schema" && { schema: value.subject, message: value.message }),
+function HeaderFields({ headers, onChange }: { headers: Header[]; onChange: (headers: Header[]) => void }) {
+  const edit = (header: Header) => onChange(headers.map((h) => (h.id === header.id ? header : h)));
+  return headers.map((h, i) => (
+    <div key={h.id} class="toolbar record-fields">
+      <Field
+        label={`Header ${i + 1} name`}
+        value={h.name}
+        onChange={(name) => edit({ ...h, name, name_base64: undefined })}
+      />
+      <DataFields label={`Header ${i + 1} value`} formats={plainFormats} value={h} onChange={edit} />
+      <button
+        type="button"
+        aria-label={`Remove header ${i + 1}`}
+        onClick={() => onChange(headers.filter((other) => other !== h))}
+      >
+        Remove
+      </button>
+    </div>
+  ));
+}
+
+type ProduceProps = Children & {
+  topic: string;
+  draft: Draft;
+  files: ProtoFile[];
+  /** The schemas that the topic's consumers expect. */
+  schemas: Partial<Record<Part, string>>;
+};
+
+export function ProduceDialog({ topic, files, schemas, children, ...props }: ProduceProps) {
+  const [draft, setDraft] = useState(props.draft);
+  const { key, value, headers, partition } = draft;
+  const bind = <K extends keyof Draft>(name: K) => ({
+    value: draft[name],
+    onChange: (changed: Draft[K]) => setDraft((old) => ({ ...old, [name]: changed })),
+  });
+  const encoding = {
+    ...(key.format === "schema" && !key.stored && { key_schema: key.subject, key_message: key.message }),
+    ...(value.format === "schema" && !value.stored && { schema: value.subject, message: value.message }),
   };
   const produce = async () => {
-    const list = headers.map((h) => `{"key":${JSON.stringify(h.name)},${member("value", h)}}`);
-    const members = [member("key", key), member("value", value), `"headers":[${list}]`];
-    const body = new Blob([`{${members},"partition":${Number(partition || -1)}}`]);
-    const url = withQuery(path`/topics/${topic}/records`, schemas);
+    const name = (h: Header) => JSON.stringify({ key: h.name, key_base64: h.name_base64 }).slice(1, -1);
+    const list = await Promise.all(headers.map(async (h) => `{${name(h)},${await member("value", h, [])}}`));
+    const members = [await member("key", key, files), await member("value", value, files), `"headers":[${list}]`];
+    const body = new Blob([`{${members},"partition":${partition ? wholeNumber(partition) : -1}}`]);
+    const url = withQuery(path`/topics/${topic}/records`, encoding);
     const at = (await api<Schemas["BrowseWritten"]>("POST", url, body)).partitions?.[0];
     toast(`Produced to partition ${at?.partition} at offset ${at?.offset}`);
   };
-  const edit = (header: Header) => setHeaders(headers.map((h) => (h.id === header.id ? header : h)));
+  const { onChange: setHeaders } = bind("headers");
   const add = () => setHeaders([...headers, { id: (headers.at(-1)?.id ?? 0) + 1, name: "", format: "text", text: "" }]);
-  const flags = Object.entries(schemas).map(([name, text]) => !!text && `--${name.replace("_", "-")}=${text}`);
+  const flags = Object.entries(encoding).map(([name, text]) => !!text && `--${name.replace("_", "-")}=${text}`);
   return (
     <FormDialog
       wide
@@ -93,27 +198,66 @@ export function ProduceDialog({ topic }: { topic: string }) {
       onSubmit={produce}
       cli={["produce", topic, "-J", ...flags]}
     >
-      <PartFields label="Key" value={key} onChange={setKey} />
-      <PartFields label="Value" rows={6} value={value} onChange={setValue} />
-      {headers.map((h, i) => (
-        <div key={h.id} class="toolbar record-fields">
-          <Field label={`Header ${i + 1} name`} value={h.name} onChange={(name) => edit({ ...h, name })} />
-          <DataFields label={`Header ${i + 1} value`} value={h} onChange={edit} />
-          <button
-            type="button"
-            aria-label={`Remove header ${i + 1}`}
-            onClick={() => setHeaders(headers.filter((other) => other !== h))}
-          >
-            Remove
-          </button>
-        </div>
-      ))}
+      {children}
+      <PartFields label="Key" part="key" topic={topic} schema={schemas.key} {...bind("key")} />
+      <PartFields label="Value" part="value" rows={6} topic={topic} schema={schemas.value} {...bind("value")} />
+      <HeaderFields headers={headers} onChange={setHeaders} />
       <div class="toolbar">
-        <Field label="Partition" type="number" min={0} placeholder="by key" value={partition} onChange={setPartition} />
+        <Field label="Partition" placeholder="by key" {...bind("partition")} />
         <button type="button" onClick={add}>
           Add header
         </button>
       </div>
     </FormDialog>
+  );
+}
+
+/** The latest schema of the topic's subject, or else that of a record, as with the other subject name strategies. */
+function useTopicSchema(topic: string, part: Part, like?: TopicRecord) {
+  const { registry } = useSession();
+  const [id] = useState(like?.[`${part}_schema_id`]);
+  const [message] = useState(like?.[`${part}_message`]);
+  const own = useApi<Sample>(registry ? sampleUrl(topic, { part }) : undefined, 0);
+  const needsId = !!id && !!(own.data || own.error) && !own.data?.schema;
+  const other = useApi<Sample>(needsId ? sampleUrl(topic, { part, id, message }) : undefined, 0);
+  const { data, error } = needsId ? other : own;
+  return { found: data, error, loaded: !registry || !!(data || error), message: needsId ? message : undefined };
+}
+
+/** Starts with the topic's schema and a sample, or else with the format of one of its records. */
+export function NewRecordDialog({
+  topic,
+  like,
+  files = [],
+}: {
+  topic: string;
+  like?: TopicRecord;
+  files?: ProtoFile[];
+}) {
+  const parts = { key: useTopicSchema(topic, "key", like), value: useTopicSchema(topic, "value", like) };
+  if (!parts.key.loaded || !parts.value.loaded)
+    return (
+      <Dialog wide title={`Produce to ${topic}`}>
+        <Loaded of={{ reload() {} }}>{() => null}</Loaded>
+      </Dialog>
+    );
+  const input = (part: Part, plain: string): Input => {
+    const { found, message } = parts[part];
+    const subject = found?.schema ?? `${topic}-${part}`;
+    if (found?.schema)
+      return { format: "schema", text: indent(found.sample ?? ""), subject, message, messages: found.messages };
+    const decoder = like?.[`${part}_decoder`] ?? "";
+    return { format: decoder in binaryFormats || decoder.startsWith("protobuf:") ? decoder : plain, text: "", subject };
+  };
+  const error = parts.value.error ?? parts.key.error;
+  return (
+    <ProduceDialog
+      topic={topic}
+      draft={{ key: input("key", "null"), value: input("value", "text"), headers: [], partition: "" }}
+      files={files}
+      schemas={{ key: parts.key.found?.schema, value: parts.value.found?.schema }}
+    >
+      {error && <Notice tone="warn">Cannot tell whether the topic has a schema: {error.message}</Notice>}
+    </ProduceDialog>
   );
 }

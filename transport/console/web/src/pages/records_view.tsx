@@ -1,7 +1,10 @@
-import { useState } from "preact/hooks";
+// One record in full.
+import { useEffect, useState } from "preact/hooks";
 import {
+  type ApiError,
   Badge,
   bytes,
+  Code,
   CopyButton,
   Empty,
   Loaded,
@@ -10,41 +13,43 @@ import {
   path,
   Table,
   timestamp,
-  useApi,
+  toError,
   useSession,
+  withBase,
   withQuery,
 } from "../kit";
-import type { RecordPage, TopicRecord } from "./records_scan";
+import { AgainActions } from "./records_again";
+import { linkTo, type Part, rememberedView, usedFiles, type View } from "./records_decoders";
+import { type FieldActions, FieldButtons, JsonTree, looksLikeJson, step, unescaped, visible } from "./records_json";
+import { fullSize, type RecordPage, readRecords, type TopicRecord } from "./records_scan";
 import "./records.css";
 
 const previewSize = 16 << 10;
-const fullSize = 1 << 30;
 
-/** Indents JSON by its tokens, so that numbers keep every digit. Other text is unchanged. */
-function indent(text: string): string {
-  if (text.length > 1 << 20 || !/^\s*[{[]/.test(text)) return text;
-  try {
-    JSON.parse(text);
-  } catch {
-    return text;
-  }
-  let depth = 0;
-  const line = () => `\n${"  ".repeat(Math.min(depth, 20))}`;
-  return text.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
-    const change = { "{": 1, "[": 1, ",": 0, "}": -1, "]": -1 }[token];
-    if (change === undefined) return token === ":" ? ": " : token.trim();
-    depth += change;
-    return change < 0 ? line() + token : token + line();
-  });
+type Pair = Pick<TopicRecord, Part | `${Part}_${"base64" | "error" | "decoder" | "schema_id"}`>;
+
+const hexOf = (base64: string) => [...atob(base64)].map((c) => c.charCodeAt(0).toString(16).padStart(2, "0")).join("");
+
+/** A key or value of a preview as hex, JSON or text. */
+function shown(of: Pair, part: Part) {
+  const base64 = of[`${part}_base64`];
+  const text = of[part] as string | null;
+  if (base64) return { kind: "hex", text: hexOf(base64) };
+  if (text && of[`${part}_decoder`] === "hex") return { kind: "hex", text: text.replaceAll('"', "") };
+  const json = text && (of[`${part}_decoder`] || of[`${part}_schema_id`] || looksLikeJson(text));
+  return { kind: json ? "json" : "text", text };
 }
 
-type Part = "key" | "value";
-type Pair = Pick<TopicRecord, Part | `${Part}_base64` | `${Part}_error`>;
+/** Sixteen bytes to a line, beside their ASCII. */
+function hexDump(hex: string): string {
+  const ascii = (pair: string) => (pair >= "20" && pair < "7f" ? String.fromCharCode(Number.parseInt(pair, 16)) : "·");
+  const line = (digits: string) => `${digits.replace(/.{4}/g, "$& ").padEnd(41)}${digits.replace(/../g, ascii)}\n`;
+  return hex.replace(/.{1,32}/g, line);
+}
 
-/** A key or value. Null and empty are badges, which no text can imitate. */
-export function Data({ of, part, block }: { of: Pair; part: Part; block?: boolean }) {
-  const base64 = of[`${part}_base64`];
-  const text = base64 ?? (of[part] as string | null);
+/** A key or value on one line. Null and empty are badges, which no text can imitate. */
+export function Data({ of, part }: { of: Pair; part: Part }) {
+  const { kind, text } = shown(of, part);
   if (!text)
     return (
       <div>
@@ -53,22 +58,23 @@ export function Data({ of, part, block }: { of: Pair; part: Part; block?: boolea
     );
   return (
     <div class="record-data">
-      {!block && of[`${part}_error`] && <Badge tone="warn">not decoded</Badge>}
-      {base64 && <Badge>base64</Badge>}
-      {block ? <pre>{indent(text)}</pre> : <span class="mono">{text}</span>}
+      {of[`${part}_error`] && <Badge tone="warn">not decoded</Badge>}
+      {kind === "hex" && <Badge>hex</Badge>}
+      <span class="mono">{kind === "json" ? <Code text={visible(unescaped(text))} /> : visible(text)}</span>
     </div>
   );
 }
 
-function Section({ record, part }: { record: TopicRecord; part: Part }) {
+function Section({ record, part, actions }: { record: TopicRecord; part: Part; actions?: FieldActions }) {
   const schema = record[`${part}_schema_id`];
   const error = record[`${part}_error`];
-  const text = record[`${part}_base64`] ?? (record[part] as string | null);
+  const { kind, text } = shown(record, part);
+  const format = schema ? `schema ${schema}` : (record[`${part}_decoder`] ?? (kind === "hex" && kind));
   return (
     <div class="field">
       <div class="row">
         <strong>{part === "key" ? "Key" : text === null ? "Value (tombstone)" : "Value"}</strong>
-        {schema && <Badge tone="info">schema {schema}</Badge>}
+        {format && <Badge tone="info">{[format, record[`${part}_message`]].filter(Boolean).join(", ")}</Badge>}
         {text && !record.truncated_from && <CopyButton text={text} label={`Copy ${part}`} />}
       </div>
       {error && (
@@ -76,18 +82,45 @@ function Section({ record, part }: { record: TopicRecord; part: Part }) {
           Cannot decode the {part}: {error}
         </Notice>
       )}
-      <Data of={record} part={part} block />
+      {!text ? (
+        <Data of={record} part={part} />
+      ) : kind === "json" ? (
+        <JsonTree text={text} path={part} actions={actions} />
+      ) : (
+        <pre class="record-text">{kind === "hex" ? hexDump(text) : visible(text)}</pre>
+      )}
     </div>
   );
 }
 
-function Details({ record, loadFull }: { record: TopicRecord; loadFull: () => void }) {
-  const link = withQuery(path`/topics/${record.topic ?? ""}`, { record: `${record.partition}:${record.offset}` });
+/** Binary headers of four and eight bytes are mostly integers. */
+function HeaderValue({ header, actions }: { header: Pair & { key: string }; actions?: FieldActions }) {
+  const { kind, text } = shown(header, "value");
+  const integer = kind === "hex" && (text?.length === 8 || text?.length === 16);
   return (
-    <div class="stack">
-      <div class="row muted">
-        Partition {record.partition} · offset {record.offset} · {timestamp(record.timestamp ?? 0)}
-        <CopyButton text={location.origin + link} label="Copy link" />
+    <div class="json-line record-header">
+      <Data of={header} part="value" />
+      {integer && <span class="muted">= {String(BigInt.asIntN(4 * text.length, BigInt(`0x${text}`)))}</span>}
+      {kind !== "hex" && (
+        <FieldButtons path={`headers${step(header.key)}`} json={JSON.stringify(text)} actions={actions} />
+      )}
+    </div>
+  );
+}
+
+type DetailsProps = { record: TopicRecord; view: View; link?: string; loadFull: () => void; actions?: FieldActions };
+
+function Details({ record, view, link, loadFull, actions }: DetailsProps) {
+  const page = withQuery(path`/topics/${record.topic ?? ""}`, { record: `${record.partition}:${record.offset}` });
+  return (
+    <div class="stack record-details">
+      <div class="muted">
+        Partition {record.partition} · offset {record.offset} · {timestamp(record.timestamp ?? 0)} ·{" "}
+        {bytes(record.size ?? 0)}
+      </div>
+      <div class="row">
+        <AgainActions record={record} view={view} />
+        <CopyButton text={linkTo(view, link ?? location.origin + withBase(page))} label="Copy link" />
       </div>
       {record.truncated_from && (
         <Notice>
@@ -97,15 +130,15 @@ function Details({ record, loadFull }: { record: TopicRecord; loadFull: () => vo
           </button>
         </Notice>
       )}
-      <Section record={record} part="key" />
-      <Section record={record} part="value" />
+      <Section record={record} part="key" actions={actions} />
+      <Section record={record} part="value" actions={actions} />
       {record.headers && (
         <Table
           label="Headers"
           rows={record.headers}
           columns={[
             { title: "Header", cell: (h) => <Data of={h} part="key" /> },
-            { title: "Value", cell: (h) => <Data of={h} part="value" /> },
+            { title: "Value", cell: (h) => <HeaderValue header={h} actions={actions} /> },
           ]}
         />
       )}
@@ -117,23 +150,44 @@ export const Hidden = () => (
   <Empty title="Record contents are hidden">This console is configured not to show them.</Empty>
 );
 
-/** The first committed record at or after an offset. `raw` turns decoding off. */
-export function RecordAt(props: { topic: string; partition: number | string; offset: number | string; raw?: boolean }) {
-  const { registry, hide_contents } = useSession();
+type Position = { topic: string; partition: number | string; offset: number | string };
+
+/** The first committed record at or after an offset. By default it has the view that the user chose for the topic. */
+export function RecordAt(props: Position & { view?: View; link?: string; actions?: FieldActions }) {
+  const { topic, partition, offset, view = rememberedView(topic) } = props;
+  const { hide_contents } = useSession();
+  const query = { partition, from: offset, limit: 1, key_decoder: view.key_decoder, value_decoder: view.value_decoder };
+  const wanted = JSON.stringify([topic, query, usedFiles(view)]);
   const [full, setFull] = useState("");
-  const query = { partition: props.partition, from: props.offset, limit: 1, decode: registry && !props.raw };
-  const url = withQuery(path`/topics/${props.topic}/records`, query);
-  const preview = full === url ? fullSize : previewSize;
-  const page = useApi<RecordPage>(hide_contents ? undefined : withQuery(url, { preview }), 0);
+  const [page, setPage] = useState<{ wanted?: string; data?: RecordPage; error?: ApiError }>({});
+  useEffect(() => {
+    if (hide_contents) return;
+    const controller = new AbortController();
+    const { signal } = controller;
+    readRecords(topic, { ...query, preview: full === wanted ? fullSize : previewSize }, usedFiles(view), signal).then(
+      (data) => signal.aborted || setPage({ wanted, data }),
+      (e) => signal.aborted || setPage({ wanted, error: toError(e) }),
+    );
+    return () => controller.abort();
+  }, [wanted, full === wanted]);
   if (hide_contents) return <Hidden />;
   return (
-    <Loaded of={page}>
+    <Loaded of={{ ...(page.wanted === wanted && page), reload() {} }}>
       {({ records, missing }) => {
-        if (records?.[0]) return <Details record={records[0]} loadFull={() => setFull(url)} />;
-        return missing ? (
-          <Missing items={missing} />
-        ) : (
-          <Empty title={`No committed record from offset ${props.offset} on`} />
+        const record = records?.[0];
+        if (!record)
+          return missing ? (
+            <Missing items={missing} />
+          ) : (
+            <Empty title={`No committed record from offset ${offset} on`} />
+          );
+        return (
+          <>
+            {props.link && String(record.offset) !== String(offset) && (
+              <Notice tone="warn">Offset {offset} has no committed record. This is the next one.</Notice>
+            )}
+            <Details {...props} view={view} record={record} loadFull={() => setFull(wanted)} />
+          </>
         );
       }}
     </Loaded>
