@@ -49,7 +49,7 @@ func TestOfflinePartitionsAreNotHidden(t *testing.T) {
 		cluster.Leader("t", p)
 	}
 	api := serve(t, cluster)
-	api.want("POST /topics/t/records", `{"partition":0,"value":"a"}
+	api.want("POST /topics/t/records?atomic=false", `{"partition":0,"value":"a"}
 {"partition":1,"value":"a"}
 {"partition":2,"value":"a"}`, 200)
 	cluster.Kill(2)

@@ -23,7 +23,7 @@ type produceInput struct {
 	Message     string `query:"message" doc:"The Protobuf message of values; default the first."`
 	KeySchema   string `query:"key_schema" doc:"As schema, for keys."`
 	KeyMessage  string `query:"key_message" doc:"As message, for keys."`
-	Atomic      string `query:"atomic" enum:"true,false" doc:"Use a transaction; by default if the ACLs allow one."`
+	Atomic      string `query:"atomic" enum:"true,false" doc:"Use a transaction; by default if one can begin."`
 
 	request huma.Context
 }

@@ -15,7 +15,5 @@ func servePage(w http.ResponseWriter, r *http.Request) {
 	if root == "/" {
 		root = "./" + strings.Repeat("../", max(0, strings.Count(r.URL.EscapedPath(), "/")-1))
 	}
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Cache-Control", "no-store")
-	_, _ = w.Write(bytes.ReplaceAll(index, []byte(`"/assets/`), []byte(`"`+root+"assets/")))
+	file("text/html", bytes.ReplaceAll(index, []byte(`"/assets/`), []byte(`"`+root+"assets/")))(w, r)
 }

@@ -52,7 +52,8 @@ func newFields(ctx context.Context, flags *ConsumeFlags) (out *fields, err error
 	} else if f.filter+f.keyDecoder+f.valueDecoder == "" {
 		return nil, nil
 	} else if f.filter != "" && flags.share != "" {
-		return nil, problem.Usage("read without --share", "--filter would acknowledge the records that it leaves out")
+		return nil, problem.Usage("read without --share",
+			"--filter cannot be used with a share group: skipped records would reach the delivery limit")
 	}
 	var files []decoders.File
 	for _, name := range f.protos {

@@ -21,13 +21,14 @@ const (
 )
 
 // writeTransaction commits all records or none. A dry run only finds out whether it could begin.
-func writeTransaction(ctx context.Context, config admin.Config, records []*kgo.Record, dry bool) (Written, error) {
+func writeTransaction(ctx context.Context, config admin.Config, records []*kgo.Record, dry bool,
+) (_ Written, begun bool, _ error) {
 	id := transactionalIDPrefix + strings.ToLower(rand.Text()[:16])
 	config.Options = append(config.Options[:len(config.Options):len(config.Options)],
 		kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout))
 	producer, err := admin.Connect(ctx, config)
 	if err != nil {
-		return Written{}, err
+		return Written{}, false, err
 	}
 	defer producer.Close()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(config.Timeout, producer.Close) })() // ends batches in flight
@@ -36,30 +37,30 @@ func writeTransaction(ctx context.Context, config admin.Config, records []*kgo.R
 	}
 	switch {
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
-		return Written{}, &problem.Error{Kind: problem.Auth, Cause: err,
+		return Written{}, false, &problem.Error{Kind: problem.Auth, Cause: err,
 			What: "an atomic import needs WRITE on the transactional IDs " + transactionalIDPrefix + "*",
 			Next: "nothing was written; ask for that ACL, or import without a transaction"}
 	case err != nil:
-		return Written{}, prefixed("cannot begin a transaction, so nothing was written", producer, err)
+		return Written{}, false, prefixed("cannot begin a transaction, so nothing was written", producer, err)
 	case dry:
-		return Written{Records: len(records), Atomic: true}, nil
+		return Written{Records: len(records), Atomic: true}, true, nil
 	}
 	results := producer.ProduceSync(ctx, records...)
 	ending, cancel := producer.WithTimeout(context.WithoutCancel(ctx))
 	defer cancel()
 	if err := results.FirstErr(); err != nil {
 		_ = producer.EndTransaction(ending, kgo.TryAbort) // otherwise the coordinator aborts it at its timeout
-		return Written{}, prefixed("the import was aborted, and no record was committed", producer, err)
+		return Written{}, true, prefixed("the import was aborted, and no record was committed", producer, err)
 	}
 	if err := producer.EndTransaction(ending, kgo.TryCommit); err != nil {
 		p := prefixed("the commit was not confirmed, so either all records or none are in the topic", producer, err)
 		p.Next = "troupe txn describe " + id
-		return Written{}, p
+		return Written{}, true, p
 	}
 	awaitMarkers(ending, producer, id)
 	out := summarize(results)
 	out.Atomic = true
-	return out, nil
+	return out, true, nil
 }
 
 func prefixed(what string, c *admin.Client, err error) *problem.Error {

@@ -2,7 +2,6 @@ package browse
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -43,7 +42,7 @@ type WrittenPartition struct {
 // WriteOptions are the options of WriteWith.
 type WriteOptions struct {
 	DryRun bool
-	// Atomic writes several records in a transaction. With OrPlain, a user who may not use one writes without.
+	// Atomic writes several records in a transaction. With OrPlain, they are written without one if it cannot begin.
 	Atomic, OrPlain bool
 }
 
@@ -64,8 +63,8 @@ func WriteWith(ctx context.Context, c *admin.Client, topic string, records []*kg
 	config.Options = slices.Concat(config.Options, options, []kgo.Opt{kgo.RecordPartitioner(recordjson.Partitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression())})
 	if o.Atomic && len(records) > 1 {
-		out, err := writeTransaction(ctx, config, records, o.DryRun)
-		if !o.OrPlain || !errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
+		out, begun, err := writeTransaction(ctx, config, records, o.DryRun)
+		if !o.OrPlain || begun {
 			return out, err
 		}
 	}

@@ -61,7 +61,7 @@ func (c Column) Of(r *Record) string {
 			return headerJSON(data.Bytes)
 		}
 	}
-	if !gjson.ValidBytes(data.document()) {
+	if !isJSON(data.document()) {
 		return ""
 	}
 	value := gjson.ParseBytes(data.document())

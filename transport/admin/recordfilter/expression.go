@@ -14,7 +14,6 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/parser"
-	"github.com/tidwall/gjson"
 	expr "google.golang.org/genproto/googleapis/api/expr/v1alpha1"
 )
 
@@ -183,7 +182,7 @@ func (v *variables) ResolveName(name string) (any, bool) {
 // revalidate turns a key or value that only started like JSON into text, and reports whether there was one.
 func (v *variables) revalidate() (changed bool) {
 	check := func(value *ref.Val, d Data) {
-		if doc := d.document(); *value != nil && !d.IsJSON && doc != nil && !gjson.ValidBytes(doc) {
+		if doc := d.document(); *value != nil && !d.IsJSON && doc != nil && !isJSON(doc) {
 			*value, changed = textOrBytes(d.Bytes), true
 		}
 	}

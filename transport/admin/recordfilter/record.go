@@ -9,6 +9,8 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -51,6 +53,11 @@ func (d Data) document() []byte {
 		return doc
 	}
 	return nil
+}
+
+// isJSON limits the nesting to 10,000 levels. The validator of gjson would overflow the stack.
+func isJSON(doc []byte) bool {
+	return jsontext.Value(doc).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
 
 // header returns the last header with a name.

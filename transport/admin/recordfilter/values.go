@@ -11,8 +11,11 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
+	"cel.dev/cel-go/interpreter"
 	"github.com/tidwall/gjson"
 )
+
+const comparedSizeMax = 4 << 10
 
 func textOrBytes(data []byte) ref.Val {
 	if data == nil {
@@ -34,7 +37,7 @@ func valueOf(d Data, space *object) ref.Val {
 	case text[0] == '{' && (d.IsJSON || text[len(text)-1] == '}'):
 		*space = object{text: text}
 		return space
-	case !d.IsJSON && !gjson.Valid(text): // such as a log line that starts with [INFO]
+	case !d.IsJSON && !isJSON(doc): // such as a log line that starts with [INFO]
 		return textOrBytes(d.Bytes)
 	}
 	return fromJSON(gjson.Parse(text))
@@ -108,6 +111,7 @@ func (o *object) Equal(other ref.Val) ref.Val {
 	if _, isMap := other.(traits.Mapper); !isMap {
 		return types.False
 	}
+	checkComparable(o.text)
 	return o.all().Equal(other)
 }
 
@@ -137,6 +141,18 @@ func (a *array) Iterator() traits.Iterator                   { return a.all().It
 func (a *array) Size() ref.Val                               { return a.all().Size() }
 func (a *array) ConvertToNative(t reflect.Type) (any, error) { return a.all().ConvertToNative(t) }
 func (a *array) ConvertToType(t ref.Type) ref.Val            { return a.all().ConvertToType(t) }
-func (a *array) Equal(other ref.Val) ref.Val                 { return a.all().Equal(other) }
 func (a *array) Type() ref.Type                              { return types.ListType }
 func (a *array) Value() any                                  { return a.all().Value() }
+
+func (a *array) Equal(other ref.Val) ref.Val {
+	checkComparable(a.text)
+	return a.all().Equal(other)
+}
+
+// checkComparable ends the evaluation before a comparison that would read each level of a large document again. CEL
+// would ignore an error from within a list.
+func checkComparable(doc string) {
+	if len(doc) > comparedSizeMax {
+		panic(interpreter.EvalCancelledError{Message: "the object or array is too large to compare: name its fields"})
+	}
+}

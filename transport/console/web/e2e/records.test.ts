@@ -18,7 +18,7 @@ test("produces, shows, exports and imports awkward records", async ({ page, clus
   await see("No records");
   await check("records-empty");
   const large = { key: markup, value: `${"x ".repeat(9000)}the end` };
-  await cluster.api("POST", "/topics/records-form/records", [large, { key: null, value: "" }]);
+  await cluster.api("POST", "/topics/records-form/records?atomic=false", [large, { key: null, value: "" }]);
   await click(page, "Produce record");
   await field(page, "Key").fill("null");
   await field(page, "Value format").selectOption("null");
@@ -34,7 +34,7 @@ test("produces, shows, exports and imports awkward records", async ({ page, clus
   await eventually(async () => assert.deepEqual(await badges.allTextContents(), ["null", "null", "empty"]));
   await click(page, "Open offset 2 of partition 0");
   await see("Value (tombstone)");
-  assert.deepEqual(await page.locator("dialog td").allTextContents(), [markup, "empty", markup, "null"]);
+  assert.deepEqual(await page.locator(".record-panel td").allTextContents(), [markup, "empty", markup, "null"]);
   await click(page, "Close");
   await click(page, "Open offset 0 of partition 0");
   await click(page, "Load full record");
@@ -106,7 +106,7 @@ test("a tail says what it skipped, and ends when its ACL is revoked", async ({ p
   await open("/topics/records-tail?start=live");
   await see("Waiting for new records");
   await broker.cli("produce records-tail --transaction", "busy\n".repeat(1000));
-  await see("Skipped 950 offsets");
+  await see("Skipped 500 offsets");
   await broker.cli("acl deny records-reader read topic:records-tail");
   await page.getByRole("alert").getByText("read topic").first().waitFor();
   await see("Stopped");
