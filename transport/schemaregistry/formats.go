@@ -23,9 +23,11 @@ type schemaBody struct {
 	ID      int32  `json:"id"`
 	GUID    string `json:"guid"`
 	state.Content
-	Deleted bool     `json:"deleted,omitzero"`
-	MaxID   int32    `json:"maxId,omitzero"`
-	Aliases []string `json:"aliases,omitempty"`
+	Deleted bool  `json:"deleted,omitzero"`
+	MaxID   int32 `json:"maxId,omitzero"`
+
+	Subjects any      `json:"subjects,omitzero"` // includeSubjects, an extension of Karapace that its REST proxy needs
+	Aliases  []string `json:"aliases,omitempty"`
 }
 
 // render returns a version in the requested format, or as it is stored if its type has no such form.

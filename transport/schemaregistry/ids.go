@@ -59,7 +59,8 @@ func (r *request) noHolder() *state.Error {
 // snapshotHolder returns a readable holder from the node's snapshot, or nil. A holder of another subject than the
 // requested one is a miss: a newer state may find that subject, with a different schema, in another context.
 func (r *request) snapshotHolder() *state.Version {
-	if r.state, _ = r.handler.Store.Snapshot().(*state.State); r.state == nil || r.query.is("fetchMaxId") {
+	if r.state, _ = r.handler.Store.Snapshot().(*state.State); r.state == nil ||
+		r.query.is("fetchMaxId") || r.query.is("includeSubjects") {
 		return nil
 	}
 	v, subject := r.readableHolder(), resource(r.subjectParameter())
@@ -83,6 +84,9 @@ func getSchema(r *request) any {
 	if err == nil && r.query.is("fetchMaxId") {
 		context, _ := state.SplitSubject(v.Subject)
 		body.MaxID = r.state.LastID(context)
+	}
+	if err == nil && r.query.is("includeSubjects") {
+		body.Subjects = subjectsOfID(r)
 	}
 	return orError(body, err)
 }

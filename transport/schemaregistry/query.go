@@ -16,7 +16,7 @@ import (
 var (
 	flags = []string{
 		"deleted", "deletedOnly", "deletedAsNegative", "latestOnly", "normalize", "permanent", "force", "verbose",
-		"defaultToGlobal", "fetchMaxId", "aliases", "recursive",
+		"defaultToGlobal", "fetchMaxId", "includeSubjects", "aliases", "recursive",
 		"deleted_only", // how the Python client spells deletedOnly
 	}
 	textParameters = []string{

@@ -19,7 +19,7 @@ func TestUnknownInputIsIgnoredWithAWarning(t *testing.T) {
 	r := newRegistry(t)
 	r.register("a", body(`"int"`, `"colour":"red","deleted":false`), 200, `"schemaType":"AVRO"`)
 	r.wantWarning("unknown field colour")
-	for _, parameter := range []string{"includeSubjects=True", "format=xml", "deleted=yes", "a=1;b=%0A"} {
+	for _, parameter := range []string{"includeOwners=True", "format=xml", "deleted=yes", "a=1;b=%0A"} {
 		r.call("GET /schemas/ids/1?"+parameter, 200, `"id":1`)
 		r.wantWarning(strings.Split(parameter, "=")[0])
 	}

@@ -68,7 +68,15 @@ func TestKarapaceProxy(t *testing.T) {
 			if format.schema != "" {
 				body["value_schema"] = format.schema
 			}
-			exchangeJSON(t, http.MethodPost, topic, embedded, body, nil)
+			var produced struct {
+				ID int `json:"value_schema_id"`
+			}
+			exchangeJSON(t, http.MethodPost, topic, embedded, body, &produced)
+			if format.schema != "" {
+				body = document{"records": body["records"], "value_schema_id": produced.ID}
+				exchangeJSON(t, http.MethodPost, topic, embedded, body, nil)
+				want = append(want, format.value)
+			}
 			equal(t, consumeByProxy(t, base, format.name, len(want)), want)
 		})
 	}
@@ -129,8 +137,9 @@ func TestRegistryRequestsOfKarapace(t *testing.T) {
 	base := troupetest.Start(t).SchemaRegistry()
 	for i, typ := range []string{"AVRO", "JSON"} {
 		type stored struct {
-			ID     int
-			Schema string
+			ID       int
+			Schema   string
+			Subjects []string
 		}
 		var registered, found stored
 		format := proxyFormats[2+i]
@@ -139,5 +148,6 @@ func TestRegistryRequestsOfKarapace(t *testing.T) {
 		exchangeJSON(t, http.MethodGet, fmt.Sprint(base, "/schemas/ids/", registered.ID, "?includeSubjects=True"),
 			mediaType, nil, &found)
 		equal(t, found.Schema, format.schema)
+		equal(t, found.Subjects, []string{format.name + "-value"})
 	}
 }
