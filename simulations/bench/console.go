@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os/exec"
 	"sync"
 	"time"
@@ -37,9 +38,9 @@ func (r *run) withConsole(settings map[string]string, measure func(*process.Brok
 
 // followRecords requests pages as the console does, until they or ctx end, and counts their records.
 func followRecords(ctx context.Context, query string, pause time.Duration) (records int, _ error) {
-	url := "http://" + consoleAddr + "/api/v1/topics/load/records?preview=256&" + query + "&cursor="
+	address := "http://" + consoleAddr + "/api/v1/topics/load/records?preview=256&" + query + "&cursor="
 	for cursor := ""; ctx.Err() == nil; time.Sleep(pause) {
-		response, err := http.Get(url + cursor)
+		response, err := http.Get(address + cursor)
 		if err != nil {
 			return 0, err
 		}
@@ -50,7 +51,7 @@ func followRecords(ctx context.Context, query string, pause time.Duration) (reco
 		}
 		err = errors.Join(json.NewDecoder(response.Body).Decode(&page), response.Body.Close())
 		if err != nil || page.What != "" || len(page.Missing) > 0 {
-			return 0, fmt.Errorf("%s: %s %v %v", url, page.What, page.Missing, err)
+			return 0, fmt.Errorf("%s: %s %v %v", address, page.What, page.Missing, err)
 		}
 		if records, cursor = records+len(page.Records), page.Cursor; cursor == "" {
 			break
@@ -60,7 +61,7 @@ func followRecords(ctx context.Context, query string, pause time.Duration) (reco
 }
 
 func writeHaystack(c *client) error {
-	const value = `{"id":"order-%08d","customer":"customer-%05d","status":"shipped","country":"DE","cents":%05d}`
+	const value = `{"id":"order-%08d","customer":"customer-%05d","status":"shipped","country":"DE","cents":%-5d}`
 	for first := 0; first < haystackRecords; first += haystackBatch {
 		builder := record.NewBuilder(record.Options{})
 		for n, now := first, time.Now().UnixMilli(); n < first+haystackBatch; n++ {
@@ -87,11 +88,13 @@ func writeHaystack(c *client) error {
 
 // consoleSearchRow times searches of the whole topic. Memory is the broker's peak over its RSS before the first search.
 func (r *run) consoleSearchRow() error {
-	console := func(from string) func() (int, error) {
+	console := func(query string) func() (int, error) {
 		return func() (int, error) {
-			return followRecords(context.Background(), "budget_ms=400&contains="+needle+"&from="+from, 0)
+			return followRecords(context.Background(), "budget_ms=400&key_decoder=auto&value_decoder=auto&"+query, 0)
 		}
 	}
+	// The filter reads the last field of every record.
+	filter := "filter=" + url.QueryEscape(`value.cents > 7306 && value.id == "`+needle+`"`)
 	grep := func() (int, error) {
 		const script = `"$0" consume load -b "$1" -o start -e | grep -F "$2"`
 		out, err := exec.Command("sh", "-c", script, r.binary, troupeAddr, needle).Output()
@@ -104,9 +107,11 @@ func (r *run) consoleSearchRow() error {
 		before := b.RSS()
 		for range r.rounds {
 			for label, search := range map[string]func() (int, error){
-				"troupe console, newest first": console("newest"),
-				"troupe console, oldest first": console("oldest"),
-				"troupe consume and grep":      grep,
+				"troupe console, newest first":               console("from=newest&contains=" + needle),
+				"troupe console, oldest first":               console("from=oldest&contains=" + needle),
+				"troupe console, field filter, newest first": console("from=newest&" + filter),
+				"troupe console, field filter, oldest first": console("from=oldest&" + filter),
+				"troupe consume and grep":                    grep,
 			} {
 				began := time.Now()
 				if found, err := search(); err != nil || found != 1 {
