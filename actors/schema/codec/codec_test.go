@@ -71,3 +71,22 @@ func TestCyclicAndEndlessReferencesEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestNothingIsWrittenInCleartextForAnEncryptedSubject(t *testing.T) {
+	for rules, refused := range map[string]bool{
+		`"domainRules":[{"type":"ENCRYPT"}]`: true, `"encodingRules":[{"type":"ENCRYPT_PAYLOAD"}]`: true,
+		`"migrationRules":[{"type":"JSONATA"}]`: false,
+	} {
+		found := response{200, `{"id":1,"schema":"\"int\"","ruleSet":{` + rules + `}}`}
+		client, _ := sr.NewClient(sr.HTTPClient(&http.Client{Transport: &found}))
+		c := New(client)
+		_, _, byVersion := c.Version(t.Context(), "s", -1)
+		_, registering := c.Register(t.Context(), "s", sr.Schema{})
+		_, lookingUp := c.Lookup(t.Context(), "s", sr.Schema{})
+		for _, err := range []error{byVersion, registering, lookingUp} {
+			if refused != (err != nil) {
+				t.Errorf("%s: %v", rules, err)
+			}
+		}
+	}
+}

@@ -1,21 +1,56 @@
 package codec
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
+// registered is a version as the registry returns it. Package sr drops the rules that apply to the encoded payload.
+type registered struct {
+	sr.SubjectSchema
+	Rules struct {
+		Domain   []rule `json:"domainRules"`
+		Encoding []rule `json:"encodingRules"`
+	} `json:"ruleSet"`
+}
+
+type rule struct {
+	Type     string `json:"type"`
+	Disabled bool   `json:"disabled"`
+}
+
+// checkEncryption refuses a version whose readers expect encrypted data, which would be written in cleartext.
+func (r *registered) checkEncryption(subject string) error {
+	encrypts := func(r rule) bool { return strings.HasPrefix(r.Type, "ENCRYPT") && !r.Disabled }
+	if slices.ContainsFunc(slices.Concat(r.Rules.Domain, r.Rules.Encoding), encrypts) {
+		return fmt.Errorf("subject %q has rules for encryption, which are not supported", subject)
+	}
+	return nil
+}
+
+func subjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
+
 // Version returns the schema to write with and its id. Version -1 is the latest; the result is not cached. A version
 // with rules is refused, because writing without them could leave fields unencrypted.
 func (c *Codec) Version(ctx context.Context, subject string, version int) (s *Schema, id int32, err error) {
-	err = c.retry.Do(ctx, func(ctx context.Context) error {
-		found, err := c.client.SchemaByVersion(ctx, subject, version)
-		if err != nil {
+	path := subjectPath(subject) + "/versions/" + strconv.Itoa(version)
+	if version == -1 {
+		path = subjectPath(subject) + "/versions/latest"
+	}
+	err = c.retry.Do(ctx, func(ctx context.Context) (err error) {
+		var found registered
+		if err := c.client.Do(ctx, http.MethodGet, path, nil, &found); err != nil {
 			return failed(err)
 		}
-		if rules := found.SchemaRuleSet; rules != nil && len(rules.DomainRules) > 0 {
+		if len(found.Rules.Domain)+len(found.Rules.Encoding) > 0 {
 			return fmt.Errorf("subject %q has rules, such as field encryption, which are not supported", subject)
 		}
 		id = int32(found.ID)
@@ -25,22 +60,24 @@ func (c *Codec) Version(ctx context.Context, subject string, version int) (s *Sc
 	return s, id, err
 }
 
-// Register adds s to subject unless it is there, and returns its id. An error is ErrRegistry.
-func (c *Codec) Register(ctx context.Context, subject string, s sr.Schema) (id int, err error) {
-	err = c.retry.Do(ctx, func(ctx context.Context) (err error) {
-		id, err = c.client.RegisterSchema(ctx, subject, s, -1, -1)
-		return failed(err)
-	})
-	return id, err
+// Register adds s to subject unless it is there, and returns its id. An error is ErrRegistry, or says that the version
+// has inherited rules for encryption.
+func (c *Codec) Register(ctx context.Context, subject string, s sr.Schema) (int, error) {
+	found, err := c.post(ctx, subject, "/versions", s)
+	return found.ID, err
 }
 
-// Lookup finds s under subject. An error is ErrRegistry.
-func (c *Codec) Lookup(ctx context.Context, subject string, s sr.Schema) (found sr.SubjectSchema, err error) {
-	err = c.retry.Do(ctx, func(ctx context.Context) (err error) {
-		found, err = c.client.LookupSchema(ctx, subject, s)
-		return failed(err)
+// Lookup finds s under subject, to write with it. The errors are those of Register.
+func (c *Codec) Lookup(ctx context.Context, subject string, s sr.Schema) (sr.SubjectSchema, error) {
+	return c.post(ctx, subject, "", s)
+}
+
+func (c *Codec) post(ctx context.Context, subject, route string, s sr.Schema) (sr.SubjectSchema, error) {
+	var found registered
+	err := c.retry.Do(ctx, func(ctx context.Context) error {
+		return failed(c.client.Do(ctx, http.MethodPost, subjectPath(subject)+route, s, &found))
 	})
-	return found, err
+	return found.SubjectSchema, cmp.Or(err, found.checkEncryption(subject))
 }
 
 func failed(err error) error {
