@@ -6,6 +6,8 @@
 package decoders
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -54,8 +56,8 @@ func (in Input) Subject() string {
 	return in.Topic + "-value"
 }
 
-// Result is a decoded key or value. Without JSON the data is null or text, or could not be decoded. After a guess, JSON
-// and Err may both be set.
+// Result is a decoded key or value. Without JSON the data is null or text, or could not be decoded. JSON and Err are
+// both set after a guess that replaces a failure, and for a document that violates its JSON Schema.
 type Result struct {
 	JSON     []byte
 	Decoder  string // the name that produced JSON; never Auto
@@ -144,7 +146,9 @@ func decodeSchema(in Input, schemas Schemas) Result {
 	if out.JSON, err = s.ToReadableJSON(payload); err == nil && s.Type() == schema.Protobuf && payload[0] != 0 {
 		out.Message, err = s.RecordName(payload)
 	}
-	if err != nil {
+	if err != nil && s.Type() == schema.JSON && json.Valid(payload) { // serializers need not validate
+		out.JSON, out.Err = bytes.TrimSpace(payload), fmt.Errorf("it violates schema id %s: %w", id, err)
+	} else if err != nil {
 		return Result{Err: fmt.Errorf("schema id %s: %w", id, err)}
 	}
 	return out

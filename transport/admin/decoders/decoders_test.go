@@ -48,11 +48,13 @@ func describe(r Result) string {
 	return text
 }
 
-// registry has the Avro long as ID 1, and is unavailable for ID 2.
+// registry has the Avro long as ID 1, and is unavailable for ID 2. Nothing satisfies ID 3.
 func registry(_ string, id frame.ID) (*codec.Schema, error) {
 	switch id.Number {
 	case 1:
 		return &codec.Schema{Schema: must(schema.Parse(schema.Avro, `"long"`, nil))}, nil
+	case 3:
+		return &codec.Schema{Schema: must(schema.Parse(schema.JSON, `false`, nil))}, nil
 	case 2:
 		return nil, codec.ErrRegistry
 	}
@@ -97,6 +99,13 @@ func TestGuessesShowTheValueAndEncodeBackToItsBytes(t *testing.T) {
 		if reversible != (err == nil) || reversible && !bytes.Equal(again, data) {
 			t.Errorf("%s: %s encodes as %x, %v", input, got.JSON, again, err)
 		}
+	}
+}
+
+func TestADocumentThatViolatesItsSchemaIsStillShown(t *testing.T) {
+	got := describe(automatic.Decode(Input{Data: unhex(`0000000003'{"n":1}'`)}, registry))
+	if !strings.HasPrefix(got, `schema {"n":1}!it violates schema id 3`) {
+		t.Error(got)
 	}
 }
 

@@ -53,7 +53,7 @@ func guessPlain(in Input, schemas Schemas, mayHaveWindow bool) Result {
 	var failure error
 	if id, _, err := frame.Split(data, in.Header); in.Header != nil || err == nil && id != (frame.ID{}) {
 		r := decodeSchema(in, schemas)
-		if r.Err == nil {
+		if r.JSON != nil {
 			return r
 		}
 		failure = r.Err

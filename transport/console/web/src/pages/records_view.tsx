@@ -58,7 +58,7 @@ export function Data({ of, part }: { of: Pair; part: Part }) {
     );
   return (
     <div class="record-data">
-      {of[`${part}_error`] && <Badge tone="warn">not decoded</Badge>}
+      {of[`${part}_error`] && <Badge tone="warn">{of[`${part}_schema_id`] ? "invalid" : "not decoded"}</Badge>}
       {kind === "hex" && <Badge>hex</Badge>}
       <span class="mono">{kind === "json" ? <Code text={visible(unescaped(text))} /> : visible(text)}</span>
     </div>
@@ -79,7 +79,7 @@ function Section({ record, part, actions }: { record: TopicRecord; part: Part; a
       </div>
       {error && (
         <Notice tone="warn">
-          Cannot decode the {part}: {error}
+          {schema ? "Invalid" : "Cannot decode the"} {part}: {error}
         </Notice>
       )}
       {!text ? (
