@@ -1,7 +1,6 @@
 package config
 
 import (
-	"maps"
 	"net/netip"
 	"net/url"
 	"regexp"
@@ -22,15 +21,19 @@ var (
 	}}
 	issuerURL = Valid{Rule: "an https URL without a query, or an http URL on loopback", ok: func(v value) bool {
 		u, err := url.Parse(v.text)
-		return v.text == "" ||
-			err == nil && webAddress.ok(v) && u.RawQuery == "" && u.User == nil && !OAuth{KeysURL: v.text}.KeysInCleartext()
+		return err == nil && webAddress.ok(v) && u.RawQuery == "" && u.User == nil &&
+			!OAuth{KeysURL: v.text}.KeysInCleartext()
 	}}
 	oidcParameters = Valid{Rule: "NAME=VALUE&..., without the parameters of the flow itself", ok: func(v value) bool {
 		query, err := url.ParseQuery(v.text)
 		own := "client_id client_secret scope state redirect_uri response_type response_mode code_challenge " +
 			"code_challenge_method"
-		repeated := slices.ContainsFunc(slices.Collect(maps.Values(query)), func(all []string) bool { return len(all) > 1 })
-		return err == nil && !repeated && !slices.ContainsFunc(strings.Fields(own), query.Has)
+		for name, values := range query {
+			if len(values) > 1 || slices.Contains(strings.Fields(own), name) {
+				return false
+			}
+		}
+		return err == nil
 	}}
 )
 

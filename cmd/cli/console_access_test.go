@@ -117,7 +117,7 @@ func TestConsoleAuthorizesEveryRoute(t *testing.T) {
 	readOnly := startConsole(t, "127.0.0.1:24285", "--read-only"+saved)
 	hiding := startConsole(t, "127.0.0.1:24286", "--hide-record-contents --connect https://127.0.0.1:24284"+saved)
 	for _, c := range cases {
-		if !strings.Contains(c.request, " /session") {
+		if !strings.Contains(c.request, " /session") && !strings.Contains(c.request, " /oidc") {
 			anonymous.expect(401, c.request)
 		}
 		shown := alice.expect(c.restricted, c.request)

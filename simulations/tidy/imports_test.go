@@ -91,7 +91,8 @@ var only = []struct{ module, importers, instead string }{
 	{"github.com/orcaman/concurrent-map", "actors cmd/troupe", "it only sizes the registry of protoactor-go"},
 	{"go.etcd.io/raft", "cluster/raft", "use package cluster/raft"},
 	{"github.com/hashicorp/memberlist", "cluster/membership", "use package cluster/membership"},
-	{"github.com/vmihailenco/msgpack", "actors/codec actors/streams/serde", "use package actors/codec; the other one is for the records of applications"},
+	{"github.com/vmihailenco/msgpack", "actors/codec actors/streams/serde transport/admin/decoders",
+		"use package actors/codec; the others are for the records of applications"},
 	{"github.com/go-mysql-org/go-mysql", "actors/connect/mysql", "it reads the binary log; statements go by go-sql-driver/mysql"},
 	{"github.com/cockroachdb/pebble", "actors/streams/disk", "it keeps the stores of applications; a broker has no part in it"},
 }

@@ -89,7 +89,8 @@ func TestProtoFilesDecodeSearchesAndExports(t *testing.T) {
 	f.want("POST "+recordsPath, `{"value_base64":"CAU="} {"value":""}`, 200)
 	const query = "?value_decoder=protobuf:Order&filter=value.cents%3C5"
 	for _, route := range []string{"/search", "/export"} {
-		if got := f.want("POST "+recordsPath+route+query, "{"+files+"}", 200, `{"cents":0}`); strings.Contains(got, `:5}`) {
+		got := f.want("POST "+recordsPath+route+query, "{"+files+"}", 200, `{"cents":0}`)
+		if strings.Contains(got, `:5}`) {
 			t.Errorf("%s: %s", route, got)
 		}
 	}
@@ -106,13 +107,14 @@ func TestAnImportCommitsAllRecordsOrNone(t *testing.T) {
 	}
 	const valid, invalid = "AAAAAAEC", "AAAAAAk="
 	f.want("POST "+recordsPath, line(0, valid)+line(1, invalid), 400, "no record was committed")
-	if written := fetch[browse.Written](f.testAPI, "POST "+recordsPath, line(0, valid)+line(1, valid)); !written.Atomic {
+	written := fetch[browse.Written](f.testAPI, "POST "+recordsPath, line(0, valid)+line(1, valid))
+	if !written.Atomic {
 		t.Errorf("written: %+v", written)
 	}
 	if keys := f.keys("from=oldest"); !slices.Equal(slices.Sorted(slices.Values(keys)), []string{"k0", "k1"}) {
 		t.Errorf("committed: %v", keys)
 	}
-	f.want("POST "+recordsPath+"?atomic=false", line(0, valid)+line(1, invalid), 400, "1 of 2 records were acknowledged")
+	f.want("POST "+recordsPath+"?atomic=false", line(0, valid)+line(1, invalid), 400, "1 of 2 records")
 }
 
 func TestInternalTopicsAreDecoded(t *testing.T) {
@@ -123,10 +125,11 @@ func TestInternalTopicsAreDecoded(t *testing.T) {
 		f.ok(nil, member.CommitRecords(t.Context(), member.PollFetches(t.Context()).Records()...))
 	}
 	for topic, parts := range map[string][]string{
-		"__consumer_offsets":  {"OffsetCommit", `"GroupMetadata"`, "ConsumerGroupCurrentMemberAssignment", `"offset":2`},
+		"__consumer_offsets":  {"OffsetCommit", `"GroupMetadata"`, "CurrentMemberAssignment", `"offset":2`},
 		"__transaction_state": {`"transactional_id":"troupe-import-`, `"state":"CompleteCommit"`},
 	} {
-		page := f.want("GET /topics/"+topic+"/records?limit=99&key_decoder=internal&value_decoder=internal", "", 200, parts...)
+		page := f.want("GET /topics/"+topic+"/records?limit=99&key_decoder=internal&value_decoder=internal", "",
+			200, parts...)
 		if strings.Contains(page, "_error") {
 			t.Errorf("%s: %s", topic, page)
 		}

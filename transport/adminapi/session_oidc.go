@@ -38,7 +38,7 @@ func (o *OIDC) provider(now func() time.Time) *oidc.Provider {
 }
 
 type signInPage struct {
-	RedirectURL string `json:"redirect_url" maxLength:"1000" doc:"The console's page /sign-in, as the browser reaches it."`
+	RedirectURL string `json:"redirect_url" maxLength:"1000" doc:"The page /sign-in, as the browser reaches it."`
 }
 
 type providerPage struct {

@@ -25,7 +25,7 @@ type PageRecord struct {
 	recordjson.Record
 	TruncatedFrom int      `json:"truncated_from,omitempty" doc:"the full size in bytes, if a preview left anything out"`
 	Size          int      `json:"size,omitempty" doc:"in a preview: the stored bytes of key, value and headers"`
-	Columns       []string `json:"columns,omitempty" doc:"the JSON of each requested field; empty if it is absent"`
+	Columns       []string `json:"columns,omitempty" doc:"the JSON of each requested field, or empty"`
 }
 
 // match is a selected record. It shares no memory with its batch.

@@ -81,10 +81,11 @@ var guesses = map[string]string{
 	"'apple'" + noon:                   `windowed:text {"key":"apple","window_start":` + noonText + `}`,
 	"'{}'" + noon + "00000002":         `window-store:text {"key":"{}","window_start":` + noonText + `,"sequence":2}`,
 	"000000000102" + noon:              `windowed:schema {"key":1,"window_start":` + noonText + `}`,
-	"0000000000000007" + noon + noon:   `session:int64 {"key":7,"window_end":` + noonText + `,"window_start":` + noonText + `}`,
-	"000000000154":                     "schema 42",
-	"000000000954":                     `hex "000000000954"!the registry has no such schema`,
-	"0000000002808001":                 "int64 41975809!schema registry request failed",
+	"0000000000000007" + noon + noon: `session:int64 {"key":7,"window_end":` + noonText +
+		`,"window_start":` + noonText + `}`,
+	"000000000154":     "schema 42",
+	"000000000954":     `hex "000000000954"!the registry has no such schema`,
+	"0000000002808001": "int64 41975809!schema registry request failed",
 }
 
 func TestGuessesShowTheValueAndEncodeBackToItsBytes(t *testing.T) {
@@ -177,7 +178,8 @@ func TestProtobufFromFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	file.Name = new("common/money.proto")
-	files[1] = File{"all.desc", must(proto.Marshal(&descriptorpb.FileDescriptorSet{File: []*descriptorpb.FileDescriptorProto{&file}}))}
+	set := descriptorpb.FileDescriptorSet{File: []*descriptorpb.FileDescriptorProto{&file}}
+	files[1] = File{"all.desc", must(proto.Marshal(&set))}
 	if got := must(New("protobuf:Order", files)).Decode(Input{Data: unhex("0a020805")}, nil); string(got.JSON) != doc {
 		t.Errorf("with a descriptor set: %s", describe(got))
 	}
@@ -201,7 +203,8 @@ func TestInternalTopicsInEveryVersion(t *testing.T) {
 		value := kmsg.OffsetCommitValue{Version: version, Offset: 42, CommitTimestamp: 1769860800000}
 		want(show("__consumer_offsets", key.AppendTo(nil), value.AppendTo(nil)),
 			`{"type":"OffsetCommit","group":"g","topic":"t","partition":2}`, `"offset":42`, `"commit_time":`+noonText)
-		group := kmsg.GroupMetadataValue{Version: version, Members: []kmsg.GroupMetadataValueMember{{}, {ClientID: "c"}}}
+		group := kmsg.GroupMetadataValue{Version: version}
+		group.Members = []kmsg.GroupMetadataValueMember{{}, {ClientID: "c"}}
 		want(show("__consumer_offsets", unhex("00020001'g'"), group.AppendTo(nil)), `"leader":null`, `"client_id":"c"`)
 	}
 	for version := range int16(2) {

@@ -17,7 +17,7 @@ import (
 )
 
 // What JSON lacks is an object with one of these keys: {"$binary":"00ff"}, {"$ext":[5,"00ff"]}, {"$float":"NaN"},
-// {"$time":"2026-01-31T12:00:00Z"}, and {"$map":[KEY,VALUE,...]} for a map with a key that is no string or one of these.
+// {"$time":"2026-01-31T12:00:00Z"}, and {"$map":[KEY,VALUE,...]} if a key is no string or is one of these.
 var msgpackTags = map[string]bool{"$binary": true, "$ext": true, "$float": true, "$time": true, "$map": true}
 
 var errDepth = fmt.Errorf("it is nested deeper than %d levels", depthMax)
@@ -113,7 +113,8 @@ func (u unpacker) extension() ([]byte, error) {
 	id, size, err := u.DecodeExtHeader()
 	data, err := u.take(size, err)
 	if id == -1 && err == nil && size <= 12 {
-		t, err := msgpack.NewDecoder(bytes.NewReader(append([]byte{msgpcode.Ext8, byte(size), 0xff}, data...))).DecodeTime()
+		whole := append([]byte{msgpcode.Ext8, byte(size), 0xff}, data...)
+		t, err := msgpack.NewDecoder(bytes.NewReader(whole)).DecodeTime()
 		if text, invalid := t.UTC().MarshalJSON(); err == nil && invalid == nil {
 			return fmt.Appendf(nil, `{"$time":%s}`, text), nil
 		}

@@ -94,7 +94,8 @@ func readFiles(files []File) (sources []schema.Reference, _ error) {
 			return nil, errors.New("the .proto files exceed 2 MiB")
 		}
 		var set descriptorpb.FileDescriptorSet
-		if proto.Unmarshal(f.Content, &set) != nil || len(set.File) == 0 || !strings.HasSuffix(set.File[0].GetName(), ".proto") {
+		if proto.Unmarshal(f.Content, &set) != nil || len(set.File) == 0 ||
+			!strings.HasSuffix(set.File[0].GetName(), ".proto") {
 			text, err := textfile.Decode(f.Name, f.Content)
 			if err != nil {
 				return nil, err
@@ -107,7 +108,8 @@ func readFiles(files []File) (sources []schema.Reference, _ error) {
 			if err != nil {
 				return nil, err
 			} else if !strings.HasPrefix(file.GetName(), "google/protobuf/") { // built in
-				sources = append(sources, schema.Reference{Name: file.GetName(), Text: base64.StdEncoding.EncodeToString(data)})
+				text := base64.StdEncoding.EncodeToString(data)
+				sources = append(sources, schema.Reference{Name: file.GetName(), Text: text})
 			}
 		}
 	}
@@ -123,7 +125,9 @@ func compile(sources []schema.Reference, root int) (*schema.Schema, error) {
 	for _, source := range sources {
 		for _, imported := range importStatement.FindAllStringSubmatch(source.Text, -1) {
 			name := imported[1]
-			at := slices.IndexFunc(sources, func(r schema.Reference) bool { return strings.HasSuffix(r.Name, "/"+name) })
+			at := slices.IndexFunc(sources, func(r schema.Reference) bool {
+				return strings.HasSuffix(r.Name, "/"+name)
+			})
 			if at < 0 {
 				at = slices.IndexFunc(sources, func(r schema.Reference) bool {
 					return r != source && path.Base(r.Name) == path.Base(name)

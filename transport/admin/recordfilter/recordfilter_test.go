@@ -85,7 +85,8 @@ func TestOnlyValidJSONHasFields(t *testing.T) {
 		}
 	}
 	for _, line := range []string{"[INFO] started", "{user} started}"} {
-		if got := outcome(t.Context(), `value.contains("started")`, &Record{Value: Data{Bytes: []byte(line)}}); got != "true" {
+		r := &Record{Value: Data{Bytes: []byte(line)}}
+		if got := outcome(t.Context(), `value.contains("started")`, r); got != "true" {
 			t.Errorf("%s: %s", line, got)
 		}
 	}

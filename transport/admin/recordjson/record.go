@@ -39,7 +39,7 @@ type Record struct {
 	KeyMessage    string `json:"key_message,omitempty" doc:"with --decode: the Protobuf message, unless the first"`
 	ValueMessage  string `json:"value_message,omitempty" doc:"with --decode: the Protobuf message, unless the first"`
 
-	KeyDecoder   string `json:"key_decoder,omitempty" doc:"such as int64 or hex; key is then its JSON, also for produce"`
+	KeyDecoder   string `json:"key_decoder,omitempty" doc:"such as int64; key is then its JSON, also for produce"`
 	ValueDecoder string `json:"value_decoder,omitempty" doc:"as key_decoder, for the value"`
 }
 

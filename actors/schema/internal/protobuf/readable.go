@@ -56,7 +56,8 @@ func (s *Schema) fromReadableJSON(m message, doc []byte) []byte {
 }
 
 // convertFields appends the JSON of a message to out, with the values for which replace returns a text replaced.
-func convertFields(out []byte, m message, doc gjson.Result, replace func(field, gjson.Result) string, depth int) []byte {
+func convertFields(out []byte, m message, doc gjson.Result, replace func(field, gjson.Result) string, depth int,
+) []byte {
 	if m == nil || !doc.IsObject() || m.ParentFile().Package() == "google.protobuf" || depth > nestingMax {
 		return append(out, doc.Raw...)
 	}
@@ -111,7 +112,8 @@ func toReadable(f field, value gjson.Result) string {
 		return value.Str
 	case name == decimalMessage:
 		var d decimalFields
-		if json.Unmarshal([]byte(value.Raw), &d) != nil || d.Scale < 0 || max(d.Scale, len(d.Value)) > decimalDigitsMax {
+		if json.Unmarshal([]byte(value.Raw), &d) != nil ||
+			d.Scale < 0 || max(d.Scale, len(d.Value)) > decimalDigitsMax {
 			return ""
 		}
 		n := new(big.Int).SetBytes(d.Value)

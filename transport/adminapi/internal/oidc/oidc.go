@@ -87,7 +87,8 @@ func (p *Provider) oauth(ctx context.Context, redirectURL string) (*oauth2.Confi
 		p.mu.Unlock()
 	}
 	return &oauth2.Config{
-		ClientID: p.ClientID, ClientSecret: p.ClientSecret, Endpoint: endpoint, RedirectURL: redirectURL, Scopes: p.Scopes,
+		ClientID: p.ClientID, ClientSecret: p.ClientSecret, Endpoint: endpoint,
+		RedirectURL: redirectURL, Scopes: p.Scopes,
 	}, nil
 }
 

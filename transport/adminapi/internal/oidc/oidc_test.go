@@ -29,7 +29,8 @@ func TestRefreshSurvivesAnOutageButNotARefusal(t *testing.T) {
 	}))
 	defer web.Close()
 	var ahead time.Duration
-	p := &Provider{Config: Config{Issuer: web.URL, ClientID: "c", Now: func() time.Time { return time.Now().Add(ahead) }}}
+	now := func() time.Time { return time.Now().Add(ahead) }
+	p := &Provider{Config: Config{Issuer: web.URL, ClientID: "c", Now: now}}
 	_, attempt, err := p.Begin(t.Context(), "http://localhost/sign-in")
 	if parsed, ok := ParseAttempt(attempt.Encode()); err != nil || !ok || parsed != attempt {
 		t.Fatalf("%+v, %v", parsed, err)
