@@ -93,13 +93,7 @@ test("evolves a schema; situation 12: markup and odd names stay text", async ({ 
   await see(markup);
 });
 
-test("situation 9: a forbidden or failed registry call spoils one field", async ({
-  page,
-  open,
-  see,
-  check,
-  signIn,
-}) => {
+test("situation 9: a forbidden or failed registry call spoils one field", async ({ page, open, check, signIn }) => {
   const broker = await secured();
   await broker.api("POST", "/schemas/manage-value", { type: "AVRO", schema: '"string"' });
   const user = await broker.createUser("manage-bob", "read subject:manage-value");
@@ -108,7 +102,7 @@ test("situation 9: a forbidden or failed registry call spoils one field", async 
   await open("/schemas");
   await page.getByRole("row", { name: /manage-value AVRO – 1/ }).waitFor();
   await page.getByRole("link", { name: "manage-value" }).click();
-  await see('"string"');
+  await page.locator("pre .code-string", { hasText: '"string"' }).waitFor();
   const failed = { subject: "manage-value", type: "AVRO", versions: [1], missing: ["the compatibility level"] };
   await page.route("**/api/v1/schemas?*", (route) => route.fulfill({ json: { items: [failed], total: 1 } }));
   await open("/schemas");

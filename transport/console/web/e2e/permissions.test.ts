@@ -7,10 +7,10 @@ async function denials(broker: Cluster) {
 }
 
 const users: Record<string, { acls: (name: string) => string[]; buttons: string[] }> = {
-  consumer: { acls: (name) => [`read topic:${name} group:${name}`], buttons: ["Reset offsets"] },
+  consumer: { acls: (name) => [`read topic:${name} group:${name}`], buttons: ["Export", "Reset offsets"] },
   producer: {
     acls: (name) => [`write topic:${name} transaction:${name}`],
-    buttons: ["New version", "Register schema"],
+    buttons: ["Import", "New version", "Produce record", "Register schema"],
   },
   viewer: { acls: (name) => [`describe topic:${name} group:${name} transaction:${name}`], buttons: [] },
   owner: {
@@ -29,7 +29,6 @@ for (const [role, { acls, buttons }] of Object.entries(users)) {
     await signIn(user);
     const offered = new Set<string>();
     const own = [...pages.filter((path) => !hidden || !path.startsWith(hidden)), "/brokers/1"];
-    own[0] += "?tab=partitions";
     await crawl(page, own, async (path) => {
       await page.getByText("Watching the group's progress").waitFor({ state: "detached" });
       const labels = await page.locator("main button").allInnerTexts();

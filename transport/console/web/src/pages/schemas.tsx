@@ -4,6 +4,7 @@ import {
   Card,
   Checkbox,
   CliHint,
+  Code,
   type Column,
   CopyButton,
   Empty,
@@ -123,6 +124,7 @@ function Version({ summary, version = 0, id, text }: Detail) {
   const labels = versionLabels(summary);
   const others = Object.entries(labels).filter(([v]) => Number(v) !== version);
   const [from, setFrom] = useParam("from", (others.filter(([v]) => Number(v) < version).at(-1) ?? others[0])?.[0]);
+  const language = text?.type === "PROTOBUF" ? "protobuf" : "json";
   const deleted = summary.deleted_versions?.includes(version);
   return (
     <>
@@ -147,7 +149,9 @@ function Version({ summary, version = 0, id, text }: Detail) {
       <div class="grid">
         {text && (
           <Card title="Schema" actions={<CopyButton text={text.schema} />}>
-            <pre>{text.schema}</pre>
+            <pre>
+              <Code text={text.schema} language={language} />
+            </pre>
             {text.references?.map((r) => (
               <p key={r.name}>
                 Refers to{" "}
