@@ -79,7 +79,7 @@ test("a dialog stays open while the page reloads its data", async ({ page, signI
       if (opened.has(name)) continue;
       opened.add(name);
       await buttons.getByText(label, { exact: true }).first().click();
-      const dialog = await page.waitForSelector("dialog[open]");
+      const dialog = await page.waitForSelector('dialog[open]:not(:has([aria-busy="true"]))');
       for (failing of [true, false]) await reload();
       if (!(await dialog.evaluate((element) => element.isConnected))) closed.push(name);
       await page.keyboard.press("Escape");
