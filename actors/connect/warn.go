@@ -15,3 +15,9 @@ func Warn(log *slog.Logger, format string, args ...any) {
 		log.Warn(fmt.Sprintf(format, args...), StatusAttribute, true)
 	}
 }
+
+// Warner is a Converter that reports the conversions in which a value changes.
+type Warner interface {
+	// WarnTo names the task's log, for [Warn]. It is called before the first record.
+	WarnTo(log *slog.Logger)
+}

@@ -16,6 +16,7 @@ import (
 type Reader struct {
 	message protoreflect.MessageDescriptor
 	schema  *connect.Schema
+	Changes Changes
 }
 
 // NewReader fails for a message that can contain itself, or is too large.
@@ -24,7 +25,7 @@ func NewReader(message protoreflect.MessageDescriptor) (*Reader, error) {
 	if err == nil {
 		err = schema.CheckSize()
 	}
-	return &Reader{message, schema}, err
+	return &Reader{message: message, schema: schema}, err
 }
 
 // Read has the value of a message.
@@ -33,7 +34,7 @@ func (r *Reader) Read(b []byte) (connect.Data, error) {
 	if err := unmarshal(b, m); err != nil {
 		return connect.Data{}, fmt.Errorf("not a valid %s message: %w", r.message.FullName(), err)
 	}
-	var state reading
+	state := reading{changes: r.Changes}
 	value := state.message(r.schema, m)
 	return connect.Data{Schema: r.schema, Value: value}, state.err
 }
@@ -124,7 +125,10 @@ func (all schemas) single(f protoreflect.FieldDescriptor) (*connect.Schema, erro
 }
 
 // reading converts one message, and keeps the first error.
-type reading struct{ err error }
+type reading struct {
+	err     error
+	changes Changes
+}
 
 func (r *reading) checked(value any, err error) any {
 	if r.err == nil {
@@ -135,6 +139,7 @@ func (r *reading) checked(value any, err error) any {
 
 func (r *reading) message(s *connect.Schema, m protoreflect.Message) any {
 	fields := m.Descriptor().Fields()
+	r.changes.note(len(m.GetUnknown()) > 0, Unknown, m.Descriptor())
 	switch {
 	case s.Name == connect.TimestampName:
 		return time.Unix(m.Get(fields.Get(0)).Int(), m.Get(fields.Get(1)).Int()).UTC()
@@ -147,6 +152,9 @@ func (r *reading) message(s *connect.Schema, m protoreflect.Message) any {
 	for i, field := range s.Fields {
 		if f := fields.Get(i); !field.Schema.Optional || m.Has(f) {
 			out.Values[i] = r.field(field.Schema, f, m.Get(f))
+			if oneof := f.ContainingOneof(); oneof != nil {
+				r.changes.note(!oneof.IsSynthetic(), Oneof, oneof)
+			}
 		}
 	}
 	return out
@@ -180,7 +188,10 @@ func readMap[K comparable](r *reading, s *connect.Schema, f protoreflect.FieldDe
 func (r *reading) single(s *connect.Schema, f protoreflect.FieldDescriptor, v protoreflect.Value) any {
 	switch v := v.Interface().(type) {
 	case protoreflect.Message:
-		return r.message(s, v)
+		value := r.message(s, v)
+		t, isTime := value.(time.Time)
+		r.changes.note(isTime && t.Nanosecond()%1e6 != 0, Nanos, f)
+		return value
 	case protoreflect.EnumNumber:
 		if known := f.Enum().Values().ByNumber(v); known != nil {
 			return string(known.Name())
@@ -191,6 +202,7 @@ func (r *reading) single(s *connect.Schema, f protoreflect.FieldDescriptor, v pr
 	case uint32:
 		return int64(v)
 	case uint64:
+		r.changes.note(int64(v) < 0, Wrapped, f)
 		return int64(v)
 	case []byte:
 		return append([]byte{}, v...) // none are not null

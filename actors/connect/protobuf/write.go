@@ -16,17 +16,22 @@ import (
 
 // Append adds a value to b as a message. The same value always has the same bytes, as keys must.
 func Append(b []byte, message protoreflect.MessageDescriptor, value any) ([]byte, error) {
+	return Changes(nil).Append(b, message, value)
+}
+
+// Append is the function Append, and reports what it changes.
+func (c Changes) Append(b []byte, message protoreflect.MessageDescriptor, value any) ([]byte, error) {
 	m := dynamicpb.NewMessage(message)
-	if err := writeMessage(m, value); err != nil {
+	if err := c.writeMessage(m, value); err != nil {
 		return nil, err
 	}
 	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(b, m)
 }
 
-func writeMessage(m protoreflect.Message, value any) error {
+func (c Changes) writeMessage(m protoreflect.Message, value any) error {
 	d := m.Descriptor()
 	if wraps(d) {
-		return writeField(m, "value", value)
+		return c.writeField(m, "value", value)
 	}
 	if text, ok := value.(string); ok && d.FullName() == timestampName {
 		var err error
@@ -43,13 +48,13 @@ func writeMessage(m protoreflect.Message, value any) error {
 	switch v := value.(type) {
 	case *connect.Struct:
 		for i, field := range v.Schema.Fields {
-			if err := writeField(m, field.Name, v.Values[i]); err != nil {
+			if err := c.writeField(m, field.Name, v.Values[i]); err != nil {
 				return err
 			}
 		}
 	case map[string]any:
 		for _, name := range connect.SortedKeys(v) {
-			if err := writeField(m, name, v[name]); err != nil {
+			if err := c.writeField(m, name, v[name]); err != nil {
 				return err
 			}
 		}
@@ -59,7 +64,7 @@ func writeMessage(m protoreflect.Message, value any) error {
 	return nil
 }
 
-func writeField(m protoreflect.Message, name string, value any) (err error) {
+func (c Changes) writeField(m protoreflect.Message, name string, value any) (err error) {
 	fields := m.Descriptor().Fields()
 	f := fields.ByName(protoreflect.Name(name))
 	if f == nil {
@@ -72,19 +77,19 @@ func writeField(m protoreflect.Message, name string, value any) (err error) {
 	case f.ContainingOneof() != nil && m.WhichOneof(f.ContainingOneof()) != nil:
 		err = fmt.Errorf("shares a oneof with %s, which is also set", m.WhichOneof(f.ContainingOneof()).Name())
 	case f.IsList():
-		err = writeList(m.Mutable(f).List(), f, value)
+		err = c.writeList(m.Mutable(f).List(), f, value)
 	case f.IsMap():
 		switch v := value.(type) {
 		case map[string]any:
-			err = writeMap(m.Mutable(f).Map(), f, v)
+			err = writeMap(c, m.Mutable(f).Map(), f, v)
 		case map[any]any:
-			err = writeMap(m.Mutable(f).Map(), f, v)
+			err = writeMap(c, m.Mutable(f).Map(), f, v)
 		default:
 			err = misfit(value, "map")
 		}
 	default:
 		var v protoreflect.Value
-		if v, err = single(f, m.NewField(f), value); err == nil {
+		if v, err = c.single(f, m.NewField(f), value); err == nil {
 			m.Set(f, v)
 		}
 	}
@@ -94,13 +99,13 @@ func writeField(m protoreflect.Message, name string, value any) (err error) {
 	return nil
 }
 
-func writeList(to protoreflect.List, f protoreflect.FieldDescriptor, value any) error {
+func (c Changes) writeList(to protoreflect.List, f protoreflect.FieldDescriptor, value any) error {
 	all, ok := value.([]any)
 	if !ok {
 		return misfit(value, "list")
 	}
 	for _, element := range all {
-		v, err := single(f, to.NewElement(), element)
+		v, err := c.single(f, to.NewElement(), element)
 		if err != nil {
 			return err
 		}
@@ -109,13 +114,13 @@ func writeList(to protoreflect.List, f protoreflect.FieldDescriptor, value any) 
 	return nil
 }
 
-func writeMap[K comparable](to protoreflect.Map, f protoreflect.FieldDescriptor, all map[K]any) error {
+func writeMap[K comparable](c Changes, to protoreflect.Map, f protoreflect.FieldDescriptor, all map[K]any) error {
 	for key, element := range all {
-		k, err := single(f.MapKey(), f.MapKey().Default(), key)
+		k, err := c.single(f.MapKey(), f.MapKey().Default(), key)
 		if err != nil {
 			return err
 		}
-		v, err := single(f.MapValue(), to.NewValue(), element)
+		v, err := c.single(f.MapValue(), to.NewValue(), element)
 		if err != nil {
 			return err
 		}
@@ -125,7 +130,8 @@ func writeMap[K comparable](to protoreflect.Map, f protoreflect.FieldDescriptor,
 }
 
 // single is one value of a field, of the kind that empty is.
-func single(f protoreflect.FieldDescriptor, empty protoreflect.Value, value any) (protoreflect.Value, error) {
+func (c Changes) single(f protoreflect.FieldDescriptor, empty protoreflect.Value, value any,
+) (protoreflect.Value, error) {
 	if value == nil {
 		return empty, errors.New("lists and maps cannot contain null")
 	}
@@ -134,7 +140,7 @@ func single(f protoreflect.FieldDescriptor, empty protoreflect.Value, value any)
 	n, isWhole := whole(value)
 	switch empty.Interface().(type) {
 	case protoreflect.Message:
-		return empty, writeMessage(empty.Message(), value)
+		return empty, c.writeMessage(empty.Message(), value)
 	case protoreflect.EnumNumber:
 		name, _ := value.(string)
 		if known := f.Enum().Values().ByName(protoreflect.Name(name)); known != nil {
@@ -149,11 +155,18 @@ func single(f protoreflect.FieldDescriptor, empty protoreflect.Value, value any)
 		out, ok = n, isWhole
 	case uint64:
 		out, ok = uint64(n), isWhole
+		if large, err := strconv.ParseUint(connect.TextOf(value), 10, 64); !isWhole && err == nil {
+			out, ok = large, true
+		}
+		c.note(isWhole && n < 0, Wrapped, f)
 	case float32:
 		x, is := floating(value)
 		out, ok = float32(x), is && math.IsInf(x, 0) == math.IsInf(float64(float32(x)), 0)
+		c.note(ok && isRounded(value, float64(float32(x)), 32), Rounded, f)
 	case float64:
-		out, ok = floating(value)
+		x, is := floating(value)
+		out, ok = x, is
+		c.note(ok && isRounded(value, x, 64), Rounded, f)
 	case bool:
 		out, ok = value.(bool)
 	case []byte:

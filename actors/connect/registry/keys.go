@@ -49,10 +49,10 @@ var protobufKeys = slices.Concat(converterKeys,
 		auto.register.schemas=false use.latest.version=true normalize.schemas=false reference.* skip.known.types=true`),
 	connect.Classify(connect.KeyHarmless, "Values are the same either way.", `
 		enhanced.protobuf.schema.support generalized.sum.type.support derive.type connect.meta.data`),
-	connect.Classify(connect.KeyUnsupported, "Package protobuf describes how messages are mapped.", `
+	connect.Classify(connect.KeyUnsupported, "The manual of the connectors describes how messages are mapped.", `
 		int.for.enums=false optional.for.nullables=false optional.for.proto2=true wrapper.for.nullables=false
 		wrapper.for.raw.primitives=true generate.struct.for.nulls=false generate.index.for.unions=true
-		flatten.unions=false *.subject.name.strategy=TopicNameStrategy|AssociatedNameStrategy`),
+		*.subject.name.strategy=TopicNameStrategy|AssociatedNameStrategy`),
 )
 
 var jsonKeys = slices.Concat(converterKeys,

@@ -3,7 +3,9 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -23,6 +25,8 @@ var Protobuf = connect.ConverterPlugin{
 		{Name: "schema.import.paths", Type: connect.List, Doc: "Import paths, in addition to the directory of the .proto file."},
 		{Name: "schema.message", Type: connect.Text, Importance: connect.High, Doc: "Full name of the message type. Default: the first one. Records in registry format identify their own type."},
 		{Name: "schema.registry.url", Type: connect.List, Importance: connect.High, Doc: "URLs of the registry, in place of a file."},
+		{Name: "flatten.unions", Type: connect.Boolean, Valid: onlyTrue,
+			Doc: "The members of a oneof are always fields of their message; true confirms that, and ends a warning."},
 	}, login...),
 	New:  newProtobuf,
 	Keys: protobufKeys,
@@ -33,10 +37,11 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 	if (path == "") == (config.Text("schema.registry.url") == "") {
 		return nil, errors.New("set exactly one of schema.file and schema.registry.url")
 	}
+	w := &warnings{seen: map[warning]bool{}, flattens: config.Bool("flatten.unions")}
 	if path == "" {
 		client, err := newClient(config, isKey)
 		return &framed{
-			client: client, name: name, written: map[string]target{}, read: map[reference]*messages{},
+			warnings: w, client: client, name: name, written: map[string]target{}, read: map[reference]*messages{},
 		}, err
 	}
 	files, err := protobuf.Load(path, config.List("schema.import.paths"))
@@ -47,13 +52,43 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("schema.message: %w", err)
 	}
-	c := &bare{message: message}
+	c := &bare{warnings: w, message: message}
 	c.reader, c.unreadable = protobuf.NewReader(message)
+	c.reader.Changes = w.note
 	return c, nil
+}
+
+func onlyTrue(value string) error {
+	if strings.EqualFold(strings.TrimSpace(value), "false") {
+		return errors.New("false is not supported: the members of a oneof are fields of their message")
+	}
+	return nil
+}
+
+type warning struct {
+	change protobuf.Change
+	name   protoreflect.FullName
+}
+
+// warnings implements connect.Warner. It reports each change of a field once.
+type warnings struct {
+	log      *slog.Logger
+	seen     map[warning]bool
+	flattens bool
+}
+
+func (w *warnings) WarnTo(log *slog.Logger) { w.log = log }
+
+func (w *warnings) note(change protobuf.Change, name protoreflect.FullName) {
+	if key := (warning{change, name}); !w.seen[key] && (change != protobuf.Oneof || !w.flattens) {
+		remember(w.seen, key, true)
+		connect.Warn(w.log, "ProtobufConverter: %s %s", name, change)
+	}
 }
 
 // bare has messages of one type, with nothing in front of them.
 type bare struct {
+	*warnings
 	message    protoreflect.MessageDescriptor
 	reader     *protobuf.Reader
 	unreadable error // which does not keep anybody from writing
@@ -63,7 +98,7 @@ func (c *bare) Write(_ string, d connect.Data) ([]byte, error) {
 	if d.Value == nil {
 		return nil, nil
 	}
-	return protobuf.Append([]byte{}, c.message, d.Value) // a message without fields is not null
+	return protobuf.Changes(c.note).Append([]byte{}, c.message, d.Value) // a message without fields is not null
 }
 
 func (c *bare) Read(_ string, b []byte) (connect.Data, error) {
@@ -75,6 +110,7 @@ func (c *bare) Read(_ string, b []byte) (connect.Data, error) {
 
 // framed has messages behind a header that names their type in a registry. It belongs to one goroutine.
 type framed struct {
+	*warnings
 	client
 	name    string
 	written map[string]target // by topics
@@ -97,7 +133,7 @@ func (c *framed) Write(topic string, d connect.Data) (_ []byte, err error) {
 		}
 		remember(c.written, topic, f)
 	}
-	return protobuf.Append(slices.Clone(f.header), f.message, d.Value)
+	return protobuf.Changes(c.note).Append(slices.Clone(f.header), f.message, d.Value)
 }
 
 func (c *framed) target(subject string) (target, error) {
@@ -127,7 +163,7 @@ func newMessages(s *codec.Schema) (*messages, error) {
 	return &messages{model, map[protoreflect.FullName]*protobuf.Reader{}}, err
 }
 
-func (m *messages) read(payload []byte) (connect.Data, error) {
+func (m *messages) read(payload []byte, changes protobuf.Changes) (connect.Data, error) {
 	message, body, err := m.model.Message(payload)
 	if err != nil {
 		return connect.Data{}, err
@@ -137,6 +173,7 @@ func (m *messages) read(payload []byte) (connect.Data, error) {
 		if r, err = protobuf.NewReader(message); err != nil {
 			return connect.Data{}, err
 		}
+		r.Changes = changes
 		remember(m.readers, message.FullName(), r)
 	}
 	return r.Read(body)
@@ -159,7 +196,7 @@ func (c *framed) ReadWithHeaders(topic string, b []byte, header func(string) []b
 	if err != nil {
 		return connect.Data{}, err
 	}
-	d, err := m.read(b)
+	d, err := m.read(b, c.note)
 	if err != nil {
 		return d, fmt.Errorf("schema id %s: %w", id, err)
 	}

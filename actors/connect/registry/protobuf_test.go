@@ -3,8 +3,13 @@ package registry
 import (
 	"bytes"
 	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -52,5 +57,43 @@ func TestProtobufByAFileAndByARegistry(t *testing.T) {
 	down.Store(true)
 	if _, err := c.Write("other", connect.Data{Value: map[string]any{}}); !errors.Is(err, connect.ErrRetriable) {
 		t.Errorf("503: %v", err)
+	}
+}
+
+func TestProtobufWarnsOnceOfEachChangedField(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "m.proto")
+	const text = `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message M {
+		uint64 u = 1; float f = 2; double d = 3; google.protobuf.Timestamp t = 4; oneof o { bool b = 5; } }`
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		value         map[string]any
+		unknown, want string
+	}{
+		{map[string]any{"u": int64(1), "f": 0.1, "d": int64(1 << 60), "t": time.UnixMilli(1)}, "", ""},
+		{map[string]any{"u": "18446744073709551615"}, "", "M.u has unsigned values"},
+		{map[string]any{"f": int64(16777217)}, "", "M.f is a floating-point field"},
+		{map[string]any{"f": 0.123456789}, "", "M.f is a floating-point field"},
+		{map[string]any{"d": int64(1<<53 + 1)}, "", "M.d is a floating-point field"},
+		{map[string]any{"t": time.UnixMicro(1)}, "", "M.t has digits below milliseconds"},
+		{map[string]any{"b": true}, "", "M.o is read as one field for each member"},
+		{map[string]any{}, "\x48\x01", "M has fields that its schema lacks"},
+	} {
+		converter, err := Protobuf.New(connect.Config{"schema.file": path}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var log strings.Builder
+		converter.(connect.Warner).WarnTo(slog.New(slog.NewTextHandler(&log, nil)))
+		for range 2 {
+			b, written := converter.Write("t", connect.Data{Value: c.value})
+			if _, err := converter.Read("t", append(b, c.unknown...)); err != nil || written != nil {
+				t.Fatal(written, err)
+			}
+		}
+		if got := log.String(); !strings.Contains(got, c.want) || strings.Count(got, "\n") != min(1, len(c.want)) {
+			t.Errorf("%v: got %q, want %q once", c.value, got, c.want)
+		}
 	}
 }

@@ -76,6 +76,8 @@ func converterOf(s *Spec, name, otherwise string) (converter, error) {
 	c, err := plugin.New(plugin.Settings.Filled(config), name == "key.converter")
 	if err != nil {
 		err = fmt.Errorf("%s: %w", name, err)
+	} else if warner, ok := c.(connect.Warner); ok {
+		warner.WarnTo(s.Log)
 	}
 	return converter{plugin.Class, c}, err
 }
