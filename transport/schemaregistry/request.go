@@ -166,6 +166,7 @@ func (h *handler) logProblems(s *state.State) {
 			return
 		}
 		from = offset + 1
-		h.Logger.Warn("a record of _schemas is unreadable or unsupported", "offset", offset, "problem", problem)
+		h.Logger.Warn("a record of _schemas is unreadable, conflicting or unsupported",
+			"offset", offset, "problem", problem)
 	}
 }

@@ -23,8 +23,8 @@ const (
 // PageRecord is a record of a page. A truncated one cannot be produced, because its extra field is rejected.
 type PageRecord struct {
 	recordjson.Record
-	TruncatedFrom int      `json:"truncated_from,omitempty" doc:"the full size in bytes, if a preview left anything out"`
-	Size          int      `json:"size,omitempty" doc:"in a preview: the stored bytes of key, value and headers"`
+	TruncatedFrom int      `json:"truncated_from,omitempty" doc:"the full size, if a preview left anything out"`
+	Size          int      `json:"size,omitempty" doc:"in a preview: the record's stored bytes"`
 	Columns       []string `json:"columns,omitempty" doc:"the JSON of each requested field, or empty"`
 }
 

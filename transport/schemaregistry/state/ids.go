@@ -58,6 +58,16 @@ func (s *State) idTaken(v *Version) bool {
 	return holder != nil && !holder.equal(v.Content)
 }
 
+// idContested is idTaken for every holder of the ID: those of an adopted topic can differ.
+func (s *State) idContested(v *Version) bool {
+	for holder := range s.WithID(v.context, v.ID) {
+		if !holder.equal(v.Content) {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *State) reserve(context string, id int32) {
 	if last, _ := s.lastID.Get(context); id > last {
 		s.lastID.Set(context, id)

@@ -27,3 +27,14 @@ func TestEachContextSkipsIDsOnceAfterAPossibleLoss(t *testing.T) {
 		t.Errorf("IDs %d and %d, and %d in a new context", first, second, other)
 	}
 }
+
+func TestAnIDWithTwoSchemasIsNotGivenToAnotherSubject(t *testing.T) {
+	p := load(confluentKey, foreignValue, `{"keytype":"SCHEMA","subject":"b","version":1,"magic":1}`,
+		`{"subject":"b","version":1,"id":7,"schema":"\"long\""}`)
+	for _, text := range []string{` "int"`, `"long"`} {
+		got := p.do(Command{Action: Register, Subject: "new" + text[2:3], Content: Content{Text: text}})
+		if got.Error != nil || got.Registered.ID == 7 {
+			t.Errorf("%s: %+v, %v", text, got.Registered, got.Error)
+		}
+	}
+}

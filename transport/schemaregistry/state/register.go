@@ -125,7 +125,7 @@ func (d *decision) addVersion(c Command, v *Version, parsed *schema.Schema) (err
 	for _, content := range contents {
 		for same := range d.WithGUID(content.guid()) {
 			v.ID, v.Content = same.ID, content
-			if same.context == v.context && !d.idTaken(v) {
+			if same.context == v.context && !d.idContested(v) {
 				return d.writeVersion(v)
 			}
 		}
