@@ -21,6 +21,8 @@ func TestConsumeFiltersByField(t *testing.T) {
 		"--filter value.cents>100 -f %o,":                      "0,1,",
 		"--filter value.cents>100 --decode -n 1":               `{"cents":101}` + "\n",
 		"--filter key==7 --key-decoder auto -f %k":             "7",
+		"--key 7 --key-decoder auto -f %o":                     "3",
+		"--key 00 -f %o":                                       "",
 		"--grep José -f %o":                                    "1",
 		"-o 3 --value-decoder protobuf":                        `{"1":103}` + "\n",
 		"-o 3 --value-decoder protobuf:Money --proto " + proto: `{"cents":103}` + "\n",

@@ -3,9 +3,11 @@
 package adminapi
 
 import (
+	"bytes"
 	"encoding/base64"
 	"fmt"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -45,6 +47,7 @@ func TestRecordsAreSelectedByFieldInEveryFormat(t *testing.T) {
 		"filter=" + url.QueryEscape("value == -65"):            "count",
 		"contains=" + url.QueryEscape("José"):                  "json",
 		"regex=" + url.QueryEscape(`(?i)josÉ"`):                "json",
+		"contains=" + url.QueryEscape(`"cents": 102`):          "json",
 		"contains=1970-01-01&value_decoder=auto":               "avro",
 		"contains=cents&value_decoder=hex":                     "json msgpack small",
 	} {
@@ -60,6 +63,16 @@ func TestRecordsAreSelectedByFieldInEveryFormat(t *testing.T) {
 	f.want("GET "+recordsPath+"?value_decoder=long", "", 400, "int64")
 	f.want("GET "+recordsPath+"/export?format=csv&value_decoder=auto&columns=value.cents,value.name", "", 200,
 		"headers,value.cents,value.name\r\n", `,-3,`, `-65,int64`, "102,José")
+
+	const export = "GET " + recordsPath + "/export?key_decoder=auto&value_decoder=auto"
+	f.want("POST "+recordsPath, f.want(export, "", 200, `"value_schema_id":"1"`), 200)
+	both := f.page("from=oldest").Records
+	for i, r := range both[:6] {
+		again := both[6+i]
+		if !bytes.Equal(again.Value, r.Value) || !reflect.DeepEqual(again.ValueBase64, r.ValueBase64) {
+			t.Errorf("a decoded export imports %s as %s", r.Value, again.Value)
+		}
+	}
 }
 
 func TestBinaryDataIsNeverShownAsText(t *testing.T) {

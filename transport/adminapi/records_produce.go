@@ -8,6 +8,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/troupe-broker/troupe/actors/schema/codec"
+	"github.com/troupe-broker/troupe/actors/schema/frame"
 	"github.com/troupe-broker/troupe/transport/admin/browse"
 	"github.com/troupe-broker/troupe/transport/admin/recordjson"
 	"github.com/troupe-broker/troupe/transport/admin/schemas"
@@ -44,11 +46,11 @@ func (in *produceInput) body() ([]byte, error) {
 }
 
 func (a recordsAPI) produce(ctx context.Context, c *caller, in *produceInput) (none browse.Written, _ error) {
-	key, err := recordEncoder(ctx, c, in.KeySchema, in.KeyMessage)
+	key, err := recordEncoder(ctx, c, in.Name+"-key", in.KeySchema, in.KeyMessage)
 	if err != nil {
 		return none, err
 	}
-	value, err := recordEncoder(ctx, c, in.Schema, in.Message)
+	value, err := recordEncoder(ctx, c, in.Name+"-value", in.Schema, in.Message)
 	if err != nil {
 		return none, err
 	}
@@ -73,11 +75,15 @@ func (a recordsAPI) produce(ctx context.Context, c *caller, in *produceInput) (n
 		browse.WriteOptions{DryRun: in.DryRun, Atomic: in.Atomic != "false", OrPlain: in.Atomic == ""})
 }
 
-func recordEncoder(ctx context.Context, c *caller, subject, message string) (recordjson.Encoder, error) {
+// recordEncoder encodes with a subject, or else with the schemas that records name in the context of the topic's own.
+func recordEncoder(ctx context.Context, c *caller, own, subject, message string) (recordjson.Encoder, error) {
 	e := recordjson.Encoder{Subject: subject, Message: message}
 	if subject == "" && message != "" {
 		return e, refuse(http.StatusBadRequest, "a Protobuf message needs a schema", "")
 	} else if subject == "" {
+		if registry, err := recordCodec(c); err == nil {
+			e.Resolve = func(id frame.ID) (*codec.Schema, error) { return registry.Resolve(ctx, own, id) }
+		}
 		return e, nil
 	}
 	at, err := schemas.ParseSubject(subject)

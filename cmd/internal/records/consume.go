@@ -31,7 +31,7 @@ type ConsumeFlags struct {
 	atEnd      bool
 	tail       int64
 	partitions []int32
-	grep       string
+	grep, key  string
 	regex      bool
 	group      string
 	share, ack string
@@ -72,6 +72,7 @@ func Consume(a *shell.App) *cobra.Command {
 	tail := addTailFlag(cmd, &f.tail)
 	fs.Int32SliceVarP(&f.partitions, "partitions", "p", nil, "only these partitions")
 	fs.StringVar(&f.grep, "grep", "", "only records whose key, value or headers match this `REGEX`")
+	fs.StringVar(&f.key, "key", "", "only records with exactly this `KEY`, as it is printed")
 	fs.BoolVarP(&f.regex, "regex", "r", false, "the topics are regular expressions, each matching whole names")
 	fs.StringVarP(&f.group, "group", "g", "", "read as a member of this consumer `GROUP` and commit what was read")
 	fs.StringVar(&f.protocol, "protocol", ProtocolClassic, "group protocol: classic, or consumer (KIP-848)")
@@ -149,7 +150,7 @@ func runConsume(a *shell.App, ctx context.Context, f *ConsumeFlags, topics []str
 	if err != nil {
 		return err
 	}
-	sink := &Sink{Print: print, Keep: keep, Left: f.num, control: f.control}
+	sink := &Sink{Print: print, Keep: withKey(f.key, keep), Left: f.num, control: f.control}
 	if sink.decoder, err = newDecoder(a, ctx, f); err != nil {
 		return err
 	}

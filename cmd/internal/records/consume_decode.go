@@ -44,7 +44,7 @@ func newDecoder(a *shell.App, ctx context.Context, f *ConsumeFlags) (d *decoder,
 			return nil, nil
 		}
 	case "all":
-		d.keys = f.format != "" || f.grep != "" || f.output != "" && f.output != "value" // otherwise they are unused
+		d.keys = f.format+f.grep+f.key != "" || f.output != "" && f.output != "value" // otherwise they are unused
 	case "key", "value":
 	default:
 		return nil, problem.Usage("--decode, --decode=key or --decode=value", "invalid --decode=%s", f.decode)

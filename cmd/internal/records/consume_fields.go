@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -36,6 +37,18 @@ func (f *fieldFlags) add(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&f.protos, "proto", nil, "a .proto `FILE` or descriptor set for protobuf:MESSAGE; repeatable")
 }
 
+// withKey adds the test of --key, unless that is empty. A decoded string matches without its quotes too.
+func withKey(key string, keep func(*kgo.Record) bool) func(*kgo.Record) bool {
+	if key == "" {
+		return keep
+	}
+	quoted, _ := display.JSON(key)
+	isKey := recordfilter.Unescaping(func(b []byte) bool { return string(b) == key })
+	return func(r *kgo.Record) bool {
+		return (isKey(r.Key) || bytes.Equal(r.Key, quoted) && recordOf(r).KeyDecoded().IsJSON()) && keep(r)
+	}
+}
+
 // fields holds what fieldFlags select. A filter reads what "auto" decodes, unless a decoder is named.
 type fields struct {
 	key, value           *decoders.Decoder
@@ -47,13 +60,14 @@ type fields struct {
 // newFields returns nil without such flags.
 func newFields(ctx context.Context, flags *ConsumeFlags) (out *fields, err error) {
 	f := flags.fields
-	if len(f.protos) > 0 && !strings.Contains(f.keyDecoder+f.valueDecoder, "protobuf:") {
+	switch {
+	case len(f.protos) > 0 && !strings.Contains(f.keyDecoder+f.valueDecoder, "protobuf:"):
 		return nil, problem.Usage("--value-decoder protobuf:MESSAGE", "--proto needs the name of a message")
-	} else if f.filter+f.keyDecoder+f.valueDecoder == "" {
-		return nil, nil
-	} else if f.filter != "" && flags.share != "" {
+	case f.filter+flags.key != "" && flags.share != "":
 		return nil, problem.Usage("read without --share",
-			"--filter cannot be used with a share group: skipped records would reach the delivery limit")
+			"--filter and --key cannot be used with a share group: skipped records would reach the delivery limit")
+	case f.filter+f.keyDecoder+f.valueDecoder == "":
+		return nil, nil
 	}
 	var files []decoders.File
 	for _, name := range f.protos {

@@ -37,7 +37,10 @@ func newFilter(ctx context.Context, q Query) (f *filter, err error) {
 	f.quotedKey, _ = display.JSON(q.Key)
 	f.isKey = recordfilter.Unescaping(func(b []byte) bool { return string(b) == q.Key })
 	if text := []byte(q.Contains); len(text) > 0 {
-		f.tests = append(f.tests, recordfilter.Unescaping(func(b []byte) bool { return bytes.Contains(b, text) }))
+		compact := bytes.ReplaceAll(text, []byte(`": `), []byte(`":`)) // as copied from indented JSON
+		f.tests = append(f.tests, recordfilter.Unescaping(func(b []byte) bool {
+			return bytes.Contains(b, text) || len(compact) < len(text) && bytes.Contains(b, compact)
+		}))
 	}
 	if q.Regex != "" {
 		test, err := recordfilter.Regex(ctx, q.Regex)

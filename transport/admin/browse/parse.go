@@ -30,7 +30,11 @@ func Parse(data []byte, key, value recordjson.Encoder) (records []*kgo.Record, _
 	in, array := json.NewDecoder(strings.NewReader(text)), strings.HasPrefix(strings.TrimLeft(text, " \t\n"), "[")
 	invalid := func(offset int64, err error) error {
 		before := len(text) - len(strings.TrimLeft(text[offset:], ", \t\n"))
-		return problem.Usage(inputHint, "line %d: %v", 1+strings.Count(text[:before], "\n"), err)
+		hint := inputHint
+		if errors.As(err, new(mismatch)) {
+			hint = "nothing was written"
+		}
+		return problem.Usage(hint, "line %d: %v", 1+strings.Count(text[:before], "\n"), err)
 	}
 	if array {
 		_, _ = in.Token()
@@ -76,10 +80,23 @@ func parseRecord(in *json.Decoder, key, value recordjson.Encoder) (*kgo.Record, 
 	if err != nil {
 		return nil, err
 	}
-	return r, cmp.Or(
-		key.Document("key_schema", &r.Key, j.Key, j.KeyDecoded()),
-		key.Replace(r, "key", &r.Key, frame.KeyHeader),
-		value.Document("schema", &r.Value, j.Value, j.ValueDecoded()),
-		value.Replace(r, "value", &r.Value, frame.ValueHeader),
-	)
+	if err := cmp.Or(encodePart(r, key, "key", j), encodePart(r, value, "value", j)); err != nil {
+		return nil, mismatch{err}
+	}
+	return r, nil
+}
+
+// mismatch is the error of a record that is well-formed, but does not fit its schema.
+type mismatch struct{ error }
+
+func encodePart(r *kgo.Record, given recordjson.Encoder, part string, j recordjson.Record) error {
+	data, raw, from, parameter, header := &r.Value, j.Value, j.ValueDecoded(), "schema", frame.ValueHeader
+	if part == "key" {
+		data, raw, from, parameter, header = &r.Key, j.Key, j.KeyDecoded(), "key_schema", frame.KeyHeader
+	}
+	e, err := given.For(from)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(e.Document(parameter, data, raw, from), e.Replace(r, part, data, header))
 }

@@ -99,6 +99,9 @@ func parseFloat(text string, size int) ([]byte, error) {
 		given != significantDigits(strconv.FormatFloat(x, 'e', len(given)-1, 64)) {
 		return nil, fmt.Errorf("%d bits cannot hold %.40s: the nearest value is %s", 8*size, text, nearest)
 	}
+	if math.IsNaN(x) {
+		x = math.Float64frombits(0x7ff8 << 48) // Java's; Go's has other bits
+	}
 	if size == 4 {
 		return putBigEndian(uint64(math.Float32bits(float32(x))), size), nil
 	}

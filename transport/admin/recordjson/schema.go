@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/schema"
@@ -94,6 +96,30 @@ func LastHeader(r *kgo.Record, name string) (value []byte) {
 type Encoder struct {
 	Subject, Message string
 	Encode           func(doc []byte) ([]byte, error) // from [codec.Codec.Encoder]
+	// Resolve, unless nil, finds the schema that a decoded record names. It is used if there is no Encode.
+	Resolve func(id frame.ID) (*codec.Schema, error)
+}
+
+// For returns the encoder for a key or value: s, or one for the schema that it was decoded with.
+func (s *Encoder) For(from Decoded) (*Encoder, error) {
+	if s.Encode != nil || s.Resolve == nil || from.SchemaID == "" {
+		return s, nil
+	}
+	var id frame.ID
+	var prefix []byte
+	if number, err := strconv.ParseInt(from.SchemaID, 10, 32); err == nil {
+		id.Number, prefix = int32(number), frame.Append(nil, int32(number))
+	} else if id.GUID, err = uuid.Parse(from.SchemaID); err == nil {
+		id.IsGUID, prefix = true, append([]byte{1}, id.GUID[:]...)
+	} else {
+		return nil, fmt.Errorf("%.40q is not a schema ID", from.SchemaID)
+	}
+	found, err := s.Resolve(id)
+	return &Encoder{Subject: "schema id " + from.SchemaID, Message: from.Message,
+		Encode: func(doc []byte) ([]byte, error) {
+			payload, err := found.FromJSON(doc, from.Message)
+			return append(slices.Clip(prefix), payload...), err
+		}}, err
 }
 
 // Replace encodes data, which is the key or value of r, and removes the schema ID header of that part.

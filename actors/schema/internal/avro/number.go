@@ -136,6 +136,9 @@ func appendFloat(dst []byte, n *node, v *value, isDefault bool) ([]byte, error) 
 			return nil, fmt.Errorf("a %s cannot hold %.60s: the nearest value is %s", n, v.text, nearest)
 		}
 	}
+	if math.IsNaN(x) {
+		x = math.Float64frombits(0x7ff8 << 48) // Java's; Go's has other bits
+	}
 	if bits == 32 {
 		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(x))), nil
 	}

@@ -187,6 +187,13 @@ test("sends dead letters back with their bytes and headers", async ({ page, clus
   await see("the original cannot be read");
   const [first, ...again] = await stored(cluster, "browse-jobs");
   assert.deepEqual(again, [first, first]);
+
+  await open("/topics/browse-jobs?record=0:0");
+  await click(page, "Produce again");
+  await field(page, "Value").fill("c\nb");
+  await click(page, "Produce");
+  await see("at offset 3");
+  assert.deepEqual((await stored(cluster, "browse-jobs"))[3], { ...first, value: "c\r\nb" });
 });
 
 test("an import that cannot be atomic says so, and readers get no write buttons", async ({

@@ -79,7 +79,7 @@ test("pages and searches a transactional topic", async ({ page, cluster, open, s
   await Promise.all([page.waitForEvent("requestfailed"), click(page, "Stop")]);
   await click(page, "Resume");
   await keysAre(page, 1, "order-64");
-  await see("--grep '^order-64$'");
+  await see("--key order-64");
 });
 
 test("produces with a schema, and decodes each field on its own", async ({ page, cluster, open, see, check }) => {

@@ -48,9 +48,14 @@ async function readBoth({ topic, partition, offset }: Position, view: View) {
   return stored && shown && { stored, shown, view };
 }
 
-function plainInput(text: unknown, base64?: string): Input {
-  const format = base64 ? "base64" : text === null ? "null" : "text";
-  return { format, text: base64 ?? String(text ?? ""), stored: { text, base64 } };
+/** A text area turns every line break into LF, so text with a CR that is not part of uniform CRLF is edited as hex. */
+function plainInput(value: unknown, base64?: string): Input {
+  const [stored, text] = [{ text: value, base64 }, String(value ?? "")];
+  if (base64 || value === null) return { format: base64 ? "base64" : "null", text: base64 ?? "", stored };
+  const crlf = text.includes("\r\n");
+  if (!(crlf ? /\r(?!\n)|(?<!\r)\n/ : /\r/).test(text)) return { format: "text", text, crlf, stored };
+  const hex = [...new TextEncoder().encode(text)].map((byte) => byte.toString(16).padStart(2, "0"));
+  return { format: "hex", text: hex.join(" "), stored };
 }
 
 /** Offers the decoded form for editing where it can be encoded again. */

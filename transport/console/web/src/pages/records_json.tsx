@@ -68,12 +68,20 @@ export const step = (name: string) =>
 /** What a user can do with a field. `literal` is its value in CEL. */
 export type FieldActions = { filter: (path: string, literal: string) => void; column: (path: string) => void };
 
+/** A number has none if CEL would round it, and so match others. */
+function literalOf(json: string): string | undefined {
+  if (!/^-?\d/.test(json)) return unescaped(json);
+  if (!/^-?\d+$/.test(json)) return json.replace(/[eE].*|\D/g, "").replace(/^0+|0+$/g, "").length > 17 ? undefined : json;
+  const n = BigInt(json);
+  return n >= 2n ** 64n || n < -(2n ** 63n) ? undefined : json + (n >= 2n ** 63n ? "u" : "");
+}
+
 export function FieldButtons({ path, json, actions }: { path: string; json: string; actions?: FieldActions }) {
   if (!actions) return null;
-  const literal = /^\d{19,20}$/.test(json) && BigInt(json) >= 2n ** 63n ? `${json}u` : unescaped(json);
+  const literal = literalOf(json);
   return (
     <span class="json-actions">
-      <button type="button" aria-label={`Filter by ${path}`} onClick={() => actions.filter(path, literal)} />
+      {literal && <button type="button" class="json-filter" aria-label={`Filter by ${path}`} onClick={() => actions.filter(path, literal)} />}
       {/[.[]/.test(path) && (
         <button type="button" aria-label={`Add the column ${path}`} onClick={() => actions.column(path)} />
       )}

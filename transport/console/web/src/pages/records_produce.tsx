@@ -33,6 +33,8 @@ export type Input = {
   text: string;
   /** The bytes of an existing record, which are sent until the input is edited. */
   stored?: Stored;
+  /** Lines of text end in CRLF. */
+  crlf?: boolean;
   subject?: string;
   message?: string;
   messages?: string[] | null;
@@ -42,17 +44,23 @@ export type Header = Input & { id: number; name: string; name_base64?: string };
 export type Draft = { key: Input; value: Input; headers: Header[]; partition: string };
 
 const scalars = ["int16", "int32", "int64", "float", "double", "uuid", "hex"];
-const plainFormats = { text: "Text", base64: "Base64", null: "Null" };
+const plainFormats = { text: "Text", hex: "Hex", base64: "Base64", null: "Null" };
 const binaryFormats = Object.fromEntries([...scalars, "msgpack"].map((name) => [name, decoderLabel(name)]));
 
 export const sampleUrl = (topic: string, query: Query) => withQuery(path`/topics/${topic}/sample`, query);
 
 /** One member of a record's JSON. JSON is passed on as typed, so that its numbers are not rounded. */
-async function member(name: string, { format, text, stored }: Input, files: ProtoFile[]): Promise<string> {
+async function member(name: string, { format, text, stored, crlf }: Input, files: ProtoFile[]): Promise<string> {
   const as = (suffix: string, value: unknown) => `"${name}${suffix}":${JSON.stringify(value)}`;
   if (stored) return stored.base64 ? as("_base64", stored.base64) : as("", stored.text);
   if (format === "base64") return as("_base64", text.trim());
-  if (format === "text" || format === "null") return as("", format === "null" ? null : text);
+  if (format === "null") return as("", null);
+  if (format === "text") return as("", crlf ? text.replace(/\r?\n/g, "\r\n") : text);
+  if (format === "hex") {
+    const digits = text.replace(/^\s*0x|\s/g, "");
+    if (!/^([\da-f]{2})*$/i.test(digits)) throw new Error(`The ${name} is not pairs of hexadecimal digits`);
+    return as("_base64", btoa(digits.replace(/../g, (pair) => String.fromCharCode(Number.parseInt(pair, 16)))));
+  }
   if (scalars.includes(format)) return `${as("", parseCount(text) ?? text)},${as("_decoder", format)}`;
   try {
     JSON.parse(text);
@@ -147,7 +155,7 @@ function HeaderFields({ headers, onChange }: { headers: Header[]; onChange: (hea
         value={h.name}
         onChange={(name) => edit({ ...h, name, name_base64: undefined })}
       />
-      <DataFields label={`Header ${i + 1} value`} formats={plainFormats} value={h} onChange={edit} />
+      <DataFields label={`Header ${i + 1} value`} formats={plainFormats} rows={Math.min(4, h.text.split("\n").length)} value={h} onChange={edit} />
       <button
         type="button"
         aria-label={`Remove header ${i + 1}`}

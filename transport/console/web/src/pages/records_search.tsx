@@ -42,13 +42,13 @@ export function command(topic: string, search: Search, view: View, decoded: bool
   const newest = search.filter || search.where ? "--offset=start" : `--tail=${pageSize}`;
   const from = { "": newest, live: "--offset=end" }[search.start] ?? `--offset=${position(search)}`;
   const literal = search.filter.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&");
-  const grep = { regex: search.filter, key: `^${literal}$` }[search.match] ?? literal;
+  const text = { regex: search.filter, key: search.filter }[search.match] ?? literal.replaceAll('": ', '": ?');
   const flag = (name: string, value: string | false) => (value ? [name, value] : []);
   const decoder = (name: string) => (decoded || name !== "auto") && name;
   return [
     ...["consume", topic, "-J", "--committed", from, search.start !== "live" && "-e"],
     ...flag("-p", search.partition),
-    ...flag("--grep", !!search.filter && grep),
+    ...flag(search.match === "key" ? "--key" : "--grep", text),
     ...flag("--filter", search.where),
     ...flag("--key-decoder", decoder(view.key_decoder)),
     ...flag("--value-decoder", decoder(view.value_decoder)),
