@@ -19,7 +19,7 @@ const (
 	Rounded Change = "is a floating-point field, and some values were rounded"
 	Unknown Change = "has fields that its schema lacks, which are left out"
 	Nanos   Change = "has digits below milliseconds, which JSON and Avro leave out"
-	Oneof   Change = "is read as one field for each member, unlike Confluent's default; flatten.unions=true confirms that"
+	Oneof   Change = "is read as one field for each member, unlike Confluent's default; see flatten.unions"
 )
 
 // Changes is told of each Change, with the field or message. It may be nil.

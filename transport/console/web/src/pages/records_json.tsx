@@ -71,7 +71,8 @@ export type FieldActions = { filter: (path: string, literal: string) => void; co
 /** A number has none if CEL would round it, and so match others. */
 function literalOf(json: string): string | undefined {
   if (!/^-?\d/.test(json)) return unescaped(json);
-  if (!/^-?\d+$/.test(json)) return json.replace(/[eE].*|\D/g, "").replace(/^0+|0+$/g, "").length > 17 ? undefined : json;
+  if (!/^-?\d+$/.test(json))
+    return json.replace(/[eE].*|\D/g, "").replace(/^0+|0+$/g, "").length > 17 ? undefined : json;
   const n = BigInt(json);
   return n >= 2n ** 64n || n < -(2n ** 63n) ? undefined : json + (n >= 2n ** 63n ? "u" : "");
 }
@@ -81,7 +82,14 @@ export function FieldButtons({ path, json, actions }: { path: string; json: stri
   const literal = literalOf(json);
   return (
     <span class="json-actions">
-      {literal && <button type="button" class="json-filter" aria-label={`Filter by ${path}`} onClick={() => actions.filter(path, literal)} />}
+      {literal && (
+        <button
+          type="button"
+          class="json-filter"
+          aria-label={`Filter by ${path}`}
+          onClick={() => actions.filter(path, literal)}
+        />
+      )}
       {/[.[]/.test(path) && (
         <button type="button" aria-label={`Add the column ${path}`} onClick={() => actions.column(path)} />
       )}

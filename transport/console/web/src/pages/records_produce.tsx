@@ -155,7 +155,13 @@ function HeaderFields({ headers, onChange }: { headers: Header[]; onChange: (hea
         value={h.name}
         onChange={(name) => edit({ ...h, name, name_base64: undefined })}
       />
-      <DataFields label={`Header ${i + 1} value`} formats={plainFormats} rows={Math.min(4, h.text.split("\n").length)} value={h} onChange={edit} />
+      <DataFields
+        label={`Header ${i + 1} value`}
+        formats={plainFormats}
+        rows={Math.min(4, h.text.split("\n").length)}
+        value={h}
+        onChange={edit}
+      />
       <button
         type="button"
         aria-label={`Remove header ${i + 1}`}
