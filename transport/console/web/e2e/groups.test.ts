@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { Page } from "playwright-core";
+import { assert, eventually, test } from "./harness";
 import { joinStreamsGroup, produceHanging } from "./kafka";
-import { assert, eventually, test } from "./narrow";
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const follow = (page: Page, name: string) => page.getByRole("main").getByRole("link", { name, exact: true }).click();

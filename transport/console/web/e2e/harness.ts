@@ -4,10 +4,11 @@ import { it } from "node:test";
 import type { Page } from "playwright-core";
 import { checkAccessibility, closeBrowser, loaded, newContext, saveScreenshots } from "./browser";
 import { Cluster, type User } from "./cluster";
+import { checkNarrow } from "./narrow";
 import { running, startTimeout } from "./process";
 
 export { claimPorts, eventually, Troupe } from "./process";
-export { assert, Cluster, loaded };
+export { assert, Cluster, checkNarrow, loaded };
 
 export type Fixture = {
   /** A tab in a new browser profile. */
@@ -18,7 +19,7 @@ export type Fixture = {
   open(path: string): Promise<void>;
   /** Waits until the text is visible. */
   see(text: string | RegExp): Promise<void>;
-  /** Runs axe-core, and saves screenshots if they were requested. */
+  /** Runs axe-core, checks the layout at 390 pixels, and saves screenshots if they were requested. */
   check(name: string): Promise<void>;
   /** Declares browser errors that the test provokes. */
   allow(error: RegExp): void;
@@ -89,6 +90,7 @@ function newFixture(page: Page, cluster: Cluster, state: State): Fixture {
       await loaded(page);
       await saveScreenshots(page, name);
       await checkAccessibility(page);
+      await checkNarrow(page, name);
     },
     async signIn(user) {
       const broker = await secured();

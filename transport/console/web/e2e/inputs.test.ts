@@ -2,7 +2,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { it } from "node:test";
 import type { Page } from "playwright-core";
-import { assert, test } from "./narrow";
+import { assert, test } from "./harness";
 
 const press = (page: Page, name: string) =>
   page.locator("dialog, main:not(:has(dialog))").getByRole("button", { name, exact: true }).click();

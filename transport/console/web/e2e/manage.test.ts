@@ -1,5 +1,5 @@
 import type { Locator, Page } from "playwright-core";
-import { assert, Cluster, secured, test } from "./narrow";
+import { assert, Cluster, secured, test } from "./harness";
 
 const press = (scope: Page | Locator, name: string) => scope.getByRole("button", { name, exact: true }).click();
 const submit = (page: Page, name: string) => press(page.getByRole("dialog"), name);

@@ -1,4 +1,4 @@
-import { assert, Cluster, eventually, secured, test } from "./narrow";
+import { assert, Cluster, eventually, secured, test } from "./harness";
 
 test("the overview shows health and moving charts", async ({ page, cluster, open, see, check }) => {
   await cluster.cli("topic create map-orders -p 6");

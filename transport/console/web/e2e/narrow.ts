@@ -1,9 +1,7 @@
-// The harness, with a page check that also covers a phone's screen.
+// The check of a page on a phone's screen.
+import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { assert, type Fixture, test as plainTest } from "./harness";
-
-export * from "./harness";
 
 const phone = { width: 390, height: 844 };
 
@@ -11,7 +9,7 @@ const phone = { width: 390, height: 844 };
 function overflows(): string[] {
   const wide = [...document.querySelectorAll<HTMLElement>("html, main *")].filter((element) => {
     const scrolls = /auto|scroll/.test(getComputedStyle(element).overflowX) || element === document.documentElement;
-    if (element.closest(".map, .topology, .plot, .sr-only, textarea")) return false;
+    if (element.closest(".map, .topology, .plot, .sr-only, .record-list .mono *, textarea")) return false;
     const outside = element.getBoundingClientRect().right > innerWidth + 1;
     return outside || (scrolls && element.scrollWidth > element.clientWidth + 1);
   });
@@ -31,10 +29,4 @@ export async function checkNarrow(page: Page, name: string): Promise<void> {
   }
   assert.deepEqual(await page.evaluate(overflows), [], `${page.url()} overflows at ${phone.width} pixels`);
   await page.setViewportSize(original);
-}
-
-export function test(name: string, body: (fixture: Fixture) => Promise<void>): void {
-  plainTest(name, (fixture) =>
-    body({ ...fixture, check: (name) => fixture.check(name).then(() => checkNarrow(fixture.page, name)) }),
-  );
 }

@@ -1,5 +1,5 @@
 import type { Page } from "playwright-core";
-import { assert, Cluster, eventually, test } from "./narrow";
+import { assert, Cluster, eventually, test } from "./harness";
 
 const press = (page: Page, name: string) =>
   page.locator("dialog, main:not(:has(dialog))").getByRole("button", { name, exact: true }).click();

@@ -1,5 +1,5 @@
 import { crawl, populate } from "./crawl";
-import { assert, type Cluster, eventually, secured, test } from "./narrow";
+import { assert, type Cluster, eventually, secured, test } from "./harness";
 
 async function denials(broker: Cluster) {
   const { text } = await broker.request(`${broker.url("http")}/metrics`);

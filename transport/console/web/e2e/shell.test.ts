@@ -1,5 +1,5 @@
 import { crawl, populate } from "./crawl";
-import { assert, eventually, loaded, secured, test } from "./narrow";
+import { assert, eventually, loaded, secured, test } from "./harness";
 
 test("works with the keyboard alone", async ({ page, cluster, open, see, check }) => {
   const { keyboard } = page;

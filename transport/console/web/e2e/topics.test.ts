@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
-import { assert, Cluster, eventually, test } from "./narrow";
+import { assert, Cluster, eventually, test } from "./harness";
 
 /** Clicks a button of the open dialog, or of the page if there is none. */
 const press = (page: Page, name: string) =>
