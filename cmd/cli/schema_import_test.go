@@ -108,3 +108,18 @@ func TestSchemaImportKeepsSettingsAliasesAndRules(t *testing.T) {
 	source.expect(`"float"`, "schema register short -", 0)
 	target.expect("", command+" --no-configs", shell.ExitFailed, "short@1 cannot be written")
 }
+
+func TestImportReservesTheIDsOfDeletedSchemas(t *testing.T) {
+	source, target := newSchemaUser(t), newSchemaUser(t)
+	for _, context := range []string{"", ":.eu:"} {
+		source.expect(`"int"`, "schema register "+context+"kept -", 0)
+		source.expect(`"long"`, "schema register "+context+"gone -", 0)
+		source.request("DELETE", "/subjects/"+context+"gone", "")
+		source.request("DELETE", "/subjects/"+context+"gone?permanent=true", "")
+	}
+	target.expect("", "schema import --from "+source.url, 0)
+	target.expect("", "schema list --deleted -o json", 0, source.expect("", "schema list --deleted -o json", 0))
+	for _, context := range []string{"", ":.eu:"} {
+		target.expect(`"string"`, "schema register "+context+"new - -o jsonl", 0, `"id":3`)
+	}
+}

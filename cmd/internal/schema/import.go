@@ -125,7 +125,7 @@ func (i *importFlags) copy(ctx context.Context, a *shell.App, source *snapshot, 
 	if p, err = planFor(ctx, source, c); err != nil {
 		return nil, fmt.Errorf("verifying the import: %w", err)
 	}
-	if p.steps() > 0 {
+	if p.steps() > len(p.reserved) { // other registries may forget a deleted ID
 		p.conflict("%d versions, %d soft deletes and %d configs are missing; repeat the command",
 			len(p.copies), len(p.deletes), len(p.configs))
 	}

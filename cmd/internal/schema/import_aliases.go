@@ -33,13 +33,19 @@ func listSchemas(ctx context.Context, c *sr.Client, query url.Values) (all []*ve
 	}
 }
 
+// isUnsupported reports the response of a registry that lacks a route or a parameter.
+func isUnsupported(err error) bool {
+	refused, ok := errors.AsType[*sr.ResponseError](err)
+	return ok && slices.Contains(
+		[]int{http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed}, refused.StatusCode)
+}
+
 // readAliases returns the aliases of the snapshot's subjects. No route lists an alias whose target has no versions.
 func (s *snapshot) readAliases(ctx context.Context, c *sr.Client) (aliases []string, err error) {
 	latest, err := listSchemas(ctx, c, url.Values{
 		"aliases": {"true"}, "latestOnly": {"true"}, "deleted": {"true"}, "subjectPrefix": {":*:"},
 	})
-	if refused, ok := errors.AsType[*sr.ResponseError](err); ok && slices.Contains(
-		[]int{http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed}, refused.StatusCode) {
+	if isUnsupported(err) {
 		return nil, nil // a registry without aliases
 	}
 	for _, v := range latest {

@@ -55,12 +55,15 @@ func (p *importPlan) apply(ctx context.Context, a *shell.App, c *sr.Client) (err
 			return fmt.Errorf("setting IMPORT mode on %s: %w", scopeName(scope), err)
 		}
 	}
-	return p.write(ctx, c)
+	if err := p.write(ctx, c); err != nil {
+		return err
+	}
+	return p.reserve(steady, c)
 }
 
 // changedScopes lists the subjects that the plan writes to, and their contexts.
 func (p *importPlan) changedScopes() []string {
-	scopes := slices.Collect(maps.Keys(p.configs))
+	scopes := slices.AppendSeq(slices.Collect(maps.Keys(p.configs)), maps.Keys(p.reserved))
 	for _, v := range slices.Concat(p.copies, p.deletes) {
 		scopes = append(scopes, v.Subject)
 	}

@@ -29,6 +29,7 @@ type importPlan struct {
 	deletes    []*version        // references last
 	early      map[*version]bool // deletes that must precede the copy of a live version that refers to them
 	configs    map[string]config // requests by scope
+	reserved   map[string]int    // IDs by context
 	overwrites []string          // the steps that affect what the target already has
 	warnings   []string
 	conflicts  []string // if there is one, the plan must not be applied
@@ -53,13 +54,16 @@ func planImport(source, target *snapshot) *importPlan {
 	slices.Reverse(p.deletes)
 	p.checkDeletes()
 	p.checkAliases()
+	p.planReservations()
 	for _, scope := range slices.Sorted(maps.Keys(source.configs)) {
 		p.addConfig(scope)
 	}
 	return p
 }
 
-func (p *importPlan) steps() int { return len(p.copies) + len(p.deletes) + len(p.configs) }
+func (p *importPlan) steps() int {
+	return len(p.copies) + len(p.deletes) + len(p.configs) + len(p.reserved)
+}
 
 func (p *importPlan) conflict(format string, args ...any) {
 	p.conflicts = append(p.conflicts, fmt.Sprintf(format, args...))

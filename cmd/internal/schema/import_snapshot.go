@@ -24,6 +24,7 @@ const globalContext = ":.__GLOBAL:"
 type snapshot struct {
 	versions map[sr.SubjectVersion]*version
 	configs  map[string]config // by scope: a subject, ":.context:", or "" for the default context
+	lastIDs  map[string]int    // by context
 	aliases  []string          // of its subjects
 }
 
@@ -67,6 +68,9 @@ func readSnapshot(ctx context.Context, c *sr.Client, wanted func(subject string)
 		for ; v != nil; v = v.previous {
 			s.versions[v.at()] = v
 		}
+	}
+	if err == nil {
+		err = s.readLastIDs(ctx, c)
 	}
 	return s, err
 }
