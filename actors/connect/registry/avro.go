@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/twmb/avro"
@@ -34,6 +35,7 @@ var Avro = connect.ConverterPlugin{
 // converter belongs to one goroutine.
 type converter struct {
 	client
+	log      *slog.Logger
 	prefixed string // lengthPrefix: true, false or empty
 	metadata bool   // connect.meta.data
 	nulls    bool   // ignore.default.for.nullables
@@ -51,7 +53,11 @@ type format struct {
 	id     int32
 	avro   *avro.Schema
 	schema *connect.Schema
+	warned bool // of trailing bytes
 }
+
+// WarnTo implements connect.Warner.
+func (c *converter) WarnTo(log *slog.Logger) { c.log = log }
 
 func newAvro(config connect.Config, isKey bool) (connect.Converter, error) {
 	client, err := newClient(config, isKey)
@@ -99,7 +105,7 @@ func (c *converter) registered(topic string, s *connect.Schema) (*format, error)
 		return nil, err
 	}
 	id, err := c.idOf(subject, sr.Schema{Schema: parsed.String(), Type: sr.TypeAvro})
-	return &format{id, parsed, s}, err
+	return &format{id: id, avro: parsed, schema: s}, err
 }
 
 func (c *converter) Read(topic string, b []byte) (connect.Data, error) {
@@ -139,8 +145,13 @@ func (c *converter) decode(f *format, b []byte) (connect.Data, error) {
 	var value any = b
 	if !f.raw() || c.prefixed == "true" {
 		value = nil
-		if _, err := f.avro.Decode(b, &value); err != nil {
+		rest, err := f.avro.Decode(b, &value)
+		if err != nil {
 			return connect.Data{}, fmt.Errorf("a value of schema %d: %w", f.id, err)
+		} else if len(rest) > 0 && !f.warned {
+			f.warned = true
+			connect.Warn(c.log, "AvroConverter: records of schema %d have bytes after their value, which are left out; "+
+				"they may have been written with another schema", f.id)
 		}
 	}
 	v, err := fromAvro(f.schema, value)
@@ -168,5 +179,5 @@ func newFormat(id int32, s *schema.Schema) (*format, error) {
 		}
 	}
 	mapped, err := connectSchema(parsed.Root())
-	return &format{id, parsed, mapped}, err
+	return &format{id: id, avro: parsed, schema: mapped}, err
 }

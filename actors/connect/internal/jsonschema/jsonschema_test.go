@@ -195,3 +195,11 @@ func TestWorkIsBounded(t *testing.T) {
 		t.Errorf("three million empty fields: %v", err)
 	}
 }
+
+func TestFloatsThatAreNotFiniteAreNotWrittenAsStrings(t *testing.T) {
+	for _, v := range []any{math.NaN(), math.Inf(1), float32(math.Inf(-1))} {
+		if b, err := NewWriter(WriteOptions{}).Append(nil, nil, v); err == nil {
+			t.Errorf("%v is written as %s", v, b)
+		}
+	}
+}

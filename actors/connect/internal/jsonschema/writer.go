@@ -3,6 +3,8 @@ package jsonschema
 import (
 	"errors"
 	"fmt"
+	"math"
+	"reflect"
 	"time"
 	"unicode/utf8"
 
@@ -58,6 +60,10 @@ func (w *Writer) scalar(b []byte, s *connect.Schema, v any) ([]byte, error) {
 	case string:
 		if !utf8.ValidString(typed) {
 			return nil, errors.New("the string is not valid UTF-8")
+		}
+	case float32, float64:
+		if x := reflect.ValueOf(typed).Float(); math.IsNaN(x) || math.IsInf(x, 0) {
+			return nil, fmt.Errorf("JSON has no number for %v: have the source write a string", typed)
 		}
 	case time.Time:
 		if typed.Nanosecond()%int(time.Millisecond) != 0 {
