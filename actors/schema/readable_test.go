@@ -8,11 +8,12 @@ import (
 
 const readableProto = `syntax = "proto3"; package shop;
 	import "confluent/type/decimal.proto"; import "google/type/date.proto"; import "google/protobuf/timestamp.proto";
-	import "google/protobuf/wrappers.proto";
+	import "google/protobuf/wrappers.proto"; import "google/protobuf/any.proto";
 	message Order {
 		int64 id = 1; confluent.type.Decimal price = 2; google.type.Date due = 3; repeated Line lines = 4;
 		map<int32, confluent.type.Decimal> rates = 5; google.protobuf.Timestamp at = 6; Order parent = 7;
 		oneof payer { string card = 8; bytes token = 9; } google.protobuf.UInt64Value stock = 10; State state = 11;
+		google.protobuf.Any extra = 12;
 		message Line { sfixed64 count = 1; }
 		enum State { NEW = 0; }
 	}`
@@ -51,6 +52,8 @@ func TestReadableJSONIsAcceptedAsInput(t *testing.T) {
 			"due":{"year":2026,"month":1,"day":31},"lines":[{"count":"-2"}],"rates":{"1":"0.050"}}`,
 			`{"id":9007199254740993,"price":-19.90,"due":"2026-01-31","lines":[{"count":-2}],"rates":{"1":0.050},` +
 				`"stock":7,"state":"NEW"}`},
+		{readableProto, `{"extra":{"@type":"x/shop.Order.Line","count":"7"}}`,
+			`{"id":0,"lines":[],"rates":{},"state":"NEW","extra":{"@type":"x/shop.Order.Line","count":7}}`},
 		{readableProto, `{"due":{"year":2026}}`,
 			`{"id":0,"due":{"year":2026,"month":0,"day":0},"lines":[],"rates":{},"state":"NEW"}`},
 	} {

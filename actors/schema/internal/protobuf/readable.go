@@ -42,7 +42,7 @@ func (s *Schema) ToReadableJSON(payload []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return convertFields(nil, m, gjson.ParseBytes(doc), toReadable, 0), nil
+	return s.convertFields(nil, m, gjson.ParseBytes(doc), toReadable, 0), nil
 }
 
 // fromReadableJSON converts what ToReadableJSON writes back to ProtoJSON.
@@ -52,12 +52,18 @@ func (s *Schema) fromReadableJSON(m message, doc []byte) []byte {
 	if noDecimal != nil && noDate != nil || !json.Valid(doc) {
 		return doc
 	}
-	return convertFields(nil, m, gjson.ParseBytes(doc), fromReadable, 0)
+	return s.convertFields(nil, m, gjson.ParseBytes(doc), fromReadable, 0)
 }
 
 // convertFields appends the JSON of a message to out, with the values for which replace returns a text replaced.
-func convertFields(out []byte, m message, doc gjson.Result, replace func(field, gjson.Result) string, depth int,
+func (s *Schema) convertFields(out []byte, m message, doc gjson.Result, replace func(field, gjson.Result) string,
+	depth int,
 ) []byte {
+	if m != nil && m.FullName() == "google.protobuf.Any" { // it has the fields of its content
+		if content, err := s.types.FindMessageByURL(doc.Get(`\@type`).Str); err == nil {
+			m = content.Descriptor()
+		}
+	}
 	if m == nil || !doc.IsObject() || m.ParentFile().Package() == "google.protobuf" || depth > nestingMax {
 		return append(out, doc.Raw...)
 	}
@@ -65,7 +71,7 @@ func convertFields(out []byte, m message, doc gjson.Result, replace func(field, 
 		if text := replace(f, value); text != "" {
 			out = append(out, text...)
 		} else {
-			out = convertFields(out, f.Message(), value, replace, depth+1)
+			out = s.convertFields(out, f.Message(), value, replace, depth+1)
 		}
 	}
 	each := func(container gjson.Result, visit func(key string, value gjson.Result)) {
