@@ -42,6 +42,7 @@ type Schema struct {
 	*schema.Schema
 	Text       string
 	References []schema.Reference
+	Subject    string // from Resolve: one with the ID, preferably the requested one; may be empty
 }
 
 // Decode returns a key or value as JSON. header is as for [frame.Split], and subject as for [Codec.Resolve].
@@ -115,7 +116,11 @@ func (c *Codec) fetch(ctx context.Context, subject string, id frame.ID) (*Schema
 	case found.Schema.Schema == "":
 		return nil, fmt.Errorf("%w: the response has no schema", ErrRegistry)
 	}
-	return c.Parse(ctx, cmp.Or(found.Subject, subject), found.Schema)
+	s, err := c.Parse(ctx, cmp.Or(found.Subject, subject), found.Schema)
+	if err == nil {
+		s.Subject = found.Subject
+	}
+	return s, err
 }
 
 func (c *Codec) lookup(ctx context.Context, subject string, id frame.ID) (found sr.SubjectSchema, err error) {

@@ -52,7 +52,7 @@ func describe(r Result) string {
 func registry(_ string, id frame.ID) (*codec.Schema, error) {
 	switch id.Number {
 	case 1:
-		return &codec.Schema{Schema: must(schema.Parse(schema.Avro, `"long"`, nil))}, nil
+		return &codec.Schema{Schema: must(schema.Parse(schema.Avro, `"long"`, nil)), Subject: "t-key"}, nil
 	case 3:
 		return &codec.Schema{Schema: must(schema.Parse(schema.JSON, `false`, nil))}, nil
 	case 2:
@@ -99,6 +99,19 @@ func TestGuessesShowTheValueAndEncodeBackToItsBytes(t *testing.T) {
 		reversible := got.JSON != nil && !strings.HasSuffix(got.Decoder, Schema) && got.Decoder != protobufName
 		if reversible != (err == nil) || reversible && !bytes.Equal(again, data) {
 			t.Errorf("%s: %s encodes as %x, %v", input, got.JSON, again, err)
+		}
+	}
+}
+
+func TestIntegersAreNotReadWithTheSchemaOfAnotherTopic(t *testing.T) {
+	for _, c := range [][3]string{
+		{"t", "0000000001808001", "schema 8192"},
+		{"other", "0000000001808001", "int64 25198593!it may also be 8192, by schema id 1 of the subject t-key"},
+		{"other", "0000000001000000", "int64 16777216"},
+	} {
+		got := describe(automatic.Decode(Input{Topic: c[0], IsKey: true, Data: unhex(c[1])}, registry))
+		if got != c[2] {
+			t.Errorf("%s in %s: got %s, want %s", c[1], c[0], got, c[2])
 		}
 	}
 }

@@ -3,8 +3,10 @@ package decoders
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -53,6 +55,13 @@ func guessPlain(in Input, schemas Schemas, mayHaveWindow bool) Result {
 	var failure error
 	if id, _, err := frame.Split(data, in.Header); in.Header != nil || err == nil && id != (frame.ID{}) {
 		r := decodeSchema(in, schemas)
+		if other := foreignSubject(in, id, schemas); other != "" {
+			number := Result{JSON: formatInteger(data), Decoder: "int64"}
+			if r.Err == nil {
+				number.Err = fmt.Errorf("it may also be %.40s, by schema id %s of the subject %s", r.JSON, id, other)
+			}
+			return number
+		}
 		if r.JSON != nil {
 			return r
 		}
@@ -75,6 +84,22 @@ func guessPlain(in Input, schemas Schemas, mayHaveWindow bool) Result {
 		}
 	}
 	return Result{JSON: formatHex(data), Decoder: hexName, Err: failure}
+}
+
+// foreignSubject returns the subject of the schema ID that 8 bytes start with, if it has nothing to do with the topic.
+// Every integer from 2^24 on starts with one.
+func foreignSubject(in Input, id frame.ID, schemas Schemas) string {
+	if len(in.Data) != 8 || in.Header != nil || schemas == nil {
+		return ""
+	}
+	s, err := schemas(in.Subject(), id)
+	if err != nil || strings.HasSuffix(s.Subject, in.Subject()) {
+		return ""
+	}
+	if name, err := s.RecordName(in.Data[5:]); err == nil && strings.HasSuffix(s.Subject, name) {
+		return "" // a record name strategy
+	}
+	return s.Subject
 }
 
 // isCoincidence reports whether an 8-byte value that cannot be decoded is more likely an integer than a schema ID with
