@@ -53,6 +53,8 @@ func TestExpressions(t *testing.T) {
 		`int(key) == 42 && topic == "orders" && partition == 2 && offset == 7`: "true",
 		`value.name.upperAscii() == "JOSé"`:                                    "true",
 		`value.cnts > 100`:                                                     "no such key: cnts",
+		`key in [42]`:                                                          "cannot compare string with int",
+		`key in [42, "7"] || key in []`:                                        "false",
 		`key == 42`:                                                            "cannot compare string with int",
 		`value.cents != "150"`:                                                 "cannot compare int with string",
 		`value.cents`:                                                          "the result is of type int",

@@ -21,6 +21,7 @@ const sumSizeMax = 64 << 10 // characters
 // The functions that replace CEL's. No expression can name them.
 const (
 	equals, notEquals = "@equals", "@not_equals"
+	isIn              = "@member"
 	sum, matches      = "@sum", "@matches"
 )
 
@@ -71,6 +72,7 @@ func (r *restrictions) replaceCall(e ast.Expr) {
 	}
 	name := map[string]string{
 		operators.Equals: equals, operators.NotEquals: notEquals, operators.Add: sum, "matches": matches,
+		operators.In: isIn,
 	}[call.FunctionName()]
 	if name == "" || len(args) != 2 || name == sum && strings.HasPrefix(args[0].AsIdent(), "@") { // a macro's result
 		return
@@ -98,7 +100,7 @@ func (r *restrictions) functions() []cel.EnvOption {
 	return []cel.EnvOption{
 		binary(equals, cel.BoolType, func(a, b ref.Val) ref.Val { return compare(a, b, true) }),
 		binary(notEquals, cel.BoolType, func(a, b ref.Val) ref.Val { return compare(a, b, false) }),
-		binary(sum, cel.DynType, add), binary(matches, cel.BoolType, r.matches),
+		binary(sum, cel.DynType, add), binary(matches, cel.BoolType, r.matches), binary(isIn, cel.BoolType, contains),
 		onText("lowerAscii", onASCII(unicode.ToLower)), onText("upperAscii", onASCII(unicode.ToUpper)),
 		onText("trim", strings.TrimSpace),
 	}
@@ -133,6 +135,23 @@ func compare(a, b ref.Val, wantEqual bool) ref.Val {
 		return types.NewErr("cannot compare %s with %s", a.Type().TypeName(), b.Type().TypeName())
 	}
 	return types.Bool(types.Equal(a, b) == types.True == wantEqual)
+}
+
+// contains refuses a list in which nothing can be compared with the item.
+func contains(item, container ref.Val) ref.Val {
+	c, ok := container.(traits.Container)
+	if !ok {
+		return types.NewErr("in needs a list or a map, not %s", container.Type().TypeName())
+	}
+	found := c.Contains(item)
+	if list, ok := container.(traits.Lister); ok && found == types.False {
+		for i := list.Iterator(); i.HasNext() == types.True; {
+			if found = compare(item, i.Next(), true); !types.IsError(found) {
+				break
+			}
+		}
+	}
+	return found
 }
 
 // add also takes an integer and a double, because JSON does not tell them apart.
