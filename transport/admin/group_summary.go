@@ -16,6 +16,7 @@ type GroupSummary struct {
 	Topics  map[string]int64 `json:"topics" doc:"the known lag in each topic"`
 	Lag     *int64           `json:"lag" doc:"total of the partitions whose lag is known; null if there are none"`
 	Unknown int              `json:"unknown" doc:"partitions whose lag is not known"`
+	Beyond  int              `json:"beyond_end,omitempty" doc:"partitions whose committed offset is beyond the log end"`
 	Age     *float64         `json:"lag_seconds" doc:"of the partition with the largest lag; null if unknown"`
 
 	positions Positions
@@ -90,9 +91,11 @@ func summarizeShares(ctx context.Context, c *Client, names []string, byName map[
 }
 
 func (s *GroupSummary) sum() {
-	s.Topics, s.Lag, s.Unknown = map[string]int64{}, nil, 0
+	s.Topics, s.Lag, s.Unknown, s.Beyond = map[string]int64{}, nil, 0, 0
 	for _, p := range s.positions {
-		s.add(p.Topic, p.Lag)
+		if s.add(p.Topic, p.Lag); p.BeyondEnd() {
+			s.Beyond++
+		}
 	}
 }
 

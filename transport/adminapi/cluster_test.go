@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/simulations/troupetest"
@@ -75,4 +76,31 @@ func createOnFirstNode(t *testing.T, cluster *troupetest.Cluster, name string) {
 	if resp, err := req.RequestWith(t.Context(), c); err != nil || resp.Topics[0].ErrorCode != 0 {
 		t.Fatal(resp, err)
 	}
+}
+
+func TestLiveTailDoesNotReplayAPartitionThatWasOffline(t *testing.T) {
+	cluster := troupetest.Start(t, troupetest.Nodes(3))
+	createOnFirstNode(t, cluster, "t")
+	cluster.Leader("t", 0)
+	f := recordsFixture{serve(t, cluster), cluster}
+	f.want("POST /topics/t/records", `{"partition":0,"value":"old"}`, 200)
+	cluster.Kill(1)
+	tail := f.page("from=live")
+	if len(tail.Missing) == 0 {
+		t.Fatalf("no partition is reported offline: %+v", tail)
+	}
+	cluster.Restart(1)
+	for len(tail.Missing) > 0 {
+		if tail = f.page("cursor=" + tail.Cursor); len(tail.Records) > 0 || tail.Skipped > 0 {
+			t.Fatalf("an old record is shown as new: %+v", tail)
+		}
+	}
+	f.want("POST /topics/t/records", `{"partition":0,"value":"new"}`, 200)
+	f.want("GET /topics/t/records?cursor="+tail.Cursor, "", 200, `"value":"new"`)
+}
+
+func TestACommitBeyondTheLogEndIsCounted(t *testing.T) {
+	f := newRecordsFixture(t, 1)
+	f.ok(nil, kadm.NewClient(f.client()).CommitAllOffsets(t.Context(), "g", kadm.Offsets{"t": {0: {Topic: "t", At: 9}}}))
+	f.want("GET /groups", "", 200, `"beyond_end":1`)
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -152,7 +153,11 @@ func (s *scan) position(ctx context.Context) (err error) {
 	for _, r := range ranges {
 		s.spans = append(s.spans, span{partition: r.Partition, from: r.From, to: max(r.From, r.To)})
 	}
-	s.failed = failed
+	if s.failed = failed; s.mode == live { // extend starts these at their end, unlike a new partition
+		for _, p := range slices.Sorted(maps.Keys(failed)) {
+			s.spans = append(s.spans, span{partition: p, from: math.MaxInt64, to: math.MaxInt64})
+		}
+	}
 	return nil
 }
 
