@@ -71,7 +71,13 @@ export function Chart({ title, times, series, format = count, marks = [] }: Char
       cursor: { y: false, drag: { x: false } },
       hooks: { setCursor: [(u) => setCursor(u.cursor.idx)], draw: [(u) => drawMarks(u, shown.current)] },
       scales: {
-        x: { range: (_, min, max) => [Math.min(min, max - 10), max] },
+        // uPlot widens the bounds of a single point by years.
+        x: {
+          range: ({ data: [all] }) => {
+            const last = all[all.length - 1] ?? Date.now() / 1000;
+            return [Math.min(all[0] ?? last, last - 10), last];
+          },
+        },
         y: { range: (_, __, max) => [0, max * 1.15 || 3] },
       },
       series: [{}, ...lines],

@@ -78,7 +78,12 @@ function Groups() {
               { title: "State", sort: "state", cell: (g) => <GroupState state={g.state} /> },
               { title: "Topics", cell: (g) => <TopicLinks topics={Object.keys(g.topics)} max={2} /> },
               { title: "Members", sort: "members", numeric: true, cell: (g) => count(measuring ? null : g.members) },
-              { title: "Lag", sort: "lag", numeric: true, cell: (g) => <Lag lag={g.lag} unknown={g.unknown} /> },
+              {
+                title: "Lag",
+                sort: "lag",
+                numeric: true,
+                cell: (g) => <Lag lag={g.lag} unknown={g.unknown} beyond={!!g.beyond_end} />,
+              },
               { title: "Behind by", numeric: true, cell: (g) => age(g.lag_seconds) },
             ]}
           />

@@ -23,7 +23,7 @@ import {
 } from "../kit";
 import { DeleteGroup, DeleteOffset, ResetOffsets } from "./groups_actions";
 import { LagHistory } from "./groups_history";
-import { age, type Group, GroupState, groupPath, Lag, partitionNames, TopicLinks } from "./groups_parts";
+import { age, beyondEnd, type Group, GroupState, groupPath, Lag, partitionNames, TopicLinks } from "./groups_parts";
 import { Tasks, Topology } from "./groups_streams";
 import { RecordsTab } from "./records";
 import { RecordAt } from "./records_view";
@@ -59,7 +59,10 @@ export function GroupPage({ name }: { name: string }) {
             <Missing items={g.missing} />
             <Stats
               items={{
-                Lag: g.total.partitions > g.total.unknown ? <Lag {...g.total} /> : null,
+                Lag:
+                  g.total.partitions > g.total.unknown ? (
+                    <Lag {...g.total} beyond={g.offsets?.some(beyondEnd)} />
+                  ) : null,
                 "Behind by": age(g.total.lag_seconds),
                 Members: count(g.members?.length),
                 Partitions: count(g.total.partitions),
@@ -145,7 +148,7 @@ function Partitions({ group, deletable }: { group: Group; deletable: boolean }) 
             { title: "Partition", numeric: true, cell: (p) => p.partition },
             { title: group.type === "share" ? "Start" : "Committed", numeric: true, cell: (p) => count(p.committed) },
             { title: "End", numeric: true, cell: (p) => count(p.high_watermark < 0 ? null : p.high_watermark) },
-            { title: "Lag", numeric: true, cell: (p) => <Lag lag={p.lag} /> },
+            { title: "Lag", numeric: true, cell: (p) => <Lag lag={p.lag} beyond={beyondEnd(p)} /> },
             { title: "Behind by", numeric: true, cell: (p) => age(p.lag_seconds) },
             { title: "Client", cell: (p) => <span title={p.member}>{p.client ?? "–"}</span> },
             {

@@ -13,8 +13,17 @@ export const GroupState = ({ state }: { state: string }) => (
   <Badge tone={state === "Stable" ? "ok" : state === "Empty" ? "neutral" : "warn"}>{state}</Badge>
 );
 
-/** A lag, which is a lower bound if that of some partitions is `unknown`. */
-export function Lag({ lag, unknown }: { lag: number | null; unknown?: number }) {
+export const beyondEnd = (p: { committed: number | null; high_watermark: number }) =>
+  p.committed !== null && p.high_watermark >= 0 && p.committed > p.high_watermark;
+
+/** A lag, which is a lower bound if that of some partitions is `unknown`, and misleading `beyond` the log end. */
+export function Lag({ lag, unknown, beyond }: { lag: number | null; unknown?: number; beyond?: boolean }) {
+  if (beyond)
+    return (
+      <span class="bad" title="A committed offset is beyond the log end. Reset it, or new records may be skipped.">
+        {lag ? `${count(lag)}, beyond the end` : "Beyond the end"}
+      </span>
+    );
   if (lag !== null && unknown) return <span title={`Unknown for ${plural(unknown, "partition")}`}>≥ {count(lag)}</span>;
   return lag === 0 ? <span class="ok">Caught up</span> : count(lag);
 }

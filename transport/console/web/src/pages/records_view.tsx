@@ -58,7 +58,11 @@ export function Data({ of, part }: { of: Pair; part: Part }) {
     );
   return (
     <div class="record-data">
-      {of[`${part}_error`] && <Badge tone="warn">{of[`${part}_schema_id`] ? "invalid" : "not decoded"}</Badge>}
+      {of[`${part}_error`] && (
+        <Badge tone="warn">
+          {of[`${part}_schema_id`] ? "invalid" : of[`${part}_decoder`] === "int64" ? "uncertain" : "not decoded"}
+        </Badge>
+      )}
       {kind === "hex" && <Badge>hex</Badge>}
       <span class="mono">{kind === "json" ? <Code text={visible(unescaped(text))} /> : visible(text)}</span>
     </div>

@@ -71,6 +71,10 @@ function Value({ name, value }: { name: string; value: string | null }) {
   );
 }
 
+/** -1 is unlimited. */
+const retainsMore = (old: string | null, value: string) =>
+  value === "-1" || (Number(old ?? -1) >= 0 && Number(value) > Number(old));
+
 function Change({ owner, setting, unset }: { owner: Owner; setting: Setting; unset?: boolean }) {
   const { key } = setting;
   const [text, setText] = useState(setting.value ?? "");
@@ -89,7 +93,7 @@ function Change({ owner, setting, unset }: { owner: Owner; setting: Setting; uns
             <Value name={key} value={setting.value} /> →{" "}
             {unset ? "the broker's default" : <Value name={key} value={value} />}
           </p>
-          {/retention|cleanup/.test(key) && (
+          {/retention|cleanup/.test(key) && (unset || !retainsMore(setting.value, value)) && (
             <Notice tone="warn">Records that the new value does not retain are deleted permanently.</Notice>
           )}
         </>

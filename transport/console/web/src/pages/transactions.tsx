@@ -132,7 +132,7 @@ const Abort = (open: Open) => (
             </p>
             {!t.transactional_id && (
               <Notice tone="warn">
-                A running transaction also looks hanging if you lack DESCRIBE on its transactional ID.
+                A running transaction also looks hanging if an ACL denies you DESCRIBE on its transactional ID.
               </Notice>
             )}
           </>
