@@ -1,7 +1,6 @@
 package protobuf
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,58 +12,22 @@ import (
 )
 
 // Model gives the descriptors of a schema.
-type Model struct {
-	schema *Schema
-	// declaresEntries marks text with map entry messages, which every client then counts in message indexes.
-	declaresEntries bool
-}
+type Model struct{ schema *Schema }
 
 // Model fails for a schema whose payloads are ambiguous.
-func (s *Schema) Model() (Model, error) {
-	return Model{s, slices.Contains(strings.Fields(tokens(s.canonical)), "map_entry")}, s.defect
-}
+func (s *Schema) Model() (Model, error) { return Model{s}, s.defect }
 
 // File returns the compiled file.
 func (o Model) File() protoreflect.FileDescriptor { return o.schema.file }
 
-// Message returns the message type of a payload, and the bytes after the indexes. If the data fits both ways of
-// counting nested messages, it selects the one that DeclaredIndexes writes.
+// Message returns the message type of a payload, and the bytes after the indexes.
 func (o Model) Message(payload []byte) (protoreflect.MessageDescriptor, []byte, error) {
-	s := o.schema
-	m, body, err := s.split(payload)
-	if err != nil || o.declaresEntries || m.Parent() == s.file {
-		return m, body, err
-	}
-	var numbers []int64
-	for rest := payload[:len(payload)-len(body)]; len(rest) > 0; {
-		number, n := binary.Varint(rest)
-		numbers, rest = append(numbers, number), rest[n:]
-	}
-	declared, exact := s.indexed(numbers[1:], false), validator{Schema: s, lossless: true}
-	if declared != nil && declared != m && (exact.check(declared, body) == nil || exact.check(m, body) != nil) {
-		m = declared
-	}
-	return m, body, nil
+	return o.schema.split(payload)
 }
 
-// DeclaredIndexes encodes the position of m among the messages that the text declares, as the Java client counts.
+// DeclaredIndexes returns the bytes that start the payloads of m.
 func (o Model) DeclaredIndexes(m protoreflect.MessageDescriptor) []byte {
-	if o.declaresEntries || m.Parent() == o.File() {
-		return encodeIndexes(m)
-	}
-	var indexes []int
-	for d := protoreflect.Descriptor(m); d.Parent() != nil; d = d.Parent() {
-		index := d.Index()
-		if parent, ok := d.Parent().(message); ok {
-			index = len(slices.DeleteFunc(list(parent.Messages())[:index], message.IsMapEntry))
-		}
-		indexes = append(indexes, index)
-	}
-	out := binary.AppendVarint(nil, int64(len(indexes)))
-	for _, index := range slices.Backward(indexes) {
-		out = binary.AppendVarint(out, int64(index))
-	}
-	return out
+	return o.schema.encodeIndexes(m)
 }
 
 // CompileFile compiles the .proto file name. read returns the text of that file and of its imports. A built-in file

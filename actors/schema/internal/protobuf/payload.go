@@ -84,7 +84,7 @@ func (s *Schema) FromJSON(doc []byte, name string) ([]byte, error) {
 	if err := s.checkFloats(m, doc); err != nil {
 		return nil, fmt.Errorf("message %s: %w", m.FullName(), err)
 	}
-	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(encodeIndexes(m), value)
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(s.encodeIndexes(m), value)
 }
 
 func (s *Schema) named(name string) message {
@@ -111,11 +111,22 @@ func nested(messages protoreflect.MessageDescriptors, name string) message {
 	return nested(m.Messages(), inner)
 }
 
+// countsMapEntries reports whether the text declares its map entry messages. The Java and JavaScript clients count only
+// declared messages in indexes; the Python client counts all.
+func (s *Schema) countsMapEntries() bool {
+	return strings.Contains(s.canonical, "map_entry") &&
+		slices.Contains(strings.Fields(tokens(s.canonical)), "map_entry")
+}
+
 // encodeIndexes writes the path to m as zigzag varints, the count first. A single 0 stands for the first message.
-func encodeIndexes(m message) []byte {
+func (s *Schema) encodeIndexes(m message) []byte {
 	var indexes []int
 	for d := protoreflect.Descriptor(m); d.Parent() != nil; d = d.Parent() {
-		indexes = append(indexes, d.Index())
+		index := d.Index()
+		if parent, ok := d.Parent().(message); ok && !s.countsMapEntries() {
+			index = len(slices.DeleteFunc(list(parent.Messages())[:index], message.IsMapEntry))
+		}
+		indexes = append(indexes, index)
 	}
 	if slices.Equal(indexes, []int{0}) {
 		return []byte{0}
@@ -143,14 +154,17 @@ func (s *Schema) split(payload []byte) (message, []byte, error) {
 		}
 		body = body[n:]
 	}
-	// The Python client counts map entries among nested messages and the JavaScript client does not.
-	// Where both readings select a message, the data decides.
+	// Where both ways of counting select a message, the data decides, and then the Java client's way.
 	m := s.indexed(indexes, true)
 	if count > 1 {
 		other, exact := s.indexed(indexes, false), validator{Schema: s, lossless: true}
-		m = cmp.Or(m, other)
-		if other != nil && other != m && exact.check(m, body) != nil && exact.check(other, body) == nil {
-			m = other
+		if m = cmp.Or(m, other); other != nil && other != m {
+			if !s.countsMapEntries() {
+				m, other = other, m
+			}
+			if exact.check(m, body) != nil && exact.check(other, body) == nil {
+				m = other
+			}
 		}
 	}
 	if m == nil {

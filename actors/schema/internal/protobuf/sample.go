@@ -36,7 +36,7 @@ func (s *Schema) MessageIndexes(name string) ([]byte, error) {
 	if m == nil {
 		return nil, fmt.Errorf("the schema has no message %q", name)
 	}
-	return encodeIndexes(m), nil
+	return s.encodeIndexes(m), nil
 }
 
 // Sample returns a document with the first field of each oneof, and without the fields of a message's own type.

@@ -87,6 +87,17 @@ func TestMapEntriesOfTheJavaClient(t *testing.T) {
 	expect(t, java, must(Parse(java, nil)).Identity(), s.Identity())
 }
 
+func TestAmbiguousIndexesAreThoseOfTheJavaClient(t *testing.T) {
+	s := must(Parse(proto3+`message M { map<string,int32> m = 1;
+		message A { string a = 1; } message B { string b = 1; } }`, nil))
+	for name, c := range map[string][2]string{
+		"M.A": {`{"a":"x"}`, "\x04\x00\x00\x0a\x01x"}, "M.B": {`{"b":"x"}`, "\x04\x00\x02\x0a\x01x"},
+	} {
+		expect(t, name, string(must(s.FromJSON([]byte(c[0]), name))), c[1])
+		expect(t, name, string(must(s.ToJSON([]byte(c[1])))), c[0])
+	}
+}
+
 func TestParseErrors(t *testing.T) {
 	for _, c := range [][2]string{
 		{"", "empty"}, {"abcd", "neither"}, {"message {", "1:9"}, {proto3 + "message A { B b = 1; }", "unknown type"},
