@@ -16,8 +16,11 @@ import (
 type Reader struct {
 	message protoreflect.MessageDescriptor
 	schema  *connect.Schema
-	Changes Changes
+	changes *Changes // a pointer keeps Reader comparable
 }
+
+// Notify sets what is told of the changes that Read makes.
+func (r *Reader) Notify(c Changes) { r.changes = &c }
 
 // NewReader fails for a message that can contain itself, or is too large.
 func NewReader(message protoreflect.MessageDescriptor) (*Reader, error) {
@@ -34,7 +37,10 @@ func (r *Reader) Read(b []byte) (connect.Data, error) {
 	if err := unmarshal(b, m); err != nil {
 		return connect.Data{}, fmt.Errorf("not a valid %s message: %w", r.message.FullName(), err)
 	}
-	state := reading{changes: r.Changes}
+	var state reading
+	if r.changes != nil {
+		state.changes = *r.changes
+	}
 	value := state.message(r.schema, m)
 	return connect.Data{Schema: r.schema, Value: value}, state.err
 }

@@ -54,7 +54,7 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 	}
 	c := &bare{warnings: w, message: message}
 	c.reader, c.unreadable = protobuf.NewReader(message)
-	c.reader.Changes = w.note
+	c.reader.Notify(w.note)
 	return c, nil
 }
 
@@ -173,7 +173,7 @@ func (m *messages) read(payload []byte, changes protobuf.Changes) (connect.Data,
 		if r, err = protobuf.NewReader(message); err != nil {
 			return connect.Data{}, err
 		}
-		r.Changes = changes
+		r.Notify(changes)
 		remember(m.readers, message.FullName(), r)
 	}
 	return r.Read(body)
