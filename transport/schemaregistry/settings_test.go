@@ -256,3 +256,26 @@ func TestProtobufWithoutExtensions(t *testing.T) {
 		t.Errorf("got %s", text)
 	}
 }
+
+func TestConflictingReferencesAreReportedAndKeepTheirOrder(t *testing.T) {
+	r := newRegistry(t)
+	named := func(name, fields string) string {
+		return `{"type":"record","name":"` + name + `","fields":[` + fields + `]}`
+	}
+	references := func(list ...string) string { return `"references":[` + strings.Join(list, ",") + `]` }
+	r.register("a", body(named("A", "")), 200)
+	r.register("a", body(named("A", `{"name":"n","type":"int","default":0}`)), 200)
+	for _, n := range []string{"1", "2"} {
+		r.register("d"+n, body(named("D"+n, `{"name":"a","type":"A"}`),
+			references(`{"name":"A","subject":"a","version":`+n+`}`)), 200)
+		r.wantWarning("")
+	}
+	both := named("G", `{"name":"p","type":"D1"},{"name":"q","type":"D2"}`)
+	d1, d2 := `{"name":"D1","subject":"d1","version":1}`, `{"name":"D2","subject":"d2","version":1}`
+	for range 2 {
+		r.register("g", body(both, references(d1, d2)), 200, `"id":5`, `"version":1`)
+		r.wantWarning(`version 2 of \"a\" is ignored`)
+		r.register("g", body(both, references(d2, d1)), 200, `"id":6`, `"version":2`)
+		r.wantWarning(`version 1 of \"a\" is ignored`)
+	}
+}

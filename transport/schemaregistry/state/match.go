@@ -59,11 +59,13 @@ func (s *State) find(c Command, deleted bool) (*Version, *Error) {
 		return nil, err
 	}
 	var similar, referring []*Version
-	references := wanted.sortedReferences()
+	references, ignored := wanted.sortedReferences(), s.IgnoredReferences(wanted)
 	for v := range s.newestFirst(c.Subject, deleted) {
 		switch same := slices.Equal(v.sortedReferences(), references); {
 		case v.Type != wanted.Type, c.Version > 0 && c.Version != v.Version, !wanted.Metadata.matches(v),
 			!rulesMatch(wanted.RuleSet, v.RuleSet):
+		case same && len(ignored) > 0 && !s.normalizes(c) && !slices.Equal(s.IgnoredReferences(v), ignored):
+			// Their order decides which of two conflicting references counts.
 		case same && v.Text == wanted.Text:
 			return v, nil
 		case same:

@@ -77,7 +77,7 @@ func (s *State) Parse(v *Version) (*schema.Schema, *Error) {
 }
 
 func (s *State) entry(v *Version) Entry {
-	r := resolver{state: s, seen: map[Reference]bool{}, named: map[string]bool{}}
+	r := s.resolver()
 	err := r.visit(v)
 	return Entry{
 		ID: v.ID, GUID: v.GUID, Type: cmp.Or(v.Type, schema.Avro), Text: v.Text, References: r.closure, Err: err,
@@ -86,7 +86,7 @@ func (s *State) entry(v *Version) Entry {
 
 // ReferencedSubjects returns the subjects that a version references directly or indirectly.
 func (s *State) ReferencedSubjects(v *Version) (subjects []string) {
-	r := resolver{state: s, seen: map[Reference]bool{}, named: map[string]bool{}}
+	r := s.resolver()
 	_ = r.visit(v) // Parse reports what is missing
 	for ref := range r.seen {
 		subjects = append(subjects, ref.Subject)
@@ -94,12 +94,25 @@ func (s *State) ReferencedSubjects(v *Version) (subjects []string) {
 	return sortedSet(subjects)
 }
 
+// IgnoredReferences returns the direct and indirect references of a version that have no effect, because an earlier one
+// binds their name to another schema.
+func (s *State) IgnoredReferences(v *Version) []Reference {
+	r := s.resolver()
+	_ = r.visit(v) // Parse reports what is missing
+	return r.ignored
+}
+
 // resolver walks references depth first, each once, so cycles in an adopted log end.
 type resolver struct {
 	state   *State
 	seen    map[Reference]bool
-	named   map[string]bool
+	named   map[string]string // the text that each name is bound to
 	closure []schema.Reference
+	ignored []Reference
+}
+
+func (s *State) resolver() *resolver {
+	return &resolver{state: s, seen: map[Reference]bool{}, named: map[string]string{}}
 }
 
 func (r *resolver) visit(v *Version) error {
@@ -118,9 +131,11 @@ func (r *resolver) visit(v *Version) error {
 		if err := r.visit(target); err != nil {
 			return err
 		}
-		if !r.named[ref.Name] { // as in Confluent's registry, the first binding of a name wins
-			r.named[ref.Name] = true
+		if text, bound := r.named[ref.Name]; !bound { // as in Confluent's registry, the first binding of a name wins
+			r.named[ref.Name] = target.Text
 			r.closure = append(r.closure, schema.Reference{Name: ref.Name, Text: target.Text})
+		} else if text != target.Text {
+			r.ignored = append(r.ignored, ref)
 		}
 	}
 	return nil
