@@ -243,3 +243,28 @@ func TestRecordsNewestAfterCompaction(t *testing.T) {
 		t.Errorf("the newest page has %d records", len(page.Records))
 	}
 }
+
+func TestRecordsWithTimestampsOutOfOrder(t *testing.T) {
+	f, now := newRecordsFixture(t, 2), time.Now()
+	var records []*kgo.Record
+	add := func(partition int32, key string, age time.Duration) {
+		records = append(records, &kgo.Record{Key: []byte(key), Partition: partition, Timestamp: now.Add(-age)})
+	}
+	add(0, "a", 90*time.Minute)
+	add(0, "latest", 0)
+	add(0, "yesterday", 24*time.Hour)
+	add(0, "b", 80*time.Minute)
+	for range 20 {
+		add(1, "other", time.Minute)
+	}
+	f.ok(f.client().ProduceSync(t.Context(), records...).First())
+	for query, want := range map[string][]string{
+		"from=@-2h:-1h&limit=1": {"a", "b"}, "from=@:-1h&limit=1": {"a", "yesterday", "b"},
+		"from=@-2h&partition=0&limit=1": {"a", "latest", "b"},
+	} {
+		if got := f.keys(query); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", query, got, want)
+		}
+	}
+	f.want("GET /topics/t/records?limit=5", "", 200, `"key":"latest"`)
+}

@@ -343,4 +343,6 @@ const offsetHelp = `Where to begin and, optionally, where to stop (exclusive):
     T is   2026-05-01, 2026-05-01T10:00:00Z, Unix seconds or milliseconds,
            -1h30m or 2d (so long ago)
     T2 may also be a length (@2026-05-01:1h) or "end"
+    A time stands for the first offset with that timestamp or a later one. If timestamps are out of
+    order, select by --filter 'timestamp < timestamp("2026-05-01T10:00:00Z")' instead.
   beginning, s@T, e@T are taken as kcat writes them; -o may be repeated: -o s@T -o e@T`

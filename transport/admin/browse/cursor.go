@@ -15,13 +15,23 @@ const (
 	forward = iota
 	backward
 	live
+	timed // forward, within since and until
 )
 
-// cursor is the position of a scan. Its text is base64 of the topic ID and these varints: mode, turn, and the
-// partition, start and size of each span. It grants no access, so it needs no signature.
+// cursor is the position of a scan. Its text is base64 of the topic ID and these varints: mode, turn, the
+// times if timed, and the partition, start and size of each span. It grants no access, so it needs no signature.
 type cursor struct {
 	mode, turn uint64 // turn is the partition to start with, since a page may not reach them all
 	spans      []span
+	since      int64 // Unix milliseconds; 0 is open
+	until      int64 // exclusive
+}
+
+func (c cursor) isForward() bool { return c.mode == forward || c.mode == timed }
+
+// excludes reports whether a timestamp is outside the time range.
+func (c cursor) excludes(timestamp int64) bool {
+	return c.mode == timed && (c.since > 0 && timestamp < c.since || timestamp >= c.until)
 }
 
 // span is what remains of a partition.
@@ -39,6 +49,9 @@ func (p span) size() int64 { return p.to - p.from }
 
 func (c cursor) encode(topic kadm.TopicID) string {
 	b := binary.AppendUvarint(binary.AppendUvarint(topic[:], c.mode), c.turn)
+	if c.mode == timed {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(c.since)), uint64(c.until))
+	}
 	for _, p := range c.spans {
 		if p.size() > 0 || c.mode == live {
 			for _, n := range []int64{int64(p.partition), p.from, p.size()} {
@@ -65,7 +78,10 @@ func parseCursor(text string, topic kadm.TopicDetail) (cursor, error) {
 		b, ok = b[max(size, 0):], ok && size > 0 && n <= limit
 		return n
 	}
-	c, seen := cursor{mode: next(live), turn: next(math.MaxUint64)}, map[int32]bool{}
+	c, seen := cursor{mode: next(timed), turn: next(math.MaxUint64)}, map[int32]bool{}
+	if c.mode == timed {
+		c.since, c.until = int64(next(math.MaxInt64)), int64(next(math.MaxInt64))
+	}
 	for ok && len(b) > 0 {
 		p := span{partition: int32(next(math.MaxInt32)), from: int64(next(math.MaxInt64))}
 		p.to = p.from + int64(next(uint64(math.MaxInt64-p.from)))

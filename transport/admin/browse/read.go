@@ -28,7 +28,8 @@ type Query struct {
 	Topic      string
 	Partitions []int32 // empty means all
 	// From is "newest" (the default), which reads backward; "live", which follows new records and skips what exceeds a
-	// page; or a range for [admin.ParseRange], which is read forward up to the present end.
+	// page; or a range for [admin.ParseRange], which is read forward up to the present end. Times select by
+	// each record's timestamp.
 	From   string
 	Cursor string // of the previous page; overrides From
 
@@ -147,6 +148,12 @@ func (s *scan) position(ctx context.Context) (err error) {
 		if bounds, err = admin.ParseRange([]string{s.query.From}, s.client.Config().Now()); err != nil {
 			return problem.Usage("newest, oldest, live, 42, 100:200, @-1h or @2026-05-01T10:00:00Z", "%v", err)
 		}
+	}
+	if bounds.From.Kind == admin.BoundTime {
+		s.mode, s.since, s.until = timed, max(0, bounds.From.At.UnixMilli()), math.MaxInt64
+	}
+	if bounds.To.Kind == admin.BoundTime { // timestamps need not grow, so any later offset may be in the range
+		s.mode, s.until, bounds.To = timed, max(0, bounds.To.At.UnixMilli()), admin.Bound{}
 	}
 	bounds.AtEnd = true
 	ranges, failed := s.client.ResolveAvailable(ctx, s.topic, bounds, true)

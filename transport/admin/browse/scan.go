@@ -86,7 +86,7 @@ func (s *scan) spent() bool {
 // step shrinks p or finds it full.
 func (s *scan) step(ctx context.Context, p *span) error {
 	step := s.stepBackward
-	if s.mode == forward {
+	if s.isForward() {
 		step = s.stepForward
 	}
 	err := step(ctx, p)
@@ -106,7 +106,11 @@ func (s *scan) step(ctx context.Context, p *span) error {
 
 func (s *scan) stepForward(ctx context.Context, p *span) error {
 	offer := func(r record.Record) error {
+		if s.excludes(r.Timestamp) {
+			return ctx.Err()
+		}
 		if m := s.filter.match(p.partition, r); m != nil {
+			m.rank = m.Timestamp.UnixMilli()
 			if p.from = r.Offset + 1; !s.offer(p, m) {
 				return errEnough
 			}
@@ -157,6 +161,12 @@ func (s *scan) stepBackward(ctx context.Context, p *span) error {
 	if p.window = p.to - start; s.fetched-before < sizeMax/8 {
 		p.window = min(p.window, math.MaxInt64/4) * 4
 	}
+	// A record counts as no older than those before it, or one that was replayed would hold back its partition.
+	newest := int64(-math.MaxInt64)
+	for _, m := range last {
+		newest = max(newest, m.Timestamp.UnixMilli())
+		m.rank = -newest
+	}
 	for _, m := range slices.Backward(last) {
 		if !s.offer(p, m) {
 			return nil
@@ -173,12 +183,8 @@ func (s *scan) overflows(count, size int) bool {
 // offer adds the next match of p to the page, and reports whether p may have more for it. Ranks follow timestamps but
 // never decrease within a partition, so a page holds an unbroken run of each partition's matches.
 func (s *scan) offer(p *span, m *match) bool {
-	switch {
-	case s.query.Unordered:
-	case s.mode == forward:
-		p.rank = max(p.rank, m.Timestamp.UnixMilli())
-	default:
-		p.rank = max(p.rank, -m.Timestamp.UnixMilli())
+	if !s.query.Unordered {
+		p.rank = max(p.rank, m.rank)
 	}
 	m.span, m.rank, m.Partition = p, p.rank, p.partition
 	at := sort.Search(len(s.best), func(i int) bool { return s.best[i].rank > m.rank })
@@ -186,7 +192,7 @@ func (s *scan) offer(p *span, m *match) bool {
 	for n := len(s.best); s.overflows(n, s.size); n-- {
 		worst := s.best[n-1]
 		s.best, s.size, worst.span.full = slices.Delete(s.best, n-1, n), s.size-worst.size, true
-		if s.mode == forward {
+		if s.isForward() {
 			worst.span.from = worst.Offset
 		} else {
 			worst.span.to = worst.Offset + 1
