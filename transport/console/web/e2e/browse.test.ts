@@ -194,6 +194,11 @@ test("sends dead letters back with their bytes and headers", async ({ page, clus
   await click(page, "Produce");
   await see("at offset 3");
   assert.deepEqual((await stored(cluster, "browse-jobs"))[3], { ...first, value: "c\r\nb" });
+
+  await fill(cluster, "browse-bytes", [{ value: "\n\u0003AAA" }]);
+  await open("/topics/browse-bytes?record=0:0");
+  await click(page, "Produce again");
+  assert.equal(await field(page, "Value").inputValue(), "0a 03 41 41 41");
 });
 
 test("an import that cannot be atomic says so, and readers get no write buttons", async ({

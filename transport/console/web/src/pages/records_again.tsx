@@ -48,20 +48,22 @@ async function readBoth({ topic, partition, offset }: Position, view: View) {
   return stored && shown && { stored, shown, view };
 }
 
-/** A text area turns every line break into LF, so text with a CR that is not part of uniform CRLF is edited as hex. */
-function plainInput(value: unknown, base64?: string): Input {
+/** A text area hides control characters and turns every line break into LF, so text that it would harm becomes hex. */
+function plainInput(value: unknown, base64?: string, binary = false): Input {
   const [stored, text] = [{ text: value, base64 }, String(value ?? "")];
   if (base64 || value === null) return { format: base64 ? "base64" : "null", text: base64 ?? "", stored };
   const crlf = text.includes("\r\n");
-  if (!(crlf ? /\r(?!\n)|(?<!\r)\n/ : /\r/).test(text)) return { format: "text", text, crlf, stored };
+  const harmed = /(?![\t\n\r])\p{Cc}/u.test(text) || (crlf ? /\r(?!\n)|(?<!\r)\n/ : /\r/).test(text);
+  if (!binary && !harmed) return { format: "text", text, crlf, stored };
   const hex = [...new TextEncoder().encode(text)].map((byte) => byte.toString(16).padStart(2, "0"));
   return { format: "hex", text: hex.join(" "), stored };
 }
 
 /** Offers the decoded form for editing where it can be encoded again. */
 async function inputOf(topic: string, part: Part, stored: TopicRecord, shown: TopicRecord): Promise<Input> {
-  const plain = { ...plainInput(stored[part], stored[`${part}_base64`]), subject: `${topic}-${part}` };
   const [id, message, decoder] = [shown[`${part}_schema_id`], shown[`${part}_message`], shown[`${part}_decoder`]];
+  const binary = decoder === "protobuf";
+  const plain = { ...plainInput(stored[part], stored[`${part}_base64`], binary), subject: `${topic}-${part}` };
   const json = String(shown[part]);
   if (id) {
     const found = await api<Sample>("GET", sampleUrl(topic, { part, id })).catch((): Sample => ({}));
