@@ -95,6 +95,7 @@ func (r *run) consoleSearchRow() error {
 	}
 	// The filter reads the last field of every record.
 	filter := "filter=" + url.QueryEscape(`value.cents > 7306 && value.id == "`+needle+`"`)
+	interpreted := "filter=" + url.QueryEscape(`value.cents > 9999 || value.id.endsWith("`+needle+`")`)
 	grep := func() (int, error) {
 		const script = `"$0" consume load -b "$1" -o start -e | grep -F "$2"`
 		out, err := exec.Command("sh", "-c", script, r.binary, troupeAddr, needle).Output()
@@ -107,11 +108,12 @@ func (r *run) consoleSearchRow() error {
 		before := b.RSS()
 		for range r.rounds {
 			for label, search := range map[string]func() (int, error){
-				"troupe console, newest first":               console("from=newest&contains=" + needle),
-				"troupe console, oldest first":               console("from=oldest&contains=" + needle),
-				"troupe console, field filter, newest first": console("from=newest&" + filter),
-				"troupe console, field filter, oldest first": console("from=oldest&" + filter),
-				"troupe consume and grep":                    grep,
+				"troupe console, newest first":                 console("from=newest&contains=" + needle),
+				"troupe console, oldest first":                 console("from=oldest&contains=" + needle),
+				"troupe console, field filter, newest first":   console("from=newest&" + filter),
+				"troupe console, field filter, oldest first":   console("from=oldest&" + filter),
+				"troupe console, filter with ||, oldest first": console("from=oldest&" + interpreted),
+				"troupe consume and grep":                      grep,
 			} {
 				began := time.Now()
 				if found, err := search(); err != nil || found != 1 {

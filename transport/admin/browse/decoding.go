@@ -82,6 +82,8 @@ func newDecoding(ctx context.Context, q Query) (*decoding, error) {
 	named := func(name string) *decoders.Decoder {
 		if name == "" || failure != nil {
 			return nil
+		} else if name == decoders.Auto && d.auto != nil {
+			return d.auto
 		}
 		decoder, err := decoders.New(name, q.Files)
 		if err != nil {
@@ -89,19 +91,24 @@ func newDecoding(ctx context.Context, q Query) (*decoding, error) {
 		}
 		return decoder
 	}
-	d.keyDecoder, d.valueDecoder, d.auto = named(q.KeyDecoder), named(q.ValueDecoder), named(decoders.Auto)
+	d.auto = named(decoders.Auto)
+	d.keyDecoder, d.valueDecoder = named(q.KeyDecoder), named(q.ValueDecoder)
 	return d, failure
 }
 
 func (d *decoding) decode(p *part, r *record.Record, isKey bool) {
-	in, decoder, header := decoders.Input{Data: r.Value}, d.valueDecoder, frame.ValueHeader
+	data, decoder, header := r.Value, d.valueDecoder, frame.ValueHeader
 	if isKey {
-		in.Data, decoder, header = r.Key, d.keyDecoder, frame.KeyHeader
+		data, decoder, header = r.Key, d.keyDecoder, frame.KeyHeader
 	}
-	if p.stored = in.Data; in.Data == nil {
+	if p.stored = data; data == nil {
 		return
 	}
-	in.Topic, in.IsKey, in.Key = d.topic, isKey, r.Key
+	if len(r.Headers) == 0 && decoders.IsPlainJSON(data) && (decoder == nil || decoder == d.auto) {
+		p.fields.Bytes = data // the same result as below, for the records that most searches read
+		return
+	}
+	in := decoders.Input{Topic: d.topic, IsKey: isKey, Key: r.Key, Data: data}
 	for _, h := range r.Headers {
 		if h.Key == header {
 			in.Header = h.Value

@@ -33,10 +33,15 @@ func controls(data []byte) (n int) {
 	return n
 }
 
+// IsPlainJSON reports whether [Auto] takes data without a schema header for a JSON object. It reads only three bytes.
+func IsPlainJSON(data []byte) bool {
+	n := len(data)
+	return n > 8 && data[0] == '{' && data[n-1] == '}' && data[n-8] != 0
+}
+
 func guess(in Input, schemas Schemas) Result {
-	data := in.Data
-	if n := len(data); in.Header == nil && (n == 0 || n > 8 && data[0] == '{' && data[n-1] == '}' && data[n-8] != 0) {
-		return Result{} // JSON, which a search should not have to read twice
+	if in.Header == nil && (len(in.Data) == 0 || IsPlainJSON(in.Data)) {
+		return Result{}
 	}
 	if internalTopic(in.Topic) != nil {
 		if r := (&Decoder{name: internalName}).Decode(in, nil); r.Err == nil {

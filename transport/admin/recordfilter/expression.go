@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"unsafe"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common"
@@ -32,6 +33,7 @@ type Expression struct {
 	ctx       context.Context
 	program   cel.Program
 	hasLoops  bool
+	required  []comparison
 	variables variables
 }
 
@@ -79,6 +81,7 @@ func Compile(ctx context.Context, text string) (*Expression, error) {
 		options = append(options, cel.CostLimit(loopCostMax), cel.InterruptCheckFrequency(1))
 	}
 	e := &Expression{ctx: ctx, hasLoops: rules.hasLoops, ReadsKey: rules.names["key"], ReadsValue: rules.names["value"]}
+	e.required = requiredComparisons(tree.Expr())
 	e.program, err = env.Program(checked, options...)
 	return e, err
 }
@@ -101,6 +104,13 @@ func firstError(all []*common.Error) error {
 
 // Match evaluates the expression, and counts a failure in the Outcome.
 func (e *Expression) Match(r *Record) bool {
+	if doc := r.Value.document(); isObject(doc, r.Value.IsJSON) {
+		for i := range e.required {
+			if e.required[i].fails(unsafe.String(&doc[0], len(doc))) {
+				return false
+			}
+		}
+	}
 	e.variables = variables{record: r}
 	matches, err := e.evaluate()
 	if (matches || err != nil) && e.variables.revalidate() { // rare in a search, so most records are read only once

@@ -34,13 +34,18 @@ func valueOf(d Data, space *object) ref.Val {
 	}
 	text := unsafe.String(&doc[0], len(doc))
 	switch {
-	case text[0] == '{' && (d.IsJSON || text[len(text)-1] == '}'):
+	case isObject(doc, d.IsJSON):
 		*space = object{text: text}
 		return space
 	case !d.IsJSON && !isJSON(doc): // such as a log line that starts with [INFO]
 		return textOrBytes(d.Bytes)
 	}
 	return fromJSON(gjson.Parse(text))
+}
+
+// isObject does not validate the document.
+func isObject(doc []byte, decoded bool) bool {
+	return len(doc) > 0 && doc[0] == '{' && (decoded || doc[len(doc)-1] == '}')
 }
 
 func fromJSON(v gjson.Result) ref.Val {
