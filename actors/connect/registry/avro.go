@@ -164,7 +164,7 @@ func plainNumber(logicalType string) avro.CustomType {
 }
 
 var readerOptions = []avro.SchemaOpt{
-	avro.WithLaxNames(nil),
+	avro.WithLaxNames(nil), avro.CustomType{LogicalType: "big-decimal", AvroType: "bytes"}, // its scale varies
 	plainNumber("local-timestamp-millis"), plainNumber("timestamp-nanos"), plainNumber("local-timestamp-nanos"),
 }
 

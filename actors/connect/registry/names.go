@@ -35,11 +35,11 @@ func writerSchema(s *connect.Schema, metadata bool) (*avro.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	unnamed := 0
+	uses := map[string]int{} // of the names that different structs share
 	eachNode(root, func(n *avro.SchemaNode) {
-		if n.Namespace == namespace && n.Name == unnamedRecord {
-			if unnamed++; unnamed > 1 {
-				n.Name += strconv.Itoa(unnamed)
+		if name := fullName(n); name == namespace+"."+unnamedRecord || name == unionName || name == oneOfName {
+			if uses[name]++; uses[name] > 1 {
+				n.Name += strconv.Itoa(uses[name])
 			}
 		}
 		if !metadata {

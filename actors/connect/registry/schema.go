@@ -80,7 +80,7 @@ func recordSchema(n *avro.SchemaNode, s *connect.Schema) error {
 		if err != nil {
 			return fmt.Errorf("field %s: %w", field.Name, err)
 		}
-		f := avro.SchemaField{Name: field.Name}
+		f := avro.SchemaField{Name: avroFieldName(field.Name)}
 		switch v := field.Schema.Default; {
 		case v != nil:
 			if f.Default, err = avroDefault(field.Schema); err != nil {

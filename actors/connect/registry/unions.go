@@ -14,6 +14,8 @@ import (
 const (
 	// unionName is Confluent's name for the struct that has a field for each branch of a union.
 	unionName = namespace + ".Union"
+	// oneOfName is the same for JSON Schema. Its fields are named after it.
+	oneOfName = "io.confluent.connect.json.OneOf"
 	// branchNamespace has the records of tagUnions.
 	branchNamespace = unionName + ".branch"
 )
@@ -62,12 +64,23 @@ var typeNames = strings.Fields("null boolean int long float double bytes string 
 
 func isReference(n *avro.SchemaNode) bool { return !slices.Contains(typeNames, n.Type) }
 
-// branchNames returns the types' names without namespaces. One that would repeat gets its position.
+// branchNames returns the types' names, with their namespaces only where they would repeat. So a type that a later
+// version adds does not take the name of another.
 func branchNames(branches []avro.SchemaNode) (names []string) {
+	full := func(n avro.SchemaNode) string {
+		if n.Name == "" {
+			return n.Type
+		}
+		return fullName(&n)
+	}
+	uses := map[string]int{}
+	for _, branch := range branches {
+		uses[simpleName(full(branch))]++
+	}
 	for i, branch := range branches {
-		name := simpleName(branch.Type)
-		if branch.Name != "" {
-			name = simpleName(branch.Name)
+		name := simpleName(full(branch))
+		if uses[name] > 1 {
+			name = strings.ReplaceAll(full(branch), ".", "_")
 		}
 		for slices.Contains(names, name) {
 			name += "_" + strconv.Itoa(i)
@@ -96,4 +109,12 @@ func (r reading) tagged(union *avro.SchemaNode) (*connect.Schema, error) {
 
 func isTagged(branch avro.SchemaNode) bool {
 	return branch.Namespace == branchNamespace && len(branch.Fields) == 1
+}
+
+// avroFieldName replaces the dots in the names that JsonSchemaConverter gives to branches.
+func avroFieldName(name string) string {
+	if strings.HasPrefix(name, oneOfName) {
+		return strings.ReplaceAll(name, ".", "_")
+	}
+	return name
 }

@@ -50,7 +50,7 @@ func toAvro(s *connect.Schema, v any, nulls bool) (_ any, err error) {
 			if value == nil && (!nulls || !field.Schema.Optional) {
 				value = field.Schema.Default
 			}
-			if m[field.Name], err = toAvro(field.Schema, value, nulls); err != nil {
+			if m[avroFieldName(field.Name)], err = toAvro(field.Schema, value, nulls); err != nil {
 				return nil, fmt.Errorf("field %s: %w", field.Name, err)
 			}
 		}
