@@ -101,6 +101,7 @@ func TestLiveTailDoesNotReplayAPartitionThatWasOffline(t *testing.T) {
 
 func TestACommitBeyondTheLogEndIsCounted(t *testing.T) {
 	f := newRecordsFixture(t, 1)
-	f.ok(nil, kadm.NewClient(f.client()).CommitAllOffsets(t.Context(), "g", kadm.Offsets{"t": {0: {Topic: "t", At: 9}}}))
+	offsets := kadm.Offsets{"t": {0: {Topic: "t", At: 9}}}
+	f.ok(nil, kadm.NewClient(f.client()).CommitAllOffsets(t.Context(), "g", offsets))
 	f.want("GET /groups", "", 200, `"beyond_end":1`)
 }

@@ -199,6 +199,11 @@ test("sends dead letters back with their bytes and headers", async ({ page, clus
   await open("/topics/browse-bytes?record=0:0");
   await click(page, "Produce again");
   assert.equal(await field(page, "Value").inputValue(), "0a 03 41 41 41");
+  await click(page, "Add header");
+  await click(page, "Produce");
+  await see("at offset 1");
+  const [original, copy] = await stored(cluster, "browse-bytes");
+  assert.deepEqual(copy, original);
 });
 
 test("an import that cannot be atomic says so, and readers get no write buttons", async ({

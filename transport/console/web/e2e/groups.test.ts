@@ -124,3 +124,18 @@ test("resets a share group whose next record is a tombstone", async ({ page, clu
   await see("Offsets reset");
   assert.equal(await cluster.cli("consume groups-queue --share groups-takers -n 1 -f %o"), "0");
 });
+
+test("sorts a group's partitions", async ({ page, cluster, open }) => {
+  await cluster.cli("topic create groups-a groups-b -p 1");
+  await cluster.cli("produce groups-a", "1\n");
+  await cluster.cli("produce groups-b", "1\n2\n");
+  await cluster.cli("group seek groups-sorted --to 0 --topic groups-a --topic groups-b");
+  const topics = (want: string[]) =>
+    eventually(async () =>
+      assert.deepEqual(await page.locator('table[aria-label="Partitions"] td:first-child').allInnerTexts(), want),
+    );
+  await open("/groups/groups-sorted");
+  await topics(["groups-b", "groups-a"]);
+  await button(page, "Sort by topic").click();
+  await topics(["groups-a", "groups-b"]);
+});

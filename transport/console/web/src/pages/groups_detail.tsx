@@ -98,7 +98,10 @@ const csvFields = [
 
 function Partitions({ group, deletable }: { group: Group; deletable: boolean }) {
   const [chosen, choose] = useParam("at");
-  const rows = [...(group.offsets ?? [])].sort((a, b) => (b.lag ?? -1) - (a.lag ?? -1));
+  const [order, setOrder] = useParam("order");
+  const rows = [...(group.offsets ?? [])].sort((a, b) =>
+    order === "topic" ? a.topic.localeCompare(b.topic) || a.partition - b.partition : (b.lag ?? -1) - (a.lag ?? -1),
+  );
   const visible = !useSession().hide_contents;
   const readable = (p: Position) => group.readable_topics?.includes(p.topic);
   const waiting = rows
@@ -132,9 +135,14 @@ function Partitions({ group, deletable }: { group: Group; deletable: boolean }) 
         title="Partitions"
         actions={
           rows.length > 0 && (
-            <button type="button" class="small" onClick={save}>
-              Export CSV
-            </button>
+            <>
+              <button type="button" class="small" onClick={() => setOrder(order ? "" : "topic")}>
+                Sort by {order ? "lag" : "topic"}
+              </button>
+              <button type="button" class="small" onClick={save}>
+                Export CSV
+              </button>
+            </>
           )
         }
       >

@@ -194,7 +194,8 @@ export function ProduceDialog({ topic, files, schemas, children, ...props }: Pro
   };
   const produce = async () => {
     const name = (h: Header) => JSON.stringify({ key: h.name, key_base64: h.name_base64 }).slice(1, -1);
-    const list = await Promise.all(headers.map(async (h) => `{${name(h)},${await member("value", h, [])}}`));
+    const filled = headers.filter((h) => h.stored || h.name || h.name_base64 || h.text);
+    const list = await Promise.all(filled.map(async (h) => `{${name(h)},${await member("value", h, [])}}`));
     const members = [await member("key", key, files), await member("value", value, files), `"headers":[${list}]`];
     const body = new Blob([`{${members},"partition":${partition ? wholeNumber(partition) : -1}}`]);
     const url = withQuery(path`/topics/${topic}/records`, encoding);
