@@ -51,9 +51,10 @@ func ParseColumns(text string) (columns []Column, _ error) {
 // Of returns the JSON of the field, or "" if the record lacks it.
 func (c Column) Of(r *Record) string {
 	data, steps := r.Value, c.steps
-	if c.root == "key" {
+	switch c.root {
+	case "key":
 		data = r.Key
-	} else if c.root == "headers" {
+	case "headers":
 		var found bool
 		if data, found = r.header(steps[0]); !found {
 			return ""

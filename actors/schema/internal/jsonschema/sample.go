@@ -90,7 +90,9 @@ func (w *sampler) object(all, enclosing []*node) map[string]any {
 			}
 		}
 		for _, name := range n.Required {
-			out[name] = out[name]
+			if _, ok := out[name]; !ok {
+				out[name] = nil
+			}
 		}
 	}
 	return out
