@@ -1,6 +1,7 @@
 package schemaregistry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type registry struct {
 	http.Handler
 	current, snapshot    store.Machine
 	storeErr, refusedErr error
+	syncErr              error
 	grants               []string // "READ subject"; nil allows everything
 	audited              []string
 	warnings             string // of the last response
@@ -41,7 +43,7 @@ func (r *registry) Snapshot() store.Machine { return r.snapshot }
 
 func (r *registry) Sync(context.Context) (store.Machine, error) {
 	r.snapshot = r.current
-	return r.current, r.storeErr
+	return r.current, cmp.Or(r.storeErr, r.syncErr)
 }
 
 func (r *registry) Write(_ context.Context, command []byte) ([]byte, error) {

@@ -1,6 +1,7 @@
 package schemaregistry
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -278,4 +279,10 @@ func TestConflictingReferencesAreReportedAndKeepTheirOrder(t *testing.T) {
 		r.register("g", body(both, references(d2, d1)), 200, `"id":6`, `"version":2`)
 		r.wantWarning(`version 1 of \"a\" is ignored`)
 	}
+	r.grants = []string{"WRITE g", "READ d1", "READ d2"}
+	r.register("g", body(both, references(d1, d2)), 200, `"id":5`)
+	r.wantWarning("an indirect reference is ignored")
+	r.syncErr = errors.New("no leader")
+	r.register("g", body(both, references(d1, d2)), 200, `"id":5`)
+	r.wantWarning("not checked for conflicts")
 }

@@ -15,14 +15,9 @@ func register(r *request) any {
 	result := r.write(c)
 	if result.Error == nil && r.query.format() != "" {
 		result.Error = r.sync() // to resolve the references
-	} else if result.Error == nil && len(result.Registered.References) > 0 {
-		_ = r.sync() // only for the warnings: the registration has succeeded
 	}
-	if result.Error == nil {
-		for _, ref := range r.state.IgnoredReferences(result.Registered) {
-			r.warn("version %d of %.200q is ignored: an earlier reference binds the name %.200q to another schema",
-				ref.Version, ref.Subject, ref.Name)
-		}
+	if result.Error == nil && len(result.Registered.References) > 0 {
+		r.warnOfIgnoredReferences(result.Registered)
 	}
 	return r.found(result.Registered, result.Error)
 }

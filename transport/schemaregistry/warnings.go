@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/transport/schemaregistry/state"
 )
 
 const (
@@ -21,6 +24,22 @@ func (r *request) warn(format string, args ...any) {
 	if r.route.kind == changes && r.handler.warned.add(r.route.pattern+text) {
 		r.handler.Logger.Warn("a part of a schema registry request has no effect",
 			"action", r.route.action, "subject", r.subject, "warning", text)
+	}
+}
+
+// warnOfIgnoredReferences never fails the request, whose registration has succeeded.
+func (r *request) warnOfIgnoredReferences(v *state.Version) {
+	if r.state == nil && r.sync() != nil {
+		r.warn("the references were not checked for conflicts, because the registry's topic could not be read")
+		return
+	}
+	for _, ref := range r.state.IgnoredReferences(v) {
+		if r.caller.Allowed(protocol.ACLRead, resource(ref.Subject)) {
+			r.warn("version %d of %.200q is ignored: an earlier reference binds the name %.200q to another schema",
+				ref.Version, ref.Subject, ref.Name)
+		} else {
+			r.warn("an indirect reference is ignored: an earlier one binds its name to another schema")
+		}
 	}
 }
 
