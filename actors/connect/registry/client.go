@@ -53,7 +53,7 @@ type client struct {
 	idHeader string
 	strategy string // of subject names
 	register bool
-	// ids has the numbers of schemas by subject and text: some who make records make the same schema anew for each.
+	// ids caches schema IDs by subject and text, because some connectors build an equal schema for every record.
 	ids map[[2]string]int32
 }
 
