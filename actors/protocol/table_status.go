@@ -1,0 +1,43 @@
+package protocol
+
+// TableState says what the writer of a topic's Iceberg table is doing.
+type TableState string
+
+// The states of a table.
+const (
+	TableStarting TableState = "starting" // the writer is loading the table
+	TableWaiting  TableState = "waiting"  // the table is created with the topic's first record
+	TableRunning  TableState = "running"
+	TableRetrying TableState = "retrying" // a failure that may pass, such as an outage of the store
+	TableStopped  TableState = "stopped"  // until an operator acts
+)
+
+// TableStatus describes the Iceberg table of a topic. The leader of the topic's partition 0 writes the table, and only
+// that broker has its status. Times are Unix milliseconds, and durations are milliseconds.
+type TableStatus struct {
+	Topic           string
+	Namespace, Name string
+	// Location is the table's directory, and Metadata its current metadata file. Both are URLs, and are empty until
+	// the table exists.
+	Location, Metadata string
+	// External says that an external REST catalog has the table, so that Location has no version-hint.text.
+	External bool
+	Mode     string // append or upsert; empty until the table exists
+
+	State           TableState
+	Problem, Advice string   // why the table is retrying or stopped, and what to do
+	Warnings        []string // such as offsets that were skipped
+
+	Lag      int64 // offsets below the last stable offset that the table lacks; -1 if unknown
+	LagTime  int64 // for how long the writer has had offsets to commit without catching up; 0 without lag
+	Interval int64 // between commits
+
+	Rows, Files, Bytes int64 // live rows and data files of the current snapshot
+	DeadLetters        int64 // records in the dead-letter table
+	// DeadLetterLocation is the directory of the dead-letter table, or empty. With External it is its metadata file.
+	DeadLetterLocation string
+	Skipped            int64 // offsets that were deleted from the topic before the table had them
+
+	LastCommit              int64 // 0 before the first
+	Commits, CommitFailures int64 // since the writer started on this broker
+}
