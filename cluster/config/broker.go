@@ -91,7 +91,7 @@ func NewBroker(v Values) (*Broker, error) {
 	if err := b.peer(); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(b.checkRemote(), b.checkBackup()); err != nil {
+	if err := cmp.Or(b.checkRemote(), b.checkBackup(), b.checkIceberg()); err != nil {
 		return nil, err
 	}
 	if err := b.listeners(); err != nil {
@@ -201,7 +201,7 @@ func (b *Broker) listeners() (err error) {
 			}
 		}
 	}
-	if err := cmp.Or(b.checkRegistry(), b.checkConsole()); err != nil {
+	if err := cmp.Or(b.checkService(registry), b.checkService(catalog), b.checkConsole()); err != nil {
 		return err
 	}
 	if err := b.checkListenerNames(); err != nil {
@@ -371,6 +371,8 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 		return e.Key + " has no effect: " + k.Name + " cannot be set per listener"
 	case k.Name == remoteSystemEnable && b.Bool(k.Name) && !b.HasRemoteStorage():
 		return e.Key + "=true has no effect: tiered storage needs " + RemoteURL
+	case b.icebergLacks(k.Name) != "":
+		return e.Key + " has no effect without " + b.icebergLacks(k.Name)
 	case k.Name == "log.cleaner.threads" && b.Int(k.Name) > 1:
 		return e.Key + "=" + e.Value + " is treated as 1: one log is compacted at a time"
 	}

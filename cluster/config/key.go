@@ -149,13 +149,13 @@ func scale(name string) int64 {
 
 // The tables in order of name.
 var (
-	topicTable = sorted(topicKeys)
+	topicTable = sorted(topicKeys, icebergTopicKeys)
 	groupTable = sorted(groupKeys)
 
 	clientMetricsTable = sorted(clientMetricsKeys)
 
 	brokerTable = sorted(brokerLogKeys, brokerNetworkKeys, brokerClusterKeys, peerKeys, connectKeys, brokerGroupKeys, brokerTransactionKeys, brokerSecurityKeys, brokerRemoteKeys,
-		brokerBackupKeys, providerKeys, brokerKerberosKeys)
+		brokerBackupKeys, brokerIcebergKeys, providerKeys, brokerKerberosKeys)
 )
 
 // brokerIndex is brokerTable by name. Resolving a broker's settings takes hundreds of lookups.

@@ -26,8 +26,10 @@ func (b *Broker) Encrypted() (out []Listener) {
 	if l := (Listener{Name: HTTP, Protocol: b.String("http.security.protocol")}); l.Encrypts() && b.HTTPListener != "" {
 		out = append(out, l)
 	}
-	if slices.ContainsFunc(b.RegistryListeners(), Listener.Encrypts) {
-		out = append(out, Listener{Name: registryName, Protocol: "SSL"})
+	for _, s := range []service{registry, catalog} {
+		if slices.ContainsFunc(b.serviceListeners(s), Listener.Encrypts) {
+			out = append(out, Listener{Name: s.name, Protocol: "SSL"})
+		}
 	}
 	if console := b.ConsoleListeners(); slices.ContainsFunc(console, Listener.Encrypts) {
 		out = append(out, console...)

@@ -73,7 +73,10 @@ func (d *decider) alterResource(r protocol.AlterResource, replace bool) ([]image
 		return nil, f
 	}
 	records := append(difference(r, has, will), d.endRemoteGeneration(r, has, will)...)
-	return records, checkLevel(d.img, records...)
+	if f = checkLevel(d.img, records...); !f.Failed() && r.Type == protocol.ResourceTopic {
+		d.claimTable(r.Name, will)
+	}
+	return records, f
 }
 
 // checkOps refuses requests that do not make sense whatever the resource.
@@ -209,7 +212,7 @@ var commitKeys = []string{"log.durability", "min.insync.replicas"}
 func (d *decider) checkSettings(r protocol.AlterResource, has, will []protocol.ConfigEntry) protocol.Fault {
 	if r.Type == protocol.ResourceTopic {
 		return cmp.Or(d.checkTopicSettings(will), d.checkSchemasTopic(r.Name, has, will),
-			d.checkTiering(r.Name, has, will))
+			d.checkTiering(r.Name, has, will), d.checkIceberg(r.Name, has, will))
 	}
 	if r.Type == protocol.ResourceMetrics {
 		if err := config.ValidateClientMetrics(will); err != nil {

@@ -121,7 +121,7 @@ func (d *decider) createTopic(c *protocol.CreateTopics, t *protocol.NewTopic, ro
 		return
 	}
 	settings = d.withDefaultTiering(t.Name, settings)
-	if row.Fault = d.checkTiering(t.Name, nil, settings); row.Failed() {
+	if row.Fault = cmp.Or(d.checkTiering(t.Name, nil, settings), d.checkIceberg(t.Name, nil, settings)); row.Failed() {
 		return
 	}
 	replicas, bad := d.replicasOf(t)
@@ -140,6 +140,7 @@ func (d *decider) createTopic(c *protocol.CreateTopics, t *protocol.NewTopic, ro
 	if row.Fault = d.mutate(c.By, c.Strict, len(replicas.sets)); row.Failed() {
 		return
 	}
+	d.claimTable(t.Name, settings)
 	row.Partitions, row.ReplicationFactor = int32(len(replicas.sets)), int16(len(replicas.sets[0]))
 	if c.ValidateOnly {
 		return

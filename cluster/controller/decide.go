@@ -144,6 +144,7 @@ type decider struct {
 	wait    time.Duration  // that the quota of who asks wants
 
 	requested *placement.Budget // of a client's reassignments; nil until one adds a replica
+	tables    map[string]string // see tableOwners
 }
 
 func (d *decider) reply(head protocol.Head, by protocol.Requester, answer any) Decided {

@@ -123,6 +123,12 @@ var addedSettings = []struct {
 	{4, protocol.ResourceTopic, []string{protocol.SchemasReadOnly}},
 	{4, protocol.ResourceGroup, []string{"share.stop.on.data.loss"}},
 	{4, protocol.ResourceBroker, []string{config.RollbackDetected, config.BackupSeries}},
+	{image.LevelIceberg, protocol.ResourceTopic, []string{
+		config.IcebergEnable, config.IcebergTable, "iceberg.mode", "iceberg.value.format", "iceberg.partition.by",
+		"iceberg.commit.interval.ms", "iceberg.snapshot.retention.ms", "iceberg.target.file.bytes",
+		"iceberg.on.data.loss",
+	}},
+	{image.LevelIceberg, protocol.ResourceBroker, []string{"log.iceberg.commit.interval.ms"}},
 }
 
 // settingLevel returns the feature level from which a setting may be stored in the metadata.

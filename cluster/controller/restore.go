@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
@@ -77,7 +78,7 @@ func (d *decider) beginRestore(c *protocol.BeginRestore) (f protocol.Fault) {
 		if t.ID.IsZero() {
 			t.ID = d.newTopicID()
 		}
-		t.Config = restoredSettings(t, c.Defaults, defaults)
+		t.Config = restoredSettings(t, r.OfCluster(), c.Defaults, defaults)
 		if f = names.check(t.Name); !f.Failed() {
 			f = d.restoreTopic(t, epoch)
 		}
@@ -137,13 +138,16 @@ func (d *decider) restoreCluster(c *protocol.BeginRestore) protocol.Fault {
 	return protocol.Fault{}
 }
 
-func restoredSettings(t protocol.RestoredTopic, inherited, defaults []protocol.ConfigEntry) []protocol.ConfigEntry {
+// restoredSettings gives a topic that is restored by itself no Iceberg table: that belongs to the original's topic ID.
+func restoredSettings(
+	t protocol.RestoredTopic, ofCluster bool, inherited, defaults []protocol.ConfigEntry,
+) []protocol.ConfigEntry {
 	settings := slices.DeleteFunc(slices.Clone(t.Config), func(e protocol.ConfigEntry) bool {
 		switch e.Key {
 		case config.RemoteEnable, "leader.replication.throttled.replicas", "follower.replication.throttled.replicas":
 			return true
 		}
-		return t.Local && e.Key == record.MirrorSource
+		return t.Local && e.Key == record.MirrorSource || !ofCluster && strings.HasPrefix(e.Key, config.IcebergPrefix)
 	})
 	for _, e := range inherited {
 		_, own := config.Find(t.Config, e.Key)

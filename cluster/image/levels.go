@@ -49,6 +49,8 @@ const (
 	LevelTiering = LevelLineage
 	// LevelBackups brings backups and restores.
 	LevelBackups = LevelTiering
+	// LevelIceberg brings Iceberg tables.
+	LevelIceberg = LevelLineage
 	// LevelRoles brings the members of roles in ACLs.
 	LevelRoles = LevelLineage
 	// LevelNext is being built: it brings nothing yet, and nodes support it with unstable.feature.versions.enable only.

@@ -90,6 +90,9 @@ type Config struct {
 	// Restore makes the node part of a restored cluster: it founds that, joins it or starts again in it, and fails in
 	// any other. Only its URL is needed if the directories are in use; a series or point must then be the cluster's.
 	Restore *protocol.Restore
+	// Tables returns the status of the Iceberg tables that this node writes. It is called on any goroutine and must not
+	// block. It is nil if the node has no table writer.
+	Tables func() []protocol.TableStatus
 }
 
 // Node is one broker.

@@ -113,3 +113,58 @@ func (n *Node) checkRemote() error {
 	}
 	return nil
 }
+
+// TableSettings returns a topic's config.Broker.TableSettings, with the dynamic broker settings in force.
+func (n *Node) TableSettings(t *image.Topic) map[string]string {
+	return n.inForce().broker.TableSettings(t.Name, t.Config)
+}
+
+// TieredStorageURL returns the location of the cluster's tiered storage. It is empty if there is none, and until the
+// node has current metadata, which says whether the cluster is a restored one.
+func (n *Node) TieredStorageURL() string {
+	if n.stores == nil || !n.joined.Load() {
+		return ""
+	}
+	return n.stores.TieredURL()
+}
+
+// TableStatuses returns the status of the Iceberg table of each topic that has one and whose partition 0 this node
+// leads. It does not block.
+func (n *Node) TableStatuses() (out []protocol.TableStatus) {
+	written := map[string]protocol.TableStatus{}
+	if n.config.Tables != nil {
+		for _, s := range n.config.Tables() {
+			written[s.Topic] = s
+		}
+	}
+	for t := range n.images.Load().EachTopic {
+		if p, ok := t.Partition(0); !ok || p.Leader != n.id.node || !config.IsIceberg(t.Config) {
+			continue
+		}
+		s, ok := written[t.Name]
+		if !ok {
+			s = n.unwrittenTable(t)
+		}
+		out = append(out, s)
+	}
+	return out
+}
+
+// unwrittenTable is the status of a table that the writer does not report.
+func (n *Node) unwrittenTable(t *image.Topic) protocol.TableStatus {
+	s := protocol.TableStatus{
+		Topic: t.Name, Namespace: n.settings.String(config.IcebergNamespace),
+		Name: config.IcebergTableName(t.Name, t.Config), State: protocol.TableStopped, Lag: -1,
+	}
+	switch {
+	case n.config.Tables != nil:
+		s.State = protocol.TableStarting
+	case !n.settings.HasIceberg():
+		s.Problem = "this broker has no table writer, because it has no store configured"
+		s.Advice = "set " + config.IcebergURL + " on every node and restart them, or set iceberg.enable=false"
+	default:
+		s.Problem = "this broker has no table writer, because it was built with the tag noconnect"
+		s.Advice = "run the full troupe binary, or set iceberg.enable=false"
+	}
+	return s
+}

@@ -46,6 +46,8 @@ func Dev(a *shell.App) *cobra.Command {
 			"Each has its own directory under --data. A later start may have more nodes, but not fewer.\n\n" +
 			"--tiered uses the directory remote under --data as the object store of all nodes, and uploads every\n" +
 			"second. Topics use it if they have remote.storage.enable=true.\n\n" +
+			"Topics with iceberg.enable=true get an Iceberg table, which is committed every second. Tables are in\n" +
+			"the directory iceberg under --data, unless --tiered or --set names a store.\n\n" +
 			"The web console is at the URL printed as Console: port 9680, or any free port if that is in use.\n" +
 			"--console-port fixes it and gives each node one; --set console.listener= disables it.\n\n" +
 			"The schema registry is at the URLs printed as Schemas: port 8081, or any free port if that is in use\n" +

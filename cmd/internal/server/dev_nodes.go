@@ -9,9 +9,11 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -45,7 +47,7 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 		return nil, problem.Usage("another --http-port",
 			"--http-port %d overlaps the peer ports %d to %d", d.httpPort, peers, peers+d.nodes-1)
 	}
-	tiering, err := d.tieringSettings()
+	stores, err := d.storeSettings()
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +63,7 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 			own = append(own, "log.dirs="+d.dirOf(i+1), "node.id="+strconv.Itoa(i+1), "peer.listeners="+join[i], "peer.join="+strings.Join(join, ","), "peer.bootstrap.expect="+strconv.Itoa(d.nodes),
 				"default.replication.factor="+strconv.Itoa(min(d.nodes, 3)), "min.insync.replicas="+strconv.Itoa(min(d.nodes-1, 2)))
 		}
-		own = append(own, tiering...)
+		own = append(own, stores...)
 		flags, anyConsolePort := d.withConsole(i, own)
 		settings, anyPort, err := flags.nodeSettings(i, own)
 		if err == nil {
@@ -88,17 +90,25 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 	return out, nil
 }
 
-// tieringSettings are those of --tiered, the same for all nodes.
-func (d *devFlags) tieringSettings() ([]string, error) {
-	if !d.tiered {
-		return nil, nil
+// storeSettings are those of --tiered and of Iceberg tables, the same for all nodes.
+func (d *devFlags) storeSettings() ([]string, error) {
+	data, err := filepath.Abs(d.data)
+	store := func(dir string) string {
+		return (&url.URL{Scheme: "file", Path: filepath.ToSlash(filepath.Join(data, dir))}).String()
 	}
-	dir, err := filepath.Abs(filepath.Join(d.data, "remote"))
-	store := url.URL{Scheme: "file", Path: filepath.ToSlash(dir)}
-	return []string{
-		"remote.storage.url=" + store.String(),
-		"remote.log.manager.task.interval.ms=1000", "remote.storage.upload.interval.ms=1000",
-	}, err
+	namesStore := func(setting string) bool {
+		key, _, _ := strings.Cut(setting, "=")
+		stores := []string{config.RemoteURL, config.IcebergURL, config.IcebergRESTURL}
+		return slices.Contains(stores, strings.TrimSpace(key))
+	}
+	out := []string{"log.iceberg.commit.interval.ms=1000"}
+	if d.tiered {
+		out = append(out, config.RemoteURL+"="+store("remote"),
+			"remote.log.manager.task.interval.ms=1000", "remote.storage.upload.interval.ms=1000")
+	} else if !slices.ContainsFunc(d.set, namesStore) {
+		out = append(out, config.IcebergURL+"="+store("iceberg"))
+	}
+	return out, err
 }
 
 // dirOf is the directory of one of several nodes.

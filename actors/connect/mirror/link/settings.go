@@ -24,12 +24,15 @@ var localKeys = []string{
 	"leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
 }
 
-// excludingTiering adds the settings of tiered storage to an exclusion. The other cluster may have no object store, and
-// a copied remote.storage.enable=false could delete its remote data.
+// excludingTiering adds the settings of tiered storage and Iceberg tables to an exclusion. The other cluster may have
+// no object store, and a copied remote.storage.enable=false could delete its remote data.
 func excludingTiering(exclude func(key string) string) func(string) string {
 	return func(key string) string {
 		if strings.HasPrefix(key, "remote.") || strings.HasPrefix(key, "local.retention.") {
 			return "tiered storage is configured separately on each cluster"
+		}
+		if strings.HasPrefix(key, "iceberg.") {
+			return "Iceberg tables are configured separately on each cluster"
 		}
 		return exclude(key)
 	}

@@ -9,9 +9,13 @@ import (
 
 func TestTieredStorageSettingsAreNeitherCopiedNorRemoved(t *testing.T) {
 	const own, builtIn = kmsg.ConfigSourceDynamicTopicConfig, kmsg.ConfigSourceDefaultConfig
-	tiered := settings{{"remote.storage.enable", "true", own}, {"local.retention.ms", "1", own}, {"flush.ms", "1", own}}
+	tiered := settings{
+		{"remote.storage.enable", "true", own}, {"local.retention.ms", "1", own}, {"flush.ms", "1", own},
+		{"iceberg.enable", "true", own},
+	}
 	plain := settings{
 		{"remote.storage.enable", "false", builtIn}, {"local.retention.ms", "-2", builtIn}, {"flush.ms", "2", builtIn},
+		{"iceberg.enable", "false", builtIn},
 	}
 	l, accepts := &Link{}, func(setting) error { return nil }
 	l.ExcludeSetting = excludingTiering(func(string) string { return "" })
