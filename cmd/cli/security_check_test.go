@@ -19,7 +19,7 @@ func TestSecurityCheck(t *testing.T) {
 	if err := os.WriteFile(open, []byte("protected.mode=false"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	const registry = "--set schema.registry.listeners="
+	const registry, catalog = "--set schema.registry.listeners=", "--set iceberg.catalog.listeners="
 	for _, c := range []struct {
 		set  string
 		exit int
@@ -53,6 +53,9 @@ func TestSecurityCheck(t *testing.T) {
 		{registry + "http://:8081 --secure --set schema.registry.allow.anonymous=true", 0, []string{"User:ANONYMOUS"}},
 		{registry + "http://:8081 --set listeners=SSL://:9092 --set ssl.client.auth=required", shell.ExitUsage,
 			[]string{"by certificate"}},
+		{catalog + "https://:8181 --secure", 0, []string{":8181 any machine authenticated users"}},
+		{catalog + "http://:8181 --secure", shell.ExitUsage, []string{"cleartext: use https"}},
+		{catalog + "http://:8181 --open", shell.ExitUnhealthy, []string{":8181 any machine anybody"}},
 		{registry + "localhost:8081", shell.ExitUsage, []string{"is not http://host:port"}},
 		{"--set console.listener=:9680 --open", shell.ExitUnhealthy, []string{"http://:9680 this machine anybody"}},
 		{"--set console.listener=:9680 --secure --set listeners=SASL_SSL://:9092", 0,

@@ -27,6 +27,7 @@ type devFlags struct {
 	port, httpPort int // of the first node; the others have those after it
 	nativePort     uint16
 	registryPort   uint16
+	catalogPort    uint16
 	consolePort    uint16
 	nodes          int
 	tiered         bool
@@ -47,7 +48,9 @@ func Dev(a *shell.App) *cobra.Command {
 			"--tiered uses the directory remote under --data as the object store of all nodes, and uploads every\n" +
 			"second. Topics use it if they have remote.storage.enable=true.\n\n" +
 			"Topics with iceberg.enable=true get an Iceberg table, which is committed every second. Tables are in\n" +
-			"the directory iceberg under --data, unless --tiered or --set names a store.\n\n" +
+			"the directory iceberg under --data, unless --tiered or --set names a store. Their REST catalog is at\n" +
+			"the URLs printed as Iceberg: port 8181, or any free port if that is in use and for further nodes.\n" +
+			"--catalog-port fixes them; --set iceberg.catalog.listeners= disables it.\n\n" +
 			"The web console is at the URL printed as Console: port 9680, or any free port if that is in use.\n" +
 			"--console-port fixes it and gives each node one; --set console.listener= disables it.\n\n" +
 			"The schema registry is at the URLs printed as Schemas: port 8081, or any free port if that is in use\n" +
@@ -62,6 +65,7 @@ func Dev(a *shell.App) *cobra.Command {
 	f.IntVar(&d.httpPort, "http-port", 9644, "port of health and metrics")
 	f.Uint16Var(&d.nativePort, "native-port", 0, "`PORT` for native Go clients; 0 chooses one")
 	f.Uint16Var(&d.registryPort, "registry-port", 0, "`PORT` of the first node's schema registry; 0 chooses one")
+	f.Uint16Var(&d.catalogPort, "catalog-port", 0, "`PORT` of the first node's Iceberg catalog; 0 chooses one")
 	f.Uint16Var(&d.consolePort, "console-port", 0, "`PORT` of the first node's web console; 0 chooses one")
 	f.IntVar(&d.nodes, "nodes", 1, "run a cluster of this many nodes")
 	f.BoolVar(&d.tiered, "tiered", false, "enable tiered storage, with a directory as the object store")
@@ -102,6 +106,7 @@ func runDev(a *shell.App, ctx context.Context, d *devFlags) error {
 	if errors.As(err, &p) {
 		p.Next = strings.NewReplacer("--set listeners=...", "--port N", "--set peer.listeners=...", "--port N", "--set http.listener=...", "--http-port N", "--set log.dirs=DIR", "--data DIR").Replace(p.Next)
 		p.Next = strings.Replace(p.Next, "--set "+registrySetting+"=...", "--registry-port N", 1)
+		p.Next = strings.Replace(p.Next, "--set "+catalogSetting+"=...", "--catalog-port N", 1)
 		p.Next = strings.Replace(p.Next, "--set "+consoleSetting+"=...", "--console-port N", 1)
 	}
 	return err
@@ -166,7 +171,8 @@ func banner(a *shell.App, d *devFlags, worker *inside, native string, all []*nod
 		a.Say("  Metrics  %s/metrics", web)
 	}
 	a.Say("  Console  %s", consoleURLs(all))
-	a.Say("  Schemas  %s", registryURLs(all))
+	a.Say("  Schemas  %s", serviceURLs(all, registrySetting))
+	a.Say("  Iceberg  %s", serviceURLs(all, catalogSetting))
 	a.Say("  Native   %s", native)
 	if worker != nil {
 		a.Say("  Connect  %s", worker.settings["listeners"])

@@ -65,7 +65,7 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 		}
 		own = append(own, stores...)
 		flags, anyConsolePort := d.withConsole(i, own)
-		settings, anyPort, err := flags.nodeSettings(i, own)
+		settings, anyRegistryPort, anyCatalogPort, err := flags.nodeSettings(i, own)
 		if err == nil {
 			err = stillSecure(settings)
 		}
@@ -73,7 +73,7 @@ func devBrokers(a *shell.App, d *devFlags) (out []*broker, err error) {
 			return nil, err
 		}
 		b := newBroker(a, settings)
-		b.registryAnyPort, b.consoleAnyPort = anyPort, anyConsolePort
+		b.registryAnyPort, b.catalogAnyPort, b.consoleAnyPort = anyRegistryPort, anyCatalogPort, anyConsolePort
 		if i > 0 {
 			b.worker = out[0].worker // one is enough, and all wait for it when they stop
 		} else if b.worker != nil {

@@ -10,13 +10,38 @@ import (
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/transport/httpauth"
+	"github.com/troupe-broker/troupe/transport/icebergcatalog"
 	"github.com/troupe-broker/troupe/transport/schemaregistry"
 )
 
-const registrySetting = "schema.registry.listeners"
+const (
+	registrySetting = "schema.registry.listeners"
+	catalogSetting  = "iceberg.catalog.listeners"
+)
 
-// services returns the schema registry, if it is enabled.
+// services returns the schema registry and the Iceberg catalog, if they are enabled.
 func (b *broker) services() []node.Service {
+	return append(b.registryServices(), b.catalogServices()...)
+}
+
+func (b *broker) catalogServices() []node.Service {
+	s := b.settings
+	if len(s.CatalogListeners()) == 0 {
+		return nil
+	}
+	return []node.Service{{
+		Setting: catalogSetting, Listeners: s.CatalogListeners(), AnyPort: b.catalogAnyPort,
+		Anonymous: s.CatalogAllowsAnonymous(), Refuse: icebergcatalog.Refuse,
+		Handler: func(n *node.Node) http.Handler {
+			return icebergcatalog.NewHandler(icebergcatalog.Config{
+				Namespace: s.String(config.IcebergNamespace), Image: n.Images().Load, Load: b.loadTable, Logger: b.log,
+				S3Endpoint: s.String("remote.storage.endpoint"), S3Region: s.String("remote.storage.region"),
+			})
+		},
+	}}
+}
+
+func (b *broker) registryServices() []node.Service {
 	listeners := b.settings.RegistryListeners()
 	if len(listeners) == 0 {
 		return nil

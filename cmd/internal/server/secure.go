@@ -185,7 +185,8 @@ func hostsOf(settings *config.Broker, more ...string) ([]string, error) {
 	if name, err := os.Hostname(); err == nil {
 		out = append(out, name)
 	}
-	for _, l := range slices.Concat(settings.Listeners, settings.Advertised, settings.RegistryListeners()) {
+	for _, l := range slices.Concat(settings.Listeners, settings.Advertised, settings.RegistryListeners(),
+		settings.CatalogListeners()) {
 		out = append(out, l.Host)
 	}
 	for _, l := range settings.ConsoleListeners() {
@@ -256,7 +257,8 @@ func (s *Secured) settings(settings *config.Broker) (out []string) {
 	if len(settings.ConsoleListeners()) > 0 {
 		add("console.security.protocol", "SSL")
 	}
-	listeners := slices.Concat(settings.Listeners, settings.RegistryListeners(), settings.ConsoleListeners())
+	listeners := slices.Concat(settings.Listeners, settings.RegistryListeners(), settings.CatalogListeners(),
+		settings.ConsoleListeners())
 	for _, l := range listeners { // clients show what 'troupe cert issue' has made
 		value := func(name string) string { _, v := settings.SSL(l)(name); return v }
 		if auth := value("ssl.client.auth"); l.Encrypts() && (auth == "required" || auth == "requested") && value("ssl.truststore.location")+value("ssl.truststore.certificates") == "" {

@@ -141,7 +141,10 @@ func doorsOf(b *config.Broker) (out doorRows) {
 		out = append(out, r.judged(l.Encrypts(), "leave protected.mode on, or bind http.listener to localhost"))
 	}
 	for _, l := range b.RegistryListeners() {
-		out = append(out, registryRow(b, l))
+		out = append(out, serviceRow(b, l, "schema.registry", b.RegistryAllowsAnonymous()))
+	}
+	for _, l := range b.CatalogListeners() {
+		out = append(out, serviceRow(b, l, "iceberg.catalog", b.CatalogAllowsAnonymous()))
 	}
 	for _, l := range b.ConsoleListeners() {
 		out = append(out, consoleRow(b, l))
@@ -149,19 +152,19 @@ func doorsOf(b *config.Broker) (out doorRows) {
 	return append(out, workerDoors(b)...)
 }
 
-// registryRow describes a listener of the schema registry.
-func registryRow(b *config.Broker, l config.Listener) doorRow {
-	r := doorRow{Door: registrySetting + " " + registryURL(l), From: reach(l.Address()), State: doorOK}
+// serviceRow describes a listener of the schema registry or the Iceberg catalog, whose settings have the prefix.
+func serviceRow(b *config.Broker, l config.Listener, prefix string, anonymous bool) doorRow {
+	r := doorRow{Door: prefix + ".listeners " + registryURL(l), From: reach(l.Address()), State: doorOK}
 	r.Who, r.May = anybody, mayClients(b)
 	next := "start with --secure and use https, or bind it to localhost"
-	optIn := b.Bool("schema.registry.allow.anonymous")
+	optIn := b.Bool(prefix + ".allow.anonymous")
 	if optIn {
-		next = "remove schema.registry.allow.anonymous"
+		next = "remove " + prefix + ".allow.anonymous"
 	}
 	switch {
 	case wantsCertificate(b, l):
 		r.Who = Certified
-	case !b.RegistryAllowsAnonymous():
+	case !anonymous:
 		r.Who = "authenticated users of the broker"
 	case b.HoldsStrangers():
 		r.Who = "anybody, as " + acl.Anonymous

@@ -64,6 +64,7 @@ func Start(a *shell.App) *cobra.Command {
 			"connect.enable=true runs a Connect worker in the same process. Its settings are those of\n" +
 			"'troupe connect' with the prefix connect.\n\n" +
 			"schema.registry.listeners=http://127.0.0.1:8081 serves a schema registry; use https with --secure.\n\n" +
+			"iceberg.catalog.listeners=http://127.0.0.1:8181 likewise serves a read-only Iceberg REST catalog.\n\n" +
 			"console.listener=localhost:9680 serves the web console and the HTTP API; --secure makes it https.\n\n" +
 			"With peer.listeners the broker is a node of a cluster. Empty nodes join the cluster at the --join\n" +
 			"addresses, or bootstrap one once --bootstrap-expect of them have met. Later starts need neither\n" +
@@ -197,9 +198,13 @@ type broker struct {
 	deployment      container.Deployment
 	registryAnyPort bool // the schema registry may use a free port instead of a busy one
 	consoleAnyPort  bool // likewise
+	catalogAnyPort  bool // likewise
 	console         httpserver.Switch
 	secured         *Secured // nil without --secure
 	restoring       *restoring
+
+	// loadTable is icebergcatalog.Config.Load. It must be set before the node starts; nil serves no tables.
+	loadTable func(ctx context.Context, namespace, name string) (location string, metadata []byte, err error)
 }
 
 func newBroker(a *shell.App, settings *config.Broker) *broker {
@@ -233,6 +238,9 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	if urls := n.ServiceURLs(registrySetting); len(urls) > 0 {
 		log.Info("schema registry listening", slog.Any("urls", urls))
 		go func() { _, _ = n.Schemas().Sync(ctx) }() // preloads; if it fails, the first request tries again
+	}
+	if urls := n.ServiceURLs(catalogSetting); len(urls) > 0 {
+		log.Info("Iceberg catalog listening", slog.Any("urls", urls))
 	}
 	stopConsole := b.startConsole(n)
 	warnOfReaders(log, settings) // they are ours: nobody is told to change somebody else's
