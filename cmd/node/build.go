@@ -265,6 +265,7 @@ func (n *Node) spawn() (err error) {
 	}
 	n.server.Remote, n.server.Backups, n.server.BrokenLogins = n.remote, n, n.brokenLogins
 	n.server.IgnoredGroups = n.ignoredGroups
+	n.server.Tables, n.server.TableNamespace = n.TableStatuses, n.settings.String(config.IcebergNamespace)
 	n.metrics = httpd.NewMetrics(n.sources())
 	hosts := n.hostConfig()
 	if n.settings.Peer.Listener != "" {

@@ -36,6 +36,7 @@ func (n *Node) conditions() []httpd.Condition {
 		{Name: "actors", Check: n.checkBlocked},
 		{Name: "partitions", Check: n.checkPartitions, Degrades: true},
 		{Name: "controller", Check: n.checkController, Degrades: true},
+		{Name: "iceberg-tables", Check: n.checkTables, Degrades: true},
 	}
 	if n.remote != nil {
 		all = append(all, httpd.Condition{Name: "tiered-storage", Check: n.checkRemote, Degrades: true})
@@ -200,7 +201,7 @@ func checkVoter(voters []protocol.QuorumMember, node protocol.NodeID, limit int)
 func (n *Node) sources() httpd.Sources {
 	s := httpd.Sources{Version: n.config.Version, NodeID: n.settings.NodeID, Actors: func() actors.Stats { return n.system.Stats() }, Table: n.table, Kafka: &n.server.Metrics}
 	s.Groups, s.Clients, s.ClusterID = &n.gauges, n.told.Metrics, n.id.cluster
-	s.LoadReports, s.Remote, s.Backups = n.LoadReports, n.remote, n.BackupStatus
+	s.LoadReports, s.Remote, s.Backups, s.Tables = n.LoadReports, n.remote, n.BackupStatus, n.TableStatuses
 	s.Certificates = func() []httpd.Certificate { return n.certificates.sources() }
 	s.SigningKeys = n.signingKeys
 	s.Lags = func(ctx context.Context, limit int) ([]group.Lag, int) {

@@ -163,8 +163,20 @@ func (n *Node) unwrittenTable(t *image.Topic) protocol.TableStatus {
 		s.Problem = "this broker has no table writer, because it has no store configured"
 		s.Advice = "set " + config.IcebergURL + " on every node and restart them, or set iceberg.enable=false"
 	default:
-		s.Problem = "this broker has no table writer, because it was built with the tag noconnect"
+		s.Problem = "this broker has no table writer, because it is embedded or was built with the tag noconnect"
 		s.Advice = "run the full troupe binary, or set iceberg.enable=false"
 	}
 	return s
+}
+
+// checkTables counts the tables that cannot commit. Their names and problems need a permission.
+func (n *Node) checkTables() error {
+	count := map[protocol.TableState]int{}
+	for _, s := range n.TableStatuses() {
+		count[s.State]++
+	}
+	if stopped, retrying := count[protocol.TableStopped], count[protocol.TableRetrying]; stopped+retrying > 0 {
+		return fmt.Errorf("%d stopped, %d retrying; run 'troupe cluster health'", stopped, retrying)
+	}
+	return nil
 }

@@ -210,6 +210,22 @@ groups:
         annotations:
           summary: "A restore is held up on {{ $labels.instance }}"
           description: "Keep the backup until the restore is independent. 'troupe backup status' shows the reason."
+      - alert: TroupeIcebergTableStopped
+        expr: troupe_iceberg_state{state="stopped"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The Iceberg table of {{ $labels.topic }} is stopped on {{ $labels.instance }}"
+          description: "Act before retention deletes what it lacks. 'troupe topic describe TOPIC' shows the reason."
+      - alert: TroupeIcebergTableLags
+        expr: |
+          troupe_iceberg_lag_seconds > clamp_min(5 * troupe_iceberg_commit_interval_seconds, 60)
+          unless ignoring (state) troupe_iceberg_state{state="stopped"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Iceberg table of {{ $labels.topic }} has not caught up for {{ $value | humanizeDuration }}"
+          description: "'troupe why TOPIC' shows whether its commits fail."
       - alert: TroupeUncleanElection
         expr: |
           max by (cluster, namespace, service, job, cluster_id) (

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"sort"
 	"strings"
 
@@ -88,6 +89,8 @@ type TopicDescription struct {
 	Parts   []Partition `json:"partition_list"`
 
 	RemoteBytes *int64 `json:"remote_bytes,omitempty" doc:"if tiered: in the object store, -1 if unknown"`
+
+	Iceberg *IcebergTable `json:"iceberg,omitempty" doc:"with iceberg.enable: the topic's table"`
 }
 
 type Partition struct {
@@ -165,7 +168,11 @@ func (c *Client) DescribeTopics(ctx context.Context, topics []string, allConfigs
 		if rc, cerr := configs.On(name, nil); cerr == nil && rc.Err != nil {
 			configErr = errors.Join(configErr, fmt.Errorf("the settings of topic %q: %w", name, rc.Err))
 		} else if cerr == nil {
-			v.Configs = configRows(rc.Configs, allConfigs)
+			v.Configs = slices.DeleteFunc(configRows(rc.Configs, allConfigs), func(s Setting) bool {
+				// A broker's default for tables is noise on a topic without one.
+				inherited := strings.HasPrefix(s.Key, "iceberg.") && s.Source != "topic"
+				return inherited && !allConfigs && !isIceberg(rc.Configs)
+			})
 		}
 		for _, p := range meta[name].Partitions.Sorted() {
 			p.Err = cmp.Or(p.Err, offsets.failed[TopicPartition{name, p.Partition}])
@@ -178,7 +185,7 @@ func (c *Client) DescribeTopics(ctx context.Context, topics []string, allConfigs
 		views = append(views, v)
 	}
 	views.addTiers(ctx, offsets, configs)
-	return views, errors.Join(missing, offsets.err(nil), configErr)
+	return views, errors.Join(missing, offsets.err(nil), configErr, views.addIceberg(ctx, c, configs))
 }
 
 func offsetIn(l kadm.ListedOffsets, topic string, partition int32) int64 {

@@ -34,6 +34,8 @@ type Sources struct {
 	Remote *partition.RemoteStorage
 	// Backups is backup.Operations.BackupStatus; nil shows nothing.
 	Backups func() (backup.Status, []backup.Progress)
+	// Tables returns the Iceberg tables of the topics whose partition 0 the node leads; nil shows nothing.
+	Tables func() []protocol.TableStatus
 	// Disks are the log directories, by path.
 	Disks []Disk
 	// Certificates are those of the listeners that speak TLS; nil shows nothing.
@@ -195,6 +197,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	c.load(out)
 	remoteMetrics(out, c.Remote.Status(c.Table))
 	c.backups(out)
+	c.tables(out)
 }
 
 // row names a metric and its labels.

@@ -19,8 +19,9 @@ func clusterHealth(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "health", Short: "Check nodes, quorum, leaders, ISRs and disks", Args: shell.ArgCount(0, 0, "no arguments"),
 		Long: "Check the nodes, the metadata quorum, leaders, ISRs, reassignments, free disk space, tiered storage,\n" +
-			"the backup and restores. The exit code is 4 if the cluster is unhealthy. Use --wait between the steps\n" +
-			"of a rolling restart. To check a client's connection to each node, use 'troupe doctor'.\n\n" +
+			"the backup, restores and Iceberg tables. The exit code is 4 if the cluster is unhealthy. Use --wait\n" +
+			"between the steps of a rolling restart. To check a client's connection to each node, use\n" +
+			"'troupe doctor'.\n\n" +
 			"Warnings about redundancy (replication factor 1, a single voter, fewer replicas than\n" +
 			"min.insync.replicas, fewer nodes than default.replication.factor) do not change the exit code.",
 		Example: "  troupe cluster health\n  troupe cluster health --wait 5m && ssh b systemctl restart troupe",

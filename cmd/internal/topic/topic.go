@@ -88,6 +88,9 @@ func topicViewTable(v admin.TopicDescription) [][]string {
 		out = append(out, []string{"remote size", display.Bytes(*v.RemoteBytes)})
 	}
 	out = append(out, shell.ConfigLines(v.Configs)...)
+	if v.Iceberg != nil {
+		out = append(append(out, nil), icebergLines(v.Iceberg)...)
+	}
 	if len(v.Parts) == 0 {
 		return out
 	}
@@ -109,6 +112,36 @@ func topicViewTable(v admin.TopicDescription) [][]string {
 	return out
 }
 
+// icebergLines leaves out the lines that have no value.
+func icebergLines(t *admin.IcebergTable) [][]string {
+	out := [][]string{{"iceberg table", t.Namespace + "." + t.Name}}
+	add := func(known bool, name, value string) {
+		if known && value != "" {
+			out = append(out, []string{name, value})
+		}
+	}
+	lag := display.Count(int(t.Lag), "offset")
+	if t.LagSeconds >= 1 {
+		lag += ", for " + display.Age(&t.LagSeconds)
+	}
+	add(true, "table state", t.State)
+	add(true, "mode", t.Mode)
+	add(t.Lag >= 0, "lag", lag)
+	add(t.LastCommit != nil, "last commit", display.Ago(t.LastCommitAge))
+	add(t.Mode != "", "rows",
+		fmt.Sprintf("%d, in %s of %s", t.Rows, display.Count(int(t.Files), "file"), display.Bytes(t.Bytes)))
+	add(t.Mode != "" || t.DeadLetters > 0, "dead letters", display.Decimal(t.DeadLetters))
+	add(t.Skipped > 0, "skipped offsets", display.Decimal(t.Skipped))
+	add(true, "problem", t.Problem)
+	add(true, "advice", t.Advice)
+	for _, w := range t.Warnings {
+		add(true, "warning", w)
+	}
+	add(true, "DuckDB query", t.Query)
+	add(true, "dead-letter query", t.DeadLetterQuery)
+	return out
+}
+
 func tierOffset(offset int64) string {
 	if offset < 0 {
 		return "-"
@@ -127,7 +160,8 @@ func topicDescribe(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "describe TOPIC...", Short: "Show partitions, offsets, sizes and settings of topics",
 		Long: "Show partitions, offsets, sizes and settings of topics. For a tiered topic, SIZE is on the leader's\n" +
-			"disk and REMOTE SIZE in the object store. Uploaded records that are still local count in both.",
+			"disk and REMOTE SIZE in the object store. Uploaded records that are still local count in both.\n\n" +
+			"With iceberg.enable=true, it also shows the state of the topic's table, and a DuckDB query for it.",
 		Args: shell.ArgCount(1, -1, "the name of at least one topic"), ValidArgsFunction: a.CompleteTopics,
 	}
 	all := cmd.Flags().Bool("configs", false, shell.AllConfigsHelp)

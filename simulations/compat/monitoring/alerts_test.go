@@ -58,6 +58,7 @@ var healthy = map[string]string{
 	`troupe_fsync_duration_seconds_bucket{dir="d",how="h",le="+Inf"}`: growing, groupLag: one,
 	certificateExpiry: "9000000+0x130", certificateStale: zero, `troupe_remote_problems{kind="behind"}`: one,
 	signingKeys: one, signingKeysStale: zero,
+	tableLag: "200+0x130", `troupe_iceberg_commit_interval_seconds{topic="t"}`: "60+0x130",
 }
 
 const (
@@ -67,6 +68,7 @@ const (
 	groupLag          = `troupe_group_lag_seconds{group="g",topic="t",partition="0"}`
 	certificateExpiry = `troupe_certificate_expiry_timestamp_seconds{listener="l"}`
 	certificateStale  = `troupe_certificate_stale{listener="l"}`
+	tableLag          = `troupe_iceberg_lag_seconds{topic="t"}`
 	signingKeys       = `troupe_oauth_signing_keys{listener="l"}`
 	signingKeysStale  = `troupe_oauth_signing_keys_stale{listener="l"}`
 )
@@ -101,6 +103,8 @@ var faults = []fault{
 	{"TroupeBackupOverdue", "troupe_backup_point_age_seconds", "300+60x130", false},
 	{"TroupeBackupProblem", "troupe_backup_problem", one, false},
 	{"TroupeRestoreHeldUp", "troupe_restore_problems", one, false},
+	{"TroupeIcebergTableStopped", `troupe_iceberg_state{topic="t",state="stopped"}`, one, false},
+	{"TroupeIcebergTableLags", tableLag, "400+0x130", false},
 	{"TroupeLogDamaged", "troupe_logs_damaged_total", growing, false},
 	{"TroupeShareGroupMissedRecords", "troupe_share_deleted_offsets_total", growing, false},
 	{"TroupeLoginsFail", "troupe_authentications_failed_total", growing, false},

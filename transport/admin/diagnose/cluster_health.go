@@ -55,6 +55,7 @@ func Health(ctx context.Context, c *admin.Client) (h Report, _ error) {
 	h.dataLoss(ctx, c, gone)
 	h.tiering(ctx, c, gone)
 	h.backup(ctx, c, gone)
+	h.iceberg(ctx, c)
 	h.configuredRedundancy(ctx, c, len(s.Nodes), l)
 	if s.Info.Stale {
 		h.distrustMetadata()

@@ -66,6 +66,7 @@ type facts struct {
 	connector   *ConnectorFacts
 	loss        lossFacts
 	tiering     tieringFacts
+	iceberg     icebergFacts
 	unchecked   error // why it is unknown what else the name stands for
 }
 
@@ -95,7 +96,7 @@ func (f *facts) reasons() (out Reasons) {
 	if f.topic != nil {
 		of := f.topic.reasons()
 		of.refused(f.incidentsOf(protocol.ACLTopic, f.name), f.now, true)
-		loss = mergeReasons(of, loss)
+		loss = mergeReasons(of, append(loss, f.iceberg.reasons()...))
 	}
 	out = append(out, loss.of("topic", f.name)...)
 	if f.transaction != nil {
@@ -157,6 +158,9 @@ func learn(ctx context.Context, c *admin.Client, f *facts, look time.Duration) e
 		exists(&f.group)(learnGroup(ctx, c, name, look)),
 		exists(&f.share)(learnShare(ctx, c, name, look)),
 	)
+	if f.topic != nil {
+		f.iceberg.IcebergReport, f.iceberg.err = c.DescribeIceberg(ctx, name)
+	}
 	f.now = c.Config().Now()
 	if f.connector != nil || f.group != nil || f.share != nil || f.topic != nil || f.transaction != nil || len(f.reasons()) > 0 {
 		if refused != nil && problem.Explain(refused).Kind != problem.Auth {

@@ -69,6 +69,10 @@ type Config struct {
 	Remote *partition.RemoteStorage
 	// Backups may be nil: requests about them are then ignored, as by Apache Kafka.
 	Backups backup.Operations
+	// Tables returns the Iceberg tables of the topics whose partition 0 the node leads. It may be nil.
+	Tables func() []protocol.TableStatus
+	// TableNamespace is iceberg.namespace.
+	TableNamespace string
 	// BrokenLogins describes, for any principal, the listeners and mechanisms that no client can use. It may be nil.
 	BrokenLogins func() []string
 	// IgnoredGroups names the OAuth listeners on which DENY rules of groups have no effect. It may be nil.

@@ -114,3 +114,21 @@ test("the overview shows the backup and its restores", async ({ page, open, see,
   await check("overview-backup");
   await page.close();
 });
+
+test("a topic shows its Iceberg table and the queries for it", async ({ page, cluster, open, see, check }) => {
+  await cluster.cli("topic create topics-table");
+  const query = "SELECT * FROM iceberg_scan('/tables/kafka/topics-table') LIMIT 10;";
+  const table = { namespace: "kafka", name: "topics-table", state: "stopped", mode: "append", query };
+  const figures = { lag: 3, lag_seconds: 0, last_commit_age_seconds: 5, rows: 7, bytes: 9, dead_letters: 2 };
+  const texts = { problem: "<b>refused</b>", advice: "fix the policy", dead_letter_query: "SELECT 'dead'" };
+  await page.route("**/api/v1/topics/topics-table", async (route) => {
+    const topic = await cluster.api<object>("GET", "/topics/topics-table");
+    await route.fulfill({ json: { ...topic, iceberg: { ...table, ...figures, ...texts } } });
+  });
+  await open("/topics/topics-table");
+  await see("Table stopped");
+  await page.getByRole("link", { name: "Iceberg" }).click();
+  for (const text of [query, ...Object.values(texts), /^Rows7$/, /^Lag3 offsets$/]) await see(text);
+  assert.equal(await page.getByRole("button", { name: "Copy query" }).count(), 2);
+  await check("topic-iceberg");
+});

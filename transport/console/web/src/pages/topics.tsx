@@ -33,6 +33,7 @@ import { groupPath } from "./groups_parts";
 import { RecordsTab } from "./records";
 import { Settings } from "./settings";
 import { AddPartitions, CreateTopic, DeleteTopic, type Topic, TrimTopic } from "./topics_change";
+import { IcebergTable } from "./topics_iceberg";
 import { Reassign } from "./topics_reassign";
 
 export const routes: Route[] = [
@@ -154,7 +155,8 @@ function TopicPage({ name }: { name: string }) {
                 Status: (
                   <>
                     <Health {...t} /> {policy.includes("compact") && <Badge>Compacted</Badge>}{" "}
-                    {isTiered(t) && <Badge>Tiered</Badge>}
+                    {isTiered(t) && <Badge>Tiered</Badge>}{" "}
+                    {t.iceberg?.problem && <Badge tone="bad">Table {t.iceberg.state}</Badge>}
                   </>
                 ),
                 Partitions: count(t.partitions),
@@ -170,6 +172,7 @@ function TopicPage({ name }: { name: string }) {
                 Records: <RecordsTab topic={name} />,
                 Partitions: <Partitions topic={t} />,
                 Consumers: <Consumers name={name} />,
+                ...(t.iceberg && { Iceberg: <IcebergTable table={t.iceberg} /> }),
                 Settings: (
                   <Needs can={can} operation="describe_configs" on="this topic">
                     <Settings
