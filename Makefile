@@ -276,6 +276,10 @@ bench-tiered: bin/troupe  ## tiered storage, in about 25 minutes; needs Java, Mi
 bench-backup: bin/troupe  ## the cost of backups and the time to restore; needs 46 GB of free space
 	$(GO) run ./simulations/bench -troupe bin/troupe -kafka none -rows backup -rounds 3 -seconds 8 $(BENCHFLAGS)
 
+.PHONY: bench-iceberg
+bench-iceberg: bin/troupe  ## Iceberg tables beside Apache Iceberg's sink connector; needs Java
+	$(GO) run ./simulations/bench -troupe bin/troupe -jar-cache $(CACHE)/java -rows iceberg -rounds 3 $(BENCHFLAGS)
+
 $(CACHE)/optimised/%/troupe:
 	@git cat-file -e $* || { echo "release $* is not in this clone: run git fetch --unshallow" >&2; exit 1; }
 	mkdir -p $(@D)/src && git archive $* | tar -x -C $(@D)/src

@@ -11,8 +11,8 @@
 // -out, the results are written after each row as a page and as JSON: that is docs/side-by-side. A page holds one run
 // (publish.go).
 //
-// `-rows tiered` measures tiered storage (tiered.go), and `-rows backup` backups (backup.go). Those rows are not
-// published, and each states its target and method in its comment.
+// `-rows tiered` measures tiered storage (tiered.go), `-rows backup` backups (backup.go), and `-rows iceberg` Iceberg
+// tables (iceberg.go). Those rows are not published, and their files state the targets and methods.
 //
 // To profile, hold one subject at a fixed rate. The nodes serve /debug/pprof on ports 21302, 21305 and 21308:
 //

@@ -61,7 +61,7 @@ type options struct {
 	warmUpMax                      time.Duration
 	overrides                      map[string]string
 	tiered                         tieredSizes
-	backupMB                       int64
+	backupMB, icebergMB            int64
 }
 
 func parseFlags() options {
@@ -73,7 +73,7 @@ func parseFlags() options {
 		"`directory` of Apache Kafka's jars; empty fetches them with Maven, \"none\" measures without Kafka")
 	flag.StringVar(&o.jarCache, "jar-cache", "", "`directory` that keeps fetched jars (default in -work)")
 	flag.StringVar(&o.rowNames, "rows", "",
-		"comma-separated rows, \"tiered\" for tiered-*, \"backup\" for backup-*, or \"all\" for the others "+
+		"comma-separated rows, \"tiered\", \"backup\" or \"iceberg\" for those so named, or \"all\" for the others "+
 			"(default those marked *)"+describeRows())
 	flag.StringVar(&o.only, "subjects", "",
 		"measure only subjects whose label has one of these comma-separated `prefixes`, such as \"troupe disk,fio\"")
@@ -94,6 +94,7 @@ func parseFlags() options {
 	})
 	o.tiered.addFlags()
 	flag.Int64Var(&o.backupMB, "backup-mb", 2000, "row backup-restore: the small backup, a tenth of the large")
+	flag.Int64Var(&o.icebergMB, "iceberg-mb", 1000, "rows iceberg-backfill and iceberg-memory: size of the topic")
 	flag.Parse()
 	o.span = time.Duration(*seconds * float64(time.Second))
 	return o
@@ -116,8 +117,8 @@ func parseSettings(list string, settings map[string]string) error {
 }
 
 func measure(o options) error {
-	if o.rounds < 1 || o.span <= 0 || o.rate < 1 {
-		return errors.New("-rounds, -seconds and -rate must be positive")
+	if o.rounds < 1 || o.span <= 0 || o.rate < 1 || o.icebergMB < 1 {
+		return errors.New("-rounds, -seconds, -rate and -iceberg-mb must be positive")
 	}
 	if err := o.tiered.check(); err != nil {
 		return err

@@ -23,6 +23,7 @@ const (
 	shorthand // repeats workloads of other rows, so "all" omits it
 	tiering   // selected by "tiered", and not by "all"
 	backups   // selected by "backup", and not by "all"
+	tables    // selected by "iceberg", and not by "all"
 )
 
 // rows run in this order. Those that share single nodes are adjacent, so that Kafka starts once for them.
@@ -66,6 +67,9 @@ var rows = []row{
 	{"tiered-requests", tiering, (*run).tieredRequestsRow, "store requests of 1,000 partitions at 1 KB/s each"},
 	{"backup-produce", backups, (*run).backupProduceRow, "throughput, and p99 at half of it, with backups on and off"},
 	{"backup-restore", backups, (*run).backupRestoreRow, "troupe restore until records are served, 2 GB and 20 GB"},
+	{"iceberg-backfill", tables, (*run).icebergBackfillRow, "a topic into a table: the broker, troupe connect, Java"},
+	{"iceberg-memory", tables, (*run).icebergMemoryRow, "peak RSS during the backfill of 100 partitions"},
+	{"iceberg-delay", tables, (*run).icebergDelayRow, "from produce to the table, with the default commit interval"},
 }
 
 // selectRows interprets -rows.
@@ -76,11 +80,13 @@ func selectRows(list string) ([]row, error) {
 	case "":
 		wanted = func(r row) bool { return r.traits&published != 0 }
 	case "all":
-		wanted = func(r row) bool { return r.traits&(shorthand|tiering|backups) == 0 }
+		wanted = func(r row) bool { return r.traits&(shorthand|tiering|backups|tables) == 0 }
 	case "tiered":
 		wanted = func(r row) bool { return r.traits&tiering != 0 }
 	case "backup":
 		wanted = func(r row) bool { return r.traits&backups != 0 }
+	case "iceberg":
+		wanted = func(r row) bool { return r.traits&tables != 0 }
 	default:
 		for _, name := range names {
 			if !slices.ContainsFunc(rows, func(r row) bool { return r.name == name }) {
