@@ -5,8 +5,11 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -22,8 +25,16 @@ const (
 	ObjectList   ObjectRequest = "LIST"
 	ObjectDelete ObjectRequest = "DELETE"
 	ObjectOther  ObjectRequest = "OTHER"
+	// ObjectTableCommit is a PUT of an Iceberg table's metadata file. It is an ObjectPut too.
+	ObjectTableCommit ObjectRequest = "COMMIT"
 	// ObjectAny stands for all kinds in Count and Fail.
 	ObjectAny ObjectRequest = ""
+)
+
+// Statuses for Fail that close the connection without a response.
+const (
+	ObjectDropped    = -1 // the request is not forwarded
+	ObjectUnanswered = -2 // the request takes effect
 )
 
 // ObjectProxy is a reverse proxy for an S3 server that counts, delays and fails requests. It is safe for concurrent
@@ -74,16 +85,22 @@ func startObjectProxy(endpoint string, listen func() (net.Listener, error)) (*Ob
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, _ error) { failObjectRequest(w, r, 502) },
 	}
 	p.server = &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		latency, status := p.admit(objectRequestKind(r))
+		latency, status := p.admit(r)
 		select {
 		case <-r.Context().Done():
 			return
 		case <-time.After(latency):
 		}
-		if status != 0 {
-			failObjectRequest(w, r, status)
-		} else {
+		switch status {
+		case 0:
 			forward.ServeHTTP(w, r)
+		case ObjectUnanswered:
+			forward.ServeHTTP(httptest.NewRecorder(), r)
+			fallthrough
+		case ObjectDropped:
+			panic(http.ErrAbortHandler)
+		default:
+			failObjectRequest(w, r, status)
 		}
 	})}
 	go func() { _ = p.server.Serve(listener) }() // until Close
@@ -119,10 +136,14 @@ func (p *ObjectProxy) Count(kind ObjectRequest) int {
 }
 
 // admit counts a request and returns its delay and its injected status, or 0.
-func (p *ObjectProxy) admit(kind ObjectRequest) (latency time.Duration, status int) {
+func (p *ObjectProxy) admit(r *http.Request) (latency time.Duration, status int) {
+	kinds := []ObjectRequest{objectRequestKind(r), ObjectAny}
+	if kinds[0] == ObjectPut && strings.HasSuffix(r.URL.Path, ".metadata.json") {
+		kinds = slices.Insert(kinds, 0, ObjectTableCommit)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, k := range []ObjectRequest{kind, ObjectAny} {
+	for _, k := range kinds {
 		p.counts[k]++
 		if fault := p.faults[k]; fault.times != 0 && status == 0 {
 			status, p.faults[k] = fault.status, objectFault{fault.status, max(fault.times-1, -1)}

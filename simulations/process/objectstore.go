@@ -48,7 +48,8 @@ func StartMinIO(program, dir string, port int) (*ObjectServer, error) {
 }
 
 // StartSeaweedFS starts the program weed (need.SeaweedFS) on port to port+7, with its data and log below dir.
-func StartSeaweedFS(program, dir string, port int) (*ObjectServer, error) {
+// flags take precedence over its own.
+func StartSeaweedFS(program, dir string, port int, flags ...string) (*ObjectServer, error) {
 	return startObjectServer("seaweedfs", dir, port, func(data string) *exec.Cmd {
 		cmd := exec.Command(program, "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3", "-dir="+data,
 			"-master.volumeSizeLimitMB=256", "-volume.max=100", "-volume.preStopSeconds=0", "-master.telemetry=false",
@@ -57,6 +58,7 @@ func StartSeaweedFS(program, dir string, port int) (*ObjectServer, error) {
 			cmd.Args = append(cmd.Args, fmt.Sprintf("-%s.port=%d", part, port+2*i),
 				fmt.Sprintf("-%s.port.grpc=%d", part, port+2*i+1))
 		}
+		cmd.Args = append(cmd.Args, flags...)
 		cmd.Env = []string{"AWS_ACCESS_KEY_ID=" + ObjectAccessKey, "AWS_SECRET_ACCESS_KEY=" + ObjectSecretKey}
 		return cmd
 	})
