@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
 	"github.com/troupe-broker/troupe/actors/connect/registry"
 )
 
@@ -36,7 +37,7 @@ func (r *reader) avro(body io.Reader) error {
 
 // sizeOf estimates the bytes of a value.
 func sizeOf(value any) int {
-	size := valueCost
+	size := parquet.ValueCost
 	switch v := value.(type) {
 	case string:
 		size += len(v)
@@ -49,7 +50,7 @@ func sizeOf(value any) int {
 			size += sizeOf(element)
 		}
 	case map[string]any, map[any]any:
-		keys, values := pairs(v)
+		keys, values := parquet.Pairs(v)
 		size += sizeOf(keys) + sizeOf(values)
 	}
 	return size

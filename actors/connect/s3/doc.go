@@ -40,5 +40,5 @@
 //
 // The source reads what s3-sink wrote into the same topics and partitions, and goes on where it was within an object. An object counts when it, or a later one, was there
 // in two listings, so it takes up to two s3.poll.interval.ms until it is read. Keys and headers of records are not in objects. Parquet is read if it is compressed as
-// the sink can, and has no DELTA_BYTE_ARRAY; an object is checked as a whole before its first row is (parquet_check.go).
+// the sink can, and has no DELTA_BYTE_ARRAY; an object is checked as a whole before its first row is.
 package s3

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
+	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
 )
 
 // encoder writes values into one object. write changes nothing if it answers an error; close ends what was begun.
@@ -32,7 +33,10 @@ func formatOf(config connect.Config) (objectFormat, error) {
 	switch lastPart(config.Text("format.class")) {
 	case "ParquetFormat":
 		extension = map[string]string{"snappy": ".snappy", "gzip": ".gz", "zstd": ".zstd"}[codec]
-		return objectFormat{extension + ".parquet", true, func(w io.Writer, s *connect.Schema) (encoder, error) { return newColumns(w, s, codec) }}, nil
+		return objectFormat{extension + ".parquet", true, func(w io.Writer, s *connect.Schema) (encoder, error) {
+			file, err := parquet.NewWriter(w, s, codec)
+			return parquetFile{file}, err
+		}}, nil
 	case "AvroFormat":
 		return avroFormat(config.Text("avro.codec")), nil
 	case "ByteArrayFormat":
@@ -52,6 +56,12 @@ func formatOf(config connect.Config) (objectFormat, error) {
 	}
 	return objectFormat{".json" + extension, false, lines(compression, func(d connect.Data) ([]byte, error) { return json.Write("", d) })}, nil
 }
+
+// parquetFile is the encoder of ParquetFormat.
+type parquetFile struct{ *parquet.Writer }
+
+func (f parquetFile) write(d connect.Data) error { return f.Write(d) }
+func (f parquetFile) close() error               { return f.Close() }
 
 // plainJSON writes and reads values without their schemas.
 func plainJSON(decimals string) (connect.Converter, error) {

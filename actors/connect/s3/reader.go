@@ -15,6 +15,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
 	"github.com/troupe-broker/troupe/actors/internal/s3client"
 	"github.com/troupe-broker/troupe/actors/textfile"
 )
@@ -180,10 +181,10 @@ func (r *reader) columnsInMemory(body io.Reader, noFile error) error {
 }
 
 func (r *reader) columnsOf(file io.ReaderAt, size int64) error {
-	rows, err := newRows(file, size, pagesMax)
+	rows, err := parquet.NewReader(file, size, pagesMax)
 	r.read = func() (connect.Data, error) {
-		d, err := rows.read()
-		r.bytes = rows.bytes
+		d, err := rows.Read()
+		r.bytes = rows.Bytes()
 		return d, err
 	}
 	return err

@@ -1,4 +1,4 @@
-package s3
+package parquet
 
 import (
 	"bytes"
@@ -50,7 +50,7 @@ func (p *pageChecker) chunk(file *io.SectionReader, chunk *format.ColumnMetaData
 			return 0, errors.New("a page does not match its metadata")
 		}
 		values := int(max(h.DataPageHeader.V.NumValues, h.DataPageHeaderV2.V.NumValues, h.DictionaryPageHeader.V.NumValues, 0))
-		takes := int(h.CompressedPageSize) + int(max(h.UncompressedPageSize, 0)) + min(values*(valueCost+p.width), p.room+1)
+		takes := int(h.CompressedPageSize) + int(max(h.UncompressedPageSize, 0)) + min(values*(ValueCost+p.width), p.room+1)
 		if takes > p.room {
 			return 0, fmt.Errorf("a page exceeds %d bytes", p.room)
 		}
@@ -68,7 +68,7 @@ func (p *pageChecker) chunk(file *io.SectionReader, chunk *format.ColumnMetaData
 		}
 		at = end
 	}
-	return dictionary + largest + p.longest*valueCost, nil
+	return dictionary + largest + p.longest*ValueCost, nil
 }
 
 // page has levels of repetition, those of definition, and values. Version 1 has lengths in front of the levels; 2 has them in its header, and compresses values alone.

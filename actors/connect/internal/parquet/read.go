@@ -1,4 +1,4 @@
-package s3
+package parquet
 
 import (
 	"errors"
@@ -14,8 +14,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 )
 
-// rows reads Parquet.
-type rows struct {
+// Reader reads Parquet.
+type Reader struct {
 	file    *parquet.Reader
 	schema  *connect.Schema
 	columns []func(parquet.Value) any
@@ -25,8 +25,8 @@ type rows struct {
 	bytes   int // about, of the rows that were read
 }
 
-// newRows refuses a file of which more than room bytes, about, would be in memory at once.
-func newRows(file io.ReaderAt, size int64, room int) (_ *rows, err error) {
+// NewReader refuses a file of which more than room bytes, about, would be in memory at once.
+func NewReader(file io.ReaderAt, size int64, room int) (_ *Reader, err error) {
 	defer damaged(&err)
 	if err := checkFile(io.NewSectionReader(file, 0, size), room); err != nil {
 		return nil, fmt.Errorf("cannot read as Parquet: %w", err)
@@ -35,13 +35,16 @@ func newRows(file io.ReaderAt, size int64, room int) (_ *rows, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &rows{file: parquet.NewReader(f), left: f.NumRows(), room: room}
+	r := &Reader{file: parquet.NewReader(f), left: f.NumRows(), room: room}
 	if r.schema, err = r.group(f.Schema()); err != nil {
 		return nil, err
 	}
 	r.schema.Name = f.Schema().Name()
 	return r, nil
 }
+
+// Bytes estimates the size of the rows that have been read.
+func (r *Reader) Bytes() int { return r.bytes }
 
 // damaged makes an error of a panic, of which the library has many for files whose parts contradict each other.
 func damaged(err *error) {
@@ -50,8 +53,8 @@ func damaged(err *error) {
 	}
 }
 
-// read answers io.EOF behind the last row, and only there.
-func (r *rows) read() (_ connect.Data, err error) {
+// Read answers io.EOF behind the last row, and only there.
+func (r *Reader) Read() (_ connect.Data, err error) {
 	defer damaged(&err)
 	if r.left == 0 {
 		return connect.Data{}, io.EOF
@@ -65,7 +68,7 @@ func (r *rows) read() (_ connect.Data, err error) {
 	r.cells = make([][]parquet.Value, len(r.columns))
 	for _, v := range one[0] {
 		r.cells[v.Column()] = append(r.cells[v.Column()], v)
-		if size += valueCost; v.Kind() == parquet.ByteArray || v.Kind() == parquet.FixedLenByteArray {
+		if size += ValueCost; v.Kind() == parquet.ByteArray || v.Kind() == parquet.FixedLenByteArray {
 			size += len(v.ByteArray())
 		}
 	}
@@ -76,7 +79,7 @@ func (r *rows) read() (_ connect.Data, err error) {
 }
 
 // assemble is the reverse of shred.
-func (r *rows) assemble(column int, s *connect.Schema, l levels) any {
+func (r *Reader) assemble(column int, s *connect.Schema, l levels) any {
 	if s.Optional {
 		if r.ends(column, l) {
 			r.skip(column, s)
@@ -118,7 +121,7 @@ func (r *rows) assemble(column int, s *connect.Schema, l levels) any {
 }
 
 // each calls element for every element of a list.
-func (r *rows) each(column int, s *connect.Schema, l levels, element func(levels)) {
+func (r *Reader) each(column int, s *connect.Schema, l levels, element func(levels)) {
 	if r.ends(column, l) {
 		r.skip(column, s)
 		return
@@ -130,18 +133,18 @@ func (r *rows) each(column int, s *connect.Schema, l levels, element func(levels
 }
 
 // ends says that there is nothing behind l.
-func (r *rows) ends(column int, l levels) bool {
+func (r *Reader) ends(column int, l levels) bool {
 	return len(r.cells[column]) == 0 || r.cells[column][0].DefinitionLevel() <= l.definition
 }
 
-func (r *rows) skip(column int, s *connect.Schema) {
+func (r *Reader) skip(column int, s *connect.Schema) {
 	for i := range leaves(s) {
 		r.cells[column+i] = r.cells[column+i][min(1, len(r.cells[column+i])):]
 	}
 }
 
 // node is the schema of a node, whose columns are put behind those before.
-func (r *rows) node(n parquet.Node) (s *connect.Schema, err error) {
+func (r *Reader) node(n parquet.Node) (s *connect.Schema, err error) {
 	switch {
 	case n.Repeated():
 		return nil, errors.New("repeated field is neither a list nor a map")
@@ -158,7 +161,7 @@ func (r *rows) node(n parquet.Node) (s *connect.Schema, err error) {
 	return s, err
 }
 
-func (r *rows) group(n parquet.Node) (s *connect.Schema, err error) {
+func (r *Reader) group(n parquet.Node) (s *connect.Schema, err error) {
 	fields := n.Fields()
 	if len(fields) == 0 { // a list of these would have no end
 		return nil, errors.New("it has no columns")
@@ -192,7 +195,7 @@ func (r *rows) group(n parquet.Node) (s *connect.Schema, err error) {
 	return s, s.CheckNames()
 }
 
-func (r *rows) leaf(t parquet.Type) *connect.Schema {
+func (r *Reader) leaf(t parquet.Type) *connect.Schema {
 	schema, read := leafOf(t)
 	r.columns = append(r.columns, read)
 	return schema

@@ -1,4 +1,4 @@
-package s3
+package parquet
 
 import (
 	"bufio"
@@ -12,12 +12,12 @@ import (
 )
 
 // The library makes room for whatever a file says is to come, and a process that runs out of memory cannot recover. So everything that says a size is looked at
-// before: here the footer and the headers of pages, in parquet_page.go what is in those. What contradicts itself otherwise is left to the library, and to damaged.
+// before: here the footer and the headers of pages, in page.go what is in those. What contradicts itself otherwise is left to the library, and to damaged.
 //
 //	PAR1, row groups of a chunk of pages for each column, footer, its length (4 bytes), PAR1
 
 // About what is in memory beside the bytes: of a value, and of a struct in a list of the footer, as the chunk of a column is.
-const valueCost, structCost = 32, 512
+const ValueCost, structCost = 32, 512
 
 var errRoom = errors.New("memory limit exceeded")
 
@@ -133,7 +133,7 @@ func passOver(in *bufio.Reader, r thrift.Reader, t thrift.Type, depth int, room 
 	case thrift.LIST:
 		var list thrift.List
 		for list, err = r.ReadList(); list.Size > 0 && err == nil; list.Size-- {
-			if *room -= valueCost; list.Type == thrift.STRUCT {
+			if *room -= ValueCost; list.Type == thrift.STRUCT {
 				*room -= structCost
 			}
 			err = passOver(in, r, list.Type, depth-1, room)

@@ -1,4 +1,4 @@
-package s3
+package parquet
 
 import (
 	"bytes"
@@ -46,22 +46,22 @@ func TestParquetReadsWhatItWrote(t *testing.T) {
 	}
 	for codec := range codecs {
 		var b bytes.Buffer
-		w, err := newColumns(&b, everything, codec)
+		w, err := NewWriter(&b, everything, codec)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := w.write(connect.Data{Schema: everything, Value: &connect.Struct{Schema: everything, Values: make([]any, 17)}}); err == nil {
+		if err := w.Write(connect.Data{Schema: everything, Value: &connect.Struct{Schema: everything, Values: make([]any, 17)}}); err == nil {
 			t.Fatal("nulls were written into fields that cannot be null")
 		}
 		for _, v := range values {
-			if err := w.write(connect.Data{Schema: everything, Value: &connect.Struct{Schema: everything, Values: v}}); err != nil {
+			if err := w.Write(connect.Data{Schema: everything, Value: &connect.Struct{Schema: everything, Values: v}}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := w.close(); err != nil {
+		if err := w.Close(); err != nil {
 			t.Fatal(err)
 		}
-		r, err := newRows(bytes.NewReader(b.Bytes()), int64(b.Len()), pagesMax)
+		r, err := NewReader(bytes.NewReader(b.Bytes()), int64(b.Len()), pagesMax)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,7 +69,7 @@ func TestParquetReadsWhatItWrote(t *testing.T) {
 			t.Errorf("%s: the schema came back as %+v", codec, r.schema)
 		}
 		for _, v := range values {
-			d, err := r.read()
+			d, err := r.Read()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -79,7 +79,7 @@ func TestParquetReadsWhatItWrote(t *testing.T) {
 				}
 			}
 		}
-		if _, err := r.read(); !errors.Is(err, io.EOF) {
+		if _, err := r.Read(); !errors.Is(err, io.EOF) {
 			t.Errorf("behind the last row: %v", err)
 		}
 	}
@@ -99,17 +99,17 @@ func TestManyPagesPassTheirCheck(t *testing.T) {
 		return r
 	}
 	var b bytes.Buffer
-	w, _ := newColumns(&b, s, "snappy")
+	w, _ := NewWriter(&b, s, "snappy")
 	for i := range count {
-		if err := w.write(connect.Data{Schema: s, Value: row(i)}); err != nil {
+		if err := w.Write(connect.Data{Schema: s, Value: row(i)}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	w.close()
-	r, err := newRows(bytes.NewReader(b.Bytes()), int64(b.Len()), pagesMax)
+	w.Close()
+	r, err := NewReader(bytes.NewReader(b.Bytes()), int64(b.Len()), pagesMax)
 	for i := 0; i < count && err == nil; i++ {
 		var d connect.Data
-		if d, err = r.read(); err == nil && !reflect.DeepEqual(d.Value.(*connect.Struct).Values, row(i).Values) {
+		if d, err = r.Read(); err == nil && !reflect.DeepEqual(d.Value.(*connect.Struct).Values, row(i).Values) {
 			t.Fatalf("row %d came back as %.100s", i, connect.TextOf(d.Value))
 		}
 	}
@@ -132,7 +132,7 @@ func TestLargeValuesPassTheirCheck(t *testing.T) {
 func TestAFooterIsHeldToWhatItTakesInMemory(t *testing.T) {
 	const chunks = 1 << 14
 	object := sealed(nil, []byte("\x49\x1c\x19\xfc\x80\x80\x01"+strings.Repeat("\x00", chunks+2)))
-	if _, err := newRows(bytes.NewReader(object), int64(len(object)), 1<<20); err == nil || !strings.Contains(err.Error(), errRoom.Error()) {
+	if _, err := NewReader(bytes.NewReader(object), int64(len(object)), 1<<20); err == nil || !strings.Contains(err.Error(), errRoom.Error()) {
 		t.Error(err)
 	}
 }

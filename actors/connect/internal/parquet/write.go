@@ -1,4 +1,4 @@
-package s3
+package parquet
 
 import (
 	"cmp"
@@ -27,15 +27,16 @@ const (
 // finishedPages keeps them until their group of rows is written, in small pieces: each column takes one at least.
 var finishedPages = parquet.NewChunkBufferPool(4 << 10)
 
-// columns writes Parquet: the fields of structs as columns.
-type columns struct {
+// Writer writes Parquet: the fields of structs as columns.
+type Writer struct {
 	schema *connect.Schema
 	writer *parquet.GenericWriter[any]
 	cells  [][]parquet.Value // of one row, by column
 	size   int               // of the rows that are kept, about
 }
 
-func newColumns(w io.Writer, s *connect.Schema, codec string) (*columns, error) {
+// NewWriter returns a writer of structs of schema s. codec is snappy, gzip, zstd or none.
+func NewWriter(w io.Writer, s *connect.Schema, codec string) (*Writer, error) {
 	if s == nil || s.Type != connect.TypeStruct {
 		return nil, errors.New("Parquet requires values to be structs with a schema")
 	}
@@ -49,11 +50,11 @@ func newColumns(w io.Writer, s *connect.Schema, codec string) (*columns, error) 
 	schema := parquet.NewSchema(cmp.Or(s.Name, "record"), node)
 	page := min(parquet.DefaultPageBufferSize, rowGroupMax/len(schema.Columns())) // the writer takes it for each column at once
 	writer := parquet.NewGenericWriter[any](w, schema, parquet.Compression(codecs[codec]), parquet.PageBufferSize(page), parquet.ColumnPageBuffers(finishedPages))
-	return &columns{schema: s, writer: writer, cells: make([][]parquet.Value, len(schema.Columns()))}, nil
+	return &Writer{schema: s, writer: writer, cells: make([][]parquet.Value, len(schema.Columns()))}, nil
 }
 
-// write changes nothing if it answers an error about the value.
-func (c *columns) write(d connect.Data) error {
+// Write changes nothing if it answers an error about the value.
+func (c *Writer) Write(d connect.Data) error {
 	for i := range c.cells {
 		c.cells[i] = c.cells[i][:0]
 	}
@@ -76,14 +77,15 @@ func (c *columns) write(d connect.Data) error {
 	return err
 }
 
-func (c *columns) close() error { return c.writer.Close() }
+// Close writes the remaining rows and the footer.
+func (c *Writer) Close() error { return c.writer.Close() }
 
 // levels say where a value belongs: depth is the number of lists that it is in, repetition that of the lists that go on with it, and definition how much of the
 // way to it is there. Source: the Dremel paper.
 type levels struct{ depth, repetition, definition int }
 
 // shred puts a value into the columns from the given one on, and answers the column behind them.
-func (c *columns) shred(column int, s *connect.Schema, v any, l levels) (int, error) {
+func (c *Writer) shred(column int, s *connect.Schema, v any, l levels) (int, error) {
 	if s.Optional {
 		if v == nil {
 			return c.nothing(column, s, l), nil
@@ -107,7 +109,7 @@ func (c *columns) shred(column int, s *connect.Schema, v any, l levels) (int, er
 		list, _ := v.([]any)
 		return c.repeat(column, [][]any{list}, []*connect.Schema{s.Element}, l)
 	case connect.TypeMap:
-		keys, values := pairs(v)
+		keys, values := Pairs(v)
 		key := *s.Key
 		key.Optional = false // Parquet has no other
 		return c.repeat(column, [][]any{keys, values}, []*connect.Schema{&key, s.Element}, l)
@@ -118,7 +120,7 @@ func (c *columns) shred(column int, s *connect.Schema, v any, l levels) (int, er
 }
 
 // repeat shreds lists of the same length that stand beside each other.
-func (c *columns) repeat(column int, lists [][]any, schemas []*connect.Schema, l levels) (end int, err error) {
+func (c *Writer) repeat(column int, lists [][]any, schemas []*connect.Schema, l levels) (end int, err error) {
 	if len(lists[0]) == 0 {
 		for _, s := range schemas {
 			column = c.nothing(column, s, l)
@@ -139,7 +141,7 @@ func (c *columns) repeat(column int, lists [][]any, schemas []*connect.Schema, l
 }
 
 // nothing says in all columns of a schema that the way to them ends here.
-func (c *columns) nothing(column int, s *connect.Schema, l levels) int {
+func (c *Writer) nothing(column int, s *connect.Schema, l levels) int {
 	for range leaves(s) {
 		c.cells[column] = append(c.cells[column], parquet.NullValue().Level(l.repetition, l.definition, column))
 		column++
@@ -163,8 +165,8 @@ func leaves(s *connect.Schema) (n int) {
 	return 1
 }
 
-// pairs are the keys and values of a map, in an order that is always the same.
-func pairs(v any) (keys, values []any) {
+// Pairs are the keys and values of a map, in an order that is always the same.
+func Pairs(v any) (keys, values []any) {
 	switch m := v.(type) {
 	case map[string]any:
 		return sorted(m)
