@@ -5,65 +5,16 @@ import (
 	"math/big"
 	"strconv"
 
-	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/internal/protomessage"
 )
-
-// Confluent's converter describes what Protobuf has no type for in the option confluent.field_meta.
-// Source: confluent/meta.proto, ProtobufData.
-const (
-	metaNumber, paramsNumber protowire.Number = 1088, 2
-
-	decimalName = "confluent.type.Decimal"
-)
-
-// fieldParams returns the map params of a field's confluent.field_meta.
-func fieldParams(f protoreflect.FieldDescriptor) map[string]string {
-	options, _ := proto.MarshalOptions{AllowPartial: true}.Marshal(f.Options()) // the extension may be unresolved
-	params := map[string]string{}
-	for _, meta := range occurrences(options, metaNumber) {
-		for _, entry := range occurrences(meta, paramsNumber) {
-			if keys, values := occurrences(entry, 1), occurrences(entry, 2); keys != nil && values != nil {
-				params[string(keys[0])] = string(values[0])
-			}
-		}
-	}
-	return params
-}
-
-// occurrences returns the contents of a length-delimited field of a message.
-func occurrences(message []byte, want protowire.Number) (all [][]byte) {
-	for len(message) > 0 {
-		number, wire, size := protowire.ConsumeField(message)
-		if size < 0 {
-			break
-		}
-		if _, _, tag := protowire.ConsumeTag(message); number == want && wire == protowire.BytesType {
-			content, _ := protowire.ConsumeBytes(message[tag:])
-			all = append(all, content)
-		}
-		message = message[size:]
-	}
-	return all
-}
-
-// isDecimal checks the fields too, because a reference may define another message with the name.
-func isDecimal(m protoreflect.MessageDescriptor) bool {
-	has := func(name protoreflect.Name, kind protoreflect.Kind) bool {
-		f := m.Fields().ByName(name)
-		return f != nil && f.Kind() == kind && !f.IsList()
-	}
-	return m != nil && m.FullName() == decimalName && has("value", protoreflect.BytesKind) &&
-		has("precision", protoreflect.Uint32Kind) && has("scale", protoreflect.Int32Kind)
-}
 
 // annotated returns the schema that confluent.field_meta gives the values of a field, or nil.
 func annotated(f protoreflect.FieldDescriptor) *connect.Schema {
-	params := fieldParams(f)
-	if scale, err := strconv.Atoi(params["scale"]); err == nil && isDecimal(f.Message()) &&
+	params := protomessage.FieldParams(f)
+	if scale, err := strconv.Atoi(params["scale"]); err == nil && protomessage.IsDecimal(f.Message()) &&
 		-connect.ScaleMax <= scale && scale <= connect.ScaleMax {
 		parameters := map[string]string{"scale": strconv.Itoa(scale)}
 		if precision, ok := params["precision"]; ok {

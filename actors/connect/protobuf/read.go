@@ -5,11 +5,10 @@ import (
 	"strconv"
 	"time"
 
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/internal/protomessage"
 )
 
 // Reader reads the messages of one type.
@@ -33,9 +32,9 @@ func NewReader(message protoreflect.MessageDescriptor) (*Reader, error) {
 
 // Read has the value of a message.
 func (r *Reader) Read(b []byte) (connect.Data, error) {
-	m := dynamicpb.NewMessage(r.message)
-	if err := unmarshal(b, m); err != nil {
-		return connect.Data{}, fmt.Errorf("not a valid %s message: %w", r.message.FullName(), err)
+	m, err := protomessage.Unmarshal(r.message, b)
+	if err != nil {
+		return connect.Data{}, err
 	}
 	var state reading
 	if r.changes != nil {
@@ -45,25 +44,9 @@ func (r *Reader) Read(b []byte) (connect.Data, error) {
 	return connect.Data{Schema: r.schema, Value: value}, state.err
 }
 
-// unmarshal stands in for the library's, which panics at an entry of a map that has its key again with another wire type, unless the message is of generated code.
-func unmarshal(b []byte, m *dynamicpb.Message) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%v", p)
-		}
-	}()
-	return proto.Unmarshal(b, m)
-}
-
 const timestampName = "google.protobuf.Timestamp"
 
 var timestampSchema = &connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName, Version: 1}
-
-// wraps reports whether a message is only there to let its one field be null.
-func wraps(m protoreflect.MessageDescriptor) bool {
-	f := m.Fields() // whoever registers a schema may give any file that name
-	return m.ParentFile().Path() == "google/protobuf/wrappers.proto" && f.Len() == 1 && f.Get(0).Message() == nil && !f.Get(0).IsList()
-}
 
 var scalars = map[protoreflect.Kind]*connect.Schema{
 	protoreflect.Int32Kind: connect.Int32Schema, protoreflect.Sint32Kind: connect.Int32Schema, protoreflect.Sfixed32Kind: connect.Int32Schema,
@@ -81,7 +64,7 @@ func (all schemas) message(m protoreflect.MessageDescriptor) (*connect.Schema, e
 	switch s, seen := all[m.FullName()]; {
 	case m.FullName() == timestampName:
 		return timestampSchema, nil
-	case wraps(m):
+	case protomessage.IsWrapper(m):
 		return all.single(m.Fields().Get(0))
 	case s != nil:
 		return s, nil

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/internal/protomessage"
 )
 
 // Append adds a value to b as a message. The same value always has the same bytes, as keys must.
@@ -30,7 +31,7 @@ func (c Changes) Append(b []byte, message protoreflect.MessageDescriptor, value 
 
 func (c Changes) writeMessage(m protoreflect.Message, value any) error {
 	d := m.Descriptor()
-	if wraps(d) {
+	if protomessage.IsWrapper(d) {
 		return c.writeField(m, "value", value)
 	}
 	if text, ok := value.(string); ok && d.FullName() == timestampName {
@@ -42,7 +43,7 @@ func (c Changes) writeMessage(m protoreflect.Message, value any) error {
 	if t, ok := value.(time.Time); ok && d.FullName() == timestampName {
 		value = map[string]any{"seconds": t.Unix(), "nanos": int32(t.Nanosecond())}
 	}
-	if number, ok := value.(connect.Decimal); ok && isDecimal(d) {
+	if number, ok := value.(connect.Decimal); ok && protomessage.IsDecimal(d) {
 		value = decimalFields(number)
 	}
 	switch v := value.(type) {
