@@ -22,7 +22,10 @@ type Reader struct {
 	cells   [][]parquet.Value // of one row, by column; what was read of them is cut off
 	left    int64             // rows
 	room    int
-	bytes   int // about, of the rows that were read
+	bytes   int  // about, of the rows that were read
+	table   bool // values are those of NewTableWriter
+	row     [1]parquet.Row
+	whole   [][]parquet.Value // the memory of cells
 }
 
 // NewReader refuses a file of which more than room bytes, about, would be in memory at once.
@@ -31,15 +34,20 @@ func NewReader(file io.ReaderAt, size int64, room int) (_ *Reader, err error) {
 	if err := checkFile(io.NewSectionReader(file, 0, size), room); err != nil {
 		return nil, fmt.Errorf("cannot read as Parquet: %w", err)
 	}
-	f, err := parquet.OpenFile(file, size, parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+	return newReader(file, size, room, false)
+}
+
+func newReader(file io.ReaderAt, size int64, room int, table bool) (*Reader, error) {
+	f, err := parquet.OpenFile(file, size, parquet.SkipPageIndex(!table), parquet.SkipBloomFilters(true))
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{file: parquet.NewReader(f), left: f.NumRows(), room: room}
+	r := &Reader{file: parquet.NewReader(f), left: f.NumRows(), room: room, table: table}
 	if r.schema, err = r.group(f.Schema()); err != nil {
 		return nil, err
 	}
 	r.schema.Name = f.Schema().Name()
+	r.cells, r.whole = make([][]parquet.Value, len(r.columns)), make([][]parquet.Value, len(r.columns))
 	return r, nil
 }
 
@@ -59,15 +67,16 @@ func (r *Reader) Read() (_ connect.Data, err error) {
 	if r.left == 0 {
 		return connect.Data{}, io.EOF
 	}
-	var one [1]parquet.Row
-	if n, err := r.file.ReadRows(one[:]); n == 0 {
+	if n, err := r.file.ReadRows(r.row[:]); n == 0 {
 		return connect.Data{}, fmt.Errorf("%d rows are missing: %v", r.left, err) // not wrapped: it may be io.EOF
 	}
 	r.left--
 	size := 0
-	r.cells = make([][]parquet.Value, len(r.columns))
-	for _, v := range one[0] {
-		r.cells[v.Column()] = append(r.cells[v.Column()], v)
+	for i := range r.whole {
+		r.whole[i] = r.whole[i][:0]
+	}
+	for _, v := range r.row[0] {
+		r.whole[v.Column()] = append(r.whole[v.Column()], v)
 		if size += ValueCost; v.Kind() == parquet.ByteArray || v.Kind() == parquet.FixedLenByteArray {
 			size += len(v.ByteArray())
 		}
@@ -75,6 +84,7 @@ func (r *Reader) Read() (_ connect.Data, err error) {
 	if r.bytes += size; size > r.room { // all of a list can be one long entry of a dictionary
 		return connect.Data{}, fmt.Errorf("a row has more than %d bytes", r.room)
 	}
+	copy(r.cells, r.whole)
 	return connect.Data{Schema: r.schema, Value: r.assemble(0, r.schema, levels{})}, nil
 }
 
@@ -100,6 +110,9 @@ func (r *Reader) assemble(column int, s *connect.Schema, l levels) any {
 		r.each(column, s, l, func(l levels) { list = append(list, r.assemble(column, s.Element, l)) })
 		return list
 	case connect.TypeMap:
+		if r.table {
+			return r.entries(column, s, l)
+		}
 		values, texts := map[any]any{}, map[string]any{}
 		r.each(column, s, l, func(l levels) {
 			k := r.assemble(column, s.Key, l)
@@ -158,6 +171,9 @@ func (r *Reader) node(n parquet.Node) (s *connect.Schema, err error) {
 	if err == nil && n.Optional() {
 		s.Optional = true
 	}
+	if err == nil && r.table {
+		SetFieldID(s, n.ID())
+	}
 	return s, err
 }
 
@@ -197,6 +213,9 @@ func (r *Reader) group(n parquet.Node) (s *connect.Schema, err error) {
 
 func (r *Reader) leaf(t parquet.Type) *connect.Schema {
 	schema, read := leafOf(t)
+	if r.table {
+		schema, read = tableValues(t)
+	}
 	r.columns = append(r.columns, read)
 	return schema
 }

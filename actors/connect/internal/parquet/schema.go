@@ -46,15 +46,24 @@ func depth(s *connect.Schema) (n int) {
 }
 
 // nodeOf is what Parquet calls a schema.
-func nodeOf(s *connect.Schema) (parquet.Node, error) {
-	node, err := requiredNode(s)
+func nodeOf(s *connect.Schema, table bool) (parquet.Node, error) {
+	node, err := requiredNode(s, table)
 	if err == nil && s.Optional {
 		node = parquet.Optional(node)
 	}
 	return node, err
 }
 
-func requiredNode(s *connect.Schema) (parquet.Node, error) {
+// requiredNode has the field ID and the column types of Iceberg if table is set.
+func requiredNode(s *connect.Schema, table bool) (parquet.Node, error) {
+	node, err := bareNode(s, table)
+	if err == nil && table && FieldID(s) != 0 {
+		node = parquet.FieldID(node, FieldID(s))
+	}
+	return node, err
+}
+
+func bareNode(s *connect.Schema, table bool) (parquet.Node, error) {
 	switch s.Type {
 	case connect.TypeStruct:
 		if len(s.Fields) == 0 {
@@ -65,7 +74,7 @@ func requiredNode(s *connect.Schema) (parquet.Node, error) {
 			if g.Group[f.Name] != nil {
 				return nil, fmt.Errorf("duplicate field name %s", f.Name)
 			}
-			node, err := nodeOf(f.Schema)
+			node, err := nodeOf(f.Schema, table)
 			if err != nil {
 				return nil, fmt.Errorf("the field %s: %w", f.Name, err)
 			}
@@ -73,17 +82,17 @@ func requiredNode(s *connect.Schema) (parquet.Node, error) {
 		}
 		return g, nil
 	case connect.TypeArray:
-		element, err := nodeOf(s.Element)
+		element, err := nodeOf(s.Element, table)
 		if err != nil {
 			return nil, err
 		}
 		return parquet.List(element), nil
 	case connect.TypeMap:
-		key, err := requiredNode(s.Key)
+		key, err := requiredNode(s.Key, table)
 		if err != nil {
 			return nil, err
 		}
-		element, err := nodeOf(s.Element)
+		element, err := nodeOf(s.Element, table)
 		if err != nil {
 			return nil, err
 		}
@@ -94,6 +103,9 @@ func requiredNode(s *connect.Schema) (parquet.Node, error) {
 	}
 	if _, err := scaleOf(s); s.Name == connect.DecimalName && err != nil {
 		return nil, err
+	}
+	if table {
+		return tableLeaf(s), nil
 	}
 	return leaf(s), nil
 }

@@ -29,56 +29,100 @@ var finishedPages = parquet.NewChunkBufferPool(4 << 10)
 
 // Writer writes Parquet: the fields of structs as columns.
 type Writer struct {
-	schema *connect.Schema
-	writer *parquet.GenericWriter[any]
-	cells  [][]parquet.Value // of one row, by column
-	size   int               // of the rows that are kept, about
+	schema   *connect.Schema
+	writer   *parquet.GenericWriter[any]
+	cells    [][]parquet.Value // of the rows that the library does not have yet, by column
+	lengths  []int             // of cells, before the current row
+	types    []parquet.Type    // of the columns of a table; otherwise nil
+	waiting  int               // bytes in cells, about
+	size     int               // of the rows that are kept, about
+	groupMax int               // bytes of a row group, about
 }
 
 // NewWriter returns a writer of structs of schema s. codec is snappy, gzip, zstd or none.
 func NewWriter(w io.Writer, s *connect.Schema, codec string) (*Writer, error) {
+	schema, err := fileSchema(s, false)
+	if err != nil {
+		return nil, err
+	}
+	return newWriter(w, s, schema, rowGroupMax, parquet.Compression(codecs[codec])), nil
+}
+
+func fileSchema(s *connect.Schema, table bool) (*parquet.Schema, error) {
 	if s == nil || s.Type != connect.TypeStruct {
 		return nil, errors.New("Parquet requires values to be structs with a schema")
 	}
 	if depth(s) > depthMax || leaves(s) > columnsMax {
 		return nil, fmt.Errorf("the schema has more than %d columns, or one that is more than %d levels deep", columnsMax, depthMax)
 	}
-	node, err := requiredNode(s)
+	node, err := requiredNode(s, table)
 	if err != nil {
 		return nil, err
 	}
-	schema := parquet.NewSchema(cmp.Or(s.Name, "record"), node)
-	page := min(parquet.DefaultPageBufferSize, rowGroupMax/len(schema.Columns())) // the writer takes it for each column at once
-	writer := parquet.NewGenericWriter[any](w, schema, parquet.Compression(codecs[codec]), parquet.PageBufferSize(page), parquet.ColumnPageBuffers(finishedPages))
-	return &Writer{schema: s, writer: writer, cells: make([][]parquet.Value, len(schema.Columns()))}, nil
+	return parquet.NewSchema(cmp.Or(s.Name, "record"), node), nil
 }
 
-// Write changes nothing if it answers an error about the value.
+func newWriter(w io.Writer, s *connect.Schema, file *parquet.Schema, groupMax int, more ...parquet.WriterOption,
+) *Writer {
+	n := len(file.Columns())
+	page := min(parquet.DefaultPageBufferSize, rowGroupMax/n) // the writer takes it for each column at once
+	options := []parquet.WriterOption{file, parquet.PageBufferSize(page), parquet.ColumnPageBuffers(finishedPages)}
+	row := *s
+	row.Optional = false
+	return &Writer{
+		schema: &row, writer: parquet.NewGenericWriter[any](w, append(options, more...)...), groupMax: groupMax,
+		cells: make([][]parquet.Value, n), lengths: make([]int, n),
+	}
+}
+
+// Write changes nothing if it answers an error about the value. The bytes in d must not change until Close.
 func (c *Writer) Write(d connect.Data) error {
 	for i := range c.cells {
-		c.cells[i] = c.cells[i][:0]
+		c.lengths[i] = len(c.cells[i])
 	}
-	row := *c.schema
-	row.Optional = false
-	if _, err := c.shred(0, &row, d.Value, levels{}); err != nil {
+	waiting := c.waiting
+	if _, err := c.shred(0, c.schema, d.Value, levels{}); err != nil {
+		for i := range c.cells {
+			c.cells[i] = c.cells[i][:c.lengths[i]]
+		}
+		c.waiting = waiting
 		return err
 	}
-	values := parquet.MakeRow(c.cells...)
-	for _, v := range values {
-		c.size += 8
-		if v.Kind() == parquet.ByteArray {
-			c.size += len(v.ByteArray())
-		}
+	if c.waiting < waitingMax {
+		return nil
 	}
-	_, err := c.writer.WriteRows([]parquet.Row{values})
-	if err == nil && c.size > rowGroupMax {
+	err := c.drain()
+	if err == nil && c.size > c.groupMax {
 		c.size, err = 0, c.writer.Flush()
 	}
 	return err
 }
 
+// waitingMax is how many bytes of rows, about, go to the library at once. Single rows cost it several times as much.
+const waitingMax = 64 << 10
+
+func (c *Writer) drain() error {
+	for i, column := range c.writer.ColumnWriters() {
+		if len(c.cells[i]) == 0 {
+			continue
+		}
+		if _, err := column.WriteRowValues(c.cells[i]); err != nil {
+			return err
+		}
+		clear(c.cells[i])
+		c.cells[i] = c.cells[i][:0]
+	}
+	c.size, c.waiting = c.size+c.waiting, 0
+	return nil
+}
+
 // Close writes the remaining rows and the footer.
-func (c *Writer) Close() error { return c.writer.Close() }
+func (c *Writer) Close() error {
+	if err := c.drain(); err != nil {
+		return err
+	}
+	return c.writer.Close()
+}
 
 // levels say where a value belongs: depth is the number of lists that it is in, repetition that of the lists that go on with it, and definition how much of the
 // way to it is there. Source: the Dremel paper.
@@ -114,7 +158,10 @@ func (c *Writer) shred(column int, s *connect.Schema, v any, l levels) (int, err
 		key.Optional = false // Parquet has no other
 		return c.repeat(column, [][]any{keys, values}, []*connect.Schema{&key, s.Element}, l)
 	}
-	value, err := cell(s, v)
+	value, err := c.cell(column, s, v)
+	if c.waiting += 8; value.Kind() == parquet.ByteArray {
+		c.waiting += len(value.ByteArray())
+	}
 	c.cells[column] = append(c.cells[column], value.Level(l.repetition, l.definition, column))
 	return column + 1, err
 }
@@ -145,6 +192,7 @@ func (c *Writer) nothing(column int, s *connect.Schema, l levels) int {
 	for range leaves(s) {
 		c.cells[column] = append(c.cells[column], parquet.NullValue().Level(l.repetition, l.definition, column))
 		column++
+		c.waiting += 8
 	}
 	return column
 }
@@ -168,6 +216,8 @@ func leaves(s *connect.Schema) (n int) {
 // Pairs are the keys and values of a map, in an order that is always the same.
 func Pairs(v any) (keys, values []any) {
 	switch m := v.(type) {
+	case Entries:
+		return m.Keys, m.Values
 	case map[string]any:
 		return sorted(m)
 	case map[any]any:
