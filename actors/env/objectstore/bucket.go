@@ -22,6 +22,10 @@ func (b *bucket) create(ctx context.Context, key string, data []byte) error {
 	return b.client.Create(ctx, b.prefix+key, data)
 }
 
+func (b *bucket) replace(ctx context.Context, key string, data []byte) error {
+	return b.client.Replace(ctx, b.prefix+key, data)
+}
+
 func (b *bucket) read(ctx context.Context, key string, limit int64) ([]byte, error) {
 	return b.client.Read(ctx, b.prefix+key, limit)
 }

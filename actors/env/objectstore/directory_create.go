@@ -56,6 +56,17 @@ func (d *directory) create(ctx context.Context, key string, data []byte) error {
 	return err
 }
 
+func (d *directory) replace(ctx context.Context, key string, data []byte) error {
+	return d.in(ctx, "replacing", key, d.openOrCreate, func(root *os.Root) error {
+		temporary := path.Join(temporaryDir, rand.Text())
+		defer func() { _ = root.Remove(temporary) }() // or a later sweep does
+		if err := cmp.Or(writeSynced(root, temporary, data), root.MkdirAll(path.Dir(key), 0o755)); err != nil {
+			return err
+		}
+		return root.Rename(temporary, key)
+	})
+}
+
 // openOrCreate opens the root, and creates it durably if necessary.
 func (d *directory) openOrCreate(dir string) (*os.Root, error) {
 	if _, err := os.Stat(path.Join(dir, temporaryDir)); err != nil || !d.durable.Load() {

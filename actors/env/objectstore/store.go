@@ -37,6 +37,7 @@ var ErrClosed = errors.New("the object store is closed")
 // backend is the blocking form of env.ObjectStore. Its arguments are valid.
 type backend interface {
 	create(ctx context.Context, key string, data []byte) error
+	replace(ctx context.Context, key string, data []byte) error
 	read(ctx context.Context, key string, limit int64) ([]byte, error)
 	readAt(ctx context.Context, key string, offset int64, into []byte) error
 	list(ctx context.Context, prefix, after string, limit int) ([]env.Object, error)
@@ -71,6 +72,12 @@ func (s *Store) Close() {
 // Create implements env.ObjectStore.
 func (s *Store) Create(key string, data []byte, done func(error)) {
 	s.start(checkKeys(key), done, func(ctx context.Context) error { return s.backend.create(ctx, key, data) })
+}
+
+// Replace stores an object whether or not its key is taken. A reader sees the old or the new data. After a power loss,
+// a directory may have the old data.
+func (s *Store) Replace(key string, data []byte, done func(error)) {
+	s.start(checkKeys(key), done, func(ctx context.Context) error { return s.backend.replace(ctx, key, data) })
 }
 
 // Read implements env.ObjectStore.

@@ -107,6 +107,14 @@ func (c *Client) Close() {
 	c.pool.closeIdle()
 }
 
+// Keys returns the current credentials, to sign a request to another AWS service.
+func (c *Client) Keys(ctx context.Context) (credentials.Value, error) {
+	if err := c.credentials.ensure(ctx); err != nil {
+		return credentials.Value{}, err
+	}
+	return c.credentials.value(), nil
+}
+
 // Operation describes a request in errors.
 type Operation struct {
 	Name   string // such as PutObject

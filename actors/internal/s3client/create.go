@@ -39,6 +39,12 @@ func (c *Client) Create(ctx context.Context, key string, data []byte) error {
 	return c.put(ctx, key, data, contentMD5, options)
 }
 
+// Replace stores a small object whether or not its key is taken.
+func (c *Client) Replace(ctx context.Context, key string, data []byte) error {
+	sum := md5.Sum(data)
+	return c.put(ctx, key, data, base64.StdEncoding.EncodeToString(sum[:]), minio.PutObjectOptions{})
+}
+
 func (c *Client) put(ctx context.Context, key string, data []byte, sum string, options minio.PutObjectOptions) error {
 	options.DisableContentSha256 = true
 	return c.Do(ctx, Put("PutObject", key), func(ctx context.Context) error {
