@@ -38,6 +38,9 @@ type Plugin struct {
 	// KeepsNulls has converters and transforms leave a null as it is, unless they are configured to replace it with
 	// the default of its field.
 	KeepsNulls bool
+	// Converter is the class for keys, values and headers unless the connector's own settings name one. If it is
+	// empty, the worker's converters apply.
+	Converter string
 	// Capture describes the tables that a source copies, and Verify has a sink compare its own with them. Either may
 	// be nil.
 	Capture func(ctx context.Context, config Config) (Capture, error)

@@ -3,6 +3,7 @@ package connect
 import (
 	"context"
 	"log/slog"
+	"time"
 )
 
 // Partition is one of a topic.
@@ -42,4 +43,30 @@ type SinkTask struct {
 	// returns the error, which ends the task when Put returns it. Any goroutine may call it. Source: KIP-610.
 	Report func(Record, error) error
 	Log    *slog.Logger
+	// Topics may be used from Open on.
+	Topics TopicReader
+}
+
+// TopicReader describes the topics that a sink reads. Errors that may pass wrap ErrRetriable.
+type TopicReader interface {
+	// ID returns the topic ID in Kafka's text form. It changes when a topic is deleted and created again.
+	ID(ctx context.Context, topic string) (string, error)
+	// Settings returns the topic's configuration, defaults included.
+	Settings(ctx context.Context, topic string) (Config, error)
+	// Offsets returns the range of each partition, by partition number.
+	Offsets(ctx context.Context, topic string) ([]OffsetRange, error)
+}
+
+// OffsetRange is the log start offset and the high watermark of a partition. Both are -1 if it is unavailable.
+type OffsetRange struct{ Start, End int64 }
+
+// Tracker is a Sink that accounts for every offset, also for those without a record.
+type Tracker interface {
+	// FlushInterval is the time between calls of Flush, in place of offset.flush.interval.ms.
+	FlushInterval() time.Duration
+	// Advance says that all records before next have been put. The other offsets were transaction markers, or records
+	// that were aborted, compacted or filtered.
+	Advance(p Partition, next int64)
+	// Deleted says that the offsets before start are gone, and that reading continues there. An error ends the task.
+	Deleted(p Partition, start int64) error
 }

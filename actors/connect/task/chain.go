@@ -64,7 +64,9 @@ func newChain(s *Spec) (c chain, err error) {
 // converterOf takes class and settings from the same place. Source: Worker.startTask.
 func converterOf(s *Spec, name, otherwise string) (converter, error) {
 	from := s.Config
-	if from.Text(name) == "" {
+	if from.Text(name) == "" && s.Plugin.Converter != "" {
+		otherwise = s.Plugin.Converter
+	} else if from.Text(name) == "" {
 		from = s.Worker
 	}
 	class := cmp.Or(from.Text(name), otherwise)

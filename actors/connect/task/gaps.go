@@ -2,6 +2,7 @@ package task
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -18,6 +19,12 @@ func (w *sink) checkGaps(ctx context.Context, fetches kgo.Fetches) error {
 		p := w.has[connect.Partition{Topic: gap.Topic, Partition: gap.Partition}]
 		if p == nil {
 			continue // its next owner reports it
+		}
+		if w.tracker != nil {
+			at := connect.Partition{Topic: gap.Topic, Partition: gap.Partition}
+			if err := w.tracker.Deleted(at, gap.Resume); err != nil {
+				return errors.Join(err, w.flush(ctx)) // the sink may have the only copy of earlier records
+			}
 		}
 		if w.gaps.Stop {
 			return fmt.Errorf("%w; to continue with the remaining records, move the connector's offsets or set "+

@@ -34,6 +34,8 @@ type sink struct {
 	gaps   batches.GapDetector
 	most   int // records at a time
 
+	tracker connect.Tracker // to, if it is one
+
 	moves chan *move
 	ended chan struct{} // closed when nobody takes moves any more
 	has   map[connect.Partition]*part
@@ -70,7 +72,11 @@ func runSink(ctx context.Context, s Spec) error {
 	w.to = s.Plugin.Sink()
 	defer w.to.Stop()
 	report := func(r connect.Record, err error) error { return w.report(late, r, err) }
-	if err = w.to.Start(late, connect.SinkTask{Connector: s.Connector, ID: s.ID, Config: s.Task, Report: report, Log: s.Log}); err != nil {
+	w.tracker, _ = w.to.(connect.Tracker)
+	task := connect.SinkTask{
+		Connector: s.Connector, ID: s.ID, Config: s.Task, Report: report, Log: s.Log, Topics: topicReader{w},
+	}
+	if err = w.to.Start(late, task); err != nil {
 		return unlessEnded(ctx, fmt.Errorf("starting: %w", err))
 	}
 	if w.client, err = kgo.NewClient(options...); err != nil {
@@ -167,6 +173,9 @@ func (w *sink) prepare() (options []kgo.Opt, err error) {
 // run takes records as long as ctx lasts. What it does with them may last as long as late.
 func (w *sink) run(ctx, late context.Context) error {
 	every := w.flushInterval()
+	if w.tracker != nil {
+		every = w.tracker.FlushInterval()
+	}
 	for next := time.Now().Add(every); ctx.Err() == nil; {
 		records, err := w.poll(ctx, late, time.Until(next))
 		if err == nil {
@@ -326,6 +335,11 @@ func (w *sink) deliver(ctx, late context.Context, records []*kgo.Record) error {
 		at := connect.Partition{Topic: r.Topic, Partition: r.Partition}
 		if p := w.has[at]; p != nil && p == had[at] {
 			p.next = r.Offset + 1
+		}
+	}
+	for at, p := range w.has {
+		if w.tracker != nil && p.next >= 0 {
+			w.tracker.Advance(at, p.next)
 		}
 	}
 	w.note(records[len(records)-1])

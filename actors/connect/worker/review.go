@@ -18,6 +18,9 @@ func everyKey(plugins connect.Plugins, plugin connect.Plugin, config connect.Con
 		keys = append(keys, c.Keys.Prefixed(name+".")...)
 		if config[name] == "" {
 			advice := "Set " + name + " too, or the worker's converter is used with the worker's settings."
+			if plugin.Converter != "" {
+				advice = "Set " + name + " too, or the connector gets the bytes."
+			}
 			keys = append(keys, connect.Classify(connect.KeyIgnored, advice, name+".*")...)
 		}
 	}
@@ -35,7 +38,7 @@ func (w *Worker) review(plugin connect.Plugin, config connect.Config) []connect.
 	found := everyKey(plugins, plugin, config).Review(settings, config)
 	filled := settings.Filled(plugin.Keys.Rename(config))
 	for _, name := range converterKeys {
-		if c, ok := plugins.Converter(w.Settings[name]); ok && filled[name] == "" {
+		if c, ok := plugins.Converter(w.Settings[name]); ok && filled[name]+plugin.Converter == "" {
 			for _, f := range c.Keys.Review(c.Settings, w.Settings.Under(name+".")) {
 				f.Key, f.Message = name+"."+f.Key, "The worker's "+name+"."+f.Message
 				found = append(found, f)
