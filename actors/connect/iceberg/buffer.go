@@ -1,0 +1,208 @@
+package iceberg
+
+import (
+	"context"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
+)
+
+// Bounds of memory, in bytes. At a bound the largest partition is written as a file.
+const (
+	// bufferExtra is what a table may buffer beyond one file of the target size.
+	bufferExtra = 8 << 20
+	// lakeBufferMax bounds all tables together, apart from bufferMin for each and one file of a large target size.
+	lakeBufferMax = 128 << 20
+	bufferMin     = 1 << 20
+	// A partition keeps its rows as they are until they have encodeMin bytes, because an encoder takes columnCost for
+	// each column. At most encodersMax partitions have one.
+	encodeMin   = 1 << 20
+	columnCost  = 64 << 10
+	encodersMax = 8
+	// sizeEvery is after how many bytes of rows an encoder is asked for its size.
+	sizeEvery = 64 << 10
+)
+
+// buffer turns the rows of a batch into files.
+type buffer struct {
+	lake            *Lake
+	table, governor *table.Table // see table.Output.Finish
+	target          int64
+	layout          *table.Layout // of all rows
+
+	open     map[string]*file // by partition
+	files    []*file          // that are complete
+	unstored []*table.NewFile
+	full     []*file // open files that have reached the target size
+	bytes    int64   // of open
+	encoders int
+
+	partition []any // scratch
+	key       []byte
+}
+
+// file is a data file of the batch.
+type file struct {
+	*table.NewFile // nil while it is open
+
+	key       string
+	partition []any
+	rows      []*connect.Struct // that out does not have
+	out       *table.Output
+	bytes     int64 // in memory
+	unsized   int64 // bytes of rows since out was asked
+
+	keys    []rowKey // of each row, in upsert mode
+	deleted []int64  // positions that later records of the batch have replaced
+}
+
+func newBuffer(w *writer, t, governor *table.Table) *buffer {
+	return &buffer{
+		lake: w.lake, table: t, governor: governor, target: w.task.Config.Int("iceberg.target.file.bytes"),
+		open: map[string]*file{},
+	}
+}
+
+// sizeOf estimates the bytes of a record.
+func sizeOf(r *columns.Row) int64 {
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += len(h.Key) + len(h.Value)
+	}
+	return int64(size)
+}
+
+// add returns the file that has the row. key is nil in append mode.
+func (b *buffer) add(row *connect.Struct, size int64, key *rowKey) (_ *file, err error) {
+	partition, err := b.layout.Partition(b.partition[:0], row)
+	if err != nil {
+		return nil, unfit(err)
+	}
+	b.partition, b.key = partition, format.AppendPartitionKey(b.key[:0], partition)
+	f := b.open[string(b.key)]
+	if f == nil {
+		f = &file{key: string(b.key), partition: slices.Clone(partition)}
+		b.open[f.key] = f
+	}
+	if key != nil {
+		f.keys = append(f.keys, *key)
+	}
+	if f.rows = append(f.rows, row); f.out != nil {
+		f.unsized += size + 64
+		return f, b.encode(f)
+	}
+	const cellCost = 48
+	b.resize(f, f.bytes+2*size+cellCost*int64(len(row.Values)))
+	if f.bytes >= min(encodeMin, b.target) && b.encoders < encodersMax {
+		return f, b.encode(f)
+	}
+	return f, nil
+}
+
+func (b *buffer) resize(f *file, bytes int64) {
+	b.lake.buffered.Add(bytes - f.bytes)
+	b.bytes, f.bytes = b.bytes+bytes-f.bytes, bytes
+}
+
+func (b *buffer) encode(f *file) (err error) {
+	if f.out == nil {
+		like := format.File{SpecID: b.layout.SpecID, Partition: f.partition}
+		if f.out, err = table.NewOutput(b.layout.Row, like); err != nil {
+			return err
+		}
+		b.encoders, f.unsized = b.encoders+1, sizeEvery
+	}
+	for _, row := range f.rows {
+		if err := f.out.Write(row); err != nil {
+			return err
+		}
+	}
+	clear(f.rows)
+	if f.rows = f.rows[:0]; f.unsized >= sizeEvery {
+		size := f.out.Size()
+		b.resize(f, size+min(encodeMin, columnCost*int64(len(b.layout.Fields))))
+		if f.unsized = 0; size >= b.target && !slices.Contains(b.full, f) {
+			b.full = append(b.full, f)
+		}
+	}
+	return nil
+}
+
+func (b *buffer) finish(f *file) (err error) {
+	if err = b.encode(f); err == nil {
+		f.NewFile, err = f.out.Finish(b.table, b.governor)
+	}
+	if err != nil {
+		return err
+	}
+	b.resize(f, 0)
+	delete(b.open, f.key)
+	b.full = slices.DeleteFunc(b.full, func(other *file) bool { return other == f })
+	f.out, f.rows, b.encoders = nil, nil, b.encoders-1
+	b.files, b.unstored = append(b.files, f), append(b.unstored, f.NewFile)
+	return nil
+}
+
+// trim stores files until the buffer is within its bounds. b may be nil.
+func (b *buffer) trim(ctx context.Context) error {
+	if b == nil {
+		return nil
+	}
+	for len(b.full) > 0 || b.bytes > b.target+bufferExtra ||
+		b.bytes > bufferMin && b.lake.buffered.Load() > max(lakeBufferMax, b.target+bufferExtra) {
+		var largest *file
+		for _, f := range b.open {
+			if largest == nil || f.bytes > largest.bytes {
+				largest = f
+			}
+		}
+		if len(b.full) > 0 {
+			largest = b.full[0]
+		}
+		if err := b.finish(largest); err != nil {
+			return err
+		}
+	}
+	return b.upload(ctx)
+}
+
+func (b *buffer) upload(ctx context.Context) (err error) {
+	if b.unstored != nil {
+		if err = b.table.Upload(ctx, b.unstored); err == nil {
+			b.unstored = nil
+		}
+	}
+	return err
+}
+
+// store stores all rows. b may be nil.
+func (b *buffer) store(ctx context.Context) error {
+	if b == nil {
+		return nil
+	}
+	for _, f := range b.open {
+		if err := b.finish(f); err != nil {
+			return err
+		}
+	}
+	return b.upload(ctx)
+}
+
+func (b *buffer) count() int {
+	if b == nil {
+		return 0
+	}
+	return len(b.files)
+}
+
+// reset forgets the batch. b may be nil.
+func (b *buffer) reset() {
+	if b != nil {
+		b.lake.buffered.Add(-b.bytes)
+		clear(b.open)
+		b.files, b.unstored, b.full, b.bytes, b.encoders = nil, nil, nil, 0, 0
+	}
+}

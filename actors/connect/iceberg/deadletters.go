@@ -1,0 +1,120 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
+	"github.com/troupe-broker/troupe/actors/record"
+)
+
+// deadLetters is the table of the records that do not fit. Its fields are nil until it exists.
+type deadLetters struct {
+	table   *table.Table
+	rows    *buffer
+	project columns.Projection
+}
+
+// openDeadLetters loads the table. With create, it creates a missing one.
+func (w *writer) openDeadLetters(ctx context.Context, create bool) error {
+	name := catalog.Name{Namespace: w.name.Namespace + deadLetterSuffix, Table: w.name.Table}
+	row := columns.RowShape(columns.DeadLetterShape())
+	t, err := w.openTable(ctx, name)
+	if errors.Is(err, catalog.ErrNoTable) && create {
+		if err = w.createTable(ctx, name, row, appendMode, rules.Checkpoint{}); err == nil {
+			t, err = w.openTable(ctx, name)
+		}
+	}
+	if errors.Is(err, catalog.ErrNoTable) && !create {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if change, err := evolve(t, row); err != nil || change != nil || len(t.Spec().Fields) > 0 {
+		return &StopError{"the dead-letter table " + name.String() + " has lost columns or was partitioned", "drop it"}
+	}
+	rows := newBuffer(w, t, w.table)
+	if rows.layout, err = t.Layout(); err == nil {
+		w.dead = deadLetters{t, rows, columns.Project(row, rows.layout.Fields, rows.layout.Row)}
+	}
+	return err
+}
+
+// reject adds a record to the dead letters of the batch.
+func (w *writer) reject(ctx context.Context, r *columns.Row, why error) error {
+	if w.dead.table == nil {
+		if err := w.openDeadLetters(ctx, true); err != nil {
+			return err
+		}
+	}
+	reason, copied := strings.ToValidUTF8(fmt.Sprintf("%.2000s", why), "?"), *r.Record
+	if copied.Timestamp > math.MaxInt64/1000 || copied.Timestamp < math.MinInt64/1000 {
+		reason += fmt.Sprintf(" (the record's timestamp is %d)", copied.Timestamp)
+		copied.Timestamp = record.NoTimestamp
+	}
+	copied.Headers = nil
+	for _, h := range r.Headers {
+		if !utf8.ValidString(h.Key) {
+			h.Key = strconv.Quote(h.Key)
+		}
+		copied.Headers = append(copied.Headers, h)
+	}
+	letter := columns.DeadLetter{Reason: reason, Value: r.Value}
+	row, err := w.dead.project(&columns.Row{Partition: r.Partition, Record: &copied, Fields: letter})
+	if err == nil {
+		_, err = w.dead.rows.add(row, sizeOf(r), nil)
+	}
+	connect.Warn(w.task.Log, "records that do not fit table %s are in %s%s.%s", w.name, w.name.Namespace,
+		deadLetterSuffix, w.name.Table)
+	return err
+}
+
+// files returns those of the batch, or nil.
+func (d *deadLetters) files() *rules.DeadLetters {
+	if d.rows.count() == 0 {
+		return nil
+	}
+	letters := &rules.DeadLetters{To: d.table.UUID}
+	for _, f := range d.rows.files {
+		letters.Files = append(letters.Files, rules.DeadLetterFile{Path: f.Path, Records: f.Records, Size: f.Size})
+	}
+	return letters
+}
+
+// deliverDeadLetters makes sure that the dead-letter table has those of the table's checkpoint.
+func (w *writer) deliverDeadLetters(ctx context.Context) error {
+	letters := w.table.Checkpoint.DeadLetters
+	if letters != nil && w.dead.table == nil {
+		if err := w.openDeadLetters(ctx, false); err != nil {
+			return err
+		}
+	}
+	t := w.dead.table
+	if t == nil {
+		return nil
+	}
+	return t.Commit(ctx, table.NewSnapshotID(), func() (*table.Edit, error) {
+		if !letters.PendingFor(t.UUID, t.Checkpoint) {
+			return nil, nil
+		}
+		e := &table.Edit{Checkpoint: t.Checkpoint}
+		e.Checkpoint.DeadLetters = &rules.DeadLetters{From: letters.From, To: letters.To, Sequence: letters.Sequence}
+		for _, pending := range letters.Files {
+			f, err := t.Stored(pending.Path, pending.Records, pending.Size)
+			if err != nil {
+				return nil, err
+			}
+			e.Added = append(e.Added, f)
+		}
+		return e, nil
+	})
+}

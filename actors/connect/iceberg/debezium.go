@@ -1,0 +1,203 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/debezium"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
+	"github.com/troupe-broker/troupe/actors/connect/internal/placeholder"
+)
+
+// isEnvelope reports whether values of a shape, which may be nil, are Debezium's change events.
+func isEnvelope(s *columns.Shape) bool {
+	if s == nil || s.Member("op") == nil || s.Member("source") == nil || s.Member("before") == nil {
+		return false
+	}
+	after := s.Member("after")
+	return after != nil && after.Shape.Kind == format.Struct
+}
+
+var errTruncate = errors.New("the table was truncated")
+
+// rowOf returns the row after an event, which is null after a delete.
+func rowOf(event value) (value, error) {
+	fields, err := event.shape.Convert(event.data)
+	if err != nil {
+		return value{}, err
+	}
+	kind, after := event.shape.Member("op"), event.shape.Member("after")
+	op := kind.Get(fields)
+	if op != nil {
+		op, _ = kind.Shape.Convert(op) // or it is no operation
+	}
+	switch op {
+	case debezium.OpDelete:
+		return value{}, nil
+	case debezium.OpTruncate:
+		return value{}, errTruncate
+	case debezium.OpRead, debezium.OpCreate, debezium.OpUpdate:
+		if row := after.Get(fields); row != nil {
+			return value{after.Shape, row}, nil
+		}
+	}
+	return value{}, fmt.Errorf("the event has no row for its operation %.20q", connect.TextOf(op))
+}
+
+// incompleteRows are the rows of the batch with placeholders for TOAST values that an update has not changed. They get
+// those from the previous row with their key when the batch is sealed, so that each file is read once.
+type incompleteRows struct {
+	incomplete      map[keyHash]*incomplete
+	incompleteBytes int64
+}
+
+type incomplete struct {
+	row     *connect.Struct
+	record  *columns.Row
+	key     rowKey
+	missing []int  // indexes of columns
+	from    change // the previous row, if the batch has it
+}
+
+// missingColumns returns the indexes of the columns that have a placeholder.
+func missingColumns(row *connect.Struct, r *columns.Row) (missing []int) {
+	for i, v := range row.Values {
+		if e, ok := v.(parquet.Entries); ok && len(e.Keys) == 1 && e.Keys[0] == placeholder.Text {
+			v = e.Values[0]
+		}
+		name, named := row.Schema.Fields[i].Name, false
+		for _, h := range r.Headers {
+			named = named || h.Key == connect.UnavailableHeader && string(h.Value) == name
+		}
+		if named || placeholder.Is(v) {
+			missing = append(missing, i)
+		}
+	}
+	return missing
+}
+
+// hold keeps a row that has placeholders.
+func (u *upserts) hold(row *connect.Struct, r *columns.Row, key rowKey) (bool, error) {
+	in := &incomplete{row: row, record: r, key: key, missing: missingColumns(row, r)}
+	if in.missing == nil {
+		return false, nil
+	}
+	earlier, changed := u.changes[key.hash]
+	if before := u.incomplete[key.hash]; before != nil {
+		in.missing = slices.DeleteFunc(in.missing, func(i int) bool {
+			row.Values[i] = before.row.Values[i]
+			return !slices.Contains(before.missing, i)
+		})
+		if in.from = before.from; len(in.missing) == 0 {
+			return false, nil
+		}
+	} else if in.from = earlier; earlier.file == nil && (changed || u.truncated) {
+		return false, unfit(in.failure())
+	}
+	if u.incomplete == nil {
+		u.incomplete = map[keyHash]*incomplete{}
+	}
+	u.incomplete[key.hash], u.incompleteBytes = in, u.incompleteBytes+sizeOf(r)
+	return true, nil
+}
+
+func (in *incomplete) failure() error {
+	return fmt.Errorf("%s: the event lacks this unchanged value, and the table has no earlier row with it: "+
+		"give the source table REPLICA IDENTITY FULL", in.row.Schema.Fields[in.missing[0]].Name)
+}
+
+// completeRows adds the incomplete rows to the batch, whose files are stored. It may be repeated after an error.
+func (u *upserts) completeRows(ctx context.Context) error {
+	if len(u.incomplete) == 0 {
+		return nil
+	}
+	if err := u.table.Refresh(ctx); err != nil {
+		return err
+	}
+	sources := map[string]map[int64]*incomplete{} // by file and position
+	need := func(path string, position int64, in *incomplete) {
+		if sources[path] == nil {
+			sources[path] = map[int64]*incomplete{}
+		}
+		sources[path][position] = in
+	}
+	for _, in := range u.incomplete {
+		if in.from.file != nil {
+			need(in.from.file.Path, in.from.position, in)
+		}
+	}
+	inTable := func(h keyHash) bool { return u.incomplete[h] != nil && u.incomplete[h].from.file == nil }
+	for _, f := range u.table.Data {
+		_, err := u.scan(ctx, f, inTable, func(at int64, key rowKey) { need(f.Path, at, u.incomplete[key.hash]) })
+		if err != nil {
+			return err
+		}
+	}
+	for path, rows := range sources {
+		if err := u.completeFrom(ctx, path, rows); err != nil {
+			return err
+		}
+	}
+	for _, in := range u.incomplete {
+		if err := u.giveUp(ctx, in, in.failure()); err != nil {
+			return err
+		}
+	}
+	u.incompleteBytes = 0
+	return nil
+}
+
+func (u *upserts) completeFrom(ctx context.Context, path string, rows map[int64]*incomplete) error {
+	input, err := u.table.NewInput(ctx, path, u.rows.layout)
+	if err != nil {
+		return err
+	}
+	for _, position := range slices.Sorted(maps.Keys(rows)) {
+		in := rows[position]
+		previous, err := input.Read(position)
+		if err = cmp.Or(err, u.rows.trim(ctx)); err != nil {
+			return err
+		}
+		if u.incomplete[in.key.hash] == nil ||
+			slices.ContainsFunc(in.missing, func(i int) bool { return previous.Values[i] == nil }) {
+			continue
+		}
+		size := sizeOf(in.record)
+		for _, i := range in.missing {
+			in.row.Values[i] = previous.Values[i]
+			size += int64(len(connect.TextOf(previous.Values[i])))
+		}
+		latest, err := u.write(in.row, size, in.key)
+		if unfit, ok := errors.AsType[unfitError](err); ok {
+			err = u.giveUp(ctx, in, unfit.error)
+		} else if err == nil {
+			u.changes[in.key.hash] = latest
+			delete(u.incomplete, in.key.hash)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// giveUp makes a dead letter of an event, and leaves the previous row in place.
+func (u *upserts) giveUp(ctx context.Context, in *incomplete, why error) error {
+	if err := u.reject(ctx, in.record, why); err != nil {
+		return err
+	}
+	delete(u.incomplete, in.key.hash)
+	if delete(u.changes, in.key.hash); in.from.file != nil {
+		f := in.from.file
+		f.deleted = slices.DeleteFunc(f.deleted, func(position int64) bool { return position == in.from.position })
+		u.changes[in.key.hash] = in.from
+	}
+	return nil
+}

@@ -1,0 +1,18 @@
+// Package iceberg writes topics to Apache Iceberg tables, exactly once. It is the Connect sink iceberg-sink, and what a
+// broker runs for a topic with iceberg.enable=true. docs/iceberg.md describes its settings and tables.
+//
+//	connector.class=iceberg-sink
+//	topics=orders
+//	iceberg.storage.url=s3://lake/warehouse
+//	iceberg.schema.registry.url=http://registry:8081
+//
+// A record passes through these parts:
+//
+//   - values.go decodes it, and internal/columns converts it to a row, after binding.go has extended the schema.
+//   - buffer.go collects the rows of each table partition, and writes Parquet files.
+//   - upsert.go finds the rows that it replaces, and deadletters.go takes it if it does not fit.
+//   - writer.go follows the offsets, and commit.go commits them with the files through internal/table.
+//
+// internal/rules has the invariants. The table format is written here, in internal/format, because apache/iceberg-go
+// would add a third to the binary and double a broker's idle memory.
+package iceberg

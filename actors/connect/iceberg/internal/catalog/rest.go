@@ -1,0 +1,237 @@
+package catalog
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+)
+
+// REST is a client of an Iceberg REST catalog. It is safe for concurrent use.
+// Source: open-api/rest-catalog-open-api.yaml of apache/iceberg.
+type REST struct {
+	URL       string // without /v1
+	Warehouse string
+	Client    *http.Client // authenticates requests, and bounds responses
+
+	mu   sync.Mutex
+	base string // the URL with the catalog's prefix, once that is known
+}
+
+type object = map[string]any
+
+// statusError is an error response.
+type statusError struct {
+	status int
+	text   string
+}
+
+func (e *statusError) Error() string { return e.text }
+
+func hasStatus(err error, status int) bool {
+	e, ok := errors.AsType[*statusError](err)
+	return ok && e.status == status
+}
+
+// send makes one request. Only a refusal of the request itself is not retriable, since permissions can be granted.
+func (c *REST) send(ctx context.Context, method, address string, request, response any) error {
+	var body io.Reader
+	if request != nil {
+		b, err := json.Marshal(request)
+		if err != nil {
+			return err
+		}
+		body = bytes.NewReader(b)
+	}
+	r, err := http.NewRequestWithContext(ctx, method, address, body)
+	if err != nil {
+		return err
+	}
+	r.Header.Set("Content-Type", "application/json")
+	got, err := c.Client.Do(r)
+	if err != nil {
+		return connect.Retriable(fmt.Errorf("REST catalog: %w", err))
+	}
+	defer func() { _ = got.Body.Close() }() // it was only read
+	b, err := io.ReadAll(got.Body)
+	if err == nil && got.StatusCode < 300 && response != nil {
+		err = json.Unmarshal(b, response)
+	}
+	if err != nil {
+		return connect.Retriable(fmt.Errorf("REST catalog: %s %s: invalid response: %w", method, r.URL.Path, err))
+	} else if got.StatusCode < 300 {
+		return nil
+	}
+	var failure struct{ Error struct{ Message string } }
+	_ = json.Unmarshal(b, &failure) // a proxy may respond with anything
+	err = &statusError{got.StatusCode, fmt.Sprintf("REST catalog: %s %s: %s: %.500s", method, r.URL.Path, got.Status,
+		cmp.Or(failure.Error.Message, string(bytes.TrimSpace(b))))}
+	if got.StatusCode >= 500 || slices.Contains([]int{401, 403, 408, 419, 429}, got.StatusCode) {
+		return connect.Retriable(err)
+	}
+	return err
+}
+
+// call is send for a path below the catalog's prefix.
+func (c *REST) call(ctx context.Context, method, path string, request, response any) error {
+	base, err := c.configure(ctx)
+	if err != nil {
+		if hasStatus(err, http.StatusNotFound) { // which must not mean that a table is missing
+			return errors.New(err.Error())
+		}
+		return err
+	}
+	return c.send(ctx, method, base+path, request, response)
+}
+
+func (c *REST) configure(ctx context.Context) (string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.base != "" {
+		return c.base, nil
+	}
+	base, query := strings.TrimSuffix(c.URL, "/")+"/v1", ""
+	if c.Warehouse != "" {
+		query = "?warehouse=" + url.QueryEscape(c.Warehouse)
+	}
+	var config struct{ Defaults, Overrides struct{ Prefix string } }
+	if err := c.send(ctx, http.MethodGet, base+"/config"+query, nil, &config); err != nil {
+		return "", err
+	}
+	if prefix := cmp.Or(config.Overrides.Prefix, config.Defaults.Prefix); prefix != "" {
+		base += "/" + strings.Trim(prefix, "/")
+	}
+	c.base = base
+	return base, nil
+}
+
+func tablesPath(name Name) string { return "/namespaces/" + url.PathEscape(name.Namespace) + "/tables" }
+func tablePath(name Name) string  { return tablesPath(name) + "/" + url.PathEscape(name.Table) }
+
+type tableResponse struct {
+	File     string          `json:"metadata-location"`
+	Metadata json.RawMessage `json:"metadata"`
+}
+
+// Read implements Catalog.
+func (c *REST) Read(ctx context.Context, name Name) (string, []byte, error) {
+	var r tableResponse
+	err := c.call(ctx, http.MethodGet, tablePath(name), nil, &r)
+	if hasStatus(err, http.StatusNotFound) {
+		err = ErrNoTable
+	}
+	return r.File, r.Metadata, err
+}
+
+// Load implements Catalog.
+func (c *REST) Load(ctx context.Context, name Name) (Version, error) {
+	file, content, err := c.Read(ctx, name)
+	if err != nil {
+		return Version{}, err
+	}
+	return parse(file, content)
+}
+
+// Create creates the namespace too, if it is missing. The catalog chooses the location.
+func (c *REST) Create(ctx context.Context, name Name, schema format.Schema, properties map[string]string) error {
+	err := c.call(ctx, http.MethodGet, "/namespaces/"+url.PathEscape(name.Namespace), nil, nil)
+	if hasStatus(err, http.StatusNotFound) {
+		namespace := object{"namespace": []string{name.Namespace}, "properties": object{}}
+		err = c.call(ctx, http.MethodPost, "/namespaces", namespace, nil)
+	}
+	if err == nil || hasStatus(err, http.StatusConflict) || hasStatus(err, http.StatusForbidden) {
+		all := object{
+			"format-version": "2", "write.metadata.delete-after-commit.enabled": "true",
+			"write.metadata.previous-versions-max": fmt.Sprint(format.MetadataLogMax),
+		}
+		for key, value := range properties {
+			all[key] = value
+		}
+		table := object{"name": name.Table, "schema": schema, "properties": all}
+		err = c.call(ctx, http.MethodPost, tablesPath(name), table, nil)
+	}
+	if hasStatus(err, http.StatusConflict) {
+		return nil
+	}
+	return err
+}
+
+// Commit implements Catalog.
+func (c *REST) Commit(ctx context.Context, name Name, base Version, change format.Change) (Version, error) {
+	var r tableResponse
+	err := c.call(ctx, http.MethodPost, tablePath(name), object{
+		"identifier":   object{"namespace": []string{name.Namespace}, "name": name.Table},
+		"requirements": requirements(base.Metadata, change), "updates": updates(base.Metadata, change),
+	}, &r)
+	if hasStatus(err, http.StatusConflict) || hasStatus(err, http.StatusNotFound) {
+		return Version{}, fmt.Errorf("%w: %w", ErrConflict, err)
+	} else if err != nil {
+		return Version{}, err
+	}
+	v, err := parse(r.File, r.Metadata)
+	if s := change.Snapshot; err == nil && s != nil && v.Snapshot(s.ID) == nil {
+		err = errors.New("the REST catalog accepted a commit, but its response lacks the snapshot")
+	}
+	return v, err
+}
+
+func requirements(m *format.Metadata, c format.Change) []object {
+	var head any
+	if m.SnapshotID != -1 {
+		head = m.SnapshotID
+	}
+	all := []object{{"type": "assert-table-uuid", "uuid": m.UUID}}
+	if c.Snapshot != nil {
+		return append(all, object{"type": "assert-ref-snapshot-id", "ref": format.MainBranch, "snapshot-id": head})
+	}
+	return append(all,
+		object{"type": "assert-current-schema-id", "current-schema-id": m.SchemaID},
+		object{"type": "assert-last-assigned-field-id", "last-assigned-field-id": m.LastColumnID},
+		object{"type": "assert-default-spec-id", "default-spec-id": m.SpecID},
+		object{"type": "assert-last-assigned-partition-id", "last-assigned-partition-id": m.LastPartitionID})
+}
+
+func updates(m *format.Metadata, c format.Change) (all []object) {
+	const lastAdded = -1
+	if s := c.Schema; s != nil {
+		all = append(all,
+			object{"action": "add-schema", "schema": s, "last-column-id": max(m.LastColumnID, format.LastID(s.Fields))},
+			object{"action": "set-current-schema", "schema-id": lastAdded})
+	}
+	if s := c.Spec; s != nil {
+		id := s.ID
+		if !slices.ContainsFunc(m.Specs, func(has format.Spec) bool { return has.ID == s.ID }) {
+			all, id = append(all, object{"action": "add-spec", "spec": s}), lastAdded
+		}
+		all = append(all, object{"action": "set-default-spec", "spec-id": id})
+	}
+	if s := c.Snapshot; s != nil {
+		all = append(all, object{"action": "add-snapshot", "snapshot": s})
+		ref := object{"action": "set-snapshot-ref", "ref-name": format.MainBranch}
+		b, _ := json.Marshal(m.MainRef(s.ID)) // neither can fail
+		var fields map[string]json.RawMessage
+		_ = json.Unmarshal(b, &fields)
+		for key, value := range fields {
+			ref[key] = value
+		}
+		all = append(all, ref)
+	}
+	if len(c.Properties) > 0 {
+		all = append(all, object{"action": "set-properties", "updates": c.Properties})
+	}
+	if len(c.Expired) > 0 {
+		all = append(all, object{"action": "remove-snapshots", "snapshot-ids": c.Expired})
+	}
+	return all
+}

@@ -1,0 +1,195 @@
+package columns
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
+)
+
+// FromConnect returns the shape of the values of a Connect schema.
+func FromConnect(s *connect.Schema) (*Shape, error) { return (&budget{}).connect(s, false) }
+
+// FromFile returns the shape of rows that were read from a table's file, or projected for one. It needs no Evolve.
+func FromFile(s *connect.Schema) (*Shape, error) { return (&budget{}).connect(s, true) }
+
+var connectKinds = map[connect.Type]format.Kind{
+	connect.TypeInt32: format.Int, connect.TypeInt64: format.Long, connect.TypeFloat32: format.Float,
+	connect.TypeFloat64: format.Double, connect.TypeBoolean: format.Boolean, connect.TypeString: format.String,
+	connect.TypeBytes: format.Binary,
+}
+
+const variableDecimal = "io.debezium.data.VariableScaleDecimal"
+
+func (b *budget) connect(s *connect.Schema, stored bool) (*Shape, error) {
+	if err := b.enter(); err != nil {
+		return nil, err
+	}
+	defer func() { b.depth-- }()
+	var parts []connect.Field
+	switch {
+	case s.Type == connect.TypeStruct && s.Name == variableDecimal:
+		return scalar(format.String, func(v *connect.Struct) (any, error) {
+			return variableText(v.Get("scale"), v.Get("value"))
+		}), nil
+	case s.Type == connect.TypeStruct:
+		parts = s.Fields
+	case s.Type == connect.TypeArray:
+		parts = []connect.Field{{Name: "element", Schema: s.Element}}
+	case s.Type == connect.TypeMap:
+		parts = []connect.Field{{Name: "key", Schema: s.Key}, {Name: "value", Schema: s.Element}}
+	case stored && s.Name != connect.DecimalName:
+		return &Shape{Kind: storedKind}, nil
+	default:
+		return connectLeaf(s), nil
+	}
+	var members []*Member
+	for i, f := range parts {
+		shape, err := b.connect(f.Schema, stored)
+		if err != nil {
+			return nil, err
+		}
+		members = append(members, &Member{
+			Name: f.Name, Doc: f.Schema.Doc, Shape: shape, ID: parquet.FieldID(f.Schema),
+			Get: func(parent any) any { return parent.(*connect.Struct).Values[i] },
+		})
+	}
+	switch s.Type {
+	case connect.TypeArray:
+		return &Shape{Kind: format.List, Members: members}, nil
+	case connect.TypeMap:
+		return &Shape{Kind: format.Map, Members: members, Read: entriesOf}, nil
+	}
+	shape := structOf(members)
+	shape.Union = s.Name == "io.confluent.connect.json.OneOf" || s.Name == "io.confluent.connect.avro.Union"
+	return shape, nil
+}
+
+// storedKind is that of a file's column, whose type is that of the table or one that Iceberg promotes to it.
+const storedKind format.Kind = "stored"
+
+func entriesOf(v any) (any, error) {
+	keys, values := parquet.Pairs(v)
+	return parquet.Entries{Keys: keys, Values: values}, nil
+}
+
+func connectLeaf(s *connect.Schema) *Shape {
+	plain := &Shape{Kind: connectKinds[s.Type]}
+	switch s.Type {
+	case connect.TypeInt8, connect.TypeInt16:
+		return &Shape{Kind: format.Int, Read: func(v any) (any, error) {
+			n, _ := integer(v)
+			return int32(n), nil
+		}}
+	case connect.TypeString:
+		plain = Text()
+	}
+	if s.Name == connect.DecimalName {
+		scale, _ := strconv.Atoi(s.Parameters["scale"])
+		read := scalar(format.Decimal, func(d connect.Decimal) (any, error) { return d, nil }).Read
+		return decimal(declaredPrecision(s.Parameters[parquet.PrecisionParameter]), scale, read)
+	}
+	if s.Name == connect.DateName || s.Name == connect.TimeName || s.Name == connect.TimestampName {
+		return named(s.Name, nil) // the value is a time.Time
+	}
+	return named(s.Name, plain)
+}
+
+// named returns the shape for a logical type of Connect or Debezium, or plain. Nanoseconds stay plain numbers.
+func named(name string, plain *Shape) (s *Shape) {
+	switch name {
+	case connect.DateName, "io.debezium.time.Date":
+		s = &Shape{Kind: format.Date, Read: date}
+	case connect.TimeName, "io.debezium.time.Time":
+		s = moment(format.Time, millis)
+	case "io.debezium.time.MicroTime":
+		s = moment(format.Time, micros)
+	case connect.TimestampName:
+		s = moment(format.TimestampTZ, millis)
+	case "io.debezium.time.Timestamp":
+		s = moment(format.Timestamp, millis)
+	case "io.debezium.time.MicroTimestamp":
+		s = moment(format.Timestamp, micros)
+	case "io.debezium.time.ZonedTimestamp":
+		s = scalar(format.TimestampTZ, zoned)
+	default:
+		return plain
+	}
+	s.Plain = plain
+	return s
+}
+
+func date(v any) (any, error) {
+	days, ok := integer(v)
+	if t, isTime := v.(time.Time); isTime {
+		days, ok = t.Unix()/86400, t.Unix()%86400 == 0
+	}
+	if !ok || days < math.MinInt32 || days > math.MaxInt32 {
+		return nil, fmt.Errorf("%v is not a date", v)
+	}
+	return int32(days), nil
+}
+
+func zoned(text string) (any, error) {
+	t, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil {
+		return nil, fmt.Errorf("%.100q is not a timestamp", text)
+	} else if t.Nanosecond()%1000 != 0 {
+		return nil, errNanos
+	}
+	return t.UnixMicro(), nil
+}
+
+// variableText is for a decimal whose scale differs from row to row, which no column's does.
+func variableText(scale, digits any) (any, error) {
+	n, ok := scale.(int32)
+	b, isBytes := digits.([]byte)
+	if !ok || !isBytes {
+		return nil, errors.New("the value is not a " + variableDecimal)
+	}
+	return decimalText(connect.Decimal{Unscaled: connect.FromTwosComplement(b), Scale: n})
+}
+
+var physicalTypes = map[format.Kind]connect.Type{
+	format.Boolean: connect.TypeBoolean, format.Int: connect.TypeInt32, format.Long: connect.TypeInt64,
+	format.Float: connect.TypeFloat32, format.Double: connect.TypeFloat64, format.Date: connect.TypeInt32,
+	format.Time: connect.TypeInt64, format.Timestamp: connect.TypeInt64, format.TimestampTZ: connect.TypeInt64,
+	format.String: connect.TypeString, format.Struct: connect.TypeStruct, format.List: connect.TypeArray,
+	format.Map: connect.TypeMap,
+}
+
+// FileSchema returns the schema of the files and rows of a table.
+func FileSchema(fields []format.Field) *connect.Schema {
+	return fileSchema(format.Field{Required: true, Type: format.Type{Kind: format.Struct, Fields: fields}})
+}
+
+func fileSchema(f format.Field) *connect.Schema {
+	t := f.Type
+	s := &connect.Schema{Type: connect.TypeBytes, Optional: !f.Required, Name: string(t.Kind)}
+	if physical, ok := physicalTypes[t.Kind]; ok {
+		s.Type = physical
+	}
+	parquet.SetFieldID(s, f.ID)
+	switch {
+	case t.Kind == format.Struct:
+		s.Name = "table"
+		for _, field := range t.Fields {
+			s.Fields = append(s.Fields, connect.Field{Name: field.Name, Schema: fileSchema(field)})
+		}
+	case t.Kind == format.List:
+		s.Element = fileSchema(t.Fields[0])
+	case t.Kind == format.Map:
+		s.Key, s.Element = fileSchema(t.Fields[0]), fileSchema(t.Fields[1])
+	case t.Kind == format.Decimal:
+		s.Name, s.Parameters["scale"] = connect.DecimalName, strconv.Itoa(t.Scale)
+		s.Parameters[parquet.PrecisionParameter] = strconv.Itoa(t.Precision)
+	case t.FixedLength() > 0:
+		s.Name, s.Parameters[parquet.LengthParameter] = parquet.FixedName, strconv.Itoa(t.FixedLength())
+	}
+	return s
+}

@@ -1,0 +1,160 @@
+// Package rules decides what may be committed to a topic's table, and what may be removed from it. It is pure.
+//
+// Every commit is a compare-and-swap on the table's metadata, and carries a Checkpoint. Three invariants follow:
+//
+//   - The table has exactly the records before the checkpoint's offsets. A batch is admitted only if it begins at them,
+//     so a repeated or stale commit is refused.
+//   - A dead letter is committed with the offsets that pass it, as a pending file. It is added to the dead-letter table
+//     before the next commit replaces the checkpoint.
+//   - No commit adds a file whose name has a sequence number below the checkpoint's floor. Such a file is therefore
+//     an orphan for good once no snapshot refers to it, whatever clocks say and however long a writer pauses.
+package rules
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+)
+
+// CheckpointKey names the checkpoint in the table's properties, which survive another engine's snapshot expiry, and in
+// the snapshot's summary, which follows a rollback.
+const CheckpointKey = "troupe.checkpoint"
+
+// Position is how far the table has a partition.
+type Position struct {
+	Next int64 `json:"next"`
+	// Last identifies the last record before Next, so that a log with other records at the same offsets is noticed.
+	Last *Fingerprint `json:"last,omitempty"`
+}
+
+// Fingerprint identifies a record.
+type Fingerprint struct {
+	Offset    int64  `json:"offset"`
+	Timestamp int64  `json:"time"`
+	CRC       uint32 `json:"crc,omitempty"` // of the value; 0 if a converter has decoded that
+}
+
+// Matches reports whether two fingerprints may be of the same record.
+func (f Fingerprint) Matches(other Fingerprint) bool {
+	if f.CRC == 0 || other.CRC == 0 {
+		f.CRC = other.CRC
+	}
+	return f == other
+}
+
+// Checkpoint is the writer's state in a table.
+type Checkpoint struct {
+	Sequence int64              `json:"sequence"` // of the snapshot that has it; 0 in a new table
+	Offsets  map[int32]Position `json:"offsets"`  // a missing partition is at 0
+	Floor    int64              `json:"floor"`
+	Time     int64              `json:"time,omitempty"`    // of the last commit of offsets, in Unix milliseconds
+	Skipped  int64              `json:"skipped,omitempty"` // offsets that were deleted before they were read
+	Warnings []string           `json:"warnings,omitempty"`
+	// DeadLetters are the latest dead letters. In a dead-letter table it is the last that was added, without files.
+	DeadLetters *DeadLetters `json:"dead-letters,omitempty"`
+}
+
+// DeadLetters are the files of one commit for the dead-letter table.
+type DeadLetters struct {
+	From     string           `json:"from"`     // the UUID of the topic's table
+	To       string           `json:"to"`       // that of the dead-letter table
+	Sequence int64            `json:"sequence"` // of the commit in the topic's table
+	Files    []DeadLetterFile `json:"files,omitempty"`
+}
+
+// DeadLetterFile is an unpartitioned data file.
+type DeadLetterFile struct {
+	Path    string `json:"path"`
+	Records int64  `json:"records"`
+	Size    int64  `json:"size"`
+}
+
+// PendingFor reports whether d has yet to be added to the dead-letter table with a UUID and a checkpoint.
+func (d *DeadLetters) PendingFor(uuid string, c Checkpoint) bool {
+	if d == nil || d.To != uuid { // the files went with a table that was dropped
+		return false
+	}
+	return c.DeadLetters == nil || c.DeadLetters.From != d.From || c.DeadLetters.Sequence < d.Sequence
+}
+
+// Encode returns the value of CheckpointKey.
+func (c Checkpoint) Encode() string {
+	b, _ := json.Marshal(c) // its types cannot fail
+	return string(b)
+}
+
+// ErrPositionLost means that the table's rows are not those of any checkpoint that it has.
+var ErrPositionLost = errors.New("the table was replaced, or rolled back to a snapshot whose offsets have expired")
+
+// CheckpointOf returns the checkpoint that describes the main branch.
+func CheckpointOf(m *format.Metadata) (latest Checkpoint, err error) {
+	if err := json.Unmarshal([]byte(m.Properties[CheckpointKey]), &latest); err != nil {
+		return latest, fmt.Errorf("the table property %s is missing or invalid: %w", CheckpointKey, err)
+	}
+	ancestors := m.Ancestors(m.SnapshotID)
+	for _, s := range ancestors {
+		if text, ok := s.Summary[CheckpointKey]; ok {
+			var c Checkpoint
+			if err := json.Unmarshal([]byte(text), &c); err != nil {
+				return c, fmt.Errorf("snapshot %d has an invalid %s: %w", s.ID, CheckpointKey, err)
+			}
+			c.Floor, c.DeadLetters = latest.Floor, latest.DeadLetters // a rollback undoes neither
+			return c, nil
+		}
+	}
+	// Only snapshots of other engines are left. The oldest must have come after the latest checkpoint.
+	if n := len(ancestors); latest.Sequence > 0 &&
+		(n == 0 || ancestors[n-1].Parent == nil || ancestors[n-1].Sequence < latest.Sequence) {
+		return latest, ErrPositionLost
+	}
+	return latest, nil
+}
+
+// Span is what a batch has of a partition.
+type Span struct {
+	From int64
+	To   Position
+}
+
+// Batch is the records of one commit.
+type Batch struct {
+	Spans       map[int32]Span
+	Skipped     int64
+	Warnings    []string
+	DeadLetters *DeadLetters // without From and Sequence
+}
+
+// ErrFenced means that a commit can never succeed. Its writer must start again at the table's offsets.
+var ErrFenced = errors.New("the commit is stale")
+
+const warningsMax = 10
+
+// Admit returns the checkpoint after a batch, or ErrFenced. m is the table that has c.
+func (c Checkpoint) Admit(m *format.Metadata, b Batch, now int64) (Checkpoint, error) {
+	offsets := map[int32]Position{}
+	maps.Copy(offsets, c.Offsets)
+	for partition, span := range b.Spans {
+		if at := c.Offsets[partition].Next; at != span.From {
+			return c, fmt.Errorf("%w: it begins partition %d at offset %d, and the table is at %d",
+				ErrFenced, partition, span.From, at)
+		}
+		offsets[partition] = span.To
+	}
+	c.Offsets, c.Time, c.Skipped = offsets, now, c.Skipped+b.Skipped
+	for _, w := range b.Warnings {
+		if !slices.Contains(c.Warnings, w) {
+			c.Warnings = append(slices.Clip(c.Warnings), w)
+		}
+	}
+	c.Warnings = c.Warnings[max(0, len(c.Warnings)-warningsMax):]
+	if b.DeadLetters != nil {
+		d := *b.DeadLetters
+		d.From, d.Sequence = m.UUID, m.LastSequence+1
+		c.DeadLetters = &d
+	}
+	return c, nil
+}

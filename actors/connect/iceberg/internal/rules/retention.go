@@ -1,0 +1,90 @@
+package rules
+
+import (
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+)
+
+// FileName names a new file for a commit to m. The name has the start of the table's UUID and its sequence number.
+func FileName(m *format.Metadata, random, extension string) string {
+	return fmt.Sprintf("troupe-%s-%d-%s%s", m.UUID[:8], m.LastSequence, random, extension)
+}
+
+// IsOwn reports whether a file has a name from FileName.
+func IsOwn(file string) bool { return strings.HasPrefix(path.Base(file), "troupe-") }
+
+// BelowFloor reports whether a file has a name from FileName for the table with a UUID, and may no longer be added.
+// Such a file can be deleted unless a snapshot refers to it. Both must be read from the same version of the metadata.
+func BelowFloor(file, uuid string, floor int64) bool {
+	rest, ours := strings.CutPrefix(path.Base(file), "troupe-"+uuid[:8]+"-")
+	number, _, _ := strings.Cut(rest, "-")
+	sequence, err := strconv.ParseInt(number, 10, 64)
+	return ours && err == nil && sequence < floor
+}
+
+// CheckFloor returns ErrFenced if a commit to the table m, which has c, must not add a file.
+func (c Checkpoint) CheckFloor(m *format.Metadata, file string) error {
+	if BelowFloor(file, m.UUID, c.Floor) {
+		return fmt.Errorf("%w: its files are so old that they may have been removed as orphans", ErrFenced)
+	}
+	return nil
+}
+
+// Retention says which snapshots are kept.
+type Retention struct {
+	Age      int64 // milliseconds for which a snapshot stays readable after it was replaced
+	CountMax int   // of the main branch; 0 is no limit
+}
+
+// MayDelete honors Iceberg's property for tables that share files with others.
+func MayDelete(m *format.Metadata) bool {
+	return !strings.EqualFold(m.Properties["gc.enabled"], "false")
+}
+
+// Expire returns the snapshots that a commit removes, and the floor that it may set. Tags, other branches and the
+// table's minimum number of snapshots are kept.
+func Expire(m *format.Metadata, r Retention, now int64) (expired []int64, floor int64) {
+	if !MayDelete(m) {
+		return nil, 0
+	}
+	least, _ := strconv.Atoi(m.Properties["history.expire.min-snapshots-to-keep"])
+	least = max(least, m.Refs[format.MainBranch].MinSnapshots)
+	for i, s := range m.Ancestors(m.SnapshotID) {
+		if i+1 >= least && (s.Time <= now-r.Age || r.CountMax > 0 && i+2 >= r.CountMax) {
+			floor = s.Sequence
+			break
+		}
+	}
+	kept := map[int64]bool{}
+	for name, ref := range m.Refs {
+		if kept[ref.SnapshotID] = true; name != format.MainBranch && ref.Type == "branch" {
+			for _, s := range m.Ancestors(ref.SnapshotID) {
+				kept[s.ID] = true
+			}
+		}
+	}
+	for _, s := range m.Snapshots {
+		if s.Sequence < floor && !kept[s.ID] {
+			expired = append(expired, s.ID)
+		}
+	}
+	return expired, floor
+}
+
+// ExpiryKey marks the summary of a snapshot that only expires others. The floor can rise only with a new snapshot,
+// because a REST catalog compares nothing else.
+const ExpiryKey = "troupe.expiry"
+
+// NeedsExpiry reports whether a table without new records needs such a snapshot. One is enough.
+func NeedsExpiry(m *format.Metadata, r Retention, now int64) bool {
+	s := m.Current()
+	if s == nil || s.Time > now-r.Age || s.Summary[ExpiryKey] != "" {
+		return false
+	}
+	expired, _ := Expire(m, r, now)
+	return len(expired) > 0
+}

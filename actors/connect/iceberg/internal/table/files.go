@@ -1,0 +1,213 @@
+package table
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
+)
+
+const parquetFormat = "PARQUET"
+
+// NewFile is a file that no snapshot has yet.
+type NewFile struct {
+	format.File
+	content []byte // nil once it is stored
+}
+
+// Stored returns a NewFile for a data file of an unpartitioned spec that is in the store.
+func (t *Table) Stored(path string, records, size int64) (*NewFile, error) {
+	at := slices.IndexFunc(t.Specs, func(s format.Spec) bool { return len(s.Fields) == 0 })
+	if at < 0 {
+		return nil, fmt.Errorf("the table %s has no unpartitioned spec", t.config.Name)
+	}
+	f := format.File{Path: path, Format: parquetFormat, SpecID: t.Specs[at].ID, Records: records, Size: size}
+	return &NewFile{File: f}, nil
+}
+
+// Layout is the schema and the partition spec of new files.
+type Layout struct {
+	SchemaID, SpecID int
+	Fields           []format.Field
+	Row              *connect.Schema // of rows
+
+	sources    [][]int // the path to the source of each partition field
+	transforms []format.Transform
+}
+
+// Layout returns the current layout.
+func (t *Table) Layout() (*Layout, error) {
+	schema := t.Schema()
+	l := &Layout{SchemaID: schema.ID, SpecID: t.SpecID, Fields: schema.Fields, Row: columns.FileSchema(schema.Fields)}
+	for _, f := range t.Spec().Fields {
+		source, path := schema.ByID(f.SourceID)
+		if source == nil {
+			return nil, fmt.Errorf("the partition field %s has no source column", f.Name)
+		}
+		transform, err := format.NewTransform(f.Transform, source.Type.Kind)
+		if err != nil {
+			return nil, fmt.Errorf("column %s: %w", source.Name, err)
+		}
+		l.sources, l.transforms = append(l.sources, path), append(l.transforms, transform)
+	}
+	return l, nil
+}
+
+// Partition appends the partition values of a row.
+func (l *Layout) Partition(values []any, row *connect.Struct) (_ []any, err error) {
+	for i, path := range l.sources {
+		var v any = row
+		for j := 0; j < len(path) && v != nil; j++ {
+			v = v.(*connect.Struct).Values[path[j]]
+		}
+		if v != nil {
+			if v, err = l.transforms[i].Apply(v); err != nil {
+				return nil, fmt.Errorf("%s: %w", l.Fields[path[0]].Name, err)
+			}
+		}
+		values = append(values, v)
+	}
+	return values, nil
+}
+
+// Output is a file that is being written, in memory.
+type Output struct {
+	file   format.File
+	schema *connect.Schema
+	writer *parquet.Writer
+	parts  parts
+}
+
+// parts collects bytes without the spare capacity of a growing buffer.
+type parts [][]byte
+
+func (p *parts) Write(b []byte) (int, error) {
+	*p = append(*p, bytes.Clone(b))
+	return len(b), nil
+}
+
+// NewOutput begins a file with the content, spec and partition of like.
+func NewOutput(schema *connect.Schema, like format.File) (_ *Output, err error) {
+	o := &Output{schema: schema, file: format.File{
+		Content: like.Content, Format: parquetFormat, SpecID: like.SpecID, Partition: slices.Clone(like.Partition),
+	}}
+	o.writer, err = parquet.NewTableWriter(&o.parts, schema)
+	return o, err
+}
+
+// Write adds a row.
+func (o *Output) Write(row *connect.Struct) error {
+	o.file.Records++
+	return o.writer.Write(connect.Data{Value: row})
+}
+
+// Size estimates the bytes of the file so far.
+func (o *Output) Size() int64 { return o.writer.Size() }
+
+// Finish names the file for t. It is committed to governor, or handed on by that.
+func (o *Output) Finish(t, governor *Table) (*NewFile, error) {
+	if err := o.writer.Close(); err != nil {
+		return nil, err
+	}
+	f := &NewFile{File: o.file, content: slices.Concat(o.parts...)}
+	f.Path, f.Size = t.newPath(governor, dataDirectory, ".parquet"), int64(len(f.content))
+	stats := map[int]format.ColumnStats{}
+	for id, s := range o.writer.Stats() {
+		stats[id] = format.ColumnStats(s)
+	}
+	f.Metrics = format.Metrics(stats, leafIDs(nil, o.schema))
+	return f, nil
+}
+
+// leafIDs appends the IDs of the columns that are not in lists or maps.
+func leafIDs(ids []int, s *connect.Schema) []int {
+	for _, f := range s.Fields {
+		ids = leafIDs(ids, f.Schema)
+	}
+	if s.Fields == nil && s.Element == nil {
+		ids = append(ids, parquet.FieldID(s))
+	}
+	return ids
+}
+
+// Input reads the rows of a data file in a layout.
+type Input struct {
+	path    string
+	reader  *parquet.Reader
+	layout  *Layout
+	project columns.Projection
+	next    int64
+}
+
+// NewInput downloads a file.
+func (t *Table) NewInput(ctx context.Context, path string, l *Layout) (*Input, error) {
+	b, err := t.config.Files.Read(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	reader, err := parquet.NewTableReader(bytes.NewReader(b), int64(len(b)))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return &Input{path: path, reader: reader, layout: l}, nil
+}
+
+// Read returns the row at a position, which must be higher than the last.
+func (in *Input) Read(position int64) (*connect.Struct, error) {
+	row, err := in.read(position)
+	if err != nil {
+		return nil, fmt.Errorf("row %d of %s: %w", position, in.path, err)
+	}
+	return row, nil
+}
+
+// skipMin is the distance in rows from which a seek is faster than reading.
+const skipMin = 256
+
+func (in *Input) read(position int64) (_ *connect.Struct, err error) {
+	if position-in.next >= skipMin {
+		if in.next = position; in.reader.SkipTo(position) != nil {
+			return nil, io.ErrUnexpectedEOF
+		}
+	}
+	var d connect.Data
+	for ; in.next <= position; in.next++ {
+		if d, err = in.reader.Read(); err != nil {
+			return nil, err
+		}
+	}
+	if in.project == nil {
+		shape, err := columns.FromFile(d.Schema)
+		if err != nil {
+			return nil, err
+		} else if shape.Members[0].ID == 0 {
+			return nil, errors.New("the file has no field IDs")
+		}
+		in.project = columns.Project(shape, in.layout.Fields, in.layout.Row)
+	}
+	return in.project(d.Value)
+}
+
+// ReadColumns is parquet.ReadColumns for a file of the table.
+func (t *Table) ReadColumns(ctx context.Context, f format.File, ids []int, visit func(int, int64, any) error) error {
+	ranges := &catalog.Ranges{Context: ctx, Files: t.config.Files, Path: f.Path, Size: f.Size}
+	err := parquet.ReadColumns(ranges, f.Size, ids, func(column int, row int64, v any) error {
+		if row >= f.Records {
+			return errors.New("it has more rows than its manifest says")
+		}
+		return visit(column, row, v)
+	})
+	if err = cmp.Or(ranges.Err, err); err != nil {
+		return fmt.Errorf("reading %s: %w", f.Path, err)
+	}
+	return nil
+}

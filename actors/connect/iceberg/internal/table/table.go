@@ -1,0 +1,186 @@
+// Package table reads, commits to and maintains one Iceberg table, by the rules of package rules. A Table belongs to
+// one goroutine. Other writers and engines may commit to the same table at any time.
+package table
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
+)
+
+// requestsMax bounds the concurrent requests of a table to the store.
+const requestsMax = 8
+
+// Config says where a table is and how it is maintained.
+type Config struct {
+	Catalog   catalog.Catalog
+	Files     *catalog.Files
+	Name      catalog.Name
+	Retention rules.Retention
+	Target    int64 // bytes of a data file
+}
+
+// Table is the latest version of a table that has been loaded.
+type Table struct {
+	catalog.Version
+	Checkpoint rules.Checkpoint
+	// Data are the data files of the current snapshot, without their metrics.
+	Data []format.File
+
+	config    Config
+	list      string // the manifest list that Data is from
+	manifests []format.Manifest
+	entries   map[string][]format.File // by the path of a manifest in manifests
+	deletes   deletes
+	sweptAt   int64 // the floor at the last removal of orphans
+	sweptTime int64 // Unix milliseconds
+}
+
+// Open loads a table. check sees its metadata before anything else is read. The error may be catalog.ErrNoTable.
+func Open(ctx context.Context, c Config, check func(*format.Metadata) error) (*Table, error) {
+	v, err := c.Catalog.Load(ctx, c.Name)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(check(v.Metadata), c.Files.Root(v.Location)); err != nil {
+		return nil, err
+	}
+	t := &Table{config: c}
+	return t, t.adopt(ctx, v)
+}
+
+// Refresh loads the latest version. It returns rules.ErrFenced if the table was dropped.
+func (t *Table) Refresh(ctx context.Context) error {
+	v, err := t.config.Catalog.Load(ctx, t.config.Name)
+	if errors.Is(err, catalog.ErrNoTable) || err == nil && v.UUID != t.UUID {
+		return fmt.Errorf("%w: the table %s was dropped", rules.ErrFenced, t.config.Name)
+	} else if err != nil {
+		return err
+	}
+	return t.adopt(ctx, v)
+}
+
+// adopt changes nothing if it fails.
+func (t *Table) adopt(ctx context.Context, v catalog.Version) error {
+	checkpoint, err := rules.CheckpointOf(v.Metadata)
+	if err != nil {
+		return err
+	}
+	var list string
+	if s := v.Current(); s != nil {
+		list = s.ManifestList
+	}
+	if list != t.list {
+		manifests, err := t.readList(ctx, list)
+		if err != nil {
+			return err
+		}
+		entries, err := t.readFiles(ctx, v.Metadata, manifests)
+		if err != nil {
+			return err
+		}
+		t.list, t.manifests, t.entries = list, manifests, entries
+		t.index()
+	}
+	t.Version, t.Checkpoint = v, checkpoint
+	return nil
+}
+
+func (t *Table) index() {
+	var deleteFiles []format.File
+	t.Data = nil
+	for _, m := range t.manifests {
+		if m.Content == format.Data {
+			t.Data = append(t.Data, t.entries[m.Path]...)
+		} else {
+			deleteFiles = append(deleteFiles, t.entries[m.Path]...)
+		}
+	}
+	t.deletes.reset(deleteFiles)
+}
+
+func (t *Table) readList(ctx context.Context, path string) ([]format.Manifest, error) {
+	if path == "" {
+		return nil, nil
+	}
+	b, err := t.config.Files.Read(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	manifests, err := format.DecodeManifestList(b)
+	if err != nil {
+		return nil, fmt.Errorf("manifest list %s: %w", path, err)
+	}
+	return manifests, nil
+}
+
+func (t *Table) readManifest(ctx context.Context, m *format.Metadata, of format.Manifest) ([]format.Entry, error) {
+	b, err := t.config.Files.Read(ctx, of.Path)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := m.DecodeManifest(of, b)
+	if err != nil {
+		return nil, fmt.Errorf("manifest %s: %w", of.Path, err)
+	}
+	return entries, nil
+}
+
+// readFiles returns the live files of each manifest. It reads those that the current snapshot lacks.
+func (t *Table) readFiles(ctx context.Context, m *format.Metadata, manifests []format.Manifest,
+) (map[string][]format.File, error) {
+	files := make([][]format.File, len(manifests))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(requestsMax)
+	for i, manifest := range manifests {
+		if files[i] = t.entries[manifest.Path]; files[i] != nil || manifest.Live == 0 {
+			continue
+		}
+		group.Go(func() error {
+			entries, err := t.readManifest(ctx, m, manifest)
+			for _, e := range entries {
+				e.Metrics = nil
+				files[i] = append(files[i], e.File)
+			}
+			return err
+		})
+	}
+	err := group.Wait()
+	byPath := make(map[string][]format.File, len(files))
+	for i, manifest := range manifests {
+		byPath[manifest.Path] = files[i]
+	}
+	return byPath, err
+}
+
+// The directories of a table.
+const (
+	dataDirectory     = "data"
+	metadataDirectory = "metadata"
+)
+
+func (t *Table) directory(name string) string {
+	return strings.TrimSuffix(t.Location, "/") + "/" + name
+}
+
+// newPath names a file of t that is committed under the floor of governor.
+func (t *Table) newPath(governor *Table, directory, extension string) string {
+	return t.directory(directory) + "/" + rules.FileName(governor.Metadata, uuid.NewString(), extension)
+}
+
+// Usage returns the live rows and the bytes of the data files. Rows that another engine has deleted count until
+// compaction, unless their delete file is for one data file.
+func (t *Table) Usage() (rows, bytes int64) {
+	for _, f := range t.Data {
+		rows, bytes = rows+f.Records-t.deletes.count(f), bytes+f.Size
+	}
+	return rows, bytes
+}

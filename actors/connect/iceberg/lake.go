@@ -1,0 +1,203 @@
+package iceberg
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/signer"
+	"github.com/twmb/franz-go/pkg/sr"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
+	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/env/objectstore"
+	"github.com/troupe-broker/troupe/actors/internal/s3client"
+	"github.com/troupe-broker/troupe/actors/schema/codec"
+)
+
+const (
+	requestTimeout = 30 * time.Second
+	responseMax    = 256 << 20 // bytes
+	// deadLetterSuffix makes the namespace of dead-letter tables. In a table's name it could collide with a topic.
+	deadLetterSuffix = "_dlq"
+)
+
+// LakeConfig says where tables are.
+type LakeConfig struct {
+	// Settings has iceberg.storage.url, iceberg.namespace, iceberg.rest.* and iceberg.schema.registry.*.
+	Settings connect.Config
+	// Store has the endpoint and the credentials of the object store. Its URL is ignored.
+	Store objectstore.Config
+	// Registry serves the schema registry's API if the settings name none. It may be nil.
+	Registry http.RoundTripper
+}
+
+// Lake is the catalog, the store and the registry that tables share. It is safe for concurrent use.
+type Lake struct {
+	namespace string
+	external  bool
+	files     *catalog.Files
+	catalog   catalog.Catalog
+	registry  *sr.Client // nil without one
+	schemas   *codec.Codec
+	signing   *s3client.Client // nil without SigV4
+	buffered  atomic.Int64     // bytes of the rows of all tables that are in memory
+}
+
+// NewLake validates a configuration. It touches neither the network nor files.
+func NewLake(c LakeConfig) (_ *Lake, err error) {
+	s := lakeSettings.Filled(c.Settings)
+	l := &Lake{namespace: s.Text("iceberg.namespace"), external: s.Text(restURL) != "", files: catalog.NewFiles(c.Store)}
+	if l.registry, err = registryOf(s, c.Registry); err != nil {
+		return nil, fmt.Errorf("%s: %w", registryURL, err)
+	} else if l.registry != nil {
+		l.schemas = codec.New(l.registry)
+	}
+	if l.external {
+		client, err := l.restClient(s, c.Store)
+		l.catalog = &catalog.REST{URL: s.Text(restURL), Warehouse: s.Text("iceberg.rest.warehouse"), Client: client}
+		return l, err
+	}
+	u, err := url.Parse(s.Text(storageURL))
+	if err != nil || u.User != nil || u.RawQuery != "" || (u.Scheme != "s3" || u.Host == "") &&
+		(u.Scheme != "file" || u.Host != "" || len(u.Path) < 2) {
+		return nil, errors.New(storageURL + " must be s3://bucket/prefix or file:///directory")
+	}
+	warehouse := u.Scheme + "://" + u.Host + strings.TrimSuffix(path.Clean("/"+u.Path), "/")
+	l.catalog = &catalog.Store{Files: l.files, Warehouse: warehouse}
+	return l, l.files.Root(warehouse)
+}
+
+// Close cancels the requests in flight.
+func (l *Lake) Close() {
+	if l.files.Close(); l.signing != nil {
+		l.signing.Close()
+	}
+}
+
+// Metadata returns the URL and the content of a table's current metadata file. The error may be fs.ErrNotExist.
+func (l *Lake) Metadata(ctx context.Context, namespace, name string) (string, []byte, error) {
+	file, content, err := l.catalog.Read(ctx, catalog.Name{Namespace: namespace, Table: name})
+	if errors.Is(err, catalog.ErrNoTable) {
+		err = fs.ErrNotExist
+	}
+	return file, content, err
+}
+
+func httpClient(transport http.RoundTripper) *http.Client {
+	return &http.Client{Timeout: requestTimeout, Transport: bounded.Answers(transport, responseMax)}
+}
+
+func registryOf(s connect.Config, own http.RoundTripper) (*sr.Client, error) {
+	urls := s.List(registryURL)
+	if urls == nil && own == nil {
+		return nil, nil
+	} else if urls == nil {
+		return sr.NewClient(sr.HTTPClient(httpClient(own)))
+	}
+	options := []sr.ClientOpt{sr.URLs(urls...), sr.UserAgent("troupe"), sr.HTTPClient(httpClient(http.DefaultTransport))}
+	if user, password, ok := strings.Cut(s.Text("iceberg.schema.registry.basic.auth.user.info"), ":"); ok {
+		options = append(options, sr.BasicAuth(user, password))
+	}
+	return sr.NewClient(options...)
+}
+
+// restClient returns a client that authenticates to the REST catalog.
+func (l *Lake) restClient(s connect.Config, store objectstore.Config) (_ *http.Client, err error) {
+	token, credential := s.Text("iceberg.rest.token"), s.Text("iceberg.rest.credential")
+	service, transport := s.Text("iceberg.rest.sigv4.service"), http.DefaultTransport
+	switch {
+	case token != "" && credential+service != "" || credential != "" && service != "":
+		return nil, errors.New("set only one of iceberg.rest.token, .credential and .sigv4.service")
+	case token != "":
+		transport = &oauth2.Transport{Source: oauth2.StaticTokenSource(&oauth2.Token{AccessToken: token})}
+	case credential != "":
+		c := &clientcredentials.Config{
+			Scopes:   strings.Fields(s.Text("iceberg.rest.scope")),
+			TokenURL: cmp.Or(s["iceberg.rest.oauth2.url"], strings.TrimSuffix(s[restURL], "/")+"/v1/oauth/tokens"),
+		}
+		c.ClientID, c.ClientSecret, _ = strings.Cut(credential, ":")
+		transport = &renewing{config: c}
+	case service != "":
+		region := cmp.Or(store.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1")
+		l.signing, err = s3client.New(s3client.Config{Region: region, Credentials: s3client.Credentials{
+			AccessKeyID: store.AccessKeyID, SecretAccessKey: store.SecretAccessKey, SessionToken: store.SessionToken,
+			RoleARN: store.RoleARN, ExternalID: store.ExternalID, STSEndpoint: store.STSEndpoint,
+		}})
+		transport = signing{l.signing, region, service}
+	}
+	client := httpClient(transport)
+	// The transports would send the credentials to any other host.
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return client, err
+}
+
+// renewing fetches a new token when the last has expired or was refused, as it is after a restart of some catalogs.
+type renewing struct {
+	config *clientcredentials.Config
+	token  atomic.Pointer[oauth2.Token]
+}
+
+func (t *renewing) RoundTrip(r *http.Request) (_ *http.Response, err error) {
+	token := t.token.Load()
+	if !token.Valid() {
+		ctx := context.WithValue(r.Context(), oauth2.HTTPClient, httpClient(http.DefaultTransport))
+		if token, err = t.config.Token(ctx); err != nil {
+			return nil, err
+		}
+		t.token.Store(token)
+	}
+	r = r.Clone(r.Context())
+	token.SetAuthHeader(r)
+	response, err := http.DefaultTransport.RoundTrip(r)
+	const authenticationTimeout = 419
+	if err == nil && (response.StatusCode == http.StatusUnauthorized || response.StatusCode == authenticationTimeout) {
+		t.token.CompareAndSwap(token, nil)
+	}
+	return response, err
+}
+
+type signing struct {
+	keys            *s3client.Client
+	region, service string
+}
+
+func (t signing) RoundTrip(r *http.Request) (*http.Response, error) {
+	keys, err := t.keys.Keys(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	var body []byte
+	if r = r.Clone(r.Context()); r.Body != nil {
+		if body, err = io.ReadAll(r.Body); err != nil {
+			return nil, err
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	sum := sha256.Sum256(body)
+	r.Header.Set("X-Amz-Content-Sha256", hex.EncodeToString(sum[:]))
+	// AWS services other than S3 sign the path encoded twice, which matters for an ARN in the prefix.
+	sent := *r.URL
+	if t.service != "s3" {
+		r.URL.Path, r.URL.RawPath = sent.EscapedPath(), ""
+	}
+	r = signer.SignV4WithServiceType(*r, keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken, t.region, t.service)
+	r.URL.Path, r.URL.RawPath = sent.Path, sent.RawPath
+	return http.DefaultTransport.RoundTrip(r)
+}

@@ -1,0 +1,172 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/partitioning"
+	"github.com/troupe-broker/troupe/actors/env/objectstore"
+)
+
+// Sink is the connector.
+var Sink = connect.Plugin{
+	Class: "iceberg-sink", Version: "1.0", Doc: "Writes each topic to an Apache Iceberg table, exactly once.",
+	Settings:  slices.Concat(lakeSettings, storeSettings, tableSettings),
+	Converter: "org.apache.kafka.connect.converters.ByteArrayConverter", KeepsNulls: true,
+	Check: check, Tasks: tasks,
+	Sink:         func() connect.Sink { return &TableSink{} },
+	AlterOffsets: func(connect.Config, []connect.SourceOffset) error { return errOffsets },
+	ResetOffsets: func(connect.Config) error { return errOffsets },
+}
+
+var errOffsets = errors.New("the offsets are part of the table: set another iceberg.table.name to start over")
+
+const (
+	storageURL    = "iceberg.storage.url"
+	restURL       = "iceberg.rest.url"
+	registryURL   = "iceberg.schema.registry.url"
+	tableName     = "iceberg.table.name"
+	modeSetting   = "iceberg.mode"
+	formatSetting = "iceberg.value.format"
+	partitionBy   = "iceberg.partition.by"
+	onDataLoss    = "iceberg.on.data.loss"
+
+	auto, appendMode, upsertMode = "auto", "append", "upsert"
+
+	defaultRetention = "21600000"
+	// defaultSnapshots bounds the metadata of a table with frequent commits and the default retention.
+	defaultSnapshots = 500
+)
+
+// lakeSettings are broker settings too.
+var lakeSettings = connect.Settings{
+	{Name: storageURL, Type: connect.Text, Importance: connect.High, Group: "Catalog",
+		Doc: "Directory of the tables, as s3://bucket/prefix or file:///dir, if there is no REST catalog."},
+	{Name: "iceberg.namespace", Type: connect.Text, Default: "kafka", Valid: matching(`^[a-z0-9_]+$`), Group: "Catalog",
+		Doc: "Namespace of the tables; that of dead-letter tables has the suffix _dlq."},
+	{Name: restURL, Type: connect.Text, Importance: connect.High, Group: "Catalog", Valid: matching(`^$|^https?://`),
+		Doc: "URL of an Iceberg REST catalog, which then chooses the location of the tables."},
+	{Name: "iceberg.rest.warehouse", Type: connect.Text, Group: "Catalog", Doc: "Warehouse to request from it."},
+	{Name: "iceberg.rest.token", Type: connect.Password, Group: "Catalog", Doc: "Bearer token for it."},
+	{Name: "iceberg.rest.credential", Type: connect.Password, Group: "Catalog", Valid: matching(`^$|^[^:]+:`),
+		Doc: "OAuth2 client credentials for it, as CLIENT_ID:SECRET."},
+	{Name: "iceberg.rest.oauth2.url", Type: connect.Text, Group: "Catalog",
+		Doc: "OAuth2 token endpoint; by default that of the catalog."},
+	{Name: "iceberg.rest.scope", Type: connect.Text, Default: "catalog", Group: "Catalog", Doc: "OAuth2 scope."},
+	{Name: "iceberg.rest.sigv4.service", Type: connect.Text, Valid: connect.OneOf("", "glue", "s3tables", "s3"),
+		Group: "Catalog", Doc: "AWS service for which requests to it are signed with the store's credentials."},
+	{Name: registryURL, Type: connect.List, Importance: connect.High, Group: "Schemas",
+		Doc: "URLs of the schema registry, for values that no converter has decoded."},
+	{Name: "iceberg.schema.registry.basic.auth.user.info", Type: connect.Password, Group: "Schemas",
+		Doc: "USER:PASSWORD of the registry."},
+}
+
+// storeSettings have the names of the S3 connectors.
+var storeSettings = connect.Settings{
+	{Name: "store.url", Type: connect.Text, Group: "S3", Doc: "Endpoint URL; by default that of AWS."},
+	{Name: "s3.region", Type: connect.Text, Group: "S3", Doc: "The region of the bucket."},
+	{Name: "aws.access.key.id", Type: connect.Text, Group: "S3",
+		Doc: "Access key ID; by default from the AWS environment variables, credentials file or instance role."},
+	{Name: "aws.secret.access.key", Type: connect.Password, Group: "S3", Doc: "Secret access key."},
+	{Name: "aws.session.token", Type: connect.Password, Group: "S3", Doc: "Session token of temporary keys."},
+	{Name: "s3.credentials.provider.sts.role.arn", Type: connect.Text, Group: "S3", Doc: "A role to assume."},
+	{Name: "s3.credentials.provider.sts.role.external.id", Type: connect.Text, Group: "S3",
+		Doc: "External ID that the role requires."},
+}
+
+// tableSettings are topic settings too.
+var tableSettings = connect.Settings{
+	{Name: tableName, Type: connect.Text, Valid: matching(`^[A-Za-z0-9_-]{0,249}$`), Group: "Table",
+		Doc: "Name of the table of a single topic; by default the topic name with underscores for dots."},
+	{Name: modeSetting, Type: connect.Text, Default: auto, Valid: connect.OneOf(auto, appendMode, upsertMode),
+		Group: "Table", Importance: connect.High,
+		Doc: "A row per record (append) or per key (upsert); only append runs more than one task."},
+	{Name: formatSetting, Type: connect.Text, Default: auto, Valid: connect.OneOf(auto, "schema", "string", "bytes"),
+		Group: "Table", Doc: "How values that no converter has decoded become columns."},
+	{Name: partitionBy, Type: connect.Text, Default: partitioning.Default, Group: "Table",
+		Valid: func(text string) error { _, err := partitioning.Parse(text); return err },
+		Doc:   "Partitioning of the table: none, or a list such as day(created), bucket(16, id), region."},
+	{Name: "iceberg.commit.interval.ms", Type: connect.Long, Default: "60000", Valid: connect.AtLeast(100),
+		Group: "Table", Doc: "Milliseconds between commits."},
+	{Name: "iceberg.snapshot.retention.ms", Type: connect.Long, Default: defaultRetention, Valid: connect.AtLeast(1000),
+		Group: "Table", Doc: "Milliseconds for which earlier snapshots stay readable."},
+	{Name: "iceberg.target.file.bytes", Type: connect.Int, Default: "33554432", Valid: connect.AtLeast(65536),
+		Group: "Table", Doc: "Target size of data files."},
+	{Name: onDataLoss, Type: connect.Text, Default: "stop", Valid: connect.OneOf("stop", "continue"), Group: "Table",
+		Doc: "Whether to stop or continue when records are deleted from the topic before the table has them."},
+}
+
+func matching(pattern string) func(string) error {
+	re := regexp.MustCompile(pattern)
+	return func(value string) error {
+		if !re.MatchString(value) {
+			return errors.New("it must match " + pattern)
+		}
+		return nil
+	}
+}
+
+func accessOf(c connect.Config) objectstore.Config {
+	return objectstore.Config{
+		Endpoint: c.Text("store.url"), Region: c.Text("s3.region"), AccessKeyID: c.Text("aws.access.key.id"),
+		SecretAccessKey: c.Text("aws.secret.access.key"), SessionToken: c.Text("aws.session.token"),
+		RoleARN:    c.Text("s3.credentials.provider.sts.role.arn"),
+		ExternalID: c.Text("s3.credentials.provider.sts.role.external.id"),
+	}
+}
+
+func check(ctx context.Context, c connect.Config) map[string][]string {
+	wrong := func(name, text string) map[string][]string { return map[string][]string{name: {text}} }
+	switch {
+	case (c.Text(storageURL) == "") == (c.Text(restURL) == ""):
+		return wrong(storageURL, "set exactly one of "+storageURL+" and "+restURL)
+	case c.Text(tableName) != "" && len(c.List("topics")) != 1:
+		return wrong(tableName, "a table has one topic, which topics must name")
+	case strings.EqualFold(strings.TrimSpace(c.Text("consumer.override.isolation.level")), "read_uncommitted"):
+		return wrong("consumer.override.isolation.level", "a table has only committed records")
+	}
+	lake, err := NewLake(LakeConfig{Settings: c, Store: accessOf(c)})
+	if err == nil {
+		defer lake.Close()
+		ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+		defer cancel()
+		_, _, err = lake.catalog.Read(ctx, catalog.Name{Namespace: lake.namespace, Table: cmp.Or(c[tableName], "_")})
+	}
+	if err == nil || errors.Is(err, catalog.ErrNoTable) {
+		return nil
+	} else if c.Text(restURL) != "" {
+		return wrong(restURL, err.Error())
+	}
+	return wrong(storageURL, err.Error())
+}
+
+// tasks runs one task for upserts, since a key may move to another partition.
+func tasks(_ context.Context, c connect.Config, limit int) ([]connect.Config, error) {
+	if c.Text(modeSetting) != appendMode {
+		limit = 1
+	}
+	return slices.Repeat([]connect.Config{c}, limit), nil
+}
+
+// durationMax keeps sums of times from overflowing, in milliseconds.
+const durationMax = 100 * 365 * 24 * 3600 * 1000
+
+func intervalOf(c connect.Config) int64 { return min(c.Int("iceberg.commit.interval.ms"), durationMax) }
+
+// retentionOf keeps snapshots for at least two commits, or one task's expiry would fence the open batch of another.
+func retentionOf(c connect.Config) rules.Retention {
+	const name = "iceberg.snapshot.retention.ms"
+	r := rules.Retention{Age: max(min(c.Int(name), durationMax), 2*intervalOf(c))}
+	if c.Text(name) == defaultRetention {
+		r.CountMax = defaultSnapshots
+	}
+	return r
+}

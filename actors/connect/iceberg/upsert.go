@@ -1,0 +1,325 @@
+package iceberg
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
+)
+
+// The writer keeps no index from keys to rows, which every other commit to the table would invalidate. A commit scans
+// the keys of all data files for those that the batch has changed. Files never change, so their keys are cached.
+const (
+	changesMax    = 500_000   // keys of a batch, and deletes that are remembered after it
+	cachedKeysMax = 8_000_000 // rows of 32 bytes; the keys of further files are read at each commit
+)
+
+type keyHash [16]byte
+
+// rowKey is the key of a row, and what orders it.
+type rowKey struct {
+	hash      keyHash
+	timestamp int64
+	partition int32
+}
+
+// outlasts reports whether a row stays although another record with its key is read after it. Offsets order the records
+// of one partition. Across partitions only timestamps do.
+func (k rowKey) outlasts(later rowKey) bool {
+	return k.partition != later.partition && k.timestamp > later.timestamp
+}
+
+// change is the last record of the batch with a key.
+type change struct {
+	rowKey
+	file     *file // nil for a delete, and while the row is incomplete
+	position int64
+}
+
+// upserts keeps one row for each key. Its methods without a context accept nil.
+type upserts struct {
+	*writer
+	changes   map[keyHash]change
+	truncated bool               // the batch deletes all rows of the table
+	deletes   map[keyHash]rowKey // of earlier batches, in a topic with several partitions
+	keys      map[string][]rowKey
+	cached    int
+	incompleteRows
+
+	// tombstoneAge is delete.retention.ms of a compacted topic, and otherwise -1. If the table was not flushed for that
+	// long, compaction may have removed tombstones up to the time behindUntil.
+	tombstoneAge, flushed, behindUntil int64
+}
+
+func newUpserts(w *writer, topic connect.Config, flushed int64) *upserts {
+	u := &upserts{
+		writer: w, changes: map[keyHash]change{}, deletes: map[keyHash]rowKey{}, keys: map[string][]rowKey{},
+		tombstoneAge: -1, flushed: flushed,
+	}
+	if isCompacted(topic) {
+		u.tombstoneAge = topic.Int("delete.retention.ms")
+	}
+	return u
+}
+
+func (u *upserts) isFull() bool {
+	return u != nil && (len(u.changes) >= changesMax || u.incompleteBytes >= bufferExtra)
+}
+
+func (u *upserts) checkBehind() {
+	if u.flushed > 0 && u.tombstoneAge >= 0 && now()-u.flushed > max(u.tombstoneAge, 2*intervalOf(u.task.Config)) {
+		u.behindUntil = now()
+	}
+}
+
+func (u *upserts) noteFlush() {
+	if u != nil {
+		u.checkBehind()
+		u.flushed = now()
+	}
+}
+
+// noteGap is told of a record that does not have the next offset.
+func (u *upserts) noteGap(r *columns.Row) {
+	if u.checkBehind(); r.Timestamp <= u.behindUntil && len(u.table.Data) > 0 {
+		u.warn("the table was behind for longer than delete.retention.ms, so it may have rows whose tombstones were " +
+			"compacted away: " + startOver)
+	}
+}
+
+var errNoKey = errors.New("the record has no key, and the table is in upsert mode")
+
+func (u *upserts) add(ctx context.Context, v value, r *columns.Row) (err error) {
+	debezium := isEnvelope(v.shape)
+	if v.shape != nil && u.table.Properties[keysKey] == "" {
+		if err := u.setProperty(ctx, keysKey, map[bool]string{true: bySchema, false: asBytes}[debezium]); err != nil {
+			return err
+		}
+	}
+	if debezium {
+		if v, err = rowOf(v); errors.Is(err, errTruncate) {
+			return u.truncate()
+		} else if err != nil {
+			return unfit(err)
+		}
+	}
+	if r.Key == nil {
+		return unfit(errNoKey)
+	}
+	var row *connect.Struct
+	if v.data != nil {
+		if row, err = u.project(ctx, v, r); err != nil { // which may commit the batch
+			return err
+		}
+	}
+	key := rowKey{timestamp: r.Timestamp, partition: r.Partition}
+	if key.hash, err = u.hash(ctx, r.Key); err != nil {
+		return err
+	}
+	earlier, changed := u.changes[key.hash]
+	if deleted, ok := u.deletes[key.hash]; !changed && ok && deleted.outlasts(key) || changed && u.stays(earlier.rowKey, key) {
+		return nil
+	}
+	latest, held := change{rowKey: key}, false
+	if debezium && row != nil {
+		held, err = u.hold(row, r, key)
+	}
+	if err == nil && row != nil && !held {
+		latest, err = u.write(row, sizeOf(r), key)
+	}
+	if err != nil {
+		return err
+	}
+	if !held {
+		delete(u.incomplete, key.hash)
+	}
+	if u.changes[key.hash] = latest; earlier.file != nil {
+		earlier.file.deleted = append(earlier.file.deleted, earlier.position)
+	}
+	return nil
+}
+
+const splitKeys = "a key has records in several partitions; their timestamps decide which is current"
+
+// stays is outlasts with a warning.
+func (u *upserts) stays(row, later rowKey) bool {
+	if row.partition != later.partition {
+		u.warn(splitKeys)
+	}
+	return row.outlasts(later)
+}
+
+func (u *upserts) write(row *connect.Struct, size int64, key rowKey) (change, error) {
+	f, err := u.rows.add(row, size, &key)
+	if err != nil {
+		return change{}, err
+	}
+	return change{key, f, int64(len(f.keys) - 1)}, nil
+}
+
+// truncate deletes all rows.
+func (u *upserts) truncate() error {
+	if len(u.starts) > 1 {
+		return &StopError{"the source table was truncated, and that event has no order among several partitions",
+			"copy the source table again, to a new topic"}
+	}
+	for _, c := range u.changes {
+		if c.file != nil {
+			c.file.deleted = append(c.file.deleted, c.position)
+		}
+	}
+	clear(u.changes)
+	u.incompleteRows, u.truncated = incompleteRows{}, true
+	return nil
+}
+
+// plan adds the deletes of the batch to its commit.
+func (u *upserts) plan(ctx context.Context, e *table.Edit) error {
+	outlasted := map[*file][]int64{}
+	for _, f := range u.table.Data {
+		if u.truncated {
+			e.Removed[f.Path] = true
+			continue
+		}
+		var replaced []int64
+		deleted, err := u.scan(ctx, f, func(h keyHash) bool { _, ok := u.changes[h]; return ok },
+			func(position int64, key rowKey) {
+				if c := u.changes[key.hash]; !u.stays(key, c.rowKey) {
+					replaced = append(replaced, position)
+				} else if c.file != nil {
+					outlasted[c.file] = append(outlasted[c.file], c.position)
+				}
+			})
+		if err == nil && replaced != nil {
+			err = u.table.Delete(e, f, append(replaced, deleted...))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, f := range u.rows.files {
+		if deleted := slices.Concat(f.deleted, outlasted[f]); deleted != nil {
+			slices.Sort(deleted)
+			if err := u.table.Delete(e, f.File, slices.Compact(deleted)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// scan visits the live rows of a data file whose keys are wanted. If there are any, it returns the deleted positions.
+func (u *upserts) scan(ctx context.Context, f format.File, wanted func(keyHash) bool, visit func(int64, rowKey),
+) (deleted []int64, _ error) {
+	if len(u.changes) == 0 {
+		return nil, nil
+	}
+	keys, err := u.keysOf(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	loaded := false
+	for position := range keys {
+		if !wanted(keys[position].hash) {
+			continue
+		}
+		if !loaded {
+			if deleted, err = u.table.Deleted(ctx, f); err != nil {
+				return nil, err
+			}
+			loaded = true
+		}
+		if _, gone := slices.BinarySearch(deleted, int64(position)); !gone {
+			visit(int64(position), keys[position])
+		}
+	}
+	return deleted, nil
+}
+
+func (u *upserts) keysOf(ctx context.Context, f format.File) ([]rowKey, error) {
+	if keys, ok := u.keys[f.Path]; ok {
+		return keys, nil
+	}
+	var ids []int
+	for _, name := range []string{columns.Key, columns.Partition, columns.Timestamp} {
+		column, _ := u.table.Schema().ByName(name)
+		if column == nil {
+			return nil, &StopError{"the table has lost its column " + name, startOver}
+		}
+		ids = append(ids, column.ID)
+	}
+	keys := make([]rowKey, f.Records)
+	err := u.table.ReadColumns(ctx, f, ids, func(_ int, row int64, v any) (err error) {
+		switch v := v.(type) {
+		case []byte:
+			keys[row].hash, err = u.hash(ctx, v)
+		case int32:
+			keys[row].partition = v
+		case int64:
+			keys[row].timestamp = v / 1000
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("finding the rows to replace: %w", err)
+	}
+	u.cache(f.Path, keys)
+	return keys, nil
+}
+
+func (u *upserts) cache(path string, keys []rowKey) {
+	if _, ok := u.keys[path]; !ok && u.cached+len(keys) <= cachedKeysMax {
+		u.keys[path], u.cached = keys, u.cached+len(keys)
+	}
+}
+
+// committed ends the batch.
+func (u *upserts) committed() {
+	if u == nil {
+		return
+	}
+	known := u.keys
+	for _, f := range u.rows.files {
+		known[f.Path] = slices.Clone(f.keys) // without the spare capacity
+	}
+	u.keys, u.cached = map[string][]rowKey{}, 0
+	for _, f := range u.table.Data {
+		if keys, ok := known[f.Path]; ok {
+			u.cache(f.Path, keys)
+		}
+	}
+	if len(u.deletes) >= changesMax {
+		clear(u.deletes)
+	}
+	for hash, c := range u.changes {
+		if c.file == nil && len(u.starts) > 1 {
+			u.deletes[hash] = c.rowKey
+		}
+	}
+	u.changes, u.truncated = map[keyHash]change{}, false
+}
+
+// keysKey is the table property that says how keys are compared. Those of Debezium are compared by their fields,
+// because their bytes change with their schema. Others are compared as bytes, as log compaction does.
+const keysKey = "troupe.key.format"
+
+func (u *upserts) hash(ctx context.Context, key []byte) (keyHash, error) {
+	if _, framed := frameOf(key, nil); u.table.Properties[keysKey] == bySchema && (framed || isEnvelopeJSON(key)) {
+		v, err := u.values.parse(ctx, u.topic+"-key", key, nil)
+		if errors.Is(err, connect.ErrRetriable) {
+			return keyHash{}, err
+		} else if err == nil && v.shape != nil {
+			if identity, err := columns.AppendIdentity(nil, v.shape, v.data); err == nil {
+				key = identity
+			}
+		}
+	}
+	sum := sha256.Sum256(key)
+	return keyHash(sum[:]), nil
+}

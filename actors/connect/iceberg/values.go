@@ -1,0 +1,297 @@
+package iceberg
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/convert"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
+	"github.com/troupe-broker/troupe/actors/connect/internal/jsonschema"
+	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/schema"
+	"github.com/troupe-broker/troupe/actors/schema/codec"
+	"github.com/troupe-broker/troupe/actors/schema/frame"
+)
+
+const (
+	// formatKey is the table property with what iceberg.value.format=auto has found. It changes only to bySchema.
+	formatKey         = "troupe.value.format"
+	bySchema, asBytes = "schema", "bytes"
+	// probesMax bounds the schema IDs that are looked up in a minute for a table of bytes, whose values may merely look
+	// as if they had one.
+	probesMax = 100
+)
+
+// value is a decoded key or value. Both fields are nil for null.
+type value struct {
+	shape *columns.Shape
+	data  any
+}
+
+var (
+	bytesShape = &columns.Shape{Kind: format.Binary}
+	textShape  = &columns.Shape{Kind: format.String, Read: func(v any) (any, error) {
+		return columns.Text().Read(string(v.([]byte)))
+	}}
+	checksums = crc32.MakeTable(crc32.Castagnoli)
+)
+
+// values decodes the keys and values of one topic.
+type values struct {
+	lake     *Lake
+	topic    string
+	envelope connect.Converter // of JSON with an embedded schema
+	json     connect.Converter
+	decoders map[reference]columns.Decoder
+	shapes   map[*connect.Schema]*columns.Shape
+	probed   map[frame.ID]bool
+	probedAt int64
+}
+
+type reference struct {
+	subject string
+	id      frame.ID
+}
+
+func newValues(lake *Lake, topic string) *values {
+	plugin, _ := connect.Plugins{Converters: convert.All}.Converter("JsonConverter") // it exists, and these are valid
+	envelope, _ := plugin.New(plugin.Settings.Filled(connect.Config{
+		"replace.null.with.default": "false", "replace.missing.with.default": "true",
+	}), false)
+	return &values{
+		lake: lake, topic: topic, envelope: envelope, json: convert.PlainJSON(), probed: map[frame.ID]bool{},
+		decoders: map[reference]columns.Decoder{}, shapes: map[*connect.Schema]*columns.Shape{},
+	}
+}
+
+// raw returns the bytes of a record. They are copies, since a row would otherwise keep a whole fetch in memory.
+func (v *values) raw(source *connect.Record) *columns.Row {
+	r := &record.Record{
+		Offset: source.Offset, Timestamp: source.Timestamp, Key: v.bytes(source.Key), Value: v.bytes(source.Value),
+	}
+	if !source.Timed() {
+		r.Timestamp = record.NoTimestamp
+	}
+	for _, h := range source.Headers {
+		r.Headers = append(r.Headers, record.Header{Key: h.Key, Value: v.bytes(h.Value)})
+	}
+	return &columns.Row{Partition: source.Original.Partition, Record: r}
+}
+
+// bytes returns what a converter has decoded as JSON.
+func (v *values) bytes(d connect.Data) []byte {
+	switch data := d.Value.(type) {
+	case nil:
+		return nil
+	case []byte:
+		return bytes.Clone(data)
+	case string:
+		return append([]byte{}, data...)
+	}
+	b, err := v.json.Write("", d)
+	if err != nil {
+		return []byte(connect.TextOf(d.Value))
+	}
+	return b
+}
+
+func fingerprintOf(source *connect.Record, r *columns.Row) rules.Fingerprint {
+	f := rules.Fingerprint{Offset: r.Offset, Timestamp: r.Timestamp}
+	if _, raw := source.Value.Value.([]byte); raw {
+		f.CRC = crc32.Checksum(r.Value, checksums)
+	}
+	return f
+}
+
+// isConverted reports whether a converter has given a value a schema other than that of plain bytes or text.
+func isConverted(d connect.Data) bool {
+	return d.Schema != nil && (d.Schema.Name != "" || d.Schema.Type != connect.TypeBytes && d.Schema.Type != connect.TypeString)
+}
+
+func lastHeader(r *columns.Row, name string) []byte {
+	for _, h := range slices.Backward(r.Headers) {
+		if h.Key == name {
+			return h.Value
+		}
+	}
+	return nil
+}
+
+// valueOf decodes a record's value in the table's format.
+func (w *writer) valueOf(ctx context.Context, source *connect.Record, r *columns.Row) (value, error) {
+	if r.Value == nil {
+		return value{}, nil
+	}
+	kind := w.task.Config.Text(formatSetting)
+	if kind == auto {
+		if kind = w.table.Properties[formatKey]; kind != bySchema {
+			var err error
+			if kind, err = w.detect(ctx, source, r); err == nil {
+				err = w.setProperty(ctx, formatKey, kind)
+			}
+			if err != nil {
+				return value{}, err
+			}
+		}
+	}
+	switch kind {
+	case asBytes:
+		return value{bytesShape, r.Value}, nil
+	case bySchema:
+		v, err := w.values.decode(ctx, source.Value, r)
+		return v, unfit(err)
+	}
+	return value{textShape, r.Value}, nil
+}
+
+// detect returns bySchema if the topic has a subject, or the value is a struct with a schema. The subject is looked up
+// for the first value, and for each new schema ID.
+func (w *writer) detect(ctx context.Context, source *connect.Record, r *columns.Row) (string, error) {
+	v, first := w.values, w.table.Properties[formatKey] == ""
+	if now()-v.probedAt > 60_000 {
+		v.probedAt = now()
+		clear(v.probed)
+	}
+	id, framed := frameOf(r.Value, lastHeader(r, frame.ValueHeader))
+	probe := framed && !v.probed[id] && len(v.probed) < probesMax
+	if probe || isConverted(source.Value) || isEnvelopeJSON(r.Value) {
+		decoded, err := v.decode(ctx, source.Value, r)
+		if errors.Is(err, connect.ErrRetriable) {
+			return "", err
+		} else if err == nil && decoded.shape != nil && (!framed || decoded.shape.Kind == format.Struct) {
+			return bySchema, nil
+		} else if first && framed && (errors.Is(err, codec.ErrUnknownID) || errors.Is(err, errNoRegistry)) && id.Number > 0 {
+			w.warn("the first value seems to have a schema ID that the registry does not know: check " + registryURL)
+		}
+	}
+	if v.lake.registry == nil || !probe && !first {
+		return asBytes, nil
+	}
+	_, err := v.lake.registry.SubjectVersions(ctx, v.topic+"-value")
+	if refused, ok := errors.AsType[*sr.ResponseError](err); ok && refused.StatusCode == http.StatusNotFound {
+		v.probed[id] = framed
+		return asBytes, nil
+	} else if err != nil {
+		return "", connect.Retriable(fmt.Errorf("schema registry: %w", err))
+	}
+	return bySchema, nil
+}
+
+func frameOf(data, header []byte) (frame.ID, bool) {
+	if header == nil && (len(data) == 0 || data[0] > 1) { // saves the error
+		return frame.ID{}, false
+	}
+	id, _, err := frame.Split(data, header)
+	return id, err == nil
+}
+
+// isEnvelopeJSON looks at the first member only. JsonConverter writes the schema first, and people may not.
+func isEnvelopeJSON(b []byte) bool {
+	b, ok := bytes.CutPrefix(bytes.TrimLeft(b, " \t\r\n"), []byte("{"))
+	b = bytes.TrimLeft(b, " \t\r\n")
+	return ok && (bytes.HasPrefix(b, []byte(`"schema"`)) || bytes.HasPrefix(b, []byte(`"payload"`)))
+}
+
+var errNoRegistry = errors.New("the value has a schema ID, and " + registryURL + " is not set")
+
+// decode returns a value by the schema that a converter has given it, or that it has.
+func (v *values) decode(ctx context.Context, d connect.Data, r *columns.Row) (value, error) {
+	if isConverted(d) {
+		return v.converted(d)
+	}
+	return v.parse(ctx, v.topic+"-value", r.Value, lastHeader(r, frame.ValueHeader))
+}
+
+func (v *values) parse(ctx context.Context, subject string, data, header []byte) (value, error) {
+	if header == nil && isEnvelopeJSON(data) {
+		d, err := v.envelope.Read(v.topic, data)
+		if err != nil {
+			return value{}, err
+		}
+		return v.converted(d)
+	}
+	id, payload, err := frame.Split(data, header)
+	if err != nil {
+		return value{}, err
+	}
+	decode := v.decoders[reference{subject, id}]
+	if decode == nil {
+		if decode, err = v.resolve(ctx, subject, id); err != nil {
+			return value{}, err
+		}
+		remember(v.decoders, reference{subject, id}, decode)
+	}
+	shape, decoded, err := decode(payload)
+	if err != nil {
+		return value{}, fmt.Errorf("schema id %s: %w", id, err)
+	} else if decoded == nil {
+		return value{}, nil
+	}
+	return value{shape, decoded}, nil
+}
+
+func (v *values) converted(d connect.Data) (_ value, err error) {
+	if d.Value == nil {
+		return value{}, nil
+	} else if d.Schema == nil {
+		return value{}, errors.New("the value has no schema")
+	}
+	shape := v.shapes[d.Schema]
+	if shape == nil {
+		if shape, err = columns.FromConnect(d.Schema); err != nil {
+			return value{}, err
+		}
+		remember(v.shapes, d.Schema, shape)
+	}
+	return value{shape, d.Value}, nil
+}
+
+// resolve returns a decoder that fails if the schema is known and cannot be used.
+func (v *values) resolve(ctx context.Context, subject string, id frame.ID) (columns.Decoder, error) {
+	if v.lake.schemas == nil {
+		return nil, errNoRegistry
+	}
+	s, err := v.lake.schemas.Resolve(ctx, subject, id)
+	if errors.Is(err, codec.ErrRegistry) {
+		return nil, connect.Retriable(err)
+	} else if err != nil {
+		return nil, err
+	}
+	decode, err := v.decoderOf(s)
+	if err != nil {
+		return func([]byte) (*columns.Shape, any, error) { return nil, nil, err }, nil
+	}
+	return decode, nil
+}
+
+func (v *values) decoderOf(s *codec.Schema) (columns.Decoder, error) {
+	switch s.Type() {
+	case schema.Avro:
+		return columns.AvroDecoder(s.Schema)
+	case schema.Protobuf:
+		return columns.ProtobufDecoder(s.Schema)
+	}
+	model, err := s.JSONModel(s.References)
+	if err != nil {
+		return nil, err
+	}
+	reader, err := jsonschema.NewReader(model, jsonschema.ReadOptions{NonRequired: jsonschema.AllOptional})
+	return func(payload []byte) (*columns.Shape, any, error) {
+		d, err := reader.Read(payload)
+		if err != nil {
+			return nil, nil, err
+		}
+		decoded, err := v.converted(d)
+		return decoded.shape, decoded.data, err
+	}, err
+}

@@ -1,0 +1,359 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
+
+// Table properties.
+const (
+	topicKey   = "troupe.topic"
+	topicIDKey = "troupe.topic.id"
+	modeKey    = "troupe.mode"
+)
+
+// writer writes one topic to its table.
+type writer struct {
+	lake   *Lake
+	task   connect.SinkTask
+	topic  string
+	name   catalog.Name
+	values *values
+
+	topicID    string
+	starts     []connect.OffsetRange // of all partitions, for a table that does not exist yet
+	partitions map[int32]*progress
+
+	table   *table.Table // nil until it exists
+	rows    *buffer
+	binding *binding
+	upserts *upserts // nil in append mode
+	dead    deadLetters
+	batch   batch
+
+	commits, failures int64
+	maintenanceError  error
+}
+
+// progress is how far a partition is. Invariant: committed <= read.Next, and the batch has the records between.
+type progress struct {
+	committed int64
+	read      rules.Position
+}
+
+func newWriter(lake *Lake, task connect.SinkTask, topic string) *writer {
+	name := cmp.Or(task.Config.Text(tableName), strings.ReplaceAll(topic, ".", "_"))
+	return &writer{
+		lake: lake, task: task, topic: topic, name: catalog.Name{Namespace: lake.namespace, Table: name},
+		values: newValues(lake, topic), partitions: map[int32]*progress{},
+	}
+}
+
+// open adds partitions, and their first offsets to starts.
+func (w *writer) open(ctx context.Context, partitions []int32, starts map[connect.Partition]int64) (err error) {
+	if err = w.checkTopic(ctx); err != nil {
+		return err
+	}
+	if w.table != nil {
+		err = w.table.Refresh(ctx)
+	} else if err = w.load(ctx); errors.Is(err, catalog.ErrNoTable) {
+		err = nil
+	}
+	if err != nil {
+		return err
+	}
+	if w.starts, err = w.task.Topics.Offsets(ctx, w.topic); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(w.starts, func(r connect.OffsetRange) bool { return r.Start < 0 }); i >= 0 && w.table == nil {
+		return connect.Retriable(fmt.Errorf("partition %d of the topic is unavailable", i))
+	}
+	for _, partition := range partitions {
+		log := connect.OffsetRange{Start: -1, End: -1}
+		if int(partition) < len(w.starts) {
+			log = w.starts[partition]
+		}
+		if starts[connect.Partition{Topic: w.topic, Partition: partition}], err = w.begin(partition, log); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// begin returns the offset at which a partition is read.
+func (w *writer) begin(partition int32, log connect.OffsetRange) (int64, error) {
+	at := rules.Position{Next: max(0, log.Start)}
+	if w.table != nil {
+		at = w.table.Checkpoint.Offsets[partition]
+	}
+	w.partitions[partition] = &progress{committed: at.Next, read: at}
+	switch {
+	case log.End >= 0 && at.Next > log.End:
+		return 0, &StopError{fmt.Sprintf("the table has partition %d up to offset %d, but its log ends at %d: "+
+			"the log has lost records, or was restored from a backup", partition, at.Next, log.End), startOver}
+	case at.Next < log.Start:
+		return log.Start, w.deleted(partition, log.Start)
+	case at.Last != nil && at.Last.Offset >= log.Start:
+		return at.Last.Offset, nil
+	}
+	return at.Next, nil
+}
+
+// deleted moves a partition to its log start offset.
+func (w *writer) deleted(partition int32, start int64) error {
+	at := w.partitions[partition]
+	if start <= at.read.Next {
+		return nil
+	}
+	gap := fmt.Sprintf("offsets %d to %d of partition %d were deleted from the topic before the table had them",
+		at.read.Next, start-1, partition)
+	switch {
+	case w.table == nil:
+		at.committed = start
+	case w.task.Config.Text(onDataLoss) != "continue":
+		return &StopError{gap, "set " + onDataLoss + "=continue to accept the loss, or " + startOver}
+	default:
+		w.batch.skipped += start - at.read.Next
+		w.warn(gap)
+	}
+	at.read = rules.Position{Next: start}
+	return nil
+}
+
+// warn keeps a warning with the table.
+func (w *writer) warn(text string) {
+	if !slices.Contains(w.batch.warnings, text) && !slices.Contains(w.table.Checkpoint.Warnings, text) {
+		w.batch.warnings = append(w.batch.warnings, text)
+		connect.Warn(w.task.Log, "table %s: %s", w.name, text)
+	}
+}
+
+// checkTopic makes sure that all records so far are of one topic.
+func (w *writer) checkTopic(ctx context.Context) error {
+	id, err := w.task.Topics.ID(ctx, w.topic)
+	if w.topicID == "" {
+		w.topicID = id
+	}
+	if err == nil && id != w.topicID {
+		return fmt.Errorf("%w: the topic was deleted and created again", rules.ErrFenced)
+	}
+	return err
+}
+
+// openTable refuses a table that is not the topic's.
+func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table, error) {
+	c := table.Config{
+		Catalog: w.lake.catalog, Files: w.lake.files, Name: name, Retention: retentionOf(w.task.Config),
+		Target: w.task.Config.Int("iceberg.target.file.bytes"),
+	}
+	return table.Open(ctx, c, func(m *format.Metadata) error {
+		problem := "the table " + name.String()
+		switch p := m.Properties; {
+		case p[topicIDKey] == w.topicID:
+			return nil
+		case p[topicIDKey] == "":
+			problem += " exists and was not created for a topic"
+		case p[topicKey] == w.topic:
+			problem += " belongs to an earlier topic of this name, which was deleted"
+		default:
+			problem += " belongs to another topic"
+		}
+		return &StopError{problem, startOver + ", or drop that table"}
+	})
+}
+
+func (w *writer) load(ctx context.Context) error {
+	t, err := w.openTable(ctx, w.name)
+	if err != nil {
+		return err
+	}
+	mode, wanted := t.Properties[modeKey], w.task.Config.Text(modeSetting)
+	if wanted != auto && wanted != mode {
+		return &StopError{fmt.Sprintf("the table was created in %s mode, and %s is %s", mode, modeSetting, wanted),
+			"set " + modeSetting + " back, or " + startOver}
+	}
+	if mode == upsertMode {
+		settings, err := w.task.Topics.Settings(ctx, w.topic)
+		if err != nil {
+			return err
+		}
+		w.upserts = newUpserts(w, settings, t.Checkpoint.Time)
+	}
+	w.table, w.rows = t, newBuffer(w, t, t)
+	return nil
+}
+
+// createTable creates a table of the topic for rows of a shape.
+func (w *writer) createTable(ctx context.Context, name catalog.Name, row *columns.Shape, mode string,
+	c rules.Checkpoint,
+) error {
+	schema, err := columns.NewSchema(row)
+	if err != nil {
+		return err
+	}
+	return w.lake.catalog.Create(ctx, name, schema, map[string]string{
+		topicKey: w.topic, topicIDKey: w.topicID, modeKey: mode, rules.CheckpointKey: c.Encode(),
+		"write.parquet.compression-codec": "zstd",
+	})
+}
+
+// create creates the table for its first records.
+func (w *writer) create(ctx context.Context, records []connect.Record) error {
+	mode, err := w.chooseMode(ctx, records)
+	if err != nil {
+		return err
+	}
+	c := rules.Checkpoint{Offsets: map[int32]rules.Position{}}
+	for partition, log := range w.starts {
+		c.Offsets[int32(partition)] = rules.Position{Next: log.Start}
+	}
+	for partition, at := range w.partitions {
+		c.Offsets[partition] = rules.Position{Next: at.committed}
+	}
+	if err := w.createTable(ctx, w.name, columns.RowShape(nil), mode, c); err != nil {
+		return err
+	}
+	if err = w.load(ctx); errors.Is(err, catalog.ErrNoTable) {
+		return connect.Retriable(err)
+	}
+	return err
+}
+
+func (w *writer) chooseMode(ctx context.Context, records []connect.Record) (string, error) {
+	if mode := w.task.Config.Text(modeSetting); mode != auto {
+		return mode, nil
+	}
+	settings, err := w.task.Topics.Settings(ctx, w.topic)
+	if err != nil || isCompacted(settings) {
+		return upsertMode, err
+	}
+	i := slices.IndexFunc(records, func(r connect.Record) bool { return r.Topic == w.topic && r.Value.Value != nil })
+	if kind := w.task.Config.Text(formatSetting); i < 0 || kind != auto && kind != bySchema {
+		return appendMode, nil
+	}
+	r := w.values.raw(&records[i])
+	v, err := w.values.decode(ctx, records[i].Value, r)
+	if errors.Is(err, connect.ErrRetriable) {
+		return "", err
+	} else if err == nil && r.Key != nil && isEnvelope(v.shape) {
+		return upsertMode, nil
+	}
+	return appendMode, nil
+}
+
+func isCompacted(topic connect.Config) bool {
+	return slices.Contains(topic.List("cleanup.policy"), "compact")
+}
+
+// put takes the first of the records. It may be called again for the same one after an error.
+func (w *writer) put(ctx context.Context, records []connect.Record) error {
+	source := &records[0]
+	at := w.partitions[source.Original.Partition]
+	r := w.values.raw(source)
+	fingerprint := fingerprintOf(source, r)
+	if source.Offset < at.read.Next {
+		if last := at.read.Last; last != nil && last.Offset == source.Offset && !last.Matches(fingerprint) {
+			return &StopError{fmt.Sprintf("offset %d of partition %d is not the record that the table has: the log "+
+				"has lost records, or was restored from a backup", source.Offset, r.Partition), startOver}
+		}
+		return nil
+	}
+	if w.table == nil {
+		if err := w.create(ctx, records); err != nil {
+			return err
+		}
+	}
+	if err := w.makeRoom(ctx); err != nil {
+		return err
+	}
+	if w.upserts != nil && source.Offset > at.read.Next {
+		w.upserts.noteGap(r)
+	}
+	err := w.add(ctx, source, r)
+	if unfit, ok := errors.AsType[unfitError](err); ok {
+		err = w.reject(ctx, r, unfit.error)
+	}
+	if err == nil {
+		at.read = rules.Position{Next: source.Offset + 1, Last: &fingerprint}
+	}
+	return err
+}
+
+// unfitError blames the record, which goes to the dead-letter table.
+type unfitError struct{ error }
+
+// unfit blames the record for any error that will not pass.
+func unfit(err error) error {
+	if err == nil || errors.Is(err, connect.ErrRetriable) {
+		return err
+	}
+	return unfitError{err}
+}
+
+// add changes the batch only if it succeeds.
+func (w *writer) add(ctx context.Context, source *connect.Record, r *columns.Row) error {
+	v, err := w.valueOf(ctx, source, r)
+	if err != nil {
+		return err
+	}
+	if w.upserts != nil {
+		return w.upserts.add(ctx, v, r)
+	}
+	row, err := w.project(ctx, v, r)
+	if err == nil {
+		_, err = w.rows.add(row, sizeOf(r), nil)
+	}
+	return err
+}
+
+// discard releases the memory of the batch.
+func (w *writer) discard() {
+	w.rows.reset()
+	w.dead.rows.reset()
+}
+
+func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
+	s := protocol.TableStatus{
+		Topic: w.topic, Namespace: w.name.Namespace, Name: w.name.Table, External: w.lake.external,
+		State: protocol.TableWaiting, Interval: intervalOf(w.task.Config), Commits: w.commits, CommitFailures: w.failures,
+	}
+	offsets := map[int32]int64{}
+	for partition, at := range w.partitions {
+		offsets[partition] = at.committed
+	}
+	t := w.table
+	if t == nil {
+		return s, offsets
+	}
+	for partition, at := range t.Checkpoint.Offsets {
+		offsets[partition] = at.Next
+	}
+	s.State, s.Location, s.Metadata, s.Mode = protocol.TableRunning, t.Location, t.File, t.Properties[modeKey]
+	s.Rows, s.Bytes = t.Usage()
+	s.Files, s.Skipped, s.LastCommit = int64(len(t.Data)), t.Checkpoint.Skipped, t.Checkpoint.Time
+	if s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings); w.maintenanceError != nil {
+		s.Warnings = append(s.Warnings, "maintenance failed: "+w.maintenanceError.Error())
+	}
+	if d := w.dead.table; d != nil {
+		s.DeadLetters, _ = d.Usage()
+		if s.DeadLetterLocation = d.Location; s.External {
+			s.DeadLetterLocation = d.File
+		}
+	}
+	return s, offsets
+}
+
+func now() int64 { return time.Now().UnixMilli() }
