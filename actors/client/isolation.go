@@ -70,3 +70,9 @@ func appendRecords(out []protocol.Record, b record.Batch, from int64) ([]protoco
 	})
 	return out, err
 }
+
+// Decode returns the records of a successful fetch as a consumer sees them, and the offset of the next fetch.
+func Decode(m *protocol.RecordsFetched) (records []protocol.Record, next int64, err error) {
+	records, rest, err := decode(m.Batches, m.Offset, m.Aborted)
+	return records, min(m.Next, rest), err
+}

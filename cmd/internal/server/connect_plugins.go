@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/connect/file"
 	"github.com/troupe-broker/troupe/actors/connect/generator"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg"
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/mysql"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
@@ -26,6 +27,7 @@ func Plugins(a *shell.App) connect.Plugins {
 		Connectors: slices.Concat(
 			a.ExtraPlugins.Connectors,
 			[]connect.Plugin{postgres.Plugin, mysql.Plugin, sql.Source, sql.Sink, s3.Source, s3.Sink, file.Source, file.Sink, generator.Source, web.Source, web.Sink},
+			[]connect.Plugin{iceberg.Sink},
 			mirror.Login(a.Login).Plugins(),
 		),
 		Converters: append(slices.Concat(a.ExtraPlugins.Converters, convert.All),

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
+	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -16,3 +17,5 @@ const withConnect = false
 func Plugins(a *shell.App) connect.Plugins {
 	return connect.Plugins{Connectors: mirror.Login(a.Login).Plugins(), Converters: convert.All}
 }
+
+func (b *broker) newTables(env.Clock) tableWriter { return tableWriter{} }

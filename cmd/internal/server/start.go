@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/raft"
@@ -187,6 +189,21 @@ func runBroker(a *shell.App, ctx context.Context, o *startOptions) (err error) {
 	})
 }
 
+// tableWriter writes a node's Iceberg tables.
+type tableWriter struct {
+	statuses func() []protocol.TableStatus // nil if it cannot
+	run      func(context.Context, *node.Node)
+}
+
+func (w tableWriter) start(n *node.Node) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	if w.run != nil {
+		running.Go(func() { w.run(ctx, n) })
+	}
+	return func() { cancel(); running.Wait() }
+}
+
 // broker is a node to be run, with its log.
 type broker struct {
 	settings  *config.Broker
@@ -228,9 +245,11 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	if err != nil {
 		return err
 	}
-	n, err := node.Start(ctx, osenv.New(), node.Config{Settings: settings, Version: shell.Version, Logger: log,
+	world := osenv.New()
+	tables := b.newTables(world.Clock)
+	n, err := node.Start(ctx, world, node.Config{Settings: settings, Version: shell.Version, Logger: log,
 		Loggers: b.loggers, ExpectsUser: b.firstUser, NewClusterID: b.deployment.ClusterID,
-		Restore: b.restoring.config(),
+		Restore: b.restoring.config(), Tables: tables.statuses,
 		Schemas: state.New(), SchemaValidator: validate.New, Services: append(b.services(), b.consoleServices()...)})
 	if err != nil {
 		return startFailure(err, settings)
@@ -242,7 +261,7 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	if urls := n.ServiceURLs(catalogSetting); len(urls) > 0 {
 		log.Info("Iceberg catalog listening", slog.Any("urls", urls))
 	}
-	stopConsole := b.startConsole(n)
+	stopConsole, stopTables := b.startConsole(n), tables.start(n)
 	warnOfReaders(log, settings) // they are ours: nobody is told to change somebody else's
 	log.Info("ready", slog.Int64("ms", time.Since(began).Milliseconds()), slog.String("version", shell.Version), slog.Any("kafka", n.KafkaAddresses()),
 		slog.Any("http", n.HTTPAddresses()), slog.String("cluster", n.ClusterID()), slog.Int("node", int(settings.NodeID)), slog.Any("dirs", settings.LogDirs))
@@ -260,6 +279,7 @@ func (b *broker) serve(ctx context.Context, ready func(context.Context, *node.No
 	signal.Reset(syscall.SIGINT, syscall.SIGTERM) // a second signal ends the process at once
 	log.Info("stopping")
 	stopConsole()
+	stopTables()
 	b.worker.stop() // which commits what its tasks did
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), StopTimeout)
 	defer cancel()
