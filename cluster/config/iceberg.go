@@ -149,7 +149,7 @@ func (b *Broker) checkIceberg() error {
 	set := slices.DeleteFunc([]string{icebergToken, icebergCredential, icebergSigning}, func(key string) bool {
 		return b.String(key) == ""
 	})
-	if len(set) > 1 {
+	if len(set) > 1 && b.String(IcebergRESTURL) != "" {
 		return &Invalid{Key: set[1], Conflict: true, Reason: set[0] + " contradicts " + set[1] + ": remove one of them"}
 	}
 	return nil

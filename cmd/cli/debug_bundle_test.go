@@ -56,6 +56,9 @@ func TestNoSecretIsInABundle(t *testing.T) {
 		if k.Name == config.BackupKey {
 			value += "-of-32-characters"
 		}
+		if k.Check(value) != nil && strings.HasPrefix(k.Name, config.IcebergPrefix) {
+			value = "user:" + value
+		}
 		if k.Name == "tracing.headers" {
 			value = "Authorization=" + value
 		}
