@@ -68,7 +68,7 @@ func TestTheStatusOfAnIcebergTableReachesOperators(t *testing.T) {
 	}
 	status.Store(new(s))
 	o.expect("topic describe a.b", 0, "lag 3 offsets, for 3m20s", "rows 7,", "!dlq",
-		"SELECT * FROM iceberg_scan('/o''bucket/a b') LIMIT 10;")
+		"SELECT * FROM iceberg_scan('/o''bucket/a%20b') LIMIT 10;")
 	o.expect("why a.b", 0, "nothing is wrong")
 
 	s.External, s.DeadLetters, s.Skipped, s.Warnings = true, 2, 5, []string{"bucket warning"}

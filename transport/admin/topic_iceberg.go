@@ -1,11 +1,9 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -137,10 +135,7 @@ func scanQuery(location string) string {
 	if location == "" {
 		return ""
 	}
-	if path, ok := strings.CutPrefix(location, "file://"); ok {
-		unescaped, _ := url.PathUnescape(path)
-		location = cmp.Or(unescaped, path)
-	}
+	location = strings.TrimPrefix(location, "file://") // Iceberg does not percent-encode its locations
 	return "SELECT * FROM iceberg_scan('" + strings.ReplaceAll(location, "'", "''") + "') LIMIT 10;"
 }
 
