@@ -29,6 +29,7 @@ type demoRun struct {
 	SourcePID int `json:"source_pid"`
 
 	RemoteBytes int64 `json:"remote_bytes"` // of a topic
+	Iceberg     struct{ Rows int64 }
 }
 
 // startDemo starts the demo with its first port in use and with variables that would stop a broker or a client.
@@ -87,10 +88,10 @@ func (d *demoRun) awaitVerified() {
 	}
 }
 
-func (d *demoRun) remoteBytes(topic string) int64 {
+func (d *demoRun) topic(name string) demoRun {
 	api := demoRun{t: d.t, url: strings.TrimSuffix(d.url, "/demo")}
-	api.request("GET", "/topics/"+topic, http.StatusOK, nil)
-	return api.RemoteBytes
+	api.request("GET", "/topics/"+name, http.StatusOK, nil)
+	return api
 }
 
 // end sends a signal and checks that no process and no file remains.
@@ -130,7 +131,8 @@ func TestDemoLosesNoRecordWhenANodeIsKilled(t *testing.T) {
 	d.request("POST", "/nodes/1/restart", http.StatusOK, nil)
 	d.await("recovery", func() bool { return d.Nodes[0].State == "running" })
 	d.awaitVerified()
-	d.await("records in the object store", func() bool { return d.remoteBytes("page-views") > 0 })
+	d.await("records in the object store", func() bool { return d.topic("page-views").RemoteBytes > 0 })
+	d.await("rows in the table", func() bool { return d.topic("orders").Iceberg.Rows > 0 })
 	d.end(syscall.SIGINT)
 }
 

@@ -60,8 +60,16 @@ func createTopics(ctx context.Context, client *kgo.Client) error {
 		}
 		return nil
 	}
-	if err := cmp.Or(create(1, nil, ordersTopic, revenueTopic, deadTopic, signupsTopic), create(partitions, nil,
-		countsTopic, logsTopic, alertsTopic, metricsTopic, positionsTopic, probesTopic, paymentsTopic)); err != nil {
+	var table map[string]*string
+	if withConnect { // otherwise the binary has no table writer
+		table = map[string]*string{
+			"iceberg.enable": new("true"), "iceberg.commit.interval.ms": new("5000"),
+			"iceberg.snapshot.retention.ms": new("300000"),
+		}
+	}
+	if err := cmp.Or(create(1, table, ordersTopic), create(1, nil, revenueTopic, deadTopic, signupsTopic),
+		create(partitions, nil, countsTopic, logsTopic, alertsTopic, metricsTopic, positionsTopic, probesTopic,
+			paymentsTopic)); err != nil {
 		return err
 	}
 	// Short segments and a short local retention move the local start within the demo's first minute.
