@@ -24,9 +24,11 @@ const (
 	troupeWriter, troupeSink, javaSink = "troupe broker", "troupe connect", "java connect"
 	perCPUSecond                       = "MB/CPU s"
 
-	icebergRegistry     = "http://127.0.0.1:21281"
-	icebergTroupeWorker = "127.0.0.1:21283"
-	icebergJavaWorker   = "127.0.0.1:21284"
+	icebergBroker       = "127.0.0.1:24280"
+	icebergRegistry     = "http://127.0.0.1:24281"
+	icebergHTTP         = "127.0.0.1:24282" // has /debug/pprof
+	icebergTroupeWorker = "127.0.0.1:24283"
+	icebergJavaWorker   = "127.0.0.1:24284"
 
 	// backfillCommitMs is short, because a writer may wait that long before it commits the end of a backfill.
 	backfillCommitMs = "5000"
@@ -55,6 +57,10 @@ func (r *run) table(name string) hadoopTable {
 	return hadoopTable(filepath.Join(r.warehouse(), "kafka", name))
 }
 
+func (r *run) icebergSubject() process.Subject {
+	return supervised(process.Troupe(r.binary, icebergBroker, icebergHTTP), r.overrides)
+}
+
 func (r *run) icebergSettings() map[string]string {
 	return merged(atOnce, map[string]string{
 		"schema.registry.listeners": icebergRegistry, "iceberg.storage.url": r.warehouseURL(),
@@ -66,7 +72,7 @@ func (r *run) withWarehouse(measure func(*process.Broker, *client) error) error 
 	if err := errors.Join(r.requireSpace(2*r.icebergMB*1e6), os.RemoveAll(r.warehouse())); err != nil {
 		return err
 	}
-	return r.with(variant{Subject: r.troupe}, r.icebergSettings(), measure)
+	return r.with(variant{Subject: r.icebergSubject()}, r.icebergSettings(), measure)
 }
 
 // tableWriter is a process that copies a backlog into a new table on request.
@@ -88,7 +94,7 @@ func brokerWriter(b *process.Broker, topic string) *tableWriter {
 }
 
 func alterTopic(topic string, settings map[string]string) error {
-	admin, err := kadm.NewOptClient(kgo.SeedBrokers(troupeAddr))
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(icebergBroker))
 	if err != nil {
 		return err
 	}
@@ -206,7 +212,7 @@ func (r *run) icebergMemoryRow() error {
 		}
 		filled.Stop()
 		return r.interleave(icebergMemory, []turn{{label: troupeWriter, measure: func() (sample, error) {
-			broker, err := process.Start(r.troupe, r.data(), r.icebergSettings())
+			broker, err := process.Start(r.icebergSubject(), r.data(), r.icebergSettings())
 			if err != nil {
 				return nil, err
 			}
@@ -225,7 +231,7 @@ func (r *run) icebergMemoryRow() error {
 }
 
 func awaitServed(topic string) error {
-	admin, err := dial(troupeAddr)
+	admin, err := dial(icebergBroker)
 	if err != nil {
 		return err
 	}

@@ -83,7 +83,7 @@ func (r *run) startSink(
 	label string, worker process.Subject, config func(table string) map[string]string,
 ) (*tableWriter, error) {
 	group := productOf(label) + "-worker"
-	settings := map[string]string{"bootstrap.servers": troupeAddr, "group.id": group}
+	settings := map[string]string{"bootstrap.servers": icebergBroker, "group.id": group}
 	for _, topic := range []string{"config", "offset", "status"} {
 		settings[topic+".storage.topic"], settings[topic+".storage.replication.factor"] = group+"-"+topic, "1"
 	}

@@ -129,6 +129,6 @@ func fillOrders(admin *client, topic string, partitions int32, bytes int64) (*ba
 }
 
 func orderProducer(topic string) (*kgo.Client, error) {
-	return kgo.NewClient(kgo.SeedBrokers(troupeAddr), kgo.DefaultProduceTopic(topic),
+	return kgo.NewClient(kgo.SeedBrokers(icebergBroker), kgo.DefaultProduceTopic(topic),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 }
