@@ -19,6 +19,8 @@ var pure = []string{
 	"cluster/acl", "cluster/config", "cluster/controller", "cluster/image", "cluster/incident", "cluster/kraft", "cluster/placement", "cluster/quota",
 	"group/classic", "group/consumer", "group/delivery", "group/offsets", "group/assignor", "group/share", "group/tasks", "group/txn", "group/whole",
 	"cmd/internal/container", "cmd/internal/demo/verifier",
+	"actors/connect/iceberg/internal/format", "actors/connect/iceberg/internal/rules",
+	"actors/connect/iceberg/internal/columns",
 	"simulations/model",
 }
 

@@ -55,7 +55,8 @@ func (w *writer) project(ctx context.Context, v value, r *columns.Row) (*connect
 
 // isBound reports whether the binding is to the table's current layout.
 func (w *writer) isBound() bool {
-	return w.binding != nil && w.binding.layout.SchemaID == w.table.SchemaID && w.binding.layout.SpecID == w.table.SpecID
+	b := w.binding
+	return b != nil && b.layout.SchemaID == w.table.SchemaID && b.layout.SpecID == w.table.SpecID
 }
 
 // bind gives the table columns for a shape. The rows of a batch have one layout, so a new one commits the batch.

@@ -54,7 +54,8 @@ func (w *writer) seal(ctx context.Context) error {
 		return err
 	}
 	b := rules.Batch{
-		Spans: map[int32]rules.Span{}, Skipped: w.batch.skipped, Warnings: w.batch.warnings, DeadLetters: w.dead.files(),
+		Spans: map[int32]rules.Span{}, Skipped: w.batch.skipped, Warnings: w.batch.warnings,
+		DeadLetters: w.dead.files(),
 	}
 	for partition, at := range w.partitions {
 		if at.read.Next > at.committed {
@@ -173,7 +174,9 @@ func (w *writer) maintain(ctx context.Context) {
 	if d := w.dead.table; d != nil {
 		failures = append(failures, d.Compact(ctx, idle), d.Expire(ctx), d.Sweep(ctx, floor))
 	}
-	failures = slices.DeleteFunc(failures, func(err error) bool { return err == nil || errors.Is(err, rules.ErrFenced) })
+	failures = slices.DeleteFunc(failures, func(err error) bool {
+		return err == nil || errors.Is(err, rules.ErrFenced)
+	})
 	if w.maintenanceError = nil; len(failures) > 0 && ctx.Err() == nil {
 		w.maintenanceError = failures[0]
 		if errors.Is(failures[0], connect.ErrRetriable) {

@@ -63,7 +63,9 @@ type Lake struct {
 // NewLake validates a configuration. It touches neither the network nor files.
 func NewLake(c LakeConfig) (_ *Lake, err error) {
 	s := lakeSettings.Filled(c.Settings)
-	l := &Lake{namespace: s.Text("iceberg.namespace"), external: s.Text(restURL) != "", files: catalog.NewFiles(c.Store)}
+	l := &Lake{
+		namespace: s.Text("iceberg.namespace"), external: s.Text(restURL) != "", files: catalog.NewFiles(c.Store),
+	}
 	if l.registry, err = registryOf(s, c.Registry); err != nil {
 		return nil, fmt.Errorf("%s: %w", registryURL, err)
 	} else if l.registry != nil {
@@ -111,7 +113,9 @@ func registryOf(s connect.Config, own http.RoundTripper) (*sr.Client, error) {
 	} else if urls == nil {
 		return sr.NewClient(sr.HTTPClient(httpClient(own)))
 	}
-	options := []sr.ClientOpt{sr.URLs(urls...), sr.UserAgent("troupe"), sr.HTTPClient(httpClient(http.DefaultTransport))}
+	options := []sr.ClientOpt{
+		sr.URLs(urls...), sr.UserAgent("troupe"), sr.HTTPClient(httpClient(http.DefaultTransport)),
+	}
 	if user, password, ok := strings.Cut(s.Text("iceberg.schema.registry.basic.auth.user.info"), ":"); ok {
 		options = append(options, sr.BasicAuth(user, password))
 	}

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/partitioning"
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
@@ -138,9 +138,9 @@ func check(ctx context.Context, c connect.Config) map[string][]string {
 		defer lake.Close()
 		ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 		defer cancel()
-		_, _, err = lake.catalog.Read(ctx, catalog.Name{Namespace: lake.namespace, Table: cmp.Or(c[tableName], "_")})
+		_, _, err = lake.Metadata(ctx, lake.namespace, cmp.Or(c[tableName], "probe"))
 	}
-	if err == nil || errors.Is(err, catalog.ErrNoTable) {
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if c.Text(restURL) != "" {
 		return wrong(restURL, err.Error())

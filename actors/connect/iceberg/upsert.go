@@ -123,7 +123,8 @@ func (u *upserts) add(ctx context.Context, v value, r *columns.Row) (err error) 
 		return err
 	}
 	earlier, changed := u.changes[key.hash]
-	if deleted, ok := u.deletes[key.hash]; !changed && ok && deleted.outlasts(key) || changed && u.stays(earlier.rowKey, key) {
+	deleted, wasDeleted := u.deletes[key.hash]
+	if !changed && wasDeleted && deleted.outlasts(key) || changed && u.stays(earlier.rowKey, key) {
 		return nil
 	}
 	latest, held := change{rowKey: key}, false

@@ -39,8 +39,7 @@ type value struct {
 }
 
 var (
-	bytesShape = &columns.Shape{Kind: format.Binary}
-	textShape  = &columns.Shape{Kind: format.String, Read: func(v any) (any, error) {
+	textShape = &columns.Shape{Kind: format.String, Read: func(v any) (any, error) {
 		return columns.Text().Read(string(v.([]byte)))
 	}}
 	checksums = crc32.MakeTable(crc32.Castagnoli)
@@ -115,7 +114,8 @@ func fingerprintOf(source *connect.Record, r *columns.Row) rules.Fingerprint {
 
 // isConverted reports whether a converter has given a value a schema other than that of plain bytes or text.
 func isConverted(d connect.Data) bool {
-	return d.Schema != nil && (d.Schema.Name != "" || d.Schema.Type != connect.TypeBytes && d.Schema.Type != connect.TypeString)
+	s := d.Schema
+	return s != nil && (s.Name != "" || s.Type != connect.TypeBytes && s.Type != connect.TypeString)
 }
 
 func lastHeader(r *columns.Row, name string) []byte {
@@ -146,7 +146,7 @@ func (w *writer) valueOf(ctx context.Context, source *connect.Record, r *columns
 	}
 	switch kind {
 	case asBytes:
-		return value{bytesShape, r.Value}, nil
+		return value{columns.Bytes, r.Value}, nil
 	case bySchema:
 		v, err := w.values.decode(ctx, source.Value, r)
 		return v, unfit(err)
@@ -170,7 +170,7 @@ func (w *writer) detect(ctx context.Context, source *connect.Record, r *columns.
 			return "", err
 		} else if err == nil && decoded.shape != nil && (!framed || decoded.shape.Kind == format.Struct) {
 			return bySchema, nil
-		} else if first && framed && (errors.Is(err, codec.ErrUnknownID) || errors.Is(err, errNoRegistry)) && id.Number > 0 {
+		} else if first && id.Number > 0 && (errors.Is(err, codec.ErrUnknownID) || errors.Is(err, errNoRegistry)) {
 			w.warn("the first value seems to have a schema ID that the registry does not know: check " + registryURL)
 		}
 	}

@@ -78,7 +78,8 @@ func (w *writer) open(ctx context.Context, partitions []int32, starts map[connec
 	if w.starts, err = w.task.Topics.Offsets(ctx, w.topic); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(w.starts, func(r connect.OffsetRange) bool { return r.Start < 0 }); i >= 0 && w.table == nil {
+	i := slices.IndexFunc(w.starts, func(r connect.OffsetRange) bool { return r.Start < 0 })
+	if i >= 0 && w.table == nil {
 		return connect.Retriable(fmt.Errorf("partition %d of the topic is unavailable", i))
 	}
 	for _, partition := range partitions {
@@ -328,7 +329,8 @@ func (w *writer) discard() {
 func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	s := protocol.TableStatus{
 		Topic: w.topic, Namespace: w.name.Namespace, Name: w.name.Table, External: w.lake.external,
-		State: protocol.TableWaiting, Interval: intervalOf(w.task.Config), Commits: w.commits, CommitFailures: w.failures,
+		State: protocol.TableWaiting, Interval: intervalOf(w.task.Config),
+		Commits: w.commits, CommitFailures: w.failures,
 	}
 	offsets := map[int32]int64{}
 	for partition, at := range w.partitions {

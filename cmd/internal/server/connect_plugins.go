@@ -18,7 +18,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/sql"
 	"github.com/troupe-broker/troupe/actors/connect/transform"
 	"github.com/troupe-broker/troupe/actors/connect/web"
+	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/cmd/internal/tables"
 )
 
 // Plugins are what the configurations of a worker can name. The first match of a name is used.
@@ -39,3 +41,13 @@ func Plugins(a *shell.App) connect.Plugins {
 
 // withConnect reports whether this binary includes Connect.
 const withConnect = true
+
+// newTables also gives the catalog its tables.
+func (b *broker) newTables(clock env.Clock) tableWriter {
+	if !b.settings.HasIceberg() {
+		return tableWriter{}
+	}
+	service := tables.New(b.settings, clock, b.log)
+	b.loadTable = service.Metadata
+	return tableWriter{service.Statuses, service.Run}
+}

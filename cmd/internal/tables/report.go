@@ -107,6 +107,6 @@ func isTransient(err error) bool {
 
 // describe leaves out what the state says.
 func describe(err error) string {
-	return strings.NewReplacer(" ("+connect.ErrRetriable.Error()+")", "", ": "+connect.ErrRedeliver.Error(), "", "\n", "; ").
-		Replace(err.Error())
+	retriable, redeliver := " ("+connect.ErrRetriable.Error()+")", ": "+connect.ErrRedeliver.Error()
+	return strings.NewReplacer(retriable, "", redeliver, "", "\n", "; ").Replace(err.Error())
 }

@@ -106,7 +106,8 @@ func (r *runner) setProblem(err error) {
 func (r *runner) session(ctx context.Context) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			r.log.Error("panic while writing an Iceberg table; this is a bug", "panic", p, "stack", string(debug.Stack()))
+			r.log.Error("panic while writing an Iceberg table; this is a bug", "panic", p,
+				"stack", string(debug.Stack()))
 			err = fmt.Errorf("panic: %v", p)
 		}
 	}()

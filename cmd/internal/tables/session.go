@@ -227,8 +227,8 @@ func (s *session) put(ctx context.Context, c *cursor, m *protocol.RecordsFetched
 	records := make([]connect.Record, len(decoded))
 	for i, r := range decoded {
 		records[i] = connect.Record{
-			Topic: s.topic, Partition: c.partition, Original: at, Offset: r.Offset, Timestamp: r.Timestamp, Stamped: true,
-			Key: dataOf(r.Key), Value: dataOf(r.Value),
+			Topic: s.topic, Partition: c.partition, Original: at, Offset: r.Offset,
+			Timestamp: r.Timestamp, Stamped: true, Key: dataOf(r.Key), Value: dataOf(r.Value),
 		}
 		for _, h := range r.Headers {
 			records[i].Headers = append(records[i].Headers, connect.Header{Key: h.Key, Value: dataOf(h.Value)})

@@ -1,6 +1,8 @@
 package parquet
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress/zstd"
+	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -57,9 +60,22 @@ func SetFieldID(s *connect.Schema, id int) {
 	s.Parameters[idParameter] = strconv.Itoa(id)
 }
 
-// NewTableWriter is NewWriter for a file of an Iceberg table. It uses only plain encoding and version 1 pages, which
-// every engine reads. Floats get no bounds, because engines disagree on whether NaN is within them.
-func NewTableWriter(w io.Writer, s *connect.Schema) (*Writer, error) {
+// TableWriter writes a file of an Iceberg table, in memory.
+type TableWriter struct {
+	*Writer
+	parts parts
+}
+
+// parts collects bytes without the spare capacity of a growing buffer.
+type parts [][]byte
+
+func (p *parts) Write(b []byte) (int, error) {
+	*p = append(*p, bytes.Clone(b))
+	return len(b), nil
+}
+
+// NewTableWriter uses only plain encoding and version 1 pages, which every engine reads.
+func NewTableWriter(s *connect.Schema) (*TableWriter, error) {
 	schema, err := fileSchema(s, true)
 	if err != nil {
 		return nil, err
@@ -69,17 +85,51 @@ func NewTableWriter(w io.Writer, s *connect.Schema) (*Writer, error) {
 		parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain), parquet.WriteBufferSize(0),
 		parquet.PageBufferSize(min(tablePageMax, rowGroupMax/len(schema.Columns()))),
 	}
-	var types []parquet.Type
+	w := &TableWriter{}
+	w.Writer = newWriter(&w.parts, s, schema, tableGroupMax, options...)
 	for _, path := range schema.Columns() {
 		column, _ := schema.Lookup(path...)
-		t := column.Node.Type()
-		if types = append(types, t); t.Kind() == parquet.Float || t.Kind() == parquet.Double {
-			options = append(options, parquet.SkipPageBounds(path...))
+		w.types = append(w.types, column.Node.Type())
+	}
+	return w, nil
+}
+
+// boundMax is the longest minimum or maximum that a footer keeps, in bytes.
+const boundMax = 1024
+
+// Finish returns the file and the statistics of its columns, by field ID, apart from those in lists and maps.
+//
+// It removes the bounds of floats, which exclude NaN although engines treat that as the greatest value. The library's
+// option for this leaves zeros in the column index, so the footer is written again.
+func (w *TableWriter) Finish() ([]byte, map[int]ColumnStats, error) {
+	if err := w.Close(); err != nil {
+		return nil, nil, err
+	}
+	footer := w.writer.File().Metadata()
+	eachChunk(footer, func(c *format.ColumnChunk, s *format.Statistics) {
+		if t := c.MetaData.Type; t == format.Float || t == format.Double {
+			s.MinValue, s.MaxValue, c.ColumnIndexOffset, c.ColumnIndexLength = nil, nil, 0, 0
+		}
+	})
+	stats := w.stats(footer)
+	eachChunk(footer, func(_ *format.ColumnChunk, s *format.Statistics) {
+		if max(len(s.MinValue), len(s.MaxValue)) > boundMax {
+			s.MinValue, s.MaxValue = nil, nil
+		}
+	})
+	encoded, err := thrift.Marshal(new(thrift.CompactProtocol), footer)
+	file := slices.Concat(w.parts...)
+	end := len(file) - 8
+	file = append(file[:end-int(binary.LittleEndian.Uint32(file[end:]))], encoded...)
+	return append(binary.LittleEndian.AppendUint32(file, uint32(len(encoded))), "PAR1"...), stats, err
+}
+
+func eachChunk(footer *format.FileMetaData, visit func(*format.ColumnChunk, *format.Statistics)) {
+	for _, group := range footer.RowGroups {
+		for i := range group.Columns {
+			visit(&group.Columns[i], &group.Columns[i].MetaData.Statistics)
 		}
 	}
-	c := newWriter(w, s, schema, tableGroupMax, options...)
-	c.types = types
-	return c, nil
 }
 
 func tableLeaf(s *connect.Schema) parquet.Node {
@@ -150,9 +200,8 @@ type ColumnStats struct {
 	Min, Max             any // values as they were written; nil if they are not known
 }
 
-// Stats returns the statistics of a table's file after Close, by field ID. It omits the columns in lists and maps.
-func (c *Writer) Stats() map[int]ColumnStats {
-	footer, all := c.writer.File().Metadata(), map[int]ColumnStats{}
+func (c *Writer) stats(footer *format.FileMetaData) map[int]ColumnStats {
+	all := map[int]ColumnStats{}
 	for i, path := range c.writer.Schema().Columns() {
 		column, _ := c.writer.Schema().Lookup(path...)
 		if column.MaxRepetitionLevel > 0 {

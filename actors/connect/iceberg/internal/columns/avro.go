@@ -109,7 +109,8 @@ func (r *avroShapes) resolve(n *avro.SchemaNode) *avro.SchemaNode {
 	return cmp.Or(relative, r.named[n.Type], n)
 }
 
-var avroTypes = strings.Fields("null boolean int long float double bytes string array map union record error enum fixed")
+var avroTypes = strings.Fields(`null boolean int long float double bytes string
+	array map union record error enum fixed`)
 
 func (r *avroShapes) shape(n *avro.SchemaNode) (*Shape, error) {
 	if err := r.enter(); err != nil {

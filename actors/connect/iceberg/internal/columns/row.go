@@ -47,7 +47,7 @@ func recordMembers() []*Member {
 	}
 	header := structOf([]*Member{
 		{Name: "key", Shape: Text(), Get: func(v any) any { return v.(*record.Header).Key }},
-		{Name: "value", Shape: &Shape{Kind: format.Binary}, Get: func(v any) any { return orNil(v.(*record.Header).Value) }},
+		{Name: "value", Shape: Bytes, Get: func(v any) any { return orNil(v.(*record.Header).Value) }},
 	})
 	return []*Member{
 		member(Partition, &Shape{Kind: format.Int}, func(r *Row) any { return r.Partition }),
@@ -58,7 +58,7 @@ func recordMembers() []*Member {
 			}
 			return r.Timestamp
 		}),
-		member(Key, &Shape{Kind: format.Binary}, func(r *Row) any { return orNil(r.Key) }),
+		member(Key, Bytes, func(r *Row) any { return orNil(r.Key) }),
 		member(Headers, listOf(header, nil), func(r *Row) any {
 			all := make([]any, len(r.Headers))
 			for i := range all {
@@ -107,7 +107,7 @@ type DeadLetter struct {
 func DeadLetterShape() *Shape {
 	return structOf([]*Member{
 		{Name: "reason", Shape: Text(), Get: func(v any) any { return v.(DeadLetter).Reason }},
-		{Name: "value", Shape: &Shape{Kind: format.Binary}, Get: func(v any) any { return orNil(v.(DeadLetter).Value) }},
+		{Name: "value", Shape: Bytes, Get: func(v any) any { return orNil(v.(DeadLetter).Value) }},
 	})
 }
 

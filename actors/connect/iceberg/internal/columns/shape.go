@@ -1,7 +1,7 @@
 // Package columns turns record values into the rows of a table. It does no I/O.
 //
-// A Shape describes the values of one Avro, Protobuf or Connect schema in Iceberg's types. Evolve finds or adds a column
-// for each of its fields, and Project compiles the conversion. A value that would change in it is an error.
+// A Shape describes the values of one Avro, Protobuf or Connect schema in Iceberg's types. Evolve finds or adds a
+// column for each of its fields, and Project compiles the conversion. A value that would change in it is an error.
 package columns
 
 import (
@@ -103,6 +103,9 @@ func (b *budget) enter() error {
 	}
 	return nil
 }
+
+// Bytes is the shape of byte slices.
+var Bytes = &Shape{Kind: format.Binary}
 
 var errNotText = errors.New("the string is not valid UTF-8")
 

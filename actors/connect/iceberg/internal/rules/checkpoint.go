@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 )
@@ -48,8 +49,10 @@ func (f Fingerprint) Matches(other Fingerprint) bool {
 
 // Checkpoint is the writer's state in a table.
 type Checkpoint struct {
-	Sequence int64              `json:"sequence"` // of the snapshot that has it; 0 in a new table
-	Offsets  map[int32]Position `json:"offsets"`  // a missing partition is at 0
+	Sequence int64              `json:"sequence"`                  // of the snapshot that has it; 0 in a new table
+	Snapshot int64              `json:"snapshot,omitempty,string"` // its ID
+	Rows     int64              `json:"rows,omitempty"`            // that are live in it
+	Offsets  map[int32]Position `json:"offsets"`                   // a missing partition is at 0
 	Floor    int64              `json:"floor"`
 	Time     int64              `json:"time,omitempty"`    // of the last commit of offsets, in Unix milliseconds
 	Skipped  int64              `json:"skipped,omitempty"` // offsets that were deleted before they were read
@@ -106,10 +109,24 @@ func CheckpointOf(m *format.Metadata) (latest Checkpoint, err error) {
 			return c, nil
 		}
 	}
-	// Only snapshots of other engines are left. The oldest must have come after the latest checkpoint.
-	if n := len(ancestors); latest.Sequence > 0 &&
-		(n == 0 || ancestors[n-1].Parent == nil || ancestors[n-1].Sequence < latest.Sequence) {
+	if latest.Sequence == 0 {
+		return latest, nil
+	}
+	// Only snapshots of other engines are left, which must descend from that of the latest checkpoint.
+	if len(ancestors) == 0 {
 		return latest, ErrPositionLost
+	}
+	oldest := ancestors[len(ancestors)-1]
+	switch {
+	case oldest.Parent != nil && *oldest.Parent == latest.Snapshot:
+		return latest, nil
+	case oldest.Parent == nil || oldest.Sequence <= latest.Sequence+1:
+		return latest, ErrPositionLost
+	}
+	// The link between them has expired. Without it, a rollback looks like a DELETE.
+	if records, err := strconv.ParseInt(oldest.Summary["total-records"], 10, 64); err == nil && records < latest.Rows {
+		latest.Warnings = append(latest.Warnings, fmt.Sprintf("another engine has removed at least %d rows and "+
+			"expired the snapshots that say how; if it was a rollback, they are not written again", latest.Rows-records))
 	}
 	return latest, nil
 }

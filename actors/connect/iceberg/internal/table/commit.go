@@ -147,8 +147,9 @@ func (t *Table) snapshot(ctx context.Context, id int64, e *Edit) (format.Change,
 	expired, floor := rules.Expire(t.Metadata, t.config.Retention, now)
 	checkpoint := e.Checkpoint
 	checkpoint.Sequence, checkpoint.Floor = s.Sequence, max(checkpoint.Floor, floor)
+	s.Summary, checkpoint.Rows = t.summary(e, removed)
+	checkpoint.Snapshot = id
 	properties := map[string]string{rules.CheckpointKey: checkpoint.Encode()}
-	s.Summary = t.summary(e, removed)
 	maps.Copy(s.Summary, properties)
 	return format.Change{Snapshot: s, Expired: expired, Properties: properties}, err
 }
@@ -215,7 +216,7 @@ func (t *Table) pack(ctx context.Context, s *format.Snapshot, entries []format.E
 }
 
 // summary has the counts that Iceberg's Java library writes. Some engines require the totals.
-func (t *Table) summary(e *Edit, removed map[string]bool) map[string]string {
+func (t *Table) summary(e *Edit, removed map[string]bool) (_ map[string]string, liveRows int64) {
 	counts := map[string]int64{
 		"total-data-files": 0, "total-delete-files": 0, "total-records": 0, "total-files-size": 0,
 		"total-position-deletes": 0, "total-equality-deletes": 0,
@@ -256,5 +257,5 @@ func (t *Table) summary(e *Edit, removed map[string]bool) map[string]string {
 		summary[name] = strconv.FormatInt(n, 10)
 	}
 	maps.Copy(summary, e.Summary)
-	return summary
+	return summary, counts["total-records"] - counts["total-position-deletes"]
 }

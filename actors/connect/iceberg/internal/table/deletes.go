@@ -19,7 +19,7 @@ var ErrEqualityDeletes = errors.New("another engine has added equality deletes: 
 type deletes struct {
 	byTarget  map[string][]format.File // by Target, which may be empty
 	equality  []format.File
-	positions map[string]map[string][]int64 // of the delete files that have been read, by their path and the data file's
+	positions map[string]map[string][]int64 // that have been read, by delete file and data file
 }
 
 func (d *deletes) reset(files []format.File) {

@@ -83,16 +83,7 @@ func (l *Layout) Partition(values []any, row *connect.Struct) (_ []any, err erro
 type Output struct {
 	file   format.File
 	schema *connect.Schema
-	writer *parquet.Writer
-	parts  parts
-}
-
-// parts collects bytes without the spare capacity of a growing buffer.
-type parts [][]byte
-
-func (p *parts) Write(b []byte) (int, error) {
-	*p = append(*p, bytes.Clone(b))
-	return len(b), nil
+	writer *parquet.TableWriter
 }
 
 // NewOutput begins a file with the content, spec and partition of like.
@@ -100,7 +91,7 @@ func NewOutput(schema *connect.Schema, like format.File) (_ *Output, err error) 
 	o := &Output{schema: schema, file: format.File{
 		Content: like.Content, Format: parquetFormat, SpecID: like.SpecID, Partition: slices.Clone(like.Partition),
 	}}
-	o.writer, err = parquet.NewTableWriter(&o.parts, schema)
+	o.writer, err = parquet.NewTableWriter(schema)
 	return o, err
 }
 
@@ -115,13 +106,14 @@ func (o *Output) Size() int64 { return o.writer.Size() }
 
 // Finish names the file for t. It is committed to governor, or handed on by that.
 func (o *Output) Finish(t, governor *Table) (*NewFile, error) {
-	if err := o.writer.Close(); err != nil {
+	content, written, err := o.writer.Finish()
+	if err != nil {
 		return nil, err
 	}
-	f := &NewFile{File: o.file, content: slices.Concat(o.parts...)}
+	f := &NewFile{File: o.file, content: content}
 	f.Path, f.Size = t.newPath(governor, dataDirectory, ".parquet"), int64(len(f.content))
 	stats := map[int]format.ColumnStats{}
-	for id, s := range o.writer.Stats() {
+	for id, s := range written {
 		stats[id] = format.ColumnStats(s)
 	}
 	f.Metrics = format.Metrics(stats, leafIDs(nil, o.schema))

@@ -1,0 +1,83 @@
+package catalog
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/env/objectstore"
+)
+
+var orders = Name{"kafka", "orders"}
+
+func newTable(t *testing.T) (*Store, Version, string) {
+	dir := t.TempDir()
+	s := &Store{Files: NewFiles(objectstore.Config{}), Warehouse: "file://" + dir}
+	t.Cleanup(s.Files.Close)
+	schema := format.Schema{Type: format.Struct, Fields: []format.Field{{ID: 1, Name: "a", Type: format.Type{Kind: "int"}}}}
+	if err := errors.Join(s.Files.Root(s.Warehouse), s.Create(t.Context(), orders, schema, nil)); err != nil {
+		t.Fatal(err)
+	}
+	v, err := s.Load(t.Context(), orders)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s, v, filepath.Join(dir, "kafka", "orders")
+}
+
+func TestAStaleCommitFailsAlsoWhenItsVersionWasDeleted(t *testing.T) {
+	s, stale, _ := newTable(t)
+	latest := stale
+	for i := range format.MetadataLogMax + 5 {
+		var err error
+		if latest, err = s.Commit(t.Context(), orders, latest, format.Change{}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.Commit(t.Context(), orders, stale, format.Change{}); !errors.Is(err, ErrConflict) {
+			t.Fatalf("after %d commits: %v", i+1, err)
+		}
+	}
+	if v, err := s.Load(t.Context(), orders); err != nil || v.File != latest.File {
+		t.Errorf("loaded %s, %v; want %s", v.File, err, latest.File)
+	}
+}
+
+func TestACommitDoesNotReviveADroppedTable(t *testing.T) {
+	s, v, dir := newTable(t)
+	if err := os.RemoveAll(dir); err != nil {
+		t.Fatal(err)
+	}
+	_, conflict := s.Commit(t.Context(), orders, v, format.Change{})
+	if _, err := s.Load(t.Context(), orders); !errors.Is(conflict, ErrConflict) || !errors.Is(err, ErrNoTable) {
+		t.Errorf("commit: %v; load: %v", conflict, err)
+	}
+}
+
+func TestTablesThatCannotBeWrittenAreRefused(t *testing.T) {
+	for want, change := range map[string]func(string) (name, content string){
+		"format version 3": func(m string) (string, string) {
+			return "v2.metadata.json", strings.Replace(m, `"format-version":2`, `"format-version":3`, 1)
+		},
+		"moved or copied": func(m string) (string, string) {
+			return "v2.metadata.json", strings.Replace(m, "kafka/orders", "kafka/other", 1)
+		},
+		"unsupported type": func(m string) (string, string) {
+			return "v2.metadata.json", strings.Replace(m, `"int"`, `"variant"`, 1)
+		},
+		"compressed":   func(string) (string, string) { return "v2.gz.metadata.json", "" },
+		"end of JSON ": func(m string) (string, string) { return "v2.metadata.json", m[:40] },
+	} {
+		s, v, dir := newTable(t)
+		encoded, err := v.Encode()
+		name, content := change(string(encoded))
+		if err := errors.Join(err, os.WriteFile(filepath.Join(dir, "metadata", name), []byte(content), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.Load(t.Context(), orders); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

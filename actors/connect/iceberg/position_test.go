@@ -1,0 +1,167 @@
+package iceberg
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+)
+
+// withRows returns a world whose table has the values "0" to n-1, each from its own commit.
+func withRows(t *testing.T, n int) (*world, *driver) {
+	w := newWorld(t, 1)
+	d, err := w.start()
+	w.check(err)
+	for i := range n {
+		w.produce(0, "", fmt.Append(nil, i))
+		w.check(d.sync())
+	}
+	return w, d
+}
+
+func TestARecreatedTopicStopsItsTable(t *testing.T) {
+	w, d := withRows(t, 1)
+	w.id = "second"
+	w.produce(0, "", []byte("of the second"))
+	if err := d.sync(); !errors.Is(err, connect.ErrRedeliver) {
+		t.Fatal(err)
+	}
+	expectStop(t, w.try(), "an earlier topic of this name")
+	w.expect("0")
+	w.config[tableName] = "again"
+	w.sync()
+}
+
+func TestRetentionThatOvertakesTheTableStopsIt(t *testing.T) {
+	w, d := withRows(t, 2)
+	w.ranges[0] = connect.OffsetRange{Start: 2, End: 2}
+	w.sync() // only what the table has is gone
+	w.ranges[0] = connect.OffsetRange{Start: 5, End: 5}
+	w.produce(0, "", []byte("5"))
+	expectStop(t, d.Deleted(connect.Partition{Topic: topic}, 5), "offsets 2 to 4 of partition 0")
+	expectStop(t, w.try(), "offsets 2 to 4 of partition 0")
+	w.config[onDataLoss] = "continue"
+	w.sync()
+	w.sync()
+	w.expect("0", "1", "5")
+	if c := w.table().Checkpoint; c.Skipped != 3 || len(c.Warnings) != 1 {
+		t.Errorf("checkpoint: %+v", c)
+	}
+}
+
+func TestRetentionBeforeTheFirstCommitOfAPartitionIsNoticed(t *testing.T) {
+	w := newWorld(t, 2)
+	w.ranges[1] = connect.OffsetRange{Start: 10, End: 10} // before the table, so no loss
+	w.produce(0, "", []byte("0"))
+	w.sync()
+	w.ranges[1] = connect.OffsetRange{Start: 12, End: 12}
+	expectStop(t, w.try(), "offsets 10 to 11 of partition 1")
+}
+
+func TestALogThatHasLostRecordsStopsItsTable(t *testing.T) {
+	w, _ := withRows(t, 3)
+	w.logs[0], w.ranges[0].End = w.logs[0][:1], 1
+	expectStop(t, w.try(), "its log ends at 1")
+	w.clock -= 2 // even the timestamps are the same
+	for range 3 {
+		w.produce(0, "", []byte("other"))
+	}
+	expectStop(t, w.try(), "offset 2 of partition 0 is not the record")
+	w.expect("0", "1", "2")
+}
+
+// rollBack makes an earlier snapshot current.
+func rollBack(w *world, to func(*format.Metadata) int64) {
+	t := w.table()
+	m := *t.Metadata
+	m.SnapshotID = to(&m)
+	content, err := m.Encode()
+	w.check(errors.Join(err, os.WriteFile(t.File[len("file://"):], content, 0o600)))
+}
+
+func TestARollbackIsWrittenAgain(t *testing.T) {
+	w, d := withRows(t, 3)
+	rollBack(w, func(m *format.Metadata) int64 { return m.Snapshots[0].ID })
+	w.expect("0")
+	if err := d.sync(); !errors.Is(err, connect.ErrRedeliver) {
+		t.Fatal(err)
+	}
+	w.sync()
+	w.expect("0", "1", "2")
+}
+
+func TestARollbackToUnknownOffsetsStops(t *testing.T) {
+	w, d := withRows(t, 1)
+	w.foreign(replaceAndExpire)
+	w.produce(0, "", []byte("1"))
+	w.check(d.sync())
+	w.expect("0", "1")
+	rollBack(w, func(m *format.Metadata) int64 { return m.Snapshots[0].ID })
+	expectStop(t, w.try(), "rolled back")
+}
+
+func TestADroppedTableIsBuiltAgain(t *testing.T) {
+	w, d := withRows(t, 2)
+	w.check(os.RemoveAll(filepath.Join(w.dir, "kafka")))
+	w.produce(0, "", []byte("2"))
+	if err := d.sync(); !errors.Is(err, connect.ErrRedeliver) {
+		t.Fatal(err)
+	}
+	w.sync()
+	w.expect("0", "1", "2")
+}
+
+func TestTheVersionHintIsRepaired(t *testing.T) {
+	w, d := withRows(t, 1)
+	hint := filepath.Join(w.dir, "kafka", topic, "metadata", "version-hint.text")
+	want, err := os.ReadFile(hint)
+	w.check(errors.Join(err, os.WriteFile(hint, []byte("1"), 0o600)))
+	w.check(d.sync())
+	if got, _ := os.ReadFile(hint); string(got) != string(want) {
+		t.Errorf("the hint is %s, want %s", got, want)
+	}
+}
+
+func TestFilesSnapshotsAndManifestsStayFew(t *testing.T) {
+	w := newWorld(t, 1, "iceberg.snapshot.retention.ms=0", "iceberg.commit.interval.ms=0")
+	d, err := w.start()
+	w.check(err)
+	var want []string
+	for i := range 100 {
+		want = append(want, fmt.Sprint(i))
+		w.produce(0, "", []byte(want[i]))
+		w.check(d.sync())
+	}
+	foreign := filepath.Join(w.dir, "kafka", topic, "data", "00000-0-spark.parquet")
+	w.check(os.WriteFile(foreign, nil, 0o600))
+	w.produce(0, "", nil)
+	w.check(d.sync())
+	w.expect(append(want, "null")...)
+	data, _ := os.ReadDir(filepath.Dir(foreign))
+	metadata, _ := os.ReadDir(filepath.Join(w.dir, "kafka", topic, "metadata"))
+	if _, err := os.Stat(foreign); err != nil || len(data) > 20 || len(metadata) > 50 || len(w.table().Snapshots) > 3 {
+		t.Errorf("%d data files, %d metadata files, %d snapshots; the file of another engine: %v",
+			len(data), len(metadata), len(w.table().Snapshots), err)
+	}
+}
+
+func TestMemoryIsBoundedWithManyPartitions(t *testing.T) {
+	w := newWorld(t, 1, "iceberg.target.file.bytes=65536")
+	const rows = 20_000
+	for i := range rows {
+		w.produce(0, "", make([]byte, 1000)).Timestamp = int64(i%300) * 3_600_000
+	}
+	d, err := w.start()
+	w.check(errors.Join(err, d.read()))
+	if got := w.lake.buffered.Load(); got <= 0 || got > 65536+bufferExtra+4096 {
+		t.Errorf("%d bytes are buffered", got)
+	}
+	w.check(d.flush())
+	if status, _ := d.Status(topic); status.Rows != rows || w.lake.buffered.Load() != 0 {
+		t.Errorf("%d rows, and %d bytes are buffered", status.Rows, w.lake.buffered.Load())
+	}
+}
