@@ -29,12 +29,13 @@ func TestAvroTypes(t *testing.T) {
 		{"name":"next","type":["null",{"type":"record","name":"Node","fields":[{"name":"n","type":["null","Node"]}]}]},
 		{"name":"nothing","type":"null"}`)
 	w.produce(0, "", encode(`{"at":-1,"local":{"long":5},"nanos":1000000001,"day":-3,"time":2,"small":"-1.50",
-		"wide":"-9999999999999999999999999999999999999.9","huge":"1234567890123456789012345678901234567890.5","kind":"B",
-		"either":{"shop.Kind":"A"},"tags":{"b":[null,{"int":1}],"a":[]},"next":{"shop.Node":{"n":{"shop.Node":{"n":null}}}},
-		"nothing":null}`))
+		"wide":"-9999999999999999999999999999999999999.9","huge":"1234567890123456789012345678901234567890.5",
+		"kind":"B","either":{"shop.Kind":"A"},"tags":{"b":[null,{"int":1}],"a":[]},
+		"next":{"shop.Node":{"n":{"shop.Node":{"n":null}}}},"nothing":null}`))
 	w.sync()
 	w.expectColumns("at:timestamptz local:timestamp nanos:long day:date time:time small:decimal(5, 2) " +
-		"wide:decimal(38, 1) huge:string kind:string either:struct<string:string Kind:string Empty:struct<_empty:boolean>> " +
+		"wide:decimal(38, 1) huge:string kind:string " +
+		"either:struct<string:string Kind:string Empty:struct<_empty:boolean>> " +
 		"tags:map<key:string value:list<element:int>> next:struct<n:string>")
 	w.expect("-1000 5 1000000001 -3 2000 -1.50 -9999999999999999999999999999999999999.9 " +
 		`1234567890123456789012345678901234567890.5 B {null,A,null} [a,b]->[[],[null,1]] {{"n":null}}`)
@@ -46,8 +47,9 @@ func TestProtobufTypes(t *testing.T) {
 		import "google/protobuf/timestamp.proto"; import "google/protobuf/struct.proto";
 		import "google/protobuf/wrappers.proto"; import "google/protobuf/empty.proto";
 		message Order {
-			uint64 big = 1; optional int32 unset = 2; google.protobuf.Timestamp at = 3; google.protobuf.Int64Value n = 4;
-			map<int32, string> names = 5; oneof pick { string a = 6; google.protobuf.Empty b = 7; }
+			uint64 big = 1; optional int32 unset = 2; google.protobuf.Timestamp at = 3;
+			google.protobuf.Int64Value n = 4; map<int32, string> names = 5;
+			oneof pick { string a = 6; google.protobuf.Empty b = 7; }
 			google.protobuf.Value any = 8; repeated google.protobuf.Timestamp times = 9;
 		}`)
 	w.produce(0, "", encode(`{"big":"18446744073709551615","at":"1970-01-01T00:00:01.000002Z","n":"0",
@@ -83,7 +85,8 @@ func TestColumnsKeepTheirIDsThroughEvolution(t *testing.T) {
 	w := newWorld(t, 1)
 	v1 := w.avro(`{"name":"n","type":"int"},{"name":"old","type":"string"},{"name":"gone","type":"float"},
 		{"name":"at","type":"long"},
-		{"name":"in","type":{"type":"array","items":{"type":"record","name":"I","fields":[{"name":"a","type":"int"}]}}}`)
+		{"name":"in","type":{"type":"array","items":{"type":"record","name":"I","fields":[
+			{"name":"a","type":"int"}]}}}`)
 	v2 := w.avro(`{"name":"in","type":{"type":"array","items":{"type":"record","name":"I","fields":[
 			{"name":"b","type":"int"},{"name":"a","type":"long"}]}}},
 		{"name":"new","type":["string","int"],"aliases":["old"]},{"name":"n","type":"long"},{"name":"N","type":"int"},

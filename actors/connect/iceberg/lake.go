@@ -46,18 +46,21 @@ type LakeConfig struct {
 	Store objectstore.Config
 	// Registry serves the schema registry's API if the settings name none. It may be nil.
 	Registry http.RoundTripper
+	// Restore is the ID of the restore that began the cluster, if one did. Such a cluster has the topic IDs of its
+	// original, which may still be writing its tables.
+	Restore string
 }
 
 // Lake is the catalog, the store and the registry that tables share. It is safe for concurrent use.
 type Lake struct {
-	namespace string
-	external  bool
-	files     *catalog.Files
-	catalog   catalog.Catalog
-	registry  *sr.Client // nil without one
-	schemas   *codec.Codec
-	signing   *s3client.Client // nil without SigV4
-	buffered  atomic.Int64     // bytes of the rows of all tables that are in memory
+	namespace, restore string
+	external           bool
+	files              *catalog.Files
+	catalog            catalog.Catalog
+	registry           *sr.Client // nil without one
+	schemas            *codec.Codec
+	signing            *s3client.Client // nil without SigV4
+	buffered           atomic.Int64     // bytes of the rows of all tables that are in memory
 }
 
 // NewLake validates a configuration. It touches neither the network nor files.
@@ -65,6 +68,7 @@ func NewLake(c LakeConfig) (_ *Lake, err error) {
 	s := lakeSettings.Filled(c.Settings)
 	l := &Lake{
 		namespace: s.Text("iceberg.namespace"), external: s.Text(restURL) != "", files: catalog.NewFiles(c.Store),
+		restore: c.Restore,
 	}
 	if l.registry, err = registryOf(s, c.Registry); err != nil {
 		return nil, fmt.Errorf("%s: %w", registryURL, err)

@@ -31,7 +31,9 @@ func TestARefusedTokenIsRenewed(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	settings := connect.Config{restURL: server.URL, "iceberg.rest.credential": "id:secret", "iceberg.rest.warehouse": "a b"}
+	settings := connect.Config{
+		restURL: server.URL, "iceberg.rest.credential": "id:secret", "iceberg.rest.warehouse": "a b",
+	}
 	lake, err := NewLake(LakeConfig{Settings: settings})
 	if err != nil {
 		t.Fatal(err)

@@ -74,6 +74,17 @@ func TestALogThatHasLostRecordsStopsItsTable(t *testing.T) {
 	w.expect("0", "1", "2")
 }
 
+func TestARestoredClusterLeavesTheTableOfItsOriginalAlone(t *testing.T) {
+	w, _ := withRows(t, 1)
+	w.lake.restore = "drill"
+	w.produce(0, "", []byte("of the drill"))
+	expectStop(t, w.try(), "restored from a backup")
+	w.expect("0")
+	w.config[tableName] = "drill"
+	w.sync()
+	w.sync()
+}
+
 // rollBack makes an earlier snapshot current.
 func rollBack(w *world, to func(*format.Metadata) int64) {
 	t := w.table()

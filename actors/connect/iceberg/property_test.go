@@ -20,13 +20,17 @@ import (
 type faultyCatalog struct {
 	catalog.Catalog
 	faults []string // of the next commits
+	calls  int
 	late   []func() // commits that were reported as failed and are still in flight
 	during func()   // runs within the commit with the fault "overtaken"
 }
 
 func (c *faultyCatalog) Commit(ctx context.Context, name catalog.Name, base catalog.Version, change format.Change,
 ) (catalog.Version, error) {
-	commit := func() (catalog.Version, error) { return c.Catalog.Commit(ctx, name, base, change) }
+	commit := func() (catalog.Version, error) {
+		c.calls++
+		return c.Catalog.Commit(ctx, name, base, change)
+	}
 	if len(c.faults) == 0 {
 		return commit()
 	}
@@ -153,7 +157,8 @@ func TestEveryRecordIsInTheTableOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := &scenario{upsert: rapid.Bool().Draw(t, "upsert")}
 		s.world = newWorld(t, 2, "iceberg.snapshot.retention.ms=-1000", "iceberg.commit.interval.ms=-1000",
-			"iceberg.value.format=schema", "iceberg.mode="+map[bool]string{false: appendMode, true: upsertMode}[s.upsert])
+			"iceberg.value.format=schema",
+			"iceberg.mode="+map[bool]string{false: appendMode, true: upsertMode}[s.upsert])
 		s.encode = []func(string) []byte{
 			s.avro(`{"name":"n","type":"int"}`),
 			s.avro(`{"name":"n","type":"long"},{"name":"more","type":"string","default":""}`),
@@ -162,7 +167,12 @@ func TestEveryRecordIsInTheTableOnce(t *testing.T) {
 		s.lake.catalog = s.catalog
 		faults := rapid.SampledFrom(strings.Split("none,request lost,response lost,retried,late,overtaken", ","))
 		t.Repeat(map[string]func(*rapid.T){
-			"":        func(*rapid.T) { s.verify(false) },
+			"": func(*rapid.T) {
+				if s.catalog.calls > 0 {
+					s.catalog.calls = 0
+					s.verify(false)
+				}
+			},
 			"produce": s.produceSome,
 			"read":    func(t *rapid.T) { s.step(t, (*driver).read) },
 			"flush":   func(t *rapid.T) { s.step(t, (*driver).flush) },

@@ -75,7 +75,8 @@ type database struct {
 }
 
 func newDatabase(w *world) *database {
-	return &database{w, w.avro(`{"name":"id","type":"int"}`), w.register(schema.Avro, `{"type":"record","name":"E","fields":[
+	key := w.avro(`{"name":"id","type":"int"}`)
+	return &database{w, key, w.register(schema.Avro, `{"type":"record","name":"E","fields":[
 		{"name":"before","type":["null",{"type":"record","name":"V","fields":[
 			{"name":"id","type":"int"},{"name":"n","type":"int"},{"name":"doc","type":"string"}]}]},
 		{"name":"after","type":["null","V"]},{"name":"source","type":"string"},{"name":"op","type":"string"}]}`)}

@@ -63,7 +63,8 @@ func TestTheSinkInAWorker(t *testing.T) {
 	produce("not JSON")
 	w.check(runTask(w, options, 1, nil))
 	for i := range 2 {
-		produce(fmt.Sprintf(`{"schema":{"type":"struct","fields":[{"field":"n","type":"int8"}]},"payload":{"n":%d}}`, i))
+		produce(fmt.Sprintf(`{"schema":{"type":"struct","fields":[{"field":"n","type":"int8"}]},
+			"payload":{"n":%d}}`, i))
 	}
 	converted := connect.Config{"value.converter": "JsonConverter", "errors.tolerance": "all"}
 	w.check(runTask(w, options, 3, converted))

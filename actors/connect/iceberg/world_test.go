@@ -216,7 +216,8 @@ func (w *world) sync() {
 }
 
 func (w *world) open(namespace string) (*table.Table, error) {
-	c := table.Config{Catalog: w.lake.catalog, Files: w.lake.files, Name: catalog.Name{Namespace: namespace, Table: topic}}
+	name := catalog.Name{Namespace: namespace, Table: topic}
+	c := table.Config{Catalog: w.lake.catalog, Files: w.lake.files, Name: name}
 	return table.Open(w.ctx, c, func(*format.Metadata) error { return nil })
 }
 
@@ -333,7 +334,8 @@ func expectStop(t *testing.T, err error, part string) {
 func (w *world) foreign(change func(*format.Metadata) format.Change) {
 	w.t.Helper()
 	t := w.table()
-	_, err := w.lake.catalog.Commit(w.ctx, catalog.Name{Namespace: "kafka", Table: topic}, t.Version, change(t.Metadata))
+	name := catalog.Name{Namespace: "kafka", Table: topic}
+	_, err := w.lake.catalog.Commit(w.ctx, name, t.Version, change(t.Metadata))
 	w.check(err)
 }
 

@@ -22,6 +22,7 @@ import (
 const (
 	topicKey   = "troupe.topic"
 	topicIDKey = "troupe.topic.id"
+	restoreKey = "troupe.restore.id"
 	modeKey    = "troupe.mode"
 )
 
@@ -163,8 +164,10 @@ func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table
 	return table.Open(ctx, c, func(m *format.Metadata) error {
 		problem := "the table " + name.String()
 		switch p := m.Properties; {
-		case p[topicIDKey] == w.topicID:
+		case p[topicIDKey] == w.topicID && p[restoreKey] == w.lake.restore:
 			return nil
+		case p[topicIDKey] == w.topicID:
+			problem += " belongs to another cluster with this topic, of which one was restored from a backup"
 		case p[topicIDKey] == "":
 			problem += " exists and was not created for a topic"
 		case p[topicKey] == w.topic:
@@ -205,10 +208,14 @@ func (w *writer) createTable(ctx context.Context, name catalog.Name, row *column
 	if err != nil {
 		return err
 	}
-	return w.lake.catalog.Create(ctx, name, schema, map[string]string{
+	properties := map[string]string{
 		topicKey: w.topic, topicIDKey: w.topicID, modeKey: mode, rules.CheckpointKey: c.Encode(),
 		"write.parquet.compression-codec": "zstd",
-	})
+	}
+	if w.lake.restore != "" {
+		properties[restoreKey] = w.lake.restore
+	}
+	return w.lake.catalog.Create(ctx, name, schema, properties)
 }
 
 // create creates the table for its first records.

@@ -122,9 +122,11 @@ func (s *Service) openLake() (*iceberg.Lake, error) {
 		}
 		settings[config.IcebergURL] = strings.TrimSuffix(tiered, "/") + "/iceberg"
 	}
-	lake, err := iceberg.NewLake(iceberg.LakeConfig{
-		Settings: settings, Store: restore.StoreConfig(b, ""), Registry: newRegistry(s.node, s.log),
-	})
+	c := iceberg.LakeConfig{Settings: settings, Store: restore.StoreConfig(b, ""), Registry: newRegistry(s.node, s.log)}
+	if r := s.node.Images().Load().ClusterRestore(); r != nil {
+		c.Restore = r.ID
+	}
+	lake, err := iceberg.NewLake(c)
 	if err == nil {
 		s.lake = lake
 	}

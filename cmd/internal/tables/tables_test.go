@@ -96,7 +96,9 @@ func (f *fixture) awaitRows(rows int64) protocol.TableStatus {
 
 func (f *fixture) awaitProblem(state protocol.TableState, part string) protocol.TableStatus {
 	f.Helper()
-	return f.await(part, func(s protocol.TableStatus) bool { return s.State == state && strings.Contains(s.Problem, part) })
+	return f.await(part, func(s protocol.TableStatus) bool {
+		return s.State == state && strings.Contains(s.Problem, part)
+	})
 }
 
 func TestCommittedRecordsOfAllLeadersReachTheTable(t *testing.T) {

@@ -17,7 +17,8 @@ func newTable(t *testing.T) (*Store, Version, string) {
 	dir := t.TempDir()
 	s := &Store{Files: NewFiles(objectstore.Config{}), Warehouse: "file://" + dir}
 	t.Cleanup(s.Files.Close)
-	schema := format.Schema{Type: format.Struct, Fields: []format.Field{{ID: 1, Name: "a", Type: format.Type{Kind: "int"}}}}
+	column := format.Field{ID: 1, Name: "a", Type: format.Type{Kind: format.Int}}
+	schema := format.Schema{Type: format.Struct, Fields: []format.Field{column}}
 	if err := errors.Join(s.Files.Root(s.Warehouse), s.Create(t.Context(), orders, schema, nil)); err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +74,8 @@ func TestTablesThatCannotBeWrittenAreRefused(t *testing.T) {
 		s, v, dir := newTable(t)
 		encoded, err := v.Encode()
 		name, content := change(string(encoded))
-		if err := errors.Join(err, os.WriteFile(filepath.Join(dir, "metadata", name), []byte(content), 0o600)); err != nil {
+		file := filepath.Join(dir, "metadata", name)
+		if err := errors.Join(err, os.WriteFile(file, []byte(content), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := s.Load(t.Context(), orders); err == nil || !strings.Contains(err.Error(), want) {

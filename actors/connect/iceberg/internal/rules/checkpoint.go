@@ -126,7 +126,8 @@ func CheckpointOf(m *format.Metadata) (latest Checkpoint, err error) {
 	// The link between them has expired. Without it, a rollback looks like a DELETE.
 	if records, err := strconv.ParseInt(oldest.Summary["total-records"], 10, 64); err == nil && records < latest.Rows {
 		latest.Warnings = append(latest.Warnings, fmt.Sprintf("another engine has removed at least %d rows and "+
-			"expired the snapshots that say how; if it was a rollback, they are not written again", latest.Rows-records))
+			"expired the snapshots that say how; if it was a rollback, they are not written again",
+			latest.Rows-records))
 	}
 	return latest, nil
 }

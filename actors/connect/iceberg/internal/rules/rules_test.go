@@ -146,7 +146,8 @@ func TestExpiryKeepsWhatReadersAndRefsNeed(t *testing.T) {
 	}
 	expect(Retention{Age: 25}, 100, 101) // 102 was current 25 ms ago
 	expect(Retention{Age: 1000, CountMax: 4}, 100, 101, 102)
-	m.Refs["audit"], m.Refs["old"] = format.Ref{SnapshotID: 103, Type: "tag"}, format.Ref{SnapshotID: 101, Type: "branch"}
+	m.Refs["audit"] = format.Ref{SnapshotID: 103, Type: "tag"}
+	m.Refs["old"] = format.Ref{SnapshotID: 101, Type: "branch"}
 	expect(Retention{}, 102, 104)
 	m.Properties["history.expire.min-snapshots-to-keep"] = "2"
 	expect(Retention{}, 102)
