@@ -76,6 +76,8 @@ var brokerIcebergKeys = []Key{
 		Doc: "URL of an external Iceberg REST catalog to which tables are committed; empty uses none."},
 	{Name: "iceberg.rest.warehouse", Type: String, Default: "", Enforced: true,
 		Doc: "Warehouse to request from the external catalog."},
+	{Name: "iceberg.rest.prefix", Type: String, Default: "", Enforced: true,
+		Doc: "Prefix of the external catalog's paths, if the catalog does not name one itself."},
 	{Name: icebergToken, Type: Password, Null: true, Enforced: true,
 		Doc: "Bearer token with which the broker authenticates to the external catalog."},
 	{Name: icebergCredential, Type: Password, Null: true, Valid: secretPair("CLIENT_ID:SECRET"), Enforced: true,

@@ -62,7 +62,7 @@ func (w *writer) isBound() bool {
 // bind gives the table columns for a shape. The rows of a batch have one layout, so a new one commits the batch.
 func (w *writer) bind(ctx context.Context, shape *columns.Shape) (project columns.Projection, _ error) {
 	row := columns.RowShape(shape)
-	change, err := evolve(w.table, row)
+	change, err := w.evolve(w.table, row)
 	if err != nil { // remembered, or each such record would repeat the work
 		project = func(any) (*connect.Struct, error) { return nil, err }
 		if w.binding != nil {
@@ -91,7 +91,7 @@ func (w *writer) changeLayout(ctx context.Context, row *columns.Shape, hasValue 
 			return connect.Retriable(errors.New("the table's schema changes faster than it can be extended"))
 		}
 		err := w.table.Alter(ctx, func() (*format.Change, error) {
-			change, err := evolve(w.table, row)
+			change, err := w.evolve(w.table, row)
 			return change, unfit(err)
 		})
 		if err == nil {
@@ -100,7 +100,7 @@ func (w *writer) changeLayout(ctx context.Context, row *columns.Shape, hasValue 
 		if err != nil {
 			return err
 		}
-		change, err := evolve(w.table, row)
+		change, err := w.evolve(w.table, row)
 		done = change == nil && err == nil
 	}
 	layout, err := w.table.Layout()
@@ -112,7 +112,7 @@ func (w *writer) changeLayout(ctx context.Context, row *columns.Shape, hasValue 
 }
 
 // evolve sets the IDs in row, and returns the change that the table needs for them, or nil.
-func evolve(t *table.Table, row *columns.Shape) (*format.Change, error) {
+func (w *writer) evolve(t *table.Table, row *columns.Shape) (*format.Change, error) {
 	schema := *t.Schema()
 	e := columns.Evolution{Fields: schema.Fields, LastID: t.LastColumnID}
 	if json.Unmarshal([]byte(t.Properties[columns.SourcesKey]), &e.Sources) != nil || e.Sources == nil {
@@ -120,6 +120,9 @@ func evolve(t *table.Table, row *columns.Shape) (*format.Change, error) {
 	}
 	if err := e.Evolve(row); err != nil || !e.SchemaChanged && !e.SourcesChanged {
 		return nil, err
+	}
+	for _, warning := range e.Warnings {
+		w.warn(warning)
 	}
 	sources, _ := json.Marshal(e.Sources) // it cannot fail
 	change := &format.Change{Properties: map[string]string{columns.SourcesKey: string(sources)}}

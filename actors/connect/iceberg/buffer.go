@@ -17,11 +17,11 @@ const (
 	// lakeBufferMax bounds all tables together, apart from bufferMin for each and one file of a large target size.
 	lakeBufferMax = 128 << 20
 	bufferMin     = 1 << 20
-	// A partition keeps its rows as they are until they have encodeMin bytes, because an encoder takes columnCost for
-	// each column. At most encodersMax partitions have one.
-	encodeMin   = 1 << 20
-	columnCost  = 64 << 10
-	encodersMax = 8
+	// A partition keeps its rows as they are until they have encodeMin bytes, because an encoder takes about
+	// encoderCost besides its output. At most encodersMax partitions have one.
+	encodeMin   = 2 << 20
+	encoderCost = 6 << 20
+	encodersMax = 4
 	// sizeEvery is after how many bytes of rows an encoder is asked for its size.
 	sizeEvery = 64 << 10
 )
@@ -95,7 +95,7 @@ func (b *buffer) add(row *connect.Struct, size int64, key *rowKey) (_ *file, err
 		return f, b.encode(f)
 	}
 	const cellCost = 48
-	b.resize(f, f.bytes+2*size+cellCost*int64(len(row.Values)))
+	b.resize(f, f.bytes+3*size+cellCost*int64(len(row.Values)))
 	if f.bytes >= min(encodeMin, b.target) && b.encoders < encodersMax {
 		return f, b.encode(f)
 	}
@@ -123,7 +123,7 @@ func (b *buffer) encode(f *file) (err error) {
 	clear(f.rows)
 	if f.rows = f.rows[:0]; f.unsized >= sizeEvery {
 		size := f.out.Size()
-		b.resize(f, size+min(encodeMin, columnCost*int64(len(b.layout.Fields))))
+		b.resize(f, size+min(encoderCost, 2*size))
 		if f.unsized = 0; size >= b.target && !slices.Contains(b.full, f) {
 			b.full = append(b.full, f)
 		}

@@ -38,7 +38,7 @@ func TestAvroTypes(t *testing.T) {
 		"either:struct<string:string Kind:string Empty:struct<_empty:boolean>> " +
 		"tags:map<key:string value:list<element:int>> next:struct<n:string>")
 	w.expect("-1000 5 1000000001 -3 2000 -1.50 -9999999999999999999999999999999999999.9 " +
-		`1234567890123456789012345678901234567890.5 B {null,A,null} [a,b]->[[],[null,1]] {{"n":null}}`)
+		`1234567890123456789012345678901234567890.5 B {null,A,null} [b,a]->[[null,1],[]] {{"n":null}}`)
 }
 
 func TestProtobufTypes(t *testing.T) {
@@ -231,4 +231,40 @@ func TestPartitioning(t *testing.T) {
 	expectStop(t, w.try(), "no column nmae")
 	w.config[partitionBy] = "day(name)"
 	expectStop(t, w.try(), "not supported for the type string")
+}
+
+func embedded(fields, payload string) []byte {
+	return []byte(`{"schema":{"type":"struct","fields":[` + fields + `]},"payload":{` + payload + `}}`)
+}
+
+func TestAFieldKeepsAColumnThatHasAnotherName(t *testing.T) {
+	w := newWorld(t, 1)
+	const first = `{"field":"a","type":"int32"},{"field":"A","type":"int32"},{"field":"x.y","type":"int32"}`
+	w.produce(0, "", embedded(first, `"a":1,"A":2,"x.y":3`))
+	w.produce(0, "", embedded(`{"field":"A_2","type":"int32"},{"field":"x_y","type":"int32"},`+first,
+		`"a":4,"A":5,"x.y":6,"A_2":7,"x_y":8`))
+	w.sync()
+	w.expectColumns("a:int A_2:int x_y:int A_2_2:int x_y_2:int")
+	w.expect("1 2 3 null null", "4 5 6 7 8")
+}
+
+func TestANameThatPassesToAnotherFieldIsReported(t *testing.T) {
+	w := newWorld(t, 1)
+	w.produce(0, "", w.avro(`{"name":"a","type":"int"}`)(`{"a":1}`))
+	w.produce(0, "", w.avro(`{"name":"old","type":"int","aliases":["a"]},{"name":"a","type":"int"}`)(`{"old":2,"a":3}`))
+	w.sync()
+	w.expect("1 null", "3 2")
+	if warnings := w.table().Checkpoint.Warnings; len(warnings) != 1 {
+		t.Errorf("warnings: %q", warnings)
+	}
+}
+
+func TestAColumnOfNumbersHasOneUnit(t *testing.T) {
+	w := newWorld(t, 1)
+	for _, name := range []string{"NanoTimestamp", "MicroTimestamp", "Date", "NanoTime", "NanoTimestamp"} {
+		w.produce(0, "", embedded(`{"field":"t","type":"int64","name":"io.debezium.time.`+name+`"}`, `"t":5`))
+	}
+	w.sync()
+	w.expect("5", "5")
+	w.expectDead("1 t: the value is a timestamp in µs", "2 t: the value is a date", "3 t: the value is a time in ns")
 }

@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +40,7 @@ func (w *writer) openDeadLetters(ctx context.Context, create bool) error {
 	} else if err != nil {
 		return err
 	}
-	if change, err := evolve(t, row); err != nil || change != nil || len(t.Spec().Fields) > 0 {
+	if change, err := w.evolve(t, row); err != nil || change != nil || len(t.Spec().Fields) > 0 {
 		return &StopError{"the dead-letter table " + name.String() + " has lost columns or was partitioned", "drop it"}
 	}
 	rows := newBuffer(w, t, w.table)
@@ -68,7 +69,7 @@ func (w *writer) reject(ctx context.Context, r *columns.Row, why error) error {
 		}
 		copied.Headers = append(copied.Headers, h)
 	}
-	letter := columns.DeadLetter{Reason: reason, Value: r.Value}
+	letter := columns.DeadLetter{Reason: reason, Value: bytes.Clone(r.Value)}
 	row, err := w.dead.project(&columns.Row{Partition: r.Partition, Record: &copied, Fields: letter})
 	if err == nil {
 		_, err = w.dead.rows.add(row, sizeOf(r), nil)

@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -104,6 +105,7 @@ func (u *upserts) hold(row *connect.Struct, r *columns.Row, key rowKey) (bool, e
 	if u.incomplete == nil {
 		u.incomplete = map[keyHash]*incomplete{}
 	}
+	r.Value = bytes.Clone(r.Value)
 	u.incomplete[key.hash], u.incompleteBytes = in, u.incompleteBytes+sizeOf(r)
 	return true, nil
 }

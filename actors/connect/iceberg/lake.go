@@ -77,7 +77,10 @@ func NewLake(c LakeConfig) (_ *Lake, err error) {
 	}
 	if l.external {
 		client, err := l.restClient(s, c.Store)
-		l.catalog = &catalog.REST{URL: s.Text(restURL), Warehouse: s.Text("iceberg.rest.warehouse"), Client: client}
+		l.catalog = &catalog.REST{
+			URL: s.Text(restURL), Warehouse: s.Text("iceberg.rest.warehouse"), Prefix: s.Text("iceberg.rest.prefix"),
+			Client: client,
+		}
 		return l, err
 	}
 	u, err := url.Parse(s.Text(storageURL))

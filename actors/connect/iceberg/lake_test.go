@@ -68,3 +68,11 @@ func TestCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestATransformThatTruncatesTimestampsIsReported(t *testing.T) {
+	for unit, want := range map[string]int{"seconds": 0, "microseconds": 1} {
+		if got := review(connect.Config{"transforms": "t", "transforms.t.unix.precision": unit}); len(got) != want {
+			t.Errorf("%s: %v", unit, got)
+		}
+	}
+}

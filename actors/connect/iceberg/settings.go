@@ -21,7 +21,7 @@ var Sink = connect.Plugin{
 	Class: "iceberg-sink", Version: "1.0", Doc: "Writes each topic to an Apache Iceberg table, exactly once.",
 	Settings:  slices.Concat(lakeSettings, storeSettings, tableSettings),
 	Converter: "org.apache.kafka.connect.converters.ByteArrayConverter", KeepsNulls: true,
-	Check: check, Tasks: tasks,
+	Check: check, Review: review, Tasks: tasks,
 	Sink:         func() connect.Sink { return &TableSink{} },
 	AlterOffsets: func(connect.Config, []connect.SourceOffset) error { return errOffsets },
 	ResetOffsets: func(connect.Config) error { return errOffsets },
@@ -55,6 +55,7 @@ var lakeSettings = connect.Settings{
 	{Name: restURL, Type: connect.Text, Importance: connect.High, Group: "Catalog", Valid: matching(`^$|^https?://`),
 		Doc: "URL of an Iceberg REST catalog, which then chooses the location of the tables."},
 	{Name: "iceberg.rest.warehouse", Type: connect.Text, Group: "Catalog", Doc: "Warehouse to request from it."},
+	{Name: "iceberg.rest.prefix", Type: connect.Text, Group: "Catalog", Doc: "Prefix of its paths, if it names none."},
 	{Name: "iceberg.rest.token", Type: connect.Password, Group: "Catalog", Doc: "Bearer token for it."},
 	{Name: "iceberg.rest.credential", Type: connect.Password, Group: "Catalog", Valid: matching(`^$|^[^:]+:`),
 		Doc: "OAuth2 client credentials for it, as CLIENT_ID:SECRET."},
@@ -146,6 +147,17 @@ func check(ctx context.Context, c connect.Config) map[string][]string {
 		return wrong(restURL, err.Error())
 	}
 	return wrong(storageURL, err.Error())
+}
+
+// review warns of what rounds values before the sink sees them.
+func review(c connect.Config) (found []connect.Finding) {
+	for _, name := range c.List("transforms") {
+		if key := "transforms." + name + ".unix.precision"; c[key] == "microseconds" || c[key] == "nanoseconds" {
+			found = append(found, connect.Finding{Key: key, Message: "The transform " + name +
+				" keeps only milliseconds, so the table's timestamps are truncated."})
+		}
+	}
+	return found
 }
 
 // tasks runs one task for upserts, since a key may move to another partition.

@@ -73,16 +73,18 @@ func newValues(lake *Lake, topic string) *values {
 	}
 }
 
-// raw returns the bytes of a record. They are copies, since a row would otherwise keep a whole fetch in memory.
+// raw returns the bytes of a record. A row must not refer to those of a fetch, or it would keep them all in memory. So
+// the key and the headers are copies, and the value is copied where it is kept.
 func (v *values) raw(source *connect.Record) *columns.Row {
 	r := &record.Record{
-		Offset: source.Offset, Timestamp: source.Timestamp, Key: v.bytes(source.Key), Value: v.bytes(source.Value),
+		Offset: source.Offset, Timestamp: source.Timestamp, Key: bytes.Clone(v.bytes(source.Key)),
+		Value: v.bytes(source.Value),
 	}
 	if !source.Timed() {
 		r.Timestamp = record.NoTimestamp
 	}
 	for _, h := range source.Headers {
-		r.Headers = append(r.Headers, record.Header{Key: h.Key, Value: v.bytes(h.Value)})
+		r.Headers = append(r.Headers, record.Header{Key: h.Key, Value: bytes.Clone(v.bytes(h.Value))})
 	}
 	return &columns.Row{Partition: source.Original.Partition, Record: r}
 }
@@ -93,7 +95,7 @@ func (v *values) bytes(d connect.Data) []byte {
 	case nil:
 		return nil
 	case []byte:
-		return bytes.Clone(data)
+		return data
 	case string:
 		return append([]byte{}, data...)
 	}
@@ -146,7 +148,7 @@ func (w *writer) valueOf(ctx context.Context, source *connect.Record, r *columns
 	}
 	switch kind {
 	case asBytes:
-		return value{columns.Bytes, r.Value}, nil
+		return value{columns.Bytes, bytes.Clone(r.Value)}, nil
 	case bySchema:
 		v, err := w.values.decode(ctx, source.Value, r)
 		return v, unfit(err)

@@ -110,7 +110,7 @@ func (s *Service) openLake() (*iceberg.Lake, error) {
 	b, settings := s.settings, connect.Config{}
 	for _, key := range []string{
 		"storage.url", "namespace", "rest.url", "rest.warehouse", "rest.token", "rest.credential", "rest.oauth2.url",
-		"rest.scope", "rest.sigv4.service", "schema.registry.basic.auth.user.info",
+		"rest.scope", "rest.prefix", "rest.sigv4.service", "schema.registry.basic.auth.user.info",
 	} {
 		settings[config.IcebergPrefix+key] = b.String(config.IcebergPrefix + key)
 	}

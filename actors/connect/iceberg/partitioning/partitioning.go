@@ -22,9 +22,12 @@ type Term struct {
 	Column    string // nested fields are joined by dots
 }
 
-var term = regexp.MustCompile(`^\s*(?:(\w+)\s*\(\s*(?:(\d+)\s*,\s*)?([^\s(),]+)\s*\)|([^\s(),]+))\s*(,|$)`)
+const column = "(`[^`]+`|[^\\s(),`]+)"
 
-// Parse parses a list such as "day(created), bucket(16, id), region". It returns no terms for "none".
+var term = regexp.MustCompile(`^\s*(?:(\w+)\s*\(\s*(?:(\d+)\s*,\s*)?` + column + `\s*\)|` + column + `)\s*(,|$)`)
+
+// Parse parses a list such as "day(created), bucket(16, id), region". It returns no terms for "none". A
+// column name may be in backticks.
 func Parse(text string) (terms []Term, err error) {
 	if strings.TrimSpace(text) == "none" {
 		return nil, nil
@@ -40,6 +43,7 @@ func Parse(text string) (terms []Term, err error) {
 				return nil, err
 			}
 		}
+		t.Column = strings.Trim(t.Column, "`")
 		if slices.ContainsFunc(terms, t.repeats) {
 			return nil, fmt.Errorf("the column %s has a redundant transform", t.Column)
 		}

@@ -7,8 +7,9 @@ import (
 
 func TestParse(t *testing.T) {
 	for text, want := range map[string][]Term{
-		" none ": nil,
-		Default:  {{"hour", "_kafka_timestamp"}},
+		" none ":            nil,
+		"`a b`, day(`c,d`)": {{"identity", "a b"}, {"day", "c,d"}},
+		Default:             {{"hour", "_kafka_timestamp"}},
 		"DAY( a.b ), bucket(16, id),region , truncate(2,name)": {
 			{"day", "a.b"}, {"bucket[16]", "id"}, {"identity", "region"}, {"truncate[2]", "name"},
 		},

@@ -10,9 +10,12 @@ import (
 	"math/big"
 	"slices"
 	"strconv"
+	"sync"
+	"unsafe"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go"
-	"github.com/parquet-go/parquet-go/compress/zstd"
+	"github.com/parquet-go/parquet-go/compress"
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 
@@ -35,13 +38,23 @@ const (
 )
 
 const (
-	tableGroupMax = 32 << 20 // bytes of a row group before compression
-	tablePageMax  = 64 << 10 // bytes
-	columnReadMax = 1 << 20  // bytes of a ranged read
+	tableGroupMax = 32 << 20  // bytes of a row group before compression
+	tablePageMax  = 256 << 10 // bytes
+	columnReadMax = 1 << 20   // bytes of a ranged read
 )
 
-// tableCodec compresses about as well as zstd's level 1.
-var tableCodec = &zstd.Codec{Level: zstd.SpeedFastest}
+// tableCodec is zstd at level 1. The library's codec takes 8 MiB for a window, again after each garbage collection.
+type tableCodec struct{ compress.Codec }
+
+var tableEncoder = sync.OnceValue(func() *zstd.Encoder {
+	encoder, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(tablePageMax),
+		zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false)) // the options are valid
+	return encoder
+})
+
+func (tableCodec) Encode(dst, src []byte) ([]byte, error) {
+	return tableEncoder().EncodeAll(src, dst[:0]), nil
+}
 
 // Entries is a map whose keys may be of any type.
 type Entries struct{ Keys, Values []any }
@@ -81,7 +94,7 @@ func NewTableWriter(s *connect.Schema) (*TableWriter, error) {
 		return nil, err
 	}
 	options := []parquet.WriterOption{
-		parquet.Compression(tableCodec), parquet.DataPageVersion(1), parquet.DataPageStatistics(false),
+		parquet.Compression(tableCodec{&parquet.Zstd}), parquet.DataPageVersion(1), parquet.DataPageStatistics(false),
 		parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain), parquet.WriteBufferSize(0),
 		parquet.PageBufferSize(min(tablePageMax, rowGroupMax/len(schema.Columns()))),
 	}
@@ -168,7 +181,7 @@ func decimalType(precision int) parquet.Type {
 func (c *Writer) cell(column int, s *connect.Schema, v any) (parquet.Value, error) {
 	switch d := v.(type) {
 	case string:
-		return parquet.ValueOf(v), nil
+		return parquet.ByteArrayValue(unsafe.Slice(unsafe.StringData(d), len(d))), nil // the library only reads it
 	case connect.Decimal:
 		if c.types != nil {
 			return decimalCell(c.types[column], d.Unscaled)

@@ -23,6 +23,7 @@ import (
 type REST struct {
 	URL       string // without /v1
 	Warehouse string
+	Prefix    string       // of paths, unless the catalog overrides it
 	Client    *http.Client // authenticates requests, and bounds responses
 
 	mu   sync.Mutex
@@ -109,7 +110,7 @@ func (c *REST) configure(ctx context.Context) (string, error) {
 	if err := c.send(ctx, http.MethodGet, base+"/config"+query, nil, &config); err != nil {
 		return "", err
 	}
-	if prefix := cmp.Or(config.Overrides.Prefix, config.Defaults.Prefix); prefix != "" {
+	if prefix := cmp.Or(config.Overrides.Prefix, c.Prefix, config.Defaults.Prefix); prefix != "" {
 		base += "/" + strings.Trim(prefix, "/")
 	}
 	c.base = base

@@ -3,12 +3,12 @@ package columns
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/google/uuid"
+	"github.com/tidwall/gjson"
 	"github.com/twmb/avro"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -17,47 +17,42 @@ import (
 	"github.com/troupe-broker/troupe/actors/schema"
 )
 
-// Decoder reads the payloads of one registry schema. The value may refer to the payload. The shape may differ from one
-// payload to the next.
+// Decoder reads the payloads of one registry schema. The value does not refer to the payload. The shape may differ from
+// one payload to the next.
 type Decoder func(payload []byte) (*Shape, any, error)
 
-// AvroDecoder decodes without logical types, so that the library converts nothing, and applies them in the shape.
+// AvroDecoder decodes without logical types, and applies them in the shape.
 func AvroDecoder(s *schema.Schema) (Decoder, error) {
 	model, err := s.AvroModel(avro.WithLaxNames(nil))
 	if err != nil {
 		return nil, err
 	}
-	plain, err := avro.Parse(string(model.Canonical()), avro.WithLaxNames(nil))
-	if err != nil {
-		return nil, err
-	}
-	r, root := &avroShapes{named: map[string]*avro.SchemaNode{}}, model.Root()
+	r, root := &avroShapes{named: map[string]*avro.SchemaNode{}, aliases: map[[2]string][]string{}}, model.Root()
 	r.collect(root)
-	shape, err := r.shape(root)
-	if err != nil {
-		return nil, err
+	r.collectAliases(gjson.Parse(s.Resolved()))
+	shape, read, err := r.shape(root)
+	if root.Type == "bytes" && root.LogicalType == "" { // Confluent's serializers omit the length
+		read = func(in *avroInput) any { return in.copy(int64(len(in.bytes))) }
 	}
-	options := []avro.Opt{avro.AliasInput()}
-	if r.tagged {
-		options = append(options, avro.TaggedUnions())
-	}
-	return func(payload []byte) (_ *Shape, value any, _ error) {
-		if root.Type == "bytes" && root.LogicalType == "" { // Confluent's serializers omit the length
-			return shape, payload, nil
+	return func(payload []byte) (*Shape, any, error) {
+		in := &avroInput{bytes: payload, text: string(payload), items: len(payload) + itemsExtra}
+		value := read(in)
+		if rest := len(payload) - in.at; rest > 0 {
+			in.fail(fmt.Errorf("%d bytes follow the value; it may have been written with another schema", rest))
 		}
-		rest, err := plain.Decode(payload, &value, options...)
-		if err == nil && len(rest) > 0 {
-			err = fmt.Errorf("%d bytes follow the value; it may have been written with another schema", len(rest))
+		if r.recursive && in.err == nil { // the library is lenient
+			return shape, value, s.Validate(payload)
 		}
-		return shape, value, err
-	}, nil
+		return shape, value, in.err
+	}, err
 }
 
 type avroShapes struct {
 	budget
-	named  map[string]*avro.SchemaNode
-	open   []*avro.SchemaNode // the records around the current node
-	tagged bool               // a union has several types, so the value of every union names its branch
+	named     map[string]*avro.SchemaNode
+	open      []*avro.SchemaNode // the records around the current node
+	recursive bool
+	aliases   map[[2]string][]string // by the short name of a record, and a field
 }
 
 func avroName(n *avro.SchemaNode) string {
@@ -77,7 +72,6 @@ func (r *avroShapes) collect(n *avro.SchemaNode) {
 	if name := avroName(n); name != n.Type {
 		r.named[name] = n
 	}
-	r.tagged = r.tagged || len(branchesOf(n)) > 1
 	for i := range n.Fields {
 		r.collect(&n.Fields[i].Type)
 	}
@@ -88,14 +82,25 @@ func (r *avroShapes) collect(n *avro.SchemaNode) {
 	r.collect(n.Values)
 }
 
-func branchesOf(n *avro.SchemaNode) (branches []*avro.SchemaNode) {
-	for i := range n.Branches {
-		if n.Branches[i].Type != "null" {
-			branches = append(branches, &n.Branches[i])
+// collectAliases reads the schema's text, because the model has no aliases at all if the library refuses one.
+func (r *avroShapes) collectAliases(v gjson.Result) {
+	if !v.IsObject() && !v.IsArray() {
+		return
+	}
+	for _, f := range v.Get("fields").Array() {
+		key := [2]string{shortName(v.Get("name").Str), f.Get("name").Str}
+		for _, alias := range f.Get("aliases").Array() {
+			r.aliases[key] = append(r.aliases[key], alias.Str)
 		}
 	}
-	return branches
+	for _, part := range v.ForEach {
+		r.collectAliases(part)
+	}
 }
+
+func shortName(name string) string { return name[strings.LastIndex(name, ".")+1:] }
+
+func isNull(n avro.SchemaNode) bool { return n.Type == "null" }
 
 // resolve follows a reference, which may be relative to the namespace of the enclosing record.
 func (r *avroShapes) resolve(n *avro.SchemaNode) *avro.SchemaNode {
@@ -112,28 +117,44 @@ func (r *avroShapes) resolve(n *avro.SchemaNode) *avro.SchemaNode {
 var avroTypes = strings.Fields(`null boolean int long float double bytes string
 	array map union record error enum fixed`)
 
-func (r *avroShapes) shape(n *avro.SchemaNode) (*Shape, error) {
+func (r *avroShapes) shape(n *avro.SchemaNode) (*Shape, avroRead, error) {
 	if err := r.enter(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer func() { r.depth-- }()
+	read := avroScalars[n.Type]
 	switch n = r.resolve(n); n.Type {
 	case "record", "error":
 		return r.record(n)
 	case "union":
-		return r.union(branchesOf(n))
+		return r.union(n)
 	case "array":
-		element, err := r.shape(n.Items)
+		element, read, err := r.shape(n.Items)
 		if err == nil && avroName(r.resolve(n.Items)) == "io.confluent.connect.avro.MapEntry" &&
 			len(element.Members) == 2 {
-			return entryList(element.Members[0], element.Members[1]), nil
+			return entryList(element.Members[0], element.Members[1]), readList(read), nil
 		}
-		return listOf(element, nil), err
+		return scratch(listOf(element, nil)), readList(read), err
 	case "map":
-		value, err := r.shape(n.Values)
-		return mapOf(Text(), value, entriesOf), err
+		value, read, err := r.shape(n.Values)
+		return scratch(mapOf(Text(), value, nil)), readMap(read), err
+	case "fixed":
+		read = func(in *avroInput) any { return in.copy(int64(n.Size)) }
+	case "enum":
+		var symbols []avroRead
+		for _, symbol := range n.Symbols {
+			var boxed any = symbol
+			symbols = append(symbols, func(*avroInput) any { return boxed })
+		}
+		read = readChoice(symbols)
 	}
-	return avroLeaf(n)
+	shape, err := avroLeaf(n)
+	return shape, read, err
+}
+
+func scratch(s *Shape) *Shape {
+	s.scratch = true
+	return s
 }
 
 // entryList is how Connect's converters write a map whose keys are not strings.
@@ -147,45 +168,59 @@ func entryList(key, value *Member) *Shape {
 	})
 }
 
-func avroField(name string) func(any) any {
-	return func(parent any) any { return parent.(map[string]any)[name] }
-}
-
-func (r *avroShapes) record(n *avro.SchemaNode) (*Shape, error) {
+func (r *avroShapes) record(n *avro.SchemaNode) (*Shape, avroRead, error) {
 	if slices.Contains(r.open, n) {
-		return &Shape{Kind: format.String, Read: jsonText}, nil
-	}
-	if n.Props["connect.name"] == variableDecimal {
-		return scalar(format.String, func(v map[string]any) (any, error) {
-			return variableText(v["scale"], v["value"])
-		}), nil
+		r.recursive = true
+		return recursive(n)
 	}
 	r.open = append(r.open, n)
 	defer func() { r.open = r.open[:len(r.open)-1] }()
 	var members []*Member
+	var reads []avroRead
 	for i := range n.Fields {
 		f := &n.Fields[i]
-		if f.Type.Type == "null" || f.Type.Type == "union" && branchesOf(&f.Type) == nil {
-			continue // it has no values, and a later version may give it any type
-		}
-		shape, err := r.shape(&f.Type)
+		shape, read, err := r.shape(&f.Type)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", f.Name, err)
+			return nil, nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
-		members = append(members, &Member{
-			Name: f.Name, Doc: f.Doc, Aliases: f.Aliases, Shape: shape, Get: avroField(f.Name),
-		})
+		// A field that is always null gets no column, since a later version may give it any type.
+		if reads = append(reads, read); !isNull(f.Type) && (len(f.Type.Branches) != 1 || !isNull(f.Type.Branches[0])) {
+			members = append(members, &Member{
+				Name: f.Name, Doc: f.Doc, Aliases: r.aliases[[2]string{shortName(n.Name), f.Name}], Shape: shape,
+				Get: field(i),
+			})
+		}
 	}
-	return structOf(members), nil
+	shape := structOf(members)
+	shape.scratch = len(members) == len(reads) // so each member has the index of its value
+	if scale, digits := shape.Member("scale"), shape.Member("value"); n.Props["connect.name"] == variableDecimal &&
+		scale != nil && digits != nil {
+		shape = scalar(format.String, func(v any) (any, error) { return variableText(scale.Get(v), digits.Get(v)) })
+	}
+	return shape, readRecord(reads), nil
 }
 
-// jsonText is for a record within itself, which has no finite set of columns.
-func jsonText(v any) (any, error) {
-	if !validStrings(v) {
-		return nil, errNotText
+// recursive reads a record within itself as JSON, because it has no finite set of columns.
+func recursive(n *avro.SchemaNode) (*Shape, avroRead, error) {
+	plain, err := n.Schema(avro.WithLaxNames(nil))
+	if err == nil {
+		plain, err = avro.Parse(string(plain.Canonical()), avro.WithLaxNames(nil))
 	}
-	b, err := json.Marshal(v)
-	return string(b), err
+	return Text(), func(in *avroInput) any {
+		var value any
+		var text []byte
+		rest, err := plain.Decode(in.bytes[in.at:], &value)
+		if err == nil && !validStrings(value) {
+			err = errNotText
+		} else if err == nil {
+			in.at = len(in.bytes) - len(rest)
+			text, err = json.Marshal(value)
+		}
+		if err != nil {
+			in.fail(err)
+		}
+		return string(text)
+	}, err
 }
 
 // validStrings finds what JSON would replace.
@@ -204,42 +239,37 @@ func validStrings(v any) bool {
 }
 
 // union is the only type other than null, or a struct with a field for each type.
-func (r *avroShapes) union(branches []*avro.SchemaNode) (*Shape, error) {
+func (r *avroShapes) union(n *avro.SchemaNode) (*Shape, avroRead, error) {
 	var members []*Member
-	for _, branch := range branches {
-		shape, err := r.shape(branch)
+	var reads []avroRead
+	count := len(slices.DeleteFunc(slices.Clone(n.Branches), isNull))
+	for i := range n.Branches {
+		branch, at := &n.Branches[i], len(members)
+		shape, read, err := r.shape(branch)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
+		}
+		if reads = append(reads, read); isNull(*branch) {
+			continue
+		} else if count > 1 {
+			reads[i] = func(in *avroInput) any {
+				values := make([]any, count)
+				values[at] = read(in)
+				return &connect.Struct{Values: values}
+			}
 		}
 		name := avroName(r.resolve(branch))
 		members = append(members, &Member{
-			Name: name[strings.LastIndex(name, ".")+1:], Tag: branchPrefix + name, Shape: shape, Get: avroField(name),
+			Name: shortName(name), Tag: branchPrefix + name, Shape: shape, Get: field(at),
 		})
 	}
-	switch {
-	case members == nil:
-		return Text(), nil
-	case len(members) > 1:
-		return &Shape{Kind: format.Struct, Members: members, Union: true}, nil
-	case r.tagged:
-		return untagged(members[0].Shape, members[0].Get), nil
+	shape := &Shape{Kind: format.Struct, Members: members, Union: true}
+	if count == 0 {
+		shape = Text()
+	} else if count == 1 {
+		shape = members[0].Shape
 	}
-	return members[0].Shape, nil
-}
-
-func untagged(s *Shape, get func(any) any) *Shape {
-	if s == nil {
-		return nil
-	}
-	outer := *s
-	outer.Plain = untagged(s.Plain, get)
-	outer.Read = func(v any) (any, error) {
-		if v = get(v); v == nil {
-			return nil, errors.New("the union has an unknown branch")
-		}
-		return s.Convert(v)
-	}
-	return &outer
+	return shape, readChoice(reads), nil
 }
 
 var avroKinds = map[string]format.Kind{
@@ -256,7 +286,7 @@ func avroLeaf(n *avro.SchemaNode) (s *Shape, _ error) {
 	}
 	switch n.Type + " " + n.LogicalType {
 	case "int date":
-		s = &Shape{Kind: format.Date}
+		s = &Shape{Kind: format.Date, Unit: "date"}
 	case "int time-millis":
 		s = moment(format.Time, millis)
 	case "long time-micros":
@@ -269,10 +299,14 @@ func avroLeaf(n *avro.SchemaNode) (s *Shape, _ error) {
 		s = moment(format.Timestamp, millis)
 	case "long local-timestamp-micros":
 		s = moment(format.Timestamp, micros)
+	case "long timestamp-nanos", "long local-timestamp-nanos":
+		plain.Unit = "timestamp in ns"
+		return plain, nil
 	case "bytes decimal", "fixed decimal":
 		s = decimal(declaredPrecision(fmt.Sprint(n.Precision)), n.Scale, func(v any) (any, error) {
 			return connect.Decimal{Unscaled: connect.FromTwosComplement(v.([]byte)), Scale: int32(n.Scale)}, nil
 		})
+		s.Unit = fmt.Sprint("decimal of scale ", n.Scale)
 	case "fixed uuid":
 		s = scalar(format.String, func(b []byte) (any, error) {
 			id, err := uuid.FromBytes(b)

@@ -55,8 +55,7 @@ func (b *budget) connect(s *connect.Schema, stored bool) (*Shape, error) {
 			return nil, err
 		}
 		members = append(members, &Member{
-			Name: f.Name, Doc: f.Schema.Doc, Shape: shape, ID: parquet.FieldID(f.Schema),
-			Get: func(parent any) any { return parent.(*connect.Struct).Values[i] },
+			Name: f.Name, Doc: f.Schema.Doc, Shape: shape, ID: parquet.FieldID(f.Schema), Get: field(i),
 		})
 	}
 	switch s.Type {
@@ -68,6 +67,10 @@ func (b *budget) connect(s *connect.Schema, stored bool) (*Shape, error) {
 	shape := structOf(members)
 	shape.Union = s.Name == "io.confluent.connect.json.OneOf" || s.Name == "io.confluent.connect.avro.Union"
 	return shape, nil
+}
+
+func field(i int) func(any) any {
+	return func(parent any) any { return parent.(*connect.Struct).Values[i] }
 }
 
 // storedKind is that of a file's column, whose type is that of the table or one that Iceberg promotes to it.
@@ -104,7 +107,7 @@ func connectLeaf(s *connect.Schema) *Shape {
 func named(name string, plain *Shape) (s *Shape) {
 	switch name {
 	case connect.DateName, "io.debezium.time.Date":
-		s = &Shape{Kind: format.Date, Read: date}
+		s = &Shape{Kind: format.Date, Unit: "date", Read: date}
 	case connect.TimeName, "io.debezium.time.Time":
 		s = moment(format.Time, millis)
 	case "io.debezium.time.MicroTime":
@@ -117,6 +120,12 @@ func named(name string, plain *Shape) (s *Shape) {
 		s = moment(format.Timestamp, micros)
 	case "io.debezium.time.ZonedTimestamp":
 		s = scalar(format.TimestampTZ, zoned)
+	case "io.debezium.time.NanoTimestamp":
+		plain.Unit = "timestamp in ns"
+		return plain
+	case "io.debezium.time.NanoTime":
+		plain.Unit = "time in ns"
+		return plain
 	default:
 		return plain
 	}
@@ -137,6 +146,9 @@ func date(v any) (any, error) {
 
 func zoned(text string) (any, error) {
 	t, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil {
+		t, err = time.Parse("2006-01-02T15:04Z07:00", text) // Java omits zero seconds
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%.100q is not a timestamp", text)
 	} else if t.Nanosecond()%1000 != 0 {
@@ -178,8 +190,8 @@ func fileSchema(f format.Field) *connect.Schema {
 	switch {
 	case t.Kind == format.Struct:
 		s.Name = "table"
-		for _, field := range t.Fields {
-			s.Fields = append(s.Fields, connect.Field{Name: field.Name, Schema: fileSchema(field)})
+		for _, part := range t.Fields {
+			s.Fields = append(s.Fields, connect.Field{Name: part.Name, Schema: fileSchema(part)})
 		}
 	case t.Kind == format.List:
 		s.Element = fileSchema(t.Fields[0])

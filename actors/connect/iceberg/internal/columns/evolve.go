@@ -11,13 +11,15 @@ import (
 // SourcesKey is the table property that has Sources as JSON.
 const SourcesKey = "troupe.column.sources"
 
-// Sources lists, by field ID, what else than its name a column is known by in records: tags, and other names with
-// namePrefix.
+// Sources lists, by field ID, what else than its name a column is known by in records: tags, and the entries with
+// the prefixes below.
 type Sources map[int][]string
 
 const (
-	namePrefix   = "name:"
-	branchPrefix = "type:" // of the tag of a union's branch, whose name lacks the namespace
+	namePrefix   = "name:"  // an earlier name
+	fieldPrefix  = "field:" // the name in records, which the column could not have
+	unitPrefix   = "unit:"  // Shape.Unit of a column of plain numbers
+	branchPrefix = "type:"  // of the tag of a union's branch, whose name lacks the namespace
 )
 
 // ReservedPrefix begins the names of the columns that describe the record. New columns go before them.
@@ -30,6 +32,7 @@ type Evolution struct {
 	LastID  int
 	// SchemaChanged and SourcesChanged say what has to be committed.
 	SchemaChanged, SourcesChanged bool
+	Warnings                      []string
 }
 
 // Evolve sets the IDs in a struct shape to the columns of e, after adding, renaming and widening columns as necessary.
@@ -57,15 +60,34 @@ var matchers = []func(m *Member, f *format.Field, sources []string) bool{
 	func(m *Member, _ *format.Field, sources []string) bool {
 		return strings.HasPrefix(m.Tag, branchPrefix) && slices.Contains(sources, m.Tag)
 	},
-	func(m *Member, f *format.Field, _ []string) bool { return f.Name == m.Name },
+	func(m *Member, f *format.Field, sources []string) bool { return fieldName(f, sources) == m.Name },
 	func(m *Member, _ *format.Field, sources []string) bool {
 		return slices.Contains(sources, namePrefix+m.Name)
 	},
-	func(m *Member, f *format.Field, sources []string) bool {
-		return slices.Contains(sources, m.Tag) || slices.ContainsFunc(m.Aliases, func(alias string) bool {
-			return f.Name == alias || slices.Contains(sources, namePrefix+alias)
-		})
-	},
+	isRenamed,
+}
+
+func isRenamed(m *Member, f *format.Field, sources []string) bool {
+	return slices.Contains(sources, m.Tag) || slices.ContainsFunc(m.Aliases, func(alias string) bool {
+		return fieldName(f, sources) == alias || slices.Contains(sources, namePrefix+alias)
+	})
+}
+
+func source(sources []string, prefix string) (string, bool) {
+	for _, s := range sources {
+		if value, ok := strings.CutPrefix(s, prefix); ok {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+// fieldName returns the name of a column's field in the latest records.
+func fieldName(f *format.Field, sources []string) string {
+	if name, ok := source(sources, fieldPrefix); ok {
+		return name
+	}
+	return f.Name
 }
 
 func (e *Evolution) structure(fields []format.Field, members []*Member) []format.Field {
@@ -88,9 +110,16 @@ func (e *Evolution) structure(fields []format.Field, members []*Member) []format
 		}
 	}
 	for _, m := range members {
-		if _, found := columns[m]; !found {
-			fields = e.add(fields, m)
+		if _, found := columns[m]; found {
+			continue
 		}
+		for i := range fields {
+			if isRenamed(m, &fields[i], e.Sources[fields[i].ID]) {
+				e.Warnings = append(e.Warnings, fmt.Sprintf("the field %.100s has the number or an alias of the "+
+					"column %.100s, whose name another field still has: it gets a new column", m.Name, fields[i].Name))
+			}
+		}
+		fields = e.add(fields, m)
 	}
 	return fields
 }
@@ -102,17 +131,29 @@ func nameTaken(fields []format.Field, name string, except int) bool {
 	})
 }
 
+// name returns a free name for a member's column, and notes the member's if that differs. A dot would be ambiguous.
+func (e *Evolution) name(fields []format.Field, id int, m *Member) string {
+	base := strings.ReplaceAll(m.Name, ".", "_")
+	name := base
+	for n := 2; name == "" || nameTaken(fields, name, id); n++ {
+		name = fmt.Sprintf("%s_%d", base, n)
+	}
+	if name != m.Name {
+		e.note(id, fieldPrefix+m.Name)
+	}
+	return name
+}
+
 // rename takes only a name that is new to the column, so records of an older schema do not rename it back.
 func (e *Evolution) rename(fields []format.Field, f *format.Field, m *Member) {
-	if f.Name == m.Name || slices.Contains(e.Sources[f.ID], namePrefix+m.Name) {
+	old := fieldName(f, e.Sources[f.ID])
+	if old == m.Name || slices.Contains(e.Sources[f.ID], namePrefix+m.Name) {
 		return
 	}
-	if nameTaken(fields, m.Name, f.ID) {
-		e.note(f.ID, namePrefix+m.Name)
-		return
-	}
-	e.note(f.ID, namePrefix+f.Name)
-	f.Name, e.SchemaChanged = m.Name, true
+	e.Sources[f.ID] = slices.DeleteFunc(e.Sources[f.ID], func(s string) bool { return s == fieldPrefix+old })
+	e.note(f.ID, namePrefix+old)
+	name := e.name(fields, f.ID, m)
+	f.Name, e.SchemaChanged = name, e.SchemaChanged || name != f.Name
 }
 
 func (e *Evolution) note(id int, source string) {
@@ -122,14 +163,8 @@ func (e *Evolution) note(id int, source string) {
 }
 
 func (e *Evolution) add(fields []format.Field, m *Member) []format.Field {
-	name := m.Name
-	for n := 2; name == "" || nameTaken(fields, name, 0); n++ {
-		name = fmt.Sprintf("%s_%d", m.Name, n)
-	}
+	name := e.name(fields, e.LastID+1, m)
 	f := e.field(name, m)
-	if name != m.Name {
-		e.note(f.ID, namePrefix+m.Name)
-	}
 	at := slices.IndexFunc(fields, func(f format.Field) bool { return strings.HasPrefix(f.Name, ReservedPrefix) })
 	if at < 0 || strings.HasPrefix(name, ReservedPrefix) {
 		at = len(fields)
@@ -155,9 +190,25 @@ func (e *Evolution) field(name string, m *Member) format.Field {
 
 // bind gives a member its column, and extends the column's type.
 func (e *Evolution) bind(f *format.Field, m *Member) {
-	m.ID = f.ID
+	m.ID, m.unfit = f.ID, nil
 	e.note(f.ID, m.Tag)
 	e.extend(&f.Type, m.Shape)
+	s := m.Shape
+	plain := s.Kind == format.Long || s.Plain != nil && s.Kind != f.Type.Kind && holds(f.Type.Kind, s.Plain.Kind)
+	if s.Unit == "" || !plain {
+		return
+	}
+	// The column gets plain numbers, which must all count the same.
+	if unit, ok := source(e.Sources[f.ID], unitPrefix); !ok {
+		e.note(f.ID, unitPrefix+s.Unit)
+	} else if unit != s.Unit {
+		m.unfit = fmt.Errorf("the value is a %s, and the column has the numbers of a %s", s.Unit, unit)
+	}
+}
+
+// holds reports whether a column of a kind takes plain values of another.
+func holds(column, plain format.Kind) bool {
+	return column == plain || slices.Contains(numbers, column) && slices.Contains(numbers, plain)
 }
 
 func (e *Evolution) extend(t *format.Type, s *Shape) {

@@ -35,13 +35,15 @@ func compile(s *Shape, t format.Type, file *connect.Schema) convert {
 	case s.Union:
 		c = compileBranches(s, t, file)
 	case s.Kind == format.List && t.Kind == format.List:
-		element := compileField(s.Members[0].Shape, t.Fields[0], file.Element)
-		c = func(v any) (any, error) { return convertAll(element, v.([]any)) }
+		element := compileField(s.Members[0], t.Fields[0], file.Element)
+		c = func(v any) (any, error) { return convertAll(element, v.([]any), s.scratch) }
 	case s.Kind == format.Map && t.Kind == format.Map:
 		c = compileMap(s, t, file)
+	case s.Kind == t.Kind && t.Kind != format.Decimal && s.Read != nil:
+		return s.Read
 	case s.Kind == t.Kind && t.Kind != format.Decimal:
 		return s.Convert
-	case s.Plain != nil && s.Kind != t.Kind && !t.Kind.IsNested():
+	case s.Plain != nil && s.Kind != t.Kind && holds(t.Kind, s.Plain.Kind):
 		return compile(s.Plain, t, file)
 	default:
 		c = coercion(s.Kind, t)
@@ -61,8 +63,11 @@ func compile(s *Shape, t format.Type, file *connect.Schema) convert {
 var errNull = errors.New("the column is required, and the value is null")
 
 // compileField is compile for a value that may be nil.
-func compileField(s *Shape, f format.Field, file *connect.Schema) convert {
-	c := compile(s, f.Type, file)
+func compileField(m *Member, f format.Field, file *connect.Schema) convert {
+	c := compile(m.Shape, f.Type, file)
+	if unfit := m.unfit; unfit != nil {
+		c = func(any) (any, error) { return nil, unfit }
+	}
 	return func(v any) (any, error) {
 		if v != nil {
 			return c(v)
@@ -75,15 +80,22 @@ func compileField(s *Shape, f format.Field, file *connect.Schema) convert {
 
 func compileStruct(s *Shape, t format.Type, file *connect.Schema) convert {
 	gets, converts := make([]func(any) any, len(t.Fields)), make([]convert, len(t.Fields))
+	inPlace := s.scratch && slices.EqualFunc(s.Members, t.Fields, func(m *Member, f format.Field) bool {
+		return m.ID == f.ID
+	})
 	for i, f := range t.Fields {
 		m := &Member{Shape: &Shape{Kind: storedKind}, Get: func(any) any { return nil }}
 		if at := slices.IndexFunc(s.Members, func(m *Member) bool { return m.ID == f.ID }); at >= 0 {
 			m = s.Members[at]
 		}
-		gets[i], converts[i] = m.Get, compileField(m.Shape, f, file.Fields[i].Schema)
+		gets[i], converts[i] = m.Get, compileField(m, f, file.Fields[i].Schema)
 	}
 	return func(v any) (_ any, err error) {
-		row := connect.NewStruct(file)
+		row, _ := v.(*connect.Struct)
+		if !inPlace {
+			row = connect.NewStruct(file)
+		}
+		row.Schema = file
 		for i, get := range gets {
 			if row.Values[i], err = converts[i](get(v)); err != nil {
 				return nil, fmt.Errorf("%s: %w", t.Fields[i].Name, err)
@@ -109,21 +121,42 @@ func compileBranches(s *Shape, t format.Type, file *connect.Schema) convert {
 }
 
 func compileMap(s *Shape, t format.Type, file *connect.Schema) convert {
-	key := compileField(s.Members[0].Shape, t.Fields[0], file.Key)
-	value := compileField(s.Members[1].Shape, t.Fields[1], file.Element)
+	key := compileField(s.Members[0], t.Fields[0], file.Key)
+	value := compileField(s.Members[1], t.Fields[1], file.Element)
 	return func(v any) (any, error) {
 		e := v.(parquet.Entries)
-		keys, err := convertAll(key, e.Keys)
+		keys, err := convertAll(key, e.Keys, s.scratch)
 		if err != nil {
 			return nil, fmt.Errorf("key: %w", err)
 		}
-		values, err := convertAll(value, e.Values)
+		if hasDuplicates(keys) { // which readers refuse
+			return nil, errors.New("the map has a key twice")
+		}
+		values, err := convertAll(value, e.Values, s.scratch)
 		return parquet.Entries{Keys: keys, Values: values}, err
 	}
 }
 
-func convertAll(c convert, values []any) (_ []any, err error) {
-	all := make([]any, len(values))
+func hasDuplicates(keys []any) bool {
+	if len(keys) < 2 {
+		return false
+	}
+	seen := make(map[string]struct{}, 8)
+	for _, key := range keys {
+		text, ok := key.(string)
+		if !ok {
+			text = connect.TextOf(key)
+		}
+		seen[text] = struct{}{}
+	}
+	return len(seen) < len(keys)
+}
+
+func convertAll(c convert, values []any, inPlace bool) (_ []any, err error) {
+	all := values
+	if !inPlace {
+		all = make([]any, len(values))
+	}
 	for i, v := range values {
 		if all[i], err = c(v); err != nil {
 			return nil, err
@@ -132,9 +165,10 @@ func convertAll(c convert, values []any) (_ []any, err error) {
 	return all, nil
 }
 
+var numbers = []format.Kind{format.Int, format.Long, format.Float, format.Double, format.Decimal}
+
 // coercion converts the values of one type that another represents exactly.
 func coercion(from format.Kind, to format.Type) convert {
-	numbers := []format.Kind{format.Int, format.Long, format.Float, format.Double, format.Decimal}
 	limit := power(to.Precision)
 	switch {
 	case from == storedKind:

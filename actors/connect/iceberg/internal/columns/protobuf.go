@@ -110,9 +110,14 @@ func (r *protoShapes) message(m protoreflect.MessageDescriptor, split bool) (*Sh
 		return scalar(format.TimestampTZ, func(t protoreflect.Message) (any, error) { return timestamp(t, split) }), nil
 	case protomessage.IsWrapper(m):
 		inner, err := r.single(m.Fields().Get(0), false)
-		return untagged(inner, func(v any) any {
-			return v.(protoreflect.Message).Get(m.Fields().Get(0)).Interface()
-		}), err
+		if err != nil {
+			return nil, err
+		}
+		wrapper := *inner
+		wrapper.Read = func(v any) (any, error) {
+			return inner.Convert(v.(protoreflect.Message).Get(m.Fields().Get(0)).Interface())
+		}
+		return &wrapper, nil
 	case slices.Contains(r.open, m.FullName()) || m.ParentFile().Path() == "google/protobuf/struct.proto":
 		return scalar(format.String, func(v protoreflect.Message) (any, error) {
 			b, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(v.Interface())

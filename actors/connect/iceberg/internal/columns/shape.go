@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -35,8 +36,12 @@ type Shape struct {
 	Read func(any) (any, error)
 	// Plain is the shape without its logical type, for a column that is older than that. It may be nil.
 	Plain *Shape
+	// Unit says what the plain values count, such as "timestamp in ms". It is empty without a logical type.
+	Unit string
 	// Union says that one member has a value.
 	Union bool
+	// scratch says that a projection may reuse the memory of a value for its result.
+	scratch bool
 }
 
 // Member is a part of a Shape.
@@ -47,6 +52,7 @@ type Member struct {
 	Shape     *Shape
 	Get       func(parent any) any // of a struct's field
 	ID        int                  // of its column; Evolve sets it
+	unfit     error                // of every value, for the column that Evolve has found
 }
 
 // Convert applies Read.
@@ -141,7 +147,8 @@ func integer(v any) (int64, bool) {
 
 // moment is the shape of times and timestamps that count a unit, or are a time.Time of whole milliseconds.
 func moment(kind format.Kind, unit int64) *Shape {
-	return &Shape{Kind: kind, Read: func(v any) (any, error) {
+	name := strings.TrimSuffix(string(kind), "tz") + map[int64]string{millis: " in ms", micros: " in µs"}[unit]
+	return &Shape{Kind: kind, Unit: name, Read: func(v any) (any, error) {
 		n, ok := integer(v)
 		if t, isTime := v.(time.Time); isTime {
 			n, ok = t.UnixMilli(), unit == millis

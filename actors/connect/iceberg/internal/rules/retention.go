@@ -3,27 +3,51 @@ package rules
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 )
 
-// FileName names a new file for a commit to m. The name has the start of the table's UUID and its sequence number.
-func FileName(m *format.Metadata, random, extension string) string {
-	return fmt.Sprintf("troupe-%s-%d-%s%s", m.UUID[:8], m.LastSequence, random, extension)
+// The names of new files have the start of the table's UUID and its sequence number. random is 12 hexadecimal digits.
+// Manifests have the forms of Iceberg's Java library, since some stores admit no others, with "troupe" in their UUID.
+const marker = "-7472-6f75-7065-"
+
+// DataName names a data file or a delete file for a commit to m.
+func DataName(m *format.Metadata, random string) string {
+	return fmt.Sprintf("troupe-%s-%d-%s.parquet", m.UUID[:8], m.LastSequence, random)
 }
 
-// IsOwn reports whether a file has a name from FileName.
+// ManifestName names a manifest.
+func ManifestName(m *format.Metadata, random string) string {
+	return fmt.Sprintf("%s%s%s-m%d.avro", m.UUID[:8], marker, random, m.LastSequence)
+}
+
+// ListName names the manifest list of a snapshot.
+func ListName(m *format.Metadata, snapshotID int64, random string) string {
+	return fmt.Sprintf("snap-%d-%d-%s%s%s.avro", snapshotID, m.LastSequence, m.UUID[:8], marker, random)
+}
+
+var ownNames = []*regexp.Regexp{
+	regexp.MustCompile(`^troupe-(?P<table>.{8})-(?P<sequence>\d+)-\w+\.parquet$`),
+	regexp.MustCompile(`^(?P<table>.{8})` + marker + `\w+-m(?P<sequence>\d+)\.avro$`),
+	regexp.MustCompile(`^snap-\d+-(?P<sequence>\d+)-(?P<table>.{8})` + marker + `\w+\.avro$`),
+}
+
+// IsOwn reports whether a data file has a name from DataName.
 func IsOwn(file string) bool { return strings.HasPrefix(path.Base(file), "troupe-") }
 
-// BelowFloor reports whether a file has a name from FileName for the table with a UUID, and may no longer be added.
-// Such a file can be deleted unless a snapshot refers to it. Both must be read from the same version of the metadata.
+// BelowFloor reports whether a file has one of those names for the table with a UUID, and may no longer be added. Such
+// a file can be deleted unless a snapshot refers to it. Both must be read from the same version of the metadata.
 func BelowFloor(file, uuid string, floor int64) bool {
-	rest, ours := strings.CutPrefix(path.Base(file), "troupe-"+uuid[:8]+"-")
-	number, _, _ := strings.Cut(rest, "-")
-	sequence, err := strconv.ParseInt(number, 10, 64)
-	return ours && err == nil && sequence < floor
+	for _, form := range ownNames {
+		if m := form.FindStringSubmatch(path.Base(file)); m != nil {
+			sequence, err := strconv.ParseInt(m[form.SubexpIndex("sequence")], 10, 64)
+			return err == nil && m[form.SubexpIndex("table")] == uuid[:8] && sequence < floor
+		}
+	}
+	return false
 }
 
 // CheckFloor returns ErrFenced if a commit to the table m, which has c, must not add a file.

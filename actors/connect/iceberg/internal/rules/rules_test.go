@@ -51,7 +51,7 @@ func (m *model) commit(c *Checkpoint, files []string, r Retention) {
 }
 
 func (m *model) write(t *rapid.T) {
-	name, from := FileName(m.Metadata, fmt.Sprint("r", len(m.ranges)), ".parquet"), m.checkpoint(t).Offsets[0].Next
+	name, from := DataName(m.Metadata, fmt.Sprint(len(m.ranges))), m.checkpoint(t).Offsets[0].Next
 	m.ranges[name] = Span{from, Position{Next: from + rapid.Int64Range(1, 3).Draw(t, "records")}}
 	m.stored[name], m.batches = true, append(m.batches, name)
 }

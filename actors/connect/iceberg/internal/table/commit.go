@@ -121,7 +121,7 @@ func (t *Table) snapshot(ctx context.Context, id int64, e *Edit) (format.Change,
 	now := time.Now().UnixMilli()
 	s := &format.Snapshot{
 		ID: id, Sequence: t.LastSequence + 1, Time: max(now, t.Updated), SchemaID: new(t.SchemaID),
-		ManifestList: t.newPath(t, metadataDirectory, "-list.avro"),
+		ManifestList: t.directory(metadataDirectory) + "/" + rules.ListName(t.Metadata, id, random()),
 	}
 	if t.Current() != nil {
 		s.Parent = new(t.SnapshotID)
@@ -204,7 +204,7 @@ func (t *Table) pack(ctx context.Context, s *format.Snapshot, entries []format.E
 		for n < min(len(entries), manifestFiles) && order(entries[0], entries[n]) == 0 {
 			n++
 		}
-		path := t.newPath(t, metadataDirectory, ".avro")
+		path := t.directory(metadataDirectory) + "/" + rules.ManifestName(t.Metadata, random())
 		content, m, err := t.EncodeManifest(path, s, entries[:n])
 		if err != nil {
 			return nil, fmt.Errorf("writing a manifest: %w", err)

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
 )
 
@@ -111,7 +112,8 @@ func (o *Output) Finish(t, governor *Table) (*NewFile, error) {
 		return nil, err
 	}
 	f := &NewFile{File: o.file, content: content}
-	f.Path, f.Size = t.newPath(governor, dataDirectory, ".parquet"), int64(len(f.content))
+	f.Path = t.directory(dataDirectory) + "/" + rules.DataName(governor.Metadata, random()+random())
+	f.Size = int64(len(content))
 	stats := map[int]format.ColumnStats{}
 	for id, s := range written {
 		stats[id] = format.ColumnStats(s)

@@ -6,9 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
@@ -171,10 +171,7 @@ func (t *Table) directory(name string) string {
 	return strings.TrimSuffix(t.Location, "/") + "/" + name
 }
 
-// newPath names a file of t that is committed under the floor of governor.
-func (t *Table) newPath(governor *Table, directory, extension string) string {
-	return t.directory(directory) + "/" + rules.FileName(governor.Metadata, uuid.NewString(), extension)
-}
+func random() string { return fmt.Sprintf("%012x", rand.Int64N(1<<48)) }
 
 // Usage returns the live rows and the bytes of the data files. Rows that another engine has deleted count until
 // compaction, unless their delete file is for one data file.
