@@ -172,7 +172,9 @@ func failObjectRequest(w http.ResponseWriter, r *http.Request, status int) {
 		403: "AccessDenied", 404: "NoSuchKey", 409: "ConditionalRequestConflict", 412: "PreconditionFailed",
 		500: "InternalError", 501: "NotImplemented", 502: "BadGateway", 503: "SlowDown",
 	}[status]
-	_, _ = io.Copy(io.Discard, r.Body)
+	if r.Body != nil { // a forwarded request may have none
+		_, _ = io.Copy(io.Discard, r.Body)
+	}
 	w.WriteHeader(status)
 	_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>from the test proxy</Message></Error>", code)
 }
