@@ -1,0 +1,107 @@
+package iceberg
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/minio/minio-go/v7/pkg/signer"
+	"github.com/tidwall/gjson"
+
+	"github.com/troupe-broker/troupe/simulations/internal/need"
+	"github.com/troupe-broker/troupe/simulations/process"
+)
+
+func TestSinkOnApacheKafkaSurvivesKilledAndFrozenWorkers(t *testing.T) {
+	t.Parallel()
+	const catalog, registry = "http://127.0.0.1:26338", "http://127.0.0.1:26344"
+	jars, store := need.KafkaJars(t), startStore(t, 26330, "-s3.port.iceberg=26338")
+	createTableBucket(t, store, "lake")
+	r, proxy := startReader(t, store.Endpoint), startProxy(t, store)
+	kafka := start(t, settings{
+		"group.initial.rebalance.delay.ms": "0", "group.min.session.timeout.ms": "1000",
+		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
+	}, process.Kafka(jars, loopback(26340), loopback(26341), "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"))
+	start(t, settings{"schema.registry.listeners": registry}, process.Troupe(troupe(t), loopback(26342), ""))
+	tp := createTopic(t, kafka.Addrs(), registry, "orders", nil)
+	// A frozen worker loses its partitions, but keeps its task, so only the table can refuse its commit.
+	workers := start(t, settings{"bootstrap.servers": kafka.Addrs()[0], "session.timeout.ms": "120000"},
+		process.TroupeConnect(troupe(t), loopback(26345)), process.TroupeConnect(troupe(t), loopback(26346)))
+	putConnector(t, workers.Addrs()[0], "lake", settings{
+		"connector.class": "iceberg-sink", "topics": tp.name, "tasks.max": "2", "iceberg.mode": "append",
+		"iceberg.commit.interval.ms": "500", "iceberg.schema.registry.url": registry, "iceberg.rest.url": catalog,
+		"iceberg.rest.prefix": "lake", "iceberg.rest.sigv4.service": "s3", "store.url": proxy.Endpoint,
+		"s3.region": process.ObjectRegion, "aws.access.key.id": process.ObjectAccessKey,
+		"aws.secret.access.key": process.ObjectSecretKey, "consumer.override.session.timeout.ms": "3000",
+		"consumer.override.heartbeat.interval.ms": "300",
+	})
+	properties := settings{
+		"uri": catalog, "prefix": "lake", "rest.sigv4-enabled": "true", "rest.signing-name": "s3",
+		"rest.signing-region": process.ObjectRegion, "client.region": process.ObjectRegion,
+		"client.access-key-id": process.ObjectAccessKey, "client.secret-access-key": process.ObjectSecretKey,
+	}
+	orders := table{Name: "kafka.orders", Catalog: properties}
+	catchUp := func(version int) (rows, bad []row) {
+		tp.produceMix(version)
+		rows, bad = tp.consume()
+		r.awaitRows(orders, slices.Concat(rows, bad))
+		return rows, bad
+	}
+
+	awaitTaskOnEach(t, workers.Addrs())
+	catchUp(original)
+	frozen := workers.Brokers[1]
+	proxy.Fail(process.ObjectPut, http.StatusForbidden, -1)
+	eventually(t, func() error {
+		tp.produce(tp.generate(10, tp.orders(withNote)))
+		return logged(frozen, "AccessDenied")
+	})
+	frozen.Halt()
+	proxy.Fail(process.ObjectPut, 0, 0)
+	catchUp(withLongCount)
+	frozen.GoOn()
+	eventually(t, func() error { return logged(frozen, "the commit is stale") })
+	tp.produceMix(withTitle)
+	workers.Kill(0)
+	rows, bad := catchUp(withZip)
+	workers.Stop()
+	r.check(libraries, orders, rows, orderFilters()...)
+	r.checkDeadLetters(table{Name: "kafka_dlq.orders", Catalog: properties}, bad)
+}
+
+// createTableBucket creates a warehouse of SeaweedFS's catalog.
+func createTableBucket(t *testing.T, store *process.ObjectServer, name string) {
+	body := strings.NewReader(toJSON(t, settings{"name": name}))
+	request, err := http.NewRequest(http.MethodPut, store.Endpoint+"/buckets", body)
+	must(t, err)
+	request.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
+	_, err = send(signer.SignV4WithServiceType(*request, process.ObjectAccessKey, process.ObjectSecretKey, "",
+		process.ObjectRegion, "s3tables"))
+	must(t, err)
+}
+
+func awaitTaskOnEach(t *testing.T, workers []string) {
+	t.Helper()
+	eventually(t, func() error {
+		request, err := http.NewRequest(http.MethodGet, "http://"+workers[0]+"/connectors/lake/status", nil)
+		must(t, err)
+		status, err := send(request)
+		for _, worker := range workers {
+			if !strings.Contains(gjson.Get(status, `tasks.#(state=="RUNNING")#.worker_id`).Raw, worker) {
+				return fmt.Errorf("%s runs no task: %s: %w", worker, status, err)
+			}
+		}
+		return nil
+	})
+}
+
+func logged(worker *process.Broker, text string) error {
+	log, err := os.ReadFile(worker.Log)
+	if err == nil && !strings.Contains(string(log), text) {
+		err = fmt.Errorf("the worker has not logged %q", text)
+	}
+	return err
+}
