@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -267,4 +268,19 @@ func TestAColumnOfNumbersHasOneUnit(t *testing.T) {
 	w.sync()
 	w.expect("5", "5")
 	w.expectDead("1 t: the value is a timestamp in µs", "2 t: the value is a date", "3 t: the value is a time in ns")
+}
+
+func TestInfiniteTimesAreTheLimitsOfTheirColumns(t *testing.T) {
+	w := newWorld(t, 1)
+	const fields = `{"field":"d","type":"int32","name":"io.debezium.time.Date"},
+		{"field":"ms","type":"int64","name":"io.debezium.time.Timestamp"},
+		{"field":"us","type":"int64","name":"io.debezium.time.MicroTimestamp"},
+		{"field":"tz","type":"string","name":"io.debezium.time.ZonedTimestamp"}`
+	w.produce(0, "", embedded(fields, `"d":2146033979,"ms":9223372036825200000,"us":9223372036825200000,
+		"tz":"infinity"`))
+	w.produce(0, "", embedded(fields, `"d":-2147472691,"ms":-9223372036832400000,"us":-9223372036854775808,
+		"tz":"-infinity"`))
+	w.sync()
+	w.expect("2147483647"+strings.Repeat(" 9223372036854775807", 3),
+		"-2147483647"+strings.Repeat(" -9223372036854775807", 3))
 }

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/debezium"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
@@ -50,6 +52,33 @@ func rowOf(event value) (value, error) {
 		}
 	}
 	return value{}, fmt.Errorf("the event has no row for its operation %.20q", connect.TextOf(op))
+}
+
+// plainOperation returns the operation of a change event in JSON without a schema, and otherwise nothing.
+func plainOperation(value []byte) string {
+	if !bytes.Contains(value, []byte(`"op"`)) || !gjson.ValidBytes(value) {
+		return ""
+	}
+	fields := gjson.GetManyBytes(value, "op", "source.connector", "after")
+	if !fields[1].Exists() || !fields[2].Exists() {
+		return ""
+	}
+	return fields[0].Str
+}
+
+// plainEvent is rowOf for a value that has no columns. The row is the whole event.
+func (u *upserts) plainEvent(v value, raw []byte) (value, error) {
+	if bytes.Contains(raw, []byte(placeholder.Text)) {
+		u.warn("values without a schema have Debezium's placeholder for unchanged data: write them with a schema, or " +
+			"give the source table REPLICA IDENTITY FULL")
+	}
+	switch plainOperation(raw) {
+	case debezium.OpDelete:
+		return value{}, nil
+	case debezium.OpTruncate:
+		return value{}, errTruncate
+	}
+	return v, nil
 }
 
 // incompleteRows are the rows of the batch with placeholders for TOAST values that an update has not changed. They get

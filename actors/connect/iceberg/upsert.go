@@ -103,11 +103,14 @@ func (u *upserts) add(ctx context.Context, v value, r *columns.Row) (err error) 
 		}
 	}
 	if debezium {
-		if v, err = rowOf(v); errors.Is(err, errTruncate) {
-			return u.truncate()
-		} else if err != nil {
-			return unfit(err)
-		}
+		v, err = rowOf(v)
+	} else if v.shape != nil && !v.shape.Kind.IsNested() {
+		v, err = u.plainEvent(v, r.Value)
+	}
+	if errors.Is(err, errTruncate) {
+		return u.truncate()
+	} else if err != nil {
+		return unfit(err)
 	}
 	if r.Key == nil {
 		return unfit(errNoKey)
@@ -128,7 +131,7 @@ func (u *upserts) add(ctx context.Context, v value, r *columns.Row) (err error) 
 		return nil
 	}
 	latest, held := change{rowKey: key}, false
-	if debezium && row != nil {
+	if row != nil && v.shape.Kind == format.Struct { // a transform may have removed the envelope
 		held, err = u.hold(row, r, key)
 	}
 	if err == nil && row != nil && !held {

@@ -156,3 +156,29 @@ func TestUnchangedLargeValuesComeFromThePreviousRow(t *testing.T) {
 	db.expect(all...)
 	db.expectDead("REPLICA IDENTITY FULL", "REPLICA IDENTITY FULL")
 }
+
+func TestAFlattenedEventKeepsItsUnchangedValues(t *testing.T) {
+	w := newWorld(t, 1, "iceberg.mode=upsert")
+	const fields = `{"field":"n","type":"int32"},{"field":"doc","type":"string"}`
+	w.produce(0, "k", embedded(fields, `"n":1,"doc":"large"`))
+	w.produce(0, "k", embedded(fields, `"n":2,"doc":"`+placeholder.Text+`"`))
+	w.sync()
+	w.expect("2 large")
+}
+
+func TestEventsWithoutASchemaAreUpserts(t *testing.T) {
+	w := newWorld(t, 1)
+	event := func(op, after string) string {
+		return `{"before":null,"after":` + after + `,"source":{"connector":"postgresql"},"op":"` + op + `"}`
+	}
+	latest := event("u", `{"doc":"`+placeholder.Text+`"}`)
+	w.produce(0, "a", []byte(event("c", `{"doc":"x"}`)))
+	w.produce(0, "b", []byte(event("c", `{"doc":"y"}`)))
+	w.produce(0, "a", []byte(latest))
+	w.produce(0, "b", []byte(event("d", "null")))
+	w.sync()
+	w.expect(latest)
+	if warnings := w.table().Checkpoint.Warnings; len(warnings) != 1 {
+		t.Errorf("warnings: %q", warnings)
+	}
+}

@@ -249,14 +249,19 @@ func (w *writer) chooseMode(ctx context.Context, records []connect.Record) (stri
 		return upsertMode, err
 	}
 	i := slices.IndexFunc(records, func(r connect.Record) bool { return r.Topic == w.topic && r.Value.Value != nil })
-	if kind := w.task.Config.Text(formatSetting); i < 0 || kind != auto && kind != bySchema {
+	if i < 0 || records[i].Key.Value == nil {
 		return appendMode, nil
 	}
 	r := w.values.raw(&records[i])
+	if plainOperation(r.Value) != "" && !isConverted(records[i].Value) {
+		return upsertMode, nil
+	} else if kind := w.task.Config.Text(formatSetting); kind != auto && kind != bySchema {
+		return appendMode, nil
+	}
 	v, err := w.values.decode(ctx, records[i].Value, r)
 	if errors.Is(err, connect.ErrRetriable) {
 		return "", err
-	} else if err == nil && r.Key != nil && isEnvelope(v.shape) {
+	} else if err == nil && isEnvelope(v.shape) {
 		return upsertMode, nil
 	}
 	return appendMode, nil

@@ -1,10 +1,12 @@
-// Package placeholder recognizes what a Debezium event has for a large value that an update did not change, and that
-// PostgreSQL's log therefore lacks.
+// Package placeholder recognizes what a Debezium event has in place of a value: a large one that an update did not
+// change, and that PostgreSQL's log therefore lacks, or an infinite time.
 package placeholder
 
 import (
 	"crypto/md5"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 )
@@ -35,4 +37,32 @@ func Is(value any) bool {
 			})
 	}
 	return false
+}
+
+// What pgJDBC and Debezium have for infinite timestamps and dates.
+const (
+	FutureMillis, PastMillis = 9223372036825200000, -9223372036832400000
+	FutureDays, PastDays     = 2146033979, -2147472691
+)
+
+// Infinity returns 1 or -1 if the value of a date or a timestamp stands for infinity, and otherwise 0.
+func Infinity(value any) int {
+	const day = 24 * 60 * 60
+	var future, past bool
+	switch v := value.(type) {
+	case int32:
+		future, past = v >= FutureDays, v <= PastDays
+	case int64:
+		future, past = v == FutureMillis || v == math.MaxInt64, v == PastMillis || v == math.MinInt64
+	case time.Time:
+		future, past = v.Unix() >= FutureDays*day, v.Unix() <= PastDays*day
+	case string:
+		future, past = v == "infinity", v == "-infinity"
+	}
+	if future {
+		return 1
+	} else if past {
+		return -1
+	}
+	return 0
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/internal/parquet"
+	"github.com/troupe-broker/troupe/actors/connect/internal/placeholder"
 )
 
 // FromConnect returns the shape of the values of a Connect schema.
@@ -129,8 +130,25 @@ func named(name string, plain *Shape) (s *Shape) {
 	default:
 		return plain
 	}
-	s.Plain = plain
+	if s.Plain = plain; s.Kind != format.Time {
+		s.Read = withInfinity(s.Kind, s.Read)
+	}
 	return s
+}
+
+// withInfinity gives PostgreSQL's infinite dates and timestamps the largest number of their column, or its negative.
+// DuckDB reads those as infinity.
+func withInfinity(kind format.Kind, read func(any) (any, error)) func(any) (any, error) {
+	return func(v any) (any, error) {
+		switch sign := placeholder.Infinity(v); {
+		case sign == 0:
+			return read(v)
+		case kind == format.Date:
+			return int32(sign) * math.MaxInt32, nil
+		default:
+			return int64(sign) * math.MaxInt64, nil
+		}
+	}
 }
 
 func date(v any) (any, error) {
