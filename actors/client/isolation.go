@@ -57,6 +57,7 @@ func decode(batches []byte, from int64, aborted []protocol.AbortedTransaction) (
 
 // appendRecords appends the records of one batch. They keep the decoder's memory, so each batch has its own.
 func appendRecords(out []protocol.Record, b record.Batch, from int64) ([]protocol.Record, error) {
+	out = slices.Grow(out, max(0, min(int(b.NumRecords()), len(b)/8))) // a corrupt count reserves little
 	err := b.Each(&record.Decoder{}, func(r record.Record) error {
 		if r.Offset < from {
 			return nil

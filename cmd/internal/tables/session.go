@@ -30,6 +30,7 @@ type session struct {
 	*runner
 	sink       *iceberg.TableSink
 	partitions []*cursor
+	records    []connect.Record // empty; its memory is reused
 }
 
 // cursor is the position in a partition.
@@ -224,7 +225,9 @@ func (s *session) put(ctx context.Context, c *cursor, m *protocol.RecordsFetched
 		return nil
 	}
 	at := connect.Partition{Topic: s.topic, Partition: c.partition}
-	records := make([]connect.Record, len(decoded))
+	records := slices.Grow(s.records, len(decoded))[:len(decoded)]
+	s.records = records[:0]
+	defer clear(records)
 	for i, r := range decoded {
 		records[i] = connect.Record{
 			Topic: s.topic, Partition: c.partition, Original: at, Offset: r.Offset,

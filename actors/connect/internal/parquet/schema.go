@@ -172,7 +172,7 @@ func leaf(s *connect.Schema) parquet.Node {
 	}[s.Type]
 }
 
-// cell is a value in a column.
+// cell is a value in a column. shred handles strings and int64.
 func cell(s *connect.Schema, v any) (parquet.Value, error) {
 	switch v := v.(type) {
 	case int8:
@@ -181,16 +181,12 @@ func cell(s *connect.Schema, v any) (parquet.Value, error) {
 		return parquet.Int32Value(int32(v)), nil
 	case int32:
 		return parquet.Int32Value(v), nil
-	case int64:
-		return parquet.Int64Value(v), nil
 	case float32:
 		return parquet.FloatValue(v), nil
 	case float64:
 		return parquet.DoubleValue(v), nil
 	case bool:
 		return parquet.BooleanValue(v), nil
-	case string:
-		return parquet.ByteArrayValue([]byte(v)), nil
 	case []byte:
 		return parquet.ByteArrayValue(v), nil
 	case connect.Decimal:

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"unsafe"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go"
@@ -177,15 +176,10 @@ func decimalType(precision int) parquet.Type {
 	return parquet.FixedLenByteArrayType(int(math.Ceil((float64(precision)*math.Log2(10) + 1) / 8)))
 }
 
-// cell avoids the copy of a string, and gives the decimals of a table their physical type.
+// cell gives the decimals of a table their physical type.
 func (c *Writer) cell(column int, s *connect.Schema, v any) (parquet.Value, error) {
-	switch d := v.(type) {
-	case string:
-		return parquet.ByteArrayValue(unsafe.Slice(unsafe.StringData(d), len(d))), nil // the library only reads it
-	case connect.Decimal:
-		if c.types != nil {
-			return decimalCell(c.types[column], d.Unscaled)
-		}
+	if d, ok := v.(connect.Decimal); ok && c.types != nil {
+		return decimalCell(c.types[column], d.Unscaled)
 	}
 	return cell(s, v)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"unsafe"
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress"
@@ -154,14 +155,27 @@ func (c *Writer) shred(column int, s *connect.Schema, v any, l levels) (int, err
 		return c.repeat(column, [][]any{list}, []*connect.Schema{s.Element}, l)
 	case connect.TypeMap:
 		keys, values := Pairs(v)
-		key := *s.Key
-		key.Optional = false // Parquet has no other
-		return c.repeat(column, [][]any{keys, values}, []*connect.Schema{&key, s.Element}, l)
+		key := s.Key
+		if key.Optional { // which it is not in Parquet
+			key = key.Clone()
+			key.Optional = false
+		}
+		return c.repeat(column, [][]any{keys, values}, []*connect.Schema{key, s.Element}, l)
 	}
-	value, err := c.cell(column, s, v)
-	if c.waiting += 8; value.Kind() == parquet.ByteArray {
-		c.waiting += len(value.ByteArray())
+	var value parquet.Value
+	var err error
+	switch v := v.(type) {
+	case string:
+		value = parquet.ByteArrayValue(unsafe.Slice(unsafe.StringData(v), len(v))) // the library only reads it
+		c.waiting += len(v)
+	case int64:
+		value = parquet.Int64Value(v)
+	default:
+		if value, err = c.cell(column, s, v); value.Kind() == parquet.ByteArray {
+			c.waiting += len(value.ByteArray())
+		}
 	}
+	c.waiting += 8
 	c.cells[column] = append(c.cells[column], value.Level(l.repetition, l.definition, column))
 	return column + 1, err
 }

@@ -60,6 +60,9 @@ func recordMembers() []*Member {
 		}),
 		member(Key, Bytes, func(r *Row) any { return orNil(r.Key) }),
 		member(Headers, listOf(header, nil), func(r *Row) any {
+			if len(r.Headers) == 0 {
+				return []any(nil)
+			}
 			all := make([]any, len(r.Headers))
 			for i := range all {
 				all[i] = &r.Headers[i]
