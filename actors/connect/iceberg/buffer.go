@@ -191,6 +191,14 @@ func (b *buffer) store(ctx context.Context) error {
 	return b.upload(ctx)
 }
 
+// complete returns the files that have been written. b may be nil.
+func (b *buffer) complete() (files []*table.NewFile) {
+	for i := range b.count() {
+		files = append(files, b.files[i].NewFile)
+	}
+	return files
+}
+
 func (b *buffer) count() int {
 	if b == nil {
 		return 0

@@ -122,10 +122,8 @@ func (w *writer) plan(ctx context.Context, b *sealed) (_ *table.Edit, err error)
 			return nil, err
 		}
 	}
-	for _, f := range w.rows.files {
-		e.Added = append(e.Added, f.NewFile)
-	}
-	if w.upserts != nil {
+	e.Added = w.rows.complete()
+	if err = w.table.CheckStored(ctx, slices.Concat(e.Added, w.dead.rows.complete())); err == nil && w.upserts != nil {
 		err = w.upserts.plan(ctx, e)
 	}
 	return e, err

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -178,7 +179,8 @@ func (t *renewing) RoundTrip(r *http.Request) (_ *http.Response, err error) {
 	token.SetAuthHeader(r)
 	response, err := http.DefaultTransport.RoundTrip(r)
 	const authenticationTimeout = 419
-	if err == nil && (response.StatusCode == http.StatusUnauthorized || response.StatusCode == authenticationTimeout) {
+	refusals := []int{http.StatusUnauthorized, http.StatusForbidden, authenticationTimeout}
+	if err == nil && slices.Contains(refusals, response.StatusCode) {
 		t.token.CompareAndSwap(token, nil)
 	}
 	return response, err

@@ -14,6 +14,12 @@ import (
 )
 
 func TestARefusedTokenIsRenewed(t *testing.T) {
+	for _, status := range []int{401, 403, 419} {
+		t.Run(fmt.Sprint(status), func(t *testing.T) { testRenewal(t, status) })
+	}
+}
+
+func testRenewal(t *testing.T, status int) {
 	var issued atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -21,7 +27,7 @@ func TestARefusedTokenIsRenewed(t *testing.T) {
 		case r.URL.Path == "/v1/oauth/tokens" && user+secret+r.FormValue("scope") == "idsecretcatalog":
 			_, _ = fmt.Fprintf(w, `{"access_token":"t%d","token_type":"bearer","expires_in":3600}`, issued.Add(1))
 		case r.Header.Get("Authorization") != "Bearer t2":
-			w.WriteHeader(http.StatusUnauthorized)
+			w.WriteHeader(status)
 		case r.URL.String() == "/v1/config?warehouse=a+b":
 			_, _ = fmt.Fprint(w, `{"overrides":{"prefix":"x%2Fy"}}`)
 		case r.URL.String() == "/v1/x%2Fy/namespaces/kafka/tables/orders":

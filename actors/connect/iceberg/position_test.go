@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -115,14 +116,24 @@ func TestARollbackToUnknownOffsetsStops(t *testing.T) {
 	expectStop(t, w.try(), "rolled back")
 }
 
-func TestADroppedTableIsBuiltAgain(t *testing.T) {
+func TestAWriterWaitsForATableThatHasDisappeared(t *testing.T) {
 	w, d := withRows(t, 2)
-	w.check(os.RemoveAll(filepath.Join(w.dir, "kafka")))
+	mounted, away := filepath.Join(w.dir, "kafka"), filepath.Join(w.dir, "away")
+	w.check(os.Rename(mounted, away))
 	w.produce(0, "", []byte("2"))
-	if err := d.sync(); !errors.Is(err, connect.ErrRedeliver) {
+	for range 2 {
+		if err := d.sync(); !errors.Is(err, connect.ErrRetriable) || !strings.Contains(err.Error(), "disappeared") {
+			t.Fatal(err)
+		}
+	}
+	w.check(errors.Join(os.RemoveAll(mounted), os.Rename(away, mounted)))
+	if err := d.sync(); !errors.Is(err, connect.ErrRedeliver) { // its file went into the mount point
 		t.Fatal(err)
 	}
 	w.sync()
+	w.expect("0", "1", "2")
+	w.check(os.RemoveAll(mounted))
+	w.sync() // a new writer
 	w.expect("0", "1", "2")
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -161,6 +162,10 @@ func (w *writer) openTable(ctx context.Context, name catalog.Name) (*table.Table
 		Catalog: w.lake.catalog, Files: w.lake.files, Name: name, Retention: retentionOf(w.task.Config),
 		Target: w.task.Config.Int("iceberg.target.file.bytes"),
 	}
+	if name == w.name { // a new one would lack what the topic has deleted, and the cause may be an unmounted volume
+		c.Vanished = connect.Retriable(fmt.Errorf("the table %s has disappeared: put it back, or turn iceberg.enable "+
+			"off and on, or restart the task, to build a new one from the topic's earliest record", name))
+	}
 	return table.Open(ctx, c, func(m *format.Metadata) error {
 		problem := "the table " + name.String()
 		switch p := m.Properties; {
@@ -233,6 +238,10 @@ func (w *writer) create(ctx context.Context, records []connect.Record) error {
 	}
 	if err := w.createTable(ctx, w.name, columns.RowShape(nil), mode, c); err != nil {
 		return err
+	}
+	if slices.ContainsFunc(w.starts, func(log connect.OffsetRange) bool { return log.Start > 0 }) {
+		w.task.Log.Warn("the new Iceberg table lacks the records that the topic has already deleted",
+			"table", w.name.String())
 	}
 	if err = w.load(ctx); errors.Is(err, catalog.ErrNoTable) {
 		return connect.Retriable(err)
@@ -358,7 +367,10 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	s.State, s.Location, s.Metadata, s.Mode = protocol.TableRunning, t.Location, t.File, t.Properties[modeKey]
 	s.Rows, s.Bytes = t.Usage()
 	s.Files, s.Skipped, s.LastCommit = int64(len(t.Data)), t.Checkpoint.Skipped, t.Checkpoint.Time
-	if s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings); w.maintenanceError != nil {
+	if s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings); errors.Is(w.maintenanceError, fs.ErrNotExist) {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("a file of the table is missing (%v): restore it, or %s",
+			w.maintenanceError, startOver))
+	} else if w.maintenanceError != nil {
 		s.Warnings = append(s.Warnings, "maintenance failed: "+w.maintenanceError.Error())
 	}
 	if d := w.dead.table; d != nil {

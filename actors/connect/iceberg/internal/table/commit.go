@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -112,6 +113,24 @@ func (t *Table) Upload(ctx context.Context, files []*NewFile) error {
 				return err
 			})
 		}
+	}
+	return group.Wait()
+}
+
+// CheckStored returns rules.ErrFenced if a file that was uploaded earlier is gone, as it is if it went into the mount
+// point of a volume that has been mounted since.
+func (t *Table) CheckStored(ctx context.Context, files []*NewFile) error {
+	var group errgroup.Group
+	group.SetLimit(requestsMax)
+	for _, f := range files {
+		group.Go(func() error {
+			ranges := catalog.Ranges{Context: ctx, Files: t.config.Files, Path: f.Path, Size: f.Size}
+			_, err := ranges.ReadAt(make([]byte, 1), f.Size-1)
+			if errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("%w: its file %s is gone", rules.ErrFenced, f.Path)
+			}
+			return err
+		})
 	}
 	return group.Wait()
 }

@@ -26,6 +26,8 @@ type Config struct {
 	Name      catalog.Name
 	Retention rules.Retention
 	Target    int64 // bytes of a data file
+	// Vanished is the error of Refresh when the table no longer exists. nil stands for rules.ErrFenced.
+	Vanished error
 }
 
 // Table is the latest version of a table that has been loaded.
@@ -57,10 +59,12 @@ func Open(ctx context.Context, c Config, check func(*format.Metadata) error) (*T
 	return t, t.adopt(ctx, v)
 }
 
-// Refresh loads the latest version. It returns rules.ErrFenced if the table was dropped.
+// Refresh loads the latest version. It returns rules.ErrFenced if another table has taken the name.
 func (t *Table) Refresh(ctx context.Context) error {
 	v, err := t.config.Catalog.Load(ctx, t.config.Name)
-	if errors.Is(err, catalog.ErrNoTable) || err == nil && v.UUID != t.UUID {
+	if errors.Is(err, catalog.ErrNoTable) && t.config.Vanished != nil {
+		return t.config.Vanished
+	} else if errors.Is(err, catalog.ErrNoTable) || err == nil && v.UUID != t.UUID {
 		return fmt.Errorf("%w: the table %s was dropped", rules.ErrFenced, t.config.Name)
 	} else if err != nil {
 		return err
