@@ -18,6 +18,8 @@ var jsonPlugin = connect.ConverterPlugin{
 		{Name: "replace.null.with.default", Type: connect.Boolean, Default: "true", Importance: connect.Low, Doc: "Replace null with the schema's default value."},
 		{Name: "replace.missing.with.default", Type: connect.Boolean, Default: "false", Importance: connect.Low,
 			Doc: "With replace.null.with.default=false, still use the default for missing and for required fields."},
+		{Name: "fail.on.undeclared.data", Type: connect.Boolean, Default: "false", Importance: connect.Low,
+			Doc: "Refuse fields that the schema does not declare, and data after the envelope."},
 		{Name: "schema.content", Type: connect.Text, Importance: connect.High,
 			Doc: "JSON schema for all input, which then has no envelope. Requires schemas.enable. See KIP-1054."},
 	},
@@ -41,7 +43,7 @@ func newJSON(config connect.Config) (*jsonConverter, error) {
 		jsonReader{schemas: schemas, defaults: defaults, known: newCache[string, *connect.Schema](size)},
 	}
 	c.fillsRequired = config.Bool("replace.missing.with.default")
-	c.fillsMissing = c.fillsRequired
+	c.fillsMissing, c.strict = c.fillsRequired, config.Bool("fail.on.undeclared.data")
 	if content := config.Text("schema.content"); content != "" && schemas {
 		var err error
 		c.room = roomFor(len(content))

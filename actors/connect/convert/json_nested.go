@@ -116,7 +116,9 @@ func (r *jsonReader) structure(s *connect.Schema, kind jsontext.Kind) (any, erro
 		if at >= len(s.Fields) || s.Fields[at].Name != name {
 			at = s.Field(name)
 		}
-		if at < 0 {
+		if at < 0 && r.strict {
+			return fmt.Errorf("the schema does not declare the field %.100q", name)
+		} else if at < 0 {
 			return r.in.SkipValue()
 		}
 		next = at + 1

@@ -3,6 +3,7 @@ package convert
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -18,6 +19,7 @@ import (
 type jsonReader struct {
 	schemas, defaults bool
 	fillsMissing      bool
+	strict            bool // fail.on.undeclared.data
 	// fixed is the schema of all values, which then have no envelope.
 	fixed *connect.Schema
 	// known has the schemas of envelopes by their text.
@@ -62,6 +64,9 @@ func (r *jsonReader) envelope(b []byte) (connect.Data, error) {
 	text, payload, err := split(b)
 	if err != nil {
 		return connect.Data{}, err
+	}
+	if r.strict && !json.Valid(b) {
+		return connect.Data{}, errors.New("data follows the envelope")
 	}
 	schema, err := r.schema(b[text.from:text.to])
 	if err != nil {

@@ -76,10 +76,13 @@ func TestJSONSchemaAndEmbeddedSchemas(t *testing.T) {
 		{"field":"at","type":"string","name":"io.debezium.time.ZonedTimestamp"},
 		{"field":"x","type":"double","optional":true,"default":5}]},
 		"payload":{"id":3,"at":"1970-01-01T01:00:00.000001+01:00","x":null}}`))
+	const id = `{"field":"id","type":"int32"}`
+	w.produce(0, "", embedded(id, `"id":4,"more":1`))
+	w.produce(0, "", append(embedded(id, `"id":5`), embedded(id, `"id":6`)...))
 	w.sync()
 	w.expectColumns("id:long x:double at:timestamptz")
 	w.expect("1 null null", "3 null 1")
-	w.expectDead("undeclared", "would be rounded")
+	w.expectDead("undeclared", "would be rounded", `does not declare the field "more"`, "follows the envelope")
 }
 
 func TestColumnsKeepTheirIDsThroughEvolution(t *testing.T) {

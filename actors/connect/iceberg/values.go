@@ -66,6 +66,7 @@ func newValues(lake *Lake, topic string) *values {
 	plugin, _ := connect.Plugins{Converters: convert.All}.Converter("JsonConverter") // it exists, and these are valid
 	envelope, _ := plugin.New(plugin.Settings.Filled(connect.Config{
 		"replace.null.with.default": "false", "replace.missing.with.default": "true",
+		"fail.on.undeclared.data": "true",
 	}), false)
 	return &values{
 		lake: lake, topic: topic, envelope: envelope, json: convert.PlainJSON(), probed: map[frame.ID]bool{},

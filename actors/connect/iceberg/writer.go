@@ -367,7 +367,8 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	s.State, s.Location, s.Metadata, s.Mode = protocol.TableRunning, t.Location, t.File, t.Properties[modeKey]
 	s.Rows, s.Bytes = t.Usage()
 	s.Files, s.Skipped, s.LastCommit = int64(len(t.Data)), t.Checkpoint.Skipped, t.Checkpoint.Time
-	if s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings); errors.Is(w.maintenanceError, fs.ErrNotExist) {
+	s.Warnings = slices.Concat(t.Checkpoint.Warnings, w.batch.warnings)
+	if errors.Is(w.maintenanceError, fs.ErrNotExist) {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("a file of the table is missing (%v): restore it, or %s",
 			w.maintenanceError, startOver))
 	} else if w.maintenanceError != nil {
