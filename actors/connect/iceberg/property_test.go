@@ -66,12 +66,12 @@ func (s *scenario) produceSome(t *rapid.T) {
 	for range rapid.IntRange(1, 4).Draw(t, "records") {
 		key := rapid.IntRange(0, 5).Draw(t, "key")
 		partition := int32(key % 2)
-		switch kind := rapid.IntRange(0, 9).Draw(t, "kind"); {
-		case kind == 0:
+		switch kind := rapid.IntRange(0, 9).Draw(t, "kind"); kind {
+		case 0:
 			s.ranges[partition].End++ // a marker, or an aborted record
-		case kind == 1:
+		case 1:
 			s.produce(partition, fmt.Sprint(key), []byte("junk"))
-		case kind == 2:
+		case 2:
 			s.produce(partition, fmt.Sprint(key), nil)
 		default:
 			if kind == 3 {

@@ -264,9 +264,10 @@ func (r *avroShapes) union(n *avro.SchemaNode) (*Shape, avroRead, error) {
 		})
 	}
 	shape := &Shape{Kind: format.Struct, Members: members, Union: true}
-	if count == 0 {
+	switch count {
+	case 0:
 		shape = Text()
-	} else if count == 1 {
+	case 1:
 		shape = members[0].Shape
 	}
 	return shape, readChoice(reads), nil
