@@ -43,6 +43,8 @@ type SinkTask struct {
 	// returns the error, which ends the task when Put returns it. Any goroutine may call it. Source: KIP-610.
 	Report func(Record, error) error
 	Log    *slog.Logger
+	// OriginalValue returns the value of a record as it is in the topic, before converters and transforms.
+	OriginalValue func(Record) []byte
 	// Topics may be used from Open on.
 	Topics TopicReader
 }

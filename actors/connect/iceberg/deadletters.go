@@ -69,7 +69,7 @@ func (w *writer) reject(ctx context.Context, r *columns.Row, why error) error {
 		}
 		copied.Headers = append(copied.Headers, h)
 	}
-	letter := columns.DeadLetter{Reason: reason, Value: bytes.Clone(r.Value)}
+	letter := columns.DeadLetter{Reason: reason, Value: bytes.Clone(r.Original)}
 	row, err := w.dead.project(&columns.Row{Partition: r.Partition, Record: &copied, Fields: letter})
 	if err == nil {
 		_, err = w.dead.rows.add(row, sizeOf(r), nil)

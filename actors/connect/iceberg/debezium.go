@@ -134,7 +134,8 @@ func (u *upserts) hold(row *connect.Struct, r *columns.Row, key rowKey) (bool, e
 	if u.incomplete == nil {
 		u.incomplete = map[keyHash]*incomplete{}
 	}
-	r.Value = bytes.Clone(r.Value)
+	r.Original = bytes.Clone(r.Original)
+	r.Value = r.Original
 	u.incomplete[key.hash], u.incompleteBytes = in, u.incompleteBytes+sizeOf(r)
 	return true, nil
 }

@@ -75,10 +75,18 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestATransformThatTruncatesTimestampsIsReported(t *testing.T) {
-	for unit, want := range map[string]int{"seconds": 0, "microseconds": 1} {
-		if got := review(connect.Config{"transforms": "t", "transforms.t.unix.precision": unit}); len(got) != want {
-			t.Errorf("%s: %v", unit, got)
+func TestWhatChangesValuesBeforeTheSinkIsReported(t *testing.T) {
+	const converter = "value.converter"
+	for want, config := range map[string]connect.Config{
+		"[]":              {"transforms": "t", "transforms.t.unix.precision": "seconds", "errors.tolerance": "none"},
+		"truncated":       {"transforms": "t", "transforms.t.unix.precision": "microseconds"},
+		"undecoded":       {"transforms": "t", "transforms.t.type": "MaskField$Value"},
+		"Connect's types": {converter: "ProtobufConverter"},
+		"rounded":         {converter: "JsonConverter", converter + ".schemas.enable": "false", "transforms": "t"},
+		"skipped":         {converter: "JsonConverter", "errors.tolerance": "all"},
+	} {
+		if got := review(config); len(got) > 1 || !strings.Contains(fmt.Sprint(got), want) {
+			t.Errorf("%v: got %v, want %q", config, got, want)
 		}
 	}
 }

@@ -130,7 +130,7 @@ func check(ctx context.Context, c connect.Config) map[string][]string {
 	case (c.Text(storageURL) == "") == (c.Text(restURL) == ""):
 		return wrong(storageURL, "set exactly one of "+storageURL+" and "+restURL)
 	case c.Text(tableName) != "" && len(c.List("topics")) != 1:
-		return wrong(tableName, "a table has one topic, which topics must name")
+		return wrong(tableName, "a table has one topic, which topics must name: give it a connector of its own")
 	case strings.EqualFold(strings.TrimSpace(c.Text("consumer.override.isolation.level")), "read_uncommitted"):
 		return wrong("consumer.override.isolation.level", "a table has only committed records")
 	}
@@ -149,13 +149,29 @@ func check(ctx context.Context, c connect.Config) map[string][]string {
 	return wrong(storageURL, err.Error())
 }
 
-// review warns of what rounds values before the sink sees them.
+// review warns of what changes or drops values before the sink sees them.
 func review(c connect.Config) (found []connect.Finding) {
+	warn := func(key, message string) { found = append(found, connect.Finding{Key: key, Message: message}) }
+	converter := c.Text("value.converter")
 	for _, name := range c.List("transforms") {
 		if key := "transforms." + name + ".unix.precision"; c[key] == "microseconds" || c[key] == "nanoseconds" {
-			found = append(found, connect.Finding{Key: key, Message: "The transform " + name +
-				" keeps only milliseconds, so the table's timestamps are truncated."})
+			warn(key, "The transform "+name+" keeps only milliseconds, so the table's timestamps are truncated.")
 		}
+		if converter == "" && strings.HasSuffix(c["transforms."+name+".type"], "$Value") {
+			warn("value.converter", "The transform "+name+" gets undecoded bytes, because value.converter is not set.")
+		}
+	}
+	switch {
+	case strings.Contains(converter, "Protobuf") || strings.Contains(converter, "Avro"):
+		warn("value.converter", "With this converter the table has Connect's types, which lack recursion, uint64 and "+
+			"exact timestamps. Unless transforms need it, set "+registryURL+" in its place.")
+	case c.Text("transforms") != "" && strings.EqualFold(c.Text("value.converter.schemas.enable"), "false"):
+		warn("value.converter", "Without a schema, numbers pass through transforms as 64 bits, and may be rounded.")
+	}
+	if c.Text("errors.tolerance") == "all" && c.Text("errors.deadletterqueue.topic.name") == "" &&
+		converter+c.Text("transforms") != "" {
+		warn("errors.tolerance", "Records that a converter or a transform refuses are skipped, and are not in the "+
+			"dead-letter table: set errors.deadletterqueue.topic.name.")
 	}
 	return found
 }

@@ -47,14 +47,16 @@ var (
 
 // values decodes the keys and values of one topic.
 type values struct {
-	lake     *Lake
-	topic    string
-	envelope connect.Converter // of JSON with an embedded schema
-	json     connect.Converter
-	decoders map[reference]columns.Decoder
-	shapes   map[*connect.Schema]*columns.Shape
-	probed   map[frame.ID]bool
-	probedAt int64
+	lake        *Lake
+	topic       string
+	original    func(connect.Record) []byte // nil if records are not converted
+	transformed bool
+	envelope    connect.Converter // of JSON with an embedded schema
+	json        connect.Converter
+	decoders    map[reference]columns.Decoder
+	shapes      map[*connect.Schema]*columns.Shape
+	probed      map[frame.ID]bool
+	probedAt    int64
 }
 
 type reference struct {
@@ -62,7 +64,7 @@ type reference struct {
 	id      frame.ID
 }
 
-func newValues(lake *Lake, topic string) *values {
+func newValues(lake *Lake, task connect.SinkTask, topic string) *values {
 	plugin, _ := connect.Plugins{Converters: convert.All}.Converter("JsonConverter") // it exists, and these are valid
 	envelope, _ := plugin.New(plugin.Settings.Filled(connect.Config{
 		"replace.null.with.default": "false", "replace.missing.with.default": "true",
@@ -71,15 +73,23 @@ func newValues(lake *Lake, topic string) *values {
 	return &values{
 		lake: lake, topic: topic, envelope: envelope, json: convert.PlainJSON(), probed: map[frame.ID]bool{},
 		decoders: map[reference]columns.Decoder{}, shapes: map[*connect.Schema]*columns.Shape{},
+		original: task.OriginalValue, transformed: task.Config.Text("transforms") != "",
 	}
 }
 
 // raw returns the bytes of a record. A row must not refer to those of a fetch, or it would keep them all in memory. So
 // the key and the headers are copies, and the value is copied where it is kept.
 func (v *values) raw(source *connect.Record) *columns.Row {
-	r := &record.Record{
-		Offset: source.Offset, Timestamp: source.Timestamp, Key: bytes.Clone(v.bytes(source.Key)),
-		Value: v.bytes(source.Value),
+	r := &record.Record{Offset: source.Offset, Timestamp: source.Timestamp, Key: bytes.Clone(v.bytes(source.Key))}
+	row := &columns.Row{Partition: source.Original.Partition, Record: r}
+	if v.original == nil || v.transformed {
+		r.Value = v.bytes(source.Value)
+	}
+	if row.Original = r.Value; v.original != nil {
+		row.Original = v.original(*source)
+	}
+	if !v.transformed && source.Value.Value != nil { // decoding and encoding it again could change it
+		r.Value = row.Original
 	}
 	if !source.Timed() {
 		r.Timestamp = record.NoTimestamp
@@ -87,7 +97,7 @@ func (v *values) raw(source *connect.Record) *columns.Row {
 	for _, h := range source.Headers {
 		r.Headers = append(r.Headers, record.Header{Key: h.Key, Value: bytes.Clone(v.bytes(h.Value))})
 	}
-	return &columns.Row{Partition: source.Original.Partition, Record: r}
+	return row
 }
 
 // bytes returns what a converter has decoded as JSON.
@@ -171,7 +181,8 @@ func (w *writer) detect(ctx context.Context, source *connect.Record, r *columns.
 		decoded, err := v.decode(ctx, source.Value, r)
 		if errors.Is(err, connect.ErrRetriable) {
 			return "", err
-		} else if err == nil && decoded.shape != nil && (!framed || decoded.shape.Kind == format.Struct) {
+		} else if err == nil && decoded.shape != nil &&
+			(!framed || isConverted(source.Value) || decoded.shape.Kind == format.Struct) {
 			return bySchema, nil
 		} else if first && id.Number > 0 && (errors.Is(err, codec.ErrUnknownID) || errors.Is(err, errNoRegistry)) {
 			w.warn("the first value seems to have a schema ID that the registry does not know: check " + registryURL)

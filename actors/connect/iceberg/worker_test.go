@@ -70,8 +70,21 @@ func TestTheSinkInAWorker(t *testing.T) {
 	w.check(runTask(w, options, 3, converted))
 	w.expect("not JSON null", "null 0", "null 1")
 
+	unfit := embedded(`{"field":"n","type":"string"}`, `"n":"text"`)
+	produce(string(unfit))
+	produce(string(embedded(`{"field":"n","type":"int8"}`, `"n":2`)))
+	w.check(runTask(w, options, 4, converted))
+	produce("12345678901234567890123")
+	w.check(runTask(w, options, 5, connect.Config{
+		"value.converter": "JsonConverter", "value.converter.schemas.enable": "false", formatSetting: asBytes,
+	}))
+	w.expect("not JSON null", "null 0", "null 1", "null 2", "12345678901234567890123 null")
+	if got := w.scan("kafka_dlq", "value"); len(got) != 1 || got[0] != string(unfit) {
+		t.Errorf("dead letters: %q", got)
+	}
+
 	produce("lost")
-	_, err = kadm.NewClient(client).DeleteRecords(w.ctx, kadm.Offsets{topic: {0: {Topic: topic, At: 4}}})
+	_, err = kadm.NewClient(client).DeleteRecords(w.ctx, kadm.Offsets{topic: {0: {Topic: topic, At: 7}}})
 	w.check(err)
-	expectStop(t, runTask(w, options, 4, nil), "offsets 3 to 3")
+	expectStop(t, runTask(w, options, 6, nil), "offsets 6 to 6")
 }

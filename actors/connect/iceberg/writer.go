@@ -60,7 +60,7 @@ func newWriter(lake *Lake, task connect.SinkTask, topic string) *writer {
 	name := cmp.Or(task.Config.Text(tableName), strings.ReplaceAll(topic, ".", "_"))
 	return &writer{
 		lake: lake, task: task, topic: topic, name: catalog.Name{Namespace: lake.namespace, Table: name},
-		values: newValues(lake, topic), partitions: map[int32]*progress{},
+		values: newValues(lake, task, topic), partitions: map[int32]*progress{},
 	}
 }
 

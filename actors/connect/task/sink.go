@@ -75,6 +75,7 @@ func runSink(ctx context.Context, s Spec) error {
 	w.tracker, _ = w.to.(connect.Tracker)
 	task := connect.SinkTask{
 		Connector: s.Connector, ID: s.ID, Config: s.Task, Report: report, Log: s.Log, Topics: topicReader{w},
+		OriginalValue: func(r connect.Record) []byte { return r.Raw.(*kgo.Record).Value },
 	}
 	if err = w.to.Start(late, task); err != nil {
 		return unlessEnded(ctx, fmt.Errorf("starting: %w", err))

@@ -44,6 +44,9 @@ func (t topicReader) Settings(ctx context.Context, topic string) (connect.Config
 			settings[c.Key] = c.MaybeValue()
 		}
 	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		err = fmt.Errorf("the user needs DESCRIBE_CONFIGS: %w", err)
+	}
 	return settings, describeError(topic, err)
 }
 

@@ -224,7 +224,7 @@ func (r *reading) structure(s *shape, members object) (_ any, err error) {
 	for name := range members {
 		if !s.declared[name] && !r.DropUndeclared {
 			return nil, fmt.Errorf("the schema does not declare the property %.100q: add it, "+
-				"or set preserve.additional.properties=false to drop such properties", name)
+				"or set JsonSchemaConverter's preserve.additional.properties=false to drop such properties", name)
 		}
 	}
 	out := connect.NewStruct(s.schema)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
@@ -25,7 +26,10 @@ var connectKinds = map[connect.Type]format.Kind{
 	connect.TypeBytes: format.Binary,
 }
 
-const variableDecimal = "io.debezium.data.VariableScaleDecimal"
+const (
+	variableDecimal = "io.debezium.data.VariableScaleDecimal"
+	oneOfName       = "io.confluent.connect.json.OneOf"
+)
 
 func (b *budget) connect(s *connect.Schema, stored bool) (*Shape, error) {
 	if err := b.enter(); err != nil {
@@ -56,7 +60,8 @@ func (b *budget) connect(s *connect.Schema, stored bool) (*Shape, error) {
 			return nil, err
 		}
 		members = append(members, &Member{
-			Name: f.Name, Doc: f.Schema.Doc, Shape: shape, ID: parquet.FieldID(f.Schema), Get: field(i),
+			Name: strings.TrimPrefix(f.Name, oneOfName+"."), Doc: f.Schema.Doc, Shape: shape,
+			ID: parquet.FieldID(f.Schema), Get: field(i),
 		})
 	}
 	switch s.Type {
@@ -66,7 +71,7 @@ func (b *budget) connect(s *connect.Schema, stored bool) (*Shape, error) {
 		return &Shape{Kind: format.Map, Members: members, Read: entriesOf}, nil
 	}
 	shape := structOf(members)
-	shape.Union = s.Name == "io.confluent.connect.json.OneOf" || s.Name == "io.confluent.connect.avro.Union"
+	shape.Union = s.Name == oneOfName || s.Name == "io.confluent.connect.avro.Union"
 	return shape, nil
 }
 

@@ -23,7 +23,8 @@ const (
 type Row struct {
 	Partition int32
 	*record.Record
-	Fields any // the decoded value, or nil; SetValue sets it
+	Original []byte // the value before any converter or transform
+	Fields   any    // the decoded value, or nil; SetValue sets it
 }
 
 // SetValue gives a row a value of a shape.
