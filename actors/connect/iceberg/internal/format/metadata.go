@@ -105,10 +105,33 @@ func ParseMetadata(b []byte) (*Metadata, error) {
 		m.SnapshotID != -1 && m.Current() == nil {
 		return nil, errors.New("the UUID, the location, or the current schema, spec or snapshot is missing")
 	}
+	if err := m.checkCounters(); err != nil {
+		return nil, err
+	}
 	for _, large := range []string{"snapshots", "snapshot-log", "metadata-log", "schemas"} {
 		delete(m.others, large)
 	}
 	return m, nil
+}
+
+// checkCounters refuses metadata from which a commit would assign a sequence number or an ID for the second time.
+func (m *Metadata) checkCounters() error {
+	for _, s := range m.Snapshots {
+		if s.Sequence > m.LastSequence {
+			return fmt.Errorf("last-sequence-number is %d, but a snapshot has %d", m.LastSequence, s.Sequence)
+		}
+	}
+	for _, s := range m.Schemas {
+		if id := LastID(s.Fields); id > m.LastColumnID {
+			return fmt.Errorf("last-column-id is %d, but a column has %d", m.LastColumnID, id)
+		}
+	}
+	for _, s := range m.Specs {
+		if f := first(s.Fields, func(f PartitionField) bool { return f.ID > m.LastPartitionID }); f != nil {
+			return fmt.Errorf("last-partition-id is %d, but a partition field has %d", m.LastPartitionID, f.ID)
+		}
+	}
+	return nil
 }
 
 // Encode returns the content of a metadata file.
