@@ -61,6 +61,7 @@ var otherSettings = map[string]string{
 	"transforms.u.predicate": "likewise",
 
 	"replace.missing.with.default": "troupe's own setting; it is off by default",
+	"fail.on.undeclared.data":      "troupe's own setting; it is off by default",
 }
 
 // otherwise are settings that are described or checked in another way, by what their names end in.
