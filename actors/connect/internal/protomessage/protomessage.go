@@ -75,7 +75,7 @@ func IsDecimal(m protoreflect.MessageDescriptor) bool {
 
 // IsWrapper reports whether a message is only there to let its one field be null.
 func IsWrapper(m protoreflect.MessageDescriptor) bool {
-	f := m.Fields() // whoever registers a schema may give any file that name
+	f := m.Fields() // a registered schema can declare its own type with that name
 	return m.ParentFile().Path() == "google/protobuf/wrappers.proto" && f.Len() == 1 &&
 		f.Get(0).Message() == nil && !f.Get(0).IsList()
 }
