@@ -160,6 +160,18 @@ func (w *writer) followSettings(ctx context.Context, hasValue bool) error {
 	})
 }
 
+// columnIDs finds columns that every table has.
+func columnIDs(t *table.Table, names ...string) (ids []int, _ error) {
+	for _, name := range names {
+		column, _ := t.Schema().ByName(name)
+		if column == nil {
+			return nil, &StopError{"the table has lost its column " + name, startOver}
+		}
+		ids = append(ids, column.ID)
+	}
+	return ids, nil
+}
+
 // setProperty commits a table property unless it has that value.
 func (w *writer) setProperty(ctx context.Context, key, value string) error {
 	if w.table.Properties[key] == value {

@@ -109,7 +109,7 @@ func (w *writer) commit(ctx context.Context) (err error) {
 // plan returns the commit of a batch to the latest version of the table.
 func (w *writer) plan(ctx context.Context, b *sealed) (_ *table.Edit, err error) {
 	e := &table.Edit{Removed: map[string]bool{}}
-	if e.Checkpoint, err = w.table.Checkpoint.Admit(w.table.Metadata, b.Batch, now()); err != nil {
+	if e.Checkpoint, err = w.table.Checkpoint.Admit(b.Batch, now()); err != nil {
 		return nil, err
 	}
 	if b.DeadLetters != nil { // they replace those of the checkpoint

@@ -3,9 +3,11 @@ package iceberg
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -13,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/table"
 	"github.com/troupe-broker/troupe/actors/record"
@@ -84,7 +87,7 @@ func (d *deadLetters) files() *rules.DeadLetters {
 	if d.rows.count() == 0 {
 		return nil
 	}
-	letters := &rules.DeadLetters{To: d.table.UUID}
+	letters := &rules.DeadLetters{ID: rand.Text(), To: d.table.UUID}
 	for _, f := range d.rows.files {
 		letters.Files = append(letters.Files, rules.DeadLetterFile{Path: f.Path, Records: f.Records, Size: f.Size})
 	}
@@ -107,15 +110,96 @@ func (w *writer) deliverDeadLetters(ctx context.Context) error {
 		if !letters.PendingFor(t.UUID, t.Checkpoint) {
 			return nil, nil
 		}
-		e := &table.Edit{Checkpoint: t.Checkpoint}
-		e.Checkpoint.DeadLetters = &rules.DeadLetters{From: letters.From, To: letters.To, Sequence: letters.Sequence}
+		if latest, err := w.table.LatestCheckpoint(ctx); err != nil {
+			return nil, err
+		} else if latest.DeadLetters == nil || latest.DeadLetters.ID != letters.ID {
+			return nil, t.Refresh(ctx) // another writer has delivered them, which Sweep must see
+		}
+		e := &table.Edit{Checkpoint: t.Checkpoint.Deliver(letters), Removed: map[string]bool{}}
 		for _, pending := range letters.Files {
-			f, err := t.Stored(pending.Path, pending.Records, pending.Size)
-			if err != nil {
+			if err := w.dead.add(ctx, e, pending); err != nil {
 				return nil, err
 			}
-			e.Added = append(e.Added, f)
 		}
 		return e, nil
+	})
+}
+
+// place identifies a record of the topic.
+type place struct {
+	partition int32
+	offset    int64
+}
+
+// add adds a file to an edit, without the rows that the table has because their records were read before.
+func (d *deadLetters) add(ctx context.Context, e *table.Edit, pending rules.DeadLetterFile) error {
+	t := d.table
+	f, err := t.Stored(pending.Path, pending.Records, pending.Size)
+	if err != nil || slices.ContainsFunc(t.Data, func(has format.File) bool { return has.Path == pending.Path }) {
+		return err
+	}
+	places, err := d.places(ctx, f.File)
+	if err != nil {
+		return err
+	}
+	reread := map[place]int64{} // positions in f
+	for position, at := range places {
+		if at.offset < t.Checkpoint.Offsets[at.partition].Next {
+			reread[at] = int64(position)
+		} else if at.offset >= e.Checkpoint.Offsets[at.partition].Next {
+			e.Checkpoint.Offsets[at.partition] = rules.Position{Next: at.offset + 1}
+		}
+	}
+	repeated, err := d.find(ctx, reread)
+	if err != nil || len(repeated) == len(places) {
+		return err
+	}
+	if e.Added = append(e.Added, f); repeated == nil {
+		return nil
+	}
+	return t.Delete(e, f.File, repeated)
+}
+
+// find removes the places that have a live row from wanted, and returns their values.
+func (d *deadLetters) find(ctx context.Context, wanted map[place]int64) (found []int64, _ error) {
+	for _, f := range d.table.Data {
+		if len(wanted) == 0 {
+			break
+		}
+		places, err := d.places(ctx, f)
+		if err != nil {
+			return nil, err
+		}
+		deleted, err := d.table.Deleted(ctx, f)
+		if err != nil {
+			return nil, err
+		}
+		for position, at := range places {
+			if value, ok := wanted[at]; ok {
+				if _, gone := slices.BinarySearch(deleted, int64(position)); !gone {
+					found = append(found, value)
+					delete(wanted, at)
+				}
+			}
+		}
+	}
+	return found, nil
+}
+
+// places returns the record of each row of a file.
+func (d *deadLetters) places(ctx context.Context, f format.File) ([]place, error) {
+	ids, err := columnIDs(d.table, columns.Partition, columns.Offset)
+	if err != nil {
+		return nil, err
+	}
+	places := make([]place, f.Records)
+	return places, d.table.ReadColumns(ctx, f, ids, func(_ int, row int64, v any) error {
+		switch v := v.(type) {
+		case int32:
+			places[row].partition = v
+		case int64:
+			places[row].offset = v
+		}
+		return nil
 	})
 }

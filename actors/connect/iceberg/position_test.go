@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/columns"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 )
 
@@ -104,6 +106,133 @@ func TestARollbackIsWrittenAgain(t *testing.T) {
 	}
 	w.sync()
 	w.expect("0", "1", "2")
+}
+
+func TestDeadLettersAreNotRepeatedAfterARollback(t *testing.T) {
+	w := newWorld(t, 2, "iceberg.value.format=schema")
+	encode := w.avro(`{"name":"n","type":"int"}`)
+	w.produce(0, "", encode(`{"n":1}`))
+	w.sync()
+	for partition := range int32(2) {
+		w.produce(partition, "", []byte("junk"))
+		w.sync()
+	}
+	for round, want := range [][]string{{"0 1", "1 0"}, {"0 1", "0 2", "1 0"}} {
+		rollBack(w, func(m *format.Metadata) int64 { return m.Snapshots[0].ID })
+		if round > 0 {
+			w.produce(0, "", []byte("junk")) // in one file with the earlier ones
+		}
+		w.sync()
+		w.expect("1")
+		w.expectDeadAt(want...)
+	}
+}
+
+func (w *world) expectDeadAt(places ...string) {
+	w.t.Helper()
+	if got := w.scan("kafka_dlq", columns.Partition, columns.Offset); !slices.Equal(got, places) {
+		w.t.Fatalf("dead letters at %q, want %q", got, places)
+	}
+}
+
+func TestAPausedWriterDoesNotDeliverOldDeadLetters(t *testing.T) {
+	w := newWorld(t, 1, "iceberg.value.format=schema", "iceberg.snapshot.retention.ms=-1000",
+		"iceberg.commit.interval.ms=-1000")
+	var want []string
+	reject := func() { want = append(want, fmt.Sprint("0 ", w.produce(0, "", []byte("junk")).Offset)) }
+	paused := &faultyCatalog{Catalog: w.lake.catalog, during: func() {
+		for range 20 { // until its file has been merged and deleted, and its ID forgotten
+			reject()
+			w.sync()
+		}
+	}}
+	w.lake.catalog = paused
+	reject()
+	w.sync()
+	reject()
+	paused.faults = []string{"none", "overtaken"} // the commit to the dead-letter table
+	w.sync()
+	if slices.Sort(want); len(want) != 22 {
+		t.Fatal("the writer was not overtaken")
+	}
+	w.expectDeadAt(want...)
+}
+
+// forget runs commits that the catalog acknowledges and then loses.
+func forget(w *world, commits func()) {
+	directory := filepath.Join(w.dir, "kafka", topic, "metadata")
+	before, err := filepath.Glob(directory + "/v*.json")
+	w.check(err)
+	commits()
+	after, _ := filepath.Glob(directory + "/v*.json")
+	for _, file := range after {
+		if !slices.Contains(before, file) {
+			w.check(os.Remove(file))
+		}
+	}
+}
+
+func TestCommitsThatTheCatalogLosesAreReportedAndRepeated(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		lost  int    // commits of the first writer, each with a dead letter
+		other string // the record that the second writer commits in their place
+		dead  []string
+	}{
+		{"overwritten", 1, "junk", []string{"0 0", "0 1", "1 1"}},
+		{"two overwritten", 2, "junk", []string{"0 0", "0 1", "0 2", "1 1"}},
+		{"overwritten without dead letters", 1, `{"n":1}`, []string{"0 0", "0 1"}},
+		{"catalog restored", 3, "", []string{"0 0", "0 1", "0 2", "0 3"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld(t, 2, "iceberg.value.format=schema", "iceberg.mode=append")
+			encode := w.avro(`{"name":"n","type":"int"}`)
+			w.produce(0, "", []byte("junk"))
+			w.produce(1, "", encode(`{"n":1}`))
+			w.sync()
+			first, err := w.start(0)
+			w.check(err)
+			second, err := w.start(1)
+			w.check(err)
+			forget(w, func() {
+				for range c.lost {
+					w.produce(0, "", []byte("junk"))
+					w.check(first.sync())
+				}
+			})
+			if c.other == "junk" {
+				w.produce(1, "", []byte(c.other))
+			} else if c.other != "" {
+				w.produce(1, "", encode(c.other))
+			}
+			w.check(second.sync())
+			if err := first.sync(); !errors.Is(err, connect.ErrRedeliver) || !strings.Contains(err.Error(), "lost a") {
+				t.Errorf("the first writer: %v", err)
+			}
+			w.sync()
+			w.expectDeadAt(c.dead...)
+		})
+	}
+}
+
+func TestRowsAreNotCommittedToAColumnThatTheCatalogHasLost(t *testing.T) {
+	w := newWorld(t, 2, "iceberg.mode=append")
+	w.produce(0, "", w.avro(`{"name":"n","type":"int"}`)(`{"n":1}`))
+	w.sync()
+	first, err := w.start(0)
+	w.check(err)
+	w.produce(0, "", w.avro(`{"name":"price","type":"int"}`)(`{"price":2}`))
+	forget(w, func() { w.check(first.read()) })
+	second, err := w.start(1)
+	w.check(err)
+	w.produce(1, "", w.avro(`{"name":"count","type":"int"}`)(`{"count":3}`)) // gets the same field ID
+	w.check(second.sync())
+	if err := first.flush(); !errors.Is(err, connect.ErrRedeliver) {
+		t.Error(err)
+	}
+	w.sync()
+	w.expectColumns("n:int count:int price:int")
+	w.expect("1 null null", "null 3 null", "null null 2")
 }
 
 func TestARollbackToUnknownOffsetsStops(t *testing.T) {

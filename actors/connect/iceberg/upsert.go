@@ -250,16 +250,12 @@ func (u *upserts) keysOf(ctx context.Context, f format.File) ([]rowKey, error) {
 	if keys, ok := u.keys[f.Path]; ok {
 		return keys, nil
 	}
-	var ids []int
-	for _, name := range []string{columns.Key, columns.Partition, columns.Timestamp} {
-		column, _ := u.table.Schema().ByName(name)
-		if column == nil {
-			return nil, &StopError{"the table has lost its column " + name, startOver}
-		}
-		ids = append(ids, column.ID)
+	ids, err := columnIDs(u.table, columns.Key, columns.Partition, columns.Timestamp)
+	if err != nil {
+		return nil, err
 	}
 	keys := make([]rowKey, f.Records)
-	err := u.table.ReadColumns(ctx, f, ids, func(_ int, row int64, v any) (err error) {
+	err = u.table.ReadColumns(ctx, f, ids, func(_ int, row int64, v any) (err error) {
 		switch v := v.(type) {
 		case []byte:
 			keys[row].hash, err = u.hash(ctx, v)

@@ -5,7 +5,7 @@
 //   - The table has exactly the records before the checkpoint's offsets. A batch is admitted only if it begins at them,
 //     so a repeated or stale commit is refused.
 //   - A dead letter is committed with the offsets that pass it, as a pending file. It is added to the dead-letter table
-//     before the next commit replaces the checkpoint.
+//     before the next commit replaces the checkpoint, unless that table has it from before a rollback.
 //   - No commit adds a file whose name has a sequence number below the checkpoint's floor. Such a file is therefore
 //     an orphan for good once no snapshot refers to it, whatever clocks say and however long a writer pauses.
 package rules
@@ -57,16 +57,17 @@ type Checkpoint struct {
 	Time     int64              `json:"time,omitempty"`    // of the last commit of offsets, in Unix milliseconds
 	Skipped  int64              `json:"skipped,omitempty"` // offsets that were deleted before they were read
 	Warnings []string           `json:"warnings,omitempty"`
-	// DeadLetters are the latest dead letters. In a dead-letter table it is the last that was added, without files.
+	// DeadLetters are the latest dead letters.
 	DeadLetters *DeadLetters `json:"dead-letters,omitempty"`
+	// Delivered has the IDs of the last DeadLetters that a dead-letter table got. Its Offsets are past all its rows.
+	Delivered []string `json:"delivered,omitempty"`
 }
 
 // DeadLetters are the files of one commit for the dead-letter table.
 type DeadLetters struct {
-	From     string           `json:"from"`     // the UUID of the topic's table
-	To       string           `json:"to"`       // that of the dead-letter table
-	Sequence int64            `json:"sequence"` // of the commit in the topic's table
-	Files    []DeadLetterFile `json:"files,omitempty"`
+	ID    string           `json:"id"` // random, because a catalog that loses a commit repeats its sequence number
+	To    string           `json:"to"` // the UUID of the dead-letter table
+	Files []DeadLetterFile `json:"files"`
 }
 
 // DeadLetterFile is an unpartitioned data file.
@@ -76,12 +77,22 @@ type DeadLetterFile struct {
 	Size    int64  `json:"size"`
 }
 
-// PendingFor reports whether d has yet to be added to the dead-letter table with a UUID and a checkpoint.
+// PendingFor reports whether d has yet to be added to the dead-letter table with a UUID and a checkpoint. That holds
+// only if the topic's table still has d after c was read, since c forgets old IDs.
 func (d *DeadLetters) PendingFor(uuid string, c Checkpoint) bool {
-	if d == nil || d.To != uuid { // the files went with a table that was dropped
-		return false
-	}
-	return c.DeadLetters == nil || c.DeadLetters.From != d.From || c.DeadLetters.Sequence < d.Sequence
+	return d != nil && d.To == uuid && !slices.Contains(c.Delivered, d.ID) // the files go with a table that is dropped
+}
+
+// deliveredMax lets a catalog lose several commits before earlier dead letters look pending again.
+const deliveredMax = 16
+
+// Deliver returns the checkpoint of a dead-letter table once it has d, with its own copy of the offsets.
+func (c Checkpoint) Deliver(d *DeadLetters) Checkpoint {
+	offsets := map[int32]Position{}
+	maps.Copy(offsets, c.Offsets)
+	c.Offsets, c.Delivered = offsets, append(slices.Clip(c.Delivered), d.ID)
+	c.Delivered = c.Delivered[max(0, len(c.Delivered)-deliveredMax):]
+	return c
 }
 
 // Encode returns the value of CheckpointKey.
@@ -105,7 +116,7 @@ func CheckpointOf(m *format.Metadata) (latest Checkpoint, err error) {
 			if err := json.Unmarshal([]byte(text), &c); err != nil {
 				return c, fmt.Errorf("snapshot %d has an invalid %s: %w", s.ID, CheckpointKey, err)
 			}
-			c.Floor, c.DeadLetters = latest.Floor, latest.DeadLetters // a rollback undoes neither
+			c.Floor, c.DeadLetters, c.Delivered = latest.Floor, latest.DeadLetters, latest.Delivered // never undone
 			return c, nil
 		}
 	}
@@ -143,7 +154,7 @@ type Batch struct {
 	Spans       map[int32]Span
 	Skipped     int64
 	Warnings    []string
-	DeadLetters *DeadLetters // without From and Sequence
+	DeadLetters *DeadLetters
 }
 
 // ErrFenced means that a commit can never succeed. Its writer must start again at the table's offsets.
@@ -151,8 +162,8 @@ var ErrFenced = errors.New("the commit is stale")
 
 const warningsMax = 10
 
-// Admit returns the checkpoint after a batch, or ErrFenced. m is the table that has c.
-func (c Checkpoint) Admit(m *format.Metadata, b Batch, now int64) (Checkpoint, error) {
+// Admit returns the checkpoint after a batch, or ErrFenced.
+func (c Checkpoint) Admit(b Batch, now int64) (Checkpoint, error) {
 	offsets := map[int32]Position{}
 	maps.Copy(offsets, c.Offsets)
 	for partition, span := range b.Spans {
@@ -170,9 +181,7 @@ func (c Checkpoint) Admit(m *format.Metadata, b Batch, now int64) (Checkpoint, e
 	}
 	c.Warnings = c.Warnings[max(0, len(c.Warnings)-warningsMax):]
 	if b.DeadLetters != nil {
-		d := *b.DeadLetters
-		d.From, d.Sequence = m.UUID, m.LastSequence+1
-		c.DeadLetters = &d
+		c.DeadLetters = b.DeadLetters
 	}
 	return c, nil
 }

@@ -61,7 +61,7 @@ func (m *model) commitBatch(t *rapid.T) {
 		return
 	}
 	name := m.batches[len(m.batches)-1-rapid.IntRange(0, len(m.batches)-1).Draw(t, "age")]
-	c, err := m.checkpoint(t).Admit(m.Metadata, Batch{Spans: map[int32]Span{0: m.ranges[name]}}, m.now)
+	c, err := m.checkpoint(t).Admit(Batch{Spans: map[int32]Span{0: m.ranges[name]}}, m.now)
 	if err = errors.Join(err, c.CheckFloor(m.Metadata, name)); err == nil {
 		m.commit(&c, append(slices.Clone(m.snapshots[m.SnapshotID]), name), Retention{Age: 2})
 	} else if !errors.Is(err, ErrFenced) {

@@ -61,19 +61,39 @@ func Open(ctx context.Context, c Config, check func(*format.Metadata) error) (*T
 
 // Refresh loads the latest version. It returns rules.ErrFenced if another table has taken the name.
 func (t *Table) Refresh(ctx context.Context) error {
-	v, err := t.config.Catalog.Load(ctx, t.config.Name)
-	if errors.Is(err, catalog.ErrNoTable) && t.config.Vanished != nil {
-		return t.config.Vanished
-	} else if errors.Is(err, catalog.ErrNoTable) || err == nil && v.UUID != t.UUID {
-		return fmt.Errorf("%w: the table %s was dropped", rules.ErrFenced, t.config.Name)
-	} else if err != nil {
+	v, err := t.load(ctx)
+	if err != nil {
 		return err
 	}
 	return t.adopt(ctx, v)
 }
 
+// LatestCheckpoint reads the checkpoint of the latest version, and leaves t as it is.
+func (t *Table) LatestCheckpoint(ctx context.Context) (rules.Checkpoint, error) {
+	v, err := t.load(ctx)
+	if err != nil {
+		return rules.Checkpoint{}, err
+	}
+	return rules.CheckpointOf(v.Metadata)
+}
+
+func (t *Table) load(ctx context.Context) (catalog.Version, error) {
+	v, err := t.config.Catalog.Load(ctx, t.config.Name)
+	if errors.Is(err, catalog.ErrNoTable) && t.config.Vanished != nil {
+		return v, t.config.Vanished
+	} else if errors.Is(err, catalog.ErrNoTable) || err == nil && v.UUID != t.UUID {
+		return v, fmt.Errorf("%w: the table %s was dropped", rules.ErrFenced, t.config.Name)
+	}
+	return v, err
+}
+
 // adopt changes nothing if it fails.
 func (t *Table) adopt(ctx context.Context, v catalog.Version) error {
+	if t.Metadata != nil {
+		if err := rules.CheckHistory(t.Metadata, v.Metadata); err != nil {
+			return err
+		}
+	}
 	checkpoint, err := rules.CheckpointOf(v.Metadata)
 	if err != nil {
 		return err
