@@ -1,11 +1,17 @@
 package iceberg
 
 import (
+	"bytes"
 	"fmt"
+	"io"
+	"maps"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/minio/minio-go/v7/pkg/signer"
@@ -17,9 +23,10 @@ import (
 
 func TestSinkOnApacheKafkaSurvivesKilledAndFrozenWorkers(t *testing.T) {
 	t.Parallel()
-	const catalog, registry = "http://127.0.0.1:26338", "http://127.0.0.1:26344"
+	const registry = "http://127.0.0.1:26344"
 	jars, store := need.KafkaJars(t), startStore(t, 26330, "-s3.port.iceberg=26338")
 	createTableBucket(t, store, "lake")
+	catalog := serialize(t, loopback(26338))
 	r, proxy := startReader(t, store.Endpoint), startProxy(t, store)
 	kafka := start(t, settings{
 		"group.initial.rebalance.delay.ms": "0", "group.min.session.timeout.ms": "1000",
@@ -70,6 +77,34 @@ func TestSinkOnApacheKafkaSurvivesKilledAndFrozenWorkers(t *testing.T) {
 	workers.Stop()
 	r.check(libraries, orders, rows, orderFilters()...)
 	r.checkDeadLetters(table{Name: "kafka_dlq.orders", Catalog: properties}, bad)
+}
+
+// serialize returns the URL of a proxy that forwards one request at a time. Before version 4.42, SeaweedFS may
+// acknowledge two concurrent commits, keep one, and delete its metadata file.
+func serialize(t *testing.T, catalog string) string {
+	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", catalog // keeps the Host header, which is signed
+	}}
+	var turn sync.Mutex
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body) // or a frozen client would keep its turn
+		if err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		r, response := r.WithContext(t.Context()), httptest.NewRecorder() // a killed client's commit ends in its turn
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		turn.Lock()
+		forward.ServeHTTP(response, r)
+		turn.Unlock()
+		maps.Copy(w.Header(), response.Header())
+		w.WriteHeader(response.Code)
+		_, _ = response.Body.WriteTo(w)
+	})}
+	listener, err := process.ListenLoopback()
+	must(t, err)
+	go func() { _ = server.Serve(listener) }() // until Close
+	t.Cleanup(func() { _ = server.Close() })
+	return "http://" + listener.Addr().String()
 }
 
 // createTableBucket creates a warehouse of SeaweedFS's catalog.
