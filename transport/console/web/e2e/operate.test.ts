@@ -43,6 +43,12 @@ test("a topic's important settings come first, and it is reassigned", async ({ p
     rows.slice(0, 3).map((text) => text.split(/\s/)[0]),
     ["segment.ms", "cleanup.policy", "retention.ms"],
   );
+  const next = page.getByRole("button", { name: "Next", exact: true });
+  while ((await next.count()) && (await next.isEnabled())) {
+    await next.click();
+    await see(new RegExp(`^${rows.length + 1}–`));
+    rows.push(...(await firstCells(page)));
+  }
   const idle = rows.map((text) => /^\S+ no effect/.test(text));
   assert.ok(idle.at(-1) && idle.indexOf(true) > idle.lastIndexOf(false));
   await follow(page, "Partitions");
