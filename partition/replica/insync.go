@@ -98,11 +98,17 @@ func (l *Leader) Ask(now, lagMax time.Duration) (isr []protocol.InSyncReplica, o
 	changed := len(joining) > 0
 	for i := range l.members {
 		m := &l.members[i]
-		if i != l.self && l.lookAt != 0 && l.position(m) < m.target && now-m.since >= lagMax {
+		lags := i != l.self && l.lookAt != 0 && l.position(m) < m.target && now-m.since >= lagMax
+		switch {
+		case !slices.Contains(l.term.ISR, m.node) && (lags || !l.mayJoin(m)):
+			// It qualified for an earlier request, perhaps before it lost its disk. Without an incarnation the
+			// controller refuses it. Leaving it out would change nothing, and the high watermark would keep waiting.
+			isr = append(isr, protocol.InSyncReplica{Node: m.node})
+		case lags:
 			changed = true
-			continue
+		default:
+			isr = append(isr, protocol.InSyncReplica{Node: m.node, Incarnation: m.incarnation})
 		}
-		isr = append(isr, protocol.InSyncReplica{Node: m.node, Incarnation: m.incarnation})
 	}
 	for i := range l.others {
 		m := &l.others[i]
@@ -110,7 +116,7 @@ func (l *Leader) Ask(now, lagMax time.Duration) (isr []protocol.InSyncReplica, o
 			continue
 		}
 		m.again = 0
-		if l.position(m) >= l.joinsAt() && m.logStart >= l.deleted {
+		if l.mayJoin(m) {
 			joining, changed = append(joining, m.node), true
 			isr = append(isr, protocol.InSyncReplica{Node: m.node, Incarnation: m.incarnation})
 		}
@@ -131,6 +137,10 @@ func (l *Leader) Ask(now, lagMax time.Duration) (isr []protocol.InSyncReplica, o
 	l.setTerm(t)
 	l.asked = true
 	return isr, true
+}
+
+func (l *Leader) mayJoin(m *member) bool {
+	return l.position(m) >= l.joinsAt() && m.logStart >= l.deleted
 }
 
 // joinsAt is how much of the log a replica must have to join, exclusive.

@@ -253,3 +253,39 @@ func TestTheNextLeaderOfAnEpochCountsWhomTheLastOneAskedFor(t *testing.T) {
 		}
 	}
 }
+
+// After a timeout, the leader repeats its request. It must not vouch for a follower that has fallen behind since.
+func TestARepeatedISRChangeNamesOnlyFollowersThatStillQualify(t *testing.T) {
+	const lagMax = 10 * time.Second
+	first, second := [16]byte{1}, [16]byte{2}
+	at := func(end int64) protocol.ReplicaPosition {
+		return protocol.ReplicaPosition{LeaderEpoch: 1, End: end, Flushed: end}
+	}
+	for name, c := range map[string]struct {
+		meanwhile func(*Machine)
+		after     time.Duration
+		want      [16]byte // zero is refused by the controller
+	}{
+		"unchanged":            {func(*Machine) {}, time.Second, first},
+		"new disk":             {func(m *Machine) { m.Progressed(2, second, at(4)) }, time.Second, [16]byte{}},
+		"restarted, caught up": {func(m *Machine) { m.Progressed(2, second, at(9)) }, time.Second, second},
+		"lagging":              {func(m *Machine) { m.leader.Appended(12) }, 2 * lagMax, [16]byte{}},
+	} {
+		m, now := NewMachine(Partition{}, 0, producer.NewState(producer.Config{})), Now{Mono: time.Second}
+		both := []protocol.NodeID{1, 2}
+		term := Term{Self: 1, Epoch: 1, PartitionEpoch: 5, ISR: both[:1], Replicas: both, MinISR: 1}
+		m.Lead(term, &protocol.LogConfig{}, Log{End: 9, Flushed: 9, HighWatermark: 9}, new(Out))
+		m.Progressed(2, first, at(9))
+		if _, ok := m.Ask(now, lagMax); !ok {
+			t.Fatal("a follower that has caught up is not proposed")
+		}
+		c.meanwhile(m)
+		m.Ask(now, lagMax) // notes the lag
+		m.Answered(now, 1, 5, protocol.RequestTimedOut)
+		now.Mono += c.after
+		change, _ := m.Ask(now, lagMax)
+		if len(change.ISR) != 2 || change.ISR[1].Incarnation != c.want {
+			t.Errorf("%s: the leader proposes %v, want node 2 as %v", name, change.ISR, c.want)
+		}
+	}
+}
