@@ -215,3 +215,33 @@ func TestScrubDetectsAnAbortThatIsNotIndexed(t *testing.T) {
 		}
 	}
 }
+
+// A sector that was never written can end inside a base offset, which no CRC covers.
+func TestABatchWithAZeroedBaseOffsetIsNotKept(t *testing.T) {
+	for _, inside := range []int{9, 11} { // bytes of the second batch in the sector
+		for _, batches := range []int{2, 3} {
+			x, size := newFixture(t), 800
+			for len(batch(t, 0, 2, 0, x.ts, size)) < 2*sectorSize-inside {
+				size++
+			}
+			x.mustAppend([]int{size, 100, 100}[:batches]...)
+			noError(t, errors.Join(x.l.Close(true), x.fs.SyncAll()))
+			if len(x.model[0]) != 2*sectorSize-inside {
+				t.Fatalf("the first batch has %d bytes", len(x.model[0]))
+			}
+			tear := func(b []byte) []byte { clear(b[sectorSize : 2*sectorSize]); return b }
+			fileFault{offsetName(0, logSuffix), tear}.apply(x)
+			if run, err := ReadIntact(x.fs, testDir, 0, 2000); err != nil || len(run) > 0 {
+				t.Errorf("%d bytes of %d batches: offset 0 reads as %d bytes: %v", inside, batches, len(run), err)
+			}
+			o := x.options()
+			o.Checkpoint, o.Replicas = nil, 3
+			n, err := takeInventory(o)
+			noError(t, err)
+			holes, err := n.holes(0, true)
+			if err != nil || batches == 2 && holes != nil || batches == 3 && (len(holes) != 1 || holes[0].To != 4) {
+				t.Errorf("%d bytes of %d batches: holes %+v: %v", inside, batches, holes, err)
+			}
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"math"
@@ -125,17 +126,17 @@ func (s *salvager) release() {
 // advance returns the header and position of the next intact batch; nil and the file's size if there is none.
 func (s *salvager) advance() (record.Batch, int64, error) {
 	from := s.pos
-	h, err := s.take(from, false)
+	h, err := s.take(from, from, false)
 	if h == nil && err == nil {
 		// The length is tried first, since a search could find a batch inside the value of a record.
 		if _, size, bad := s.header(math.MinInt64); bad == nil {
-			h, err = s.take(from+size, false)
+			h, err = s.take(from, from+size, false)
 		}
 	}
 	for pos := from + 1; h == nil && err == nil && pos+record.HeaderSize <= s.end; pos++ {
 		var b record.Batch
 		if b, err = s.window(pos, record.HeaderSize); err == nil && b.Magic() == record.Magic2 {
-			h, err = s.take(pos, true)
+			h, err = s.take(from, pos, true)
 		}
 	}
 	if h == nil {
@@ -144,9 +145,20 @@ func (s *salvager) advance() (record.Batch, int64, error) {
 	return h, s.pos - int64(h.Length()), nil
 }
 
+// sectorSize is the smallest part of a write that a power loss can leave as zeros.
+const sectorSize = 512
+
+// mayBeZeroed reports whether a lost sector may have lowered the base offset of the header at pos, and left the batch
+// intact. The first four bytes do not count: without them the offset would be outside its segment.
+func mayBeZeroed(h record.Batch, pos int64) bool {
+	inSector := sectorSize - pos%sectorSize
+	return inSector > 4 && inSector < record.HeaderSize && len(bytes.TrimLeft(h[:inSector], "\x00")) == 0
+}
+
 // take moves past the batch at pos if it is intact, and otherwise to pos. No CRC covers the base offset and the leader
 // epoch: where one jumps, the following batch must confirm it. A batch found by a search must have one, or be the last.
-func (s *salvager) take(pos int64, searched bool) (record.Batch, error) {
+// The bytes between from and pos are corrupt.
+func (s *salvager) take(from, pos int64, searched bool) (record.Batch, error) {
 	s.pos = pos
 	h, size, err := s.checked(s.next, &s.copied)
 	if errors.As(err, new(*damage)) {
@@ -164,6 +176,9 @@ func (s *salvager) take(pos int64, searched bool) (record.Batch, error) {
 		ok = ok && (epoch == want || epoch == format.NoEpoch)
 	} else {
 		ok = ok && epoch >= s.epoch && (epoch <= nextEpoch || nextEpoch < max(s.epoch, 0))
+	}
+	if pos > from && mayBeZeroed(h, pos) {
+		ok = ok && h.NextOffset() == nextBase
 	}
 	if !ok || h.NextOffset() > s.bound || h.BaseOffset() > s.next && h.NextOffset() > nextBase {
 		s.pos = pos
