@@ -62,8 +62,8 @@ func (s *TableSink) FlushInterval() time.Duration {
 // classify restarts the task at the table's offsets after a stale commit.
 func (s *TableSink) classify(err error) error {
 	if errors.Is(err, rules.ErrLostCommit) {
-		connect.Warn(s.task.Log, "the Iceberg catalog has lost a commit, whose records are written again: "+
-			"unless it was restored, its commits are not atomic, and a table must have only one writer")
+		connect.Warn(s.task.Log, "the Iceberg catalog has lost a commit; its records are written again. "+
+			"If the catalog was not restored, it does not commit atomically: use tasks.max=1 and no other writer")
 	}
 	switch {
 	case errors.Is(err, rules.ErrPositionLost):
