@@ -9,10 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -162,6 +164,54 @@ func (j journey) interrupted(step func(*Migration, context.Context, link.Move) (
 		}
 	}
 	j.t.Fatal("it never finished")
+}
+
+// onRequest runs before the response to each request of one API can arrive.
+type onRequest struct {
+	key kmsg.Key
+	run func()
+}
+
+func (o onRequest) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if kmsg.Key(key) == o.key {
+		o.run()
+	}
+}
+
+// A request of a killed cutover can take effect while the next cutover runs.
+func TestCutoverFinishesAPromotionThatTakesEffectLate(t *testing.T) {
+	t.Parallel()
+	j := journey{t: t, old: troupe(t, 1), new: troupe(t, 1)}
+	j.old.create("orders")
+	j.old.write("orders", "a")
+	j.copy()
+	mark := j.new.setting("orders", record.MirrorSource)
+	hooked := func(hook onRequest) *Migration {
+		hooked, cfg := j, j.new.Config()
+		cfg.Options = []kgo.Opt{kgo.WithHooks(hook)}
+		var err error
+		hooked.new.Client, err = admin.Connect(t.Context(), cfg)
+		must(t, err)
+		t.Cleanup(hooked.new.Close)
+		return hooked.open()
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	_, err := hooked(onRequest{kmsg.IncrementalAlterConfigs, cancel}).Cutover(ctx, link.Move{Wait: time.Minute})
+	equal(t, errors.Is(err, context.Canceled), true)
+	eventually(t, func() bool { return j.new.setting("orders", record.MirrorSource) == "" })
+	j.new.set("orders", record.MirrorSource, mark) // as if the request were still on its way
+	unmark := func() {
+		_, err := j.new.Admin.AlterTopicConfigs(t.Context(),
+			[]kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: record.MirrorSource}}, "orders")
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	j.move(hooked(onRequest{kmsg.DescribeProducers, unmark}).Cutover, link.Move{})
+	j.new.write("orders", "b")
+	j.move(j.open().Rollback, link.Move{})
+	equal(t, j.old.read("orders"), "0a 1b")
 }
 
 func TestInterruptedMovesLoseAndRepeatNothing(t *testing.T) {

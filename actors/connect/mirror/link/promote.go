@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // promote opens copies to producers. It skips those that are open, and finishes an interrupted promotion.
@@ -59,7 +61,10 @@ func (l *Link) recordPromotion(ctx context.Context, fresh []*pair, failover bool
 	ends, records := l.target.bounds(ctx, targets(fresh)), map[string]any{}
 	for _, p := range fresh {
 		_, id, ours := parseMark(l.Alias, p.target)
-		if !ours {
+		open := p.target.err == nil && p.target.settings.value(record.MirrorSource) == ""
+		if open && p.transfer.Phase == Promoting && p.transfer.TargetID == idText(p.target.id) {
+			continue // the request of an interrupted promotion took effect late; the state before it is stored
+		} else if !ours {
 			return fmt.Errorf("topic %s has just changed on the target; repeat the command", p.remote)
 		}
 		p.transfer = Transfer{Phase: Promoting, Time: time.Now().UTC(), SourceID: id, TargetID: idText(p.target.id)}
