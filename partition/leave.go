@@ -146,8 +146,14 @@ type dirClosed struct {
 func (h *Host) finish(ctx *actors.Context, d *logDir) {
 	h.leaving.dirs++
 	starts, watermarks, positions := h.logStarts(d, nil), h.watermarks(d), h.positions(d)
-	unclean, fsys, unread := h.unclean(d), d.fs, d.err
+	unclean, recovering := h.unclean(d)
+	fsys, unread := d.fs, d.err
 	unrecovered := !d.clean && !h.strays // the stop came before any log was opened: the journal may be all there is of some records
+	if len(recovering) > 0 {
+		unrecovered = true
+		ctx.Logger().Warn("log recovery is unfinished; the next start continues it", slog.String("dir", d.name),
+			slog.Int("partitions", len(recovering)), slog.String("first", recovering[0].String()))
+	}
 	marker := storage.CleanShutdown{BrokerEpoch: int64(h.leaving.by.BrokerEpoch), DirectoryID: d.id}
 	prove, incarnation := d.place.atLevel3() && h.config.Reach != nil, h.config.Incarnation
 	ctx.Offload(func() any {
@@ -168,19 +174,27 @@ func (h *Host) finish(ctx *actors.Context, d *logDir) {
 	})
 }
 
-// unclean counts the logs that the next start must recover.
-func (h *Host) unclean(d *logDir) int {
-	n := 0
+// unclean finds the logs that the next start must recover. It counts those that have failed, and lists those whose
+// recovery from the last crash is unfinished: they were not opened yet, or wait for other replicas to patch their tail.
+func (h *Host) unclean(d *logDir) (failed int, recovering []protocol.TopicPartition) {
 	if d.err != nil {
-		n++
+		failed++
 	}
 	h.partitions.Scan(func(p *hosted) bool {
-		if p.dir == d && !(p.state == gone && !p.unclean) && !(p.state == opens && (p.incarnation == 0 && (d.clean || p.create) || p.closedClean)) {
-			n++
+		unopened := p.state == opens && p.incarnation == 0
+		switch {
+		case p.dir != d, p.state == gone && !p.unclean, p.state == opens && p.closedClean:
+		case p.incarnation == 0 && errors.Is(p.damage, storage.ErrTail):
+			recovering = append(recovering, p.tp)
+		case unopened && (d.clean || p.create):
+		case unopened && p.damage == nil:
+			recovering = append(recovering, p.tp)
+		default:
+			failed++
 		}
 		return true
 	})
-	return n
+	return failed, recovering
 }
 
 func finishDir(fsys env.FS, starts, watermarks []format.PartitionOffset, positions []format.PartitionPosition) error {

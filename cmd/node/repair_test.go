@@ -428,3 +428,46 @@ func TestAFullDiskHoldsNobodyUpOnceAnotherNodeIsBack(t *testing.T) {
 		t.Errorf("records waited for %v after another replica was in sync", took)
 	}
 }
+
+// After a crash, a log with a hole before intact batches waits for the other replicas. A shutdown in that time leaves
+// the log untouched and the directory without its marker, so that the next start continues the repair.
+func TestAShutdownLeavesAnUnfinishedRecoveryToTheNextStart(t *testing.T) {
+	c := newCopies(t, "logs")
+	c.produce(40)
+	s := c.ships[0]
+	c.stop(s)
+	const marker = ".kafka_cleanshutdown"
+	for _, name := range []string{
+		marker, storage.PositionsName, storage.RecoveryPointsName, "flush-journal-0", "flush-journal-1",
+	} {
+		if err := s.Disk.Inspect("logs").Remove(name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	number := c.rot(s)
+	s.boot(3)
+	c.until("the log waits for other replicas", func() bool {
+		h := s.node.Table().Get(c.at(number))
+		return h != nil && strings.Contains(h.View().Reason, storage.ErrTail.Error())
+	})
+	stopped := false
+	s.node.CloseLogs(0, func(err error) {
+		if stopped = true; err != nil {
+			t.Errorf("shutdown: %v", err)
+		}
+	})
+	c.until("the shutdown", func() bool { return stopped })
+	if !slices.Contains(s.log, "log recovery is unfinished; the next start continues it") {
+		t.Errorf("no warning in %q", s.log)
+	}
+	if _, marked := s.Disk.Durable("logs/" + marker); marked {
+		t.Error("the directory is marked as clean")
+	}
+	s.Process().Kill()
+	s.boot(3)
+	c.ready(s)
+	c.same()
+	if !slices.Contains(s.log, "patching a corrupt log") {
+		t.Errorf("the log was not patched: %q", s.log)
+	}
+}
