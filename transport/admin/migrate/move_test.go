@@ -178,6 +178,45 @@ func (o onRequest) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 	}
 }
 
+// hooked returns the side with a client of its own.
+func (s side) hooked(hook kgo.Hook) side {
+	cfg := s.Config()
+	cfg.Options = []kgo.Opt{kgo.WithHooks(hook)}
+	var err error
+	s.Client, err = admin.Connect(s.t.Context(), cfg)
+	must(s.t, err)
+	s.t.Cleanup(s.Close)
+	return s
+}
+
+// The state of many groups takes several requests, so a killed rollback can have stored it without the topic's.
+func TestRollbackKeepsOffsetsThatItHasReturned(t *testing.T) {
+	t.Parallel()
+	j := journey{t: t, old: troupe(t, 1), new: troupe(t, 1)}
+	j.old.create("orders")
+	j.old.write("orders", "a")
+	j.copy()
+	j.move(j.open().Cutover, link.Move{})
+	j.new.write("orders", "b c")
+	j.new.commit("g", "orders", 3)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	store := j.open().link.Store()
+	killed := journey{t: t, new: j.new, old: j.old.hooked(onRequest{kmsg.IncrementalAlterConfigs, func() {
+		if store.Refresh(ctx) == nil && store.Transfers()["orders"].Returned {
+			cancel()
+		}
+	}})}
+	_, err := killed.open().Rollback(ctx, link.Move{Wait: time.Minute})
+	equal(t, errors.Is(err, context.Canceled), true)
+	eventually(t, func() bool { return j.old.setting("orders", record.MirrorSource) == "" })
+	transfer := store.Transfers()["orders"]
+	transfer.Returned = false
+	must(t, store.Put(t.Context(), map[string]any{"topic/orders": transfer}))
+	j.move(j.open().Rollback, link.Move{})
+	equal(t, j.old.offset("g", "orders"), 3)
+}
+
 // A request of a killed cutover can take effect while the next cutover runs.
 func TestCutoverFinishesAPromotionThatTakesEffectLate(t *testing.T) {
 	t.Parallel()
@@ -186,15 +225,7 @@ func TestCutoverFinishesAPromotionThatTakesEffectLate(t *testing.T) {
 	j.old.write("orders", "a")
 	j.copy()
 	mark := j.new.setting("orders", record.MirrorSource)
-	hooked := func(hook onRequest) *Migration {
-		hooked, cfg := j, j.new.Config()
-		cfg.Options = []kgo.Opt{kgo.WithHooks(hook)}
-		var err error
-		hooked.new.Client, err = admin.Connect(t.Context(), cfg)
-		must(t, err)
-		t.Cleanup(hooked.new.Close)
-		return hooked.open()
-	}
+	hooked := func(hook onRequest) *Migration { return journey{t: t, old: j.old, new: j.new.hooked(hook)}.open() }
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	_, err := hooked(onRequest{kmsg.IncrementalAlterConfigs, cancel}).Cutover(ctx, link.Move{Wait: time.Minute})

@@ -29,6 +29,8 @@ func (r *rollback) returning(ctx context.Context) (out []*groupTopic, items Item
 			one := &groupTopic{group: g, pair: p}
 			one.source, one.target, one.record = old.topics[topic], g.topics[topic], r.positionRecord(p, name)
 			one.moved = len(one.record.Written) == 0 || !maps.Equal(one.record.Written[0], one.target)
+			// The link writes no position after the end of the copy, so such a record is of an interrupted rollback.
+			one.moved = one.moved || p.phase() == RollingBack && p.transfer.passedBy(one.target)
 			// If it has not run on the target, the source's positions stand.
 			one.follow = one.moved || len(one.source) == 0 ||
 				returns && (r.exact && !maps.Equal(one.source, one.target) || p.transfer.passedBy(one.source))
