@@ -281,13 +281,26 @@ func (s *Store) append(ctx context.Context, changes map[string]entry) error {
 		}
 		batch, err := b.Build()
 		if err == nil {
-			_, err = s.log.append(ctx, batch)
+			err = s.appendBatch(ctx, batch)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return s.read(ctx)
+}
+
+// appendBatch waits a little for the response after ctx has ended. An abandoned write could take effect after the lease
+// is released, and change the state under the next holder.
+func (s *Store) appendBatch(ctx context.Context, batch record.Batch) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(leaseMargin/2, cancel) })()
+	_, err := s.log.append(extended, batch)
+	return err
 }
 
 func (s *Store) create(ctx context.Context) error {

@@ -2,12 +2,14 @@ package link
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func fakeCluster(t *testing.T, port int) *cluster {
@@ -91,4 +93,31 @@ func TestStoreFindsTheSuccessorOfABrokerThatLeft(t *testing.T) {
 	noError(t, s.Put(t.Context(), map[string]any{"key": 1}))
 	s.log.topic.leaders[0].broker = 99
 	noError(t, s.Put(t.Context(), map[string]any{"key": 2}))
+}
+
+func TestACancelledWriteEndsBeforePutReturns(t *testing.T) {
+	t.Parallel()
+	fake := kfake.MustCluster(kfake.Ports(24789))
+	defer fake.Close()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.MetadataMinAge(10*time.Millisecond))
+	noError(t, err)
+	defer cl.Close()
+	s, err := OpenStore(t.Context(), cl, "a", false)
+	noError(t, err)
+	defer s.Close()
+	noError(t, s.Put(t.Context(), map[string]any{"first": 1}))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	fake.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
+		cancel()
+		fake.SleepControl(func() { time.Sleep(leasePoll) })
+		return nil, nil, false
+	})
+	_ = s.Put(ctx, map[string]any{"second": 2}) // it can fail to read the value back
+	if noError(t, s.Refresh(t.Context())); !s.has("second") {
+		t.Error("the write was still in flight")
+	}
+	if err := s.Put(ctx, map[string]any{"third": 3}); !errors.Is(err, context.Canceled) {
+		t.Errorf("a write after the cancellation returned %v", err)
+	}
 }
