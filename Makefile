@@ -22,7 +22,7 @@ CACHE    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/troupe-suites
 GOLANGCI := $(CACHE)/tools/v2.12.2/bin/golangci-lint
 APISRC   := simulations/internal/releases/testdata/apidiff
 APIDIFF  := $(CACHE)/tools/apidiff-$(firstword $(shell cat $(APISRC)/* | cksum))/apidiff
-RELEASES := $(foreach commit,48bb784 97e47132 3284c55b,$(CACHE)/releases/$(commit)/troupe)
+RELEASES := $(foreach commit,48bb784 97e47132 3284c55b 5ccac8cc,$(CACHE)/releases/$(commit)/troupe)
 # The first release has no clusters, and so no rolling upgrade.
 CLUSTERED := $(filter-out $(firstword $(RELEASES)),$(RELEASES))
 

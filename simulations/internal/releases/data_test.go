@@ -29,6 +29,7 @@ func TestStoredData(t *testing.T) {
 	}{
 		{level1, 1, level1Fixtures}, {level2, 1, level2Fixtures}, {level2, 3, level2Fixtures},
 		{level3, 1, level3Fixtures}, {level3, 3, level3Fixtures},
+		{level4, 1, level3Fixtures}, {level4, 3, level3Fixtures},
 	} {
 		for name, ending := range endings {
 			t.Run(fmt.Sprintf("%s/%d-node/%s", c.commit, c.nodes, name), func(t *testing.T) {

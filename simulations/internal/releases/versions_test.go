@@ -16,7 +16,8 @@ const (
 	level1 = "48bb784"
 	level2 = "97e47132"
 	level3 = "3284c55b"
-	latest = level3
+	level4 = "5ccac8cc"
+	latest = level4
 )
 
 // version is a release or the current tree.
