@@ -3,6 +3,7 @@ package security
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -28,7 +29,6 @@ var oauthStricter = []string{
 	"correct the clocks",
 	"bits: use 2048 to 16384", // Kafka may drop such a key for another reason, and then try the next
 	"aud must be a string or an array of strings",
-	"white space: correct it at the provider",
 }
 
 // validators are Kafka's token validator and troupe's, with the same settings.
@@ -38,8 +38,11 @@ type validators struct {
 	rules    *oauth.Rules
 	failure  error // of troupe's start
 	dir      string
+	url      string // of the key set
 	files    int
 	outcomes map[string]int
+	// eachAlone, if not nil, reports whether each irregularity of a combination is admitted by itself.
+	eachAlone func() bool
 }
 
 type admission struct{ Principal, Refusal string }
@@ -70,6 +73,7 @@ func (v *validators) start(t *testing.T, url string, settings ...string) {
 		entries = append(entries, protocol.ConfigEntry{Key: key, Value: value})
 	}
 	v.close()
+	v.url, v.rules = url, nil
 	var b *config.Broker
 	if b, v.failure = config.NewBroker(config.Values{Static: config.Sort(entries)}); v.failure != nil {
 		return
@@ -80,7 +84,7 @@ func (v *validators) start(t *testing.T, url string, settings ...string) {
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	v.rules = &oauth.Rules{
-		Keys: v.keys, Audience: o.Audience, Issuer: o.Issuer, Subject: o.Subject, ScopeClaim: o.ScopeClaim,
+		Keys: v.keys, Audience: o.Audience, Issuer: o.Issuer, Subject: o.Subject,
 		Skew: o.Skew, Now: time.Now,
 	}
 }
@@ -104,11 +108,18 @@ func (v *validators) compare(t *testing.T, token string, input ...any) bool {
 		user = x.User()
 	}
 	explains := func(remedy string) bool { return strings.Contains(err.Error(), remedy) }
+	released := v.releasedUser(token)
 	switch {
+	case err != nil && released != "" && !slices.ContainsFunc(oauthCorrections, explains):
+		t.Errorf("release 3284c55b accepts; troupe: %v\n%s", err, toJSON(input))
 	case err != nil && kafka.Refusal != "":
 		v.outcomes["both refuse"]++
 	case err == nil && user == kafka.Principal:
 		v.outcomes["both accept"]++
+	case err == nil && user == released:
+		v.outcomes["as released"]++
+	case err == nil && kafka.Refusal != "" && v.eachAlone != nil && v.eachAlone():
+		v.outcomes["partly as Kafka, partly as released"]++
 	case err != nil && slices.ContainsFunc(oauthStricter, explains):
 		v.outcomes["only Kafka accepts"]++
 	default:
@@ -216,18 +227,34 @@ func (v *validators) combinations(t *testing.T, keys []*providerKey) {
 	}
 	for range 200 {
 		var published []*providerKey
-		var set []jsonObject
+		var set, firsts, seconds []jsonObject
 		for range 1 + r.IntN(3) {
 			k := keys[r.IntN(len(keys))]
 			shapes := k.keyShapes(keys[1])
 			published = append(published, k)
-			set = append(set, changed(changed(k.jwk, pick(shapes, 70)), pick(shapes, 30)))
+			first, second := maps.Clone(pick(shapes, 70)), pick(shapes, 30)
+			for name := range second {
+				delete(first, name)
+			}
+			firsts, seconds = append(firsts, first), append(seconds, second)
+			set = append(set, changed(changed(k.jwk, first), second))
 		}
 		settings := oauthSettings[r.IntN(3)]
 		v.publish(t, keySetOf(set...), settings...)
 		for i, k := range published {
 			header, claim := pick(k.headerShapes(), 50), pick(claims, 30)
+			admits := func(key, header, claim jsonObject) bool {
+				v.publish(t, keySetOf(changed(k.jwk, key)), settings...)
+				return v.compare(t, k.token(header, claim), settings, key, header, claim)
+			}
+			v.eachAlone = func() bool {
+				v.eachAlone = nil
+				defer v.publish(t, keySetOf(set...), settings...)
+				return admits(firsts[i], nil, nil) && admits(seconds[i], nil, nil) && admits(nil, header, nil) &&
+					admits(nil, nil, claim)
+			}
 			v.compare(t, k.token(header, claim), i, k.algorithm, settings, header, claim, set)
+			v.eachAlone = nil
 		}
 	}
 }

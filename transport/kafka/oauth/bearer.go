@@ -25,7 +25,9 @@ type Rules struct {
 	Skew     time.Duration // by which clocks may differ
 	Now      func() time.Time
 
-	ScopeClaim      string // the claim with scopes, which must be well-formed; empty: scope
+	// Deprecated: ScopeClaim has no effect. Scopes grant nothing, so they are not checked.
+	ScopeClaim string
+
 	GroupsClaim     string // name or dotted path of the claim with the client's groups; empty: clients have none
 	GroupsDelimiter string // separates groups if that claim is a string; empty: the string is one group
 	// GroupsClaimMissing, if not nil, is called for each accepted token that lacks GroupsClaim.

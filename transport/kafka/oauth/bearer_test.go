@@ -105,6 +105,8 @@ func TestTokens(t *testing.T) {
 	for what, c := range map[string]struct{ message, why string }{
 		"as it should be":          {plain(token), ""},
 		"with extensions":          {"n,a=alice,\x01host=x\x01auth=Bearer " + token + "\x01traceId=1\x01\x01", ""},
+		"an empty scope":           {plain(sign(t, jose.ES256, key, "one", good("scope", ""))), ""},
+		"a repeated scope":         {plain(sign(t, jose.ES256, key, "one", good("scope", []string{"a", "a"}))), ""},
 		"no key id":                {plain(sign(t, jose.ES256, key, "", good())), ""},
 		"another algorithm":        {plain(sign(t, jose.EdDSA, edwards, "two", good("aud", []string{"x", "troupe"}))), ""},
 		"expired a moment ago":     {plain(sign(t, jose.ES256, key, "one", good("exp", now.Unix()-20))), ""},

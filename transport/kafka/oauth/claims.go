@@ -1,7 +1,6 @@
 package oauth
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -12,19 +11,16 @@ import (
 	"github.com/go-jose/go-jose/v4/json"
 )
 
-// secondsMax is the latest time that Kafka can hold in milliseconds.
+// secondsMax is the latest time that fits into milliseconds. A later expiry means the same: never.
 const secondsMax = math.MaxInt64 / 1000
 
 // Why a token's claims are refused. The client and the audit trail get these texts, so they quote nothing.
 var (
 	errClaims  = errors.New("the token's claims do not conform to RFC 7519")
 	errSubject = errors.New("the token has no subject: check sasl.oauthbearer.sub.claim.name")
-	errSpaces  = errors.New("the token's subject starts or ends with white space: correct it at the provider")
 	errEnd     = errors.New("the token lacks an issue time or an expiry time (iat, exp)")
 	errFuture  = errors.New("the token's issue time is in the future: " +
 		"correct the clocks, or raise sasl.oauthbearer.clock.skew.seconds")
-	errScope = errors.New("the token's scope claim has an empty or repeated value: " +
-		"correct it at the provider, or set sasl.oauthbearer.scope.claim.name to a claim that tokens do not have")
 )
 
 // identify validates the payload of a verified token. Source: BrokerJwtValidator, jose4j's JwtConsumer.
@@ -51,14 +47,10 @@ func (r *Rules) identify(payload []byte) (who identity, err error) {
 		return who, fmt.Errorf("%w: aud must be a string or an array of strings", errClaims)
 	case len(r.Audience) > 0 && !slices.ContainsFunc(audience, expected):
 		return who, errors.New("the token has the wrong audience")
-	case !validScope(m.object[cmp.Or(r.ScopeClaim, "scope")]):
-		return who, errScope
 	case user == nil || trim(*user) == "":
 		return who, errSubject
-	case trim(*user) != *user: // Kafka trims it, by which " admin" becomes admin
-		return who, errSpaces
 	}
-	who.user = *user
+	who.user = *user // not trimmed as in Kafka, where " admin" becomes admin
 	who.groups, err = r.groups(m.object)
 	return who, err
 }
@@ -71,10 +63,10 @@ func (r *Rules) checkTimes(claims map[string]any) (until time.Time, err error) {
 	var seconds [3]int64
 	for i, name := range []string{"exp", "iat", "nbf"} {
 		value, ok := claims[name].(float64)
-		if claims[name] != nil && !ok || math.Abs(value) >= secondsMax || value < 0 && name != "nbf" {
+		if claims[name] != nil && !ok || math.Abs(value) >= 1<<62 {
 			return until, fmt.Errorf("%w: %s is not a time in seconds", errClaims, name)
 		}
-		seconds[i] = int64(value)
+		seconds[i] = min(int64(value), secondsMax)
 	}
 	expires, issued, valid := seconds[0], seconds[1], seconds[2]
 	now, skew := r.Now().Unix(), int64(r.Skew/time.Second)
@@ -105,22 +97,6 @@ func texts(value any) (out []string, ok bool) {
 		out = append(out, text)
 	}
 	return out, true
-}
-
-// validScope is Kafka's check of a claim that is not used otherwise. Source: ClaimValidationUtils.validateScopes.
-func validScope(value any) bool {
-	scopes, ok := texts(value)
-	if _, isList := value.([]any); !ok {
-		return !isList
-	}
-	seen := map[string]bool{"": true}
-	for _, scope := range scopes {
-		if seen[trim(scope)] {
-			return false
-		}
-		seen[trim(scope)] = true
-	}
-	return true
 }
 
 // trim is Java's String.trim.

@@ -109,11 +109,12 @@ func parseKey(object map[string]any) (signingKey, error) {
 		return key, errSharedSecret
 	}
 	m.text("x5u")
-	if use := m.text("use"); use != nil && *use != "sig" {
+	if use := m.text("use"); use != nil && *use != "" && *use != "sig" {
 		return key, fmt.Errorf("%w: its use is %.40q, not sig", errNotForSigning, *use)
 	}
-	if operations, _ := object["key_ops"].([]any); object["key_ops"] != nil && !slices.Contains(operations, "verify") {
-		return key, fmt.Errorf("%w: its key_ops is not an array with verify", errNotForSigning)
+	operations, _ := object["key_ops"].([]any) // some providers list the operation of the private key
+	if len(operations) > 0 && !slices.Contains(operations, "verify") && !slices.Contains(operations, "sign") {
+		return key, fmt.Errorf("%w: its key_ops has neither verify nor sign", errNotForSigning)
 	}
 	if m.err != nil {
 		return key, m.err
@@ -122,7 +123,7 @@ func parseKey(object map[string]any) (signingKey, error) {
 	if m.err != nil {
 		return key, m.err
 	}
-	if chain, has := object["x5c"]; has && err == nil && key.public != nil {
+	if chain := object["x5c"]; chain != nil && err == nil && key.public != nil {
 		err = key.readChain(chain)
 	}
 	return key, err

@@ -1,12 +1,13 @@
 package oauth
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 
-	"github.com/go-jose/go-jose/v4/json" // unlike encoding/json, it refuses duplicate members, as Kafka does
+	strictjson "github.com/go-jose/go-jose/v4/json" // unlike encoding/json, it refuses duplicate members
 )
 
 // notesMax bounds the log lines about one key set.
@@ -30,29 +31,33 @@ type keyNote struct {
 
 // parseKeySet skips keys that cannot be used, with a note. Source: RFC 7517, 5.
 func parseKeySet(text string) (*keySet, error) {
-	var document map[string]any
-	if err := json.Unmarshal([]byte(text), &document); err != nil {
-		return nil, fmt.Errorf("invalid JSON Web Key Set: %w", err)
+	var document struct {
+		Keys []json.RawMessage
+		URI  any `json:"jwks_uri"`
 	}
-	list, ok := document["keys"].([]any)
-	if !ok && document["jwks_uri"] != nil {
+	err := json.Unmarshal([]byte(text), &document)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("invalid JSON Web Key Set: %w", err)
+	case document.Keys == nil && document.URI != nil:
 		return nil, errors.New("this is an OpenID discovery document, not a JSON Web Key Set: use its jwks_uri")
-	} else if !ok {
+	case document.Keys == nil:
 		return nil, errors.New(`invalid JSON Web Key Set: it has no "keys" array`)
 	}
 	set := &keySet{text: text}
-	for i, element := range list {
-		object, ok := element.(map[string]any)
-		if !ok && element != nil {
-			return nil, errors.New(`invalid JSON Web Key Set: an element of "keys" is not an object`)
-		}
-		set.add(i, object)
+	for i, element := range document.Keys {
+		set.add(i, element)
 	}
 	return set, nil
 }
 
-func (s *keySet) add(index int, object map[string]any) {
-	key, err := parseKey(object)
+func (s *keySet) add(index int, element []byte) {
+	var object map[string]any
+	var key signingKey
+	err := strictjson.Unmarshal(element, &object)
+	if err == nil {
+		key, err = parseKey(object)
+	}
 	if err == nil {
 		s.keys, err = append(s.keys, key), key.unusable
 	}
@@ -86,21 +91,28 @@ func (s *keySet) check() error {
 	return errors.New("the JSON Web Key Set has no public signing key")
 }
 
-// candidates returns the keys that fit a token's header. Only the first verifies the token.
-// Source: jose4j's VerificationJwkSelector.
+// candidates returns the keys that may have signed a token. Providers mislabel the alg of keys, so as in Kafka it does
+// not count for the only key that the header describes. Source: jose4j's VerificationJwkSelector.
 func (s *keySet) candidates(h header) (keys []signingKey) {
-	differs := func(a, b *string) bool { return a != nil && b != nil && *a != *b }
+	described := 0
 	for _, key := range s.keys {
-		if key.kind == h.kind && (h.id == nil || key.id != nil && *key.id == *h.id) &&
-			!differs(h.sha1, key.sha1) && !differs(h.sha256, key.sha256) {
-			keys = append(keys, key)
+		if key.kind != h.kind || h.id != nil && (key.id == nil || *key.id != *h.id) {
+			continue
+		}
+		keys = append(keys, key)
+		if key.hasThumbprints(h) {
+			described++
 		}
 	}
-	if len(keys) > 1 {
-		keys = slices.DeleteFunc(keys, func(key signingKey) bool { return differs(&h.algorithm, key.algorithm) })
-	}
-	if len(keys) > 1 {
-		keys = slices.DeleteFunc(keys, func(key signingKey) bool { return !slices.Contains(h.curves, key.curve) })
-	}
-	return keys
+	return slices.DeleteFunc(keys, func(key signingKey) bool {
+		only := described == 1 && key.hasThumbprints(h)
+		return !only && differs(&h.algorithm, key.algorithm) && *key.algorithm != ""
+	})
 }
+
+// hasThumbprints reports whether no thumbprint in a header contradicts the key's.
+func (k *signingKey) hasThumbprints(h header) bool {
+	return !differs(h.sha1, k.sha1) && !differs(h.sha256, k.sha256)
+}
+
+func differs(a, b *string) bool { return a != nil && b != nil && *a != *b }

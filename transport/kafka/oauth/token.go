@@ -31,12 +31,11 @@ var (
 	errForm = errors.New("the token is not a JSON Web Token signed with an asymmetric key: " +
 		"have the provider issue JWT access tokens with RS256, PS256, ES256 or EdDSA")
 	errEncoding  = errors.New("the token is not in base64url without padding: have the provider follow RFC 7515")
-	errHeader    = errors.New("the token is nested or has header extensions (cty, crit, b64): use a plain signed JWT")
+	errHeader    = errors.New("the token has header extensions (crit, b64): use a plain signed JWT")
 	errKey       = errors.New("the token is not signed by a trusted key")
 	errNoKeys    = fmt.Errorf("%w: the broker has no signing keys (JWKS); see its log", errKey)
-	errUnknown   = fmt.Errorf("%w: no usable key in the JWKS fits its kid, alg and x5t; see the broker's log", errKey)
+	errUnknown   = fmt.Errorf("%w: no usable key in the JWKS fits its kid and alg; see the broker's log", errKey)
 	errSignature = fmt.Errorf("%w: its signature is invalid", errKey)
-	errSeveral   = fmt.Errorf("%w: of several keys that fit, only the first is tried; give each its own kid", errKey)
 )
 
 // header is what a token says about its key. Members that it does not have are nil.
@@ -69,10 +68,15 @@ func parseToken(text string) (*signedToken, error) {
 	if json.Unmarshal(decoded[0], &m.object) != nil {
 		return nil, errForm
 	}
-	h := header{algorithm: m.required("alg"), id: m.text("kid"), sha1: m.text("x5t"), sha256: m.text("x5t#S256")}
-	content := m.text("cty")
-	nested := content != nil && strings.TrimPrefix(strings.ToLower(*content), "application/") == "jwt"
-	if nested || m.object["crit"] != nil || m.object["b64"] != nil {
+	hints := &members{object: m.object} // a malformed thumbprint counts as none
+	h := header{algorithm: m.required("alg"), id: m.text("kid")}
+	h.sha1, h.sha256 = hints.text("x5t"), hints.text("x5t#S256")
+	if h.id != nil && *h.id == "" {
+		h.id = nil
+	}
+	critical, ok := texts(m.object["crit"])
+	unknown := slices.ContainsFunc(critical, func(name string) bool { return name != "b64" })
+	if !ok || unknown || m.object["b64"] == false {
 		return nil, errHeader
 	}
 	if h.keyType = algorithms[h.algorithm]; m.err != nil || h.kind == "" {
@@ -95,16 +99,21 @@ func (t *signedToken) verify(set *keySet) ([]byte, error) {
 	if len(keys) == 0 {
 		return nil, errUnknown
 	}
-	if keys[0].unusable != nil {
-		return nil, fmt.Errorf("%w: %w", errKey, keys[0].unusable)
+	for _, key := range keys {
+		if key.unusable != nil || !slices.Contains(t.curves, key.curve) {
+			continue
+		}
+		payload, err := t.signature.Verify(key.public)
+		if err == nil {
+			return payload, nil
+		}
 	}
-	payload, err := t.signature.Verify(keys[0].public)
-	switch {
-	case err == nil && slices.Contains(t.curves, keys[0].curve):
-		return payload, nil
-	case len(keys) > 1:
-		return nil, errSeveral
-	case t.id != nil:
+	for _, key := range keys {
+		if key.unusable != nil {
+			return nil, fmt.Errorf("%w: %w", errKey, key.unusable)
+		}
+	}
+	if t.id != nil && len(keys) == 1 && keys[0].hasThumbprints(t.header) {
 		return nil, errSignature
 	}
 	return nil, errKey
