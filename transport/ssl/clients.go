@@ -19,7 +19,10 @@ var (
 	netscapeTypeID    = asn1.ObjectIdentifier{2, 16, 840, 1, 113730, 1, 1}
 )
 
-// checkClient refuses the client certificates that Java refuses and crypto/tls has accepted.
+// strictKey turns checkClient off.
+const strictKey = "ssl.client.certificate.strict"
+
+// checkClient enforces the restrictions of a client certificate's issuers that crypto/tls ignores.
 // Source: the JDK's EndEntityChecker and ConstraintsChecker.
 func checkClient(state tls.ConnectionState) (err error) {
 	for _, chain := range state.VerifiedChains {
@@ -28,6 +31,7 @@ func checkClient(state tls.ConnectionState) (err error) {
 		}
 	}
 	if err != nil {
+		err = fmt.Errorf("%w, or set %s=false", err, strictKey)
 		return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 	}
 	return nil
@@ -96,10 +100,11 @@ func subjectAllowed(constraints, subject []byte) bool {
 	return ok && !excluded && (permitted || !constrained)
 }
 
-var dnsName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]*(\.[a-z0-9][a-z0-9-]*)*$`)
+var dnsName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]*(\.[a-z0-9][a-z0-9-]*)+$`)
 
 // commonNameAllowed applies the DNS constraints of a CA to a common name that looks like a host name, if the
-// certificate has no other. Source: the JDK's NameConstraintsExtension.verify.
+// certificate has no other. Unlike in Java, a name without a dot is that of a user, which they do not restrict.
+// Source: the JDK's NameConstraintsExtension.verify.
 func commonNameAllowed(ca, c *x509.Certificate) bool {
 	name := strings.ToLower(c.Subject.CommonName)
 	if len(c.DNSNames) > 0 || !dnsName.MatchString(name) {

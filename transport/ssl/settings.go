@@ -78,12 +78,14 @@ func (s Settings) clientAuth() tls.ClientAuthType {
 }
 
 // check refuses settings with which others could be trusted than their owner expects.
-func (s Settings) check() error {
+// A trust manager matters only to a side that verifies certificates.
+func (s Settings) check(verifies bool) error {
 	if _, ok := clientAuths[strings.ToLower(s.value("ssl.client.auth"))]; !ok {
 		return s.invalid("ssl.client.auth", "unknown value", "use required, requested or none")
 	}
 	const trust = "ssl.trustmanager.algorithm"
-	if !slices.Contains([]string{"", "pkix", "sunpkix", "sunx509", "x509", "x.509"}, strings.ToLower(s.value(trust))) {
+	standard := []string{"", "pkix", "sunpkix", "sunx509", "x509", "x.509", "ibmpkix", "ibmx509"}
+	if verifies && !slices.Contains(standard, strings.ToLower(s.value(trust))) {
 		return s.invalid(trust, "a custom trust manager cannot be loaded, so its checks would not apply",
 			"remove the setting, and put the CAs to trust into ssl.truststore.location")
 	}

@@ -63,7 +63,8 @@ func open(s Settings, listener, connects bool) (*Stores, error) {
 	if out.rules, err = parseRules(s.value(names)); err != nil {
 		return nil, s.invalid(names, err.Error(), "use DEFAULT, or comma-separated rules such as RULE:^CN=(.*?),.*$/$1/L")
 	}
-	if err := s.check(); err != nil {
+	verifies := !listener || connects || s.clientAuth() != tls.NoClientCert
+	if err := s.check(verifies); err != nil {
 		return nil, err
 	}
 	out.seen = out.find()
@@ -207,7 +208,10 @@ func (s *Stores) read(own keys) (*read, error) {
 
 // listen completes the configuration of a listener.
 func (s Settings) listen(c *tls.Config, authorities *x509.CertPool) error {
-	c.ClientCAs, c.ClientAuth, c.VerifyConnection = authorities, s.clientAuth(), checkClient
+	c.ClientCAs, c.ClientAuth = authorities, s.clientAuth()
+	if !strings.EqualFold(s.value(strictKey), "false") {
+		c.VerifyConnection = checkClient
+	}
 	switch {
 	case len(c.Certificates) == 0:
 		return s.invalid("ssl.keystore.location", "a TLS listener needs a certificate and its key",

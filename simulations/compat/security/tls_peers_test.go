@@ -81,7 +81,7 @@ func (s *tlsSides) clientCertificates(t *testing.T, p *testPKI) {
 	for i, ca := range caShapes {
 		issuer := p.issue(p.root, "issuer", key, asCA, ca.change)
 		for j, leaf := range leafShapes {
-			probe := p.client(p.issue(issuer, "alice", p.ecKey, leaf.change))
+			probe := p.client(p.issue(issuer, "alice.example.org", p.ecKey, leaf.change))
 			probe.MaxVersion = []uint16{tls.VersionTLS12, tls.VersionTLS13}[(i+j)%2]
 			s.compare(t, probe, allowance{refusal: cmp.Or(leaf.refusal, ca.refusal)}, "CA", i, "leaf", j)
 		}
