@@ -1,6 +1,10 @@
 package config
 
-import "github.com/troupe-broker/troupe/actors/protocol"
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+)
 
 // SaslGSSAPI is the SASL mechanism of Kerberos, and KerberosModule its JAAS login module.
 const (
@@ -15,9 +19,10 @@ const (
 
 // Kerberos is how a listener authenticates GSSAPI clients.
 type Kerberos struct {
-	Options map[string]string // of its Krb5LoginModule; nil without one
-	Service string
-	Rules   []string
+	Options  map[string]string // of its Krb5LoginModule; nil without one
+	Service  string
+	Rules    []string
+	Required bool // sasl.enabled.mechanisms lists GSSAPI
 }
 
 // Kerberos returns a listener's settings. Values that an earlier release stored dynamically stay without effect.
@@ -25,6 +30,7 @@ func (b *Broker) Kerberos(listener string) (Kerberos, error) {
 	static := &Broker{values: Values{Static: b.values.Static}}
 	read := func(name string) value { return static.forListener(listener, SaslGSSAPI, name) }
 	k := Kerberos{Service: read(kerberosService).text, Rules: read(kerberosRules).list}
+	k.Required = slices.Contains(b.forListener(listener, "", "sasl.enabled.mechanisms").list, SaslGSSAPI)
 	text := read("sasl.jaas.config").text
 	if text == "" {
 		return k, nil

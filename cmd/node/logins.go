@@ -29,8 +29,18 @@ func (n *Node) authentication(l config.Listener) (*api.Authentication, error) {
 	}
 	out := &api.Authentication{FailureDelay: n.settings.Duration("connection.failed.authentication.delay.ms")}
 	passwords := false
-	for _, name := range n.settings.SaslMechanisms(l.Name) {
+	names := n.settings.SaslMechanisms(l.Name)
+	login, _ := n.settings.Kerberos(l.Name) // checked if it is required
+	if login.Options != nil && !slices.Contains(names, config.SaslGSSAPI) {
+		n.log.Warn("the Krb5LoginModule is unused: sasl.enabled.mechanisms does not list GSSAPI", "listener", l.Name)
+	}
+	for _, name := range names {
 		begin, err := n.mechanism(l.Name, name)
+		if errors.Is(err, kerberos.ErrListener) && !login.Required {
+			n.log.Warn("GSSAPI is not offered, because the Krb5LoginModule is unusable: correct or remove it",
+				"listener", l.Name, "error", err)
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -56,7 +66,7 @@ func (n *Node) mechanism(listener, name string) (sasl.Mechanism, error) {
 			return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url of listener %s: %w", listener, err)
 		}
 		rules := &oauth.Rules{Keys: keys, Audience: o.Audience, Issuer: o.Issuer, Subject: o.Subject, Skew: o.Skew, Now: n.env.Clock.Now}
-		rules.ScopeClaim, rules.GroupsClaim, rules.GroupsDelimiter = o.ScopeClaim, o.GroupsClaim, o.GroupsDelimiter
+		rules.GroupsClaim, rules.GroupsDelimiter = o.GroupsClaim, o.GroupsDelimiter
 		rules.GroupsClaimMissing = sync.OnceFunc(func() {
 			n.log.Warn("a token lacks the groups claim, so no ACL of a group applies to its client; if that is "+
 				"unexpected, check sasl.oauthbearer.groups.claim.name", "listener", listener, "claim", o.GroupsClaim)
@@ -79,7 +89,7 @@ func (n *Node) kerberos(listener string) (sasl.Mechanism, error) {
 		Getenv: os.Getenv, Now: n.env.Clock.Now, Log: n.log.With("listener", listener), Replays: &n.replays,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("GSSAPI on listener %s: %w", listener, err)
+		return nil, fmt.Errorf("%w: GSSAPI on listener %s: %w", kerberos.ErrListener, listener, err)
 	}
 	n.keytabs.Store(listener, server)
 	return server.Mechanism(), nil

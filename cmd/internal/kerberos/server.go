@@ -19,6 +19,9 @@ import (
 
 const enableAES = "enable an AES type in the KDC that the broker's permitted_enctypes includes"
 
+// ErrListener marks the failure of a listener to offer GSSAPI.
+var ErrListener = errors.New("cannot use Kerberos")
+
 // Host is what the listeners of one broker share.
 type Host struct {
 	Getenv  func(string) string
@@ -98,13 +101,9 @@ func (s *Server) keys() (keys, error) {
 }
 
 // decrypt opens a ticket. Like Java it tries other key versions too, because Active Directory's keytabs often have a
-// wrong number.
+// wrong number. The ticket's service name only explains a failure: it is not authenticated, and all names of an
+// Active Directory account share its key.
 func (s *Server) decrypt(ticket *messages.Ticket) error {
-	service := principal{ticket.SName.NameString, ticket.Realm}
-	if !s.serves(service) {
-		return fmt.Errorf("the ticket is for another service than %s: check the client's sasl.kerberos.service.name, "+
-			"and the host name in its bootstrap.servers and in advertised.listeners", s.name)
-	}
 	if !slices.Contains(s.site.permitted, ticket.EncPart.EType) {
 		return fmt.Errorf("the ticket uses %s, which is not permitted: "+enableAES,
 			typeName(ticket.EncPart.EType))
@@ -117,9 +116,14 @@ func (s *Server) decrypt(ticket *messages.Ticket) error {
 		return errors.New("the broker cannot use its keytab: see its log")
 	}
 	for _, e := range usable {
-		if owner(e).equal(service) && e.Key.KeyType == ticket.EncPart.EType && ticket.Decrypt(e.Key) == nil {
+		if e.Key.KeyType == ticket.EncPart.EType && ticket.Decrypt(e.Key) == nil {
 			return nil
 		}
+	}
+	service := principal{ticket.SName.NameString, ticket.Realm}
+	if !s.serves(service) {
+		return fmt.Errorf("the ticket is for another service than %s: check the client's sasl.kerberos.service.name, "+
+			"and the host name in its bootstrap.servers and in advertised.listeners", s.name)
 	}
 	return fmt.Errorf("no key in the broker's keytab decrypts the ticket (key version %d, %s): "+
 		"get a new ticket, or update the keytab", ticket.EncPart.KVNO, typeName(ticket.EncPart.EType))

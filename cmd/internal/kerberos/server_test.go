@@ -183,6 +183,15 @@ func TestOnlyAValidTicketAuthenticates(t *testing.T) {
 	r.expect("the session key uses arcfour-hmac", issued, clock)
 }
 
+func TestEveryNameOfTheBrokersAccountAuthenticates(t *testing.T) {
+	r := newRealm(t, "")
+	for _, host := range []string{"alias.example", "ONE.EXAMPLE"} {
+		issued, clock := r.issue(nil)
+		issued.SName.NameString = []string{"kafka", host}
+		r.expect("user alice", issued, clock)
+	}
+}
+
 func TestTheKeytabIsReadAtEveryAuthentication(t *testing.T) {
 	r := newRealm(t, "")
 	old, _ := r.issue(nil)

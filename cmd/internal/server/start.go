@@ -25,6 +25,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/raft"
 	"github.com/troupe-broker/troupe/cmd/internal/container"
+	"github.com/troupe-broker/troupe/cmd/internal/kerberos"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -321,6 +322,9 @@ func startFailure(err error, settings *config.Broker) error {
 		return &problem.Error{What: "cannot use " + secure.Key, Why: secure.What, Next: secure.Next, Kind: problem.Invalid, Cause: err}
 	case errors.As(err, &setting):
 		return badSetting(setting)
+	case errors.Is(err, kerberos.ErrListener):
+		return &problem.Error{What: err.Error(), Cause: err,
+			Next: "check the keyTab and principal of the Krb5LoginModule, or remove GSSAPI from sasl.enabled.mechanisms"}
 	case errors.Is(err, node.ErrLocked):
 		return &problem.Error{What: "the data directory is in use", Why: err.Error(), Next: "stop the other broker, or give this one its own --set log.dirs=DIR", Cause: err}
 	case errors.Is(err, node.ErrNotRestored):
