@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
@@ -111,6 +112,22 @@ func (r *rolesNode) client(user, groups string, options ...kgo.Opt) *kgo.Client 
 	return client
 }
 
+// expectMembershipOnlyFromV3 lists the three ACLs and the one membership with each version of DescribeAcls.
+func (r *rolesNode) expectMembershipOnlyFromV3() {
+	for version, want := range map[int16]int{1: 3, 2: 3, 3: 4} {
+		req := kmsg.NewPtrDescribeACLsRequest()
+		req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
+		req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+		versions := kversion.Stable()
+		versions.SetMaxKeyVersion(req.Key(), version)
+		resp, err := req.RequestWith(r.Context(), r.client("root", "sre", kgo.MaxVersions(versions)))
+		check(r.T, err)
+		if len(resp.Resources) != want {
+			r.Errorf("v%d lists %+v", version, resp.Resources)
+		}
+	}
+}
+
 func TestGroupsAndRolesApplyToEveryKindOfClient(t *testing.T) {
 	r := startRolesNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -122,6 +139,7 @@ func TestGroupsAndRolesApplyToEveryKindOfClient(t *testing.T) {
 		t.Errorf("before the group is a member: %v", err)
 	}
 	r.addToStaff("Group:sales")
+	r.expectMembershipOnlyFromV3()
 	check(t, errors.Join(produce("eve", "sales", "secret"), produce("eve", "sales interns", "orders")))
 	if err := produce("eve", "sales interns", "secret"); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		t.Errorf("DENY on a group: %v", err)

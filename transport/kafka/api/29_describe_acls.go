@@ -1,6 +1,8 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -12,6 +14,7 @@ import (
 // Behaviour:
 //   - The rules of the cluster that the filter selects, as this node knows them, by resource. Needs the right to describe the cluster.
 //   - Without an authorizer there are none to show, and the answer says so: SECURITY_DISABLED.
+//   - Before v3, role memberships are listed only for a filter on user resources.
 //
 // Version history:
 //   - v1: prefixed resources (KIP-290); v2: flexible; v3: resources of users (KIP-373)
@@ -42,7 +45,7 @@ func handleDescribeAcls(c *Call) {
 		return
 	}
 	var last *kmsg.DescribeACLsResponseResource
-	for _, a := range c.Conn.Images.Load().ACLs().Selected(filter) {
+	for _, a := range decodableACLs(c.Conn.Images.Load().ACLs().Selected(filter), filter, req.Version) {
 		if last == nil || protocol.ACLResource(last.ResourceType) != a.Resource || last.ResourceName != a.Name || protocol.ACLPattern(last.ResourcePatternType) != a.Pattern {
 			out.Resources = append(out.Resources, kmsg.DescribeACLsResponseResource{
 				ResourceType: kmsg.ACLResourceType(a.Resource), ResourceName: a.Name, ResourcePatternType: kmsg.ACLResourcePatternType(a.Pattern),
@@ -54,4 +57,14 @@ func handleDescribeAcls(c *Call) {
 		})
 	}
 	c.reply(out)
+}
+
+// decodableACLs omits role memberships for a client that may not know their resource type, and would fail on the
+// whole response.
+func decodableACLs(all []protocol.ACL, filter protocol.ACLFilter, version int16) []protocol.ACL {
+	const userResourcesSince = 3
+	if version >= userResourcesSince || filter.Resource == protocol.ACLUser {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), acl.OnRole)
 }

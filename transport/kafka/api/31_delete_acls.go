@@ -11,6 +11,7 @@ import (
 // Behaviour:
 //   - Each filter by itself: the rules that it selects go, and are named in the answer. Needs the right to alter the cluster.
 //   - Without an authorizer there is no rule that a filter could select: each filter is SECURITY_DISABLED.
+//   - Before v3, deleted role memberships are named only for a filter on user resources.
 //
 // Version history:
 //   - v1: prefixed resources (KIP-290); v2: flexible; v3: resources of users (KIP-373)
@@ -31,7 +32,8 @@ func handleDeleteAcls(c *Call) {
 		})
 	}
 	c.alterACLs(cmd, func(reply any) {
-		for _, row := range reply.(*protocol.ACLsDeleted).Filters {
+		for i, row := range reply.(*protocol.ACLsDeleted).Filters {
+			row.ACLs = decodableACLs(row.ACLs, cmd.Filters[i], req.Version)
 			out.Results = append(out.Results, c.deletedACLs(row))
 		}
 		c.reply(out)
