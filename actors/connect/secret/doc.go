@@ -15,8 +15,8 @@
 // A provider with another name has its class too, config.providers.NAME.class.
 //
 // What goes wrong: a reference to what is not there, or not allowed, is an error that names it, where Kafka Connect would take the reference itself for the
-// value. A reference to an unknown provider is an error in a secret, or if it is a well-known one such as vault.
-// Elsewhere it is no reference: other texts have ${a:b} too.
+// value. A reference to an unknown provider is an error if it stands alone in a secret, or if it is a well-known one
+// such as vault. Elsewhere it is no reference: passwords and other texts have ${a:b} too.
 //
 // ResolveSettings does the same for the settings of a broker or a client.
 //

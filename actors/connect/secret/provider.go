@@ -30,6 +30,10 @@ func environment(params connect.Config, _ bool) (provider, error) {
 		if path != "" {
 			return "", errors.New("environment variables take no path: use ${env:NAME}")
 		}
+		if expression == "" {
+			return "", errors.New("not allowed by the empty allowlist.pattern, which allows no variable: " +
+				"to allow all, as earlier releases did, set it to .*")
+		}
 		if !allowed.MatchString(key) {
 			return "", fmt.Errorf("not allowed by allowlist.pattern %s", expression)
 		}
@@ -95,7 +99,7 @@ func files(params connect.Config, strict bool) (read func(path, name string) (st
 		}
 		// Kafka checks only the directory. A worker may also allow single files in it.
 		if limited && !below(allowed, path) && (strict || !below(allowed, file)) {
-			return "", fmt.Errorf("not allowed by allowed.paths %s", strings.Join(allowed, ","))
+			return "", notAllowed(allowed, file)
 		}
 		text, err := bounded.ReadFile(file, properties.SizeMax)
 		if strict && err == nil && !utf8.Valid(text) {
@@ -103,6 +107,15 @@ func files(params connect.Config, strict bool) (read func(path, name string) (st
 		}
 		return string(text), err
 	}, nil
+}
+
+func notAllowed(allowed []string, file string) error {
+	err := fmt.Errorf("not allowed by allowed.paths %s", strings.Join(allowed, ","))
+	seemsInside := slices.ContainsFunc(allowed, func(dir string) bool { return contains(dir, file) })
+	if seemsInside && !below(allowed, file) {
+		return fmt.Errorf("%w: a symbolic link leads out of them; add its target to allowed.paths", err)
+	}
+	return err
 }
 
 // below reports whether path is in an allowed one, with symbolic links followed in both, as in Kafka 4.4.

@@ -56,8 +56,10 @@ func New(worker connect.Config) (Providers, error) {
 var reference = regexp.MustCompile(`\$\{([^}:]*):(?:([^}:]*):)?([^}]*)\}`)
 
 var (
-	// providerLike excludes a shell's ${NAME:-default}.
-	providerLike = regexp.MustCompile(`^\$\{[A-Za-z][\w.-]*:[^-]`)
+	// loneReference matches a value, or a word of one, that is all reference, with a path or a name of some length.
+	// It excludes a shell's ${NAME:-default}.
+	loneReference = regexp.MustCompile(
+		`(?:^|[\s"'])(\$\{[A-Za-z](?:[\w.-]{2,}:[^-}]|[\w.-]*:(?:[^-}][^}]*)?[:/])[^}]*\})(?:$|[\s"'])`)
 	// javaProvider matches the usual names of providers that need a Java class.
 	javaProvider = regexp.MustCompile(
 		`(?i)^\$\{(secrets?|configmaps?|vault|keyvault|aws|ssm|secrets?manager|gcp|azure):`)
@@ -65,8 +67,14 @@ var (
 )
 
 // meansProvider reports whether an unknown reference in a connector's setting is no template or other text.
-func meansProvider(setting, whole string) bool {
-	return javaProvider.MatchString(whole) || secretName.MatchString(setting) && providerLike.MatchString(whole)
+func meansProvider(setting, value, whole string) bool {
+	return javaProvider.MatchString(whole) || secretName.MatchString(setting) && standsAlone(value, whole)
+}
+
+// standsAlone tells a reference from characters that a password happens to contain.
+func standsAlone(value, whole string) bool {
+	matches := loneReference.FindAllStringSubmatch(value, -1)
+	return slices.ContainsFunc(matches, func(match []string) bool { return match[1] == whole })
 }
 
 // hiddenMin is how many bytes a value has that is hidden: shorter ones are in every sentence.
@@ -80,7 +88,7 @@ func (p Providers) Resolve(config connect.Config) (resolved connect.Config, hide
 	for name, value := range config {
 		resolved[name] = reference.ReplaceAllStringFunc(value, func(whole string) string {
 			got, err := p.value(whole)
-			if err == nil && got == whole && meansProvider(name, whole) {
+			if err == nil && got == whole && meansProvider(name, value, whole) {
 				err = errors.New("it refers to a provider that is not in the worker's config.providers, and would be " +
 					"used literally; use ${env:NAME}, ${file:PATH:KEY} or ${directory:PATH:FILE}")
 			}

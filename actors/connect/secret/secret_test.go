@@ -148,6 +148,12 @@ func TestAnUnknownProviderIsNeverUsedAsASecret(t *testing.T) {
 		{"database.password", "${own:db:password}", false, false},
 		{"http.headers.authorization", "Bearer ${own:token}", false, false},
 		{"database.hostname", "${secrets:ns/db:host}", false, false},
+		{"peer.secret", "${vault:peer}", false, false},
+		{"peer.secret", "${v:kafka/peer:secret}", false, false},
+		{"database.password", "${a:b}", true, true},
+		{"database.password", "x${abc:d}y", true, true},
+		{"sasl.jaas.config", `M required password="x${a:b}";`, true, true},
+		{"sasl.jaas.config", `M required password="${own:b}";`, false, false},
 		{"value", "${own:template}", true, false},
 		{"database.password", "${PASSWORD:-default}", true, true},
 	} {

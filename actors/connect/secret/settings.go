@@ -25,8 +25,8 @@ const (
 // ResolveSettings replaces the references in the settings of a broker or a client, with the providers that those
 // settings name. It returns the other settings and what it replaced, in order of setting. Errors quote no value.
 //
-// It is stricter than Resolve, which also sees the templates of connectors: a reference to any provider that is not
-// enabled is an error, and so is a class or parameter that Kafka would refuse or ignore.
+// It is stricter than Resolve, which also sees the templates of connectors: a reference to an unknown provider can be
+// an error in any setting, and so is a class or parameter that Kafka would refuse or ignore.
 //
 // Source: AbstractConfig.resolveConfigVariables.
 func ResolveSettings(settings map[string]string) (map[string]string, []Resolution, error) {
@@ -55,7 +55,8 @@ func ResolveSettings(settings map[string]string) (map[string]string, []Resolutio
 				return value
 			case builtIn || hasClass:
 				wrong[name] = fmt.Sprintf("provider %s is not enabled: add it to %s", parts[1], providersKey)
-			case len(providers) > 0 || providerLike.MatchString(whole):
+			case javaProvider.MatchString(whole), standsAlone(settings[name], whole),
+				len(providers) > 0 && !secretName.MatchString(name):
 				// The reference is not quoted, since it may be part of a password.
 				wrong[name] = "it has a ${PROVIDER:...} reference to a provider that is not in " + providersKey
 			}

@@ -17,7 +17,8 @@ func TestResolveSettingsFailsClosed(t *testing.T) {
 	for text, want := range map[string]string{
 		"config.providers=env v=<${env:A}>":                                               "map[v:<value>]",
 		"config.providers=s config.providers.s.class=" + strimziEnvironment + " v=${s:A}": "map[v:value]",
-		"v=a${b:c}":                         "v: it has a ${PROVIDER:...} reference",
+		"v=a${b:c}":                         "map[v:a${b:c}]",
+		"v=a${vault:c}":                     "v: it has a ${PROVIDER:...} reference",
 		"v=${env:A}":                        "v: provider env is not enabled",
 		"config.providers=env v=${vault:A}": "v: it has a ${PROVIDER:...} reference",
 		"config.providers=env v=${env:NO}":  "v: ${env:NO}: the environment has no such variable",
