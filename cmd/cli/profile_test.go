@@ -148,7 +148,11 @@ func TestProfilesKnowEverySecretOfAFile(t *testing.T) {
 		if err := os.WriteFile(file, []byte(name+"=sesame"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		h.refuses(t, "profile create p -b h --force --config "+file, "saved in cleartext")
+		h.must(t, "profile create p -b h --force --config "+file)
+		saved, err := os.ReadFile(filepath.Join(h["XDG_CONFIG_HOME"], "troupe", "profiles.yaml"))
+		if err != nil || strings.Contains(string(saved), "sesame") || !strings.Contains(string(saved), file) {
+			t.Errorf("%s: %v", saved, err)
+		}
 		h.must(t, "profile create p -b h --force --store-secrets --config "+file)
 		if out := h.must(t, "profile show p"); strings.Contains(out, "sesame") {
 			t.Error(out)

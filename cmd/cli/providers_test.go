@@ -36,6 +36,8 @@ func TestProvidedValuesWorkAndAreNeverShown(t *testing.T) {
 	h := home{"XDG_CONFIG_HOME": dir}
 	h.must(t, "profile create p --store-secrets --config "+dir+"/client.properties")
 	h.must(t, "topic create t --profile p")
+	h.must(t, "profile create referring --config "+dir+"/client.properties")
+	h.must(t, "topic describe t --profile referring")
 	if out := h.must(t, "topic list -o jsonl --config "+dir+"/client.properties"); !strings.Contains(out, ":7,") {
 		t.Errorf("num.partitions is not in force: %s", out)
 	}

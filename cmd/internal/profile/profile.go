@@ -60,7 +60,8 @@ func savedProfilesRows(s shell.SavedProfiles) profileRows {
 		if r.Protocol == "" {
 			r.Protocol = "PLAINTEXT"
 		}
-		if who, err := shell.ParseJaas(p["sasl.jaas.config"]); err == nil && r.User == "" {
+		complete, _ := p.WithSecrets() // without the file, the list lacks only the user
+		if who, err := shell.ParseJaas(complete["sasl.jaas.config"]); err == nil && r.User == "" {
 			r.User = who.User
 		}
 		rows = append(rows, r)
@@ -188,24 +189,34 @@ func changeProfiles(a *shell.App, change func(*shell.SavedProfiles) (admin.Chang
 func profileCreate(a *shell.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Save the connection that the other flags describe", Args: shell.ArgCount(1, 1, "one name"),
-		Long: "Save the values of -b, --tls..., --user, --password-file, --timeout, -X and --config. A password is\n" +
-			"saved only with --store-secrets; otherwise it comes from --password-file, $TROUPE_PASSWORD or a\n" +
-			"prompt.",
+		Long: "Save the values of -b, --tls..., --user, --password-file, --timeout, -X and --config. Secrets are\n" +
+			"saved only with --store-secrets. Otherwise those of --config stay in that file, which the profile\n" +
+			"reads at each use, and a password comes from --password-file, $TROUPE_PASSWORD or a prompt.",
 		Example: "  troupe profile create local -b localhost:9092 --use\n  troupe profile create prod -b k1:9093,k2:9093 --tls-ca ca.pem --user alice --password-file ~/.alice\n" +
-			"  troupe profile create work --config client.properties --store-secrets",
+			"  troupe profile create work --config client.properties",
 	}
 	f := cmd.Flags()
 	use := f.Bool("use", false, "use it from now on")
 	force := f.Bool("force", false, "replace a connection of that name")
 	store := f.Bool("store-secrets", false, "also save passwords and keys, in cleartext, in a file that only you can read")
 	return shell.PrintsTable(a, cmd, shell.ChangeRowsTable, func(_ context.Context, args []string) (admin.Changes, error) {
-		p, err := describedConnection(a, cmd)
+		var file shell.Layer
+		var err error
+		if a.Connection.File != "" {
+			file, err = shell.PropertiesFile(a.Connection.File)
+			if err != nil {
+				return nil, err
+			}
+		}
+		p, err := describedConnection(a, cmd, file)
 		if err != nil {
 			return nil, err
 		}
-		for _, key := range slices.Sorted(maps.Keys(p)) {
-			if IsSecret(key) && !*store {
-				return nil, problem.Usage("--user NAME --password-file FILE instead, or --store-secrets", "%s would be saved in cleartext", key)
+		var secretsIn string
+		if !*store {
+			secretsIn, err = leaveSecretsInFile(p, a.Connection.File, file.Written)
+			if err != nil {
+				return nil, err
 			}
 		}
 		return changeProfiles(a, func(saved *shell.SavedProfiles) (admin.Change, error) {
@@ -214,6 +225,9 @@ func profileCreate(a *shell.App) *cobra.Command {
 			}
 			saved.Profiles[args[0]] = p
 			done := "saved in " + a.ProfilesPath()
+			if secretsIn != "" {
+				done += ", reads its secrets from " + secretsIn
+			}
 			if *use {
 				saved.InUse, done = args[0], done+", in use"
 			}
@@ -223,14 +237,7 @@ func profileCreate(a *shell.App) *cobra.Command {
 }
 
 // describedConnection is the connection that the flags of cmd describe, checked as a command that uses it does.
-func describedConnection(a *shell.App, cmd *cobra.Command) (shell.SavedProfile, error) {
-	var file shell.Layer
-	var err error
-	if a.Connection.File != "" {
-		if file, err = shell.PropertiesFile(a.Connection.File); err != nil {
-			return nil, err
-		}
-	}
+func describedConnection(a *shell.App, cmd *cobra.Command, file shell.Layer) (shell.SavedProfile, error) {
 	typed, err := shell.ParseOverrides(a.Connection.Overrides)
 	if err != nil {
 		return nil, err

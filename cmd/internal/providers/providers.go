@@ -5,6 +5,7 @@ package providers
 import (
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,19 +18,44 @@ import (
 // Resolved lists the references that were replaced.
 type Resolved []config.Provided
 
-// Resolve returns entries with values in place of references. Of several entries for one key, only the last is
-// resolved and kept. The settings of an embedded Connect worker are left to it, unless only the broker has providers.
+// Resolve returns a broker's entries with values in place of references. Of several entries for one key, only the last
+// is resolved and kept. The settings of an embedded Connect worker are left to it, unless only the broker has
+// providers. Unknown settings stay as they are.
 func Resolve(entries []protocol.ConfigEntry) ([]protocol.ConfigEntry, Resolved, error) {
-	settings, last := map[string]string{}, map[string]int{}
-	for i, e := range entries {
-		settings[e.Key], last[e.Key] = e.Value, i
+	settings := byKey(entries)
+	leftToWorker := settings[config.Providers] == "" || settings[config.WorkerPrefix+config.Providers] != ""
+	maps.DeleteFunc(settings, func(key, _ string) bool {
+		ofWorker := strings.HasPrefix(key, config.WorkerPrefix) && key != "connect.enable"
+		return !config.Known(key) || config.Removed(key) || ofWorker && leftToWorker
+	})
+	return replace(entries, settings)
+}
+
+// ResolveClient is Resolve for the properties that a client uses. Other programs may share its file, so the providers
+// are checked only if one of those properties has a reference.
+func ResolveClient(entries []protocol.ConfigEntry, uses func(key string) bool,
+) ([]protocol.ConfigEntry, Resolved, error) {
+	settings := byKey(entries)
+	maps.DeleteFunc(settings, func(key, _ string) bool { return !uses(key) && !secret.IsProviderSetting(key) })
+	if !slices.ContainsFunc(slices.Collect(maps.Values(settings)), secret.Refers) {
+		clear(settings)
 	}
-	if settings[config.Providers] == "" || settings[config.WorkerPrefix+config.Providers] != "" {
-		for key := range settings {
-			if strings.HasPrefix(key, config.WorkerPrefix) && key != "connect.enable" {
-				delete(settings, key)
-			}
-		}
+	return replace(entries, settings)
+}
+
+func byKey(entries []protocol.ConfigEntry) map[string]string {
+	settings := map[string]string{}
+	for _, e := range entries {
+		settings[e.Key] = e.Value
+	}
+	return settings
+}
+
+// replace resolves those of the entries that are in settings.
+func replace(entries []protocol.ConfigEntry, settings map[string]string) ([]protocol.ConfigEntry, Resolved, error) {
+	last := map[string]int{}
+	for i, e := range entries {
+		last[e.Key] = i
 	}
 	values, resolutions, err := secret.ResolveSettings(settings)
 	if err != nil {

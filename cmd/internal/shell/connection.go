@@ -54,7 +54,11 @@ type Layer struct {
 
 // localLayer resolves the references in properties from a file of this machine.
 func localLayer(where string, written []protocol.ConfigEntry) (Layer, error) {
-	entries, resolved, err := providers.Resolve(written)
+	entries, resolved, err := providers.ResolveClient(written, func(key string) bool {
+		_, ofClient := propertyNamed(key)
+		_, ofRegistry := registryProperty(key)
+		return ofClient || ofRegistry
+	})
 	if p, ok := errors.AsType[*problem.Error](err); ok {
 		p.What += " of " + where
 	}
@@ -145,7 +149,7 @@ func (a *App) SavedLayer(name string) (Layer, error) {
 	if !ok {
 		return Layer{}, saved.Unknown(name)
 	}
-	return localLayer("profile "+name, p.Entries())
+	return p.layer(name)
 }
 
 func (l Layer) namesBrokers() bool {
@@ -174,15 +178,24 @@ func ParseOverrides(values []string) (Layer, error) {
 
 // PropertiesFile reads the properties of a Java client.
 func PropertiesFile(name string) (Layer, error) {
+	entries, err := readProperties(name)
+	if err != nil {
+		return Layer{}, err
+	}
+	return localLayer(name, entries)
+}
+
+func readProperties(name string) ([]protocol.ConfigEntry, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
-		return Layer{}, &problem.Error{What: "cannot read the client's properties", Why: err.Error(), Next: "--config FILE, as kafka-*.sh take with --command-config", Kind: problem.Invalid, Cause: err}
+		return nil, &problem.Error{What: "cannot read the client's properties", Why: err.Error(),
+			Next: "--config FILE, as kafka-*.sh take with --command-config", Kind: problem.Invalid, Cause: err}
 	}
 	entries, err := config.ParseProperties(string(text))
 	if err != nil {
-		return Layer{}, &problem.Error{What: "cannot read " + name, Why: err.Error(), Kind: problem.Invalid}
+		return nil, &problem.Error{What: "cannot read " + name, Why: err.Error(), Kind: problem.Invalid}
 	}
-	return localLayer(name, entries)
+	return entries, nil
 }
 
 // Apply sets every property to its strongest value and returns the names of those without effect.

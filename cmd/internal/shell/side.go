@@ -67,7 +67,9 @@ func CheckSides(cmd *cobra.Command, next string, sides ...*App) error {
 func (a *App) profileLayers(name string) ([]Layer, error) {
 	saved, err := a.ReadProfiles()
 	if profile, ok := saved.Profiles[name]; ok && err == nil {
-		return []Layer{{where: "profile " + name, Entries: profile.Entries(), saved: true}}, nil
+		layer, err := profile.layer(name)
+		layer.saved = true
+		return []Layer{layer}, err
 	}
 	if name == "" || strings.Contains(name, ":") { // an address needs no profiles
 		return nil, nil

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -59,6 +60,26 @@ func TestEachSideGetsOnlyItsOwnCredentials(t *testing.T) {
 	} {
 		if got := describeSides(t, c.from, c.file, c.to, c.flags); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestASideReadsTheSecretsThatItsProfileRefersTo(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("PROVIDED", "provided")
+	const profiles = "profiles: {old: {bootstrap.servers: 'old:1', sasl.username: o, config.providers: env, " +
+		"my.own: '${vault:a}', secrets.file: file, secrets.properties: sasl.password}}"
+	for file, want := range map[string]string{
+		"sasl.password=x${a:b}\nbootstrap.servers=other:1": "o/x${a:b}[old:1]",
+		"sasl.password=${env:PROVIDED}":                    "o/provided[old:1]",
+		"":                                                 "file no longer has sasl.password",
+	} {
+		err := errors.Join(os.WriteFile("profiles", []byte(profiles), 0o600), os.WriteFile("file", []byte(file), 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := describeSides(t, "old", "", "new:1", ""); !strings.Contains(got, want) {
+			t.Errorf("%q: %s", file, got)
 		}
 	}
 }
