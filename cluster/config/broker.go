@@ -356,9 +356,11 @@ func (b *Broker) warning(e protocol.ConfigEntry, k *Key) string {
 	switch {
 	case k == nil:
 		return unknown(unknownBrokerKey, e.Key, brokerTable).Error() + "; it is ignored"
-	case k != &workerKey && b.hasPlaceholder(e):
+	case k != &workerKey && b.hasLiterally(e, placeholder):
 		return e.Key + " contains ${NAME} or $(NAME), which is used literally; for a variable, write ${env:NAME} " +
 			"and set config.providers=env"
+	case b.securityWarning(e, k) != "":
+		return b.securityWarning(e, k)
 	case k == &providerKey, k == &workerKey && b.Bool("connect.enable"):
 		return ""
 	case k == &workerKey:

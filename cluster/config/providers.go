@@ -11,7 +11,19 @@ import (
 // Providers is the setting that lists the config providers. Their own settings begin with it and a dot.
 const Providers = "config.providers"
 
+// EnvironmentFormat is the setting that says how to read the values of KAFKA_ variables. The formats are its values,
+// beside auto.
+const (
+	EnvironmentFormat = "config.environment.format"
+	FormatLiteral     = "literal"
+	FormatProperties  = "properties"
+)
+
 var providerKeys = []Key{
+	{Name: EnvironmentFormat, Type: String, Default: "auto", Enforced: true,
+		Valid: oneOf("auto", FormatLiteral, FormatProperties),
+		Doc: "How backslashes and line breaks in KAFKA_ variables are read: literally, as properties text like in " +
+			"Kafka's image, or with auto in the format that is plausible for each value."},
 	{Name: Providers, Type: List, Enforced: true,
 		Doc: "The providers that resolve ${NAME:PATH:KEY} references in static settings: file, directory, env, " +
 			"or a name with config.providers.NAME.class."},
@@ -51,8 +63,8 @@ func refuseReference(name, text string) error {
 // placeholder matches a variable that a shell, Compose or Kubernetes has not expanded.
 var placeholder = regexp.MustCompile(`\$(\{[A-Za-z_]\w*(:?-[^}]*)?\}|\([A-Za-z_]\w*\))`)
 
-// hasPlaceholder skips mapping rules, where ${name} is a group, and values that a provider supplied.
-func (b *Broker) hasPlaceholder(e protocol.ConfigEntry) bool {
+// hasLiterally skips mapping rules, where ${name} is a group, and values that a provider supplied.
+func (b *Broker) hasLiterally(e protocol.ConfigEntry, syntax *regexp.Regexp) bool {
 	provided := slices.ContainsFunc(b.values.Provided, func(p Provided) bool { return p.Key == e.Key })
-	return !provided && !strings.HasSuffix(e.Key, ".rules") && placeholder.MatchString(e.Value)
+	return !provided && !strings.HasSuffix(e.Key, ".rules") && syntax.MatchString(e.Value)
 }

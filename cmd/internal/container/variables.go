@@ -1,11 +1,10 @@
 package container
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/actors/properties"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -59,50 +58,18 @@ func ReadText(source, text string) (Text, error) {
 	return out, nil
 }
 
-// StrayError is the error for a setting whose Text is Stray.
-func StrayError(source string) error {
-	return textError(source, "has several lines, of which Kafka reads only the first",
-		`end each line but the last with a backslash, and write \n for a line break`)
-}
-
 func textError(source, what, fix string) *Error {
 	return &Error{source + " " + what, fix + ": the value is Java properties text, as in Kafka's image; " +
 		"TROUPE_ variables are literal"}
 }
 
-// TextWarnings describes the texts, by source, that mean something else in an earlier release or in Kafka's image.
-func TextWarnings(texts map[string]string) (out []config.Warning) {
-	var unescaped, wide []string
-	for source, text := range texts {
-		if t, _ := ReadText(source, text); strings.TrimSpace(t.Value) != strings.TrimSpace(text) {
-			unescaped = append(unescaped, source)
-		}
-		if strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf }) {
-			wide = append(wide, source)
-		}
-	}
-	warn := func(sources []string, format string) {
-		if slices.Sort(sources); len(sources) > 0 {
-			list := strings.Join(sources, ", ")
-			out = append(out, config.Warning{Key: list, Text: fmt.Sprintf(format, list)})
-		}
-	}
-	warn(unescaped, "%s: backslashes and line breaks are read as in a properties file, like Kafka's image does; "+
-		"earlier troupe releases read them literally, as TROUPE_ variables still do")
-	warn(wide, "%s: non-ASCII characters are read as UTF-8, but as Latin-1 by Kafka's image; "+
-		`\uXXXX is the same in both`)
-	return out
-}
-
-// password reads a password that the other images copy into server.properties.
+// password reads the password of a key store, which the other images copy into server.properties.
 func (t *translation) password(source, text string) string {
-	read, err := ReadText(source, text)
-	if err == nil && (read.Stray || len(read.More) > 0) {
-		err = StrayError(source)
+	reading, err := t.Read(source, "ssl.keystore.password", text)
+	if len(reading.More) > 0 { // no release took settings from here
+		return text
 	}
-	if t.err == nil {
-		t.err = err
-	}
-	t.Warnings = append(t.Warnings, TextWarnings(map[string]string{source: text})...)
-	return read.Value
+	t.err = cmp.Or(t.err, err)
+	t.Readings = append(t.Readings, reading)
+	return reading.Value
 }

@@ -16,26 +16,25 @@ func TestOnlyOtherImagesVariablesArePropertiesText(t *testing.T) {
 	const text = "hunter2\\\\w\\\n  \\u0041"
 	for prefix, want := range map[string]string{"KAFKA_": `hunter2\wA`, "KAFKA_CFG_": `hunter2\wA`, "TROUPE_": text} {
 		var d container.Deployment
-		environ := []string{prefix + "SSL_KEY_PASSWORD=" + text, prefix + "BROKER_RACK=" + text, `KAFKA_OPTS=\u`}
+		environ := []string{prefix + "SSL_KEY_PASSWORD=" + text, `KAFKA_OPTS=\u`}
 		b, err := readSettings(hostOf(environ), "", environ, nil, &d)
 		if err != nil || b.String("ssl.key.password") != want {
 			t.Fatalf("%s: %v, %v", prefix, b, err)
 		}
-		warned := len(d.Warnings) == 1 && strings.Contains(d.Warnings[0].Text, "RACK, "+prefix+"SSL_KEY_PASSWORD: back")
+		warned := strings.Contains(fmt.Sprint(d.Warnings), prefix+"SSL_KEY_PASSWORD is read as properties text")
 		if warned == (prefix == "TROUPE_") || strings.Contains(fmt.Sprint(d.Warnings), "hunter2") {
 			t.Errorf("%s: warnings %v", prefix, d.Warnings)
 		}
 	}
 }
 
-func TestVariablesThatKafkaWouldMisreadAreRefused(t *testing.T) {
+func TestVariablesThatKafkaWouldMisreadAreRefusedAsPropertiesText(t *testing.T) {
 	for variables, want := range map[string]string{
-		"KAFKA_SSL_KEY_PASSWORD=a\nhunter2":                      "KAFKA_SSL_KEY_PASSWORD has several lines",
-		"KAFKA_CFG_SSL_KEY_PASSWORD=a\nhunter2\\u":               "KAFKA_CFG_SSL_KEY_PASSWORD has a malformed",
-		`KAFKA_SSL_KEY_PASSWORD=hunter2\`:                        "ends with a backslash",
-		"KAFKA_SSL_KEY_PASSWORD=hunter2|KAFKA_ssl_key_password=": "both set ssl.key.password",
+		"KAFKA_SSL_KEY_PASSWORD=a\nhunter2":        "KAFKA_SSL_KEY_PASSWORD has several lines",
+		"KAFKA_CFG_SSL_KEY_PASSWORD=a\nhunter2\\u": "KAFKA_CFG_SSL_KEY_PASSWORD has a malformed",
+		`KAFKA_SSL_KEY_PASSWORD=hunter2\`:          "ends with a backslash",
 	} {
-		_, err := BrokerSettings("", strings.Split(variables, "|"), nil)
+		_, err := BrokerSettings("", []string{variables}, []string{config.EnvironmentFormat + "=properties"})
 		if text := fmt.Sprint(err); !strings.Contains(text, want) || strings.Contains(text, "hunter2") {
 			t.Errorf("%q: %v", variables, err)
 		}
@@ -45,7 +44,7 @@ func TestVariablesThatKafkaWouldMisreadAreRefused(t *testing.T) {
 func TestCredentialFilesArePropertiesText(t *testing.T) {
 	const words = "KAFKA_LISTENERS=SSL://:9093 KAFKA_SSL_KEYSTORE_FILENAME=k KAFKA_SSL_KEYSTORE_CREDENTIALS=c"
 	for text, want := range map[string]string{`a\\b` + "\n": `ssl.keystore.password=a\b;`,
-		"a\nb": "c has several lines"} {
+		"a\nb": "ssl.keystore.password=a\nb;"} {
 		if got := inImage(t, words, mounted{"/etc/kafka/secrets/c": text}); !strings.Contains(got, want) {
 			t.Errorf("%q: %s", text, got)
 		}

@@ -55,27 +55,33 @@ func readSettings(h container.Host, file string, environ, flags []string, d *con
 			return nil, &problem.Error{What: "cannot read " + file, Why: err.Error(), Kind: problem.Invalid}
 		}
 	}
-	variables := ReadEnvironment(environ)
-	if variables.err != nil {
-		return nil, variables.err
-	}
-	entries = slices.Concat(defaults, entries, variables.settings)
+	var overrides []protocol.ConfigEntry
 	for _, f := range flags {
 		key, value, found := strings.Cut(f, "=")
 		if !found || key == "" {
 			return nil, problem.Usage("--set KEY=VALUE", "%q is not KEY=VALUE", f)
 		}
-		entries = append(entries, protocol.ConfigEntry{Key: key, Value: value})
+		overrides = append(overrides, protocol.ConfigEntry{Key: key, Value: value})
 		pinnedDirs = pinnedDirs || key == "log.dirs"
 	}
-	entries, resolved, err := providers.Resolve(entries)
+	h.Format, err = environmentFormat(slices.Concat(entries, readEnvironment(h, environ).settings, overrides))
+	if err != nil {
+		return nil, badSetting(err)
+	}
+	variables := readEnvironment(h, environ)
+	if variables.err != nil {
+		return nil, variables.err
+	}
+	entries, resolved, err := providers.Resolve(slices.Concat(defaults, entries, variables.settings, overrides))
 	if err != nil {
 		return nil, err
 	}
 	if *d, err = container.Translate(h, entries, pinnedDirs); err != nil {
 		return nil, resolved.Hide(deploymentFailure(err))
 	}
-	d.Warnings = append(d.Warnings, variables.warnings...)
+	d.Readings = append(d.Readings, variables.readings...)
+	settlePasswords(d)
+	d.Warnings = slices.Concat(d.Warnings, variables.warnings, container.Warnings(d.Readings))
 	for _, other := range mounted {
 		if other != filepath.Clean(file) {
 			d.Warnings = append(d.Warnings, config.Warning{Key: other, Text: other + " is ignored: using " + file})
@@ -86,9 +92,11 @@ func readSettings(h container.Host, file string, environ, flags []string, d *con
 	if bad := checkSettings(d.Settings, resolved, err); bad != nil {
 		return nil, resolved.Hide(bad)
 	}
-	if err := variables.checkListeners(b.Listeners); err != nil {
+	misspelt, err := variables.checkListeners(b, h.Variables)
+	if err != nil {
 		return nil, err
 	}
+	d.Warnings = append(d.Warnings, misspelt...)
 	if !withConnect && b.Bool("connect.enable") {
 		return nil, ConnectMissing("connect.enable=true")
 	}

@@ -129,8 +129,13 @@ func TestVariablesMeanWhatTheyMeanInKafkasImage(t *testing.T) {
 		}
 		var kafka kafkaSettings
 		oracle.call(t, map[string]any{"dir": dir, "variables": variables}, &kafka)
-		ours, log := startWithVariables(t, binary, variables, args...)
+		strict := append(args, "--set="+config.EnvironmentFormat+"="+config.FormatProperties)
+		ours, log := startWithVariables(t, binary, variables, strict...)
 		outcome, err := compareVariables(kafka, ours, log)
+		if outcome == "same" { // then so is the default format
+			ours, log = startWithVariables(t, binary, variables, args...)
+			outcome, err = compareVariables(kafka, ours, log)
+		}
 		if outcomes[outcome]++; err != nil {
 			t.Errorf("%v\nvariables: %q\nlog: %s", err, variables, log)
 		}
@@ -157,7 +162,8 @@ func compareVariables(kafka kafkaSettings, ours map[string]string, log string) (
 	if kafka.Error != "" {
 		return "", fmt.Errorf("accepted, but Kafka fails with %s", kafka.Error)
 	}
-	for _, own := range []string{"log.dirs", "listeners", "http.listener", "memory.limit.bytes"} {
+	for _, own := range []string{"log.dirs", "listeners", "http.listener", "memory.limit.bytes",
+		config.EnvironmentFormat} {
 		delete(ours, own)
 	}
 	maps.DeleteFunc(kafka.UTF8, func(key, _ string) bool { return !config.Known(key) })
