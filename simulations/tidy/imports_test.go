@@ -76,7 +76,7 @@ var rooms = map[string][]string{
 
 	"actors/connect/internal/jsonschema": {"actors/connect", "actors/connect/convert", "actors/schema"},
 
-	"actors/connect/mirror": {"actors/connect", "actors/connect/mirror/link", "actors/pattern"},
+	"actors/connect/mirror": {"actors/connect", "actors/connect/mirror/link", "actors/pattern", "actors/record"},
 
 	"transport/peer": {"actors", "actors/buffer", "actors/codec", "actors/env", "actors/invariant", "actors/protocol"},
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
@@ -139,10 +138,6 @@ func (t *checkpointTask) Poll(ctx context.Context) (_ []connect.Record, err erro
 	now := time.Now()
 	t.emit = now.Add(every(t.config, "emit.checkpoints"))
 	return t.checkpoint(ctx, now), nil
-}
-
-func fromStart(topic string) []kgo.Opt {
-	return []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}), kgo.KeepControlRecords()}
 }
 
 // checkpoint asks the source how far groups are.

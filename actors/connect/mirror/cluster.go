@@ -1,11 +1,9 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -14,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // Login has the options that properties of a Kafka client stand for, by the names that Java's has for them: TLS and logins above all.
@@ -108,67 +108,16 @@ func ensure(ctx context.Context, adm cluster, topic string, config connect.Confi
 	return nil
 }
 
-// read gives what a topic's partition 0 has from an offset on until its end of now, and answers with where it goes on. A topic that is not there is empty.
-// The client reads it from there on, control records included: one may be the last.
-func read(ctx context.Context, cl *kgo.Client, topic string, from int64, each func(*kgo.Record)) (int64, error) {
-	ends, err := kadm.NewClient(cl).ListEndOffsets(uncached(ctx), topic)
-	if err != nil {
-		return from, err
-	}
-	end, ok := ends.Lookup(topic, 0)
-	switch {
-	case !ok || errors.Is(end.Err, kerr.UnknownTopicOrPartition):
-		return 0, nil
-	case end.Err != nil:
-		return from, end.Err
-	}
-	for from < end.Offset {
-		fetches := cl.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
-			return from, err
-		}
-		fetches.EachRecord(func(r *kgo.Record) {
-			if from = r.Offset + 1; !r.Attrs.IsControl() {
-				each(r)
-			}
-		})
-	}
-	return from, nil
-}
-
 // readAll passes the records of all partitions of a topic to each, up to their current ends. A missing topic is empty.
-func (f *flow) readAll(ctx context.Context, where side, topic string, each func(*kgo.Record)) error {
-	cl, err := f.open(where, "consumer", kgo.KeepControlRecords())
+func (f *flow) readAll(ctx context.Context, where side, topic string, each func(record.Record)) error {
+	cl, err := f.open(where, "consumer")
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, topic)
-	if err = cmp.Or(err, ends.Error()); errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return nil
-	}
-	left := map[int32]kgo.Offset{}
-	for p, end := range ends[topic] {
-		if end.Offset > 0 {
-			left[p] = kgo.NewOffset().AtStart()
-		}
-	}
-	cl.AddConsumePartitions(map[string]map[int32]kgo.Offset{topic: maps.Clone(left)})
-	for err == nil && len(left) > 0 {
-		fetches := cl.PollFetches(ctx)
-		err = fetches.Err()
-		fetches.EachRecord(func(r *kgo.Record) {
-			if !r.Attrs.IsControl() {
-				each(r)
-			}
-			if r.Offset+1 >= ends[topic][r.Partition].Offset {
-				delete(left, r.Partition)
-			}
-		})
-	}
-	return err
+	return link.ReadTopic(ctx, cl, topic, map[int32]int64{}, each)
 }
 
 // every is how often something is done by a setting NAME.interval.seconds; 0 if it is not, by NAME.enabled or a negative interval.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // gap begins at an offset that the source had deleted before it was copied. A copy does not show it, since it soon begins behind it as its topic does, and its task keeps
@@ -48,7 +49,7 @@ func (t *exactTask) lose(ctx context.Context, e link.Loss) error {
 // addGaps gives positions what their copies have lost. A gap that a copy has not passed yet is left to position.resume.
 func (f *flow) addGaps(ctx context.Context, at map[connect.Partition]position) error {
 	ends := map[gap]int64{}
-	err := f.readAll(ctx, atTarget, f.policy.gaps(f.source), func(r *kgo.Record) {
+	err := f.readAll(ctx, atTarget, f.policy.gaps(f.source), func(r record.Record) {
 		var g gap
 		if _, err := fmt.Sscanf(string(r.Key), gapFormat, &g.remote, &g.partition, &g.from); err == nil {
 			ends[g], _ = strconv.ParseInt(string(r.Value), 10, 64)

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // inheritedAge is how long the topics of earlier mirrors are cached.
@@ -24,13 +25,13 @@ func (s *session) inherits(ctx context.Context, topic string) (bool, error) {
 		return s.inherited[topic], nil
 	}
 	s.inherited = map[string]bool{}
-	syncs := s.readAll(ctx, s.syncsAt(), s.syncsTopic(), func(r *kgo.Record) {
+	syncs := s.readAll(ctx, s.syncsAt(), s.syncsTopic(), func(r record.Record) {
 		if sync, err := readOffsetSync(r.Key, r.Value); err == nil {
 			s.inherited[sync.Partition.Topic] = true
 		}
 	})
 	store := cmp.Or(s.config.Text("offsets.storage.topic"), "mm2-offsets."+s.source+".internal")
-	offsets := s.readAll(ctx, atTarget, store, func(r *kgo.Record) {
+	offsets := s.readAll(ctx, atTarget, store, func(r record.Record) {
 		var partition struct{ Cluster, Topic string }
 		if json.Unmarshal(r.Key, &[]any{new(string), &partition}) == nil && partition.Cluster == s.source {
 			s.inherited[partition.Topic] = true

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // offsetReader follows the offset syncs of a flow.
@@ -19,7 +20,7 @@ type offsetReader struct {
 	followed
 	synced map[connect.Partition]time.Time // of the last offset sync
 	syncs  *kgo.Client                     // nil until it is opened
-	from   int64                           // its next offset
+	next   map[int32]int64                 // its offsets
 }
 
 func (o *offsetReader) close() {
@@ -34,19 +35,20 @@ func (o *offsetReader) catchUp(ctx context.Context) (err error) {
 		return err
 	}
 	if o.syncs == nil {
-		opts := append(fromStart(o.syncsTopic()), kgo.MetadataMinAge(time.Second)) // the topic may be created soon
-		if o.syncs, err = o.open(o.syncsAt(), "consumer", opts...); err != nil {
+		o.next = map[int32]int64{}
+		o.syncs, err = o.open(o.syncsAt(), "consumer")
+		if err != nil {
 			return err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	o.from, err = read(ctx, o.syncs, o.syncsTopic(), o.from, func(r *kgo.Record) {
+	err = link.ReadTopic(ctx, o.syncs, o.syncsTopic(), o.next, func(r record.Record) {
 		if s, err := readOffsetSync(r.Key, r.Value); err != nil {
-			o.log.Warn("skipped an invalid record", "topic", r.Topic, "offset", r.Offset, "error", err)
+			o.log.Warn("skipped an invalid record", "topic", o.syncsTopic(), "offset", r.Offset, "error", err)
 		} else {
 			o.sync(s)
-			o.synced[s.Partition] = r.Timestamp
+			o.synced[s.Partition] = time.UnixMilli(r.Timestamp)
 		}
 	})
 	if err != nil {
@@ -61,9 +63,10 @@ func (o *offsetReader) remember(ctx context.Context) error {
 		return nil
 	}
 	k := followed{map[connect.Partition]history{}, map[string]map[connect.Partition]Checkpoint{}}
-	err := o.readAll(ctx, atTarget, o.policy.Checkpoints(o.source), func(r *kgo.Record) {
+	topic := o.policy.Checkpoints(o.source)
+	err := o.readAll(ctx, atTarget, topic, func(r record.Record) {
 		if c, err := readCheckpoint(r.Key, r.Value); err != nil {
-			o.log.Warn("skipped an invalid record", "topic", r.Topic, "offset", r.Offset, "error", err)
+			o.log.Warn("skipped an invalid record", "topic", topic, "offset", r.Offset, "error", err)
 		} else {
 			k.note(c)
 		}

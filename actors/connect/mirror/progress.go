@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // Progress is how far a flow is: what of its source is at its target.
@@ -161,8 +162,8 @@ func compare(a, b connect.Partition) int {
 
 // count reads what is missing of partitions that are nearly done. Those that do not answer in time keep the number of their offsets. From the first transaction on
 // that is open nothing can be read, and each offset counts.
-func (f *flow) count(ctx context.Context, source cluster, partitions []PartitionProgress) {
-	ctx, cancel := context.WithTimeout(ctx, askMax)
+func (f *flow) count(parent context.Context, source cluster, partitions []PartitionProgress) {
+	ctx, cancel := context.WithTimeout(parent, askMax)
 	defer cancel()
 	names := kadm.TopicsSet{}
 	for _, p := range partitions {
@@ -213,6 +214,22 @@ func (f *flow) count(ctx context.Context, source cluster, partitions []Partition
 				delete(left, at)
 			}
 		})
+	}
+	countBatches(parent, source.raw, left, stable)
+}
+
+// countBatches counts in the partitions whose last offsets have no record, which a consumer does not reveal.
+func countBatches(ctx context.Context, cl *kgo.Client, left map[connect.Partition]*PartitionProgress,
+	stable map[connect.Partition]int64,
+) {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	for at, p := range left {
+		offsets := record.OffsetRange{First: p.Next, Last: stable[at] - 1}
+		n, err := link.CountRecords(ctx, cl, link.Partition(at), offsets)
+		if err == nil {
+			p.Missing = n + p.End - stable[at]
+		}
 	}
 }
 

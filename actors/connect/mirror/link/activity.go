@@ -46,11 +46,12 @@ func (c *cluster) activity(ctx context.Context, topics []*topic, named []string,
 		switch {
 		case g.err != nil:
 			a.busy = append(a.busy, g.item().orFailed(g.err))
-		case !moves && (!g.active || !wanted(name) || !c.assigned(ctx, g, a.ends)):
-			if delete(a.groups, name); g.active && wanted(name) {
+		case !moves && (!g.mayBeActive() || !wanted(name) || !c.assigned(ctx, g, a.ends)):
+			delete(a.groups, name)
+			if g.mayBeActive() && wanted(name) {
 				a.others = append(a.others, g.members(c.name))
 			}
-		case g.active:
+		case g.mayBeActive():
 			a.busy = append(a.busy, g.members(c.name))
 		case g.share():
 			a.busy = append(a.busy, c.redeliveries(ctx, g)...)
@@ -63,26 +64,11 @@ func (c *cluster) activity(ctx context.Context, topics []*topic, named []string,
 }
 
 func (g *group) members(side string) Item {
+	if g.membersErr != nil {
+		return item(KindMembers, g.name).with(Pending, "the group may have members on the %s: %v", side, g.membersErr)
+	}
 	return item(KindMembers, g.name).with(Pending, "the group has members on the %s; "+
 		"Kafka Streams and static members stay until their sessions expire", side)
-}
-
-// assigned reports whether a member of a group that has not committed yet reads one of the partitions.
-func (c *cluster) assigned(ctx context.Context, g *group, partitions map[Partition]bounds) bool {
-	var topics kadm.TopicsSet
-	var err error
-	switch g.kind {
-	case "classic":
-		described, failure := c.admin.DescribeGroups(ctx, g.name)
-		topics, err = described.AssignedPartitions(), failure
-	case "consumer":
-		described, failure := c.admin.DescribeConsumerGroups(ctx, g.name)
-		topics, err = described.AssignedPartitions(), failure
-	}
-	return err != nil || slices.ContainsFunc(topics.Topics(), func(name string) bool {
-		_, ok := partitions[Partition{name, 0}]
-		return ok
-	})
 }
 
 // pendingCommits reports groups with offsets in an open transaction.
@@ -92,6 +78,8 @@ func (c *cluster) pendingCommits(ctx context.Context, groups []string) (out Item
 			if errors.Is(errors.Join(r.Err, r.Fetched.Error()), kerr.UnstableOffsetCommit) {
 				out = append(out, item(KindGroup, name).with(Pending,
 					"it has offsets in an open transaction on the %s", c.name))
+			} else if r.Err != nil && !errors.Is(r.Err, kerr.GroupIDNotFound) {
+				out = append(out, item(KindGroup, name).orFailed(c.wrap("fetching its stable offsets", r.Err)))
 			}
 		}
 	}

@@ -59,6 +59,9 @@ func describeConfigs(ctx context.Context, broker kmsg.Requestor, kind kmsg.Confi
 		for _, r := range resp.Resources {
 			all := make(settings, 0, len(r.Configs))
 			for _, c := range r.Configs {
+				if resp.Version == 0 && c.IsDefault { // that version has no source
+					c.Source = kmsg.ConfigSourceDefaultConfig
+				}
 				if !c.IsSensitive {
 					all = append(all, newSetting(c.Name, c.Value, c.Source))
 				}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,6 +30,8 @@ type group struct {
 	topics map[string]positions
 	done   map[Partition]finished // of a share group
 	err    error
+
+	membersErr error // why it is unknown whether it has members
 }
 
 func (g *group) share() bool { return g.kind == shareType }
@@ -58,10 +59,10 @@ func (c *cluster) groups(ctx context.Context, more []string, wanted func(string)
 			return nil, c.wrap("listing groups", err)
 		}
 		for _, g := range resp.Groups {
-			out[g.Group] = &group{name: g.Group, kind: cmp.Or(strings.ToLower(g.GroupType), "classic"),
-				active: !slices.Contains([]string{"", "Empty", "Dead"}, g.GroupState)}
+			out[g.Group] = listedGroup(g)
 		}
 	}
+	c.describeMembers(ctx, out)
 	var names []string
 	var shares []*group
 	for name, g := range out {
@@ -73,6 +74,11 @@ func (c *cluster) groups(ctx context.Context, more []string, wanted func(string)
 	}
 	for i, err := range parallel(shares, func(g *group) error { return c.sharePositions(ctx, g) }) {
 		shares[i].err = c.wrap("describing its offsets", err)
+	}
+	if len(names) > 0 {
+		if ok, err := c.supports(ctx, kmsg.OffsetFetch, 2); !ok {
+			return nil, cmp.Or(err, c.wrap("listing the offsets of groups (OffsetFetch v2)", kerr.UnsupportedVersion))
+		}
 	}
 	for chunk := range slices.Chunk(names, resourcesPerRequest) {
 		fetched := c.admin.FetchManyOffsets(ctx, chunk...)

@@ -67,6 +67,13 @@ func (s *stream) take(response []byte) (chunk, error) {
 	return c, nil
 }
 
+// skipToEnd returns the chunk that makes the copy end where the source does, without records.
+func (s *stream) skipToEnd() chunk {
+	c := chunk{s, emptyBatch(s.source.end - 1), s.next, s.source.end}
+	s.next = c.end
+	return c
+}
+
 // emptyBatch ends at an offset and has no records, like those that compaction leaves.
 func emptyBatch(last int64) record.Batch {
 	b := record.NewBuilder(record.Options{})
@@ -99,8 +106,7 @@ func (r *round) run(ctx context.Context, streams []*stream) {
 			continue
 		}
 		if s.source.start == s.source.end && s.next < s.source.end { // an empty log whose offsets are used
-			fillers = append(fillers, chunk{s, emptyBatch(s.source.end - 1), s.next, s.source.end})
-			s.next = s.source.end
+			fillers = append(fillers, s.skipToEnd())
 		}
 		brokers[s.from.leader().broker] = append(brokers[s.from.leader().broker], s)
 	}
@@ -175,9 +181,22 @@ func (r *round) read(ctx context.Context, broker int32, led []*stream, out chan<
 				chunks, bytes = append(chunks, c), bytes+len(c.batches)
 			}
 		}
+		if bytes == 0 {
+			chunks = r.compactedTails(ctx, r.remaining(led))
+		}
 		r.pace(ctx, bytes)
 		out <- chunks
 	}
+}
+
+// compactedTails returns an empty batch for each copy that lacks only offsets that compaction has removed.
+func (r *round) compactedTails(ctx context.Context, streams []*stream) (out []chunk) {
+	for _, s := range streams {
+		if s.offset() < s.source.end && s.compacts() && s.from.provesGap(ctx, s.offset(), s.source.end) {
+			out = append(out, s.skipToEnd())
+		}
+	}
+	return out
 }
 
 // withheld stands for a partition that a response omits.

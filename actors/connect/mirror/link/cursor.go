@@ -15,10 +15,8 @@ import (
 // cursorBytes is the size of one fetch of a cursor. The first batch may exceed it.
 const cursorBytes = 1 << 20
 
-// emptyFetchesMax tells a range that compaction has emptied from a slow read of tiered storage.
-const emptyFetchesMax = 6
-
-// cursor reads the batches of a partition in order. It skips what retention deletes meanwhile.
+// cursor reads the batches of a partition in order. It skips what retention deletes meanwhile. Only offsets end
+// it: if the broker returns no batch for requestTimeout, it fails.
 type cursor struct {
 	log
 	offset, end int64 // end is exclusive
@@ -27,7 +25,6 @@ type cursor struct {
 
 	start   int64 // the highest log start offset seen
 	gaps    bool  // compaction has removed records from what was read
-	empty   int   // fetches without a batch in a row
 	buffer  []byte
 	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
 	decoder record.Decoder
@@ -95,16 +92,16 @@ func (c *cursor) fill(ctx context.Context, broker int32) error {
 		return err
 	}
 	c.buffer, c.aborted, c.start = p.RecordBatches, p.AbortedTransactions, max(c.start, p.LogStartOffset)
-	if len(c.buffer) > 0 {
-		c.empty = 0
+	if _, err := record.Peek(c.buffer); !errors.Is(err, record.ErrShort) {
 		return nil
 	}
 	if p.HighWatermark < c.end || c.committed && p.LastStableOffset < c.end { // a new leader that has not caught up
 		return kerr.OffsetNotAvailable
 	}
-	if c.empty++; c.empty == emptyFetchesMax {
-		c.end, c.gaps = c.offset, true
+	if !c.provesGap(ctx, c.offset, c.end) {
+		return stalled(c.end)
 	}
+	c.offset, c.gaps = c.end, true
 	return nil
 }
 

@@ -53,6 +53,8 @@ func (r *rollback) obstacles(ctx context.Context, g *groupTopic, old *group) Ite
 	switch i := g.group.item(); {
 	case old.err != nil:
 		return Items{i.orFailed(old.err)}
+	case old.membersErr != nil:
+		return Items{old.members(r.source.name)}
 	case old.active:
 		return Items{i.with(Pending, "its offsets cannot be set while it has members on the source")}
 	// An interrupted rollback may have set them, and a failover took them as they were last seen.

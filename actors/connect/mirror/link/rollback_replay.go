@@ -97,6 +97,7 @@ func (p *replayer) run(ctx context.Context) error {
 			return err
 		}
 	}
+	p.target.start = max(p.target.start, c.start) // notes reports what retention has deleted meanwhile
 	if err := p.flush(ctx, p.target.end); err != nil {
 		return err
 	}

@@ -119,7 +119,10 @@ func (r *rollback) returnLimits(ctx context.Context) (out Items, _ error) {
 // prepareSource gives the source the target's topic and partitions, and the settings that the records need.
 func (r *rollback) prepareSource(ctx context.Context, p *pair) error {
 	if p.source == nil {
-		return r.createOnSource(ctx, p, false)
+		// Before CreateTopics v5, the source reports which settings it has only once the topic exists.
+		if err := r.createOnSource(ctx, p, false); err != nil {
+			return err
+		}
 	}
 	if changes, err := r.settingsForRecords(ctx, p); err != nil {
 		return err

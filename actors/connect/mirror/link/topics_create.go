@@ -48,7 +48,8 @@ func (c *cluster) create(ctx context.Context, drafts []*draft, validateOnly bool
 		}
 		for _, t := range resp.Topics {
 			d := cmp.Or(sent[t.Topic], &draft{})
-			if d.result, d.err = nil, responseError(t.ErrorCode, t.ErrorMessage); d.err == nil {
+			d.result, d.err = nil, responseError(t.ErrorCode, t.ErrorMessage)
+			if d.err == nil && t.ReplicationFactor > 0 { // from version 5
 				d.replicas = t.ReplicationFactor
 			}
 			for _, s := range t.Configs {

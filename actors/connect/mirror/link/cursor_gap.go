@@ -1,0 +1,65 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/actors/record"
+)
+
+// stalled is the retriable error for a fetch that returned no batch below the high watermark.
+func stalled(end int64) error {
+	return brokerError{kerr.OffsetNotAvailable, fmt.Sprintf("the broker returns no records, although the log "+
+		"continues to offset %d; check its tiered storage and repeat the command", end-1)}
+}
+
+// provesGap reports whether the log is known to have no batch from an offset up to end, exclusive. An empty fetch
+// alone does not show that: a broker also returns one while it downloads from tiered storage.
+func (l *log) provesGap(ctx context.Context, from, end int64) bool {
+	req := newFetch(0, 1) // read_uncommitted, because the next batch can be in an open transaction
+	req.add(l, from, 1)
+	partitions, err := req.send(ctx, l.cluster, l.leader().broker)
+	p := partitions[l.key()]
+	if err != nil || p == nil || p.ErrorCode != 0 || p.HighWatermark < end {
+		return false
+	}
+	if len(p.RecordBatches) > 0 {
+		_, err := record.Peek(p.RecordBatches)
+		return err == nil && record.Batch(p.RecordBatches).BaseOffset() >= end
+	}
+	return l.canLoseLastBatch(ctx) && l.newestRecordBefore(ctx, from)
+}
+
+// canLoseLastBatch reports whether the log is local and can end without a batch. Older releases of Kafka remove the
+// last batch in compaction; troupe keeps it. Source: Cleaner.cleanInto.
+func (l *log) canLoseLastBatch(ctx context.Context) bool {
+	t := &topic{}
+	err := l.cluster.describe(ctx, map[string]*topic{l.topic.name: t})
+	if err != nil || t.err != nil || !t.compacts() || t.settings.tiered() {
+		return false
+	}
+	troupe, err := Supported(ctx, l.cluster.Client)
+	return err == nil && !troupe
+}
+
+// newestRecordBefore reports whether the broker places the record with the highest timestamp before an offset. It
+// bisects the timestamps, because ListOffsets has MAX_TIMESTAMP only from Kafka 3.0.
+func (l *log) newestRecordBefore(ctx context.Context, offset int64) bool {
+	for low, high := int64(0), int64(math.MaxInt64); low < high; {
+		middle := low + (high-low)/2
+		found := map[Partition]bounds{l.key(): {}}
+		l.cluster.listOffsets(ctx, found, middle, 0, func(b *bounds, at int64) { b.start = at })
+		switch b := found[l.key()]; {
+		case b.err != nil || b.start >= offset:
+			return false
+		case b.start < 0:
+			high = middle
+		default:
+			low = middle + 1
+		}
+	}
+	return true
+}
