@@ -50,6 +50,7 @@ func (l Login) session(ctx context.Context, config connect.Config) (*session, er
 	if s.engine = s.link; !f.keeps() {
 		s.translated = &link.Translated{
 			Link: s.link, MirrorMaker: f.compatible(), Inherited: s.inherits, Translate: s.offsets.translate,
+			AdoptExisting: f.config.Bool(adoptExisting),
 		}
 		s.engine = s.translated
 	}
@@ -76,6 +77,7 @@ func (f *flow) linkConfig(p pair) link.Config {
 		ExcludeTopic: f.topicExclusion, ExcludeGroup: f.groupExclusion, ExcludeSetting: f.settingExclusion,
 		Skip: link.Quotas | link.Users, Replicas: int16(f.config.Int("replication.factor")),
 		TargetDefaults: f.config.Text("use.defaults.from") != "source", ReadACLs: true, OptionalStore: true,
+		ForwardOnly: f.config.Bool(forwardOnly), Rewinding: f.warnOfRewind,
 	}
 	if !f.compatible() && cfg.Replicas < 0 {
 		cfg.Replicas = 0
@@ -87,6 +89,11 @@ func (f *flow) linkConfig(p pair) link.Config {
 		cfg.Skip |= link.ACLs
 	}
 	return cfg
+}
+
+func (f *flow) warnOfRewind(group, topic string) {
+	slog.Warn("the target follows a rewind or deletion of group offsets; with "+forwardOnly+"=true it keeps them, "+
+		"as in earlier releases", "cluster", f.source, "group", group, "topic", topic)
 }
 
 // checkSource is for tasks: only another cluster ends them.
@@ -178,7 +185,9 @@ func (s *session) chore(parts link.Part) func(context.Context) error {
 		}
 		now := map[link.Item]bool{}
 		for _, i := range items {
-			if i.State != link.Failed && i.Name != "*" {
+			partial := strings.Contains(i.Reason, adoptExisting) || i.Kind == link.KindACL && i.State == link.Changed &&
+				strings.HasPrefix(i.Name, "DENY ")
+			if i.State != link.Failed && i.Name != "*" && !partial {
 				continue
 			}
 			if now[i] = true; !s.logged[parts][i] {

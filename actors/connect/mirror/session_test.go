@@ -218,3 +218,30 @@ func TestAMisspelledTaskCountIsReported(t *testing.T) {
 		t.Error(found)
 	}
 }
+
+func TestSettingsRestoreAdoptionAndForwardOnlyOffsets(t *testing.T) {
+	w := flagWorld(t)
+	w.config[adoptExisting], w.config[forwardOnly] = "true", "true"
+	w.topic(w.a, "orders", 2)
+	w.topic(w.b, "orders", 1)
+	w.must(w.b.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	w.write("orders", 0, 0, 10)
+	w.commit(w.a, "shop", "orders", 10)
+	w.run("MirrorSource")
+	w.until("the group is copied", func() bool { w.sync(); return w.at("shop", "orders") == 11 })
+	w.commit(w.a, "shop", "orders", 0)
+	if report := w.sync(); w.at("shop", "orders") != 11 || !strings.Contains(report, "rewound") {
+		t.Error(report)
+	}
+}
+
+func TestRenamedCopiesCanBeInTheSourceCluster(t *testing.T) {
+	w := newWorld(t)
+	w.topic(w.a, "orders", 1)
+	same := w.between(w.fakes["source"], w.fakes["source"])
+	for range 2 { // the copy is not copied again
+		if got := same.copying(); got != "orders" {
+			t.Fatal(got)
+		}
+	}
+}

@@ -74,6 +74,8 @@ func (s *step) selects() {
 	f.Int16Var(&o.ReplicationFactor, "replication-factor", 0,
 		"give new topics `N` replicas (default: as on the source)")
 	f.BoolVar(&o.KeepDeleted, "keep-deleted", false, "keep the copies of topics that are deleted on the source")
+	f.BoolVar(&o.ACLsUnchanged, "acls-unchanged", false,
+		"copy ACLs as they are, even if they also cover the new cluster's own topics")
 	s.optionFlags = true
 	s.importsUsers()
 }
@@ -97,6 +99,7 @@ func (s *step) change(o *migrate.Options) {
 		"skip":               func() { o.Skip = s.given.Skip },
 		"replication-factor": func() { o.ReplicationFactor = s.given.ReplicationFactor },
 		"keep-deleted":       func() { o.KeepDeleted = s.given.KeepDeleted },
+		"acls-unchanged":     func() { o.ACLsUnchanged = s.given.ACLsUnchanged },
 		"throttle":           func() { o.Throttle = s.given.Throttle },
 		"accept":             func() { o.Accept = s.given.Accept },
 	} {

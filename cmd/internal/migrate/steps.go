@@ -70,7 +70,8 @@ The exit code is 4 if something has failed, or if the target is behind and nothi
 
 func verify(a *shell.App) *cobra.Command {
 	s := newStep(a, "verify", "Compare the clusters, and name each difference",
-		`Compare every batch, the live keys of compacted topics, group offsets, settings, ACLs, quotas and users.
+		`Compare every batch, the live keys of compacted topics, group offsets, settings, ACLs, quotas and users,
+and what each principal may do, also on topics and groups that do not exist yet.
 Applications can keep running. A later cutover verifies only the records that are newer, so run this shortly before.`)
 	return prints(s, verifyTable, nil, func(ctx context.Context, m *migrate.Migration) (*migrate.Report, error) {
 		p := newProgress(a)

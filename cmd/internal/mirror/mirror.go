@@ -49,6 +49,7 @@ func (m *mirrorFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&m.toConfig, "to-config", "", "read the client properties for the target from this `FILE`")
 	f.StringSliceVar(&m.topics, "topics", []string{".*"}, "copy these topics, names and regular `EXPRESSIONS`")
 	f.BoolVar(&m.exact, "keep-offsets", false, "copy batches unchanged, with the same offsets; the target must be troupe (keep.offsets=true in a file)")
+	registerRules(f)
 }
 
 func Command(a *shell.App) *cobra.Command {
@@ -74,6 +75,9 @@ func Command(a *shell.App) *cobra.Command {
 				return problem.Usage("remove it from the file", "%s", f.Message)
 			}
 		}
+		if len(args) == 0 {
+			warnOfRules(a, cmd)
+		}
 		ctx, stop := server.UntilHangup(cmd.Context())
 		defer stop()
 		return runMirror(a, ctx, &m, all, resume)
@@ -91,10 +95,11 @@ func (m *mirrorFlags) flows(a *shell.App, cmd *cobra.Command, args []string) ([]
 		return nil, problem.Usage("omit it for all topics", "--topics is empty")
 	case len(args) > 0 && m.from+m.to+m.fromConfig+m.toConfig != "":
 		return nil, problem.Usage(next, "a file cannot be combined with --from, --to, --from-config or --to-config")
-	case len(args) > 0 && (cmd.Flags().Changed("keep-offsets") || cmd.Flags().Changed("topics") && !selects(cmd)):
+	case len(args) > 0 && (m.exact || !m.allTopics() && !selects(cmd)):
 		return nil, problem.Usage("topics=... or keep.offsets=true in the file", "a file cannot be combined with --topics or --keep-offsets")
 	case len(args) > 0:
-		if err := shell.CheckSides(cmd, "set it in the file, as in ALIAS.sasl.jaas.config=..."); err != nil {
+		warnOfUnused(a, cmd, "set it in the file, as in ALIAS.sasl.jaas.config=...")
+		if err := refuseRules(cmd); err != nil {
 			return nil, err
 		}
 		text, err := os.ReadFile(args[0])
@@ -111,6 +116,7 @@ func (m *mirrorFlags) flows(a *shell.App, cmd *cobra.Command, args []string) ([]
 			return nil, err
 		}
 		file = m.file()
+		addRules(file, cmd)
 	}
 	m.findings = mirror.Review(file)
 	for _, f := range m.findings {
@@ -130,6 +136,8 @@ func (m *mirrorFlags) flows(a *shell.App, cmd *cobra.Command, args []string) ([]
 	return flows, nil
 }
 
+func (m *mirrorFlags) allTopics() bool { return slices.Equal(m.topics, []string{".*"}) }
+
 // selects reports whether --topics selects among the mirror's topics for this command.
 func selects(cmd *cobra.Command) bool { return cmd.Name() == "status" || cmd.Name() == "promote" }
 
@@ -143,8 +151,6 @@ func (m *mirrorFlags) file() connect.Config {
 		"refresh.topics.interval.seconds": "5", "refresh.groups.interval.seconds": "5",
 		"emit.checkpoints.interval.seconds": "5", "sync.group.offsets.enabled": "true", "sync.group.offsets.interval.seconds": "5",
 		"sync.topic.configs.interval.seconds": "5", "sync.topic.acls.interval.seconds": "5",
-		"mirrormaker.compatible": "false", "use.defaults.from": "source",
-		"topics.exclude": "", "groups.exclude": "", "config.properties.exclude": "",
 	}
 }
 

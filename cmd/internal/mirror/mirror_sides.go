@@ -26,9 +26,7 @@ func (m *mirrorFlags) settleSides(a *shell.App, cmd *cobra.Command) error {
 		return err
 	}
 	const next = "--from and --to take a profile or an address; --from-config and --to-config take client properties"
-	if err := shell.CheckSides(cmd, next, from, to); err != nil {
-		return err
-	}
+	warnOfUnused(a, cmd, next, from, to)
 	if m.from, m.to = strings.Join(from.Brokers, ","), strings.Join(to.Brokers, ","); m.from == m.to {
 		return problem.Usage("", "--from and --to are the same cluster")
 	}

@@ -32,7 +32,7 @@ func (m *mirrorFlags) open(a *shell.App, ctx context.Context, cmd *cobra.Command
 	if m.sides != nil {
 		err = s.adoptStored(ctx, cmd)
 	}
-	if has := s.Connectors[0]; cmd.Flags().Changed("topics") && !sameSet(m.topics, has.List("topics")) {
+	if has := s.Connectors[0]; !m.allTopics() && !sameSet(m.topics, has.List("topics")) {
 		if s.topics = m.topics; !selects(cmd) {
 			err = problem.Usage("omit --topics", "%s applies to the whole mirror, whose topics are %s",
 				cmd.Name(), has["topics"])
@@ -67,6 +67,10 @@ func (s *station) adoptStored(ctx context.Context, cmd *cobra.Command) error {
 	}
 	for _, c := range s.Connectors {
 		c["topics"], c["keep.offsets"] = cmp.Or(stored["topics"], ".*"), strconv.FormatBool(keeps)
+		var own struct{ Properties connect.Config }
+		if json.Unmarshal(all["connector-"+c["name"]], &own) == nil {
+			adoptRules(c, own.Properties)
+		}
 	}
 	return s.checkSource(ctx, stored.List(sourceServers))
 }

@@ -162,8 +162,8 @@ func TestACLsFollowWithoutWideningAccess(t *testing.T) {
 	contains(t, j.copy(), "thief ALL TOPIC:secret: it matches the target's own topic")
 	equal(t, j.new.acls(), "ALLOW all hr-pay, ALLOW all news, ALLOW left news, ALLOW owner secret, DENY temp hr-")
 	j.old.acl(false, "allow left news")
-	j.verify("left ALL TOPIC:news: deleted on the source")
-	j.move(j.open().Cutover, link.Move{Topics: []string{"hr-pay"}})
+	j.verify("left ALL TOPIC:news: deleted on the source", "access/User:all: loses access to topic:*")
+	j.move(j.open("acl:access/User:all").Cutover, link.Move{Topics: []string{"hr-pay"}})
 	j.old.acl(false, "allow all *") // fences the old cluster
 	j.old.acl(true, "deny all *")
 	j.copy()

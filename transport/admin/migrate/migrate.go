@@ -84,6 +84,8 @@ func Open(ctx context.Context, cfg Config) (_ *Migration, err error) {
 	if err != nil {
 		return nil, err
 	}
+	// An accepted clash means that the target keeps its topic.
+	linked.AdoptEmpty = func(topic string) bool { return !m.accept(link.Item{Kind: link.KindTopic, Name: topic}) }
 	if linked.Alias, linked.Target, linked.Credentials = alias, cfg.Target.Client, cfg.Credentials; cfg.Source != nil {
 		linked.Source = cfg.Source.Client
 	}

@@ -25,6 +25,8 @@ type Options struct {
 	ReplicationFactor int16 `json:"replication_factor,omitempty"`
 	// KeepDeleted keeps the copy of a topic that is deleted on the source.
 	KeepDeleted bool `json:"keep_deleted,omitempty"`
+	// ACLsUnchanged also copies the ALLOW rules that cover the target's own topics.
+	ACLsUnchanged bool `json:"acls_unchanged,omitempty"`
 	// Throttle limits each copying process, in bytes per second.
 	Throttle int64 `json:"throttle,omitempty"`
 	// Accept lists differences that are no failure, as KIND:NAME. A * in NAME matches any text.
@@ -61,6 +63,10 @@ func (o Options) config() (cfg link.Config, _ error) {
 			return cfg, problem.Usage("--skip acls,quotas,users", "cannot skip %q", name)
 		}
 	}
+	if o.ACLsUnchanged && cfg.Skip&link.ACLs != 0 {
+		return cfg, problem.Usage("", "--acls-unchanged cannot be combined with --skip acls")
+	}
+	cfg.ACLsUnchanged = o.ACLsUnchanged
 	var matchers [4]*regexp.Regexp
 	for i, list := range [][]string{o.Topics, o.ExcludeTopics, o.ExcludeGroups, o.ExcludeSettings} {
 		var err error
@@ -78,6 +84,7 @@ func (o Options) config() (cfg link.Config, _ error) {
 	}
 	cfg.ExcludeGroup = excluded(matchers[2], "--exclude-groups")
 	cfg.ExcludeSetting = excluded(matchers[3], "--exclude-settings")
+	cfg.Tier = func(key string) bool { return !matchers[3].MatchString(key) }
 	cfg.ExcludeTopic = func(name string) string {
 		if len(o.Topics) > 0 && !matchers[0].MatchString(name) && name != link.SchemasTopic {
 			return "not selected by --topics"

@@ -41,7 +41,8 @@ func (m *Migration) Plan(ctx context.Context) (*Report, error) {
 	}
 	items = asPlanned(items)
 	out := &Report{m.clusters, m.report(items, problems, m.unmatched(items), m.permissions(ctx, progress),
-		m.space(ctx, progress), m.schemas(ctx, items), m.brokerSettings(ctx), m.notCopied(ctx), m.clients(ctx))}
+		m.space(ctx, progress, items), m.schemas(ctx, items), m.brokerSettings(ctx), m.notCopied(ctx), m.clients(ctx),
+		m.access(ctx, nil), m.sourceLimits(ctx))}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -141,22 +142,35 @@ func lacking(granted int32, needed ...kmsg.ACLOperation) string {
 }
 
 // space compares what remains to be copied with the target's free space. Replicas are spread evenly, so each broker
-// needs its share, and at least the largest partition.
-func (m *Migration) space(ctx context.Context, progress []link.PartitionProgress) link.Items {
+// needs its share, and at least the largest partition. A tiered copy keeps about as much on disk as its source does.
+func (m *Migration) space(ctx context.Context, progress []link.PartitionProgress, planned link.Items) link.Items {
 	const name = "space"
 	topics, err := m.config.Source.Admin.ListTopics(ctx)
 	dirs, failure := m.config.Target.Admin.DescribeAllLogDirs(ctx, nil)
 	if err = errors.Join(err, failure); err != nil || len(dirs) == 0 {
 		return unchecked(name, err)
 	}
-	var needed, largest, lag, size int64
+	var needed, largest, lag, size, uploaded int64
+	var unknown string
+	left, copied := m.remainders(ctx, progress), setOf(planned.In(link.Copied))
 	for _, p := range progress {
 		replicas := int(m.options.ReplicationFactor)
 		if replicas == 0 {
 			replicas = len(topics[p.Topic].Partitions[p.Partition.Partition].Replicas)
 		}
-		needed += bytesLeft(p) * int64(min(replicas, len(dirs)))
-		largest, lag, size = max(largest, bytesLeft(p)), lag+p.Lag(), size+p.Bytes
+		rest := left[p.Partition]
+		onDisk := rest.local + rest.remote
+		tiered := link.Item{Kind: link.KindSetting, Name: p.Topic + "/remote.storage.enable", State: link.Copied,
+			Detail: "true"}
+		if copied[tiered] {
+			uploaded += onDisk
+			onDisk = min(onDisk, p.Bytes)
+		}
+		if rest.unknown {
+			unknown = p.Topic
+		}
+		needed += onDisk * int64(min(replicas, len(dirs)))
+		largest, lag, size = max(largest, onDisk), lag+p.Lag(), size+p.Bytes+rest.remote
 	}
 	if size == 0 && lag > 0 {
 		return unchecked(name, errors.New("the source reports no partition sizes"))
@@ -169,8 +183,15 @@ func (m *Migration) space(ctx context.Context, progress []link.PartitionProgress
 				broker, display.Bytes(share), display.Bytes(free))
 		}
 	}
-	return link.Items{{Kind: link.KindCluster, Name: name, State: link.Copied,
-		Detail: fmt.Sprintf("%s with replicas, of %s free", display.Bytes(needed), display.Bytes(total))}}
+	detail := fmt.Sprintf("%s with replicas, of %s free", display.Bytes(needed), display.Bytes(total))
+	if uploaded > 0 {
+		detail += fmt.Sprintf("; %s in the object store", display.Bytes(uploaded))
+	}
+	if unknown != "" {
+		return clusterItem(name, link.LeftOut, "at least %s; the size of the tiered history of topic %s is unknown",
+			detail, unknown)
+	}
+	return link.Items{{Kind: link.KindCluster, Name: name, State: link.Copied, Detail: detail}}
 }
 
 // freeBytes counts directories with the same figures once, because they probably share a file system.

@@ -103,7 +103,7 @@ func (m *Migration) brokerSettings(ctx context.Context) (out link.Items) {
 	if err = errors.Join(err, failure); err != nil {
 		return unchecked("broker settings", err)
 	}
-	const open = "allow.everyone.if.no.acl.found"
+	const open = allowEveryone
 	if s, has := source[open], target[open]; has.MaybeValue() == "true" && !s.Sensitive && s.MaybeValue() != "true" {
 		if class := source["authorizer.class.name"]; class.MaybeValue() != "" {
 			out = clusterItem(open, link.Failed, "only the target has it, so copies without ACLs are open to everyone")

@@ -84,7 +84,7 @@ func TestRollbackLowersLimitsAfterTheRecords(t *testing.T) {
 		j.new.write(name, long)
 		j.new.set(name, "max.message.bytes", "70")
 	}
-	j.move(j.open().Rollback, link.Move{})
+	contains(t, j.move(j.open().Rollback, link.Move{}).Items, "to 70, which rejects larger records")
 	equal(t, j.old.read("a")+", "+j.old.read("fresh"), "0w 1x 2y 3z 4"+long+", 0"+long)
 	equal(t, j.old.setting("a", "max.message.bytes")+j.old.setting("fresh", "max.message.bytes"), "7070")
 }
@@ -187,4 +187,20 @@ func TestRollbackRefusesToDropWhatOnlyTheTargetKeeps(t *testing.T) {
 	j.move(j.open().Rollback, link.Move{}, "records a: partition 0: the source has deleted offsets 0 to 0")
 	out := j.move(j.open("records:a").Rollback, link.Move{})
 	contains(t, out.Items, "records b: partition 0: the source has deleted")
+}
+
+func TestRollbackCarriesNoResetLimitAndNoUnacceptedDeletion(t *testing.T) {
+	t.Parallel()
+	j := twoTopics(t, troupe(t, 1, "message.max.bytes=8000000"))
+	j.move(j.open().Cutover, link.Move{})
+	reset := []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "max.message.bytes"}}
+	_, altered := j.new.Admin.AlterTopicConfigs(t.Context(), reset, "a")
+	_, deleted := j.new.Admin.DeleteRecords(t.Context(), kadm.Offsets{"b": {0: {At: 1}}})
+	must(t, altered, deleted)
+	j.new.set("b", "retention.ms", "3600000")
+	j.move(j.open().Rollback, link.Move{}, "setting b/retention.ms")
+	equal(t, j.old.setting("b", "retention.ms"), "604800000")
+	out := j.move(j.open("setting:b/retention.ms").Rollback, link.Move{})
+	contains(t, out.Items, `a/max.message.bytes: the source keeps "8000000"`)
+	equal(t, j.old.setting("a", "max.message.bytes")+" "+j.old.setting("b", "retention.ms"), "8000000 3600000")
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,7 +73,8 @@ func (m *Migration) begin(ctx context.Context) error {
 		return err
 	}
 	err = unhealthy("cannot start the migration", slices.DeleteFunc(plan.Items.In(link.Failed), func(i link.Item) bool {
-		return i.Kind != link.KindCluster && (i.Kind != link.KindACL || i.Name != "*")
+		harms := i.Kind == link.KindACL && (i.Name == "*" || strings.HasPrefix(i.Name, ownTopicsPrefix))
+		return i.Kind != link.KindCluster && !harms
 	}))
 	if err != nil {
 		return err

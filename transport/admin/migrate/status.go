@@ -43,7 +43,7 @@ func (a *Amounts) add(p link.PartitionProgress) {
 }
 
 func bytesLeft(p link.PartitionProgress) int64 {
-	return int64(float64(p.Bytes) * float64(p.Lag()) / float64(max(1, p.End-p.Start)))
+	return scaled(p.Bytes, p.Lag(), p.End-p.Start)
 }
 
 // TopicStatus is the progress of one topic.

@@ -32,17 +32,21 @@ func (m *Migration) Verify(ctx context.Context, progress func(done, total int64)
 	if err != nil {
 		return nil, err
 	}
-	out := &Report{m.clusters, m.report(c.all, records).Consistent()}
+	out := &Report{m.clusters, m.report(c.all, records, m.access(ctx, nil)).Consistent()}
 	return out, unhealthy("the clusters differ", out.Items.Differences())
 }
 
-// Cutover moves topics or applications to the target. The migration sets Accept and Copy of the move.
+// Cutover moves topics or applications to the target. The migration sets Accept, Copy and Check of the move.
 func (m *Migration) Cutover(ctx context.Context, move link.Move) (*link.Outcome, error) {
+	move.Check = func(ctx context.Context, out link.Outcome) link.Items {
+		return append(m.access(ctx, &out), m.sourceLimits(ctx)...)
+	}
 	return m.move(ctx, "cutover", move, m.link.Cutover)
 }
 
 // Rollback moves topics or applications back to the source.
 func (m *Migration) Rollback(ctx context.Context, move link.Move) (*link.Outcome, error) {
+	move.Check = m.accessAfterRollback
 	return m.move(ctx, "rollback", move, m.link.Rollback)
 }
 

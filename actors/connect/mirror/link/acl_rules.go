@@ -31,6 +31,11 @@ func (a acl) String() string {
 func (a acl) allows() bool  { return a.permission == kmsg.ACLPermissionTypeAllow }
 func (a acl) onTopic() bool { return a.resource == kmsg.ACLResourceTypeTopic }
 
+// deniesPattern reports whether the ACL is a DENY for all topics, or for a prefix.
+func (a acl) deniesPattern() bool {
+	return a.onTopic() && !a.allows() && (a.name == "*" || a.pattern == kmsg.ACLResourcePatternTypePrefixed)
+}
+
 // matching returns the names that the ACL's pattern covers. names is sorted.
 func (a acl) matching(names []string) []string {
 	first, exact := slices.BinarySearch(names, a.name)
@@ -49,15 +54,20 @@ func (a acl) matching(names []string) []string {
 }
 
 // aclRules maps the source's ACLs to the target's. Invariant: the result grants nothing on a copy that the source
-// denies, and neither grants nor denies anything on a foreign topic. All lists are sorted.
+// denies, and nothing on a foreign topic unless unchanged is set. All lists are sorted.
 type aclRules struct {
-	copies   []string // source topics whose ACLs follow
-	moved    []string // source topics that were cut over
-	foreign  []string // target topics that are older than the link
-	remote   func(string) string
-	readOnly bool           // see Config.ReadACLs
-	service  bool           // some application was cut over
-	known    func(acl) bool // the target has it, or the link once wrote it
+	copies    []string // source topics whose ACLs follow
+	moved     []string // source topics that were cut over
+	foreign   []string // target topics that are older than the link
+	brokers   []string // target topics that its brokers own, which are not foreign
+	unchanged bool     // see Config.ACLsUnchanged
+	remote    func(string) string
+	readOnly  bool           // see Config.ReadACLs
+	service   bool           // some application was cut over
+	known     func(acl) bool // the target has it, or the link once wrote it
+
+	target []acl // for lockedOut
+	closed bool  // the target is known to deny access to topics without ACLs
 }
 
 // translate returns the ACLs for the target, and an item for each source ACL that is not copied as it is.
@@ -76,11 +86,17 @@ func (r aclRules) translate(source []acl) (out []acl, notes Items) {
 		case !a.onTopic() && held[a.resource] && !r.known(a):
 			notes = append(notes, i.with(LeftOut, "the source has a DENY rule that was added after a cutover"))
 		case len(r.foreign) > 0 && a.resource == kmsg.ACLResourceTypeCluster && a.allows() && !r.known(a) &&
-			a.operation != kmsg.ACLOperationIdempotentWrite && a.operation != kmsg.ACLOperationDescribe:
+			!r.unchanged && a.operation != kmsg.ACLOperationIdempotentWrite && a.operation != kmsg.ACLOperationDescribe:
 			notes = append(notes, i.with(LeftOut, "it would also cover the target's own topics, such as %s",
 				r.foreign[0]))
 		case !a.onTopic() || why == "":
 			out = append(out, a)
+			if own := a.matching(r.foreign); a.onTopic() && len(own) > 0 {
+				notes = append(notes, i.with(Changed, "it also applies to the target's own topic %s", own[0]))
+			}
+		case r.readOnly && a.deniesPattern() && len(r.literals(a)) > 0:
+			copies, note := r.mirroredDeny(a)
+			out, notes = append(out, copies...), append(notes, note...)
 		default:
 			literals := r.literals(a)
 			lacks := r.notCopiedWith(a)
@@ -98,6 +114,62 @@ func (r aclRules) translate(source []acl) (out []acl, notes Items) {
 	return out, notes
 }
 
+// mirroredDeny returns a DENY for each copy, and for the names that later topics would have.
+func (r aclRules) mirroredDeny(a acl) ([]acl, Items) {
+	whole, i := a, item(KindACL, a.String())
+	if a.pattern == kmsg.ACLResourcePatternTypePrefixed {
+		whole.name = r.remote("") + a.name
+	} else if prefix := r.remote(""); prefix != "" {
+		whole.name, whole.pattern = prefix, kmsg.ACLResourcePatternTypePrefixed
+	}
+	why := ""
+	switch foreign := r.lockedOut(whole); {
+	case r.known(whole):
+	case len(foreign) > 0:
+		why = "it could lock clients out of the target's own topic " + foreign[0]
+	case r.fenced(a) != "":
+		why = "it was added after the promotion of " + r.fenced(a)
+	}
+	lacks := r.notCopiedWith(a)
+	if why != "" {
+		return r.literals(a), Items{i.with(Changed, "%s, so the mirror denies only on each copy%s; to cover topics "+
+			"that are created on the target, add %s there", why, lacks, whole)}
+	}
+	if lacks != "" {
+		return append(r.literals(a), whole), Items{i.with(Changed, "a mirror copies only topic ACLs%s", lacks)}
+	}
+	return append(r.literals(a), whole), nil
+}
+
+// lockedOut returns the foreign topics on which a new DENY could end some client's access.
+func (r aclRules) lockedOut(deny acl) []string {
+	foreign := deny.matching(r.foreign)
+	if !r.closed {
+		return foreign
+	}
+	single := func(a acl) bool { return strings.HasPrefix(a.principal, "User:") && a.principal != "User:*" }
+	for _, a := range r.target {
+		overlaps := a.principal == deny.principal || !single(a) || !single(deny)
+		if used := a.matching(foreign); a.onTopic() && a.allows() && overlaps && len(used) > 0 {
+			return used
+		}
+	}
+	return nil
+}
+
+// fenced returns a topic that was cut over without this ACL, although the ACL matches it, or "".
+func (r aclRules) fenced(a acl) string {
+	one := a
+	one.pattern = kmsg.ACLResourcePatternTypeLiteral
+	for _, name := range a.matching(r.moved) {
+		one.name = r.remote(name)
+		if !r.known(one) {
+			return name
+		}
+	}
+	return ""
+}
+
 // notCopiedWith continues the reason of narrowing with what an ACL needs on the target to match a client, or is "".
 func (r aclRules) notCopiedWith(a acl) string {
 	switch {
@@ -111,15 +183,15 @@ func (r aclRules) notCopiedWith(a acl) string {
 
 // narrowing returns why a topic ACL must be limited to the copies, or "".
 func (r aclRules) narrowing(a acl) string {
-	switch foreign, moved := a.matching(r.foreign), a.matching(r.moved); {
+	switch foreign := a.matching(r.foreign); {
 	case r.readOnly:
 		return "a mirror sets ACLs only on its own topics"
 	case r.known(a):
 		return ""
-	case len(foreign) > 0:
+	case len(foreign) > 0 && !r.unchanged && !a.deniesPattern():
 		return "it matches the target's own topic " + foreign[0]
-	case len(moved) > 0:
-		return "it was added after the cutover of " + moved[0]
+	case r.fenced(a) != "":
+		return "it was added after the cutover of " + r.fenced(a)
 	}
 	return ""
 }

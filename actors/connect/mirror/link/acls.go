@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,7 +52,11 @@ func (l *Link) SyncTopicACLs(ctx context.Context, topics, kept []string, apply b
 }
 
 func (l *Link) syncACLs(ctx context.Context, v *view, apply bool) (Items, error) {
-	rules, ours := aclRules{service: l.inService()}, map[string]bool{}
+	return l.copyACLs(ctx, l.aclRules(v), apply)
+}
+
+func (l *Link) aclRules(v *view) aclRules {
+	rules, ours := aclRules{service: l.inService(), unchanged: l.ACLsUnchanged}, map[string]bool{}
 	for _, name := range sortedKeys(v.pairs) {
 		switch p := v.pairs[name]; {
 		case p.serves():
@@ -65,46 +70,92 @@ func (l *Link) syncACLs(ctx context.Context, v *view, apply bool) (Items, error)
 	unbound := l.store.SourceID() == ""
 	for _, name := range sortedKeys(v.target.topics) {
 		clash := v.pairs[name] != nil && v.pairs[name].relation == clashing
-		if !ours[name] && !Internal(name) && (unbound || clash || l.store.has(keyForeign+name)) {
+		switch {
+		case ours[name] || Internal(name):
+		case brokerOwns(v.targetBroker, name):
+			rules.brokers = append(rules.brokers, name)
+		case unbound || clash || l.store.has(keyForeign+name):
 			rules.foreign = append(rules.foreign, name)
 		}
 	}
-	return l.copyACLs(ctx, rules, apply)
+	return rules
 }
 
+// addUnmirrored gives a mirror's rules the topics of the target's own applications.
+func (l *Link) addUnmirrored(ctx context.Context, rules *aclRules) error {
+	m, err := l.target.metadata(ctx, nil)
+	if err != nil {
+		return err
+	}
+	broker, err := l.target.brokerSettings(ctx, m)
+	copies := l.remotes(slices.Concat(rules.copies, rules.moved))
+	rules.closed = broker.value(allowEveryone) == "false"
+	rules.foreign = slices.DeleteFunc(sortedKeys(m.topics), func(name string) bool {
+		_, copied := slices.BinarySearch(copies, name)
+		ofMirror := strings.HasSuffix(name, "internal") && strings.Contains(name, l.Alias) || name == "heartbeats"
+		return copied || ofMirror || Internal(name) || brokerOwns(broker, name)
+	})
+	return err
+}
+
+// aclLists are the ACLs of both clusters.
+type aclLists struct {
+	source, target       []acl
+	restricted, enforced bool // the source and the target have an authorizer
+}
+
+func (l *Link) readACLs(ctx context.Context) (both aclLists, err error) {
+	both.source, both.restricted, err = l.source.acls(ctx)
+	if err != nil || !both.restricted && l.ReadACLs {
+		return both, err
+	}
+	both.target, both.enforced, err = l.target.acls(ctx)
+	return both, err
+}
+
+func (l *Link) ownsACL(a acl) bool { return l.store.has(keyOwned + "acl/" + a.String()) }
+
 func (l *Link) copyACLs(ctx context.Context, rules aclRules, apply bool) (Items, error) {
-	source, restricted, err := l.source.acls(ctx)
-	if err != nil || !restricted && l.ReadACLs {
-		return nil, err
-	}
-	target, enforced, err := l.target.acls(ctx)
+	both, err := l.readACLs(ctx)
 	switch {
-	case err != nil || !enforced && len(source) == 0:
+	case err != nil || !both.enforced && len(both.source) == 0:
 		return nil, err
-	case !restricted:
+	case !both.restricted:
 		return Items{item(KindACL, "*").with(Changed, "only the target has an authorizer; create ACLs there")}, nil
-	case !enforced:
+	case !both.enforced:
 		return nil, fmt.Errorf("the source has %d ACLs, but the target has no authorizer and allows everything; "+
-			"set authorizer.class.name", len(source))
+			"set authorizer.class.name", len(both.source))
 	}
+	if l.ReadACLs && slices.ContainsFunc(both.source, acl.deniesPattern) {
+		rules.target = both.target
+		if err := l.addUnmirrored(ctx, &rules); err != nil {
+			return nil, err
+		}
+	}
+	t, _, notes := l.aclTable(ctx, rules, both)
+	items, err := l.syncTable(ctx, t, apply)
+	return append(notes, items...), err
+}
+
+// aclTable returns what to synchronize, the ACLs by their names in it, and items for those that differ on purpose.
+func (l *Link) aclTable(ctx context.Context, rules aclRules, both aclLists) (table, map[string]acl, Items) {
 	t, byName := table{kind: KindACL, source: map[string]string{}, target: map[string]string{}}, map[string]acl{}
-	for _, a := range target {
+	for _, a := range both.target {
 		t.target[a.String()], byName[a.String()] = a.permission.String(), a
 	}
-	owned := func(a acl) bool { return l.store.has(keyOwned + "acl/" + a.String()) }
 	rules.remote, rules.readOnly = l.Remote, l.ReadACLs
-	rules.known = func(a acl) bool { return t.target[a.String()] != "" || owned(a) }
-	wanted, out := rules.translate(source)
+	rules.known = func(a acl) bool { return t.target[a.String()] != "" || l.ownsACL(a) }
+	wanted, out := rules.translate(both.source)
 	for _, a := range wanted {
 		t.source[a.String()], byName[a.String()] = a.permission.String(), a
 	}
 	copies, moved := l.remotes(rules.copies), l.remotes(rules.moved)
 	inUse := func(a acl) bool { return a.onTopic() && len(a.matching(moved)) > 0 || !a.onTopic() && rules.service }
 	var kept []acl // ALLOW rules that stay although the source has deleted them
-	for _, a := range target {
+	for _, a := range both.target {
 		switch {
 		case t.source[a.String()] != "" || !a.onTopic() || len(a.matching(copies)) == 0:
-		case !owned(a):
+		case !l.ownsACL(a):
 			out = append(out, item(KindACL, a.String()).with(Changed, "only on the target, where it applies to copies"))
 		case a.allows() && inUse(a):
 			kept = append(kept, a)
@@ -115,8 +166,7 @@ func (l *Link) copyACLs(ctx context.Context, rules aclRules, apply bool) (Items,
 		return inUse(a) || !a.allows() && t.source[name] == "" && len(kept) > 0
 	}
 	t.write = func(names []string) map[string]error { return l.writeACLs(ctx, names, byName, t.source) }
-	items, err := l.syncTable(ctx, t, apply)
-	return append(out, items...), err
+	return t, byName, out
 }
 
 func (l *Link) remotes(names []string) (out []string) {

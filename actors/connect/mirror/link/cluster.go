@@ -40,9 +40,12 @@ type cluster struct {
 	*kgo.Client
 	admin *kadm.Client
 	name  string // source or target, for errors
+	cache brokerCache
 }
 
-func newCluster(name string, cl *kgo.Client) *cluster { return &cluster{cl, kadm.NewClient(cl), name} }
+func newCluster(name string, cl *kgo.Client) *cluster {
+	return &cluster{Client: cl, admin: kadm.NewClient(cl), name: name}
+}
 
 // wrap says which cluster failed to do what. It returns nil if err is nil.
 func (c *cluster) wrap(what string, err error) error {
@@ -69,6 +72,9 @@ type topic struct {
 	operations int32    // the client's authorized operations; negative if unknown
 	settings   settings // nil until they are described
 	err        error
+
+	vacant   bool   // it is no copy, but can become one
+	occupied string // why not, if that was examined
 }
 
 // leader has the broker -1 if the partition is offline.

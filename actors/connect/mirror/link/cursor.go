@@ -99,7 +99,7 @@ func (c *cursor) fill(ctx context.Context, broker int32) error {
 		return kerr.OffsetNotAvailable
 	}
 	if !c.provesGap(ctx, c.offset, c.end) {
-		return stalled(c.end)
+		return stalled(p.HighWatermark)
 	}
 	c.offset, c.gaps = c.end, true
 	return nil

@@ -11,9 +11,9 @@ import (
 )
 
 // stalled is the retriable error for a fetch that returned no batch below the high watermark.
-func stalled(end int64) error {
-	return brokerError{kerr.OffsetNotAvailable, fmt.Sprintf("the broker returns no records, although the log "+
-		"continues to offset %d; check its tiered storage and repeat the command", end-1)}
+func stalled(highWatermark int64) error {
+	return brokerError{kerr.OffsetNotAvailable, fmt.Sprintf("the broker returns no records, although its high "+
+		"watermark is %d; check its tiered storage and repeat the command", highWatermark)}
 }
 
 // provesGap reports whether the log is known to have no batch from an offset up to end, exclusive. An empty fetch

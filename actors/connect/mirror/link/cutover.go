@@ -30,6 +30,15 @@ type Move struct {
 	// Waiting and Verifying, unless nil, are told what the move waits for, and of its progress.
 	Waiting   func(Items)
 	Verifying func(done, total int64)
+	// Check, unless nil, adds items about the topics and groups that would move. Differences prevent the move.
+	Check func(context.Context, Outcome) Items
+}
+
+func (m Move) checked(ctx context.Context, out Outcome) Items {
+	if m.Check == nil {
+		return nil
+	}
+	return m.Check(ctx, out)
 }
 
 func (m Move) all() bool { return len(m.Topics)+len(m.Applications) == 0 }
@@ -205,7 +214,7 @@ func (c *cutover) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.out.report(c.Move, copied, synced, inspected, verified, c.lagging(progress, before))
+	c.out.report(c.Move, copied, synced, inspected, verified, c.lagging(progress, before), c.checked(ctx, c.out))
 	after, err := c.observe(ctx)
 	if err == nil && len(c.out.Items.Differences()) == 0 && time.Since(before.time) < c.Still &&
 		len(after.since(before, c.source.name).Accepting(c.Accept).Differences()) == 0 {

@@ -130,6 +130,18 @@ func (f positionFacts) decide() positionDecision {
 	return d
 }
 
+// furthest returns want with the target's positions where those are further, or are the only ones.
+func (f positionFacts) furthest(want positions) positions {
+	out := positions{}
+	maps.Copy(out, want)
+	for p, has := range f.target {
+		if at, ok := want[p]; !ok || at.Offset < has.Offset {
+			out[p] = has
+		}
+	}
+	return out
+}
+
 func (f positionFacts) compare(p int32) string {
 	show := func(all positions) string {
 		if at, ok := all[p]; ok {

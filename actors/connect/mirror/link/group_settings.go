@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/configrules"
 )
 
 const groupSettingPrefix = "group/"
@@ -50,7 +52,7 @@ func (c *cluster) groupSettings(ctx context.Context, groups []string, failures m
 				failures[name] = c.wrap("describing the group's settings (DESCRIBE_CONFIGS)", err)
 			}
 			for _, s := range all {
-				if s.explicit() && s.value != "" {
+				if s.explicit() && s.value != "" && configrules.Group(s.key).Owner == configrules.OwnerUser {
 					out[groupSettingPrefix+name+"/"+s.key] = s.value
 				}
 			}

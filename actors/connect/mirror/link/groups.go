@@ -139,7 +139,9 @@ func (l *Link) decidePositions(ctx context.Context, work []*groupTopic, apply bo
 	}
 	for _, g := range work {
 		g.lanes = lanes[g.pair.name]
-		if g.positionDecision = g.decide(); apply || !g.follow || g.state == Failed {
+		g.positionDecision = g.decide()
+		l.limitRewind(g, apply)
+		if apply || !g.follow || g.state == Failed {
 			continue
 		}
 		// A group that keeps committing is never equal. It counts as copied if another process is seen to follow it.
@@ -148,6 +150,20 @@ func (l *Link) decidePositions(ctx context.Context, work []*groupTopic, apply bo
 		} else if why := g.difference(g.want); why != "" {
 			g.state, g.reason = Pending, why
 		}
+	}
+}
+
+// limitRewind applies Config.ForwardOnly to a decision.
+func (l *Link) limitRewind(g *groupTopic, apply bool) {
+	switch furthest := g.furthest(g.want); {
+	case !g.follow || maps.Equal(furthest, g.want):
+	case l.ForwardOnly:
+		g.want = furthest
+		if g.state == Copied {
+			g.state, g.reason = Changed, "it was rewound or deleted on the source, and the target does not follow that"
+		}
+	case apply && l.Rewinding != nil:
+		l.Rewinding(g.group.name, g.pair.name)
 	}
 }
 

@@ -33,7 +33,7 @@ type Config struct {
 	Alias string
 	// Remote returns the name of a source topic on the target. The default is the same name.
 	Remote func(topic string) string
-	// These return the reason to leave something out, or "" to copy it. Tiered storage settings are never copied.
+	// These return the reason to leave something out, or "" to copy it. For tiered storage, see Tier.
 	ExcludeTopic, ExcludeGroup, ExcludeSetting func(name string) string
 	// Skip is the parts that are only listed as left out.
 	Skip Part
@@ -51,6 +51,16 @@ type Config struct {
 	Credentials []Credential
 	// OptionalStore keeps the state in memory if the target denies access to the state topic. See Store.Volatile.
 	OptionalStore bool
+	// Tier makes the copy of a tiered topic tiered, if the target has a store. It selects the settings to copy.
+	Tier func(key string) bool
+	// AdoptEmpty selects the source topics whose copy may be an existing target topic that never had a record.
+	AdoptEmpty func(topic string) bool
+	// ACLsUnchanged also copies the ALLOW rules that cover the target's own topics. It has no effect with ReadACLs.
+	ACLsUnchanged bool
+	// ForwardOnly keeps group offsets on the target when the source rewinds or deletes them. Otherwise Rewinding is
+	// called before the target follows.
+	ForwardOnly bool
+	Rewinding   func(group, topic string)
 }
 
 // Link joins two clusters. Its methods can be called concurrently.
@@ -146,7 +156,8 @@ func (l *Link) metadata(ctx context.Context) (source, target *metadata, err erro
 	if err = l.checkBinding(source); err != nil {
 		return nil, nil, err
 	}
-	if source.id == target.id && slices.Equal(source.addresses, target.addresses) {
+	renames := l.Remote("topic") != "topic" // as in MirrorMaker 2, such copies can be in the same cluster
+	if !renames && source.id == target.id && slices.Equal(source.addresses, target.addresses) {
 		return nil, nil, fmt.Errorf("%w: source and target are the same cluster, %s", ErrWrongCluster, source.id)
 	}
 	return source, target, nil

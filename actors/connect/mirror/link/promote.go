@@ -154,7 +154,9 @@ func (l *Link) lastPositions(ctx context.Context, v *view, out *Outcome) error {
 		if g.source = g.record.Source; target.err != nil {
 			return fmt.Errorf("group %s: %w", name, target.err)
 		}
-		if g.positionDecision = g.decide(); g.follow {
+		g.positionDecision = g.decide()
+		l.limitRewind(g, true)
+		if g.follow {
 			work = append(work, g)
 		}
 	}

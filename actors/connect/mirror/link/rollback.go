@@ -115,11 +115,12 @@ func (r *rollback) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	checked := r.checked(ctx, r.out)
 	if len(before.busy.Accepting(r.Accept).Differences()) == 0 {
 		sleep(ctx, r.Still-time.Since(before.time))
 	}
 	err = r.observe(ctx)
-	r.out.report(r.Move, r.notes, topics, groups, r.running(r.state.since(before, r.target.name)))
+	r.out.report(r.Move, r.notes, topics, groups, checked, r.running(r.state.since(before, r.target.name)))
 	return err
 }
 
@@ -161,7 +162,7 @@ func (r *rollback) checkLane(ctx context.Context, n *lane) Items {
 	if err != nil {
 		return Items{n.problem(err)}
 	}
-	return append(r.expired(n, state.Common), r.onlyInSourceLog(n, state)...)
+	return slices.Concat(r.expired(n, state.Common), r.endangered(n, state.Common), r.onlyInSourceLog(n, state))
 }
 
 // onlyInSourceLog reports the source's records that the target lacks.

@@ -70,12 +70,13 @@ func (r *rollback) candidates(v *view, theirs map[string]Transfer) map[string]*t
 	out, inService := map[string]*topic{}, r.inService()
 	shared := slices.ContainsFunc(sortedKeys(v.target.topics), func(name string) bool {
 		alias, state := AliasOf(name)
-		return state && alias != r.Alias || r.store.has(keyForeign+name) && v.pairs[name].unrelated()
+		return state && alias != r.Alias ||
+			r.store.has(keyForeign+name) && v.pairs[name].unrelated() && !brokerWrites(v.targetBroker, name)
 	})
 	for name, t := range v.target.topics {
 		p, i := v.pairs[name], item(KindTopic, name)
 		created := inService && !r.store.has(keyForeign+name) && r.ExcludeTopic(name) == "" &&
-			theirs[name].TargetID != idText(t.id)
+			theirs[name].TargetID != idText(t.id) && name != v.targetBroker.value(auditTopic)
 		switch {
 		case p != nil && p.serves() && p.source != nil && p.err() == nil && idText(t.id) != p.transfer.TargetID &&
 			r.all():

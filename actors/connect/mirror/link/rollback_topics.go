@@ -38,26 +38,6 @@ func (r *rollback) createOnSource(ctx context.Context, p *pair, validateOnly boo
 	return err
 }
 
-// sourceSettings returns the changes that the source's topic needs. A setting that was changed on the target since
-// the cutover may be what the returned records rely on, such as a longer retention or a larger message size.
-func (r *rollback) sourceSettings(p *pair) settingsPlan {
-	plan := settingsPlan{changes: map[string]*string{}}
-	converted, _ := forKafka4(p.source.settings)
-	for _, s := range p.target.settings {
-		_, known := p.source.settings.find(s.key)
-		then, recorded := p.transfer.Settings[s.key]
-		created := len(p.transfer.Ends) == 0 // on the target, so all its effective values count
-		changed := then != s.value && (created || recorded || s.explicit() || slices.Contains(retentionKeys, s.key))
-		was := converted.value(s.key)
-		if known && changed && was != s.value && !slices.Contains(localKeys, s.key) && r.ExcludeSetting(s.key) == "" {
-			plan.changes[s.key] = &s.value
-			plan.after = append(plan.after, item(KindSetting, p.name+"/"+s.key).with(Changed,
-				"the source gets the target's %q instead of %q", s.value, was))
-		}
-	}
-	return plan
-}
-
 // settingsForRecords omits from sourceSettings what could refuse the returning records, which can be older than that.
 // Compaction waits only if it must, because retention applies until then.
 func (r *rollback) settingsForRecords(ctx context.Context, p *pair) (map[string]*string, error) {
@@ -147,7 +127,7 @@ func (r *rollback) expired(n *lane, common int64) Items {
 	}
 	state, changes := LeftOut, r.sourceSettings(n.pair).changes
 	if n.pair.phase() != RollingBack &&
-		slices.ContainsFunc(retentionKeys, func(key string) bool { return changes[key] != nil }) {
+		slices.ContainsFunc(sortedKeys(changes), decidesRetention) {
 		state = Failed
 	}
 	return Items{n.item(state, "the source has deleted offsets %d to %d, which the target keeps but cannot return",

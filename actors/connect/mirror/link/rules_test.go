@@ -44,7 +44,14 @@ func TestTranslatedACLsGrantTheSameOnCopiesAndNothingElsewhere(t *testing.T) {
 				}
 			}
 		}
-		if slices.ContainsFunc(target, func(a acl) bool { return len(a.matching(r.foreign)) > 0 }) {
+		for _, later := range []string{"abcd", "abx", "ax", "bx", "x"} {
+			if permits(target, later, operations[0]) && !permits(source, later, operations[0]) {
+				t.Fatalf("%v opens %s", target, later)
+			}
+		}
+		if slices.ContainsFunc(target, func(a acl) bool {
+			return len(a.matching(r.foreign)) > 0 && (a.allows() || r.readOnly)
+		}) {
 			t.Fatalf("a foreign topic gets one of %v", target)
 		}
 	})
@@ -75,6 +82,27 @@ func TestAMirrorSaysWhatACopiedDenyNeeds(t *testing.T) {
 			principal, "*", kmsg.ACLOperationRead, kmsg.ACLPermissionTypeDeny}})
 		if len(copied) != 1 || len(notes) != want {
 			t.Errorf("%s: %v, %v", principal, copied, notes)
+		}
+	}
+}
+
+func TestAMirrorKeepsThePatternOfADenyUnlessThatLocksOthersOut(t *testing.T) {
+	deny := acl{kmsg.ACLResourceTypeTopic, kmsg.ACLResourcePatternTypeLiteral, "*", "User:eve", "*",
+		kmsg.ACLOperationRead, kmsg.ACLPermissionTypeDeny}
+	allow := deny
+	allow.name, allow.permission = "own", kmsg.ACLPermissionTypeAllow
+	for _, c := range []struct {
+		prefix string
+		target []acl
+		whole  bool
+	}{{"", nil, true}, {"east.", []acl{allow}, true}, {"", []acl{allow}, false}} {
+		r := aclRules{copies: []string{"t"}, foreign: []string{"own"}, readOnly: true, closed: true, target: c.target,
+			known: func(acl) bool { return false }, remote: func(name string) string { return c.prefix + name }}
+		copied, notes := r.translate([]acl{deny})
+		later := []string{c.prefix + "new"}
+		whole := slices.ContainsFunc(copied, func(a acl) bool { return len(a.matching(later)) > 0 })
+		if whole != c.whole || (len(notes) == 0) != c.whole {
+			t.Errorf("%v: %v, %v", c, copied, notes)
 		}
 	}
 }

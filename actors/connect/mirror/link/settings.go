@@ -5,38 +5,18 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/configrules"
 )
 
-// retentionKeys decide which records stay. They are always explicit on a copy, so that a later change of the target's
-// defaults deletes nothing, and a topic fails if the target rejects one.
-var retentionKeys = []string{
-	"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms",
-}
+// decidesRetention reports whether a setting decides which records stay. It is always explicit on a copy, so that a
+// later change of the target's defaults deletes nothing, and a topic fails if the target rejects it.
+func decidesRetention(key string) bool { return configrules.Topic(key).Retention }
 
-// localKeys describe a topic's place in one cluster.
-var localKeys = []string{
-	record.MirrorSource, "schema.registry.store", schemasReadOnly,
-	"leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
-}
-
-// excludingTiering adds the settings of tiered storage and Iceberg tables to an exclusion. The other cluster may have
-// no object store, and a copied remote.storage.enable=false could delete its remote data.
-func excludingTiering(exclude func(key string) string) func(string) string {
-	return func(key string) string {
-		if strings.HasPrefix(key, "remote.") || strings.HasPrefix(key, "local.retention.") {
-			return "tiered storage is configured separately on each cluster"
-		}
-		if strings.HasPrefix(key, "iceberg.") {
-			return "Iceberg tables are configured separately on each cluster"
-		}
-		return exclude(key)
-	}
-}
+// userOwns is false for the settings that are the state of one cluster.
+func userOwns(key string) bool { return configrules.Topic(key).Owner == configrules.OwnerUser }
 
 const (
 	timestampDifference = "message.timestamp.difference.max.ms"
@@ -92,9 +72,9 @@ func (l *Link) planSettings(p *pair, target settings, refusal func(setting) erro
 	source, notes := forKafka4(p.source.settings)
 	for _, s := range source {
 		has, known := target.find(s.key)
-		retention, builtIn := slices.Contains(retentionKeys, s.key), s.origin == kmsg.ConfigSourceDefaultConfig
+		retention, builtIn := decidesRetention(s.key), s.origin == kmsg.ConfigSourceDefaultConfig
 		same, pinned := known && has.value == s.value, s.explicit() || retention
-		if same && !pinned && notes[s.key] == "" || !known && builtIn || slices.Contains(localKeys, s.key) {
+		if same && !pinned && notes[s.key] == "" || !known && builtIn || !userOwns(s.key) {
 			continue
 		}
 		i := Item{Kind: KindSetting, Name: p.name + "/" + s.key, State: Copied, Detail: s.value}
@@ -131,7 +111,7 @@ func (l *Link) planSettings(p *pair, target settings, refusal func(setting) erro
 func (l *Link) syncSettings(ctx context.Context, v *view, apply bool) (out Items, _ error) {
 	plans, changes := map[string]settingsPlan{}, map[string]map[string]*string{}
 	for _, p := range v.in(following) {
-		plan := l.planSettings(p, p.target.settings, func(s setting) error { return l.refusal(ctx, s, p.remote, true) })
+		plan := l.planCopy(v, p, p.target.settings, func(s setting) error { return l.refusal(ctx, s, p.remote, true) })
 		if plans[p.remote] = plan; apply && len(plan.changes) > 0 {
 			changes[p.remote] = plan.changes
 		}

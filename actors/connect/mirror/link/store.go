@@ -168,14 +168,15 @@ func (s *Store) Refresh(ctx context.Context) error {
 	return s.check(s.read(ctx))
 }
 
-// check makes an optional store volatile if err denies access.
+// check makes an optional store volatile if err denies access, or the target refuses to create such a topic.
 func (s *Store) check(err error) error {
 	if err == nil {
 		return nil
 	}
 	err = fmt.Errorf("state topic %s: %w", s.topic, err)
-	if !s.optional || !errors.Is(err, kerr.TopicAuthorizationFailed) &&
-		!errors.Is(err, kerr.ClusterAuthorizationFailed) {
+	denied := errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
+	uncreatable := s.log == nil && (errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidConfig))
+	if !s.optional || !denied && !uncreatable {
 		return err
 	}
 	s.mu.Lock()

@@ -69,7 +69,7 @@ type relation uint8
 const (
 	excluded    relation = iota
 	unreadable           // one side could not be described
-	missing              // on the target
+	missing              // on the target, or vacant there
 	refused              // missing, and it cannot be created
 	following            // the target topic is the link's copy
 	clashing             // the target topic is not the link's
@@ -120,6 +120,8 @@ func (p *pair) relate(alias string, sourceDown bool) relation {
 		return missing
 	}
 	switch name, id, ours := parseMark(alias, p.target); {
+	case !ours && p.target.vacant:
+		return missing
 	case !ours || name != p.name:
 		return clashing
 	case sourceDown:
@@ -149,6 +151,8 @@ type view struct {
 	Scope
 	source, target *metadata
 	pairs          map[string]*pair // by name on the source, also outside the scope
+
+	sourceBroker, targetBroker settings // see addBrokerSettings
 }
 
 // in returns the pairs in the scope that have one of the relations, sorted.
@@ -173,7 +177,16 @@ func (l *Link) survey(ctx context.Context, scope Scope, detailed bool) (v *view,
 	if err := l.addHidden(ctx, v); err != nil {
 		return nil, err
 	}
-	if l.match(v, false); !detailed {
+	if !l.ReadACLs {
+		if err := l.addBrokerSettings(ctx, v); err != nil {
+			return nil, err
+		}
+	}
+	l.match(v, false)
+	if err := l.findVacant(ctx, v); err != nil {
+		return nil, err
+	}
+	if !detailed {
 		return v, nil
 	}
 	sources, targets := map[string]*topic{}, map[string]*topic{}

@@ -17,8 +17,13 @@ func (l *Link) syncTopics(ctx context.Context, v *view, apply bool) (out Items, 
 	for _, p := range v.in(orphaned) {
 		out = append(out, l.removeOrphan(ctx, v, p, apply)...)
 	}
+	exposed, err := l.refuseExposed(ctx, v)
+	if err != nil {
+		return out, err
+	}
+	adopted, failure := l.adoptTopics(ctx, v, apply)
 	created, err := l.createTopics(ctx, v, apply)
-	out = append(out, created...)
+	out, err = slices.Concat(out, exposed, adopted, created), errors.Join(failure, err)
 	for _, p := range v.in(excluded, unreadable, following, clashing, transferred) {
 		i := p.item()
 		switch p.relation {
@@ -32,6 +37,7 @@ func (l *Link) syncTopics(ctx context.Context, v *view, apply bool) (out Items, 
 			i = p.transferItem()
 		default:
 			i = l.extend(ctx, p, apply)
+			out = append(out, v.secrecy(p)...)
 		}
 		out = append(out, i)
 	}
@@ -52,6 +58,9 @@ func (p *pair) item() Item {
 }
 
 func (p *pair) clash() string {
+	if p.target.occupied != "" {
+		return fmt.Sprintf("topic %s on the target is not a mirror topic: %s", p.remote, p.target.occupied)
+	}
 	if other := p.target.settings.value(record.MirrorSource); other != "" {
 		return fmt.Sprintf("topic %s on the target mirrors a different topic, %s", p.remote, other)
 	}

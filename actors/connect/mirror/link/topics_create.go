@@ -62,7 +62,7 @@ func (c *cluster) create(ctx context.Context, drafts []*draft, validateOnly bool
 
 // createTopics creates the missing copies, which then follow. It reports those that are still missing.
 func (l *Link) createTopics(ctx context.Context, v *view, apply bool) (out Items, _ error) {
-	pairs := v.in(missing)
+	pairs := slices.DeleteFunc(v.in(missing), func(p *pair) bool { return p.target != nil })
 	if len(pairs) == 0 {
 		return nil, nil
 	}
@@ -73,7 +73,7 @@ func (l *Link) createTopics(ctx context.Context, v *view, apply bool) (out Items
 	stale := map[string]any{}
 	for i, p := range pairs {
 		if d := drafts[i]; d.err == nil {
-			plan := l.planSettings(p, d.result, func(s setting) error { return l.refusal(ctx, s, d.name, false) })
+			plan := l.planCopy(v, p, d.result, func(s setting) error { return l.refusal(ctx, s, d.name, false) })
 			d.settings, d.result, stale[keyTopic+p.name] = plan.changes, nil, nil
 			if d.settings[record.MirrorSource] = new(mark(l.Alias, p.source)); !apply {
 				out = append(out, plan.items(false, nil)...)

@@ -21,6 +21,8 @@ type Translated struct {
 	// MirrorMaker selects what MirrorMaker 2 does: records also go to unrelated topics, retention can be the target's
 	// default, idle groups advance even if they were used on the target, and share groups are left out.
 	MirrorMaker bool
+	// AdoptExisting makes a target topic the link's own even if it has other records.
+	AdoptExisting bool
 	// Inherited reports whether an earlier mirror, which left no claims, has copied a source topic.
 	Inherited func(ctx context.Context, topic string) (bool, error)
 	// Translate finds a group's offset in the copy of a source partition.

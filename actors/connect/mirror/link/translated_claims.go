@@ -113,6 +113,9 @@ func (t *Translated) addClaimed(ctx context.Context, source *metadata) ([]string
 
 // unrelated judges a topic that is not the link's. Without a store, one that got records would later seem inherited.
 func (t *Translated) unrelated(p *pair) verdict {
+	if t.AdoptExisting {
+		return ownTopic
+	}
 	if t.MirrorMaker && len(p.target.leaders) >= len(p.source.leaders) && t.Link.store.Volatile() == nil {
 		return sharedTopic
 	}

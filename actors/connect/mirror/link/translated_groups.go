@@ -50,7 +50,8 @@ func (t *Translated) syncGroups(ctx context.Context, v *view, apply bool) (out I
 		list, items := l.groupTopics(v, source[name], cmp.Or(target[name], &group{}), recorded[name])
 		work, out = append(work, list...), append(out, items...)
 	}
-	if t.decidePositions(ctx, work); apply {
+	t.decidePositions(ctx, work, apply)
+	if apply {
 		if err = t.writePositions(ctx, work); err == nil {
 			l.deleteGroups(ctx, work, target)
 		}
@@ -80,7 +81,7 @@ func (t *Translated) recordedTopics(v *view) map[string][]string {
 	return out
 }
 
-func (t *Translated) decidePositions(ctx context.Context, work []*groupTopic) {
+func (t *Translated) decidePositions(ctx context.Context, work []*groupTopic, apply bool) {
 	var pairs []*pair
 	lanes := map[*pair][]*lane{}
 	for _, g := range work {
@@ -105,6 +106,7 @@ func (t *Translated) decidePositions(ctx context.Context, work []*groupTopic) {
 			continue
 		}
 		g.positionDecision = translatedFacts{g.positionFacts, t.translate(ctx, g), t.MirrorMaker}.decide()
+		t.Link.limitRewind(g, apply)
 		for p, at := range g.want {
 			if g.follow {
 				t.wanted[groupPartition{g.group.name, Partition{g.pair.remote, p}}] = at.Offset

@@ -49,19 +49,26 @@ func (v verdict) item(p *pair) Item {
 	switch v {
 	case sharedTopic:
 		return p.item().with(Changed, "its records are appended to the target's own topic %s, "+
-			"whose settings, ACLs and group offsets stay as they are", p.remote)
+			"whose settings, ACLs and group offsets stay as they are; "+adoptAdvice, p.remote)
 	case loopingTopic:
 		return p.item().with(Failed, "another mirror copies it from the target, so records would loop; "+
 			"promote that mirror, or exclude the topic")
 	}
-	return p.item().with(Failed, "topic %s on the target is not this mirror's; delete it there, or exclude the topic",
-		p.remote)
+	return p.item().with(Failed, "topic %s on the target is not this mirror's; delete it there, or exclude "+
+		"the topic; "+adoptAdvice, p.remote)
 }
+
+const adoptAdvice = "adopt.existing.topics=true or --adopt-existing-topics makes it a copy, as in earlier releases"
 
 // createTopics creates the missing copies, which then follow. It reports those that are still missing.
 func (t *Translated) createTopics(ctx context.Context, v *claimView, apply bool) (Items, error) {
 	l := t.Link
+	exposed, err := l.refuseExposed(ctx, v.view)
+	if err != nil {
+		return nil, err
+	}
 	pairs, out, err := t.described(ctx, v.in(missing))
+	out = append(out, exposed...)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +154,7 @@ func (t *Translated) planSettings(p *pair, target settings, replicas int, refusa
 		minimum, _ := strconv.Atoi(s.value)
 		_, known := target.find(s.key)
 		switch meanwhile, waits := untilPromotion[s.key]; {
-		case t.Link.ExcludeSetting(s.key) != "" || !known:
+		case t.Link.ExcludeSetting(s.key) != "" || !known || !userOwns(s.key):
 		case t.MirrorMaker && (s.origin == kmsg.ConfigSourceStaticBrokerConfig ||
 			s.origin == kmsg.ConfigSourceDefaultConfig && t.Link.TargetDefaults):
 			inherited = append(inherited, s)
