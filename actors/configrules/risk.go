@@ -3,6 +3,7 @@ package configrules
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"strconv"
 	"strings"
@@ -33,6 +34,23 @@ type Risk struct {
 
 // Values are the effective values of a resource by key. A missing key is unknown.
 type Values map[string]string
+
+// Changed returns the values after some changes. A nil value resets its key to the inherited one.
+func (v Values) Changed(changes map[string]*string, inherited Values) Values {
+	out := Values{}
+	maps.Copy(out, v)
+	for key, value := range changes {
+		switch fallback, known := inherited[key]; {
+		case value != nil:
+			out[key] = *value
+		case known:
+			out[key] = fallback
+		default:
+			delete(out, key)
+		}
+	}
+	return out
+}
 
 // hazard is one way in which a change does harm.
 type hazard struct {

@@ -87,7 +87,7 @@ var brokerRules = []Rule{
 		hazards: []hazard{{Stops, removed, "ends the alarm for a lost backup"}}},
 	{Key: "metadata.rollback.detected", Owner: OwnerBroker, Finding: true,
 		hazards: []hazard{{Deletes, removed, "resumes retention and compaction under settings that may be outdated"}}},
-	{Key: "replica.rebalance.pending", Owner: OwnerBroker},
+	{Key: "replica.rebalance.pending", Owner: OwnerBroker, Finding: true},
 	{Key: "broker.maintenance", Owner: OwnerBroker},
 	{Key: "cordoned.log.dirs", Owner: OwnerBroker},
 	{Key: "leader.replication.throttled.rate", Owner: OwnerReassignment},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -165,7 +166,7 @@ func (d *decider) unregisterBroker(c *protocol.UnregisterBroker) *protocol.Broke
 	default:
 		d.add(&image.BrokerUnregistered{Node: n.ID, Epoch: n.Epoch})
 		for _, e := range d.img.BrokerConfig(n.ID) { // whoever joins under its id is another one
-			if e.Key == "cordoned.log.dirs" || e.Key == fillPending || e.Key == config.Maintenance {
+			if configrules.Broker(e.Key).Owner == configrules.OwnerBroker {
 				d.add(&image.ConfigChanged{Resource: protocol.ResourceBroker, Name: image.BrokerResource(n.ID), Key: e.Key, Null: true})
 			}
 		}

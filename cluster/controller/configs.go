@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -57,11 +58,9 @@ func (d *decider) alterResource(r protocol.AlterResource, replace bool) ([]image
 	if f.Failed() {
 		return nil, f
 	}
-	var will []protocol.ConfigEntry
-	if !replace {
-		will = slices.Clone(has)
-	} else if r.Type == protocol.ResourceTopic {
-		will = d.keptOnReplace(has)
+	will := slices.Clone(has)
+	if replace {
+		will = slices.DeleteFunc(will, func(e protocol.ConfigEntry) bool { return !d.keptOnReplace(r.Type, e.Key) })
 	}
 	byKey := func(a, b protocol.AlterOp) int { return strings.Compare(a.Key, b.Key) }
 	for _, op := range slices.SortedFunc(slices.Values(r.Ops), byKey) { // so that none of a million has to make room for the next
@@ -77,6 +76,19 @@ func (d *decider) alterResource(r protocol.AlterResource, replace bool) ([]image
 		d.claimTable(r.Name, will)
 	}
 	return records, f
+}
+
+// keptOnReplace reports whether a non-incremental AlterConfigs keeps a setting that it omits, because the client need
+// not know of it. The broker's key of a group only signs the group's other settings, and goes with them.
+func (d *decider) keptOnReplace(kind protocol.ResourceType, key string) bool {
+	switch kind {
+	case protocol.ResourceTopic:
+		return configrules.Topic(key).Owner == configrules.OwnerBroker ||
+			key == config.RemoteEnable && d.defaults().Bool(config.RemoteNewTopics)
+	case protocol.ResourceBroker:
+		return configrules.Broker(key).Owner == configrules.OwnerBroker
+	}
+	return false
 }
 
 // checkOps refuses requests that do not make sense whatever the resource.

@@ -33,15 +33,6 @@ func (d *decider) withDefaultTiering(topic string, settings []protocol.ConfigEnt
 	return config.Sort(append(slices.Clone(settings), protocol.ConfigEntry{Key: config.RemoteEnable, Value: "true"}))
 }
 
-// keptOnReplace returns the settings of a topic that a non-incremental AlterConfigs keeps unless it names them. With
-// remote.storage.new.topics, the client may not know that the topic has remote.storage.enable.
-func (d *decider) keptOnReplace(has []protocol.ConfigEntry) []protocol.ConfigEntry {
-	if value, set := config.Find(has, config.RemoteEnable); set && d.defaults().Bool(config.RemoteNewTopics) {
-		return []protocol.ConfigEntry{{Key: config.RemoteEnable, Value: value}}
-	}
-	return nil
-}
-
 // checkTiering checks a change of a topic's settings from has to will.
 func (d *decider) checkTiering(topic string, has, will []protocol.ConfigEntry) protocol.Fault {
 	switch {

@@ -22,6 +22,7 @@ type Change struct {
 	Done   string `json:"done" doc:"what was done, or 'would be ...' with --dry-run; empty if it failed"`
 	Error  string `json:"error,omitempty"`
 	DryRun bool   `json:"dry_run,omitempty"`
+	Risk   string `json:"risk,omitempty" doc:"in a dry run of the HTTP API: how settings can delete or reject data"`
 }
 
 type Changes []Change

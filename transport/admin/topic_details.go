@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -40,6 +41,7 @@ type TopicSetting struct {
 	Doc      *string `json:"doc"`
 	ReadOnly bool    `json:"read_only,omitempty" doc:"cannot be changed while the broker runs"`
 	NoEffect bool    `json:"no_effect,omitempty" doc:"troupe accepts it only for compatibility"`
+	Owner    string  `json:"owner,omitempty" doc:"broker or reassignment, if the setting is not the user's"`
 }
 
 // TopicSettings returns all settings of a topic, sorted by key.
@@ -69,7 +71,11 @@ func (c *Client) documentedSettings(ctx context.Context, of kmsg.ConfigResourceT
 	for _, e := range resp.Resources[0].Configs {
 		setting := Setting{e.Name, e.Value, sourceName(e.Source), e.IsSensitive}
 		noEffect := strings.HasSuffix(display.OrEmpty(e.Documentation), "without effect in troupe.")
-		rows = append(rows, TopicSetting{setting, e.Documentation, e.ReadOnly, noEffect})
+		row := TopicSetting{Setting: setting, Doc: e.Documentation, ReadOnly: e.ReadOnly, NoEffect: noEffect}
+		if rule, _ := ruleOf(of, e.Name); rule.Owner != configrules.OwnerUser {
+			row.Owner = rule.Owner.String()
+		}
+		rows = append(rows, row)
 	}
 	slices.SortFunc(rows, func(a, b TopicSetting) int { return cmp.Compare(a.Key, b.Key) })
 	return rows, kerr.ErrorForCode(resp.Resources[0].ErrorCode)

@@ -96,10 +96,18 @@ func (s *session) diff(context.Context) error {
 	for _, refusal := range s.plan.Refusals {
 		s.app.Say("warning: apply would refuse: %v", refusal)
 	}
-	if len(s.plan.Errors) > 0 || len(s.plan.Changes) == 0 {
+	switch {
+	case len(s.plan.Errors) > 0:
 		return errors.Join(s.plan.Errors...)
+	case len(s.plan.Changes) > 0:
+		return &problem.Error{What: "the cluster differs from the input", Kind: problem.Unhealthy}
+	case s.plan.Surplus:
+		return &problem.Error{
+			What: "a KafkaUser has permissions or quotas that the input lacks", Kind: problem.Unhealthy,
+			Next: "add --prune to list them, and to delete them with 'troupe apply'",
+		}
 	}
-	return &problem.Error{What: "the cluster differs from the input", Kind: problem.Unhealthy}
+	return nil
 }
 
 func (s *session) apply(ctx context.Context) error {

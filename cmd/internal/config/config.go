@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -30,6 +31,11 @@ var scopes = []struct {
 	{"topic", config.TopicKeys, config.TopicKey}, {"group", config.GroupKeys, config.GroupKey}, {scopeBroker, config.BrokerKeys, config.BrokerKey},
 }
 
+// rules finds the owner and the risks of a key, by scope.
+var rules = map[string]func(key string) configrules.Rule{
+	"topic": configrules.Topic, "group": configrules.Group, scopeBroker: configrules.Broker,
+}
+
 // settingDoc is what there is to know about a setting.
 type settingDoc struct {
 	Key      string   `json:"key"`
@@ -42,6 +48,8 @@ type settingDoc struct {
 	Enforced bool     `json:"enforced" doc:"whether effect is enforced; deprecated, use effect"`
 	Synonyms []string `json:"synonyms,omitempty" doc:"broker settings that supply the value if it is not set, in order of precedence"`
 	Doc      string   `json:"doc"`
+	Owner    string   `json:"owner" doc:"user, broker or reassignment"`
+	Risks    []string `json:"risks,omitempty" doc:"the changes that can delete or reject data"`
 
 	found  []string // words that were looked for
 	colour bool     // of the terminal it is shown on
@@ -88,12 +96,18 @@ func (d settingDoc) rows() [][]string {
 	if len(d.Synonyms) > 0 {
 		out = append(out, []string{"falls back to", strings.Join(d.Synonyms, ", ")})
 	}
+	out = append(out, []string{"owner", d.Owner})
+	for _, risk := range d.Risks {
+		out = append(out, []string{"risk", risk})
+	}
 	return append(out, []string{"", d.Doc})
 }
 
 func docOf(k *config.Key, scope string) settingDoc {
 	d := settingDoc{Key: k.Name, Scope: scope, Type: k.Type.String(), Valid: k.Valid.Rule, Effect: string(k.Effect()), Doc: k.Documentation()}
 	d.Enforced = k.Enforced
+	rule := rules[scope](k.Name)
+	d.Owner, d.Risks = rule.Owner.String(), rule.Hazards()
 	for _, s := range k.Synonyms {
 		if s != k.Name {
 			d.Synonyms = append(d.Synonyms, s)

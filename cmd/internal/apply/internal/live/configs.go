@@ -13,10 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/plan"
+	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -125,10 +127,28 @@ func (c *Cluster) readSettings(ctx context.Context, q Query, s *plan.State) erro
 					return about(q.Want.Declared[batch[i]], batch[i], err)
 				}
 				s.Settings[batch[i]] = ownSettings(kind, r)
+				s.Inherited[batch[i]] = admin.ValuesWithout(r, configKinds[kind].own)
 			}
 		}
 	}
-	return nil
+	var err error
+	if id := (manifest.ID{Kind: manifest.KindCluster}); q.Want.Declares(id) { // its description has only its own values
+		s.Inherited[id], err = c.brokerValues(ctx,
+			kmsg.ConfigSourceDynamicBrokerConfig, kmsg.ConfigSourceDynamicDefaultBrokerConfig)
+	}
+	return err
+}
+
+// brokerValues returns the settings of one broker without those from some sources; none if they may not be read.
+func (c *Cluster) brokerValues(ctx context.Context, without ...kmsg.ConfigSource) (configrules.Values, error) {
+	if len(c.brokers) == 0 {
+		return nil, nil
+	}
+	described, err := c.describe(ctx, []manifest.ID{c.anyBroker()})
+	if err != nil {
+		return nil, err
+	}
+	return admin.ValuesWithout(described[0], without...), nil
 }
 
 // configuredGroups returns the undeclared groups in scope that may have settings.

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
@@ -69,7 +70,9 @@ var KafkaKinds = []manifest.Kind{
 
 // Read returns the state. What the caller may not see of a declared resource is an error, never absent.
 func (c *Cluster) Read(ctx context.Context, q Query) (*plan.State, error) {
-	s := &plan.State{Caller: c.Caller, Settings: map[manifest.ID]plan.Config{}}
+	s := &plan.State{
+		Caller: c.Caller, Settings: map[manifest.ID]plan.Config{}, Inherited: map[manifest.ID]configrules.Values{},
+	}
 	for _, part := range []struct {
 		what  string
 		kinds []manifest.Kind

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
+	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/plan"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -46,7 +48,8 @@ func (c *Cluster) readTopics(ctx context.Context, q Query, s *plan.State) error 
 			id, t := batch[i], s.Topics[r.ResourceName]
 			switch err := brokerError(r.ErrorCode, r.ErrorMessage); {
 			case err == nil:
-				t.Config, t.Inherited = ownSettings(manifest.KindTopic, r), inherited(r)
+				t.Config = ownSettings(manifest.KindTopic, r)
+				t.Inherited = admin.ValuesWithout(r, kmsg.ConfigSourceDynamicTopicConfig)
 				s.Topics[id.Name] = t
 			case errors.Is(err, kerr.UnknownTopicOrPartition): // deleted, or not yet known to this broker
 				delete(s.Topics, id.Name)
@@ -55,34 +58,39 @@ func (c *Cluster) readTopics(ctx context.Context, q Query, s *plan.State) error 
 			}
 		}
 	}
-	return errors.Join(append(errs, c.addBrokerRetention(ctx, q, s))...)
+	return errors.Join(append(errs, c.addBrokerDefaults(ctx, q, s))...)
 }
 
-// addBrokerRetention finds what the topics that lose their retention.ms fall back to. Kafka does not list it with the
-// topic if the brokers have their retention in hours, as they do by default.
-func (c *Cluster) addBrokerRetention(ctx context.Context, q Query, s *plan.State) error {
-	const key = "retention.ms"
-	var lacking []map[string]string
+// addBrokerDefaults reads a broker's settings if a topic is about to lose one that they explain. Kafka does not list
+// the default of retention.ms with the topic if the brokers have it in hours, as they do by default.
+func (c *Cluster) addBrokerDefaults(ctx context.Context, q Query, s *plan.State) error {
+	var lacking []configrules.Values
 	for _, t := range q.Want.Topics {
-		_, declared := t.Config[key]
-		if inherited := s.Topics[t.Name].Inherited; !declared && inherited != nil && inherited[key] == "" {
-			lacking = append(lacking, inherited)
+		now := s.Topics[t.Name]
+		for key := range now.Config {
+			_, declared := t.Config[key]
+			_, known := now.Inherited[key]
+			if !declared && (key == config.RemoteEnable || !known && configrules.Topic(key).Default != "") {
+				lacking = append(lacking, now.Inherited)
+				break
+			}
 		}
 	}
-	if len(lacking) == 0 || len(c.brokers) == 0 {
+	if len(lacking) == 0 {
 		return nil
 	}
-	described, err := c.describe(ctx, []manifest.ID{c.anyBroker()})
+	defaults, err := c.brokerValues(ctx)
 	if err != nil {
 		return err
 	}
-	values := map[string]string{}
-	for _, e := range described[0].Configs { // none if they may not be read
-		values[e.Name] = inMillis(e.Name, *cmp.Or(e.Value, new(string)))
-	}
-	retention := cmp.Or(values["log.retention.ms"], values["log.retention.minutes"], values["log.retention.hours"])
-	for _, inherited := range lacking {
-		inherited[key] = retention
+	s.TiersNewTopics = s.Level > 0 && !strings.EqualFold(defaults[config.RemoteNewTopics], "false")
+	for _, k := range config.TopicKeys() {
+		value, exists := defaults[configrules.Topic(k.Name).Default]
+		for _, inherited := range lacking {
+			if _, known := inherited[k.Name]; exists && !known {
+				inherited[k.Name] = value
+			}
+		}
 	}
 	return nil
 }
@@ -164,35 +172,6 @@ func (c *Cluster) checkAbsent(ctx context.Context, q Query, s *plan.State) error
 		}
 	}
 	return errors.Join(append(errs, c.addTopics(ctx, resp.Topics, s))...)
-}
-
-// inherited returns what the retention settings of a topic are without its own values.
-func inherited(r kmsg.DescribeConfigsResponseResource) map[string]string {
-	out := map[string]string{}
-	for _, e := range r.Configs {
-		if !slices.Contains(plan.RetentionKeys, e.Name) || e.Value == nil {
-			continue
-		}
-		if e.Source != kmsg.ConfigSourceDynamicTopicConfig {
-			out[e.Name] = *e.Value
-			continue
-		}
-		for _, s := range e.ConfigSynonyms {
-			if s.Source != kmsg.ConfigSourceDynamicTopicConfig && s.Value != nil {
-				out[e.Name] = inMillis(s.Name, *s.Value)
-				break
-			}
-		}
-	}
-	return out
-}
-
-func inMillis(key, value string) string {
-	unit := map[string]int64{"log.retention.hours": 3_600_000, "log.retention.minutes": 60_000}[key]
-	if n, err := strconv.ParseInt(value, 10, 32); err == nil && unit > 0 && n >= 0 {
-		return strconv.FormatInt(n*unit, 10)
-	}
-	return value
 }
 
 func (c *Cluster) timeoutMillis() int32 { return int32(c.Kafka.Config().Timeout.Milliseconds()) }

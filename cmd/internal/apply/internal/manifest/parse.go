@@ -42,7 +42,7 @@ type parser struct {
 	dir  string // of the current file
 
 	resources      int
-	claimed        map[ID]Pos
+	claimed        map[ID]declaration
 	secrets        map[string][]*node // Kubernetes Secret documents, by name
 	usedSecrets    map[string]bool
 	strimziCluster *node // the first cluster label
@@ -50,7 +50,9 @@ type parser struct {
 
 // Parse reads all files. The error joins every fault found, each with its file and line.
 func Parse(files []File, source Source) (*Manifest, error) {
-	p := &parser{Source: source, claimed: map[ID]Pos{}, secrets: map[string][]*node{}, usedSecrets: map[string]bool{}}
+	p := &parser{
+		Source: source, claimed: map[ID]declaration{}, secrets: map[string][]*node{}, usedSecrets: map[string]bool{},
+	}
 	p.out = &Manifest{
 		Declared: map[ID]Pos{}, Implied: map[ID]bool{}, ViaRole: map[ID]bool{}, Unmanaged: map[ID]bool{},
 	}
@@ -153,20 +155,6 @@ func (p *parser) top(n *node, kind Kind, known ...string) {
 	p.fields(n, string(kind), append(known, "kind", "apiVersion")...)
 }
 
-// claim refuses a second declaration of a resource.
-func (p *parser) claim(id ID, at Pos) {
-	if first, ok := p.claimed[id]; ok && (id.Name != "" || id.Kind == KindCluster || id.Kind == KindRegistry) {
-		p.fail(at, "%v is declared twice, first at %v", id, first)
-		return
-	}
-	p.claimed[id] = at
-}
-
-func (p *parser) declare(id ID, at Pos) {
-	p.claim(id, at)
-	p.out.Declared[id] = at
-}
-
 func (p *parser) topic(n *node) {
 	p.top(n, KindTopic, "name", "partitions", "replication", "config", "absent")
 	p.addTopic(Topic{
@@ -188,12 +176,14 @@ func (p *parser) topicName(n *node) string {
 }
 
 func (p *parser) addTopic(t Topic) {
+	declare := p.declare
 	if t.Absent {
-		p.claim(ID{KindTopic, t.Name}, t.At)
-	} else {
-		p.declare(ID{KindTopic, t.Name}, t.At)
+		declare = p.claim
 	}
-	p.out.Topics = append(p.out.Topics, t)
+	first := declare(ID{KindTopic, t.Name}, t.At, t.content())
+	if first {
+		p.out.Topics = append(p.out.Topics, t)
+	}
 }
 
 func (p *parser) clusterConfig(n *node) {
@@ -213,8 +203,11 @@ func (p *parser) groupConfig(n *node) {
 }
 
 func (p *parser) addSettings(n *node, id ID) {
-	p.declare(id, n.at)
-	p.out.Settings = append(p.out.Settings, Settings{n.at, id, p.config(n.get("config"), id.Kind)})
+	s := Settings{n.at, id, p.config(n.get("config"), id.Kind)}
+	first := p.declare(id, n.at, s.Config.content())
+	if first {
+		p.out.Settings = append(p.out.Settings, s)
+	}
 }
 
 func (p *parser) connector(n *node) {
@@ -234,6 +227,8 @@ func (p *parser) connector(n *node) {
 	if _, ok := c.Config["connector.class"]; !ok {
 		p.fail(n.at, "a Connector needs the setting connector.class in its config")
 	}
-	p.declare(ID{KindConnector, c.Name}, n.at)
-	p.out.Connectors = append(p.out.Connectors, c)
+	first := p.declare(ID{KindConnector, c.Name}, n.at, c.content())
+	if first {
+		p.out.Connectors = append(p.out.Connectors, c)
+	}
 }

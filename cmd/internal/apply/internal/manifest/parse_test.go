@@ -129,8 +129,9 @@ func TestErrorsNameFileAndLine(t *testing.T) {
 			t.Errorf("%s\ngot %v, want %q", c.text, err, c.want)
 		}
 	}
-	_, err := parse("\nkind: Topic\nname: A_b", kafkaTopic+"metadata: {name: x}\nspec: {topicName: A_b}")
-	if want := "b.yaml: line 1: Topic A_b is declared twice, first at a.yaml: line 2"; fmt.Sprint(err) != want {
+	_, err := parse("\nkind: Topic\nname: A_b", kafkaTopic+"metadata: {name: x}\nspec: {topicName: A_b, replicas: 2}")
+	want := "b.yaml: line 1: Topic A_b is declared twice with different content, first at a.yaml: line 2"
+	if fmt.Sprint(err) != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
@@ -255,4 +256,33 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestADuplicateCountsOnceUnlessItDiffers(t *testing.T) {
+	const user = "{apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: u}, spec: "
+	count := func(m *Manifest) string {
+		return fmt.Sprint(len(m.Topics), len(m.Settings), len(m.Quotas), len(m.Users), len(m.Schemas),
+			len(m.Connectors), m.KafkaUsers, m.Count(KindACL))
+	}
+	for _, text := range []string{
+		kafkaTopic + "metadata: {name: t}\nspec: {config: {retention.ms: 5000}}",
+		"{kind: ClusterConfig, config: {log.retention.ms: 5000}}",
+		"{kind: Quota, user: u, limits: {producer_byte_rate: 5000}}",
+		"{kind: User, name: u, password: {env: PASSWORD}, iterations: 5000}",
+		"{kind: Role, name: r, members: u, rules: {allow: read, topic: t5000}}",
+		"{kind: Schema, subject: s, file: s.avsc, references: {name: n, subject: o, version: 5000}}",
+		"{kind: Connector, name: c, config: {connector.class: c5000}}",
+		user + "{quotas: {producerByteRate: 5000}}}",
+		user + "{authorization: {type: simple, acls: {resource: {type: topic, name: t5000}, operation: Read}}}}",
+		user + "{authentication: {type: scram-sha-512}}}\n---\n" +
+			"{kind: Secret, metadata: {name: u}, stringData: {password: p5000}}",
+	} {
+		if once, twice := count(mustParse(t, text)), count(mustParse(t, text, "\n"+text)); once != twice {
+			t.Errorf("%s: %s once, %s twice", text, once, twice)
+		}
+		_, err := parse(text, strings.ReplaceAll(text, "5000", "6000"))
+		if !strings.Contains(fmt.Sprint(err), "declared twice with different content") {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
 }

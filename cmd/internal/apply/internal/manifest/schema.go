@@ -21,8 +21,10 @@ func (p *parser) compatibility(n *node) string {
 func (p *parser) registry(n *node) {
 	p.top(n, KindRegistry, "compatibility")
 	level := p.compatibility(p.required(n, "compatibility", "a RegistryConfig"))
-	p.declare(ID{Kind: KindRegistry}, n.at)
-	p.out.Schemas = append(p.out.Schemas, Schema{At: n.at, Compatibility: level})
+	first := p.declare(ID{Kind: KindRegistry}, n.at, level)
+	if first {
+		p.out.Schemas = append(p.out.Schemas, Schema{At: n.at, Compatibility: level})
+	}
 }
 
 func (p *parser) schema(n *node) {
@@ -50,8 +52,10 @@ func (p *parser) schema(n *node) {
 			s.Versions, last = append(s.Versions, v), max(last, v.Label)
 		}
 	}
-	p.declare(ID{KindSchema, s.Subject}, n.at)
-	p.out.Schemas = append(p.out.Schemas, s)
+	first := p.declare(ID{KindSchema, s.Subject}, n.at, s.content())
+	if first {
+		p.out.Schemas = append(p.out.Schemas, s)
+	}
 }
 
 func (p *parser) version(n *node) Version {

@@ -27,8 +27,10 @@ func (p *parser) user(n *node) {
 	}
 	slices.Sort(u.Mechanisms)
 	u.Mechanisms = slices.Compact(u.Mechanisms)
-	p.declare(ID{KindUser, u.Name}, n.at)
-	p.out.Users = append(p.out.Users, u)
+	first := p.declare(ID{KindUser, u.Name}, n.at, u.content())
+	if first {
+		p.out.Users = append(p.out.Users, u)
+	}
 }
 
 var quotaKeys = []string{
@@ -62,8 +64,10 @@ func (p *parser) addQuota(at Pos, e Entity, limits *node, names []string) {
 			}
 		}
 	}
-	p.declare(ID{KindQuota, e.String()}, at)
-	p.out.Quotas = append(p.out.Quotas, q)
+	first := p.declare(ID{KindQuota, e.String()}, at, q.Limits)
+	if first {
+		p.out.Quotas = append(p.out.Quotas, q)
+	}
 }
 
 func (p *parser) role(n *node) {
@@ -72,7 +76,7 @@ func (p *parser) role(n *node) {
 	if n.get("name").str() == acl.RolePrefix || name == "*" {
 		p.fail(n.at, "invalid role name %q", n.get("name").str())
 	}
-	p.declare(ID{KindRole, name}, n.at)
+	earlier := len(p.out.ACLs)
 	for _, item := range list(n.get("members")) {
 		member := p.principal(item)
 		if member != "" && acl.MembershipProblem(acl.Membership("any", member)) != "" {
@@ -83,10 +87,11 @@ func (p *parser) role(n *node) {
 	id := ID{KindACL, acl.RolePrefix + name}
 	p.out.Implied[id] = true
 	if rules := n.get("rules"); rules != nil {
-		viaRole := !p.out.Declares(id)
+		viaRole := !p.out.Declares(id) || p.out.ViaRole[id]
 		p.rules(n.at, id.Name, rules)
 		p.out.ViaRole[id] = viaRole
 	}
+	p.declare(ID{KindRole, name}, n.at, bindingSet(p.out.ACLs[earlier:]))
 }
 
 // acl reads the rules of a principal. Several documents may have rules for the same one.

@@ -119,16 +119,13 @@ func (p *parser) kafkaUser(n *node) {
 	if p.unmanaged(n, ID{KindUser, name}, rules, quota) {
 		return
 	}
+	user, earlier := User{At: n.at, Name: name}, len(p.out.ACLs)
 	switch {
 	case method == "scram-sha-512":
-		p.declare(ID{KindUser, name}, n.at)
-		p.out.Users = append(p.out.Users, User{
-			At: n.at, Name: name, Mechanisms: []string{SHA512}, Password: p.strimziPassword(n, login.get("password")),
-		})
+		user.Mechanisms = []string{SHA512}
+		user.Password = p.strimziPassword(n, login.get("password"))
 	case login.get("password") != nil:
 		p.fail(login.at, "a password needs the type scram-sha-512")
-	default:
-		p.declare(ID{KindUser, name}, n.at) // without a password, but so that pruning covers users
 	}
 	if method == "tls" {
 		p.warn(login.at, "no certificate is issued for %s; keep the existing one, or use 'troupe cert issue'", name)
@@ -137,7 +134,6 @@ func (p *parser) kafkaUser(n *node) {
 		p.warn(template.at, "template has no effect: no Kubernetes Secret is written")
 	}
 	p.out.Implied[rules], p.out.Implied[quota] = true, true
-	p.out.KafkaUsers++
 	if limits := spec.get("quotas"); limits != nil {
 		p.addQuota(limits.at, Entity{User: name}, limits,
 			[]string{"producerByteRate", "consumerByteRate", "requestPercentage", "controllerMutationRate"})
@@ -149,6 +145,16 @@ func (p *parser) kafkaUser(n *node) {
 		for _, rule := range list(authorization.get("acls")) {
 			p.strimziRule(rule, rules.Name)
 		}
+	}
+	// A user without a password is declared too, so that pruning covers users.
+	content := []any{user.content(), bindingSet(p.out.ACLs[earlier:]), spec.get("quotas") != nil}
+	first := p.declare(ID{KindUser, name}, n.at, content)
+	if !first {
+		return
+	}
+	p.out.KafkaUsers++
+	if user.Mechanisms != nil {
+		p.out.Users = append(p.out.Users, user)
 	}
 }
 
@@ -206,10 +212,14 @@ func (p *parser) strimziPassword(user, password *node) Value {
 		return own != "" && namespace != "" && own != namespace
 	})
 	switch {
-	case len(found) > 1:
-		p.fail(found[1].at, "Secret %s is declared twice, first at %v", name, found[0].at)
-	case len(found) == 1:
+	case len(found) > 0:
 		v.Text, v.Missing = p.secretKey(found[0], name, key)
+		for _, other := range found[1:] {
+			text, _ := p.secretKey(other, name, key)
+			if text != v.Text {
+				p.fail(other.at, "Secret %s is declared twice with different content, first at %v", name, found[0].at)
+			}
+		}
 	case p.SecretsDir != "" && filepath.IsLocal(name) && filepath.IsLocal(key):
 		v.Text, v.Missing = p.secretFile(filepath.Join(p.SecretsDir, name, key))
 	default:

@@ -149,13 +149,15 @@ func (p *planner) pruneACLs(wanted map[protocol.ACL]bool, own access) {
 		if ofRole && !covered && prunes[manifest.KindRole] && p.InScope(role) {
 			covered, counted = true, manifest.ID{Kind: manifest.KindRole, Name: role}
 		}
+		needed := own.keeps(a) || a.Principal == p.have.Caller.Principal && a.Permission == protocol.ACLAllow
 		switch {
 		case wanted[a]:
 		case !p.Prune && (declared || p.want.Implied[owner]):
 			left[owner.String()]++
+			p.out.Surplus = p.out.Surplus || p.want.Implied[owner] && !ofRole && !needed
 		case (declared || ofRole) && !covered:
 		case !declared && !p.orphan(owner, covered, ACLNames(a)...):
-		case own.keeps(a) || a.Principal == p.have.Caller.Principal && a.Permission == protocol.ACLAllow:
+		case needed:
 			kept[owner.String()]++
 		default:
 			if !declared && !p.want.Declares(counted) {

@@ -7,35 +7,20 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
 )
 
 const mirrorSource, minISR = "mirror.source", "min.insync.replicas"
 
-// operational are the settings that brokers and tools set in the course of their work.
-var operational = map[manifest.Kind][]string{
-	manifest.KindTopic: {
-		"leader.replication.throttled.replicas", "follower.replication.throttled.replicas", mirrorSource,
-		protocol.SchemasMarker, protocol.SchemasReadOnly,
-	},
-	manifest.KindBroker: {
-		"leader.replication.throttled.rate", "follower.replication.throttled.rate",
-		"replica.alter.log.dirs.io.max.bytes.per.second", "cordoned.log.dirs", config.Maintenance,
-	},
-	manifest.KindCluster: {config.RollbackDetected},
-	manifest.KindGroup:   {config.DeadLettersSetBy},
-}
-
-// Operational reports whether a setting is neither exported nor reset.
-func Operational(kind manifest.Kind, key string) bool { return slices.Contains(operational[kind], key) }
-
+// ignored reports whether a setting stays although the input lacks it.
 func (p *planner) ignored(kind manifest.Kind, key string) bool {
 	// With eligible leader replicas, Kafka sets the cluster's min.insync.replicas itself and refuses to remove it.
 	kafkas := p.have.Level == 0 && kind == manifest.KindCluster && key == minISR
-	return kafkas || Operational(kind, key) || p.Ignore != nil && p.Ignore(key)
+	byDefault := p.have.TiersNewTopics && kind == manifest.KindTopic && key == config.RemoteEnable
+	return kafkas || byDefault || ruleOf(kind, key).Owner != configrules.OwnerUser || p.Ignore != nil && p.Ignore(key)
 }
 
 func (p *planner) settings() {
@@ -49,14 +34,11 @@ func (p *planner) settings() {
 			continue
 		}
 		c := Change{Step: steps[s.Kind], Action: Update, ID: s.ID, At: s.At, Fields: fields, Op: op}
-		if s.Kind != manifest.KindGroup && len(op.Unset) > 0 {
-			c.Confirm, c.Risks = true, []string{"brokers fall back to their own file or the default for " +
-				strings.Join(op.Unset, ", ")}
-		}
-		for _, key := range sortedKeys(op.Set) {
-			if strings.HasPrefix(key, "log.retention.") && op.Set[key].Text != "-1" || key == "log.cleanup.policy" {
-				c.Risks = append(c.Risks, key+" may delete records of all topics that have no value of their own")
-			}
+		c.Risks, c.Confirm = p.risks(s.Kind, op, p.have.Settings[s.ID], p.have.Inherited[s.ID])
+		if s.Kind != manifest.KindGroup && len(op.Unset) > 0 { // their files can differ
+			c.Confirm = true
+			c.Risks = append(c.Risks,
+				"brokers fall back to their own file or the default for "+strings.Join(op.Unset, ", "))
 		}
 		p.add(c)
 	}
@@ -92,6 +74,10 @@ func (p *planner) checkTopicKeys(s manifest.Settings) {
 func (p *planner) compare(id manifest.ID, want manifest.Config, have Config) (op AlterConfig, fields []Field) {
 	for _, key := range sortedKeys(want) {
 		value := want[key]
+		if ruleOf(id.Kind, key).Finding {
+			p.warn(value.At, "%s is ignored, because the brokers set it; remove it from the file", key)
+			continue
+		}
 		now, exists := have[key]
 		if exists && !p.differs(id, key, value, now) {
 			continue

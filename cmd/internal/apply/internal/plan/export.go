@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/acl"
@@ -88,7 +89,7 @@ func (e *exporter) config(id manifest.ID, settings Config) map[string]any {
 	out := map[string]any{}
 	for _, key := range sortedKeys(settings) {
 		switch s := settings[key]; {
-		case Operational(id.Kind, key):
+		case ruleOf(id.Kind, key).Owner != configrules.OwnerUser:
 		case s.Secret || strings.Contains(Masked(id.Kind, key, s.Value), connect.Hidden):
 			out[key] = e.variable(string(id.Kind), id.Name, key)
 		case plainInteger.MatchString(s.Value):

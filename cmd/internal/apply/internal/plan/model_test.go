@@ -91,7 +91,10 @@ func (m *model) applyTopic(c Change) {
 	case CreateTopic:
 		t = Topic{Partitions: max(op.Partitions, 1), Replication: max(op.Replication, 1)}
 		t.Config = altered(c.Kind, nil, AlterConfig{Set: op.Config})
-		t.Inherited = map[string]string{"retention.ms": "1000", "retention.bytes": "-1", "cleanup.policy": "delete"}
+		t.Inherited = map[string]string{
+			"retention.ms": "1000", "retention.bytes": "-1", "cleanup.policy": "delete",
+			"max.message.bytes": "1048588", "iceberg.enable": "false",
+		}
 	case AddPartitions:
 		t.Partitions = op.Total
 	case Replicate:

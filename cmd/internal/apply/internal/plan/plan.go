@@ -48,6 +48,8 @@ type Plan struct {
 	Errors []error
 	// Refusals are reasons not to apply the plan, although it is a true difference.
 	Refusals []error
+	// Surplus says that a KafkaUser has permissions or quotas that its declaration lacks. Only pruning deletes them.
+	Surplus  bool
 	Warnings []string
 	// Unchecked lists the secrets that could not be compared.
 	Unchecked []string

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
 )
 
 // transcript has a line for each change and each message of a plan.
@@ -22,6 +24,9 @@ func transcript(p Plan) string {
 			line += map[bool]string{false: " !", true: " !!"}[c.Confirm]
 		}
 		lines = append(lines, line)
+	}
+	if p.Surplus {
+		lines = append(lines, "surplus")
 	}
 	for _, err := range append(p.Errors, p.Refusals...) {
 		lines = append(lines, "error: "+err.Error())
@@ -44,6 +49,10 @@ var (
 	pruneAll = Options{Prune: true, Scope: func(string) bool { return true }}
 	asOps    = func(s *State) { s.Caller = Caller{Principal: "User:ops", Mechanism: "SCRAM-SHA-256"} }
 )
+
+func backedUp(s *State) {
+	s.Settings[manifest.ID{Kind: manifest.KindCluster}] = Config{"backup.series": {Value: "own"}}
+}
 
 const opsByRole = `
 - {kind: Role, name: admin, members: [ops, other], rules: {allow: alter, cluster: true}}
@@ -102,6 +111,28 @@ update Topic c retention.ms
 update Topic d retention.bytes !
 update Topic a partitions !
 update Topic a replication !`},
+	{name: "risks", have: `
+- {kind: Topic, name: a, config: {max.message.bytes: 8000000}}
+- {kind: Topic, name: b, config: {iceberg.enable: true}}
+- {kind: Topic, name: c, config: {delete.retention.ms: 999999999}}
+- {kind: Topic, name: d, config: {retention.ms: 5000}}
+- {kind: Topic, name: e}`, input: topicsNamed("a b c d") + `
+- {kind: Topic, name: e, config: {max.message.bytes: 5}}
+- {kind: ClusterConfig, config: {log.retention.ms: 5000}}`, want: `update ClusterConfig log.retention.ms !
+update Topic a max.message.bytes !!
+update Topic b iceberg.enable !!
+update Topic c delete.retention.ms
+update Topic d retention.ms
+update Topic e max.message.bytes !`},
+	{name: "the backup series stays", tweak: backedUp, input: "{kind: ClusterConfig}"},
+	{name: "the backup series of an earlier export", tweak: backedUp,
+		input: "{kind: ClusterConfig, config: {backup.series: other}}",
+		want:  "warning: f: line 1: backup.series is ignored"},
+	{name: "tiering by default stays", tweak: func(s *State) { s.TiersNewTopics = true },
+		have: "{kind: Topic, name: t, config: {remote.storage.enable: true}}", input: topicsNamed("t")},
+	{name: "a KafkaUser that lost a rule", have: "{kind: ACL, principal: u, rules: {allow: read, topic: t}}",
+		input: "{apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: u}}",
+		want:  "surplus\nwarning: ACL User:u has 1 binding"},
 	{name: "topics of components", options: pruneAll, tweak: func(s *State) { s.Reserved["audit"] = true },
 		have: topicsNamed("_schemas _x audit connect-configs my_connect_offsets cdc.config cdc.offsets cdc.status " +
 			"app-store-changelog app-x-repartition mm2-offset-syncs.b.internal order-status t"),

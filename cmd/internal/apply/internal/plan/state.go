@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
@@ -17,6 +18,10 @@ type State struct {
 	Open bool
 	// Reserved are the topics that the brokers' settings name. It is nil if those may not be read.
 	Reserved map[string]bool
+	// TiersNewTopics says that the brokers set remote.storage.enable themselves, or may do so.
+	TiersNewTopics bool
+	// Inherited has the values that the resources in Settings have without their own, as far as they are known.
+	Inherited map[manifest.ID]configrules.Values
 
 	Topics     map[string]Topic
 	Settings   map[manifest.ID]Config
@@ -59,12 +64,9 @@ type Topic struct {
 	Before int
 	// Config has the topic's own settings. It is nil if they were not read.
 	Config Config
-	// Inherited has the values of RetentionKeys that apply without the topic's own, as far as they are known.
-	Inherited map[string]string
+	// Inherited has the values that apply without the topic's own, as far as they are known.
+	Inherited configrules.Values
 }
-
-// RetentionKeys are the topic settings that decide when records are deleted.
-var RetentionKeys = []string{"cleanup.policy", "retention.bytes", "retention.ms"}
 
 // Credential is a user's credential for one mechanism.
 type Credential struct {

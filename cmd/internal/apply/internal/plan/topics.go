@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -22,8 +21,8 @@ func (p *planner) topics() {
 	absent := map[string]bool{}
 	for _, t := range p.want.Topics {
 		now, exists := p.have.Topics[t.Name]
-		if factor := cmp.Or(t.Replication, now.Replication); factor > 0 && t.Config[minISR].Text != "" &&
-			limit(t.Config[minISR].Text) > int64(factor) {
+		inSync, _ := strconv.Atoi(t.Config[minISR].Text)
+		if factor := cmp.Or(t.Replication, now.Replication); factor > 0 && inSync > factor {
 			p.warn(t.Config[minISR].At, "topic %s has fewer replicas than its %s", t.Name, minISR)
 		}
 		switch key := strings.ReplaceAll(t.Name, ".", "_"); {
@@ -64,7 +63,7 @@ func (p *planner) updateTopic(t manifest.Topic, now Topic) {
 	}
 	if op, fields := p.compare(topicID(t.Name), t.Config, now.Config); len(fields) > 0 {
 		c := change(stepTopicConfigs, op, fields)
-		c.Risks, c.Confirm = retentionRisks(now, op)
+		c.Risks, c.Confirm = p.risks(manifest.KindTopic, op, now.Config, now.Inherited)
 		p.add(c)
 	}
 	switch {
@@ -125,50 +124,6 @@ func (t Topic) effective(key string) string {
 		return own.Value
 	}
 	return t.Inherited[key]
-}
-
-// retentionRisks says how op deletes records, and whether it does so by a key that the input does not mention.
-func retentionRisks(now Topic, op AlterConfig) (risks []string, implicit bool) {
-	unset := map[string]bool{}
-	for _, key := range op.Unset {
-		unset[key] = true
-	}
-	for _, key := range RetentionKeys {
-		value, set := op.Set[key]
-		before, after := now.effective(key), value.Text
-		if unset[key] {
-			after = now.Inherited[key]
-		} else if !set || value.Secret {
-			continue
-		}
-		gains := func(policy string) bool {
-			return strings.Contains(after, policy) && !strings.Contains(before, policy)
-		}
-		switch {
-		case unset[key] && after == "":
-			risks = append(risks, key+" falls back to the brokers' value, which is unknown and may delete records")
-		case key != "cleanup.policy" && limit(after) < limit(before):
-			risks = append(risks,
-				fmt.Sprintf("%s falls from %s to %s, which deletes older records", key, before, after))
-		case gains("delete"):
-			risks = append(risks, "cleanup.policy becomes "+after+", which deletes records beyond the retention")
-		case gains("compact"):
-			risks = append(risks, "cleanup.policy becomes "+after+", which deletes all but the last record of each key")
-		default:
-			continue
-		}
-		implicit = implicit || unset[key]
-	}
-	return risks, implicit
-}
-
-// limit reads a retention, which is unlimited if negative. An unknown one is 0.
-func limit(text string) int64 {
-	n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
-	if n < 0 {
-		return math.MaxInt64
-	}
-	return n
 }
 
 func (p *planner) absentTopic(t manifest.Topic, now Topic) {

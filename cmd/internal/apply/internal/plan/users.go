@@ -122,6 +122,7 @@ func (p *planner) quotas() {
 			c.Step, c.Action, p.pruned[c.ID] = stepDeleteQuotas, Delete, true
 			p.add(c)
 		} else if !p.Prune && p.want.Implied[c.ID] && !p.want.Declares(c.ID) {
+			p.out.Surplus = true
 			p.warn(manifest.Pos{}, "%v is not in its KafkaUser; --prune deletes it", c.ID)
 		}
 	}

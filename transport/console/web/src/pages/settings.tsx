@@ -71,10 +71,6 @@ function Value({ name, value }: { name: string; value: string | null }) {
   );
 }
 
-/** -1 is unlimited. */
-const retainsMore = (old: string | null, value: string) =>
-  value === "-1" || (Number(old ?? -1) >= 0 && Number(value) > Number(old));
-
 function Change({ owner, setting, unset }: { owner: Owner; setting: Setting; unset?: boolean }) {
   const { key } = setting;
   const [text, setText] = useState(setting.value ?? "");
@@ -86,16 +82,14 @@ function Change({ owner, setting, unset }: { owner: Owner; setting: Setting; uns
       submit="Apply"
       done={`Changed ${key}`}
       cli={[...owner.cli, ...(unset ? ["--unset", key] : ["--set", `${key}=${value}`])]}
-      run={(dry_run) => api("PATCH", withQuery(owner.change, { dry_run }), { configs })}
-      plan={() => (
+      run={(dry_run) => api<Schemas["AdminChange"][]>("PATCH", withQuery(owner.change, { dry_run }), { configs })}
+      plan={([change]) => (
         <>
           <p>
             <Value name={key} value={setting.value} /> →{" "}
             {unset ? "the broker's default" : <Value name={key} value={value} />}
           </p>
-          {/retention|cleanup/.test(key) && (unset || !retainsMore(setting.value, value)) && (
-            <Notice tone="warn">Records that the new value does not retain are deleted permanently.</Notice>
-          )}
+          {change?.risk && <Notice tone="warn">{change.risk}.</Notice>}
         </>
       )}
     >
@@ -140,6 +134,7 @@ export function Settings(owner: Owner) {
                 cell: (s) => (
                   <>
                     <b>{s.key}</b> {s.no_effect && <Badge>no effect</Badge>}
+                    {s.owner && <Badge>managed by {s.owner}</Badge>}
                     <p class="muted">
                       <small>{s.doc?.replace(markup, " ")}</small>
                     </p>
