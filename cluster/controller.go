@@ -83,6 +83,8 @@ type Config struct {
 	Reports func() map[protocol.NodeID]placement.Report
 	// Restore is what the cluster begins with if this node founds it; nil: it begins empty.
 	Restore *protocol.Restore
+	// RestoredRecords reads this node's copy of the catalog of tiered storage, and does not block. It may be nil.
+	RestoredRecords func(topic protocol.TopicID, partitions int32) protocol.RestoredRecords
 }
 
 // NewController describes the controller actor of a node.

@@ -137,7 +137,7 @@ func (d *decider) now() controller.Now {
 		Wall: d.ctx.Now(), Rand: d.ctx.Rand, Static: d.cfg.Static, Self: d.cfg.Node, Mutations: d.mutations, Mono: mono,
 		Alive: func(n protocol.NodeID) bool { return d.sessions.alive(mono, n) },
 		Full:  d.balancer.full, Busy: d.balancer.busy, Reports: d.cfg.Reports, Spending: &d.spending,
-		ProducerIDFloor: d.producerIDFloor, Restore: d.cfg.Restore,
+		ProducerIDFloor: d.producerIDFloor, Restore: d.cfg.Restore, RestoredRecords: d.cfg.RestoredRecords,
 	}
 	if !d.cfg.Replicas.IsZero() {
 		now.Logs = d.surveyor.logs

@@ -3,6 +3,7 @@ package cluster
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -27,7 +28,7 @@ func hosting(self protocol.NodeID, static []protocol.ConfigEntry, from, to *imag
 		}
 	}
 	if slices.Contains(d.BrokerConfigs, "") || slices.Contains(d.BrokerConfigs, image.BrokerResource(self)) ||
-		slices.Contains(d.BrokerConfigs, image.AgreedResource) {
+		slices.Contains(d.BrokerConfigs, image.AgreedResource) || slices.ContainsFunc(d.BrokerConfigs, image.IsNotes) {
 		to.EachTopic(func(t *image.Topic) bool { h.reconfigured(t); return true })
 	}
 	slices.SortFunc(h.out.Host, func(a, b protocol.HostedPartition) int {
@@ -91,7 +92,7 @@ func (h *hoster) partition(tp protocol.TopicPartition) {
 		return
 	}
 	if h.topic != t.ID {
-		h.topic, h.config = t.ID, resolve(h.now, t)
+		h.topic, h.config = t.ID, resolve(h.to, h.now, t)
 	}
 	possibleLoss := p.PossibleLossEpoch()
 	if h.to.Term().ID == 0 {
@@ -141,7 +142,7 @@ func (h *hoster) dropDeleted(topics []*image.Topic) {
 
 // reconfigured adds a topic's partitions if its resolved configuration is another one now.
 func (h *hoster) reconfigured(t *image.Topic) {
-	if before, ok := h.from.TopicByID(t.ID); ok && resolve(h.old, before) == resolve(h.now, t) {
+	if before, ok := h.from.TopicByID(t.ID); ok && resolve(h.from, h.old, before) == resolve(h.to, h.now, t) {
 		return
 	}
 	t.EachPartition(func(n int32, _ *image.Partition) bool {
@@ -151,9 +152,21 @@ func (h *hoster) reconfigured(t *image.Topic) {
 }
 
 // resolve is the configuration of a topic's logs. Settings were checked when they entered the log.
-func resolve(v config.Values, t *image.Topic) protocol.LogConfig {
+func resolve(img *image.Image, v config.Values, t *image.Topic) protocol.LogConfig {
 	c, err := config.InForce(v, t.Config)
 	invariant.Check(err == nil, "the settings of topic %q, checked when they were made, do not resolve: %v", t.Name, err)
+	switch {
+	case !c.Remote.Enabled:
+	case controller.IsSecret(img, v.Static, t.Name):
+		// What is uploaded stays readable, and what is local stays local, so that tiering can end without a loss.
+		c.Remote = protocol.RemoteConfig{Enabled: true, CopyDisabled: true, Secret: true, LocalTime: -1, LocalBytes: -1}
+	case controller.SettingsOf(img, t).TieredByRestore():
+		// As on the original, the settings of tiered storage have no effect.
+		c.Remote = protocol.RemoteConfig{Enabled: true, LocalTime: -1, LocalBytes: -1}
+		if c.Compact { // only remote compaction removes tombstones
+			c.Remote.LocalTime = max(c.DeleteRetention, time.Second)
+		}
+	}
 	c.Remote.Generation = t.RemoteGeneration
 	if detected, _ := config.Find(v.Default, config.RollbackDetected); detected != "" {
 		// The lost changes may have raised these settings.

@@ -228,6 +228,9 @@ func partitionProblems(table *Table) (problems []RemoteProblem) {
 		if r == nil || r.Head == nil || !h.View().Leader {
 			return true
 		}
+		if kind, reason := secretProblem(h.View(), r.Head); kind != "" {
+			add(kind, 0, "%s", reason)
+		}
 		for _, e := range r.Head.Extents {
 			if e.IsLost() {
 				add(bucket.Lost, e.Uploaded, "offsets %d to %d are in neither tier", e.Base, e.End-1)
@@ -240,4 +243,19 @@ func partitionProblems(table *Table) (problems []RemoteProblem) {
 		return true
 	})
 	return problems
+}
+
+// secretProblem returns that of a tiered partition whose topic is secret. The kind is empty if there is none.
+func secretProblem(v *View, h *tiering.Head) (_ bucket.Kind, reason string) {
+	const exposed = "the topic is secret, but the object store has its offsets %d to %d in clear; %s"
+	switch {
+	case !v.Config.Remote.Secret:
+	case h.Start < min(h.End, v.LocalStartOffset()):
+		return bucket.Exposed, fmt.Sprintf(exposed, h.Start, h.End-1, "some of them are only there")
+	case h.Start < h.End:
+		return bucket.Exposed, fmt.Sprintf(exposed, h.Start, h.End-1, "all of them are also on local disk")
+	case h.Restored.ID == "":
+		return bucket.Secret, "the topic is secret, so its records stay on local disk despite remote.storage.enable"
+	}
+	return "", ""
 }

@@ -34,5 +34,24 @@ func (r *RemoteStorage) Borrowed(tp protocol.TopicPartition) (b Borrowed) {
 	return b
 }
 
+// RestoredRecords says whether a topic has records from a backup, as far as this node has read the catalog.
+func (r *RemoteStorage) RestoredRecords(topic protocol.TopicID, partitions int32) protocol.RestoredRecords {
+	state := r.catalog.State()
+	if state.Catalog == nil && !state.Unused {
+		return protocol.RestoredUnknown
+	}
+	found := protocol.RestoredNever
+	for n := range partitions {
+		switch h := state.Catalog.Head(protocol.TopicPartition{Topic: topic, Partition: n}); {
+		case h == nil || h.Restored.ID == "":
+		case h.Start < h.Restored.End:
+			return protocol.RestoredPresent
+		default:
+			found = protocol.RestoredExpired
+		}
+	}
+	return found
+}
+
 // Refresh has the catalog read soon.
 func (r *RemoteStorage) Refresh() { r.catalog.Refresh(r.system) }

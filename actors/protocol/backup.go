@@ -103,7 +103,22 @@ type RestoredTopic struct {
 	Config            []ConfigEntry
 	// Local says that its records are written again. Otherwise it is tiered, and begins with those in the backup.
 	Local bool
+	// Secret says that the original was a secret topic.
+	Secret bool
+	// Inherited are the keys in Config that an earlier restore has kept of its original brokers' defaults.
+	Inherited []string
 }
+
+// RestoredRecords says whether tiered storage has records of a topic that came from a backup.
+type RestoredRecords int8
+
+// That of a topic is the highest of its partitions.
+const (
+	RestoredUnknown RestoredRecords = iota // the catalog has not been read
+	RestoredNever
+	RestoredExpired
+	RestoredPresent
+)
 
 // Refused implements actors.Refusable.
 func (m *BeginRestore) Refused(why actors.Refusal) (actors.PID, any) {

@@ -30,6 +30,8 @@ type Registration struct {
 	Seen MetadataSeen
 	// Empty says that its log directories have never held a partition.
 	Empty bool
+	// SecretTopics are those that its settings name.
+	SecretTopics []string
 }
 
 // RegisterBroker asks the controller to take a broker into the cluster. It may be asked again and again: an incarnation is registered once.

@@ -11,6 +11,8 @@ import (
 type RemoteConfig struct {
 	Enabled      bool // remote.storage.enable
 	CopyDisabled bool // remote.log.copy.disable
+	// Secret says that CopyDisabled is set because the topic is secret.
+	Secret bool
 	// Generation counts how often tiered storage was disabled for the topic. Remote data of an earlier one is deleted.
 	Generation int32
 	// LocalTime and LocalBytes are local.retention.ms and local.retention.bytes, with -2 resolved. -1 is unlimited.

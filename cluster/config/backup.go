@@ -36,9 +36,9 @@ var brokerBackupKeys = []Key{
 	{Name: BackupSeries, Type: String, Default: "", Update: ClusterWide, Enforced: true,
 		Doc: "Set by the cluster to its backup series and URL; while the store lacks that series, health checks fail " +
 			"until you delete this setting."},
-	{Name: "backup.secret.topics", Type: List, Default: "", Enforced: true,
-		Doc: "Topics whose records a backup encrypts, beside Connect's config topic; a restore gives them " +
-			"new offsets."},
+	{Name: SecretTopics, Type: List, Default: "", Enforced: true,
+		Doc: "Secret topics, beside Connect's config topic: a backup encrypts their records, tiered storage and " +
+			"Iceberg tables never get them, and a restore gives them new offsets."},
 	{Name: "backup.offsets.topics", Type: List, Default: "", Enforced: true,
 		Doc: "Topics with the positions of source connectors, beside Connect's offset topic; a restore point never " +
 			"has them ahead of the data, and a restore gives them new offsets."},

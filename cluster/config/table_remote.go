@@ -28,8 +28,8 @@ var brokerRemoteKeys = []Key{
 	{Name: "remote.storage.cache.bytes", Type: Long, Default: gib, Valid: atLeast(mib), Enforced: true,
 		Doc: "Size of the disk cache for downloaded records in the first log directory, in bytes."},
 	{Name: "remote.storage.new.topics", Type: Boolean, Default: "false", Enforced: true,
-		Doc: "Whether new topics, except internal ones, get remote.storage.enable=true unless they set it, and a " +
-			"non-incremental AlterConfigs that omits that key keeps it; requires remote.storage.url."},
+		Doc: "Whether new topics, except internal and secret ones, get remote.storage.enable=true unless they set " +
+			"it, and a non-incremental AlterConfigs that omits that key keeps it; requires remote.storage.url."},
 	{Name: "remote.log.storage.system.enable", Type: Boolean, Default: "false", Enforced: true,
 		Doc: "Not needed, because remote.storage.url alone turns tiered storage on; an explicit false together with " +
 			"that URL stops the start."},

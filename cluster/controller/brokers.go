@@ -40,6 +40,7 @@ func register(img *image.Image, now *Now, r *protocol.Registration, fenced bool)
 		Node: r.Node, Incarnation: r.Incarnation, Rack: r.Rack, Fenced: fenced, Listeners: r.Listeners, Member: r.Member, Peer: r.Peer,
 		Build: r.Build, Level: r.Level,
 	})
+	out = append(out, noteSecretTopics(img, r)...)
 	before, ok := img.Node(r.Node)
 	next, _ := img.Apply(img.MetadataOffset+1, out)
 	proven := ok && r.ShutDownBy != [16]byte{} && r.ShutDownBy == before.Incarnation

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -37,6 +36,7 @@ func (d *decider) alterConfigs(c *protocol.AlterConfigs) *protocol.ConfigsAltere
 			d.add(records...)
 		}
 	}
+	d.records = withNewDefaults(d.img, d.records)
 	if slices.ContainsFunc(d.records, elective) {
 		d.records = withSettled(d.img, d.now, d.records)
 	}
@@ -68,14 +68,14 @@ func (d *decider) alterResource(r protocol.AlterResource, replace bool) ([]image
 			return nil, f
 		}
 	}
+	if r.Type == protocol.ResourceTopic {
+		return d.alterTopic(r, will)
+	}
 	if f := d.checkSettings(r, has, will); f.Failed() {
 		return nil, f
 	}
-	records := append(difference(r, has, will), d.endRemoteGeneration(r, has, will)...)
-	if f = checkLevel(d.img, records...); !f.Failed() && r.Type == protocol.ResourceTopic {
-		d.claimTable(r.Name, will)
-	}
-	return records, f
+	records := difference(r, has, will)
+	return records, checkLevel(d.img, records...)
 }
 
 // keptOnReplace reports whether a non-incremental AlterConfigs keeps a setting that it omits, because the client need
@@ -124,7 +124,7 @@ func (d *decider) settingsOf(r protocol.AlterResource) ([]protocol.ConfigEntry, 
 		if !ok {
 			return nil, fault(protocol.UnknownTopicOrPartition, "The topic '"+r.Name+"' does not exist.")
 		}
-		return t.Config, protocol.Fault{}
+		return SettingsOf(d.img, t).Own, protocol.Fault{}
 	case protocol.ResourceBroker:
 		if r.Name == "" {
 			return d.img.DefaultBrokerConfig(), protocol.Fault{}
@@ -220,12 +220,8 @@ func keyOf(kind protocol.ResourceType, name string) (*config.Key, bool) {
 // min.insync.replicas than the controller's a leader commits without those who stay eligible. Source: ConfigurationControlManager.isDisallowedBrokerMinIsrTransition.
 var commitKeys = []string{"log.durability", "min.insync.replicas"}
 
-// checkSettings checks what the resource would have.
+// checkSettings checks what a resource other than a topic would have.
 func (d *decider) checkSettings(r protocol.AlterResource, has, will []protocol.ConfigEntry) protocol.Fault {
-	if r.Type == protocol.ResourceTopic {
-		return cmp.Or(d.checkTopicSettings(will), d.checkSchemasTopic(r.Name, has, will),
-			d.checkTiering(r.Name, has, will), d.checkIceberg(r.Name, has, will))
-	}
 	if r.Type == protocol.ResourceMetrics {
 		if err := config.ValidateClientMetrics(will); err != nil {
 			return fault(protocol.InvalidConfig, err.Error())

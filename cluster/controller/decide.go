@@ -39,6 +39,8 @@ type Now struct {
 	ProducerIDFloor protocol.ProducerID
 	// Restore is what a cluster begins with if this controller founds it; nil: it begins empty.
 	Restore *protocol.Restore
+	// RestoredRecords reads this node's copy of the catalog of tiered storage, and does not block. It may be nil.
+	RestoredRecords func(topic protocol.TopicID, partitions int32) protocol.RestoredRecords
 }
 
 func (n *Now) alive(node protocol.NodeID) bool {

@@ -154,6 +154,10 @@ func (t *teller) move(r *image.PartitionChanged) {
 }
 
 func (t *teller) config(r *image.ConfigChanged) {
+	if r.Resource == protocol.ResourceBroker && image.IsNotes(r.Name) {
+		t.note(r)
+		return
+	}
 	if r.Resource == protocol.ResourceBroker && r.Name == image.AgreedResource && len(t.img.AgreedConfig()) == 0 {
 		return // the values in force are recorded for the first time
 	}
@@ -185,6 +189,20 @@ func (t *teller) before(r *image.ConfigChanged) []protocol.ConfigEntry {
 	d := &decider{img: t.img}
 	has, _ := d.settingsOf(protocol.AlterResource{Type: r.Resource, Name: r.Name})
 	return has
+}
+
+// note reports a change of remote.storage.enable that only the notes of a restored topic record.
+func (t *teller) note(r *image.ConfigChanged) {
+	if r.Key != noteHistory || r.Null || len(t.created) > 0 {
+		return
+	}
+	for topic := range t.img.EachTopic {
+		if image.RestoreResource(topic.ID) == r.Name {
+			t.add("setting changed; the restored topic keeps its records in the object store",
+				slog.String("name", topic.Name), slog.String("key", config.RemoteEnable), slog.String("value", r.Value))
+			return
+		}
+	}
 }
 
 // shownValue hides what is sensitive, and what nobody knows.

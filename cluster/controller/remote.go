@@ -27,10 +27,11 @@ func staysLocal(topic string) bool {
 // withDefaultTiering applies remote.storage.new.topics to the sorted settings of a new topic.
 func (d *decider) withDefaultTiering(topic string, settings []protocol.ConfigEntry) []protocol.ConfigEntry {
 	if _, set := config.Find(settings, config.RemoteEnable); set || staysLocal(topic) ||
-		d.img.Level() < image.LevelTiering || !d.defaults().Bool(config.RemoteNewTopics) {
+		d.img.Level() < image.LevelTiering || !d.defaults().Bool(config.RemoteNewTopics) ||
+		IsSecret(d.img, d.now.Static, topic) {
 		return settings
 	}
-	return config.Sort(append(slices.Clone(settings), protocol.ConfigEntry{Key: config.RemoteEnable, Value: "true"}))
+	return withValue(settings, config.RemoteEnable, "true")
 }
 
 // checkTiering checks a change of a topic's settings from has to will.
@@ -52,15 +53,6 @@ func (d *decider) checkTiering(topic string, has, will []protocol.ConfigEntry) p
 		return fault(protocol.InvalidConfig, err.Error())
 	}
 	return protocol.Fault{}
-}
-
-// endRemoteGeneration returns the record that gives up a topic's remote data, if a change turns tiered storage off.
-func (d *decider) endRemoteGeneration(r protocol.AlterResource, has, will []protocol.ConfigEntry) []image.Record {
-	if r.Type != protocol.ResourceTopic || !config.IsTiered(has) || config.IsTiered(will) {
-		return nil
-	}
-	t, _ := d.img.Topic(r.Name) // settingsOf has found it
-	return []image.Record{&image.RemoteGenerationSet{Topic: t.ID, Generation: t.RemoteGeneration + 1}}
 }
 
 // noteRemoteStore decides NoteRemoteStore. A refused command changes nothing.

@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -19,17 +19,12 @@ const (
 	restoreWarningsMax = 20
 )
 
-// keptDefaults are the topic settings whose other value would delete or change records. A restored topic keeps the
-// value that it had, also if that was a default of the brokers.
-var keptDefaults = []string{
-	"cleanup.policy", "delete.retention.ms", "max.message.bytes", "message.timestamp.type", "min.compaction.lag.ms",
-	"retention.bytes", "retention.ms",
-}
-
 // RestoreDefaults returns BeginRestore.Defaults for brokers with some settings.
 func RestoreDefaults(v config.Values) (out []protocol.ConfigEntry) {
-	for _, e := range config.DescribeTopic(v, nil, keptDefaults) {
-		out = append(out, protocol.ConfigEntry{Key: e.Name, Value: e.Value})
+	for _, e := range config.DescribeTopic(v, nil, nil) {
+		if configrules.Topic(e.Name).Restored {
+			out = append(out, protocol.ConfigEntry{Key: e.Name, Value: e.Value})
+		}
 	}
 	return out
 }
@@ -42,8 +37,7 @@ func Restorable(r image.Record) bool {
 		return true
 	case *image.ConfigChanged:
 		return r.Resource == protocol.ResourceGroup || r.Resource == protocol.ResourceMetrics ||
-			r.Resource == protocol.ResourceBroker && r.Name == "" && r.Key != config.RollbackDetected &&
-				r.Key != config.BackupSeries
+			r.Resource == protocol.ResourceBroker && r.Name == "" && !configrules.Cluster(r.Key).Finding
 	}
 	return false
 }
@@ -78,9 +72,8 @@ func (d *decider) beginRestore(c *protocol.BeginRestore) (f protocol.Fault) {
 		if t.ID.IsZero() {
 			t.ID = d.newTopicID()
 		}
-		t.Config = restoredSettings(t, r.OfCluster(), c.Defaults, defaults)
 		if f = names.check(t.Name); !f.Failed() {
-			f = d.restoreTopic(t, epoch)
+			f = d.restoreTopic(t, d.restoredSettings(t, c.Defaults, defaults), epoch)
 		}
 		if f.Failed() {
 			return f
@@ -138,32 +131,34 @@ func (d *decider) restoreCluster(c *protocol.BeginRestore) protocol.Fault {
 	return protocol.Fault{}
 }
 
-// restoredSettings gives a topic that is restored by itself no Iceberg table: that belongs to the original's topic ID.
-func restoredSettings(
-	t protocol.RestoredTopic, ofCluster bool, inherited, defaults []protocol.ConfigEntry,
-) []protocol.ConfigEntry {
-	settings := slices.DeleteFunc(slices.Clone(t.Config), func(e protocol.ConfigEntry) bool {
-		switch e.Key {
-		case config.RemoteEnable, "leader.replication.throttled.replicas", "follower.replication.throttled.replicas":
-			return true
-		}
-		return t.Local && e.Key == record.MirrorSource || !ofCluster && strings.HasPrefix(e.Key, config.IcebergPrefix)
-	})
-	for _, e := range inherited {
-		_, own := config.Find(t.Config, e.Key)
-		if now, known := config.Find(defaults, e.Key); known && !own && now != e.Value {
-			settings = append(settings, e)
+// restoredSettings returns those of the original, but for what refers to its replicas or offsets. was and now are the
+// defaults of the original brokers and of these.
+func (d *decider) restoredSettings(t protocol.RestoredTopic, was, now []protocol.ConfigEntry) TopicSettings {
+	s := TopicSettings{restored: true, secret: t.Secret && !IsSecret(d.img, d.now.Static, t.Name)}
+	all := config.Sort(slices.Clone(t.Config))
+	_, tableTaken := d.tableOwners()[config.IcebergTableName(t.Name, all)]
+	for _, e := range all {
+		switch {
+		case configrules.Topic(e.Key).Owner == configrules.OwnerReassignment:
+		case t.Local && e.Key == record.MirrorSource, tableTaken && e.Key == config.IcebergEnable:
+		case slices.Contains(t.Inherited, e.Key):
+			was = withValue(was, e.Key, e.Value)
+		default:
+			s.Own = append(s.Own, e)
 		}
 	}
-	if !t.Local {
-		settings = append(settings, protocol.ConfigEntry{Key: config.RemoteEnable, Value: "true"})
+	for _, e := range was {
+		if value, known := config.Find(now, e.Key); known && value != e.Value {
+			s.inherited = append(s.inherited, e)
+		}
 	}
-	return config.Sort(settings)
+	s.history = !t.Local && !config.IsTiered(s.Own)
+	return s
 }
 
 // restoreTopic accepts every setting that the brokers can apply, because the original has accepted them.
-func (d *decider) restoreTopic(t protocol.RestoredTopic, epoch protocol.LeaderEpoch) protocol.Fault {
-	_, err := config.InForce(d.values(), t.Config)
+func (d *decider) restoreTopic(t protocol.RestoredTopic, s TopicSettings, epoch protocol.LeaderEpoch) protocol.Fault {
+	_, err := config.InForce(d.values(), s.stored())
 	switch _, taken := d.img.TopicByID(t.ID); {
 	case err != nil:
 		return fault(protocol.InvalidConfig, "Topic "+t.Name+": "+err.Error())
@@ -179,7 +174,10 @@ func (d *decider) restoreTopic(t protocol.RestoredTopic, epoch protocol.LeaderEp
 	if factor < int(t.ReplicationFactor) {
 		d.add(&image.ReplicasWanted{Topic: t.ID, Factor: t.ReplicationFactor})
 	}
-	d.add(difference(protocol.AlterResource{Type: protocol.ResourceTopic, Name: t.Name}, nil, t.Config)...)
+	d.add(s.records(d.img, &image.Topic{Name: t.Name, ID: t.ID})...)
+	if t.Local && config.IsTiered(s.Own) { // in generation 0, its leaders would wait for records from the backup
+		d.add(&image.RemoteGenerationSet{Topic: t.ID, Generation: 1})
+	}
 	first := len(d.records)
 	d.addPartitions(replicas, 0)
 	for _, r := range d.records[first:] {

@@ -58,6 +58,7 @@ func (d *decider) deleteTopic(c *protocol.DeleteTopics, ref protocol.TopicRef, r
 		deleted[t.ID] = true
 		if row.Fault = d.mutate(c.By, c.Strict, int(t.NumPartitions())); !row.Failed() {
 			d.add(&image.TopicDeleted{ID: t.ID})
+			d.add(replaceConfig(image.RestoreResource(t.ID), d.img.RestoreNotes(t.ID), nil)...)
 		}
 	}
 }

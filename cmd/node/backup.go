@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/controller"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cmd/internal/restore"
 	"github.com/troupe-broker/troupe/group/txn"
@@ -29,7 +29,7 @@ func (n *Node) startBackups() (err error) {
 	n.restorer, err = restore.Start(n.system, restore.Config{
 		Node: n.id.node, Settings: s, Images: n.images, Stores: n.stores, Remote: n.remote, Table: n.table,
 		Groups: n.groups, Controller: n.controller, Reach: n.reach, Joined: n.joined.Load, Failed: n.fail,
-		Kind: topicKinds(s),
+		Secret: n.IsSecretTopic,
 	})
 	if err != nil || !s.Bool(config.BackupEnable) {
 		return err
@@ -37,9 +37,9 @@ func (n *Node) startBackups() (err error) {
 	c := backup.Config{
 		Node: n.id.node, Table: n.table, URL: s.BackupURL(), Keys: s.BackupKeys(), Limits: n.remoteLimits(),
 		Interval: s.Duration("backup.interval.ms"), Retention: s.Duration("backup.retention.ms"),
-		Metadata: n.backupMetadata, Kind: topicKinds(s), Reads: restore.Reads, Committing: txn.Committing,
-		Remember: n.rememberSeries,
-		Reach:    func(node protocol.NodeID) actors.PID { return n.reach(node, protocol.BackupsRouter) },
+		Metadata: n.backupMetadata, Kind: n.topicKinds(), Reads: restore.Reads, Committing: txn.Committing,
+		Remember: n.rememberSeries, Secret: n.IsSecretTopic,
+		Reach: func(node protocol.NodeID) actors.PID { return n.reach(node, protocol.BackupsRouter) },
 		Uploads: func() (int, int64) {
 			u := n.remoteUploads()
 			return u.Uploads, u.Rate
@@ -72,19 +72,22 @@ func (n *Node) reach(node protocol.NodeID, router string) actors.PID {
 	return n.links.Router(node, router)
 }
 
+// IsSecretTopic reports whether a topic's records must not reach an object store in clear.
+func (n *Node) IsSecretTopic(topic string) bool {
+	return controller.IsSecret(n.images.Load(), n.settings.Values().Static, topic)
+}
+
 // topicKinds knows Connect's topics by their default names too, because its workers may run elsewhere.
-func topicKinds(s *config.Broker) func(string) backup.Kind {
+func (n *Node) topicKinds() func(string) backup.Kind {
+	s := n.settings
 	worker, _ := s.Worker()
-	secret := slices.Concat(s.List("backup.secret.topics"), []string{"connect-configs", worker["config.storage.topic"]})
 	offsets := slices.Concat(s.List("backup.offsets.topics"),
 		[]string{protocol.OffsetsTopic, "connect-offsets", worker["offset.storage.topic"]})
 	return func(topic string) backup.Kind {
 		switch {
 		case slices.Contains(offsets, topic):
 			return backup.Positions
-		case slices.ContainsFunc(secret, func(name string) bool {
-			return topic == name || name != "" && strings.HasPrefix(topic, name+restore.SecretSuffix)
-		}):
+		case n.IsSecretTopic(topic):
 			return backup.Secret
 		case topic == protocol.SchemasTopic:
 			return backup.Schemas

@@ -394,6 +394,9 @@ func (n *Node) controllerConfig() cluster.Config {
 		Clean:   n.intact, Incarnation: n.self.Incarnation, Peer: n.self.Reached, Join: n.metadata.meta.Joined,
 		Audit: n.audit.sink, Build: n.config.Version, Level: image.SupportedLevel(n.settings.Bool("unstable.feature.versions.enable")),
 	}
+	if n.remote != nil {
+		c.RestoredRecords = n.remote.RestoredRecords
+	}
 	if r := n.config.Restore; r != nil && r.ID != "" {
 		c.Restore = r
 	}

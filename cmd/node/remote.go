@@ -157,6 +157,9 @@ func (n *Node) unwrittenTable(t *image.Topic) protocol.TableStatus {
 		Name: config.IcebergTableName(t.Name, t.Config), State: protocol.TableStopped, Lag: -1,
 	}
 	switch {
+	case n.IsSecretTopic(t.Name):
+		s.Problem = "the topic is secret, so no rows are written; any earlier rows are in the table's store in clear"
+		s.Advice = "set iceberg.enable=false; if the table exists, delete its files and rotate the secrets"
 	case n.config.Tables != nil:
 		s.State = protocol.TableStarting
 	case !n.settings.HasIceberg():

@@ -45,6 +45,8 @@ type Partition struct {
 	Bytes int64
 	// Aborts is the number of transactions that are open at End, and that a restore aborts.
 	Aborts int
+	// Encrypted says that the topic was secret.
+	Encrypted bool
 }
 
 func (p *Point) load(sequence int64, done func(error)) {
@@ -62,7 +64,7 @@ func (p *Point) load(sequence int64, done func(error)) {
 		p.NextProducerID, p.LeaderEpoch = protocol.ProducerID(c.Point.NextProducerID), c.Point.LeaderEpoch
 		p.byTopic = map[string][]Partition{}
 		for _, l := range c.Logs() {
-			at := Partition{l.Partition, l.Topic, l.Kind, l.Start, c.Cut(l).End, l.Bytes(), 0}
+			at := Partition{l.Partition, l.Topic, l.Kind, l.Start, c.Cut(l).End, l.Bytes(), 0, l.Key != ""}
 			for _, t := range c.Cut(l).Open {
 				if !t.Commit {
 					at.Aborts++

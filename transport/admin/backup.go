@@ -32,6 +32,7 @@ type BackupReport struct {
 	Pins      []BackupPin `json:"pins" nullable:"false"`
 	Failure   string      `json:"last_failure,omitempty" doc:"why the last attempt has made no restore point"`
 	Problems  []string    `json:"problems" nullable:"false" doc:"empty if the backup is healthy or off"`
+	Warning   string      `json:"warning,omitempty" doc:"names the secret topics that restore points have in clear"`
 
 	Restores []backup.Progress `json:"restores" nullable:"false" doc:"in the order of their starts"`
 
@@ -147,6 +148,7 @@ func mergeBackup(responses []*backupResponse) BackupReport {
 			off = append(off, b.node)
 		}
 		known = append(known, b)
+		r.Warning = cmp.Or(r.Warning, b.Status.Warning)
 		r.addBroker(b)
 	}
 	if len(enabled) > 0 {

@@ -81,6 +81,8 @@ func (p TieringProblem) Concerns(topic string, tiered bool) bool {
 	return p.Topic == topic || tiered && (p.Topic == "" || p.Kind == "unconfigured")
 }
 
+const endTiering = "remote.storage.enable=false and remote.log.delete.on.disable=true"
+
 // tieringAdvice is the next step for each kind of problem.
 var tieringAdvice = map[partition.RemoteProblemKind]string{
 	"unconfigured": "set remote.storage.url on the broker as on the others, and restart it",
@@ -99,6 +101,9 @@ var tieringAdvice = map[partition.RemoteProblemKind]string{
 	"behind": "check the store's throughput and remote.log.manager.copy.max.bytes.per.second, " +
 		"and watch the free space with 'troupe cluster logdirs'",
 	"stopped": "restart the broker, and report the error in its log as a bug",
+	"exposed": "rotate the secrets; if all partitions have their records on local disk, set " + endTiering +
+		"; otherwise delete the topic and restore it from a new restore point",
+	"secret": "set " + endTiering + " on the topic",
 }
 
 var errTieringUnsupported = &problem.Error{What: "tiered storage cannot be described", Why: otherBrokers}

@@ -138,14 +138,14 @@ func (v *replicaVerifier) plan(ctx context.Context, topics []string) (err error)
 		if t.Err != nil && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
 			return fmt.Errorf("reading cleanup.policy of topic %q: %w", t.Name, t.Err)
 		}
-		if isTiered(t.Configs) {
-			v.tiered = append(v.tiered, t.Name)
-		}
 		for _, one := range t.Configs {
 			if one.Key == "cleanup.policy" {
 				v.compacted[t.Name] = strings.Contains(display.OrEmpty(one.Value), "compact")
 			}
 		}
+	}
+	if err == nil {
+		v.tiered, err = v.client.inObjectStore(ctx, configs)
 	}
 	return err
 }

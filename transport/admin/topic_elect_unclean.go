@@ -70,8 +70,9 @@ func (all Elections) tieredTopics(ctx context.Context, c *Client) map[string]boo
 		tiered[e.Topic] = false
 	}
 	configs, _ := c.Admin.DescribeTopicConfigs(ctx, slices.Collect(maps.Keys(tiered))...)
-	for _, t := range configs {
-		tiered[t.Name] = isTiered(t.Configs)
+	stored, _ := c.inObjectStore(ctx, configs)
+	for _, name := range stored {
+		tiered[name] = true
 	}
 	return tiered
 }

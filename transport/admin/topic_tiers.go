@@ -7,8 +7,10 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
@@ -25,13 +27,39 @@ func isTiered(configs []kadm.Config) bool {
 	})
 }
 
+// inObjectStore returns the described topics that are tiered, or that have their history there after a restore. No
+// setting shows the latter, so a broker of troupe is asked. After an error, only the former are returned.
+func (c *Client) inObjectStore(ctx context.Context, configs kadm.ResourceConfigs) (topics []string, _ error) {
+	var query tagged.TieringQuery
+	for _, rc := range configs {
+		if isTiered(rc.Configs) {
+			topics = append(topics, rc.Name)
+		} else if slices.ContainsFunc(rc.Configs, func(c kadm.Config) bool { return c.Key == record.MirrorSource }) {
+			query.Among = append(query.Among, rc.Name) // only troupe has that key
+		}
+	}
+	if len(query.Among) == 0 {
+		return topics, nil
+	}
+	req := kmsg.NewPtrDescribeClusterRequest()
+	tagged.TieringRequest.Set(&req.UnknownTags, query)
+	resp, err := req.RequestWith(ctx, c)
+	if err != nil {
+		return topics, err
+	}
+	result, err := tagged.TieringResponse.Get(&resp.UnknownTags)
+	if result == nil { // an earlier release
+		return topics, err
+	}
+	return append(topics, result.InStore...), nil
+}
+
 // addTiers adds the offsets and sizes of tiered topics. Their failure is no error, because older brokers lack them.
 func (views TopicDescriptions) addTiers(ctx context.Context, all *offsetLister, configs kadm.ResourceConfigs) {
 	l := &offsetLister{client: all.client, topics: kadm.TopicDetails{}, failed: maps.Clone(all.failed)}
-	for _, rc := range configs {
-		if isTiered(rc.Configs) {
-			l.topics[rc.Name] = all.topics[rc.Name]
-		}
+	stored, _ := all.client.inObjectStore(ctx, configs)
+	for _, name := range stored {
+		l.topics[name] = all.topics[name]
 	}
 	local, last := l.list(ctx, localStartTimestamp, false), l.list(ctx, lastTieredTimestamp, false)
 	offset := func(listed kadm.ListedOffsets, topic string, partition int32) *int64 {

@@ -55,6 +55,9 @@ func statusCommand(a *shell.App) *cobra.Command {
 				if len(r.Brokers) == 0 {
 					r = admin.BackupReport{}
 				}
+				if r.Warning != "" {
+					a.Say("warning: %s", r.Warning)
+				}
 				return r, err
 			}
 			select {

@@ -58,8 +58,9 @@ func (j *job) served() bool {
 // targets leaves out the topics that were deleted meanwhile.
 func (j *job) targets() (out []target) {
 	img := j.Images.Load()
-	for _, t := range j.source.selected(j.Restore) {
+	for _, t := range j.source.selected(j.Restore, j.Secret) {
 		if has, ok := img.Topic(t.as); ok && slices.Contains(j.Topics, has.ID) {
+			t.rewritten = !awaitsHeads(has) // as decided when the restore began
 			out = append(out, target{t, has.ID})
 		}
 	}

@@ -10,15 +10,13 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/controller"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition/backup"
 )
 
 // planPin is how long a plan's pin lasts. The restorer replaces it.
 const planPin = 15 * time.Minute
-
-// SecretSuffix makes the name of a secret topic's copy that is secret too. Anything may follow it.
-const SecretSuffix = ".restored"
 
 // errNotSecret is in the error for a copy that the backup would not encrypt.
 var errNotSecret = errors.New("the backup would not encrypt the copy of this secret topic")
@@ -33,8 +31,8 @@ type Request struct {
 	// As and Groups are those of a backup.TopicRequest, if the Selector has a topic.
 	As     string
 	Groups bool
-	// Kind is backup.Config.Kind of the cluster that gets the topic. It may be nil.
-	Kind func(topic string) backup.Kind
+	// Secret is backup.Config.Secret of the cluster that gets the topic. If it is nil, Values decide.
+	Secret func(topic string) bool
 	// Values are the settings of the brokers that will have the restored data.
 	Values config.Values
 	// Download checks the content of all objects, and not only their sizes. Progress may be nil.
@@ -65,6 +63,10 @@ type planner struct {
 // Plan reads all that a restore reads before it serves, and checks that the other objects exist. With ErrDamaged, there
 // is a plan too.
 func Plan(r *backup.Reader, req Request, then func(*Planned, error)) {
+	if req.Secret == nil {
+		empty := image.Empty()
+		req.Secret = func(topic string) bool { return controller.IsSecret(empty, req.Values.Static, topic) }
+	}
 	Open(r, req.Selector, func(s *Source, err error) {
 		if err != nil {
 			then(nil, err)
@@ -152,13 +154,11 @@ func (p *planner) choose(latest *Source) error {
 		}
 		return fmt.Errorf("%w: restore point %d (%s) has no topic %s%s",
 			backup.ErrNoPoint, s.Ref.Point, backup.FormatTime(s.Time), p.Topic, hint)
-	case found[0].Kind == backup.Secret && p.As != "" && p.Kind != nil && p.Kind(p.As) != backup.Secret:
-		return fmt.Errorf("%w: name it %s%s, or list %s in backup.secret.topics", errNotSecret, p.Topic, SecretSuffix,
-			p.As)
+	case (encrypted(found) || p.Secret(p.Topic)) && p.As != "" && !p.Secret(p.As) &&
+		!config.IsSecretName(p.As, []string{p.Topic}):
+		return fmt.Errorf("%w: name it %s%s, or list %s in %s", errNotSecret, p.Topic, config.SecretSuffix, p.As,
+			config.SecretTopics)
 	default:
-		if p.Groups && found[0].Kind != backup.Data {
-			p.warn("the positions of groups are not restored, because the records get new offsets")
-		}
 		if slices.ContainsFunc(found, func(part backup.Partition) bool { return part.Aborts > 0 }) {
 			p.warn("transactions were open at the restore point, and are aborted in this topic; " +
 				"other topics keep their part of those that commit")
@@ -167,7 +167,7 @@ func (p *planner) choose(latest *Source) error {
 			r.Name = p.Topic
 		}
 	}
-	p.topics = s.selected(r)
+	p.topics = s.selected(r, p.Secret)
 	for _, t := range p.topics {
 		planned := backup.PlannedTopic{
 			Name: t.as, Source: t.Name, Partitions: len(t.partitions), ReplicationFactor: int(t.ReplicationFactor),
@@ -176,12 +176,32 @@ func (p *planner) choose(latest *Source) error {
 		for _, part := range t.partitions {
 			planned.Offsets, planned.Bytes = planned.Offsets+part.End-part.Start, planned.Bytes+part.Bytes
 		}
-		if source, _ := config.Find(entriesOf(t.Config), record.MirrorSource); source != "" && t.local() {
-			p.warn("topic %s is no longer a mirror, because its offsets change", t.Name)
-		}
+		p.warnOfChanges(t)
 		p.Topics = append(p.Topics, planned)
 	}
 	return nil
+}
+
+// warnOfChanges says how a topic will differ from its original.
+func (p *planner) warnOfChanges(t selection) {
+	settings := entriesOf(t.Config)
+	if p.Groups && t.local() {
+		p.warn("the positions of groups are not restored, because the records get new offsets")
+	}
+	if source, _ := config.Find(settings, record.MirrorSource); source != "" && t.local() {
+		p.warn("topic %s is no longer a mirror, because its offsets change", t.Name)
+	}
+	if t.rewritten && !encrypted(t.partitions) {
+		p.warn("topic %s is secret, so its records get new offsets; the restore point has them in clear", t.as)
+	}
+	switch {
+	case p.Topic == "" || !config.IsIceberg(settings):
+	case t.as != t.Name:
+		p.warn("the copy gets no Iceberg table, and none of the original's %s* settings", config.IcebergPrefix)
+	default:
+		p.warn("the Iceberg table %s belongs to the deleted topic; while it exists, the restored one needs another %s",
+			config.IcebergTableName(t.Name, settings), config.IcebergTable)
+	}
 }
 
 func (p *planner) describeCluster() {

@@ -178,7 +178,7 @@ func (j *job) pin(done func(error)) {
 func (j *job) step(done func(error)) {
 	switch j.Phase {
 	case protocol.RestorePending:
-		backup.Steps(done, j.open, func(done func(error)) { j.command(j.source.command(j.Restore), done) })
+		backup.Steps(done, j.open, func(done func(error)) { j.command(j.source.command(j.Restore, j.Secret), done) })
 	case protocol.RestoreLoading:
 		j.load(done)
 	default:
@@ -291,7 +291,7 @@ func (r *restorer) plan(m *topicRequest) {
 	}
 	req := Request{
 		Selector: backup.Selector{Series: m.Series, Point: m.Point, At: m.At, Topic: m.Topic},
-		URL:      url, As: m.As, Groups: m.Groups, AllowDamage: m.AllowDamage, Now: r.ctx.Now(), Kind: r.Kind,
+		URL:      url, As: m.As, Groups: m.Groups, AllowDamage: m.AllowDamage, Now: r.ctx.Now(), Secret: r.Secret,
 		MustPin: r.Settings.Bool(config.BackupEnable), // this cluster would delete the point under its own restore
 	}
 	if r.plans++; !m.DryRun {
@@ -314,7 +314,7 @@ func (r *restorer) plan(m *topicRequest) {
 func NewID(random uint64) string { return fmt.Sprintf("%016x", random) }
 
 func (r *restorer) begin(m *topicRequest, p *Planned) {
-	c := p.source.command(&p.Restore)
+	c := p.source.command(&p.Restore, r.Secret)
 	c.By, c.ValidateOnly = m.by, m.DryRun
 	r.control(c, func(f protocol.Fault) {
 		if m.DryRun || !f.Failed() || f.Code == protocol.RequestTimedOut {

@@ -29,8 +29,8 @@ type Config struct {
 	Table      *partition.Table
 	Groups     *group.Directory
 	Controller func() actors.PID
-	// Kind is backup.Config.Kind.
-	Kind func(topic string) backup.Kind
+	// Secret is backup.Config.Secret.
+	Secret func(topic string) bool
 	// Reach returns a router of another node. It is zero without a link.
 	Reach func(node protocol.NodeID, router string) actors.PID
 	// Joined says that the node has current metadata.
@@ -130,7 +130,7 @@ func (s *Service) imported(img *image.Image, r *protocol.Restore) bool {
 	return false
 }
 
-// awaitsHeads reports whether a restored topic has its records in tiered storage. Disabling that deletes them.
+// awaitsHeads reports whether a restored topic has its records in tiered storage.
 func awaitsHeads(t *image.Topic) bool { return config.IsTiered(t.Config) && t.RemoteGeneration == 0 }
 
 // faultOf classifies the error of a plan.

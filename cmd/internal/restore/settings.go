@@ -32,6 +32,8 @@ type Topic struct {
 	Partitions        int32     `json:"partitions"`
 	ReplicationFactor int16     `json:"replication_factor"`
 	Config            []Setting `json:"config,omitempty"`
+	// Inherited is that of protocol.RestoredTopic.
+	Inherited []string `json:"inherited,omitempty"`
 }
 
 // Setting is a key and its value.
@@ -66,7 +68,8 @@ func EncodeSettings(img *image.Image, v config.Values) ([]byte, error) {
 	for t := range img.EachTopic {
 		if t.Name != protocol.TransactionsTopic {
 			factor := max(t.ReplicationFactor(), t.Wanted)
-			s.Topics = append(s.Topics, Topic{t.Name, t.NumPartitions(), factor, settingsOf(t.Config)})
+			settings, inherited := controller.SettingsOf(img, t).Effective()
+			s.Topics = append(s.Topics, Topic{t.Name, t.NumPartitions(), factor, settingsOf(settings), inherited})
 		}
 	}
 	for _, n := range img.Nodes() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe-broker/troupe/actors/configrules"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -48,32 +49,51 @@ type selection struct {
 	Topic
 	as         string
 	partitions []backup.Partition
+	// secret says that the original was, or is by now.
+	secret bool
+	// rewritten says that the records stay out of tiered storage, whatever their kind in the backup.
+	rewritten bool
 }
 
 func (t selection) id() protocol.TopicID { return t.partitions[0].Topic }
 
 // local reports whether its records are written again.
 func (t selection) local() bool {
-	return slices.ContainsFunc(t.partitions, func(p backup.Partition) bool { return p.Kind != backup.Data })
+	return t.rewritten ||
+		slices.ContainsFunc(t.partitions, func(p backup.Partition) bool { return p.Kind != backup.Data })
 }
 
 // selected returns the topics of a restore. The brokers create their internal ones themselves.
-func (s *Source) selected(r *protocol.Restore) (out []selection) {
+func (s *Source) selected(r *protocol.Restore, secret func(topic string) bool) (out []selection) {
 	for _, t := range s.Settings.Topics {
-		switch one := (selection{t, t.Name, s.Partitions(t.Name)}); {
-		case protocol.IsInternal(t.Name):
-		case r.OfCluster():
-			out = append(out, one)
-		case one.id() == r.Source:
-			one.as = r.Name
-			out = append(out, one)
+		one := selection{Topic: t, as: t.Name, partitions: s.Partitions(t.Name)}
+		if protocol.IsInternal(t.Name) || !r.OfCluster() && one.id() != r.Source {
+			continue
 		}
+		if !r.OfCluster() {
+			one.as = r.Name
+		}
+		one.secret = secret(t.Name) || encrypted(one.partitions)
+		one.rewritten = one.secret || secret(one.as)
+		out = append(out, one)
 	}
 	return out
 }
 
+func encrypted(partitions []backup.Partition) bool {
+	return slices.ContainsFunc(partitions, func(p backup.Partition) bool { return p.Encrypted })
+}
+
+// settings returns the topic's. A copy under another name takes over neither the original's role nor its table.
+func (t selection) settings() []protocol.ConfigEntry {
+	return slices.DeleteFunc(entriesOf(t.Config), func(e protocol.ConfigEntry) bool {
+		rule := configrules.Topic(e.Key)
+		return t.as != t.Name && (rule.Owner != configrules.OwnerUser || rule.Feature == configrules.Tables)
+	})
+}
+
 // command returns the one that begins a restore.
-func (s *Source) command(r *protocol.Restore) *protocol.BeginRestore {
+func (s *Source) command(r *protocol.Restore, secret func(topic string) bool) *protocol.BeginRestore {
 	c := &protocol.BeginRestore{
 		Restore: *r, Defaults: entriesOf(s.Settings.Defaults), NextProducerID: s.NextProducerID,
 		LeaderEpoch: s.LeaderEpoch,
@@ -81,13 +101,10 @@ func (s *Source) command(r *protocol.Restore) *protocol.BeginRestore {
 	if r.OfCluster() {
 		c.Records = s.Settings.Records
 	}
-	for _, t := range s.selected(r) {
+	for _, t := range s.selected(r, secret) {
 		topic := protocol.RestoredTopic{
 			Name: t.as, Partitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Local: t.local(),
-			Config: slices.DeleteFunc(entriesOf(t.Config), func(e protocol.ConfigEntry) bool {
-				return t.as != t.Name && slices.Contains(
-					[]string{record.MirrorSource, protocol.SchemasMarker, protocol.SchemasReadOnly}, e.Key)
-			}),
+			Config: t.settings(), Inherited: t.Inherited, Secret: t.secret,
 		}
 		if r.OfCluster() {
 			topic.ID = t.id()

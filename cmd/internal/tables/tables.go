@@ -80,6 +80,9 @@ func (s *Service) reconcile(ctx context.Context, img *image.Image, running *sync
 		if p, ok := t.Partition(0); !ok || p.Leader != s.settings.NodeID || !config.IsIceberg(t.Config) {
 			continue
 		}
+		if s.node.IsSecretTopic(t.Name) { // the node reports the table as stopped
+			continue
+		}
 		settings := connect.Config(s.node.TableSettings(t))
 		r := stale[t.ID]
 		if r != nil && maps.Equal(r.settings, settings) {

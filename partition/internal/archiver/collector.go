@@ -29,6 +29,8 @@ type findings struct {
 	settings string
 	entries  bool
 	err      error
+	// exposed are the secret topics that a restore point has in clear.
+	exposed []string
 }
 
 // collector makes passes over all objects of the series.
@@ -61,6 +63,7 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 	c.busy = true
 	p := &sweep{Series: Open(c.root, w.series), keys: c.keys, latest: w.catalog, now: ctx.Now().UnixMilli()}
 	p.findings = findings{series: w.series, redo: map[string]int64{}}
+	p.encrypts = c.config.encrypts
 	every := max(c.config.Interval, min(c.config.Retention/10, passEveryMax))
 	scrub := func(done func(error)) { c.scrub(p, every, ctx.Rand(), done) }
 	p.run(c.config.Retention, scrub, func(err error) {
@@ -72,6 +75,9 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 				ctx.Logger().Error("the backup has a problem", "error", p.err)
 			}
 		}
+		if len(p.exposed) > 0 && (was == nil || len(was.exposed) < len(p.exposed)) {
+			ctx.Logger().Warn(p.warning())
+		}
 		c.findings.Store(new(p.findings))
 		c.busy, c.nextAt = false, ctx.Mono()+every
 	})
@@ -81,8 +87,9 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 type sweep struct {
 	Series
 	findings
-	keys points.Keys
-	now  int64
+	keys     points.Keys
+	encrypts func(topic string) bool
+	now      int64
 	// latest is checked for missing objects. What first does not reach is garbage, if its ticket is below the floor.
 	latest, first *points.Catalog
 	damage        error
@@ -115,7 +122,7 @@ func (s *sweep) run(retention time.Duration, scrub func(func(error)), then func(
 				done(err)
 			})
 		},
-		s.sweepShared, s.sweepPartitions, s.sweepMetadata, s.checkKeys, s.sweepEntries, scrub)
+		s.sweepShared, s.sweepPartitions, s.sweepMetadata, s.checkKeys, s.findExposed, s.sweepEntries, scrub)
 }
 
 func (s *sweep) noteDamage(err error) {

@@ -37,6 +37,8 @@ type Config struct {
 	// Reach returns the agent of another node. It is zero without a link.
 	Reach func(protocol.NodeID) actors.PID
 	Kind  func(topic string) points.Kind
+	// Secret, unless nil, reports whether a topic is encrypted although its Kind may be another.
+	Secret func(topic string) bool
 	// Reads returns the offsets in a batch of __consumer_offsets.
 	Reads func(record.Batch) []points.Read
 	// Committing reports whether a value of __transaction_state is a commit whose markers may be missing.
@@ -182,6 +184,8 @@ type Status struct {
 	Uploaded, Downloaded int64 // bytes
 	// Failure says why the last attempt has made no restore point. Problem is empty if the backup is healthy.
 	Failure, Problem string
+	// Warning is something to know that affects no restore. Only the coordinator has it.
+	Warning string
 }
 
 // Status returns the state.
@@ -198,6 +202,9 @@ func (s *Service) Status() Status {
 	}
 	for op := range bucket.Operations {
 		out.Requests[op.String()], out.Errors[op.String()] = s.bucket.Requests[op].Load(), s.bucket.Errors[op].Load()
+	}
+	if f := s.findings.Load(); f != nil {
+		out.Warning = f.warning()
 	}
 	if out.Retention == math.MaxInt64 {
 		out.Retention = -1
@@ -217,4 +224,8 @@ func (s *Service) Status() Status {
 	}
 	out.Age = max(out.Age, 0)
 	return out
+}
+
+func (c *Config) encrypts(topic string) bool {
+	return c.Kind(topic) == points.Secret || c.Secret != nil && c.Secret(topic)
 }

@@ -140,7 +140,7 @@ func (a *agent) sessionWork(p *plan, v *view.View, d *draft, m *marked) *work {
 // prepare makes a draft one that the replica's records from an offset on can continue.
 func (a *agent) prepare(p *plan, h *view.Handle, v *view.View, d *draft, start int64) (err error) {
 	like := points.Log{Partition: h.Partition, Topic: h.TopicName, Kind: a.config.Kind(h.TopicName)}
-	if like.Kind == points.Secret {
+	if a.config.encrypts(h.TopicName) {
 		like.Key = p.key
 	}
 	l, checked := d.log, d.checkedFor(h, v.LeaderEpoch)

@@ -32,12 +32,14 @@ const (
 	Unowned      Kind = "unowned"      // the catalog has data of a topic that is unknown or not tiered
 	Behind       Kind = "behind"       // uploads lag
 	Stopped      Kind = "stopped"      // an actor has failed
+	Exposed      Kind = "exposed"      // the store has records of a secret topic in clear
+	Secret       Kind = "secret"       // a topic is tiered, but is not uploaded because it is secret
 )
 
 // Kinds lists them all.
 var Kinds = []Kind{
 	Unconfigured, Unavailable, Denied, Unsupported, Foreign, Mismatch, Corrupt, Missing, Lost, SetAside, Unowned,
-	Behind, Stopped,
+	Behind, Stopped, Exposed, Secret,
 }
 
 // Problem is something that an operator must know.

@@ -30,6 +30,8 @@ type TieringQuery struct {
 	Topic string
 	// Measure lists the topics for TieringResult.Sizes.
 	Measure []string `json:",omitempty"`
+	// Among, unless empty, asks only for TieringResult.InStore.
+	Among []string `json:",omitempty"`
 }
 
 // TieringResult is a broker's status, without what the principal may not see.
@@ -37,6 +39,8 @@ type TieringResult struct {
 	Status partition.RemoteStatus
 	// Tiered says that the query's Topic is tiered.
 	Tiered bool
+	// InStore are the topics of the query's Among that use the object store, by their settings or after a restore.
+	InStore []string `json:",omitempty"`
 	// Sizes are the remote bytes of the partitions that the broker leads, by topic and partition. Those that it does
 	// not know yet are absent. Like local sizes, they need DESCRIBE on the cluster.
 	Sizes map[string]map[int32]int64 `json:",omitempty"`

@@ -129,7 +129,7 @@ func (s *Server) describeTopic(img *image.Image, name string, keys []string) ([]
 	if !ok {
 		return nil, protocol.Fault{Code: protocol.UnknownTopicOrPartition}
 	}
-	return config.DescribeTopic(s.values(), t.Config, keys), protocol.Fault{}
+	return controller.SettingsOf(img, t).Describe(s.values(), keys), protocol.Fault{}
 }
 
 func configRow(e *config.Entry, req *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {

@@ -38,6 +38,7 @@ func redactBackup(r *tagged.BackupResult) {
 	r.Redacted, r.Status.URL = true, ""
 	redact(&r.Status.Failure)
 	redact(&r.Status.Problem)
+	redact(&r.Status.Warning)
 	for i := range r.Restores {
 		p := &r.Restores[i]
 		if p.URL = ""; p.Topic != "" { // empty means the whole cluster

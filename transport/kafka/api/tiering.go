@@ -2,6 +2,7 @@ package api
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -70,10 +71,14 @@ func (c *Call) alterTiering(q *tagged.TieringQuery, respond func(protocol.Fault)
 }
 
 func (c *Call) describeTiering(q *tagged.TieringQuery) tagged.TieringResult {
-	out, topic := tagged.TieringResult{Status: c.Conn.Remote.Status(c.Conn.Table)}, q.Topic
-	if t, ok := c.Conn.Images.Load().Topic(topic); ok && c.may(protocol.ACLDescribe, protocol.ACLTopic, topic) {
-		out.Tiered = config.IsTiered(t.Config)
+	tiered := func(topic string) bool {
+		t, ok := c.Conn.Images.Load().Topic(topic)
+		return ok && config.IsTiered(t.Config) && c.may(protocol.ACLDescribe, protocol.ACLTopic, topic)
 	}
+	if len(q.Among) > 0 {
+		return tagged.TieringResult{InStore: slices.DeleteFunc(q.Among, func(t string) bool { return !tiered(t) })}
+	}
+	out := tagged.TieringResult{Status: c.Conn.Remote.Status(c.Conn.Table), Tiered: tiered(q.Topic)}
 	onCluster := func(what protocol.ACLOperation) bool {
 		return c.may(what, protocol.ACLCluster, protocol.ACLClusterName)
 	}
