@@ -27,8 +27,14 @@ func hosting(self protocol.NodeID, static []protocol.ConfigEntry, from, to *imag
 			h.reconfigured(t)
 		}
 	}
+	for _, resource := range d.BrokerConfigs {
+		if t, ok := to.NotedTopic(resource); ok {
+			h.reconfigured(t)
+		}
+	}
 	if slices.Contains(d.BrokerConfigs, "") || slices.Contains(d.BrokerConfigs, image.BrokerResource(self)) ||
-		slices.Contains(d.BrokerConfigs, image.AgreedResource) || slices.ContainsFunc(d.BrokerConfigs, image.IsNotes) {
+		slices.Contains(d.BrokerConfigs, image.AgreedResource) ||
+		slices.Contains(d.BrokerConfigs, image.SecretTopicsResource) {
 		to.EachTopic(func(t *image.Topic) bool { h.reconfigured(t); return true })
 	}
 	slices.SortFunc(h.out.Host, func(a, b protocol.HostedPartition) int {

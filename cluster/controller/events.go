@@ -193,15 +193,9 @@ func (t *teller) before(r *image.ConfigChanged) []protocol.ConfigEntry {
 
 // note reports a change of remote.storage.enable that only the notes of a restored topic record.
 func (t *teller) note(r *image.ConfigChanged) {
-	if r.Key != noteHistory || r.Null || len(t.created) > 0 {
-		return
-	}
-	for topic := range t.img.EachTopic {
-		if image.RestoreResource(topic.ID) == r.Name {
-			t.add("setting changed; the restored topic keeps its records in the object store",
-				slog.String("name", topic.Name), slog.String("key", config.RemoteEnable), slog.String("value", r.Value))
-			return
-		}
+	if topic, exists := t.img.NotedTopic(r.Name); exists && r.Key == noteHistory && !r.Null {
+		t.add("setting changed; the restored topic keeps its records in the object store",
+			slog.String("name", topic.Name), slog.String("key", config.RemoteEnable), slog.String("value", r.Value))
 	}
 }
 

@@ -70,12 +70,11 @@ func TestOneRequestCannotGiveAnIcebergTableToTwoTopics(t *testing.T) {
 	c.expect(altered[1].Fault, "belongs to the topic a")
 }
 
-func TestOnlyARestoredClusterKeepsIcebergSettings(t *testing.T) {
-	topic := protocol.RestoredTopic{Config: parseSettings(tableOn + "iceberg.table.name=x"), Local: true}
-	if kept := restoredSettings(topic, true, nil, nil); len(kept) != 2 {
-		t.Errorf("a restored cluster has %v", kept)
-	}
-	if kept := restoredSettings(topic, false, nil, nil); len(kept) != 0 {
-		t.Errorf("a restored topic has %v", kept)
+func TestARestoredTopicKeepsItsTableUnlessAnotherHasTheName(t *testing.T) {
+	for other, want := range map[string]string{"x": "", "y": tableOn} {
+		c := newTiering(t, image.LevelIceberg, withStore)
+		c.create(other, tableOn)
+		c.restore(tableOn+"iceberg.table.name=x", "")
+		c.expectKept(want + "iceberg.table.name=x")
 	}
 }

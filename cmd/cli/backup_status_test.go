@@ -91,7 +91,7 @@ func TestATopicIsRestoredInARunningCluster(t *testing.T) {
 	expect("topic restore nothing", shell.ExitNotFound, "has no topic nothing")
 	expect("topic restore t --as bad/name", shell.ExitUsage)
 	expect("topic restore t --point 1 --at 1m", shell.ExitUsage)
-	expect("topic restore t --as old --dry-run --point "+string(point), 0, "t 1 more offsets", "is tiered",
+	expect("topic restore t --as old --dry-run --point "+string(point), 0, "t 1 more offsets", "its history",
 		"live topic")
 	expect("topic describe old", shell.ExitNotFound)
 	expect("topic restore t --as old --wait 1m --point "+string(point), 0, "deleting topic old cancels it",

@@ -73,9 +73,9 @@ func describeCommands(page *strings.Builder, parent *cobra.Command, level string
 }
 
 type documentedSetting struct {
-	Key, Scope, Type, Valid, Update, Effect, Doc string
-	Default                                      *string
-	Synonyms                                     []string
+	Key, Scope, Type, Valid, Update, Effect, Doc, Owner string
+	Default                                             *string
+	Synonyms, Risks                                     []string
 }
 
 func (s documentedSetting) markdown() string {
@@ -91,6 +91,12 @@ func (s documentedSetting) markdown() string {
 	text := s.Doc
 	if s.Valid != "" {
 		text += " Valid: " + s.Valid + "."
+	}
+	if s.Owner != "user" {
+		text += " Owner: " + s.Owner + "."
+	}
+	if len(s.Risks) > 0 {
+		text += " Risk: " + strings.Join(s.Risks, "; ") + "."
 	}
 	text = strings.NewReplacer("*", `\*`, "<", `\<`, "__", `\_\_`).Replace(text)
 	if len(s.Synonyms) > 0 {

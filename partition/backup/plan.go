@@ -64,7 +64,7 @@ type PlannedTopic struct {
 	// Offsets is the number of offsets, which includes transaction markers and what compaction has removed.
 	Offsets int64 `json:"offsets"`
 	Bytes   int64 `json:"bytes"`
-	// Local says that its records are written again with new offsets. All other topics are tiered afterwards.
+	// Local says that its records are written again with new offsets. Other topics have them in tiered storage.
 	Local bool `json:"local"`
 }
 

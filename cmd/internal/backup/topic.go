@@ -40,7 +40,7 @@ func TopicRestore(a *shell.App) *cobra.Command {
 		Args: shell.ArgCount(1, 1, "the name of one topic"),
 		Long: "Create a topic with the records, offsets and settings that it had at a restore point: by default the\n" +
 			"last one that has the topic. No topic is overwritten; use --as if the name exists. The restored topic\n" +
-			"is tiered. It needs ALTER on the cluster, also with --dry-run.\n\n" +
+			"keeps its history in the object store. It needs ALTER on the cluster, also with --dry-run.\n\n" +
 			"The command returns when clients are served. The brokers then copy the records out of the backup in\n" +
 			"the background, which --wait waits for. They continue if the command is interrupted; deleting the\n" +
 			"topic cancels the restore. The exit code is 1 if something was not restored, or if a problem lasts for\n" +
@@ -159,7 +159,7 @@ func (r *topicRestore) table(t admin.TopicRestore) [][]string {
 				topic.Source, display.Count(int(*t.NotInBackup), "offset"))})
 		}
 		if !topic.Local {
-			out = append(out, []string{"The restored topic is tiered (remote.storage.enable=true)."})
+			out = append(out, []string{"The restored topic keeps its history in the object store."})
 		}
 	}
 	if !t.Groups {
