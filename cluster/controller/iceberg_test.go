@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
+	"github.com/troupe-broker/troupe/cluster/image"
 )
 
 const tableOn = "iceberg.enable=true "

@@ -28,6 +28,15 @@ func (w *world) replace(topic string, settings ...string) {
 	w.must(altered[0].Err)
 }
 
+func (w *world) awaitUpload(topic string) {
+	w.Helper()
+	w.until("a record is tiered", func() bool {
+		last, _ := w.admin.ListLatestRemoteOffsets(w.ctx, topic)
+		o, ok := last.Lookup(topic, 0)
+		return ok && o.Err == nil && o.Offset >= 0
+	})
+}
+
 // inClear reports whether any object in the store has a text.
 func (w *world) inClear(text string) bool {
 	found := errors.New("found")
@@ -78,11 +87,7 @@ func TestSecretTopicsReachNoStoreInClear(t *testing.T) {
 		w.expect("cards", "made-up-card")
 		w.expect("both", "made-up-card")
 		w.produce("open", "later")
-		w.until("a later record is tiered", func() bool {
-			last, _ := w.admin.ListLatestRemoteOffsets(w.ctx, "open")
-			o, ok := last.Lookup("open", 0)
-			return ok && o.Err == nil && o.Offset >= 0
-		})
+		w.awaitUpload("open")
 		w.awaitPoint()
 		if w.inClear("made-up-card") || w.setting("cards", "remote.storage.enable") != "true" {
 			t.Error("the secret is in clear, or the topic has lost its setting")
@@ -100,4 +105,26 @@ func TestATopicThatIsSecretByNowIsRestoredLocally(t *testing.T) {
 	if again.inClear("made-up-card") {
 		t.Error("the secret is in clear")
 	}
+}
+
+func TestEarlierUploadsOfASecretTopicAreReported(t *testing.T) {
+	w := start(t)
+	w.create("cards", 1, "remote.storage.enable=true")
+	w.produce("cards", "first-card")
+	w.awaitUpload("cards")
+	w.awaitPoint()
+	w.Stop(1)
+	troupetest.Set("backup.secret.topics", "cards")(w.Cluster)
+	w.Restart(1)
+	w.produce("cards", "second-card")
+	w.until("tiered storage and the backup report it", func() bool {
+		problems := w.Node(1).RemoteStorage().Status(w.Node(1).Table()).Problems
+		return len(problems) == 1 && problems[0].Kind == "exposed" && strings.Contains(w.status().Warning, "cards")
+	})
+	w.awaitPoint()
+	if w.inClear("second-card") {
+		t.Error("a later record is in clear")
+	}
+	w.replace("cards", "remote.storage.enable=false", "remote.log.delete.on.disable=true")
+	w.expect("cards", "first-card", "second-card")
 }

@@ -34,9 +34,6 @@ func (h *Report) noteBackup(r admin.BackupReport) {
 			h.unknown("backup", fmt.Sprintf("the status of node %d", n.ID), errors.New(n.Error))
 		}
 	}
-	if r.Warning != "" {
-		h.note("backup secrets", StatusWarn, r.Warning, next)
-	}
 	for _, p := range r.Restores {
 		if name := admin.RestoreName(p); p.Problem != "" {
 			h.note("restore", StatusFail, "the restore of "+name+" is held up: "+p.Problem, next)
