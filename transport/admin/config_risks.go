@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -28,7 +29,7 @@ func ruleOf(kind kmsg.ConfigResourceType, name string) (_ configrules.Rule, buil
 }
 
 // ValuesWithout returns the values that a resource would have without those from some sources, as far as its
-// description, which must include synonyms, tells.
+// description, which must include synonyms, tells. Retention times are in milliseconds.
 func ValuesWithout(r kmsg.DescribeConfigsResponseResource, sources ...kmsg.ConfigSource) configrules.Values {
 	out := configrules.Values{}
 	remains := func(s kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) bool {
@@ -36,12 +37,16 @@ func ValuesWithout(r kmsg.DescribeConfigsResponseResource, sources ...kmsg.Confi
 	}
 	for _, e := range r.Configs {
 		if e.Value != nil && !slices.Contains(sources, e.Source) {
-			out[e.Name] = *e.Value
+			out[e.Name] = inMillis(e.Name, *e.Value)
 		} else if i := slices.IndexFunc(e.ConfigSynonyms, remains); i >= 0 && e.ConfigSynonyms[i].Value != nil {
 			out[e.Name] = inMillis(e.ConfigSynonyms[i].Name, *e.ConfigSynonyms[i].Value)
 		} else if _, builtIn := ruleOf(r.ResourceType, e.Name); builtIn != nil {
 			out[e.Name] = *builtIn
 		}
+	}
+	// Kafka does not list these as synonyms of log.retention.ms.
+	if ms := cmp.Or(out["log.retention.ms"], out["log.retention.minutes"], out["log.retention.hours"]); ms != "" {
+		out["log.retention.ms"] = ms
 	}
 	return out
 }

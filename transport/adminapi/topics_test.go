@@ -35,6 +35,8 @@ func TestTopicRoutes(t *testing.T) {
 	api.want("GET /topics/b/settings", "", 200, `"value":"7654321","source":"topic","doc":"`)
 	api.want("PATCH /topics/b", `{}`, 400)
 	api.want("PATCH /topics/b", `{"configs":{"retention.ms":"soon"}}`, 400, "retention.ms")
+	api.want("PATCH /topics/b?dry_run=true", `{"configs":{"max.message.bytes":"5"}}`, 200, "rejects larger records")
+	api.want("GET /topics/b/settings", "", 200, `"owner":"broker"`)
 	api.want("PATCH /topics/b", `{"configs":{"retention.ms":null}}`, 200, "unset retention.ms")
 	api.want("POST /topics/b/trim?dry_run=true", `{"to":"end"}`, 200, `"offsets":2`, `"dry_run":true`)
 	for _, bad := range []string{`{}`, `{"to":"x"}`, `{"offsets":{"0":-1}}`, `{"offsets":{"0":3}}`} {
