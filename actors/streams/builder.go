@@ -35,6 +35,7 @@ type options struct {
 	shapes       map[string]string         // by store
 	conflicts    []conflict
 	grouped      []grouping
+	warnings     []error // see Topology.LogWarnings
 }
 
 // NewBuilder begins an application. The application ID is its group ID and the prefix of its internal topics.
@@ -50,6 +51,9 @@ func NewBuilder(applicationID string) *Builder {
 //     FlatMap, SelectKey and windowed aggregates. A nil pointer is serialized, and is not null.
 //   - A Topic without a key serde has all windowed keys in the format of SessionWindowed.
 //   - A Driver has one partition by default.
+//   - A serde may omit some fields of a stored type, with a warning. A task then computes its first updates of such an
+//     aggregate more than once, and fails if the result depends on an omitted field.
+//   - A store that is added or renamed starts empty, with a warning.
 //
 // Deprecated: Use NewBuilder. An application keeps its state and offsets when it changes to that.
 func New(name string) *Builder { return newBuilder(name) }

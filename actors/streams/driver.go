@@ -3,6 +3,7 @@ package streams
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -69,6 +70,7 @@ func NewDriver(b *Builder) *Driver {
 func NewDriverWith(b *Builder, c DriverConfig) *Driver {
 	topology, err := b.Build()
 	panicOn(err)
+	topology.LogWarnings(slog.Warn)
 	c.Partitions = cmp.Or(c.Partitions, driverPartitions)
 	d := &Driver{
 		DriverConfig: c, builder: b, topology: topology, globals: GlobalRows{}, skipped: map[SkipReason]int64{},

@@ -115,7 +115,8 @@ func aggregate[K, V, R, A any](g Grouped[K, V, R], does, store string, value Ser
 	takesNull := s.b.compatible && (g.windows.kind == timeWindows || g.windows.kind == sessionWindows)
 	var at *node
 	at = step(s.b, does+" "+store, func(t *Task, next receiver[R, change[A]]) receiver[K, V] {
-		a := &aggregator[K, V, R, A]{rows: openRows(t, store, s.key, value), Grouped: g, fold: f}
+		a := &aggregator[K, V, R, A]{rows: openRows(t, store, s.key, value), Grouped: g}
+		a.fold = f.probed(t, store, s.key, value)
 		a.next, a.tellsOld = cached(t, store, g.key, next), at.tellsOld()
 		into := a.intoKey
 		switch g.windows.kind {

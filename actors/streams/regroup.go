@@ -21,7 +21,7 @@ func (g Regrouped[K, V]) With(key Serde[K], value Serde[V]) Regrouped[K, V] {
 // GroupTable takes the rows of a table together for which by gives the same key. Whatever is made of them stays right when rows change or go.
 func GroupTable[K, V, K2, V2 any](t *Table[K, V], by func(K, V) (K2, V2)) Regrouped[K2, V2] {
 	key := Default[K2]()
-	complete := key.Loses == nil || key.Loses() == nil // equal bytes mean equal keys
+	complete := key.loss() == nil // equal bytes mean equal keys
 	noKey, noValue := isNull[K2](t.b), isNull[V2](t.b)
 	at := step(t.b, "group table", func(t *Task, next receiver[K2, change[V2]]) receiver[K, change[V]] {
 		same := func(a, b K2) bool {
@@ -87,18 +87,28 @@ func AggregateTableWith[K, V, A any](g Regrouped[K, V], store string, a Aggregat
 	at = step(s.b, "aggregate "+store, func(t *Task, next receiver[K, change[A]]) receiver[K, change[V]] {
 		rows, next := openRows(t, store, s.key, value), cached(t, store, s.key, next)
 		rows.tellsOld = at.tellsOld()
+		probe := newAggregateProbe[A, change[V]](t, store, value)
 		return func(r Record[K, change[V]]) {
 			key := rows.encode(r.Key)
 			old, timestamp, had := rows.get(key)
 			if !had && !r.Value.has && !s.b.compatible {
 				return
 			}
-			c := change[A]{new: rows.lend(old, had), old: old, has: had, had: had}
-			if r.Value.had && had {
-				c.new, c.has = subtract(t, c.new, true, r.Key, r.Value.old)
+			update := func(aggregate A, v change[V]) (A, bool) {
+				has := had
+				if v.had && had {
+					aggregate, has = subtract(t, aggregate, true, r.Key, v.old)
+				}
+				if v.has {
+					aggregate, has = add(t, aggregate, has, r.Key, v.new)
+				}
+				return aggregate, has
 			}
-			if r.Value.has {
-				c.new, c.has = add(t, c.new, c.has, r.Key, r.Value.new)
+			c := change[A]{old: old, had: had}
+			if probe.active() {
+				c.new, c.has = probe.update(key, rows.lend(old, had), had, r.Value, update)
+			} else {
+				c.new, c.has = update(rows.lend(old, had), r.Value)
 			}
 			timestamp = max(r.Timestamp, timestamp)
 			if rows.write(key, &c, timestamp) {

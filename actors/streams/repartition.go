@@ -43,6 +43,7 @@ func repartition[K, V any](s *Stream[K, V], name string, keyless bool, by partit
 	}
 	checkRoundTrip(s.b, s.key, "the keys of topic "+topic.Name)
 	checkRoundTrip(s.b, s.value, "the values of topic "+topic.Name)
+	probeKeys(s, topic.Name)
 	by.assumed, by.mixed = false, false
 	sink(s, destination[K, V]{Topic: topic, internal: true, dropKeyless: !keyless, by: &by})
 	return &Stream[K, V]{b: s.b, at: source(s.b, topic, true), key: s.key, value: s.value, by: by}

@@ -1,6 +1,8 @@
 package streams
 
 import (
+	"errors"
+	"fmt"
 	"reflect"
 
 	"github.com/troupe-broker/troupe/actors/streams/internal/lossy"
@@ -20,10 +22,12 @@ const (
 func (f format) isJSON() bool { return f == formatJSON || f == formatDefaultJSON }
 
 // checkRoundTrip fails the build if values are not read back as they were written to a store or a repartition topic.
+// For an application made with New, an omitted field is a warning, and the probes of lossprobe.go apply.
 func checkRoundTrip[T any](b *Builder, s Serde[T], what string) {
-	var err error
-	if s.Loses != nil {
-		err = s.Loses()
+	err := s.loss()
+	if _, omitted := errors.AsType[lossy.Omission](err); omitted && !b.compatible {
+		b.warnings = append(b.warnings, fmt.Errorf("%s are read back incomplete: %w", what, err))
+		return
 	}
 	if err == nil && b.compatible && s.format == formatDefaultJSON && s.Loses != nil {
 		strict := lossy.JSON
@@ -70,4 +74,26 @@ func (s Serde[T]) modified() Serde[T] {
 		s.Loses = s.loses
 	}
 	return s
+}
+
+// loss returns what the serde loses, or nil.
+func (s Serde[T]) loss() error {
+	if s.Loses == nil {
+		return nil
+	}
+	return s.Loses()
+}
+
+// Strict reports whether the application was made with NewBuilder. One made with New gets a warning instead of an error
+// for what is only possibly wrong.
+func (t *Topology) Strict() bool { return t.options == nil || t.options.compatible }
+
+// LogWarnings calls log, which is like slog.Logger.Warn, for each serde that only a Strict application may not use.
+func (t *Topology) LogWarnings(log func(msg string, args ...any)) {
+	if t.Strict() {
+		return
+	}
+	for _, err := range t.options.warnings {
+		log("results are wrong if they depend on a field that is not stored", "application", t.Name, "err", err)
+	}
 }

@@ -1,7 +1,9 @@
 package streams
 
 import (
+	"fmt"
 	"math/big"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +14,24 @@ func aggregating[A any](b *Builder) *Builder {
 	return b
 }
 
+// refusedOrWarned expects an error from NewBuilder, and a warning from New.
+func refusedOrWarned(t *testing.T, b *Builder, want string) {
+	t.Helper()
+	if b.compatible {
+		refused(t, b, want)
+		return
+	}
+	topology, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var logged string
+	topology.LogWarnings(func(_ string, args ...any) { logged += fmt.Sprint(args...) })
+	if !strings.Contains(logged, want) {
+		t.Errorf("the warnings %q lack %q", logged, want)
+	}
+}
+
 func TestSerdesThatLoseDataAreRefused(t *testing.T) {
 	type hidden struct{ N, sum int }
 	type stamped struct {
@@ -20,29 +40,31 @@ func TestSerdesThatLoseDataAreRefused(t *testing.T) {
 	}
 	_ = hidden{}.sum
 	for _, builder := range []func(string) *Builder{NewBuilder, newBuilder} {
-		refused(t, aggregating[hidden](builder("app")), "hidden.sum is unexported")
-		refused(t, aggregating[map[string][]*hidden](builder("app")), ".sum is unexported")
+		refusedOrWarned(t, aggregating[hidden](builder("app")), "hidden.sum is unexported")
+		refusedOrWarned(t, aggregating[map[string][]*hidden](builder("app")), ".sum is unexported")
 		refused(t, aggregating[struct{ Total big.Int }](builder("app")), "use *big.Int")
-		refused(t, aggregating[struct{ Last error }](builder("app")), "interface type error")
+		refusedOrWarned(t, aggregating[struct{ Last error }](builder("app")), "interface type error")
+		refused(t, aggregating[struct{ n int }](builder("app")), ".n is unexported")
+		refused(t, aggregating[struct{ Set *struct{ n int } }](builder("app")), ".Set.n is unexported")
 		refused(t, aggregating[stamped](builder("app")), "embeds time.Time")
 
 		b := builder("app")
 		Count(GroupBy(From(b, words), func(_, _ string) hidden { return hidden{} }), "n")
-		refused(t, b, "keys of topic app-n-repartition")
+		refusedOrWarned(t, b, "keys of topic app-n-repartition")
 
 		b = builder("app")
 		Repartition(MapValues(From(b, words), func(string) hidden { return hidden{} }), "r")
-		refused(t, b, "values of topic app-r-repartition")
+		refusedOrWarned(t, b, "values of topic app-r-repartition")
 
 		b = builder("app")
 		Process(From(b, words), "p", func(*Context, func(Record[int, int])) func(Record[string, string]) error {
 			return nil
 		}, KeyValue[string, hidden]("s"))
-		refused(t, b, "values of store s")
+		refusedOrWarned(t, b, "values of store s")
 
 		b = builder("app")
 		Reduce(GroupByKey(From(b, Topic[string, hidden]{Name: "in"})), "n", func(a, _ hidden) hidden { return a })
-		refused(t, b, "values of store n")
+		refusedOrWarned(t, b, "values of store n")
 
 		b = builder("app")
 		From(b, Topic[string, struct{ n int }]{Name: "in"})

@@ -20,7 +20,8 @@ type StoreConfig struct {
 	// is for the store of a table that is not versioned.
 	Cache bool
 	// AllowEmpty lets the store start without the state for input that the application has already consumed: because
-	// the store is new, or because its changelog was deleted. Otherwise the application refuses to run.
+	// the store is new, or because its changelog was deleted. Otherwise the application refuses to run. One made
+	// with New does not need it for a new store.
 	AllowEmpty bool
 }
 

@@ -52,6 +52,22 @@ func (c consumed) committed() (out []streams.Committed) {
 	return out
 }
 
+// checkEmpty returns an error if a store must not start from its empty changelog. A missing topic has the zero ID.
+func (c consumed) checkEmpty(ctx *actors.Context, routes client.Routes, p *streams.Part, store string,
+	changelog protocol.TopicID,
+) error {
+	exists := func(id [16]byte) bool {
+		_, known := routes.TopicByID(id)
+		return known
+	}
+	offsets := c.committed()
+	err := p.CheckEmptyChangelog(store, changelog, changelog != protocol.TopicID{}, offsets)
+	if err != nil && p.StartsEmpty(store, offsets, exists, ctx.Logger().Warn) {
+		return nil
+	}
+	return err
+}
+
 // creationCheck is the actor that decides whether missing internal topics may be created. A changelog may not if its
 // store should have state: an empty topic would hide from the next start that it was missing.
 type creationCheck struct {
@@ -152,7 +168,7 @@ func (c *creationCheck) decide(ctx *actors.Context) {
 	}
 	result := &creationChecked{topics: c.topics}
 	c.eachStore(func(p *streams.Part, store string) {
-		err := p.CheckEmptyChangelog(store, [16]byte{}, false, c.consumed.committed())
+		err := c.consumed.checkEmpty(ctx, c.reader.Routes, p, store, protocol.TopicID{})
 		if err != nil && result.refused == "" {
 			result = &creationChecked{refused: p.Changelog(store), fault: refusal(err)}
 		}

@@ -35,6 +35,7 @@ func (m *member) checkLayout(ctx *actors.Context) bool {
 	switch {
 	case err == nil:
 		m.layout = layout
+		m.topology.LogWarnings(ctx.Logger().Warn)
 		for _, uneven := range m.topology.UnevenGroupings(layout) {
 			ctx.Logger().Warn(uneven.Error(), "application", m.topology.Name)
 		}

@@ -56,8 +56,7 @@ func (t *task) restore(ctx *actors.Context) error {
 	}
 	for _, l := range t.logs {
 		if l.End == 0 {
-			offsets := t.consumed.committed()
-			if err := t.part.CheckEmptyChangelog(l.store.Name, l.Partition.Topic, true, offsets); err != nil {
+			if err := t.consumed.checkEmpty(ctx, t.Routes, t.part, l.store.Name, l.Partition.Topic); err != nil {
 				return fatal{err}
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -18,7 +19,9 @@ import (
 
 // checkState returns an error if the group has consumed input for which a changelog has no state. It runs before
 // missing changelogs are created, so that the next start is refused too.
-func checkState(ctx context.Context, adm *kadm.Client, t *streams.Topology, topics kadm.TopicDetails) error {
+func checkState(ctx context.Context, adm *kadm.Client, t *streams.Topology, topics kadm.TopicDetails,
+	logger *slog.Logger,
+) error {
 	if len(emptyChangelogs(ctx, adm, t, topics)) == 0 {
 		return nil
 	}
@@ -41,11 +44,21 @@ func checkState(ctx context.Context, adm *kadm.Client, t *streams.Topology, topi
 	}
 	empty, existing := emptyChangelogs(ctx, adm, t, topics), partitionCounts(topics)
 	committed := committedIn(ctx, adm, offsets, existing)
+	ids := map[[16]byte]bool{}
+	for _, topic := range topics {
+		ids[topic.ID] = true
+	}
+	exists := func(id [16]byte) bool { return ids[id] }
 	var errs []error
 	for _, p := range t.Parts {
 		for _, s := range p.Stores {
-			if log := p.Changelog(s.Name); slices.Contains(empty, log) {
-				errs = append(errs, p.CheckEmptyChangelog(s.Name, topics[log].ID, existing[log] > 0, committed))
+			log := p.Changelog(s.Name)
+			if !slices.Contains(empty, log) {
+				continue
+			}
+			err := p.CheckEmptyChangelog(s.Name, topics[log].ID, existing[log] > 0, committed)
+			if err != nil && !p.StartsEmpty(s.Name, committed, exists, logger.Warn) {
+				errs = append(errs, err)
 			}
 		}
 	}

@@ -49,7 +49,7 @@ func TestATopicThatWasJustMadeIsNotSaidToBeDeleted(t *testing.T) {
 	_, config := fake(t)
 	topology, _ := counting().Build()
 	adm := kadm.NewClient(client(t, config.Brokers))
-	s, _, err := prepare(t.Context(), adm, topology, -1)
+	s, _, err := prepare(t.Context(), adm, topology, -1, slog.Default())
 	if err != nil {
 		t.Fatal(err)
 	}

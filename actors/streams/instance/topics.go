@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"log/slog"
 	"maps"
 	"slices"
 	"strconv"
@@ -85,7 +86,8 @@ func configs(settings map[string]string) map[string]*string {
 }
 
 // prepare makes the internal topics that are missing, and returns what there is then, and the era: another one if internal topics were made anew.
-func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replicas int16) (s *site, era string, err error) {
+func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replicas int16, log *slog.Logger,
+) (s *site, era string, err error) {
 	topics, err := adm.ListTopicsWithInternal(ctx)
 	if err != nil {
 		return nil, "", fmt.Errorf("fetching topic metadata: %w", err)
@@ -93,7 +95,7 @@ func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replica
 	existing := partitionCounts(topics)
 	l, err := arrange(t, existing)
 	if err == nil {
-		err = checkState(ctx, adm, t, topics)
+		err = checkState(ctx, adm, t, topics, log)
 	}
 	if err != nil {
 		return nil, "", err
@@ -115,7 +117,7 @@ func prepare(ctx context.Context, adm *kadm.Client, t *streams.Topology, replica
 				case <-ctx.Done():
 					return nil, "", ctx.Err()
 				case <-time.After(restMin):
-					return prepare(ctx, adm, t, replicas)
+					return prepare(ctx, adm, t, replicas, log)
 				}
 			}
 			if err != nil {

@@ -24,7 +24,8 @@ func byHand(t *testing.T, b *streams.Builder, c Config) *worker {
 	}
 	i := &Instance{Topology: topology}
 	i.shelf, _ = newShelf(topology, nil)
-	if i.site, _, err = prepare(t.Context(), kadm.NewClient(client(t, c.Brokers)), topology, -1); err != nil {
+	i.site, _, err = prepare(t.Context(), kadm.NewClient(client(t, c.Brokers)), topology, -1, c.Log)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return &worker{

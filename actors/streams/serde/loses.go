@@ -38,7 +38,10 @@ func avroLoses[T any](schema *avro.Schema) func() error {
 		if err := avroEncoding.Check(reflect.PointerTo(t)); err != nil { // values are encoded by their address
 			return err
 		}
-		return avroCoverage{}.check(t, schema.Root(), t.String())
+		if err := (avroCoverage{}).check(t, schema.Root(), t.String()); err != nil {
+			return lossy.Omission{Err: err}
+		}
+		return nil
 	}
 }
 

@@ -26,9 +26,22 @@ var JSON = Encoding{Tag: "json", Custom: [][2]reflect.Type{
 	{reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()},
 }}
 
-// Check returns an error that names the first part of t that does not survive a round trip.
+// Omission is the error for a field that a correct program can do without, for example one that it derives from others.
+type Omission struct{ Err error }
+
+func (o Omission) Error() string { return o.Err.Error() }
+
+// Check returns an error that names a part of t that does not survive a round trip. It is an Omission if all are.
 func (e Encoding) Check(t reflect.Type) error {
-	return walker{e, map[visit]bool{}}.check(visit{t, false}, t.String())
+	certain := walker{Encoding: e, seen: map[visit]bool{}, allowsOmissions: true}
+	if err := certain.check(visit{t, false}, t.String()); err != nil {
+		return err
+	}
+	all := walker{Encoding: e, seen: map[visit]bool{}}
+	if err := all.check(visit{t, false}, t.String()); err != nil {
+		return Omission{err}
+	}
+	return nil
 }
 
 // Empty reports whether t is a struct that has data, none of which is written.
@@ -39,6 +52,11 @@ func (e Encoding) Empty(t reflect.Type) bool {
 	if encode, _ := e.methods(t); t.Kind() != reflect.Struct || encode != nil {
 		return false
 	}
+	return e.allUnexported(t)
+}
+
+// allUnexported reports whether a struct has data, and no exported field.
+func (e Encoding) allUnexported(t reflect.Type) bool {
 	lost := false
 	for _, f := range reflect.VisibleFields(t) {
 		if f.IsExported() {
@@ -57,7 +75,8 @@ type visit struct {
 
 type walker struct {
 	Encoding
-	seen map[visit]bool
+	seen            map[visit]bool
+	allowsOmissions bool
 }
 
 func (w walker) check(v visit, path string) error {
@@ -66,6 +85,9 @@ func (w walker) check(v visit, path string) error {
 	}
 	w.seen[v] = true
 	t := v.t
+	if t.Kind() == reflect.Struct && w.allUnexported(t) {
+		w.allowsOmissions = false // no field remains to derive the others from
+	}
 	if encode, decode := w.methods(t); encode != nil {
 		return w.checkMethods(v, path, encode, decode)
 	}
@@ -81,7 +103,8 @@ func (w walker) check(v visit, path string) error {
 	case reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
 		return fmt.Errorf("%s has type %s, which cannot be serialized", path, t)
 	case reflect.Interface:
-		if t.NumMethod() > 0 || w.Untyped {
+		// A nil interface survives, and reading any other value fails the task.
+		if (t.NumMethod() > 0 || w.Untyped) && !w.allowsOmissions {
 			return fmt.Errorf("%s has the interface type %s, so it is not read back with the type it had", path, t)
 		}
 	}
@@ -139,6 +162,7 @@ func (w walker) checkFields(v visit, path string, names map[string]string) error
 		case w.ignored(f):
 		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct:
 			err = w.checkFields(visit{f.Type, v.addressable}, at, names)
+		case !f.IsExported() && w.allowsOmissions:
 		case !f.IsExported():
 			err = fmt.Errorf("field %s is unexported and is not written: export it, or tag it `%s:\"-\"`", at, w.Tag)
 		case name != "" && names[name] != "":
