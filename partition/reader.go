@@ -155,6 +155,7 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 	defer span.Release()
 	out = &protocol.RecordsFetched{Offset: offset, Next: offset}
 	if span.Len == 0 && v.RemoteLog().Tiered { // the records may be on their way from the object store
+		out.Downloading = offset < min(v.LocalStartOffset(), v.Bound(m.Committed))
 		return out, offset
 	} else if span.Len == 0 {
 		return out, max(offset, v.Bound(m.Committed))
@@ -172,7 +173,7 @@ func Read(v *View, m *protocol.FetchRecords) (out *protocol.RecordsFetched, boun
 	if m.Committed {
 		aborted, code := v.Aborted(offset, span.NextOffset)
 		if code == Downloading {
-			return &protocol.RecordsFetched{Offset: offset, Next: offset}, offset
+			return &protocol.RecordsFetched{Offset: offset, Next: offset, Downloading: true}, offset
 		} else if code != protocol.None {
 			return fail(code)
 		}

@@ -23,6 +23,8 @@ type Cursor struct {
 	End int64
 	// Dry says that the last read found nothing more.
 	Dry bool
+	// Downloading comes with Dry if there are more records, which the leader has yet to get from an object store.
+	Downloading bool
 	// Deleted is how many offsets before Next the last read skipped because they were deleted.
 	Deleted int64
 	// Truncated is by how many offsets the last read moved Next back, because the log no longer has what was read from
@@ -130,6 +132,7 @@ func (r *Reader) fetched(ctx *actors.Context, c *Cursor, m *protocol.RecordsFetc
 			return c, nil, protocol.Fault{Code: protocol.CorruptMessage, Reason: err.Error()}
 		}
 		records, c.Next, c.Dry = decoded, min(m.Next, rest), m.Next == m.Offset
+		c.Downloading = m.Downloading
 		if e := c.epochs; e != nil {
 			e.history = e.read(m, e.keep, c.Next)
 		}

@@ -171,6 +171,8 @@ type RecordsFetched struct {
 	LastEpoch *LeaderEpoch
 	// DivergingEnd comes with OffsetOutOfRange if the log has lost what was read from there on. It lies before Offset.
 	DivergingEnd *int64
+	// Downloading says that there are no Batches only because the leader has yet to get them from an object store.
+	Downloading bool
 }
 
 // Size is what the message weighs in a mailbox.

@@ -2,7 +2,7 @@ package streams
 
 import "time"
 
-// Patience bounds the wait for records that should come, and do not.
+// Patience bounds the wait for an input that may have records. Runtimes wait longer for records that they know of.
 const Patience = time.Second
 
 // Turn finds the next record of a task that reads several partitions: of those that are there the one with the lowest timestamp, and if a partition should have more and

@@ -2,13 +2,12 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/batches"
 )
 
 // downloadPoll is how long a leader holds one fetch for a download. Other fetches on its connection wait meanwhile.
@@ -21,7 +20,9 @@ func (c *Client) fetchBothTiers(ctx context.Context, f partitionFetch) (*kmsg.Fe
 	if err != nil || !f.unanswered(got) {
 		return got, err
 	}
-	if remote, err := c.isRemote(ctx, f); !remote {
+	rest := batches.Span{Topic: f.about.Topic, Partition: f.partition, From: f.offset, To: f.end(got)}
+	leader := c.Broker(int(f.about.Partitions[f.partition].Leader))
+	if withheld, err := rest.Withheld(ctx, leader); !withheld {
 		return got, err
 	}
 	limit := time.Now().Add(c.config.Timeout)
@@ -38,22 +39,12 @@ func (c *Client) fetchBothTiers(ctx context.Context, f partitionFetch) (*kmsg.Fe
 
 // unanswered reports whether a response has no batch although the offset is below the end of the log.
 func (f partitionFetch) unanswered(got *kmsg.FetchResponseTopicPartition) bool {
-	end := got.HighWatermark
-	if f.committed {
-		end = got.LastStableOffset
-	}
-	return len(got.RecordBatches) == 0 && f.offset < end
+	return len(got.RecordBatches) == 0 && f.offset < f.end(got)
 }
 
-// isRemote reports whether the offset is below the leader's local log. If it is not, an empty response means that
-// compaction has removed the last records.
-func (c *Client) isRemote(ctx context.Context, f partitionFetch) (bool, error) {
-	one := f.about
-	one.Partitions = kadm.PartitionDetails{f.partition: f.about.Partitions[f.partition]}
-	l := &offsetLister{client: c, topics: kadm.TopicDetails{one.Topic: one}, failed: map[TopicPartition]error{}}
-	local, _ := l.list(ctx, localStartTimestamp, false).Lookup(one.Topic, f.partition)
-	if errors.Is(local.Err, kerr.UnsupportedVersion) || local.Timestamp > 0 { // the broker predates tiered storage
-		return false, nil
+func (f partitionFetch) end(got *kmsg.FetchResponseTopicPartition) int64 {
+	if f.committed {
+		return got.LastStableOffset
 	}
-	return local.Err == nil && f.offset < local.Offset, local.Err
+	return got.HighWatermark
 }

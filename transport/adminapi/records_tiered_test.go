@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/connect/task"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
@@ -74,5 +75,15 @@ func TestReadRecordsWaitsForDownloads(t *testing.T) {
 	f.ok(nil, err)
 	if records, err := c.ReadRecords(t.Context(), topics["t"], 0, 0, 100, true); len(records) != len(keys) {
 		t.Errorf("read %d of %d records: %v", len(records), len(keys), err)
+	}
+}
+
+// Connect would otherwise start from a part of its configurations and source offsets.
+func TestRecordsThatNeedADownloadAreUnread(t *testing.T) {
+	f, keys := newTieredFixture(t)
+	for from, want := range map[int]bool{0: true, len(keys): false} {
+		if got, err := task.Unread(t.Context(), f.client(), "t", 0, int64(from)); got != want || err != nil {
+			t.Errorf("from offset %d: got %v (%v)", from, got, err)
+		}
 	}
 }

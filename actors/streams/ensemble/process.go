@@ -33,6 +33,9 @@ func (t *task) hasWork(ctx *actors.Context) bool {
 		}
 		t.wake(ctx, ctx.Mono()+time.Duration(wait)*time.Millisecond)
 	}
+	if t.awaitsDownload() {
+		return false
+	}
 	if until := time.Duration(t.waiting.UnixNano()) + streams.Patience; t.stalled && ctx.Mono() < until {
 		t.wake(ctx, until)
 		return false
@@ -73,7 +76,7 @@ func (t *task) flush(r *run) error { return t.keep(t.machine.Flush(r.now.UnixMil
 
 // next returns the lane whose record is to be processed now, or nil.
 func (t *task) next(mono time.Duration) (first *lane) {
-	if t.full() {
+	if t.full() || t.awaitsDownload() {
 		return nil
 	}
 	turn := streams.Turn{Task: t.machine}
@@ -98,4 +101,9 @@ func (t *task) partitions(name string) (int32, error) {
 		return 0, fmt.Errorf("output topic %s does not exist: create it", name)
 	}
 	return 0, nil
+}
+
+// awaitsDownload reports whether the next records of an input are in an object store. A join must not overtake them.
+func (t *task) awaitsDownload() bool {
+	return slices.ContainsFunc(t.lanes, func(l *lane) bool { return l.Downloading && len(l.waiting()) == 0 })
 }

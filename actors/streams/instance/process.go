@@ -74,6 +74,7 @@ func (w *worker) process(t *work, deadline time.Time, late *bool) error {
 	if err := w.took(t, nil, out, err); err != nil {
 		return err
 	}
+	w.probeBacklogs(t, began)
 	for now, left := began, deadline.Sub(began); t.task != nil && !*late; {
 		in := t.pop(now)
 		if in == nil {

@@ -22,6 +22,7 @@ type lane struct {
 
 	memory   []streams.Input // that of records, from its start
 	upstream chan int64      // see awaitUpstream: it gets the offset up to which to wait; nil once that is known
+	backlog  backlog
 }
 
 // grow makes room for more records, where those were that are processed. What pop has returned is good until then.
@@ -94,7 +95,7 @@ func (q *queue) pop(now time.Time) *streams.Input {
 			at = l
 		}
 	}
-	if !turn.Come(now, &q.waiting) {
+	if !turn.Come(now, &q.waiting) || slices.ContainsFunc(q.list, (*lane).awaitsBacklog) {
 		return nil
 	}
 	in := &at.records[0]

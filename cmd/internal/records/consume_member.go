@@ -237,10 +237,16 @@ func (m *member) look(ctx context.Context, c *admin.Client, printed []*kgo.Recor
 			return err
 		}
 	}
+	if _, generation := c.GroupMetadata(); generation <= 0 { // the join may be waiting for a dead member's session
+		m.since = time.Now()
+	}
 	m.done = len(m.track.Open) == 0 && (len(mine) > 0 || time.Since(m.since) > memberPatience) &&
 		(len(m.offline.parts) == 0 || m.offline.overdue())
 	if m.ahead { // one more poll, in which the client finds out whether the log was truncated
 		m.done, m.ahead = false, false
+	}
+	if m.done && len(mine) == 0 {
+		m.app.Say("warning: group %q assigned no partition to this member, so records may be unread", m.flags.group)
 	}
 	return nil
 }

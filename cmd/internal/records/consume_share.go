@@ -79,7 +79,11 @@ func consumeShare(a *shell.App, ctx context.Context, f *ConsumeFlags, topics []s
 	if f.exec != "" {
 		out.Print = &executor{a, ctx, c, f}
 	}
-	for last := time.Now(); !out.Full && ctx.Err() == nil && (!f.atEnd || time.Since(last) < memberPatience); {
+	end := shareEnd{app: a, client: c, flags: f, topics: topics, quiet: time.Now()}
+	for !out.Full && ctx.Err() == nil {
+		if reached, err := end.reached(ctx); reached || err != nil {
+			return errors.Join(c.Explain(err), out.Print.End())
+		}
 		records, err := taker.Next(ctx, c.Client)
 		if err != nil && ctx.Err() == nil && !healing(err) {
 			return errors.Join(c.Explain(err), out.Print.End())
@@ -99,7 +103,7 @@ func consumeShare(a *shell.App, ctx context.Context, f *ConsumeFlags, topics []s
 			if f.exec == "" { // a command has answered for its own
 				printed = append(printed, r)
 			}
-			last = time.Now()
+			end.received()
 		}
 		if err := out.Print.Flush(); err != nil {
 			return err // closing gives them back
