@@ -91,7 +91,7 @@ func TestADeletedChangelogIsNoticedBehindARepartition(t *testing.T) {
 	if err != nil || deleting != nil {
 		t.Fatal(err, deleting)
 	}
-	refusesToStart(t, counting(), config, "counting-n-changelog")
+	refusesToStart(t, countingIn(streams.NewBuilder("counting")), config, "counting-n-changelog")
 }
 
 func TestAChangelogThatRetentionHasCutBlocksItsTask(t *testing.T) {

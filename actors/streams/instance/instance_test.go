@@ -26,8 +26,9 @@ var (
 )
 
 // counting counts words, which takes a repartition topic and a store.
-func counting() *streams.Builder {
-	b := streams.New("counting")
+func counting() *streams.Builder { return countingIn(streams.New("counting")) }
+
+func countingIn(b *streams.Builder) *streams.Builder {
 	each := streams.FlatMap(streams.From(b, words), func(_, line string, emit func(string, string)) {
 		for _, w := range strings.Fields(line) {
 			if w == "panic" {
