@@ -14,7 +14,8 @@ const (
 	loggedWarningsMax = 1000 // distinct ones in the life of a handler; later ones are only sent
 )
 
-// warn tells the client in a Warning header that a part of its request has no effect. A change also logs it, once.
+// warn tells the client in a Warning header that a part of its request may not do what it means. A change also logs
+// it, once.
 func (r *request) warn(format string, args ...any) {
 	header, text := r.w.Header(), fmt.Sprintf(format, args...)
 	if len(header.Values("Warning")) == warningsMax {
@@ -22,7 +23,7 @@ func (r *request) warn(format string, args ...any) {
 	}
 	header.Add("Warning", "299 - "+strconv.QuoteToASCII(text))
 	if r.route.kind == changes && r.handler.warned.add(r.route.pattern+text) {
-		r.handler.Logger.Warn("a part of a schema registry request has no effect",
+		r.handler.Logger.Warn("a part of a schema registry request has no effect, or two meanings",
 			"action", r.route.action, "subject", r.subject, "warning", text)
 	}
 }
