@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"log/slog"
 	"net/http"
 	"slices"
 
@@ -57,6 +58,7 @@ type values struct {
 	shapes      map[*connect.Schema]*columns.Shape
 	probed      map[frame.ID]bool
 	probedAt    int64
+	log         *slog.Logger
 }
 
 type reference struct {
@@ -73,7 +75,7 @@ func newValues(lake *Lake, task connect.SinkTask, topic string) *values {
 	return &values{
 		lake: lake, topic: topic, envelope: envelope, json: convert.PlainJSON(), probed: map[frame.ID]bool{},
 		decoders: map[reference]columns.Decoder{}, shapes: map[*connect.Schema]*columns.Shape{},
-		original: task.OriginalValue, transformed: task.Config.Text("transforms") != "",
+		original: task.OriginalValue, transformed: task.Config.Text("transforms") != "", log: task.Log,
 	}
 }
 
@@ -288,12 +290,25 @@ func (v *values) resolve(ctx context.Context, subject string, id frame.ID) (colu
 	return decode, nil
 }
 
+// protobufDecoder warns of the first payload that could be another message.
+func (v *values) protobufDecoder(s *schema.Schema) (columns.Decoder, error) {
+	decode, err := columns.ProtobufDecoder(s)
+	warned := false
+	return func(payload []byte) (*columns.Shape, any, error) {
+		if a, ambiguous := s.Ambiguity(payload); ambiguous && !warned {
+			warned = true
+			connect.Warn(v.log, "topic %s has an %s", v.topic, a)
+		}
+		return decode(payload)
+	}, err
+}
+
 func (v *values) decoderOf(s *codec.Schema) (columns.Decoder, error) {
 	switch s.Type() {
 	case schema.Avro:
 		return columns.AvroDecoder(s.Schema)
 	case schema.Protobuf:
-		return columns.ProtobufDecoder(s.Schema)
+		return v.protobufDecoder(s.Schema)
 	}
 	model, err := s.JSONModel(s.References)
 	if err != nil {

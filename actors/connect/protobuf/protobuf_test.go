@@ -147,7 +147,7 @@ func TestAFileThatOnlyHasTheNameOfTheWrappersHasNone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := (schemas{}).message(file.Messages().Get(0)); err == nil {
+	if _, err := NewReader(file.Messages().Get(0)); err == nil {
 		t.Error("a message that contains itself has a schema")
 	}
 }

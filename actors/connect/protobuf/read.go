@@ -23,7 +23,18 @@ func (r *Reader) Notify(c Changes) { r.changes = &c }
 
 // NewReader fails for a message that can contain itself, or is too large.
 func NewReader(message protoreflect.MessageDescriptor) (*Reader, error) {
-	schema, err := schemas{}.message(message)
+	return newReader(message, true)
+}
+
+// NewPlainReader is NewReader for a reader that ignores confluent.field_meta: a decimal is a struct, and an int8 or
+// int16 is an int32.
+func NewPlainReader(message protoreflect.MessageDescriptor) (*Reader, error) {
+	return newReader(message, false)
+}
+
+func newReader(message protoreflect.MessageDescriptor, fieldMeta bool) (*Reader, error) {
+	all := schemas{seen: map[protoreflect.FullName]*connect.Schema{}, fieldMeta: fieldMeta}
+	schema, err := all.message(message)
 	if err == nil {
 		err = schema.CheckSize()
 	}
@@ -57,11 +68,14 @@ var scalars = map[protoreflect.Kind]*connect.Schema{
 	protoreflect.StringKind: connect.StringSchema, protoreflect.EnumKind: connect.StringSchema, protoreflect.BytesKind: connect.BytesSchema,
 }
 
-// schemas has those of the messages that were seen so far; nil while one is being made.
-type schemas map[protoreflect.FullName]*connect.Schema
+// schemas derives the schemas of messages.
+type schemas struct {
+	seen      map[protoreflect.FullName]*connect.Schema // nil while one is being derived
+	fieldMeta bool                                      // confluent.field_meta applies
+}
 
 func (all schemas) message(m protoreflect.MessageDescriptor) (*connect.Schema, error) {
-	switch s, seen := all[m.FullName()]; {
+	switch s, seen := all.seen[m.FullName()]; {
 	case m.FullName() == timestampName:
 		return timestampSchema, nil
 	case protomessage.IsWrapper(m):
@@ -71,7 +85,7 @@ func (all schemas) message(m protoreflect.MessageDescriptor) (*connect.Schema, e
 	case seen:
 		return nil, fmt.Errorf("message %s is recursive, which Connect schemas do not support", m.FullName())
 	}
-	all[m.FullName()] = nil
+	all.seen[m.FullName()] = nil
 	s := &connect.Schema{Type: connect.TypeStruct, Name: string(m.FullName())}
 	for i := range m.Fields().Len() {
 		f := m.Fields().Get(i)
@@ -81,7 +95,7 @@ func (all schemas) message(m protoreflect.MessageDescriptor) (*connect.Schema, e
 		}
 		s.Fields = append(s.Fields, connect.Field{Name: string(f.Name()), Schema: schema})
 	}
-	all[m.FullName()] = s
+	all.seen[m.FullName()] = s
 	return s, nil
 }
 
@@ -104,7 +118,7 @@ func (all schemas) field(f protoreflect.FieldDescriptor) (*connect.Schema, error
 
 // single is the schema of one value of a field, which may have many.
 func (all schemas) single(f protoreflect.FieldDescriptor) (*connect.Schema, error) {
-	if s := annotated(f); s != nil {
+	if s := annotated(f); s != nil && all.fieldMeta {
 		return s, nil
 	}
 	if f.Message() != nil {
@@ -177,6 +191,7 @@ func readMap[K comparable](r *reading, s *connect.Schema, f protoreflect.FieldDe
 func (r *reading) single(s *connect.Schema, f protoreflect.FieldDescriptor, v protoreflect.Value) any {
 	switch v := v.Interface().(type) {
 	case protoreflect.Message:
+		r.changes.note(s.Name == connect.DecimalName, Annotated, f)
 		value := r.message(s, v)
 		t, isTime := value.(time.Time)
 		r.changes.note(isTime && t.Nanosecond()%1e6 != 0, Nanos, f)
@@ -187,6 +202,7 @@ func (r *reading) single(s *connect.Schema, f protoreflect.FieldDescriptor, v pr
 		}
 		return strconv.Itoa(int(v))
 	case int32:
+		r.changes.note(s.Type != connect.TypeInt32, Annotated, f)
 		return r.checked(narrow(s, v))
 	case uint32:
 		return int64(v)

@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -60,7 +61,11 @@ type jsonConverter struct {
 	written             map[writing]jsonTarget
 	newest              map[string]jsonTarget // by subject
 	read                map[reference]jsonSource
+	log                 *slog.Logger
 }
+
+// WarnTo implements connect.Warner.
+func (c *jsonConverter) WarnTo(log *slog.Logger) { c.log = log }
 
 // jsonTarget is a schema to write with. validator is nil if values are not validated.
 type jsonTarget struct {
@@ -140,7 +145,7 @@ func (c *jsonConverter) latestTarget(subject string) (jsonTarget, error) {
 	if to, ok := c.newest[subject]; ok {
 		return to, nil
 	}
-	s, id, err := c.latest(subject)
+	s, id, err := c.latest(subject, c.log)
 	if err != nil {
 		return jsonTarget{}, err
 	} else if s.Type() != schema.JSON {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -25,8 +24,12 @@ var Protobuf = connect.ConverterPlugin{
 		{Name: "schema.import.paths", Type: connect.List, Doc: "Import paths, in addition to the directory of the .proto file."},
 		{Name: "schema.message", Type: connect.Text, Importance: connect.High, Doc: "Full name of the message type. Default: the first one. Records in registry format identify their own type."},
 		{Name: "schema.registry.url", Type: connect.List, Importance: connect.High, Doc: "URLs of the registry, in place of a file."},
-		{Name: "flatten.unions", Type: connect.Boolean, Valid: onlyTrue,
+		{Name: "flatten.unions", Type: connect.Boolean,
 			Doc: "The members of a oneof are always fields of their message; true confirms that, and ends a warning."},
+		{Name: "use.field.meta", Type: connect.Boolean,
+			Doc: "Read decimals, int8 and int16 as confluent.field_meta declares them. Default: true, with a warning."},
+		{Name: "count.map.entries", Type: connect.Boolean,
+			Doc: "Number nested messages as the Python client does. Default: false, with a warning where it matters."},
 	}, login...),
 	New:  newProtobuf,
 	Keys: protobufKeys,
@@ -37,11 +40,21 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 	if (path == "") == (config.Text("schema.registry.url") == "") {
 		return nil, errors.New("set exactly one of schema.file and schema.registry.url")
 	}
-	w := &warnings{seen: map[warning]bool{}, flattens: config.Bool("flatten.unions")}
+	w := &warnings{seen: map[warning]bool{}, confirmed: map[protobuf.Change]bool{
+		protobuf.Oneof: config.Bool("flatten.unions"), protobuf.Annotated: config.Bool("use.field.meta"),
+	}}
+	newReader := protobuf.NewReader
+	if config.Text("use.field.meta") != "" && !config.Bool("use.field.meta") {
+		newReader = protobuf.NewPlainReader
+	}
 	if path == "" {
 		client, err := newClient(config, isKey)
+		if err == nil && config.Bool("count.map.entries") {
+			client.codec = client.codec.CountingMapEntries()
+		}
 		return &framed{
 			warnings: w, client: client, name: name, written: map[string]target{}, read: map[reference]*messages{},
+			newReader: newReader, numberingChosen: config.Text("count.map.entries") != "",
 		}, err
 	}
 	files, err := protobuf.Load(path, config.List("schema.import.paths"))
@@ -53,16 +66,9 @@ func newProtobuf(config connect.Config, isKey bool) (connect.Converter, error) {
 		return nil, fmt.Errorf("schema.message: %w", err)
 	}
 	c := &bare{warnings: w, message: message}
-	c.reader, c.unreadable = protobuf.NewReader(message)
+	c.reader, c.unreadable = newReader(message)
 	c.reader.Notify(w.note)
 	return c, nil
-}
-
-func onlyTrue(value string) error {
-	if strings.EqualFold(strings.TrimSpace(value), "false") {
-		return errors.New("false is not supported: the members of a oneof are fields of their message")
-	}
-	return nil
 }
 
 type warning struct {
@@ -72,15 +78,15 @@ type warning struct {
 
 // warnings implements connect.Warner. It reports each change of a field once.
 type warnings struct {
-	log      *slog.Logger
-	seen     map[warning]bool
-	flattens bool
+	log       *slog.Logger
+	seen      map[warning]bool
+	confirmed map[protobuf.Change]bool // by a setting
 }
 
 func (w *warnings) WarnTo(log *slog.Logger) { w.log = log }
 
 func (w *warnings) note(change protobuf.Change, name protoreflect.FullName) {
-	if key := (warning{change, name}); !w.seen[key] && (change != protobuf.Oneof || !w.flattens) {
+	if key := (warning{change, name}); !w.seen[key] && !w.confirmed[change] {
 		remember(w.seen, key, true)
 		connect.Warn(w.log, "ProtobufConverter: %s %s", name, change)
 	}
@@ -115,6 +121,9 @@ type framed struct {
 	name    string
 	written map[string]target // by topics
 	read    map[reference]*messages
+
+	newReader       func(protoreflect.MessageDescriptor) (*protobuf.Reader, error)
+	numberingChosen bool
 }
 
 type target struct {
@@ -137,7 +146,7 @@ func (c *framed) Write(topic string, d connect.Data) (_ []byte, err error) {
 }
 
 func (c *framed) target(subject string) (target, error) {
-	s, id, err := c.latest(subject)
+	s, id, err := c.latest(subject, c.log)
 	if err != nil {
 		return target{}, err
 	}
@@ -154,26 +163,30 @@ func (c *framed) target(subject string) (target, error) {
 
 // messages has the readers of one schema's messages.
 type messages struct {
+	schema  *schema.Schema
 	model   schema.ProtobufModel
 	readers map[protoreflect.FullName]*protobuf.Reader
 }
 
 func newMessages(s *codec.Schema) (*messages, error) {
 	model, err := s.ProtobufModel()
-	return &messages{model, map[protoreflect.FullName]*protobuf.Reader{}}, err
+	return &messages{s.Schema, model, map[protoreflect.FullName]*protobuf.Reader{}}, err
 }
 
-func (m *messages) read(payload []byte, changes protobuf.Changes) (connect.Data, error) {
+func (c *framed) readMessage(m *messages, payload []byte) (connect.Data, error) {
 	message, body, err := m.model.Message(payload)
 	if err != nil {
 		return connect.Data{}, err
 	}
+	if a, ambiguous := m.schema.Ambiguity(payload); ambiguous && !c.numberingChosen {
+		c.note(protobuf.Change("is an "+a.String()+"; set count.map.entries"), message.FullName())
+	}
 	r, ok := m.readers[message.FullName()]
 	if !ok {
-		if r, err = protobuf.NewReader(message); err != nil {
+		if r, err = c.newReader(message); err != nil {
 			return connect.Data{}, err
 		}
-		r.Notify(changes)
+		r.Notify(c.note)
 		remember(m.readers, message.FullName(), r)
 	}
 	return r.Read(body)
@@ -196,7 +209,7 @@ func (c *framed) ReadWithHeaders(topic string, b []byte, header func(string) []b
 	if err != nil {
 		return connect.Data{}, err
 	}
-	d, err := m.read(b, c.note)
+	d, err := c.readMessage(m, b)
 	if err != nil {
 		return d, fmt.Errorf("schema id %s: %w", id, err)
 	}

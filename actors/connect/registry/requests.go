@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -41,8 +42,10 @@ func resolved[T any](c *client, known map[reference]T, r reference, derive func(
 }
 
 // latest returns the latest schema of a subject, and its ID.
-func (c *client) latest(subject string) (*codec.Schema, int32, error) {
-	s, id, err := c.codec.Version(context.Background(), subject, -1)
+func (c *client) latest(subject string, log *slog.Logger) (*codec.Schema, int32, error) {
+	s, id, err := c.codec.LatestWithoutChecks(context.Background(), subject, func(rule string) {
+		connect.Warn(log, "rule %q of subject %s is not executed, so records may violate it", rule, subject)
+	})
 	if err != nil {
 		err = unanswered(fmt.Errorf("schema of %s, which must be registered first: %w", subject, err))
 	}

@@ -8,7 +8,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -29,6 +31,9 @@ type Codec struct {
 	client *sr.Client
 	retry  Retry
 	cache  cache
+
+	countsMapEntries bool
+	warned           atomic.Bool // of an ambiguous message
 }
 
 // New returns a codec that fetches schemas with client.
@@ -36,6 +41,11 @@ func New(client *sr.Client) *Codec { return &Codec{client: client} }
 
 // NewRetrying is New for applications that should outlast a short outage of the registry.
 func NewRetrying(client *sr.Client, retry Retry) *Codec { return &Codec{client: client, retry: retry} }
+
+// CountingMapEntries returns a codec whose schemas are those of [schema.Schema.CountingMapEntries].
+func (c *Codec) CountingMapEntries() *Codec {
+	return &Codec{client: c.client, retry: c.retry, countsMapEntries: true}
+}
 
 // Schema is a parsed schema with the texts that it was parsed from. Do not modify it.
 type Schema struct {
@@ -46,20 +56,41 @@ type Schema struct {
 }
 
 // Decode returns a key or value as JSON. header is as for [frame.Split], and subject as for [Codec.Resolve].
+// It logs the first [schema.Ambiguity] to the default logger.
 func (c *Codec) Decode(ctx context.Context, subject string, data, header []byte) ([]byte, frame.ID, error) {
-	id, payload, err := frame.Split(data, header)
+	d, err := c.Read(ctx, subject, data, header)
 	if err != nil {
-		return nil, id, err
+		return nil, d.ID, err
 	}
-	s, err := c.Resolve(ctx, subject, id)
+	if a, ambiguous := d.Schema.Ambiguity(d.Payload); ambiguous && c.warned.CompareAndSwap(false, true) {
+		slog.Warn(a.String()+"; Codec.CountingMapEntries selects that reading", "subject", subject)
+	}
+	return d.JSON, d.ID, nil
+}
+
+// Document is a decoded key or value.
+type Document struct {
+	ID      frame.ID
+	Schema  *Schema
+	Payload []byte // the data without the ID
+	JSON    []byte
+}
+
+// Read is Decode for a caller that inspects the schema or reports ambiguities itself.
+func (c *Codec) Read(ctx context.Context, subject string, data, header []byte) (d Document, err error) {
+	d.ID, d.Payload, err = frame.Split(data, header)
 	if err != nil {
-		return nil, id, err
+		return d, err
 	}
-	doc, err := s.ToJSON(payload)
+	d.Schema, err = c.Resolve(ctx, subject, d.ID)
 	if err != nil {
-		return nil, id, fmt.Errorf("schema id %s: %w", id, err)
+		return d, err
 	}
-	return doc, id, nil
+	d.JSON, err = d.Schema.ToJSON(d.Payload)
+	if err != nil {
+		return d, fmt.Errorf("schema id %s: %w", d.ID, err)
+	}
+	return d, nil
 }
 
 // Encoder returns a function that converts JSON to a key or value with the id before it. Version -1 is the latest at
@@ -148,8 +179,12 @@ func isUnknown(err error) bool {
 
 // Parse parses a schema of subject, which need not be registered, and fetches its references.
 func (c *Codec) Parse(ctx context.Context, subject string, s sr.Schema) (*Schema, error) {
-	return Parse(subject, s, func(ref sr.SubjectVersion) (sr.Schema, error) {
+	parsed, err := Parse(subject, s, func(ref sr.SubjectVersion) (sr.Schema, error) {
 		found, err := c.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
 		return found.Schema, failed(err)
 	})
+	if err == nil && c.countsMapEntries {
+		parsed.Schema = parsed.CountingMapEntries()
+	}
+	return parsed, err
 }

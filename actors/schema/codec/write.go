@@ -23,6 +23,9 @@ type registered struct {
 }
 
 type rule struct {
+	Name     string `json:"name"`
+	Kind     string `json:"kind"`
+	Mode     string `json:"mode"`
 	Type     string `json:"type"`
 	Disabled bool   `json:"disabled"`
 }
@@ -41,6 +44,27 @@ func subjectPath(subject string) string { return "/subjects/" + url.PathEscape(s
 // Version returns the schema to write with and its id. Version -1 is the latest; the result is not cached. A version
 // with rules is refused, because writing without them could leave fields unencrypted.
 func (c *Codec) Version(ctx context.Context, subject string, version int) (s *Schema, id int32, err error) {
+	return c.version(ctx, subject, version, func(rule) bool { return false })
+}
+
+// LatestWithoutChecks is Version for the latest version, and also accepts rules that do not change what is written. It
+// calls skipped with the name of each condition that a writer should check.
+func (c *Codec) LatestWithoutChecks(ctx context.Context, subject string, skipped func(rule string),
+) (*Schema, int32, error) {
+	return c.version(ctx, subject, -1, func(r rule) bool {
+		if r.Disabled || r.Mode == "READ" {
+			return true
+		}
+		if r.Kind != "CONDITION" {
+			return false
+		}
+		skipped(r.Name)
+		return true
+	})
+}
+
+func (c *Codec) version(ctx context.Context, subject string, version int, skip func(rule) bool,
+) (s *Schema, id int32, err error) {
 	path := subjectPath(subject) + "/versions/" + strconv.Itoa(version)
 	if version == -1 {
 		path = subjectPath(subject) + "/versions/latest"
@@ -50,7 +74,8 @@ func (c *Codec) Version(ctx context.Context, subject string, version int) (s *Sc
 		if err := c.client.Do(ctx, http.MethodGet, path, nil, &found); err != nil {
 			return failed(err)
 		}
-		if len(found.Rules.Domain)+len(found.Rules.Encoding) > 0 {
+		needed := slices.DeleteFunc(slices.Concat(found.Rules.Domain, found.Rules.Encoding), skip)
+		if len(needed) > 0 {
 			return fmt.Errorf("subject %q has rules, such as field encryption, which are not supported", subject)
 		}
 		id = int32(found.ID)

@@ -5,8 +5,10 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"log/slog"
 	"path"
 	"slices"
+	"sync"
 
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -107,10 +109,20 @@ func RegistryProtobuf[M any, P interface {
 		return r.lookupFile(r.Subject, message.ParentFile(), map[string]int{})
 	}
 	f.parserFor = func(writer *codec.Schema) (parser[P], error) {
+		var warning sync.Once
 		return func(payload []byte) (P, error) {
 			name, err := writer.RecordName(payload)
 			if err != nil {
 				return nil, err
+			}
+			if a, ambiguous := writer.Ambiguity(payload); ambiguous {
+				if a.Other == string(message.FullName()) { // as this serde writes it
+					name = a.Other
+				}
+				warning.Do(func() {
+					slog.Warn("ambiguous Protobuf message: declare nested messages before map fields",
+						"subject", r.Subject, "candidates", []string{a.Read, a.Other}, "readAs", name)
+				})
 			}
 			if name != string(message.FullName()) {
 				return nil, fmt.Errorf("the message is %s, not %s", name, message.FullName())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -25,8 +26,9 @@ type decoder struct {
 	ctx          context.Context
 	codec        *codec.Codec
 	keys, values bool
-	failed       int     // records
-	fields       *fields // nil without their flags
+	failed       int      // records
+	fields       *fields  // nil without their flags
+	warned       []string // at most decodeWarningsMax
 }
 
 // decodedRecord travels to the printers in the record's context, with its zero value as the key.
@@ -40,6 +42,9 @@ func newDecoder(a *shell.App, ctx context.Context, f *ConsumeFlags) (d *decoder,
 	}
 	switch f.decode {
 	case "":
+		if d.fields == nil && f.fields.countMapEntries {
+			return nil, problem.Usage("add --decode", "--count-map-entries applies only to decoded records")
+		}
 		if d.fields == nil {
 			return nil, nil
 		}
@@ -51,6 +56,9 @@ func newDecoder(a *shell.App, ctx context.Context, f *ConsumeFlags) (d *decoder,
 	}
 	client, err := a.Registry(false)
 	d.codec = codec.New(client)
+	if f.fields.countMapEntries {
+		d.codec = d.codec.CountingMapEntries()
+	}
 	return d, err
 }
 
@@ -91,7 +99,19 @@ func (d *decoder) replace(r *kgo.Record, part string, data *[]byte, header []byt
 		return recordjson.Decoded{}, nil
 	}
 	result, err := recordjson.Decode(d.ctx, d.codec, r.Topic+"-"+part, data, header)
+	d.warn(r, result.Warning)
 	return result, d.report(r, part, err)
+}
+
+// warn reports each ambiguity with the first record that has it.
+func (d *decoder) warn(r *kgo.Record, warnings ...string) {
+	for _, w := range warnings {
+		if w != "" && len(d.warned) < decodeWarningsMax && !slices.Contains(d.warned, w) {
+			d.warned = append(d.warned, w)
+			d.app.Say("warning: from offset %d of %s-%d: %s; --count-map-entries selects that reading",
+				r.Offset, r.Topic, r.Partition, w)
+		}
+	}
 }
 
 // report warns of a key or value that was not decoded, and returns an error if the registry failed.

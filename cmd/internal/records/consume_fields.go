@@ -28,6 +28,7 @@ const protoFileSizeMax = 2 << 20
 type fieldFlags struct {
 	filter, keyDecoder, valueDecoder string
 	protos                           []string
+	countMapEntries                  bool
 }
 
 func (f *fieldFlags) add(fs *pflag.FlagSet) {
@@ -35,6 +36,8 @@ func (f *fieldFlags) add(fs *pflag.FlagSet) {
 	fs.StringVar(&f.keyDecoder, "key-decoder", "", "print keys as JSON with a `DECODER`, as for --value-decoder")
 	fs.StringVar(&f.valueDecoder, "value-decoder", "", "print values as JSON with a `DECODER`: "+decoders.Names)
 	fs.StringArrayVar(&f.protos, "proto", nil, "a .proto `FILE` or descriptor set for protobuf:MESSAGE; repeatable")
+	fs.BoolVar(&f.countMapEntries, "count-map-entries", false,
+		"decode nested Protobuf messages as the Python client and release 3284c55b number them")
 }
 
 // withKey adds the test of --key, unless that is empty. A decoded string matches without its quotes too.
@@ -110,6 +113,7 @@ func (d *decoder) applyFields(r *kgo.Record, result *decodedRecord) (selected bo
 	if err := cmp.Or(d.report(r, "key", key.Err), d.report(r, "value", value.Err)); err != nil {
 		return false, err
 	}
+	d.warn(r, key.Warning, value.Warning)
 	selected = f.expression == nil || f.match(r, key, value)
 	if selected && f.showsKey {
 		result.key, r.Key = recordjson.DecodedBy(key), shownData(key, r.Key).Bytes

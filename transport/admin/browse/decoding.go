@@ -153,7 +153,9 @@ func (d *decoding) decodeExactly(in decoders.Input) decoders.Result {
 	if err != nil {
 		return decoders.Result{Err: err}
 	}
-	return decoders.Result{JSON: in.Data, SchemaID: decoded.SchemaID, Message: decoded.Message}
+	return decoders.Result{
+		JSON: in.Data, SchemaID: decoded.SchemaID, Message: decoded.Message, Warning: decoded.Warning,
+	}
 }
 
 // resolve returns a schema, with one attempt per page.

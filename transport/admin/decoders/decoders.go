@@ -23,6 +23,8 @@ const (
 	Auto   = "auto"
 	Text   = "text"
 	Schema = "schema"
+	// SchemaWithMapEntries is Schema with [schema.Schema.CountingMapEntries].
+	SchemaWithMapEntries = "schema:map-entries"
 )
 
 const (
@@ -64,10 +66,26 @@ type Result struct {
 	SchemaID string // with Schema
 	Message  string // with Schema: the Protobuf message, unless it is the first
 	Err      error
+	Warning  string // why JSON may not be what the producer meant
 }
 
 // Schemas returns a schema from the registry. Its errors are those of [codec.Codec.Resolve].
 type Schemas func(subject string, id frame.ID) (*codec.Schema, error)
+
+func (schemas Schemas) countingMapEntries() Schemas {
+	if schemas == nil {
+		return nil
+	}
+	return func(subject string, id frame.ID) (*codec.Schema, error) {
+		s, err := schemas(subject, id)
+		if err != nil {
+			return nil, err
+		}
+		counting := *s
+		counting.Schema = s.CountingMapEntries()
+		return &counting, nil
+	}
+}
 
 // Decoder decodes keys or values. It is immutable.
 type Decoder struct {
@@ -84,6 +102,8 @@ func New(name string, files []File) (d *Decoder, err error) {
 	d = &Decoder{name: kind}
 	_, isScalar := scalars[kind]
 	switch _, isWindow := windows[kind]; {
+	case name == SchemaWithMapEntries:
+		d.name = name
 	case isWindow && !hasArgument:
 		d.inner = automatic
 	case isWindow:
@@ -111,6 +131,8 @@ func (d *Decoder) Decode(in Input, schemas Schemas) Result {
 		return guess(in, schemas)
 	case name == Schema:
 		return decodeSchema(in, schemas)
+	case name == SchemaWithMapEntries:
+		return decodeSchema(in, schemas.countingMapEntries())
 	case d.inner != nil:
 		return decodeWindow(name, d.inner, in, schemas)
 	case d.message != nil:
@@ -145,6 +167,9 @@ func decodeSchema(in Input, schemas Schemas) Result {
 	out := Result{Decoder: Schema, SchemaID: id.String()}
 	if out.JSON, err = s.ToReadableJSON(payload); err == nil && s.Type() == schema.Protobuf && payload[0] != 0 {
 		out.Message, err = s.RecordName(payload)
+	}
+	if a, ambiguous := s.Ambiguity(payload); ambiguous {
+		out.Warning = a.String()
 	}
 	if err != nil && s.Type() == schema.JSON && json.Valid(payload) { // serializers need not validate
 		out.JSON, out.Err = bytes.TrimSpace(payload), fmt.Errorf("it violates schema id %s: %w", id, err)

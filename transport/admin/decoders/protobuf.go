@@ -46,6 +46,9 @@ type fileMessage struct {
 func (m *fileMessage) decode(data []byte) ([]byte, error) {
 	if len(data) > 0 && data[0] == 0 {
 		if _, payload, err := frame.Split(data, nil); err == nil {
+			if a, _ := m.schema.Ambiguity(payload); strings.HasSuffix("."+a.Other, "."+m.name) {
+				return m.schema.CountingMapEntries().ToReadableJSON(payload) // the user has named that reading
+			}
 			return m.schema.ToReadableJSON(payload)
 		}
 	}

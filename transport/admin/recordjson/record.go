@@ -41,6 +41,9 @@ type Record struct {
 
 	KeyDecoder   string `json:"key_decoder,omitempty" doc:"such as int64; key is then its JSON, also for produce"`
 	ValueDecoder string `json:"value_decoder,omitempty" doc:"as key_decoder, for the value"`
+
+	KeyWarning   string `json:"key_warning,omitempty" doc:"why the decoded key may not be what its producer meant"`
+	ValueWarning string `json:"value_warning,omitempty" doc:"as key_warning, for the value"`
 }
 
 // Header is one header of a record.

@@ -22,11 +22,12 @@ import (
 type Decoded struct {
 	SchemaID, Failure, Message string
 	Decoder                    string // instead of SchemaID
+	Warning                    string // why the JSON may not be what the producer meant
 }
 
 // DecodedBy returns the outcome of a decoder.
 func DecodedBy(r decoders.Result) Decoded {
-	d := Decoded{SchemaID: r.SchemaID, Message: r.Message}
+	d := Decoded{SchemaID: r.SchemaID, Message: r.Message, Warning: r.Warning}
 	if r.SchemaID == "" {
 		d.Decoder = r.Decoder
 	}
@@ -41,30 +42,31 @@ func (d Decoded) IsJSON() bool { return d.SchemaID != "" || d.Decoder != "" }
 
 // KeyDecoded tells how the key was decoded.
 func (j Record) KeyDecoded() Decoded {
-	return Decoded{j.KeySchemaID, j.KeyError, j.KeyMessage, j.KeyDecoder}
+	return Decoded{j.KeySchemaID, j.KeyError, j.KeyMessage, j.KeyDecoder, j.KeyWarning}
 }
 
 // ValueDecoded tells how the value was decoded.
 func (j Record) ValueDecoded() Decoded {
-	return Decoded{j.ValueSchemaID, j.ValueError, j.ValueMessage, j.ValueDecoder}
+	return Decoded{j.ValueSchemaID, j.ValueError, j.ValueMessage, j.ValueDecoder, j.ValueWarning}
 }
 
 // Decode replaces a key or value with JSON. After an error the data is unchanged and Failure is set.
 func Decode(ctx context.Context, c *codec.Codec, subject string, data *[]byte, header []byte) (Decoded, error) {
-	doc, id, err := c.Decode(ctx, subject, *data, header)
+	doc, err := c.Read(ctx, subject, *data, header)
 	if err != nil {
 		return Decoded{Failure: err.Error()}, err
 	}
-	result := Decoded{SchemaID: id.String()}
-	_, payload, _ := frame.Split(*data, header)
-	s, err := c.Resolve(ctx, subject, id)
-	if err == nil && s.Type() == schema.Protobuf && payload[0] != 0 { // the first message needs no name
-		result.Message, err = s.RecordName(payload)
+	result := Decoded{SchemaID: doc.ID.String()}
+	if doc.Schema.Type() == schema.Protobuf && doc.Payload[0] != 0 { // the first message needs no name
+		result.Message, err = doc.Schema.RecordName(doc.Payload)
 	}
 	if err != nil {
 		return Decoded{Failure: err.Error()}, err
 	}
-	*data = doc
+	if a, ambiguous := doc.Schema.Ambiguity(doc.Payload); ambiguous {
+		result.Warning = a.String()
+	}
+	*data = doc.JSON
 	return result, nil
 }
 
@@ -73,6 +75,7 @@ func OfDecoded(r *kgo.Record, key, value Decoded) Record {
 	j := Of(r)
 	j.KeyMessage, j.ValueMessage = key.Message, value.Message
 	j.KeyDecoder, j.ValueDecoder = key.Decoder, value.Decoder
+	j.KeyWarning, j.ValueWarning = key.Warning, value.Warning
 	if j.KeySchemaID, j.KeyError = key.SchemaID, key.Failure; key.IsJSON() {
 		j.Key, j.KeyBase64 = bytes.Clone(r.Key), nil
 	}

@@ -114,8 +114,28 @@ func nested(messages protoreflect.MessageDescriptors, name string) message {
 // countsMapEntries reports whether the text declares its map entry messages. The Java and JavaScript clients count only
 // declared messages in indexes; the Python client counts all.
 func (s *Schema) countsMapEntries() bool {
-	return strings.Contains(s.canonical, "map_entry") &&
+	return s.countsAll || strings.Contains(s.canonical, "map_entry") &&
 		slices.Contains(strings.Fields(tokens(s.canonical)), "map_entry")
+}
+
+// CountingMapEntries returns a schema that counts map entries in indexes, whatever its text declares.
+func (s *Schema) CountingMapEntries() *Schema {
+	counting := *s
+	counting.countsAll = true
+	return &counting
+}
+
+// Readings returns the payload's message, and the one that CountingMapEntries finds, if they differ.
+func (s *Schema) Readings(payload []byte) (read, other string) {
+	if count, _ := binary.Varint(payload); count < 2 { // only a nested message can follow a map entry
+		return "", ""
+	}
+	own, _, err := s.split(payload)
+	counted, _, _ := s.CountingMapEntries().split(payload)
+	if err != nil || own == counted {
+		return "", ""
+	}
+	return string(own.FullName()), string(counted.FullName())
 }
 
 // encodeIndexes writes the path to m as zigzag varints, the count first. A single 0 stands for the first message.

@@ -38,6 +38,7 @@ type Schema struct {
 	verbatim   bool
 	defect     error // why payloads are ambiguous
 	unimported error // a type is used without an import
+	countsAll  bool  // see CountingMapEntries
 }
 
 // Parse parses .proto text or a base64 FileDescriptorProto. References may have either form too.

@@ -21,6 +21,7 @@ const decoders: Record<string, string> = {
   hex: "Hex",
   msgpack: "MessagePack",
   protobuf: "Protobuf, no schema",
+  "schema:map-entries": "Schema, with map entries",
   internal: "Internal topic",
 };
 const windows: Record<string, string> = {
@@ -119,7 +120,7 @@ export function DecoderFields({ view, onChange, guessed }: Props) {
     });
   const plain = (guess?: string) => ({
     auto: guess ? `Auto (${guess})` : "Auto",
-    ...Object.fromEntries(Object.entries(decoders).filter(([name]) => registry || name !== "schema")),
+    ...Object.fromEntries(Object.entries(decoders).filter(([name]) => registry || !name.startsWith("schema"))),
     ...Object.fromEntries(messages.map((name) => [`protobuf:${name}`, name])),
   });
   const select = (label: string, value: string, options: Record<string, string>, set: (value: string) => void) => (

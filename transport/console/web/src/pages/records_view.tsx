@@ -63,6 +63,7 @@ export function Data({ of, part }: { of: Pair; part: Part }) {
           {of[`${part}_schema_id`] ? "invalid" : of[`${part}_decoder`] === "int64" ? "uncertain" : "not decoded"}
         </Badge>
       )}
+      {of[`${part}_warning`] && <Badge tone="warn">ambiguous</Badge>}
       {kind === "hex" && <Badge>hex</Badge>}
       <span class="mono">{kind === "json" ? <Code text={visible(unescaped(text))} /> : visible(text)}</span>
     </div>
@@ -72,6 +73,7 @@ export function Data({ of, part }: { of: Pair; part: Part }) {
 function Section({ record, part, actions }: { record: TopicRecord; part: Part; actions?: FieldActions }) {
   const schema = record[`${part}_schema_id`];
   const error = record[`${part}_error`];
+  const warning = record[`${part}_warning`];
   const { kind, text } = shown(record, part);
   const format = schema ? `schema ${schema}` : (record[`${part}_decoder`] ?? (kind === "hex" && kind));
   return (
@@ -86,6 +88,7 @@ function Section({ record, part, actions }: { record: TopicRecord; part: Part; a
           {schema ? "Invalid" : "Cannot decode the"} {part}: {error}
         </Notice>
       )}
+      {warning && <Notice tone="warn">{warning}. The decoder “Schema, with map entries” selects that reading.</Notice>}
       {!text ? (
         <Data of={record} part={part} />
       ) : kind === "json" ? (
