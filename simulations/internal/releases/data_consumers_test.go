@@ -49,18 +49,10 @@ func shareGroup(d *deployment) func() {
 
 // connector leaves a file source that must resume after the lines that it has already read.
 func connector(d *deployment) func() {
-	start := func() {
-		d.startApp("worker", workerPort, d.cli("connect --set listeners=http://"+d.addr(workerPort)+
-			" --set offset.storage.partitions=2 --set offset.flush.interval.ms=100 --set session.timeout.ms=6000"))
-		d.await("worker health", 200, func() (any, error) {
-			response, _ := d.request("GET", workerPort, "/health", "")
-			return response.StatusCode, nil
-		})
-	}
 	file := filepath.Join(d.dir, "lines.txt")
 	check(d.t, os.WriteFile(file, []byte("a\nb\n"), 0o600))
 	d.createTopic("lines -p 1")
-	start()
+	d.startWorker()
 	config := fmt.Sprintf(`{"name": "lines", "connector.class": "FileStreamSource", "file": %q, "topic": "lines",
 		"value.converter": "StringConverter"}`, file)
 	if response, body := d.request("PUT", workerPort, "/connectors/lines/config", config); response.StatusCode != 201 {
@@ -69,7 +61,7 @@ func connector(d *deployment) func() {
 	d.consume("lines --committed", "a b") // the offset is committed in the same transaction
 	return func() {
 		check(d.t, os.WriteFile(file, []byte("a\nb\nc\n"), 0o600))
-		start()
+		d.startWorker()
 		d.await("connector config", decode[any](d.t, config), func() (any, error) {
 			return decode[any](d.t, d.get(workerPort, "/connectors/lines/config")), nil
 		})
@@ -81,7 +73,7 @@ func connector(d *deployment) func() {
 // its changelog. So a first run flushes five rows by stopping, and only the second run's update may be restored.
 func streamsStore(d *deployment) func() {
 	start := func() (stop func()) {
-		cmd := exec.Command(d.counter(d.t), d.addr(kafkaPort), filepath.Join(d.dir, "counter"), d.addr(counterPort))
+		cmd := exec.Command(d.program(d.t, "counter"), d.addr(kafkaPort), filepath.Join(d.dir, "counter"), d.addr(counterPort))
 		return d.startApp("counter", counterPort, cmd).Stop
 	}
 	visit := func(pages string, want ...int) {

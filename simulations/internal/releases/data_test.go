@@ -16,6 +16,7 @@ var (
 	level1Fixtures = []fixture{configs, users, compactedTopic, groupOffsets, transactions, records}
 	level2Fixtures = slices.Concat([]fixture{acls, shareGroup, connector, streamsStore}, level1Fixtures)
 	level3Fixtures = slices.Concat([]fixture{schemas, pins, maintenance}, level2Fixtures)
+	level4Fixtures = slices.Concat([]fixture{tieredTopic, backups}, level3Fixtures)
 )
 
 func TestStoredData(t *testing.T) {
@@ -29,7 +30,7 @@ func TestStoredData(t *testing.T) {
 	}{
 		{level1, 1, level1Fixtures}, {level2, 1, level2Fixtures}, {level2, 3, level2Fixtures},
 		{level3, 1, level3Fixtures}, {level3, 3, level3Fixtures},
-		{level4, 1, level3Fixtures}, {level4, 3, level3Fixtures},
+		{level4, 1, level4Fixtures}, {level4, 3, level4Fixtures},
 	} {
 		for name, ending := range endings {
 			t.Run(fmt.Sprintf("%s/%d-node/%s", c.commit, c.nodes, name), func(t *testing.T) {
@@ -40,15 +41,20 @@ func TestStoredData(t *testing.T) {
 	}
 }
 
-// Until the feature level is finalised, the latest release must be able to continue from what the current tree wrote.
+// Until the feature level is finalised, a release must be able to continue from what the current tree wrote.
 func TestRollback(t *testing.T) {
 	t.Parallel()
-	older := release(t, latest)
-	d := deploy(t, older, 3, latest)
-	d.awaitFullISR()
-	d.end((*process.Broker).Stop)
-	d.start(current(t))
-	d.handOver(level3Fixtures, (*process.Broker).Kill, older)
+	for commit, fixtures := range map[string][]fixture{level3: level3Fixtures, level4: level4Fixtures} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			older := release(t, commit)
+			d := deploy(t, older, 3, commit)
+			d.awaitFullISR()
+			d.end((*process.Broker).Stop)
+			d.start(current(t))
+			d.handOver(fixtures, (*process.Broker).Kill, older)
+		})
+	}
 }
 
 // handOver stores the fixtures, ends all processes, and verifies the fixtures with another version.

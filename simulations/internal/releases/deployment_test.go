@@ -32,7 +32,10 @@ const (
 	portsEach    = 20
 )
 
-var deployments atomic.Int32
+var portRanges atomic.Int32
+
+// nextPorts returns the first of portsEach ports that no other test of this run uses.
+func nextPorts() int { return 26000 + portsEach*int(portRanges.Add(1)%200) }
 
 // deployment is a cluster and the processes around it. Its directories and ports outlive a change of version.
 type deployment struct {
@@ -52,12 +55,17 @@ type deployment struct {
 func deploy(t *testing.T, v version, nodes int, commit string) *deployment {
 	// Compile before the deadline starts: with a cold build cache it takes minutes.
 	if commit != level1 {
-		v.counter(t)
+		v.program(t, "counter")
 	}
-	current(t).counter(t)
+	current(t).program(t, "counter")
+	return deployBrokers(t, v, nodes, commit)
+}
+
+// deployBrokers is deploy for a test without a Streams application.
+func deployBrokers(t *testing.T, v version, nodes int, commit string) *deployment {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
-	d := &deployment{t: t, ctx: ctx, dir: t.TempDir(), nodes: nodes, port: 26000 + portsEach*int(deployments.Add(1)%40)}
+	d := &deployment{t: t, ctx: ctx, dir: t.TempDir(), nodes: nodes, port: nextPorts()}
 	d.settings = map[string]string{
 		"log.cleaner.backoff.ms": "100", "group.initial.rebalance.delay.ms": "0",
 		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3",
@@ -67,6 +75,9 @@ func deploy(t *testing.T, v version, nodes int, commit string) *deployment {
 	if commit != level1 {
 		d.settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 		d.settings["super.users"] = "User:ANONYMOUS"
+	}
+	if slices.Contains(commitsFrom(level4), commit) {
+		d.useObjectStores()
 	}
 	d.start(v)
 	t.Cleanup(func() {
@@ -120,6 +131,15 @@ func (d *deployment) startApp(name string, port int, cmd *exec.Cmd) *process.Bro
 	return app
 }
 
+func (d *deployment) startWorker() {
+	d.startApp("worker", workerPort, d.cli("connect --set listeners=http://"+d.addr(workerPort)+
+		" --set offset.storage.partitions=2 --set offset.flush.interval.ms=100 --set session.timeout.ms=6000"))
+	d.await("worker health", 200, func() (any, error) {
+		response, _ := d.request("GET", workerPort, "/health", "")
+		return response.StatusCode, nil
+	})
+}
+
 // end stops or kills all processes, the brokers last.
 func (d *deployment) end(how func(*process.Broker)) {
 	for _, group := range [][]*process.Broker{d.apps, d.cluster.Brokers} {
@@ -164,16 +184,25 @@ func (d *deployment) await(what string, want any, get func() (any, error)) {
 // request sends an HTTP request and returns the response with its body.
 func (d *deployment) request(method string, port int, path, body string) (*http.Response, string) {
 	d.t.Helper()
-	request, err := http.NewRequestWithContext(d.ctx, method, "http://"+d.addr(port)+path, strings.NewReader(body))
+	response, text, err := send(d.ctx, method, "http://"+d.addr(port)+path, body)
 	check(d.t, err)
+	return response, text
+}
+
+func send(ctx context.Context, method, url, body string) (*http.Response, string, error) {
+	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		return nil, "", err
+	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Close = true
 	response, err := http.DefaultClient.Do(request)
-	check(d.t, err)
+	if err != nil {
+		return nil, "", err
+	}
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(response.Body)
-	check(d.t, err)
-	return response, string(text)
+	return response, string(text), err
 }
 
 func (d *deployment) get(port int, path string) string {

@@ -36,9 +36,24 @@
 // Worker keys, routes that are not one string literal, and hidden commands, flags and pages cannot be discovered: add
 // their lines by hand. They are then probed, so a command or flag may be deprecated and left out of the help.
 //
+// # Behaviour
+//
+// The corpus is input that a release accepted. Three tests take it from the release itself:
+//
+//	TestCorpusSettings    the values of broker, topic and group settings in its tests and manual
+//	TestCorpusConnectors  the keys and values of each connector, converter and transform in its manual
+//	TestCorpusCommands    its command transcripts: success, and the output of records and JSON
+//
+// A setting whose refusal corrects a wrong result is listed in testdata/corrected-settings.txt, with that result.
+//
+// TestCorpusScripts runs testdata/corpus/<commit>/*.txtar: environments, tokens, connectors and programs with their
+// results. The format is that of package testscript, with the commands of corpus_scripts_test.go. A script must pass
+// with its release and with the current tree. A line with [today] checks a warning, or selects the earlier of two
+// meanings. Add a script before you change how any input is read, and do not edit one to make it pass.
+//
 // # Stored data
 //
 // In TestStoredData a release writes data and is stopped or killed. The current binary then starts on the same
 // directories, must return the same data, and must continue from it. Add a fixture for each new kind of stored data.
-// TestRollback goes the other way, from the current binary to the latest release.
+// TestRollback goes the other way, from the current binary to the two latest releases.
 package releases

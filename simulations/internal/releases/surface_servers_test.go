@@ -23,7 +23,7 @@ var (
 
 // addServers adds what a broker, a Connect worker and a Streams application serve after they have done some work.
 func (f facts) addServers(t *testing.T, v version, known, literals facts) {
-	d := deploy(t, v, 1, latest)
+	d := deploy(t, v, 1, level3)
 	for _, store := range level3Fixtures {
 		store(d)
 	}

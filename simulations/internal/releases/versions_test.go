@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,10 +21,18 @@ const (
 	latest = level4
 )
 
+// commitsFrom returns a release and all later ones.
+func commitsFrom(first string) []string {
+	all := []string{level1, level2, level3, level4}
+	return all[slices.Index(all, first):]
+}
+
 // version is a release or the current tree.
 type version struct{ binary, source string }
 
-func current(t *testing.T) version { return version{variable(t, "TEST_BINARY"), "../../.."} }
+const currentSource = "../../.."
+
+func current(t *testing.T) version { return version{variable(t, "TEST_BINARY"), currentSource} }
 
 func release(t *testing.T, commit string) version {
 	dir := filepath.Join(variable(t, "TROUPE_RELEASES"), commit)
@@ -39,8 +48,8 @@ func variable(t *testing.T, name string) string {
 }
 
 var (
-	scratch  string   // a directory that all tests share
-	counters sync.Map // version to a function that builds testdata/counter once
+	scratch string   // a directory that all tests share
+	builds  sync.Map // source directory and program name to a function that builds the program once
 )
 
 func TestMain(m *testing.M) {
@@ -52,21 +61,33 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// counter returns the binary of testdata/counter, built against the source of v.
-func (v version) counter(t *testing.T) string {
-	main, err := filepath.Abs("testdata/counter/main.go")
-	check(t, err)
-	build, _ := counters.LoadOrStore(v, sync.OnceValues(func() (string, error) {
-		dir, err := os.MkdirTemp(scratch, "")
-		binary := filepath.Join(dir, "counter")
-		if err == nil {
-			_, err = output(exec.Command("go", "build", "-C", v.source, "-ldflags=-s", "-o", binary, main))
-		}
-		return binary, err
-	}))
-	binary, err := build.(func() (string, error))()
+// program returns the binary of a directory in testdata, built against the source of v.
+func (v version) program(t *testing.T, name string) string {
+	binary, err := v.build(name)
 	check(t, err)
 	return binary
+}
+
+func (v version) build(name string) (string, error) {
+	build, _ := builds.LoadOrStore([2]string{v.source, name}, sync.OnceValues(func() (string, error) {
+		main, err := filepath.Abs(filepath.Join("testdata", name, "main.go"))
+		if err != nil {
+			return "", err
+		}
+		dir, err := os.MkdirTemp(scratch, "")
+		if err != nil {
+			return "", err
+		}
+		binary := filepath.Join(dir, name)
+		cmd := exec.Command("go", "build", "-C", v.source, "-ldflags=-s", "-o", binary)
+		if v.source != currentSource { // the flags of the Makefile, so that the release's packages are in the cache
+			cmd.Args = append(cmd.Args, "-gcflags=./...=-l -dwarf=false")
+		}
+		cmd.Args = append(cmd.Args, main)
+		_, err = output(cmd)
+		return binary, err
+	}))
+	return build.(func() (string, error))()
 }
 
 // command prepares a run of the binary. Arguments are separated by spaces.
