@@ -79,11 +79,11 @@ func (p *policy) inferDefault(ctx context.Context, c *admin.Client, acls []proto
 // probe returns the error code for describing a resource. Any broker authorizes that before it looks for the resource;
 // finding the coordinator could create an internal topic.
 func probe(ctx context.Context, c *admin.Client, of protocol.ACLResource) (code int16, ok bool) {
-	brokers, err := c.Admin.ListBrokers(ctx)
-	if err != nil || len(brokers) == 0 {
+	id, err := liveBroker(ctx, c)
+	if err != nil {
 		return 0, false
 	}
-	broker := c.Broker(int(brokers[0].NodeID))
+	broker := c.Broker(int(id))
 	switch of {
 	case protocol.ACLTopic:
 		req := kmsg.NewPtrDescribeConfigsRequest()

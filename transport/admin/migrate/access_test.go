@@ -94,3 +94,14 @@ func TestUnknownAccessIsListedAndACertainLockoutFails(t *testing.T) {
 	expect(t, f.atCutover(move), nil, nil)
 	contains(t, f.atCutover(move), "access/super.users: not compared", "what has no ACL, such as topic:orders")
 }
+
+func TestAccessIsComparedWhileABrokerIsDown(t *testing.T) {
+	t.Parallel()
+	s := troupe(t, 3, authorizer...)
+	brokers, err := s.Admin.ListBrokers(t.Context())
+	must(t, err)
+	s.troupe.Kill(int(brokers[0].NodeID))
+	p, err := readPolicy(t.Context(), s.Client, true, nil)
+	must(t, err)
+	equal(t, p.SuperUsers["User:ANONYMOUS"], true)
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -80,12 +81,30 @@ func visibleToClients(key string) bool {
 		strings.HasPrefix(key, "log.retention.")
 }
 
-func brokerConfigs(ctx context.Context, c *admin.Client) (map[string]kadm.Config, error) {
+// brokerWait bounds the wait for one broker.
+const brokerWait = 5 * time.Second
+
+// liveBroker returns a broker that responds. The metadata lists one that has failed until it is fenced.
+func liveBroker(ctx context.Context, c *admin.Client) (int32, error) {
 	brokers, err := c.Admin.ListBrokers(ctx)
-	if err != nil || len(brokers) == 0 {
+	for _, b := range brokers {
+		req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+		bounded, cancel := context.WithTimeout(ctx, brokerWait)
+		_, err = req.RequestWith(bounded, c.Broker(int(b.NodeID)))
+		cancel()
+		if err == nil {
+			return b.NodeID, nil
+		}
+	}
+	return 0, errors.Join(errors.New("no broker responds"), err)
+}
+
+func brokerConfigs(ctx context.Context, c *admin.Client) (map[string]kadm.Config, error) {
+	broker, err := liveBroker(ctx, c)
+	if err != nil {
 		return nil, err
 	}
-	described, err := c.Admin.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
+	described, err := c.Admin.DescribeBrokerConfigs(ctx, broker)
 	out := map[string]kadm.Config{}
 	for _, r := range described {
 		err = errors.Join(err, r.Err)
