@@ -3,10 +3,10 @@ package link
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -30,7 +30,12 @@ func (l *log) provesGap(ctx context.Context, from, end int64) bool {
 		_, err := record.Peek(p.RecordBatches)
 		return err == nil && record.Batch(p.RecordBatches).BaseOffset() >= end
 	}
-	return l.canLoseLastBatch(ctx) && l.newestRecordBefore(ctx, from)
+	if !l.canLoseLastBatch(ctx) {
+		return false
+	}
+	span := batches.Span{Topic: l.topic.name, Partition: l.partition, From: from, To: p.HighWatermark}
+	withheld, err := span.Withheld(ctx, l.cluster.Broker(int(l.leader().broker)))
+	return err == nil && !withheld
 }
 
 // canLoseLastBatch reports whether the log is local and can end without a batch. Older releases of Kafka remove the
@@ -43,23 +48,4 @@ func (l *log) canLoseLastBatch(ctx context.Context) bool {
 	}
 	troupe, err := Supported(ctx, l.cluster.Client)
 	return err == nil && !troupe
-}
-
-// newestRecordBefore reports whether the broker places the record with the highest timestamp before an offset. It
-// bisects the timestamps, because ListOffsets has MAX_TIMESTAMP only from Kafka 3.0.
-func (l *log) newestRecordBefore(ctx context.Context, offset int64) bool {
-	for low, high := int64(0), int64(math.MaxInt64); low < high; {
-		middle := low + (high-low)/2
-		found := map[Partition]bounds{l.key(): {}}
-		l.cluster.listOffsets(ctx, found, middle, 0, func(b *bounds, at int64) { b.start = at })
-		switch b := found[l.key()]; {
-		case b.err != nil || b.start >= offset:
-			return false
-		case b.start < 0:
-			high = middle
-		default:
-			low = middle + 1
-		}
-	}
-	return true
 }
