@@ -66,7 +66,11 @@ func (n *Node) mechanism(listener, name string) (sasl.Mechanism, error) {
 			return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url of listener %s: %w", listener, err)
 		}
 		rules := &oauth.Rules{Keys: keys, Audience: o.Audience, Issuer: o.Issuer, Subject: o.Subject, Skew: o.Skew, Now: n.env.Clock.Now}
-		rules.GroupsClaim, rules.GroupsDelimiter = o.GroupsClaim, o.GroupsDelimiter
+		rules.ScopeClaim, rules.GroupsClaim, rules.GroupsDelimiter = o.ScopeClaim, o.GroupsClaim, o.GroupsDelimiter
+		rules.IrregularScope = sync.OnceFunc(func() {
+			n.log.Info("accepting a token with an empty or repeated scope, which Apache Kafka refuses",
+				"listener", listener, "claim", o.ScopeClaim)
+		})
 		rules.GroupsClaimMissing = sync.OnceFunc(func() {
 			n.log.Warn("a token lacks the groups claim, so no ACL of a group applies to its client; if that is "+
 				"unexpected, check sasl.oauthbearer.groups.claim.name", "listener", listener, "claim", o.GroupsClaim)

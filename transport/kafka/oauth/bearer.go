@@ -25,8 +25,9 @@ type Rules struct {
 	Skew     time.Duration // by which clocks may differ
 	Now      func() time.Time
 
-	// Deprecated: ScopeClaim has no effect. Scopes grant nothing, so they are not checked.
-	ScopeClaim string
+	ScopeClaim string // the claim with scopes, which grant nothing; empty: scope
+	// IrregularScope, if not nil, is called for each token with an empty or repeated scope, which Kafka refuses.
+	IrregularScope func()
 
 	GroupsClaim     string // name or dotted path of the claim with the client's groups; empty: clients have none
 	GroupsDelimiter string // separates groups if that claim is a string; empty: the string is one group

@@ -1,6 +1,7 @@
 package oauth
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -50,6 +51,9 @@ func (r *Rules) identify(payload []byte) (who identity, err error) {
 	case user == nil || trim(*user) == "":
 		return who, errSubject
 	}
+	if r.IrregularScope != nil && !validScope(m.object[cmp.Or(r.ScopeClaim, "scope")]) {
+		r.IrregularScope()
+	}
 	who.user = *user // not trimmed as in Kafka, where " admin" becomes admin
 	who.groups, err = r.groups(m.object)
 	return who, err
@@ -97,6 +101,22 @@ func texts(value any) (out []string, ok bool) {
 		out = append(out, text)
 	}
 	return out, true
+}
+
+// validScope is Kafka's check of a claim that is not used otherwise. Source: ClaimValidationUtils.validateScopes.
+func validScope(value any) bool {
+	scopes, ok := texts(value)
+	if _, isList := value.([]any); !ok {
+		return !isList
+	}
+	seen := map[string]bool{"": true}
+	for _, scope := range scopes {
+		if seen[trim(scope)] {
+			return false
+		}
+		seen[trim(scope)] = true
+	}
+	return true
 }
 
 // trim is Java's String.trim.
