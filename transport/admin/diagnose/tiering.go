@@ -31,7 +31,8 @@ func groupTiering(problems []admin.TieringProblem) (out []tieringGroup) {
 
 // status is warn if all records can still be read.
 func (g tieringGroup) status() string {
-	if g.first.Kind == "behind" || g.first.Kind == "unowned" || g.first.Kind == "secret" {
+	switch g.first.Kind {
+	case "behind", "unowned", "secret", "exposed":
 		return StatusWarn
 	}
 	return StatusFail
