@@ -24,7 +24,7 @@ func (s setting) validate(defaults *config.Broker) error {
 		return config.ValidateGroup(defaults, entries)
 	}
 	_, err := config.NewBroker(config.Values{Static: entries})
-	return err
+	return errors.Join(err, config.ValidateBroker(s.Key, s.Value))
 }
 
 func main() {
