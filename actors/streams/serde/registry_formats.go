@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"path"
 	"slices"
-	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -109,7 +109,7 @@ func RegistryProtobuf[M any, P interface {
 		return r.lookupFile(r.Subject, message.ParentFile(), map[string]int{})
 	}
 	f.parserFor = func(writer *codec.Schema) (parser[P], error) {
-		var warning sync.Once
+		var warned atomic.Bool
 		return func(payload []byte) (P, error) {
 			name, err := writer.RecordName(payload)
 			if err != nil {
@@ -119,10 +119,10 @@ func RegistryProtobuf[M any, P interface {
 				if a.Other == string(message.FullName()) { // as this serde writes it
 					name = a.Other
 				}
-				warning.Do(func() {
+				if warned.CompareAndSwap(false, true) {
 					slog.Warn("ambiguous Protobuf message: declare nested messages before map fields",
 						"subject", r.Subject, "candidates", []string{a.Read, a.Other}, "readAs", name)
-				})
+				}
 			}
 			if name != string(message.FullName()) {
 				return nil, fmt.Errorf("the message is %s, not %s", name, message.FullName())

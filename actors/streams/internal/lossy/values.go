@@ -76,7 +76,10 @@ func (c *cloner) copyOf(v reflect.Value) (reflect.Value, bool) {
 
 // synchronized reports whether a struct has a lock or an atomic field, so that other goroutines may be writing to it.
 func synchronized(t reflect.Type) bool {
-	return t.Kind() == reflect.Struct && slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
 		return strings.HasPrefix(f.Type.PkgPath()+"/", "sync/")
 	})
 }
