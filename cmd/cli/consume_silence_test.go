@@ -16,7 +16,7 @@ func TestAShareConsumerDoesNotTakeAnOfflinePartitionForEmpty(t *testing.T) {
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	s := &session{addr: strings.Join(cluster.Bootstrap(), ",")}
 	for _, line := range []string{
-		"topic create t -p 1 -r 1", "group alter g -c share.auto.offset.reset=earliest", "produce t",
+		"topic create t -p 1 --replication 1", "group alter g -c share.auto.offset.reset=earliest", "produce t",
 		"consume t --share g -n 1",
 	} {
 		if _, errs, code := s.run("one\ntwo\n", splitWords(line)); code != 0 {

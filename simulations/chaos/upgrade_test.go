@@ -51,7 +51,8 @@ func rollingUpgradeFrom(t *testing.T, older string) {
 		}
 		troupe("", "cluster", "health", "--wait", "1m")
 	}
-	if out := troupe("", "cluster", "upgrade"); !strings.Contains(out, "finalised") {
+	troupe("", "cluster", "upgrade") // the latest release may have the newest level already
+	if out := troupe("", "cluster", "upgrade", "--dry-run"); !strings.Contains(out, "nothing to finalise") {
 		t.Error(out)
 	}
 	if out := troupe("", "consume", "t", "-e"); strings.Count(out, "before-") != 3 || strings.Count(out, "without-") != 3 {

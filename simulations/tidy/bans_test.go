@@ -12,7 +12,7 @@ import (
 // pure packages decide and do nothing else: no IO, clock, goroutine, channel, lock or randomness. What they need of the world comes
 // in as an argument.
 var pure = []string{
-	"actors/configrules",
+	"actors/configrules", "transport/internal/accessdiff",
 	"actors/textfile", "actors/internal/murmur", "actors/streams/internal/lossy", "actors/connect/iceberg/partitioning",
 	"actors/pattern", "actors/properties", "actors/record", "actors/streams", "actors/streams/state", "actors/streams/sticky", "actors/connect", "actors/connect/convert", "actors/connect/transform",
 	"partition/internal/removal", "partition/internal/tiering", "partition/internal/points", "group/internal/isolation",

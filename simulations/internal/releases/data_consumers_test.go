@@ -73,7 +73,8 @@ func connector(d *deployment) func() {
 // its changelog. So a first run flushes five rows by stopping, and only the second run's update may be restored.
 func streamsStore(d *deployment) func() {
 	start := func() (stop func()) {
-		cmd := exec.Command(d.program(d.t, "counter"), d.addr(kafkaPort), filepath.Join(d.dir, "counter"), d.addr(counterPort))
+		counter := d.program(d.t, "counter")
+		cmd := exec.Command(counter, d.addr(kafkaPort), filepath.Join(d.dir, "counter"), d.addr(counterPort))
 		return d.startApp("counter", counterPort, cmd).Stop
 	}
 	visit := func(pages string, want ...int) {
