@@ -26,7 +26,7 @@ import "./records.css";
 
 const previewSize = 16 << 10;
 
-type Pair = Pick<TopicRecord, Part | `${Part}_${"base64" | "error" | "decoder" | "schema_id"}`>;
+type Pair = Pick<TopicRecord, Part | `${Part}_${"base64" | "error" | "warning" | "decoder" | "schema_id"}`>;
 
 const hexOf = (base64: string) => [...atob(base64)].map((c) => c.charCodeAt(0).toString(16).padStart(2, "0")).join("");
 
