@@ -202,7 +202,7 @@ func (t *table) cells(row []any) []debezium.Cell {
 
 const (
 	comments   = `(?:\s|/\*.*?\*/|(?:--|#)[^\n]*\n)*`
-	identifier = "(`(?:[^`]|``)+`|\"[^\"]+\"|[\\w$\\x{80}-\\x{ffff}]+)"
+	identifier = "(`(?:[^`]|``)+`|\"[^\"]+\"|(?-i:[\\w$\\x{80}-\\x{ffff}]+))" // folding that range is slow
 )
 
 var (
