@@ -14,6 +14,10 @@ const (
 // too, with the OffsetRanges after their start offsets that the group has finished.
 const FinishedTag = 30003
 
+// SecretTag is an empty tagged field of a topic in DescribeConfigs. The response repeats it if the topic is secret, or
+// would be if it existed.
+const SecretTag = 30004
+
 // OffsetRange includes both ends.
 type OffsetRange struct{ First, Last int64 }
 

@@ -91,14 +91,28 @@ func TestTieredHistoryIsCountedAndStaysTiered(t *testing.T) {
 
 func TestSecretsAreNotCopiedToWhereTheyWouldBeUploaded(t *testing.T) {
 	t.Parallel()
-	j := journey{t: t, old: troupe(t, 1, "backup.secret.topics=known,unknown"),
+	j := journey{t: t, old: troupe(t, 1, "backup.secret.topics=known,unknown",
+		"connect.config.storage.topic=workers"),
 		new: withStore(t, "remote.storage.new.topics=true", "backup.secret.topics=known")}
-	for _, name := range []string{"known", "unknown"} {
+	for _, name := range []string{"known", "known.restored", "unknown", "unknown.restored", "workers"} {
 		j.old.create(name)
 		j.old.write(name, "a")
 	}
-	j.copy("topic unknown: it holds secrets")
+	j.copy("topic unknown: it holds secrets", "unknown.restored: it holds secrets", "workers: it holds secrets")
 	equal(t, fmt.Sprint(j.new.read("known"), ", ", j.new.read("unknown")), "0a, no topic")
+}
+
+func TestSecretsDoNotReturnToWhereTheyWouldBeUploaded(t *testing.T) {
+	t.Parallel()
+	j := journey{t: t, old: withStore(t, "remote.storage.new.topics=true")}
+	j.new = troupe(t, 1, "backup.secret.topics=pins")
+	j.old.create("orders")
+	j.copy()
+	j.move(j.open().Cutover, link.Move{})
+	j.new.create("pins")
+	j.new.write("pins", "a")
+	j.move(j.open().Rollback, link.Move{}, "pins: it holds secrets, which the source would upload")
+	equal(t, j.old.read("pins"), "no topic")
 }
 
 func TestALogThatEndsInACompactionGapIsCutOver(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/controller"
 	"github.com/troupe-broker/troupe/cluster/image"
@@ -52,6 +53,9 @@ func handleDescribeConfigs(c *Call) {
 		if fault.Code == protocol.UnknownTopicOrPartition {
 			row.ErrorMessage = new(string)
 		}
+		if fault.Code != protocol.TopicAuthorizationFailed {
+			c.Conn.markSecret(r, &row)
+		}
 		row.Configs = make([]kmsg.DescribeConfigsResponseResourceConfig, 0, len(entries))
 		for j := range entries {
 			row.Configs = append(row.Configs, configRow(&entries[j], req))
@@ -59,6 +63,16 @@ func handleDescribeConfigs(c *Call) {
 		out.Resources = append(out.Resources, row)
 	}
 	c.reply(out)
+}
+
+// markSecret responds to record.SecretTag.
+func (s *Server) markSecret(r *kmsg.DescribeConfigsRequestResource, row *kmsg.DescribeConfigsResponseResource) {
+	r.UnknownTags.Each(func(key uint32, _ []byte) {
+		if key == record.SecretTag && r.ResourceType == kmsg.ConfigResourceTypeTopic &&
+			controller.IsSecret(s.Images.Load(), s.Static, r.ResourceName) {
+			row.UnknownTags.Set(key, nil)
+		}
+	})
 }
 
 // deniedConfigs is denied for the settings of a resource. Those of brokers are the cluster's.

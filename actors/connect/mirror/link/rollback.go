@@ -115,7 +115,11 @@ func (r *rollback) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	checked := r.checked(ctx, r.out)
+	exposed, err := r.secrecy(ctx)
+	if err != nil {
+		return err
+	}
+	checked := append(exposed, r.checked(ctx, r.out)...)
 	if len(before.busy.Accepting(r.Accept).Differences()) == 0 {
 		sleep(ctx, r.Still-time.Since(before.time))
 	}

@@ -76,7 +76,7 @@ func (l *Link) staysLocal(v *view, p *pair, target settings) string {
 		return "the target has no " + remoteURL
 	case p.remote == SchemasTopic:
 		return "brokers load it from local disk"
-	case v.sourceBroker.lists(secretTopics, p.name) || v.targetBroker.lists(secretTopics, p.remote):
+	case slices.Contains(v.sourceSecrets, p.name) || v.targetBroker.lists(secretTopics, p.remote):
 		return "it holds secrets"
 	}
 	return ""

@@ -152,7 +152,8 @@ type view struct {
 	source, target *metadata
 	pairs          map[string]*pair // by name on the source, also outside the scope
 
-	sourceBroker, targetBroker settings // see addBrokerSettings
+	sourceBroker, targetBroker   settings // see addBrokerSettings
+	sourceSecrets, targetSecrets []string
 }
 
 // in returns the pairs in the scope that have one of the relations, sorted.
