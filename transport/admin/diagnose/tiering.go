@@ -56,7 +56,11 @@ func (h *Report) noteTiering(r admin.TieringReport) {
 		if len(g.lines) > copiesNamed {
 			detail += " (see 'troupe cluster tiering')"
 		}
-		h.note(check, g.status(), detail, g.first.Next)
+		if g.first.Kind == "secret" || g.first.Kind == "exposed" { // these must not stop a rolling restart
+			h.advise(check, detail, g.first.Next)
+		} else {
+			h.note(check, g.status(), detail, g.first.Next)
+		}
 	}
 	if len(configured) > 0 || h.Faults() == 0 { // otherwise the cluster is unhealthy already, and may have no store
 		for _, n := range r.Missing {

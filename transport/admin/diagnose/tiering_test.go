@@ -8,11 +8,16 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
-func TestEveryTieringProblemIsAFault(t *testing.T) {
+func TestEveryTieringProblemIsReported(t *testing.T) {
 	for _, kind := range partition.RemoteProblemKinds() {
 		r := admin.TieringReport{Problems: []admin.TieringProblem{{Kind: string(kind), Reason: "why", Next: "step"}}}
 		var h Report
-		if h.noteTiering(r); h.Faults() != 1 || !strings.Contains(h.Findings[0].Detail, "why") {
+		h.noteTiering(r)
+		reported, faults := h.Findings, 1
+		if kind == "secret" || kind == "exposed" { // they must not stop a rolling restart
+			reported, faults = h.Advice, 0
+		}
+		if h.Faults() != faults || len(reported) != 1 || !strings.Contains(reported[0].Detail, "why") {
 			t.Errorf("health: %+v", h)
 		}
 		got := (&facts{name: "t", tiering: tieringFacts{TieringReport: r}}).reasons()
