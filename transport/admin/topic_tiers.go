@@ -30,28 +30,34 @@ func isTiered(configs []kadm.Config) bool {
 // inObjectStore returns the described topics that are tiered, or that have their history there after a restore. No
 // setting shows the latter, so a broker of troupe is asked. After an error, only the former are returned.
 func (c *Client) inObjectStore(ctx context.Context, configs kadm.ResourceConfigs) (topics []string, _ error) {
-	var query tagged.TieringQuery
+	var others []string
 	for _, rc := range configs {
 		if isTiered(rc.Configs) {
 			topics = append(topics, rc.Name)
 		} else if slices.ContainsFunc(rc.Configs, func(c kadm.Config) bool { return c.Key == record.MirrorSource }) {
-			query.Among = append(query.Among, rc.Name) // only troupe has that key
+			others = append(others, rc.Name) // only troupe has that key
 		}
 	}
-	if len(query.Among) == 0 {
+	if len(others) == 0 {
 		return topics, nil
 	}
+	restored, err := storedAmong(ctx, c, others)
+	return append(topics, restored...), err
+}
+
+// storedAmong asks a broker which of some topics use the object store.
+func storedAmong(ctx context.Context, broker kmsg.Requestor, topics []string) ([]string, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
-	tagged.TieringRequest.Set(&req.UnknownTags, query)
-	resp, err := req.RequestWith(ctx, c)
+	tagged.TieringRequest.Set(&req.UnknownTags, tagged.TieringQuery{Among: topics})
+	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
-		return topics, err
+		return nil, err
 	}
 	result, err := tagged.TieringResponse.Get(&resp.UnknownTags)
 	if result == nil { // an earlier release
-		return topics, err
+		return nil, err
 	}
-	return append(topics, result.InStore...), nil
+	return result.InStore, nil
 }
 
 // addTiers adds the offsets and sizes of tiered topics. Their failure is no error, because older brokers lack them.

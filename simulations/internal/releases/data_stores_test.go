@@ -4,6 +4,9 @@ import (
 	"maps"
 	"path/filepath"
 	"strings"
+	"testing"
+
+	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 // useObjectStores enables tiered storage and backups, each in a directory.
@@ -57,4 +60,25 @@ func backups(d *deployment) func() {
 		run(d.t, d.cli("topic restore deleted --wait 1m"))
 		d.consume("deleted", "a b")
 	}
+}
+
+// Release 5ccac8cc turns tiering on for a restored topic, and deletes its records when the original file turns it off.
+func TestApplyKeepsARestoredTopicDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	d := deployBrokers(t, release(t, level4), 1, level4)
+	verify := backups(d)
+	apply := func() error {
+		cmd := current(t).command(d.ctx, "apply -f - --yes -b "+d.addr(kafkaPort))
+		cmd.Stdin = strings.NewReader(
+			"{kind: Topic, name: restored, config: {remote.storage.enable: false, remote.log.delete.on.disable: true}}")
+		_, err := output(cmd)
+		return err
+	}
+	if err := apply(); err == nil || !strings.Contains(err.Error(), "upgrade all brokers first") {
+		t.Fatalf("before the upgrade: %v", err)
+	}
+	d.end((*process.Broker).Stop)
+	d.start(current(t))
+	d.await("apply", nil, func() (any, error) { return nil, apply() })
+	verify()
 }
