@@ -16,11 +16,6 @@ func (d *decider) alterTopic(r protocol.AlterResource, will []protocol.ConfigEnt
 	before := SettingsOf(d.img, t)
 	after := before
 	after.Own = will
-	for _, op := range r.Ops {
-		if _, own := config.Find(before.Own, op.Key); op.Op == protocol.ConfigDelete && !own {
-			after.inherited = withoutKey(after.inherited, op.Key)
-		}
-	}
 	after, tieringFault := d.alterTiering(t, before, after)
 	effective, _ := after.Effective()
 	records := after.records(d.img, t)

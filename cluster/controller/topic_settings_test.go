@@ -108,7 +108,7 @@ func TestARestoredTopicKeepsItsDefaultsUntilTheyAreChanged(t *testing.T) {
 	c.expectKept("")
 	expect("retention.ms", "-1", "-1")
 	c.alter("t", "retention.ms", false)
-	expect("retention.ms", "3600000", "")
+	expect("retention.ms", "-1", "-1") // a repeated reset changes nothing
 	expect("max.message.bytes", "8000000", "8000000")
 	c.alterCluster("message.max.bytes=9000000", false)
 	expect("max.message.bytes", "9000000", "")
