@@ -153,7 +153,7 @@ func (r Reading) meanings() string {
 	}
 	k, known := config.BrokerKey(r.Key)
 	if !known || k.Sensitive() || strings.HasPrefix(r.Key, config.WorkerPrefix) || mayHoldSecret.MatchString(r.Value) {
-		return ": literally the hidden value keeps its backslashes, and as properties text they are escapes"
+		return ": literally the hidden value is unchanged, and as properties text its escapes and line breaks apply"
 	}
 	return fmt.Sprintf(": literally it is '%s', and as properties text '%s'", r.Value, r.Other)
 }
