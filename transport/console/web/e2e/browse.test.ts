@@ -227,6 +227,6 @@ test("an import that cannot be atomic says so, and readers get no write buttons"
   await see("an atomic import needs WRITE");
   await field(page, "All records or none, in one transaction").uncheck();
   await click(page, "Preview");
-  await click(page, "Import");
+  await page.getByRole("dialog").getByRole("button", { name: "Import", exact: true }).click(); // the page has one too
   await column(page, 5, ["c", "b", "a"]);
 });

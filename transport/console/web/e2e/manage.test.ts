@@ -150,6 +150,7 @@ test("shows a migration's progress, failures and cutover", async ({ open, see, c
   await source.cli("topic create orders clash");
   await source.cli("produce orders", "x\n");
   await target.cli("topic create clash");
+  await target.cli("produce clash", "own\n");
   source.spawn(`migrate start ${sides}`);
   await see("is not a mirror topic");
   await source.cli(`migrate cutover ${sides} --topics orders`);
