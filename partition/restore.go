@@ -4,8 +4,8 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/backup"
-	"github.com/troupe-broker/troupe/partition/internal/catalog"
-	"github.com/troupe-broker/troupe/partition/internal/uploader"
+	"github.com/troupe-broker/troupe/partition/internal/remote/catalog"
+	"github.com/troupe-broker/troupe/partition/internal/remote/uploader"
 )
 
 // ErrCatalogWaits is that of an Import that is too early. After a crash, that lasts for one and a half

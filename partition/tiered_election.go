@@ -5,9 +5,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/partition/internal/catalog"
+	"github.com/troupe-broker/troupe/partition/internal/remote/catalog"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
-	"github.com/troupe-broker/troupe/partition/internal/tiering"
 )
 
 // The controller elects among replicas, and the object store may have more than the winner: after a restore from a

@@ -7,10 +7,10 @@ package backup
 
 import (
 	"github.com/troupe-broker/troupe/actors"
-	"github.com/troupe-broker/troupe/partition/internal/archiver"
-	"github.com/troupe-broker/troupe/partition/internal/bucket"
-	"github.com/troupe-broker/troupe/partition/internal/points"
-	"github.com/troupe-broker/troupe/partition/internal/tiering"
+	"github.com/troupe-broker/troupe/partition/internal/backup/archiver"
+	"github.com/troupe-broker/troupe/partition/internal/backup/points"
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )
 
 // Types that the internal packages document.

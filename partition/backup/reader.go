@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
-	"github.com/troupe-broker/troupe/partition/internal/archiver"
-	"github.com/troupe-broker/troupe/partition/internal/bucket"
-	"github.com/troupe-broker/troupe/partition/internal/points"
+	"github.com/troupe-broker/troupe/partition/internal/backup/archiver"
+	"github.com/troupe-broker/troupe/partition/internal/backup/points"
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
 )
 
 // readsAtOnce bounds the small requests in flight.

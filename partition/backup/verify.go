@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/env"
-	"github.com/troupe-broker/troupe/partition/internal/archiver"
-	"github.com/troupe-broker/troupe/partition/internal/points"
-	"github.com/troupe-broker/troupe/partition/internal/tiering"
+	"github.com/troupe-broker/troupe/partition/internal/backup/archiver"
+	"github.com/troupe-broker/troupe/partition/internal/backup/points"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )
 
 // downloadsAtOnce bounds the chunks in memory.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/partition/internal/tiering"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )
 
 // Store is the reading half of env.ObjectStore, with methods that block.

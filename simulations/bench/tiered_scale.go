@@ -15,7 +15,7 @@ const (
 	fewObjects   = 1000
 	chunkRecords = 8192 // of 1,000 bytes: a chunk of the default size
 	objectsTopic = "objects"
-	generator    = "github.com/troupe-broker/troupe/partition/internal/synthetic"
+	generator    = "github.com/troupe-broker/troupe/partition/internal/remote/synthetic"
 )
 
 // syntheticLog is a stopped broker whose only partition has a generated remote log.

@@ -29,7 +29,7 @@ var removers = map[string]string{
 	"partition/storage.Future.TakeOver":     "removal.Moved",
 	"partition/storage.SetAsideCopy.Remove": "removal.Surplus or removal.Comparison",
 
-	"partition/internal/cache.downloader.Receive": "removes cached copies of remote records",
+	"partition/internal/remote/cache.downloader.Receive": "removes cached copies of remote records",
 
 	"partition.scanned.read":              "finishes a deletion that was decided before a crash",
 	"partition/storage.recovery.finish":   "removes what is below a persisted log start offset",

@@ -5,10 +5,10 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/partition/internal/bucket"
-	"github.com/troupe-broker/troupe/partition/internal/cache"
-	"github.com/troupe-broker/troupe/partition/internal/catalog"
-	"github.com/troupe-broker/troupe/partition/internal/tiering"
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/remote/cache"
+	"github.com/troupe-broker/troupe/partition/internal/remote/catalog"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )

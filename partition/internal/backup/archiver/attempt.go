@@ -1,0 +1,242 @@
+package archiver
+
+import (
+	"cmp"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/mutation"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/backup/points"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+)
+
+// attempt is one try at a restore point. If only some partitions are incomplete, it still commits the uploads.
+type attempt struct {
+	*coordinator
+	id    uint64
+	began time.Duration // monotonic
+	meta  Metadata
+	nodes []protocol.NodeID
+
+	// cancel ends the wait for the nodes in waiting. It is nil at other times.
+	cancel    func(error)
+	waiting   map[protocol.NodeID]bool
+	responses map[protocol.NodeID]*response
+
+	header points.Header
+	logs   []*points.Log
+	point  *points.Point
+	// incomplete says why there is no point, and behind that the uploads only need more time.
+	incomplete error
+	behind     bool
+}
+
+func (a *attempt) check(done func(error)) {
+	switch {
+	case !a.meta.Supported:
+		done(storeError{errors.New("backups need feature level 4: run 'troupe cluster upgrade'")})
+	case !a.meta.InTouch:
+		done(errors.New("the node does not hear the controller"))
+	case a.checked:
+		done(nil)
+	default:
+		a.root.Check(func(usable bool, err error) {
+			if a.checked = usable; usable {
+				err = nil // the collector reports that it cannot delete
+			}
+			done(ofStore(err))
+		})
+	}
+}
+
+// checkLeaders saves the uploads of an attempt that cannot succeed.
+func (a *attempt) checkLeaders(done func(error)) {
+	a.root.Offload(func() error {
+		for p := range a.meta.Partitions {
+			if p.Leader == protocol.NoNode {
+				return fmt.Errorf("%v has no leader", p)
+			}
+		}
+		return nil
+	}, done)
+}
+
+// awaitMetadata fixes the metadata of the point. It has every election that any node knew of at the last mark.
+func (a *attempt) awaitMetadata(done func(error)) {
+	a.meta = a.config.Metadata()
+	for _, node := range a.nodes {
+		switch {
+		case a.responses[node].Offset <= a.meta.Offset:
+		case a.ctx.Mono() > a.began+5*a.stepTimeout():
+			done(errors.New("the coordinator's metadata is behind"))
+			return
+		default:
+			a.root.After(pollEvery, func() { a.awaitMetadata(done) })
+			return
+		}
+	}
+	a.header = a.catalog.Header
+	a.header.Sequence, a.header.ID = a.catalog.Sequence+1, fmt.Sprintf("%016x", a.ctx.Rand())
+	a.header.Time, a.header.Metadata = a.ctx.Now().UnixMilli(), tiering.Position(a.meta.Position)
+	done(nil)
+}
+
+func (a *attempt) flush(done func(error)) {
+	r := &request{Mark: -1, Flush: true, Offset: a.meta.Offset}
+	if f := a.currentFindings(); f != nil {
+		r.Redo = f.redo
+	}
+	a.ask(r, a.config.Interval+uploadTimeout, done)
+}
+
+// resolve makes the entry's logs of the offers, and its point if they are all complete.
+func (a *attempt) resolve(done func(error)) {
+	a.root.Offload(func() error {
+		offers := map[protocol.NodeID]map[string]*offer{}
+		a.header.Floor, a.behind = a.header.Sequence, true
+		for node, r := range a.responses {
+			offers[node] = make(map[string]*offer, len(r.Logs))
+			for i := range r.Logs {
+				offers[node][r.Logs[i].Partition] = &r.Logs[i]
+			}
+			if !mutation.Is(mutation.BackupCollectsEarly) {
+				a.header.Floor = max(min(a.header.Floor, r.Floor), a.catalog.Floor)
+			}
+		}
+		var seen []points.Seen
+		for p := range a.meta.Partitions {
+			o := offers[p.Leader][p.TopicPartition.String()]
+			l, err := a.accept(p, o)
+			if err != nil {
+				return err
+			}
+			if l != nil {
+				a.logs = append(a.logs, l)
+			}
+			if l != nil && a.incomplete == nil {
+				seen = append(seen, points.Seen{Log: l, Window: o.Window})
+			}
+		}
+		slices.SortFunc(a.logs, func(x, y *points.Log) int {
+			return tiering.ComparePartitions(x.Partition, y.Partition)
+		})
+		if a.behind = a.behind && a.incomplete != nil; a.incomplete == nil {
+			a.makePoint(seen)
+		}
+		return nil
+	}, done)
+}
+
+// accept returns a partition's log for the entry, or nil. o is what its leader has offered, or nil.
+func (a *attempt) accept(p Partition, o *offer) (l *points.Log, err error) {
+	var failure error
+	switch l = a.catalog.Log(p.TopicPartition); {
+	case o == nil || o.LeaderEpoch != p.LeaderEpoch:
+		o, failure = &offer{}, errors.New("its leader has changed, or does not serve it yet")
+	case o.StoreFailed:
+		failure = storeError{errors.New(o.Failure)}
+	case o.Failure != "":
+		failure = errors.New(o.Failure)
+	}
+	if o.Change != nil {
+		if l, err = a.catalog.Changed(*o.Change); err != nil {
+			return nil, fmt.Errorf("node %d: %w", p.Leader, err)
+		}
+	}
+	if failure == nil && p.Name != protocol.TransactionsTopic &&
+		(l == nil || l.End != o.Window.Marks[points.MarkLast]) {
+		failure = errors.New("its upload does not end where the restore point needs it")
+	}
+	if failure != nil {
+		if a.incomplete == nil || a.behind && !o.Behind {
+			a.incomplete = fmt.Errorf("%v: %w", p, failure)
+		}
+		a.behind = a.behind && o.Behind
+	}
+	return l, nil
+}
+
+func (a *attempt) makePoint(seen []points.Seen) {
+	cuts, err := points.Resolve(seen)
+	if a.incomplete = err; err != nil {
+		return
+	}
+	a.point = &points.Point{
+		NextProducerID: int64(a.meta.NextProducerID), LeaderEpoch: a.meta.LeaderEpoch, Cuts: map[string]points.Cut{},
+	}
+	for tp, cut := range cuts {
+		a.point.Cuts[tp.String()] = cut
+	}
+	a.header.Latest = points.Ref{Point: a.header.Sequence, Time: a.header.Time}
+	a.header.Oldest = cmp.Or(a.header.Oldest, a.header.Latest)
+}
+
+// storeSettings uploads the metadata of a point, unless the last one has the same.
+func (a *attempt) storeSettings(done func(error)) {
+	if a.point == nil {
+		done(nil)
+		return
+	}
+	var data []byte
+	next := points.Sealed{Object: points.MetadataKey(a.header.Sequence, a.ctx.Rand())}
+	f := a.currentFindings()
+	a.root.Offload(func() error {
+		plain, err := a.meta.Settings()
+		next.Digest = hex.EncodeToString(a.keys.Digest(plain))
+		if was := a.header.Settings; next.Digest != was.Digest || f != nil && f.settings == was.Object {
+			data = a.keys.Seal(plain)
+		}
+		return err
+	}, func(err error) {
+		if err != nil || data == nil {
+			done(err)
+			return
+		}
+		a.header.Settings = next
+		a.series.Store.Upload(next.Object, data, func(err error) { done(ofStore(err)) })
+	})
+}
+
+func (a *attempt) write(done func(error)) {
+	if a.point == nil && a.ctx.Mono() < a.entryAt+a.config.Interval {
+		done(nil) // the agents keep their drafts
+		return
+	}
+	if f := a.currentFindings(); f != nil && f.oldest.Point > a.header.Oldest.Point &&
+		f.oldest.Point <= a.header.Latest.Point {
+		a.header.Oldest = f.oldest
+	}
+	var data []byte
+	var next *points.Catalog
+	a.root.Offload(func() (err error) {
+		e := a.catalog.Next(a.header, a.logs, a.point, a.config.Limits.SnapshotEvery)
+		data = e.Encode()
+		next, err = points.Apply(a.catalog, e)
+		return err
+	}, func(err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		a.commit(next, data, done)
+	})
+}
+
+func (a *attempt) commit(next *points.Catalog, entry []byte, done func(error)) {
+	a.series.Store.Create(tiering.EntryKey(next.Sequence), entry, func(err error) {
+		switch {
+		case err == nil:
+			a.catalog, a.entryAt = next, a.ctx.Mono()
+			done(nil)
+		case errors.Is(err, fs.ErrExist):
+			done(errors.New("another node has written to the backup"))
+		default:
+			done(storeError{err})
+		}
+	})
+}

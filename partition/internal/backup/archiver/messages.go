@@ -1,0 +1,75 @@
+package archiver
+
+import (
+	"encoding/json"
+
+	"github.com/troupe-broker/troupe/actors/invariant"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/backup/points"
+)
+
+// request is the body of a protocol.BackupStep, as JSON.
+type request struct {
+	Attempt uint64
+	// Mark is the one to take, or -1. Settle then waits for the markers of the commits so far.
+	Mark   int
+	Settle bool
+	// Flush has the records up to the last mark uploaded, for an entry whose metadata has Offset.
+	Flush  bool
+	Offset int64
+	// Redo has the partitions that lack an object, and the sequence of the catalog in which they do.
+	Redo map[string]int64 `json:",omitempty"`
+	// Report alone, without any of the above, ends the attempt.
+	Report report
+}
+
+func (r *request) ends() bool { return r.Mark < 0 && !r.Settle && !r.Flush }
+
+// report is what the coordinator knows.
+type report struct {
+	Coordinator protocol.NodeID
+	base
+	// Key is the ID of the key that encrypts.
+	Key            string
+	Latest, Oldest points.Ref
+	Bytes          int64
+	Pins           []points.Pin `json:",omitempty"`
+	// Failure is that of the last attempt. Problem needs an operator whatever the age of the last point.
+	Failure, Problem string
+}
+
+// base is the last entry. It is zero if that is not known.
+type base struct {
+	Series   string
+	Sequence int64
+	ID       string
+}
+
+// response is the body of a protocol.BackupStepDone.
+type response struct {
+	// Offset is that of the node's metadata.
+	Offset int64
+	// Floor is the lowest ticket of an upload that Logs do not have.
+	Floor int64
+	Logs  []offer `json:",omitempty"`
+}
+
+// offer is a partition that the node leads.
+type offer struct {
+	Partition   string
+	LeaderEpoch protocol.LeaderEpoch
+	// Change is nil if the catalog has the log already.
+	Change *points.Change `json:",omitempty"`
+	// Failure says why the window is not complete, and StoreFailed that the store is the cause.
+	Failure     string `json:",omitempty"`
+	StoreFailed bool   `json:",omitempty"`
+	// Behind says that the uploads only need more time.
+	Behind bool `json:",omitempty"`
+	Window points.Window
+}
+
+func encode(v any) []byte {
+	data, err := json.Marshal(v)
+	invariant.Check(err == nil, "encoding %T: %v", v, err)
+	return data
+}

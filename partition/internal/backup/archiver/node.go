@@ -1,0 +1,231 @@
+package archiver
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/backup/points"
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+	"github.com/troupe-broker/troupe/partition/internal/view"
+)
+
+// Config is what a backup needs of its node. The functions are called on any goroutine.
+type Config struct {
+	Node  protocol.NodeID
+	Table *view.Table
+	// Store has the backup, and URL names it for people. Tiered is the store of tiered storage.
+	Store, Tiered env.ObjectStore
+	URL           string
+	// Keys is backup.encryption.key, and is not empty.
+	Keys                []string
+	Interval, Retention time.Duration // a negative retention is unlimited
+	Limits              tiering.Limits
+
+	Uploads  func() (atOnce int, bytesPerSecond int64)
+	Metadata func() Metadata
+	// Remember asks for Metadata.Remembered to be set. It is called again until that has happened.
+	Remember func(string)
+	// Reach returns the agent of another node. It is zero without a link.
+	Reach func(protocol.NodeID) actors.PID
+	Kind  func(topic string) points.Kind
+	// Secret, unless nil, reports whether a topic is encrypted although its Kind may be another.
+	Secret func(topic string) bool
+	// Reads returns the offsets in a batch of __consumer_offsets.
+	Reads func(record.Batch) []points.Read
+	// Committing reports whether a value of __transaction_state is a commit whose markers may be missing.
+	Committing func(value []byte) bool
+}
+
+// Metadata is what a backup needs of the cluster metadata at one moment.
+type Metadata struct {
+	// Ready says that the node serves clients. The rest is empty until then.
+	Ready bool
+	// Supported says that the feature level allows backups, and InTouch that the node hears the controller.
+	Supported, InTouch bool
+	Cluster            string
+	Offset             int64
+	Position           protocol.MetadataPosition
+	Includes           func(protocol.MetadataPosition) bool
+	Live               []protocol.NodeID // in order
+	NextProducerID     protocol.ProducerID
+	LeaderEpoch        protocol.LeaderEpoch // the highest
+	Partitions         iter.Seq[Partition]
+	// Remembered is the text that Config.Remember was last given in this cluster.
+	Remembered string
+	// Restores has the topic that each restore of one reads, by the restore's ID.
+	Restores map[string]protocol.TopicID
+	// Settings encodes what a restore needs beside the records. It may take a while.
+	Settings func() ([]byte, error)
+}
+
+// Partition is one of the cluster.
+type Partition struct {
+	protocol.TopicPartition
+	Name        string
+	Leader      protocol.NodeID
+	LeaderEpoch protocol.LeaderEpoch
+}
+
+func (p Partition) String() string {
+	return fmt.Sprintf("partition %d of topic %s", p.Partition, p.Name)
+}
+
+// Service is the backup actors of a node. Any goroutine may use it. nil is a node without backups.
+type Service struct {
+	config  Config
+	system  *actors.System
+	bucket  *bucket.Bucket
+	keys    points.Keys
+	agent   actors.PID
+	started time.Time
+
+	heard    atomic.Pointer[report]
+	pending  atomic.Int64
+	stopped  atomic.Pointer[error]
+	latest   atomic.Pointer[written]  // by the coordinator; nil on other nodes
+	findings atomic.Pointer[findings] // by the collector
+}
+
+// Start spawns the actors. They wait until the metadata is ready.
+func Start(system *actors.System, c Config) (*Service, error) {
+	s := &Service{
+		config: c, system: system, bucket: &bucket.Bucket{Store: c.Store}, keys: points.NewKeys(c.Keys),
+		started: system.Clock().Now(),
+	}
+	if s.config.Limits.UploadInterval = c.Interval; c.Retention < 0 {
+		s.config.Retention = math.MaxInt64
+	}
+	var err error
+	if s.agent, err = system.Spawn(actors.Spec{Name: "backup-agent", New: s.newAgent}); err != nil {
+		return nil, err
+	}
+	for _, spec := range []actors.Spec{
+		{Name: "backup-coordinator", New: func() actors.Actor { return &coordinator{task: task{Service: s}} }},
+		{Name: "backup-collector", New: func() actors.Actor { return &collector{task: task{Service: s}} }},
+	} {
+		if _, err := system.Spawn(spec); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// Router is the actor that other nodes' coordinators reach.
+func (s *Service) Router() actors.PID { return s.agent }
+
+// tickEvery is the time between looks for due work.
+func (s *Service) tickEvery() time.Duration {
+	return min(max(s.config.Interval/4, time.Millisecond), time.Second)
+}
+
+// stepTimeout bounds a request to an agent that needs no upload.
+func (s *Service) stepTimeout() time.Duration {
+	return min(max(s.config.Interval, 2*time.Second), 10*time.Second)
+}
+
+type tick struct{}
+
+// task is what the actors have in common.
+type task struct {
+	*Service
+	ctx  *actors.Context
+	root bucket.Client
+}
+
+// receive handles the common messages, and reports whether it was time to look for work.
+func (t *task) receive(ctx *actors.Context, msg any) (due bool) {
+	switch m := msg.(type) {
+	case actors.Started:
+		t.ctx, t.root = ctx, bucket.NewClient(ctx, t.bucket)
+		ctx.After(t.tickEvery(), tick{})
+	case tick:
+		ctx.After(t.tickEvery(), tick{})
+		return true
+	case *bucket.Step:
+		m.Run()
+	}
+	return false
+}
+
+// Failed implements actors.FailureHandler.
+func (t *task) Failed(_ *actors.Context, cause error) {
+	t.stopped.Store(new(fmt.Errorf("a bug has stopped backups until the broker restarts: %w", cause)))
+}
+
+// overdueIntervals is the age, in intervals, from which the last restore point is a problem, but never before
+// overdueMin.
+const overdueIntervals, overdueMin = 3, 10 * time.Second
+
+// Status is the state of a cluster's backup, as one node knows it.
+type Status struct {
+	Enabled             bool
+	URL, Series         string
+	Interval, Retention time.Duration
+	// Coordinator writes the restore points. It is NoNode until the node has heard from one.
+	Coordinator protocol.NodeID
+	// Latest and Oldest are zero without a restore point. Age is that of Latest, or else of the process.
+	Latest, Oldest points.Ref
+	Age            time.Duration
+	// Bytes is the size of the records in the latest point. PendingBytes wait for their upload from this node.
+	Bytes, PendingBytes int64
+	// Pins are the restores that hold points beyond their retention.
+	Pins []points.Pin
+	// Requests and Errors count by operation: put, get, list and delete.
+	Requests, Errors     map[string]int64
+	Uploaded, Downloaded int64 // bytes
+	// Failure says why the last attempt has made no restore point. Problem is empty if the backup is healthy.
+	Failure, Problem string
+	// Warning is something to know that affects no restore. Only the coordinator has it.
+	Warning string
+}
+
+// Status returns the state.
+func (s *Service) Status() Status {
+	if s == nil {
+		return Status{Coordinator: protocol.NoNode}
+	}
+	r, now := cmp.Or(s.heard.Load(), &report{Coordinator: protocol.NoNode}), s.system.Clock().Now()
+	out := Status{
+		Enabled: true, URL: s.config.URL, Series: r.Series, Interval: s.config.Interval, Retention: s.config.Retention,
+		Coordinator: r.Coordinator, Latest: r.Latest, Oldest: r.Oldest, Age: now.Sub(s.started), Bytes: r.Bytes,
+		PendingBytes: s.pending.Load(), Pins: r.Pins, Requests: map[string]int64{}, Errors: map[string]int64{},
+		Uploaded: s.bucket.Uploaded.Load(), Downloaded: s.bucket.Downloaded.Load(), Failure: r.Failure,
+	}
+	for op := range bucket.Operations {
+		out.Requests[op.String()], out.Errors[op.String()] = s.bucket.Requests[op].Load(), s.bucket.Errors[op].Load()
+	}
+	if f := s.findings.Load(); f != nil {
+		out.Warning = f.warning()
+	}
+	if out.Retention == math.MaxInt64 {
+		out.Retention = -1
+	}
+	what := "there is no restore point after"
+	if r.Latest.Point > 0 {
+		what, out.Age = "the last restore point is older than", now.Sub(time.UnixMilli(r.Latest.Time))
+	}
+	switch limit := max(overdueIntervals*s.config.Interval, overdueMin); {
+	case s.stopped.Load() != nil:
+		out.Problem = (*s.stopped.Load()).Error()
+	case out.Age.Abs() > limit: // a point from the future would hide any delay
+		out.Problem = fmt.Sprintf("%s %v: %s", what, limit,
+			cmp.Or(r.Failure, "check that every node has backup.enable=true, and the clocks"))
+	default:
+		out.Problem = r.Problem
+	}
+	out.Age = max(out.Age, 0)
+	return out
+}
+
+func (c *Config) encrypts(topic string) bool {
+	return c.Kind(topic) == points.Secret || c.Secret != nil && c.Secret(topic)
+}

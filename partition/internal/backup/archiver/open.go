@@ -1,0 +1,137 @@
+package archiver
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/backup/points"
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+)
+
+// A cluster continues a series only if its metadata includes the position in the last entry. A copy of the cluster, or
+// the cluster after a rollback of its metadata, therefore begins another one, as does a cluster whose entries are
+// damaged. Nothing changes the series that it has left.
+
+// open brings the catalog up to date.
+func (a *attempt) open(done func(error)) {
+	if f := a.currentFindings(); f != nil && f.entries && f != a.doubted {
+		a.catalog, a.doubted = nil, f
+	}
+	known := a.catalog
+	if known == nil {
+		a.discover(done)
+		return
+	}
+	a.series.Sequences(known.Snapshot, func(all []int64, err error) {
+		switch n := int64(len(all)); {
+		case err != nil:
+			done(storeError{err})
+		case n == known.Sequence-known.Snapshot+1 && all[n-1] == known.Sequence:
+			done(nil)
+		default:
+			a.discover(done)
+		}
+	})
+}
+
+// discover chooses among the cluster's series.
+func (a *attempt) discover(done func(error)) {
+	var found []candidate
+	highest := 0
+	if number, own := points.SeriesNumber(a.meta.Cluster, a.remembered(a.meta)); own {
+		highest = number // the name of a lost series is not used again
+	}
+	ListSeries(a.root, func(names []string, err error) {
+		if err != nil {
+			done(storeError{err})
+			return
+		}
+		bucket.Each(len(names), 1, func(i int, next func(error)) {
+			number, own := points.SeriesNumber(a.meta.Cluster, names[i])
+			if !own {
+				next(nil)
+				return
+			}
+			s := Open(a.root, names[i])
+			highest = max(highest, number)
+			s.Last(func(e *points.Entry, err error) {
+				if e != nil {
+					found = append(found, candidate{s, e.Header})
+				}
+				next(a.unlessDamage(s, err))
+			})
+		}, func(err error) {
+			if err != nil {
+				done(storeError{err})
+				return
+			}
+			slices.SortStableFunc(found, func(x, y candidate) int { return cmp.Compare(y.Time, x.Time) })
+			a.choose(found, highest, done)
+		})
+	})
+}
+
+type candidate struct {
+	Series
+	points.Header
+}
+
+func (a *attempt) unlessDamage(s Series, err error) error {
+	if IsDamage(err) {
+		a.ctx.Logger().Error("a backup series is damaged and cannot be continued", "series", s.Name, "error", err)
+		return nil
+	}
+	return err
+}
+
+// choose takes the first of some series that the cluster can continue, or begins another.
+func (a *attempt) choose(found []candidate, highest int, done func(error)) {
+	if len(found) == 0 {
+		a.create(points.SeriesName(a.meta.Cluster, highest+1), done)
+		return
+	}
+	c, meta := found[0], a.config.Metadata()
+	if !meta.Includes(protocol.MetadataPosition(c.Metadata)) {
+		a.foreignSince = cmp.Or(a.foreignSince, a.ctx.Mono())
+		reachable := c.Metadata.Term > meta.Position.Term || c.Metadata.ID == meta.Position.ID
+		if reachable && a.ctx.Mono()-a.foreignSince < 3*a.stepTimeout() {
+			done(errors.New("the backup was last written with metadata that this node does not have"))
+			return
+		}
+		a.choose(found[1:], highest, done)
+		return
+	}
+	c.Load(nil, c.Sequence, func(catalog *points.Catalog, err error) {
+		if err == nil {
+			a.series, a.catalog, a.foreignSince = c.Series, catalog, 0
+			done(nil)
+		} else if err = a.unlessDamage(c.Series, err); err != nil {
+			done(storeError{err})
+		} else {
+			a.choose(found[1:], highest, done)
+		}
+	})
+}
+
+func (a *attempt) create(name string, done func(error)) {
+	e := &points.Entry{Format: tiering.FormatVersion, Header: points.Header{
+		ID: fmt.Sprintf("%016x", a.ctx.Rand()), Time: a.ctx.Now().UnixMilli(),
+		Cluster: a.meta.Cluster, Metadata: tiering.Position(a.meta.Position),
+	}}
+	empty, err := points.Apply(nil, e)
+	if err != nil {
+		done(err)
+		return
+	}
+	a.series, a.catalog, a.foreignSince = Open(a.root, name), nil, 0
+	a.commit(empty, e.Encode(), func(err error) {
+		if err == nil {
+			a.ctx.Logger().Info("began a backup series", "series", name, "url", a.config.URL)
+		}
+		done(err)
+	})
+}

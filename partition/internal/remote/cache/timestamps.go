@@ -1,0 +1,148 @@
+package cache
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+)
+
+// Stamped is a record's offset and timestamp. Both are -1 for no record.
+type Stamped struct{ Offset, Timestamp int64 }
+
+// NoRecord is the result of a search that has found nothing.
+var NoRecord = Stamped{-1, -1}
+
+// search looks for a record in [from, upTo) by upper bounds of the timestamps: those of pages, chunks and runs.
+type search struct {
+	cache      *Cache
+	head       *tiering.Head
+	unpacking  record.Unpacking
+	from, upTo int64
+	// atLeast is the timestamp of which the first record is wanted. With latest, the highest one is wanted instead.
+	atLeast int64
+	latest  bool
+	found   Stamped
+}
+
+// OffsetForTimestamp returns the first record in [from, upTo) whose timestamp is at least ts. Errors are as of Locate.
+func (c *Cache) OffsetForTimestamp(h *tiering.Head, u record.Unpacking, from, upTo, ts int64) (Stamped, error) {
+	s := &search{cache: c, head: h, unpacking: u, from: from, upTo: upTo, atLeast: ts, found: NoRecord}
+	err := s.extents(h.Extents)
+	return s.found, err
+}
+
+// MaxTimestamp returns the first record in [from, upTo) that has the highest timestamp there.
+func (c *Cache) MaxTimestamp(h *tiering.Head, u record.Unpacking, from, upTo int64) (Stamped, error) {
+	s := &search{cache: c, head: h, unpacking: u, from: from, upTo: upTo, latest: true, found: NoRecord}
+	err := s.extents(h.Extents)
+	return s.found, err
+}
+
+// improves reports whether a record, or a range that begins there and has no higher timestamp, can be the result.
+func (s *search) improves(r Stamped) bool {
+	if s.latest {
+		return r.Timestamp > s.found.Timestamp || r.Timestamp == s.found.Timestamp && r.Offset < s.found.Offset
+	}
+	return r.Timestamp >= s.atLeast && s.found == NoRecord
+}
+
+// each visits the ranges that can have the result, the most promising first.
+func (s *search) each(n int, bound func(i int) (b Stamped, end int64), visit func(i int) error) error {
+	var order []int
+	for i := range n {
+		if b, end := bound(i); end > s.from && b.Offset < s.upTo && s.improves(b) {
+			order = append(order, i)
+		}
+	}
+	timestamp := func(i int) int64 { b, _ := bound(i); return b.Timestamp }
+	if s.latest {
+		slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(timestamp(j), timestamp(i)) })
+	}
+	for _, i := range order {
+		if b, _ := bound(i); s.improves(b) {
+			if err := visit(i); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *search) extents(extents []tiering.Extent) error {
+	return s.each(len(extents), func(i int) (Stamped, int64) {
+		e := extents[i]
+		if e.IsLost() && !s.latest { // skipping it would skip its records silently
+			return Stamped{e.Base, e.Uploaded}, e.End
+		}
+		return Stamped{e.Base, e.MaxTimestamp}, e.End
+	}, func(i int) error {
+		s.cache.lock()
+		en, err := s.cache.request(s.head, extents[i], 0)
+		s.cache.unlock()
+		switch {
+		case err != nil:
+			return err
+		case extents[i].IsPage():
+			return s.extents(en.extents)
+		}
+		return s.chunk(en)
+	})
+}
+
+func (s *search) chunk(en *entry) error {
+	f, err := s.cache.open(en)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	x := en.index
+	return s.each(len(x.runs), func(i int) (Stamped, int64) {
+		end := x.batchesEnd
+		if i+1 < len(x.runs) {
+			end = x.runs[i+1].base
+		}
+		return Stamped{x.runs[i].base, x.runs[i].maxTimestamp}, end
+	}, func(i int) error {
+		batches := make([]byte, x.runEnd(i)-x.runs[i].position)
+		if n, err := f.ReadAt(batches, int64(x.runs[i].position)); n < len(batches) {
+			s.cache.discard(en)
+			return fmt.Errorf("reading the remote cache: %w", err)
+		}
+		return s.batches(en, batches)
+	})
+}
+
+var errFound = errors.New("found")
+
+func (s *search) batches(en *entry, batches []byte) error {
+	for len(batches) > 0 {
+		size, err := record.Peek(batches)
+		if err == nil {
+			err = record.Batch(batches[:size]).Verify()
+		}
+		if err != nil {
+			s.cache.discard(en)
+			return fmt.Errorf("the remote cache is corrupt: %w", err)
+		}
+		b := record.Batch(batches[:size])
+		if batches = batches[size:]; !s.improves(Stamped{b.BaseOffset(), b.MaxTimestamp()}) {
+			continue
+		}
+		err = b.EachTime(s.unpacking, func(offset, timestamp int64) error {
+			if r := (Stamped{offset, timestamp}); offset >= s.from && offset < s.upTo && s.improves(r) {
+				if s.found = r; !s.latest {
+					return errFound
+				}
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, errFound) {
+			return err
+		}
+	}
+	return nil
+}

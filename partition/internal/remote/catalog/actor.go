@@ -1,0 +1,180 @@
+package catalog
+
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+)
+
+const (
+	// startTick is the time between looks at the metadata until the node is ready.
+	startTick = 20 * time.Millisecond
+	// readPatience is how long a new leader waits for the catalog before it accepts records without it.
+	readPatience = 5 * time.Second
+	// retryMax bounds the backoff after a failure.
+	retryMax = 10 * time.Second
+	// controllerTimeout bounds a request to the controller.
+	controllerTimeout = 5 * time.Second
+)
+
+// The tasks that problems are reported for.
+const (
+	taskRead  = "catalog read"
+	taskWrite = "catalog write"
+	taskCheck = "access check"
+	taskOwner = "ownership"
+)
+
+type (
+	tick     struct{}
+	readLate struct{ read int64 }
+)
+
+// actor does one thing at a time with the store.
+type actor struct {
+	Config
+	*bucket.Problems
+	ctx   *actors.Context
+	store bucket.Client
+	busy  bool
+
+	reading
+	ownership
+	commits   []*Commit
+	claims    []*Claim
+	conflicts int // in a row
+
+	epochs  []protocol.UsedEpoch
+	replies map[uint64]func(error) // by request to the controller
+
+	usable, checking bool
+	// writeFailed says that the last write has failed. Only another one ends that problem.
+	writeFailed bool
+	// These are monotonic.
+	checkAt, writeAt, beatAt time.Duration
+	noted                    protocol.RemoteStore // in the metadata, as of beatAt
+}
+
+// New returns the actor's Spec. Its name must be that of Handle.PID.
+func New(name string, c Config) actors.Spec {
+	return actors.Spec{Name: name, New: func() actors.Actor {
+		return &actor{Config: c, Problems: &c.Handle.Problems, replies: map[uint64]func(error){}}
+	}}
+}
+
+// Receive implements actors.Actor.
+func (a *actor) Receive(ctx *actors.Context, msg any) {
+	switch m := msg.(type) {
+	case actors.Started:
+		a.ctx, a.store = ctx, bucket.NewClient(ctx, a.Bucket)
+		ctx.After(startTick, tick{})
+	case tick:
+		if a.Metadata().Ready {
+			ctx.After(Tick(a.Interval), tick{})
+		} else {
+			ctx.After(startTick, tick{})
+		}
+	case *bucket.Step:
+		m.Run()
+	case *refresh:
+		a.wanted = max(a.wanted, m.read)
+	case readLate:
+		a.attempted = max(a.attempted, m.read)
+	case *Commit:
+		a.commits = append(a.commits, m)
+	case *Claim:
+		a.claims = append(a.claims, m)
+	case *RaiseEpoch:
+		a.epochs = append(a.epochs, m.UsedEpoch)
+	case *protocol.RemoteStoreNoted:
+		a.replied(m.ID, m.Fault)
+	case actors.RequestTimedOut:
+		a.replied(m.ID, protocol.Fault{Code: protocol.RequestTimedOut})
+	}
+}
+
+// EndTurn publishes the state, and begins what is due.
+func (a *actor) EndTurn(ctx *actors.Context) {
+	meta := a.Metadata()
+	if !meta.Ready || a.ctx == nil {
+		return
+	}
+	now, state := ctx.Mono(), a.publish(meta)
+	if !a.checking && now >= a.checkAt {
+		a.check()
+	}
+	if len(a.epochs) > 0 {
+		a.note(&protocol.NoteRemoteStore{Epochs: a.epochs}, func(error) {}) // replicas ask again
+		a.epochs = nil
+	}
+	if a.busy {
+		a.awaitRead()
+		return
+	}
+	if !state.Writable {
+		a.finish(a.take(), nil, a.Handle.WhyReadOnly())
+	}
+	switch writes := now >= a.writeAt; {
+	case len(a.claims) > 0:
+		a.claim(meta)
+	case writes && len(a.commits) > 0:
+		a.write(a.take(), false)
+	case a.readDue(meta):
+		a.read(nil, func(error) {})
+	case writes && a.mayCreate(meta):
+		a.create(meta)
+	case writes && a.incomplete && state.Writable: // the next snapshot needs none of the lost entries
+		if (a.catalog.Sequence+1)%a.SnapshotEvery == 0 {
+			ctx.Logger().Warn("catalog entries were deleted from the object store: writing a new snapshot",
+				"next", "remove any lifecycle rule that expires objects")
+		}
+		a.write(nil, true)
+	case writes && a.mayWrite(meta) && a.heartbeatDue(meta):
+		a.heartbeat()
+	}
+}
+
+// publish derives the state from the last read and the metadata.
+func (a *actor) publish(meta Metadata) *State {
+	s := State{Unused: meta.Store.ID == "" && a.catalog == nil, Attempted: a.attempted}
+	if c := a.catalog; c != nil && (meta.Store.ID == "" || meta.Store.ID == c.Store) {
+		s.Catalog, s.Read, s.Owned = c, a.lastRead, a.mismatch == nil && owns(meta, c)
+		s.Writable = a.mayWrite(meta) && meta.Store.ID == c.Store
+	}
+	a.reportOwner(meta)
+	if *a.Handle.State() != s {
+		a.Handle.state.Store(&s)
+		a.Published()
+	}
+	return &s
+}
+
+func (a *actor) check() {
+	a.checking = true
+	a.store.Check(func(usable bool, err error) {
+		a.Report(a.ctx, taskCheck, err)
+		a.checking, a.usable = err == nil, usable // after a success it never runs again
+		if a.checkAt = a.ctx.Mono() + min(a.Interval, retryMax); usable {
+			a.checkAt += 100 * a.Interval // each run leaves an object that cannot be deleted
+		}
+	})
+}
+
+// note sends a request to the controller.
+func (a *actor) note(m *protocol.NoteRemoteStore, then func(error)) {
+	a.replies[a.ctx.Request(a.Controller(), m, controllerTimeout)] = then
+}
+
+func (a *actor) replied(id uint64, fault protocol.Fault) {
+	then := a.replies[id]
+	if delete(a.replies, id); !fault.Failed() {
+		then(nil)
+		return
+	}
+	then(&bucket.Error{Kind: bucket.Unavailable, Reason: "the controller: " + fault.Code.Name() + " " + fault.Reason})
+}
+
+func positionOf(p protocol.MetadataPosition) tiering.Position { return tiering.Position(p) }

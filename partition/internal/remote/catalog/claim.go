@@ -1,0 +1,133 @@
+package catalog
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+)
+
+// claim serves the operator's request. It does nothing to a catalog that the cluster owns.
+func (a *actor) claim(meta Metadata) {
+	claims := a.claims
+	a.claims = nil
+	done := func(err error) {
+		a.busy = false
+		for _, c := range claims {
+			c.Done(err)
+		}
+	}
+	if !meta.Supported {
+		done(errors.New("tiered storage needs feature level 4: run 'troupe cluster upgrade'"))
+		return
+	}
+	a.read(nil, func(error) {
+		switch a.busy = true; {
+		case a.failure != nil:
+			done(a.failure)
+		case !a.usable:
+			done(a.Handle.WhyReadOnly())
+		case a.mismatch != nil:
+			a.salvage(done)
+		case a.catalog == nil || owns(a.Metadata(), a.catalog):
+			done(nil)
+		default:
+			a.takeOver(a.catalog, a.catalog.Sequence+1, done)
+		}
+	})
+}
+
+// salvage takes over the newest state that can still be read, from the store or from this node's memory.
+func (a *actor) salvage(done func(error)) {
+	a.list(0, nil, func(sequences []int64, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		sequences = sequences[max(0, int64(len(sequences))-4*a.SnapshotEvery):]
+		entries := make([]*tiering.Entry, len(sequences))
+		bucket.Each(len(sequences), entryReads, func(i int, next func(error)) {
+			a.download(sequences[i], &entries[i], func(err error) {
+				if isDamage(err) || errors.Is(err, fs.ErrNotExist) {
+					err = nil
+				}
+				next(err)
+			})
+		}, func(err error) {
+			if err != nil {
+				done(err)
+				return
+			}
+			var base *tiering.Catalog
+			a.store.Offload(func() error {
+				base = tiering.Salvage(entries)
+				return nil
+			}, func(error) { a.takeOverSalvaged(base, slices.Max(append(sequences, 0)), done) })
+		})
+	})
+}
+
+// takeOverSalvaged continues with a snapshot behind the last entry that the store has.
+func (a *actor) takeOverSalvaged(base *tiering.Catalog, last int64, done func(error)) {
+	// The objects that this node remembers may be gone too. They then read as missing, which is not silent.
+	known := a.catalog
+	if known != nil && (base == nil || base.Store == known.Store && base.Sequence < known.Sequence) {
+		base = known
+	}
+	if base == nil {
+		base = tiering.NewCatalog(a.random() + a.random())
+	}
+	last = max(last, base.Sequence, a.Metadata().Store.Sequence)
+	a.takeOver(base, (last/a.SnapshotEvery+1)*a.SnapshotEvery, done)
+}
+
+// takeOver records the catalog in the metadata, and then writes an entry with this cluster's position.
+func (a *actor) takeOver(base *tiering.Catalog, sequence int64, done func(error)) {
+	store := protocol.RemoteStore{ID: base.Store, Sequence: sequence}
+	if a.mismatch == nil {
+		store.Sequence = base.Sequence
+	}
+	a.note(&protocol.NoteRemoteStore{Store: store, Replace: true}, func(err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		header, reopened := a.header(base, a.Metadata()), reopenAll(a.Metadata())
+		if header.Sequence, header.Claim = sequence, base.Claim+1; a.mismatch != nil {
+			header.Era = a.random()[:8]
+		}
+		var entry *tiering.Entry
+		var data []byte
+		a.store.Offload(func() error {
+			entry = base.Next(header, []tiering.Commit{reopened}, sequence%a.SnapshotEvery == 0).Entry
+			data = entry.Encode()
+			return nil
+		}, func(error) {
+			a.put(entry, data, func(err error) {
+				if errors.Is(err, fs.ErrExist) && !owns(a.Metadata(), a.catalog) {
+					err = errors.New("another cluster has just written to the store: stop it first")
+				} else if errors.Is(err, fs.ErrExist) {
+					err = nil
+				}
+				done(err)
+			})
+		})
+	})
+}
+
+// reopenAll covers the tiered partitions whose heads were in lost entries, or that the former owner has deleted.
+func reopenAll(meta Metadata) (c tiering.Commit) {
+	for id, name := range meta.Tiered {
+		t := meta.Topic(id)
+		for i := range int32(t.Partitions) {
+			c.Edits = append(c.Edits, tiering.Edit{
+				Partition: protocol.TopicPartition{Topic: id, Partition: i},
+				Change:    tiering.Reopen{Topic: name, Generation: t.Generation},
+			})
+		}
+	}
+	return c
+}

@@ -1,0 +1,114 @@
+package catalog
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/mutation"
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+)
+
+// foreignPatience is how long the metadata may lack the catalog's position before that is reported. Another node's
+// metadata can be a moment ahead.
+const foreignPatience = 2 * time.Second
+
+const claimAdvice = "run 'troupe cluster tiering claim'"
+
+// ownership is the actor's state of deciding whether it may write.
+type ownership struct {
+	// alone says that no other copy of the cluster has shown itself since the start.
+	alone        bool
+	foreignSince time.Duration // monotonic; 0: it is not
+}
+
+func owns(meta Metadata, c *tiering.Catalog) bool {
+	return c.Cluster == meta.Cluster &&
+		(meta.Includes(protocol.MetadataPosition(c.Metadata)) || mutation.Is(mutation.CopyOwnsBucket))
+}
+
+// mayCreate reports whether the bucket is empty, and the cluster has used none.
+func (a *actor) mayCreate(meta Metadata) bool {
+	return a.usable && meta.Supported && meta.Store.ID == "" && a.lastRead > 0 && a.catalog == nil &&
+		a.failure == nil && a.mismatch == nil
+}
+
+func (a *actor) mayWrite(meta Metadata) bool {
+	c := a.catalog
+	if c == nil || !a.usable || a.failure != nil || a.mismatch != nil || !meta.Supported || !owns(meta, c) ||
+		meta.Store.ID != "" && meta.Store.ID != c.Store {
+		return false
+	}
+	// Writing needs no new read first: if the original has written meanwhile, the sequence is taken.
+	silence := a.Interval*3/2 + Tick(a.Interval)
+	a.alone = a.alone || a.CleanStart || meta.Restoring || c.Metadata.ID == meta.Position.ID ||
+		a.ctx.Now().Sub(time.UnixMilli(c.Time)) > silence || a.ctx.Mono()-a.firstReadAt > silence
+	return a.alone
+}
+
+// ErrNotYet is the error of a commit before the catalog was read, or during the wait for an original after a crash.
+var ErrNotYet = errors.New("the catalog of the object store is not writable yet")
+
+// WhyReadOnly is the error for a commit to a catalog that is not writable.
+func (h *Handle) WhyReadOnly() error {
+	if open := h.Problems.List(); len(open) > 0 {
+		return errors.New(open[0].Reason)
+	}
+	return ErrNotYet
+}
+
+// compare returns why a catalog that was found, or its absence, is not what the cluster has used. known is the one
+// that the node has read before.
+func compare(found, known *tiering.Catalog, recorded protocol.RemoteStore) error {
+	mismatch := func(format string, args ...any) error {
+		return &bucket.Error{Kind: bucket.Mismatch, Reason: fmt.Sprintf(format, args...) +
+			": check remote.storage.url and restore the store, or continue without it and " + claimAdvice}
+	}
+	seen := recorded.Sequence
+	if known != nil && found != nil && known.Store == found.Store && known.Claim >= found.Claim {
+		seen = max(seen, known.Sequence)
+	}
+	switch {
+	case recorded.ID == "":
+	case found == nil:
+		return mismatch("the store has no catalog, but this cluster has uploaded to catalog %s", recorded.ID)
+	case found.Store != recorded.ID:
+		return mismatch("the store has catalog %s, but this cluster has uploaded to %s", found.Store, recorded.ID)
+	case found.Sequence < seen:
+		return mismatch("the catalog ends with entry %d, but this cluster has seen entry %d", found.Sequence, seen)
+	}
+	return nil
+}
+
+func damaged(err error) error {
+	return &bucket.Error{Kind: bucket.Mismatch, Reason: fmt.Sprintf(
+		"the catalog is damaged (%v): restore its objects, or give up the records that only they name, "+
+			"which can be all uploaded ones, and %s", err, claimAdvice)}
+}
+
+// reportOwner keeps the problem of a catalog that this cluster must not write to.
+func (a *actor) reportOwner(meta Metadata) {
+	var foreign error
+	if c := a.catalog; c == nil || owns(meta, c) {
+		a.foreignSince = 0
+	} else if a.foreignSince = cmp.Or(a.foreignSince, a.ctx.Mono()); c.Cluster != meta.Cluster {
+		foreign = errForeign("cluster " + c.Cluster + " owns the store")
+	} else if !mayBeAhead(c.Metadata, meta.Position) || a.ctx.Mono()-a.foreignSince >= foreignPatience {
+		foreign = errForeign("the store was last written with cluster metadata that this broker does not have, " +
+			"so the cluster was restored from a backup or a copy of it is running")
+	}
+	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign))
+}
+
+// mayBeAhead reports whether this node's metadata can still reach a position that it lacks.
+func mayBeAhead(p tiering.Position, own protocol.MetadataPosition) bool {
+	return p.Term > own.Term || p.ID == own.ID
+}
+
+func errForeign(why string) error {
+	return &bucket.Error{Kind: bucket.Foreign, Reason: why + ". Nothing is uploaded or deleted. " +
+		"If the other cluster is gone for good, " + claimAdvice}
+}

@@ -1,0 +1,215 @@
+package catalog
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+)
+
+const (
+	// entriesListed bounds a listing of the catalog, which normally has two snapshots' worth of entries. More means
+	// that the broker may not delete, and takes further requests.
+	entriesListed = 1000
+	// entryReads is how many entries are downloaded at once.
+	entryReads = 16
+	// quickRetry is the pause between the first failed reads.
+	quickRetry = 100 * time.Millisecond
+)
+
+// reading is the actor's state of following the log.
+type reading struct {
+	catalog *tiering.Catalog // as last read; nil: none was found
+	// failure is that of the last read, and mismatch says why what it found is not the cluster's catalog.
+	failure, mismatch error
+	// incomplete says that the store lacks an entry since the last snapshot, so that no start could read the catalog.
+	incomplete bool
+	// failedAt is when the reads began to fail, or 0. It is monotonic.
+	failedAt time.Duration
+	// storeAtRead is the ID that the metadata had when the last read began.
+	storeAtRead string
+
+	wanted, lastRead, attempted, awaited int64         // numbers of reads
+	readAt, firstReadAt                  time.Duration // monotonic
+}
+
+func (a *actor) readDue(meta Metadata) bool {
+	return a.ctx.Mono() >= a.readAt || a.wanted > a.Handle.begun.Load() ||
+		meta.Store.ID != a.storeAtRead && (a.catalog == nil || a.catalog.Store != meta.Store.ID)
+}
+
+// awaitRead keeps a slow store from holding up those who wait for a read.
+func (a *actor) awaitRead() {
+	if a.wanted > max(a.awaited, a.attempted) {
+		a.awaited = a.wanted
+		a.ctx.After(readPatience, readLate{a.wanted})
+	}
+}
+
+// read brings the catalog up to date. own is an entry that this node has just created.
+func (a *actor) read(own *tiering.Entry, then func(error)) {
+	number, recorded := a.Handle.begun.Add(1), a.Metadata().Store
+	a.busy, a.storeAtRead = true, recorded.ID
+	a.awaitRead()
+	a.tail(own, func(found *tiering.Catalog, err error) {
+		a.busy, a.readAt = false, a.ctx.Mono()+a.Interval
+		retries := a.retriesSoon(err)
+		if !retries {
+			a.attempted = max(a.attempted, number)
+		}
+		switch {
+		case isDamage(err):
+			a.failure, a.mismatch = nil, damaged(err)
+		case retries:
+			a.failure, a.readAt = err, a.ctx.Mono()+quickRetry
+			a.store.After(quickRetry, func() {}) // only causes a turn
+		case err != nil:
+			a.failure, a.readAt = err, a.ctx.Mono()+min(a.Interval, retryMax/5)
+		default:
+			if a.failure, a.mismatch = nil, compare(found, a.catalog, recorded); a.mismatch == nil {
+				a.catalog, a.lastRead = found, number
+			}
+		}
+		if a.mismatch != nil {
+			a.readAt = a.ctx.Mono() + min(a.Interval, retryMax)
+		}
+		if a.firstReadAt == 0 && a.catalog != nil {
+			a.firstReadAt = a.ctx.Mono()
+		}
+		a.Report(a.ctx, taskRead, a.failure)
+		a.publish(a.Metadata())
+		then(errors.Join(a.failure, a.mismatch))
+	})
+}
+
+// retriesSoon reports whether a read has failed too briefly for a new leader to give up on the catalog.
+func (a *actor) retriesSoon(err error) bool {
+	if err == nil || isDamage(err) {
+		a.failedAt = 0
+		return false
+	}
+	a.failedAt = cmp.Or(a.failedAt, a.ctx.Mono())
+	return a.ctx.Mono()-a.failedAt < readPatience-quickRetry
+}
+
+// isDamage reports whether an error is about the entries themselves.
+func isDamage(err error) bool {
+	return errors.Is(err, tiering.ErrBrokenChain) || errors.Is(err, tiering.ErrCorrupt)
+}
+
+// tail reads the entries after the known one, or the whole catalog if they do not continue it.
+func (a *actor) tail(own *tiering.Entry, then func(*tiering.Catalog, error)) {
+	known := a.catalog
+	if a.incomplete = false; known == nil || a.mismatch != nil {
+		a.load(then)
+		return
+	}
+	snapshot := known.Sequence - known.Sequence%a.SnapshotEvery
+	a.list(snapshot, nil, func(sequences []int64, err error) {
+		older, _ := slices.BinarySearch(sequences, known.Sequence)
+		sequences = sequences[older:]
+		n := int64(len(sequences))
+		a.incomplete = n > 0 && sequences[n-1] < snapshot+a.SnapshotEvery && int64(older) < known.Sequence-snapshot
+		switch {
+		case err != nil:
+			then(nil, err)
+		case n == 0 || n > a.SnapshotEvery || sequences[0] != known.Sequence || sequences[n-1] != known.Sequence+n-1:
+			a.load(then)
+		case n == 1:
+			then(known, nil)
+		default:
+			a.replay(known, sequences[1:], own, func(c *tiering.Catalog, err error) {
+				if isDamage(err) || errors.Is(err, fs.ErrNotExist) {
+					a.load(then)
+					return
+				}
+				then(c, err)
+			})
+		}
+	})
+}
+
+// load reads the last snapshot and the entries after it. The catalog is nil if the bucket has none.
+func (a *actor) load(then func(*tiering.Catalog, error)) {
+	a.list(0, nil, func(sequences []int64, err error) {
+		if err != nil || len(sequences) == 0 {
+			then(nil, err)
+			return
+		}
+		last := sequences[len(sequences)-1]
+		count := last%a.SnapshotEvery + 1
+		if count > int64(len(sequences)) || sequences[int64(len(sequences))-count] != last-count+1 {
+			then(nil, fmt.Errorf("%w: some of the entries %d to %d are missing",
+				tiering.ErrBrokenChain, last-count+1, last))
+			return
+		}
+		a.replay(nil, sequences[int64(len(sequences))-count:], nil, then)
+	})
+}
+
+// list appends the sequences of the entries from one on.
+func (a *actor) list(from int64, sequences []int64, then func([]int64, error)) {
+	after := ""
+	if from > 0 {
+		after = tiering.EntryKey(from - 1)
+	}
+	a.store.List(tiering.CatalogPrefix, after, entriesListed, func(objects []env.Object, err error) {
+		had := len(sequences)
+		for _, o := range objects {
+			if sequence, ok := tiering.ParseEntryKey(o.Key); ok {
+				sequences = append(sequences, sequence)
+			}
+		}
+		if err != nil || len(objects) < entriesListed || len(sequences) == had {
+			then(sequences, err)
+			return
+		}
+		a.list(sequences[len(sequences)-1]+1, sequences, then)
+	})
+}
+
+// replay downloads entries and applies them to a catalog.
+func (a *actor) replay(
+	c *tiering.Catalog, sequences []int64, own *tiering.Entry, then func(*tiering.Catalog, error),
+) {
+	entries := make([]*tiering.Entry, len(sequences))
+	bucket.Each(len(sequences), entryReads, func(i int, done func(error)) {
+		if own != nil && own.Sequence == sequences[i] {
+			entries[i] = own
+			done(nil)
+			return
+		}
+		a.download(sequences[i], &entries[i], done)
+	}, func(err error) {
+		if err != nil {
+			then(nil, err)
+			return
+		}
+		a.store.Offload(func() (err error) {
+			c, err = tiering.Apply(c, entries...)
+			return err
+		}, func(err error) { then(c, err) })
+	})
+}
+
+func (a *actor) download(sequence int64, into **tiering.Entry, then func(error)) {
+	key := tiering.EntryKey(sequence)
+	a.store.Read(key, tiering.EntryBytesMax, func(data []byte, err error) {
+		if err != nil {
+			then(err)
+			return
+		}
+		a.store.Offload(func() (err error) {
+			if *into, err = tiering.DecodeEntry(sequence, data); err != nil {
+				return fmt.Errorf("%s: %w", key, err)
+			}
+			return nil
+		}, then)
+	})
+}

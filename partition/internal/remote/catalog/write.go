@@ -1,0 +1,140 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+)
+
+// conflictBackoff bounds the random pause after a lost race for an entry. It grows with each loss in a row.
+const conflictBackoff = 10 * time.Millisecond
+
+func (a *actor) take() []*Commit {
+	commits := a.commits
+	a.commits = nil
+	return commits
+}
+
+// finish responds to commits. applied is nil if their outcome is not known.
+func (a *actor) finish(commits []*Commit, applied []bool, err error) {
+	for i, c := range commits {
+		c.Done(applied != nil && applied[i], err)
+	}
+}
+
+// header returns that of the entry after c.
+func (a *actor) header(c *tiering.Catalog, meta Metadata) tiering.Header {
+	h := c.Header
+	h.Sequence, h.ID, h.Time = c.Sequence+1, a.random(), a.ctx.Now().UnixMilli()
+	h.Cluster, h.Metadata = meta.Cluster, positionOf(meta.Position)
+	return h
+}
+
+func (a *actor) random() string { return fmt.Sprintf("%016x", a.ctx.Rand()) }
+
+// write commits edits in one entry. It writes none that changes nothing, unless forced.
+func (a *actor) write(commits []*Commit, forced bool) {
+	base, meta := a.catalog, a.Metadata()
+	if !a.mayWrite(meta) {
+		a.finish(commits, nil, a.Handle.WhyReadOnly())
+		return
+	}
+	header, edits := a.header(base, meta), make([]tiering.Commit, len(commits))
+	for i, c := range commits {
+		edits[i] = c.Commit
+	}
+	var next tiering.Outcome
+	var data []byte
+	a.busy = true
+	a.store.Offload(func() error {
+		if next = base.Next(header, edits, header.Sequence%a.SnapshotEvery == 0); next.Changes || forced {
+			data = next.Entry.Encode()
+		}
+		return nil
+	}, func(error) {
+		if data == nil { // the edits may have been planned for a catalog that another node has changed since
+			a.read(nil, func(err error) { a.finish(commits, nil, err) })
+			return
+		}
+		a.put(next.Entry, data, func(err error) { a.written(commits, next, err) })
+	})
+}
+
+// put creates an entry and reads the catalog. The error is fs.ErrExist if the sequence was taken.
+func (a *actor) put(entry *tiering.Entry, data []byte, then func(error)) {
+	a.busy = true
+	a.store.Create(tiering.EntryKey(entry.Sequence), data, func(err error) {
+		taken := errors.Is(err, fs.ErrExist)
+		if a.writeFailed = err != nil && !taken; a.writeFailed {
+			a.busy, a.writeAt = false, a.ctx.Mono()+Tick(a.Interval)
+			a.Report(a.ctx, taskWrite, err)
+			then(err)
+			return
+		}
+		if a.Report(a.ctx, taskWrite, nil); taken {
+			entry = nil
+		}
+		a.read(entry, func(failure error) {
+			if failure != nil {
+				err = failure
+			}
+			then(err)
+		})
+	})
+}
+
+func (a *actor) written(commits []*Commit, next tiering.Outcome, err error) {
+	if errors.Is(err, fs.ErrExist) {
+		a.conflicts = min(a.conflicts+1, 50)
+		a.commits = slices.Concat(commits, a.commits)
+		pause := time.Duration(a.ctx.Rand() % uint64(time.Duration(a.conflicts-1)*conflictBackoff+1))
+		a.writeAt = a.ctx.Mono() + pause
+		a.store.After(pause, func() {}) // only causes a turn
+		return
+	}
+	// After a reload, the entry may have filled a hole. The IDs of the last entries show that it has not.
+	if a.conflicts = 0; err != nil || !a.catalog.Has(next.Entry.ID) {
+		next.Applied = nil
+	}
+	a.finish(commits, next.Applied, err)
+}
+
+// create begins the catalog of an empty bucket.
+func (a *actor) create(meta Metadata) {
+	empty := tiering.NewCatalog(a.random() + a.random())
+	entry := empty.Next(a.header(empty, meta), nil, true).Entry
+	a.put(entry, entry.Encode(), func(error) {})
+}
+
+// heartbeatDue reports whether this node should show that the cluster is alive. Others stand in for the housekeeper.
+func (a *actor) heartbeatDue(meta Metadata) bool {
+	if meta.Store != a.noted {
+		a.noted, a.beatAt = meta.Store, a.ctx.Mono()
+	}
+	age := a.ctx.Mono() - a.beatAt
+	if a.writeFailed && a.ctx.Mono() >= a.writeAt+a.Interval {
+		return true // the node may have nothing else to write
+	}
+	if meta.Housekeeper {
+		return age >= a.Interval || meta.Store.ID == "" || a.catalog.Metadata.ID != meta.Position.ID
+	}
+	return age >= 2*a.Interval || meta.Store.ID == ""
+}
+
+// heartbeat changes the metadata, and writes an entry with the new position.
+func (a *actor) heartbeat() {
+	a.busy, a.beatAt = true, a.ctx.Mono()
+	store := protocol.RemoteStore{ID: a.catalog.Store, Sequence: a.catalog.Sequence}
+	a.note(&protocol.NoteRemoteStore{Store: store}, func(err error) {
+		if a.busy = false; err != nil {
+			a.writeAt = a.ctx.Mono() + Tick(a.Interval)
+			return
+		}
+		a.write(a.take(), true)
+	})
+}
