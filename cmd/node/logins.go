@@ -15,7 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cmd/internal/kerberos"
+	"github.com/troupe-broker/troupe/cmd/internal/service/kerberos"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/oauth"
 	"github.com/troupe-broker/troupe/transport/kafka/sasl"

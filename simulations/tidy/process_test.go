@@ -42,7 +42,7 @@ var processWideExceptions = map[string]string{
 
 // ownsProcess reports whether a package runs only under cli.Main, which takes over the process.
 func ownsProcess(pkg string) bool {
-	inEveryNode := pkg == "cmd/internal/restore" || pkg == "cmd/internal/kerberos"
+	inEveryNode := pkg == "cmd/internal/service/restore" || pkg == "cmd/internal/service/kerberos"
 	return pkg == "cmd/cli" || within(pkg, "cmd/internal") && !inEveryNode
 }
 

@@ -1,5 +1,5 @@
 // Package backup has the flags and tables of troupe backup, and what the commands that restore share with it. The
-// operations are in partition/backup, cmd/internal/restore and transport/admin.
+// operations are in partition/backup, cmd/internal/service/restore and transport/admin.
 package backup
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cmd/internal/restore"
+	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/transport/admin"

@@ -19,8 +19,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/transform"
 	"github.com/troupe-broker/troupe/actors/connect/web"
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/cmd/internal/service/tables"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
-	"github.com/troupe-broker/troupe/cmd/internal/tables"
 )
 
 // Plugins are what the configurations of a worker can name. The first match of a name is used.

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/container"
-	"github.com/troupe-broker/troupe/cmd/internal/kerberos"
+	"github.com/troupe-broker/troupe/cmd/internal/service/kerberos"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/ssl"
 )

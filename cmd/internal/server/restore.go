@@ -19,7 +19,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/config"
 	backupcmd "github.com/troupe-broker/troupe/cmd/internal/backup"
-	"github.com/troupe-broker/troupe/cmd/internal/restore"
+	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/partition/backup"

@@ -25,7 +25,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/raft"
 	"github.com/troupe-broker/troupe/cmd/internal/container"
-	"github.com/troupe-broker/troupe/cmd/internal/kerberos"
+	"github.com/troupe-broker/troupe/cmd/internal/service/kerberos"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/cmd/node"
 	"github.com/troupe-broker/troupe/partition/storage"

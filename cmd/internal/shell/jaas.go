@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/cluster/config"
-	"github.com/troupe-broker/troupe/cmd/internal/kerberos"
+	"github.com/troupe-broker/troupe/cmd/internal/service/kerberos"
 )
 
 var oauthOption = regexp.MustCompile(`^(clientId|clientSecret|scope|extension_.+|ssl\..+)$`)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"github.com/troupe-broker/troupe/cmd/internal/kerberos"
+	"github.com/troupe-broker/troupe/cmd/internal/service/kerberos"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 

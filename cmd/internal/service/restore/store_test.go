@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe-broker/troupe/cmd/internal/restore"
+	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )

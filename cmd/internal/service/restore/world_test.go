@@ -17,7 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/cmd/internal/restore"
+	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
