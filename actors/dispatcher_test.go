@@ -66,13 +66,16 @@ func TestASystemIsBlockedWhileNoWorkerTakesAWaitingActor(t *testing.T) {
 		a, b, began := sleepers(t, s)
 		s.Send(a, time.Minute)
 		<-began
-		if time.Sleep(time.Second); s.Blocked() != 0 {
+		time.Sleep(time.Second)
+		if s.Blocked() != 0 {
 			t.Errorf("blocked for %v, but no actor waits", s.Blocked())
 		}
-		if s.Send(b, time.Duration(0)); s.Blocked() != time.Second {
+		s.Send(b, time.Duration(0))
+		if s.Blocked() != time.Second {
 			t.Errorf("blocked for %v, want 1s", s.Blocked())
 		}
-		if <-began; s.Blocked() != 0 {
+		<-began
+		if s.Blocked() != 0 {
 			t.Errorf("blocked for %v after the turn", s.Blocked())
 		}
 	})

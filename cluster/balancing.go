@@ -114,7 +114,8 @@ func (d *decider) startMoves(img *image.Image, now controller.Now, p *plan) (rec
 	r := p.result
 	if len(r.Moves) > 0 && r.Moves[0].Reason == placement.ForThroughput {
 		// After a restart the preferred leaders restore the balance, and would later disturb any other.
-		if records, d.balancing = controller.Balance(img, now, recordsMax); len(records) > 0 {
+		records, d.balancing = controller.Balance(img, now, recordsMax)
+		if len(records) > 0 {
 			d.ctx.Logger().Info("moving leadership back to preferred replicas", "partitions", len(records))
 			r.Moves, r.Moving = nil, len(records)
 		}

@@ -13,14 +13,16 @@ func (i *Images) Isolation() (number uint64, isolated bool) {
 // checkIsolation runs once in every heartbeat interval. Intervals are counted, not measured, so that a process that
 // was paused gets the time to hear the controller again.
 func (c *Controller) checkIsolation(interval time.Duration) {
-	if c.unheard += interval; c.cfg.Images.InTouch() || !c.broker.ready {
+	c.unheard += interval
+	if c.cfg.Images.InTouch() || !c.broker.ready {
 		c.unheard = 0
 	}
 	isolated := c.unheard > c.settings.Duration("broker.session.timeout.ms") && c.majorityPossible()
 	if _, was := c.cfg.Images.Isolation(); was == isolated {
 		return
 	}
-	if c.cfg.Images.isolation.Add(1); isolated {
+	c.cfg.Images.isolation.Add(1)
+	if isolated {
 		c.ctx.Logger().Warn("this broker cannot reach the controller and redirects clients to other brokers",
 			"next", "check the network between the peer.listeners; run 'troupe cluster health' against another broker")
 	} else {

@@ -42,7 +42,8 @@ func (w *seenWriter) update(ctx *actors.Context, files env.FS, img *image.Image)
 }
 
 func (w *seenWriter) done(ctx *actors.Context, m seenWritten) {
-	if w.running = false; m.err != nil {
+	w.running = false
+	if m.err != nil {
 		ctx.Logger().Warn("cannot update "+seenName+"; this node may miss a metadata rollback", "error", m.err)
 	}
 }

@@ -176,7 +176,8 @@ func TestPoisonRecordTakesNoGoodOneOfAnyPartition(t *testing.T) {
 				failed := false
 				for _, h := range w.held {
 					if !good[h] {
-						if failed, failures[h] = true, failures[h]-1; failures[h] == 0 {
+						failed, failures[h] = true, failures[h]-1
+						if failures[h] == 0 {
 							delete(failures, h)
 						}
 					}
@@ -243,7 +244,8 @@ func TestReservationEndsWithoutItsBroker(t *testing.T) {
 	w.fetch(10, false, time.Second)
 	j.produce(j.partitions[2][0], 1)
 	j.sim.RunFor(jobLock / 2)
-	if w.fetch(10, false, time.Second); len(w.held) != 1 {
+	w.fetch(10, false, time.Second)
+	if len(w.held) != 1 {
 		t.Fatalf("during a last delivery the member holds %v", w.held)
 	}
 	j.nodes[0].process.Kill()

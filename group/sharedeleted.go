@@ -16,7 +16,8 @@ func (s *sharing) skipDeleted(ctx *actors.Context, p *sharePart, logStart int64)
 			"topic", p.handle.TopicName, "partition", p.tp.Partition, "offsets", deleted, "log_start_offset", logStart,
 			"stopped", stop)
 	}
-	if p.stopped = stop; stop {
+	p.stopped = stop
+	if stop {
 		return false
 	}
 	if m := s.place.Metrics; m != nil {

@@ -47,7 +47,8 @@ func (s *sharing) admit(ctx *actors.Context, f *shareFetching) {
 	m, now, due := f.member, ctx.Mono(), s.lastDeliveries(f.session)
 	m.fetchedAt = now
 	s.claim(ctx, m)
-	if f.withheld = len(due) > 0 && !s.mayTakeLast(now, m, due[0]); len(due) > 0 && !f.withheld {
+	f.withheld = len(due) > 0 && !s.mayTakeLast(now, m, due[0])
+	if len(due) > 0 && !f.withheld {
 		f.todo = append(due, f.todo...)
 	}
 	if (f.withheld || m.Barred(now)) && m.Load(now) >= isolation.Busy {
@@ -163,7 +164,8 @@ func (s *sharing) reserve(ctx *actors.Context, r *protocol.ReserveShareMember) {
 // reserved handles the response to a request, if that was a reservation.
 func (s *sharing) reserved(ctx *actors.Context, id uint64, load isolation.Load) {
 	round, ok := s.rounds[id]
-	if delete(s.rounds, id); ok && round.of.Answered(ctx.Mono(), round.number, load) {
+	delete(s.rounds, id)
+	if ok && round.of.Answered(ctx.Mono(), round.number, load) {
 		s.resume(ctx, round.of)
 	}
 }

@@ -27,7 +27,8 @@ func (a *replicaActor) truncateToLeader(ctx *actors.Context, m *replication.Pull
 	if c.anew {
 		r.Refetched = m.HighWatermark
 	}
-	if c.verdict = removal.Decide(r); c.verdict == removal.Refuse {
+	c.verdict = removal.Decide(r)
+	if c.verdict == removal.Refuse {
 		a.reportConflict(ctx, r)
 		return
 	}

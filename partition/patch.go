@@ -75,7 +75,8 @@ func (h *Host) findHole(ctx *actors.Context, r *patching) {
 	damage, last := p.damage, p.lastHole
 	p.lastHole = nil
 	h.patchWork(ctx, r, h.beginRound, func() (err error) {
-		if r.patch, err = storage.NewPatch(o, damage); err == nil && last != nil && *last == r.patch.Hole {
+		r.patch, err = storage.NewPatch(o, damage)
+		if err == nil && last != nil && *last == r.patch.Hole {
 			err = errors.New("the last patch did not repair the log")
 		}
 		return err
@@ -107,7 +108,8 @@ func (h *Host) beginRound(ctx *actors.Context, r *patching) {
 }
 
 func (h *Host) requestBatches(ctx *actors.Context, r *patching) {
-	switch r.complete = r.patch.Complete(); {
+	r.complete = r.patch.Complete()
+	switch {
 	case r.complete:
 		if !h.repairs(ctx, r.p) {
 			h.withdraw(ctx, r.p)
@@ -156,7 +158,8 @@ func (h *Host) addBatches(ctx *actors.Context, r *patching, m *protocol.IntactFe
 			h.beginRound(ctx, r)
 			return
 		}
-		if r.sources = r.sources[1:]; source.copy < m.Copies {
+		r.sources = r.sources[1:]
+		if source.copy < m.Copies {
 			r.sources = append(r.sources, patchSource{source.node, source.copy + 1})
 		}
 		h.requestBatches(ctx, r)
@@ -183,7 +186,8 @@ func (h *Host) patchFailed(ctx *actors.Context, r *patching, err error) {
 
 func (h *Host) patchIfLeaderless(ctx *actors.Context, r *patching) {
 	if r.p.lead.Leader == protocol.NoNode {
-		if r.p.indispensable = true; r.installable() {
+		r.p.indispensable = true
+		if r.installable() {
 			h.repairs(ctx, r.p)
 		}
 	}

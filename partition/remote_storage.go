@@ -216,7 +216,8 @@ func partitionProblems(table *Table) (problems []RemoteProblem) {
 		r := view.OfView(h.View()).Remote
 		add := func(kind bucket.Kind, since int64, format string, args ...any) {
 			p := RemoteProblem{Kind: kind, Task: "log", Partition: h.Partition, Topic: h.TopicName}
-			if p.Reason = fmt.Sprintf(format, args...); since > 0 {
+			p.Reason = fmt.Sprintf(format, args...)
+			if since > 0 {
 				p.Since = time.UnixMilli(since)
 			}
 			problems = append(problems, p)

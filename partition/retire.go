@@ -81,7 +81,8 @@ func (h *Host) retired(ctx *actors.Context, p *hosted, err error) (done bool) {
 	}
 	ctx.Logger().Warn("cannot set the log of a former replica aside; retrying",
 		"partition", p.tp.String(), "error", err)
-	if h.allReady(ctx, p, protocol.Fault{}); p.again != nil {
+	h.allReady(ctx, p, protocol.Fault{})
+	if p.again != nil {
 		h.allReady(ctx, p.again, protocol.Fault{Code: protocol.KafkaStorageError, Reason: err.Error()})
 	}
 	ctx.After(openRetry, retireAgain{p})

@@ -146,7 +146,8 @@ func (r *reviewer) EndTurn(ctx *actors.Context) {
 
 func (r *reviewer) rest(ctx *actors.Context) {
 	view.OfTable(r.config.Table).SetAside.Store(new(r.describe(ctx.Mono())))
-	if ctx.Cancel(r.timer); len(r.copies) > 0 {
+	ctx.Cancel(r.timer)
+	if len(r.copies) > 0 {
 		first := slices.MinFunc(r.copies, func(a, b *heldCopy) int { return int(a.due - b.due) })
 		r.timer = ctx.After(max(first.due-ctx.Mono(), reviewBackoff), reviewDue{})
 	}
@@ -179,7 +180,8 @@ func (r *reviewer) list(ctx *actors.Context) {
 				if held == nil && c.Held() {
 					held = &heldCopy{SetAsideCopy: c, dir: d, found: now, movedIn: protocol.NoLeaderEpoch}
 					held.metadataOffset = view.OfTable(r.config.Table).MetadataOffset.Load()
-					if held.SetAsideContent, err = c.Content(d.FS); err != nil {
+					held.SetAsideContent, err = c.Content(d.FS)
+					if err != nil {
 						failure, held = errors.Join(failure, err), nil
 					}
 				}
@@ -277,7 +279,8 @@ func (r *reviewer) described(ctx *actors.Context, logs []protocol.ReplicaLog) {
 		}
 		return err
 	}, func(ctx *actors.Context, err error) {
-		if v.evidence.Common = v.evidence.End; next.Next != 0 {
+		v.evidence.Common = v.evidence.End
+		if next.Next != 0 {
 			v.evidence.Common, v.evidence.TailEpoch = next.Offset, protocol.LeaderEpoch(next.Epoch)
 		}
 		switch {
@@ -371,7 +374,8 @@ func reportSetAside(ctx *actors.Context, topic string, tp protocol.TopicPartitio
 func (r *reviewer) end(ctx *actors.Context, err error) {
 	c, limit := r.current.heldCopy, reviewBackoffMax
 	if failed := err != nil && !errors.Is(err, errNotCompared); failed || c.Hold == storage.HoldMissing {
-		if limit = reviewBackoffMaxReported; failed {
+		limit = reviewBackoffMaxReported
+		if failed {
 			ctx.Logger().Warn("cannot review a set-aside copy", "dir", c.dir.Name, "copy", c.Dir, "error", err)
 		}
 	}

@@ -44,7 +44,8 @@ func (h *Host) planScrub(ctx *actors.Context, in time.Duration) {
 // queueScrub adds logs to the current pass, or begins one with them.
 func (h *Host) queueScrub(ctx *actors.Context, logs ...*hosted) {
 	if s := &h.scrub; h.config.ScrubRate > 0 {
-		if s.queue = append(s.queue, logs...); !s.running {
+		s.queue = append(s.queue, logs...)
+		if !s.running {
 			h.scrubNext(ctx)
 		}
 	}
@@ -77,7 +78,8 @@ func (h *Host) scrubNext(ctx *actors.Context) {
 			}
 		}
 	}
-	if s.running = s.current != nil && h.leaving == nil; !s.running {
+	s.running = s.current != nil && h.leaving == nil
+	if !s.running {
 		s.queue = nil
 		h.planScrub(ctx, h.config.ScrubEvery)
 		return

@@ -76,14 +76,16 @@ func (k *keeper) startOffset() int64 {
 func (k *keeper) lookAtRemote(epoch protocol.LeaderEpoch) {
 	local, config := k.log.StartOffset(), k.config.Remote
 	if !config.Enabled {
-		if k.remote, k.freshRead, k.headless = nil, 0, local; k.leaderTiered {
+		k.remote, k.freshRead, k.headless = nil, 0, local
+		if k.leaderTiered {
 			k.headless = -1
 		}
 		return
 	}
 	s := k.catalogState()
 	r := &view.Remote{Seen: s.For(k.handle.Partition)}
-	if k.attempted = s.Attempted; k.assigned != nil {
+	k.attempted = s.Attempted
+	if k.assigned != nil {
 		r.Truncations = k.assigned.Truncations
 	}
 	r.Leadership = tiering.Leadership{Generation: config.Generation, Claim: r.Seen.Claim, LeaderEpoch: epoch}
@@ -91,15 +93,20 @@ func (k *keeper) lookAtRemote(epoch protocol.LeaderEpoch) {
 	if h := r.Seen.Head; h != nil && !h.Deleted && h.Generation >= config.Generation {
 		r.Head, r.Known, k.start = h, h.End >= local || fresh || k.heard >= local, max(h.Start, k.heard)
 		r.Confirmed = s.Owned && h.Leadership == r.Leadership
-	} else if r.Known = local == 0 || k.heard >= local || k.headless == local || s.Unused || fresh; r.Known {
-		if k.start = local; s.Owned || !fresh { // another owner may have deleted the head
-			k.headless = local
-		}
 	} else {
-		k.start = k.heard
+		r.Known = local == 0 || k.heard >= local || k.headless == local || s.Unused || fresh
+		if r.Known {
+			k.start = local
+			if s.Owned || !fresh { // another owner may have deleted the head
+				k.headless = local
+			}
+		} else {
+			k.start = k.heard
+		}
 	}
 	if k.remoteStorage != nil {
-		if r.Cache = k.remoteStorage.cache; !r.Known && k.freshRead == 0 {
+		r.Cache = k.remoteStorage.cache
+		if !r.Known && k.freshRead == 0 {
 			k.freshRead = k.remoteStorage.catalog.Refresh(k.system)
 		}
 	}
@@ -134,7 +141,8 @@ func (a *replicaActor) remoteView() *view.Remote {
 
 // receiveRemote handles the messages of tiered storage.
 func (a *replicaActor) receiveRemote(ctx *actors.Context, msg any) {
-	if a.write(ctx); a.ending != serving {
+	a.write(ctx)
+	if a.ending != serving {
 		return
 	}
 	switch m := msg.(type) {
@@ -144,14 +152,16 @@ func (a *replicaActor) receiveRemote(ctx *actors.Context, msg any) {
 	case localRetentionDue:
 		a.retentionTimer = false
 	case *startCommitted:
-		if a.expiring = false; m.err != nil && a.remote != nil {
+		a.expiring = false
+		if m.err != nil && a.remote != nil {
 			a.failStart(ctx, m.start, m.err)
 		}
 	}
 	if a.remote == nil {
 		return
 	}
-	if a.reconsider(ctx); a.cutting != nil || a.remote == nil {
+	a.reconsider(ctx)
+	if a.cutting != nil || a.remote == nil {
 		return
 	}
 	a.fail(ctx, a.retain(ctx, a.retainable()))
@@ -181,7 +191,8 @@ func (a *replicaActor) moveRemoteStart(ctx *actors.Context) {
 	r, want := a.remote, a.wantedStart
 	switch {
 	case r == nil || !a.machine.Leads():
-		if a.wantedStart = 0; r == nil && a.machine.Leads() {
+		a.wantedStart = 0
+		if r == nil && a.machine.Leads() {
 			a.starts = append(a.starts, startMove{before: want})
 		}
 	case want == 0 || a.expiring:
@@ -218,7 +229,8 @@ func (a *replicaActor) hearStart(m *replication.Pulled) {
 		return
 	}
 	start := m.LogStart
-	if a.leaderTiered = m.Tiered; m.Tiered {
+	a.leaderTiered = m.Tiered
+	if m.Tiered {
 		start = m.RemoteStart
 	}
 	if start > a.heard && a.remote != nil {

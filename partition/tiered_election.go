@@ -143,7 +143,8 @@ func (a *replicaActor) reconsider(ctx *actors.Context) {
 	a.take(a.assigned)
 	a.moved = true
 	a.settle(ctx)
-	if a.reply(ctx); led != a.machine.Leads() {
+	a.reply(ctx)
+	if led != a.machine.Leads() {
 		a.follow(ctx)
 	}
 	if c := a.catchUp; c != nil {

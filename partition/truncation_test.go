@@ -116,7 +116,8 @@ func (r *truncationRun) truncate(start, end int64, fault *sim.Rule) (reached boo
 	r.host.Disk.Inject(fault)
 	r.decide()
 	reached = r.p.Dead() || r.host.Disk.Injected > 0
-	if r.host.Disk.Heal(); r.p.Dead() {
+	r.host.Disk.Heal()
+	if r.p.Dead() {
 		r.powerLoss()
 	} else if reached {
 		r.w.RunFor(30 * time.Second)
@@ -158,7 +159,8 @@ func TestTruncationSurvivesAFaultAtEveryDiskOperation(t *testing.T) {
 					t.Errorf("%+v, effect %v at operation %d: %s", c, effect, skip, f)
 				}
 			}
-			if t.Logf("%+v: %d faults", c, skip); skip < 5 {
+			t.Logf("%+v: %d faults", c, skip)
+			if skip < 5 {
 				t.Error("too few faults were reached")
 			}
 		}

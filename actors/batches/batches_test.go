@@ -48,7 +48,8 @@ func TestRecordsDeletedUnderARunningConsumerAreAGap(t *testing.T) {
 		read := int64(0)
 		poll := func() {
 			fetches := client.PollFetches(t.Context())
-			if gaps = append(gaps, d.Check(t.Context(), client, fetches)...); fetches.Err() != nil {
+			gaps = append(gaps, d.Check(t.Context(), client, fetches)...)
+			if fetches.Err() != nil {
 				t.Fatal(fetches.Err())
 			}
 			read += int64(fetches.NumRecords())

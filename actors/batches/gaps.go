@@ -135,7 +135,8 @@ func (d *GapDetector) outOfRange(ctx context.Context, client *kgo.Client, at top
 	const earliest, latest = -2, -1
 	p, cause := d.get(at), f.Err
 	start, err := listOffset(ctx, client, at, earliest)
-	if resume = start; err == nil && d.Latest && !p.read {
+	resume = start
+	if err == nil && d.Latest && !p.read {
 		resume, err = listOffset(ctx, client, at, latest)
 	}
 	f.Err = nil

@@ -26,7 +26,8 @@ func splitSetting(line, rest string) (key, value string, err error) {
 	if after := unindent(value); after != value && strings.IndexAny(after, "=:") == 0 {
 		return "", "", errors.New("invisible character before the separator; remove it")
 	}
-	if key = trim(key); strings.Contains(trim(value), "\ufeff") {
+	key = trim(key)
+	if strings.Contains(trim(value), "\ufeff") {
 		return "", "", errors.New("byte order mark inside the line; were two files joined without a newline?")
 	}
 	for _, r := range key {

@@ -44,7 +44,8 @@ func compareWalks(t *testing.T, general walker, p []byte, count int32) (passed i
 	for ; general.index < quick.index; general.index++ {
 		var f fields
 		body, next, reason := nextRecord(p)
-		if p = next; reason == "" {
+		p = next
+		if reason == "" {
 			reason = f.read(body)
 		}
 		if reason == "" {

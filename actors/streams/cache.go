@@ -64,7 +64,8 @@ func (c *cache[K, V]) size() int { return len(c.updates) }
 func (c *cache[K, V]) flush() {
 	slices.SortFunc(c.updates, func(a, b cachedUpdate[K, V]) int { return cmp.Compare(a.number, b.number) })
 	for _, u := range c.updates {
-		switch c.task.timestamp = u.record.Timestamp; {
+		c.task.timestamp = u.record.Timestamp
+		switch {
 		case !u.record.Value.has && !u.record.Value.had:
 		case u.in != nil:
 			c.task.causedBy(u.in, func() { c.next(u.record) })

@@ -20,7 +20,8 @@ func copartition[K, A, B any](b *Builder, step string, x keyed[K, A], y keyed[K,
 	if how := x.by.differs(y.by); how != "" {
 		err := fmt.Errorf("the inputs of %s are not co-partitioned, because %s: give them the same key serde and "+
 			"Partitioner (see With), or send a stream through Repartition", step, how)
-		if b.conflicts = append(b.conflicts, conflict{originsOf(x.at, y.at), err}); b.compatible {
+		b.conflicts = append(b.conflicts, conflict{originsOf(x.at, y.at), err})
+		if b.compatible {
 			b.errs = append(b.errs, err)
 		}
 	}
@@ -28,7 +29,8 @@ func copartition[K, A, B any](b *Builder, step string, x keyed[K, A], y keyed[K,
 	by.mixed = false // reported above
 	if origins := originsOf(x.at, y.at); len(origins) > 1 || len(origins) == 1 && isPattern(origins[0]) {
 		check := partitionCheck[K]{step: step, by: by}
-		if x.watch(shared, check); x.at != y.at {
+		x.watch(shared, check)
+		if x.at != y.at {
 			y.watch(shared, check)
 		}
 	}
@@ -65,7 +67,8 @@ func (k keyed[K, V]) watch(shared string, c partitionCheck[K]) {
 		check := t.shared[shared].(*partitionCheck[K])
 		seen := 0
 		return receiver[K, V](func(r Record[K, V]) {
-			if seen++; !r.NoKey && (!c.by.assumed || seen <= sampleFirst || seen%sampleEvery == 0) {
+			seen++
+			if !r.NoKey && (!c.by.assumed || seen <= sampleFirst || seen%sampleEvery == 0) {
 				check.observe(r.Key)
 			}
 		})
@@ -114,7 +117,8 @@ func (c *partitionCheck[K]) observe(key K) {
 		return
 	}
 	var err error
-	if c.scratch, err = c.by.hashed(c.scratch[:0], key); err != nil {
+	c.scratch, err = c.by.hashed(c.scratch[:0], key)
+	if err != nil {
 		c.disabled = true
 		return
 	}

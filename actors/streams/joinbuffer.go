@@ -55,7 +55,8 @@ func (b *joinBuffer[K, V]) put(r Record[K, V]) {
 		row = appendField(appendField(row, []byte(h.Key)), h.Value)
 	}
 	b.rows.Set(binary.BigEndian.AppendUint64(bufferKey(r.Timestamp), b.number), row, r.Timestamp)
-	if b.first = min(b.first, r.Timestamp); b.first > due {
+	b.first = min(b.first, r.Timestamp)
+	if b.first > due {
 		return
 	}
 	var batch []Record[K, V] // of one timestamp
@@ -107,14 +108,16 @@ func (b *joinBuffer[K, V]) record(row state.Row) Record[K, V] {
 		n, size := binary.Uvarint(rest)
 		t.check(store, size > 0 && n <= uint64(len(rest)-size)+1)
 		var field []byte
-		if rest = rest[size:]; n > 0 {
+		rest = rest[size:]
+		if n > 0 {
 			field, rest = bytes.Clone(rest[:n-1]), rest[n-1:]
 		}
 		fields = append(fields, field)
 	}
 	t.check(store, len(fields) >= 2 && len(fields)%2 == 0)
 	r := Record[K, V]{Value: recall(t, store, &b.rows.value, fields[1]), Timestamp: row.Timestamp}
-	if r.NoKey = fields[0] == nil; !r.NoKey {
+	r.NoKey = fields[0] == nil
+	if !r.NoKey {
 		r.Key = recall(t, store, &b.rows.key, fields[0])
 	}
 	for i := 2; i < len(fields); i += 2 {

@@ -56,7 +56,8 @@ func (t *Topology) externalLayout(existing map[string]int32) (map[string]int32, 
 			if isPattern(topic) || t.isInternal(topic) {
 				continue
 			}
-			if l[topic] = existing[topic]; l[topic] == 0 && !slices.Contains(missing, topic) {
+			l[topic] = existing[topic]
+			if l[topic] == 0 && !slices.Contains(missing, topic) {
 				missing = append(missing, topic)
 			}
 		}
@@ -78,7 +79,8 @@ func (t *Topology) externalLayout(existing map[string]int32) (map[string]int32, 
 				if other, twice := readBy[topic]; twice {
 					return nil, fmt.Errorf("topic %s is read as %s and as %s: change the pattern", topic, other, source)
 				}
-				if readBy[topic] = source; isPattern(source) {
+				readBy[topic] = source
+				if isPattern(source) {
 					l[topic], l[source] = existing[topic], max(l[source], existing[topic])
 				}
 			}

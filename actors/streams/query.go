@@ -36,7 +36,8 @@ type scanner[K, V any] struct {
 func keyScanner[K, V any](store string, key Serde[K], value Serde[V]) *scanner[K, V] {
 	return &scanner[K, V]{store: store, key: key, row: func(e state.Entry) (r Record[K, V], _ bool, err error) {
 		r.Timestamp = e.Row.Timestamp
-		if r.Key, err = key.Parse(e.Key); err == nil {
+		r.Key, err = key.Parse(e.Key)
+		if err == nil {
 			r.Value, err = value.Parse(e.Row.Value)
 		}
 		if err != nil {
@@ -157,7 +158,8 @@ func (s *scanner[K, V]) keyRange(from, to K) Query[K, V] {
 	q := s.all()
 	first, errFrom := s.ordered(from)
 	last, errTo := s.ordered(to)
-	if q.err = cmp.Or(errFrom, errTo); q.err == nil && bytes.Compare(first, last) > 0 {
+	q.err = cmp.Or(errFrom, errTo)
+	if q.err == nil && bytes.Compare(first, last) > 0 {
 		q.err = fmt.Errorf("the range from %v to %v is empty, because the first key is serialized after the second",
 			from, to)
 	}
@@ -168,7 +170,8 @@ func (s *scanner[K, V]) keyRange(from, to K) Query[K, V] {
 func (s *scanner[K, V]) prefix(prefix K) Query[K, V] {
 	q := s.all()
 	b, err := s.ordered(prefix)
-	if q.err = err; err == nil && s.key.format.isJSON() {
+	q.err = err
+	if err == nil && s.key.format.isJSON() {
 		b = bytes.TrimSuffix(b, []byte(`"`))
 	}
 	q.selection.From, q.selection.To = b, state.PrefixEnd(b)
@@ -202,7 +205,8 @@ func (q Query[K, V]) Rows(partitions int32, fetch func(partition int32, s state.
 					selection := q.selection
 					selection.Cursor = p.Next
 					var err error
-					if *p, err = fetch(int32(i), selection); err != nil {
+					*p, err = fetch(int32(i), selection)
+					if err != nil {
 						yield(Record[K, V]{}, err)
 						return
 					}
@@ -216,7 +220,8 @@ func (q Query[K, V]) Rows(partitions int32, fetch func(partition int32, s state.
 				return
 			}
 			r, ok, err := q.from.row(least.Entries[0])
-			if least.Entries = least.Entries[1:]; (ok || err != nil) && (!yield(r, err) || err != nil) {
+			least.Entries = least.Entries[1:]
+			if (ok || err != nil) && (!yield(r, err) || err != nil) {
 				return
 			}
 		}
@@ -229,7 +234,8 @@ func (q Query[K, V]) in(t *Task) iter.Seq2[K, V] {
 		t.reject(q.err)
 		for e := range selected(t.stores[q.from.store], q.selection) {
 			r, _, err := q.from.row(e)
-			if t.fail(err); !yield(r.Key, r.Value) {
+			t.fail(err)
+			if !yield(r.Key, r.Value) {
 				return
 			}
 		}
@@ -246,7 +252,8 @@ func selected(s *state.Store, selection state.Selection) iter.Seq[state.Entry] {
 					return
 				}
 			}
-			if selection.Cursor = page.Next; page.Next == nil {
+			selection.Cursor = page.Next
+			if page.Next == nil {
 				return
 			}
 		}

@@ -34,7 +34,8 @@ func (p *Part) shapeOf(s state.Spec, info ChangelogInfo) (prefix, shape string) 
 	if id == [16]byte{} {
 		return "", ""
 	}
-	if shape = p.options.shapes[s.Name]; p.SourceAsChangelog(s.Name) {
+	shape = p.options.shapes[s.Name]
+	if p.SourceAsChangelog(s.Name) {
 		shape = fmt.Sprint("partitions/", partitions)
 	}
 	return endOf(id)[:shapeIDLength] + "=", shape

@@ -49,7 +49,8 @@ type destination[K, V any] struct {
 
 func sink[K, V any](s *Stream[K, V], d destination[K, V]) {
 	n := s.b.add("write "+d.Name, s.at)
-	if n.sink, n.internal = d.Name, d.internal; d.route.Topic != nil {
+	n.sink, n.internal = d.Name, d.internal
+	if d.route.Topic != nil {
 		n.does = "write to the topic of each record"
 	}
 	n.start = func(t *Task) {
@@ -81,7 +82,8 @@ func (d *destination[K, V]) fill(t *Task, r *Record[K, V], o *Output) (err error
 		return err
 	}
 	if d.by != nil && !r.NoKey {
-		if o.PartitionBy, err = encode(t, d.by.hashed, r.Key); err != nil {
+		o.PartitionBy, err = encode(t, d.by.hashed, r.Key)
+		if err != nil {
 			return err
 		}
 	}
@@ -90,7 +92,8 @@ func (d *destination[K, V]) fill(t *Task, r *Record[K, V], o *Output) (err error
 		return nil
 	}
 	if d.route.Topic != nil {
-		if o.Topic, err = d.route.Topic(*r); err != nil {
+		o.Topic, err = d.route.Topic(*r)
+		if err != nil {
 			return err
 		} else if o.Topic == "" {
 			return errors.New("Route.Topic returned an empty name")
@@ -107,7 +110,8 @@ func (d *destination[K, V]) fill(t *Task, r *Record[K, V], o *Output) (err error
 	default:
 		return nil
 	}
-	if o.Partitioned = true; err == nil && (o.Partition < 0 || o.Partition >= partitions) {
+	o.Partitioned = true
+	if err == nil && (o.Partition < 0 || o.Partition >= partitions) {
 		err = fmt.Errorf("the partitioner chose partition %d, but topic %s has %d", o.Partition, o.Topic, partitions)
 	}
 	return err
@@ -146,10 +150,12 @@ func encodeField[T any](t *Task, s *Serde[T], v T, o *Output, key, external bool
 func render[K, V any](t *Task, topic *Topic[K, V], r *Record[K, V], o *Output, external bool) (err error) {
 	o.Topic, o.Timestamp, o.Headers = topic.Name, r.Timestamp, r.Headers
 	if !r.NoKey {
-		if o.Key, err = encodeField(t, &topic.Key, r.Key, o, true, external); err != nil {
+		o.Key, err = encodeField(t, &topic.Key, r.Key, o, true, external)
+		if err != nil {
 			return err
 		}
-		if o.PartitionBy = o.Key; topic.Key.partition != nil {
+		o.PartitionBy = o.Key
+		if topic.Key.partition != nil {
 			o.PartitionBy = topic.Key.partition(o.Key)
 		}
 	}

@@ -58,7 +58,8 @@ func source[K, V any](b *Builder, topic Topic[K, V], internal bool) *node {
 			if err := parse(&topic, in, &r, !internal); err != nil {
 				return err
 			}
-			if t.timestamp = r.Timestamp; pass {
+			t.timestamp = r.Timestamp
+			if pass {
 				next(r)
 			}
 			return nil
@@ -80,12 +81,14 @@ func parse[K, V any](topic *Topic[K, V], in *Input, r *Record[K, V], external bo
 	}()
 	r.Timestamp, r.Headers, r.NoKey, r.NoValue = in.Timestamp, in.Headers, in.Key == nil, in.Value == nil
 	if !r.NoKey {
-		if r.Key, r.Headers, err = topic.Key.parseRecord(in.Key, r.Headers, true, external); err != nil {
+		r.Key, r.Headers, err = topic.Key.parseRecord(in.Key, r.Headers, true, external)
+		if err != nil {
 			return parseError(err, "the key is not a valid %T", r.Key)
 		}
 	}
 	if !r.NoValue {
-		if r.Value, r.Headers, err = topic.Value.parseRecord(in.Value, r.Headers, false, external); err != nil {
+		r.Value, r.Headers, err = topic.Value.parseRecord(in.Value, r.Headers, false, external)
+		if err != nil {
 			return parseError(err, "the value is not a valid %T", r.Value)
 		}
 	}
@@ -130,7 +133,8 @@ func (t *Task) eventTime(in *Input) int64 {
 	if !in.ordered {
 		in.order, in.ordered = in.Timestamp, true
 		if readers := t.readers(in.Topic); len(readers) > 0 && readers[0].extracted {
-			if in.order = 0; readers[0].read(in, false) == nil {
+			in.order = 0
+			if readers[0].read(in, false) == nil {
 				in.order = t.timestamp
 			}
 		}

@@ -60,7 +60,8 @@ func decode(name string, data []byte, legacy bool) (string, error) {
 			return "", &Error{name, number, err}
 		}
 		out.Write(line)
-		if data = data[size:]; ended {
+		data = data[size:]
+		if ended {
 			out.WriteByte('\n')
 		}
 	}
@@ -75,7 +76,8 @@ func Latin1(s string) string {
 	}
 	out := make([]rune, len(s))
 	for i := range out {
-		if out[i] = charmap.Windows1252.DecodeByte(s[i]); out[i] == utf8.RuneError {
+		out[i] = charmap.Windows1252.DecodeByte(s[i])
+		if out[i] == utf8.RuneError {
 			out[i] = rune(s[i])
 		}
 	}

@@ -95,7 +95,8 @@ func (e Encoding) unit(b []byte) (r rune) {
 // Line converts one line to UTF-8 and drops leading BOMs. The result may alias raw. With [ErrNotUTF8] it holds the
 // undecoded bytes.
 func (e Encoding) Line(raw []byte) (line []byte, err error) {
-	if line = raw; e != UTF8 {
+	line = raw
+	if e != UTF8 {
 		line, err = e.transcode(raw)
 	} else if bytes.IndexByte(raw, 0) >= 0 && guess(raw) != UTF8 {
 		return nil, fmt.Errorf("UTF-16 or UTF-32 in a file that starts without their byte order mark; %w", ErrEncoding)

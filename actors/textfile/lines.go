@@ -86,7 +86,8 @@ func (l *Lines) cut(data []byte, atEOF bool) (size int, line []byte, err error) 
 		l.split.Encoding, l.detected = Detect(data)
 	}
 	// The scanner also sets atEOF after a failed read, which must not yield half a line.
-	if line, size, l.ended = l.split.Cut(data); l.ended || atEOF && size > 0 && l.scanner.Err() == nil {
+	line, size, l.ended = l.split.Cut(data)
+	if l.ended || atEOF && size > 0 && l.scanner.Err() == nil {
 		if l.Binary != nil && l.split.Encoding == UTF8 && l.split.afterCR && size < len(data) {
 			// A lone CR near control bytes is likely part of a binary payload that happens to be valid UTF-8.
 			l.hasBinary = l.hasBinary || bytes.ContainsFunc(data[:min(size+64, len(data))], binaryControl)

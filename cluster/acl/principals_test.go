@@ -39,7 +39,8 @@ func TestGroupsAndRolesDecideLikeTheirMembers(t *testing.T) {
 		r, rules := rand.New(rand.NewPCG(seed, 0)), NewRules()
 		for range 30 {
 			a := anyRule(r)
-			if a.Principal = draw(r, principals...); r.IntN(3) == 0 {
+			a.Principal = draw(r, principals...)
+			if r.IntN(3) == 0 {
 				a = Membership(draw(r, "r", "x"), a.Principal)
 				switch r.IntN(8) { // what an earlier release may have stored
 				case 0:
@@ -121,11 +122,13 @@ func TestDeniesGroups(t *testing.T) {
 			Resource: protocol.ACLTopic, Name: "t", Pattern: protocol.ACLLiteral, Principal: principal, Host: "*",
 			Operation: protocol.ACLRead, Permission: protocol.ACLAllow,
 		}
-		if rules.Add(rule); rules.DeniesGroups() {
+		rules.Add(rule)
+		if rules.DeniesGroups() {
 			t.Errorf("ALLOW for %s counts", principal)
 		}
 		rule.Permission = protocol.ACLDeny
-		if rules.Add(rule); rules.DeniesGroups() != want {
+		rules.Add(rule)
+		if rules.DeniesGroups() != want {
 			t.Errorf("DENY for %s: want %v", principal, want)
 		}
 	}

@@ -59,7 +59,8 @@ func (s service) parse(urls []string) (out []Listener, err error) {
 		} else if !strings.EqualFold(scheme, "http") {
 			return nil, fmt.Errorf("%q is not http://host:port or https://host:port", url)
 		}
-		if l.Host, l.Port, err = splitHostPort(strings.TrimSuffix(address, "/")); err != nil {
+		l.Host, l.Port, err = splitHostPort(strings.TrimSuffix(address, "/"))
+		if err != nil {
 			return nil, err
 		}
 		out = append(out, l)

@@ -94,7 +94,8 @@ func StartMoves(
 		b := e.open(t, m.Partition.Partition, p)
 		invariant.Check(!p.Pinned() || m.Reason == placement.ForRepair, "%v moves a pinned partition", m)
 		b.Pinned = false // the operator did not choose the replicas of a repair, so balancing may correct them
-		if b.reassign(m.Replicas); m.LeaderOnly && !b.prefer() {
+		b.reassign(m.Replicas)
+		if m.LeaderOnly && !b.prefer() {
 			continue
 		}
 		out, started = append(out, b.close()), append(started, m)

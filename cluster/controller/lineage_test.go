@@ -57,7 +57,8 @@ func TestRollbackIsDetectedEvenAfterASnapshot(t *testing.T) {
 		e.apply(StartTerm(e.img, e.now, Election{ID: 3, RaftTerm: 3})...)
 		e.fence(1)
 		before := e.img
-		if e.img, _ = image.Empty().Apply(before.MetadataOffset, Snapshot(before)); e.img.Term() != before.Term() {
+		e.img, _ = image.Empty().Apply(before.MetadataOffset, Snapshot(before))
+		if e.img.Term() != before.Term() {
 			t.Fatal("a snapshot changes the lineage")
 		}
 		e.apply(register(e.img, &e.now, &protocol.Registration{Node: 1, Seen: seen}, true)...)

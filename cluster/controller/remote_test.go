@@ -259,7 +259,8 @@ func TestRemoteMetadataSurvivesSnapshotsAndRecovery(t *testing.T) {
 			t.Errorf("generation %d, %+v, sizes %v", topic.RemoteGeneration, img.RemoteStore(), img.Sizes())
 		}
 	}
-	if c.apply(&image.TopicDeleted{ID: c.topic("t").ID}); c.img.Sizes() != empty || empty.Total() == 0 {
+	c.apply(&image.TopicDeleted{ID: c.topic("t").ID})
+	if c.img.Sizes() != empty || empty.Total() == 0 {
 		t.Errorf("sizes %v without the topic, %v before it", c.img.Sizes(), empty)
 	}
 }

@@ -53,7 +53,8 @@ func (d *decider) beginRestore(c *protocol.BeginRestore) (f protocol.Fault) {
 	}
 	img := d.img
 	defer func() {
-		if d.img = img; f.Failed() || c.ValidateOnly {
+		d.img = img
+		if f.Failed() || c.ValidateOnly {
 			d.records = nil
 		}
 	}()
@@ -198,7 +199,8 @@ func (d *decider) advanceRestore(c *protocol.AdvanceRestore) protocol.Fault {
 			r.Warnings = append(slices.Clip(r.Warnings), w)
 		}
 	}
-	if r.Phase = max(r.Phase, c.Phase); r.Phase == was.Phase && len(r.Warnings) == len(was.Warnings) {
+	r.Phase = max(r.Phase, c.Phase)
+	if r.Phase == was.Phase && len(r.Warnings) == len(was.Warnings) {
 		return protocol.Fault{}
 	}
 	// Clients may have schema IDs from after the restore point. The registry skips IDs after a possible loss.

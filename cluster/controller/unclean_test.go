@@ -31,7 +31,8 @@ func (e *election) rejoin(t *testing.T) {
 			{Node: p.Leader, Incarnation: [16]byte{1}}, {Node: 1, Incarnation: n.Incarnation},
 		},
 	}}}
-	if e.apply(Decide(e.img, e.now, m).Records...); len(e.partition().ISR) != 2 {
+	e.apply(Decide(e.img, e.now, m).Records...)
+	if len(e.partition().ISR) != 2 {
 		t.Fatalf("ISR %v", e.partition().ISR)
 	}
 }
@@ -59,7 +60,8 @@ func TestAutomaticUncleanElectionIsReportedUntilProofOrAcceptance(t *testing.T) 
 			if e.partition().UncleanElection() == nil {
 				t.Fatal("the report ends before the replica has compared its log")
 			}
-			if e.rejoin(t); (e.partition().UncleanElection() != nil) != c.reported {
+			e.rejoin(t)
+			if (e.partition().UncleanElection() != nil) != c.reported {
 				t.Fatalf("report %+v", e.partition().UncleanElection())
 			}
 			before := e.partition()

@@ -134,7 +134,8 @@ func (b *Balancer) Observe(o Observation) *Round {
 			r.Full = append(r.Full, broker.ID)
 		}
 	}
-	if r.Busy = b.overloaded(&o); len(r.Busy) > 0 {
+	r.Busy = b.overloaded(&o)
+	if len(r.Busy) > 0 {
 		b.overloadedAt = o.Now
 	} else if b.overloadedAt < o.ago(calmIntervals) {
 		clear(b.ceded)
@@ -207,7 +208,8 @@ func (b *Balancer) record(o *Observation) {
 func (b *Balancer) view(o *Observation) map[protocol.NodeID]Report {
 	added, receiving := map[protocol.NodeID]int64{}, map[protocol.NodeID]bool{}
 	for _, c := range b.copies {
-		if receiving[c.To] = true; c.seen < o.Now { // Plan accounts for those in progress
+		receiving[c.To] = true
+		if c.seen < o.Now { // Plan accounts for those in progress
 			added[c.To] += c.Bytes
 			added[c.From] -= c.Bytes
 		}
@@ -215,7 +217,8 @@ func (b *Balancer) view(o *Observation) map[protocol.NodeID]Report {
 	out := map[protocol.NodeID]Report{}
 	for id, h := range b.histories {
 		r := h.smoothed()
-		if r.Free -= added[id]; !receiving[id] && !b.receiving[id] { // a copy is no lasting growth
+		r.Free -= added[id]
+		if !receiving[id] && !b.receiving[id] { // a copy is no lasting growth
 			r.Free -= h.forecast()
 		}
 		r.Roomiest.Free = clamp(r.Roomiest.Free, diskMax) - max(0, h.last().Free-r.Free)
@@ -264,7 +267,8 @@ func (b *Balancer) Applied(now time.Duration, s Settings, r Result) {
 	}
 	if len(r.Moves) > 0 && r.Moves[0].Reason == ForThroughput {
 		b.resumeAt = now
-		if b.rounds++; b.rounds >= freeRounds {
+		b.rounds++
+		if b.rounds >= freeRounds {
 			pause := pauseIntervals << min(b.rounds-freeRounds, 10)
 			b.resumeAt += time.Duration(min(pause, memoryIntervals)) * s.Interval
 			for _, m := range r.Moves {

@@ -63,7 +63,8 @@ func TestBurstsAndFrozenReportsMoveNothing(t *testing.T) {
 	d.zipf(0)
 	rounds += d.run(t, time.Minute, d.reports)
 	frozen := d.zipf(1).reports()
-	if rounds += d.run(t, time.Hour, func() map[protocol.NodeID]Report { return frozen }); rounds > 0 {
+	rounds += d.run(t, time.Hour, func() map[protocol.NodeID]Report { return frozen })
+	if rounds > 0 {
 		t.Errorf("%d rounds", rounds)
 	}
 }
@@ -72,7 +73,8 @@ func TestBalancingBacksOffIfItDoesNotHelp(t *testing.T) {
 	d := drive(smallWorld(4, 48, 3))
 	restless := func() map[protocol.NodeID]Report {
 		for i, p := range d.Partitions {
-			if d.Partitions[i].Rate = mib; p.Leader == protocol.NodeID(d.now/time.Minute%4) {
+			d.Partitions[i].Rate = mib
+			if p.Leader == protocol.NodeID(d.now/time.Minute%4) {
 				d.Partitions[i].Rate *= 10
 			}
 		}
@@ -86,11 +88,13 @@ func TestBalancingBacksOffIfItDoesNotHelp(t *testing.T) {
 func TestRepairTimerRestartsWhenABrokerReturnsOrMaintenanceEnds(t *testing.T) {
 	d := drive(smallWorld(4, 48, 3))
 	for _, state := range []State{Offline, Live, Offline, Maintenance, Maintenance, Offline} {
-		if d.Brokers[3].State = state; d.run(t, 14*time.Minute, d.reports) > 0 {
+		d.Brokers[3].State = state
+		if d.run(t, 14*time.Minute, d.reports) > 0 {
 			t.Fatalf("repaired before %v", d.now)
 		}
 	}
-	if d.run(t, 2*time.Minute, d.reports); d.reports()[3].Stored > 0 {
+	d.run(t, 2*time.Minute, d.reports)
+	if d.reports()[3].Stored > 0 {
 		t.Error("not repaired")
 	}
 }

@@ -46,7 +46,8 @@ func TestVacateAvoidsTheRackOfAnOfflineReplica(t *testing.T) {
 	for number := range byte(20) {
 		b, nodes := budgetOf("abac")
 		topics := []Topic{{protocol.TopicID{number}, [][]protocol.NodeID{{0, 1}}}}
-		if b.Vacate(topics, []protocol.NodeID{1}, nodes[2:]); topics[0].Replicas[0][1] != 3 {
+		b.Vacate(topics, []protocol.NodeID{1}, nodes[2:])
+		if topics[0].Replicas[0][1] != 3 {
 			t.Fatalf("%v", topics)
 		}
 	}

@@ -77,7 +77,8 @@ func (c *Cluster) Estimate(reports map[protocol.NodeID]Report) {
 		b.setDisk(r)
 		restSize[b.ID] = list(sizes, b.ID, r.Largest, clamp(r.Stored, diskMax), sizeMax)
 		restSize[b.ID].count = -int64(len(r.Largest))
-		if restRate[b.ID] = list(rates, b.ID, r.Busiest, r.rate(), rateMax); len(r.Busiest) < cutOffMin {
+		restRate[b.ID] = list(rates, b.ID, r.Busiest, r.rate(), rateMax)
+		if len(r.Busiest) < cutOffMin {
 			restRate[b.ID].most = 0 // the other partitions are idle, and the rest is fetched from followers
 		}
 	}

@@ -84,7 +84,8 @@ func newPlanner(c *Cluster, o Options) *planner {
 	p.Receiving = map[protocol.NodeID]bool{}
 	for i := range c.Brokers {
 		h := &host{Broker: &c.Brokers[i], rate: c.Brokers[i].OtherRate, target: ledger{Disk: c.Brokers[i].disk()}}
-		if p.hosts, p.byID[h.ID] = append(p.hosts, h), h; h.State == Live {
+		p.hosts, p.byID[h.ID] = append(p.hosts, h), h
+		if h.State == Live {
 			p.live = append(p.live, h)
 		}
 	}
@@ -94,7 +95,8 @@ func newPlanner(c *Cluster, o Options) *planner {
 			h := p.host(id)
 			h.partitions, h.replicas = append(h.partitions, part), h.replicas+1
 		}
-		if p.host(part.Leader).rate += part.Rate; part.moving() {
+		p.host(part.Leader).rate += part.Rate
+		if part.moving() {
 			p.countMoving(part)
 		}
 	}

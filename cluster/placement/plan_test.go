@@ -108,7 +108,8 @@ func (w *world) apply(t *testing.T, moves []Move) {
 			!repair && (p.Pinned || w.racks(m.Replicas) < w.racks(p.Replicas)) {
 			t.Fatalf("invalid move %+v of %+v", m, p)
 		}
-		if p.Replicas, p.ISR = m.Replicas, m.Replicas; p.Leader == m.From {
+		p.Replicas, p.ISR = m.Replicas, m.Replicas
+		if p.Leader == m.From {
 			p.Leader = m.Replicas[0]
 		}
 	}

@@ -13,7 +13,8 @@ func (p *planner) spreadRacks() {
 		if h.Rack == "" {
 			return // broker.rack is unused, or is being set node by node
 		}
-		if brokers[h.Rack]++; brokers[h.Rack] == 1 {
+		brokers[h.Rack]++
+		if brokers[h.Rack] == 1 {
 			racks = append(racks, h)
 		}
 	}

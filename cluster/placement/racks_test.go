@@ -24,7 +24,8 @@ func TestRacksDifferByAtMostOneReplicaWhereBrokersAllow(t *testing.T) {
 		for _, id := range p.Replicas {
 			racks = append(racks, c.brokers[id])
 		}
-		if slices.Sort(racks); string(racks) != c.want {
+		slices.Sort(racks)
+		if string(racks) != c.want {
 			t.Errorf("brokers in %s: replicas in %s, want %s", c.brokers, racks, c.want)
 		}
 	}

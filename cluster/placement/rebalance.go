@@ -18,7 +18,8 @@ const rebalanceRoundsMax = 8
 // change that it made for load.
 func Rebalance(c *Cluster, o Options) map[protocol.TopicPartition]string {
 	even := c.spreadWithinDisks(o, true)
-	if o.Throughput = even.overloaded(o); o.Throughput {
+	o.Throughput = even.overloaded(o)
+	if o.Throughput {
 		even = c.spreadWithinDisks(o, false)
 		o.Throughput = even.overloaded(o)
 	}

@@ -76,7 +76,8 @@ func (l *leveller) level() {
 		}
 		planned, before := len(l.Moves), from.rate
 		if l.Overloaded == nil || slices.Contains(l.Overloaded, from.ID) || planned > 0 {
-			if l.shed(from); from.rate > l.share(excessPercent) {
+			l.shed(from)
+			if from.rate > l.share(excessPercent) {
 				l.exchange(from)
 			}
 		}

@@ -62,7 +62,8 @@ func TestMemberDetectsAForkInASnapshotBelowItsCommitIndex(t *testing.T) {
 	for _, forked := range []bool{false, true} {
 		n := staleMajority(t).members[3]
 		term, err := n.memory.Term(n.applied - 1)
-		if n.check(err); forked {
+		n.check(err)
+		if forked {
 			term += protocol.RecoveryTermGap
 		}
 		at := &raftpb.SnapshotMetadata{ConfState: n.conf, Index: new(n.applied - 1), Term: &term}
@@ -82,7 +83,8 @@ func TestFounderWithAStaleQuorumStateDoesNotLeadAlone(t *testing.T) {
 	if err := writeQuorumState(n.cfg.FS, n.cfg.Dir, quorumState{Term: 1, Member: 1}); err != nil {
 		t.Fatal(err)
 	}
-	if n.open(); len(n.Voters()) == 1 {
+	n.open()
+	if len(n.Voters()) == 1 {
 		t.Error("it is the only voter again")
 	}
 }

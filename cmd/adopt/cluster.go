@@ -73,7 +73,8 @@ func (c *Cluster) open(e env.Env, nodes []Config, given []*Report) (reports []*R
 	}
 	for _, config := range nodes {
 		a, err := open(e, config)
-		if c.opened = append(c.opened, a); err != nil {
+		c.opened = append(c.opened, a)
+		if err != nil {
 			return nil, err
 		}
 	}

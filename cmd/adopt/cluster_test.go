@@ -62,7 +62,8 @@ func stoppedCluster(t *testing.T) (nodes []Config) {
 			"meta.properties": fmt.Sprintf("version=1\ncluster.id=c\nnode.id=%d\n", id), ".kafka_cleanshutdown": "",
 			storage.HighWatermarksName: "0\n1\nt 0 3\n", "t-0/leader-epoch-checkpoint": "0\n2\n0 0\n1 3\n",
 		}
-		if writeMetadata(t, n, testMetadata()[:min(5+id, 6)]); id == 0 {
+		writeMetadata(t, n, testMetadata()[:min(5+id, 6)])
+		if id == 0 {
 			files["t-0/leader-epoch-checkpoint"] = "0\n1\n0 0\n"
 		}
 		for offset, epoch := range epochs {
@@ -189,7 +190,8 @@ func TestUnreadableCoordinatorRecordsAreListed(t *testing.T) {
 			must(t, r.batch(batchAt(t, 0, 0, key(kind), []byte{0, 77})))
 		}
 		must(t, r.batch(batchAt(t, 0, 0, key(99), nil)))
-		if r.finish(); len(out.Left) != 2 {
+		r.finish()
+		if len(out.Left) != 2 {
 			t.Errorf("%s: %v", topic, out.Left)
 		}
 	}

@@ -43,7 +43,8 @@ func newCoordinatorReader(p *part, out *coordinatorState) *coordinatorReader {
 }
 
 func (c *coordinatorReader) batch(b record.Batch) error {
-	if c.out.Timestamp = max(c.out.Timestamp, b.MaxTimestamp()); b.IsControl() {
+	c.out.Timestamp = max(c.out.Timestamp, b.MaxTimestamp())
+	if b.IsControl() {
 		return nil
 	}
 	return b.Each(&c.decoder, func(r record.Record) error {

@@ -36,7 +36,8 @@ func newPlan(reports []*Report, build, random string) (p *plan, err error) {
 		p.reports[r.Node], p.seed = r, append(p.seed, r.Checksum)
 	}
 	newest := slices.MaxFunc(reports, func(a, b *Report) int { return a.MetadataEnd.Compare(b.MetadataEnd) })
-	if p.state, err = kraft.FromHistory(newest.Metadata); err != nil {
+	p.state, err = kraft.FromHistory(newest.Metadata)
+	if err != nil {
 		return nil, refuse(reportAgain, "the report of node %d: %v", newest.Node, err)
 	}
 	p.state.Voters, p.brokers = newest.Voters, slices.Sorted(maps.Keys(p.state.Brokers))
@@ -129,7 +130,8 @@ func (p *plan) listSkipped() {
 // them in place.
 func (p *part) copyUncommitted() {
 	for i, f := range slices.Backward(p.files) {
-		if p.files[i].linked = false; filepath.Ext(f.name) == ".log" && f.name <= segmentName(p.watermark) {
+		p.files[i].linked = false
+		if filepath.Ext(f.name) == ".log" && f.name <= segmentName(p.watermark) {
 			return
 		}
 	}

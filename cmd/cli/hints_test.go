@@ -104,7 +104,8 @@ func TestCommandsInHintsAndDocsExist(t *testing.T) {
 		content, err := fs.ReadFile(tree, name)
 		for _, text := range userTexts(name, content) {
 			unknown, checked := unknownCommands(root, text)
-			if total += checked; len(unknown) > 0 {
+			total += checked
+			if len(unknown) > 0 {
 				t.Errorf("%s: no such command or flag: %q", name, unknown)
 			}
 		}

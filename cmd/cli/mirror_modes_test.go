@@ -197,7 +197,8 @@ func TestPromoteRefusesAnOpenTransactionAndAMissedTombstone(t *testing.T) {
 		defer cl.Close()
 		m.run("\n", "produce users -k bob --tombstones OLD", 0)
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-			if m.do("produce users -k tick OLD"); !strings.Contains(m.run("", "consume users -e -f %k OLD", 0), "bob") {
+			m.do("produce users -k tick OLD")
+			if !strings.Contains(m.run("", "consume users -e -f %k OLD", 0), "bob") {
 				break
 			}
 		}

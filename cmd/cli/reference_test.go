@@ -81,7 +81,8 @@ type documentedSetting struct {
 func (s documentedSetting) markdown() string {
 	fallback := "no default"
 	if s.Default != nil {
-		if fallback = "default `" + *s.Default + "`"; *s.Default == "" {
+		fallback = "default `" + *s.Default + "`"
+		if *s.Default == "" {
 			fallback = "default empty"
 		}
 	}

@@ -41,7 +41,8 @@ func TestConsumePrintsOutOfRangeTimestampsExactly(t *testing.T) {
 	slices.Sort(want)
 	for _, mode := range []string{"-o start", "-o start -g g", "--share s"} {
 		got := strings.Fields(run(`consume t -n 36 -f '%p/%o/%d\n' ` + mode))
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("%s:\ngot  %v\nwant %v", mode, got, want)
 		}
 	}

@@ -47,7 +47,8 @@ func (n *Node) ServeApplications(port uint16, others ...*Node) (address string, 
 		terms, nodes := n.applicationTerms(), append([]*Node{n}, others...)
 		terms.Address = func(id protocol.NodeID) string { return applicationAddress(nodes, id) }
 		terms.AutoCreate = func() bool { return n.apiSettings().AutoCreateTopicsEnable }
-		if p.router, err = n.spawnApplicationRouter("local-applications", terms); err != nil {
+		p.router, err = n.spawnApplicationRouter("local-applications", terms)
+		if err != nil {
 			return "", err
 		}
 		n.system.Send(p.router, native.ImageChanged{Image: n.images.Load()})
@@ -111,7 +112,8 @@ func (p *applicationPort) close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	links := p.links
-	if p.links = nil; links == nil {
+	p.links = nil
+	if links == nil {
 		return nil
 	}
 	return links.Close()

@@ -45,10 +45,12 @@ func (n *Node) startBackups() (err error) {
 			return u.Uploads, u.Rate
 		},
 	}
-	if c.Store, err = n.stores.Open(c.URL); err != nil {
+	c.Store, err = n.stores.Open(c.URL)
+	if err != nil {
 		return err
 	}
-	if c.Tiered, err = n.stores.Tiered(); err == nil {
+	c.Tiered, err = n.stores.Tiered()
+	if err == nil {
 		n.backups, err = backup.Start(n.system, c)
 	}
 	return err
@@ -163,7 +165,8 @@ func (n *Node) followRestores() {
 	if !n.joined.Load() {
 		return
 	}
-	if n.restorer.Wake(); !n.ready.Load() && n.checkRestoring() == nil {
+	n.restorer.Wake()
+	if !n.ready.Load() && n.checkRestoring() == nil {
 		n.becameReady()
 	}
 }

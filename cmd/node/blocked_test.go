@@ -47,7 +47,8 @@ func TestANodeWithBlockedWorkersIsUnreadyAndRedirectsClients(t *testing.T) {
 		t.Error("a stalled client is not redirected")
 	}
 	resume()
-	if awaitReady(true); r.Isolated() {
+	awaitReady(true)
+	if r.Isolated() {
 		t.Error("clients are still redirected")
 	}
 }

@@ -29,16 +29,19 @@ const (
 
 // look reads the identity of the directory, and changes nothing.
 func (d *directory) look() (err error) {
-	if d.meta, err = storage.Whose(d.fs); err != nil || d.meta.ClusterID == "" {
+	d.meta, err = storage.Whose(d.fs)
+	if err != nil || d.meta.ClusterID == "" {
 		return d.unidentified(err)
 	}
-	if d.siblings, err = storage.ReadSiblings(d.fs); errors.Is(err, storage.ErrCorrupt) {
+	d.siblings, err = storage.ReadSiblings(d.fs)
+	if errors.Is(err, storage.ErrCorrupt) {
 		return fmt.Errorf("%w: %w", ErrDirectoryList, err)
 	} else if err != nil {
 		return err
 	}
 	text, err := storage.ReadFile(d.fs, formerName)
-	if d.former = strings.Fields(string(text)); errors.Is(err, fs.ErrNotExist) {
+	d.former = strings.Fields(string(text))
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err

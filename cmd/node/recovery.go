@@ -37,7 +37,8 @@ func (n *Node) placement(tp protocol.TopicPartition) partition.Placement {
 		out.Exists, out.TopicDeleted = img.MetadataOffset < 0, slices.Contains(img.Gone(), tp.Topic)
 		return out
 	}
-	if out.TopicName, out.Exists = t.Name, p != nil; p == nil {
+	out.TopicName, out.Exists = t.Name, p != nil
+	if p == nil {
 		return out
 	}
 	if leader, ok := img.Node(img.Leader(p)); ok && leader.Level >= image.LevelRecovery {

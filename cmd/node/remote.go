@@ -32,7 +32,8 @@ func (n *Node) startRemoteStorage() (err error) {
 		Metadata:   n.remoteMetadata, Controller: n.controller, Uploads: n.remoteUploads, Downloads: n.remoteDownloads,
 	}
 	n.stores = restore.NewStores(s, n.images.Load, n.config.ObjectStore, n.config.OpenStore)
-	if c.Store, err = n.stores.Tiered(); err != nil {
+	c.Store, err = n.stores.Tiered()
+	if err != nil {
 		return err
 	}
 	c.Location = n.stores.TieredURL
@@ -43,7 +44,8 @@ func (n *Node) startRemoteStorage() (err error) {
 func (n *Node) remoteLimits() partition.RemoteLimits {
 	limits := partition.DefaultRemoteLimits()
 	limits.ObjectBytes = n.settings.Int("remote.storage.object.bytes")
-	if limits.UploadInterval = n.settings.Duration("remote.storage.upload.interval.ms"); n.config.AdjustRemote != nil {
+	limits.UploadInterval = n.settings.Duration("remote.storage.upload.interval.ms")
+	if n.config.AdjustRemote != nil {
 		n.config.AdjustRemote(&limits)
 	}
 	return limits

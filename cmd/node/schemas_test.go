@@ -76,11 +76,13 @@ func (r *registries) mustRead(want string, ships ...*ship) {
 	for _, s := range ships {
 		got, done := "", false
 		s.node.Schemas().SyncAsync(func(m store.Machine, err error) {
-			if got, done = fmt.Sprint(err), true; err == nil {
+			got, done = fmt.Sprint(err), true
+			if err == nil {
 				got = m.(concatenation).text
 			}
 		})
-		if r.until("synced", func() bool { return done }); got != want {
+		r.until("synced", func() bool { return done })
+		if got != want {
 			r.t.Fatalf("%s reads %.80q, want %.80q", s.Name, got, want)
 		}
 	}
@@ -126,10 +128,12 @@ func TestSchemaStoreCreatesItsTopicAtTheFirstRecord(t *testing.T) {
 	r := newRegistries(t)
 	for _, text := range []string{"a", strings.Repeat("b", 7<<20)} {
 		r.mustRead("", r.ships...)
-		if r.mustWrite(r.ships[0], "", ""); r.topic() != nil {
+		r.mustWrite(r.ships[0], "", "")
+		if r.topic() != nil {
 			t.Fatal("the topic exists before the first record")
 		}
-		if r.mustWrite(r.ships[0], text, ""); r.topic().ReplicationFactor() != 3 {
+		r.mustWrite(r.ships[0], text, "")
+		if r.topic().ReplicationFactor() != 3 {
 			t.Errorf("%d replicas", r.topic().ReplicationFactor())
 		}
 		for _, s := range r.ships {

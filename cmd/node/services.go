@@ -74,7 +74,8 @@ func (n *Node) serveService(ctx context.Context, s Service, l config.Listener, h
 	var session *tls.Config
 	if l.Encrypts() {
 		scheme = "https://"
-		if session, security.Principal = n.certificates.serve(l); session == nil {
+		session, security.Principal = n.certificates.serve(l)
+		if session == nil {
 			return &ListenError{s.Setting, l.Address(), errors.New("the listener has no certificate")}
 		}
 	}

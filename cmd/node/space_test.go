@@ -140,7 +140,8 @@ func (f *farm) write(topic string, batches int) {
 		m := &protocol.Produce{Partition: tp, LeaderEpoch: protocol.NoLeaderEpoch, Acks: 1, Batch: batch}
 		m.Deadline = n.System().Clock().Mono() + time.Minute
 		n.System().Ask(n.Table().Get(tp).PID, m, 0, func(reply any, err error) {
-			if answered = true; err == nil && reply.(*protocol.Produced).Code == protocol.NotLeaderOrFollower {
+			answered = true
+			if err == nil && reply.(*protocol.Produced).Code == protocol.NotLeaderOrFollower {
 				batches++ // a move has raised the leader epoch; producers retry
 			} else if err != nil || reply.(*protocol.Produced).Failed() {
 				f.t.Errorf("%+v, %v", reply, err)
@@ -196,7 +197,8 @@ func TestJoiningNodeGetsOnlyWhatFits(t *testing.T) {
 		f.move(name, protocol.Unpin, 1, 2)
 	}
 	f.startSmall()
-	if f.neverAbove(70); f.small.node.Table().Len() != 1 {
+	f.neverAbove(70)
+	if f.small.node.Table().Len() != 1 {
 		t.Errorf("%d replicas", f.small.node.Table().Len())
 	}
 }
@@ -218,7 +220,8 @@ func TestReassignmentThatDoesNotFit(t *testing.T) {
 		t.Fatal(fault)
 	}
 	f.frozen = false
-	if f.neverAbove(84); !f.state("grown").Moving() || !f.ships[0].node.LoadReports()[2].Waiting {
+	f.neverAbove(84)
+	if !f.state("grown").Moving() || !f.ships[0].node.LoadReports()[2].Waiting {
 		t.Fatalf("the pinned move does not wait: %+v", f.state("grown"))
 	}
 	f.move("grown", protocol.Unpin, 2)

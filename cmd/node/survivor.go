@@ -39,7 +39,8 @@ func (s *Survivor) open(settings *config.Broker) (err error) {
 	for _, path := range paths {
 		d := &directory{path: path}
 		s.dirs = append(s.dirs, d)
-		if d.fs, err = s.env.LookFS(path); err == nil {
+		d.fs, err = s.env.LookFS(path)
+		if err == nil {
 			err = d.look()
 		}
 		if errors.Is(err, fs.ErrNotExist) || err == nil && d.meta.ClusterID == "" {

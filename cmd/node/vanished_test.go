@@ -72,7 +72,8 @@ func TestAPartitionWhoseFilesAreDeletedGoesOffline(t *testing.T) {
 	}
 	for _, tp := range all[:2] {
 		for !strings.Contains(n.table.Get(tp).View().Reason, "the file is missing") {
-			if time.Sleep(20 * time.Millisecond); ctx.Err() != nil {
+			time.Sleep(20 * time.Millisecond)
+			if ctx.Err() != nil {
 				t.Fatalf("partition %d: the deletion was not noticed: %v", tp.Partition, n.checkPartitions())
 			}
 		}

@@ -94,7 +94,8 @@ func (s *KafkaState) read(kind int16, r *kbin.Reader) error {
 		s.batches = append(s.batches, b)
 		skipTags(r)
 	}
-	if skipTags(r); !r.Ok() || len(r.Src) > 0 {
+	skipTags(r)
+	if !r.Ok() || len(r.Src) > 0 {
 		return errors.New("a record is malformed, or from a preview in Kafka 4.0")
 	}
 	return nil
@@ -150,7 +151,8 @@ func (s *KafkaState) Record(of KafkaKey) (rawKey, value []byte, err error) {
 		return nil, nil, s.Err
 	}
 	state := protocol.ShareState{Partition: of.Partition, LeaderEpoch: protocol.NoLeaderEpoch}
-	if state.Start, state.Runs = s.merged(); tooWide(state.Runs) {
+	state.Start, state.Runs = s.merged()
+	if tooWide(state.Runs) {
 		return nil, nil, errors.New("too many offsets are in flight")
 	}
 	r := (&Group{id: of.Group}).stateRecord(&state)

@@ -63,11 +63,13 @@ func TestKafkasDeletionsAreKnown(t *testing.T) {
 	partitions, group := key{kind: kindKafkaPartitions, group: "g"}.encode(), key{kind: kindGroup, group: "g"}.encode()
 	groups.Replay(partitions, slices.Concat(
 		[]byte{0, 0, 1, 2}, make([]byte, 16), []byte{2, 'a', 2, 0, 0, 0, 0, 0, 2}, topic[:], []byte{2, 'b', 0, 0}))
-	if groups.Replay(group, []byte{0}); !slices.Equal(groups["g"], []protocol.TopicID{topic}) {
+	groups.Replay(group, []byte{0})
+	if !slices.Equal(groups["g"], []protocol.TopicID{topic}) {
 		t.Errorf("topics being deleted: %v", groups)
 	}
 	groups.Replay(group, nil)
-	if groups.Replay(partitions, nil); len(groups) > 0 {
+	groups.Replay(partitions, nil)
+	if len(groups) > 0 {
 		t.Errorf("after the tombstones: %v", groups)
 	}
 }

@@ -225,7 +225,8 @@ func (r *Reader) Open(sel Selector, then func(*Point, error)) {
 		})
 	}, func(done func(error)) {
 		r.header(p.Series, func(h points.Header, damage, err error) {
-			switch last, p.Latest = h, h.Latest; {
+			last, p.Latest = h, h.Latest
+			switch {
 			case err != nil:
 				done(err)
 			case damage != nil && sel.Point == 0 && (sel.At.IsZero() || sel.At.UnixMilli() >= h.Latest.Time):

@@ -33,7 +33,8 @@ func (h *headroom) add(bytes int64) (limit int64) {
 
 // wrote notes the journal's average latency after a frame.
 func (h *headroom) wrote(now, latency time.Duration) {
-	if h.congested = latency > congestedLatency; h.congested {
+	h.congested = latency > congestedLatency
+	if h.congested {
 		h.until = now + congestedTime
 	}
 }

@@ -105,10 +105,12 @@ func (p *pacing) endTrial(now time.Duration) {
 		paced, unpaced, kept = unpaced, paced, keptToGoOn
 	}
 	better := unpaced.saturated() && paced.rate() >= kept*unpaced.rate()
-	if p.trialPause = min(max(2*p.trialPause, trialPauseMin), trialPauseMax); better != p.paced {
+	p.trialPause = min(max(2*p.trialPause, trialPauseMin), trialPauseMax)
+	if better != p.paced {
 		p.trialPause = trialPauseMin
 	}
-	if p.doubted = p.paced && !better && !p.doubted; !p.doubted {
+	p.doubted = p.paced && !better && !p.doubted
+	if !p.doubted {
 		p.paced = better
 	}
 	invariant.Sometimes("flushing: the journal is paced", p.paced)

@@ -134,7 +134,8 @@ func TestPacingEndsWhenTheLoadChanges(t *testing.T) {
 		if !l.plan.pacing.paced {
 			t.Fatal("a busy journal is not paced")
 		}
-		if change(l, &gap); l.run(trialPauseMax + time.Second).plan.pacing.paced {
+		change(l, &gap)
+		if l.run(trialPauseMax + time.Second).plan.pacing.paced {
 			t.Errorf("%s: still paced", name)
 		}
 	}
@@ -144,11 +145,13 @@ func TestPacingEndsWhenTheLoadChanges(t *testing.T) {
 func TestLargeCommitsAvoidASlowJournal(t *testing.T) {
 	gap := 10 * time.Millisecond
 	l := newTimeline(-1, 10*time.Millisecond).atRate(&gap, 100).run(time.Second)
-	if l.run(10 * time.Second); 20*l.frames > l.syncs {
+	l.run(10 * time.Second)
+	if 20*l.frames > l.syncs {
 		t.Errorf("on a slow disk: %d frames and %d syncs", l.frames, l.syncs)
 	}
 	l.latency = time.Millisecond
-	if l.run(15 * time.Second).run(time.Second); l.syncs > 0 || l.frames == 0 {
+	l.run(15 * time.Second).run(time.Second)
+	if l.syncs > 0 || l.frames == 0 {
 		t.Errorf("on a fast disk: %d frames and %d syncs", l.frames, l.syncs)
 	}
 }

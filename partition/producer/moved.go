@@ -32,7 +32,8 @@ func (s *State) Identify(b record.Batch) Identified {
 
 // ApplyIdentified is Apply, and remembers the digest.
 func (s *State) ApplyIdentified(h Identified, base, last, ts int64) {
-	if s.Apply(h.Header, base, last, ts); h.digest != 0 {
+	s.Apply(h.Header, base, last, ts)
+	if h.digest != 0 {
 		e := s.entries[h.ProducerID]
 		e.digests[e.count-1] = h.digest
 	}

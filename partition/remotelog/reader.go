@@ -138,7 +138,8 @@ func (r *Reader) Read(l Log, from int64, visit func(Chunk) error) error {
 		if h.End < l.End {
 			return fmt.Errorf("the log was truncated to offset %d meanwhile", h.End)
 		}
-		if l.head, l.extents = h, h.Extents; h.Start > next {
+		l.head, l.extents = h, h.Extents
+		if h.Start > next {
 			if err := visit(Chunk{Start: next, End: min(h.Start, l.End), Err: ErrExpired}); err != nil {
 				return err
 			}

@@ -46,10 +46,12 @@ func FindLoss(fsys env.FS, tp protocol.TopicPartition) (*Loss, error) {
 	}
 	files, err := listSegments(fsys, l.o.Dir)
 	// Without a checkpoint, a missing directory is a mistyped name.
-	if l.absent = errors.Is(err, fs.ErrNotExist) && l.o.Checkpoint != nil; err != nil && !l.absent {
+	l.absent = errors.Is(err, fs.ErrNotExist) && l.o.Checkpoint != nil
+	if err != nil && !l.absent {
 		return nil, err
 	}
-	if l.log, err = inventoryOf(l.o, files); err != nil {
+	l.log, err = inventoryOf(l.o, files)
+	if err != nil {
 		return nil, err
 	}
 	l.epochs, l.log.history = l.log.history, history{} // a wrong epoch checkpoint must not cost records

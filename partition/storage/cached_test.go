@@ -28,7 +28,8 @@ func TestCopyCachedReturnsWhatCopyDoesOrNothing(t *testing.T) {
 				t.Fatalf("offset %d of %d: %+v, %v", offset, v.EndOffset(), span, err)
 			}
 			want, err := v.Copy(span, make([]byte, span.Len))
-			if span.Release(); err != nil || !bytes.Equal(got, want) || len(got) > limit {
+			span.Release()
+			if err != nil || !bytes.Equal(got, want) || len(got) > limit {
 				t.Fatalf("offset %d: %d bytes, want %d and at most %d; %v", offset, len(got), len(want), limit, err)
 			}
 			in.Release()

@@ -84,7 +84,8 @@ func (l *Log) CommitTask() *FlushTask {
 		clear(t.segments)
 		return nil
 	}
-	if l.spare = nil; l.commits == nil {
+	l.spare = nil
+	if l.commits == nil {
 		l.commits = &commits{}
 	}
 	l.commits.began(t)
@@ -148,7 +149,8 @@ func (t *FlushTask) readUnflushed(b []byte) error {
 			return err
 		}
 		n, err := readFull(f, b[:s.to-s.from], s.from)
-		if s.file.unpin(); err != nil {
+		s.file.unpin()
+		if err != nil {
 			return err
 		}
 		b = b[n:]

@@ -73,7 +73,8 @@ func (x *interleaving) step() (err error) {
 	default:
 		err = x.advance()
 	}
-	if x.take(x.l.CommitTask()); !x.l.Committing() && x.l.flushed < x.l.end {
+	x.take(x.l.CommitTask())
+	if !x.l.Committing() && x.l.flushed < x.l.end {
 		x.take(x.l.RecordsTask())
 	}
 	return err
@@ -195,7 +196,8 @@ func TestJournalGrowsOnlyUnderLoadAndUpToItsLimit(t *testing.T) {
 			x := newJournaled(t, c.initial)
 			for range 300 {
 				x.mustAppend(1000)
-				if x.commit(); x.j.Drainable() {
+				x.commit()
+				if x.j.Drainable() {
 					x.drain()
 				}
 			}

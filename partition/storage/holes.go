@@ -83,7 +83,8 @@ func (n *inventory) firstEpoch(i int) int32 {
 	for ; i < len(n.found); i++ {
 		if s, err := n.salvage(i, 0); err == nil {
 			h, _, _ := s.advance()
-			if s.release(); h != nil {
+			s.release()
+			if h != nil {
 				return s.epoch
 			}
 		}

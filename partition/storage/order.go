@@ -81,12 +81,14 @@ func (l *Log) TruncateByOrder(end int64, producers []byte) error {
 
 // prepareOrder persists what the truncation will destroy: the tail, and the knowledge that the log reached end.
 func (l *Log) prepareOrder(end int64, s *orderState) error {
-	if s.gapEnd = 0; end > l.start {
+	s.gapEnd = 0
+	if end > l.start {
 		span, err := l.View().Locate(end-1, l.end, 1)
 		if err != nil {
 			return err
 		}
-		if span.Release(); span.Len == 0 || span.FirstOffset >= end {
+		span.Release()
+		if span.Len == 0 || span.FirstOffset >= end {
 			s.gapEnd, s.gapEpoch = end, l.epochs.At(end-1)
 		}
 	}

@@ -96,7 +96,8 @@ func (p *Patch) Add(run []byte, sourceStart int64) error {
 	}
 	if len(batches) > 0 && p.size == 0 {
 		first := batches[0]
-		if p.intact = p.refutesHistory(first); p.intact {
+		p.intact = p.refutesHistory(first)
+		if p.intact {
 			return nil
 		}
 		if p.Hole.head && first.BaseOffset() < p.next && p.next < first.NextOffset() { // the log starts inside it

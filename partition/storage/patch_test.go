@@ -174,7 +174,8 @@ func TestOpenDetectsAWrongTransactionIndex(t *testing.T) {
 func TestOpenDetectsAWrongStartAndAForeignLog(t *testing.T) {
 	x, o := closedReplica(t, 0)
 	o.StartOffset = 99
-	if x.reopen(o); x.l.StartOffset() != 0 {
+	x.reopen(o)
+	if x.l.StartOffset() != 0 {
 		t.Errorf("the log starts at %d", x.l.StartOffset())
 	}
 	noError(t, WritePartitionMetadata(x.fs, testDir, PartitionMetadata{Topic: [16]byte{9}, TopicName: "other"}))

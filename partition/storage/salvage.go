@@ -111,7 +111,8 @@ func (s *salvager) seek(of *segment, from int64) {
 			s.pos = pos
 			return
 		}
-		if pos, next = s.pos, h.NextOffset(); pos > 0 {
+		pos, next = s.pos, h.NextOffset()
+		if pos > 0 {
 			s.next = h.BaseOffset()
 		}
 		s.pos += size

@@ -116,7 +116,8 @@ func (c SetAsideCopy) Read(fsys env.FS, from int64, at Cursor, maxBytes int64) (
 		began := s.pos
 		s.epoch = format.NoEpoch // as at a cursor
 		h, pos, err := s.advance()
-		if out.CorruptBytes += pos - began; h == nil {
+		out.CorruptBytes += pos - began
+		if h == nil {
 			if i+1 < len(d.found) {
 				out.Next = &Cursor{Segment: d.found[i+1].base}
 			}

@@ -66,7 +66,8 @@ func TestHeldCopyOutlivesPruningAndIsReadInChunks(t *testing.T) {
 	_, err := SetAsidePolicy{MaxBytes: 1}.Prune(x.fs)
 	noError(t, err)
 	copies, err := SetAsideCopies(x.fs)
-	if noError(t, err); len(copies) != 2 || copies[0].Hold != HoldMissing || copies[0].From != from {
+	noError(t, err)
+	if len(copies) != 2 || copies[0].Hold != HoldMissing || copies[0].From != from {
 		t.Fatalf("left: %+v", copies)
 	}
 	c, read := copies[0], []byte(nil)
@@ -80,7 +81,8 @@ func TestHeldCopyOutlivesPruningAndIsReadInChunks(t *testing.T) {
 	}
 	for i := 3; i < len(x.model); i++ {
 		last, next, err := c.Split(x.fs, func(b BatchID) bool { return b.Offset < x.model[i].BaseOffset() })
-		if noError(t, err); last != IDOf(x.model[i-1]) || next != IDOf(x.model[i]) {
+		noError(t, err)
+		if last != IDOf(x.model[i-1]) || next != IDOf(x.model[i]) {
 			t.Errorf("split before batch %d: %+v and %+v", i, last, next)
 		}
 	}

@@ -108,7 +108,8 @@ func (r *recovery) loadTxnSums(wrongFrom int64) (err error) {
 		r.report.AbortedFrom = wrongFrom
 	}
 	for _, s := range r.all() {
-		if s.abortedSum, err = s.sumAborted(s.aborted.Load()); err != nil {
+		s.abortedSum, err = s.sumAborted(s.aborted.Load())
+		if err != nil {
 			return err
 		}
 	}

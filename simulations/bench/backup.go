@@ -86,7 +86,8 @@ func (t *tieredSubject) produceWithBackup(admin *client, load produceLoad) (samp
 		produced += float64(end / int64(records) * int64(len(batch)))
 	}
 	s := got.throughput.sample()
-	if s["p50 ms"], s["p99 ms"] = got.P50, got.P99; load.MBps > 0 {
+	s["p50 ms"], s["p99 ms"] = got.P50, got.P99
+	if load.MBps > 0 {
 		s["offered MB/s"] = load.MBps
 	}
 	if on {
@@ -155,7 +156,8 @@ func (s *objectStore) checkBackupHas(bytes float64) error {
 	var stored float64
 	options := minio.ListObjectsOptions{Prefix: storePrefix + "/backups/", Recursive: true}
 	for o := range client.ListObjectsIter(context.Background(), process.ObjectBucket, options) {
-		if stored += float64(o.Size); o.Err != nil {
+		stored += float64(o.Size)
+		if o.Err != nil {
 			return o.Err
 		}
 	}

@@ -142,7 +142,8 @@ func TestEventsAreJSONThatCompressesRealistically(t *testing.T) {
 	for _, compressor := range []kgo.Compressor{&javaLZ4{}, zstd} {
 		compressed, codec := compressor.Compress(new(bytes.Buffer), batch)
 		ratio := float64(len(batch)) / float64(len(compressed))
-		if t.Logf("codec %d: %.2f", codec, ratio); ratio < 2 || ratio > 4.5 {
+		t.Logf("codec %d: %.2f", codec, ratio)
+		if ratio < 2 || ratio > 4.5 {
 			t.Errorf("codec %d compresses %.1f times", codec, ratio)
 		}
 	}

@@ -53,7 +53,8 @@ func followRecords(ctx context.Context, query string, pause time.Duration) (reco
 		if err != nil || page.What != "" || len(page.Missing) > 0 {
 			return 0, fmt.Errorf("%s: %s %v %v", address, page.What, page.Missing, err)
 		}
-		if records, cursor = records+len(page.Records), page.Cursor; cursor == "" {
+		records, cursor = records+len(page.Records), page.Cursor
+		if cursor == "" {
 			break
 		}
 	}

@@ -134,7 +134,8 @@ func (r *run) backfill(w *tableWriter, b *backlog) (sample, error) {
 		return nil, err
 	}
 	rows, size, err := table.count()
-	if s["compression"] = float64(b.bytes) / float64(size); err == nil && rows != b.records {
+	s["compression"] = float64(b.bytes) / float64(size)
+	if err == nil && rows != b.records {
 		err = fmt.Errorf("the table's files have %d rows instead of %d", rows, b.records)
 	}
 	return s, errors.Join(err, os.RemoveAll(string(table)))

@@ -120,7 +120,8 @@ func fillOrders(admin *client, topic string, partitions int32, bytes int64) (*ba
 		if err != nil {
 			return nil, err
 		}
-		if b.bytes += int64(len(record.Value)); b.bytes <= headBytes {
+		b.bytes += int64(len(record.Value))
+		if b.bytes <= headBytes {
 			b.head = append(b.head, record.Value...)
 		}
 		producer.Produce(context.Background(), record, produced.Promise())

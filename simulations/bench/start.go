@@ -59,7 +59,8 @@ func (r *run) startAndIdle(node process.Subject, template string, starts int) (s
 		if err != nil {
 			return nil, err
 		}
-		if times = append(times, took); i == starts-1 {
+		times = append(times, took)
+		if i == starts-1 {
 			time.Sleep(idleBefore)
 			rss = b.RSS()
 		}

@@ -84,7 +84,8 @@ type objectStore struct {
 // startStore starts the server that a subject needs, if any, with what the directory has.
 func (r *run) startStore(label, dir string, proxied bool) (s *objectStore, err error) {
 	s = &objectStore{}
-	if s.dir, err = filepath.Abs(dir); err != nil {
+	s.dir, err = filepath.Abs(dir)
+	if err != nil {
 		return nil, err
 	}
 	switch label {
@@ -230,12 +231,14 @@ func (r *run) withTiered(l tieredLayout, label string, measure func(*tieredSubje
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)); unix.Sync() }()
-	if t.store, err = r.startStore(label, filepath.Join(dir, "store"), l.proxied); err != nil {
+	t.store, err = r.startStore(label, filepath.Join(dir, "store"), l.proxied)
+	if err != nil {
 		return err
 	}
 	defer t.store.stop()
 	settings := merged(t.store.settings(label, storePrefix), l.settings)
-	if t.deployment, err = deploy(t.nodes, filepath.Join(dir, "brokers"), settings); err != nil {
+	t.deployment, err = deploy(t.nodes, filepath.Join(dir, "brokers"), settings)
+	if err != nil {
 		return err
 	}
 	defer t.close()

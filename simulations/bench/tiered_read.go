@@ -56,7 +56,8 @@ func (r *run) eachHistory(measure func(*history) error) error {
 			if err := t.createTopic(admin, 1, tieredTopic(segment, segment)); err != nil {
 				return err
 			}
-			if h.log, err = admin.fillLog(t.topic, bytes); err != nil {
+			h.log, err = admin.fillLog(t.topic, bytes)
+			if err != nil {
 				return err
 			}
 			if err := admin.awaitTail(h.log, 2*segment); err != nil {
@@ -285,7 +286,8 @@ func (h *history) tail(readers int, rate float64, span time.Duration) (s sample,
 			got, err = tailApart(tailJob{h.brokers[0].Addr, h.topic, span})
 			return err
 		})
-		if s = (sample{"p50 ms": got.P50, "p99 ms": got.P99}); readers > 0 {
+		s = (sample{"p50 ms": got.P50, "p99 ms": got.P99})
+		if readers > 0 {
 			s["MB/s"] = float64(read.Load()) / 1e6 / time.Since(began).Seconds()
 		}
 		return errors.Join(err, h.checkDownloaded(read.Load()))
@@ -304,7 +306,8 @@ func (h *history) reread(from, end int64, rate float64, stop *atomic.Bool, read 
 		if rate > 0 {
 			time.Sleep(time.Duration(float64(reader.bytes)/rate*float64(time.Second)) - time.Since(began))
 		}
-		if err = reader.advance(end); reader.next == end {
+		err = reader.advance(end)
+		if reader.next == end {
 			reader.next = from
 		}
 	}

@@ -137,7 +137,8 @@ func (l syntheticLog) measure(store *objectStore) (sample, error) {
 			return errors.Join(c.expectOffset(objectsTopic, earliestOffset, 0, 0),
 				c.expectOffset(objectsTopic, latestOffset, end, end))
 		})
-		if s["start ms"] = millisecondsSince(began); err != nil {
+		s["start ms"] = millisecondsSince(began)
+		if err != nil {
 			return err
 		}
 		store.awaitQuiet()

@@ -31,7 +31,8 @@ func TestALogReaderRejectsRepeatedAndCorruptBatches(t *testing.T) {
 	if reader.consume(batch, 100) == nil {
 		t.Error("a repeated batch is accepted")
 	}
-	if batch[len(batch)-1]++; new(logReader).consume(batch, 100) == nil {
+	batch[len(batch)-1]++
+	if new(logReader).consume(batch, 100) == nil {
 		t.Error("a corrupt batch is accepted")
 	}
 }

@@ -131,7 +131,8 @@ func (l *logReader) fetch() (_ []byte, err error) {
 	if _, err := l.conn.Write(fetchFrame(l.topic, l.partition, l.next, cmp.Or(l.fetchBytes, 8<<20))); err != nil {
 		return nil, err
 	}
-	if l.buffer, err = readFrame(l.r, l.buffer); err != nil {
+	l.buffer, err = readFrame(l.r, l.buffer)
+	if err != nil {
 		return nil, err
 	}
 	resp := kmsg.FetchResponse{Version: 11}

@@ -231,7 +231,8 @@ func (t *traffic) offer(tr trial) (out trialResult, err error) {
 	for due := start; due < from+tr.span && !out.gaveUp && t.err() == nil; due += interval {
 		sleep(due - time.Since(started))
 		if due >= from {
-			if out.records++; out.records == 1 {
+			out.records++
+			if out.records == 1 {
 				before = readUsage(t.brokers)
 			}
 		}

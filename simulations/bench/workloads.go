@@ -140,7 +140,8 @@ func (c *contender) drive(admin *client, w workload, leadIn, span time.Duration)
 	}
 	load := w.produce
 	load.Topic, load.Warm, load.For = c.topic, leadIn, span
-	if load.Led, err = admin.ledBy(c.topic, c.brokers); err != nil {
+	load.Led, err = admin.ledBy(c.topic, c.brokers)
+	if err != nil {
 		return nil, 0, err
 	}
 	got, err := load.run(c.brokers...)

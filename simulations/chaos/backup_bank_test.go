@@ -78,7 +78,8 @@ func profileAt(partition int32, offset int64) *kgo.Record {
 func checkProfiles(records []*kgo.Record, ends []int64) error {
 	apply := func(state map[string]string, r *kgo.Record) {
 		key := fmt.Sprintf("%d/%s", r.Partition, r.Key)
-		if state[key] = string(r.Value); r.Value == nil {
+		state[key] = string(r.Value)
+		if r.Value == nil {
 			delete(state, key)
 		}
 	}
@@ -297,7 +298,8 @@ func (c *backupCluster) checkEntries(transfers []*kgo.Record, positions kadm.Off
 			}
 		}
 	}
-	if maps.DeleteFunc(surplus, func(_ string, n int) bool { return n == 0 }); err == nil && len(surplus) > 0 {
+	maps.DeleteFunc(surplus, func(_ string, n int) bool { return n == 0 })
+	if err == nil && len(surplus) > 0 {
 		err = fmt.Errorf("%d entries are surplus or missing: %.2000s", len(surplus), fmt.Sprint(surplus))
 	}
 	return err
@@ -317,7 +319,8 @@ func (c *backupCluster) checkBalances(transfers []*kgo.Record) error {
 	for _, r := range records {
 		var b bankBalance
 		account := string(r.Key)
-		if c.must(json.Unmarshal(r.Value, &b)); b.Entries <= got[account].Entries || b.Entries > want[account].Entries {
+		c.must(json.Unmarshal(r.Value, &b))
+		if b.Entries <= got[account].Entries || b.Entries > want[account].Entries {
 			c.Fatalf("account %s goes from %+v to %+v, and should end at %+v", account, got[account], b, want[account])
 		}
 		got[account] = b

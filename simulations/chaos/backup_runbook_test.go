@@ -105,7 +105,8 @@ func TestBackupRunbook(t *testing.T) {
 			for _, block := range blocks.FindAllStringSubmatch(section, -1) {
 				r.commands = slices.AppendSeq(r.commands, strings.Lines(block[1]))
 			}
-			if backupScenarios[title](r); len(r.commands) > 0 {
+			backupScenarios[title](r)
+			if len(r.commands) > 0 {
 				t.Errorf("the scenario has not run %q", r.commands)
 			}
 		})

@@ -88,7 +88,8 @@ func startBackupStore(t *testing.T, interval time.Duration) *backupStore {
 	}
 	t.Cleanup(server.Kill)
 	s := &backupStore{url: server.Config("backup").URL, interval: interval}
-	if s.binary, err = process.Build(t.TempDir()); err != nil {
+	s.binary, err = process.Build(t.TempDir())
+	if err != nil {
 		t.Fatal(err)
 	}
 	s.settings = map[string]string{
@@ -131,7 +132,8 @@ func (s *backupStore) start(t *testing.T, nodes []process.Subject) *backupCluste
 	c.brokers, err = process.StartAll(nodes, dir, s.settings)
 	c.must(err)
 	t.Cleanup(func() {
-		if c.kill(); t.Failed() {
+		c.kill()
+		if t.Failed() {
 			t.Log(tails(dir))
 		}
 	})

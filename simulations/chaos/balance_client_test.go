@@ -40,7 +40,8 @@ func startBalanceTrial(t *testing.T, brokers []process.Subject, replicas int16, 
 	t.Cleanup(func() {
 		for _, broker := range b.cluster.Brokers {
 			if broker != nil {
-				if broker.Kill(); t.Failed() {
+				broker.Kill()
+				if t.Failed() {
 					t.Logf("%s: %s", broker.Name, broker.Tail())
 				}
 			}
@@ -57,7 +58,8 @@ func startBalanceTrial(t *testing.T, brokers []process.Subject, replicas int16, 
 }
 
 func (b *balanceTrial) must(err error) {
-	if b.t.Helper(); err != nil {
+	b.t.Helper()
+	if err != nil {
 		b.t.Fatal(err)
 	}
 }
@@ -71,7 +73,8 @@ func (b *balanceTrial) refresh() {
 // watch polls the metadata and reports whether done became true within the limit.
 func (b *balanceTrial) watch(limit time.Duration, done func() bool) bool {
 	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		if b.refresh(); done() {
+		b.refresh()
+		if done() {
 			return true
 		}
 	}

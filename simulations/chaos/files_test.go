@@ -119,7 +119,8 @@ func (c *recoveryCluster) damage(i int, dir, kind, fault, old string) {
 	kinds := c.kinds(c.Dir(i), dir)
 	name := kinds[kind]
 	if name == "" && dir == metadataDir { // its indexes and markers come and go
-		if name = filepath.Join(dir, kind); kind[0] == '.' {
+		name = filepath.Join(dir, kind)
+		if kind[0] == '.' {
 			name = strings.TrimSuffix(kinds[".log"], ".log") + kind
 		}
 		c.must(os.WriteFile(filepath.Join(c.Dir(i), name), nil, 0o600))

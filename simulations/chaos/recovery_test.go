@@ -145,7 +145,8 @@ func (c *recoveryCluster) write(ends ...kgo.TransactionEndTry) {
 			}
 			c.must(cl.BeginTransaction())
 			c.must(cl.ProduceSync(ctx, records...).FirstErr())
-			if c.must(cl.EndTransaction(ctx, end)); end == kgo.TryCommit {
+			c.must(cl.EndTransaction(ctx, end))
+			if end == kgo.TryCommit {
 				c.committed = append(c.committed, value)
 			}
 		}

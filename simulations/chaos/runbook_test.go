@@ -80,7 +80,8 @@ func TestRecoveryRunbooks(t *testing.T) {
 	}
 	for _, section := range sections {
 		title, printed := section[1], ""
-		if t.Log(title); runbookEvents[title] == nil {
+		t.Log(title)
+		if runbookEvents[title] == nil {
 			t.Fatal("the section has no event")
 		}
 		runbookEvents[title](c)

@@ -139,7 +139,8 @@ func (r *tieredRun) consume(options ...kgo.Opt) {
 func (r *tieredRun) await(try func() error) {
 	r.Helper()
 	for err := try(); err != nil; err = try() {
-		if time.Sleep(200 * time.Millisecond); r.ctx.Err() != nil {
+		time.Sleep(200 * time.Millisecond)
+		if r.ctx.Err() != nil {
 			r.Fatal(err)
 		}
 	}

@@ -177,7 +177,8 @@ func (f *filler) shares() {
 	cl := f.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"))
 	for seen := map[int64]bool{}; len(seen) < 10; f.must(f.ctx.Err()) {
 		for _, r := range cl.PollFetches(f.ctx).Records() {
-			switch seen[r.Offset] = true; r.Offset {
+			seen[r.Offset] = true
+			switch r.Offset {
 			case 3, 6:
 				r.Ack(kgo.AckRelease)
 			case 8:

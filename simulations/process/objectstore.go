@@ -102,7 +102,8 @@ func (s *ObjectServer) Start() error {
 	if err := listener.Close(); err != nil {
 		return err
 	}
-	if s.running, err = Start(s.subject, s.dir, nil); err != nil {
+	s.running, err = Start(s.subject, s.dir, nil)
+	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)

@@ -74,7 +74,8 @@ func runBackup(name string, seed uint64, trace io.Writer, play func(*backupRun))
 		interval: draw.Duration(100*time.Millisecond, 400*time.Millisecond),
 		pace:     draw.Duration(40*time.Millisecond, 200*time.Millisecond),
 	}
-	if b.retention = b.interval * time.Duration(1+draw.IntN(6)); focus == onCompaction {
+	b.retention = b.interval * time.Duration(1+draw.IntN(6))
+	if focus == onCompaction {
 		b.interval, b.retention, b.pace = b.interval/2, b.retention/4, b.pace/2
 	}
 	b.interval, b.retention = b.interval.Truncate(time.Millisecond), b.retention.Truncate(time.Millisecond)

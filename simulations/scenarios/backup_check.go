@@ -75,7 +75,8 @@ func (v *verdict) findRecords(l *modelLog) {
 			v.violate("has %v at offset %d", w, r.offset)
 		}
 		v.checkVisible(w)
-		if v.at[w] = r.offset; l.topic.compacted {
+		v.at[w] = r.offset
+		if l.topic.compacted {
 			v.last[tableKey{l, w.key}] = w
 		}
 	}

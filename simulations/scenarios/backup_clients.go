@@ -137,7 +137,8 @@ func (b *backupRun) startWorkloads() {
 func (s *script) compose(l *modelLog, txn *modelTxn) (writes []*write) {
 	for range 1 + s.rng.IntN(3) {
 		w := s.newWrite(l, txn)
-		if w.key = fmt.Sprint(w.serial); l.topic.compacted {
+		w.key = fmt.Sprint(w.serial)
+		if l.topic.compacted {
 			w.key, w.tombstone = fmt.Sprint("k", len(l.writes)/6+s.rng.IntN(4)), s.rng.Chance(0.35)
 		}
 		writes, l.writes = append(writes, w), append(l.writes, w)

@@ -35,7 +35,8 @@ func (b *backupRun) slowDownActors(m *nemesis) {
 	m.every("lag", 300*time.Millisecond, func(s *sim.Stream) {
 		victim, mean = b.nodes[s.IntN(len(b.nodes))], s.Duration(5*time.Millisecond, 60*time.Millisecond)
 		names := []string{agentActor, agentActor, "backup-coordinator", "backup-collector", "partition-router"}
-		if name = names[s.IntN(len(names))]; victim.ready() && s.Chance(0.3) {
+		name = names[s.IntN(len(names))]
+		if victim.ready() && s.Chance(0.3) {
 			t := b.modelled[s.IntN(2)]
 			if h := victim.life.broker.Table().Get(t.logs[s.IntN(len(t.logs))].key); h != nil {
 				name = h.PID.ID()
@@ -50,7 +51,8 @@ func (b *backupRun) holdAgent(n *node, m *protocol.BackupStep) {
 		Mark          int
 		Settle, Flush bool
 	}
-	switch b.must(json.Unmarshal(m.Body, &step)); {
+	b.must(json.Unmarshal(m.Body, &step))
+	switch {
 	case b.stopping || b.heldUntil >= b.world.Now() || step.Flush:
 	case step.Mark >= 0:
 		b.spreadMark(n, step.Mark)
@@ -99,7 +101,8 @@ func (s *script) outlastTombstones() {
 	if leader, follower := s.replicasOf(t.logs[0]); follower != nil {
 		s.count("replicas down for longer than delete.retention.ms")
 		s.keepDown(follower, t.deleteRetention+500*time.Millisecond)
-		if s.wait(400*time.Millisecond, nil); s.alive() {
+		s.wait(400*time.Millisecond, nil)
+		if s.alive() {
 			leader.stopCleanly()
 		}
 	}

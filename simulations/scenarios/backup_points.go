@@ -163,7 +163,8 @@ func (b *backupRun) checkTickets(p *restorePoint) {
 		name := path.Base(key)
 		fields := strings.Split(name, "-")
 		ticket, err := strconv.ParseInt(fields[len(fields)-2], 10, 64)
-		if b.must(err); ticket < s.floor && !bytes.Contains(s.text, []byte(name)) {
+		b.must(err)
+		if ticket < s.floor && !bytes.Contains(s.text, []byte(name)) {
 			b.fail("%v introduces %s, whose ticket is below the floor %d of %v", p, key, s.floor, previous)
 		}
 	}
@@ -181,7 +182,8 @@ func (b *backupRun) readPoint(sequence int64) *restorePoint {
 		var partitions []backup.Partition
 		backup.Steps(func(err error) { failure = err }, func(done func(error)) {
 			r.Open(backup.Selector{Series: p.series, Point: sequence}, func(o *backup.Point, err error) {
-				if opened = o; err == nil {
+				opened = o
+				if err == nil {
 					p.Ref, p.before = o.Ref, time.UnixMilli(o.Time+1).Sub(sim.Epoch)+b.skew
 					partitions, err = partitionsOf(o)
 				}
@@ -218,7 +220,8 @@ func partitionsOf(p *backup.Point) (all []backup.Partition, err error) {
 	err = json.Unmarshal(p.Settings, &settings)
 	for _, t := range settings.Topics {
 		own := p.Partitions(t.Name)
-		if all = append(all, own...); len(own) != t.Partitions {
+		all = append(all, own...)
+		if len(own) != t.Partitions {
 			return nil, fmt.Errorf("it has %d of the %d partitions of %s", len(own), t.Partitions, t.Name)
 		}
 	}

@@ -188,7 +188,8 @@ func (b *backupRun) restoreOntoEmptyDisks() {
 	if len(b.series.unexpired) == 0 {
 		b.awaitPoint()
 	}
-	if b.stopCluster(); !b.ok() {
+	b.stopCluster()
+	if !b.ok() {
 		return
 	}
 	p := b.series.unexpired[b.draw.IntN(len(b.series.unexpired))]
@@ -231,7 +232,8 @@ func (b *backupRun) crashInPhase(n *node, phase protocol.RestorePhase, deadline 
 
 // deleteBackup deletes all series while the cluster is down, so that no cache has their objects either.
 func (b *backupRun) deleteBackup() {
-	if b.stopCluster(); !b.ok() {
+	b.stopCluster()
+	if !b.ok() {
 		return
 	}
 	b.checkUnexpired()

@@ -127,14 +127,16 @@ func request[R kmsg.Response](s *script, n *node, req kmsg.Request) (resp R, err
 	c := s.links[n]
 	if c == nil || c.closed || c.conn.Process().Dead() {
 		c = &scriptConn{script: s}
-		if c.conn = s.net.Dial(n.host, c, n.accept); c.conn == nil {
+		c.conn = s.net.Dial(n.host, c, n.accept)
+		if c.conn == nil {
 			return resp, kerr.BrokerNotAvailable
 		}
 		s.links[n] = c
 	}
 	c.response = nil
 	c.conn.Send(kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)[4:])
-	if s.wait(time.Second, func() bool { return c.closed || c.response != nil }); c.response == nil {
+	s.wait(time.Second, func() bool { return c.closed || c.response != nil })
+	if c.response == nil {
 		c.closed = true
 		c.conn.Close()
 		return resp, errNoResponse

@@ -72,7 +72,8 @@ func (p *pipeline) transactOnce() (err error) {
 	t := &modelTxn{previous: p.last, committing: never, committed: never}
 	batches := 2 + p.rng.IntN(2)
 	if p.input != nil {
-		if t.commit, err = p.poll(p.input, p.next, t); t.commit == nil {
+		t.commit, err = p.poll(p.input, p.next, t)
+		if t.commit == nil {
 			p.pause(10 * time.Millisecond)
 			return err
 		}
@@ -163,7 +164,8 @@ func (p *pipeline) end(t *modelTxn, commit bool) error {
 	p.world.Trace.Printf("%s: ends the transaction of %v, commit=%v: %v", p.name, t.records[0], commit, err)
 	if err == nil && commit {
 		p.count(fmt.Sprintf("transactions committed, TV2=%v, with offsets=%v", p.tv2, t.commit != nil))
-		if t.committed, p.last = p.world.Now(), t; t.commit != nil {
+		t.committed, p.last = p.world.Now(), t
+		if t.commit != nil {
 			p.next = t.commit.offset
 		}
 	}

@@ -94,7 +94,8 @@ func (g *gossip) disturb(fault gossipFault) {
 	g.run.world.Trace.Printf("gossip: %v on a share of %v of the links", fault, share)
 	for _, view := range g.views {
 		for i := range view {
-			if view[i].fault = accurate; g.draw.Chance(share) {
+			view[i].fault = accurate
+			if g.draw.Chance(share) {
 				view[i].fault, view[i].seed = fault, g.draw.Uint64()
 			}
 		}
@@ -158,12 +159,14 @@ func falsify(r *placement.Report, s *sim.Stream) {
 	for _, value := range []*int64{&r.Capacity, &r.Free, &r.Stored, &r.BytesIn, &r.BytesOut} {
 		change(value)
 	}
-	if r.Busiest, r.Largest = slices.Clone(r.Busiest), slices.Clone(r.Largest); s.Chance(0.2) {
+	r.Busiest, r.Largest = slices.Clone(r.Busiest), slices.Clone(r.Largest)
+	if s.Chance(0.2) {
 		r.Busiest, r.Largest = r.Largest, r.Busiest
 	}
 	for _, list := range [][]placement.Measurement{r.Busiest, r.Largest} {
 		for i := range list {
-			if change(&list[i].Value); s.Chance(0.1) {
+			change(&list[i].Value)
+			if s.Chance(0.1) {
 				list[i].Key = list[0].Key + placement.Key(s.IntN(2))
 			}
 		}

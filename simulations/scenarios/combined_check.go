@@ -58,7 +58,8 @@ func (c *combined) onDisks(nodes []*node) serials {
 
 func (c *combined) addJournal(found serials, dir env.FS) {
 	journal, err := storage.ReadJournal(dir, false)
-	if c.must(err); err != nil {
+	c.must(err)
+	if err != nil {
 		return
 	}
 	for tp, entries := range journal.Entries {

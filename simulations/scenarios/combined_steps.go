@@ -94,7 +94,8 @@ func (c *combined) loseLastInSyncReplica() {
 	c.useClients()
 	c.stopNode(last)
 	c.start(stale)
-	if c.randomSteps(2); c.draw.Chance(0.6) {
+	c.randomSteps(2)
+	if c.draw.Chance(0.6) {
 		c.replaceDisk(last)
 	}
 	c.wait()
@@ -110,7 +111,8 @@ func (c *combined) wait() {
 }
 
 func (c *combined) stopNode(n *node) {
-	if delete(c.refused, n); n.host.Process() != nil {
+	delete(c.refused, n)
+	if n.host.Process() != nil {
 		c.stop(n)
 	}
 }
@@ -266,7 +268,8 @@ func (c *combined) reassign() {
 	req.TimeoutMillis, req.Topics = 1000, []kmsg.AlterPartitionAssignmentsRequestTopic{{
 		Topic: t.name, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}},
 	}}
-	if c.request(req); c.draw.Chance(0.7) {
+	c.request(req)
+	if c.draw.Chance(0.7) {
 		c.sleep(200 * time.Millisecond)
 	}
 }

@@ -59,7 +59,8 @@ func (c *commitRun) take(t *storage.FlushTask) {
 // advance takes the tasks that are due, and finishes some that are in flight.
 func (c *commitRun) advance() error {
 	l := c.log
-	if c.take(l.CommitTask()); !l.Committing() && l.FlushedOffset() < l.EndOffset() {
+	c.take(l.CommitTask())
+	if !l.Committing() && l.FlushedOffset() < l.EndOffset() {
 		c.take(l.RecordsTask())
 	}
 	if l.Maintain() && c.rng.Chance(0.3) {
@@ -77,8 +78,11 @@ func (c *commitRun) advance() error {
 	if c.journal.Drainable() && c.rng.Chance(0.7) {
 		if err := c.journal.Drain()(); err == nil {
 			c.journal.Drained()
-		} else if c.excuse("draining: %v", err); !storage.Passing(err) {
-			c.process.Kill() // the flusher takes every log offline
+		} else {
+			c.excuse("draining: %v", err)
+			if !storage.Passing(err) {
+				c.process.Kill() // the flusher takes every log offline
+			}
 		}
 	}
 	return nil

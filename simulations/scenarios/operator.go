@@ -61,7 +61,8 @@ func runOperator(seed uint64, fault operatorFault, tiering *Tiering, trace io.Wr
 	defer func() { rand.Reader = old }()
 	invariant.Reset()
 	o.damage.all = true // a corrupt log may fail to close
-	if o.bootstrap(); o.ok() {
+	o.bootstrap()
+	if o.ok() {
 		o.breakRequests()
 		fault.play(o)
 		o.awaitRecovery()
@@ -96,7 +97,8 @@ func (o *operator) note(format string, args ...any) {
 }
 
 func (o *operator) sleep(d time.Duration) {
-	if o.until(d, func() bool { return false }); o.loops() {
+	o.until(d, func() bool { return false })
+	if o.loops() {
 		o.fail("%d steps and no end", o.world.Steps())
 	}
 }

@@ -39,14 +39,16 @@ func (o *operator) call(n *node, req kmsg.Request) kmsg.Response {
 	c := o.conns[n]
 	if c == nil || c.closed || c.conn.Process().Dead() {
 		c = &blockingConn{}
-		if c.conn = o.net.Dial(n.host, c, n.accept); c.conn == nil {
+		c.conn = o.net.Dial(n.host, c, n.accept)
+		if c.conn == nil {
 			return nil
 		}
 		o.conns[n] = c
 	}
 	c.response = nil
 	c.conn.Send(kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)[4:])
-	if o.until(5*time.Second, func() bool { return c.closed || c.response != nil }); c.response == nil {
+	o.until(5*time.Second, func() bool { return c.closed || c.response != nil })
+	if c.response == nil {
 		c.closed = true
 		c.conn.Close()
 		return nil
@@ -65,7 +67,8 @@ func insist[R kmsg.Response](o *operator, req kmsg.Request, code func(R) int16) 
 		var codes []int16
 		for _, n := range o.nodes {
 			if resp, ok := o.call(n, req).(R); ok {
-				if codes = append(codes, code(resp)); codes[len(codes)-1] == 0 {
+				codes = append(codes, code(resp))
+				if codes[len(codes)-1] == 0 {
 					return nil
 				}
 			}

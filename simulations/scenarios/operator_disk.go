@@ -75,7 +75,8 @@ func (o *operator) forgetMissingDirectory(n *node, refusal error) {
 	for dir := range strings.SplitSeq(o.plan.LogDirs, ",") {
 		files := n.host.Disk.Inspect(dir)
 		all, err := storage.ReadSiblings(files)
-		if o.must(err); len(all) > 0 {
+		o.must(err)
+		if len(all) > 0 {
 			named := func(s storage.Sibling) bool { return strings.Contains(refusal.Error(), "="+s.ID+")") }
 			o.must(storage.WriteSiblings(files, slices.DeleteFunc(all, named)))
 		}

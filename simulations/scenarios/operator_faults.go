@@ -51,7 +51,8 @@ func onOneNode(change func(o *operator, name string), target func(string) string
 		o.start(o.victim)
 		o.await(o.unhealthy)
 		o.work()
-		if o.lagging = o.draw.Chance(0.25); o.lagging { // the victim then has one of only two copies
+		o.lagging = o.draw.Chance(0.25)
+		if o.lagging { // the victim then has one of only two copies
 			o.leaveBehind(o.nodes[1])
 			o.note("write")
 			o.writeSome()
@@ -108,7 +109,8 @@ func (o *operator) rollBack(name string) {
 	if !o.lagging || name != "." && name != "one" {
 		return
 	}
-	if o.clientsWait = o.draw.Chance(0.5); o.clientsWait {
+	o.clientsWait = o.draw.Chance(0.5)
+	if o.clientsWait {
 		o.note("clients wait")
 		return
 	}
@@ -210,7 +212,8 @@ func (o *operator) corruptAllReplicas() {
 	t, rolling := o.topics[o.draw.IntN(len(o.topics))], o.draw.Chance(0.5)
 	order := o.draw.Perm(len(t.records))
 	for i, n := range o.nodes {
-		if o.stop(n); !o.ok() {
+		o.stop(n)
+		if !o.ok() {
 			return
 		}
 		r, files := t.records[order[i]], o.files(n, segmentFile)

@@ -191,7 +191,8 @@ func (s *registry) register(l *life, done func(error)) {
 	c := state.Command{Action: state.Register, Subject: fmt.Sprint("subject-", s.draw.IntN(4))}
 	c.Content.Text = fmt.Sprintf(`{"type":"record","name":"R","doc":"%d","fields":[]}`, s.started)
 	s.submit(l, c, func(result state.Result, err error) {
-		if done(err); err != nil {
+		done(err)
+		if err != nil {
 			s.refused[c.Content.Text] = !errors.Is(err, store.ErrTimeout)
 			return
 		}
@@ -234,7 +235,8 @@ func (s *registry) observe(id int32, text string) {
 func (s *registry) check(l *life, done func(error)) {
 	before, began := s.acked, s.world.Steps()
 	l.broker.Schemas().SyncAsync(func(m store.Machine, err error) {
-		if done(err); err != nil {
+		done(err)
+		if err != nil {
 			return
 		}
 		s.read++

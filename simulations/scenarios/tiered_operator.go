@@ -225,10 +225,13 @@ func (c *combined) addRemote(found serials, n *node, t *trackedTopic) bool {
 		if err == nil && len(p.RecordBatches) > 0 {
 			found.addFrom(p.RecordBatches)
 			next = endOfBatches(p.RecordBatches)
-		} else if attempts++; attempts > 100 || !c.ok() {
-			return false
 		} else {
-			c.sleep(10 * time.Millisecond)
+			attempts++
+			if attempts > 100 || !c.ok() {
+				return false
+			} else {
+				c.sleep(10 * time.Millisecond)
+			}
 		}
 	}
 	return true

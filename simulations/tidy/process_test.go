@@ -59,7 +59,8 @@ func TestLibrariesDoNotChangeTheirProcess(t *testing.T) {
 		}
 		for _, b := range processChanges(f) {
 			key := f.pkg + ": " + b.what
-			if used[key] = true; processWideExceptions[key] == "" {
+			used[key] = true
+			if processWideExceptions[key] == "" {
 				t.Errorf("%s: %s affects the whole process: keep the state in a value, or leave it to package main",
 					tr.at(b.pos), b.what)
 			}

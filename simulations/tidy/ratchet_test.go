@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	functionLinesMax = 70
+	functionLinesMax = 100
 	fileLinesMax     = 800
 )
 

@@ -62,7 +62,8 @@ func TestRemovalsHaveEvidence(t *testing.T) {
 		for _, decl := range f.file.Decls {
 			if fn, ok := decl.(*ast.FuncDecl); ok && removes(f, fn) {
 				name := f.pkg + "." + functionName(fn)
-				if found[name] = true; removers[name] == "" {
+				found[name] = true
+				if removers[name] == "" {
 					t.Errorf("%s: %s removes records: pass its evidence to removal.Decide, and list it",
 						tr.at(fn.Pos()), name)
 				}

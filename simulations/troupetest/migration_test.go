@@ -211,7 +211,8 @@ func TestSourceDecidesATransactionThatBeganHere(t *testing.T) {
 				decideOtherwise()
 			}
 			m.set(record.MirrorSource, "new")
-			if m.must(m.truncate(1)); !markerInTail {
+			m.must(m.truncate(1))
+			if !markerInTail {
 				decideOtherwise()
 			}
 			unrelated := record.EndTxnMarker(id, epoch, !commit, 0, 0) // the source has issued the same ID

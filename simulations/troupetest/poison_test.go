@@ -47,14 +47,16 @@ func TestPoisonRecordsWithKafkaClient(t *testing.T) {
 		time.Sleep(20 * time.Millisecond) // processing, while the client fetches more
 		status := kgo.AckAccept
 		if slices.ContainsFunc(polled, func(r *kgo.Record) bool { return string(r.Value) == "poison" }) {
-			if status, failures = kgo.AckRelease, failures+1; failures%3 == 0 {
+			status, failures = kgo.AckRelease, failures+1
+			if failures%3 == 0 {
 				c.Close()
 				c = q.shareConsumer("mixed")
 				continue
 			}
 		}
 		for _, r := range polled {
-			if r.Ack(status); status == kgo.AckAccept {
+			r.Ack(status)
+			if status == kgo.AckAccept {
 				delete(good, string(r.Value))
 			}
 		}

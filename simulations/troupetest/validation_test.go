@@ -131,7 +131,8 @@ func TestSchemaValidationKeepsOrderWhileTheRegistryIsDown(t *testing.T) {
 			})
 			time.Sleep(100 * time.Millisecond)
 		}
-		if time.Sleep(20 * time.Second); c.BufferedProduceRecords() != 4 {
+		time.Sleep(20 * time.Second)
+		if c.BufferedProduceRecords() != 4 {
 			t.Error("records got a verdict without the registry")
 		}
 		cluster.Restart(1)

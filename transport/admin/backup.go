@@ -92,7 +92,8 @@ func (c *Client) DescribeBackup(ctx context.Context, skip ...int32) (BackupRepor
 			continue
 		}
 		r := &backupResponse{node: b.NodeID, err: errNodeFenced}
-		if responses = append(responses, r); !b.IsFenced {
+		responses = append(responses, r)
+		if !b.IsFenced {
 			wait.Go(func() { r.BackupResult, r.err = c.askBackup(ctx, b.NodeID) })
 		}
 	}
@@ -179,7 +180,8 @@ func (r *BackupReport) addBroker(b *backupResponse) {
 
 func (r *BackupReport) setStatus(s backup.Status) {
 	r.Enabled, r.URL, r.Series, r.Bytes, r.Failure = true, s.URL, s.Series, s.Bytes, s.Failure
-	if r.Interval, r.Retention = s.Interval.Milliseconds(), s.Retention.Milliseconds(); s.Retention < 0 {
+	r.Interval, r.Retention = s.Interval.Milliseconds(), s.Retention.Milliseconds()
+	if s.Retention < 0 {
 		r.Retention = -1
 	}
 	if s.Latest.Point > 0 {
@@ -197,7 +199,8 @@ func (r *BackupReport) mergeRestores(known []*backupResponse, silent []int32) {
 	for _, b := range known {
 		for _, p := range b.Restores {
 			i := slices.IndexFunc(r.Restores, func(o backup.Progress) bool { return o.ID == p.ID })
-			if seen[p.ID]++; i < 0 {
+			seen[p.ID]++
+			if i < 0 {
 				r.Restores = append(r.Restores, p)
 				continue
 			}
@@ -213,7 +216,8 @@ func (r *BackupReport) mergeRestores(known []*backupResponse, silent []int32) {
 	}
 	for i := range r.Restores {
 		p := &r.Restores[i]
-		if p.Warnings = append([]string{}, p.Warnings...); !p.Independent && len(silent) > 0 {
+		p.Warnings = append([]string{}, p.Warnings...)
+		if !p.Independent && len(silent) > 0 {
 			p.Problem = cmp.Or(p.Problem, "node "+display.List(silent)+" does not respond")
 		}
 		if seen[p.ID] < len(known) {

@@ -198,7 +198,8 @@ func restoreRefusal(q backup.TopicRequest, plan *backup.Plan, code error, reason
 		p.Next = "restore it under another name with --as NEW, or stop its clients and delete it first: " +
 			"troupe topic delete " + name
 	case errors.Is(code, kerr.RequestTimedOut):
-		if p.Kind = problem.Timeout; !q.DryRun {
+		p.Kind = problem.Timeout
+		if !q.DryRun {
 			p.What, p.Next = "the restore may have begun", "troupe backup status"
 		}
 	case errors.Is(code, kerr.InvalidTopicException):
@@ -233,7 +234,8 @@ func (c *Client) AwaitRestore(ctx context.Context, id string, independent bool, 
 			err = &problem.Error{What: "no broker knows restore " + id, Kind: problem.NotFound}
 		}
 		if err == nil {
-			if last = &r.Restores[i]; each != nil {
+			last = &r.Restores[i]
+			if each != nil {
 				each(*last)
 			}
 			if last.Problem != "" {

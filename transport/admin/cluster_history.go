@@ -85,7 +85,8 @@ func (c *Client) History(ctx context.Context, span time.Duration) (History, erro
 		if p == nil {
 			continue
 		}
-		if sums[i].Stored = max(sums[i].Stored, p.ClusterStored); p.Events != nil {
+		sums[i].Stored = max(sums[i].Stored, p.ClusterStored)
+		if p.Events != nil {
 			events = append(events, HistoryEvent{sums[i].Time, p.Events.Down, p.Events.Started, p.Events.Elections})
 		}
 	}

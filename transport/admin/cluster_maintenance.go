@@ -40,7 +40,8 @@ type SoleReplica struct {
 // It needs DESCRIBE and ALTER_CONFIGS on the cluster.
 func (c *Client) PlanMaintenance(ctx context.Context, node int32, enable bool) (Maintenance, error) {
 	m, err := c.readMaintenance(ctx, node, enable)
-	if m.DryRun = true; err == nil {
+	m.DryRun = true
+	if err == nil {
 		err = c.alterMaintenance(ctx, m)
 	}
 	if err != nil {
@@ -154,7 +155,8 @@ func (c *Client) alterMaintenance(ctx context.Context, m Maintenance) error {
 		ctx, cancel := c.WithTimeout(ctx)
 		resp, err := req.RequestWith(ctx, c.Broker(int(id)))
 		cancel()
-		if last = err; err != nil {
+		last = err
+		if err != nil {
 			continue
 		}
 		for _, r := range resp.Resources {

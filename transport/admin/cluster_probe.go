@@ -77,7 +77,8 @@ func (c *Client) probeBrokers(ctx context.Context, list brokerList, tags kmsg.Ta
 		wait.Go(func() {
 			req := kmsg.NewPtrDescribeClusterRequest()
 			req.UnknownTags = tags
-			if resps[i], errs[i] = req.RequestWith(ctx, c.Broker(int(b.NodeID))); errs[i] != nil {
+			resps[i], errs[i] = req.RequestWith(ctx, c.Broker(int(b.NodeID)))
+			if errs[i] != nil {
 				resps[i], errs[i] = req.RequestWith(ctx, c.Broker(int(b.NodeID))) // the connection may have been stale
 			}
 			if errs[i] == nil {

@@ -41,19 +41,22 @@ func (c *Client) Refusals(ctx context.Context, down ...int32) (out Refusals, _ e
 	var errs []error
 	for node, tags := range responses {
 		refusals, err := tagged.RefusalsResponse.Get(tags)
-		if errs = append(errs, err); refusals != nil {
+		errs = append(errs, err)
+		if refusals != nil {
 			for _, r := range *refusals {
 				out.Writes[r.Reason] = append(out.Writes[r.Reason], TopicPartition{r.Topic, r.Partition})
 			}
 		}
 		logins, err := tagged.BrokenLoginsResponse.Get(tags)
-		if errs = append(errs, err); logins != nil {
+		errs = append(errs, err)
+		if logins != nil {
 			for _, text := range *logins {
 				out.Logins = append(out.Logins, fmt.Sprintf("node %d: %s", node, text))
 			}
 		}
 		listeners, err := tagged.IgnoredGroupsResponse.Get(tags)
-		if errs = append(errs, err); listeners != nil {
+		errs = append(errs, err)
+		if listeners != nil {
 			for _, name := range *listeners {
 				out.IgnoredGroups = append(out.IgnoredGroups, fmt.Sprintf(
 					"node %d: listener %s reads no groups from tokens, so DENY rules of groups do not apply", node,

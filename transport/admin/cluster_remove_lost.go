@@ -36,7 +36,8 @@ func lostWith(ctx context.Context, c *Client, s Cluster, id int32) (lost int, _ 
 			continue
 		}
 		if eligible[at.Topic] == nil && len(p.Replicas) > 1 {
-			if eligible[at.Topic], err = eligibleLeaders(ctx, c, at.Topic); err != nil {
+			eligible[at.Topic], err = eligibleLeaders(ctx, c, at.Topic)
+			if err != nil {
 				return 0, err
 			}
 		}

@@ -70,7 +70,8 @@ func (c *Client) ListSetAside(ctx context.Context, topics []string, skip ...int3
 	results, errs := make([]tagged.SetAsideResult, len(brokers)), make([]error, len(brokers))
 	var wait sync.WaitGroup
 	for i, b := range brokers {
-		if errs[i] = errors.New("the node is fenced"); !b.IsFenced {
+		errs[i] = errors.New("the node is fenced")
+		if !b.IsFenced {
 			wait.Go(func() { results[i], errs[i] = c.askSetAside(ctx, b.NodeID, tagged.SetAsideQuery{}) })
 		}
 	}

@@ -139,7 +139,8 @@ func (c *Client) describeTiering(ctx context.Context, topic string, skip []int32
 	results, errs := make([]tagged.TieringResult, len(brokers)), make([]error, len(brokers))
 	var wait sync.WaitGroup
 	for i, b := range brokers {
-		if errs[i] = errors.New("the node is fenced"); !b.IsFenced {
+		errs[i] = errors.New("the node is fenced")
+		if !b.IsFenced {
 			wait.Go(func() { results[i], errs[i] = c.askTiering(ctx, b.NodeID, tagged.TieringQuery{Topic: topic}) })
 		}
 	}

@@ -61,7 +61,8 @@ func (c *Client) liveTopics(ctx context.Context, topics ...string) (kadm.TopicDe
 	c.warn("node %s does not respond: its replicas count as offline", display.List(gone))
 	for _, t := range meta.Topics {
 		for id, p := range t.Partitions {
-			if p.ISR = append([]int32{}, WithoutNodes(p.ISR, gone)...); slices.Contains(gone, p.Leader) {
+			p.ISR = append([]int32{}, WithoutNodes(p.ISR, gone)...)
+			if slices.Contains(gone, p.Leader) {
 				p.Leader, p.Err = -1, kerr.LeaderNotAvailable
 			}
 			t.Partitions[id] = p

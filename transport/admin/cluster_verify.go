@@ -129,7 +129,8 @@ func (v *replicaVerifier) plan(ctx context.Context, topics []string) (err error)
 	} else if hidden > 0 {
 		v.client.warn("skipping %s that this user may not describe", display.Count(hidden, "topic"))
 	}
-	if v.layout, err = v.client.ReadLayout(ctx, topics, &kmsg.ListPartitionReassignmentsResponse{}); err != nil {
+	v.layout, err = v.client.ReadLayout(ctx, topics, &kmsg.ListPartitionReassignmentsResponse{})
+	if err != nil {
 		return err
 	}
 	configs, err := v.client.Admin.DescribeTopicConfigs(ctx, v.layout.names()...)
@@ -226,7 +227,8 @@ func (v *replicaVerifier) conclude(ctx context.Context, found []ReplicaFinding) 
 		if err == nil && !assigned && f.Kind == verify.Unreadable {
 			f.Kind, f.Detail = verify.Skipped, "the replica was deleted or reassigned"
 		}
-		if v.report.Findings = append(v.report.Findings, f); f.Kind != verify.Skipped {
+		v.report.Findings = append(v.report.Findings, f)
+		if f.Kind != verify.Skipped {
 			v.report.Faults++
 		}
 	}
@@ -255,7 +257,8 @@ func (v *replicaVerifier) read(ctx context.Context, at TopicPartition, node int3
 		if errors.Is(err, kerr.CorruptMessage) {
 			return verify.Chunk{}, fmt.Errorf("%w at offset %d, reported by the broker", record.ErrCorrupt, f.offset)
 		}
-		if retries++; retries > verifyRetries || !outOfRange && !kerr.IsRetriable(err) {
+		retries++
+		if retries > verifyRetries || !outOfRange && !kerr.IsRetriable(err) {
 			chunk := verify.Chunk{Start: got.LogStartOffset, HighWatermark: got.HighWatermark}
 			chunk.Batches = got.RecordBatches
 			return chunk, err

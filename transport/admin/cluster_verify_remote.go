@@ -28,7 +28,8 @@ func (v *replicaVerifier) verifyRemote(ctx context.Context, at TopicPartition) *
 	if err != nil {
 		return finding(verify.Unreadable, err)
 	}
-	if f.offset, _, err = v.offsetAs(ctx, at, leader, logStartTimestamp, consumerReplicaID); err != nil {
+	f.offset, _, err = v.offsetAs(ctx, at, leader, logStartTimestamp, consumerReplicaID)
+	if err != nil {
 		return finding(verify.Unreadable, err)
 	}
 	for advanced := time.Now(); f.offset < end && ctx.Err() == nil; {
@@ -49,7 +50,8 @@ func (v *replicaVerifier) verifyRemote(ctx context.Context, at TopicPartition) *
 		case time.Since(advanced) > remotePatience:
 			return finding(verify.Unreadable, fmt.Errorf("no records within %v", remotePatience))
 		}
-		if v.report.Bytes += int64(len(got.RecordBatches)); v.progress != nil {
+		v.report.Bytes += int64(len(got.RecordBatches))
+		if v.progress != nil {
 			v.progress(VerifyProgress{v.report.Partitions, len(v.layout.Parts), v.report.Bytes, at, f.offset, end})
 		}
 	}

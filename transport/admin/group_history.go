@@ -44,7 +44,8 @@ func (c *Client) GroupHistory(ctx context.Context, group string, span time.Durat
 			points = make([]LagPoint, len(*lags))
 		}
 		for i, lag := range *lags {
-			if points[i].Time = now.Add(-ages[i]).Unix(); lag != nil {
+			points[i].Time = now.Add(-ages[i]).Unix()
+			if lag != nil {
 				points[i].Lag = lag
 			}
 		}

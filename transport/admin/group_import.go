@@ -119,7 +119,8 @@ func plainDigits(cell string) string {
 func offsetRow(row textfile.Row, header []string) (r CommittedOffset, err error) {
 	columns := header
 	if header == nil {
-		if columns = offsetColumns; len(row.Fields) == 3 {
+		columns = offsetColumns
+		if len(row.Fields) == 3 {
 			columns = columns[1:]
 		}
 	}

@@ -93,7 +93,8 @@ func summarizeShares(ctx context.Context, c *Client, names []string, byName map[
 func (s *GroupSummary) sum() {
 	s.Topics, s.Lag, s.Unknown, s.Beyond = map[string]int64{}, nil, 0, 0
 	for _, p := range s.positions {
-		if s.add(p.Topic, p.Lag); p.BeyondEnd() {
+		s.add(p.Topic, p.Lag)
+		if p.BeyondEnd() {
 			s.Beyond++
 		}
 	}

@@ -59,7 +59,8 @@ func (m *mover) checkStalls(ctx context.Context, l Layout) {
 		if was, ok := m.stalls[at]; ok && was.copied == now.copied {
 			now = was
 		}
-		if stalls[at] = now; time.Since(now.since) >= stallMax {
+		stalls[at] = now
+		if time.Since(now.since) >= stallMax {
 			one.fail(&m.failed, fmt.Errorf("not enough free disk space on node %s: the move resumes when there is, "+
 				"or 'troupe topic reassign --cancel' cancels it", display.List(full)), "")
 		}

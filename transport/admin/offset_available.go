@@ -82,7 +82,8 @@ func (l *offsetLister) list(ctx context.Context, timestamp int64, committed bool
 		req.IsolationLevel = 1
 	}
 	for name, t := range l.topics {
-		if out[name] = map[int32]kadm.ListedOffset{}; t.Err != nil {
+		out[name] = map[int32]kadm.ListedOffset{}
+		if t.Err != nil {
 			out[name][-1] = kadm.ListedOffset{Topic: name, Partition: -1, Err: t.Err}
 			continue
 		}

@@ -26,7 +26,8 @@ func (c *Client) TopicSizes(ctx context.Context, topics []string) (map[string]in
 	for name, t := range meta {
 		for _, p := range t.Partitions {
 			size := sizes.of(name, p.Partition, p.Leader)
-			if out[name] += size; size < 0 {
+			out[name] += size
+			if size < 0 {
 				delete(out, name)
 				break
 			}

@@ -54,7 +54,8 @@ func (all Elections) inspect(ctx context.Context, r *replicaReader) {
 		e.Result = "led by node " + display.Decimal(best.Node)
 		for j := range e.Candidates {
 			one := &e.Candidates[j]
-			if one.Chosen, one.LostFrom = one.Node == best.Node, &best.LogEnd; !one.Chosen && one.LogEnd >= 0 {
+			one.Chosen, one.LostFrom = one.Node == best.Node, &best.LogEnd
+			if !one.Chosen && one.LogEnd >= 0 {
 				one.LostFrom = r.divergence(ctx, at, best, *one)
 			}
 		}
@@ -111,7 +112,8 @@ func (r *replicaReader) divergence(ctx context.Context, at TopicPartition, leade
 		if d.EndOffset < 0 {
 			break
 		}
-		if f.offset = min(f.offset, d.EndOffset); d.Epoch >= f.lastEpoch {
+		f.offset = min(f.offset, d.EndOffset)
+		if d.Epoch >= f.lastEpoch {
 			break
 		}
 		f.lastEpoch = d.Epoch

@@ -38,7 +38,8 @@ func (c *Client) PlanPins(ctx context.Context, topics []string, partitions []int
 	for at, p := range l.Parts {
 		if pinned[at] != pin && (len(partitions) == 0 || slices.Contains(partitions, at.Partition)) {
 			m := Move{Topic: at.Topic, Partition: at.Partition, Replicas: p.Target, Target: p.Target}
-			if m.State, m.Reason, m.pinOnly = MovePlanned, "pin", true; !pin {
+			m.State, m.Reason, m.pinOnly = MovePlanned, "pin", true
+			if !pin {
 				m.Reason, m.pinning = "unpin", protocol.Unpin
 			}
 			out = append(out, m)

@@ -167,7 +167,8 @@ func (c *Client) checkLogDirs(
 		}
 		id := t.Replicas[i]
 		if dirs[id] == nil {
-			if dirs[id], err = c.Admin.DescribeBrokerLogDirs(ctx, id, nil); err != nil {
+			dirs[id], err = c.Admin.DescribeBrokerLogDirs(ctx, id, nil)
+			if err != nil {
 				return err
 			}
 		}

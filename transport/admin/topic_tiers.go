@@ -93,7 +93,8 @@ func (v *TopicDescription) measureRemote(sizes replicaSizes) {
 	for i := range v.Parts {
 		p := &v.Parts[i]
 		size := sizes.of(v.Topic, p.Partition, p.Leader)
-		if p.RemoteBytes = &size; size < 0 || sum < 0 {
+		p.RemoteBytes = &size
+		if size < 0 || sum < 0 {
 			sum = -1
 		} else {
 			sum += size

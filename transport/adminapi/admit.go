@@ -84,7 +84,8 @@ func (c *caller) authenticate(ctx context.Context) error {
 	user, grant := c.server.sessions.find(c.sessionID(), c.server.now())
 	var err error
 	if grant != nil {
-		if user.Token, err = grant.Token(ctx); err != nil {
+		user.Token, err = grant.Token(ctx)
+		if err != nil {
 			err = explainProvider(err)
 		}
 	}
@@ -104,7 +105,8 @@ func (c *caller) actAs(ctx context.Context, user credentials) (err error) {
 		return refuse(http.StatusUnauthorized, "authentication is required",
 			"sign in, or send a broker user's password (curl -u NAME) or a Bearer token")
 	}
-	if c.pooled, err = c.server.clients.acquire(ctx, clientKey{user, source.Address}); err != nil {
+	c.pooled, err = c.server.clients.acquire(ctx, clientKey{user, source.Address})
+	if err != nil {
 		return err
 	}
 	if !source.Local {

@@ -60,7 +60,8 @@ func listBrokerDisks(ctx context.Context, c *caller, in *struct {
 	Paging
 	ID int32 `path:"id" minimum:"0"`
 }) (out brokerDisks, err error) {
-	if out.Directories, err = c.BrokerLogDirs(ctx, in.ID); err != nil {
+	out.Directories, err = c.BrokerLogDirs(ctx, in.ID)
+	if err != nil {
 		return out, err
 	}
 	var replicas []storedReplica

@@ -130,7 +130,8 @@ func (p *clientPool) release(c *pooledClient) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c.requests--; c.requests == 0 && p.clients[c.key] != c {
+	c.requests--
+	if c.requests == 0 && p.clients[c.key] != c {
 		go c.client.Close()
 	}
 }
@@ -146,7 +147,8 @@ func (p *clientPool) removeLocked(c *pooledClient) {
 		return
 	}
 	delete(p.clients, c.key)
-	if c.idle.Stop(); c.requests == 0 {
+	c.idle.Stop()
+	if c.requests == 0 {
 		go c.client.Close()
 	}
 }

@@ -84,7 +84,8 @@ func getClusterMap(ctx context.Context, c *caller, in *struct {
 	Paging
 	Unsettled bool `query:"unsettled" doc:"Only topics with offline, under-replicated or moving partitions."`
 }) (out replicaMap, err error) {
-	if out.Cluster, err = c.MapCluster(ctx); err != nil {
+	out.Cluster, err = c.MapCluster(ctx)
+	if err != nil {
 		return out, err
 	}
 	topics := slices.DeleteFunc(out.Cluster.Topics, func(t admin.TopicMap) bool { return in.Unsettled && !t.Unsettled })
@@ -125,9 +126,12 @@ func rebalanceCluster(ctx context.Context, c *caller, in *struct {
 }) (out rebalancePlan, err error) {
 	if in.Body != nil {
 		out.Moves, err = c.RestoreRebalance(ctx, in.Body.Moves)
-	} else if out.Moves, err = c.PlanRebalanceByLoad(ctx); out.Moves != nil && err != nil {
-		c.warn(problem.Explain(err).Error()) // the other partitions still move
-		err = nil
+	} else {
+		out.Moves, err = c.PlanRebalanceByLoad(ctx)
+		if out.Moves != nil && err != nil {
+			c.warn(problem.Explain(err).Error()) // the other partitions still move
+			err = nil
+		}
 	}
 	if err == nil && !in.DryRun {
 		out.Moves, err = c.Reassign(ctx, out.Moves, admin.MoveLimits{AtOnce: admin.MovesAtOnce})

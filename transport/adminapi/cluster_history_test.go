@@ -20,7 +20,8 @@ func TestHistoryIsRecordedUnwatchedAndFollowsACLs(t *testing.T) {
 		cluster := troupetest.Start(t, troupetest.InMemory(), troupetest.Set("allow.everyone.if.no.acl.found", "true"),
 			troupetest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 		check := func(err error) {
-			if t.Helper(); err != nil {
+			t.Helper()
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

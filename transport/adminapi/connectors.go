@@ -44,7 +44,8 @@ func inWorker[I, O any](h func(context.Context, *caller, connectors.Worker, *I) 
 // redactTraces prepares the errors and warnings of tasks, which can quote records, for this user.
 func (c *caller) redactTraces(traces ...*string) {
 	for _, trace := range traces {
-		if *trace = secret.Masked(*trace); *trace != "" && c.hidesContents() {
+		*trace = secret.Masked(*trace)
+		if *trace != "" && c.hidesContents() {
 			*trace = "The message is hidden because it can quote record contents."
 		}
 	}
@@ -87,10 +88,12 @@ func getConnector(ctx context.Context, c *caller, w connectors.Worker, in *conne
 	for i := range s.Tasks {
 		c.redactTraces(&s.Tasks[i].Trace, &s.Tasks[i].Warning)
 	}
-	if out.Config, err = w.Config(ctx, in.Name); err != nil {
+	out.Config, err = w.Config(ctx, in.Name)
+	if err != nil {
 		c.warn("the configuration: " + err.Error())
 	}
-	if out.Topics, err = w.Topics(ctx, in.Name); err != nil {
+	out.Topics, err = w.Topics(ctx, in.Name)
+	if err != nil {
 		c.warn("the topics: " + err.Error())
 	}
 	out.Summary, out.Missing = connectors.Summarize(out.Config, s), c.missing()

@@ -136,7 +136,8 @@ func getGroupHistory(ctx context.Context, c *caller, in *groupPath) (out groupHi
 	if err := c.require(ctx, protocol.ACLDescribe, protocol.ACLGroup, in.Name); err != nil {
 		return out, err
 	}
-	if out.Points, err = c.GroupHistory(ctx, in.Name, time.Hour); err != nil {
+	out.Points, err = c.GroupHistory(ctx, in.Name, time.Hour)
+	if err != nil {
 		return out, err
 	}
 	if c.MayOnCluster(ctx, protocol.ACLDescribe) {

@@ -38,7 +38,8 @@ func TestProxiesAndPrefixes(t *testing.T) {
 				r.Header.Set(name, value)
 			}
 		}
-		if s.ServeHTTP(w, r); !strings.Contains(fmt.Sprint(w.Body), c.want) {
+		s.ServeHTTP(w, r)
+		if !strings.Contains(fmt.Sprint(w.Body), c.want) {
 			t.Errorf("%s with %s: got %s, want %s", c.path, c.headers, w.Body, c.want)
 		}
 	}

@@ -234,7 +234,8 @@ func TestRecordsNewestAfterCompaction(t *testing.T) {
 	}
 	f.want("POST /topics/t/records", input.String(), 200)
 	for deadline := time.Now().Add(time.Minute); len(f.keys("from=0:1800&limit=1000")) > 60; {
-		if time.Sleep(50 * time.Millisecond); time.Now().After(deadline) {
+		time.Sleep(50 * time.Millisecond)
+		if time.Now().After(deadline) {
 			t.Fatal("the topic was not compacted")
 		}
 		f.want("POST /topics/t/records", `{"key":"x","value":null}`, 200) // rolls the segment

@@ -118,7 +118,8 @@ func summarizeSubject(ctx context.Context, registry *sr.Client, name string) (s 
 	if !mayOnSubject(ctx, protocol.ACLRead, name) {
 		describe = describeVersions
 	}
-	if s.Subject, err = describe(ctx, registry, name); err != nil && len(s.Versions) > 0 {
+	s.Subject, err = describe(ctx, registry, name)
+	if err != nil && len(s.Versions) > 0 {
 		s.note("the latest schema", err)
 		s.Type, err = "", nil
 	} else if err != nil {
@@ -176,7 +177,8 @@ func getSubject(ctx context.Context, registry *sr.Client, in *struct {
 	Subject subjectName `path:"subject"`
 	Version int         `query:"version" minimum:"1" doc:"Default: the latest."`
 }) (out subjectDetail, err error) {
-	if out.Summary, err = summarizeSubject(ctx, registry, string(in.Subject)); err != nil {
+	out.Summary, err = summarizeSubject(ctx, registry, string(in.Subject))
+	if err != nil {
 		return out, err
 	}
 	versions := slices.Concat([]int{schemas.Latest}, out.Summary.Deleted, out.Summary.Versions)
@@ -185,7 +187,8 @@ func getSubject(ctx context.Context, registry *sr.Client, in *struct {
 		return out, nil
 	}
 	s, err := registry.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), string(in.Subject), out.Version)
-	if out.Summary.note(fmt.Sprint("version ", out.Version), err); err == nil {
+	out.Summary.note(fmt.Sprint("version ", out.Version), err)
+	if err == nil {
 		out.ID, out.Text = s.ID, &schemaText{s.Type.String(), schemas.Indented(s.Schema.Schema), s.References}
 	}
 	return out, nil
@@ -203,7 +206,8 @@ func diffSchemas(ctx context.Context, registry *sr.Client, in *struct {
 			return out, err
 		}
 		names[i] = schemas.Label(at)
-		if texts[i], err = schemas.DiffText(ctx, registry, at.Subject, names[i], s.Schema); err != nil {
+		texts[i], err = schemas.DiffText(ctx, registry, at.Subject, names[i], s.Schema)
+		if err != nil {
 			return out, err
 		}
 	}

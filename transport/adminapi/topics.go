@@ -97,7 +97,8 @@ func addTopicUsage(ctx context.Context, c *caller, rows []*topicRow) {
 		if err != nil && len(lags[r.Topic]) == 0 {
 			continue // its groups may be among those that could not be read
 		}
-		if r.Groups = new(int64(len(lags[r.Topic]))); *r.Groups > 0 && r.Leaderless == 0 {
+		r.Groups = new(int64(len(lags[r.Topic])))
+		if *r.Groups > 0 && r.Leaderless == 0 {
 			r.Lag = new(slices.Max(lags[r.Topic]))
 		}
 	}
@@ -125,7 +126,8 @@ func describeTopic(ctx context.Context, c *caller, in *topicName) (topicDetails,
 	}
 	out := topicDetails{found[0], new(int64), c.missing()}
 	for _, p := range out.Parts {
-		if *out.Offsets += p.End - p.Start; p.Start < 0 || p.End < 0 {
+		*out.Offsets += p.End - p.Start
+		if p.Start < 0 || p.End < 0 {
 			out.Offsets = nil
 			break
 		}

@@ -105,7 +105,8 @@ func TestTheCacheIsBounded(t *testing.T) {
 	for i := range loginsMax + 10 {
 		c.add(login{user: strconv.Itoa(i)}, now)
 	}
-	if c.add(login{}, now); len(c.expires) != loginsMax || c.has(login{}, now.Add(loginLifetime)) {
+	c.add(login{}, now)
+	if len(c.expires) != loginsMax || c.has(login{}, now.Add(loginLifetime)) {
 		t.Errorf("%d logins, or one has not expired", len(c.expires))
 	}
 }

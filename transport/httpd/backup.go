@@ -46,7 +46,8 @@ func restoreMetrics(out chan<- prometheus.Metric, restores []backup.Progress) {
 	}
 	var remaining, problems float64
 	for _, p := range restores {
-		if remaining += float64(p.RemainingBytes); p.Problem != "" {
+		remaining += float64(p.RemainingBytes)
+		if p.Problem != "" {
 			problems++
 		}
 	}

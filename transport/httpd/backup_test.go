@@ -20,7 +20,8 @@ func TestBackupMetricsNeedABackupOrARestore(t *testing.T) {
 	} {
 		out := make(chan prometheus.Metric, 100)
 		backupMetrics(out, c.status)
-		if restoreMetrics(out, c.restores); len(out) != c.series {
+		restoreMetrics(out, c.restores)
+		if len(out) != c.series {
 			t.Errorf("%+v: %d series", c, len(out))
 		}
 	}

@@ -16,7 +16,8 @@ func TestRemoteMetricsNeedAStoreOrAProblem(t *testing.T) {
 		kinds + 10: {Configured: true, Requests: map[string]int64{"put": 1}},
 	} {
 		out := make(chan prometheus.Metric, 100)
-		if remoteMetrics(out, s); len(out) != series {
+		remoteMetrics(out, s)
+		if len(out) != series {
 			t.Errorf("%+v: %d series, want %d", s, len(out), series)
 		}
 	}

@@ -36,7 +36,8 @@ func TestABusyPartitionRejectsNoBatch(t *testing.T) {
 			}
 		}
 		queued := w.memory.InUse()
-		if w.run(); p.log.EndOffset() != int64(load.connections*load.requests) {
+		w.run()
+		if p.log.EndOffset() != int64(load.connections*load.requests) {
 			t.Errorf("%s: %d of %d batches were appended", name, p.log.EndOffset(), load.connections*load.requests)
 		}
 		if queued == 0 || w.memory.InUse() != 0 {
@@ -53,7 +54,8 @@ func TestARejectedBatchWithoutAcksClosesTheConnection(t *testing.T) {
 		w := newWorld(t)
 		reject(w, w.topic("events", 1)[0])
 		c := w.connect()
-		if c.send(9, produceRequest(0, "events", batch(1))); c.err == nil {
+		c.send(9, produceRequest(0, "events", batch(1)))
+		if c.err == nil {
 			t.Errorf("%s: the client was not told", name)
 		}
 	}

@@ -116,7 +116,8 @@ func TestARequestWithoutAcksDoesNotTimeOut(t *testing.T) {
 	c := w.connect()
 	c.send(9, produceRequest(0, "events", batch(1)))
 	w.advance(5 * time.Minute)
-	if c.send(9, produceRequest(0, "events", batch(1))); c.err != nil || len(p.got) != 2 {
+	c.send(9, produceRequest(0, "events", batch(1)))
+	if c.err != nil || len(p.got) != 2 {
 		t.Errorf("the partition got %d batches, and the connection ended with: %v", len(p.got), c.err)
 	}
 }

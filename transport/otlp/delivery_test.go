@@ -41,7 +41,8 @@ func TestRetries(t *testing.T) {
 			e := Start(Config{Endpoint: "http://127.0.0.1:1", Headers: "key=a", Logger: logger})
 			e.web.Transport = collector(func(r *http.Request) (*http.Response, error) {
 				status := row.statuses[len(times)%len(row.statuses)]
-				if times = append(times, time.Now()); status == 0 || r.Header.Get("Key") != "a" {
+				times = append(times, time.Now())
+				if status == 0 || r.Header.Get("Key") != "a" {
 					return nil, io.EOF
 				}
 				body := io.NopCloser(strings.NewReader(row.body))

@@ -12,7 +12,8 @@ func ListenForApplications(sys *actors.System, c Config) (_ *Links, err error) {
 	l := &Links{sys: sys}
 	l.routes.Store(&routes{})
 	h := &hub{Config: &c, links: l, sessions: map[string]*guest{}, lines: map[End]*logLine{}}
-	if l.hub, err = sys.Spawn(actors.Spec{New: func() actors.Actor { return h }}); err != nil {
+	l.hub, err = sys.Spawn(actors.Spec{New: func() actors.Actor { return h }})
+	if err != nil {
 		return nil, err
 	}
 	l.listener, err = c.Net.Listen(c.Address, func(conn env.Conn) { sys.Send(l.hub, &opened{conn: conn}) })

@@ -33,7 +33,8 @@ func TestSeekFollowsAllAddressesOfAName(t *testing.T) {
 	a.links.Seek("n1:9")
 	for others, addresses := range [][]string{nil, {"n1:9", "n2:9"}, {"n1:9", "n3:9"}} {
 		service.addresses = addresses
-		if w.RunFor(2 * lookupPauseMax); a.lanesUp() != others*int(lanes) {
+		w.RunFor(2 * lookupPauseMax)
+		if a.lanesUp() != others*int(lanes) {
 			t.Errorf("with %v: %d lanes are up", addresses, a.lanesUp())
 		}
 	}

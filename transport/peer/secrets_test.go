@@ -25,7 +25,8 @@ func TestOnlyConfiguredSecretsAreAccepted(t *testing.T) {
 			}
 		})
 		a.links.Connect(2, "n2:9")
-		if w.RunFor(time.Second); a.lanesUp() > 0 != c.want {
+		w.RunFor(time.Second)
+		if a.lanesUp() > 0 != c.want {
 			t.Errorf("%+v: %+v", c, a.changes)
 		}
 	}

@@ -73,7 +73,8 @@ func (a *accumulator) topic(name string) *topicChunks {
 func (a *accumulator) add(m *Produce, sender *actor.PID, size int) {
 	t, partition := a.topic(m.Topic), m.partition()
 	if partition == protocol.AnyPartition && t.found.Partitions > 0 {
-		if partition = t.sticky; m.Key != nil {
+		partition = t.sticky
+		if m.Key != nil {
 			partition = client.PartitionOf(m.Key, t.found.Partitions)
 		}
 	}
@@ -86,7 +87,8 @@ func (a *accumulator) add(m *Produce, sender *actor.PID, size int) {
 	}
 	c.order.Records = append(c.order.Records, m.record(c.now))
 	c.origins = append(c.origins, origin{m, sender})
-	if c.bytes += size; len(c.origins) == chunkRecords {
+	c.bytes += size
+	if len(c.origins) == chunkRecords {
 		delete(t.open, partition)
 		t.sticky = client.AvailablePartition(a.cluster.Routes(), t.found, (t.sticky+1)%max(1, t.found.Partitions))
 	}

@@ -49,7 +49,8 @@ func measure(b *testing.B, c *Client, start benchClient) {
 		if err != nil && !b.Failed() {
 			b.Error(err)
 		}
-		if results++; results == b.N {
+		results++
+		if results == b.N {
 			close(finished)
 		} else if results%step == 0 {
 			<-slots

@@ -185,10 +185,12 @@ func (p *producer) complete(r request, reply any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.buffered -= r.size()
-	if p.inFlight--; p.inFlight == 0 && p.buffered > 0 {
+	p.inFlight--
+	if p.inFlight == 0 && p.buffered > 0 {
 		p.timer.Reset(0)
 	}
-	if p.results = append(p.results, result{r, reply}); len(p.results) == 1 {
+	p.results = append(p.results, result{r, reply})
+	if len(p.results) == 1 {
 		p.Mailbox.PostUserMessage(resultsReady{})
 	}
 	p.changed.Broadcast()

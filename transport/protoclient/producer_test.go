@@ -141,10 +141,12 @@ func TestTransactionsCopyOnceDespiteAnAbortAndAPanic(t *testing.T) {
 		producer, calls := must(f.client.NewProducer(ProducerConfig{TransactionalID: "t"})), 0
 		copier := f.subscribe(group, func(ctx actor.Context, b *Batch) {
 			txn := &Transaction{[]*Produce{{Topic: "out", Value: b.Records[0].Value}}, []*Batch{b}}
-			if calls++; calls == 2 {
+			calls++
+			if calls == 2 {
 				txn.Produce = append(txn.Produce, &Produce{Topic: "missing"})
 			}
-			if ctx.Request(producer, txn); calls == 1 {
+			ctx.Request(producer, txn)
+			if calls == 1 {
 				panic("after sending")
 			}
 		})
@@ -178,7 +180,8 @@ func TestALaterTransactionDoesNotSkipTheInputOfARejectedOne(t *testing.T) {
 		producer, calls := must(f.client.NewProducer(ProducerConfig{TransactionalID: "t"})), 0
 		f.subscribe(group, func(ctx actor.Context, b *Batch) {
 			txn := &Transaction{[]*Produce{{Topic: "out", Value: b.Records[0].Value}}, []*Batch{b}}
-			if calls++; calls == 2 {
+			calls++
+			if calls == 2 {
 				txn.Produce[0].Topic = ""
 			}
 			ctx.Request(producer, txn)

@@ -119,7 +119,8 @@ func (s *subscription) start(ctx actor.Context) {
 	})
 	spec.Messages = math.MaxInt // credit bounds the acknowledgements, and a huge Credit would overflow the default
 	var err error
-	if s.consumer, err = system.Spawn(spec); err != nil {
+	s.consumer, err = system.Spawn(spec)
+	if err != nil {
 		s.end(ctx, err)
 	}
 }
@@ -152,7 +153,8 @@ func (s *subscription) enqueue(ctx actor.Context, m *protocol.Delivered) {
 	for rest := m.Records; len(rest) > 0; {
 		n := min(len(rest), cmp.Or(s.config.BatchRecords, len(rest)))
 		d := &delivery{Delivered: *m, client: s.client, subscription: ctx.Self()}
-		if d.Records, d.From, rest = rest[:n], rest[0].Offset, rest[n:]; len(rest) > 0 {
+		d.Records, d.From, rest = rest[:n], rest[0].Offset, rest[n:]
+		if len(rest) > 0 {
 			d.Next = rest[0].Offset
 		}
 		w.deliveries, s.queue = append(w.deliveries, d), append(s.queue, d)
@@ -162,7 +164,8 @@ func (s *subscription) enqueue(ctx actor.Context, m *protocol.Delivered) {
 func (s *subscription) sendNext(ctx actor.Context) {
 	for s.current == nil && len(s.queue) > 0 && !s.draining && !s.stopping.Load() {
 		d := s.queue[0]
-		if s.queue[0], s.queue = nil, s.queue[1:]; !d.dropped && d.state.Load() == unacknowledged {
+		s.queue[0], s.queue = nil, s.queue[1:]
+		if !d.dropped && d.state.Load() == unacknowledged {
 			d.sent, s.current = time.Now(), d.batch()
 			ctx.Request(s.subscriber, s.current)
 		}

@@ -31,7 +31,8 @@ func TestARestartedSubscriberResumesInOrder(t *testing.T) {
 		f.fill("abcde")
 		calls := 0
 		f.expect(f.subscribe(group, func(_ actor.Context, b *Batch) {
-			if calls++; calls == 3 {
+			calls++
+			if calls == 3 {
 				panic("at c, while b is unacknowledged")
 			} else if calls != 2 {
 				b.Ack()

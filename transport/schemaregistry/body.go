@@ -64,7 +64,8 @@ func (r *request) decodeSchema() (state.Command, *state.Error) {
 		c.Content.RuleSet = rules
 	}
 	if !isEmpty(metadata) || c.ID != nil && metadata.Kind() == '{' {
-		if c.Content.Metadata, err = r.decodeMetadata(metadata, "metadata"); err != nil {
+		c.Content.Metadata, err = r.decodeMetadata(metadata, "metadata")
+		if err != nil {
 			return c, err
 		}
 	}

@@ -59,7 +59,8 @@ func (r *request) noHolder() *state.Error {
 // snapshotHolder returns a readable holder from the node's snapshot, or nil. A holder of another subject than the
 // requested one is a miss: a newer state may find that subject, with a different schema, in another context.
 func (r *request) snapshotHolder() *state.Version {
-	if r.state, _ = r.handler.Store.Snapshot().(*state.State); r.state == nil ||
+	r.state, _ = r.handler.Store.Snapshot().(*state.State)
+	if r.state == nil ||
 		r.query.is("fetchMaxId") || r.query.is("includeSubjects") {
 		return nil
 	}

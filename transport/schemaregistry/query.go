@@ -30,7 +30,8 @@ type query struct{ url.Values }
 // parseQuery warns of what it does not know, which Confluent's registry ignores.
 func (r *request) parseQuery() *state.Error {
 	var err error
-	if r.query.Values, err = url.ParseQuery(strings.ReplaceAll(r.http.URL.RawQuery, ";", "%3B")); err != nil {
+	r.query.Values, err = url.ParseQuery(strings.ReplaceAll(r.http.URL.RawQuery, ";", "%3B"))
+	if err != nil {
 		return fail(http.StatusBadRequest, "Invalid query: %v", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.query.Values)) {

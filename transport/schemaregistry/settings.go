@@ -87,7 +87,8 @@ func (r *request) decodeConfig() (c state.Command, err *state.Error) {
 		"defaultRuleSet": &defaultRules, "overrideRuleSet": &overrideRules,
 		"aliasForDeks": &aliasForDeks, "validateRules": &validateRules,
 	})
-	if config.Level = cmp.Or(config.Level, level); err == nil && level != "" && level != config.Level {
+	config.Level = cmp.Or(config.Level, level)
+	if err == nil && level != "" && level != config.Level {
 		err = fail(http.StatusUnprocessableEntity, "The fields %q and %q differ", levelInRequest, levelInConfig)
 	}
 	if i := slices.Index(c.Unset, levelInRequest); i >= 0 {
@@ -148,7 +149,8 @@ func setMode(r *request) any {
 		return orError(struct{}{}, r.write(c).Error)
 	}
 	// An import chooses IDs, which all subjects of the context share.
-	if c.Mode = strings.ToUpper(c.Mode); c.Mode == "IMPORT" {
+	c.Mode = strings.ToUpper(c.Mode)
+	if c.Mode == "IMPORT" {
 		if err := r.authorize(protocol.ACLAlterConfigs, ""); err != nil {
 			return err
 		}

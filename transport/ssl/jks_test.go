@@ -73,7 +73,8 @@ func TestCorruptJKSIsRejectedWithoutLargeAllocations(t *testing.T) {
 			t.Errorf("accepted when truncated to %d bytes", i)
 		}
 	}
-	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 1<<28 {
+	runtime.ReadMemStats(&after)
+	if after.TotalAlloc-before.TotalAlloc > 1<<28 {
 		t.Errorf("allocated %d bytes", after.TotalAlloc-before.TotalAlloc)
 	}
 }

@@ -82,7 +82,8 @@ func (s Settings) assemble(name string, e keyEntry) (c tls.Certificate, err erro
 			"import it with keytool -importcert")
 	}
 	c = tls.Certificate{PrivateKey: e.key, Certificate: e.chain}
-	if c.Leaf, err = x509.ParseCertificate(e.chain[0]); err != nil {
+	c.Leaf, err = x509.ParseCertificate(e.chain[0])
+	if err != nil {
 		return c, s.unparsed(name, err)
 	}
 	if !belongs(e.key, c.Leaf) {

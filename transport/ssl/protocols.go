@@ -29,8 +29,11 @@ func (r *reader) speak(c *tls.Config) error {
 	for _, name := range list(r.value(protocolsKey)) {
 		if v, ok := versions[name]; ok {
 			enabled = append(enabled, v)
-		} else if old = append(old, name); !slices.Contains(oldVersions, name) {
-			return r.invalid(protocolsKey, fmt.Sprintf("%q is not supported", name), "use TLSv1.2 or TLSv1.3")
+		} else {
+			old = append(old, name)
+			if !slices.Contains(oldVersions, name) {
+				return r.invalid(protocolsKey, fmt.Sprintf("%q is not supported", name), "use TLSv1.2 or TLSv1.3")
+			}
 		}
 	}
 	switch {

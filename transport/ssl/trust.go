@@ -59,7 +59,8 @@ func (r *reader) pool(name string, trusted [][]byte) (*x509.CertPool, error) {
 			Algorithm, Signature asn1.RawValue
 		}
 		_, corrupt := asn1.Unmarshal(der, &outline)
-		if skipped++; corrupt != nil || skipped == len(trusted) {
+		skipped++
+		if corrupt != nil || skipped == len(trusted) {
 			return nil, r.unparsed(name, err)
 		}
 		subject := Name(&x509.Certificate{RawSubject: outline.Body.Subject.FullBytes})

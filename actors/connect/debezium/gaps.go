@@ -106,7 +106,8 @@ func BeyondDouble(text string) string {
 	digits := 0
 	for _, c := range text {
 		if c >= '1' && c <= '9' || c == '0' && digits > 0 {
-			if digits++; digits > exactDigits && c != '0' {
+			digits++
+			if digits > exactDigits && c != '0' {
 				return "decimal.handling.mode=double rounds values of more than 15 digits"
 			}
 		}

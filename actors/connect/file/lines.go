@@ -14,8 +14,11 @@ func (t *tail) cutLine() (line []byte, ok bool, err error) {
 	if t.raw {
 		line, _, ok = bytes.Cut(t.rest, []byte{'\n'})
 		size = len(line) + 1
-	} else if err = t.detect(); t.detected {
-		line, size, ok = t.split.Cut(t.rest)
+	} else {
+		err = t.detect()
+		if t.detected {
+			line, size, ok = t.split.Cut(t.rest)
+		}
 	}
 	if ok {
 		t.at, t.rest = t.at+int64(size), t.rest[size:]
@@ -36,7 +39,8 @@ func (t *tail) detect() error {
 	if !final || int64(len(t.rest)) <= skip {
 		return nil
 	}
-	if t.at, t.rest = t.at+skip, t.rest[skip:]; t.at > 0 {
+	t.at, t.rest = t.at+skip, t.rest[skip:]
+	if t.at > 0 {
 		previous := make([]byte, width)
 		if _, err := t.file.ReadAt(previous, t.at-width); err != nil && err != io.EOF {
 			return err

@@ -44,7 +44,8 @@ func TestTailingAndRestartingAtEveryByte(t *testing.T) {
 			s, got := sourceOf(t, ""), ""
 			for i := range len(content) {
 				appendTo(t, s.tail.path, content[i:i+1])
-				if got += drain(s); restart {
+				got += drain(s)
+				if restart {
 					if found, err := s.tail.resume(s.tail.at, s.tail.head.sum(s.tail.at)); !found {
 						t.Fatal(i, err)
 					}

@@ -90,7 +90,8 @@ func (b *buffer) add(row *connect.Struct, size int64, key *rowKey) (_ *file, err
 	if key != nil {
 		f.keys = append(f.keys, *key)
 	}
-	if f.rows = append(f.rows, row); f.out != nil {
+	f.rows = append(f.rows, row)
+	if f.out != nil {
 		f.unsized += size + 64
 		return f, b.encode(f)
 	}
@@ -110,7 +111,8 @@ func (b *buffer) resize(f *file, bytes int64) {
 func (b *buffer) encode(f *file) (err error) {
 	if f.out == nil {
 		like := format.File{SpecID: b.layout.SpecID, Partition: f.partition}
-		if f.out, err = table.NewOutput(b.layout.Row, like); err != nil {
+		f.out, err = table.NewOutput(b.layout.Row, like)
+		if err != nil {
 			return err
 		}
 		b.encoders, f.unsized = b.encoders+1, sizeEvery
@@ -121,10 +123,12 @@ func (b *buffer) encode(f *file) (err error) {
 		}
 	}
 	clear(f.rows)
-	if f.rows = f.rows[:0]; f.unsized >= sizeEvery {
+	f.rows = f.rows[:0]
+	if f.unsized >= sizeEvery {
 		size := f.out.Size()
 		b.resize(f, size+min(encoderCost, 2*size))
-		if f.unsized = 0; size >= b.target && !slices.Contains(b.full, f) {
+		f.unsized = 0
+		if size >= b.target && !slices.Contains(b.full, f) {
 			b.full = append(b.full, f)
 		}
 	}

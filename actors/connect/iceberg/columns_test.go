@@ -204,7 +204,8 @@ func TestARegistryOutageMakesNoDeadLetters(t *testing.T) {
 	d, err := w.start()
 	w.check(err)
 	for range 2 { // before and after the table exists
-		if w.down = true; !errors.Is(d.sync(), connect.ErrRetriable) {
+		w.down = true
+		if !errors.Is(d.sync(), connect.ErrRetriable) {
 			t.Fatal("the outage is not a retriable error")
 		}
 		w.down = false
@@ -228,7 +229,8 @@ func TestPartitioning(t *testing.T) {
 		got = append(got, f.PartitionKey())
 	}
 	// The specification gives 2017239379 as the hash of 34.
-	if slices.Sort(got); !slices.Equal(got, []string{"1/-2/", `2/239379/"äöü"/-1/`}) {
+	slices.Sort(got)
+	if !slices.Equal(got, []string{"1/-2/", `2/239379/"äöü"/-1/`}) {
 		t.Errorf("partitions: %q", got)
 	}
 	w.config[partitionBy] = "day(nmae)"

@@ -109,7 +109,8 @@ func (w *writer) commit(ctx context.Context) (err error) {
 // plan returns the commit of a batch to the latest version of the table.
 func (w *writer) plan(ctx context.Context, b *sealed) (_ *table.Edit, err error) {
 	e := &table.Edit{Removed: map[string]bool{}}
-	if e.Checkpoint, err = w.table.Checkpoint.Admit(b.Batch, now()); err != nil {
+	e.Checkpoint, err = w.table.Checkpoint.Admit(b.Batch, now())
+	if err != nil {
 		return nil, err
 	}
 	if b.DeadLetters != nil { // they replace those of the checkpoint
@@ -175,7 +176,8 @@ func (w *writer) maintain(ctx context.Context) {
 	failures = slices.DeleteFunc(failures, func(err error) bool {
 		return err == nil || errors.Is(err, rules.ErrFenced)
 	})
-	if w.maintenanceError = nil; len(failures) > 0 && ctx.Err() == nil {
+	w.maintenanceError = nil
+	if len(failures) > 0 && ctx.Err() == nil {
 		w.maintenanceError = failures[0]
 		if errors.Is(failures[0], connect.ErrRetriable) {
 			w.task.Log.Warn("table maintenance failed; it is retried", "table", w.name.String(), "err", failures[0])

@@ -47,7 +47,8 @@ func (w *writer) openDeadLetters(ctx context.Context, create bool) error {
 		return &StopError{"the dead-letter table " + name.String() + " has lost columns or was partitioned", "drop it"}
 	}
 	rows := newBuffer(w, t, w.table)
-	if rows.layout, err = t.Layout(); err == nil {
+	rows.layout, err = t.Layout()
+	if err == nil {
 		w.dead = deadLetters{t, rows, columns.Project(row, rows.layout.Fields, rows.layout.Row)}
 	}
 	return err
@@ -154,7 +155,8 @@ func (d *deadLetters) add(ctx context.Context, e *table.Edit, pending rules.Dead
 	if err != nil || len(repeated) == len(places) {
 		return err
 	}
-	if e.Added = append(e.Added, f); repeated == nil {
+	e.Added = append(e.Added, f)
+	if repeated == nil {
 		return nil
 	}
 	return t.Delete(e, f.File, repeated)

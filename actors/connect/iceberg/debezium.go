@@ -125,11 +125,15 @@ func (u *upserts) hold(row *connect.Struct, r *columns.Row, key rowKey) (bool, e
 			row.Values[i] = before.row.Values[i]
 			return !slices.Contains(before.missing, i)
 		})
-		if in.from = before.from; len(in.missing) == 0 {
+		in.from = before.from
+		if len(in.missing) == 0 {
 			return false, nil
 		}
-	} else if in.from = earlier; earlier.file == nil && (changed || u.truncated) {
-		return false, unfit(in.failure())
+	} else {
+		in.from = earlier
+		if earlier.file == nil && (changed || u.truncated) {
+			return false, unfit(in.failure())
+		}
 	}
 	if u.incomplete == nil {
 		u.incomplete = map[keyHash]*incomplete{}
@@ -226,7 +230,8 @@ func (u *upserts) giveUp(ctx context.Context, in *incomplete, why error) error {
 		return err
 	}
 	delete(u.incomplete, in.key.hash)
-	if delete(u.changes, in.key.hash); in.from.file != nil {
+	delete(u.changes, in.key.hash)
+	if in.from.file != nil {
 		f := in.from.file
 		f.deleted = slices.DeleteFunc(f.deleted, func(position int64) bool { return position == in.from.position })
 		u.changes[in.key.hash] = in.from

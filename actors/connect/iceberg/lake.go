@@ -71,7 +71,8 @@ func NewLake(c LakeConfig) (_ *Lake, err error) {
 		namespace: s.Text("iceberg.namespace"), external: s.Text(restURL) != "", files: catalog.NewFiles(c.Store),
 		restore: c.Restore,
 	}
-	if l.registry, err = registryOf(s, c.Registry); err != nil {
+	l.registry, err = registryOf(s, c.Registry)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", registryURL, err)
 	} else if l.registry != nil {
 		l.schemas = codec.New(l.registry)
@@ -96,7 +97,8 @@ func NewLake(c LakeConfig) (_ *Lake, err error) {
 
 // Close cancels the requests in flight.
 func (l *Lake) Close() {
-	if l.files.Close(); l.signing != nil {
+	l.files.Close()
+	if l.signing != nil {
 		l.signing.Close()
 	}
 }

@@ -152,7 +152,8 @@ func TestAPausedWriterDoesNotDeliverOldDeadLetters(t *testing.T) {
 	reject()
 	paused.faults = []string{"none", "overtaken"} // the commit to the dead-letter table
 	w.sync()
-	if slices.Sort(want); len(want) != 22 {
+	slices.Sort(want)
+	if len(want) != 22 {
 		t.Fatal("the writer was not overtaken")
 	}
 	w.expectDeadAt(want...)

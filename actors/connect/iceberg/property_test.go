@@ -35,7 +35,8 @@ func (c *faultyCatalog) Commit(ctx context.Context, name catalog.Name, base cata
 		return commit()
 	}
 	fault := c.faults[0]
-	switch c.faults = c.faults[1:]; fault {
+	c.faults = c.faults[1:]
+	switch fault {
 	case "none":
 		return commit()
 	case "overtaken":
@@ -117,8 +118,11 @@ func (s *scenario) want(next func(partition int32) int64) (rows, dead []string) 
 			}
 			if key := text(r.Key.Value); !s.upsert {
 				latest[place] = place + " " + n
-			} else if delete(latest, key); n != "null" {
-				latest[key] = place + " " + n
+			} else {
+				delete(latest, key)
+				if n != "null" {
+					latest[key] = place + " " + n
+				}
 			}
 		}
 	}

@@ -159,7 +159,8 @@ func (s *TableSink) Close(_ context.Context, partitions []connect.Partition) err
 		if at := w.partitions[p.Partition]; at.read.Next != at.committed && s.failed == nil {
 			s.failed = fmt.Errorf("partitions were lost before their commit: %w", connect.ErrRedeliver)
 		}
-		if delete(w.partitions, p.Partition); len(w.partitions) == 0 {
+		delete(w.partitions, p.Partition)
+		if len(w.partitions) == 0 {
 			w.discard()
 			delete(s.writers, p.Topic)
 		}

@@ -87,7 +87,8 @@ func (u *upserts) noteFlush() {
 
 // noteGap is told of a record that does not have the next offset.
 func (u *upserts) noteGap(r *columns.Row) {
-	if u.checkBehind(); r.Timestamp <= u.behindUntil && len(u.table.Data) > 0 {
+	u.checkBehind()
+	if r.Timestamp <= u.behindUntil && len(u.table.Data) > 0 {
 		u.warn("the table was behind for longer than delete.retention.ms, so it may have rows whose tombstones were " +
 			"compacted away: " + startOver)
 	}
@@ -122,7 +123,8 @@ func (u *upserts) add(ctx context.Context, v value, r *columns.Row) (err error) 
 		}
 	}
 	key := rowKey{timestamp: r.Timestamp, partition: r.Partition}
-	if key.hash, err = u.hash(ctx, r.Key); err != nil {
+	key.hash, err = u.hash(ctx, r.Key)
+	if err != nil {
 		return err
 	}
 	earlier, changed := u.changes[key.hash]
@@ -143,7 +145,8 @@ func (u *upserts) add(ctx context.Context, v value, r *columns.Row) (err error) 
 	if !held {
 		delete(u.incomplete, key.hash)
 	}
-	if u.changes[key.hash] = latest; earlier.file != nil {
+	u.changes[key.hash] = latest
+	if earlier.file != nil {
 		earlier.file.deleted = append(earlier.file.deleted, earlier.position)
 	}
 	return nil

@@ -87,7 +87,8 @@ func (v *values) raw(source *connect.Record) *columns.Row {
 	if v.original == nil || v.transformed {
 		r.Value = v.bytes(source.Value)
 	}
-	if row.Original = r.Value; v.original != nil {
+	row.Original = r.Value
+	if v.original != nil {
 		row.Original = v.original(*source)
 	}
 	if !v.transformed && source.Value.Value != nil { // decoding and encoding it again could change it

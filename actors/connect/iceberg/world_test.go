@@ -78,7 +78,8 @@ func newWorld(t failer, partitions int, settings ...string) *world {
 }
 
 func (w *world) check(err error) {
-	if w.t.Helper(); err != nil {
+	w.t.Helper()
+	if err != nil {
 		w.t.Fatalf("%v", err)
 	}
 }
@@ -309,7 +310,8 @@ func describe(fields []format.Field) string {
 		if strings.HasPrefix(f.Name, columns.ReservedPrefix) && f.ID <= 8 {
 			continue
 		}
-		if parts = append(parts, f.Name+":"+f.Type.String()); f.Type.Kind.IsNested() {
+		parts = append(parts, f.Name+":"+f.Type.String())
+		if f.Type.Kind.IsNested() {
 			parts[len(parts)-1] += "<" + describe(f.Type.Fields) + ">"
 		}
 	}

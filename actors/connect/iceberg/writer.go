@@ -77,7 +77,8 @@ func (w *writer) open(ctx context.Context, partitions []int32, starts map[connec
 	if err != nil {
 		return err
 	}
-	if w.starts, err = w.task.Topics.Offsets(ctx, w.topic); err != nil {
+	w.starts, err = w.task.Topics.Offsets(ctx, w.topic)
+	if err != nil {
 		return err
 	}
 	i := slices.IndexFunc(w.starts, func(r connect.OffsetRange) bool { return r.Start < 0 })
@@ -89,7 +90,8 @@ func (w *writer) open(ctx context.Context, partitions []int32, starts map[connec
 		if int(partition) < len(w.starts) {
 			log = w.starts[partition]
 		}
-		if starts[connect.Partition{Topic: w.topic, Partition: partition}], err = w.begin(partition, log); err != nil {
+		starts[connect.Partition{Topic: w.topic, Partition: partition}], err = w.begin(partition, log)
+		if err != nil {
 			return err
 		}
 	}
@@ -376,7 +378,8 @@ func (w *writer) status() (protocol.TableStatus, map[int32]int64) {
 	}
 	if d := w.dead.table; d != nil {
 		s.DeadLetters, _ = d.Usage()
-		if s.DeadLetterLocation = d.Location; s.External {
+		s.DeadLetterLocation = d.Location
+		if s.External {
 			s.DeadLetterLocation = d.File
 		}
 	}

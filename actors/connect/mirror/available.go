@@ -72,7 +72,8 @@ func listOffsets(ctx context.Context, c cluster, partitions map[connect.Partitio
 	out = map[connect.Partition]int64{}
 	for _, shard := range c.raw.RequestSharded(ctx, req) {
 		resp, _ := shard.Resp.(*kmsg.ListOffsetsResponse)
-		if err = cmp.Or(err, shard.Err); resp == nil {
+		err = cmp.Or(err, shard.Err)
+		if resp == nil {
 			continue
 		}
 		for _, t := range resp.Topics {

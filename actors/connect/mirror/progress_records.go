@@ -104,7 +104,8 @@ func (s *session) partitionProgress(ctx context.Context, at map[connect.Partitio
 			why := cmp.Or(offline, error(kerr.LeaderNotAvailable))
 			out.Items = append(out.Items, partitionItem(p, link.Failed, "listing offsets on the source: "+why.Error()))
 		}
-		if one.Next, one.Lost, one.Anew = next.offset+1, next.lost, next.anew; s.keeps() && state.Follows {
+		one.Next, one.Lost, one.Anew = next.offset+1, next.lost, next.anew
+		if s.keeps() && state.Follows {
 			one.Synced = synced
 		}
 		if at[p].stopped != "" && one.Missing != 0 {

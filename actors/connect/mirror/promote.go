@@ -45,7 +45,8 @@ func (l Login) PromoteTopics(ctx context.Context, config connect.Config, p Promo
 		return nil, false, plainly(err)
 	}
 	defer s.close()
-	if s.probe(ctx); s.sourceAway != nil && !p.Force && !unreachable(s.sourceAway) {
+	s.probe(ctx)
+	if s.sourceAway != nil && !p.Force && !unreachable(s.sourceAway) {
 		return nil, false, fmt.Errorf("%w: %w", ErrSourceUp, s.sourceAway)
 	}
 	run := &promotion{session: s, Promotion: p, deadline: time.Now().Add(p.Wait)}
@@ -166,7 +167,8 @@ func (p *promotion) stopCopying(ctx context.Context) (_ bool, err error) {
 	}
 	complete := !slices.ContainsFunc(p.now.Partitions, func(part PartitionProgress) bool { return part.Missing != 0 })
 	if p.sourceAway == nil && complete && p.faithful() {
-		if p.found, err = p.translated.MissedTombstones(ctx, p.now.scope); err != nil || p.refuses() {
+		p.found, err = p.translated.MissedTombstones(ctx, p.now.scope)
+		if err != nil || p.refuses() {
 			return false, err
 		}
 	}
@@ -179,7 +181,8 @@ func (p *promotion) stopCopying(ctx context.Context) (_ bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if p.found = append(p.found, p.now.Items...); p.refuses() {
+	p.found = append(p.found, p.now.Items...)
+	if p.refuses() {
 		return false, nil
 	}
 	var copies []string
@@ -196,7 +199,8 @@ func (p *promotion) stopCopying(ctx context.Context) (_ bool, err error) {
 func (p *promotion) syncOnceMore(ctx context.Context) error {
 	p.translated.Precise = p.faithful()
 	synced, err := p.sync(ctx, link.Scope{Parts: reportedParts, Topics: p.now.scope})
-	if p.translated.Precise = false; err != nil {
+	p.translated.Precise = false
+	if err != nil {
 		return err
 	}
 	open, err := p.translated.OpenTransactions(ctx, p.now.scope)

@@ -43,11 +43,13 @@ func (l Login) session(ctx context.Context, config connect.Config) (*session, er
 	}
 	s := &session{flow: f, clusters: p, offsets: offsetReader{flow: f, log: slog.Default()},
 		logged: map[link.Part]map[link.Item]bool{}}
-	if s.link, err = link.Open(ctx, f.linkConfig(p)); err != nil {
+	s.link, err = link.Open(ctx, f.linkConfig(p))
+	if err != nil {
 		p.close()
 		return nil, f.away(atTarget, "reading the mirror's state", err)
 	}
-	if s.engine = s.link; !f.keeps() {
+	s.engine = s.link
+	if !f.keeps() {
 		s.translated = &link.Translated{
 			Link: s.link, MirrorMaker: f.compatible(), Inherited: s.inherits, Translate: s.offsets.translate,
 			AdoptExisting: f.config.Bool(adoptExisting),
@@ -134,7 +136,8 @@ func (l Login) Prepare(ctx context.Context, config connect.Config, resume bool) 
 		return err
 	}
 	defer s.close()
-	if s.probe(ctx); errors.Is(s.sourceAway, link.ErrWrongCluster) {
+	s.probe(ctx)
+	if errors.Is(s.sourceAway, link.ErrWrongCluster) {
 		return s.sourceAway
 	} else if s.sourceAway == nil {
 		err = s.link.Bind(ctx)
@@ -190,7 +193,8 @@ func (s *session) chore(parts link.Part) func(context.Context) error {
 			if i.State != link.Failed && i.Name != "*" && !partial {
 				continue
 			}
-			if now[i] = true; !s.logged[parts][i] {
+			now[i] = true
+			if !s.logged[parts][i] {
 				slog.Warn("not mirrored", "cluster", s.source, string(i.Kind), i.Name, "reason", i.Reason)
 			}
 		}

@@ -157,7 +157,8 @@ func TestAMirrorKnowsItsSourceByClusterID(t *testing.T) {
 			task := plugin.Source()
 			w.must(task.Start(t.Context(), connect.SourceTask{Config: other, Offset: w.kept}))
 			_, err := task.Poll(t.Context())
-			if task.Stop(); !errors.Is(err, link.ErrWrongCluster) {
+			task.Stop()
+			if !errors.Is(err, link.ErrWrongCluster) {
 				t.Errorf("%s: %v", plugin.Class, err)
 			}
 		}

@@ -57,7 +57,8 @@ func (t *sourceTask) checkClaims(ctx context.Context) error {
 	if err := t.session.checkSource(ctx); err != nil {
 		return err
 	}
-	if t.claims = claims; t.session.link.Store().SourceID() == "" {
+	t.claims = claims
+	if t.session.link.Store().SourceID() == "" {
 		t.claims = nil
 	}
 	return nil

@@ -70,7 +70,8 @@ func (p *payload) next(d *decoder) (event, error) {
 // unpack returns the next event of a compressed transaction, and reads ahead so that ready knows whether more follow.
 func (l *binlog) unpack() (e event, err error) {
 	e = l.ahead
-	if l.ahead, err = l.payload.next(l.events); err == io.EOF {
+	l.ahead, err = l.payload.next(l.events)
+	if err == io.EOF {
 		l.payload, l.ahead, err = nil, event{}, nil
 	}
 	return e, err

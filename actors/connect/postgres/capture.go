@@ -36,7 +36,8 @@ func capture(ctx context.Context, config connect.Config) (c connect.Capture, err
 	if err = s.configure(); err == nil {
 		err = s.reconnect(ctx)
 	}
-	if s.publication.viaRoot = config.Bool("publish.via.partition.root"); err == nil && streams(config) {
+	s.publication.viaRoot = config.Bool("publish.via.partition.root")
+	if err == nil && streams(config) {
 		if err = s.loadPublication(ctx); errors.Is(err, pgx.ErrNoRows) {
 			err = nil // the task has yet to create it
 		}

@@ -85,7 +85,8 @@ func (s *source) inspectServer(ctx context.Context) (state serverState, err erro
 	defer func() { _ = conn.Close(ctx) }()
 	id, err := pglogrepl.IdentifySystem(ctx, conn.PgConn)
 	state.system, state.timeline, state.end = id.SystemID, id.Timeline, id.XLogPos
-	if state.confirmed = pglogrepl.LSN(confirmed); err != nil || s.lineage.timeline == 0 ||
+	state.confirmed = pglogrepl.LSN(confirmed)
+	if err != nil || s.lineage.timeline == 0 ||
 		id.Timeline <= s.lineage.timeline {
 		return state, explain(err)
 	}

@@ -176,7 +176,8 @@ func (s *source) checkDefinitions(ctx context.Context) error {
 		}
 	}
 	if err == nil {
-		if s.definitions = now; now.text != was.text {
+		s.definitions = now
+		if now.text != was.text {
 			s.checkpointed = time.Time{}
 		}
 	}

@@ -33,7 +33,8 @@ func identityRules(list string) (rules []identityRule, err error) {
 		if rule.code == "i" {
 			rule.clause = "USING INDEX " + pgx.Identifier{rule.index}.Sanitize()
 		}
-		if rule.tables, err = debezium.NewPattern(tables); err != nil {
+		rule.tables, err = debezium.NewPattern(tables)
+		if err != nil {
 			return nil, err
 		}
 		rules = append(rules, rule)
@@ -77,7 +78,8 @@ func (s *source) setIdentities(ctx context.Context) error {
 func keyAt(m *pglogrepl.RelationMessage, now relation) (key []string) {
 	var names []string
 	for _, c := range m.Columns {
-		if names = append(names, c.Name); c.Flags&1 != 0 && m.ReplicaIdentity != 'f' {
+		names = append(names, c.Name)
+		if c.Flags&1 != 0 && m.ReplicaIdentity != 'f' {
 			key = append(key, c.Name)
 		}
 	}

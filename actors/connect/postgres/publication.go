@@ -71,7 +71,8 @@ func (s *source) captured(ctx context.Context) ([]tableName, error) {
 func (s *source) describePublished(ctx context.Context, name tableName) (relation, error) {
 	r, err := describe(ctx, s.db, name.schema, name.name)
 	p := s.publication.tables[name]
-	if r.filter = p.filter; len(p.columns) > 0 {
+	r.filter = p.filter
+	if len(p.columns) > 0 {
 		r.columns = slices.DeleteFunc(r.columns, func(c column) bool { return !slices.Contains(p.columns, c.name) })
 	}
 	return r, err

@@ -26,7 +26,8 @@ type removals struct {
 
 func (s *source) beginRemovals(ctx context.Context, after pglogrepl.LSN) (err error) {
 	r := &removals{tables: map[uint32]*table{}, after: after}
-	if r.db, err = dial(ctx, s.task.Config); err != nil {
+	r.db, err = dial(ctx, s.task.Config)
+	if err != nil {
 		return err
 	}
 	s.snapshot.removals = r

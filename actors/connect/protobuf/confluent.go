@@ -42,8 +42,11 @@ func readDecimal(s *connect.Schema, m protoreflect.Message) (any, error) {
 	power, rest := new(big.Int).Exp(big.NewInt(10), big.NewInt(max(want-scale, scale-want)), nil), new(big.Int)
 	if want >= scale {
 		unscaled.Mul(unscaled, power)
-	} else if unscaled.QuoRem(unscaled, power, rest); rest.Sign() != 0 {
-		return nil, fmt.Errorf("a decimal has %d decimal places, and its field %d", scale, want)
+	} else {
+		unscaled.QuoRem(unscaled, power, rest)
+		if rest.Sign() != 0 {
+			return nil, fmt.Errorf("a decimal has %d decimal places, and its field %d", scale, want)
+		}
 	}
 	return connect.Decimal{Unscaled: unscaled, Scale: int32(want)}, nil
 }

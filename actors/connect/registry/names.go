@@ -38,7 +38,8 @@ func writerSchema(s *connect.Schema, metadata bool) (*avro.Schema, error) {
 	uses := map[string]int{} // of the names that different structs share
 	eachNode(root, func(n *avro.SchemaNode) {
 		if name := fullName(n); name == namespace+"."+unnamedRecord || name == unionName || name == oneOfName {
-			if uses[name]++; uses[name] > 1 {
+			uses[name]++
+			if uses[name] > 1 {
 				n.Name += strconv.Itoa(uses[name])
 			}
 		}

@@ -23,7 +23,8 @@ func TestUploadsRequestEncryptionAndTheACLThroughTheProxy(t *testing.T) {
 		"s3.proxy.url": b.url, "s3.proxy.user": "a", "s3.proxy.password": "b",
 	})
 	b.put(s, records(0, 1))
-	if b.safe(s, 1); seen.Load() != "aws:kms k private" {
+	b.safe(s, 1)
+	if seen.Load() != "aws:kms k private" {
 		t.Errorf("the headers were %q", seen.Load())
 	}
 }

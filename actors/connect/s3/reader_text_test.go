@@ -19,7 +19,8 @@ func TestOnlyJSONObjectsAreDecoded(t *testing.T) {
 				got += fmt.Sprintf("%s\n", d.Value)
 			}
 		}
-		if got += err.Error(); !strings.HasPrefix(got, want) {
+		got += err.Error()
+		if !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %q", extension, got)
 		}
 	}

@@ -76,7 +76,8 @@ func canonicalJSON(document string) string {
 	}
 	var value any
 	in := json.NewDecoder(strings.NewReader(document))
-	if in.UseNumber(); !json.Valid([]byte(document)) || in.Decode(&value) != nil {
+	in.UseNumber()
+	if !json.Valid([]byte(document)) || in.Decode(&value) != nil {
 		return document
 	}
 	b, _ := json.Marshal(normal(value)) // it was JSON

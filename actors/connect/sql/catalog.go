@@ -69,7 +69,8 @@ func (c *storedColumn) parseType(d *dialect) {
 	case m != nil && m[2] != "":
 		c.scale, _ = strconv.Atoi(m[2])
 	case strings.Contains(c.base, "time") || strings.HasPrefix(c.base, "interval"):
-		if c.scale = c.size; m == nil && d == postgres {
+		c.scale = c.size
+		if m == nil && d == postgres {
 			c.scale = 6
 		}
 	}

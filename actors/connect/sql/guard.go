@@ -32,12 +32,14 @@ func (d *dialect) selected(ctx context.Context, tx *sql.Tx, rows []*row) (int, e
 				return fmt.Errorf("the key (%s) selects several rows of %s: it must be the table's whole key", names,
 					l.table)
 			}
-			if seen[id], found[id] = true, true; !wanted[l.textsOf(key)] {
+			seen[id], found[id] = true, true
+			if !wanted[l.textsOf(key)] {
 				return errCollision(l)
 			}
 			return nil
 		})
-		if rows = rows[n:]; err != nil {
+		rows = rows[n:]
+		if err != nil {
 			return 0, err
 		}
 	}

@@ -59,7 +59,8 @@ func native(d *dialect, c *storedColumn, s *connect.Schema, value any) (_ any, o
 // bitsOf takes the lowest byte first.
 func bitsOf(d *dialect, c *storedColumn, b []byte) any {
 	b = slices.Clone(b)
-	if slices.Reverse(b); d == mariadb {
+	slices.Reverse(b)
+	if d == mariadb {
 		return append([]byte{}, b...)
 	}
 	digits := strings.TrimLeft(new(big.Int).SetBytes(b).Text(2), "0")

@@ -26,11 +26,13 @@ type verifier struct {
 func verify(ctx context.Context, config connect.Config, asked connect.Verification) (err error) {
 	v := verifier{Verification: asked, config: fromDebezium(config), source: &tables{}, target: &tables{}}
 	v.source.known, v.target.known = map[string]*storedTable{}, map[string]*storedTable{}
-	if v.source.db, v.source.dialect, err = connectionWith(v.Connection, v.TLS); err != nil {
+	v.source.db, v.source.dialect, err = connectionWith(v.Connection, v.TLS)
+	if err != nil {
 		return err
 	}
 	defer func() { _ = v.source.db.Close() }()
-	if v.target.db, v.target.dialect, err = connection(v.config); err != nil {
+	v.target.db, v.target.dialect, err = connection(v.config)
+	if err != nil {
 		return err
 	}
 	defer func() { _ = v.target.db.Close() }()
@@ -48,7 +50,8 @@ func verify(ctx context.Context, config connect.Config, asked connect.Verificati
 		sources[name]++
 	}
 	for i, r := range reports {
-		if r.Error = v.Tables[i].Partial; sources[r.Target] > 1 {
+		r.Error = v.Tables[i].Partial
+		if sources[r.Target] > 1 {
 			r.Error = "several tables are written to this one"
 		}
 		if r.Error == "" {

@@ -64,7 +64,8 @@ func (w *source) sendIsolated(ctx context.Context, records []connect.Record) err
 			if err := w.window.add(late, a.sent); err != nil {
 				return err
 			}
-			if all = append(all, a.sent); a.record == nil {
+			all = append(all, a.sent)
+			if a.record == nil {
 				w.window.settle(a.sent, nil)
 			} else {
 				w.wrote(a.sent, a.record, nil)
@@ -108,7 +109,8 @@ func (w *source) makeLanes(ctx context.Context, records []connect.Record) (lanes
 			return nil, err
 		}
 		s := &sent{record: r, absent: out == nil, bytes: overhead, happened: w.happened}
-		if l.attempts = append(l.attempts, attempt{s, out, err}); out == nil {
+		l.attempts = append(l.attempts, attempt{s, out, err})
+		if out == nil {
 			continue
 		}
 		s.bytes += batches.Size(out)

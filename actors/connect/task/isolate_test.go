@@ -22,7 +22,8 @@ func (s *spoiled) Poll(ctx context.Context) ([]connect.Record, error) {
 	for i := range records {
 		r := &records[i]
 		r.Offset, _ = strconv.ParseInt(r.Value.Value.(string), 10, 64)
-		if r.Original.Partition = r.Partition; r.Partition == 1 && r.Offset == 5 && s.refusals < 3 {
+		r.Original.Partition = r.Partition
+		if r.Partition == 1 && r.Offset == 5 && s.refusals < 3 {
 			r.Value.Value = s.bad
 		}
 	}

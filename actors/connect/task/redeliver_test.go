@@ -15,7 +15,8 @@ type forgetful struct {
 }
 
 func (s forgetful) Put(ctx context.Context, records []connect.Record) error {
-	if *s.puts++; *s.puts != 3 {
+	*s.puts++
+	if *s.puts != 3 {
 		return s.table.Put(ctx, records)
 	}
 	s.Stop()

@@ -15,7 +15,8 @@ func TestSourceFailsInsteadOfAlteringATimestamp(t *testing.T) {
 	s, polls := spec(t, fake(t, "out")), 0
 	s.Plugin = connect.Plugin{Source: func() connect.Source {
 		return sourceOf(func() ([]connect.Record, error) {
-			if polls++; polls > 1 {
+			polls++
+			if polls > 1 {
 				return nil, errors.New("the record was accepted")
 			}
 			return []connect.Record{{Topic: "out", Value: connect.Data{Value: "x"}, Timestamp: 1.7e15}}, nil

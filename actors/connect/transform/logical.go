@@ -78,7 +78,8 @@ func (c *logicalRouter) apply(r connect.Record) (connect.Record, bool, error) {
 	if !matched || topic == "" {
 		return r, true, nil
 	}
-	if r.Topic = topic; c.schemas[topic] == nil {
+	r.Topic = topic
+	if c.schemas[topic] == nil {
 		c.schemas[topic] = remembered[*connect.Schema]{}
 	}
 	if r.Key.Value != nil {
@@ -139,7 +140,8 @@ var notInAvroNames = regexp.MustCompile(`[^\w.]`)
 
 func (c *logicalRouter) renamed(s *connect.Schema, name string) *connect.Schema {
 	s = s.Clone()
-	if s.Name = name; c.avroNames {
+	s.Name = name
+	if c.avroNames {
 		s.Name = notInAvroNames.ReplaceAllString(name, "_")
 	}
 	return s

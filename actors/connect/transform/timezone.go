@@ -45,7 +45,8 @@ func newTimezone(config connect.Config) (connect.Transform, error) {
 		if kind, rest, ok := strings.Cut(entry, ":"); ok && (kind == "source" || kind == "topic") {
 			rule.kind, entry = kind, rest
 		}
-		if rule.name, rule.field, _ = strings.Cut(entry, ":"); c.include && strings.HasPrefix(rule.field, "source.") {
+		rule.name, rule.field, _ = strings.Cut(entry, ":")
+		if c.include && strings.HasPrefix(rule.field, "source.") {
 			return nil, fmt.Errorf("include.list: %s is not supported, only fields of rows are", rule.field)
 		}
 		c.rules = append(c.rules, rule)

@@ -24,7 +24,8 @@ func (w *Worker) Verify(
 		if err != nil {
 			return err
 		}
-		if specs[i], _, err = w.spec(name, e.config); err != nil {
+		specs[i], _, err = w.spec(name, e.config)
+		if err != nil {
 			return refuse(http.StatusBadRequest, "%s: %v", name, err)
 		}
 	}

@@ -42,7 +42,8 @@ func (s *taskStatus) warn(message string) bool {
 		s.warnings = append(s.warnings, message)
 	}
 	if text := strings.TrimPrefix(s.activity.Warning+"\n"+message, "\n"); len(text) <= traceMax {
-		if s.activity.Warning = text; s.activity.State == StateRunning {
+		s.activity.Warning = text
+		if s.activity.State == StateRunning {
 			s.publish(s.activity)
 		}
 	}

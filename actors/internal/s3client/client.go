@@ -91,7 +91,8 @@ func New(config Config) (*Client, error) {
 		}
 		return core, err
 	}
-	if c.Objects, err = core(transport); err == nil {
+	c.Objects, err = core(transport)
+	if err == nil {
 		c.API, err = core(bounded.Answers(transport, ResponseMax))
 	}
 	if err != nil {

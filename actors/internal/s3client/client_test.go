@@ -195,7 +195,8 @@ func TestCRC32CIsUsedOnlyIfTheServerVerifiesIt(t *testing.T) {
 					t.Errorf("headers: %v", r.Header)
 				}
 			}
-			if seen = append(seen, r.Method+" "+what); r.Method == http.MethodDelete {
+			seen = append(seen, r.Method+" "+what)
+			if r.Method == http.MethodDelete {
 				w.WriteHeader(http.StatusNoContent)
 			} else if data, _ := io.ReadAll(r.Body); crc != "" && server == "refuses" {
 				refuse(w, 400, "InvalidArgument")

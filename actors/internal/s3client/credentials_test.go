@@ -110,7 +110,8 @@ func TestMissingCredentialsAreAPermanentErrorWithoutARequest(t *testing.T) {
 	expectFailure := func(text string) {
 		t.Helper()
 		err := newClient(t, Credentials{}, inMemory(m.serve)).Create(t.Context(), "key", nil)
-		if expectError(t, err, fs.ErrPermission, text); IsTransient(err) || m.requests > 0 {
+		expectError(t, err, fs.ErrPermission, text)
+		if IsTransient(err) || m.requests > 0 {
 			t.Errorf("%v is transient, or came after %d requests", err, m.requests)
 		}
 	}

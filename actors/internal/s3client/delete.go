@@ -55,7 +55,8 @@ func (c *Client) deleteBatch(ctx context.Context, keys []string) error {
 			if response.Code == minio.NoSuchKey && response.StatusCode == 0 {
 				continue
 			}
-			if failed = append(failed, result.ObjectName); first == nil {
+			failed = append(failed, result.ObjectName)
+			if first == nil {
 				first = keyError{result.ObjectName, result.Err}
 			}
 			if response.StatusCode == http.StatusNotImplemented { // Do would retry it like any 5xx

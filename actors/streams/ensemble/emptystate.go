@@ -202,7 +202,8 @@ func (m *member) create(ctx *actors.Context, missing []protocol.NewTopic) {
 }
 
 func (m *member) creationChecked(ctx *actors.Context, c *creationChecked) {
-	switch m.checking = false; {
+	m.checking = false
+	switch {
 	case c.refused != "":
 		m.refusal = c
 		m.beat(ctx)

@@ -85,7 +85,8 @@ func (t *task) next(mono time.Duration) (first *lane) {
 			first = l
 		}
 	}
-	if t.stalled = first != nil && !turn.Come(time.Unix(0, int64(mono)), &t.waiting); t.stalled {
+	t.stalled = first != nil && !turn.Come(time.Unix(0, int64(mono)), &t.waiting)
+	if t.stalled {
 		return nil
 	}
 	return first

@@ -63,7 +63,8 @@ func TestTruncatedInputResumesAtTheDivergence(t *testing.T) {
 		h.write(app+"-in", 0, "k", "lost")
 		instance, _ := h.perform(0, copier(app), c)
 		outs[app] = h.watch(app + "-out")
-		if h.expect(outs[app], "kept", "lost", "lost"); app == "restarted" {
+		h.expect(outs[app], "kept", "lost", "lost")
+		if app == "restarted" {
 			h.stop(instance)
 		}
 	}
@@ -79,7 +80,8 @@ func TestTruncatedInputResumesAtTheDivergence(t *testing.T) {
 			h.stop(strict)
 			h.perform(0, copier(app), c)
 		}
-		if h.expect(outs[app], "a", "b", "c"); len(losses) != 1 || <-losses != want {
+		h.expect(outs[app], "a", "b", "c")
+		if len(losses) != 1 || <-losses != want {
 			t.Errorf("%+v was not the only loss reported", want)
 		}
 	}
@@ -93,11 +95,13 @@ func TestTruncatedChangelogFailsItsTask(t *testing.T) {
 		instance, owner := h.perform(0, counter(app), ensemble.Config{})
 		outs[app], told[app] = h.watch(app+"-out"), owner
 		h.write(app+"-in", 0, "k", "")
-		if h.expect(outs[app], "1"); app != "intact" {
+		h.expect(outs[app], "1")
+		if app != "intact" {
 			h.mark(app + "-n-changelog")
 		}
 		h.write(app+"-in", 0, "k", "")
-		if h.expect(outs[app], "2"); app == "restarted" {
+		h.expect(outs[app], "2")
+		if app == "restarted" {
 			h.stop(instance)
 		}
 	}

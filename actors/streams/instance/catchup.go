@@ -47,7 +47,8 @@ func (r *restorer) catchUp(ctx context.Context, cl *kgo.Client, left map[partiti
 	if err != nil || !hasSlot || r.by.shelf.from == nil {
 		return err
 	}
-	if r.backend, err = r.by.shelf.reopen(r.taskID); err != nil {
+	r.backend, err = r.by.shelf.reopen(r.taskID)
+	if err != nil {
 		return err
 	}
 	for _, s := range r.into {

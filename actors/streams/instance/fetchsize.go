@@ -31,7 +31,8 @@ func newSizedClient(options []kgo.Opt) (*kgo.Client, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var err error
-	if s.client, err = kgo.NewClient(slices.Concat(options, []kgo.Opt{kgo.WithHooks(s)})...); err != nil {
+	s.client, err = kgo.NewClient(slices.Concat(options, []kgo.Opt{kgo.WithHooks(s)})...)
+	if err != nil {
 		return nil, err
 	}
 	s.total, _ = s.client.OptValue(kgo.FetchMaxBytes).(int32)

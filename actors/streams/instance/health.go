@@ -116,7 +116,8 @@ func (d *door) health(h *Health, commitMost time.Duration) {
 
 func (i *Instance) serveHealth(w http.ResponseWriter, _ *http.Request) {
 	h := i.Health()
-	if w.Header().Set("Content-Type", "application/json"); !h.Healthy {
+	w.Header().Set("Content-Type", "application/json")
+	if !h.Healthy {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 	serveJSON(w, h)

@@ -131,7 +131,8 @@ func (w *worker) took(t *work, in *streams.Input, out []streams.Output, err erro
 	}
 	var from *origin
 	if t.task != nil && t.task.HandlesRejections() {
-		if from = new(origin); in != nil {
+		from = new(origin)
+		if in != nil {
 			from.in = new(*in)
 		}
 	}
@@ -147,7 +148,8 @@ func (w *worker) took(t *work, in *streams.Input, out []streams.Output, err erro
 }
 
 func (w *worker) hold(t *work, o *streams.Output, from *origin) {
-	if w.stats.Written.Add(1); w.AtLeastOnce && from == nil {
+	w.stats.Written.Add(1)
+	if w.AtLeastOnce && from == nil {
 		w.write(t, o)
 		return
 	}

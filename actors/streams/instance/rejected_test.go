@@ -30,7 +30,8 @@ func TestRejectedResultsGoToTheHandler(t *testing.T) {
 				b := streams.NewBuilder("rejecting")
 				b.OnProductionError(streams.DeadLetter("dead"))
 				streams.To(streams.MapValues(streams.From(b, words), func(v string) string {
-					if calls.Add(1); v == "large" {
+					calls.Add(1)
+					if v == "large" {
 						return strings.Repeat("x", 2<<20)
 					}
 					return strings.ToUpper(v)

@@ -34,7 +34,8 @@ func (w *worker) awaitUpstream(ctx context.Context, t *work) {
 		done, client, m := l.upstream, w.client, w.member
 		w.beside.Go(func() {
 			end, err := m.endAfterBacklog(ctx, client, w.topology.Expand(feeding, m.layout), p)
-			if done <- end; err != nil && ctx.Err() == nil {
+			done <- end
+			if err != nil && ctx.Err() == nil {
 				w.Log.Warn("a join no longer waits for its repartitioned input, and may miss older records of that",
 					"application", w.topology.Name, "task", t.String(), "topic", p.topic, "err", err)
 			}

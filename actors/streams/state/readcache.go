@@ -20,7 +20,8 @@ func (c *readCache) Get(key []byte) (Row, bool) {
 	}
 	row, ok := c.Base.Get(key)
 	size := rowCost + len(key) + len(row.Value)
-	if c.bytes += size; c.rows == nil || c.bytes > readCacheBytes {
+	c.bytes += size
+	if c.rows == nil || c.bytes > readCacheBytes {
 		c.rows, c.bytes = map[string]Row{}, size
 	}
 	c.rows[string(key)] = Row{Value: bytes.Clone(row.Value), Timestamp: row.Timestamp, deleted: !ok}

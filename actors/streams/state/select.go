@@ -52,7 +52,8 @@ func (s *Store) Select(sel Selection) (page Page) {
 			}
 			rows++
 			e := Entry{Position: append([]byte{}, position...)}
-			if e.Key = e.Position; s.Kind != KeyValue {
+			e.Key = e.Position
+			if s.Kind != KeyValue {
 				e.Key, e.At = KeyOf(e.Position)
 			}
 			if s.selects(sel, e) {

@@ -85,7 +85,8 @@ func startShouter(system *actor.ActorSystem, client *protoclient.Client) error {
 			}
 			ctx.Request(producer, txn)
 		case error:
-			if ctx.Logger().Error("cannot copy", "error", m); errors.Is(m, protocol.ProducerFenced) {
+			ctx.Logger().Error("cannot copy", "error", m)
+			if errors.Is(m, protocol.ProducerFenced) {
 				ctx.Stop(ctx.Self()) // a newer process has the transactional ID
 			}
 		}

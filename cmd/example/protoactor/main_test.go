@@ -21,11 +21,13 @@ func TestEachWordIsCopiedOnceAcrossRuns(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		got := ""
 		err := run(ctx, address, []string{c.word}, writerFunc(func(b []byte) {
-			if got += string(b); len(got) >= len(c.want) {
+			got += string(b)
+			if len(got) >= len(c.want) {
 				cancel()
 			}
 		}))
-		if cancel(); err != nil || got != c.want {
+		cancel()
+		if err != nil || got != c.want {
 			t.Fatalf("printed %q, want %q; error %v", got, c.want, err)
 		}
 	}

@@ -28,8 +28,11 @@ func findKafkaNodes(args, to []string) (nodes []*oldHome, err error) {
 		if id, ok := adopt.NodeOf(osenv.New(), arg); ok && byID[id] != nil {
 			n = byID[id]
 			n.dirs = append(n.dirs, arg)
-		} else if nodes = append(nodes, n); ok {
-			byID[id] = n
+		} else {
+			nodes = append(nodes, n)
+			if ok {
+				byID[id] = n
+			}
 		}
 		owners = append(owners, slices.Repeat([]*oldHome{n}, dirs)...)
 	}

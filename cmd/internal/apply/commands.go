@@ -103,10 +103,12 @@ func (f *flags) options() (o plan.Options, err error) {
 		return o, problem.Usage("", "--throttle cannot be negative")
 	}
 	prunable := slices.DeleteFunc(slices.Clone(manifest.Kinds), isGlobal)
-	if o.PruneKinds, err = parseKinds(f.pruneKinds, prunable); err != nil {
+	o.PruneKinds, err = parseKinds(f.pruneKinds, prunable)
+	if err != nil {
 		return o, err
 	}
-	if o.Scope, err = matcher(f.scope); err != nil {
+	o.Scope, err = matcher(f.scope)
+	if err != nil {
 		return o, err
 	}
 	o.Ignore, err = matcher(f.ignore)

@@ -26,22 +26,26 @@ func (f *flags) connect(ctx context.Context, a *shell.App, q live.Query) (c *liv
 		if !a.NamesRegistry() {
 			return nil, nil, problem.Usage("--registry URL, or $TROUPE_REGISTRY", "schemas need a schema registry")
 		}
-		if c.Registry, err = a.Registry(false); err != nil {
+		c.Registry, err = a.Registry(false)
+		if err != nil {
 			return nil, nil, err
 		}
 	}
 	if q.Needs(manifest.KindConnector) {
-		if c.Worker, err = f.connectWorker(a); err != nil {
+		c.Worker, err = f.connectWorker(a)
+		if err != nil {
 			return nil, nil, err
 		}
 	}
 	if !q.Needs(live.KafkaKinds...) {
 		return c, func() {}, nil
 	}
-	if c.Kafka, err = a.Connect(ctx); err != nil {
+	c.Kafka, err = a.Connect(ctx)
+	if err != nil {
 		return nil, nil, err
 	}
-	if c.Caller = f.callerOf(c.Kafka.Config()); a.SASL.UsesToken() && f.caller == "" {
+	c.Caller = f.callerOf(c.Kafka.Config())
+	if a.SASL.UsesToken() && f.caller == "" {
 		c.Caller.Principal = "" // the token's owner
 	}
 	return c, c.Kafka.Close, nil
@@ -57,7 +61,8 @@ func (f *flags) callerOf(cfg admin.Config) (c plan.Caller) {
 	case c.Mechanism == "" && !hasCertificate(cfg):
 		c.Principal = acl.Anonymous
 	}
-	if c.MayHaveGroups = c.Mechanism == "OAUTHBEARER"; f.caller != "" {
+	c.MayHaveGroups = c.Mechanism == "OAUTHBEARER"
+	if f.caller != "" {
 		c.Principal = admin.PrincipalOf(f.caller)
 	}
 	return c
@@ -120,7 +125,8 @@ func (t workerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, r.Context().Err()
 		}
 		if r = r.Clone(r.Context()); r.GetBody != nil {
-			if r.Body, err = r.GetBody(); err != nil {
+			r.Body, err = r.GetBody()
+			if err != nil {
 				return nil, err
 			}
 		}

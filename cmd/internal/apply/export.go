@@ -48,7 +48,8 @@ func (f *flags) export(ctx context.Context, a *shell.App, words []string, intern
 		return nil, err
 	}
 	var o plan.Options
-	if o.Scope, err = matcher(f.scope); err != nil {
+	o.Scope, err = matcher(f.scope)
+	if err != nil {
 		return nil, err
 	}
 	if len(words) == 0 {

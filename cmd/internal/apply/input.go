@@ -54,7 +54,8 @@ func (in *input) add(path string) (found bool, _ error) {
 	if found, seen := in.seen[key]; seen {
 		return found, nil
 	}
-	if in.seen[key] = false; path == "-" || !isDir(path) {
+	in.seen[key] = false
+	if path == "-" || !isDir(path) {
 		data, err := in.app.FileOrInput(path)
 		in.files = append(in.files, manifest.File{Name: shell.InputName(path), Dir: filepath.Dir(path), Data: data})
 		in.seen[key] = true

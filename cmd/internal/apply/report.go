@@ -132,7 +132,8 @@ func (r *Report) summary() string {
 	counted := map[[3]string]bool{}
 	for _, c := range r.Changes {
 		id := [3]string{string(c.Action), string(c.Kind), c.Name}
-		if counts[c.Status]++; (c.Status == planned || c.Status == done) && !counted[id] {
+		counts[c.Status]++
+		if (c.Status == planned || c.Status == done) && !counted[id] {
 			counted[id] = true
 			counts[string(c.Action)]++
 		}

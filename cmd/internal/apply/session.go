@@ -35,7 +35,8 @@ type session struct {
 func (f *flags) run(ctx context.Context, a *shell.App, writes bool, then func(*session, context.Context) error,
 ) (_ *Report, err error) {
 	s := &session{flags: f, app: a}
-	if s.options, err = f.options(); err != nil {
+	s.options, err = f.options()
+	if err != nil {
 		return nil, err
 	}
 	want, err := f.readManifest(a)
@@ -55,12 +56,14 @@ func (f *flags) run(ctx context.Context, a *shell.App, writes bool, then func(*s
 		s.query.All[kind] = s.options.Prunes(want, kind) && !isGlobal(kind)
 	}
 	var disconnect func()
-	if s.cluster, disconnect, err = f.connect(ctx, a, s.query); err != nil {
+	s.cluster, disconnect, err = f.connect(ctx, a, s.query)
+	if err != nil {
 		return nil, err
 	}
 	defer disconnect()
 	s.cluster.Warn = func(message string) { a.Say("warning: %s", redact(message, want)) }
-	if s.have, err = s.cluster.Read(ctx, s.query); err != nil {
+	s.have, err = s.cluster.Read(ctx, s.query)
+	if err != nil {
 		return nil, err
 	}
 	s.plan = plan.Make(want, s.have, s.options)

@@ -106,7 +106,8 @@ type freshPoint struct {
 }
 
 func (f *freshPoint) observe(r admin.BackupReport) {
-	switch f.start = cmp.Or(f.start, r.Time); {
+	f.start = cmp.Or(f.start, r.Time)
+	switch {
 	case r.Latest == nil || r.Latest.Time <= f.start:
 	case f.first == 0:
 		f.first = r.Latest.Time

@@ -33,7 +33,8 @@ func TestWaitEndsWithTheSecondPointAfterItsStart(t *testing.T) {
 	// The point at 90 is heard of late, and the attempt for the one at 110 may have begun before 100.
 	for i, at := range []int64{80, 90, 110, 110, 120} {
 		r := admin.BackupReport{Enabled: true, Time: 100 + 10*int64(i), Latest: &backup.Ref{Point: at, Time: at}}
-		if f.observe(r); (f.awaited(r) == nil) != (at == 120) {
+		f.observe(r)
+		if (f.awaited(r) == nil) != (at == 120) {
 			t.Errorf("at the point of %d: %v", at, f.awaited(r))
 		}
 	}

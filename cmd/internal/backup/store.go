@@ -37,7 +37,8 @@ func (s *storeFlags) settings(args []string) (settings *config.Broker, url strin
 	if settings, err = s.read(s.file, slices.Concat(s.set, []string{config.BackupEnable + "=false"})); err != nil {
 		return nil, "", err
 	}
-	if url = settings.BackupURL(); len(args) > 0 {
+	url = settings.BackupURL()
+	if len(args) > 0 {
 		url = args[0]
 	}
 	if url == "" {

@@ -130,7 +130,8 @@ func setAsideDiscard(a *shell.App) *cobra.Command {
 			}
 			return a.Confirm(*yes || *dry, plan)
 		}, func(c *admin.Client, row *settledCopy) error {
-			if row.Result = display.WouldBe("deleted", *dry); *dry {
+			row.Result = display.WouldBe("deleted", *dry)
+			if *dry {
 				return nil
 			}
 			return c.DiscardSetAside(ctx, row.SetAsideCopy)

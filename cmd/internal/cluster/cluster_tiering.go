@@ -133,7 +133,8 @@ func tieringClaim(a *shell.App) *cobra.Command {
 		if err != nil {
 			return none, err
 		}
-		if out.Result = display.WouldBe("claimed", *dry); *dry {
+		out.Result = display.WouldBe("claimed", *dry)
+		if *dry {
 			return out, nil
 		}
 		if err := a.Confirm(*yes, "claim "+cmp.Or(out.Store, "the object store")+" for this cluster. Any other "+

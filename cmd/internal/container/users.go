@@ -127,7 +127,8 @@ func (t *translation) jaasPasswords(file string, modules []config.Jaas) map[stri
 		}
 		for option, value := range m.Options {
 			if name, ok := strings.CutPrefix(option, "user_"); ok && m.Module == "PlainLoginModule" {
-				if passwords[name] = value; strings.Contains(value, "${") {
+				passwords[name] = value
+				if strings.Contains(value, "${") {
 					t.fail(file+": a password refers to a Java system property", "write the password itself")
 				}
 			}

@@ -216,7 +216,8 @@ func printChunk(w io.Writer, l remotelog.Log, c remotelog.Chunk) error {
 			return fmt.Errorf("%s:%d, the batch at offset %d: %w", l.Topic, l.Partition.Partition, b.BaseOffset(), err)
 		}
 		for _, r := range recordsOf(b, &decoder) {
-			if r.Topic, r.Partition = l.Topic, &l.Partition.Partition; *r.Offset < c.Start || *r.Offset >= c.End {
+			r.Topic, r.Partition = l.Topic, &l.Partition.Partition
+			if *r.Offset < c.Start || *r.Offset >= c.End {
 				continue
 			}
 			line, err := display.JSON(r)

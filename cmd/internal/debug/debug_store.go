@@ -33,7 +33,8 @@ func (s *remoteStore) open(ctx context.Context, url string, topics []string) (
 	_ *remotelog.Reader, _ []remotelog.Log, err error,
 ) {
 	s.config.URL = url
-	if s.store, err = objectstore.Open(s.config); err != nil {
+	s.store, err = objectstore.Open(s.config)
+	if err != nil {
 		return nil, nil, problem.Usage("", "%v", err)
 	}
 	context.AfterFunc(ctx, s.close)

@@ -87,7 +87,8 @@ func run(ctx context.Context, a *shell.App, o options) error {
 	}
 	tasks.Go(func() error { return c.superviseSource(active) })
 	tasks.Go(func() error { return runApplications(active, a, tasks, c, o.consolePort) })
-	if err = tasks.Wait(); ctx.Err() != nil {
+	err = tasks.Wait()
+	if ctx.Err() != nil {
 		err = nil // a signal is the normal end
 	}
 	return errors.Join(err, os.RemoveAll(dir))

@@ -178,16 +178,19 @@ func (s *step) connect(ctx context.Context, cfg *migrate.Config) error {
 		return err
 	}
 	acks := kgo.RequiredAcks(kgo.AllISRAcks())
-	if cfg.Target, err = to.Connect(ctx, acks); err != nil {
+	cfg.Target, err = to.Connect(ctx, acks)
+	if err != nil {
 		return onSide("--to", err)
 	}
 	cfg.SourceBrokers = address.Brokers
-	if cfg.Source, err = from.Connect(ctx, acks); err == nil {
+	cfg.Source, err = from.Connect(ctx, acks)
+	if err == nil {
 		return nil
 	}
 	p := onSide("--from", err)
 	down := p.Kind != problem.Auth && p.Kind != problem.Invalid
-	if cfg.SourceError = p; down && s.sourceOptional {
+	cfg.SourceError = p
+	if down && s.sourceOptional {
 		return nil
 	}
 	if down && s.cmd.Flags().Lookup("failover") != nil {

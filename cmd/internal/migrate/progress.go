@@ -33,7 +33,8 @@ func (p *progress) show(line string) {
 	if line == p.line || !p.due() {
 		return
 	}
-	if p.line, p.time = line, time.Now(); p.app.ErrTTY {
+	p.line, p.time = line, time.Now()
+	if p.app.ErrTTY {
 		_, _ = fmt.Fprintf(p.app.Err, "\r\x1b[K%.79s", display.Visible(line))
 	} else {
 		p.app.Say("%s", line)
@@ -54,7 +55,8 @@ func (p *progress) news(items link.Items) {
 		if i.State == link.Pending && !i.Unknown {
 			continue
 		}
-		if known[i] = true; !p.known[i] && (!p.app.Quiet || i.State == link.Failed) {
+		known[i] = true
+		if !p.known[i] && (!p.app.Quiet || i.State == link.Failed) {
 			p.clear()
 			p.app.Say("%s: %s", words(i.State), display.Visible(i.String()))
 		}

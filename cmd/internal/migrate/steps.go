@@ -121,7 +121,8 @@ rest, verifies it, and reserves the old cluster's producer IDs. If anything is m
 	}, func(ctx context.Context, m *migrate.Migration) (*link.Outcome, error) {
 		p := newProgress(a)
 		defer p.clear()
-		if move.Waiting, move.Verifying = p.waiting, p.verifying; s.sourceOptional {
+		move.Waiting, move.Verifying = p.waiting, p.verifying
+		if s.sourceOptional {
 			return m.Failover(ctx, move)
 		}
 		return m.Cutover(ctx, move)

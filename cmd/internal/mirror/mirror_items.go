@@ -18,7 +18,8 @@ func itemLines(items link.Items) (out [][]string) {
 	out = [][]string{nil, {"KIND", "NAME", "STATE", "REASON"}}
 	counts, omitted := map[string]int{}, 0
 	for _, i := range items {
-		if counts[i.Reason]++; counts[i.Reason] > namesMax {
+		counts[i.Reason]++
+		if counts[i.Reason] > namesMax {
 			omitted++
 			continue
 		}

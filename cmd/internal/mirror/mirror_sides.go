@@ -27,11 +27,13 @@ func (m *mirrorFlags) settleSides(a *shell.App, cmd *cobra.Command) error {
 	}
 	const next = "--from and --to take a profile or an address; --from-config and --to-config take client properties"
 	warnOfUnused(a, cmd, next, from, to)
-	if m.from, m.to = strings.Join(from.Brokers, ","), strings.Join(to.Brokers, ","); m.from == m.to {
+	m.from, m.to = strings.Join(from.Brokers, ","), strings.Join(to.Brokers, ",")
+	if m.from == m.to {
 		return problem.Usage("", "--from and --to are the same cluster")
 	}
 	m.sides = map[string][]kgo.Opt{}
-	if m.sides[m.from], err = from.ClientOptions(); err == nil {
+	m.sides[m.from], err = from.ClientOptions()
+	if err == nil {
 		m.sides[m.to], err = to.ClientOptions()
 	}
 	return err

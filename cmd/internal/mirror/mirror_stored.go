@@ -33,7 +33,8 @@ func (m *mirrorFlags) open(a *shell.App, ctx context.Context, cmd *cobra.Command
 		err = s.adoptStored(ctx, cmd)
 	}
 	if has := s.Connectors[0]; !m.allTopics() && !sameSet(m.topics, has.List("topics")) {
-		if s.topics = m.topics; !selects(cmd) {
+		s.topics = m.topics
+		if !selects(cmd) {
 			err = problem.Usage("omit --topics", "%s applies to the whole mirror, whose topics are %s",
 				cmd.Name(), has["topics"])
 		}

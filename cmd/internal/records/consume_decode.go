@@ -37,7 +37,8 @@ type decodedRecord struct{ key, value recordjson.Decoded }
 // newDecoder returns nil if no flag needs one.
 func newDecoder(a *shell.App, ctx context.Context, f *ConsumeFlags) (d *decoder, err error) {
 	d = &decoder{app: a, ctx: ctx, keys: f.decode == "key", values: f.decode != "key" && f.decode != ""}
-	if d.fields, err = newFields(ctx, f); err != nil {
+	d.fields, err = newFields(ctx, f)
+	if err != nil {
 		return nil, err
 	}
 	switch f.decode {

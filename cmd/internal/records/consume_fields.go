@@ -81,14 +81,17 @@ func newFields(ctx context.Context, flags *ConsumeFlags) (out *fields, err error
 		files = append(files, decoders.File{Name: filepath.ToSlash(name), Content: content})
 	}
 	out = &fields{showsKey: f.keyDecoder != "", showsValue: f.valueDecoder != ""}
-	if out.key, err = decoders.New(cmp.Or(f.keyDecoder, decoders.Auto), files); err != nil {
+	out.key, err = decoders.New(cmp.Or(f.keyDecoder, decoders.Auto), files)
+	if err != nil {
 		return nil, problem.Usage("", "--key-decoder: %v", err)
 	}
-	if out.value, err = decoders.New(cmp.Or(f.valueDecoder, decoders.Auto), files); err != nil {
+	out.value, err = decoders.New(cmp.Or(f.valueDecoder, decoders.Auto), files)
+	if err != nil {
 		return nil, problem.Usage("", "--value-decoder: %v", err)
 	}
 	if f.filter != "" {
-		if out.expression, err = recordfilter.Compile(ctx, f.filter); err != nil {
+		out.expression, err = recordfilter.Compile(ctx, f.filter)
+		if err != nil {
 			return nil, problem.Usage(recordfilter.Example, "invalid --filter: %v", err)
 		}
 	}

@@ -105,7 +105,8 @@ type textReader struct {
 func (t *textReader) Read(b []byte) (int, error) {
 	if t.pending.Len() == 0 && t.err == nil {
 		var line []byte
-		if line, t.err = t.lines.Next(); !t.json || !textfile.Blank(line) {
+		line, t.err = t.lines.Next()
+		if !t.json || !textfile.Blank(line) {
 			t.pending.Write(line)
 		}
 		t.pending.WriteByte('\n')

@@ -36,7 +36,8 @@ func diffCommand(a *shell.App) *cobra.Command {
 		}
 		var names, texts [2]string
 		for i, side := range sides {
-			if names[i], texts[i], err = readSide(ctx, c, file, args[0], side); err != nil {
+			names[i], texts[i], err = readSide(ctx, c, file, args[0], side)
+			if err != nil {
 				return d, err
 			}
 		}

@@ -76,7 +76,8 @@ func byID(ctx context.Context, c *sr.Client, id string) (found sr.SubjectSchema,
 	if guid, err := uuid.Parse(id); err == nil {
 		return c.SchemaByGUID(ctx, guid.String())
 	}
-	if found.ID, err = strconv.Atoi(id); err != nil {
+	found.ID, err = strconv.Atoi(id)
+	if err != nil {
 		return found, problem.Usage("", "--id %q is neither a number nor a GUID", id)
 	}
 	found.Schema, err = c.SchemaByID(ctx, found.ID)

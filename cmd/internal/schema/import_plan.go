@@ -81,7 +81,8 @@ func (p *importPlan) addVersion(v, owner *version) {
 		if _, err := p.source.parse(v); err != nil {
 			p.conflict("%s: %v", name, err)
 		}
-		if p.copies = append(p.copies, v); v.deleted {
+		p.copies = append(p.copies, v)
+		if v.deleted {
 			p.deletes = append(p.deletes, v)
 		}
 	case existing.deleted && !v.deleted:
@@ -138,10 +139,12 @@ func (p *importPlan) addConfig(scope string) {
 				name, want[name], scopeName(scope)))
 		}
 		field := strings.TrimSuffix(name, "Level") // the name of compatibilityLevel in requests
-		if request[field] = want[name]; sameSetting(want[name], have[name]) {
+		request[field] = want[name]
+		if sameSetting(want[name], have[name]) {
 			continue
 		}
-		if differs = true; have != nil && len(p.target.versions) > 0 {
+		differs = true
+		if have != nil && len(p.target.versions) > 0 {
 			p.overwrites = append(p.overwrites, fmt.Sprintf("set %s of %s to %v", field, scopeName(scope), want[name]))
 		}
 	}

@@ -103,7 +103,8 @@ func (s *snapshot) scopes() []string {
 		out = append(out, at.Subject)
 	}
 	for _, subject := range out {
-		if out = append(out, contextOf(subject)); contextOf(subject) != "" {
+		out = append(out, contextOf(subject))
+		if contextOf(subject) != "" {
 			out = append(out, globalContext)
 		}
 	}

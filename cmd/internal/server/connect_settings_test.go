@@ -65,7 +65,8 @@ func (k keyTable) markdown() string {
 			keys = append(keys, connect.Key{Name: s.Name, Status: connect.KeyImplemented})
 		}
 	}
-	if keys = append(keys, k.keys...); len(keys) == 0 {
+	keys = append(keys, k.keys...)
+	if len(keys) == 0 {
 		return ""
 	}
 	lines := []string{"", "## " + k.title, ""}

@@ -74,18 +74,22 @@ func completeConsole(ctx context.Context, a *shell.App, c *adminapi.Config, work
 			return err
 		}
 	}
-	if c.Connect, err = workerUpstream(a, worker); err != nil {
+	c.Connect, err = workerUpstream(a, worker)
+	if err != nil {
 		return err
 	}
-	if c.Registry, err = registryUpstream(a); err != nil {
+	c.Registry, err = registryUpstream(a)
+	if err != nil {
 		return err
 	}
-	if c.Kafka, err = a.AdminConfig(); err != nil {
+	c.Kafka, err = a.AdminConfig()
+	if err != nil {
 		return err
 	}
 	c.Kafka.Warn, c.Kafka.Info, c.Kafka.Progress = nil, nil, nil
 	_, err = c.Kafka.ClientOptions(ctx)
-	if c.SignIn = err != nil && c.Kafka.SASL == nil && problem.Explain(err).Kind == problem.Auth; c.SignIn {
+	c.SignIn = err != nil && c.Kafka.SASL == nil && problem.Explain(err).Kind == problem.Auth
+	if c.SignIn {
 		return nil
 	}
 	return err

@@ -157,7 +157,8 @@ func TestHealthSocketReportsReadiness(t *testing.T) {
 		if got := readHealth(paths); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if stop(); readHealth(paths) == healthy {
+		stop()
+		if readHealth(paths) == healthy {
 			t.Error("a stopped broker is ready")
 		}
 	}

@@ -102,7 +102,8 @@ func Restore(a *shell.App) *cobra.Command {
 			return nil, err
 		}
 		req := restore.Request{Selector: sel, URL: args[0], Values: settings.Values(), AllowDamage: r.allowDamage}
-		if req.Now = a.Now(); *dry {
+		req.Now = a.Now()
+		if *dry {
 			p, err := backupcmd.Plan(ctx, settings, req)
 			if p == nil {
 				return nil, err
@@ -154,7 +155,8 @@ func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.
 	}
 	if err != nil {
 		if ctx.Err() == nil { // it was refused, not interrupted
-			if _ = os.Remove(filepath.Join(settings.MetadataLogDir, restoreFile)); created {
+			_ = os.Remove(filepath.Join(settings.MetadataLogDir, restoreFile))
+			if created {
 				_ = os.Remove(settings.MetadataLogDir)
 			}
 		}

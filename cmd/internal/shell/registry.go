@@ -126,7 +126,8 @@ func (a *App) Registry(ownFlags bool) (*sr.Client, error) {
 	typed := func(flags ...string) bool { return ownFlags && slices.ContainsFunc(flags, a.Cmd.Flags().Changed) }
 	inherit := typed("user") || strings.EqualFold(settings[registryAuthSource], "SASL_INHERIT")
 	if inherit {
-		if settings[registryUserInfo], err = a.userInfo(typed("user")); err != nil {
+		settings[registryUserInfo], err = a.userInfo(typed("user"))
+		if err != nil {
 			return nil, err
 		}
 		settings[registryAuthSource], settings[registryToken] = "", ""

@@ -35,7 +35,8 @@ func reassignFile(
 	defer c.Close()
 	if cancel {
 		planned, err := c.PlanReassign(ctx, file.Topics(), admin.ReassignOptions{Cancel: true})
-		if planned = file.Select(planned); err != nil || dry {
+		planned = file.Select(planned)
+		if err != nil || dry {
 			return planned, c.Explain(err)
 		}
 		return c.CancelMoves(ctx, planned)

@@ -59,7 +59,8 @@ func (m *Member) Claim(now time.Duration, due bool) Step {
 func (m *Member) Asked(now time.Duration, brokers int) (round uint64) {
 	c := &m.claim
 	c.round++
-	if c.pending, c.highest, c.began = brokers, Idle, now; brokers == 0 {
+	c.pending, c.highest, c.began = brokers, Idle, now
+	if brokers == 0 {
 		c.end(now)
 	}
 	return c.round
@@ -72,7 +73,8 @@ func (m *Member) Answered(now time.Duration, round uint64, load Load) bool {
 		return false
 	}
 	c.highest = max(c.highest, load)
-	if c.pending--; c.pending == 0 {
+	c.pending--
+	if c.pending == 0 {
 		c.end(now)
 	}
 	return c.pending == 0

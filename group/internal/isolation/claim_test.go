@@ -19,7 +19,8 @@ func TestLowerNodeWinsCrossingClaims(t *testing.T) {
 	if low.Claim(1, false) != Cancel {
 		t.Fatal("a claim outlasts its last delivery")
 	}
-	if high.Reserve(1, 2, 1, 0); high.Claim(1, true) != Ask {
+	high.Reserve(1, 2, 1, 0)
+	if high.Claim(1, true) != Ask {
 		t.Error("the higher broker does not get its turn")
 	}
 }
@@ -32,10 +33,12 @@ func TestClaimNeedsAllResponsesOfItsRoundAndEndsBeforeTheLeases(t *testing.T) {
 	m.Claim(0, true)
 	round := m.Asked(0, 2)
 	m.Answered(0, stale, Idle)
-	if m.Answered(0, round, Idle); m.MayTakeLast(0, nobody) || !m.Undecided() {
+	m.Answered(0, round, Idle)
+	if m.MayTakeLast(0, nobody) || !m.Undecided() {
 		t.Error("one response of two confirms the claim")
 	}
-	if m.Answered(0, round, Idle); !m.MayTakeLast(0, nobody) || m.MayTakeLast(Lease-1, nobody) {
+	m.Answered(0, round, Idle)
+	if !m.MayTakeLast(0, nobody) || m.MayTakeLast(Lease-1, nobody) {
 		t.Errorf("the claim is %+v", m.claim)
 	}
 }

@@ -56,7 +56,8 @@ func (m *Member) Acquired(now time.Duration, tp protocol.TopicPartition, p *deli
 func (m *Member) Acknowledged(tp protocol.TopicPartition, current *delivery.Partition) {
 	m.overdueUntil = 0
 	if p := m.held[tp]; p != current {
-		if delete(m.held, tp); p == m.last {
+		delete(m.held, tp)
+		if p == m.last {
 			m.last = nil
 		}
 	}

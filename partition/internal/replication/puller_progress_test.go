@@ -17,7 +17,8 @@ func TestTheNextPullCarriesTheProgressUnlessTheDiskIsSlow(t *testing.T) {
 		t.Helper()
 		parts := []protocol.PulledPartition{{Partition: tp0, LeaderEpoch: 3, Batches: batchOf(t, "v")}}
 		sent := turn(&protocol.RecordsPulled{Answer: protocol.Answer{ID: m.ID}, Partitions: parts})
-		if actortest.Take[*Pulled](t, sent); len(actortest.Messages(sent)) != 1 {
+		actortest.Take[*Pulled](t, sent)
+		if len(actortest.Messages(sent)) != 1 {
 			t.Fatalf("the next request did not wait: %#v", sent)
 		}
 	}

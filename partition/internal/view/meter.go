@@ -61,7 +61,8 @@ func (t *Traffic) markChanged() {
 		return
 	}
 	for {
-		if t.next = t.meter.changed.Load(); t.meter.changed.CompareAndSwap(t.next, t) {
+		t.next = t.meter.changed.Load()
+		if t.meter.changed.CompareAndSwap(t.next, t) {
 			return
 		}
 	}
@@ -80,7 +81,8 @@ func (t *Table) Measure(busiest, largest int) (u Usage) {
 		u.BytesIn, u.BytesOut = u.BytesIn+in, u.BytesOut+out
 		h := t.Get(c.partition)
 		if m.update(c.partition, h).led > 0 && h.metered.Load() == c && in+out > 0 {
-			if active.Set(Ranked{c.partition, in + out}); active.Len() > busiest {
+			active.Set(Ranked{c.partition, in + out})
+			if active.Len() > busiest {
 				active.PopMax()
 			}
 		}
@@ -95,7 +97,8 @@ func (t *Table) Measure(busiest, largest int) (u Usage) {
 func (m *meter) update(tp protocol.TopicPartition, h *Handle) (now measured) {
 	if h != nil {
 		v := h.View()
-		if now.size = v.Size(); v.Leader && v.Err == protocol.None {
+		now.size = v.Size()
+		if v.Leader && v.Err == protocol.None {
 			now.led = 1
 		}
 		if h.Future() == nil {
@@ -108,10 +111,12 @@ func (m *meter) update(tp protocol.TopicPartition, h *Handle) (now measured) {
 	m.led += now.led - was.led
 	m.stored += now.size - was.size
 	sizes := m.sizes.(*ranking)
-	if sizes.Delete(Ranked{tp, was.size}); now.size > 0 {
+	sizes.Delete(Ranked{tp, was.size})
+	if now.size > 0 {
 		sizes.Set(Ranked{tp, now.size})
 	}
-	if delete(m.replicas, tp); now != (measured{}) {
+	delete(m.replicas, tp)
+	if now != (measured{}) {
 		m.replicas[tp] = now
 	}
 	return now

@@ -52,7 +52,8 @@ func TestMeasureMissesNoConcurrentFetch(t *testing.T) {
 		total += table.Measure(1, 1).BytesOut
 	}
 	readers.Wait()
-	if total += table.Measure(1, 1).BytesOut; total != 40_000 {
+	total += table.Measure(1, 1).BytesOut
+	if total != 40_000 {
 		t.Errorf("measured %d bytes", total)
 	}
 }

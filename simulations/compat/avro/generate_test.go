@@ -72,7 +72,8 @@ func (g *generator) anyType(at, namespace string, depth int) generated {
 			g.defined = g.defined[:before]
 			continue
 		}
-		if texts, names = append(texts, b.text), append(names, b.name); i == 0 {
+		texts, names = append(texts, b.text), append(names, b.name)
+		if i == 0 {
 			example = b.example
 		}
 	}

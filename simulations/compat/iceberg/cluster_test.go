@@ -68,7 +68,8 @@ func TestTableEqualsTopicAfterKillsAndStoreFaults(t *testing.T) {
 		before := proxy.Count(fault.kind)
 		proxy.Fail(fault.kind, fault.status, fault.times)
 		eventually(t, func() error {
-			if tp.produceMix(version); proxy.Count(fault.kind) <= before+fault.times {
+			tp.produceMix(version)
+			if proxy.Count(fault.kind) <= before+fault.times {
 				return fmt.Errorf("the store has had too few requests for the fault %v", fault)
 			}
 			return nil
@@ -167,7 +168,8 @@ func (r *reader) checkDeadLetters(tb table, want []row) {
 		reasons[place(letter)] = letter["reason"]
 	}
 	for _, letter := range want {
-		if letter["reason"] = reasons[place(letter)]; letter["reason"] == nil {
+		letter["reason"] = reasons[place(letter)]
+		if letter["reason"] == nil {
 			r.t.Errorf("there is no dead letter with a reason for %s", place(letter))
 		}
 	}

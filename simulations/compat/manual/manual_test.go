@@ -117,8 +117,11 @@ func TestQuickStart(t *testing.T) {
 	for _, step := range steps[1:] {
 		if step.language == "sh" {
 			output = s.run(step.code)
-		} else if compared++; output != step.code {
-			t.Errorf("printed %q, the page shows %q", output, step.code)
+		} else {
+			compared++
+			if output != step.code {
+				t.Errorf("printed %q, the page shows %q", output, step.code)
+			}
 		}
 	}
 	if compared == 0 {

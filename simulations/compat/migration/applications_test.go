@@ -43,7 +43,8 @@ func startApplications(t testing.TB, properties string, kafka4 bool) *applicatio
 	java.Stderr = &log
 	must(t, java.Start())
 	t.Cleanup(func() {
-		if _ = java.Wait(); t.Failed() { // the test's context has killed it
+		_ = java.Wait()
+		if t.Failed() { // the test's context has killed it
 			t.Logf("the applications' errors end:\n%s", log.String()[max(0, log.Len()-6000):])
 		}
 	})
@@ -53,7 +54,8 @@ func startApplications(t testing.TB, properties string, kafka4 bool) *applicatio
 	go func() {
 		var last []string
 		for s := bufio.NewScanner(responses); s.Scan(); {
-			if last = append(last[max(0, len(last)-40):], s.Text()); strings.HasPrefix(s.Text(), "done ") {
+			last = append(last[max(0, len(last)-40):], s.Text())
+			if strings.HasPrefix(s.Text(), "done ") {
 				_, _ = fmt.Fprintln(drained, s.Text()) // its reader is never closed
 			}
 		}
@@ -121,7 +123,8 @@ func (a *applications) results(c *cluster) map[string]map[string][]string {
 	out := map[string]map[string][]string{}
 	for _, topic := range []string{"orders", "invoices", "totals"} {
 		var err error
-		if out[topic], err = c.read(topic); err != nil {
+		out[topic], err = c.read(topic)
+		if err != nil {
 			a.t.Log(err)
 		}
 	}

@@ -77,7 +77,8 @@ func startCluster(t testing.TB, members []process.Subject, settings map[string]s
 func (c *cluster) kill() {
 	for i, b := range c.Brokers {
 		if b != nil {
-			if c.Kill(i); c.t.Failed() {
+			c.Kill(i)
+			if c.t.Failed() {
 				c.t.Logf("the log of %s ends:\n%s", b.Name, b.Tail())
 			}
 		}

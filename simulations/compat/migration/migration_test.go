@@ -65,7 +65,8 @@ func background(t testing.TB, cmd *exec.Cmd) (kill func()) {
 	must(t, cmd.Start())
 	kill = sync.OnceFunc(func() {
 		_ = cmd.Process.Kill() // its state tells whether it had exited
-		if _ = cmd.Wait(); cmd.ProcessState.Exited() || t.Failed() {
+		_ = cmd.Wait()
+		if cmd.ProcessState.Exited() || t.Failed() {
 			t.Errorf("%s: %v\n%s", cmd.Path, cmd.ProcessState, log.String()[max(0, log.Len()-4000):])
 		}
 	})
@@ -93,7 +94,8 @@ func (m migration) interrupt(target *cluster, step string, longest time.Duration
 		err := m.command(ctx, step).Run()
 		kill()
 		watcher.Close()
-		if m.t.Logf("%s with SIGKILL after %v: %v", step, after, err); err == nil {
+		m.t.Logf("%s with SIGKILL after %v: %v", step, after, err)
+		if err == nil {
 			return
 		}
 	}
@@ -105,7 +107,8 @@ func startProduction(t testing.TB, s security, jars string, kafka4 bool) (*clust
 	kafka := s.startKafka(jars)
 	kafka.createUsers("app", "guest", "migration")
 	kafka.createTopics(3, "orders", "invoices", "totals", "secrets")
-	if kafka.grant(); kafka4 {
+	kafka.grant()
+	if kafka4 {
 		kafka.setForGroup("workers", "share.auto.offset.reset", "earliest")
 	}
 	s.checkPermissions(kafka)

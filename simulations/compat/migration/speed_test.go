@@ -76,7 +76,8 @@ func BenchmarkCopy(b *testing.B) {
 			for i := range int(records) {
 				producer.Produce(b.Context(), &kgo.Record{Topic: "orders", Value: noise[i%8000*size:][:size]}, nil)
 			}
-			if must(b, producer.Flush(b.Context())); kafka.offsets("orders") != records {
+			must(b, producer.Flush(b.Context()))
+			if kafka.offsets("orders") != records {
 				b.Fatal("records are missing on the source")
 			}
 			for _, name := range []string{"mm2", "migrate"} {

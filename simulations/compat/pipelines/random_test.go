@@ -102,7 +102,8 @@ func randomRun(t *testing.T, s *server, seed uint64) (outcome string) {
 			}
 		}
 	}
-	if source.crash(); err == nil {
+	source.crash()
+	if err == nil {
 		if err = source.drain(); err == nil {
 			err = write()
 		}

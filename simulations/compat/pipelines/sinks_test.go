@@ -70,7 +70,8 @@ func TestTheSinkRefusesToChangeOtherRowsOrValues(t *testing.T) {
 			d.run("DROP TABLE IF EXISTS a", "CREATE TABLE a "+c.table)
 			before := d.rows("SELECT * FROM a")
 			err := d.write([]connect.Record{c.record}, nil)
-			if says(t, err, c.want); d.rows("SELECT * FROM a") != before || errors.Is(err, connect.ErrRetriable) {
+			says(t, err, c.want)
+			if d.rows("SELECT * FROM a") != before || errors.Is(err, connect.ErrRetriable) {
 				t.Errorf("%s has %s: %v", c.table, d.rows("SELECT * FROM a"), err)
 			}
 		}

@@ -38,7 +38,8 @@ func TestARecreatedSlotIsNoticedAndAnIdleOneIsNot(t *testing.T) {
 		advanced := fmt.Sprintf("SELECT confirmed_flush_lsn >= '%s' AS ok FROM pg_replication_slots",
 			source.rows("SELECT pg_current_wal_flush_lsn() AS n")[2:])
 		eventually(t, func() error {
-			if must(t, source.poll(true)); source.rows(advanced) != "ok=true" {
+			must(t, source.poll(true))
+			if source.rows(advanced) != "ok=true" {
 				return fmt.Errorf("the idle slot does not advance")
 			}
 			return nil
@@ -169,7 +170,8 @@ func TestMySQLReadsCompressedTransactionsAndMinimalMetadata(t *testing.T) {
 		must(t, source.poll(true))
 	}
 	source.crash()
-	if source.copies(s.create(t), nil); len(source.byTable()["a"]) != 15 {
+	source.copies(s.create(t), nil)
+	if len(source.byTable()["a"]) != 15 {
 		t.Errorf("%d records", len(source.byTable()["a"]))
 	}
 	source.crash()
@@ -185,7 +187,8 @@ func TestSQLSourceHonoursZeroDateTimeBehaviorAndQualifiedColumns(t *testing.T) {
 	})
 	says(t, source.poll(true), "column day", "zeroDateTimeBehavior")
 	source.config["connection.zeroDateTimeBehavior"] = "CONVERT_TO_NULL"
-	if must(t, source.poll(true)); len(source.records) != 1 || rowOf(source.records[0]).Get("day") != nil {
+	must(t, source.poll(true))
+	if len(source.records) != 1 || rowOf(source.records[0]).Get("day") != nil {
 		t.Error(source.records)
 	}
 }

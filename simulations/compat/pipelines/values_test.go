@@ -170,7 +170,8 @@ func createAndVerify(t *testing.T, from *source, url string, samples []sample) {
 			v.Tables = append(v.Tables, capture.Tables[i])
 		}
 	}
-	if must(t, sql.Sink.Verify(t.Context(), config, v)); len(written) < len(samples)*2/3 {
+	must(t, sql.Sink.Verify(t.Context(), config, v))
+	if len(written) < len(samples)*2/3 {
 		t.Errorf("%.6s took only %d of %d values", url, len(written), len(samples))
 	}
 }

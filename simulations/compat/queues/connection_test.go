@@ -32,7 +32,8 @@ func call[R kmsg.Response](c *connection, version int16, req kmsg.Request) R {
 
 func (c *connection) exchange(req kmsg.Request, resp kmsg.Response) (err error) {
 	if c.conn == nil {
-		if c.conn, err = net.Dial("tcp", c.addr); err != nil {
+		c.conn, err = net.Dial("tcp", c.addr)
+		if err != nil {
 			return err
 		}
 	}

@@ -142,7 +142,8 @@ func (s *sequence) compare(m *member, forKafka, forTroupe request, wait time.Dur
 	}
 	if len(forTroupe.acks) > 0 {
 		s.counts["acknowledgement: "+want.ackCode.Name()]++
-		if m.overdue = false; want.ackCode == protocol.None {
+		m.overdue = false
+		if want.ackCode == protocol.None {
 			s.acknowledged(m, forTroupe.acks, sent)
 		}
 	}
@@ -228,7 +229,8 @@ func (s *sequence) settle() {
 	got := s.send(s.anchor, request{partition: barrier, fetch: true, records: 1, batchSize: 1, exact: true}, waitMax)
 	for _, a := range got.acquired {
 		acks := []protocol.Acknowledgement{single(a.First, protocol.AckAccept)}
-		if s.send(s.anchor, request{partition: barrier, acks: acks}, 0); time.Since(sent) >= s.lock {
+		s.send(s.anchor, request{partition: barrier, acks: acks}, 0)
+		if time.Since(sent) >= s.lock {
 			s.err = errLate
 		}
 	}

@@ -166,7 +166,8 @@ func (s *sequence) expire(m *member) {
 		s.pause(s.lock / 3)
 	}
 	s.pause(time.Until(began.Add(s.lock + s.lock/20)))
-	if m.overdue = overdue; len(renew.acks) > 0 {
+	m.overdue = overdue
+	if len(renew.acks) > 0 {
 		s.send(m, renew, 0)
 	}
 	s.settle()

@@ -37,7 +37,8 @@ func exchangeJSON(t *testing.T, method, address, mediaType string, body, result 
 		content = strings.NewReader(string(try(json.Marshal(body))(t)))
 	}
 	request := try(http.NewRequestWithContext(t.Context(), method, address, content))(t)
-	if request.Header.Set("Content-Type", mediaType); method == http.MethodGet {
+	request.Header.Set("Content-Type", mediaType)
+	if method == http.MethodGet {
 		request.Header.Set("Accept", mediaType)
 	}
 	response := try(http.DefaultClient.Do(request))(t)

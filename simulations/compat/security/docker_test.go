@@ -136,11 +136,13 @@ func TestVariablesMeanWhatTheyMeanInKafkasImage(t *testing.T) {
 			ours, log = startWithVariables(t, binary, variables, args...)
 			outcome, err = compareVariables(kafka, ours, log)
 		}
-		if outcomes[outcome]++; err != nil {
+		outcomes[outcome]++
+		if err != nil {
 			t.Errorf("%v\nvariables: %q\nlog: %s", err, variables, log)
 		}
 	}
-	if t.Log(outcomes); len(outcomes) != 3 || outcomes["same"] < 25 {
+	t.Log(outcomes)
+	if len(outcomes) != 3 || outcomes["same"] < 25 {
 		t.Errorf("the inputs do not cover every outcome: %v", outcomes)
 	}
 }

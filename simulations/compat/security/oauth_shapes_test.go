@@ -33,7 +33,8 @@ var absent = new("absent")
 func changed(base, changes jsonObject) jsonObject {
 	out := maps.Clone(base)
 	for name, value := range changes {
-		if out[name] = value; value == any(absent) {
+		out[name] = value
+		if value == any(absent) {
 			delete(out, name)
 		}
 	}

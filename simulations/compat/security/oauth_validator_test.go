@@ -61,7 +61,8 @@ func (v *validators) start(t *testing.T, url string, settings ...string) {
 	all := map[string]string{}
 	defaults := []string{"jwks.endpoint.url", url, "expected.audience", "kafka,more", "expected.issuer", "id"}
 	for pair := range slices.Chunk(append(defaults, settings...), 2) {
-		if all["sasl.oauthbearer."+pair[0]] = pair[1]; pair[1] == "" {
+		all["sasl.oauthbearer."+pair[0]] = pair[1]
+		if pair[1] == "" {
 			delete(all, "sasl.oauthbearer."+pair[0])
 		}
 	}
@@ -75,7 +76,8 @@ func (v *validators) start(t *testing.T, url string, settings ...string) {
 	v.close()
 	v.url, v.rules = url, nil
 	var b *config.Broker
-	if b, v.failure = config.NewBroker(config.Values{Static: config.Sort(entries)}); v.failure != nil {
+	b, v.failure = config.NewBroker(config.Values{Static: config.Sort(entries)})
+	if v.failure != nil {
 		return
 	}
 	o := b.OAuth("SASL_SSL")
@@ -151,7 +153,8 @@ func TestOAuthBesideKafka(t *testing.T) {
 		t.Run(part.name, func(t *testing.T) {
 			v.outcomes = map[string]int{}
 			part.run(t, keys)
-			if t.Log(v.outcomes); v.outcomes["both accept"] == 0 || v.outcomes["both refuse"] == 0 {
+			t.Log(v.outcomes)
+			if v.outcomes["both accept"] == 0 || v.outcomes["both refuse"] == 0 {
 				t.Error("the inputs must cover both outcomes")
 			}
 		})

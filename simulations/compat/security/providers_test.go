@@ -106,7 +106,8 @@ func TestConfigProvidersResolveLikeKafkas(t *testing.T) {
 			t.Errorf("%q: got %q, %v; Kafka has %q, %s", settings, ours["v"], err, kafka.Settings["v"], kafka.Error)
 		}
 	}
-	if t.Log(outcomes); min(outcomes["same"], outcomes["both refuse"], outcomes["refused with the reason"]) < 300 {
+	t.Log(outcomes)
+	if min(outcomes["same"], outcomes["both refuse"], outcomes["refused with the reason"]) < 300 {
 		t.Errorf("the inputs do not cover every outcome: %v", outcomes)
 	}
 }

@@ -191,7 +191,8 @@ func TestTLSBesideKafka(t *testing.T) {
 		t.Run(part.name, func(t *testing.T) {
 			s.outcomes = map[string]int{}
 			part.run(t, pki)
-			if t.Log(s.outcomes); s.outcomes["both accept"] == 0 || s.outcomes["both refuse"] == 0 {
+			t.Log(s.outcomes)
+			if s.outcomes["both accept"] == 0 || s.outcomes["both refuse"] == 0 {
 				t.Error("the inputs must cover both outcomes")
 			}
 		})

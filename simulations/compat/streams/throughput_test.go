@@ -88,7 +88,8 @@ func (k *track) checkTotal(t *testing.T, name string) (results int) {
 	for total < want && ctx.Err() == nil {
 		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
 			n, _ := streams.Int64.Parse(r.Value)
-			if total, results = total+n-last[string(r.Key)], results+1; !join {
+			total, results = total+n-last[string(r.Key)], results+1
+			if !join {
 				last[string(r.Key)] = n
 			}
 		})

@@ -70,7 +70,8 @@ func startAPIServer(t *testing.T) *apiServer {
 		cmd.Dir, cmd.Stderr, cmd.Env = a.dir, log, []string{"GOGC=400"}
 		must(t, cmd.Start())
 		t.Cleanup(func() {
-			if _ = cmd.Wait(); t.Failed() {
+			_ = cmd.Wait()
+			if t.Failed() {
 				t.Logf("%s: %s", argv[0], log.Bytes()[max(0, log.Len()-1000):])
 			}
 		})

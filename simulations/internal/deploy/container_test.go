@@ -43,7 +43,8 @@ func newContainer(t *testing.T, name string) *container {
 		t.Cleanup(func() { must(t, wire.Unmount(c.root+target)) })
 	}
 	t.Cleanup(func() {
-		if c.stop(syscall.SIGKILL); t.Failed() {
+		c.stop(syscall.SIGKILL)
+		if t.Failed() {
 			log := c.output()
 			t.Logf("%s:\n%s", name, log[max(0, len(log)-4000):])
 		}
@@ -91,7 +92,8 @@ func (c *container) start() { c.run(append([]string{entrypoint}, c.args...)...) 
 
 // run starts the container with a command.
 func (c *container) run(argv ...string) {
-	if c.host = int(hostsUsed.Add(1)); c.host >= len(needNetwork(c.t).Hosts) {
+	c.host = int(hostsUsed.Add(1))
+	if c.host >= len(needNetwork(c.t).Hosts) {
 		c.t.Fatal("the network has no unused address: lower -count")
 	}
 	log, err := os.OpenFile(c.root+"/log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)

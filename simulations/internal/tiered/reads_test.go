@@ -116,7 +116,8 @@ func TestANewReplicaCopiesOnlyTheTailAndServesTheRest(t *testing.T) {
 		t.Errorf("the new replica starts at offset %d, after %d downloads", start, w.status(3-old).CacheMisses)
 	}
 	dirs, err := w.admin.DescribeBrokerLogDirs(w.ctx, int32(3-old), kadm.TopicsSet{topic: {0: {}}})
-	if w.must(err); dirs.Size() < 10_000 || dirs.Size() > 20_000 {
+	w.must(err)
+	if dirs.Size() < 10_000 || dirs.Size() > 20_000 {
 		t.Errorf("the replica's size is %d bytes, want that of its 100 local records", dirs.Size())
 	}
 	w.expect(0, 1100)
@@ -146,7 +147,8 @@ func TestAShareGroupGetsRemoteRecordsOnceAndDeadLettersKeepThem(t *testing.T) {
 			if seen[r.Offset] || r.DeliveryCount() != 1 || string(r.Value) != string(want[r.Offset].Value) {
 				t.Fatalf("delivery %d of offset %d: %s", r.DeliveryCount(), r.Offset, r.Value)
 			}
-			if seen[r.Offset] = true; r.Offset == rejected {
+			seen[r.Offset] = true
+			if r.Offset == rejected {
 				r.Ack(kgo.AckReject)
 			}
 		}

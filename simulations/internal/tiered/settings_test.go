@@ -28,7 +28,8 @@ func TestUploadsResumeAfterAPauseAndDeleteRecords(t *testing.T) {
 	w.set("remote.log.copy.disable=true", "local.retention.ms=-2")
 	w.awaitRounds()
 	w.produce(numbered(100, 300)...)
-	if w.awaitRounds(); w.offset(latestTiered) != 99 {
+	w.awaitRounds()
+	if w.offset(latestTiered) != 99 {
 		t.Errorf("a paused topic is uploaded up to offset %d", w.offset(latestTiered))
 	}
 	w.expect(0, 300)
@@ -48,12 +49,14 @@ func TestCopyLagHoldsYoungRecordsBack(t *testing.T) {
 	w.produce(old...)
 	w.produce(numbered(100, 1100)...)
 	w.until("the old records are uploaded", func() bool { return w.offset(latestTiered) >= 99 })
-	if w.awaitRounds(); w.offset(latestTiered) != 99 || w.status(1).PendingBytes != 0 {
+	w.awaitRounds()
+	if w.offset(latestTiered) != 99 || w.status(1).PendingBytes != 0 {
 		t.Errorf("uploaded up to offset %d, and %d bytes wait", w.offset(latestTiered), w.status(1).PendingBytes)
 	}
 	w.set("remote.copy.lag.bytes=55000") // about 500 records
 	w.until("the records that enough bytes follow are uploaded", func() bool { return w.offset(latestTiered) > 580 })
-	if w.awaitRounds(); w.offset(latestTiered) > 640 {
+	w.awaitRounds()
+	if w.offset(latestTiered) > 640 {
 		t.Errorf("uploaded up to offset %d", w.offset(latestTiered))
 	}
 	w.set("remote.copy.lag.ms=0")
@@ -69,11 +72,13 @@ func TestQuotasLimitUploadsAndDownloads(t *testing.T) {
 	w.produce(numbered(0, 1000)...) // 110,000 bytes
 	began := time.Now()
 	w.set("remote.storage.enable=true", "local.retention.ms=1")
-	if w.awaitRemoteOnly(); time.Since(began) < 2*time.Second {
+	w.awaitRemoteOnly()
+	if time.Since(began) < 2*time.Second {
 		t.Errorf("the upload takes %v", time.Since(began))
 	}
 	began = time.Now()
-	if w.expect(0, 1000); time.Since(began) < 2*time.Second {
+	w.expect(0, 1000)
+	if time.Since(began) < 2*time.Second {
 		t.Errorf("the download takes %v", time.Since(began))
 	}
 }
@@ -88,7 +93,8 @@ func TestNewTopicsAreTieredButInternalOnesAreNot(t *testing.T) {
 	w.must(w.admin.CommitAllOffsets(w.ctx, "some-group", offsets))
 	w.produce(numbered(0, 100)...)
 	w.awaitRemoteOnly()
-	if w.awaitRounds(); w.status(1).Partitions != 1 || w.stores("some-group") {
+	w.awaitRounds()
+	if w.status(1).Partitions != 1 || w.stores("some-group") {
 		t.Errorf("the store has %d partitions", w.status(1).Partitions)
 	}
 }

@@ -101,7 +101,8 @@ func (d *decoding) decode(p *part, r *record.Record, isKey bool) {
 	if isKey {
 		data, decoder, header = r.Key, d.keyDecoder, frame.KeyHeader
 	}
-	if p.stored = data; data == nil {
+	p.stored = data
+	if data == nil {
 		return
 	}
 	if len(r.Headers) == 0 && decoders.IsPlainJSON(data) && (decoder == nil || decoder == d.auto) {
@@ -124,11 +125,13 @@ func (d *decoding) decode(p *part, r *record.Record, isKey bool) {
 		guessed := d.auto.Decode(in, d.lookUp)
 		doc, err = guessed.JSON, guessed.Err
 	}
-	if p.fields = (recordfilter.Data{Bytes: in.Data}); doc != nil {
+	p.fields = (recordfilter.Data{Bytes: in.Data})
+	if doc != nil {
 		p.fields = recordfilter.Data{Bytes: doc, IsJSON: true}
 	}
 	if err != nil {
-		if d.undecoded++; errors.Is(err, codec.ErrRegistry) {
+		d.undecoded++
+		if errors.Is(err, codec.ErrRegistry) {
 			d.registryErr = err
 		}
 	}

@@ -96,7 +96,8 @@ func csvData(raw json.RawMessage, encoded *string, decoded recordjson.Decoded) s
 		return ",null"
 	}
 	var text string
-	if _ = json.Unmarshal(raw, &text); !decoders.IsText([]byte(text)) {
+	_ = json.Unmarshal(raw, &text)
+	if !decoders.IsText([]byte(text)) {
 		return csvCell(base64.StdEncoding.EncodeToString([]byte(text))) + ",base64"
 	}
 	return csvCell(text) + ",text"

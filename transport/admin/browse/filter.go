@@ -31,7 +31,8 @@ func newFilter(ctx context.Context, q Query) (f *filter, err error) {
 		q.Codec = nil
 	}
 	f = &filter{Query: q}
-	if f.decoding, err = newDecoding(ctx, q); err != nil {
+	f.decoding, err = newDecoding(ctx, q)
+	if err != nil {
 		return nil, err
 	}
 	f.quotedKey, _ = display.JSON(q.Key)
@@ -52,11 +53,13 @@ func newFilter(ctx context.Context, q Query) (f *filter, err error) {
 		f.tests = append(f.tests, recordfilter.Unescaping(test))
 	}
 	if q.Filter != "" {
-		if f.expression, err = recordfilter.Compile(ctx, q.Filter); err != nil {
+		f.expression, err = recordfilter.Compile(ctx, q.Filter)
+		if err != nil {
 			return nil, problem.Usage(recordfilter.Example, "invalid filter: %v", err)
 		}
 	}
-	if f.columns, err = recordfilter.ParseColumns(q.Columns); err != nil {
+	f.columns, err = recordfilter.ParseColumns(q.Columns)
+	if err != nil {
 		return nil, problem.Usage("", "invalid columns: %v", err)
 	}
 	return f, nil

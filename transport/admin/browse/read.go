@@ -133,7 +133,8 @@ func describe(ctx context.Context, c *admin.Client, name string, partitions []in
 // position finds the offsets to scan.
 func (s *scan) position(ctx context.Context) (err error) {
 	if s.query.Cursor != "" {
-		if s.cursor, err = parseCursor(s.query.Cursor, s.topic); err == nil && s.mode == live {
+		s.cursor, err = parseCursor(s.query.Cursor, s.topic)
+		if err == nil && s.mode == live {
 			s.extend(ctx)
 		}
 		return err
@@ -160,7 +161,8 @@ func (s *scan) position(ctx context.Context) (err error) {
 	for _, r := range ranges {
 		s.spans = append(s.spans, span{partition: r.Partition, from: r.From, to: max(r.From, r.To)})
 	}
-	if s.failed = failed; s.mode == live { // extend starts these at their end, unlike a new partition
+	s.failed = failed
+	if s.mode == live { // extend starts these at their end, unlike a new partition
 		for _, p := range slices.Sorted(maps.Keys(failed)) {
 			s.spans = append(s.spans, span{partition: p, from: math.MaxInt64, to: math.MaxInt64})
 		}

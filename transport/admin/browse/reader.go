@@ -64,7 +64,8 @@ func (r *reader) startFetch(ctx context.Context, p span) *pendingFetch {
 
 // takeAhead waits for the fetch that was started early, if any. Cancelling it would close a shared connection.
 func (r *reader) takeAhead() (f *pendingFetch) {
-	if f, r.ahead = r.ahead, nil; f != nil {
+	f, r.ahead = r.ahead, nil
+	if f != nil {
 		<-f.done
 	}
 	return f

@@ -47,7 +47,8 @@ func (s *scan) run(ctx context.Context) error {
 	first := max(0, slices.IndexFunc(s.spans, func(p span) bool { return uint64(p.partition) >= s.turn }))
 	for active = slices.Concat(active[first:], active[:first]); len(active) > 0; {
 		p := active[0]
-		if active = active[1:]; p.size() == 0 || p.full || s.failed[p.partition] != nil {
+		active = active[1:]
+		if p.size() == 0 || p.full || s.failed[p.partition] != nil {
 			continue
 		}
 		if err := s.step(ctx, p); errors.Is(err, kerr.TopicAuthorizationFailed) || ctx.Err() != nil {
@@ -111,7 +112,8 @@ func (s *scan) stepForward(ctx context.Context, p *span) error {
 		}
 		if m := s.filter.match(p.partition, r); m != nil {
 			m.rank = m.Timestamp.UnixMilli()
-			if p.from = r.Offset + 1; !s.offer(p, m) {
+			p.from = r.Offset + 1
+			if !s.offer(p, m) {
 				return errEnough
 			}
 		}
@@ -122,7 +124,8 @@ func (s *scan) stepForward(ctx context.Context, p *span) error {
 		if p.full {
 			break
 		}
-		if p.from = max(p.from, next); err != nil || p.size() == 0 || s.spent() {
+		p.from = max(p.from, next)
+		if err != nil || p.size() == 0 || s.spent() {
 			return err
 		}
 	}
@@ -154,11 +157,13 @@ func (s *scan) stepBackward(ctx context.Context, p *span) error {
 			last, start, size, before = nil, rest.from, 0, s.fetched
 		}
 		var err error
-		if rest.from, err = s.read(ctx, rest, s.mode != live, keep); err != nil {
+		rest.from, err = s.read(ctx, rest, s.mode != live, keep)
+		if err != nil {
 			return err
 		}
 	}
-	if p.window = p.to - start; s.fetched-before < sizeMax/8 {
+	p.window = p.to - start
+	if s.fetched-before < sizeMax/8 {
 		p.window = min(p.window, math.MaxInt64/4) * 4
 	}
 	// A record counts as no older than those before it, or one that was replayed would hold back its partition.

@@ -79,7 +79,8 @@ func WriteWith(ctx context.Context, c *admin.Client, topic string, records []*kg
 	defer producer.Close()
 	results := producer.ProduceSync(ctx, records...)
 	out := summarize(results)
-	if out.Atomic = len(records) == 1; results.FirstErr() != nil {
+	out.Atomic = len(records) == 1
+	if results.FirstErr() != nil {
 		p := problem.Explain(producer.Explain(results.FirstErr()))
 		p.What = fmt.Sprintf("%d of %d records were acknowledged: %s", out.Records, len(records), p.What)
 		return out, p
@@ -91,7 +92,8 @@ func summarize(results kgo.ProduceResults) (out Written) {
 	partitions := map[int32]WrittenPartition{}
 	for _, r := range results {
 		if p := partitions[r.Record.Partition]; r.Err == nil {
-			if p.Records++; p.Records == 1 {
+			p.Records++
+			if p.Records == 1 {
 				p.Partition, p.Offset = r.Record.Partition, r.Record.Offset
 			}
 			partitions[p.Partition] = p

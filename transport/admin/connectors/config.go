@@ -34,7 +34,8 @@ func (w Worker) config(ctx context.Context, name string) (stored, shown connect.
 		isPassword := func(s rest.Setting) bool { return s.Name == key && s.Type == connect.Password }
 		sensitive := rest.Telling(key) || strings.HasSuffix(key, "user.info") ||
 			slices.ContainsFunc(settings, isPassword)
-		if shown[key] = secret.Masked(value); sensitive && !secret.OnlyRefers(value) {
+		shown[key] = secret.Masked(value)
+		if sensitive && !secret.OnlyRefers(value) {
 			shown[key] = connect.Hidden
 		}
 	}

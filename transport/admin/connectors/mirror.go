@@ -59,7 +59,8 @@ func Mirrors(ctx context.Context, c *admin.Client) (out []Mirror, _ error) {
 		if match := mirrorStatuses.FindStringSubmatch(topic); match != nil &&
 			c.May(ctx, protocol.ACLRead, protocol.ACLTopic, topic) {
 			m, failed := readMirror(ctx, c, match[1], topic)
-			if err = errors.Join(err, failed); len(m.Activities) > 0 {
+			err = errors.Join(err, failed)
+			if len(m.Activities) > 0 {
 				out = append(out, m)
 			}
 		}

@@ -60,7 +60,8 @@ func readStore(ctx context.Context, c *kgo.Client, topic string, sizeMax int) (m
 		fetches.EachRecord(func(r *kgo.Record) {
 			if !r.Attrs.IsControl() {
 				old, known := out[string(r.Key)]
-				if size += len(r.Value) - len(old); !known {
+				size += len(r.Value) - len(old)
+				if !known {
 					size += len(r.Key) + entryOverhead
 				}
 				out[string(r.Key)] = bytes.Clone(r.Value)

@@ -107,7 +107,8 @@ func New(name string, files []File) (d *Decoder, err error) {
 	case isWindow && !hasArgument:
 		d.inner = automatic
 	case isWindow:
-		if d.inner, err = New(argument, files); err == nil && d.inner.inner != nil {
+		d.inner, err = New(argument, files)
+		if err == nil && d.inner.inner != nil {
 			err = errors.New("windowed decoders cannot be nested")
 		}
 	case kind == protobufName && hasArgument:
@@ -165,7 +166,8 @@ func decodeSchema(in Input, schemas Schemas) Result {
 		return Result{Err: err}
 	}
 	out := Result{Decoder: Schema, SchemaID: id.String()}
-	if out.JSON, err = s.ToReadableJSON(payload); err == nil && s.Type() == schema.Protobuf && payload[0] != 0 {
+	out.JSON, err = s.ToReadableJSON(payload)
+	if err == nil && s.Type() == schema.Protobuf && payload[0] != 0 {
 		out.Message, err = s.RecordName(payload)
 	}
 	if a, ambiguous := s.Ambiguity(payload); ambiguous {

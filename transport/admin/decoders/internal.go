@@ -123,7 +123,8 @@ func decodeInternal(in Input) ([]byte, error) {
 		r.version = r.Int16()
 		r.flexible, r.out, fields = r.version >= l.flexibleFrom, fmt.Appendf(nil, `{"version":%d`, r.version), l.value
 	}
-	if r.structure(strings.Fields(fields)); !r.Ok() || len(r.Src) > 0 {
+	r.structure(strings.Fields(fields))
+	if !r.Ok() || len(r.Src) > 0 {
 		return nil, fmt.Errorf("%w, %s", errLayout, l.name)
 	}
 	return r.out, nil

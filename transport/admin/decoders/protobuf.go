@@ -79,7 +79,8 @@ func findMessage(files []File, name string) (*fileMessage, error) {
 	}
 	for i := range sources {
 		s, err := compile(sources, i)
-		if failure = cmp.Or(failure, err); err != nil || name == "" {
+		failure = cmp.Or(failure, err)
+		if err != nil || name == "" {
 			continue
 		}
 		if indexes, err := s.MessageIndexes(name); err == nil {
@@ -93,7 +94,8 @@ func findMessage(files []File, name string) (*fileMessage, error) {
 func readFiles(files []File) (sources []schema.Reference, _ error) {
 	size := 0
 	for _, f := range files {
-		if size += len(f.Content); size > filesSizeMax {
+		size += len(f.Content)
+		if size > filesSizeMax {
 			return nil, errors.New("the .proto files exceed 2 MiB")
 		}
 		var set descriptorpb.FileDescriptorSet

@@ -50,7 +50,8 @@ func decodeWindow(name string, inner *Decoder, in Input, schemas Schemas) Result
 	}
 	out := append([]byte(`{"key":`), key.JSON...)
 	for _, f := range windows[name] {
-		if out = fmt.Appendf(out, ",%q:", f.name); f.size == 8 {
+		out = fmt.Appendf(out, ",%q:", f.name)
+		if f.size == 8 {
 			out = appendMillis(out, bigEndian(rest[:f.size]))
 		} else {
 			out = append(out, formatInteger(rest[:f.size])...)

@@ -19,7 +19,8 @@ func TestHealthFailsForABackupProblemOrAHeldUpRestore(t *testing.T) {
 		{admin.BackupReport{Restores: []backup.Progress{{Problem: "the object is missing"}}}, 1, 1},
 	} {
 		var h Report
-		if h.noteBackup(c.report); len(h.Findings) != c.findings || h.Faults() != c.faults {
+		h.noteBackup(c.report)
+		if len(h.Findings) != c.findings || h.Faults() != c.faults {
 			t.Errorf("%+v: %+v", c.report, h.Findings)
 		}
 	}

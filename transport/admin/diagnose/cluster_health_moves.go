@@ -63,7 +63,8 @@ func (h *Report) blockedMoves(l admin.Layout, lost []int32) {
 func (h *Report) crowdedRacks(nodes admin.Nodes, l admin.Layout) {
 	rackOf, available := map[int32]string{}, map[string]bool{}
 	for _, n := range nodes {
-		if rackOf[n.ID] = n.Rack; n.Rack != "" && n.State == admin.NodeReady {
+		rackOf[n.ID] = n.Rack
+		if n.Rack != "" && n.State == admin.NodeReady {
 			available[n.Rack] = true
 		}
 	}
@@ -73,8 +74,11 @@ func (h *Report) crowdedRacks(nodes admin.Nodes, l admin.Layout) {
 		for _, id := range p.Target {
 			if rack := rackOf[id]; used[rack] {
 				shared = shared || rack != ""
-			} else if used[rack] = true; available[rack] {
-				unused--
+			} else {
+				used[rack] = true
+				if available[rack] {
+					unused--
+				}
 			}
 		}
 		if shared && unused > 0 {
@@ -176,7 +180,8 @@ func (h *Report) throttles(ctx context.Context, c *admin.Client, l admin.Layout,
 func settingsOf(resources kadm.ResourceConfigs, err error) (map[string]map[string]string, error) {
 	out := map[string]map[string]string{}
 	for _, r := range resources {
-		if out[r.Name] = map[string]string{}; err == nil {
+		out[r.Name] = map[string]string{}
+		if err == nil {
 			err = r.Err
 		}
 		for _, setting := range r.Configs {

@@ -41,7 +41,8 @@ func TestAFailedRequestIsNoPassedCheck(t *testing.T) {
 		if f.Check != "writes" && f.Check != "disks" {
 			continue
 		}
-		if unknown++; f.Status != StatusWarn || !strings.HasPrefix(f.Detail, unknownPrefix) {
+		unknown++
+		if f.Status != StatusWarn || !strings.HasPrefix(f.Detail, unknownPrefix) {
 			t.Errorf("%+v", f)
 		}
 	}

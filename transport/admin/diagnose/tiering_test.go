@@ -26,10 +26,12 @@ func TestEveryTieringProblemIsReported(t *testing.T) {
 		}
 	}
 	var h Report
-	if h.noteTiering(admin.TieringReport{Brokers: []admin.TieringBroker{{}}}); len(h.Findings) != 0 {
+	h.noteTiering(admin.TieringReport{Brokers: []admin.TieringBroker{{}}})
+	if len(h.Findings) != 0 {
 		t.Errorf("without a store: %+v", h)
 	}
-	if h.noteTiering(admin.TieringReport{Missing: []admin.MissingNode{{ID: 1}}}); h.Faults() != 1 {
+	h.noteTiering(admin.TieringReport{Missing: []admin.MissingNode{{ID: 1}}})
+	if h.Faults() != 1 {
 		t.Errorf("without a status: %+v", h)
 	}
 }

@@ -12,7 +12,8 @@ import (
 // name, and so stays cheap in a large cluster.
 func WhyGroup(ctx context.Context, c *admin.Client, name string, watch time.Duration) (_ Reasons, err error) {
 	f := &facts{name: name, incidents: askIncidents(ctx, c, name)}
-	if f.share, err = learnShare(ctx, c, name, watch); f.share == nil {
+	f.share, err = learnShare(ctx, c, name, watch)
+	if f.share == nil {
 		f.group, err = learnGroup(ctx, c, name, watch)
 	}
 	if err != nil {

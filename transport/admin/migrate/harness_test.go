@@ -139,7 +139,8 @@ func (s side) read(topic string) string {
 	s.t.Helper()
 	fresh := kadm.NewClient(s.client())
 	topics, err := fresh.ListTopics(s.t.Context(), topic)
-	if must(s.t, err); !topics.Has(topic) {
+	must(s.t, err)
+	if !topics.Has(topic) {
 		return "no topic"
 	}
 	starts, err := fresh.ListStartOffsets(s.t.Context(), topic)
@@ -192,7 +193,8 @@ type journey struct {
 func (j journey) open(accept ...string) *Migration {
 	j.t.Helper()
 	m, err := Open(j.t.Context(), Config{Source: j.old.Client, Target: j.new.Client, Change: func(o *Options) {
-		if o.Accept = accept; j.change != nil {
+		o.Accept = accept
+		if j.change != nil {
 			j.change(o)
 		}
 	}})

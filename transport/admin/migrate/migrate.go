@@ -58,10 +58,12 @@ type Clusters struct {
 // Open reads the state of a migration, and changes nothing. Close it.
 func Open(ctx context.Context, cfg Config) (_ *Migration, err error) {
 	m := &Migration{config: cfg}
-	if m.clusters.Target, err = link.ClusterID(ctx, cfg.Target.Client); err != nil {
+	m.clusters.Target, err = link.ClusterID(ctx, cfg.Target.Client)
+	if err != nil {
 		return nil, err
 	}
-	if m.clusters.Source, err = sourceID(ctx, cfg); err != nil {
+	m.clusters.Source, err = sourceID(ctx, cfg)
+	if err != nil {
 		return nil, err
 	}
 	if cfg.CredentialsOf != "" && cfg.CredentialsOf != m.clusters.Source {
@@ -74,10 +76,12 @@ func Open(ctx context.Context, cfg Config) (_ *Migration, err error) {
 		return nil, err
 	}
 	m.stored = store.Get(keyOptions, &m.options)
-	if store.Close(); cfg.Change != nil {
+	store.Close()
+	if cfg.Change != nil {
 		cfg.Change(&m.options)
 	}
-	if m.accept, err = acceptor(m.options.Accept); err != nil {
+	m.accept, err = acceptor(m.options.Accept)
+	if err != nil {
 		return nil, err
 	}
 	linked, err := m.options.config()
@@ -86,10 +90,12 @@ func Open(ctx context.Context, cfg Config) (_ *Migration, err error) {
 	}
 	// An accepted clash means that the target keeps its topic.
 	linked.AdoptEmpty = func(topic string) bool { return !m.accept(link.Item{Kind: link.KindTopic, Name: topic}) }
-	if linked.Alias, linked.Target, linked.Credentials = alias, cfg.Target.Client, cfg.Credentials; cfg.Source != nil {
+	linked.Alias, linked.Target, linked.Credentials = alias, cfg.Target.Client, cfg.Credentials
+	if cfg.Source != nil {
 		linked.Source = cfg.Source.Client
 	}
-	if m.link, err = link.Open(ctx, linked); err != nil {
+	m.link, err = link.Open(ctx, linked)
+	if err != nil {
 		return nil, err
 	}
 	return m, nil

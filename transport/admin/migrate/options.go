@@ -59,7 +59,8 @@ func (o Options) config() (cfg link.Config, _ error) {
 	}
 	cfg.Replicas, cfg.DeleteTopics = o.ReplicationFactor, !o.KeepDeleted
 	for _, name := range o.Skip {
-		if cfg.Skip |= skippable[name]; skippable[name] == 0 {
+		cfg.Skip |= skippable[name]
+		if skippable[name] == 0 {
 			return cfg, problem.Usage("--skip acls,quotas,users", "cannot skip %q", name)
 		}
 	}
@@ -70,7 +71,8 @@ func (o Options) config() (cfg link.Config, _ error) {
 	var matchers [4]*regexp.Regexp
 	for i, list := range [][]string{o.Topics, o.ExcludeTopics, o.ExcludeGroups, o.ExcludeSettings} {
 		var err error
-		if matchers[i], err = wholeNames(list); err != nil {
+		matchers[i], err = wholeNames(list)
+		if err != nil {
 			return cfg, err
 		}
 	}

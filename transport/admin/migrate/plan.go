@@ -178,7 +178,8 @@ func (m *Migration) space(ctx context.Context, progress []link.PartitionProgress
 	share, total := max(largest, needed/int64(len(dirs))), int64(0)
 	for broker, of := range dirs {
 		free := freeBytes(of)
-		if total += free; free < share {
+		total += free
+		if free < share {
 			return clusterItem(name, link.Failed, "broker %d of the target needs about %s, but has %s free",
 				broker, display.Bytes(share), display.Bytes(free))
 		}

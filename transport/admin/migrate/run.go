@@ -162,7 +162,8 @@ func (r *runner) synchronize(ctx context.Context, created func()) (status *Statu
 			progress = now
 			items, err = r.link.Sync(ctx, link.Scope{})
 		}
-		if created(); ctx.Err() != nil {
+		created()
+		if ctx.Err() != nil {
 			break
 		} else if errors.Is(err, link.ErrWrongCluster) {
 			return status, explain(err)
@@ -172,7 +173,8 @@ func (r *runner) synchronize(ctx context.Context, created func()) (status *Statu
 		if r.replaced() {
 			return nil, &problem.Error{What: "another troupe migrate start has changed the options, so this one stops"}
 		}
-		if status = r.measure(progress, items, problems); time.Since(published) > statusInterval {
+		status = r.measure(progress, items, problems)
+		if time.Since(published) > statusInterval {
 			r.publish(ctx, status)
 			published = time.Now()
 		}

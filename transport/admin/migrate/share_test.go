@@ -15,7 +15,8 @@ func (s side) work(last int64, accepted map[int64]bool) {
 	defer c.Close()
 	for done := false; !done; must(s.t, s.t.Context().Err()) {
 		for _, r := range c.PollFetches(s.t.Context()).Records() {
-			if done = done || r.Offset == last; accepted[r.Offset] {
+			done = done || r.Offset == last
+			if accepted[r.Offset] {
 				r.Ack(kgo.AckAccept)
 			} else {
 				r.Ack(kgo.AckRelease)

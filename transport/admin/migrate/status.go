@@ -70,7 +70,8 @@ const heartbeatAge = 15 * time.Second
 func (s *Status) addHeartbeat(store *link.Store) link.Items {
 	var h heartbeat
 	store.Get(keyBrokers, &s.Brokers)
-	if s.Running = store.Get(keyHeartbeat, &h) && store.Age(keyHeartbeat) < heartbeatAge; !s.Running {
+	s.Running = store.Get(keyHeartbeat, &h) && store.Age(keyHeartbeat) < heartbeatAge
+	if !s.Running {
 		h = heartbeat{}
 	}
 	s.BytesPerSecond, s.SecondsLeft = h.BytesPerSecond, h.SecondsLeft
@@ -112,7 +113,8 @@ func (g goal) missing(progress []link.PartitionProgress) (out link.Items) {
 func settled(items link.Items) bool {
 	failed := map[[2]string]bool{}
 	for _, i := range items.In(link.Failed) {
-		if failed[[2]string{string(i.Kind), i.Name}] = true; i.Kind == link.KindTopic {
+		failed[[2]string{string(i.Kind), i.Name}] = true
+		if i.Kind == link.KindTopic {
 			failed[[2]string{string(link.KindRecords), i.Name}] = true
 		}
 	}
@@ -198,7 +200,8 @@ func List(ctx context.Context, target *admin.Client) ([]Status, error) {
 			continue
 		}
 		store, failure := link.OpenStore(ctx, target.Client, alias, false)
-		if err = errors.Join(err, failure); failure != nil {
+		err = errors.Join(err, failure)
+		if failure != nil {
 			continue
 		}
 		s, transfers := Status{Brokers: []string{}, Topics: []TopicStatus{}, Items: link.Items{}}, store.Transfers()
@@ -207,7 +210,8 @@ func List(ctx context.Context, target *admin.Client) ([]Status, error) {
 		for i := range s.Topics {
 			s.Topics[i].Phase = cmp.Or(transfers[s.Topics[i].Topic].Phase, link.Following)
 		}
-		if s.Source = store.SourceID(); s.Source != "" {
+		s.Source = store.SourceID()
+		if s.Source != "" {
 			out = append(out, s)
 		}
 		store.Close()

@@ -58,7 +58,8 @@ func Compile(ctx context.Context, text string) (*Expression, error) {
 		return nil, err
 	}
 	rules := restrictions{ctx: ctx, patterns: map[string]func([]byte) bool{}, names: map[string]bool{}}
-	if ast.PostOrderVisit(tree.Expr(), ast.NewExprVisitor(rules.apply)); rules.err != nil {
+	ast.PostOrderVisit(tree.Expr(), ast.NewExprVisitor(rules.apply))
+	if rules.err != nil {
 		return nil, rules.err
 	}
 	parsed, err := ast.ToProto(tree)
@@ -119,7 +120,8 @@ func (e *Expression) Match(r *Record) bool {
 		}
 	}
 	if err != nil {
-		if e.Failed++; e.Failed == 1 {
+		e.Failed++
+		if e.Failed == 1 {
 			e.Example = fmt.Sprintf("offset %d of partition %d: %s", r.Offset, r.Partition, explain(err, r))
 		}
 	}

@@ -105,10 +105,12 @@ func (j Record) Kafka() (*kgo.Record, error) {
 	if j.Value == nil && j.ValueBase64 == nil {
 		return nil, errors.New(`there is no value; a tombstone is "value":null`)
 	}
-	if r.Key, err = encodedBytes("key", j.Key, j.KeyBase64, j.KeyDecoder); err != nil {
+	r.Key, err = encodedBytes("key", j.Key, j.KeyBase64, j.KeyDecoder)
+	if err != nil {
 		return nil, err
 	}
-	if r.Value, err = encodedBytes("value", j.Value, j.ValueBase64, j.ValueDecoder); err != nil {
+	r.Value, err = encodedBytes("value", j.Value, j.ValueBase64, j.ValueDecoder)
+	if err != nil {
 		return nil, err
 	}
 	for _, h := range j.Headers {
@@ -123,7 +125,8 @@ func (j Record) Kafka() (*kgo.Record, error) {
 		if h.Value == nil && h.ValueBase64 == nil {
 			return nil, fmt.Errorf(`the header %q has no value; one without a value is "value":null`, h.Key)
 		}
-		if header.Value, err = bytesOf("value of a header", h.Value, h.ValueBase64); err != nil {
+		header.Value, err = bytesOf("value of a header", h.Value, h.ValueBase64)
+		if err != nil {
 			return nil, err
 		}
 		r.Headers = append(r.Headers, header)

@@ -76,10 +76,12 @@ func OfDecoded(r *kgo.Record, key, value Decoded) Record {
 	j.KeyMessage, j.ValueMessage = key.Message, value.Message
 	j.KeyDecoder, j.ValueDecoder = key.Decoder, value.Decoder
 	j.KeyWarning, j.ValueWarning = key.Warning, value.Warning
-	if j.KeySchemaID, j.KeyError = key.SchemaID, key.Failure; key.IsJSON() {
+	j.KeySchemaID, j.KeyError = key.SchemaID, key.Failure
+	if key.IsJSON() {
 		j.Key, j.KeyBase64 = bytes.Clone(r.Key), nil
 	}
-	if j.ValueSchemaID, j.ValueError = value.SchemaID, value.Failure; value.IsJSON() {
+	j.ValueSchemaID, j.ValueError = value.SchemaID, value.Failure
+	if value.IsJSON() {
 		j.Value, j.ValueBase64 = bytes.Clone(r.Value), nil
 	}
 	return j
@@ -112,10 +114,13 @@ func (s *Encoder) For(from Decoded) (*Encoder, error) {
 	var prefix []byte
 	if number, err := strconv.ParseInt(from.SchemaID, 10, 32); err == nil {
 		id.Number, prefix = int32(number), frame.Append(nil, int32(number))
-	} else if id.GUID, err = uuid.Parse(from.SchemaID); err == nil {
-		id.IsGUID, prefix = true, append([]byte{1}, id.GUID[:]...)
 	} else {
-		return nil, fmt.Errorf("%.40q is not a schema ID", from.SchemaID)
+		id.GUID, err = uuid.Parse(from.SchemaID)
+		if err == nil {
+			id.IsGUID, prefix = true, append([]byte{1}, id.GUID[:]...)
+		} else {
+			return nil, fmt.Errorf("%.40q is not a schema ID", from.SchemaID)
+		}
 	}
 	found, err := s.Resolve(id)
 	return &Encoder{Subject: "schema id " + from.SchemaID, Message: from.Message,
@@ -135,7 +140,8 @@ func (s *Encoder) Replace(r *kgo.Record, part string, data *[]byte, header strin
 	if *data == nil {
 		return nil
 	}
-	if *data, err = s.Encode(*data); err != nil {
+	*data, err = s.Encode(*data)
+	if err != nil {
 		return fmt.Errorf("the %s does not match %s: %w", part, s.Subject, err)
 	}
 	return nil

@@ -83,7 +83,8 @@ func (all Samples) Between(from, to time.Duration, visible func(Lag) bool) *Poin
 	}
 	end := all[i-1]
 	p.P50, p.P99, p.Stored = quantile(latency, 0.5), quantile(latency, 0.99), end.Stored
-	if p.ClusterStored = end.ClusterStored; len(events.Down)+len(events.Started) > 0 || events.Elections > 0 {
+	p.ClusterStored = end.ClusterStored
+	if len(events.Down)+len(events.Started) > 0 || events.Elections > 0 {
 		p.Events = &events
 	}
 	if k := slices.IndexFunc(end.Lags, visible); k >= 0 {

@@ -72,7 +72,8 @@ type queuedProduce struct {
 func (q *queuedProduce) reserve(memory *buffer.Buffer, backlog *partition.Backlog, clock env.Clock) {
 	q.memory, q.backlog, q.bytes = memory, backlog, len(q.msg.Batch)
 	q.msg.Release, q.msg.Reserved = q, true
-	if backlog.Add(q.bytes); backlog.Full() {
+	backlog.Add(q.bytes)
+	if backlog.Full() {
 		backlog.Stalled(clock.Mono()) // starts the clock, so that no request waits for several hung partitions in turn
 	}
 }

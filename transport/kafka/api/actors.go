@@ -95,7 +95,8 @@ func (c *Call) listActors(q *tagged.ActorQuery, sample iter.Seq[actors.Activity]
 		}
 		row.Mailbox, row.Rate = a.Mailbox, int64(math.Round(float64(a.Messages)/took.Seconds()))
 		out.Total++
-		if out.Rows = append(out.Rows, row); len(out.Rows) >= 2*q.Limit {
+		out.Rows = append(out.Rows, row)
+		if len(out.Rows) >= 2*q.Limit {
 			out.Rows = tagged.Busiest(out.Rows, q.Limit)
 		}
 	}

@@ -41,7 +41,8 @@ func redactBackup(r *tagged.BackupResult) {
 	redact(&r.Status.Warning)
 	for i := range r.Restores {
 		p := &r.Restores[i]
-		if p.URL = ""; p.Topic != "" { // empty means the whole cluster
+		p.URL = ""
+		if p.Topic != "" { // empty means the whole cluster
 			p.Topic = "[hidden]"
 		}
 		redact(&p.Problem)
@@ -64,7 +65,8 @@ func (c *Call) replyWithRestore(req *kmsg.DescribeClusterRequest, out *kmsg.Desc
 		if responded {
 			return
 		}
-		if responded = true; fault.Failed() {
+		responded = true
+		if fault.Failed() {
 			out.ErrorCode, out.ErrorMessage = c.failed(fault.Code), messageOf(fault)
 		}
 		if plan != nil {

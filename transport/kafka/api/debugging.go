@@ -54,7 +54,8 @@ func (c *Call) listReplicaOffset(topic string, number int32, epoch protocol.Lead
 		return lookUp(view, c.Conn.Unpacking, ts, false)
 	}
 	end := nowhere
-	if end.Offset = view.LogEndOffset; end.Offset > view.LogStartOffset {
+	end.Offset = view.LogEndOffset
+	if end.Offset > view.LogStartOffset {
 		end.LeaderEpoch = protocol.LeaderEpoch(view.Log.Epochs().At(end.Offset - 1))
 	}
 	return end, protocol.None

@@ -55,7 +55,8 @@ type (
 func (s *Server) RecordHistory(groups *group.Directory) (err error) {
 	r := &recorder{server: s, groups: groups}
 	r.samples.Store(&history.Samples{r.sample(nil)})
-	if r.pid, err = s.System.Spawn(actors.Spec{Name: "history", New: func() actors.Actor { return r }}); err == nil {
+	r.pid, err = s.System.Spawn(actors.Spec{Name: "history", New: func() actors.Actor { return r }})
+	if err == nil {
 		s.recorder.Store(r)
 	}
 	return err

@@ -50,7 +50,8 @@ func (c *Call) alterTiering(q *tagged.TieringQuery, respond func(protocol.Fault)
 		if ended {
 			return
 		}
-		if ended = true; err != nil {
+		ended = true
+		if err != nil {
 			respond(protocol.Fault{Code: code, Reason: err.Error()})
 		} else {
 			respond(protocol.Fault{})

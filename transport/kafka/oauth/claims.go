@@ -36,7 +36,8 @@ func (r *Rules) identify(payload []byte) (who identity, err error) {
 	if m.err != nil {
 		return who, fmt.Errorf("%w: %w", errClaims, m.err)
 	}
-	if who.until, err = r.checkTimes(m.object); err != nil {
+	who.until, err = r.checkTimes(m.object)
+	if err != nil {
 		return who, err
 	}
 	audience, ok := texts(m.object["aud"])

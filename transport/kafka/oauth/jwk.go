@@ -149,8 +149,11 @@ func (k *signingKey) readPublic(m *members) error {
 		x := decodeLeniently(m.required("x"))
 		if k.curve != "Ed25519" {
 			k.unusable = fmt.Errorf("curve %.40q is not supported: use Ed25519", k.curve)
-		} else if k.public = ed25519.PublicKey(x); len(x) != ed25519.PublicKeySize {
-			return errors.New("x is not an Ed25519 key")
+		} else {
+			k.public = ed25519.PublicKey(x)
+			if len(x) != ed25519.PublicKeySize {
+				return errors.New("x is not an Ed25519 key")
+			}
 		}
 	default:
 		return fmt.Errorf("key type %.40q is not supported: use RSA, EC or OKP", k.kind)

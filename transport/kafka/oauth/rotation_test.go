@@ -56,7 +56,8 @@ func TestFirstTokenOfANewKeySucceedsAndFetchesAreRateLimited(t *testing.T) {
 		}
 		began := time.Now()
 		arrive(10, rotate("new"), nil)
-		if clients.Wait(); p.requests.Load() != 2 || time.Since(began) >= retryMin {
+		clients.Wait()
+		if p.requests.Load() != 2 || time.Since(began) >= retryMin {
 			t.Errorf("%d requests in %v of simulated time", p.requests.Load(), time.Since(began))
 		}
 		for _, id := range []string{"newer", ""} { // while other clients use up the rate limit

@@ -79,7 +79,8 @@ func parseToken(text string) (*signedToken, error) {
 	if !ok || unknown || m.object["b64"] == false {
 		return nil, errHeader
 	}
-	if h.keyType = algorithms[h.algorithm]; m.err != nil || h.kind == "" {
+	h.keyType = algorithms[h.algorithm]
+	if m.err != nil || h.kind == "" {
 		return nil, errForm
 	}
 	signature, err := jose.ParseSignedCompact(text, []jose.SignatureAlgorithm{jose.SignatureAlgorithm(h.algorithm)})

@@ -131,7 +131,8 @@ func (s *State) applySchema(k key, r store.Record) error {
 		s.report(r, "another registry encrypted the sensitive metadata properties; they are served encrypted")
 	}
 	last, _ := s.lastID.Get(v.context)
-	if s.put(v); v.ID > last && !v.Deleted {
+	s.put(v)
+	if v.ID > last && !v.Deleted {
 		s.lastIDAt.Set(v.context, r.Offset)
 	}
 	return nil

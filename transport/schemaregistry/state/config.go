@@ -118,8 +118,11 @@ func (s *State) config(scope string) (config Config) {
 		own, exists := s.configs.Get(ancestor)
 		if found {
 			config = config.or(own)
-		} else if config, found = own, exists; ancestor != scope {
-			config.Alias = ""
+		} else {
+			config, found = own, exists
+			if ancestor != scope {
+				config.Alias = ""
+			}
 		}
 	}
 	return config.or(Config{Level: "BACKWARD"})
@@ -148,7 +151,8 @@ func (d *decision) setConfig(c Command) *Error {
 	}
 	maps.Copy(fields, update.Fields())
 	var err error
-	if d.result.Config, err = decodeConfig(encode(fields)); err != nil {
+	d.result.Config, err = decodeConfig(encode(fields))
+	if err != nil {
 		return fail(codeInvalidLevel, "Invalid configuration")
 	}
 	k := key{Type: keyConfig, Subject: scope}
@@ -170,7 +174,8 @@ func (d *decision) setConfig(c Command) *Error {
 }
 
 func (d *decision) deleteConfig(scope string) (err *Error) {
-	if d.result.Config, err = d.Config(scope, false); err != nil {
+	d.result.Config, err = d.Config(scope, false)
+	if err != nil {
 		return noSubject(scope)
 	}
 	d.write(d.tombstones(key{Type: keyConfig, Subject: scope})...)

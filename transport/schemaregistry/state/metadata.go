@@ -117,7 +117,8 @@ func reservedConflicts(v *Version, parsed *schema.Schema, earlier []*Version) (m
 	reserved := v.Metadata.reservedFields()
 	kept := map[string]bool{}
 	for _, name := range reserved {
-		if kept[name] = true; len(messages) < messagesMax && parsed.HasField(name) {
+		kept[name] = true
+		if len(messages) < messagesMax && parsed.HasField(name) {
 			messages = append(messages, fmt.Sprintf("field %.100q is reserved by the metadata property %s",
 				name, reservedProperty))
 		}

@@ -57,7 +57,8 @@ func (d *decision) setMode(c Command) *Error {
 }
 
 func (d *decision) deleteMode(c Command) (err *Error) {
-	if d.result.Mode, err = d.Mode(c.Subject, c.Recursive); err != nil {
+	d.result.Mode, err = d.Mode(c.Subject, c.Recursive)
+	if err != nil {
 		return noSubject(c.Subject)
 	}
 	scopes := []string{c.Subject}

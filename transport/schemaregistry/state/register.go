@@ -104,7 +104,8 @@ func (s *State) nextVersion(subject string) (int32, *Error) {
 }
 
 func (d *decision) addVersion(c Command, v *Version, parsed *schema.Schema) (err *Error) {
-	if v.Version, err = d.nextVersion(v.Subject); err != nil {
+	v.Version, err = d.nextVersion(v.Subject)
+	if err != nil {
 		return err
 	}
 	if c.Version > 0 && c.Version != v.Version {
@@ -131,7 +132,8 @@ func (d *decision) addVersion(c Command, v *Version, parsed *schema.Schema) (err
 		}
 	}
 	v.Content = contents[0]
-	if v.ID, err = d.nextID(v.context); err != nil {
+	v.ID, err = d.nextID(v.context)
+	if err != nil {
 		return err
 	}
 	return d.writeVersion(v)
@@ -163,7 +165,8 @@ func (d *decision) importVersion(c Command, v *Version) (err *Error) {
 				return nil
 			}
 		}
-		if v.Version, err = d.nextVersion(v.Subject); err != nil {
+		v.Version, err = d.nextVersion(v.Subject)
+		if err != nil {
 			return err
 		}
 	}

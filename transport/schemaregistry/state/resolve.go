@@ -121,7 +121,8 @@ func (r *resolver) visit(v *Version) error {
 		if r.seen[ref] {
 			continue
 		}
-		if r.seen[ref] = true; len(r.seen) > referencesMax {
+		r.seen[ref] = true
+		if len(r.seen) > referencesMax {
 			return fmt.Errorf("%w: more than %d transitive references", schema.ErrTooLarge, referencesMax)
 		}
 		target, missing := r.state.Version(ref.Subject, ref.Version, true)

@@ -183,7 +183,8 @@ func TestAdoptedFeaturesAreHonouredOrReported(t *testing.T) {
 		`{"keytype":"CONFIG","subject":"a","magic":0}`,
 		`{"compatibilityLevel":"NONE","compatibilityPolicy":"LOGICAL","validateRules":true,"novel":{"k":1}}`)
 	p.do(Command{Action: SetConfig, Subject: "a", Config: Config{Normalize: new(true)}})
-	if p.restart(always); p.do(registration("b", 0)).Target != "a" {
+	p.restart(always)
+	if p.do(registration("b", 0)).Target != "a" {
 		t.Error("the alias is not followed")
 	}
 	if got := p.do(registration("a", 0)); got.Error != nil || string(got.Registered.RuleSet) != rules {
@@ -207,7 +208,8 @@ func TestAnotherRegistrysDeleteSurvivesCompaction(t *testing.T) {
 			`{"keytype":"CLEAR_SUBJECT","subject":null}`, `{}`),
 	} {
 		p.do(Command{Action: SetConfig, Config: Config{Level: "FULL"}})
-		if p.restart(always); p.bySubject.Len() != 0 {
+		p.restart(always)
+		if p.bySubject.Len() != 0 {
 			t.Errorf("reappeared: %s", dump(p.State))
 		}
 		p.wantNextID(t, 8)
@@ -288,7 +290,8 @@ func BenchmarkScale(b *testing.B) {
 		b.Run(fmt.Sprint(count, "/register"), func(b *testing.B) {
 			for b.Loop() {
 				records, response := s.Decide(registration("subject-1", -1).Encode())
-				if s.Apply(records); len(records) != 1 {
+				s.Apply(records)
+				if len(records) != 1 {
 					b.Fatalf("%s", response)
 				}
 			}

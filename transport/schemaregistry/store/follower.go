@@ -101,7 +101,8 @@ func (f *follower) read(ctx *actors.Context) {
 	f.covered, f.waiting = append(f.covered, f.waiting...), nil
 	f.reading, f.stale, f.sentAt = true, false, ctx.Mono()
 	var fault protocol.Fault
-	if f.from, fault = f.store.locate(); fault.Failed() {
+	f.from, fault = f.store.locate()
+	if fault.Failed() {
 		f.finish(ctx, fault)
 		return
 	}

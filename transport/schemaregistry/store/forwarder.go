@@ -20,7 +20,8 @@ type forwardAgain struct{ call *protocol.WriteSchemas }
 func (f *forwarder) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case *protocol.WriteSchemas:
-		if f.pending++; f.pending > waitingMax {
+		f.pending++
+		if f.pending > waitingMax {
 			f.settle(ctx, m, busy, nil)
 			return
 		}

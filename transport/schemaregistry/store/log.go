@@ -44,7 +44,8 @@ func (l *logServer) confirm(ctx *actors.Context, m *protocol.ReadSchemas) {
 			continue
 		}
 		replica := l.store.reach(node, protocol.ReplicasRouter, actors.PID{})
-		if read.failed = replica.IsZero(); !read.failed {
+		read.failed = replica.IsZero()
+		if !read.failed {
 			request := &protocol.DescribeReplicaLogs{Partitions: []protocol.TopicPartition{at.partition}}
 			l.reads[ctx.Request(replica, request, requestTimeout)] = read
 			read.unconfirmed++
@@ -61,7 +62,8 @@ func (l *logServer) confirmed(ctx *actors.Context, request uint64, logs []protoc
 	if len(logs) == 0 || logs[0].Offline || logs[0].LeaderEpoch > read.LeaderEpoch {
 		read.failed = true
 	}
-	if read.unconfirmed--; read.unconfirmed == 0 {
+	read.unconfirmed--
+	if read.unconfirmed == 0 {
 		l.serve(ctx, read)
 	}
 }

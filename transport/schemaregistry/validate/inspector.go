@@ -133,7 +133,8 @@ func (in *inspector) resolve(p *part, id frame.ID) (_ *resolved, err error) {
 	case entry.Err != nil:
 		return nil, in.miss(fmt.Errorf("schema %s cannot be resolved: %w", id, entry.Err))
 	default:
-		if r.schema, err = in.cache.get(*entry).parse(); err != nil {
+		r.schema, err = in.cache.get(*entry).parse()
+		if err != nil {
 			return nil, fmt.Errorf("the broker cannot parse schema %s: %w", id, err)
 		}
 	}

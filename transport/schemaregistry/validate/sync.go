@@ -90,7 +90,8 @@ func (s *syncer) join() *round {
 // advance starts the queued round, if there is one. The caller holds mu.
 func (s *syncer) advance() {
 	r := s.queued
-	if s.running, s.queued = r, nil; r == nil {
+	s.running, s.queued = r, nil
+	if r == nil {
 		return
 	}
 	s.deadline = time.Now().Add(syncWait)

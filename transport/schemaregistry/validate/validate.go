@@ -57,7 +57,8 @@ func (c *check) Run(topic string, rules protocol.SchemaValidation, batch []byte,
 ) {
 	before, _ := c.source.Snapshot().(*state.State)
 	in := newInspector(before, &c.cache, topic, rules)
-	if walk(in); in.missed == nil {
+	walk(in)
+	if in.missed == nil {
 		return in.rejected, nil
 	}
 	if err := c.sync(topic, batch); err != nil {

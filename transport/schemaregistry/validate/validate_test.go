@@ -41,7 +41,8 @@ func (l *lagging) Snapshot() store.Machine {
 func (l *lagging) SyncAsync(done func(store.Machine, error)) {
 	l.syncs.Add(1)
 	m := l.log.Load()
-	if time.Sleep(l.latency); l.err == nil {
+	time.Sleep(l.latency)
+	if l.err == nil {
 		l.snapshot.Store(m)
 	}
 	done(l.Snapshot(), l.err)
@@ -82,7 +83,8 @@ func request(v *validator) *partition.Admission {
 }
 
 func expect(t *testing.T, got, want string) {
-	if t.Helper(); !strings.Contains(got, want) {
+	t.Helper()
+	if !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -193,7 +195,8 @@ func TestFloodSharesSyncsButNeverAnEarlierOne(t *testing.T) {
 		synctest.Wait()
 		l.put("t-value", 1, "AVRO", order) // the running sync lacks it
 		expect(t, admit(request(v), strict, nil, framed(1, "\x06tea")), accepted)
-		if flood.Wait(); l.syncs.Load() != 2 {
+		flood.Wait()
+		if l.syncs.Load() != 2 {
 			t.Errorf("%d syncs, want 2", l.syncs.Load())
 		}
 	})

@@ -47,7 +47,8 @@ func Parse(text string) (terms []Term, err error) {
 		if slices.ContainsFunc(terms, t.repeats) {
 			return nil, fmt.Errorf("the column %s has a redundant transform", t.Column)
 		}
-		if terms = append(terms, t); len(terms) > termsMax {
+		terms = append(terms, t)
+		if len(terms) > termsMax {
 			return nil, fmt.Errorf("a table has at most %d partition fields", termsMax)
 		}
 		text, more = text[len(m[0]):], m[5] != ""

@@ -68,7 +68,8 @@ var errLimit = errors.New("the limit of differences is reached")
 func (c *Comparison) Run(ctx context.Context) (err error) {
 	c.suspects = map[string]*suspect{}
 	for r, more := (Range{}), true; more && err == nil; r.After = r.Last {
-		if r.Last, err = c.Source.Boundary(ctx, r.After, ChunkRows); err == nil {
+		r.Last, err = c.Source.Boundary(ctx, r.After, ChunkRows)
+		if err == nil {
 			err = c.compare(ctx, r)
 		}
 		more = r.Last != nil
@@ -77,7 +78,8 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 	if err == nil {
 		err = c.settle(ctx)
 	}
-	if c.Report.Truncated = errors.Is(err, errLimit); c.Report.Truncated {
+	c.Report.Truncated = errors.Is(err, errLimit)
+	if c.Report.Truncated {
 		return nil
 	}
 	return err
@@ -94,7 +96,8 @@ func (c *Comparison) compare(ctx context.Context, r Range) error {
 	}
 	rows := map[string]Row{}
 	err = c.Source.Scan(ctx, r, func(row Row) error {
-		if c.Report.Rows++; len(rows) >= 2*ChunkRows { // inserted since the range was chosen
+		c.Report.Rows++
+		if len(rows) >= 2*ChunkRows { // inserted since the range was chosen
 			return c.suspect(ctx, row)
 		}
 		rows[row.ID] = row
@@ -103,7 +106,8 @@ func (c *Comparison) compare(ctx context.Context, r Range) error {
 	if err == nil {
 		err = c.Target.Scan(ctx, r, func(row Row) error {
 			same := rows[row.ID].Digest == row.Digest
-			if delete(rows, row.ID); same {
+			delete(rows, row.ID)
+			if same {
 				return nil
 			}
 			return c.suspect(ctx, row)
@@ -118,7 +122,8 @@ func (c *Comparison) compare(ctx context.Context, r Range) error {
 }
 
 func (c *Comparison) suspect(ctx context.Context, row Row) error {
-	if c.suspects[row.ID] = (&suspect{key: row.Key}); len(c.suspects) < suspectsMax {
+	c.suspects[row.ID] = (&suspect{key: row.Key})
+	if len(c.suspects) < suspectsMax {
 		return nil
 	}
 	return c.settle(ctx)

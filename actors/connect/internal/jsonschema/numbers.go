@@ -97,7 +97,8 @@ func exactDecimal(s *connect.Schema, text string) (any, error) {
 		return nil, err
 	}
 	unscaled := rational(text)
-	if unscaled.Mul(unscaled, rational(fmt.Sprint("1e", scale))); !unscaled.IsInt() {
+	unscaled.Mul(unscaled, rational(fmt.Sprint("1e", scale)))
+	if !unscaled.IsInt() {
 		return nil, fmt.Errorf("%.100s has more than %d decimal places", text, scale)
 	}
 	return connect.Decimal{Unscaled: unscaled.Num(), Scale: scale}, nil

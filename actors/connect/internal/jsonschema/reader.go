@@ -66,7 +66,8 @@ type reading struct {
 var errTooLarge = errors.New("the value is too large with all its fields filled in")
 
 func (r *reading) value(s *shape, v any) (any, error) {
-	if r.cells -= 1 + len(s.children); r.cells < 0 {
+	r.cells -= 1 + len(s.children)
+	if r.cells < 0 {
 		return nil, errTooLarge
 	}
 	switch {
@@ -171,7 +172,8 @@ func (r *reading) array(s *shape, items []any) (_ any, err error) {
 	}
 	all := make([]any, len(items))
 	for i, item := range items {
-		if all[i], err = r.value(s.children[0], item); err != nil {
+		all[i], err = r.value(s.children[0], item)
+		if err != nil {
 			return nil, fmt.Errorf("item %d: %w", i, err)
 		}
 	}
@@ -192,7 +194,8 @@ func (r *reading) entries(s *shape, items []any) (any, error) {
 		} else if _, repeated := all[key]; repeated {
 			return nil, fmt.Errorf("entry %d of a map repeats a key", i)
 		}
-		if all[key], err = r.value(s.children[1], entry["value"]); err != nil {
+		all[key], err = r.value(s.children[1], entry["value"])
+		if err != nil {
 			return nil, fmt.Errorf("value %d: %w", i, err)
 		}
 		if text, ok := key.(string); ok {
@@ -213,7 +216,8 @@ func (r *reading) object(s *shape, members object) (_ any, err error) {
 	}
 	all := make(object, len(members))
 	for key, member := range members {
-		if all[key], err = r.value(s.children[1], member); err != nil {
+		all[key], err = r.value(s.children[1], member)
+		if err != nil {
 			return nil, fmt.Errorf("key %.100q: %w", key, err)
 		}
 	}
@@ -236,7 +240,8 @@ func (r *reading) structure(s *shape, members object) (_ any, err error) {
 			return nil, fmt.Errorf("property %s is missing; if it is not required, "+
 				"set use.optional.for.nonrequired=true", field.Name)
 		default:
-			if out.Values[i], err = r.value(s.children[i], member); err != nil {
+			out.Values[i], err = r.value(s.children[i], member)
+			if err != nil {
 				return nil, fmt.Errorf("property %s: %w", field.Name, err)
 			}
 		}

@@ -147,7 +147,8 @@ type mapper struct {
 }
 
 func (m *mapper) shape(v view) (*shape, error) {
-	if m.count += 1 + len(v); m.count > shapesMax {
+	m.count += 1 + len(v)
+	if m.count > shapesMax {
 		return nil, fmt.Errorf("the schema has more than %d elements with all references expanded", shapesMax)
 	}
 	nested := slices.DeleteFunc(slices.Clone(v), func(part *schema.JSONModel) bool {
@@ -255,7 +256,8 @@ func (m *mapper) typed(v view, jsonType string) (s *shape, err error) {
 	case jsonType == "object":
 		s, err = m.object(v)
 	case jsonType != "string":
-		if s.schema.Type = numberTypes[cmp.Or(own, jsonType)]; s.schema.Type == 0 {
+		s.schema.Type = numberTypes[cmp.Or(own, jsonType)]
+		if s.schema.Type == 0 {
 			err = fmt.Errorf("%s %q is not a type of numbers", typeKeyword, own)
 		}
 	}

@@ -101,7 +101,8 @@ func (r aclRules) translate(source []acl) (out []acl, notes Items) {
 			literals := r.literals(a)
 			lacks := r.notCopiedWith(a)
 			why += lacks
-			if out = append(out, literals...); len(literals) == 0 {
+			out = append(out, literals...)
+			if len(literals) == 0 {
 				notes = append(notes, i.with(LeftOut, "%s", why))
 			} else if !slices.Equal(literals, []acl{a}) {
 				notes = append(notes, i.with(Changed, "%s; it becomes a literal %s ACL on each copy", why,
@@ -207,7 +208,8 @@ func (r aclRules) literals(a acl) (out []acl) {
 		out = append(out, one)
 	}
 	for _, name := range a.matching(r.moved) {
-		if one.name = r.remote(name); r.known(one) {
+		one.name = r.remote(name)
+		if r.known(one) {
 			out = append(out, one)
 		}
 	}

@@ -201,7 +201,8 @@ func (l *Link) writeACLs(ctx context.Context, names []string, byName map[string]
 			results := make([]error, len(chunk))
 			err := send(ctx, chunk, results)
 			for i, a := range chunk {
-				if out[a.String()] = l.target.wrap("changing ACLs", cmp.Or(err, results[i])); !grants {
+				out[a.String()] = l.target.wrap("changing ACLs", cmp.Or(err, results[i]))
+				if !grants {
 					failure = cmp.Or(failure, out[a.String()])
 				}
 			}

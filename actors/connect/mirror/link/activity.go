@@ -34,7 +34,8 @@ func (c *cluster) activity(ctx context.Context, topics []*topic, named []string,
 				p.Partition, c.name, b.stable))
 		}
 	}
-	if a.groups, err = c.groups(ctx, nil, wanted); err != nil {
+	a.groups, err = c.groups(ctx, nil, wanted)
+	if err != nil {
 		return a, err
 	}
 	var idle []string

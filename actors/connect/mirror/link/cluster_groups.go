@@ -66,7 +66,8 @@ func (c *cluster) groups(ctx context.Context, more []string, wanted func(string)
 	var names []string
 	var shares []*group
 	for name, g := range out {
-		if g.topics = map[string]positions{}; wanted(name) && g.share() {
+		g.topics = map[string]positions{}
+		if wanted(name) && g.share() {
 			shares = append(shares, g)
 		} else if wanted(name) {
 			names = append(names, name)
@@ -85,7 +86,8 @@ func (c *cluster) groups(ctx context.Context, more []string, wanted func(string)
 		for _, name := range chunk {
 			g, err := out[name], fetched[name].Err
 			fetched[name].Fetched.Each(func(o kadm.OffsetResponse) {
-				if err = cmp.Or(err, o.Err); o.Err == nil && o.At >= 0 {
+				err = cmp.Or(err, o.Err)
+				if o.Err == nil && o.At >= 0 {
 					g.set(Partition{o.Topic, o.Partition}, position{o.At, o.Metadata})
 				}
 			})

@@ -60,7 +60,8 @@ func (c *cluster) listOffsets(ctx context.Context, all map[Partition]bounds, tim
 	var failure error = kerr.LeaderNotAvailable
 	for _, shard := range c.RequestSharded(ctx, req) {
 		resp, _ := shard.Resp.(*kmsg.ListOffsetsResponse)
-		if failure = cmp.Or(shard.Err, failure); resp == nil {
+		failure = cmp.Or(shard.Err, failure)
+		if resp == nil {
 			continue
 		}
 		for _, t := range resp.Topics {
@@ -105,7 +106,8 @@ func (l *log) onLeader(ctx context.Context, request func(broker int32) error) er
 				t.settings, l.topic = l.topic.settings, t
 			}
 		}
-		if stale = true; l.leader().broker < 0 {
+		stale = true
+		if l.leader().broker < 0 {
 			return kerr.LeaderNotAvailable
 		}
 		return request(l.leader().broker)

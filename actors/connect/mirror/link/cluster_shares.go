@@ -66,7 +66,8 @@ func (c *cluster) shareOffsets(ctx context.Context, name string) (map[Partition]
 		err = cmp.Or(err, responseError(row.ErrorCode, row.ErrorMessage))
 		for _, t := range row.Topics {
 			for _, p := range t.Partitions {
-				if err = cmp.Or(err, responseError(p.ErrorCode, p.ErrorMessage)); p.StartOffset >= 0 {
+				err = cmp.Or(err, responseError(p.ErrorCode, p.ErrorMessage))
+				if p.StartOffset >= 0 {
 					out[Partition{t.Topic, p.Partition}] = p
 				}
 			}

@@ -99,7 +99,8 @@ func (c *Copier) round(ctx context.Context, d time.Duration, follow bool) (out I
 	}
 	// With many partitions, a longer round keeps the share of the preparation small.
 	r := &round{Copier: c, follow: follow, deadline: time.Now().Add(max(d, min(10*time.Since(began), leaderWait)))}
-	if r.run(ctx, streams); follow {
+	r.run(ctx, streams)
+	if follow {
 		sleep(ctx, fetchWait-time.Since(began)) // the next round may end as quickly
 	}
 	if ctx.Err() != nil {
@@ -139,7 +140,8 @@ func (c *Copier) open(ctx context.Context) (out []*stream, _ error) {
 	}) {
 		n := lanes[i]
 		// What was deleted before anything was copied is no loss.
-		if n.err = err; err == nil && 0 < n.target.end && n.target.end < n.source.start {
+		n.err = err
+		if err == nil && 0 < n.target.end && n.target.end < n.source.start {
 			if err := c.OnLoss(ctx, Loss{n.from.key(), n.to.topic.id, n.target.end, n.source.start}); err != nil {
 				return nil, err
 			}
@@ -177,7 +179,8 @@ func (n *lane) divergence(ctx context.Context) error {
 		c := side.read(last, last+1)
 		c.fetchBytes = 1
 		var err error
-		if batches[i], err = c.next(ctx); batches[i] == nil {
+		batches[i], err = c.next(ctx)
+		if batches[i] == nil {
 			return err
 		}
 	}

@@ -100,7 +100,8 @@ func (l *Link) Cutover(ctx context.Context, m Move) (_ Outcome, err error) {
 	if err = l.Bind(ctx); err != nil {
 		return c.out, err
 	}
-	if c.scope, err = l.cutoverScope(ctx, m); err != nil {
+	c.scope, err = l.cutoverScope(ctx, m)
+	if err != nil {
 		return c.out, err
 	}
 	c.scope.recommit = true

@@ -142,7 +142,8 @@ func (t *extTruncation) round(ctx context.Context) error {
 			return err
 		}
 	}
-	if t.validated = true; len(t.ends) > 0 {
+	t.validated = true
+	if len(t.ends) > 0 {
 		return fmt.Errorf("%d partitions: %w", len(t.ends), errExtPending)
 	}
 	return nil

@@ -62,7 +62,8 @@ func (f positionFacts) wanted() (out positions, short string) {
 		has, exists := f.target[p]
 		switch {
 		case n.err != nil || n.to.topic == nil:
-			if short = fmt.Sprintf("partition %d is not available on both clusters", p); exists {
+			short = fmt.Sprintf("partition %d is not available on both clusters", p)
+			if exists {
 				out[p] = has
 			}
 			continue
@@ -114,7 +115,8 @@ func (f positionFacts) decide() positionDecision {
 		return positionDecision{state: Copied}
 	}
 	d := positionDecision{state: Copied, follow: true}
-	if d.want, d.reason = f.wanted(); d.reason != "" {
+	d.want, d.reason = f.wanted()
+	if d.reason != "" {
 		d.state = Pending
 	}
 	for _, p := range sortedKeys(d.want) {

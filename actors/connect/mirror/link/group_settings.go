@@ -76,10 +76,12 @@ func (l *Link) syncGroupSettings(ctx context.Context, _ *view, apply bool) (out 
 		return nil, nil
 	}
 	t, failures := table{kind: KindSetting}, map[string]error{}
-	if t.source, err = l.source.groupSettings(ctx, groups, failures); err != nil {
+	t.source, err = l.source.groupSettings(ctx, groups, failures)
+	if err != nil {
 		return nil, err
 	}
-	if t.target, err = l.target.groupSettings(ctx, groups, failures); err != nil {
+	t.target, err = l.target.groupSettings(ctx, groups, failures)
+	if err != nil {
 		return nil, err
 	}
 	target, err := l.target.groups(ctx, groups, func(string) bool { return false })

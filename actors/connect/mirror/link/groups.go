@@ -22,7 +22,8 @@ func positionKey(topic, group string) string { return keyPosition + topic + "/" 
 func (g *groupTopic) key() string { return positionKey(g.pair.name, g.group.name) }
 
 func (l *Link) positionRecord(p *pair, group string) (r positionRecord) {
-	if l.store.Get(positionKey(p.name, group), &r); r.TopicID != idText(p.target.id) {
+	l.store.Get(positionKey(p.name, group), &r)
+	if r.TopicID != idText(p.target.id) {
 		return positionRecord{TopicID: idText(p.target.id)}
 	}
 	return r
@@ -179,7 +180,8 @@ func (l *Link) writePositions(ctx context.Context, work []*groupTopic, recommit 
 			}
 		}
 		g.record.InUse = g.record.InUse || g.active
-		if records[g.key()] = g.record; len(g.source)+len(g.target) == 0 {
+		records[g.key()] = g.record
+		if len(g.source)+len(g.target) == 0 {
 			records[g.key()] = nil
 		}
 	}
@@ -206,7 +208,8 @@ func (l *Link) deleteGroups(ctx context.Context, work []*groupTopic, target map[
 		if g.group.kind != "" || !g.follow || g.state != Copied || len(g.target) == 0 {
 			continue
 		}
-		if emptied[g.group.name]++; emptied[g.group.name] == len(target[g.group.name].topics) {
+		emptied[g.group.name]++
+		if emptied[g.group.name] == len(target[g.group.name].topics) {
 			_, _ = l.target.admin.DeleteGroup(ctx, g.group.name) // an empty group expires anyway
 		}
 	}
@@ -217,7 +220,8 @@ func (l *Link) readerOnTarget(ctx context.Context, p *pair) (string, error) {
 	groups, err := l.target.groups(ctx, nil, func(string) bool { return true })
 	for _, name := range sortedKeys(groups) {
 		g := groups[name]
-		if err = cmp.Or(err, g.err); l.usedOnTarget(p, g) {
+		err = cmp.Or(err, g.err)
+		if l.usedOnTarget(p, g) {
 			return name, nil
 		}
 	}

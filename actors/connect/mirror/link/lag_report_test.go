@@ -18,7 +18,8 @@ func TestReportedLagIsUnknownUnlessEveryPartitionIsCurrent(t *testing.T) {
 	} {
 		got := map[string]any{}
 		for topic, lag := range sumLags(reports, now) {
-			if got[topic] = "unknown"; lag.Offsets != nil {
+			got[topic] = "unknown"
+			if lag.Offsets != nil {
 				got[topic] = *lag.Offsets
 			}
 		}

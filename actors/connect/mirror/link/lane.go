@@ -38,11 +38,13 @@ func (r route) lanes(ctx context.Context, pairs []*pair) (out []*lane) {
 	for _, p := range pairs {
 		for i := range int32(len(p.source.leaders)) {
 			n := &lane{pair: p, from: log{r.source, p.source, i}}
-			if n.source = sourceBounds[n.from.key()]; p.target != nil && int(i) < len(p.target.leaders) {
+			n.source = sourceBounds[n.from.key()]
+			if p.target != nil && int(i) < len(p.target.leaders) {
 				n.to = log{r.target, p.target, i}
 				n.target = targetBounds[n.to.key()]
 			}
-			if n.err = n.source.err; n.err == nil {
+			n.err = n.source.err
+			if n.err == nil {
 				n.err = n.target.err
 			}
 			out = append(out, n)

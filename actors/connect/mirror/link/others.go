@@ -46,7 +46,8 @@ func neededPrefix(kind Kind) string { return keyNeeded + string(kind) + "/" }
 func (l *Link) recordNeeds(ctx context.Context, kind Kind, source map[string]string) error {
 	records := map[string]any{}
 	for _, name := range slices.Concat(l.store.Names(neededPrefix(kind)), sortedKeys(source)) {
-		if records[neededPrefix(kind)+name] = nil; source[name] != "" {
+		records[neededPrefix(kind)+name] = nil
+		if source[name] != "" {
 			records[neededPrefix(kind)+name] = source[name]
 		}
 	}

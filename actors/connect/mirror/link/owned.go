@@ -71,7 +71,8 @@ func (l *Link) syncTable(ctx context.Context, t table, apply bool) (out Items, _
 		case act == ignore || act == agree && source == "":
 			records[prefix+name] = nil
 		case act == agree:
-			if out = append(out, i); len(written) > 0 {
+			out = append(out, i)
+			if len(written) > 0 {
 				records[prefix+name] = []string{source}
 			}
 		case act == hold:

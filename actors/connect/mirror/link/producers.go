@@ -73,7 +73,8 @@ func (c *cluster) abortMirrored(ctx context.Context, topics []*topic) (out Items
 			CoordinatorEpoch: max(0, p.CoordinatorEpoch), Topics: kadm.TopicsSet{p.Topic: {p.Partition: {}}}}
 		results, failure := c.admin.WriteTxnMarkers(ctx, marker)
 		results.EachPartition(func(r kadm.TxnMarkersPartitionResponse) { failure = cmp.Or(failure, r.Err) })
-		if err = cmp.Or(err, c.wrap("aborting a transaction in topic "+p.Topic, failure)); failure == nil {
+		err = cmp.Or(err, c.wrap("aborting a transaction in topic "+p.Topic, failure))
+		if failure == nil {
 			out = append(out, item(KindRecords, p.Topic).with(Changed,
 				"partition %d: aborted the transaction that was open since offset %d", p.Partition,
 				p.CurrentTxnStartOffset))

@@ -76,7 +76,8 @@ func (l *Link) recordPromotion(ctx context.Context, fresh []*pair, failover bool
 		}
 		for i := range int32(len(p.target.leaders)) {
 			b := ends[Partition{p.remote, i}]
-			if p.transfer.Ends = append(p.transfer.Ends, b.end); b.err != nil {
+			p.transfer.Ends = append(p.transfer.Ends, b.end)
+			if b.err != nil {
 				return fmt.Errorf("topic %s, partition %d: %w", p.remote, i, b.err)
 			}
 			records[partitionKey(keyRollback, Partition{p.name, i})] = nil
@@ -151,7 +152,8 @@ func (l *Link) lastPositions(ctx context.Context, v *view, out *Outcome) error {
 			b := ends[Partition{p.remote, i}]
 			g.lanes = append(g.lanes, &lane{to: log{l.target, p.target, i}, source: b, target: b, err: b.err})
 		}
-		if g.source = g.record.Source; target.err != nil {
+		g.source = g.record.Source
+		if target.err != nil {
 			return fmt.Errorf("group %s: %w", name, target.err)
 		}
 		g.positionDecision = g.decide()

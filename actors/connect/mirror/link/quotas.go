@@ -52,10 +52,12 @@ func word(s string) string {
 func (l *Link) syncQuotas(ctx context.Context, _ *view, apply bool) (_ Items, err error) {
 	entries, inService := map[string]kmsg.AlterClientQuotasRequestEntry{}, l.inService()
 	t := table{kind: KindQuota, inUse: func(string) bool { return inService }}
-	if t.target, err = l.target.quotas(ctx, entries); err != nil {
+	t.target, err = l.target.quotas(ctx, entries)
+	if err != nil {
 		return nil, err
 	}
-	if t.source, err = l.source.quotas(ctx, entries); err != nil { // second, so that entries has its values
+	t.source, err = l.source.quotas(ctx, entries)
+	if err != nil { // second, so that entries has its values
 		return nil, err
 	}
 	t.write = eachName(func(name string) error {

@@ -50,7 +50,8 @@ func (l *Link) rollbackOnce(ctx context.Context, m Move) (_ Outcome, err error) 
 	if l.Source == nil {
 		return r.out, ErrNoSource
 	}
-	if r.exact, err = Supported(ctx, l.Source); err != nil {
+	r.exact, err = Supported(ctx, l.Source)
+	if err != nil {
 		return r.out, err
 	}
 	ctx, unlock, err := l.store.Lock(ctx)
@@ -71,7 +72,8 @@ func (l *Link) rollbackOnce(ctx context.Context, m Move) (_ Outcome, err error) 
 	for _, step := range []func(context.Context) (Items, error){r.returnRecords, r.returnLimits, r.returnPositions} {
 		items, err := step(ctx)
 		// No difference in records is accepted here, because the target would then drop or overwrite them.
-		if r.out.report(Move{}, r.out.Items, items); err != nil || len(r.out.Items.Differences()) > 0 {
+		r.out.report(Move{}, r.out.Items, items)
+		if err != nil || len(r.out.Items.Differences()) > 0 {
 			return r.out, cmp.Or(context.Cause(ctx), err)
 		}
 	}
@@ -82,7 +84,8 @@ func (l *Link) rollbackOnce(ctx context.Context, m Move) (_ Outcome, err error) 
 
 // observe reads the topics again, and the target's activity.
 func (r *rollback) observe(ctx context.Context) (err error) {
-	if r.view, err = r.survey(ctx, Scope{Topics: append([]string{}, r.topics...)}, true); err != nil {
+	r.view, err = r.survey(ctx, Scope{Topics: append([]string{}, r.topics...)}, true)
+	if err != nil {
 		return err
 	}
 	r.pairs = nil
@@ -262,7 +265,8 @@ func (r *rollback) finish(ctx context.Context) error {
 			written = written || state.Common != ends[Partition{p.name, i}].end
 		}
 		p.transfer.Phase = RolledBack
-		if records[keyTopic+p.name] = p.transfer; r.exact || !written {
+		records[keyTopic+p.name] = p.transfer
+		if r.exact || !written {
 			records[keyTopic+p.name] = nil
 		}
 	}

@@ -34,7 +34,8 @@ func (r *rollback) returning(ctx context.Context) (out []*groupTopic, items Item
 			// If it has not run on the target, the source's positions stand.
 			one.follow = one.moved || len(one.source) == 0 ||
 				returns && (r.exact && !maps.Equal(one.source, one.target) || p.transfer.passedBy(one.source))
-			if out = append(out, one); one.follow {
+			out = append(out, one)
+			if one.follow {
 				items = append(items, r.obstacles(ctx, one, old)...)
 			}
 		}
@@ -104,10 +105,12 @@ func (r *rollback) returnPositions(ctx context.Context) (out Items, _ error) {
 	}
 	records := map[string]any{}
 	for i, err := range parallel(work, func(g *groupTopic) (err error) {
-		if g.want = g.source; !g.follow {
+		g.want = g.source
+		if !g.follow {
 			return nil
 		}
-		if g.want, err = r.translate(ctx, g); err != nil || maps.Equal(g.want, g.source) {
+		g.want, err = r.translate(ctx, g)
+		if err != nil || maps.Equal(g.want, g.source) {
 			return err
 		}
 		return r.source.setPositions(ctx, g.group.name, g.group.share(), g.pair.source, nil, g.want)
@@ -140,7 +143,8 @@ func (r *rollback) translate(ctx context.Context, g *groupTopic) (positions, err
 		at, onTarget := g.target[partition]
 		switch {
 		case onSource && (!onTarget || !g.moved):
-			if at = old; known && r.exact {
+			at = old
+			if known && r.exact {
 				at.Offset = min(at.Offset, state.Common)
 			} else if known {
 				at.Offset = min(at.Offset, state.Base)
@@ -148,7 +152,8 @@ func (r *rollback) translate(ctx context.Context, g *groupTopic) (positions, err
 		case known && !r.exact:
 			at.Offset, err = state.translate(ctx, log{r.target, g.pair.target, partition}, at.Offset)
 		}
-		if out[partition] = at; err != nil {
+		out[partition] = at
+		if err != nil {
 			return nil, cmp.Or(context.Cause(ctx), err)
 		}
 	}

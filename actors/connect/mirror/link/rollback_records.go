@@ -45,7 +45,8 @@ func (r *rollback) returnRecords(ctx context.Context) (Items, error) {
 			}
 		}
 		var err error
-		if p.replay, err = r.replayOf(ctx, n); err == nil {
+		p.replay, err = r.replayOf(ctx, n)
+		if err == nil {
 			err = p.run(ctx)
 		}
 		if err != nil {
@@ -94,7 +95,8 @@ func (r *rollback) failBack(ctx context.Context, pairs []*pair) (out Items, _ er
 func (r *rollback) truncate(ctx context.Context, states map[Partition]*replay) error {
 	records, ends := map[string]any{}, map[string]map[int32]int64{}
 	for p, state := range states {
-		if records[partitionKey(keyRollback, p)] = state; !state.Truncated {
+		records[partitionKey(keyRollback, p)] = state
+		if !state.Truncated {
 			if ends[p.Topic] == nil {
 				ends[p.Topic] = map[int32]int64{}
 			}
@@ -125,7 +127,8 @@ func (r *rollback) copyBack(ctx context.Context, pairs []*pair, states map[Parti
 	c.OnLoss = func(context.Context, Loss) error { return nil } // the target's retention applies to both
 	c.pairs = func(ctx context.Context) ([]*pair, error) {
 		v, err := r.survey(ctx, Scope{Topics: namesOf(pairs)}, true)
-		if reversed = nil; err != nil {
+		reversed = nil
+		if err != nil {
 			return nil, err
 		}
 		for _, p := range pairs {
@@ -159,7 +162,8 @@ func (r *rollback) copyBack(ctx context.Context, pairs []*pair, states map[Parti
 	for i, err := range parallel(checks, func(c check) error { return v.compare(ctx, c) }) {
 		switch n := lanes[i]; {
 		case err != nil:
-			if out = append(out, n.item(Failed, "%v", err)); errors.As(err, new(mismatch)) {
+			out = append(out, n.item(Failed, "%v", err))
+			if errors.As(err, new(mismatch)) {
 				differing = append(differing, n.to.key())
 			}
 		case n.target.end < n.source.end:

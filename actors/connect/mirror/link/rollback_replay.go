@@ -88,7 +88,8 @@ func (p *replayer) run(ctx context.Context) error {
 	c := p.to.readCommitted(p.From, p.target.end)
 	for {
 		b, err := c.next(ctx)
-		if p.Gaps = p.Gaps || c.gaps; err != nil {
+		p.Gaps = p.Gaps || c.gaps
+		if err != nil {
 			return err
 		} else if b == nil {
 			break
@@ -129,7 +130,8 @@ func (p *replayer) resume(ctx context.Context) error {
 			break
 		}
 		if arrived = b.ProducerID() == p.Producer && b.BaseSequence() == p.sequence(); arrived {
-			if p.shift(b.BaseOffset()); b.NextOffset() != p.Offset+p.Count {
+			p.shift(b.BaseOffset())
+			if b.NextOffset() != p.Offset+p.Count {
 				return fmt.Errorf("the batch at offset %d of the source is not the one that was sent last", p.Offset)
 			}
 		}
@@ -279,7 +281,8 @@ func (p *replayer) deleteStaleKeys(ctx context.Context, limit int) error {
 			stale = append(stale, v[0].offset)
 		}
 	})
-	if slices.Sort(stale); err != nil || len(stale) == 0 {
+	slices.Sort(stale)
+	if err != nil || len(stale) == 0 {
 		return err
 	}
 	err = p.from.readCommitted(stale[0], end).each(ctx, func(r record.Record) error {

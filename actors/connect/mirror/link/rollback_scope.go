@@ -20,7 +20,8 @@ func (r *rollback) choose(ctx context.Context) error {
 		return err
 	}
 	candidates := r.candidates(v, theirs)
-	if r.topics, r.groups = sortedKeys(candidates), r.store.Names(keyMoved); r.all() {
+	r.topics, r.groups = sortedKeys(candidates), r.store.Names(keyMoved)
+	if r.all() {
 		readers, err := r.readersOfCopies(ctx, v)
 		r.groups = union(r.groups, readers)
 		return err

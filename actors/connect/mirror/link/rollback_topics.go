@@ -23,7 +23,8 @@ func (r *rollback) createOnSource(ctx context.Context, p *pair, validateOnly boo
 	err := r.source.create(ctx, []*draft{d}, true)
 	if err == nil && d.err == nil {
 		fresh := &pair{name: p.name, source: &topic{settings: d.result}, target: p.target}
-		if d.settings, err = r.settingsForRecords(ctx, fresh); err == nil {
+		d.settings, err = r.settingsForRecords(ctx, fresh)
+		if err == nil {
 			err = r.source.create(ctx, []*draft{d}, validateOnly)
 		}
 		if err == nil && validateOnly {

@@ -31,7 +31,8 @@ func forKafka4(source settings) (out settings, notes map[string]string) {
 		for _, key := range []string{"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"} {
 			if s, ok := source.find(key); !ok || s.value == unlimited && limit.value != unlimited {
 				out = slices.DeleteFunc(out, func(s setting) bool { return s.key == key })
-				if out = append(out, setting{key, limit.value, limit.origin}); limit.value != unlimited {
+				out = append(out, setting{key, limit.value, limit.origin})
+				if limit.value != unlimited {
 					notes[key] = "it replaces " + timestampDifference
 				}
 			}
@@ -112,7 +113,8 @@ func (l *Link) syncSettings(ctx context.Context, v *view, apply bool) (out Items
 	plans, changes := map[string]settingsPlan{}, map[string]map[string]*string{}
 	for _, p := range v.in(following) {
 		plan := l.planCopy(v, p, p.target.settings, func(s setting) error { return l.refusal(ctx, s, p.remote, true) })
-		if plans[p.remote] = plan; apply && len(plan.changes) > 0 {
+		plans[p.remote] = plan
+		if apply && len(plan.changes) > 0 {
 			changes[p.remote] = plan.changes
 		}
 	}

@@ -230,7 +230,8 @@ func (s *Store) apply(changes map[string]entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, e := range changes {
-		if s.entries[key], s.now = e, max(s.now, e.time); e.value == nil {
+		s.entries[key], s.now = e, max(s.now, e.time)
+		if e.value == nil {
 			delete(s.entries, key)
 		}
 	}
@@ -243,7 +244,8 @@ func (s *Store) Put(ctx context.Context, values map[string]any) error {
 		var e entry
 		if value != nil {
 			var err error
-			if e.value, err = json.Marshal(value); err != nil {
+			e.value, err = json.Marshal(value)
+			if err != nil {
 				return err
 			}
 		}

@@ -76,7 +76,8 @@ func (s *Store) renew(ctx context.Context, cancel context.CancelCauseFunc, ticke
 	expiry := time.AfterFunc(leaseTime-leaseMargin-time.Since(sent), func() { cancel(errLeaseLost) })
 	defer expiry.Stop()
 	for sleep(ctx, leaseRenewal) {
-		if sent = time.Now(); s.claim(ctx, ticket) == nil {
+		sent = time.Now()
+		if s.claim(ctx, ticket) == nil {
 			expiry.Reset(leaseTime - leaseMargin - time.Since(sent))
 		}
 	}

@@ -59,7 +59,8 @@ func TestLeaseExcludesOthersAndOutlivesNoHolder(t *testing.T) {
 		noError(t, err)
 	}
 	var n int
-	if noError(t, stores[1].Refresh(t.Context())); !stores[1].Get("n", &n) || n != 3 {
+	noError(t, stores[1].Refresh(t.Context()))
+	if !stores[1].Get("n", &n) || n != 3 {
 		t.Errorf("%d of 3 increments", n)
 	}
 }
@@ -114,7 +115,8 @@ func TestACancelledWriteEndsBeforePutReturns(t *testing.T) {
 		return nil, nil, false
 	})
 	_ = s.Put(ctx, map[string]any{"second": 2}) // it can fail to read the value back
-	if noError(t, s.Refresh(t.Context())); !s.has("second") {
+	noError(t, s.Refresh(t.Context()))
+	if !s.has("second") {
 		t.Error("the write was still in flight")
 	}
 	if err := s.Put(ctx, map[string]any{"third": 3}); !errors.Is(err, context.Canceled) {

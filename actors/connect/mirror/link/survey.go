@@ -169,7 +169,8 @@ func (v *view) in(relations ...relation) (out []*pair) {
 // survey pairs the topics of the clusters. With detailed, those in the scope have all their settings.
 func (l *Link) survey(ctx context.Context, scope Scope, detailed bool) (v *view, err error) {
 	v = &view{Scope: scope}
-	if v.source, v.target, err = l.metadata(ctx); err != nil {
+	v.source, v.target, err = l.metadata(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if err := l.target.describe(ctx, v.target.topics, record.MirrorSource, "cleanup.policy"); err != nil {
@@ -213,7 +214,8 @@ func (l *Link) surveyTarget(ctx context.Context, scope Scope) (v *view, err erro
 	if err = l.store.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	if v.target, err = l.target.metadata(ctx, nil); err != nil {
+	v.target, err = l.target.metadata(ctx, nil)
+	if err != nil {
 		return nil, err
 	}
 	err = l.target.describe(ctx, v.target.topics, record.MirrorSource)
@@ -256,7 +258,8 @@ func (l *Link) match(v *view, sourceDown bool) {
 	transfers := l.store.Transfers()
 	for _, name := range union(sortedKeys(v.source.topics), l.copies(v.target), sortedKeys(transfers)) {
 		p := &pair{name: name, remote: l.Remote(name), source: v.source.topics[name], transfer: transfers[name]}
-		if p.target = v.target.topics[p.remote]; l.ExcludeTopic(name) == "" || p.transfer.Phase != "" {
+		p.target = v.target.topics[p.remote]
+		if l.ExcludeTopic(name) == "" || p.transfer.Phase != "" {
 			p.relation = p.relate(l.Alias, sourceDown)
 		}
 		if !Internal(name) && (p.source != nil || p.target != nil) {

@@ -178,7 +178,8 @@ func (l *Link) removeOrphan(ctx context.Context, v *view, p *pair, apply bool) I
 	if err != nil {
 		return Items{p.item().orFailed(l.target.wrap("deleting the copy", err))}
 	}
-	if p.target, p.relation = nil, missing; p.source == nil {
+	p.target, p.relation = nil, missing
+	if p.source == nil {
 		delete(v.pairs, p.name)
 	}
 	return Items{p.item().with(Changed, "%s, so its old copy was deleted", what)}

@@ -32,7 +32,8 @@ func (c *cluster) create(ctx context.Context, drafts []*draft, validateOnly bool
 		req.TimeoutMillis, req.ValidateOnly = int32(requestTimeout.Milliseconds()), validateOnly
 		for n := 0; len(drafts) > 0 && len(sent) < resourcesPerRequest; drafts = drafts[1:] {
 			d := drafts[0]
-			if n += d.partitions; n > partitionsPerRequest && len(sent) > 0 {
+			n += d.partitions
+			if n > partitionsPerRequest && len(sent) > 0 {
 				break
 			}
 			t := kmsg.CreateTopicsRequestTopic{Topic: d.name, NumPartitions: int32(d.partitions)}
@@ -75,7 +76,8 @@ func (l *Link) createTopics(ctx context.Context, v *view, apply bool) (out Items
 		if d := drafts[i]; d.err == nil {
 			plan := l.planCopy(v, p, d.result, func(s setting) error { return l.refusal(ctx, s, d.name, false) })
 			d.settings, d.result, stale[keyTopic+p.name] = plan.changes, nil, nil
-			if d.settings[record.MirrorSource] = new(mark(l.Alias, p.source)); !apply {
+			d.settings[record.MirrorSource] = new(mark(l.Alias, p.source))
+			if !apply {
 				out = append(out, plan.items(false, nil)...)
 			}
 		}

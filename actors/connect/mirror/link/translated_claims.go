@@ -50,7 +50,8 @@ type claimView struct {
 func (v *claimView) loops(p *pair) bool { return slices.Contains(v.upstream[p.name], v.target.id) }
 
 func (v *claimView) judge(p *pair, as verdict) {
-	if v.verdicts[p.name], p.relation = as, clashing; as == ownTopic {
+	v.verdicts[p.name], p.relation = as, clashing
+	if as == ownTopic {
 		p.relation = following
 	}
 }
@@ -58,14 +59,16 @@ func (v *claimView) judge(p *pair, as verdict) {
 func (t *Translated) survey(ctx context.Context, scope Scope) (_ *claimView, err error) {
 	l := t.Link
 	v := &claimView{view: &view{Scope: scope, pairs: map[string]*pair{}}, verdicts: map[string]verdict{}}
-	if v.source, v.target, err = l.metadata(ctx); err != nil {
+	v.source, v.target, err = l.metadata(ctx)
+	if err != nil {
 		return nil, err
 	}
 	names, err := t.addClaimed(ctx, v.source)
 	if err != nil {
 		return nil, err
 	}
-	if v.upstream, err = t.lineage(ctx, v.source); err != nil {
+	v.upstream, err = t.lineage(ctx, v.source)
+	if err != nil {
 		return nil, err
 	}
 	var unclaimed []*pair
@@ -277,7 +280,8 @@ func (t *Translated) storeClaims(ctx context.Context, v *claimView) error {
 	if err != nil {
 		return err
 	}
-	if v.upstream, err = t.lineage(ctx, source); err != nil {
+	v.upstream, err = t.lineage(ctx, source)
+	if err != nil {
 		return err
 	}
 	for _, p := range fresh {

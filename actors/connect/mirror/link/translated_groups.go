@@ -98,7 +98,8 @@ func (t *Translated) decidePositions(ctx context.Context, work []*groupTopic, ap
 		if t.Link.store.Get(g.translatedKey(), &stored) && stored.TopicID == g.record.TopicID {
 			g.record = stored
 		}
-		if g.lanes, g.record.Share = lanes[g.pair], g.group.share() || g.group.kind == "" && stored.Share; g.moved {
+		g.lanes, g.record.Share = lanes[g.pair], g.group.share() || g.group.kind == "" && stored.Share
+		if g.moved {
 			g.positionDecision = positionDecision{state: Copied, want: g.target}
 			if len(g.source) > 0 && !maps.Equal(g.source, g.record.Source) && !g.record.InUse {
 				g.state, g.reason = Changed, "its offsets on the source have changed since they were last copied"
@@ -126,7 +127,8 @@ func (t *Translated) translate(ctx context.Context, g *groupTopic) positions {
 		if t.Precise {
 			known = known.counted(ctx, n.from, at.Offset)
 		}
-		if at.Offset = known.within(at.Offset, n.source, n.target); at.Offset >= 0 {
+		at.Offset = known.within(at.Offset, n.source, n.target)
+		if at.Offset >= 0 {
 			out[n.from.partition] = at
 		}
 	}
@@ -159,7 +161,8 @@ func (t *Translated) writePositions(ctx context.Context, work []*groupTopic) err
 			g.record.Source, g.record.Written = g.source, []positions{g.want}
 		}
 		g.record.InUse = g.record.InUse && !g.follow || g.active
-		if records[g.translatedKey()] = g.record; len(g.source)+len(g.target) == 0 {
+		records[g.translatedKey()] = g.record
+		if len(g.source)+len(g.target) == 0 {
 			records[g.translatedKey()] = nil
 		}
 	}

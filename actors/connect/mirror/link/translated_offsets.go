@@ -45,7 +45,8 @@ func (t Translation) counted(ctx context.Context, source log, offset int64) Tran
 	}
 	var read, all int64
 	err := source.readCommitted(t.Before.Source, t.After.Source).each(ctx, func(r record.Record) error {
-		if all++; r.Offset < offset {
+		all++
+		if r.Offset < offset {
 			read++
 		}
 		return nil
@@ -96,7 +97,8 @@ func (f translatedFacts) decide() positionDecision {
 		case !known:
 			d.state = Pending
 			d.reason = fmt.Sprintf("partition %d: no offset sync covers offset %d", p, f.source[p].Offset)
-			if at = has; !exists {
+			at = has
+			if !exists {
 				continue
 			}
 		case exists && !rewound: // the same offset is translated less precisely as it ages

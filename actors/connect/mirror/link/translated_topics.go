@@ -115,7 +115,8 @@ func (t *Translated) drafts(ctx context.Context, pairs []*pair, brokers int) (ou
 	}
 	for i, p := range pairs {
 		d := out[i]
-		if d.replicas = replicas(p); len(d.result) == 0 {
+		d.replicas = replicas(p)
+		if len(d.result) == 0 {
 			d.result = assumedDefaults(p.source.settings)
 		}
 		plan, _ := t.planSettings(p, d.result, int(d.replicas), func(s setting) error {
@@ -171,7 +172,8 @@ func (t *Translated) planSettings(p *pair, target settings, replicas int, refusa
 	plan := t.Link.planSettings(&pair{name: p.name, source: &topic{settings: kept}}, target, refusal)
 	for _, s := range inherited {
 		has, _ := target.find(s.key)
-		if delete(notes, s.key); s.origin == kmsg.ConfigSourceDefaultConfig && has.explicit() {
+		delete(notes, s.key)
+		if s.origin == kmsg.ConfigSourceDefaultConfig && has.explicit() {
 			plan.changes[s.key] = nil
 		} else if has.value != s.value {
 			plan.settled = append(plan.settled, item(KindSetting, p.name+"/"+s.key).with(LeftOut,
@@ -192,10 +194,12 @@ func (t *Translated) syncSettings(ctx context.Context, v *view, apply bool) (Ite
 		plan, deferred := t.planSettings(p, p.target.settings, p.target.replicas, func(s setting) error {
 			return l.refusal(ctx, s, p.remote, true)
 		})
-		if plans[p.remote] = plan; apply && len(plan.changes) > 0 {
+		plans[p.remote] = plan
+		if apply && len(plan.changes) > 0 {
 			changes[p.remote] = plan.changes
 		}
-		if records[keyDeferred+p.remote] = nil; len(deferred) > 0 {
+		records[keyDeferred+p.remote] = nil
+		if len(deferred) > 0 {
 			records[keyDeferred+p.remote] = deferred
 		}
 	}

@@ -46,7 +46,8 @@ func (l *Link) Verify(ctx context.Context, opts VerifyOptions) (out Items, _ err
 	records := map[string]any{}
 	for _, p := range pairs {
 		var r verified
-		if l.store.Get(keyVerified+p.name, &r); !opts.Resume || r.TopicID != idText(p.target.id) {
+		l.store.Get(keyVerified+p.name, &r)
+		if !opts.Resume || r.TopicID != idText(p.target.id) {
 			r = verified{idText(p.target.id), map[int32]int64{}}
 		}
 		records[keyVerified+p.name], out = r, append(out, item(KindRecords, p.name))
@@ -60,7 +61,8 @@ func (l *Link) Verify(ctx context.Context, opts VerifyOptions) (out Items, _ err
 		}
 	}
 	for i, items := range parallel(checks, func(c check) Items { return run.verify(ctx, c) }) {
-		if out = append(out, items...); len(items.Differences()) == 0 {
+		out = append(out, items...)
+		if len(items.Differences()) == 0 {
 			ends(checks[i].lane)[checks[i].from.partition] = checks[i].stable
 		}
 	}
@@ -110,7 +112,8 @@ func (v *verifier) plan(n *lane, from int64) check {
 func (v *verifier) advance(offsets int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.done += offsets; v.report != nil {
+	v.done += offsets
+	if v.report != nil {
 		v.report(min(v.done, v.total), v.total)
 	}
 }
@@ -203,7 +206,8 @@ func (v *verifier) batches(ctx context.Context, c check) (compacted bool, _ erro
 			continue
 		}
 		if alone.NumRecords() > 0 && alone.LastOffset() >= max(source.start, target.start) {
-			if compacted = true; !c.compacts() {
+			compacted = true
+			if !c.compacts() {
 				return false, mismatchf("only the %s has offsets %d to %d", side, alone.BaseOffset(),
 					alone.LastOffset())
 			}

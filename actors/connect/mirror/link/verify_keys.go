@@ -67,10 +67,12 @@ func (t *keyTable) fill(ctx context.Context, sides [2]keyRange) error {
 		err := side.readCommitted(side.first, side.end).each(ctx, func(r record.Record) error {
 			if key := t.hash(r.Key); r.Key != nil && key[0]%t.shards == t.shard {
 				versions := t.keys[key]
-				if versions[i] = (keyVersion{offset: r.Offset}); r.Value != nil {
+				versions[i] = (keyVersion{offset: r.Offset})
+				if r.Value != nil {
 					versions[i].value = maphash.Bytes(t.seeds[0], r.Value) | 1
 				}
-				if t.keys[key] = versions; len(t.keys) > t.limit {
+				t.keys[key] = versions
+				if len(t.keys) > t.limit {
 					return errTableFull
 				}
 			}
@@ -108,7 +110,8 @@ func (c check) liveKeys(ctx context.Context) error {
 		if v[0] == v[1] || v[0].value == 0 && v[1].value == 0 {
 			return
 		}
-		if count++; count == 1 || v[0].offset+v[1].offset < example[0].offset+example[1].offset {
+		count++
+		if count == 1 || v[0].offset+v[1].offset < example[0].offset+example[1].offset {
 			example = v
 		}
 	})

@@ -60,7 +60,8 @@ func (b *builder) collect(v *value, namespace string) {
 		if b.ahead[n.fullName].source == nil {
 			b.ahead[n.fullName] = definition{v, namespace}
 		}
-		if inner, namespace = nil, n.namespace; v.get("fields") != nil {
+		inner, namespace = nil, n.namespace
+		if v.get("fields") != nil {
 			for _, f := range v.get("fields").children {
 				inner = append(inner, f.get("type"))
 			}
@@ -132,7 +133,8 @@ func (b *builder) union(v *value, namespace string, depth int) (*node, error) {
 
 // qualify returns the full name of a name used in a namespace. A leading dot selects the null namespace.
 func (b *builder) qualify(name, namespace string) (string, error) {
-	if b.namesSize += len(namespace) + len(name); b.namesSize > namesSizeMax {
+	b.namesSize += len(namespace) + len(name)
+	if b.namesSize > namesSizeMax {
 		return "", fmt.Errorf("the full names exceed %d bytes in total", namesSizeMax)
 	}
 	if !strings.Contains(name, ".") {
@@ -189,7 +191,8 @@ func (b *builder) define(n *node, namespace string, depth int) (*node, error) {
 	case kindEnum:
 		err = n.setSymbols()
 	default:
-		if n.size = natural(n.source.get("size")); n.size < 0 {
+		n.size = natural(n.source.get("size"))
+		if n.size < 0 {
 			err = fmt.Errorf(`%s needs a non-negative integer "size"`, n)
 		}
 		n.setLogical()
@@ -229,10 +232,12 @@ func (b *builder) setNames(n *node, namespace string) (err error) {
 	if own := n.source.get("namespace"); own.is(jsonString) {
 		namespace = own.text
 	}
-	if n.fullName, err = b.qualify(n.source.get("name").str(), namespace); err != nil {
+	n.fullName, err = b.qualify(n.source.get("name").str(), namespace)
+	if err != nil {
 		return err
 	}
-	if n.namespace, n.name = splitName(n.fullName); n.name == "" {
+	n.namespace, n.name = splitName(n.fullName)
+	if n.name == "" {
 		return fmt.Errorf(`the %s has no "name"`, kindNames[n.kind])
 	}
 	aliases, err := n.source.stringList("aliases")

@@ -61,7 +61,8 @@ func (c *comparison) report(format string, args ...any) {
 }
 
 func (c *comparison) reads(r, w *node) bool {
-	if c.work++; c.work > comparisonWorkMax || c.depth > comparisonDepthMax {
+	c.work++
+	if c.work > comparisonWorkMax || c.depth > comparisonDepthMax {
 		c.work = comparisonWorkMax + 1
 		return false
 	}
@@ -167,7 +168,8 @@ func (c *comparison) compareContent(r, w *node) bool {
 }
 
 func (c *comparison) readsField(f field, w *node) bool {
-	if c.work += 1 + len(f.aliases); c.work > comparisonWorkMax {
+	c.work += 1 + len(f.aliases)
+	if c.work > comparisonWorkMax {
 		return false
 	}
 	match, found := w.index[f.name]

@@ -41,7 +41,8 @@ func (f field) quotedFloat() (float64, bool) {
 }
 
 func (c *defaultsCheck) valid(n *node, v *value) bool {
-	if c.work += 1 + len(n.fields) + len(v.children) + len(v.text); c.work > defaultsWorkMax {
+	c.work += 1 + len(n.fields) + len(v.children) + len(v.text)
+	if c.work > defaultsWorkMax {
 		return false
 	}
 	switch {

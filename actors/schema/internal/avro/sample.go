@@ -77,7 +77,8 @@ func (w *sampler) collection(n *node, name string) {
 	if n.kind == kindMap {
 		brackets = "{}"
 	}
-	if w.token(brackets[:1]); !w.avoids(n.items) {
+	w.token(brackets[:1])
+	if !w.avoids(n.items) {
 		if n.kind == kindMap {
 			w.key("key")
 		}

@@ -40,7 +40,8 @@ func Parse(text string, refs []struct{ Name, Text string }) (*Schema, error) {
 		}
 	}
 	var err error
-	if s.root, err = b.document(text); err != nil {
+	s.root, err = b.document(text)
+	if err != nil {
 		return nil, err
 	}
 	if err = s.check(padded, library.WithLaxNames(nil)); err != nil {

@@ -147,7 +147,8 @@ func (v *validator) bytes(at int, isText bool) ([]byte, int) {
 
 // admit charges for the fields or items of a container.
 func (v *validator) admit(count int64, depth int) bool {
-	if v.budget -= count; depth > depthMax {
+	v.budget -= count
+	if depth > depthMax {
 		v.err = errTooDeep
 	} else if v.budget < 0 {
 		v.err = errTooMany

@@ -34,7 +34,8 @@ func (b *budget) fail(err error) bool {
 }
 
 func (b *budget) spend(steps int) bool {
-	if b.steps -= steps; b.steps < 0 {
+	b.steps -= steps
+	if b.steps < 0 {
 		b.fail(errTooComplex)
 	}
 	return b.err == nil

@@ -117,7 +117,8 @@ func TestCompatibleReaderAcceptsTheWritersDocuments(t *testing.T) {
 		if errW != nil || errR != nil || r.Identity() == w.Identity() {
 			continue // the grammar can repeat a keyword, or use one of another draft
 		}
-		if tried++; Incompatibilities(r, w, false) != nil {
+		tried++
+		if Incompatibilities(r, w, false) != nil {
 			continue
 		}
 		compatible++
@@ -126,7 +127,8 @@ func TestCompatibleReaderAcceptsTheWritersDocuments(t *testing.T) {
 			if w.root.Validate(value) != nil {
 				continue
 			}
-			if documents++; r.root.Validate(value) != nil {
+			documents++
+			if r.root.Validate(value) != nil {
 				t.Fatalf("seed %d: writer %s\nreader %s\nrefuses %s", seed, w.canonical, r.canonical, text)
 			}
 		}

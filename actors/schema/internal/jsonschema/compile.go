@@ -87,7 +87,8 @@ func (l *loader) Load(location string) (any, error) {
 		}
 	}
 	if best < 0 && l.repairs && (strings.HasPrefix(location, "http://") || strings.HasPrefix(location, "https://")) {
-		if l.subschemas += 1 + len(l.targets)/10; l.subschemas > subschemasMax {
+		l.subschemas += 1 + len(l.targets)/10
+		if l.subschemas > subschemasMax {
 			return nil, errTooManySubschemas
 		}
 		l.unloaded = cmp.Or(l.unloaded, location)
@@ -96,7 +97,8 @@ func (l *loader) Load(location string) (any, error) {
 	if best < 0 {
 		return nil, errNoReference
 	}
-	if l.loads[best]++; l.loads[best] > loadsMax {
+	l.loads[best]++
+	if l.loads[best] > loadsMax {
 		return nil, fmt.Errorf("reference %q is used under more than %d paths", l.refs[best].Name, loadsMax)
 	}
 	return l.read(l.refs[best].Text)
@@ -110,7 +112,8 @@ func (l *loader) read(text string) (any, error) {
 	if l.repairs {
 		repair(doc, l.segments)
 	}
-	if l.scan(doc, false); l.subschemas > subschemasMax {
+	l.scan(doc, false)
+	if l.subschemas > subschemasMax {
 		return nil, errTooManySubschemas
 	}
 	return doc, nil

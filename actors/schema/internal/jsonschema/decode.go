@@ -69,7 +69,8 @@ func decodeObject(d *jsontext.Decoder) (any, error) {
 			return object, err
 		}
 		name := token.String()
-		if object[name], err = decodeValue(d); err != nil {
+		object[name], err = decodeValue(d)
+		if err != nil {
 			return nil, err
 		}
 	}

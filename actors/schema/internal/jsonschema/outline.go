@@ -66,7 +66,8 @@ func (o *outliner) outline(n *node) *Outline {
 	out := &Outline{Keywords: o.keywords(n.Location), Properties: map[string]*Outline{}, node: n}
 	o.done[n] = out
 	out.Parts = o.outlines(conjuncts(n))
-	if out.Choices = o.outlines(n.OneOf); out.Choices == nil {
+	out.Choices = o.outlines(n.OneOf)
+	if out.Choices == nil {
 		out.Choices = o.outlines(n.AnyOf)
 	}
 	for name, property := range n.Properties {

@@ -57,7 +57,8 @@ func (p *patternCompiler) compile(text string) (library.Regexp, error) {
 		return e, err
 	}
 	e.weight = pattern.Weight(source)
-	if p.weight += e.weight; p.weight > patternWeightMax {
+	p.weight += e.weight
+	if p.weight > patternWeightMax {
 		return nil, errors.New("the schema's patterns are too large in total")
 	}
 	p.compiled[text] = e

@@ -52,7 +52,8 @@ func flatten(all []*node, s *node) []*node {
 func (w *sampler) value(s *node, name string, enclosing []*node) (any, bool) {
 	all, types := flatten(nil, s), typesOf(anything)
 	for _, n := range all {
-		switch w.values++; {
+		w.values++
+		switch {
 		case w.values > sampleValuesMax, len(n.Properties) > 0 && slices.Contains(enclosing, n):
 			return nil, false
 		case len(n.Examples) > 0:
@@ -64,7 +65,8 @@ func (w *sampler) value(s *node, name string, enclosing []*node) (any, bool) {
 		}
 		types &= typesOf(n)
 	}
-	switch enclosing = slices.Concat(enclosing, all); {
+	enclosing = slices.Concat(enclosing, all)
+	switch {
 	case len(enclosing) > 200:
 		return nil, false
 	case types&typeObject != 0:

@@ -48,7 +48,8 @@ func Parse(text string, refs []struct{ Name, Text string }) (*Schema, error) {
 		return nil, fmt.Errorf("invalid JSON Schema: %s", explain(err))
 	}
 	s := &Schema{root: root, canonical: dense.String(), normalized: strings.TrimSpace(sorted.String())}
-	if s.unloaded = found.unloaded; !jsontext.Value(text).IsValid() { // other parsers may refuse the repeated keys
+	s.unloaded = found.unloaded
+	if !jsontext.Value(text).IsValid() { // other parsers may refuse the repeated keys
 		s.canonical = s.normalized
 	}
 	if object, ok := doc.(map[string]any); ok {

@@ -66,7 +66,8 @@ func (c *comparison) restrict(in []variant, w *node, chain int) (out []variant) 
 	}
 	var done []variant
 	for _, v := range in {
-		if v.typ &= typesOf(w); v.typ == 0 || !c.spend(4+len(v.all)+len(v.none)) {
+		v.typ &= typesOf(w)
+		if v.typ == 0 || !c.spend(4+len(v.all)+len(v.none)) {
 			continue
 		}
 		if slices.Contains(v.all, w) {

@@ -45,7 +45,8 @@ func compile(text string, refs []struct{ Name, Text string }) (_ *Schema, err er
 		canonical: text, verbatim: explicitMaps, files: new(protoregistry.Files),
 		extensions: map[protoreflect.FullName]map[protoreflect.FieldNumber]field{},
 	}
-	if s.file, err = s.register(linked[0]); err != nil {
+	s.file, err = s.register(linked[0])
+	if err != nil {
 		return nil, err
 	}
 	s.types = dynamicpb.NewTypes(s.files)

@@ -44,7 +44,8 @@ func compileLeniently(text string, refs []struct{ Name, Text string }) (_ *Schem
 	for _, ref := range refs {
 		l.load(ref.Name)
 	}
-	if s.file, err = l.link(rootName, text); err != nil {
+	s.file, err = l.link(rootName, text)
+	if err != nil {
 		return nil, err
 	}
 	s.types = dynamicpb.NewTypes(s.files)

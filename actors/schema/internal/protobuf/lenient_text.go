@@ -107,7 +107,8 @@ func optionValue(tokens []string) (value []string, _ error) {
 		if isString(t) {
 			t = standardString(t)
 		}
-		if value = append(value, t); depth == 0 && !continues {
+		value = append(value, t)
+		if depth == 0 && !continues {
 			return value, nil
 		}
 	}

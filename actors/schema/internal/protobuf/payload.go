@@ -169,7 +169,8 @@ func (s *Schema) split(payload []byte) (message, []byte, error) {
 	}
 	body, indexes := payload[n:], make([]int64, max(1, count))
 	for i := range count {
-		if indexes[i], n = binary.Varint(body); n <= 0 {
+		indexes[i], n = binary.Varint(body)
+		if n <= 0 {
 			return nil, nil, errIndexes
 		}
 		body = body[n:]

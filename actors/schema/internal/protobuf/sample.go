@@ -61,7 +61,8 @@ func (w *sampler) message(m message, enclosing []message) string {
 			format = "%q:[%s]"
 		}
 		oneof := f.ContainingOneof()
-		if w.fields++; w.fields > sampleFieldsMax || oneof != nil && oneof.Fields().Get(0) != f ||
+		w.fields++
+		if w.fields > sampleFieldsMax || oneof != nil && oneof.Fields().Get(0) != f ||
 			slices.Contains(enclosing, element.Message()) {
 			continue
 		}

@@ -43,7 +43,8 @@ func (x *exchange) Until() time.Time { return time.Time{} }
 
 func (x *exchange) Step(message []byte) ([]byte, error) {
 	step := x.next
-	if x.next = nil; step == nil || len(message) > messageMax {
+	x.next = nil
+	if step == nil || len(message) > messageMax {
 		return nil, sasl.ErrCredentials
 	}
 	response, err := step(message)

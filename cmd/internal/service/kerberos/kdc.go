@@ -50,7 +50,8 @@ func (c *Client) fetchWithin(ctx context.Context, host string, wait time.Duratio
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	k := kdc{dialer: dialer{ctx, wait, &c.slow}}
-	if k.config, err = c.site.clientConfig(); err != nil {
+	k.config, err = c.site.clientConfig()
+	if err != nil {
 		return nil, err
 	}
 	tgt, err := c.initialTicket(k)

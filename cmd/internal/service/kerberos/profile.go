@@ -82,7 +82,8 @@ type profileReader struct {
 }
 
 func (r *profileReader) readFile(file string) error {
-	if r.files++; r.files > includesMax {
+	r.files++
+	if r.files > includesMax {
 		return fmt.Errorf("more than %d files are included: does one include itself?", includesMax)
 	}
 	text, err := readText(file)
@@ -142,7 +143,8 @@ func (p profile) parse(file, text string, include func(directive, path string) e
 		case value == "":
 			opening = name
 		case value[0] == '{':
-			if path = append(path, name); strings.TrimSpace(value[1:]) != "" {
+			path = append(path, name)
+			if strings.TrimSpace(value[1:]) != "" {
 				return fmt.Errorf("%s:%d: continue on a new line after {", file, i+1)
 			}
 		default:

@@ -46,10 +46,12 @@ func newSite(p profile) (*site, error) {
 		skew += "s"
 	}
 	var err error
-	if s.skew, err = time.ParseDuration(skew); err != nil || s.skew <= 0 || s.skew > 24*time.Hour {
+	s.skew, err = time.ParseDuration(skew)
+	if err != nil || s.skew <= 0 || s.skew > 24*time.Hour {
 		return nil, errors.New("clockskew in krb5.conf must be between 1 and 86400 seconds")
 	}
-	if s.permitted = s.encryptionTypes("permitted_enctypes"); len(among(s.permitted, aes)) == 0 {
+	s.permitted = s.encryptionTypes("permitted_enctypes")
+	if len(among(s.permitted, aes)) == 0 {
 		return nil, errors.New("permitted_enctypes in krb5.conf has no AES type: add aes256-cts-hmac-sha1-96")
 	}
 	return s, nil

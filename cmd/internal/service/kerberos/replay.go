@@ -54,7 +54,8 @@ func (r *Replays) add(client string, authenticator []byte, now, until time.Time)
 }
 
 func (r *Replays) sweep(now time.Time) {
-	if r.swept = now; r.clients == nil {
+	r.swept = now
+	if r.clients == nil {
 		r.clients = map[string]map[[16]byte]int64{}
 	}
 	for client, seen := range r.clients {

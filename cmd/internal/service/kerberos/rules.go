@@ -67,7 +67,8 @@ func parseRule(text string) (r rule, err error) {
 			"match cannot contain ), and from and to cannot contain /")
 	}
 	part := func(name string) string { return m[ruleSyntax.SubexpIndex(name)] }
-	if r.components, err = strconv.Atoi(part("n")); err != nil {
+	r.components, err = strconv.Atoi(part("n"))
+	if err != nil {
 		return r, errors.New("the number of components is too large")
 	}
 	r.format = part("format")
@@ -81,7 +82,8 @@ func parseRule(text string) (r rule, err error) {
 		return r, errors.New("intersections of character classes (&&) are not supported: list the characters")
 	}
 	if match := part("match"); match != "" {
-		if r.match, err = pattern.Whole(match[1 : len(match)-1]); err != nil {
+		r.match, err = pattern.Whole(match[1 : len(match)-1])
+		if err != nil {
 			return r, fmt.Errorf("%w; expressions have RE2 syntax", err)
 		}
 	}
@@ -110,14 +112,16 @@ func (r *rule) setSubstitution(from, to string, global bool) (err error) {
 			continue
 		}
 		if to[i] == '\\' {
-			if i++; i == len(to) {
+			i++
+			if i == len(to) {
 				return errors.New("the replacement ends with a backslash")
 			}
 		}
 		r.to, literal = r.to+strings.ReplaceAll(to[i:i+1], "$", "$$"), true
 	}
 	// Java also replaces an empty match right after another match, and Go does not.
-	if r.global = global; global && literal && r.from.MatchString("") {
+	r.global = global
+	if global && literal && r.from.MatchString("") {
 		return errors.New("with g, Kafka would repeat the replacement where the expression matches nothing: remove g")
 	}
 	return nil

@@ -57,7 +57,8 @@ func NewServer(settings config.Kerberos, host Host) (*Server, error) {
 		return nil, errors.New(`principal="*" needs sasl.kerberos.service.name`)
 	}
 	s := &Server{Host: host}
-	if s.site, err = loadSite(host.Getenv); err != nil {
+	s.site, err = loadSite(host.Getenv)
+	if err != nil {
 		return nil, err
 	}
 	s.keytab, s.name = keytabPath(login, s.site, host.Getenv), service+"/*"
@@ -77,7 +78,8 @@ func NewServer(settings config.Kerberos, host Host) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.rules, err = parseRules(settings.Rules, cmp.Or(s.site.realm, usable[0].Principal.Realm)); err != nil {
+	s.rules, err = parseRules(settings.Rules, cmp.Or(s.site.realm, usable[0].Principal.Realm))
+	if err != nil {
 		return nil, fmt.Errorf("sasl.kerberos.principal.to.local.rules: %w", err)
 	}
 	return s, nil

@@ -279,7 +279,8 @@ func TestTheLastMessageMustBeSignedByTheClient(t *testing.T) {
 		must(t, err)
 		x := r.server.Mechanism()(nil, "")
 		offer, err := x.Step(token)
-		if must(t, err); x.Done() {
+		must(t, err)
+		if x.Done() {
 			t.Fatal("done before the client's last message")
 		}
 		if _, err = x.Step(c.reply(channel, offer)); (err == nil) != c.valid || x.Done() != c.valid ||
@@ -336,7 +337,8 @@ func FuzzExchange(f *testing.F) {
 		r.server.Replays = &Replays{}
 		x := r.server.Mechanism()(nil, "")
 		for _, message := range [][]byte{first, last, last} {
-			if _, _ = x.Step(message); x.Done() || x.User() != "" && x.User() != "alice" {
+			_, _ = x.Step(message)
+			if x.Done() || x.User() != "" && x.User() != "alice" {
 				t.Fatalf("done %v, user %q", x.Done(), x.User())
 			}
 		}

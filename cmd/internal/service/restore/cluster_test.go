@@ -133,7 +133,8 @@ func (w *world) registry(method, path, body string) string {
 	resp, err := http.DefaultClient.Do(req)
 	w.must(err)
 	text, err := io.ReadAll(resp.Body)
-	if w.must(errors.Join(err, resp.Body.Close())); resp.StatusCode != http.StatusOK {
+	w.must(errors.Join(err, resp.Body.Close()))
+	if resp.StatusCode != http.StatusOK {
 		w.Fatalf("%s %s: %s", method, path, text)
 	}
 	return string(text)

@@ -116,7 +116,8 @@ func (j *job) produce(t target, number int32, records []record.Record, sequence 
 	b := record.NewBuilder(record.Options{Idempotent: true, ProducerID: int64(j.ProducerID),
 		BaseSequence: int32(sequence)})
 	for _, r := range records[sequence:] {
-		if b.Append(r.Timestamp, r.Key, r.Value, r.Headers); b.Size() >= batchBytes {
+		b.Append(r.Timestamp, r.Key, r.Value, r.Headers)
+		if b.Size() >= batchBytes {
 			break
 		}
 	}

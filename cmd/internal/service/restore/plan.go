@@ -163,7 +163,8 @@ func (p *planner) choose(latest *Source) error {
 			p.warn("transactions were open at the restore point, and are aborted in this topic; " +
 				"other topics keep their part of those that commit")
 		}
-		if r.Source, r.Name, r.Groups = found[0].Topic, p.As, p.Groups; p.As == "" {
+		r.Source, r.Name, r.Groups = found[0].Topic, p.As, p.Groups
+		if p.As == "" {
 			r.Name = p.Topic
 		}
 	}
@@ -235,7 +236,8 @@ func (p *planner) describeNewer(latest *Source) {
 	p.Newer.Latest = latest.Ref
 	for _, t := range p.topics {
 		now, newer := latest.Partitions(t.Name), backup.NewerTopic{Name: t.Name}
-		if newer.Deleted = len(now) == 0 || now[0].Topic != t.id(); !newer.Deleted {
+		newer.Deleted = len(now) == 0 || now[0].Topic != t.id()
+		if !newer.Deleted {
 			newer.Offsets = endsOf(now) - endsOf(t.partitions)
 		}
 		if newer.Deleted || newer.Offsets > 0 {
@@ -285,8 +287,10 @@ func (p *planner) verify(done func(error)) {
 		}
 	}
 	p.source.Verify(how, func(damage []backup.Damage, err error) {
-		if p.Damage = damage; err == nil && len(damage) > 0 && !p.AllowDamage {
-			if err = fmt.Errorf("%w: %v", ErrDamaged, damage[0]); len(damage) > 1 {
+		p.Damage = damage
+		if err == nil && len(damage) > 0 && !p.AllowDamage {
+			err = fmt.Errorf("%w: %v", ErrDamaged, damage[0])
+			if len(damage) > 1 {
 				err = fmt.Errorf("%w, and %d more", err, len(damage)-1)
 			}
 		} else if len(damage) > 0 {

@@ -96,14 +96,16 @@ func (r *restorer) look() {
 		if j == nil {
 			j = &job{restorer: r, Restore: state, seenAt: now}
 		}
-		if jobs[state.ID] = j; j.busy {
+		jobs[state.ID] = j
+		if j.busy {
 			continue
 		}
 		if now >= j.readAt || j.Phase != state.Phase {
 			j.readAt = now + readEvery
 			r.Remote.Refresh()
 		}
-		if j.Restore = state; !works {
+		j.Restore = state
+		if !works {
 			j.source = nil
 			j.report(nil)
 		} else if now >= j.retryAt {
@@ -111,7 +113,8 @@ func (r *restorer) look() {
 			backup.Steps(j.end, j.pin, j.step)
 		}
 	}
-	if r.jobs = jobs; len(jobs) > 0 && !r.looking {
+	r.jobs = jobs
+	if len(jobs) > 0 && !r.looking {
 		r.looking = true
 		r.ctx.After(lookEvery, look{})
 	}
@@ -122,7 +125,8 @@ func (j *job) end(err error) {
 	j.report(err)
 	switch {
 	case err == nil:
-		if j.backoff = 0; j.Images.Load().Restore(j.ID) != j.Restore {
+		j.backoff = 0
+		if j.Images.Load().Restore(j.ID) != j.Restore {
 			j.ctx.Send(j.ctx.Self(), wake{})
 		}
 	case isPermanent(err) && j.OfCluster() && j.Phase < protocol.RestoreCopying:
@@ -146,7 +150,8 @@ func (j *job) report(err error) {
 		return
 	}
 	problems = maps.Clone(problems)
-	if delete(problems, j.ID); text != "" {
+	delete(problems, j.ID)
+	if text != "" {
 		problems[j.ID] = text
 		j.ctx.Logger().Warn("a restore is held up; retrying", "restore", j.ID, "phase", j.Phase.String(), "error", err)
 	}
@@ -167,7 +172,8 @@ func (j *job) pin(done func(error)) {
 		return
 	}
 	j.reader.Pin(j.Series, j.Point, j.ID, j.ctx.Now().Add(pinFor), func(err error) {
-		if j.pinAt = j.ctx.Mono() + pinEvery; err != nil {
+		j.pinAt = j.ctx.Mono() + pinEvery
+		if err != nil {
 			j.pinAt = j.ctx.Mono() + time.Minute
 			j.ctx.Logger().Warn(unpinned(err), "restore", j.ID)
 		}
@@ -294,12 +300,14 @@ func (r *restorer) plan(m *topicRequest) {
 		URL:      url, As: m.As, Groups: m.Groups, AllowDamage: m.AllowDamage, Now: r.ctx.Now(), Secret: r.Secret,
 		MustPin: r.Settings.Bool(config.BackupEnable), // this cluster would delete the point under its own restore
 	}
-	if r.plans++; !m.DryRun {
+	r.plans++
+	if !m.DryRun {
 		req.ID = NewID(r.ctx.Rand())
 	}
 	reader := backup.NewReader(store, r.loop, r.Settings.BackupKeys())
 	Plan(reader, req, func(p *Planned, err error) {
-		switch r.plans--; {
+		r.plans--
+		switch {
 		case p == nil:
 			m.done(nil, faultOf(err))
 		case err != nil:

@@ -82,7 +82,8 @@ func EncodeSettings(img *image.Image, v config.Values) ([]byte, error) {
 		}
 	}
 	var err error
-	if s.Records, err = controller.AppendRecords(nil, records); err != nil {
+	s.Records, err = controller.AppendRecords(nil, records)
+	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(s)

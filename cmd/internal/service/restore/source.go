@@ -141,7 +141,8 @@ func (s *Source) read(p backup.Partition, compact bool, then func([]record.Recor
 			}
 			last[string(r.Key)] = len(all)
 		}
-		if all = append(all, clone(r)); replaced > 1024 && replaced > len(all)/2 {
+		all = append(all, clone(r))
+		if replaced > 1024 && replaced > len(all)/2 {
 			squeeze()
 		}
 		return nil

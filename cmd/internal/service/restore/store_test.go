@@ -43,7 +43,8 @@ func TestDamageIsAnErrorThatNamesTheObject(t *testing.T) {
 		flipped := append([]byte(nil), intact...)
 		flipped[len(flipped)/2] ^= 1
 		for _, content := range [][]byte{flipped, intact[:len(intact)/2], {}, nil} {
-			if w.must(os.WriteFile(path, content, 0o600)); content == nil {
+			w.must(os.WriteFile(path, content, 0o600))
+			if content == nil {
 				w.must(os.Remove(path))
 			}
 			req := requestFor(point)
@@ -89,7 +90,8 @@ func TestRemovedRecordsLeaveTheBackupWithItsRestorePoints(t *testing.T) {
 	w.produce("trimmed", "erase-2")
 	w.produce("trimmed", "stays")
 	w.produce("compacted", "k=erase-3", "other=stays")
-	if w.awaitPoint(); w.objectWith("erase-3") == "" {
+	w.awaitPoint()
+	if w.objectWith("erase-3") == "" {
 		t.Fatal("the backup lacks the records")
 	}
 	w.delete("deleted")

@@ -55,7 +55,8 @@ func NewStores(
 func (s *Stores) Open(url string) (store env.ObjectStore, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch store = s.byURL[url]; {
+	store = s.byURL[url]
+	switch {
 	case store != nil:
 		return store, nil
 	case s.closed:

@@ -202,7 +202,8 @@ func (w *world) plan(req restore.Request, keys ...string) (*restore.Planned, err
 	store, err := objectstore.Open(objectstore.Config{URL: w.url()})
 	w.must(err)
 	defer store.Close()
-	if req.URL, req.Now = w.url(), time.Now(); keys == nil {
+	req.URL, req.Now = w.url(), time.Now()
+	if keys == nil {
 		keys = []string{key}
 	}
 	return restore.Await(w.ctx, store, keys, func(r *backup.Reader, done func(*restore.Planned, error)) {

@@ -102,12 +102,14 @@ func (s *session) beginRound(ctx context.Context, due time.Time) error {
 	var unread error
 	for i, end := range ends {
 		c := s.partitions[i]
-		if c.goal = end; c.partition == offline {
+		c.goal = end
+		if c.partition == offline {
 			c.fail(fmt.Errorf("cannot read partition %d: it has no available leader", i))
 		} else if c.next >= end {
 			c.failure = nil
 		}
-		if c.beyond++; end < 0 || end >= c.next {
+		c.beyond++
+		if end < 0 || end >= c.next {
 			c.beyond = 0
 		} else if c.beyond > staleRounds && c.partition != offline {
 			c.goal = c.next + 1 // the fetch finds out whether the log has lost what was read
@@ -138,7 +140,8 @@ func (s *session) open(ctx context.Context, count int32) error {
 		return nil
 	}
 	starts, err := s.sink.Open(ctx, added)
-	if s.report.setTable(s.sink.Status(s.topic)); err != nil {
+	s.report.setTable(s.sink.Status(s.topic))
+	if err != nil {
 		return err
 	}
 	for _, p := range added {
@@ -168,7 +171,8 @@ func (s *session) flush(ctx context.Context) error {
 		_, err := s.sink.Flush(ctx)
 		return err
 	})
-	if s.report.setTable(s.sink.Status(s.topic)); err == nil {
+	s.report.setTable(s.sink.Status(s.topic))
+	if err == nil {
 		s.setProblem(nil)
 	}
 	return err

@@ -36,7 +36,8 @@ func start(t *testing.T, nodes int) *fixture {
 }
 
 func (f *fixture) check(err error) {
-	if f.Helper(); err != nil {
+	f.Helper()
+	if err != nil {
 		f.Fatal(err)
 	}
 }

@@ -107,7 +107,8 @@ func (a *agent) serve(m *protocol.BackupStep) {
 		a.respond(m, nil, fmt.Errorf("invalid request: %v", err))
 		return
 	}
-	if a.heard.Store(&r.Report); r.Report.Series != "" {
+	a.heard.Store(&r.Report)
+	if r.Report.Series != "" {
 		a.wanted, a.key = r.Report.base, r.Report.Key
 	}
 	if r.ends() || r.Mark == points.MarkFirst {
@@ -211,7 +212,8 @@ func (a *agent) round(s *session) {
 }
 
 func (a *agent) endRound(s *session, p *plan, err error) {
-	if a.busy = false; err != nil {
+	a.busy = false
+	if err != nil {
 		a.backoff = min(max(2*a.backoff, a.tickEvery()), backoffMax, a.config.Interval)
 		a.retryAt = a.ctx.Mono() + a.backoff
 	} else {
@@ -221,7 +223,8 @@ func (a *agent) endRound(s *session, p *plan, err error) {
 		return
 	}
 	m := s.flush
-	if s.flush, s.expires = nil, a.ctx.Mono()+a.stepTimeout(); p == nil {
+	s.flush, s.expires = nil, a.ctx.Mono()+a.stepTimeout()
+	if p == nil {
 		a.respond(m, nil, err)
 		return
 	}
@@ -270,7 +273,8 @@ func (a *agent) offer(s *session, failure error) *response {
 		}
 		o := offer{Partition: tp.String(), LeaderEpoch: m.epoch, Window: m.window}
 		if d != nil && d.log != nil && d.checkedFor(m.handle, m.epoch) {
-			if o.Change = d.offer(a.catalog, fmt.Sprintf("%016x", a.ctx.Rand())); d.next != nil {
+			o.Change = d.offer(a.catalog, fmt.Sprintf("%016x", a.ctx.Rand()))
+			if d.next != nil {
 				r.Floor = min(r.Floor, d.next.pending)
 			}
 		}

@@ -46,7 +46,8 @@ func (a *attempt) check(done func(error)) {
 		done(nil)
 	default:
 		a.root.Check(func(usable bool, err error) {
-			if a.checked = usable; usable {
+			a.checked = usable
+			if usable {
 				err = nil // the collector reports that it cannot delete
 			}
 			done(ofStore(err))
@@ -125,7 +126,8 @@ func (a *attempt) resolve(done func(error)) {
 		slices.SortFunc(a.logs, func(x, y *points.Log) int {
 			return tiering.ComparePartitions(x.Partition, y.Partition)
 		})
-		if a.behind = a.behind && a.incomplete != nil; a.incomplete == nil {
+		a.behind = a.behind && a.incomplete != nil
+		if a.incomplete == nil {
 			a.makePoint(seen)
 		}
 		return nil
@@ -135,7 +137,8 @@ func (a *attempt) resolve(done func(error)) {
 // accept returns a partition's log for the entry, or nil. o is what its leader has offered, or nil.
 func (a *attempt) accept(p Partition, o *offer) (l *points.Log, err error) {
 	var failure error
-	switch l = a.catalog.Log(p.TopicPartition); {
+	l = a.catalog.Log(p.TopicPartition)
+	switch {
 	case o == nil || o.LeaderEpoch != p.LeaderEpoch:
 		o, failure = &offer{}, errors.New("its leader has changed, or does not serve it yet")
 	case o.StoreFailed:
@@ -163,7 +166,8 @@ func (a *attempt) accept(p Partition, o *offer) (l *points.Log, err error) {
 
 func (a *attempt) makePoint(seen []points.Seen) {
 	cuts, err := points.Resolve(seen)
-	if a.incomplete = err; err != nil {
+	a.incomplete = err
+	if err != nil {
 		return
 	}
 	a.point = &points.Point{

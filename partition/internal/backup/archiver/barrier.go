@@ -49,7 +49,8 @@ func (a *agent) settle(s *session, then func(error)) {
 		if m.err != nil || m.copied() || mutation.Is(mutation.PointSkipsBarrier) {
 			continue
 		}
-		if scans[tp] = a.scans[tp]; scans[tp] == nil || !scans[tp].log.SameLog(m.first.Log) {
+		scans[tp] = a.scans[tp]
+		if scans[tp] == nil || !scans[tp].log.SameLog(m.first.Log) {
 			scans[tp] = &scan{committing: map[string]int64{}}
 		}
 		scans[tp].log = m.first.Log
@@ -101,14 +102,17 @@ func (b barrier) read(v *view.View, committing func([]byte) bool) (passed bool, 
 	var decoder record.Decoder
 	bytes := 0
 	err = v.Log.EachBatch(max(b.next, v.LogStartOffset), v.HighWatermark, nil, func(batch record.Batch) error {
-		if bytes += len(batch); bytes > scanBytes+len(batch) {
+		bytes += len(batch)
+		if bytes > scanBytes+len(batch) {
 			return errEnough
 		}
-		if b.next = batch.NextOffset(); batch.IsControl() {
+		b.next = batch.NextOffset()
+		if batch.IsControl() {
 			return nil
 		}
 		return batch.Each(&decoder, func(r record.Record) error {
-			if delete(b.committing, string(r.Key)); committing(r.Value) {
+			delete(b.committing, string(r.Key))
+			if committing(r.Value) {
 				b.committing[string(r.Key)] = r.Offset
 			}
 			return nil

@@ -70,8 +70,10 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 		if err != nil {
 			err = fmt.Errorf("cannot check or expire restore points: %w", err)
 		}
-		if p.err = cmp.Or(p.damage, err); p.err != nil {
-			if every = min(every, 5*c.config.Interval); was == nil || was.err == nil {
+		p.err = cmp.Or(p.damage, err)
+		if p.err != nil {
+			every = min(every, 5*c.config.Interval)
+			if was == nil || was.err == nil {
 				ctx.Logger().Error("the backup has a problem", "error", p.err)
 			}
 		}
@@ -100,7 +102,8 @@ func (s *sweep) run(retention time.Duration, scrub func(func(error)), then func(
 	bucket.Steps(func(err error) { then(cmp.Or(err, blocked)) },
 		func(done func(error)) {
 			s.Load(nil, s.latest.Sequence, func(_ *points.Catalog, err error) {
-				if s.entries = IsDamage(err); s.entries {
+				s.entries = IsDamage(err)
+				if s.entries {
 					s.noteDamage(err)
 				}
 				done(err)
@@ -108,7 +111,8 @@ func (s *sweep) run(retention time.Duration, scrub func(func(error)), then func(
 		},
 		func(done func(error)) {
 			s.Search(s.latest.Header, s.now-retention.Milliseconds(), func(oldest points.Ref, err error) {
-				if s.oldest = oldest; IsDamage(err) {
+				s.oldest = oldest
+				if IsDamage(err) {
 					err = nil
 				}
 				done(err)

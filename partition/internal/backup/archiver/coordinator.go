@@ -80,7 +80,8 @@ func (c *coordinator) end(a *attempt, err error) {
 	c.attempt, err = nil, cmp.Or(err, a.incomplete)
 	switch now := c.ctx.Mono(); {
 	case err == nil:
-		if c.nextAt, c.backoff = a.began+c.config.Interval-c.tickEvery()/2, 0; c.failure != nil {
+		c.nextAt, c.backoff = a.began+c.config.Interval-c.tickEvery()/2, 0
+		if c.failure != nil {
 			c.ctx.Logger().Info("wrote a restore point again", "point", c.catalog.Latest.Point)
 		}
 	case a.behind:
@@ -92,7 +93,8 @@ func (c *coordinator) end(a *attempt, err error) {
 	if err != nil && (c.failure == nil || isStoreError(err) != isStoreError(c.failure)) {
 		c.ctx.Logger().Warn("cannot write a restore point; retrying", "error", err)
 	}
-	if c.failure = err; c.catalog != nil {
+	c.failure = err
+	if c.catalog != nil {
 		c.latest.Store(&written{c.series.Name, c.catalog})
 	}
 	body := encode(&request{Mark: -1, Report: c.report()})
@@ -114,7 +116,8 @@ func (c *coordinator) report() report {
 		r.Latest, r.Oldest, r.Bytes = was.Latest, was.Oldest, was.Bytes
 	}
 	if f := c.currentFindings(); f != nil {
-		if r.Pins = f.pins; f.err != nil {
+		r.Pins = f.pins
+		if f.err != nil {
 			r.Problem = f.err.Error()
 		}
 	}
@@ -122,7 +125,8 @@ func (c *coordinator) report() report {
 		r.Problem = c.lost.Error()
 	}
 	if c.failure != nil {
-		if r.Failure = c.failure.Error(); isStoreError(c.failure) {
+		r.Failure = c.failure.Error()
+		if isStoreError(c.failure) {
 			r.Problem = r.Failure
 		}
 	}
@@ -169,7 +173,8 @@ func (a *attempt) ask(r *request, timeout time.Duration, then func(error)) {
 			loop.Resume(func() {
 				out := &response{}
 				loop.Offload(func() error { return decodeResponse(reply, err, out) }, func(err error) {
-					if delete(waiting, node); err != nil {
+					delete(waiting, node)
+					if err != nil {
 						finish(fmt.Errorf("node %d: %w", node, err))
 					} else if responses[node] = out; len(waiting) == 0 {
 						finish(nil)

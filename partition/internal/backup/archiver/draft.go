@@ -60,7 +60,8 @@ func (d *draft) rebase(c *points.Catalog) bool {
 	now := c.Log(d.log.Partition)
 	switch {
 	case now != nil && sameStamp(now, d.offered):
-		if d.pending = d.unoffered; d.log == d.offered {
+		d.pending = d.unoffered
+		if d.log == d.offered {
 			d.log = now
 		}
 	case !sameStamp(now, d.basis):
@@ -69,7 +70,8 @@ func (d *draft) rebase(c *points.Catalog) bool {
 		d.log = now
 	}
 	floor := c.Floor
-	if d.basis, d.offered = now, nil; mutation.Is(mutation.BackupCollectsEarly) {
+	d.basis, d.offered = now, nil
+	if mutation.Is(mutation.BackupCollectsEarly) {
 		floor = 0
 	}
 	if d.next != nil && d.next.pending < floor {
@@ -149,7 +151,8 @@ func (d *draft) diverges(v *view.View) (bool, error) {
 func (d *draft) mayMissTombstones(v *view.View, compacted compactions, now int64) bool {
 	since := d.synced
 	if d.pass != nil {
-		if since = max(since, d.pass.began); d.pass.compacted == compacted {
+		since = max(since, d.pass.began)
+		if d.pass.compacted == compacted {
 			return false
 		}
 	}

@@ -61,7 +61,8 @@ func (a *agent) finish(j job, with []tiering.Extent, err error) error {
 		a.ctx.Logger().Warn("an object of the backup is damaged: uploading its partition again",
 			"topic", j.log.Topic, "partition", j.log.Partition.Partition, "error", err)
 		d := a.drafts[j.log.Partition]
-		if d.next = nil; d == j.draft {
+		d.next = nil
+		if d == j.draft {
 			d.log = nil
 		}
 	default:

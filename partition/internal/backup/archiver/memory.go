@@ -28,7 +28,8 @@ func (a *attempt) remember(done func(error)) {
 	}
 	ListSeries(a.root, func(names []string, err error) {
 		known := a.lost != nil
-		switch a.lost = nil; {
+		a.lost = nil
+		switch {
 		case err != nil:
 			err = storeError{err}
 		case was != "" && !slices.Contains(names, was):

@@ -101,11 +101,13 @@ func Start(system *actors.System, c Config) (*Service, error) {
 		config: c, system: system, bucket: &bucket.Bucket{Store: c.Store}, keys: points.NewKeys(c.Keys),
 		started: system.Clock().Now(),
 	}
-	if s.config.Limits.UploadInterval = c.Interval; c.Retention < 0 {
+	s.config.Limits.UploadInterval = c.Interval
+	if c.Retention < 0 {
 		s.config.Retention = math.MaxInt64
 	}
 	var err error
-	if s.agent, err = system.Spawn(actors.Spec{Name: "backup-agent", New: s.newAgent}); err != nil {
+	s.agent, err = system.Spawn(actors.Spec{Name: "backup-agent", New: s.newAgent})
+	if err != nil {
 		return nil, err
 	}
 	for _, spec := range []actors.Spec{

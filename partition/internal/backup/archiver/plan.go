@@ -73,7 +73,8 @@ func (a *agent) plan(p *plan) {
 			if w.err == nil && w.log.End < w.bound {
 				w.bytes, w.err = w.backlog()
 			}
-			if pending += w.bytes; w.marked != nil || w.all || w.bytes >= a.config.Limits.ChunkBytes(v.Config) {
+			pending += w.bytes
+			if w.marked != nil || w.all || w.bytes >= a.config.Limits.ChunkBytes(v.Config) {
 				p.works = append(p.works, w)
 			}
 		}
@@ -90,7 +91,8 @@ func (a *agent) worksOf(p *plan, h *view.Handle, v *view.View, d *draft) []*work
 		if m == nil {
 			return nil
 		}
-		if m.take(h, v, -1); m.err != nil || m.done {
+		m.take(h, v, -1)
+		if m.err != nil || m.done {
 			return nil
 		}
 		return []*work{a.sessionWork(p, v, d, m)}
@@ -103,7 +105,8 @@ func (a *agent) worksOf(p *plan, h *view.Handle, v *view.View, d *draft) []*work
 		d.synced = p.now
 	}
 	works := []*work{{draft: d, view: v, bound: v.HighWatermark}}
-	if a.renew(p, v, d); d.next != nil {
+	a.renew(p, v, d)
+	if d.next != nil {
 		works = append(works, &work{draft: d.next, view: v, bound: d.log.End, all: true})
 	}
 	return works
@@ -115,7 +118,8 @@ func (a *agent) sessionWork(p *plan, v *view.View, d *draft, m *marked) *work {
 	if m.window.Marks[points.MarkFirst] == 0 { // it may be new since
 		start = 0
 	}
-	if w.err = a.prepare(p, m.handle, v, d, start); w.err != nil {
+	w.err = a.prepare(p, m.handle, v, d, start)
+	if w.err != nil {
 		return w
 	}
 	if damaged, ok := p.session.redo[d.log.Partition.String()]; ok && d.log.Began <= damaged {
@@ -124,7 +128,8 @@ func (a *agent) sessionWork(p *plan, v *view.View, d *draft, m *marked) *work {
 	if !m.begun && d.log.End > m.window.Marks[points.MarkFirst] {
 		w.err = errors.New("the backup is ahead of its committed records")
 	}
-	if m.begun = true; d.log.Start < start {
+	m.begun = true
+	if d.log.Start < start {
 		d.log = d.log.From(start)
 	}
 	d.notePause(v)
@@ -157,7 +162,8 @@ func (a *agent) prepare(p *plan, h *view.Handle, v *view.View, d *draft, start i
 	if !checked {
 		d.handle, d.epoch, d.pass, d.next = h, v.LeaderEpoch, nil, nil
 	}
-	if d.checked = v.Log; restart {
+	d.checked = v.Log
+	if restart {
 		d.restart(like, v, start, a.ticket(), p.now)
 	} else if l.Start == l.End {
 		d.pass = &pass{p.now, compactionsOf(v)}
@@ -224,7 +230,8 @@ func (a *agent) divide(p *plan) {
 				p.more = true
 				continue
 			}
-			if room -= w.divide(size, room); !small {
+			room -= w.divide(size, room)
+			if !small {
 				a.last = w.log.Partition
 			}
 		}
@@ -238,7 +245,8 @@ func (w *work) divide(size, room int64) (total int64) {
 	}
 	for from := w.log.End; from < w.bound && total < room && len(w.pieces) < piecesMax; {
 		end, bytes, full, err := uploader.Measure(w.view.Log, from, w.bound, size)
-		if w.err = err; err != nil || !full && !w.all {
+		w.err = err
+		if err != nil || !full && !w.all {
 			break
 		}
 		if !full {

@@ -71,7 +71,8 @@ func (s *session) observe(table *view.Table, mark int) {
 		case m == nil:
 			m = &marked{}
 			// A partition in its first epoch that was not here before has had no records so far.
-			if s.marked[h.Partition] = m; leads(v) && (mark == points.MarkFirst || v.LeaderEpoch == 0) {
+			s.marked[h.Partition] = m
+			if leads(v) && (mark == points.MarkFirst || v.LeaderEpoch == 0) {
 				m.handle, m.epoch, m.first = h, v.LeaderEpoch, v
 			}
 			// Any compaction of a partition that is newer than the first mark has happened during the session.
@@ -95,7 +96,8 @@ func (m *marked) take(h *view.Handle, v *view.View, mark int) {
 		m.err = errors.New("its start offset is not known, because tiered storage is unavailable")
 	case mark >= 0:
 		m.window.Marks[mark] = v.HighWatermark
-		if m.window.Mirrored = v.Config.Mirrored; m.window.Mirrored {
+		m.window.Mirrored = v.Config.Mirrored
+		if m.window.Mirrored {
 			m.window.Stable = v.LastStableOffset
 		}
 	}
@@ -105,7 +107,8 @@ func (m *marked) take(h *view.Handle, v *view.View, mark int) {
 func (m *marked) note(s points.Summary, ended []points.Ended) {
 	for _, t := range ended {
 		t.Reads = append(m.reads[t.Producer], t.Reads...)
-		if delete(m.reads, t.Producer); t.Marker >= m.window.Marks[points.MarkFirst] {
+		delete(m.reads, t.Producer)
+		if t.Marker >= m.window.Marks[points.MarkFirst] {
 			m.window.Ended = append(m.window.Ended, t)
 		}
 	}

@@ -120,13 +120,15 @@ func (a *agent) put(o *object, now int64, done func(error)) {
 			p.summary, p.compacted = points.Summarize(&c, reads), compactionsOf(p.of.view)
 			encoded, e := l.Encode(c, a.keys, now)
 			e.Shared, e.Position = o.shared, int32(len(data))
-			if p.extent = e; len(data) == 0 {
+			p.extent = e
+			if len(data) == 0 {
 				data = encoded
 			} else {
 				data = append(data, encoded...) // onto itself, unless the chunk has outgrown the memory
 			}
 		}, func(err error) {
-			if p.of.err = cmp.Or(p.of.err, err); err == nil {
+			p.of.err = cmp.Or(p.of.err, err)
+			if err == nil {
 				read = append(read, p)
 			}
 			next(nil)
@@ -190,7 +192,8 @@ func (a *agent) apply(p *plan, w *work) {
 		if !piece.stored {
 			break
 		}
-		if progress = true; piece.summary.Gaps && w.mayMissTombstones(w.view, piece.compacted, now) {
+		progress = true
+		if piece.summary.Gaps && w.mayMissTombstones(w.view, piece.compacted, now) {
 			w.restart(*w.log, w.view, w.log.Start, a.ticket(), now)
 			if m != nil {
 				m.window.Ended, m.reads = nil, nil
@@ -200,11 +203,13 @@ func (a *agent) apply(p *plan, w *work) {
 			break
 		}
 		l, ended := w.log.Append(piece.extent, piece.summary, epochs)
-		if w.set(l, a.ticket()); m == nil {
+		w.set(l, a.ticket())
+		if m == nil {
 			continue
 		}
 		// The records that have replaced the missing ones may be beyond the restore point.
-		if m.note(piece.summary, ended); piece.summary.Gaps && piece.compacted != m.compacted {
+		m.note(piece.summary, ended)
+		if piece.summary.Gaps && piece.compacted != m.compacted {
 			m.err = errCompacted
 		}
 	}

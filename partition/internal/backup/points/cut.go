@@ -116,7 +116,8 @@ func (r *resolution) visit(i int, t Ended) {
 	latest, any := r.latest[t.Producer]
 	earlier := any && t.Decision.compare(latest) < 0 && t.Marker < r.seen[i].Marks[MarkLimit]
 	if !r.committed[id] && (t.Marker < r.ends[i] || earlier) {
-		if r.committed[id], r.changed = true, true; !earlier {
+		r.committed[id], r.changed = true, true
+		if !earlier {
 			r.latest[t.Producer] = slices.MaxFunc([]Decision{latest, t.Decision}, Decision.compare)
 		}
 	}

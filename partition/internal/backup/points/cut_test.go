@@ -178,7 +178,8 @@ func (m *model) check(cuts []Cut, required []*modelTxn) error {
 	visible := map[*modelTxn]bool{}
 	for i, t := range m.all {
 		var err error
-		if visible[t], err = t.visible(cuts); err != nil {
+		visible[t], err = t.visible(cuts)
+		if err != nil {
 			return fmt.Errorf("transaction %d: %w", i, err)
 		}
 	}
@@ -211,7 +212,8 @@ func TestRestorePointHasWholeTransactionsAndTheirCauses(t *testing.T) {
 			if !ok {
 				cut = Cut{End: s.End}
 			}
-			if cuts = append(cuts, cut); cut.End > s.Marks[MarkSeed] {
+			cuts = append(cuts, cut)
+			if cut.End > s.Marks[MarkSeed] {
 				grown++
 			}
 			if slices.ContainsFunc(cut.Open, func(e Ending) bool { return e.Commit }) {

@@ -149,7 +149,8 @@ func (c *Catalog) Changed(change Change) (*Log, error) {
 func (c *Catalog) Next(header Header, logs []*Log, point *Point, snapshotEvery int64) *Entry {
 	e := &Entry{Format: tiering.FormatVersion, Header: header, Previous: c.ID, Point: point}
 	snapshot, stays := header.Sequence-c.Snapshot >= snapshotEvery, map[protocol.TopicPartition]bool{}
-	if e.Snapshot = c.Snapshot; snapshot {
+	e.Snapshot = c.Snapshot
+	if snapshot {
 		e.Snapshot = header.Sequence
 		e.Deleted = slices.DeleteFunc(slices.Clone(c.Deleted), func(d Deleted) bool {
 			return d.Last.Point < header.Oldest.Point
@@ -157,11 +158,13 @@ func (c *Catalog) Next(header Header, logs []*Log, point *Point, snapshotEvery i
 	}
 	e.Topics, e.Partitions, e.Bytes = 0, len(logs), 0
 	for _, l := range logs {
-		if e.Bytes += l.Bytes(); l.Partition.Partition == 0 {
+		e.Bytes += l.Bytes()
+		if l.Partition.Partition == 0 {
 			e.Topics++
 		}
 		before := c.logs[l.Partition]
-		if stays[l.Partition] = true; snapshot {
+		stays[l.Partition] = true
+		if snapshot {
 			e.Logs = append(e.Logs, ChangeOf(nil, l))
 		} else if before == nil || before.Stamp != l.Stamp {
 			e.Logs = append(e.Logs, ChangeOf(before, l))
@@ -171,7 +174,8 @@ func (c *Catalog) Next(header Header, logs []*Log, point *Point, snapshotEvery i
 		if stays[l.Partition] {
 			continue
 		}
-		if e.Removed = append(e.Removed, l.Partition.String()); l.Partition.Partition == 0 && c.Latest.Point > 0 {
+		e.Removed = append(e.Removed, l.Partition.String())
+		if l.Partition.Partition == 0 && c.Latest.Point > 0 {
 			e.Deleted = append(e.Deleted, Deleted{l.Topic, l.Partition.Topic.String(), c.Latest})
 		}
 	}
@@ -216,7 +220,8 @@ func Apply(c *Catalog, entries ...*Entry) (*Catalog, error) {
 }
 
 func (c *Catalog) apply(e *Entry) error {
-	if c.Header, c.Point = e.Header, e.Point; e.Snapshot == e.Sequence {
+	c.Header, c.Point = e.Header, e.Point
+	if e.Snapshot == e.Sequence {
 		c.Deleted = nil
 		clear(c.logs)
 	}

@@ -89,7 +89,8 @@ func (l Log) Append(e tiering.Extent, s Summary, epochs format.Epochs) (*Log, []
 		}
 		part.Open = l.Open[i]
 		l.Open = slices.Delete(l.Open, i, i+1)
-		if ended = append(ended, part); !part.Commit && part.First < e.Base {
+		ended = append(ended, part)
+		if !part.Commit && part.First < e.Base {
 			l.Extents = tiering.Abort(l.Extents, part.aborted())
 		}
 	}

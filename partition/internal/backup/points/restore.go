@@ -11,7 +11,8 @@ import (
 // At returns the log as it is in a restore point, without the markers that a restore appends. The transactions that
 // those abort count as aborted.
 func (l Log) At(c Cut) *Log {
-	if l.Extents = tiering.Before(l.Extents, c.End); c.End == l.Start {
+	l.Extents = tiering.Before(l.Extents, c.End)
+	if c.End == l.Start {
 		l.Extents = nil
 	}
 	if c.End < l.End {
@@ -59,7 +60,8 @@ func (c *Catalog) Import(l *Log, restore string, as protocol.TopicID, name strin
 func (m Imported) With(markers tiering.Extent) tiering.Head {
 	h := m.Head
 	h.Extents, h.End = append(slices.Clip(h.Extents), markers), markers.End
-	if h.Last = (tiering.LastBatch{Epoch: max(h.Last.Epoch, 0)}); len(h.Epochs) == 0 {
+	h.Last = (tiering.LastBatch{Epoch: max(h.Last.Epoch, 0)})
+	if len(h.Epochs) == 0 {
 		h.Epochs = []tiering.Epoch{{Epoch: h.Last.Epoch, Offset: markers.Base}}
 	}
 	return h

@@ -31,7 +31,8 @@ func TestChangedCiphertextNeverOpens(t *testing.T) {
 	keys := NewKeys([]string{"old"})
 	for i := range data {
 		changed, want := slices.Clone(data), tiering.ErrCorrupt
-		if changed[i] ^= 2; i == len(sealMagic)-1 {
+		changed[i] ^= 2
+		if i == len(sealMagic)-1 {
 			want = tiering.ErrLaterFormat
 		} else if len(sealMagic) <= i && i < nonceAt {
 			want = ErrKey

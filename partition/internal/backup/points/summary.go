@@ -74,7 +74,8 @@ func Summarize(c *tiering.Chunk, reads func(record.Batch) []Read) Summary {
 		}
 		t := &s.Transactions[i]
 		if !isMarker {
-			if t.Epoch, t.Next = b.ProducerEpoch(), next; reads != nil {
+			t.Epoch, t.Next = b.ProducerEpoch(), next
+			if reads != nil {
 				t.Reads = append(t.Reads, reads(b)...)
 			}
 			continue

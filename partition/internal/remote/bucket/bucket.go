@@ -107,7 +107,8 @@ func (c Client) Offload(work func() error, then func(error)) {
 
 // finish counts a request. A missing object and a taken key are results, not failures of the store.
 func (c Client) finish(op Operation, err error, then func()) {
-	if c.bucket.Requests[op].Add(1); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) {
+	c.bucket.Requests[op].Add(1)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) {
 		c.bucket.Errors[op].Add(1)
 	}
 	c.Resume(then)
@@ -180,13 +181,15 @@ func Each(n, limit int, job func(i int, done func(error)), then func(error)) {
 		for starting = true; first == nil && next < n && running < max(limit, 1); {
 			next, running = next+1, running+1
 			job(next-1, func(err error) {
-				if running--; first == nil {
+				running--
+				if first == nil {
 					first = err
 				}
 				advance()
 			})
 		}
-		if starting = false; running == 0 {
+		starting = false
+		if running == 0 {
 			then(first)
 		}
 	}

@@ -110,7 +110,8 @@ func (p *Problems) ReportPartition(
 	if topic != "" {
 		logger = logger.With(slog.String("topic", topic), slog.Int("partition", int(tp.Partition)))
 	}
-	if open = slices.Clone(open); err == nil {
+	open = slices.Clone(open)
+	if err == nil {
 		logger.Info("tiered storage: a problem has ended", slog.String("kind", string(open[i].Kind)))
 		p.open.Store(new(slices.Delete(open, i, i+1)))
 		return

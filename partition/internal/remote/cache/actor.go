@@ -64,7 +64,8 @@ func (d *downloader) Receive(ctx *actors.Context, msg any) {
 	case actors.Started:
 		d.ctx, d.store = ctx, bucket.NewClient(ctx, d.Bucket)
 		d.store.Offload(func() error { return d.FS.RemoveAll(DirName) }, func(err error) {
-			if d.emptied = true; err != nil {
+			d.emptied = true
+			if err != nil {
 				ctx.Logger().Warn("cannot empty the remote cache", "error", err)
 			}
 		})

@@ -212,7 +212,8 @@ func (c *Cache) noteRead(h *tiering.Head, en *entry, next, upTo int64) {
 	en.reads++
 	finished := next >= min(en.index.recordsEnd, upTo)
 	c.changed = c.changed || finished && len(c.queue) > 0 // there is room for those that wait
-	if en.finished = finished; en.window > 0 && (en.reads > 1 || finished || en.depth > 0) {
+	en.finished = finished
+	if en.window > 0 && (en.reads > 1 || finished || en.depth > 0) {
 		c.readAhead(h, en, upTo)
 	}
 	if finished && en.depth >= scanDepth {

@@ -54,7 +54,8 @@ func (d *downloader) admit(now time.Duration) (begun []*entry) {
 	}
 	d.queue = slices.DeleteFunc(d.queue, func(en *entry) bool {
 		if en.state == queued && now-en.usedAt >= inUse {
-			if en.state = failed; !en.broken {
+			en.state = failed
+			if !en.broken {
 				delete(d.entries, keyOf(en.extent))
 			}
 		}
@@ -128,7 +129,8 @@ func (r *room) make(en *entry) bool {
 		r.list()
 	}
 	if !page && !en.demanded {
-		if r.ahead += cost(en); r.ahead > r.Bytes/2 {
+		r.ahead += cost(en)
+		if r.ahead > r.Bytes/2 {
 			return false
 		}
 	}
@@ -147,7 +149,8 @@ func (r *room) make(en *entry) bool {
 // evict removes a ready entry. A reader that has its file open keeps it.
 func (d *downloader) evict(en *entry) {
 	delete(d.entries, keyOf(en.extent))
-	if d.account(en, -1); en.file != "" {
+	d.account(en, -1)
+	if en.file != "" {
 		d.ctx.Offload(func() any {
 			_ = d.FS.Remove(en.file) // else the next start does it
 			return nil

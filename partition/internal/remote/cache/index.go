@@ -35,7 +35,8 @@ func newIndex(c tiering.Chunk) *index {
 		if n := len(x.runs); n == 0 || position-x.runs[n-1].position >= runBytes {
 			x.runs = append(x.runs, run{position, b.BaseOffset(), -1})
 		}
-		if x.batchesEnd = b.NextOffset(); b.NumRecords() > 0 {
+		x.batchesEnd = b.NextOffset()
+		if b.NumRecords() > 0 {
 			last := &x.runs[len(x.runs)-1]
 			last.maxTimestamp, x.recordsEnd = max(last.maxTimestamp, b.MaxTimestamp()), b.NextOffset()
 		}

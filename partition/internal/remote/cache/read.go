@@ -26,7 +26,8 @@ func (c *Cache) Locate(h *tiering.Head, q Query) (span storage.Span, emptied int
 		return span, -1, err
 	}
 	if span, err = en.index.locate(f, q); err != nil || span.Len == 0 {
-		if _ = f.Close(); err != nil { // it was only read
+		_ = f.Close()
+		if err != nil { // it was only read
 			c.discard(en)
 		}
 		return storage.Span{}, emptied, err

@@ -129,12 +129,14 @@ func (s *search) batches(en *entry, batches []byte) error {
 			return fmt.Errorf("the remote cache is corrupt: %w", err)
 		}
 		b := record.Batch(batches[:size])
-		if batches = batches[size:]; !s.improves(Stamped{b.BaseOffset(), b.MaxTimestamp()}) {
+		batches = batches[size:]
+		if !s.improves(Stamped{b.BaseOffset(), b.MaxTimestamp()}) {
 			continue
 		}
 		err = b.EachTime(s.unpacking, func(offset, timestamp int64) error {
 			if r := (Stamped{offset, timestamp}); offset >= s.from && offset < s.upTo && s.improves(r) {
-				if s.found = r; !s.latest {
+				s.found = r
+				if !s.latest {
 					return errFound
 				}
 			}

@@ -157,7 +157,8 @@ func (a *actor) check() {
 	a.store.Check(func(usable bool, err error) {
 		a.Report(a.ctx, taskCheck, err)
 		a.checking, a.usable = err == nil, usable // after a success it never runs again
-		if a.checkAt = a.ctx.Mono() + min(a.Interval, retryMax); usable {
+		a.checkAt = a.ctx.Mono() + min(a.Interval, retryMax)
+		if usable {
 			a.checkAt += 100 * a.Interval // each run leaves an object that cannot be deleted
 		}
 	})
@@ -170,7 +171,8 @@ func (a *actor) note(m *protocol.NoteRemoteStore, then func(error)) {
 
 func (a *actor) replied(id uint64, fault protocol.Fault) {
 	then := a.replies[id]
-	if delete(a.replies, id); !fault.Failed() {
+	delete(a.replies, id)
+	if !fault.Failed() {
 		then(nil)
 		return
 	}

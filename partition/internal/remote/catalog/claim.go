@@ -25,7 +25,8 @@ func (a *actor) claim(meta Metadata) {
 		return
 	}
 	a.read(nil, func(error) {
-		switch a.busy = true; {
+		a.busy = true
+		switch {
 		case a.failure != nil:
 			done(a.failure)
 		case !a.usable:
@@ -96,7 +97,8 @@ func (a *actor) takeOver(base *tiering.Catalog, sequence int64, done func(error)
 			return
 		}
 		header, reopened := a.header(base, a.Metadata()), reopenAll(a.Metadata())
-		if header.Sequence, header.Claim = sequence, base.Claim+1; a.mismatch != nil {
+		header.Sequence, header.Claim = sequence, base.Claim+1
+		if a.mismatch != nil {
 			header.Era = a.random()[:8]
 		}
 		var entry *tiering.Entry

@@ -94,11 +94,14 @@ func (a *actor) reportOwner(meta Metadata) {
 	var foreign error
 	if c := a.catalog; c == nil || owns(meta, c) {
 		a.foreignSince = 0
-	} else if a.foreignSince = cmp.Or(a.foreignSince, a.ctx.Mono()); c.Cluster != meta.Cluster {
-		foreign = errForeign("cluster " + c.Cluster + " owns the store")
-	} else if !mayBeAhead(c.Metadata, meta.Position) || a.ctx.Mono()-a.foreignSince >= foreignPatience {
-		foreign = errForeign("the store was last written with cluster metadata that this broker does not have, " +
-			"so the cluster was restored from a backup or a copy of it is running")
+	} else {
+		a.foreignSince = cmp.Or(a.foreignSince, a.ctx.Mono())
+		if c.Cluster != meta.Cluster {
+			foreign = errForeign("cluster " + c.Cluster + " owns the store")
+		} else if !mayBeAhead(c.Metadata, meta.Position) || a.ctx.Mono()-a.foreignSince >= foreignPatience {
+			foreign = errForeign("the store was last written with cluster metadata that this broker does not have, " +
+				"so the cluster was restored from a backup or a copy of it is running")
+		}
 	}
 	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign))
 }

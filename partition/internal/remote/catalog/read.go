@@ -72,7 +72,8 @@ func (a *actor) read(own *tiering.Entry, then func(error)) {
 		case err != nil:
 			a.failure, a.readAt = err, a.ctx.Mono()+min(a.Interval, retryMax/5)
 		default:
-			if a.failure, a.mismatch = nil, compare(found, a.catalog, recorded); a.mismatch == nil {
+			a.failure, a.mismatch = nil, compare(found, a.catalog, recorded)
+			if a.mismatch == nil {
 				a.catalog, a.lastRead = found, number
 			}
 		}
@@ -106,7 +107,8 @@ func isDamage(err error) bool {
 // tail reads the entries after the known one, or the whole catalog if they do not continue it.
 func (a *actor) tail(own *tiering.Entry, then func(*tiering.Catalog, error)) {
 	known := a.catalog
-	if a.incomplete = false; known == nil || a.mismatch != nil {
+	a.incomplete = false
+	if known == nil || a.mismatch != nil {
 		a.load(then)
 		return
 	}
@@ -206,7 +208,8 @@ func (a *actor) download(sequence int64, into **tiering.Entry, then func(error))
 			return
 		}
 		a.store.Offload(func() (err error) {
-			if *into, err = tiering.DecodeEntry(sequence, data); err != nil {
+			*into, err = tiering.DecodeEntry(sequence, data)
+			if err != nil {
 				return fmt.Errorf("%s: %w", key, err)
 			}
 			return nil

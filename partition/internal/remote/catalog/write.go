@@ -70,13 +70,15 @@ func (a *actor) put(entry *tiering.Entry, data []byte, then func(error)) {
 	a.busy = true
 	a.store.Create(tiering.EntryKey(entry.Sequence), data, func(err error) {
 		taken := errors.Is(err, fs.ErrExist)
-		if a.writeFailed = err != nil && !taken; a.writeFailed {
+		a.writeFailed = err != nil && !taken
+		if a.writeFailed {
 			a.busy, a.writeAt = false, a.ctx.Mono()+Tick(a.Interval)
 			a.Report(a.ctx, taskWrite, err)
 			then(err)
 			return
 		}
-		if a.Report(a.ctx, taskWrite, nil); taken {
+		a.Report(a.ctx, taskWrite, nil)
+		if taken {
 			entry = nil
 		}
 		a.read(entry, func(failure error) {
@@ -98,7 +100,8 @@ func (a *actor) written(commits []*Commit, next tiering.Outcome, err error) {
 		return
 	}
 	// After a reload, the entry may have filled a hole. The IDs of the last entries show that it has not.
-	if a.conflicts = 0; err != nil || !a.catalog.Has(next.Entry.ID) {
+	a.conflicts = 0
+	if err != nil || !a.catalog.Has(next.Entry.ID) {
 		next.Applied = nil
 	}
 	a.finish(commits, next.Applied, err)
@@ -131,7 +134,8 @@ func (a *actor) heartbeat() {
 	a.busy, a.beatAt = true, a.ctx.Mono()
 	store := protocol.RemoteStore{ID: a.catalog.Store, Sequence: a.catalog.Sequence}
 	a.note(&protocol.NoteRemoteStore{Store: store}, func(err error) {
-		if a.busy = false; err != nil {
+		a.busy = false
+		if err != nil {
 			a.writeAt = a.ctx.Mono() + Tick(a.Interval)
 			return
 		}

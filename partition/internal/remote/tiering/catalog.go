@@ -142,7 +142,8 @@ func (c *Catalog) Next(header Header, commits []Commit, snapshot bool) Outcome {
 			}
 			header.Tickets[t.Writer], out.Changes = t.Number, true
 		}
-		if out.Applied[i] = true; commit.Swept != 0 {
+		out.Applied[i] = true
+		if commit.Swept != 0 {
 			header.Swept, out.Changes = commit.Swept, true
 		}
 		for _, t := range commit.Fences {

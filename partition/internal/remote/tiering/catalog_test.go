@@ -132,7 +132,8 @@ func epochs(pairs ...int64) (all format.Epochs) {
 // walk visits the extents of a tree in order.
 func (w *world) walk(extents []Extent, visit func(Extent)) {
 	for _, e := range extents {
-		if visit(e); e.IsPage() {
+		visit(e)
+		if e.IsPage() {
 			w.walk(Before(w.pages[e.Object], e.End), visit)
 		}
 	}

@@ -98,7 +98,8 @@ func (h *Head) setAside(from int64) {
 	if tail := h.Extents[Find(h.Extents, from):]; len(tail) > 0 {
 		h.SetAside = append(slices.Clip(h.SetAside), SetAside{max(from, h.Start), tail})
 	}
-	if h.Extents = Before(h.Extents, from); from <= h.Start {
+	h.Extents = Before(h.Extents, from)
+	if from <= h.Start {
 		h.Start, h.Extents = from, nil
 	}
 	h.End, h.Last = from, LastBatch{Epoch: format.NoEpoch}

@@ -117,7 +117,8 @@ func Salvage(entries []*Entry) (newest *Catalog) {
 
 func (c *Catalog) apply(e *Entry) error {
 	before := c.heads
-	if c.Header = e.Header; e.Snapshot {
+	c.Header = e.Header
+	if e.Snapshot {
 		c.heads = make(map[protocol.TopicPartition]*Head, len(e.Heads))
 	}
 	for _, change := range e.Heads {

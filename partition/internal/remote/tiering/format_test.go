@@ -188,7 +188,8 @@ func TestChunksAndPagesRoundTrip(t *testing.T) {
 			for range rapid.IntRange(0, 3).Draw(t, "batches") {
 				values := rapid.SliceOfN(rapid.SliceOf(rapid.Byte()), 1, 3).Draw(t, "values")
 				b := batch(t, next+rapid.Int64Range(0, 2).Draw(t, "gap"), 1000, values...)
-				if c.Batches, next = append(c.Batches, b...), b.NextOffset(); rapid.Bool().Draw(t, "aborted") {
+				c.Batches, next = append(c.Batches, b...), b.NextOffset()
+				if rapid.Bool().Draw(t, "aborted") {
 					c.Aborted = append(c.Aborted, format.AbortedTxn{ProducerID: next, LastOffset: next - 1})
 				}
 			}

@@ -80,7 +80,8 @@ func (h *Head) Expired(c *protocol.LogConfig, now, local int64) int64 {
 			newest += h.Restored.Paused
 		}
 		old := c.RetentionTime >= 0 && now-newest > c.RetentionTime.Milliseconds()
-		if excess -= e.Bytes; excess < 0 && !old {
+		excess -= e.Bytes
+		if excess < 0 && !old {
 			break
 		}
 		start = e.End

@@ -64,7 +64,8 @@ func TestMillionChunksKeepTheRootSmall(t *testing.T) {
 	h, config := *w.head(), &protocol.LogConfig{Delete: true, RetentionTime: time.Hour}
 	do := func(c Change) {
 		equal(t, "applied", c.apply(&h, w.by, 1), true)
-		if w.maintain(&h, config); len(h.Extents) > rootMax {
+		w.maintain(&h, config)
+		if len(h.Extents) > rootMax {
 			t.Fatalf("%d extents in the root at offsets [%d, %d)", len(h.Extents), h.Start, h.End)
 		}
 		equal(t, "retention finds a page first", len(h.Extents) > 0 && h.Extents[0].IsPage(), false)

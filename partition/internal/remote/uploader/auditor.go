@@ -70,7 +70,8 @@ func (a *auditor) round() {
 	bucket.Each(len(todo), 1, func(i int, done func(error)) {
 		a.audit(todo[i], c.Head(todo[i]), state.Read, done)
 	}, func(err error) {
-		if a.own, a.shared = (listing{}), (listing{}); err == nil {
+		a.own, a.shared = (listing{}), (listing{})
+		if err == nil {
 			a.queue = a.queue[n:]
 		}
 		a.Report(a.ctx, taskAudit, err)
@@ -112,7 +113,8 @@ func (a *auditor) walk(
 	var last tiering.Extent
 	extents = extents[tiering.Find(extents, from):]
 	bucket.Each(len(extents), 1, func(i int, done func(error)) {
-		switch last = extents[i]; {
+		last = extents[i]
+		switch {
 		case last.IsLost(), last.IsBorrowed(): // its leader reports it
 			done(nil)
 		case !last.IsPage():

@@ -33,7 +33,8 @@ type compactor struct {
 
 func (c *compactor) round() {
 	state, now, settings := c.Catalog.State(), c.ctx.Now().UnixMilli(), c.Settings()
-	if c.forgetOthers(); !state.Writable || !settings.Compacts {
+	c.forgetOthers()
+	if !state.Writable || !settings.Compacts {
 		c.done(false, nil)
 		return
 	}
@@ -91,7 +92,8 @@ func (c *compactor) note(extents []tiering.Extent, then func(more bool, err erro
 		}
 		c.note(extents[i+1:], then)
 	}
-	if c.reading = extents[i]; c.reading.IsPage() {
+	c.reading = extents[i]
+	if c.reading.IsPage() {
 		c.store.Page(c.Partition, c.reading, func(below []tiering.Extent, err error) {
 			if err != nil {
 				then(false, err)
@@ -136,7 +138,8 @@ func (c *compactor) rewrite(from int64) {
 			c.rewrite(next)
 		})
 	}
-	if c.reading = rest[0]; c.reading.IsPage() {
+	c.reading = rest[0]
+	if c.reading.IsPage() {
 		c.store.Page(c.Partition, rest[0], func(extents []tiering.Extent, err error) {
 			commit(tiering.Replace{Old: rest[:1], New: extents}, from, err)
 		})

@@ -22,7 +22,8 @@ func due(log *storage.View, c protocol.RemoteConfig, from, now int64) (end, byte
 	if bytes, err = log.BytesFrom(from); err != nil || !delays {
 		return log.EndOffset(), bytes, err
 	}
-	if end = from; age > 0 {
+	end = from
+	if age > 0 {
 		young, timestamp, ok, err := log.OffsetForTimestamp(record.Unpacking{}, now-age.Milliseconds(), log.EndOffset())
 		if err != nil || !ok || timestamp > now+futureMargin.Milliseconds() {
 			return log.EndOffset(), bytes, err
@@ -69,7 +70,8 @@ func readLocal(log *storage.View, base, end int64, memory []byte) (c tiering.Chu
 	if c, last, err = ReadBatches(log, base, end, memory); err != nil {
 		return c, last, err
 	}
-	if c.Aborted, err = log.Aborted(base, end); err == nil && log.StartMoved() {
+	c.Aborted, err = log.Aborted(base, end)
+	if err == nil && log.StartMoved() {
 		// The index of a segment that retention has removed meanwhile reads as empty.
 		var span storage.Span
 		span, err = log.Locate(base, end, 0)
@@ -94,7 +96,8 @@ func ReadBatches(
 		at := len(c.Batches)
 		c.Batches = slices.Grow(c.Batches, span.Len+tiering.FooterSize)
 		read, err := log.Copy(span, c.Batches[at:at+span.Len])
-		if span.Release(); err != nil {
+		span.Release()
+		if err != nil {
 			return c, last, err
 		}
 		c.Batches = c.Batches[:at+len(read)]

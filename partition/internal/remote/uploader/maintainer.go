@@ -20,7 +20,8 @@ type job struct {
 
 func (m maintainer) round() {
 	state, now := m.Catalog.State(), m.ctx.Now().UnixMilli()
-	if m.forgetOthers(); !state.Writable {
+	m.forgetOthers()
+	if !state.Writable {
 		m.done(false, nil)
 		return
 	}

@@ -126,7 +126,8 @@ func (u *uploader) cut(p *plan) {
 			if b.err != nil || b.bytes < size != small || left <= 0 {
 				continue
 			}
-			if left -= b.cut(size, left); !small {
+			left -= b.cut(size, left)
+			if !small {
 				u.last = b.Partition
 			}
 		}
@@ -146,7 +147,8 @@ func (b *backlog) cut(size, room int64) (total int64) {
 		if bytes > 0 && (full || b.aged) {
 			b.pieces, total = append(b.pieces, &piece{base: from, end: end, bytes: bytes}), total+bytes
 		}
-		if from = end; !full {
+		from = end
+		if !full {
 			b.all = b.aged || bytes == 0
 			break
 		}

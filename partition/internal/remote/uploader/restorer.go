@@ -48,7 +48,8 @@ func (r *restorer) round() {
 		})
 		return
 	}
-	if r.forgetOthers(); !state.Writable {
+	r.forgetOthers()
+	if !state.Writable {
 		r.done(false, nil)
 		return
 	}
@@ -137,7 +138,8 @@ func (r *restorer) plan(c *tiering.Catalog) []job {
 		for _, e := range j.Extents {
 			room -= int64(e.Size)
 		}
-		if r.last = j.Partition; room <= 0 || i+1 == jobsMax {
+		r.last = j.Partition
+		if room <= 0 || i+1 == jobsMax {
 			return jobs[:i+1]
 		}
 	}

@@ -225,7 +225,8 @@ func (s *sweeper) fenceIfAbandoned(o env.Object) {
 	}
 	h := s.catalog.Head(object.Partition)
 	if h != nil && h.Deleted || !slices.Contains(s.live, node) || s.ctx.Now().Sub(o.Modified) > abandonedAfter {
-		if s.unsettled++; !slices.Contains(s.fences, object.Ticket) {
+		s.unsettled++
+		if !slices.Contains(s.fences, object.Ticket) {
 			s.fences = append(s.fences, object.Ticket)
 		}
 	}

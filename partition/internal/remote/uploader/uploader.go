@@ -82,7 +82,8 @@ func (u *uploader) uploadAll(c *tiering.Catalog, p *plan, more bool) {
 	var ahead int64
 	bucket.Each(len(objects), u.Settings().Uploads, func(i int, done func(error)) {
 		wait := began + pace*time.Duration(ahead)/time.Duration(u.Limits.ObjectBytes) - u.ctx.Mono()
-		if ahead += objects[i].bytes; p.behind {
+		ahead += objects[i].bytes
+		if p.behind {
 			wait = 0
 		}
 		u.store.After(wait, func() { u.put(objects[i], done) })
@@ -156,12 +157,14 @@ func (u *uploader) put(o *object, done func(error)) {
 		for i, p := range o.parts {
 			var chunk tiering.Chunk
 			rest := data[len(data):]
-			if chunk, p.last, failures[i] = readLocal(p.of.view.Log, p.base, p.end, rest); failures[i] != nil {
+			chunk, p.last, failures[i] = readLocal(p.of.view.Log, p.base, p.end, rest)
+			if failures[i] != nil {
 				continue
 			}
 			encoded, extent := chunk.Encode(p.of.Partition, now)
 			extent.Shared, extent.Position = o.shared, int32(len(data))
-			if p.extent = extent; len(data) == 0 {
+			p.extent = extent
+			if len(data) == 0 {
 				data = encoded
 			} else {
 				data = append(data, encoded...) // onto itself, unless the chunk has outgrown the memory

@@ -124,12 +124,14 @@ func (w *worker) EndTurn(ctx *actors.Context) {
 
 // done ends a round. With more, the next one follows at once.
 func (w *worker) done(more bool, err error) {
-	if w.busy = false; err != nil {
+	w.busy = false
+	if err != nil {
 		w.backoff = min(max(2*w.backoff, catalog.Tick(w.Interval)), backoffMax, w.Interval)
 		w.retryAt = w.ctx.Mono() + w.backoff
 		return
 	}
-	if w.backoff = 0; more {
+	w.backoff = 0
+	if more {
 		w.ctx.Send(w.ctx.Self(), Wake{})
 	}
 }

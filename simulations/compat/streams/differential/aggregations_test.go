@@ -53,7 +53,8 @@ func aggregateGroups[T, R any](b *builder[T], s step, f functions[T], groups []s
 
 func groupTable[K, T any](b *builder[T], s step, f functions[T], from *streams.Table[K, T]) any {
 	g := streams.GroupTable(from, func(k K, v T) (T, T) { return f.key(0, k, v), f.value(0, k, v) })
-	if g = g.With(b.serde, b.serde); s.has("history") {
+	g = g.With(b.serde, b.serde)
+	if s.has("history") {
 		g = g.Versioned(s.millis("history"))
 	}
 	if s.has("count") {

@@ -40,7 +40,8 @@ func judge(k *kafka, c scenario) verdict {
 			return v
 		}
 		before := want
-		if reference, want = next, k.run(next); !reflect.DeepEqual(before, want) {
+		reference, want = next, k.run(next)
+		if !reflect.DeepEqual(before, want) {
 			adjusted[name] = true
 		}
 	}

@@ -26,7 +26,8 @@ func TestRandomTopologiesGiveTheResultsOfKafkaStreams(t *testing.T) {
 		if v.problem != "" {
 			small := shrink(k, c, v)
 			t.Errorf("seed %d: %s\n%s\nreduced: %s\n%s", seed, v.problem, c, judge(k, small).problem, small)
-			if failures++; failures == failuresMax {
+			failures++
+			if failures == failuresMax {
 				t.FailNow()
 			}
 			continue

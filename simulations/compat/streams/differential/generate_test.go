@@ -129,13 +129,15 @@ func (g *generator) fill() {
 	g.otherPartitioner = g.chance(8)
 	keys := []string{"a", "b", "c", "d", ""}[:2+g.IntN(4)]
 	for range 20 + 10*min(len(sources), 4) {
-		if now += g.IntN(3); g.chance(4) {
+		now += g.IntN(3)
+		if g.chance(4) {
 			now += g.IntN(40)
 		}
 		source := oneOf(g, sources...)
 		partitions := source.args["partitions"]
 		in := input{restart: g.chance(restarts), source: source.id, partition: g.IntN(partitions)}
-		if in.timestamp = int64(now); g.chance(25) {
+		in.timestamp = int64(now)
+		if g.chance(25) {
 			in.timestamp = int64(max(0, now-g.IntN(20)))
 		}
 		if key := oneOf(g, keys...); g.chance(92) {
@@ -145,7 +147,8 @@ func (g *generator) fill() {
 			}
 		}
 		if value := strconv.Itoa(g.IntN(30)); g.chance(88) {
-			if in.value = &value; value == "0" {
+			in.value = &value
+			if value == "0" {
 				value = ""
 			}
 		}

@@ -111,7 +111,8 @@ func (g *generator) suppress() bool {
 	from := g.pick(table, windowedTable)
 	a := args{"final": 1}
 	if g.shapes[from].kind == table || g.chance(25) {
-		if a = (args{"wait": oneOf(g, 0, 4, 15)}); g.chance(30) {
+		a = (args{"wait": oneOf(g, 0, 4, 15)})
+		if g.chance(30) {
 			a["keys"] = g.IntN(3)
 		}
 	}

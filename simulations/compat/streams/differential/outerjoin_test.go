@@ -50,7 +50,8 @@ func (j *outerJoin) accepts(d difference) bool {
 	ok, explained := true, false
 	for _, r := range without(d.want, d.got) {
 		left, right := members(r)
-		if explained = true; unmatched(r) {
+		explained = true
+		if unmatched(r) {
 			ok = ok && (j.ahead[r] < 0 || j.step.args["grace"] > 0 && j.arrived(d.input, r))
 			j.ahead[r]++
 		} else {

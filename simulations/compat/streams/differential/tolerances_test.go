@@ -54,7 +54,8 @@ func changesOf(join step, input int, got results) int {
 
 func apply(rows map[string]string, updates []record) {
 	for _, r := range updates {
-		if rows[r.key] = r.value; r.value == null {
+		rows[r.key] = r.value
+		if r.value == null {
 			delete(rows, r.key)
 		}
 	}

@@ -19,7 +19,8 @@ func Operations(ctx context.Context, c kmsg.Requestor, of protocol.ACLResource, 
 	out := map[string]acl.Operations{}
 	var topics map[string]acl.Operations
 	for _, name := range names {
-		switch out[name] = acl.AllOperations; {
+		out[name] = acl.AllOperations
+		switch {
 		case name == "" || acl.IsSubject(of, name):
 		case of == protocol.ACLCluster:
 			out[name], err = onCluster(ctx, c)

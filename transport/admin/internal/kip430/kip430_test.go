@@ -15,7 +15,8 @@ func TestOperationsComeFromKafkasResponses(t *testing.T) {
 	cluster := troupetest.Start(t, troupetest.Set("allow.everyone.if.no.acl.found", "true"),
 		troupetest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	check := func(err error) {
-		if t.Helper(); err != nil {
+		t.Helper()
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

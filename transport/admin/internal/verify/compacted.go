@@ -32,7 +32,8 @@ func (v *comparison) records(b record.Batch) (out []entry, err error) {
 	var scratch [8]byte
 	number := func(n int64) { _, _ = hash.Write(binary.BigEndian.AppendUint64(scratch[:0], uint64(n))) }
 	field := func(data []byte) {
-		if number(int64(len(data))); data == nil {
+		number(int64(len(data)))
+		if data == nil {
 			number(-1)
 		}
 		_, _ = hash.Write(data)

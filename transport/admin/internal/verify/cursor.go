@@ -33,10 +33,12 @@ func (v *comparison) fill(c *cursor) {
 			continue
 		}
 		before := c.next
-		if v.fetch(c); c.done || len(c.batches) > 0 || c.next > before {
+		v.fetch(c)
+		if c.done || len(c.batches) > 0 || c.next > before {
 			continue
 		}
-		if c.done = true; c.next < v.end {
+		c.done = true
+		if c.next < v.end {
 			v.report(Finding{c.node, Skipped, c.next, v.end - 1, "the replica is behind"})
 		}
 	}
@@ -77,7 +79,8 @@ func (v *comparison) decode(c *cursor) {
 		c.start = min(b.NextOffset(), c.highWatermark)
 		v.report(Finding{c.node, Corrupt, b.BaseOffset(), c.start - 1, "CRC mismatch"})
 	case v.compacted:
-		if c.entries, err = v.records(b); err != nil {
+		c.entries, err = v.records(b)
+		if err != nil {
 			v.abandon(c, err)
 			return
 		}

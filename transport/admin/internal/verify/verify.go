@@ -69,7 +69,8 @@ func Partition(nodes []int32, compacted bool, read Read) []Finding {
 	for {
 		offset := int64(math.MaxInt64)
 		for _, c := range v.cursors {
-			if v.fill(c); len(c.entries) > 0 {
+			v.fill(c)
+			if len(c.entries) > 0 {
 				offset = min(offset, c.entries[0].first)
 			}
 		}

@@ -30,7 +30,8 @@ func chunk(t *testing.T, log string, offset int64) (Chunk, error) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if b.SetBaseOffset(i); log[i] == '!' {
+		b.SetBaseOffset(i)
+		if log[i] == '!' {
 			b[len(b)-1]++
 		}
 		out.Batches = b

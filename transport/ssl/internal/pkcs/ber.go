@@ -42,13 +42,15 @@ func parseSequence(data []byte) (element, error) {
 }
 
 func parseElement(data []byte, depth int, budget *int) (e element, ok bool) {
-	if *budget--; len(data) < 2 || depth == 0 || *budget < 0 || data[0]&0x1f == 0x1f {
+	*budget--
+	if len(data) < 2 || depth == 0 || *budget < 0 || data[0]&0x1f == 0x1f {
 		return e, false
 	}
 	e.tag = data[0]
 	start, length, indefinite := 2, uint64(data[1]), data[1] == 0x80
 	if length >= 0x80 {
-		if start += int(length & 0x7f); start > min(len(data), 6) {
+		start += int(length & 0x7f)
+		if start > min(len(data), 6) {
 			return e, false
 		}
 		length = 0

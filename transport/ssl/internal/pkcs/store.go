@@ -99,7 +99,8 @@ func (r *Reader) verify(mac element, content []byte, password string) (err error
 		return err
 	}
 	h := hmac.New(digest, key)
-	if h.Write(content); !hmac.Equal(h.Sum(nil), mac.at(0, 1).octets()) {
+	h.Write(content)
+	if !hmac.Equal(h.Sum(nil), mac.at(0, 1).octets()) {
 		return ErrPassword
 	}
 	return nil

@@ -123,7 +123,8 @@ func (r *avroShapes) shape(n *avro.SchemaNode) (*Shape, avroRead, error) {
 	}
 	defer func() { r.depth-- }()
 	read := avroScalars[n.Type]
-	switch n = r.resolve(n); n.Type {
+	n = r.resolve(n)
+	switch n.Type {
 	case "record", "error":
 		return r.record(n)
 	case "union":
@@ -184,7 +185,8 @@ func (r *avroShapes) record(n *avro.SchemaNode) (*Shape, avroRead, error) {
 			return nil, nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
 		// A field that is always null gets no column, since a later version may give it any type.
-		if reads = append(reads, read); !isNull(f.Type) && (len(f.Type.Branches) != 1 || !isNull(f.Type.Branches[0])) {
+		reads = append(reads, read)
+		if !isNull(f.Type) && (len(f.Type.Branches) != 1 || !isNull(f.Type.Branches[0])) {
 			members = append(members, &Member{
 				Name: f.Name, Doc: f.Doc, Aliases: r.aliases[[2]string{shortName(n.Name), f.Name}], Shape: shape,
 				Get: field(i),
@@ -249,7 +251,8 @@ func (r *avroShapes) union(n *avro.SchemaNode) (*Shape, avroRead, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		if reads = append(reads, read); isNull(*branch) {
+		reads = append(reads, read)
+		if isNull(*branch) {
 			continue
 		} else if count > 1 {
 			reads[i] = func(in *avroInput) any {

@@ -31,7 +31,8 @@ const itemsExtra = 1 << 16
 var errShort = errors.New("the value ends early")
 
 func (in *avroInput) fail(err error) {
-	if in.at = len(in.bytes); in.err == nil {
+	in.at = len(in.bytes)
+	if in.err == nil {
 		in.err = err
 	}
 }

@@ -135,7 +135,8 @@ func named(name string, plain *Shape) (s *Shape) {
 	default:
 		return plain
 	}
-	if s.Plain = plain; s.Kind != format.Time {
+	s.Plain = plain
+	if s.Kind != format.Time {
 		s.Read = withInfinity(s.Kind, s.Read)
 	}
 	return s

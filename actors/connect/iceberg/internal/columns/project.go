@@ -97,7 +97,8 @@ func compileStruct(s *Shape, t format.Type, file *connect.Schema) convert {
 		}
 		row.Schema = file
 		for i, get := range gets {
-			if row.Values[i], err = converts[i](get(v)); err != nil {
+			row.Values[i], err = converts[i](get(v))
+			if err != nil {
 				return nil, fmt.Errorf("%s: %w", t.Fields[i].Name, err)
 			}
 		}
@@ -158,7 +159,8 @@ func convertAll(c convert, values []any, inPlace bool) (_ []any, err error) {
 		all = make([]any, len(values))
 	}
 	for i, v := range values {
-		if all[i], err = c(v); err != nil {
+		all[i], err = c(v)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -140,7 +140,8 @@ func (r *protoShapes) message(m protoreflect.MessageDescriptor, split bool) (*Sh
 			}
 			return nil
 		}
-		if members = append(members, member); r.nanos && !f.IsList() && isTimestamp(f.Message()) {
+		members = append(members, member)
+		if r.nanos && !f.IsList() && isTimestamp(f.Message()) {
 			members = append(members, &Member{
 				Name: member.Name + "_nanos", Tag: member.Tag + "n", Get: member.Get,
 				Shape: scalar(format.Int, func(t protoreflect.Message) (any, error) {

@@ -29,7 +29,8 @@ type Row struct {
 
 // SetValue gives a row a value of a shape.
 func (r *Row) SetValue(s *Shape, value any) (err error) {
-	if r.Fields = value; value != nil && s.Kind == format.Struct {
+	r.Fields = value
+	if value != nil && s.Kind == format.Struct {
 		r.Fields, err = s.Convert(value)
 	}
 	return err

@@ -104,7 +104,8 @@ type budget struct{ fields, depth int }
 
 func (b *budget) enter() error {
 	b.fields++
-	if b.depth++; b.fields > 2*fieldsMax || b.depth > 2*depthMax {
+	b.depth++
+	if b.fields > 2*fieldsMax || b.depth > 2*depthMax {
 		return errTooLarge
 	}
 	return nil

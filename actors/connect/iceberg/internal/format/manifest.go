@@ -89,7 +89,8 @@ func summarize(entries []Entry, s *Snapshot) object {
 	least := s.Sequence
 	for _, e := range entries {
 		files[e.Status]++
-		if rows[e.Status] += e.Records; e.Status != Deleted {
+		rows[e.Status] += e.Records
+		if e.Status != Deleted {
 			least = min(least, e.Sequence)
 		}
 	}

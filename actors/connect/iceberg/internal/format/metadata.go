@@ -179,7 +179,8 @@ func (m *Metadata) Ancestors(id int64) (all []*Snapshot) {
 	}
 	for s := byID[id]; s != nil; s = byID[*s.Parent] {
 		delete(byID, s.ID) // so that a cycle ends
-		if all = append(all, s); s.Parent == nil {
+		all = append(all, s)
+		if s.Parent == nil {
 			break
 		}
 	}
@@ -217,7 +218,8 @@ func (m *Metadata) Apply(c Change, file string, now int64) *Metadata {
 		n.LastColumnID = max(m.LastColumnID, LastID(s.Fields))
 	}
 	if s := c.Spec; s != nil {
-		if n.SpecID = s.ID; n.Spec() == nil {
+		n.SpecID = s.ID
+		if n.Spec() == nil {
 			n.Specs = append(slices.Clip(m.Specs), *s)
 		}
 		for _, f := range s.Fields {

@@ -125,7 +125,8 @@ func truncate(v any, width int64) (any, error) {
 // prefix returns the first n code points.
 func prefix(s string, n int) string {
 	for i := range s {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			return s[:i]
 		}
 	}

@@ -114,7 +114,8 @@ func (t *Type) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &n); err != nil {
 		return err
 	}
-	switch t.Kind = n.Type; {
+	t.Kind = n.Type
+	switch {
 	case t.Kind == Struct && len(n.Fields) > 0:
 		t.Fields = n.Fields
 	case t.Kind == List && n.Element != nil && n.ElementRequired != nil:
@@ -133,7 +134,8 @@ func (t *Type) UnmarshalJSON(b []byte) error {
 var plainKinds = []Kind{Boolean, Int, Long, Float, Double, Date, Time, Timestamp, TimestampTZ, String, Binary, "uuid"}
 
 func (t *Type) parse(name string) error {
-	if t.Kind = Kind(name); slices.Contains(plainKinds, t.Kind) || t.FixedLength() > 0 {
+	t.Kind = Kind(name)
+	if slices.Contains(plainKinds, t.Kind) || t.FixedLength() > 0 {
 		return nil
 	}
 	t.Kind = Decimal

@@ -62,7 +62,8 @@ func merge(files []Candidate, target int64, cold bool) (group []Candidate) {
 	})
 	var total int64
 	for i, f := range files[:min(len(files), inputsMax)] {
-		if total += f.Size; total > target || f.Size > target/2 {
+		total += f.Size
+		if total > target || f.Size > target/2 {
 			break
 		}
 		if cold && i > 0 || i+1 >= mergeMin && 2*f.Size <= total {

@@ -85,7 +85,8 @@ func Expire(m *format.Metadata, r Retention, now int64) (expired []int64, floor 
 	}
 	kept := map[int64]bool{}
 	for name, ref := range m.Refs {
-		if kept[ref.SnapshotID] = true; name != format.MainBranch && ref.Type == "branch" {
+		kept[ref.SnapshotID] = true
+		if name != format.MainBranch && ref.Type == "branch" {
 			for _, s := range m.Ancestors(ref.SnapshotID) {
 				kept[s.ID] = true
 			}

@@ -25,7 +25,8 @@ type model struct {
 
 func (m *model) checkpoint(t *rapid.T) Checkpoint {
 	c, err := CheckpointOf(m.Metadata)
-	if m.lost = err != nil || c.Warnings != nil; m.lost && !m.rolledBack {
+	m.lost = err != nil || c.Warnings != nil
+	if m.lost && !m.rolledBack {
 		t.Fatalf("without a rollback: %v, %q", err, c.Warnings)
 	}
 	return c
@@ -81,7 +82,8 @@ func (m *model) sweep(t *rapid.T) {
 }
 
 func (m *model) verify(t *rapid.T) {
-	if m.checkpoint(t); m.lost { // an operator builds a new table
+	m.checkpoint(t)
+	if m.lost { // an operator builds a new table
 		*m = *newModel()
 	}
 	for _, s := range m.Snapshots {

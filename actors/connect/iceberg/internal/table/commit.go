@@ -199,7 +199,8 @@ func (t *Table) unpack(ctx context.Context, s *format.Snapshot, removed map[stri
 			return nil, nil, err
 		}
 		for _, e := range read {
-			if e.Status = format.Existing; removed[e.Path] {
+			e.Status = format.Existing
+			if removed[e.Path] {
 				e.Status, e.SnapshotID = format.Deleted, s.ID
 			}
 			entries = append(entries, e)
@@ -242,8 +243,10 @@ func (t *Table) summary(e *Edit, removed map[string]bool) (_ map[string]string, 
 	}
 	count := func(verb string, f *format.File) {
 		files, records := "-delete-files", []string{"-records", "-position-deletes", "-equality-deletes"}[f.Content]
-		if counts[verb+"-files-size"] += f.Size; f.Content == format.Data {
-			if files = "-data-files"; verb == "removed" {
+		counts[verb+"-files-size"] += f.Size
+		if f.Content == format.Data {
+			files = "-data-files"
+			if verb == "removed" {
 				verb = "deleted"
 			}
 		}

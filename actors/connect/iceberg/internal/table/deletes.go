@@ -30,7 +30,8 @@ func (d *deletes) reset(files []format.File) {
 			d.equality = append(d.equality, f)
 			continue
 		}
-		if d.byTarget[f.Target] = append(d.byTarget[f.Target], f); read[f.Path] != nil {
+		d.byTarget[f.Target] = append(d.byTarget[f.Target], f)
+		if read[f.Path] != nil {
 			d.positions[f.Path] = read[f.Path]
 		}
 	}
@@ -78,7 +79,8 @@ func (t *Table) Deleted(ctx context.Context, data format.File) (positions []int6
 	}
 	for _, f := range files {
 		if t.deletes.positions[f.Path] == nil {
-			if t.deletes.positions[f.Path], err = t.readDeletes(ctx, f); err != nil {
+			t.deletes.positions[f.Path], err = t.readDeletes(ctx, f)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -169,7 +169,8 @@ const skipMin = 256
 
 func (in *Input) read(position int64) (_ *connect.Struct, err error) {
 	if position-in.next >= skipMin {
-		if in.next = position; in.reader.SkipTo(position) != nil {
+		in.next = position
+		if in.reader.SkipTo(position) != nil {
 			return nil, io.ErrUnexpectedEOF
 		}
 	}

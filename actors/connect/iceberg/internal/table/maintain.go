@@ -63,7 +63,8 @@ func (t *Table) rewrite(ctx context.Context, inputs []format.File, deleted map[s
 		return nil, err
 	}
 	for _, f := range inputs {
-		if deleted[f.Path], err = t.Deleted(ctx, f); err != nil {
+		deleted[f.Path], err = t.Deleted(ctx, f)
+		if err != nil {
 			return nil, err
 		}
 		in, err := t.NewInput(ctx, f.Path, layout)

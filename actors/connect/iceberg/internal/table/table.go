@@ -165,7 +165,8 @@ func (t *Table) readFiles(ctx context.Context, m *format.Metadata, manifests []f
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(requestsMax)
 	for i, manifest := range manifests {
-		if files[i] = t.entries[manifest.Path]; files[i] != nil || manifest.Live == 0 {
+		files[i] = t.entries[manifest.Path]
+		if files[i] != nil || manifest.Live == 0 {
 			continue
 		}
 		group.Go(func() error {

@@ -59,7 +59,8 @@ func (c *Cluster) describe(ctx context.Context, ids []manifest.ID) ([]kmsg.Descr
 	out := make([]kmsg.DescribeConfigsResponseResource, len(ids))
 	for i, id := range ids {
 		var ok bool
-		if out[i], ok = byName[id.Name]; !ok {
+		out[i], ok = byName[id.Name]
+		if !ok {
 			return nil, fmt.Errorf("%v: %w", id, errNoResult)
 		}
 	}

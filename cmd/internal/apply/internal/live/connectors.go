@@ -22,7 +22,8 @@ func (c *Cluster) readConnectors(ctx context.Context, q Query, s *plan.State) er
 	var listed map[string]rest.Expanded
 	if err := c.Worker.Do(ctx, http.MethodGet, nil, &listed, "/connectors?expand=info&expand=status"); err != nil {
 		p := *problem.Explain(err)
-		if p.Next = "check --worker or $TROUPE_CONNECT"; p.Kind == problem.Auth {
+		p.Next = "check --worker or $TROUPE_CONNECT"
+		if p.Kind == problem.Auth {
 			p.Next = "put them in $TROUPE_CONNECT, as https://USER:PASSWORD@HOST:PORT"
 		}
 		return &p

@@ -184,7 +184,8 @@ func (c *Cluster) readPolicy(ctx context.Context, s *plan.State) error {
 		return err
 	}
 	if err := kerr.ErrorForCode(described[0].ErrorCode); denied(err) {
-		if s.Open = true; s.Level == 0 {
+		s.Open = true
+		if s.Level == 0 {
 			s.Reserved = map[string]bool{} // Kafka's settings name no topics
 		}
 		return nil

@@ -129,7 +129,8 @@ func (c *Cluster) send(ctx context.Context, batch []plan.Change, dry bool) (errs
 	case plan.PutConnector, plan.DeleteConnector:
 		errs = all(batch, c.alterConnector(ctx, first, dry))
 	default:
-		if errs = all(batch, nil); !dry {
+		errs = all(batch, nil)
+		if !dry {
 			errs[0] = c.alterSubject(ctx, first)
 		}
 	}

@@ -49,7 +49,8 @@ func (c *Cluster) readSubjects(ctx context.Context, q Query, s *plan.State) (err
 		s.Subjects[name] = subjects[i]
 	}
 	for _, declared := range q.Want.Schemas {
-		if s.Subjects[declared.Subject], err = c.findVersions(ctx, declared, s.Subjects[declared.Subject]); err != nil {
+		s.Subjects[declared.Subject], err = c.findVersions(ctx, declared, s.Subjects[declared.Subject])
+		if err != nil {
 			return err
 		}
 	}
@@ -60,11 +61,13 @@ func (c *Cluster) readSubjects(ctx context.Context, q Query, s *plan.State) (err
 func (c *Cluster) findVersions(ctx context.Context, declared manifest.Schema, s plan.Subject,
 ) (_ plan.Subject, err error) {
 	s.Found = make([]int, len(declared.Versions))
-	if c.versions[declared.Subject] = s.Found; s.Latest == 0 {
+	c.versions[declared.Subject] = s.Found
+	if s.Latest == 0 {
 		return s, nil
 	}
 	for i, v := range declared.Versions {
-		if s.Found[i], err = c.lookUp(ctx, declared.Subject, v); err != nil {
+		s.Found[i], err = c.lookUp(ctx, declared.Subject, v)
+		if err != nil {
 			return s, about(v.At, declared.ID(), shell.RegistryProblem(err))
 		}
 	}
@@ -92,7 +95,8 @@ func (c *Cluster) readSubject(ctx context.Context, name string, withUses bool) (
 	} else if err != nil {
 		return s, shell.RegistryProblem(err)
 	}
-	if s.Latest = slices.Max(versions); !withUses {
+	s.Latest = slices.Max(versions)
+	if !withUses {
 		return s, nil
 	}
 	for _, version := range slices.Sorted(slices.Values(versions)) {

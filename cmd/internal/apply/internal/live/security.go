@@ -87,7 +87,8 @@ func setPart(e *manifest.Entity, kind string, name *string) bool {
 	if part == nil || name != nil && (*name == "" || *name == manifest.DefaultEntity) {
 		return false
 	}
-	if *part = manifest.DefaultEntity; name != nil {
+	*part = manifest.DefaultEntity
+	if name != nil {
 		*part = *name
 	}
 	if address, err := netip.ParseAddr(e.IP); err == nil {
@@ -105,7 +106,8 @@ func (c *Cluster) readQuotas(ctx context.Context, q Query, s *plan.State) error 
 	for _, entry := range resp.Entries {
 		e, named := manifest.Entity{}, true
 		for _, part := range entry.Entity {
-			if named = named && setPart(&e, part.Type, part.Name); part.Type == quota.Address && part.Name != nil {
+			named = named && setPart(&e, part.Type, part.Name)
+			if part.Type == quota.Address && part.Name != nil {
 				c.spelling[e] = *part.Name
 			}
 		}

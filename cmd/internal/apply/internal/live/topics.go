@@ -127,7 +127,8 @@ func (c *Cluster) addTopics(ctx context.Context, topics []kmsg.MetadataResponseT
 		for i, p := range t.Partitions {
 			move, moving := moves[admin.TopicPartition{Topic: *t.Topic, Partition: p.Partition}]
 			factor := len(p.Replicas) - move.removing
-			if topic.Moving = topic.Moving || moving; move.adding != move.removing {
+			topic.Moving = topic.Moving || moving
+			if move.adding != move.removing {
 				topic.Before = len(p.Replicas) - move.adding
 			}
 			if i == 0 {
@@ -216,7 +217,8 @@ func (c *Cluster) createTopics(ctx context.Context, changes []plan.Change, dry b
 	}
 	results := map[string]error{}
 	for _, t := range resp.Topics {
-		if results[t.Topic] = brokerError(t.ErrorCode, t.ErrorMessage); t.ErrorCode == kerr.TopicAlreadyExists.Code {
+		results[t.Topic] = brokerError(t.ErrorCode, t.ErrorMessage)
+		if t.ErrorCode == kerr.TopicAlreadyExists.Code {
 			results[t.Topic] = errors.New("it exists, but the broker did not list it yet; apply again")
 		}
 	}
@@ -262,7 +264,8 @@ func (c *Cluster) deleteTopics(ctx context.Context, changes []plan.Change, dry b
 	results := map[string]error{}
 	for _, t := range resp.Topics {
 		name := *cmp.Or(t.Topic, new(string))
-		if results[name] = brokerError(t.ErrorCode, t.ErrorMessage); t.ErrorCode == kerr.UnknownTopicOrPartition.Code {
+		results[name] = brokerError(t.ErrorCode, t.ErrorMessage)
+		if t.ErrorCode == kerr.UnknownTopicOrPartition.Code {
 			results[name] = nil
 		}
 	}

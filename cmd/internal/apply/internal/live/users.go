@@ -72,7 +72,8 @@ func (c *Cluster) tryPassword(ctx context.Context, u manifest.User, credentials 
 
 func (c *Cluster) authenticate(ctx context.Context, user, mechanism, password string) error {
 	cfg, auth := c.Kafka.Config(), scram.Auth{User: user, Pass: password}
-	if cfg.User, cfg.SASL = user, auth.AsSha256Mechanism(); mechanism == manifest.SHA512 {
+	cfg.User, cfg.SASL = user, auth.AsSha256Mechanism()
+	if mechanism == manifest.SHA512 {
 		cfg.SASL = auth.AsSha512Mechanism()
 	}
 	_, err := cfg.ClientOptions(ctx)

@@ -127,8 +127,11 @@ func (p *parser) reference(n *node, what string) Value {
 		v.Text, v.Missing = p.secretFile(p.path(p.name(file, "file")))
 	} else if !variableName.MatchString(env.text) {
 		p.fail(env.at, "env must be the name of a variable, without $")
-	} else if v.Text = p.Getenv(env.text); v.Text == "" {
-		v.Missing = "the variable " + env.text + " is empty or not set"
+	} else {
+		v.Text = p.Getenv(env.text)
+		if v.Text == "" {
+			v.Missing = "the variable " + env.text + " is empty or not set"
+		}
 	}
 	p.out.Secrets = append(p.out.Secrets, v)
 	return v

@@ -90,7 +90,8 @@ func ruleOf(a protocol.ACL) (r Rule) {
 		r.Host = a.Host
 	}
 	prefixed := a.Pattern == protocol.ACLPrefixed
-	if r.Cluster = a.Resource == protocol.ACLCluster; r.Cluster && prefixed {
+	r.Cluster = a.Resource == protocol.ACLCluster
+	if r.Cluster && prefixed {
 		r.Pattern = "prefixed"
 	}
 	fields := []*string{&r.Subject, &r.Topic, &r.Group, &r.Transaction, &r.Token, &r.User} // as resourceFields

@@ -66,8 +66,11 @@ func Parse(files []File, source Source) (*Manifest, error) {
 		docs, err := documents(f.Name, text)
 		if err != nil {
 			p.errs = append(p.errs, err)
-		} else if resources[i] = p.flatten(nil, docs); len(docs) == 0 {
-			p.out.Warnings = append(p.out.Warnings, f.Name+" is empty")
+		} else {
+			resources[i] = p.flatten(nil, docs)
+			if len(docs) == 0 {
+				p.out.Warnings = append(p.out.Warnings, f.Name+" is empty")
+			}
 		}
 	}
 	for i, f := range files {

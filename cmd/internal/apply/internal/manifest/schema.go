@@ -65,7 +65,8 @@ func (p *parser) version(n *node) Version {
 	case (inline == nil) == (file == nil):
 		p.fail(n.at, "a schema needs either the field schema or the field file")
 	case inline != nil:
-		if v.Text = inline.text; v.Text == "" {
+		v.Text = inline.text
+		if v.Text == "" {
 			p.fail(inline.at, "schema must be text; start it with | and indent it on the next lines")
 		}
 	default:
@@ -117,7 +118,8 @@ func (p *parser) linkSchemas() {
 					continue
 				}
 				versions := all[target].Versions
-				if r.Index = len(versions) - 1; r.Version != 0 {
+				r.Index = len(versions) - 1
+				if r.Version != 0 {
 					r.Index = slices.IndexFunc(versions, func(v Version) bool { return v.Label == r.Version })
 				}
 				switch {

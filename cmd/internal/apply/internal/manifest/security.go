@@ -15,7 +15,8 @@ func (p *parser) user(n *node) {
 	u := User{At: n.at, Name: p.requiredName(n, "name", "a User")}
 	u.Iterations = p.count(n.get("iterations"), "iterations", 4096, 16384)
 	if password := p.required(n, "password", "a User"); password != nil {
-		if u.Password = p.reference(password, "password"); strings.ContainsAny(u.Password.Text, "\r\n") {
+		u.Password = p.reference(password, "password")
+		if strings.ContainsAny(u.Password.Text, "\r\n") {
 			p.fail(password.at, "the password has a line break; it must be one line")
 		}
 	}
@@ -56,7 +57,8 @@ func (p *parser) addQuota(at Pos, e Entity, limits *node, names []string) {
 	q := Quota{at, e, map[string]float64{}}
 	for i, name := range names {
 		if value, ok := p.number(limits.get(name), name); ok {
-			if q.Limits[quotaKeys[i]] = value; value <= 0 {
+			q.Limits[quotaKeys[i]] = value
+			if value <= 0 {
 				p.fail(limits.get(name).at, "%s must be greater than 0; remove it for no limit", name)
 			}
 			if strings.HasSuffix(quotaKeys[i], "byte_rate") && grouped.MatchString(limits.get(name).text) {

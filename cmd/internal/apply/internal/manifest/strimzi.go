@@ -172,7 +172,8 @@ func (p *parser) strimziRule(n *node, principal string) {
 		"topic": protocol.ACLTopic, "group": protocol.ACLGroup, "cluster": protocol.ACLCluster,
 		"transactionalId": protocol.ACLTransaction,
 	}[p.word(p.required(resource, "type", "resource"), "type", "topic", "group", "cluster", "transactionalId")]
-	if rule.Name = protocol.ACLClusterName; rule.Resource != protocol.ACLCluster {
+	rule.Name = protocol.ACLClusterName
+	if rule.Resource != protocol.ACLCluster {
 		rule.Name = p.requiredName(resource, "name", "resource")
 		if p.word(resource.get("patternType"), "patternType", "literal", "prefix") == "prefix" {
 			rule.Pattern = protocol.ACLPrefixed

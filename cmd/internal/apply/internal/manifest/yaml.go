@@ -69,7 +69,8 @@ func documents(file, text string) (out []*node, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		if r.sizeMax -= n.size; !n.null {
+		r.sizeMax -= n.size
+		if !n.null {
 			out = append(out, n)
 		}
 	}
@@ -156,7 +157,8 @@ func (r *resolver) child(parent *node, y *yaml.Node) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if parent.size += n.size; parent.size > r.sizeMax {
+	parent.size += n.size
+	if parent.size > r.sizeMax {
 		return nil, Pos{r.file, y.Line}.Errorf("aliases expand this file too much; use fewer nested aliases")
 	}
 	return n, nil

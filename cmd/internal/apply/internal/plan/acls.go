@@ -55,7 +55,8 @@ func (p *planner) acls() {
 	locksOut := p.locksOut(added, own)
 	for _, a := range added {
 		c := aclChange(a.ACL, Create)
-		if c.At = a.At; !manifest.IsHost(a.Host) {
+		c.At = a.At
+		if !manifest.IsHost(a.Host) {
 			p.fail(a.At, `a new rule needs an IP address, a network such as 10.0.0.0/8, or "*" as its host`)
 		}
 		if why := acl.MembershipProblem(a.ACL); acl.OnRole(a.ACL) && why != "" {
@@ -81,7 +82,8 @@ func aclChange(a protocol.ACL, action Action) Change {
 	} else if a.Permission == protocol.ACLDeny {
 		c.Step, removal = stepDeny, stepDeleteDeny
 	}
-	if c.Fields = []Field{{Field: field, New: &text}}; action == Delete {
+	c.Fields = []Field{{Field: field, New: &text}}
+	if action == Delete {
 		c.Step, c.Op, c.Fields = removal, DeleteACL(a), []Field{{Field: field, Old: &text}}
 	}
 	return c
@@ -164,7 +166,8 @@ func (p *planner) pruneACLs(wanted map[protocol.ACL]bool, own access) {
 				p.pruned[counted] = true
 			}
 			c := aclChange(a, Delete)
-			if remaining[resourceOf(a)]--; a.Permission == protocol.ACLDeny {
+			remaining[resourceOf(a)]--
+			if a.Permission == protocol.ACLDeny {
 				c.Risks = []string{"this may give access"}
 			} else if remaining[resourceOf(a)] == 0 && p.have.Open && owner.Kind == manifest.KindACL {
 				c.Risks = []string{"it is the resource's last ACL, so allow.everyone.if.no.acl.found may open it"}

@@ -32,7 +32,8 @@ func (p *planner) connector(want manifest.Connector) {
 	c := Change{Step: stepConnectors, Action: Update, At: want.At}
 	c.Kind, c.Name = manifest.KindConnector, want.Name
 	op := PutConnector{Declared: want.Config}
-	if _, c.Fields = p.compare(c.ID, want.Config, now.Config); len(c.Fields) > 0 {
+	_, c.Fields = p.compare(c.ID, want.Config, now.Config)
+	if len(c.Fields) > 0 {
 		// A request replaces the whole configuration. A worker that hides a secret takes its placeholder back.
 		op.Config = map[string]string{"name": want.Name}
 		for key, stored := range now.Config {
@@ -54,7 +55,8 @@ func (p *planner) connector(want manifest.Connector) {
 		op.State, op.StateFirst = want.State, want.State != manifest.Running
 		c.Fields = append(c.Fields, Field{"state", &now.State, &want.State})
 	}
-	if c.Op = op; len(c.Fields) > 0 {
+	c.Op = op
+	if len(c.Fields) > 0 {
 		p.add(c)
 	} else if now.State == "failed" {
 		p.warn(want.At, "connector %s is as declared, but has failed; 'troupe why %[1]s' shows the cause", want.Name)

@@ -148,7 +148,8 @@ func (e *exporter) subjects() {
 		s := e.have.Subjects[name]
 		doc := manifest.Document{Kind: manifest.KindSchema, Subject: name, Compatibility: s.Compatibility}
 		if name == "" {
-			if doc.Kind = manifest.KindRegistry; doc.Compatibility != "" {
+			doc.Kind = manifest.KindRegistry
+			if doc.Compatibility != "" {
 				e.add(doc)
 			}
 			continue
@@ -160,7 +161,8 @@ func (e *exporter) subjects() {
 			v.Schema = schemas.Indented(v.Schema)
 			doc.Versions = append(doc.Versions, v)
 		}
-		if e.add(doc); s.HasContract {
+		e.add(doc)
+		if s.HasContract {
 			e.warnings = append(e.warnings, "the metadata and rules of subject "+name+" are left out")
 		}
 	}

@@ -127,7 +127,8 @@ func (m *model) applySecurity(c Change) {
 		m.Users[c.Name][op.Mechanism] = Credential{Iterations: op.Iterations}
 		m.passwords[[2]string{c.Name, op.Mechanism}] = op.Password
 	case DeleteCredential:
-		if delete(m.Users[c.Name], op.Mechanism); len(m.Users[c.Name]) == 0 {
+		delete(m.Users[c.Name], op.Mechanism)
+		if len(m.Users[c.Name]) == 0 {
 			delete(m.Users, c.Name)
 		}
 	case AlterQuota:
@@ -137,7 +138,8 @@ func (m *model) applySecurity(c Change) {
 				limits[key] = value
 			}
 		}
-		if m.Quotas[op.Entity] = limits; len(limits) == 0 {
+		m.Quotas[op.Entity] = limits
+		if len(limits) == 0 {
 			delete(m.Quotas, op.Entity)
 		}
 	}
@@ -289,7 +291,8 @@ func TestPlansConverge(t *testing.T) {
 		if p := m.plan(want, Options{Prune: true}); len(p.Changes)+len(p.Errors)+len(p.Refusals) > 0 {
 			t.Fatalf("%s\ndiffers: %+v", exported, p)
 		}
-		if empty.apply(empty.plan(parse(t, exported), Options{}).Changes); empty.export(t) != exported {
+		empty.apply(empty.plan(parse(t, exported), Options{}).Changes)
+		if empty.export(t) != exported {
 			t.Fatalf("%s\nbecomes\n%s", exported, empty.export(t))
 		}
 	})

@@ -34,7 +34,8 @@ func (p *planner) schemas() {
 		if len(op.Versions) > 0 && !slices.Contains(op.Versions, last) {
 			c.Risks = []string{"an older schema is registered again, and becomes the subject's latest version"}
 		}
-		if c.Op = op; len(op.Versions) > 0 {
+		c.Op = op
+		if len(op.Versions) > 0 {
 			p.add(c)
 		} else if last >= 0 && now.Found[last] != now.Latest {
 			p.warn(s.At, "the schema of %s is its version %d, but the latest is %d; "+
@@ -75,7 +76,8 @@ func (p *planner) compatibility(s manifest.Schema, now Subject, history bool) {
 	if history {
 		c.Step = stepHistoryCompatibility
 	}
-	if c.Fields = []Field{{Field: "compatibility", New: &s.Compatibility}}; now.Compatibility != "" {
+	c.Fields = []Field{{Field: "compatibility", New: &s.Compatibility}}
+	if now.Compatibility != "" {
 		c.Fields[0].Old = &now.Compatibility
 	}
 	if s.Compatibility == "NONE" {

@@ -28,7 +28,8 @@ func (p *planner) topics() {
 		}
 		switch key := strings.ReplaceAll(t.Name, ".", "_"); {
 		case t.Absent:
-			if absent[t.Name] = true; exists {
+			absent[t.Name] = true
+			if exists {
 				p.absentTopic(t, now)
 			}
 		case exists:

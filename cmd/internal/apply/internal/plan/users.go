@@ -21,7 +21,8 @@ func (p *planner) users() {
 	for _, u := range p.want.Users {
 		now, mechanisms := p.have.Users[u.Name], slices.Clone(u.Mechanisms)
 		if len(mechanisms) == 0 {
-			if mechanisms = sortedKeys(now); len(now) == 0 {
+			mechanisms = sortedKeys(now)
+			if len(now) == 0 {
 				mechanisms = []string{manifest.SHA256, manifest.SHA512}
 			}
 		}
@@ -131,7 +132,8 @@ func (p *planner) quotas() {
 func quotaChange(q manifest.Quota, now map[string]float64) Change {
 	op := AlterQuota{Entity: q.Entity, Set: map[string]float64{}}
 	c := Change{Step: stepQuotas, Action: Update, At: q.At}
-	if c.Kind, c.Name = manifest.KindQuota, q.Entity.String(); len(now) == 0 {
+	c.Kind, c.Name = manifest.KindQuota, q.Entity.String()
+	if len(now) == 0 {
 		c.Action = Create
 	}
 	for _, key := range sortedKeys(q.Limits) {
