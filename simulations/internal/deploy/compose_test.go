@@ -13,7 +13,7 @@ import (
 func TestComposeFormsOneCluster(t *testing.T) {
 	needNetwork(t)
 	t.Parallel()
-	text, err := run("", "docker-compose", "-f", "../../../.ci/dist/compose.yaml", "config", "--format=json")
+	text, err := run("", "docker-compose", "-f", "../../../docs/deploy/compose.yaml", "config", "--format=json")
 	must(t, err)
 	var file struct {
 		Services map[string]struct {

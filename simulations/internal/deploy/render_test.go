@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/properties"
 )
 
-const chart = "../../../.ci/dist/helm/troupe"
+const chart = "../../../docs/deploy/helm/troupe"
 
 func run(stdin string, argv ...string) (string, error) {
 	home, err := os.MkdirTemp("", "deploy")
