@@ -2,9 +2,9 @@ package troupetest
 
 import (
 	"fmt"
-	"net"
 	"os"
-	"strconv"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 const (
@@ -25,28 +25,11 @@ func claim() (first int, release func() error, err error) {
 			return 0, nil, fmt.Errorf("%s=%q, not FROM-TO: %w", portsEnv, set, err)
 		}
 	}
-	for first = from; first+blockSize <= to; first += blockSize {
-		claimed, err := net.Listen("tcp", at(first))
-		if err != nil {
-			continue
-		}
-		if free(first+1, first+blockSize) {
-			return first + 1, claimed.Close, nil
-		}
-		_ = claimed.Close()
+	first, release, err = testkit.Pool{From: from, To: to, BlockSize: blockSize}.Claim()
+	if err != nil {
+		return 0, nil, fmt.Errorf("%w: set %s=FROM-TO to look elsewhere", err, portsEnv)
 	}
-	return 0, nil, fmt.Errorf("no %d free ports in a row from %d to %d: set %s=FROM-TO to look elsewhere", blockSize, from, to, portsEnv)
+	return first, release, nil
 }
 
-func free(from, to int) bool {
-	for port := from; port < to; port++ {
-		l, err := net.Listen("tcp", at(port))
-		if err != nil {
-			return false
-		}
-		_ = l.Close()
-	}
-	return true
-}
-
-func at(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+func at(port int) string { return testkit.Loopback(port) }
