@@ -32,7 +32,7 @@ func rootCommand(a *shell.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "troupe",
 		Short:         "A Kafka-compatible broker, its command line and its tools",
-		Long:          "troupe is a Kafka-compatible broker in one binary, together with a command line that works against any Kafka.\n\nStart with:  troupe dev",
+		Long:          rootHelp,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          cobra.ArbitraryArgs,
@@ -59,26 +59,47 @@ func rootCommand(a *shell.App) *cobra.Command {
 	_ = root.RegisterFlagCompletionFunc("profile", a.CompleteProfiles)
 	_ = root.RegisterFlagCompletionFunc("property", shell.CompleteProperties)
 	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = strings.Contains(secureFlags, "--"+flag.Name+" ") })
-	root.AddGroup(&cobra.Group{ID: "server", Title: "Server:"}, &cobra.Group{ID: "data", Title: "Data and topics (any Kafka):"}, &cobra.Group{ID: "tools", Title: "Tools:"})
-	root.SetHelpCommandGroupID("tools")
-	root.SetCompletionCommandGroupID("tools")
-	add := func(id string, cmds ...*cobra.Command) {
+	addCommands(root, a)
+	return root
+}
+
+const rootHelp = `troupe is a Kafka-compatible broker in one binary, with a command line that works against any Kafka.
+In the groups marked "any Kafka", subcommands for troupe's own features, such as 'topic restore', still need troupe.
+
+Start with:  troupe dev`
+
+// addCommands groups the commands by task. The help keeps the order of the groups, and sorts each one by name.
+func addCommands(root *cobra.Command, a *shell.App) {
+	add := func(id, title string, cmds ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: id, Title: title})
 		for _, c := range cmds {
 			c.GroupID = id
 			root.AddCommand(c)
 		}
 	}
-	add("data", topic.Command(a), records.Produce(a), records.Consume(a), records.Peek(a), group.Command(a), group.Share(a), group.Streams(a), group.Txn(a), connectCommand(a), migratecmd.Command(a), mirrorcmd.Command(a), configcmd.Command(a), cluster.Command(a), security.User(a), security.ACL(a), security.Role(a), security.Quota(a), security.Audit(a), security.Cert(a))
-	add("data", schema.Command(a), apply.Apply(a), apply.Diff(a), apply.Export(a))
-	add("server", server.Dev(a), server.Start(a), adoption.Adopt(a), server.Healthcheck())
-	add("server", server.Restore(a), backup.Command(a, server.StoreSettings))
-	add("tools", server.Console(a))
-	add("server", demo.Command(a))
-	add("tools", debug.Why(a), bench.Command(a), profile.Command(a), debug.Doctor(a), debug.Command(a), versionCommand(a))
-	secure := &cobra.Command{Use: "security", Short: "TLS and SASL flags of clients, and a security check of broker settings", Long: secureHelp, GroupID: "tools"}
+	secure := &cobra.Command{
+		Use:   "security",
+		Short: "TLS and SASL flags of clients, and a security check of broker settings",
+		Long:  secureHelp,
+	}
 	secure.AddCommand(server.SecurityCheck(a))
-	root.AddCommand(secure)
-	return root
+
+	add("data", "Work with records and topics (any Kafka):", records.Produce(a), records.Consume(a), topic.Command(a))
+	add("server", "Run a broker (troupe only):", server.Dev(a), server.Start(a), demo.Command(a), server.Healthcheck())
+	add("groups", "Manage consumers and transactions (any Kafka):",
+		group.Command(a), records.Peek(a), group.Share(a), group.Streams(a), group.Txn(a))
+	add("cluster", "Manage a cluster (any Kafka):",
+		cluster.Command(a), configcmd.Command(a), server.Console(a), apply.Apply(a), apply.Diff(a), apply.Export(a))
+	add("pipelines", "Build data pipelines (any Kafka):", connectCommand(a), mirrorcmd.Command(a), schema.Command(a))
+	add("access", "Control access (any Kafka):", security.User(a), security.ACL(a), security.Quota(a))
+	add("secure", "Secure a cluster (troupe only):", security.Role(a), security.Audit(a), security.Cert(a), secure)
+	add("migrate", "Migrate (from Kafka to troupe):", migratecmd.Command(a), adoption.Adopt(a))
+	add("backup", "Back up and restore (troupe only):", backup.Command(a, server.StoreSettings), server.Restore(a))
+	add("diagnose", "Diagnose and measure (any Kafka):",
+		debug.Why(a), debug.Doctor(a), debug.Command(a), bench.Command(a))
+	add("tools", "Set up the command line:", profile.Command(a), versionCommand(a))
+	root.SetHelpCommandGroupID("tools")
+	root.SetCompletionCommandGroupID("tools")
 }
 
 // secureFlags work on every command and are shown by `troupe help security` alone.
