@@ -75,21 +75,26 @@ func TestTargetsAreJudgedFromMedians(t *testing.T) {
 	r.add(replicatedBatches.name, troupeOS, sample{"M records/s": 1.5})
 	r.add(replicatedBatches.name, baselineOS, sample{"M records/s": 1})
 	r.add(realisticLoad, troupeDisk, sample{"highest records/s": 0})
-	r.add(realisticLoad, defaultKafka, sample{"highest records/s": 0})
+	r.add(realisticLoad, baselineDisk, sample{"highest records/s": 0})
 	r.add(lowRate.name, troupeDisk, sample{"p99 ms": 1})
 	r.add(lowRate.name, defaultKafka, sample{"p99 ms": 4})
 	r.addWarmUp(lowRate.name, defaultKafka, warmUpResult{Seconds: 25, Capped: true})
-	page := r.page()
+	bothZero := target{{cellOf{realisticLoad, troupeDisk, "highest records/s"}, baselineDisk, atLeast, 2}}
+	var verdicts string
+	for _, goal := range append(targets(), bothZero) {
+		v := r.judge(goal)
+		verdicts += "| " + strings.Join([]string{v.measurement, v.target, v.result, v.met}, " | ") + " |\n"
+	}
 	for _, want := range []string{
 		"| produce 256 KiB, troupe disk: CPU s/GB | at most 0.6 x release 1 disk | 0.5 x (1.2 against 2.4) | yes |",
 		"| at least 0.9 | 0.89 | **no** |",
 		"| at least 2.5, or at least 1.4 x release 1 os | 1.5; 1.5 x (1.5 against 1) | yes |",
-		"| at least 2 x Kafka | 0 against 0 | **no** |",
+		"| at least 2 x release 1 disk | 0 against 0 | **no** |",
 		"| 0.25 x (1 against 4) | yes, but Kafka's warm-up hit its time limit |",
 		"| at least 0.75 |  | not measured |",
 	} {
-		if !strings.Contains(page, want) {
-			t.Errorf("no %q in\n%s", want, page)
+		if !strings.Contains(verdicts, want) {
+			t.Errorf("no %q in\n%s", want, verdicts)
 		}
 	}
 }

@@ -9,7 +9,9 @@
 //
 // DIR holds Apache Kafka's jars. Without -kafka they are fetched with Maven, and `-kafka none` leaves Kafka out. With
 // -out, the results are written after each row as a page and as JSON: that is docs/side-by-side. A page holds one run
-// (publish.go).
+// (publish.go). Targets and the earlier release are printed, and are not on the page. To render the stored run again:
+//
+//	go test ./simulations/bench -run PublishedPage -rewrite
 //
 // `-rows tiered` measures tiered storage (tiered.go), `-rows backup` backups (backup.go), and `-rows iceberg` Iceberg
 // tables (iceberg.go). Those rows are not published, and their files state the targets and methods.

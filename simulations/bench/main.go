@@ -68,7 +68,7 @@ func parseFlags() options {
 	o := options{loads: regexp.MustCompile(""), overrides: map[string]string{}}
 	flag.StringVar(&o.binary, "troupe", "bin/troupe", "the troupe `binary`")
 	flag.StringVar(&o.baseline, "baseline", "", "an earlier troupe `binary` to compare with")
-	flag.StringVar(&o.baselineName, "baseline-name", "baseline", "the `name` of -baseline on the page")
+	flag.StringVar(&o.baselineName, "baseline-name", "baseline", "the `name` of -baseline in the printed targets")
 	flag.StringVar(&o.kafkaJars, "kafka", "",
 		"`directory` of Apache Kafka's jars; empty fetches them with Maven, \"none\" measures without Kafka")
 	flag.StringVar(&o.jarCache, "jar-cache", "", "`directory` that keeps fetched jars (default in -work)")

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -23,18 +24,22 @@ unless it has ` + "`flush.messages=1`" + `. Cells show the median, with the lowe
 ![Performance relative to Apache Kafka](summary.svg)
 `
 
-// page renders the report in Markdown.
+// starvedNote follows the results of threeJVMs.
+const starvedNote = `
+**Kafka's figures in this table are no basis for a comparison:** its three JVMs share one machine, and starve if that
+has few cores.
+`
+
+// threeJVMs are the workloads that run a Kafka cluster. No chart or target has a ratio to Kafka's results in them.
+var threeJVMs = []string{replicatedBatches.name, replicatedRate.name, realisticLoad, controllerKilled}
+
+// page renders the report in Markdown for users. Only print shows the targets and the baseline.
 func (r *report) page() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, pageHead, r.Commit, r.Machine, r.Seconds/60, r.Rounds, r.RoundSeconds, r.Peer,
 		r.Sync[0], r.Sync[1], r.SyncBusy[0], r.SyncBusy[1])
 	if len(r.Failed) > 0 {
 		fmt.Fprintf(&b, "\n**These rows failed, and their results are incomplete: %s.**\n", strings.Join(r.Failed, ", "))
-	}
-	b.WriteString("\n## Targets\n\n| measurement | target | result | met |\n|---|---|--:|---|\n")
-	for _, t := range targets() {
-		v := r.judge(t)
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", v.measurement, v.target, v.result, v.met)
 	}
 	for _, workload := range r.Order {
 		b.WriteString(r.section(workload))
@@ -54,6 +59,9 @@ func (r *report) section(workload string) string {
 		strings.Join(metrics, " | "), strings.Repeat("--:|", len(metrics)))
 	var warmUps string
 	for _, subject := range subjectsOf(results) {
+		if productOf(subject) == "baseline" {
+			continue
+		}
 		fmt.Fprintf(&b, "| %s | %d |", r.display(subject), len(results[subject]))
 		for _, metric := range metrics {
 			fmt.Fprintf(&b, " %s |", cell(results[subject], metric))
@@ -66,6 +74,9 @@ func (r *report) section(workload string) string {
 			}
 			warmUps += fmt.Sprintf("%s warmed up for %.0f s, %s.\n", r.display(subject), w.Seconds, end)
 		}
+	}
+	if results[defaultKafka] != nil && slices.Contains(threeJVMs, workload) {
+		b.WriteString(starvedNote)
 	}
 	if warmUps != "" {
 		b.WriteString("\n" + warmUps)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// charted are the metrics of the summary, and whether more is better.
+// charted are the metrics of the summary, and whether more is better. None is of threeJVMs.
 var charted = []struct {
 	workload, metric string
 	more             bool
@@ -16,11 +16,9 @@ var charted = []struct {
 	{smallBatches.name, "MB/s", true}, {smallBatches.name, "CPU s/GB", false},
 	{manyPartitions.name, "MB/s", true}, {manyPartitions.name, "CPU s/GB", false},
 	{beyondDirtyLimit, "MB/s", true},
-	{replicatedBatches.name, "M records/s", true}, {replicatedBatches.name, "CPU s/GB", false},
 	{lowRate.name, "p99 ms", false}, {highRate.name, "p99 ms", false},
-	{realisticLoad, "highest records/s", true}, {realisticLoad, "CPU us/record", false},
 	{cachedFetch, "MB/s", true},
-	{emptyBroker, "start ms", false}, {emptyBroker, "RSS MB", false}, {controllerKilled, "writes ms", false},
+	{emptyBroker, "start ms", false}, {emptyBroker, "RSS MB", false},
 }
 
 var chartedSubjects = []struct{ label, colour string }{{troupeDisk, "#2a7f62"}, {troupeOS, "#6fb89e"}}

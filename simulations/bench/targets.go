@@ -35,8 +35,6 @@ func targets() []target {
 		one(lowRate.name, troupeDisk, "p99 ms", atMost, 2, troupeOS),
 		one(highRate.name, troupeDisk, "p99 ms", atMost, 1, defaultKafka),
 		one(highRate.name, troupeDisk, "p99 ms", atMost, 2, troupeOS),
-		one(realisticLoad, troupeDisk, "CPU us/record", atMost, 1.0/3, defaultKafka),
-		one(realisticLoad, troupeDisk, "highest records/s", atLeast, 2, defaultKafka),
 	}
 	for _, s := range scalings {
 		all = append(all, one(s.name, s.large.label, ofSmallScale, atMost, 1.3, ""))
