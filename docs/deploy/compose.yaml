@@ -1,8 +1,10 @@
 # Three brokers on one machine, without authentication: docker compose -f docs/deploy/compose.yaml up --wait
 # Clients on the host use 127.0.0.1:19092, and containers in this network troupe-1:9092. See docs/kubernetes.md.
+# Outside a source tree, set BROKER_IMAGE to an image of troupe and add --no-build.
 name: troupe
 
 x-broker: &broker
+  image: "${BROKER_IMAGE:-}"
   build: ../..
   command: [start]
   restart: unless-stopped
