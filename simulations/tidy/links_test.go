@@ -63,15 +63,21 @@ func TestLinksResolve(t *testing.T) {
 	}
 }
 
-func TestReadmeIsShortAndListsEveryPage(t *testing.T) {
+func TestReadmeIsShortAndTheIndexListsEveryPage(t *testing.T) {
 	tr := load(t)
 	readme, err := os.ReadFile(filepath.Join(tr.root, "README.md"))
 	if err != nil || lines(readme) > 150 {
 		t.Errorf("README.md has %d lines: %v", lines(readme), err)
 	}
+	const indexPage = "docs/README.md"
+	if !strings.Contains(string(readme), "("+indexPage+")") {
+		t.Errorf("README.md does not link to %s", indexPage)
+	}
+	index := readProse(t, filepath.Join(tr.root, indexPage))
 	for _, name := range tr.texts {
-		if page, _ := filepath.Match("docs/*.md", name); page && !strings.Contains(string(readme), "("+name+")") {
-			t.Errorf("README.md does not link to %s", name)
+		page, _ := filepath.Match("docs/*.md", name)
+		if page && name != indexPage && !strings.Contains(index, "("+filepath.Base(name)+")") {
+			t.Errorf("%s does not link to %s", indexPage, name)
 		}
 	}
 }
