@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/remote/uploader"
 	"github.com/troupe-broker/troupe/partition/internal/view"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // Types of tiered storage, which the internal packages document.
@@ -147,25 +148,7 @@ func (r *RemoteStorage) Discard(topic protocol.TopicID, done func(error)) {
 }
 
 // RemoteStatus is the state of a node's tiered storage.
-type RemoteStatus struct {
-	Configured bool
-	Store      string
-	// Owned says that the catalog is this cluster's, and Writable that the node can commit to it.
-	Owned, Writable bool
-	// Sequence is that of the last catalog entry that the node has read. Partitions and Bytes are of the whole store.
-	Sequence   int64
-	Partitions int
-	Bytes      int64
-	// PendingBytes wait for their upload from this node. UploadLag is how long ago its uploads had last caught up.
-	PendingBytes int64
-	UploadLag    time.Duration
-	// Requests and Errors count by operation: put, get, list and delete.
-	Requests, Errors     map[string]int64
-	Uploaded, Downloaded int64 // bytes
-	// CacheHits counts the chunks that were read ahead before a reader needed them, and CacheMisses the others.
-	CacheBytes, CacheHits, CacheMisses int64
-	Problems                           []RemoteProblem
-}
+type RemoteStatus = status.Tiering
 
 // Status describes the store, and the problems of the partitions in a table.
 func (r *RemoteStorage) Status(table *Table) RemoteStatus {

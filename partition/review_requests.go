@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/removal"
+	"github.com/troupe-broker/troupe/partition/status"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -22,17 +23,17 @@ const (
 )
 
 // SetAsideAction is what a SetAsideRequest does.
-type SetAsideAction uint8
+type SetAsideAction = status.SetAsideAction
 
 const (
 	// ListSetAside lists the copies.
-	ListSetAside SetAsideAction = iota
+	ListSetAside = status.ListSetAside
 	// ReadSetAside reads a part of a copy.
-	ReadSetAside
+	ReadSetAside = status.ReadSetAside
 	// ReleaseSetAside ends the report of an exported copy. From then on log.set.aside.bytes applies to it.
-	ReleaseSetAside
+	ReleaseSetAside = status.ReleaseSetAside
 	// DiscardSetAside deletes a copy.
-	DiscardSetAside
+	DiscardSetAside = status.DiscardSetAside
 )
 
 // SetAsideRequest is an operator's request to the partition host of this node.

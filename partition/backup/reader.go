@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/backup/archiver"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // readsAtOnce bounds the small requests in flight.
@@ -21,7 +22,7 @@ const choicesNamed = 10
 
 var (
 	// ErrNoPoint is in the error for a series, restore point or topic that the store does not have.
-	ErrNoPoint = errors.New("nothing to restore")
+	ErrNoPoint = status.ErrNoPoint
 	// ErrAmbiguous is in the error for a store with several series, of which none was chosen.
 	ErrAmbiguous = errors.New("the store has several backup series")
 	// ErrSeveralTopics is in the error for a name that several topics have had, if no point was chosen.

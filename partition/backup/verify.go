@@ -9,25 +9,14 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/backup/archiver"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // downloadsAtOnce bounds the chunks in memory.
 const downloadsAtOnce = 8
 
 // Damage is a range of offsets that a restore could not serve.
-type Damage struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Start     int64  `json:"start"`
-	End       int64  `json:"end"` // exclusive
-	// Reason names the object.
-	Reason string `json:"reason"`
-}
-
-func (d Damage) String() string {
-	return fmt.Sprintf("offsets %d to %d of partition %d of topic %s: %s", d.Start, d.End-1, d.Partition, d.Topic,
-		d.Reason)
-}
+type Damage = status.Damage
 
 // Verification says what Verify does.
 type Verification struct {
@@ -128,7 +117,10 @@ func (v *verifier) note(l *points.Log, e tiering.Extent, err error) error {
 		return err
 	}
 	if e.End > l.Start {
-		v.damage = append(v.damage, Damage{l.Topic, l.Partition.Partition, max(e.Base, l.Start), e.End, err.Error()})
+		v.damage = append(v.damage, Damage{
+			Topic: l.Topic, Partition: l.Partition.Partition, Start: max(e.Base, l.Start), End: e.End,
+			Reason: err.Error(),
+		})
 	}
 	return nil
 }

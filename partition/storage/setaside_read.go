@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/partition/status"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
@@ -88,14 +89,10 @@ func (d segmentFiles) eachIntact(i int, from int64, f func(BatchID)) error {
 }
 
 // Cursor is a position in a copy. The zero value is its start.
-type Cursor struct{ Segment, Byte int64 }
+type Cursor = status.SetAsideCursor
 
 // SetAsideChunk is a part of a copy.
-type SetAsideChunk struct {
-	Batches      []byte
-	CorruptBytes int64   // that were skipped
-	Next         *Cursor // nil at the end
-}
+type SetAsideChunk = status.SetAsideChunk
 
 // Read returns the intact batches from a cursor on that end after the offset from, reading about maxBytes. Blocks.
 func (c SetAsideCopy) Read(fsys env.FS, from int64, at Cursor, maxBytes int64) (out SetAsideChunk, err error) {
@@ -130,7 +127,7 @@ func (c SetAsideCopy) Read(fsys env.FS, from int64, at Cursor, maxBytes int64) (
 			}
 		}
 	}
-	out.Next = &Cursor{d.found[i].base, s.pos}
+	out.Next = &Cursor{Segment: d.found[i].base, Byte: s.pos}
 	return out, nil
 }
 

@@ -21,7 +21,7 @@ var pure = []string{
 	"group/classic", "group/consumer", "group/delivery", "group/offsets", "group/assignor", "group/share", "group/tasks", "group/txn", "group/whole",
 	"cmd/internal/container", "cmd/internal/demo/verifier",
 	"actors/connect/iceberg/internal/format", "actors/connect/iceberg/internal/rules",
-	"simulations/model",
+	"partition/status", "simulations/model",
 }
 
 var (

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/partition/backup"
+	"github.com/troupe-broker/troupe/partition/status"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
@@ -19,22 +19,23 @@ import (
 
 // BackupReport is the state of a cluster's backup and restores, merged from all brokers.
 type BackupReport struct {
-	Enabled   bool        `json:"enabled" doc:"at least one broker has backup.enable=true"`
-	URL       string      `json:"url" doc:"empty without DESCRIBE on the cluster"`
-	Series    string      `json:"series"`
-	Latest    *backup.Ref `json:"latest,omitempty" doc:"the last restore point; absent if there is none"`
-	Age       *float64    `json:"age_seconds" doc:"of the last restore point; null if there is none"`
-	Oldest    *backup.Ref `json:"oldest,omitempty" doc:"the first restore point that has not expired"`
-	Interval  int64       `json:"interval_ms"`
-	Retention int64       `json:"retention_ms" doc:"-1 is unlimited"`
-	Bytes     int64       `json:"bytes" doc:"of the records in the last restore point"`
-	Pending   int64       `json:"pending_bytes" doc:"waiting for upload from all brokers"`
-	Pins      []BackupPin `json:"pins" nullable:"false"`
-	Failure   string      `json:"last_failure,omitempty" doc:"why the last attempt has made no restore point"`
-	Problems  []string    `json:"problems" nullable:"false" doc:"empty if the backup is healthy or off"`
-	Warning   string      `json:"warning,omitempty" doc:"names the secret topics that restore points have in clear"`
+	Enabled   bool                 `json:"enabled" doc:"at least one broker has backup.enable=true"`
+	URL       string               `json:"url" doc:"empty without DESCRIBE on the cluster"`
+	Series    string               `json:"series"`
+	Latest    *status.RestorePoint `json:"latest,omitempty" doc:"the last restore point; absent if there is none"`
+	Age       *float64             `json:"age_seconds" doc:"of the last restore point; null if there is none"`
+	Oldest    *status.RestorePoint `json:"oldest,omitempty" doc:"the first restore point that has not expired"`
+	Interval  int64                `json:"interval_ms"`
+	Retention int64                `json:"retention_ms" doc:"-1 is unlimited"`
+	Bytes     int64                `json:"bytes" doc:"of the records in the last restore point"`
+	Pending   int64                `json:"pending_bytes" doc:"waiting for upload from all brokers"`
+	Pins      []BackupPin          `json:"pins" nullable:"false"`
+	Failure   string               `json:"last_failure,omitempty" doc:"why the last attempt has made no restore point"`
+	Problems  []string             `json:"problems" nullable:"false" doc:"empty if the backup is healthy or off"`
 
-	Restores []backup.Progress `json:"restores" nullable:"false" doc:"in the order of their starts"`
+	Warning string `json:"warning,omitempty" doc:"names the secret topics that restore points have in clear"`
+
+	Restores []status.RestoreProgress `json:"restores" nullable:"false" doc:"in the order of their starts"`
 
 	Brokers  []BackupBroker `json:"brokers" nullable:"false" doc:"empty for Apache Kafka and earlier releases"`
 	Missing  []MissingNode  `json:"missing_nodes,omitempty" doc:"nodes whose status is unknown"`
@@ -62,7 +63,7 @@ type BackupBroker struct {
 	Problem     string `json:"problem,omitempty"`
 }
 
-// restorePhases are those of backup.Progress, in order.
+// restorePhases are those of status.RestoreProgress, in order.
 var restorePhases = []string{"pending", "loading", "copying", "done"}
 
 var (
@@ -128,7 +129,7 @@ func (c *Client) askBackup(ctx context.Context, node int32) (none tagged.BackupR
 
 func mergeBackup(responses []*backupResponse) BackupReport {
 	r := BackupReport{
-		Pins: []BackupPin{}, Problems: []string{}, Restores: []backup.Progress{}, Brokers: []BackupBroker{},
+		Pins: []BackupPin{}, Problems: []string{}, Restores: []status.RestoreProgress{}, Brokers: []BackupBroker{},
 	}
 	var known, enabled []*backupResponse
 	var off, silent []int32
@@ -178,7 +179,7 @@ func (r *BackupReport) addBroker(b *backupResponse) {
 	}
 }
 
-func (r *BackupReport) setStatus(s backup.Status) {
+func (r *BackupReport) setStatus(s status.Backup) {
 	r.Enabled, r.URL, r.Series, r.Bytes, r.Failure = true, s.URL, s.Series, s.Bytes, s.Failure
 	r.Interval, r.Retention = s.Interval.Milliseconds(), s.Retention.Milliseconds()
 	if s.Retention < 0 {
@@ -198,7 +199,7 @@ func (r *BackupReport) mergeRestores(known []*backupResponse, silent []int32) {
 	seen := map[string]int{}
 	for _, b := range known {
 		for _, p := range b.Restores {
-			i := slices.IndexFunc(r.Restores, func(o backup.Progress) bool { return o.ID == p.ID })
+			i := slices.IndexFunc(r.Restores, func(o status.RestoreProgress) bool { return o.ID == p.ID })
 			seen[p.ID]++
 			if i < 0 {
 				r.Restores = append(r.Restores, p)
@@ -224,7 +225,9 @@ func (r *BackupReport) mergeRestores(known []*backupResponse, silent []int32) {
 			r.unseen = append(r.unseen, p.ID)
 		}
 	}
-	slices.SortStableFunc(r.Restores, func(a, b backup.Progress) int { return cmp.Compare(a.Started, b.Started) })
+	slices.SortStableFunc(r.Restores, func(a, b status.RestoreProgress) int {
+		return cmp.Compare(a.Started, b.Started)
+	})
 }
 
 // Unknown returns an error if no broker has reported its status.
@@ -242,7 +245,7 @@ func (r BackupReport) Unknown() error {
 }
 
 // RestoreName says what a restore brings back: "the cluster" or "topic NAME".
-func RestoreName(p backup.Progress) string {
+func RestoreName(p status.RestoreProgress) string {
 	if p.Topic == "" {
 		return "the cluster"
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/partition/backup"
+	"github.com/troupe-broker/troupe/partition/status"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
@@ -28,17 +28,18 @@ const (
 
 // TopicRestore is the plan of a topic's restore, and its progress once it has begun.
 type TopicRestore struct {
-	Plan        backup.Plan `json:"plan"`
-	Groups      bool        `json:"groups" doc:"the positions of the plan's groups are restored"`
-	AllowDamage bool        `json:"allow_damage"`
+	Plan        status.RestorePlan `json:"plan"`
+	Groups      bool               `json:"groups" doc:"the positions of the plan's groups are restored"`
+	AllowDamage bool               `json:"allow_damage"`
 	// NotInBackup is counted by the timestamps of the records, which their producers may have chosen.
-	NotInBackup *int64           `json:"not_in_backup_offsets" doc:"in the live topic after the latest point, or null"`
-	Progress    *backup.Progress `json:"progress,omitempty" doc:"absent until the restore has begun"`
+	NotInBackup *int64 `json:"not_in_backup_offsets" doc:"in the live topic after the latest point, or null"`
+
+	Progress *status.RestoreProgress `json:"progress,omitempty" doc:"absent until the restore has begun"`
 }
 
 // PlanTopicRestore checks a restore, and changes nothing. An error may come with a plan: for damage, a name that
 // exists, or groups that have members. It needs ALTER on the cluster, and may take minutes.
-func (c *Client) PlanTopicRestore(ctx context.Context, req backup.TopicRequest) (TopicRestore, error) {
+func (c *Client) PlanTopicRestore(ctx context.Context, req status.RestoreRequest) (TopicRestore, error) {
 	if req.Point < 0 || req.Point != 0 && !req.At.IsZero() {
 		return TopicRestore{}, problem.Usage("troupe backup list", "choose either a time or a positive point number")
 	}
@@ -48,7 +49,7 @@ func (c *Client) PlanTopicRestore(ctx context.Context, req backup.TopicRequest) 
 		return TopicRestore{}, err
 	}
 	r := TopicRestore{Plan: *plan, Groups: req.Groups, AllowDamage: req.AllowDamage}
-	if !slices.ContainsFunc(plan.Newer.Topics, func(t backup.NewerTopic) bool { return t.Deleted }) {
+	if !slices.ContainsFunc(plan.Newer.Topics, func(t status.NewerTopic) bool { return t.Deleted }) {
 		r.NotInBackup = c.offsetsAfter(ctx, req.Topic, max(plan.Newer.Latest.Time, plan.Point.Time))
 	}
 	if err == nil {
@@ -66,7 +67,7 @@ func (c *Client) RestoreTopic(ctx context.Context, r TopicRestore) (TopicRestore
 	if err := c.checkGroupsIdle(ctx, r.Plan.Groups); err != nil {
 		return r, err
 	}
-	plan, err := c.askRestore(ctx, backup.TopicRequest{
+	plan, err := c.askRestore(ctx, status.RestoreRequest{
 		Topic: r.Plan.Topics[0].Source, As: r.Plan.Topics[0].Name, Series: r.Plan.Series, Point: r.Plan.Point.Point,
 		Groups: r.Groups, AllowDamage: r.AllowDamage,
 	})
@@ -132,7 +133,7 @@ func (c *Client) checkGroupsIdle(ctx context.Context, names []string) error {
 }
 
 // askRestore waits for its turn: a broker makes only a few plans at once, and refuses the others without any effect.
-func (c *Client) askRestore(ctx context.Context, q backup.TopicRequest) (*backup.Plan, error) {
+func (c *Client) askRestore(ctx context.Context, q status.RestoreRequest) (*status.RestorePlan, error) {
 	for began := time.Now(); ; {
 		plan, err := c.sendRestore(ctx, q)
 		if !errors.Is(err, kerr.ThrottlingQuotaExceeded) || time.Since(began) > restorePlanWait {
@@ -147,7 +148,7 @@ func (c *Client) askRestore(ctx context.Context, q backup.TopicRequest) (*backup
 }
 
 // sendRestore sends the request once, to the broker that knows the backup best.
-func (c *Client) sendRestore(ctx context.Context, q backup.TopicRequest) (*backup.Plan, error) {
+func (c *Client) sendRestore(ctx context.Context, q status.RestoreRequest) (*status.RestorePlan, error) {
 	report, err := c.DescribeBackup(ctx)
 	if err = cmp.Or(err, report.Unknown()); err != nil {
 		return nil, err
@@ -188,7 +189,7 @@ func (c *Client) sendRestore(ctx context.Context, q backup.TopicRequest) (*backu
 }
 
 // restoreRefusal keeps the broker's reason, which names the object, the key or the format.
-func restoreRefusal(q backup.TopicRequest, plan *backup.Plan, code error, reason string) error {
+func restoreRefusal(q status.RestoreRequest, plan *status.RestorePlan, code error, reason string) error {
 	p := &problem.Error{What: "cannot restore topic " + q.Topic, Why: cmp.Or(reason, code.Error()), Cause: code}
 	switch name := cmp.Or(q.As, q.Topic); {
 	case errors.Is(code, kerr.ClusterAuthorizationFailed):
@@ -204,7 +205,7 @@ func restoreRefusal(q backup.TopicRequest, plan *backup.Plan, code error, reason
 		}
 	case errors.Is(code, kerr.InvalidTopicException):
 		p.Kind = problem.Invalid
-	case errors.Is(code, kerr.InvalidRequest) && strings.HasPrefix(reason, backup.ErrNoPoint.Error()):
+	case errors.Is(code, kerr.InvalidRequest) && strings.HasPrefix(reason, status.ErrNoPoint.Error()):
 		p.Kind, p.Next = problem.NotFound, "troupe backup list"
 	case errors.Is(code, kerr.CorruptMessage):
 		p.Cause = nil // Kafka's code counts as retriable, and this is not
@@ -218,8 +219,8 @@ func restoreRefusal(q backup.TopicRequest, plan *backup.Plan, code error, reason
 // AwaitRestore waits until clients are served a restored topic, or, with independent, until it no longer needs the
 // backup. It fails if the topic is deleted, or if a problem lasts for Config.Timeout. The last known progress, which
 // may be nil, also comes with an error. each may be nil, and is given every progress.
-func (c *Client) AwaitRestore(ctx context.Context, id string, independent bool, each func(backup.Progress),
-) (last *backup.Progress, _ error) {
+func (c *Client) AwaitRestore(ctx context.Context, id string, independent bool, each func(status.RestoreProgress),
+) (last *status.RestoreProgress, _ error) {
 	goal := slices.Index(restorePhases, "copying")
 	if independent {
 		goal = slices.Index(restorePhases, "done")
@@ -229,7 +230,7 @@ func (c *Client) AwaitRestore(ctx context.Context, id string, independent bool, 
 		if ctx.Err() != nil {
 			return last, ctx.Err()
 		}
-		i := slices.IndexFunc(r.Restores, func(p backup.Progress) bool { return p.ID == id })
+		i := slices.IndexFunc(r.Restores, func(p status.RestoreProgress) bool { return p.ID == id })
 		if err = cmp.Or(err, r.Unknown()); err == nil && i < 0 {
 			err = &problem.Error{What: "no broker knows restore " + id, Kind: problem.NotFound}
 		}

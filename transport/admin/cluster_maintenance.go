@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
-	"github.com/troupe-broker/troupe/transport/kafka/api"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // Maintenance is the start or end of a node's maintenance, planned or applied.
@@ -104,7 +104,7 @@ func (c *Client) readMaintenance(ctx context.Context, node int32, enable bool) (
 	m = Maintenance{Node: node, Enabled: enable, Sole: []SoleReplica{}}
 	m.current = slices.Contains(load.Maintenance, node)
 	for _, b := range cluster.Brokers {
-		if _, level, _ := api.Release(&b); level < image.LevelRecovery {
+		if _, level, _ := tagged.Release(&b); level < image.LevelRecovery {
 			return m, &problem.Error{
 				What: "maintenance mode is not supported", Next: "upgrade all nodes, then run 'troupe cluster upgrade'",
 				Why: fmt.Sprintf("node %d runs an earlier release", b.NodeID),

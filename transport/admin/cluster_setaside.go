@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/partition/status"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
@@ -120,18 +120,18 @@ func (r SetAsideReport) Incomplete() error {
 
 // DiscardSetAside deletes a copy. It needs ALTER on the cluster.
 func (c *Client) DiscardSetAside(ctx context.Context, s SetAsideCopy) error {
-	_, err := c.askSetAside(ctx, s.Node, s.query(partition.DiscardSetAside))
+	_, err := c.askSetAside(ctx, s.Node, s.query(status.DiscardSetAside))
 	return err
 }
 
 // ReleaseSetAside ends the report of a copy, once its export is durable. The broker then keeps the copy within
 // log.set.aside.bytes. It needs ALTER on the cluster.
 func (c *Client) ReleaseSetAside(ctx context.Context, s SetAsideCopy) error {
-	_, err := c.askSetAside(ctx, s.Node, s.query(partition.ReleaseSetAside))
+	_, err := c.askSetAside(ctx, s.Node, s.query(status.ReleaseSetAside))
 	return err
 }
 
-func (s SetAsideCopy) query(action partition.SetAsideAction) tagged.SetAsideQuery {
+func (s SetAsideCopy) query(action status.SetAsideAction) tagged.SetAsideQuery {
 	return tagged.SetAsideQuery{Action: action, Dir: s.Dir, Name: s.Name}
 }
 
@@ -142,7 +142,7 @@ func (c *Client) askSetAside(ctx context.Context, node int32, q tagged.SetAsideQ
 	req := kmsg.NewPtrDescribeClusterRequest()
 	tagged.SetAsideRequest.Set(&req.UnknownTags, q)
 	resp, err := req.RequestWith(ctx, c.Broker(int(node)))
-	if err != nil && q.Action <= partition.ReadSetAside { // the connection may have been stale
+	if err != nil && q.Action <= status.ReadSetAside { // the connection may have been stale
 		resp, err = req.RequestWith(ctx, c.Broker(int(node)))
 	}
 	if err != nil {

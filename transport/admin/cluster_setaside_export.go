@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/record"
-	"github.com/troupe-broker/troupe/partition"
-	"github.com/troupe-broker/troupe/transport/admin/recordjson"
+	"github.com/troupe-broker/troupe/partition/status"
+	"github.com/troupe-broker/troupe/transport/admin/internal/jsonbytes"
 )
 
 // SetAsideExport counts what an export has found.
@@ -60,15 +60,28 @@ func (c *Client) ExportSetAside(ctx context.Context, s SetAsideCopy, w io.Writer
 	return out, err
 }
 
-func (s SetAsideCopy) asJSON(r record.Record) recordjson.Record {
-	j := recordjson.Record{Topic: s.Topic, Partition: &s.Partition, Offset: &r.Offset}
+// exportedRecord is a recordjson.Record without decoding. That package imports the schema parsers.
+type exportedRecord struct {
+	Topic       string             `json:"topic,omitempty"`
+	Partition   int32              `json:"partition"`
+	Offset      int64              `json:"offset"`
+	Timestamp   *int64             `json:"timestamp,omitempty"`
+	Key         json.RawMessage    `json:"key,omitempty"`
+	KeyBase64   *string            `json:"key_base64,omitempty"`
+	Value       json.RawMessage    `json:"value,omitempty"`
+	ValueBase64 *string            `json:"value_base64,omitempty"`
+	Headers     []jsonbytes.Header `json:"headers,omitempty"`
+}
+
+func (s SetAsideCopy) asJSON(r record.Record) exportedRecord {
+	j := exportedRecord{Topic: s.Topic, Partition: s.Partition, Offset: r.Offset}
 	if r.Timestamp != record.NoTimestamp {
 		j.Timestamp = &r.Timestamp
 	}
-	j.Key, j.KeyBase64 = recordjson.TextOrBase64(r.Key)
-	j.Value, j.ValueBase64 = recordjson.TextOrBase64(r.Value)
+	j.Key, j.KeyBase64 = jsonbytes.TextOrBase64(r.Key)
+	j.Value, j.ValueBase64 = jsonbytes.TextOrBase64(r.Value)
 	for _, h := range r.Headers {
-		j.Headers = append(j.Headers, recordjson.HeaderOf(h.Key, h.Value))
+		j.Headers = append(j.Headers, jsonbytes.HeaderOf(h.Key, h.Value))
 	}
 	return j
 }
@@ -86,7 +99,7 @@ func (c *Client) setAsideMarkers(ctx context.Context, s SetAsideCopy) (map[int64
 
 func (c *Client) eachSetAsideBatch(ctx context.Context, s SetAsideCopy, f func(record.Batch) error,
 ) (corruptBytes int64, _ error) {
-	for q := s.query(partition.ReadSetAside); ; {
+	for q := s.query(status.ReadSetAside); ; {
 		result, err := c.askSetAside(ctx, s.Node, q)
 		if err != nil {
 			return corruptBytes, err

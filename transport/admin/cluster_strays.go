@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
-	"github.com/troupe-broker/troupe/transport/kafka/api"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // StrayTopic is what a log directory holds of a topic that the cluster does not know.
@@ -37,13 +37,13 @@ const (
 // straysOf asks one broker for the strays in its log directories. Other Kafkas tell of none.
 func straysOf(ctx context.Context, c *Client, broker int32) (out []StrayTopic, err error) {
 	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // see api.Strays
+	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // see tagged.Strays
 	resp, err := req.RequestWith(ctx, c.Broker(int(broker)))
 	if err != nil {
 		return nil, err
 	}
 	for i := range resp.Dirs {
-		found, err := api.Strays(&resp.Dirs[i])
+		found, err := tagged.Strays(&resp.Dirs[i])
 		if err != nil {
 			return nil, fmt.Errorf("strays in %s of broker %d: %w", resp.Dirs[i].Dir, broker, err)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/partition/status"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/internal/tagged"
@@ -84,7 +84,7 @@ func (p TieringProblem) Concerns(topic string, tiered bool) bool {
 const endTiering = "remote.storage.enable=false and remote.log.delete.on.disable=true"
 
 // tieringAdvice is the next step for each kind of problem.
-var tieringAdvice = map[partition.RemoteProblemKind]string{
+var tieringAdvice = map[status.TieringProblemKind]string{
 	"unconfigured": "set remote.storage.url on the broker as on the others, and restart it",
 	"unavailable":  "check the store, remote.storage.endpoint and the network; requests are retried automatically",
 	"denied":       "check the broker's credentials, and allow them to put, get, list and delete objects",
@@ -160,7 +160,7 @@ func (c *Client) describeTiering(ctx context.Context, topic string, skip []int32
 	return out, tiered, nil
 }
 
-func (r *TieringReport) add(node int32, s partition.RemoteStatus) {
+func (r *TieringReport) add(node int32, s status.Tiering) {
 	r.Brokers = append(r.Brokers, TieringBroker{
 		Node: node, Configured: s.Configured, Store: s.Store, Owned: s.Owned, Writable: s.Writable,
 		Sequence: s.Sequence, Partitions: s.Partitions, Bytes: s.Bytes, PendingBytes: s.PendingBytes,

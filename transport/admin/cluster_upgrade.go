@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
-	"github.com/troupe-broker/troupe/transport/kafka/api"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // Upgrade is the level of a cluster, and what its nodes support.
@@ -82,7 +82,7 @@ func readLevels(ctx context.Context, c *Client) (u Upgrade, err error) {
 		b := &cluster.Brokers[i]
 		n := UpgradeNode{ID: b.NodeID, State: map[bool]string{true: NodeFenced, false: NodeReady}[b.IsFenced]}
 		var told bool
-		if n.Build, n.Level, told = api.Release(b); !told || u.Level == 0 {
+		if n.Build, n.Level, told = tagged.Release(b); !told || u.Level == 0 {
 			return u, &problem.Error{What: "the brokers do not report their feature levels", Why: "they run Apache Kafka, or a troupe release without feature levels",
 				Next: "first restart all troupe nodes with the new release; for Apache Kafka use kafka-features.sh"}
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/display"
-	"github.com/troupe-broker/troupe/transport/kafka/api"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // Move is a partition whose replicas change, or would.
@@ -205,7 +205,7 @@ func (m *Move) addTo(req *kmsg.AlterPartitionAssignmentsRequest) {
 		req.Topics = append(req.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: m.Topic})
 	}
 	p := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: m.Partition, Replicas: m.Target}
-	p.UnknownTags.Set(api.PinTag, []byte{byte(m.pinning)})
+	p.UnknownTags.Set(tagged.PinTag, []byte{byte(m.pinning)})
 	t := &req.Topics[len(req.Topics)-1]
 	t.Partitions = append(t.Partitions, p)
 }

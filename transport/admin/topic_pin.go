@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
-	"github.com/troupe-broker/troupe/transport/kafka/api"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // ErrNoPins is returned by PlanPins for Apache Kafka, and for troupe below feature level 3.
@@ -51,7 +51,7 @@ func (c *Client) PlanPins(ctx context.Context, topics []string, partitions []int
 
 func (c *Client) listPinned(ctx context.Context) (map[TopicPartition]bool, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.UnknownTags.Set(api.PinTag, []byte{0})
+	req.UnknownTags.Set(tagged.PinTag, []byte{0})
 	resp, err := req.RequestWith(ctx, c)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
@@ -59,7 +59,7 @@ func (c *Client) listPinned(ctx context.Context) (map[TopicPartition]bool, error
 	if err != nil {
 		return nil, err
 	}
-	if _, ok := api.PinTagOf(&resp.UnknownTags); !ok {
+	if _, ok := tagged.PinTagOf(&resp.UnknownTags); !ok {
 		return nil, ErrNoPins
 	}
 	out := map[TopicPartition]bool{}

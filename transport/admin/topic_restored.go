@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/troupe-broker/troupe/partition/backup"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // RestoredAtRisk returns those of some tiered topics that may have been restored, while a broker still runs release
@@ -15,7 +15,7 @@ func (c *Client) RestoredAtRisk(ctx context.Context, tiered []string) ([]string,
 		return nil, err
 	}
 	restored := slices.DeleteFunc(slices.Clone(tiered), func(topic string) bool {
-		covers := func(p backup.Progress) bool { return p.Topic == "" || p.Topic == topic }
+		covers := func(p status.RestoreProgress) bool { return p.Topic == "" || p.Topic == topic }
 		return !slices.ContainsFunc(report.Restores, covers)
 	})
 	if len(restored) == 0 {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
+
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // OpenAPI returns the document that /api/v1/openapi.json serves.
@@ -40,10 +42,24 @@ func (s *Server) registerRoutes() *huma.OpenAPI {
 	return api.OpenAPI()
 }
 
+// releasedNames keeps the schema names of types that were released in other packages.
+var releasedNames = map[reflect.Type]string{
+	reflect.TypeFor[status.RestorePoint]():    "PointsRef",
+	reflect.TypeFor[status.RestorePlan]():     "BackupPlan",
+	reflect.TypeFor[status.PlannedTopic]():    "BackupPlannedTopic",
+	reflect.TypeFor[status.Newer]():           "BackupNewer",
+	reflect.TypeFor[status.NewerTopic]():      "BackupNewerTopic",
+	reflect.TypeFor[status.RestoreProgress](): "BackupProgress",
+	reflect.TypeFor[status.Damage]():          "BackupDamage",
+}
+
 // openAPIName prefixes the types of other packages with the package name, which keeps the names unique.
 func openAPIName(t reflect.Type, hint string) string {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
+	}
+	if name, ok := releasedNames[t]; ok {
+		return name
 	}
 	name := huma.DefaultSchemaNamer(t, hint)
 	if pkg := path.Base(t.PkgPath()); pkg != "." && pkg != "adminapi" {

@@ -6,6 +6,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // Table finds the handle of a partition hosted on this node, and tells of directories that are no partition's. Readers take no lock and may be
@@ -197,24 +198,10 @@ func (t *Table) Remove(partitions ...protocol.TopicPartition) {
 
 // Stray is the directory of a partition whose topic the metadata neither has nor deleted, as far as it remembers. It comes from elsewhere, and
 // stays until an operator has the topic deleted by its id.
-type Stray struct {
-	Partition protocol.TopicPartition
-	TopicName string // by partition.metadata; empty if that does not say
-	Dir       string // the log directory, as Handle.Dir names it
-	Bytes     int64  // of all its files
-}
+type Stray = status.Stray
 
 // SetAside is a copy of records that have left a replica, and that the partition is not known to have.
-type SetAside struct {
-	Name      string // of its directory in the set-aside folder; empty while the log is still being moved there
-	Dir       string // the log directory
-	Partition protocol.TopicPartition
-	TopicName string // the topic ID if the name is lost
-	From, End int64  // offsets; End is exclusive
-	Bytes     int64
-	// Missing says that the partition lacks the records. Otherwise the comparison with its leader is not done yet.
-	Missing bool
-}
+type SetAside = status.SetAside
 
 // SetAside returns the copies as of the last review, for metrics. The caller must not change the slice.
 func (t *Table) SetAside() []SetAside {

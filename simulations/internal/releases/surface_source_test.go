@@ -26,6 +26,7 @@ var (
 // addSource adds the facts that a running product does not reliably show. It returns all string literals.
 func (f facts) addSource(t *testing.T, root string) facts {
 	literals := facts{}
+	aliases := map[string]string{}
 	check(t, fs.WalkDir(os.DirFS(root), ".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || !productFile.MatchString(name) || strings.HasSuffix(name, "_test.go") {
 			return err
@@ -40,12 +41,20 @@ func (f facts) addSource(t *testing.T, root string) facts {
 				literals[literal(node)] = true
 			case *ast.TypeSpec:
 				f.addJSONFields(path.Dir(name), node)
+				if target := aliasTarget(file, node); target != "" && !strings.Contains(name, "/internal/") {
+					aliases[path.Dir(name)+"."+node.Name.Name] = target
+				}
 			case *ast.CallExpr:
 				f.addDeclaration(node)
 			}
 		}
 		return nil
 	}))
+	for alias, target := range aliases { // a type that has moved keeps its fields under the released name
+		for _, field := range f.under("json " + target + " ") {
+			f.add("json", alias, field)
+		}
+	}
 	for _, m := range metricRow.FindAllStringSubmatch(readFile(t, filepath.Join(root, "docs/metrics.md")), -1) {
 		if literals[m[1]] {
 			f.add("declared-metric", m[1], m[2])
@@ -55,6 +64,21 @@ func (f facts) addSource(t *testing.T, root string) facts {
 		}
 	}
 	return literals
+}
+
+// aliasTarget returns "directory.Name" if spec is an exported alias of a type in another of our packages.
+func aliasTarget(file *ast.File, spec *ast.TypeSpec) string {
+	target, ok := spec.Type.(*ast.SelectorExpr)
+	if !ok || !spec.Assign.IsValid() || !spec.Name.IsExported() {
+		return ""
+	}
+	for _, imported := range file.Imports {
+		dir, own := strings.CutPrefix(literal(imported.Path), "github.com/troupe-broker/troupe/")
+		if own && path.Base(dir) == types.ExprString(target.X) {
+			return dir + "." + target.Sel.Name
+		}
+	}
+	return ""
 }
 
 // addJSONFields files the fields of a private type under its top-level folder, so that it can be renamed and moved.

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/cluster/incident"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
-	"github.com/troupe-broker/troupe/transport/kafka/api"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // askIncidents asks every broker that is there what went wrong of late for a name. Who does not answer, or knows no such question, tells nothing.
@@ -32,12 +32,12 @@ func askIncidents(ctx context.Context, c *admin.Client, name string) (out []inci
 	for _, b := range cluster.Brokers {
 		wait.Go(func() {
 			req := kmsg.NewPtrDescribeClusterRequest()
-			api.AskIncidents(req, name)
+			tagged.AskIncidents(req, name)
 			resp, err := req.RequestWith(ctx, c.Broker(int(b.NodeID)))
 			if err != nil {
 				return
 			}
-			told, _ := api.ToldIncidents(resp)
+			told, _ := tagged.ToldIncidents(resp)
 			mu.Lock()
 			defer mu.Unlock()
 			out = append(out, told...)
@@ -173,7 +173,7 @@ func meaning(i incident.Incident) (says, next string) {
 	case denied:
 		resource := admin.ResourceText(protocol.ACL{Resource: i.Of, Name: i.Name})
 		return fmt.Sprintf("is not authorized to %s %s %q", right, strings.ToLower(i.Of.String()), i.Name), fmt.Sprintf("troupe acl allow %s %s %s, if that is intended", ShellWord(user, "USER"), strings.ToLower(right), ShellWord(resource, "RESOURCE"))
-	case i.Kind == incident.Ended && i.What == api.EndedTLS.String():
+	case i.Kind == incident.Ended && i.What == tagged.EndedTLS:
 		return "failed the TLS handshake", "check its security.protocol and its certificates; 'troupe doctor' tries a handshake"
 	case i.Kind == incident.Ended:
 		return "was disconnected by the broker (" + i.What + ")", "use a supported client version: 'troupe doctor' shows the broker's API versions"

@@ -8,13 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"time"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/clienttime"
 	"github.com/troupe-broker/troupe/transport/admin/decoders"
-	"github.com/troupe-broker/troupe/transport/admin/display"
+	"github.com/troupe-broker/troupe/transport/admin/internal/jsonbytes"
 )
 
 // Record is one record as consume -J prints and produce -J reads it. Nothing is lost between the two: bytes that are
@@ -71,28 +70,10 @@ func Of(r *kgo.Record) Record {
 }
 
 // HeaderOf returns the JSON form of a header.
-func HeaderOf(key string, value []byte) Header {
-	out := Header{Key: key}
-	if !utf8.ValidString(key) {
-		encoded := base64.StdEncoding.EncodeToString([]byte(key))
-		out.Key, out.KeyBase64 = "", &encoded
-	}
-	out.Value, out.ValueBase64 = TextOrBase64(value)
-	return out
-}
+func HeaderOf(key string, value []byte) Header { return Header(jsonbytes.HeaderOf(key, value)) }
 
 // TextOrBase64 returns b as a JSON string or null, or else in base64.
-func TextOrBase64(b []byte) (json.RawMessage, *string) {
-	if b == nil {
-		return json.RawMessage("null"), nil
-	}
-	if !utf8.Valid(b) {
-		encoded := base64.StdEncoding.EncodeToString(b)
-		return nil, &encoded
-	}
-	text, _ := display.JSON(string(b))
-	return text, nil
-}
+func TextOrBase64(b []byte) (json.RawMessage, *string) { return jsonbytes.TextOrBase64(b) }
 
 // Kafka returns the record that j stands for, with partition -1 if j names none. A JSON value that is not text is its
 // own compact JSON. The value is required, so that a missing field never becomes a tombstone.

@@ -1,9 +1,6 @@
 package tagged
 
-import (
-	"github.com/troupe-broker/troupe/partition"
-	"github.com/troupe-broker/troupe/partition/storage"
-)
+import "github.com/troupe-broker/troupe/partition/status"
 
 // The fields for the set-aside records of the broker that gets the request.
 const (
@@ -23,18 +20,18 @@ type UncleanElection struct {
 
 // SetAsideQuery is a partition.SetAsideRequest.
 type SetAsideQuery struct {
-	Action    partition.SetAsideAction
+	Action    status.SetAsideAction
 	Dir, Name string
-	At        storage.Cursor
+	At        status.SetAsideCursor
 }
 
 // SetAsideResult is the list or the chunk.
 type SetAsideResult struct {
-	Copies    []partition.SetAside
+	Copies    []status.SetAside
 	Elections []UncleanElection
 	// Rollback is the value of metadata.rollback.detected.
 	Rollback string
 	// OutOfTouch says that the broker has no controller, so it may have records that the cluster does not know of.
 	OutOfTouch bool
-	Chunk      storage.SetAsideChunk
+	Chunk      status.SetAsideChunk
 }

@@ -19,7 +19,7 @@ import (
 // Field is a tag with a value of type T.
 type Field[T any] uint32
 
-// The fields. Package api uses the tags 10,000 and 10,001.
+// The fields. ReleaseTag and IncidentsTag come before them.
 const (
 	LoadRequest    Field[struct{}]   = 10_002
 	LoadResponse   Field[Load]       = 10_002

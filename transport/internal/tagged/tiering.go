@@ -2,7 +2,7 @@ package tagged
 
 import (
 	"github.com/troupe-broker/troupe/actors/protocol"
-	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // The fields for the tiered storage of the broker that gets the request.
@@ -36,7 +36,7 @@ type TieringQuery struct {
 
 // TieringResult is a broker's status, without what the principal may not see.
 type TieringResult struct {
-	Status partition.RemoteStatus
+	Status status.Tiering
 	// Tiered says that the query's Topic is tiered.
 	Tiered bool
 	// InStore are the topics of the query's Among that use the object store, by their settings or after a restore.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
 
@@ -99,7 +100,7 @@ func (c *Call) logsIn(dir int, wanted map[protocol.TopicPartition]bool) (out []k
 }
 
 // straysTag is the number of the tagged field, far from those that Kafka gives out one after another.
-const straysTag = 10_000
+const straysTag = tagged.StraysTag
 
 // addStrays puts the strays of a log directory into its row, if there are any: a compact array of structures of the topic's id, its name by
 // partition.metadata (empty if unknown), the partition as int32, the bytes as int64, and tagged fields.
@@ -128,23 +129,5 @@ func (c *Call) addStrays(row *kmsg.DescribeLogDirsResponseDir) {
 
 // Strays reads what a broker tells of strays in a log directory; none if it is another Kafka.
 func Strays(row *kmsg.DescribeLogDirsResponseDir) (out []partition.Stray, err error) {
-	row.UnknownTags.Each(func(key uint32, value []byte) {
-		if key != straysTag {
-			return
-		}
-		r := wire.NewReader(value, true)
-		for n := r.Array(strayBytesMin); n > 0 && r.Err() == nil; n-- {
-			s := partition.Stray{Dir: row.Dir}
-			s.Partition.Topic = r.UUID()
-			s.TopicName = string(r.String())
-			s.Partition.Partition, s.Bytes = r.Int32(), r.Int64()
-			r.Tags(nil)
-			out = append(out, s)
-		}
-		err = r.Err()
-	})
-	return out, err
+	return tagged.Strays(row)
 }
-
-// strayBytesMin is what one stray takes at least in a tagged field.
-const strayBytesMin = 16 + 1 + 4 + 8 + 1

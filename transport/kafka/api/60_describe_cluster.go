@@ -35,17 +35,12 @@ const (
 )
 
 // releaseTag is troupe's own, far from those that Apache Kafka counts up: the level (2 bytes), then the name of the release.
-const releaseTag = 10_000
+const releaseTag = tagged.ReleaseTag
 
 // Release is what a row of the answer says of the release that a broker runs: its name, which brokers from before there were levels do not tell, and the
 // newest level of a cluster (image.Level) that it supports. It is false for brokers of Apache Kafka.
 func Release(row *kmsg.DescribeClusterResponseBroker) (build string, level int16, ok bool) {
-	row.UnknownTags.Each(func(key uint32, value []byte) {
-		if key == releaseTag && len(value) >= 2 {
-			build, level, ok = string(value[2:]), int16(binary.BigEndian.Uint16(value)), true
-		}
-	})
-	return build, level, ok
+	return tagged.Release(row)
 }
 
 func handleDescribeCluster(c *Call) {

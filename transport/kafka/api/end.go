@@ -1,5 +1,7 @@
 package api
 
+import "github.com/troupe-broker/troupe/transport/internal/tagged"
+
 // End is why a connection ended: the label of troupe_connections_ended_total. Nothing of it comes from the wire, so there are never more
 // than these.
 type End int
@@ -29,7 +31,8 @@ const (
 
 var endNames = [ends]string{
 	EndedByClient: "client", EndedIdle: "idle", EndedStopping: "stopping", EndedRefused: "refused", EndedCrowdedOut: "crowded_out",
-	EndedForeign: "foreign", EndedTLS: "tls", EndedOversized: "oversized", EndedMalformed: "malformed", EndedUnsupported: "unsupported",
+	EndedForeign: "foreign", EndedTLS: tagged.EndedTLS,
+	EndedOversized: "oversized", EndedMalformed: "malformed", EndedUnsupported: "unsupported",
 	EndedSlow: "slow", EndedNotReading: "not_reading", EndedCrowded: "crowded", EndedLogin: "login", EndedAcksZero: "acks_0",
 	EndedStorage: "storage", EndedPanic: "panic", EndedOther: "other",
 }

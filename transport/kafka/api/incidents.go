@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/incident"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // What went wrong for a client is noted where it is decided, and told by DescribeCluster to who asks for it by a name: see 'troupe why'.
@@ -23,23 +24,18 @@ type Incidents interface {
 // incidentsTag is troupe's own tagged field of DescribeCluster, far from those that Apache Kafka counts up: in a request a name, in its answer what this
 // node knows of it, as JSON. No more than incidentsMax are told, about 400 bytes each.
 const (
-	incidentsTag = 10_001
+	incidentsTag = tagged.IncidentsTag
 	incidentsMax = 50
 )
 
 // AskIncidents has a request ask a broker for what happened to a name, too. A broker of Apache Kafka passes over it.
 func AskIncidents(req *kmsg.DescribeClusterRequest, name string) {
-	req.UnknownTags.Set(incidentsTag, []byte(name))
+	tagged.AskIncidents(req, name)
 }
 
 // ToldIncidents is what a broker answers to AskIncidents; none if it is another Kafka.
 func ToldIncidents(resp *kmsg.DescribeClusterResponse) (out []incident.Incident, err error) {
-	resp.UnknownTags.Each(func(key uint32, value []byte) {
-		if key == incidentsTag {
-			err = json.Unmarshal(value, &out)
-		}
-	})
-	return out, err
+	return tagged.ToldIncidents(resp)
 }
 
 // tellIncidents answers the question of AskIncidents, if the request has it.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/image"
+	"github.com/troupe-broker/troupe/transport/internal/tagged"
 )
 
 // PinTag is troupe's tagged field for pinned partitions, which automatic balancing leaves alone. Its value is one byte.
@@ -12,16 +13,11 @@ import (
 //   - On a partition of AlterPartitionReassignments it is a protocol.Pinning. Without it the partition is pinned.
 //   - On ListPartitionReassignments it requests the pinned partitions instead of the moving ones. The response has the
 //     tag if it lists those.
-const PinTag = 10_100
+const PinTag = tagged.PinTag
 
 // PinTagOf returns the value of PinTag, or zero and false.
 func PinTagOf(tags *kmsg.Tags) (value protocol.Pinning, ok bool) {
-	tags.Each(func(key uint32, data []byte) {
-		if key == PinTag && len(data) == 1 {
-			value, ok = protocol.Pinning(data[0]), true
-		}
-	})
-	return value, ok
+	return tagged.PinTagOf(tags)
 }
 
 // listPinned fills a response with the pinned partitions of the topics that the client may describe.

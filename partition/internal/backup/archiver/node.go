@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 	"github.com/troupe-broker/troupe/partition/internal/view"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // Config is what a backup needs of its node. The functions are called on any goroutine.
@@ -168,27 +169,7 @@ func (t *task) Failed(_ *actors.Context, cause error) {
 const overdueIntervals, overdueMin = 3, 10 * time.Second
 
 // Status is the state of a cluster's backup, as one node knows it.
-type Status struct {
-	Enabled             bool
-	URL, Series         string
-	Interval, Retention time.Duration
-	// Coordinator writes the restore points. It is NoNode until the node has heard from one.
-	Coordinator protocol.NodeID
-	// Latest and Oldest are zero without a restore point. Age is that of Latest, or else of the process.
-	Latest, Oldest points.Ref
-	Age            time.Duration
-	// Bytes is the size of the records in the latest point. PendingBytes wait for their upload from this node.
-	Bytes, PendingBytes int64
-	// Pins are the restores that hold points beyond their retention.
-	Pins []points.Pin
-	// Requests and Errors count by operation: put, get, list and delete.
-	Requests, Errors     map[string]int64
-	Uploaded, Downloaded int64 // bytes
-	// Failure says why the last attempt has made no restore point. Problem is empty if the backup is healthy.
-	Failure, Problem string
-	// Warning is something to know that affects no restore. Only the coordinator has it.
-	Warning string
-}
+type Status = status.Backup
 
 // Status returns the state.
 func (s *Service) Status() Status {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // Header is the part of the catalog that every entry repeats. Times are Unix milliseconds.
@@ -34,10 +35,7 @@ type Header struct {
 }
 
 // Ref names a restore point by the sequence of its entry, which is never 0. It has nothing from after Time.
-type Ref struct {
-	Point int64 `json:"point"`
-	Time  int64 `json:"time"`
-}
+type Ref = status.RestorePoint
 
 // Sealed is an encrypted object.
 type Sealed struct {

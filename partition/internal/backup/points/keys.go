@@ -5,13 +5,15 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // The key prefixes of backups. The others are relative to a series, as are those of chunks and pages.
 const (
 	Root           = "backups/"
 	MetadataPrefix = "metadata/"
-	PinsPrefix     = "pins/"
+	PinsPrefix     = status.PinsPrefix
 )
 
 // SeriesPrefix begins the keys of a series.
@@ -29,17 +31,7 @@ func SeriesNumber(cluster, series string) (number int, ok bool) {
 }
 
 // Pin keeps a restore point, and all later ones, while a restore still reads it.
-type Pin struct {
-	Point   int64
-	Restore string
-	// Expires is in Unix milliseconds. A restore that takes longer creates another pin.
-	Expires int64
-}
-
-// Key is that of the pin's object, whose content means nothing.
-func (p Pin) Key() string {
-	return fmt.Sprintf("%s%d-%s-%d", PinsPrefix, p.Point, p.Restore, p.Expires)
-}
+type Pin = status.Pin
 
 // ParsePin is the inverse of Key.
 func ParsePin(key string) (p Pin, ok bool) {

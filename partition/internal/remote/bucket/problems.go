@@ -7,15 +7,15 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
+	"github.com/troupe-broker/troupe/partition/status"
 )
 
 // Kind classifies a problem. The values are part of JSON output and of metrics.
-type Kind string
+type Kind = status.TieringProblemKind
 
 // The kinds of problems.
 const (
@@ -43,16 +43,7 @@ var Kinds = []Kind{
 }
 
 // Problem is something that an operator must know.
-type Problem struct {
-	Kind Kind
-	// Task is what it affects, such as "upload" or "download".
-	Task string
-	// Partition is zero, and Topic empty, for a problem of the whole store.
-	Partition protocol.TopicPartition
-	Topic     string
-	Reason    string
-	Since     time.Time
-}
+type Problem = status.TieringProblem
 
 // Error is an error that has a kind.
 type Error struct {
