@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster"
@@ -21,6 +22,7 @@ var ErrAudit = errors.New("cannot write the audit trail")
 
 // auditing is the audit trail of a node.
 type auditing struct {
+	*serviceHost
 	fs      env.FS
 	trail   *audit.Trail // the auditor's, while there is one
 	auditor actors.PID
@@ -28,9 +30,10 @@ type auditing struct {
 	cursor  *audit.Cursor // nil: there is no audit.topic
 }
 
-// startAudit goes on with the trail in audit.dir, if there is to be one. A node that cannot keep its trail does not start.
-func (n *Node) startAudit() error {
-	dir, topic := n.settings.String("audit.dir"), n.settings.String("audit.topic")
+// start goes on with the trail in audit.dir, if there is to be one.
+// A node that cannot keep its trail does not start.
+func (a *auditing) start(version string) error {
+	dir, topic := a.settings.String("audit.dir"), a.settings.String("audit.topic")
 	switch fault := controller.CheckTopicName(topic); {
 	case topic == "":
 	case dir == "":
@@ -41,11 +44,11 @@ func (n *Node) startAudit() error {
 	if dir == "" {
 		return nil
 	}
-	a := &n.audit
 	var torn int64
 	var err error
-	if a.fs, err = n.env.OpenFS(dir); err == nil {
-		a.trail, torn, err = audit.Open(a.fs, n.settings.Int("audit.retention.bytes"))
+	a.fs, err = a.env.OpenFS(dir)
+	if err == nil {
+		a.trail, torn, err = audit.Open(a.fs, a.settings.Int("audit.retention.bytes"))
 	}
 	if err != nil {
 		return fmt.Errorf("%w in %s: %w", ErrAudit, dir, err)
@@ -53,27 +56,29 @@ func (n *Node) startAudit() error {
 	if topic != "" {
 		a.cursor = audit.OpenCursor(a.fs, a.trail.Head().Number)
 	}
-	if a.auditor, err = n.system.Spawn(cluster.NewAuditor(a.trail)); err != nil {
+	a.auditor, err = a.system.Spawn(cluster.NewAuditor(a.trail))
+	if err != nil {
 		return err
 	}
-	a.sink = cluster.AuditSink(n.system, a.auditor)
-	n.tellAudit(audit.EventStart, slog.String("version", n.config.Version), slog.Int64("torn", torn))
+	a.sink = cluster.AuditSink(a.system, a.auditor)
+	a.record(audit.EventStart, slog.String("version", version), slog.Int64("torn", torn))
 	return nil
 }
 
-// copyAudit begins to copy the trail to audit.topic, once clients could write to one.
-func (n *Node) copyAudit() {
-	if n.audit.cursor == nil {
+// startCopy begins to copy the trail to audit.topic, once clients could write to one.
+func (a *auditing) startCopy(routes client.Routes) {
+	if a.cursor == nil {
 		return
 	}
-	c := cluster.AuditCopy{Node: n.id.node, Topic: n.settings.String("audit.topic"), Cursor: n.audit.cursor, Routes: n.Client(), Controller: n.controller}
-	if copier, err := n.system.Spawn(cluster.NewAuditCopier(c)); err == nil { // else the node is stopping
-		n.system.Send(n.audit.auditor, cluster.FollowTrail{By: copier})
+	c := cluster.AuditCopy{Node: a.id.node, Topic: a.settings.String("audit.topic"), Cursor: a.cursor,
+		Routes: routes, Controller: a.controller}
+	if copier, err := a.system.Spawn(cluster.NewAuditCopier(c)); err == nil { // else the node is stopping
+		a.system.Send(a.auditor, cluster.FollowTrail{By: copier})
 	}
 }
 
-func (n *Node) tellAudit(event string, attrs ...slog.Attr) {
-	n.audit.sink(audit.Entry{Time: n.env.Clock.Now(), Event: event, Attrs: append(attrs, slog.Int("node", int(n.id.node)))})
+func (a *auditing) record(event string, attrs ...slog.Attr) {
+	a.sink(audit.Entry{Time: a.env.Clock.Now(), Event: event, Attrs: append(attrs, slog.Int("node", int(a.id.node)))})
 }
 
 // abandon gives up what a node has opened that could not be built.
@@ -86,18 +91,18 @@ func (a *auditing) abandon() {
 	}
 }
 
-// stopAudit has everything written.
-func (n *Node) stopAudit(ctx context.Context) error {
-	if n.audit.sink == nil {
+// stop has everything written.
+func (a *auditing) stop(ctx context.Context) error {
+	if a.sink == nil {
 		return nil
 	}
-	n.tellAudit(audit.EventStop)
-	reply, err := n.system.AskWait(ctx, n.audit.auditor, &cluster.CloseAudit{})
+	a.record(audit.EventStop)
+	reply, err := a.system.AskWait(ctx, a.auditor, &cluster.CloseAudit{})
 	if closed, ok := reply.(*cluster.AuditClosed); ok {
 		err = closed.Err
 	}
 	if err != nil {
 		return fmt.Errorf("the end of the audit trail may be missing: %w", err)
 	}
-	return n.audit.fs.Close()
+	return a.fs.Close()
 }

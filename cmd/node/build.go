@@ -19,11 +19,8 @@ import (
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/membership"
-	"github.com/troupe-broker/troupe/cmd/internal/service/kerberos"
-	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/group"
 	"github.com/troupe-broker/troupe/partition"
-	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/transport/httpd"
 	"github.com/troupe-broker/troupe/transport/kafka"
@@ -121,11 +118,11 @@ type Node struct {
 	commands    actors.PID // who brings commands to the controller of the cluster
 	groups      *group.Directory
 	schemas     *store.Store
-	remote      *partition.RemoteStorage // nil: there is no object store
-	stores      *restore.Stores          // likewise
-	restorer    *restore.Service         // likewise
-	backups     *backup.Service          // nil without backup.enable
-	gauges      group.Metrics            // of groups and transactions
+	tiered      tieredStorage
+	restores    restoreService
+	backups     backupService
+	tables      icebergTables
+	gauges      group.Metrics // of groups and transactions
 	incidents   kafka.Incidents
 	told        *kafka.Telemetry
 	audit       auditing
@@ -133,13 +130,10 @@ type Node struct {
 	writers     writers
 	loads       loads
 	traces      *otlp.Exporter // nil: there is no tracing.endpoint
-	passwords   sync.Mutex     // one is salted at a time
-	replays     kerberos.Replays
-	keytabs     sync.Map       // *kerberos.Server by listener name
-	signers     []listenerKeys // of tokens
+	logins      authenticator
 	server      *api.Server
 	metrics     *httpd.Metrics
-	endpoints   []endpoint
+	services    httpServices
 	current     atomic.Pointer[resolved]
 
 	joined atomic.Bool // the node has current metadata; it is ready unless the cluster is being restored
@@ -196,7 +190,7 @@ func Build(e env.Env, c Config) (*Node, error) {
 	if err := n.spawn(); err != nil {
 		n.system.StopAll()
 		n.audit.abandon()
-		n.closeObjectStore()
+		n.tiered.close()
 		return nil, errors.Join(err, closeDirectories(n.dirs))
 	}
 	return n, nil
@@ -245,7 +239,8 @@ func (n *Node) noteBoot() {
 func (n *Node) logDirs() []*directory { return n.dirs[:len(n.settings.LogDirs)] }
 
 func (n *Node) spawn() (err error) {
-	if err := n.startAudit(); err != nil {
+	host := n.wireServices()
+	if err := n.audit.start(n.config.Version); err != nil {
 		return err
 	}
 	n.told = kafka.NewTelemetry(n.env.Clock)
@@ -254,17 +249,19 @@ func (n *Node) spawn() (err error) {
 		NodeID: n.settings.NodeID, System: n.system, Clock: n.env.Clock, Rand: n.env.Rand, Table: n.table, Images: n.images,
 		Controller: n.controller, Settings: n.apiSettings, Static: n.settings.Values().Static,
 		Provided: n.settings.Values().Provided,
-		LogDirs:  n.apiDirs(), Coordinators: n.groups, FetchSlots: kafka.NewFetchSlots(n.settings.FetchSessionSlots), LoginFailures: &kafka.LoginFailures{}, Tokens: n.tokens(),
+		LogDirs:  n.apiDirs(), Coordinators: n.groups,
+		FetchSlots:    kafka.NewFetchSlots(n.settings.FetchSessionSlots),
+		LoginFailures: &kafka.LoginFailures{}, Tokens: n.logins.tokens(),
 		Usage: kafka.NewUsage(n.settings.QuotaWindow("quota")), Incidents: &n.incidents, Telemetry: n.told,
 		AwaitSuccessors: func(done func()) { n.system.Ask(n.control, &cluster.AwaitSuccessors{}, 0, func(any, error) { done() }) },
 		LargeBatches:    &sync.Mutex{}, Loggers: n.loggers(), Logger: n.log, Audit: n.audit.sink,
 		Isolation: &redirects{node: n}, LoadReports: n.LoadReports,
 	})
-	if err := n.startRemoteStorage(); err != nil {
+	if err := n.tiered.start(&n.config, n.dirs[0].fs); err != nil {
 		return err
 	}
-	n.server.Remote, n.server.Backups, n.server.BrokenLogins = n.remote, n, n.brokenLogins
-	n.server.IgnoredGroups = n.ignoredGroups
+	n.server.Remote, n.server.Backups, n.server.BrokenLogins = n.tiered.storage, n, n.brokenLogins
+	n.server.IgnoredGroups = n.logins.ignoredGroups
 	n.server.Tables, n.server.TableNamespace = n.TableStatuses, n.settings.String(config.IcebergNamespace)
 	n.metrics = httpd.NewMetrics(n.sources())
 	hosts := n.hostConfig()
@@ -285,10 +282,14 @@ func (n *Node) spawn() (err error) {
 	if n.server.ProducerIDs, err = n.system.Spawn(n.images.ProducerIDs(n.settings.NodeID, n.controller)); err != nil {
 		return err
 	}
-	if err := n.spawnSchemas(); err != nil {
+	n.schemas, err = startSchemas(host, &n.config, n.server)
+	if err != nil {
 		return err
 	}
-	if err := n.startBackups(); err != nil {
+	if err := n.restores.start(&n.tiered, n.groups, n.fail); err != nil {
+		return err
+	}
+	if err := n.backups.start(&n.tiered); err != nil {
 		return err
 	}
 	if err := n.spawnCluster(); err != nil {
@@ -299,25 +300,7 @@ func (n *Node) spawn() (err error) {
 			return err
 		}
 	}
-	return n.startLoadMeter()
-}
-
-func (n *Node) spawnSchemas() (err error) {
-	if n.config.Schemas == nil {
-		return nil
-	}
-	c := store.Config{
-		Empty: n.config.Schemas, Node: n.id.node, Table: n.table, Images: n.images, Controller: n.controller,
-	}
-	if n.links != nil {
-		c.Reach = n.links.Router
-	}
-	n.schemas, err = store.Spawn(n.system, c)
-	if n.config.SchemaValidator != nil {
-		n.server.Admission.Validator = n.config.SchemaValidator(n.schemas)
-		n.server.Admission.Rejections = &n.server.Metrics.SchemaRejections
-	}
-	return err
+	return n.loads.start(&loadMeter{serviceHost: host, dirs: n.logDirs(), last: n.began}, &n.config, n.links)
 }
 
 // Schemas returns the schema registry's store, or nil without Config.Schemas.
@@ -377,7 +360,7 @@ func (n *Node) hostConfig() partition.HostConfig {
 		AddPartitionsBackoffMax: n.settings.Duration("add.partitions.to.txn.retry.backoff.max.ms"),
 		OnFlush:                 n.metrics.Flushed, OnRecovered: n.recovered, OnCleaned: n.metrics.Cleaned, OnDamage: n.metrics.Damage, OnInSync: n.metrics.InSync, Cleaner: n.cleaner,
 	}
-	c.Remote = n.remote
+	c.Remote = n.tiered.storage
 	n.configureDisks(&c)
 	for _, d := range n.logDirs() {
 		c.Dirs = append(c.Dirs, partition.Dir{Name: d.path, FS: d.fs})
@@ -394,8 +377,8 @@ func (n *Node) controllerConfig() cluster.Config {
 		Clean:   n.intact, Incarnation: n.self.Incarnation, Peer: n.self.Reached, Join: n.metadata.meta.Joined,
 		Audit: n.audit.sink, Build: n.config.Version, Level: image.SupportedLevel(n.settings.Bool("unstable.feature.versions.enable")),
 	}
-	if n.remote != nil {
-		c.RestoredRecords = n.remote.RestoredRecords
+	if n.tiered.storage != nil {
+		c.RestoredRecords = n.tiered.storage.RestoredRecords
 	}
 	if r := n.config.Restore; r != nil && r.ID != "" {
 		c.Restore = r
@@ -422,7 +405,7 @@ func (n *Node) recovered(tp protocol.TopicPartition, r storage.Recovered) {
 }
 
 func (n *Node) hasJoined() {
-	if err := n.checkRestored(); err != nil {
+	if err := n.restores.checkCluster(n.config.Restore); err != nil {
 		n.fail(err)
 		return
 	}
@@ -436,7 +419,7 @@ func (n *Node) becameReady() {
 	if n.adopted != nil {
 		n.writers.run(n.env.Offload, n.forgetOrigin)
 	}
-	n.copyAudit()
+	n.audit.startCopy(n.Client())
 	img := n.images.Load()
 	for _, w := range config.Unhonoured(slices.Concat(img.DefaultBrokerConfig(), img.BrokerConfig(n.settings.NodeID))) {
 		n.log.Warn(w.Text, slog.String("key", w.Key))
@@ -494,7 +477,7 @@ func (n *Node) CloseLogs(timeout time.Duration, done func(error)) {
 // Release gives up the directories. The actors have ended.
 func (n *Node) Release() error {
 	n.writers.close()
-	n.closeObjectStore()
+	n.tiered.close()
 	return closeDirectories(n.dirs)
 }
 
@@ -552,7 +535,7 @@ func (n *Node) check() error {
 		return fmt.Errorf("failed: %w", *err)
 	}
 	if !n.ready.Load() {
-		return cmp.Or(n.checkBootstrap(), n.checkRestoring(), errNotReady)
+		return cmp.Or(n.checkBootstrap(), checkRestoring(n.images.Load()), errNotReady)
 	}
 	return nil
 }

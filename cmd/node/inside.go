@@ -36,26 +36,26 @@ func (n *Node) conditions() []httpd.Condition {
 		{Name: "actors", Check: n.checkBlocked},
 		{Name: "partitions", Check: n.checkPartitions, Degrades: true},
 		{Name: "controller", Check: n.checkController, Degrades: true},
-		{Name: "iceberg-tables", Check: n.checkTables, Degrades: true},
+		{Name: "iceberg-tables", Check: n.tables.check, Degrades: true},
 	}
-	if n.remote != nil {
-		all = append(all, httpd.Condition{Name: "tiered-storage", Check: n.checkRemote, Degrades: true})
+	if n.tiered.storage != nil {
+		all = append(all, httpd.Condition{Name: "tiered-storage", Check: n.tiered.check, Degrades: true})
 	}
-	if n.backups != nil {
-		all = append(all, httpd.Condition{Name: "backup", Check: n.checkBackup, Degrades: true})
+	if n.backups.service != nil {
+		all = append(all, httpd.Condition{Name: "backup", Check: n.backups.check, Degrades: true})
 	}
-	if n.restorer != nil && len(n.settings.BackupKeys()) > 0 {
-		all = append(all, httpd.Condition{Name: "restores", Check: n.checkRestores, Degrades: true})
+	if n.restores.service != nil && len(n.settings.BackupKeys()) > 0 {
+		all = append(all, httpd.Condition{Name: "restores", Check: n.restores.check, Degrades: true})
 	}
 	if n.offers(config.SaslOAuthBearer) {
-		all = append(all, httpd.Condition{Name: "oauth-keys", Check: n.checkKeysLoaded},
-			httpd.Condition{Name: "oauth-keys-refresh", Check: n.checkKeysFresh, Degrades: true})
+		all = append(all, httpd.Condition{Name: "oauth-keys", Check: n.logins.checkKeysLoaded},
+			httpd.Condition{Name: "oauth-keys-refresh", Check: n.logins.checkKeysFresh, Degrades: true})
 	}
 	if len(n.certificates) > 0 {
 		all = append(all, httpd.Condition{Name: "certificates", Check: n.certificates.checkExpiry, Degrades: true})
 	}
 	if n.offers(config.SaslGSSAPI) {
-		all = append(all, httpd.Condition{Name: "kerberos-keytab", Check: n.checkKeytabs, Degrades: true})
+		all = append(all, httpd.Condition{Name: "kerberos-keytab", Check: n.logins.checkKeytabs, Degrades: true})
 	}
 	return all
 }
@@ -67,8 +67,8 @@ func (n *Node) offers(mechanism string) bool {
 }
 
 // checkKeysLoaded stops a rolling update with a wrong JWKS URL or CA at its first broker.
-func (n *Node) checkKeysLoaded() error {
-	for _, keys := range n.servedSigners() {
+func (a *authenticator) checkKeysLoaded() error {
+	for _, keys := range a.servedSigners() {
 		if s := keys.Status(); !s.Loaded {
 			return fmt.Errorf("listener %s refuses every token: no signing keys (JWKS) were loaded from %s: %w; "+
 				"check sasl.oauthbearer.jwks.endpoint.url and the identity provider", keys.listener, s.URL, s.Err)
@@ -78,8 +78,8 @@ func (n *Node) checkKeysLoaded() error {
 }
 
 // checkKeysFresh does not make a node unready: an outage of the identity provider would take all out of service.
-func (n *Node) checkKeysFresh() error {
-	for _, keys := range n.servedSigners() {
+func (a *authenticator) checkKeysFresh() error {
+	for _, keys := range a.servedSigners() {
 		if s := keys.Status(); s.Loaded && s.Err != nil {
 			return fmt.Errorf("listener %s has %d usable signing keys (JWKS); the last fetch from %s failed: %w",
 				keys.listener, s.Usable, s.URL, s.Err)
@@ -88,8 +88,8 @@ func (n *Node) checkKeysFresh() error {
 	return nil
 }
 
-func (n *Node) signingKeys() (out []httpd.SigningKeys) {
-	for _, keys := range n.servedSigners() {
+func (a *authenticator) signingKeys() (out []httpd.SigningKeys) {
+	for _, keys := range a.servedSigners() {
 		s := keys.Status()
 		out = append(out, httpd.SigningKeys{Listener: keys.listener, Usable: s.Usable, Stale: s.Err != nil})
 	}
@@ -201,9 +201,9 @@ func checkVoter(voters []protocol.QuorumMember, node protocol.NodeID, limit int)
 func (n *Node) sources() httpd.Sources {
 	s := httpd.Sources{Version: n.config.Version, NodeID: n.settings.NodeID, Actors: func() actors.Stats { return n.system.Stats() }, Table: n.table, Kafka: &n.server.Metrics}
 	s.Groups, s.Clients, s.ClusterID = &n.gauges, n.told.Metrics, n.id.cluster
-	s.LoadReports, s.Remote, s.Backups, s.Tables = n.LoadReports, n.remote, n.BackupStatus, n.TableStatuses
+	s.LoadReports, s.Remote, s.Backups, s.Tables = n.LoadReports, n.tiered.storage, n.BackupStatus, n.TableStatuses
 	s.Certificates = func() []httpd.Certificate { return n.certificates.sources() }
-	s.SigningKeys = n.signingKeys
+	s.SigningKeys = n.logins.signingKeys
 	s.Lags = func(ctx context.Context, limit int) ([]group.Lag, int) {
 		return n.groups.Lags(ctx, n.table, n.env.Clock.Now(), limit)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cluster/membership"
 	"github.com/troupe-broker/troupe/cluster/placement"
@@ -37,27 +38,31 @@ func (n *Node) LoadReports() map[protocol.NodeID]placement.Report {
 	return out
 }
 
-// startLoadMeter runs after gossip has started. A simulated node measures only if it has Config.Publish.
-func (n *Node) startLoadMeter() error {
-	publish := n.config.Publish
-	if n.links != nil {
-		n.loads.hints.Store(&n.links.hints)
-		if list, ok := n.links.hints.(*membership.Gossip); ok {
-			publish = list.Publish
+// start spawns a meter, after gossip has started. peers may be nil. A simulated node measures only if it has
+// Config.Publish.
+func (l *loads) start(m *loadMeter, c *Config, peers *links) error {
+	m.loads = l
+	m.publish = c.Publish
+	if peers != nil {
+		l.hints.Store(&peers.hints)
+		if list, ok := peers.hints.(*membership.Gossip); ok {
+			m.publish = list.Publish
 		}
 	}
-	if publish == nil && n.config.Dispatcher != nil {
+	if m.publish == nil && c.Dispatcher != nil {
 		return nil
 	}
 	// Starting from the clock keeps a restarted node from repeating its last sequence number.
-	m := &loadMeter{node: n, publish: publish, last: n.began, sequence: uint32(n.env.Clock.Now().UnixMilli())}
-	_, err := n.system.Spawn(actors.Spec{Name: "load", New: func() actors.Actor { return m }})
+	m.sequence = uint32(m.env.Clock.Now().UnixMilli())
+	_, err := m.system.Spawn(actors.Spec{Name: "load", New: func() actors.Actor { return m }})
 	return err
 }
 
 // loadMeter is the actor that measures the node's load. Its fields belong to the one measurement in flight.
 type loadMeter struct {
-	node     *Node
+	*serviceHost
+	dirs     []*directory
+	loads    *loads
 	publish  func(membership.Load) // may be nil
 	last     time.Duration         // monotonic
 	sequence uint32
@@ -77,14 +82,13 @@ func (m *loadMeter) Receive(ctx *actors.Context, msg any) {
 			return loadMeasured{}
 		})
 	case loadMeasured:
-		ctx.After(m.node.settings.Duration("auto.balance.interval.ms"), measureLoad{})
+		ctx.After(m.settings.Duration("auto.balance.interval.ms"), measureLoad{})
 	}
 }
 
 // measure blocks on the file systems.
 func (m *loadMeter) measure() {
-	n := m.node
-	now, u := n.env.Clock.Mono(), n.table.Measure(placement.BusiestMax, placement.LargestMax)
+	now, u := m.env.Clock.Mono(), m.table.Measure(placement.BusiestMax, placement.LargestMax)
 	seconds := max(now-m.last, time.Millisecond).Seconds()
 	m.last, m.sequence = now, m.sequence+1
 	r := placement.Report{
@@ -93,8 +97,8 @@ func (m *loadMeter) measure() {
 		Busiest: measurements(u.Busiest, seconds), Largest: measurements(u.Largest, 1),
 		Waiting: u.Waiting > 0, Stalled: u.Stalled > 0,
 	}
-	r.SetDisks(fileSystems(n.logDirs()), n.diskPercent())
-	n.loads.own.Store(&r)
+	r.SetDisks(fileSystems(m.dirs), diskPercent(m.images))
+	m.loads.own.Store(&r)
 	if m.publish != nil {
 		m.publish(membership.NewLoad(u.Led, r))
 	}
@@ -125,11 +129,14 @@ func fileSystems(dirs []*directory) (out []space.Disk) {
 	return out
 }
 
-func (n *Node) diskPercent() int { return int(n.images.Broker().Int("auto.balance.disk.percent")) }
+func diskPercent(images *cluster.Images) int {
+	return int(images.Broker().Int("auto.balance.disk.percent"))
+}
 
 // configureDisks lets the partition host move replicas off a full log directory if balancing or repair is enabled.
 func (n *Node) configureDisks(c *partition.HostConfig) {
-	c.DiskPercent, c.DiskInterval = n.diskPercent, n.settings.Duration("auto.balance.interval.ms")
+	c.DiskPercent = func() int { return diskPercent(n.images) }
+	c.DiskInterval = n.settings.Duration("auto.balance.interval.ms")
 	c.RelieveDisks = func() bool {
 		b := n.images.Broker()
 		return n.ready.Load() && n.images.Load().Level() >= image.LevelBalancing &&

@@ -22,87 +22,104 @@ import (
 	"github.com/troupe-broker/troupe/transport/ssl"
 )
 
+// authenticator builds the SASL mechanisms of a node's listeners, and keeps what they share. The zero value has none.
+type authenticator struct {
+	*serviceHost
+	log         *slog.Logger
+	expectsUser bool        // Config.ExpectsUser
+	serving     func() bool // the Kafka listeners are open
+
+	passwords sync.Mutex // one is salted at a time
+	replays   kerberos.Replays
+	keytabs   sync.Map       // *kerberos.Server by listener name
+	signers   []listenerKeys // of tokens
+}
+
 // authentication is what a listener wants of its clients; nil is nothing.
-func (n *Node) authentication(l config.Listener) (*api.Authentication, error) {
+func (a *authenticator) authentication(l config.Listener) (*api.Authentication, error) {
 	if !l.Authenticates() {
 		return nil, nil
 	}
-	out := &api.Authentication{FailureDelay: n.settings.Duration("connection.failed.authentication.delay.ms")}
+	out := &api.Authentication{FailureDelay: a.settings.Duration("connection.failed.authentication.delay.ms")}
 	passwords := false
-	names := n.settings.SaslMechanisms(l.Name)
-	login, _ := n.settings.Kerberos(l.Name) // checked if it is required
+	names := a.settings.SaslMechanisms(l.Name)
+	login, _ := a.settings.Kerberos(l.Name) // checked if it is required
 	if login.Options != nil && !slices.Contains(names, config.SaslGSSAPI) {
-		n.log.Warn("the Krb5LoginModule is unused: sasl.enabled.mechanisms does not list GSSAPI", "listener", l.Name)
+		a.log.Warn("the Krb5LoginModule is unused: sasl.enabled.mechanisms does not list GSSAPI", "listener", l.Name)
 	}
 	for _, name := range names {
-		begin, err := n.mechanism(l.Name, name)
+		begin, err := a.mechanism(l.Name, name)
 		if errors.Is(err, kerberos.ErrListener) && !login.Required {
-			n.log.Warn("GSSAPI is not offered, because the Krb5LoginModule is unusable: correct or remove it",
+			a.log.Warn("GSSAPI is not offered, because the Krb5LoginModule is unusable: correct or remove it",
 				"listener", l.Name, "error", err)
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		out.Mechanisms = append(out.Mechanisms, api.Mechanism{Name: name, Begin: begin, SessionMax: n.settings.SessionMax(l.Name, name)})
+		out.Mechanisms = append(out.Mechanisms,
+			api.Mechanism{Name: name, Begin: begin, SessionMax: a.settings.SessionMax(l.Name, name)})
 		passwords = passwords || name != config.SaslOAuthBearer && name != config.SaslGSSAPI
 	}
-	if set, _ := n.settings.PlainPasswords(l.Name); passwords && !n.config.ExpectsUser && len(set)+len(n.images.Load().ScramUsers()) == 0 {
-		n.log.Warn("no users exist for password authentication: create the first one over a PLAINTEXT listener with troupe user create", slog.String("listener", l.Name))
+	set, _ := a.settings.PlainPasswords(l.Name)
+	if passwords && !a.expectsUser && len(set)+len(a.images.Load().ScramUsers()) == 0 {
+		a.log.Warn("no users exist for password authentication: create the first one over a PLAINTEXT listener "+
+			"with troupe user create", slog.String("listener", l.Name))
 	}
 	return out, nil
 }
 
 // mechanism is one that a listener offers.
-func (n *Node) mechanism(listener, name string) (sasl.Mechanism, error) {
+func (a *authenticator) mechanism(listener, name string) (sasl.Mechanism, error) {
 	switch name {
 	case config.SaslPlain:
-		passwords, err := n.settings.PlainPasswords(listener)
-		return sasl.Plain(passwords, &n.passwords), err
+		passwords, err := a.settings.PlainPasswords(listener)
+		return sasl.Plain(passwords, &a.passwords), err
 	case config.SaslOAuthBearer:
-		o := n.settings.OAuth(listener)
-		keys, err := n.signersAt(listener, o)
+		o := a.settings.OAuth(listener)
+		keys, err := a.signersAt(listener, o)
 		if err != nil {
 			return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url of listener %s: %w", listener, err)
 		}
-		rules := &oauth.Rules{Keys: keys, Audience: o.Audience, Issuer: o.Issuer, Subject: o.Subject, Skew: o.Skew, Now: n.env.Clock.Now}
+		rules := &oauth.Rules{Keys: keys, Audience: o.Audience, Issuer: o.Issuer, Subject: o.Subject, Skew: o.Skew,
+			Now: a.env.Clock.Now}
 		rules.ScopeClaim, rules.GroupsClaim, rules.GroupsDelimiter = o.ScopeClaim, o.GroupsClaim, o.GroupsDelimiter
 		rules.IrregularScope = sync.OnceFunc(func() {
-			n.log.Info("accepting a token with an empty or repeated scope, which Apache Kafka refuses",
+			a.log.Info("accepting a token with an empty or repeated scope, which Apache Kafka refuses",
 				"listener", listener, "claim", o.ScopeClaim)
 		})
 		rules.GroupsClaimMissing = sync.OnceFunc(func() {
-			n.log.Warn("a token lacks the groups claim, so no ACL of a group applies to its client; if that is "+
+			a.log.Warn("a token lacks the groups claim, so no ACL of a group applies to its client; if that is "+
 				"unexpected, check sasl.oauthbearer.groups.claim.name", "listener", listener, "claim", o.GroupsClaim)
 		})
 		return rules.Mechanism(), nil
 	case config.SaslGSSAPI:
-		return n.kerberos(listener)
+		return a.kerberos(listener)
 	case protocol.ScramSHA512.String():
-		return sasl.Scram(protocol.ScramSHA512, n.tokens()), nil
+		return sasl.Scram(protocol.ScramSHA512, a.tokens()), nil
 	}
-	return sasl.Scram(protocol.ScramSHA256, n.tokens()), nil
+	return sasl.Scram(protocol.ScramSHA256, a.tokens()), nil
 }
 
-func (n *Node) kerberos(listener string) (sasl.Mechanism, error) {
-	settings, err := n.settings.Kerberos(listener)
+func (a *authenticator) kerberos(listener string) (sasl.Mechanism, error) {
+	settings, err := a.settings.Kerberos(listener)
 	if err != nil {
 		return nil, err
 	}
 	server, err := kerberos.NewServer(settings, kerberos.Host{
-		Getenv: os.Getenv, Now: n.env.Clock.Now, Log: n.log.With("listener", listener), Replays: &n.replays,
+		Getenv: os.Getenv, Now: a.env.Clock.Now, Log: a.log.With("listener", listener), Replays: &a.replays,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%w: GSSAPI on listener %s: %w", kerberos.ErrListener, listener, err)
 	}
-	n.keytabs.Store(listener, server)
+	a.keytabs.Store(listener, server)
 	return server.Mechanism(), nil
 }
 
 // keytabProblems returns the errors of the listeners that cannot use their keytabs, by listener.
-func (n *Node) keytabProblems() map[string]error {
+func (a *authenticator) keytabProblems() map[string]error {
 	out := map[string]error{}
-	for listener, server := range n.keytabs.Range {
+	for listener, server := range a.keytabs.Range {
 		if err := server.(*kerberos.Server).Check(); err != nil {
 			out[listener.(string)] = fmt.Errorf("listener %s refuses every Kerberos ticket: %w", listener, err)
 		}
@@ -110,16 +127,16 @@ func (n *Node) keytabProblems() map[string]error {
 	return out
 }
 
-func (n *Node) checkKeytabs() error {
-	return errors.Join(slices.Collect(maps.Values(n.keytabProblems()))...)
+func (a *authenticator) checkKeytabs() error {
+	return errors.Join(slices.Collect(maps.Values(a.keytabProblems()))...)
 }
 
 // brokenLogins names no file or URL, because any principal may read it.
 func (n *Node) brokenLogins() (out []string) {
-	for listener := range n.keytabProblems() {
+	for listener := range n.logins.keytabProblems() {
 		out = append(out, "listener "+listener+" refuses every Kerberos ticket: it cannot use its keytab")
 	}
-	for _, keys := range n.signingKeys() {
+	for _, keys := range n.logins.signingKeys() {
 		if keys.Usable == 0 {
 			out = append(out, "listener "+keys.Listener+" refuses every OAuth token: it has no signing keys (JWKS)")
 		}
@@ -128,45 +145,45 @@ func (n *Node) brokenLogins() (out []string) {
 }
 
 // ignoredGroups names the OAuth listeners without a groups claim, if a DENY rule depends on a group.
-func (n *Node) ignoredGroups() (out []string) {
-	for _, l := range n.settings.Listeners {
-		if l.Authenticates() && slices.Contains(n.settings.SaslMechanisms(l.Name), config.SaslOAuthBearer) &&
-			n.settings.OAuth(l.Name).GroupsClaim == "" {
+func (a *authenticator) ignoredGroups() (out []string) {
+	for _, l := range a.settings.Listeners {
+		if l.Authenticates() && slices.Contains(a.settings.SaslMechanisms(l.Name), config.SaslOAuthBearer) &&
+			a.settings.OAuth(l.Name).GroupsClaim == "" {
 			out = append(out, l.Name)
 		}
 	}
-	if len(out) == 0 || !n.images.Load().ACLs().DeniesGroups() {
+	if len(out) == 0 || !a.images.Load().ACLs().DeniesGroups() {
 		return nil
 	}
 	return out
 }
 
 // tokens are delegation tokens; nil without the secret that proves them.
-func (n *Node) tokens() *sasl.Tokens {
-	secret := n.settings.String("delegation.token.secret.key")
+func (a *authenticator) tokens() *sasl.Tokens {
+	secret := a.settings.String("delegation.token.secret.key")
 	if secret == "" {
 		return nil
 	}
-	return &sasl.Tokens{Secret: protocol.Secret(secret), Now: n.env.Clock.Now, Turns: &n.passwords}
+	return &sasl.Tokens{Secret: protocol.Secret(secret), Now: a.env.Clock.Now, Turns: &a.passwords}
 }
 
 // signersAt returns a listener's signing keys. Listeners with the same URL and JAAS options share them.
-func (n *Node) signersAt(listener string, o config.OAuth) (keys *oauth.Keys, err error) {
+func (a *authenticator) signersAt(listener string, o config.OAuth) (keys *oauth.Keys, err error) {
 	var options map[string]string
 	if strings.HasPrefix(strings.ToLower(o.KeysURL), "https:") {
-		if options, err = n.settings.OAuthOptions(listener); err != nil {
+		if options, err = a.settings.OAuthOptions(listener); err != nil {
 			return nil, err
 		}
 	}
 	if o.KeysInCleartext() {
-		n.log.Warn("token signing keys are fetched without TLS: an attacker on the network can forge tokens",
+		a.log.Warn("token signing keys are fetched without TLS: an attacker on the network can forge tokens",
 			slog.String("listener", listener), slog.String("next",
 				"use https:// in sasl.oauthbearer.jwks.endpoint.url"))
 	}
 	source := fmt.Sprintf("%s %q %v %v %v", o.KeysURL, options, o.Refresh, o.Backoff, o.BackoffMax)
-	for _, other := range n.signers {
+	for _, other := range a.signers {
 		if other.source == source {
-			n.signers = append(n.signers, listenerKeys{other.Keys, listener, source})
+			a.signers = append(a.signers, listenerKeys{other.Keys, listener, source})
 			return other.Keys, nil
 		}
 	}
@@ -175,16 +192,16 @@ func (n *Node) signersAt(listener string, o config.OAuth) (keys *oauth.Keys, err
 		return nil, err
 	}
 	for _, text := range ssl.TransportWarnings(transport) {
-		n.log.Warn(text, slog.String("listener", listener))
+		a.log.Warn(text, slog.String("listener", listener))
 	}
 	keys, err = oauth.OpenKeys(oauth.Source{
 		URL: o.KeysURL, Refresh: o.Refresh, Backoff: o.Backoff, MaxPause: o.BackoffMax,
-		Logger: n.log, Transport: transport,
+		Logger: a.log, Transport: transport,
 	})
 	if err != nil {
 		return nil, err
 	}
-	n.signers = append(n.signers, listenerKeys{keys, listener, source})
+	a.signers = append(a.signers, listenerKeys{keys, listener, source})
 	return keys, nil
 }
 
@@ -194,12 +211,12 @@ type listenerKeys struct {
 	listener, source string
 }
 
-// servedSigners is n.signers for other goroutines. The list is complete once the node serves.
-func (n *Node) servedSigners() []listenerKeys {
-	if !n.serving.Load() {
+// servedSigners is a.signers for other goroutines. The list is complete once the node serves.
+func (a *authenticator) servedSigners() []listenerKeys {
+	if a.serving == nil || !a.serving() {
 		return nil
 	}
-	return n.signers
+	return a.signers
 }
 
 // FirstUser makes a user with a password, unless somebody can log in already. It returns when the user can.

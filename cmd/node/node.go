@@ -269,7 +269,7 @@ func (n *Node) newBounds() bounds {
 
 // serveKafka opens one listener on every address its host stands for.
 func (n *Node) serveKafka(ctx context.Context, l config.Listener, b bounds) error {
-	authentication, err := n.authentication(l)
+	authentication, err := n.logins.authentication(l)
 	if err != nil {
 		return err
 	}
@@ -314,11 +314,11 @@ func (n *Node) Stop(ctx context.Context) error {
 	case <-ctx.Done():
 		errs = append(errs, fmt.Errorf("closing logs: %w", context.Cause(ctx)))
 	}
-	errs = append(errs, n.stopAudit(ctx), n.applications.close(), n.links.close(), n.system.Shutdown(ctx))
+	errs = append(errs, n.audit.stop(ctx), n.applications.close(), n.links.close(), n.system.Shutdown(ctx))
 	if n.httpd != nil {
 		errs = append(errs, n.closeHTTP(ctx))
 	}
-	for _, keys := range n.signers {
+	for _, keys := range n.logins.signers {
 		keys.Close()
 	}
 	return errors.Join(append(errs, n.Release())...)
@@ -337,7 +337,7 @@ func (n *Node) Kill() error {
 	if n.httpd != nil {
 		errs = append(errs, n.closeHTTP(now))
 	}
-	for _, keys := range n.signers {
+	for _, keys := range n.logins.signers {
 		keys.Close()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), undoTimeout)
@@ -352,8 +352,8 @@ func (n *Node) closeKafka(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, repliesTimeout)
 	defer cancel()
-	done := make(chan error, len(n.kafka)+len(n.endpoints))
-	for _, e := range n.endpoints {
+	done := make(chan error, len(n.kafka)+len(n.services.endpoints))
+	for _, e := range n.services.endpoints {
 		go func() { done <- httpserver.Shutdown(ctx, e.server) }()
 	}
 	for _, l := range n.kafka {

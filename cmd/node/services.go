@@ -11,8 +11,12 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/cluster"
+	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/transport/httpauth"
+	"github.com/troupe-broker/troupe/transport/httpd"
 	"github.com/troupe-broker/troupe/transport/httpserver"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/sasl"
@@ -37,6 +41,21 @@ type Service struct {
 	Refuse  func(w http.ResponseWriter, status int, message string) // writes a 401 or 403 response
 }
 
+// httpServices serves Config.Services.
+type httpServices struct {
+	settings     *config.Broker
+	images       *cluster.Images
+	clock        env.Clock
+	log          *slog.Logger
+	logins       *authenticator
+	certificates certificates
+	audit        audit.Sink
+	metrics      *httpd.Metrics
+	newDoor      func() *kafka.Door // applies the node's connection limits
+
+	endpoints []endpoint
+}
+
 // endpoint is one open listener of a Service.
 type endpoint struct {
 	setting, url string
@@ -45,7 +64,7 @@ type endpoint struct {
 
 // ServiceURLs returns a URL for each listener of the Service with that Setting.
 func (n *Node) ServiceURLs(setting string) (urls []string) {
-	for _, e := range n.endpoints {
+	for _, e := range n.services.endpoints {
 		if e.setting == setting {
 			urls = append(urls, e.url)
 		}
@@ -54,10 +73,15 @@ func (n *Node) ServiceURLs(setting string) (urls []string) {
 }
 
 func (n *Node) serveServices(ctx context.Context) error {
+	n.services = httpServices{
+		settings: n.settings, images: n.images, clock: n.env.Clock, log: n.log,
+		logins: &n.logins, certificates: n.certificates, audit: n.audit.sink, metrics: n.metrics,
+		newDoor: func() *kafka.Door { return kafka.NewDoor(n.server, n.bounds.admission, n.bounds.memory) },
+	}
 	for _, s := range n.config.Services {
 		handler := s.Handler(n)
 		for _, l := range s.Listeners {
-			if err := n.serveService(ctx, s, l, handler); err != nil {
+			if err := n.services.serve(ctx, s, l, handler); err != nil {
 				return err
 			}
 		}
@@ -65,8 +89,8 @@ func (n *Node) serveServices(ctx context.Context) error {
 	return nil
 }
 
-func (n *Node) serveService(ctx context.Context, s Service, l config.Listener, handler http.Handler) error {
-	security, err := n.serviceSecurity(s, l)
+func (h *httpServices) serve(ctx context.Context, s Service, l config.Listener, handler http.Handler) error {
+	security, err := h.security(s, l)
 	if err != nil {
 		return err
 	}
@@ -74,7 +98,7 @@ func (n *Node) serveService(ctx context.Context, s Service, l config.Listener, h
 	var session *tls.Config
 	if l.Encrypts() {
 		scheme = "https://"
-		session, security.Principal = n.certificates.serve(l)
+		session, security.Principal = h.certificates.serve(l)
 		if session == nil {
 			return &ListenError{s.Setting, l.Address(), errors.New("the listener has no certificate")}
 		}
@@ -89,31 +113,31 @@ func (n *Node) serveService(ctx context.Context, s Service, l config.Listener, h
 	if !s.OwnGuard {
 		handler = httpauth.Guard(security, handler)
 	}
-	server := n.serviceServer(l.Name, handler)
-	n.endpoints = append(n.endpoints, endpoint{s.Setting, scheme + sockets[0].Addr().String(), server})
+	server := h.newServer(l.Name, handler)
+	h.endpoints = append(h.endpoints, endpoint{s.Setting, scheme + sockets[0].Addr().String(), server})
 	for _, socket := range sockets {
 		if session != nil {
 			socket = tls.NewListener(socket, session)
 		}
-		go n.runServer(server, socket)
+		go h.runServer(server, socket)
 	}
 	return nil
 }
 
-func (n *Node) runServer(server *http.Server, socket net.Listener) {
+func (h *httpServices) runServer(server *http.Server, socket net.Listener) {
 	if err := server.Serve(socket); !errors.Is(err, http.ErrServerClosed) {
-		n.log.Error("an HTTP listener stopped", slog.String("address", socket.Addr().String()), slog.Any("err", err))
+		h.log.Error("an HTTP listener stopped", slog.String("address", socket.Addr().String()), slog.Any("err", err))
 	}
 }
 
-// serviceServer counts its connections with those of Kafka clients, so they never take the logs' file descriptors.
-func (n *Node) serviceServer(listener string, handler http.Handler) *http.Server {
-	handler, refused := n.metrics.Service(listener, handler)
-	server := httpserver.New(handler, n.log)
+// newServer counts its connections with those of Kafka clients, so they never take the logs' file descriptors.
+func (h *httpServices) newServer(listener string, handler http.Handler) *http.Server {
+	handler, refused := h.metrics.Service(listener, handler)
+	server := httpserver.New(handler, h.log)
 	server.ReadTimeout, server.WriteTimeout = serviceReadTimeout, serviceWriteTimeout
 	server.MaxHeaderBytes = serviceHeaderMax
 	server.DisableGeneralOptionsHandler = true // it would serve unauthenticated clients
-	clients := kafka.NewDoor(n.server, n.bounds.admission, n.bounds.memory)
+	clients := h.newDoor()
 	server.ConnState = httpserver.Admit(func(from netip.Addr) bool {
 		_, err := clients.Enter(from)
 		if err != nil {
@@ -124,13 +148,13 @@ func (n *Node) serviceServer(listener string, handler http.Handler) *http.Server
 	return server
 }
 
-// serviceSecurity accepts the passwords and tokens of every SASL listener.
-func (n *Node) serviceSecurity(s Service, l config.Listener) (httpauth.Config, error) {
-	b := n.settings
+// security accepts the passwords and tokens of every SASL listener.
+func (h *httpServices) security(s Service, l config.Listener) (httpauth.Config, error) {
+	b := h.settings
 	c := httpauth.Config{
 		Listener: l, Anonymous: s.Anonymous, Protected: b.Protects(), Cleartext: b.Bool("sasl.secrets.without.tls"),
 		FailureDelay: b.Duration("connection.failed.authentication.delay.ms"),
-		Policy:       b.Rights, Image: n.images.Load, Audit: n.audit.sink, Now: n.env.Clock.Now, Refuse: s.Refuse,
+		Policy:       b.Rights, Image: h.images.Load, Audit: h.audit, Now: h.clock.Now, Refuse: s.Refuse,
 	}
 	scram := false
 	for _, source := range b.Listeners {
@@ -141,7 +165,7 @@ func (n *Node) serviceSecurity(s Service, l config.Listener) (httpauth.Config, e
 			if name == config.SaslGSSAPI { // HTTP has no SPNEGO
 				continue
 			}
-			mechanism, err := n.mechanism(source.Name, name)
+			mechanism, err := h.logins.mechanism(source.Name, name)
 			switch {
 			case err != nil:
 				return c, err
@@ -155,7 +179,7 @@ func (n *Node) serviceSecurity(s Service, l config.Listener) (httpauth.Config, e
 		}
 	}
 	if scram && len(c.Passwords) == 0 { // PLAIN also checks passwords against SCRAM credentials
-		c.Passwords = append(c.Passwords, sasl.Plain(nil, &n.passwords))
+		c.Passwords = append(c.Passwords, sasl.Plain(nil, &h.logins.passwords))
 	}
 	return c, nil
 }
