@@ -165,7 +165,8 @@ func (r *RemoteStorage) Status(table *Table) RemoteStatus {
 		Problems: slices.Concat(r.catalog.Problems.List(), r.cache.Problems.List(), partitionProblems(table)),
 	}
 	for op := range bucket.Operations {
-		s.Requests[op.String()], s.Errors[op.String()] = r.bucket.Requests[op].Load(), r.bucket.Errors[op].Load()
+		s.Requests[op.String()] = r.bucket.Requests[op].Load()
+		s.Errors[op.String()] = r.bucket.Errors[op].Load()
 	}
 	for i := range r.writers.Problems {
 		s.Problems = append(s.Problems, r.writers.Problems[i].List()...)
@@ -174,7 +175,8 @@ func (r *RemoteStorage) Status(table *Table) RemoteStatus {
 		s.Sequence = c.Sequence
 		heads := c.Heads()
 		for _, h := range heads {
-			s.Partitions, s.Bytes = s.Partitions+1, s.Bytes+h.Bytes()
+			s.Partitions++
+			s.Bytes += h.Bytes()
 		}
 		s.Problems = r.withUnowned(s.Problems, heads)
 	}

@@ -39,8 +39,8 @@ type tiered struct {
 	attempted int64 // of the catalog's state that remote is from
 
 	wantedStart    int64 // by DeleteRecords or retention, and not yet in the head
-	expiring       bool
-	retentionTimer bool
+	expiring       bool  // Invariant: one startCommitted is outstanding if it is set, otherwise none.
+	retentionTimer bool  // a localRetentionDue is scheduled
 	election
 }
 
@@ -76,7 +76,9 @@ func (k *keeper) startOffset() int64 {
 func (k *keeper) lookAtRemote(epoch protocol.LeaderEpoch) {
 	local, config := k.log.StartOffset(), k.config.Remote
 	if !config.Enabled {
-		k.remote, k.freshRead, k.headless = nil, 0, local
+		k.remote = nil
+		k.freshRead = 0
+		k.headless = local
 		if k.leaderTiered {
 			k.headless = -1
 		}
@@ -90,19 +92,20 @@ func (k *keeper) lookAtRemote(epoch protocol.LeaderEpoch) {
 	}
 	r.Leadership = tiering.Leadership{Generation: config.Generation, Claim: r.Seen.Claim, LeaderEpoch: epoch}
 	fresh := k.freshRead > 0 && s.Catalog != nil && s.Read >= k.freshRead
-	if h := r.Seen.Head; h != nil && !h.Deleted && h.Generation >= config.Generation {
-		r.Head, r.Known, k.start = h, h.End >= local || fresh || k.heard >= local, max(h.Start, k.heard)
+	switch h := r.Seen.Head; {
+	case h != nil && !h.Deleted && h.Generation >= config.Generation:
+		r.Head = h
+		r.Known = h.End >= local || fresh || k.heard >= local
 		r.Confirmed = s.Owned && h.Leadership == r.Leadership
-	} else {
-		r.Known = local == 0 || k.heard >= local || k.headless == local || s.Unused || fresh
-		if r.Known {
-			k.start = local
-			if s.Owned || !fresh { // another owner may have deleted the head
-				k.headless = local
-			}
-		} else {
-			k.start = k.heard
+		k.start = max(h.Start, k.heard)
+	case local == 0 || k.heard >= local || k.headless == local || s.Unused || fresh: // there are no remote records
+		r.Known = true
+		k.start = local
+		if s.Owned || !fresh { // another owner may have deleted the head
+			k.headless = local
 		}
+	default:
+		k.start = k.heard
 	}
 	if k.remoteStorage != nil {
 		r.Cache = k.remoteStorage.cache
@@ -110,8 +113,10 @@ func (k *keeper) lookAtRemote(epoch protocol.LeaderEpoch) {
 			k.freshRead = k.remoteStorage.catalog.Refresh(k.system)
 		}
 	}
-	r.Failed, r.Waits = !r.Known && s.Attempted >= k.freshRead, !r.Known
-	r.Deleted, k.remote = max(k.heard, k.headless), r
+	r.Failed = !r.Known && s.Attempted >= k.freshRead
+	r.Waits = !r.Known
+	r.Deleted = max(k.heard, k.headless)
+	k.remote = r
 }
 
 // showStart tells the machine the start offsets.
@@ -131,10 +136,16 @@ func (a *replicaActor) remoteView() *view.Remote {
 	}
 	// A start move of the time before tiering must end before the first head records the local start.
 	settled := a.machine.Leads() && (a.remote.Head != nil || len(a.starts) == 0)
-	waits, own := !a.remote.Known || a.undecided, a.ownRecords()
-	if r := a.remote; settled != r.Settled || waits != r.Waits || a.undecided != r.Undecided || own != r.Own {
+	undecided := a.electionState != electionDecided
+	waits := !a.remote.Known || undecided
+	own := a.ownRecords()
+	if r := a.remote; settled != r.Settled || waits != r.Waits || undecided != r.Undecided || own != r.Own {
 		r := *r
-		r.Settled, r.Waits, r.Undecided, r.Own, a.remote = settled, waits, a.undecided, own, &r
+		r.Settled = settled
+		r.Waits = waits
+		r.Undecided = undecided
+		r.Own = own
+		a.remote = &r
 	}
 	return a.remote
 }
@@ -234,7 +245,8 @@ func (a *replicaActor) hearStart(m *replication.Pulled) {
 		start = m.RemoteStart
 	}
 	if start > a.heard && a.remote != nil {
-		a.heard, a.moved = start, true
+		a.heard = start
+		a.moved = true
 		a.lookAtRemote(a.machine.Epoch())
 		a.showStart(0, protocol.Fault{}, a.out)
 	}
@@ -289,7 +301,8 @@ func (k *keeper) expiredLocally(now time.Time, hw int64) (start int64, some bool
 	if r := k.remote; r.Confirmed && r.Settled && r.Head.Start == r.Head.End {
 		if start, err = k.log.Expired(now, hw); err != nil {
 			return 0, false, err
-		} else if start > max(r.Head.Start, k.log.StartOffset()) {
+		}
+		if start > max(r.Head.Start, k.log.StartOffset()) {
 			k.wantedStart = max(k.wantedStart, start)
 		}
 	}

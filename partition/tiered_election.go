@@ -15,16 +15,32 @@ import (
 // it leads, and follows nobody meanwhile. If the head is ahead, the log restarts at its end. If the store does not
 // respond, the replica leads anyway, and the uploader later sets aside what conflicts.
 
-// election is a tiered replica's state of that.
+// electionState says what an elected replica waits for. yieldsToRemote derives it again from each decision of the
+// controller and each state of the catalog. An election passes the states that apply in this order:
+//
+//	awaitingImport -> awaitingCatalog -> awaitingEpoch -> catchingUpWithHead -> electionDecided
+type electionState uint8
+
+const (
+	electionDecided    electionState = iota // the replica has the role that the controller has given it
+	awaitingImport                          // a restore has yet to create the head
+	awaitingCatalog                         // a read of the catalog has yet to end
+	awaitingEpoch                           // the controller must raise the leader epoch above the head's
+	catchingUpWithHead                      // the log must be truncated or restarted to continue the head
+)
+
+// election is a tiered replica's progress in comparing its log with the head.
 type election struct {
 	assigned *protocol.HostedPartition // the last decision of the controller
 	// gateRead is the catalog read that the replica waits for, because of an election in gateEpoch.
 	gateRead  int64
 	gateEpoch protocol.LeaderEpoch
 	// compared says that the replica has led with a known catalog. It then ignores that of another cluster.
-	compared  bool
-	undecided bool // it waits for the catalog or the controller
-	catchUp   *cut
+	compared bool
+
+	electionState electionState
+	// Invariant: catchUp is set exactly in the state catchingUpWithHead.
+	catchUp *cut
 	// blindFrom is where the log ended when the replica first led without a head to compare it with, or nil.
 	blindFrom *int64
 }
@@ -61,9 +77,10 @@ func (a *replicaActor) inherited() bool {
 
 // yieldsToRemote reports whether a replica that the controller has made the leader must not lead yet.
 func (a *replicaActor) yieldsToRemote(p *protocol.HostedPartition) bool {
-	a.undecided, a.catchUp = false, nil
+	a.electionState = electionDecided
+	a.catchUp = nil
 	if p.Leader == a.node && a.awaitsImport(p) {
-		a.undecided = true
+		a.electionState = awaitingImport
 		return true
 	}
 	if a.remote == nil || a.remoteStorage == nil || p.Leader != a.node || mutation.Is(mutation.BucketNotElected) {
@@ -72,10 +89,11 @@ func (a *replicaActor) yieldsToRemote(p *protocol.HostedPartition) bool {
 	handle, h, seen := a.remoteStorage.catalog, a.remote.Head, a.remote.Seen
 	leads := a.machine.Leads() && a.machine.Epoch() == p.LeaderEpoch
 	if suspect := max(p.UncleanEpoch, p.PossibleLossEpoch); suspect > a.gateEpoch && !leads {
-		a.gateEpoch, a.gateRead = suspect, handle.Refresh(a.system)
+		a.gateEpoch = suspect
+		a.gateRead = handle.Refresh(a.system)
 	}
 	if !leads && (!seen.Attempted || a.gateRead > a.attempted) {
-		a.undecided = true
+		a.electionState = awaitingCatalog
 		return true
 	}
 	if h == nil || !seen.Owned && a.compared {
@@ -85,12 +103,16 @@ func (a *replicaActor) yieldsToRemote(p *protocol.HostedPartition) bool {
 	if h.LeaderEpoch > p.LeaderEpoch || h.LeaderEpoch == p.LeaderEpoch && (!seen.Owned || h.Claim != seen.Claim) {
 		used := protocol.UsedEpoch{Partition: p.Partition, Current: p.LeaderEpoch, Used: h.LeaderEpoch}
 		a.system.Send(handle.PID, &catalog.RaiseEpoch{UsedEpoch: used})
-		a.undecided = true
+		a.electionState = awaitingEpoch
 		return !leads
 	}
 	a.catchUp = a.planCatchUp(p, h, seen.Owned)
-	a.compared, a.undecided = a.compared || a.catchUp == nil, a.catchUp != nil
-	return a.undecided
+	if a.catchUp != nil {
+		a.electionState = catchingUpWithHead
+		return true
+	}
+	a.compared = true
+	return false
 }
 
 // awaitsImport reports whether an empty replica does not know yet where its restored records end. It would give their
@@ -114,7 +136,8 @@ func (a *replicaActor) planCatchUp(p *protocol.HostedPartition, h *tiering.Head,
 	}
 	c := &cut{to: common, verdict: removal.Decide(removal.Overtaken{Common: common, End: local.End})}
 	if common == local.End {
-		c.to, c.anew = h.End, true
+		c.to = h.End
+		c.anew = true
 	}
 	return c
 }

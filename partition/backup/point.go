@@ -60,8 +60,12 @@ func (p *Point) load(sequence int64, done func(error)) {
 			done(err)
 			return
 		}
-		p.catalog, p.Ref, p.Cluster, p.Deleted = c, c.Latest, c.Cluster, c.Deleted
-		p.NextProducerID, p.LeaderEpoch = protocol.ProducerID(c.Point.NextProducerID), c.Point.LeaderEpoch
+		p.catalog = c
+		p.Ref = c.Latest
+		p.Cluster = c.Cluster
+		p.Deleted = c.Deleted
+		p.NextProducerID = protocol.ProducerID(c.Point.NextProducerID)
+		p.LeaderEpoch = c.Point.LeaderEpoch
 		p.byTopic = map[string][]Partition{}
 		for _, l := range c.Logs() {
 			at := Partition{l.Partition, l.Topic, l.Kind, l.Start, c.Cut(l).End, l.Bytes(), 0, l.Key != ""}

@@ -170,7 +170,8 @@ func (r *Reader) Points(series string, limit int, then func([]Listed, error)) {
 			bucket.Each(len(found), readsAtOnce, func(i int, done func(error)) {
 				s.Entry(from-int64(i), func(e *points.Entry, err error) {
 					if archiver.IsDamage(err) {
-						found[i], err = Listed{Ref: Ref{Point: from - int64(i)}, Err: err}, nil
+						found[i] = Listed{Ref: Ref{Point: from - int64(i)}, Err: err}
+						err = nil
 					} else if err == nil && e.Point != nil {
 						found[i] = Listed{Ref: e.Latest, Topics: e.Topics, Partitions: e.Partitions, Bytes: e.Bytes}
 						oldest = max(oldest, e.Oldest.Point)
@@ -221,12 +222,14 @@ func (r *Reader) Open(sel Selector, then func(*Point, error)) {
 		}
 	}, func(done func(error)) {
 		r.Choose(sel.Series, func(name string, err error) {
-			p.Series, p.series = name, archiver.Open(r.root, name)
+			p.Series = name
+			p.series = archiver.Open(r.root, name)
 			done(err)
 		})
 	}, func(done func(error)) {
 		r.header(p.Series, func(h points.Header, damage, err error) {
-			last, p.Latest = h, h.Latest
+			last = h
+			p.Latest = h.Latest
 			switch {
 			case err != nil:
 				done(err)

@@ -22,6 +22,7 @@ type Remote struct {
 	// whether the read of the catalog has failed.
 	Known, Failed bool
 	// Confirmed says that the partition's current leader has confirmed the head.
+	// Invariant: Confirmed implies Head != nil and Seen.Owned.
 	Confirmed bool
 	// Undecided says that the replica is elected, but has yet to compare its log with the head.
 	Undecided bool

@@ -170,7 +170,8 @@ func (j *job) writeGroups(targets []target, done func(error)) {
 			j.writeGroup(groups[i], func(err error) {
 				if errors.As(err, &permanent{}) {
 					j.ctx.Logger().Error("cannot restore the positions of a group", "group", groups[i].ID, "error", err)
-					j.warnings, err = append(j.warnings, fmt.Sprintf("the positions of %.200v", err)), nil
+					j.warnings = append(j.warnings, fmt.Sprintf("the positions of %.200v", err))
+					err = nil
 				}
 				next(err)
 			})
@@ -256,7 +257,9 @@ func (w groupWriter) saveShares(done func(error)) {
 				next(err)
 				return
 			}
-			s.StateEpoch, s.LeaderEpoch, s.Version = opened.State.StateEpoch, opened.State.LeaderEpoch, 1
+			s.StateEpoch = opened.State.StateEpoch
+			s.LeaderEpoch = opened.State.LeaderEpoch
+			s.Version = 1
 			save := &protocol.SaveShare{GroupID: w.group.ID, State: s}
 			ask(w.restorer, w.to, save, func(saved *protocol.ShareSaved, err error) {
 				next(w.check(cmp.Or(saved, &protocol.ShareSaved{}).Code, err))

@@ -163,7 +163,9 @@ func (p *planner) choose(latest *Source) error {
 			p.warn("transactions were open at the restore point, and are aborted in this topic; " +
 				"other topics keep their part of those that commit")
 		}
-		r.Source, r.Name, r.Groups = found[0].Topic, p.As, p.Groups
+		r.Source = found[0].Topic
+		r.Name = p.As
+		r.Groups = p.Groups
 		if p.As == "" {
 			r.Name = p.Topic
 		}
@@ -175,7 +177,8 @@ func (p *planner) choose(latest *Source) error {
 			Local: t.local(),
 		}
 		for _, part := range t.partitions {
-			planned.Offsets, planned.Bytes = planned.Offsets+part.End-part.Start, planned.Bytes+part.Bytes
+			planned.Offsets = planned.Offsets + part.End - part.Start
+			planned.Bytes += part.Bytes
 		}
 		p.warnOfChanges(t)
 		p.Topics = append(p.Topics, planned)

@@ -92,7 +92,8 @@ func positionsIn(groups []Group, targets []target) (out []Group) {
 	byName, byID := map[string]target{}, map[protocol.TopicID]target{}
 	for _, t := range targets {
 		if !t.local() { // whose offsets change
-			byName[t.Name], byID[t.selection.id()] = t, t
+			byName[t.Name] = t
+			byID[t.selection.id()] = t
 		}
 	}
 	for _, g := range groups {
@@ -103,9 +104,11 @@ func positionsIn(groups []Group, targets []target) (out []Group) {
 				continue
 			}
 			if end := t.partitions[o.Partition].End; o.Offset > end {
-				o.Offset, o.LeaderEpoch = end, protocol.NoLeaderEpoch
+				o.Offset = end
+				o.LeaderEpoch = protocol.NoLeaderEpoch
 			}
-			o.Topic, o.TopicID = t.as, t.id
+			o.Topic = t.as
+			o.TopicID = t.id
 			kept.Offsets = append(kept.Offsets, o)
 		}
 		for _, s := range g.Shares {

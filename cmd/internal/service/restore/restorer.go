@@ -43,29 +43,46 @@ type restorer struct {
 	ctx     *actors.Context
 	loop    backup.Loop
 	jobs    map[string]*job
-	plans   int
-	looking bool
+	plans   int  // in flight. Invariant: 0 <= plans <= plansMax.
+	looking bool // a look is scheduled
 }
+
+// jobState is this node's part in a restore. The progress of the restore is its protocol.RestorePhase.
+//
+//	watching -> working: the node is the lowest live one, and retryAt has passed
+//	working -> watching: the step has succeeded or failed
+type jobState uint8
+
+const (
+	watching jobState = iota // follows the metadata and the catalog
+	working                  // renews the pin, and does the step of the current phase
+)
 
 // job is what the restorer remembers of a restore. Times are monotonic.
 type job struct {
 	*restorer
+	// Invariant: Restore does not change while the job is working.
 	*protocol.Restore
 	reader *backup.Reader
 	source *Source // nil unless it is needed
 	// warnings are not in the metadata yet.
 	warnings []string
 
-	seenAt                                      time.Duration
-	busy                                        bool
-	backoff, retryAt, pinAt, progressAt, readAt time.Duration
+	state      jobState
+	backoff    time.Duration // Invariant: backoff <= retryMax, and 0 after a successful step.
+	seenAt     time.Duration // when this node first saw the restore
+	retryAt    time.Duration // the earliest next step
+	pinAt      time.Duration // the next renewal of the pin
+	progressAt time.Duration // the next log line about the copy
+	readAt     time.Duration // the next read of the catalog
 }
 
 // Receive implements actors.Actor.
 func (r *restorer) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case actors.Started:
-		r.ctx, r.loop = ctx, backup.LoopOf(ctx)
+		r.ctx = ctx
+		r.loop = backup.LoopOf(ctx)
 	case *backup.Step:
 		m.Run()
 	case *topicRequest:
@@ -97,7 +114,7 @@ func (r *restorer) look() {
 			j = &job{restorer: r, Restore: state, seenAt: now}
 		}
 		jobs[state.ID] = j
-		if j.busy {
+		if j.state == working {
 			continue
 		}
 		if now >= j.readAt || j.Phase != state.Phase {
@@ -109,7 +126,7 @@ func (r *restorer) look() {
 			j.source = nil
 			j.report(nil)
 		} else if now >= j.retryAt {
-			j.busy = true
+			j.state = working
 			backup.Steps(j.end, j.pin, j.step)
 		}
 	}
@@ -121,7 +138,7 @@ func (r *restorer) look() {
 }
 
 func (j *job) end(err error) {
-	j.busy = false
+	j.state = watching
 	j.report(err)
 	switch {
 	case err == nil:
@@ -323,7 +340,8 @@ func NewID(random uint64) string { return fmt.Sprintf("%016x", random) }
 
 func (r *restorer) begin(m *topicRequest, p *Planned) {
 	c := p.source.command(&p.Restore, r.Secret)
-	c.By, c.ValidateOnly = m.by, m.DryRun
+	c.By = m.by
+	c.ValidateOnly = m.DryRun
 	r.control(c, func(f protocol.Fault) {
 		if m.DryRun || !f.Failed() || f.Code == protocol.RequestTimedOut {
 			m.done(&p.Plan, f)

@@ -84,7 +84,8 @@ func (s *Service) Progress() (all []backup.Progress) {
 			Started: r.Started, Phase: r.Phase.String(), Independent: !running(r), Warnings: r.Warnings,
 		}
 		if running(r) {
-			p.RemainingBytes, p.Problem = s.borrowed(img, r).Bytes, s.problem(r)
+			p.RemainingBytes = s.borrowed(img, r).Bytes
+			p.Problem = s.problem(r)
 		}
 		all = append(all, p)
 	}

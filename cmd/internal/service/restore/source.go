@@ -137,7 +137,8 @@ func (s *Source) read(p backup.Partition, compact bool, then func([]record.Recor
 	s.Records(p, func(r record.Record) error {
 		if compact && r.Key != nil {
 			if i, ok := last[string(r.Key)]; ok {
-				all[i], replaced = record.Record{Offset: -1}, replaced+1
+				all[i] = record.Record{Offset: -1}
+				replaced++
 			}
 			last[string(r.Key)] = len(all)
 		}
@@ -153,7 +154,9 @@ func (s *Source) read(p backup.Partition, compact bool, then func([]record.Recor
 }
 
 func clone(r record.Record) record.Record {
-	r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	r.Key = bytes.Clone(r.Key)
+	r.Value = bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
 	for i, h := range r.Headers {
 		r.Headers[i] = record.Header{Key: string([]byte(h.Key)), Value: bytes.Clone(h.Value)}
 	}

@@ -66,7 +66,8 @@ func (s *Stores) Open(url string) (store env.ObjectStore, err error) {
 	default:
 		var opened *objectstore.Store
 		if opened, err = OpenStore(s.settings, url); err == nil {
-			store, s.opened = opened, append(s.opened, opened)
+			store = opened
+			s.opened = append(s.opened, opened)
 		}
 	}
 	if err == nil {
@@ -79,7 +80,8 @@ func (s *Stores) Open(url string) (store env.ObjectStore, err error) {
 func (s *Stores) Close() {
 	s.mu.Lock()
 	opened := s.opened
-	s.opened, s.closed = nil, true
+	s.opened = nil
+	s.closed = true
 	s.mu.Unlock()
 	for _, store := range opened {
 		store.Close()

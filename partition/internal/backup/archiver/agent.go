@@ -21,6 +21,19 @@ const (
 
 var errNoSession = errors.New("the node has restarted, or another coordinator has begun an attempt")
 
+// phase is the step of an agent's round. A round can end after any of them.
+//
+//	idle -> following -> planning -> uploading -> maintaining -> idle
+type phase uint8
+
+const (
+	idle      phase = iota
+	following       // loads the coordinator's last entry
+	planning        // reads the views outside the actor; marks wait, so that no draft gets ahead of a first mark
+	uploading
+	maintaining // merges chunks and writes pages
+)
+
 // agent works in rounds, one at a time. It takes marks at once, also during a round.
 type agent struct {
 	task
@@ -32,18 +45,20 @@ type agent struct {
 	key     string
 	series  Series
 	catalog *points.Catalog // nil until one is loaded
-	drafts  map[protocol.TopicPartition]*draft
-	last    protocol.TopicPartition // large backlogs take turns
+	// Invariant: the basis of each draft is its log in catalog.
+	drafts map[protocol.TopicPartition]*draft
+	last   protocol.TopicPartition // large backlogs take turns
 
 	session  *session // nil outside an attempt
 	scans    map[protocol.TopicPartition]*scan
 	scanning bool
 
-	// planning says that a round is looking at the views. A first mark waits for that, so no draft gets ahead of it.
-	planning         bool
-	held             []*protocol.BackupStep
-	busy, due        bool
-	backoff, retryAt time.Duration
+	phase phase
+	// Invariant: held is empty after a turn, unless the phase is planning.
+	held    []*protocol.BackupStep
+	due     bool          // a background round is wanted
+	backoff time.Duration // Invariant: backoff <= backoffMax, and 0 after a successful round.
+	retryAt time.Duration // monotonic
 }
 
 func (s *Service) newAgent() actors.Actor {
@@ -52,7 +67,9 @@ func (s *Service) newAgent() actors.Actor {
 
 // Receive implements actors.Actor.
 func (a *agent) Receive(ctx *actors.Context, msg any) {
-	a.due = a.receive(ctx, msg) || a.due
+	if ticked := a.receive(ctx, msg); ticked {
+		a.due = true
+	}
 	switch m := msg.(type) {
 	case actors.Started:
 		a.tiered = bucket.NewClient(ctx, &bucket.Bucket{Store: a.config.Tiered})
@@ -68,7 +85,7 @@ func (a *agent) EndTurn(ctx *actors.Context) {
 	if a.ctx == nil {
 		return
 	}
-	for len(a.held) > 0 && !a.planning {
+	for len(a.held) > 0 && a.phase != planning {
 		m := a.held[0]
 		a.held = a.held[1:]
 		a.serve(m)
@@ -77,7 +94,7 @@ func (a *agent) EndTurn(ctx *actors.Context) {
 		a.session = nil
 	}
 	switch s := a.session; {
-	case a.busy || a.wanted.Series == "":
+	case a.phase != idle || a.wanted.Series == "":
 	case s != nil && s.flush != nil:
 		a.round(s)
 	case s == nil && a.due && ctx.Mono() >= a.retryAt:
@@ -88,9 +105,8 @@ func (a *agent) EndTurn(ctx *actors.Context) {
 
 func (a *agent) respond(m *protocol.BackupStep, r *response, err error) {
 	out := &protocol.BackupStepDone{Answer: protocol.Answer{ID: m.ID}}
-	var failed storeError
 	switch {
-	case errors.As(err, &failed):
+	case isStoreError(err):
 		out.Fault = protocol.Fault{Code: protocol.KafkaStorageError, Reason: err.Error()}
 	case err != nil:
 		out.Fault = protocol.Fault{Code: protocol.UnknownServerError, Reason: err.Error()}
@@ -109,7 +125,8 @@ func (a *agent) serve(m *protocol.BackupStep) {
 	}
 	a.heard.Store(&r.Report)
 	if r.Report.Series != "" {
-		a.wanted, a.key = r.Report.base, r.Report.Key
+		a.wanted = r.Report.base
+		a.key = r.Report.Key
 	}
 	if r.ends() || r.Mark == points.MarkFirst {
 		a.endSession()
@@ -146,7 +163,9 @@ func (a *agent) step(m *protocol.BackupStep, r *request) {
 	case r.Settle:
 		a.settle(s, func(err error) { a.respond(m, &response{}, err) })
 	case r.Flush:
-		s.flush, s.redo, s.patience = m, r.Redo, a.ctx.Mono()+a.config.Interval
+		s.flush = m
+		s.redo = r.Redo
+		s.patience = a.ctx.Mono() + a.config.Interval
 	default:
 		a.respond(m, &response{}, nil)
 	}
@@ -187,7 +206,7 @@ func ofStore(err error) error {
 
 // round uploads what is due: for a session everything up to its last mark, otherwise whole chunks.
 func (a *agent) round(s *session) {
-	a.busy = true
+	a.phase = following
 	var p *plan
 	bucket.Steps(func(err error) { a.endRound(s, p, err) },
 		a.follow,
@@ -196,9 +215,13 @@ func (a *agent) round(s *session) {
 				done(nil)
 				return
 			}
-			p, a.planning = &plan{session: s, now: a.ctx.Now().UnixMilli(), key: a.key}, true
-			a.root.Offload(func() error { a.plan(p); return nil }, func(error) {
-				a.planning = false
+			p = &plan{session: s, now: a.ctx.Now().UnixMilli(), key: a.key}
+			a.phase = planning
+			a.root.Offload(func() error {
+				a.plan(p)
+				return nil
+			}, func(error) {
+				a.phase = uploading
 				a.upload(p, done)
 			})
 		},
@@ -207,23 +230,26 @@ func (a *agent) round(s *session) {
 				done(nil)
 				return
 			}
+			a.phase = maintaining
 			a.maintain(p, done)
 		})
 }
 
 func (a *agent) endRound(s *session, p *plan, err error) {
-	a.busy = false
+	a.phase = idle
 	if err != nil {
 		a.backoff = min(max(2*a.backoff, a.tickEvery()), backoffMax, a.config.Interval)
 		a.retryAt = a.ctx.Mono() + a.backoff
 	} else {
-		a.backoff, a.due = 0, a.due || p != nil && p.more
+		a.backoff = 0
+		a.due = a.due || p != nil && p.more
 	}
 	if s == nil || s != a.session || err == nil && p.more && a.ctx.Mono() < s.patience {
 		return
 	}
 	m := s.flush
-	s.flush, s.expires = nil, a.ctx.Mono()+a.stepTimeout()
+	s.flush = nil
+	s.expires = a.ctx.Mono() + a.stepTimeout()
 	if p == nil {
 		a.respond(m, nil, err)
 		return
@@ -240,7 +266,9 @@ func (a *agent) follow(done func(error)) {
 	}
 	series := Open(a.root, wanted.Series)
 	if known != nil && (a.series.Name != wanted.Series || known.Sequence >= wanted.Sequence) {
-		known, a.catalog, a.drafts = nil, nil, nil
+		known = nil
+		a.catalog = nil
+		a.drafts = nil
 	}
 	series.Load(known, wanted.Sequence, func(c *points.Catalog, err error) {
 		if err == nil && c.ID != wanted.ID {
@@ -250,7 +278,8 @@ func (a *agent) follow(done func(error)) {
 			done(storeError{fmt.Errorf("%w; all nodes must use the same store", err)})
 			return
 		}
-		a.series, a.catalog = series, c
+		a.series = series
+		a.catalog = c
 		for tp, d := range a.drafts {
 			if !d.rebase(c) {
 				delete(a.drafts, tp)
@@ -281,11 +310,13 @@ func (a *agent) offer(s *session, failure error) *response {
 		switch {
 		case m.err != nil:
 			o.Failure = m.err.Error()
-		case m.done || !m.copied():
+		case m.upload == uploadComplete || !m.copied():
 		case failure != nil:
-			o.Failure, o.StoreFailed = failure.Error(), true
+			o.Failure = failure.Error()
+			o.StoreFailed = true
 		default:
-			o.Failure, o.Behind = "its upload has not caught up", true
+			o.Failure = "its upload has not caught up"
+			o.Behind = true
 		}
 		r.Logs = append(r.Logs, o)
 	}

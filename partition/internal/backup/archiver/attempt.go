@@ -15,6 +15,20 @@ import (
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )
 
+// outcome is what the offers of the agents amount to.
+//
+//	unresolved -> resolving -> consistent, behind or failed
+//	behind -> failed
+type outcome uint8
+
+const (
+	unresolved outcome = iota // the offers have not arrived
+	resolving                 // all partitions so far are complete
+	consistent                // the attempt has a restore point
+	behind                    // some uploads only need more time
+	failed                    // a partition has failed, or there is no consistent cut
+)
+
 // attempt is one try at a restore point. If only some partitions are incomplete, it still commits the uploads.
 type attempt struct {
 	*coordinator
@@ -30,10 +44,12 @@ type attempt struct {
 
 	header points.Header
 	logs   []*points.Log
-	point  *points.Point
-	// incomplete says why there is no point, and behind that the uploads only need more time.
+
+	outcome outcome
+	// Invariant: point is set exactly when the outcome is consistent.
+	point *points.Point
+	// incomplete says why there is no point. Invariant: it is set exactly when the outcome is behind or failed.
 	incomplete error
-	behind     bool
 }
 
 func (a *attempt) check(done func(error)) {
@@ -82,8 +98,10 @@ func (a *attempt) awaitMetadata(done func(error)) {
 		}
 	}
 	a.header = a.catalog.Header
-	a.header.Sequence, a.header.ID = a.catalog.Sequence+1, fmt.Sprintf("%016x", a.ctx.Rand())
-	a.header.Time, a.header.Metadata = a.ctx.Now().UnixMilli(), tiering.Position(a.meta.Position)
+	a.header.Sequence = a.catalog.Sequence + 1
+	a.header.ID = fmt.Sprintf("%016x", a.ctx.Rand())
+	a.header.Time = a.ctx.Now().UnixMilli()
+	a.header.Metadata = tiering.Position(a.meta.Position)
 	done(nil)
 }
 
@@ -99,7 +117,8 @@ func (a *attempt) flush(done func(error)) {
 func (a *attempt) resolve(done func(error)) {
 	a.root.Offload(func() error {
 		offers := map[protocol.NodeID]map[string]*offer{}
-		a.header.Floor, a.behind = a.header.Sequence, true
+		a.header.Floor = a.header.Sequence
+		a.outcome = resolving
 		for node, r := range a.responses {
 			offers[node] = make(map[string]*offer, len(r.Logs))
 			for i := range r.Logs {
@@ -119,15 +138,14 @@ func (a *attempt) resolve(done func(error)) {
 			if l != nil {
 				a.logs = append(a.logs, l)
 			}
-			if l != nil && a.incomplete == nil {
+			if l != nil && a.outcome == resolving {
 				seen = append(seen, points.Seen{Log: l, Window: o.Window})
 			}
 		}
 		slices.SortFunc(a.logs, func(x, y *points.Log) int {
 			return tiering.ComparePartitions(x.Partition, y.Partition)
 		})
-		a.behind = a.behind && a.incomplete != nil
-		if a.incomplete == nil {
+		if a.outcome == resolving {
 			a.makePoint(seen)
 		}
 		return nil
@@ -155,21 +173,26 @@ func (a *attempt) accept(p Partition, o *offer) (l *points.Log, err error) {
 		(l == nil || l.End != o.Window.Marks[points.MarkLast]) {
 		failure = errors.New("its upload does not end where the restore point needs it")
 	}
-	if failure != nil {
-		if a.incomplete == nil || a.behind && !o.Behind {
-			a.incomplete = fmt.Errorf("%v: %w", p, failure)
-		}
-		a.behind = a.behind && o.Behind
+	switch {
+	case failure == nil || a.outcome == failed:
+	case !o.Behind:
+		a.outcome = failed
+		a.incomplete = fmt.Errorf("%v: %w", p, failure)
+	case a.outcome == resolving:
+		a.outcome = behind
+		a.incomplete = fmt.Errorf("%v: %w", p, failure)
 	}
 	return l, nil
 }
 
 func (a *attempt) makePoint(seen []points.Seen) {
 	cuts, err := points.Resolve(seen)
-	a.incomplete = err
 	if err != nil {
+		a.outcome = failed
+		a.incomplete = err
 		return
 	}
+	a.outcome = consistent
 	a.point = &points.Point{
 		NextProducerID: int64(a.meta.NextProducerID), LeaderEpoch: a.meta.LeaderEpoch, Cuts: map[string]points.Cut{},
 	}
@@ -182,7 +205,7 @@ func (a *attempt) makePoint(seen []points.Seen) {
 
 // storeSettings uploads the metadata of a point, unless the last one has the same.
 func (a *attempt) storeSettings(done func(error)) {
-	if a.point == nil {
+	if a.outcome != consistent {
 		done(nil)
 		return
 	}
@@ -207,7 +230,7 @@ func (a *attempt) storeSettings(done func(error)) {
 }
 
 func (a *attempt) write(done func(error)) {
-	if a.point == nil && a.ctx.Mono() < a.entryAt+a.config.Interval {
+	if a.outcome != consistent && a.ctx.Mono() < a.entryAt+a.config.Interval {
 		done(nil) // the agents keep their drafts
 		return
 	}
@@ -235,7 +258,8 @@ func (a *attempt) commit(next *points.Catalog, entry []byte, done func(error)) {
 	a.series.Store.Create(tiering.EntryKey(next.Sequence), entry, func(err error) {
 		switch {
 		case err == nil:
-			a.catalog, a.entryAt = next, a.ctx.Mono()
+			a.catalog = next
+			a.entryAt = a.ctx.Mono()
 			done(nil)
 		case errors.Is(err, fs.ErrExist):
 			done(errors.New("another node has written to the backup"))

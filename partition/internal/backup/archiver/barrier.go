@@ -56,7 +56,8 @@ func (a *agent) settle(s *session, then func(error)) {
 		scans[tp].log = m.first.Log
 		waiting = append(waiting, barrier{scans[tp], m, m.handle.View().HighWatermark})
 	}
-	a.scans, a.scanning = scans, true
+	a.scans = scans
+	a.scanning = true
 	a.awaitMarkers(waiting, pollEvery, a.ctx.Mono()+a.stepTimeout()*9/10, func(err error) {
 		a.scanning = false
 		then(err)

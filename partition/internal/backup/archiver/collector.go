@@ -37,7 +37,7 @@ type findings struct {
 type collector struct {
 	task
 	scrubber
-	busy   bool
+	busy   bool          // Invariant: one pass runs while it is set, and none otherwise.
 	nextAt time.Duration // monotonic
 }
 
@@ -81,7 +81,8 @@ func (c *collector) Receive(ctx *actors.Context, msg any) {
 			ctx.Logger().Warn(p.warning())
 		}
 		c.findings.Store(new(p.findings))
-		c.busy, c.nextAt = false, ctx.Mono()+every
+		c.busy = false
+		c.nextAt = ctx.Mono() + every
 	})
 }
 
@@ -93,6 +94,7 @@ type sweep struct {
 	encrypts func(topic string) bool
 	now      int64
 	// latest is checked for missing objects. What first does not reach is garbage, if its ticket is below the floor.
+	// Invariant: first is nil, or no later than the oldest restore point and every pinned one.
 	latest, first *points.Catalog
 	damage        error
 }
@@ -147,7 +149,8 @@ func (s *sweep) loadFirst(done func(error)) {
 			if pin.Expires < s.now {
 				expired = append(expired, pin.Key())
 			} else {
-				first, s.pins = min(first, pin.Point), append(s.pins, pin)
+				first = min(first, pin.Point)
+				s.pins = append(s.pins, pin)
 			}
 		}
 		s.Load(nil, first, func(c *points.Catalog, err error) {

@@ -26,9 +26,10 @@ type written struct {
 // coordinator makes one attempt at a time.
 type coordinator struct {
 	task
-	series  Series
-	catalog *points.Catalog // nil until the series is known
-	checked bool            // the store has passed its access check
+	series Series
+	// catalog is nil until the series is known. Invariant: its entry was read from the store or created there.
+	catalog *points.Catalog
+	checked bool // the store has passed its access check
 	// foreignSince is when the metadata was first seen to lack the position of a series. It is monotonic.
 	foreignSince time.Duration
 	// doubted is the last findings whose damage to the entries was acted on.
@@ -36,10 +37,11 @@ type coordinator struct {
 	// lost says that the store lacks the series that the cluster remembers.
 	lost error
 
-	attempt *attempt // nil between them
-	// These are monotonic.
-	nextAt, backoff, entryAt time.Duration
-	failure                  error
+	attempt *attempt      // nil between them
+	failure error         // of the last attempt
+	backoff time.Duration // Invariant: at most half of the interval, and 0 after a restore point.
+	nextAt  time.Duration // monotonic; when the next attempt is due
+	entryAt time.Duration // monotonic; when the last entry was written
 }
 
 // Receive implements actors.Actor.
@@ -56,7 +58,10 @@ func (c *coordinator) Receive(ctx *actors.Context, msg any) {
 			a.cancel(errors.New("a node has left the cluster"))
 		}
 	case !meta.Ready || len(meta.Live) == 0 || meta.Live[0] != c.config.Node:
-		c.catalog, c.failure, c.nextAt, c.backoff = nil, nil, 0, 0
+		c.catalog = nil
+		c.failure = nil
+		c.nextAt = 0
+		c.backoff = 0
 		c.latest.Store(nil)
 	case ctx.Mono() >= c.nextAt:
 		c.begin(meta)
@@ -77,14 +82,16 @@ func (c *coordinator) begin(meta Metadata) {
 }
 
 func (c *coordinator) end(a *attempt, err error) {
-	c.attempt, err = nil, cmp.Or(err, a.incomplete)
+	c.attempt = nil
+	err = cmp.Or(err, a.incomplete)
 	switch now := c.ctx.Mono(); {
 	case err == nil:
-		c.nextAt, c.backoff = a.began+c.config.Interval-c.tickEvery()/2, 0
+		c.nextAt = a.began + c.config.Interval - c.tickEvery()/2
+		c.backoff = 0
 		if c.failure != nil {
 			c.ctx.Logger().Info("wrote a restore point again", "point", c.catalog.Latest.Point)
 		}
-	case a.behind:
+	case a.outcome == behind || a.outcome == resolving:
 		c.nextAt = now
 	default:
 		c.backoff = min(max(2*c.backoff, c.tickEvery()), c.config.Interval/2)
@@ -110,7 +117,9 @@ func isStoreError(err error) bool { return errors.As(err, &storeError{}) }
 func (c *coordinator) report() report {
 	r := report{Coordinator: c.config.Node, Key: c.keys.ID()}
 	if known := c.catalog; known != nil {
-		r.base, r.Latest, r.Oldest = base{c.series.Name, known.Sequence, known.ID}, known.Latest, known.Oldest
+		r.base = base{c.series.Name, known.Sequence, known.ID}
+		r.Latest = known.Latest
+		r.Oldest = known.Oldest
 		r.Bytes = known.Bytes
 	} else if was := c.heard.Load(); was != nil {
 		r.Latest, r.Oldest, r.Bytes = was.Latest, was.Oldest, was.Bytes
@@ -150,16 +159,20 @@ func (c *coordinator) reach(node protocol.NodeID) actors.PID {
 
 // ask sends a request to every agent, and keeps their responses.
 func (a *attempt) ask(r *request, timeout time.Duration, then func(error)) {
-	r.Attempt, r.Report = a.id, a.report()
+	r.Attempt = a.id
+	r.Report = a.report()
 	body, responses, waiting := encode(r), map[protocol.NodeID]*response{}, map[protocol.NodeID]bool{}
 	ended := false
 	finish := func(err error) {
 		if !ended {
-			ended, a.cancel, a.responses = true, nil, responses
+			ended = true
+			a.cancel = nil
+			a.responses = responses
 			then(err)
 		}
 	}
-	a.cancel, a.waiting = finish, waiting
+	a.cancel = finish
+	a.waiting = waiting
 	for _, node := range a.nodes {
 		if a.reach(node).IsZero() {
 			finish(fmt.Errorf("there is no link to node %d", node))
@@ -176,7 +189,10 @@ func (a *attempt) ask(r *request, timeout time.Duration, then func(error)) {
 					delete(waiting, node)
 					if err != nil {
 						finish(fmt.Errorf("node %d: %w", node, err))
-					} else if responses[node] = out; len(waiting) == 0 {
+						return
+					}
+					responses[node] = out
+					if len(waiting) == 0 {
 						finish(nil)
 					}
 				})

@@ -22,6 +22,7 @@ type draft struct {
 	// basis is the catalog's log that it continues, or nil. offered is what the coordinator was last given.
 	basis, offered *points.Log
 	// pending is the lowest ticket of its objects that basis lacks, and unoffered of those that offered lacks.
+	// Invariant: pending <= unoffered. Each is noTicket if there is no such object.
 	pending, unoffered int64
 
 	// The log is known to be part of this replica's, for as long as checked is not stale.
@@ -70,7 +71,8 @@ func (d *draft) rebase(c *points.Catalog) bool {
 		d.log = now
 	}
 	floor := c.Floor
-	d.basis, d.offered = now, nil
+	d.basis = now
+	d.offered = nil
 	if mutation.Is(mutation.BackupCollectsEarly) {
 		floor = 0
 	}
@@ -86,14 +88,19 @@ func (d *draft) offer(c *points.Catalog, stamp string) *points.Change {
 		return nil
 	}
 	l := *d.log
-	l.Stamp, l.Synced = stamp, d.synced
-	d.log, d.offered, d.unoffered = &l, &l, noTicket
+	l.Stamp = stamp
+	l.Synced = d.synced
+	d.log = &l
+	d.offered = &l
+	d.unoffered = noTicket
 	return new(points.ChangeOf(c.Log(l.Partition), &l))
 }
 
 // set takes a log with new objects.
 func (d *draft) set(l *points.Log, ticket int64) {
-	d.log, d.pending, d.unoffered = l, min(d.pending, ticket), min(d.unoffered, ticket)
+	d.log = l
+	d.pending = min(d.pending, ticket)
+	d.unoffered = min(d.unoffered, ticket)
 }
 
 // restart empties the draft. like has the fields that say how the partition is stored.
@@ -102,7 +109,11 @@ func (d *draft) restart(like points.Log, v *view.View, start, ticket, now int64)
 		Partition: like.Partition, Topic: like.Topic, Kind: like.Kind, Key: like.Key, Began: ticket,
 		Start: start, End: start, Last: tiering.LastBatch{Epoch: format.NoEpoch},
 	}
-	d.pending, d.unoffered, d.synced, d.pass, d.next = noTicket, noTicket, 0, &pass{now, compactionsOf(v)}, nil
+	d.pending = noTicket
+	d.unoffered = noTicket
+	d.synced = 0
+	d.pass = &pass{now, compactionsOf(v)}
+	d.next = nil
 }
 
 // notePause keeps the time that does not count for the retention of restored records. Without it, they could expire on
@@ -113,7 +124,8 @@ func (d *draft) notePause(v *view.View) {
 		paused = r.Head.Restored.Paused
 	}
 	if l := *d.log; l.Paused != paused {
-		l.Paused, d.log = paused, &l
+		l.Paused = paused
+		d.log = &l
 	}
 }
 

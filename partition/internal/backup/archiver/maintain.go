@@ -107,7 +107,8 @@ func (a *agent) merge(l *points.Log, extents []tiering.Extent, now int64, then f
 			}, done)
 		},
 		func(done func(error)) {
-			e.Object, e.Uploaded = a.names().ChunkName(e.Base, a.ctx.Rand()), tiering.Summarize(extents).Uploaded
+			e.Object = a.names().ChunkName(e.Base, a.ctx.Rand())
+			e.Uploaded = tiering.Summarize(extents).Uploaded
 			a.create(e.Key(l.Partition), data, done)
 		})
 }

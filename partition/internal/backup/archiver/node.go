@@ -148,7 +148,8 @@ type task struct {
 func (t *task) receive(ctx *actors.Context, msg any) (due bool) {
 	switch m := msg.(type) {
 	case actors.Started:
-		t.ctx, t.root = ctx, bucket.NewClient(ctx, t.bucket)
+		t.ctx = ctx
+		t.root = bucket.NewClient(ctx, t.bucket)
 		ctx.After(t.tickEvery(), tick{})
 	case tick:
 		ctx.After(t.tickEvery(), tick{})
@@ -184,7 +185,8 @@ func (s *Service) Status() Status {
 		Uploaded: s.bucket.Uploaded.Load(), Downloaded: s.bucket.Downloaded.Load(), Failure: r.Failure,
 	}
 	for op := range bucket.Operations {
-		out.Requests[op.String()], out.Errors[op.String()] = s.bucket.Requests[op].Load(), s.bucket.Errors[op].Load()
+		out.Requests[op.String()] = s.bucket.Requests[op].Load()
+		out.Errors[op.String()] = s.bucket.Errors[op].Load()
 	}
 	if f := s.findings.Load(); f != nil {
 		out.Warning = f.warning()
@@ -194,7 +196,8 @@ func (s *Service) Status() Status {
 	}
 	what := "there is no restore point after"
 	if r.Latest.Point > 0 {
-		what, out.Age = "the last restore point is older than", now.Sub(time.UnixMilli(r.Latest.Time))
+		what = "the last restore point is older than"
+		out.Age = now.Sub(time.UnixMilli(r.Latest.Time))
 	}
 	switch limit := max(overdueIntervals*s.config.Interval, overdueMin); {
 	case s.stopped.Load() != nil:

@@ -19,7 +19,8 @@ import (
 // open brings the catalog up to date.
 func (a *attempt) open(done func(error)) {
 	if f := a.currentFindings(); f != nil && f.entries && f != a.doubted {
-		a.catalog, a.doubted = nil, f
+		a.catalog = nil
+		a.doubted = f
 	}
 	known := a.catalog
 	if known == nil {
@@ -107,13 +108,17 @@ func (a *attempt) choose(found []candidate, highest int, done func(error)) {
 	}
 	c.Load(nil, c.Sequence, func(catalog *points.Catalog, err error) {
 		if err == nil {
-			a.series, a.catalog, a.foreignSince = c.Series, catalog, 0
+			a.series = c.Series
+			a.catalog = catalog
+			a.foreignSince = 0
 			done(nil)
-		} else if err = a.unlessDamage(c.Series, err); err != nil {
-			done(storeError{err})
-		} else {
-			a.choose(found[1:], highest, done)
+			return
 		}
+		if err := a.unlessDamage(c.Series, err); err != nil {
+			done(storeError{err})
+			return
+		}
+		a.choose(found[1:], highest, done)
 	})
 }
 
@@ -127,7 +132,9 @@ func (a *attempt) create(name string, done func(error)) {
 		done(err)
 		return
 	}
-	a.series, a.catalog, a.foreignSince = Open(a.root, name), nil, 0
+	a.series = Open(a.root, name)
+	a.catalog = nil
+	a.foreignSince = 0
 	a.commit(empty, e.Encode(), func(err error) {
 		if err == nil {
 			a.ctx.Logger().Info("began a backup series", "series", name, "url", a.config.URL)

@@ -92,7 +92,7 @@ func (a *agent) worksOf(p *plan, h *view.Handle, v *view.View, d *draft) []*work
 			return nil
 		}
 		m.take(h, v, -1)
-		if m.err != nil || m.done {
+		if m.err != nil || m.upload == uploadComplete {
 			return nil
 		}
 		return []*work{a.sessionWork(p, v, d, m)}
@@ -113,8 +113,8 @@ func (a *agent) worksOf(p *plan, h *view.Handle, v *view.View, d *draft) []*work
 }
 
 func (a *agent) sessionWork(p *plan, v *view.View, d *draft, m *marked) *work {
-	w, start := &work{draft: d, view: v, marked: m, bound: m.window.Marks[points.MarkLast], all: true},
-		m.first.LogStartOffset
+	w := &work{draft: d, view: v, marked: m, bound: m.window.Marks[points.MarkLast], all: true}
+	start := m.first.LogStartOffset
 	if m.window.Marks[points.MarkFirst] == 0 { // it may be new since
 		start = 0
 	}
@@ -125,16 +125,17 @@ func (a *agent) sessionWork(p *plan, v *view.View, d *draft, m *marked) *work {
 	if damaged, ok := p.session.redo[d.log.Partition.String()]; ok && d.log.Began <= damaged {
 		d.restart(*d.log, v, start, a.ticket(), p.now)
 	}
-	if !m.begun && d.log.End > m.window.Marks[points.MarkFirst] {
+	if m.upload == uploadPending && d.log.End > m.window.Marks[points.MarkFirst] {
 		w.err = errors.New("the backup is ahead of its committed records")
 	}
-	m.begun = true
+	m.upload = uploadBegun
 	if d.log.Start < start {
 		d.log = d.log.From(start)
 	}
 	d.notePause(v)
 	if d.log.End < v.LogStartOffset {
-		w.view, w.bound = m.first, min(w.bound, m.first.HighWatermark)
+		w.view = m.first
+		w.bound = min(w.bound, m.first.HighWatermark)
 		if d.log.End >= w.bound && w.bound < m.window.Marks[points.MarkLast] {
 			w.err = errors.New("its records were deleted before their upload")
 		}
@@ -160,7 +161,10 @@ func (a *agent) prepare(p *plan, h *view.Handle, v *view.View, d *draft, start i
 		}
 	}
 	if !checked {
-		d.handle, d.epoch, d.pass, d.next = h, v.LeaderEpoch, nil, nil
+		d.handle = h
+		d.epoch = v.LeaderEpoch
+		d.pass = nil
+		d.next = nil
 	}
 	d.checked = v.Log
 	if restart {
@@ -189,7 +193,9 @@ func (a *agent) renew(p *plan, v *view.View, d *draft) {
 		}
 	case next.log.End == d.log.End:
 		d.set(next.log, next.pending)
-		d.next, d.pass, d.synced = nil, next.pass, 0
+		d.next = nil
+		d.pass = next.pass
+		d.synced = 0
 	}
 }
 
@@ -252,7 +258,9 @@ func (w *work) divide(size, room int64) (total int64) {
 		if !full {
 			end = w.bound // compaction may have removed the last batches
 		}
-		w.pieces, total, from = append(w.pieces, &piece{base: from, end: end, bytes: bytes}), total+bytes, end
+		w.pieces = append(w.pieces, &piece{base: from, end: end, bytes: bytes})
+		total += bytes
+		from = end
 	}
 	return total
 }

@@ -33,7 +33,8 @@ func (c *scrubber) noteRestores(restores map[string]protocol.TopicID, latest *po
 	for id, topic := range restores {
 		noted[id] = true
 		for tp := (protocol.TopicPartition{Topic: topic}); !c.restores[id] && latest.Log(tp) != nil; tp.Partition++ {
-			c.suspects[tp], found = true, true
+			c.suspects[tp] = true
+			found = true
 		}
 	}
 	c.restores = noted
@@ -46,15 +47,18 @@ func (c *scrubber) scrub(s *sweep, every time.Duration, random uint64, then func
 	var order []*points.Log
 	for _, l := range logs {
 		if c.suspects[l.Partition] {
-			order, suspects[l.Partition] = append(order, l), true
+			order = append(order, l)
+			suspects[l.Partition] = true
 		}
 	}
 	first := slices.IndexFunc(logs, func(l *points.Log) bool { return l.Partition == c.next })
 	if first < 0 {
-		first, c.offset = int(random%uint64(max(len(logs), 1))), 0
+		first = int(random % uint64(max(len(logs), 1)))
+		c.offset = 0
 	}
 	budget := every.Seconds() * max(float64(s.latest.Bytes)/scrubCycle.Seconds(), scrubBytesMin/passEveryMax.Seconds())
-	c.suspects, order = suspects, slices.Concat(order, logs[first:], logs[:first])
+	c.suspects = suspects
+	order = slices.Concat(order, logs[first:], logs[:first])
 	whole := len(suspects)
 	bucket.Each(len(order), 1, func(i int, done func(error)) {
 		l := order[i]
@@ -72,7 +76,8 @@ func (c *scrubber) scrub(s *sweep, every time.Duration, random uint64, then func
 			} else if budget <= 0 {
 				return false, errScrubEnd
 			}
-			c.offset, budget = e.End, budget-float64(e.Size)
+			c.offset = e.End
+			budget -= float64(e.Size)
 			return true, nil
 		}, done)
 	}, func(err error) {
@@ -101,7 +106,8 @@ func (c *scrubber) check(s *sweep, l *points.Log, wanted func(tiering.Extent) (b
 		s.Store.Extent(l.Partition, e, func(err error) { next(s.Named(e.Key(l.Partition), err)) }, e.Verify)
 	}, func(err error) {
 		if IsDamage(err) {
-			c.suspects[l.Partition], s.redo[l.Partition.String()] = true, s.latest.Sequence
+			c.suspects[l.Partition] = true
+			s.redo[l.Partition.String()] = s.latest.Sequence
 			s.noteDamage(err)
 			err = nil
 		} else if err == nil && !skipped {

@@ -27,10 +27,20 @@ type session struct {
 	marked  map[protocol.TopicPartition]*marked
 
 	// flush is the request for the uploads, until it has its response.
+	// Invariant: the session does not expire while flush is set.
 	flush    *protocol.BackupStep
 	patience time.Duration
 	redo     map[string]int64
 }
+
+// uploadState is how far a session has uploaded a partition: uploadPending -> uploadBegun -> uploadComplete.
+type uploadState uint8
+
+const (
+	uploadPending  uploadState = iota
+	uploadBegun                // the draft was compared with the first mark, and may now pass it
+	uploadComplete             // the draft has reached the last mark
+)
 
 // marked is a replica in a session.
 type marked struct {
@@ -44,9 +54,9 @@ type marked struct {
 	// reads are those of the transactions that are open at the end of the draft, by producer.
 	reads map[int64][]points.Read
 
-	begun, done bool // the upload
-	retries     int
-	err         error
+	upload  uploadState
+	retries int   // Invariant: retries <= retriesMax.
+	err     error // Invariant: it never becomes nil again.
 }
 
 // copied is false for the one topic that no restore needs.
@@ -73,7 +83,9 @@ func (s *session) observe(table *view.Table, mark int) {
 			// A partition in its first epoch that was not here before has had no records so far.
 			s.marked[h.Partition] = m
 			if leads(v) && (mark == points.MarkFirst || v.LeaderEpoch == 0) {
-				m.handle, m.epoch, m.first = h, v.LeaderEpoch, v
+				m.handle = h
+				m.epoch = v.LeaderEpoch
+				m.first = v
 			}
 			// Any compaction of a partition that is newer than the first mark has happened during the session.
 			if m.handle != nil && mark == points.MarkFirst {

@@ -75,7 +75,8 @@ func (a *agent) findRemote(w *work, extents []tiering.Extent, then func(error)) 
 			})
 		default:
 			next := &piece{base: max(e.Base, w.log.End), end: min(e.End, w.bound), bytes: e.Bytes, source: &e}
-			w.pieces, w.room = append(w.pieces, next), w.room-e.Bytes
+			w.pieces = append(w.pieces, next)
+			w.room -= e.Bytes
 			done(nil)
 		}
 	}, then)
@@ -98,7 +99,8 @@ func (a *agent) pack(works []*work) (objects []*object) {
 				open = &object{shared: true}
 				objects = append(objects, open)
 			}
-			open.parts, open.bytes = append(open.parts, part{p, w}), open.bytes+p.bytes+tiering.FooterSize
+			open.parts = append(open.parts, part{p, w})
+			open.bytes = open.bytes + p.bytes + tiering.FooterSize
 		}
 	}
 	return objects
@@ -117,9 +119,11 @@ func (a *agent) put(o *object, now int64, done func(error)) {
 			if l.Topic == protocol.OffsetsTopic && p.of.marked != nil {
 				reads = a.config.Reads
 			}
-			p.summary, p.compacted = points.Summarize(&c, reads), compactionsOf(p.of.view)
+			p.summary = points.Summarize(&c, reads)
+			p.compacted = compactionsOf(p.of.view)
 			encoded, e := l.Encode(c, a.keys, now)
-			e.Shared, e.Position = o.shared, int32(len(data))
+			e.Shared = o.shared
+			e.Position = int32(len(data))
 			p.extent = e
 			if len(data) == 0 {
 				data = encoded
@@ -142,7 +146,8 @@ func (a *agent) put(o *object, now int64, done func(error)) {
 		first.extent.Object = a.names().ChunkName(first.base, a.ctx.Rand())
 		a.create(first.extent.Key(first.of.log.Partition), data, func(err error) {
 			for _, p := range read {
-				p.extent.Object, p.stored = first.extent.Object, err == nil
+				p.extent.Object = first.extent.Object
+				p.stored = err == nil
 			}
 			if err == nil { // a failed request may still read the memory
 				memory.Release()
@@ -196,7 +201,8 @@ func (a *agent) apply(p *plan, w *work) {
 		if piece.summary.Gaps && w.mayMissTombstones(w.view, piece.compacted, now) {
 			w.restart(*w.log, w.view, w.log.Start, a.ticket(), now)
 			if m != nil {
-				m.window.Ended, m.reads = nil, nil
+				m.window.Ended = nil
+				m.reads = nil
 			}
 			progress = m != nil && m.retries < retriesMax
 			w.err = errCompacted
@@ -218,11 +224,13 @@ func (a *agent) apply(p *plan, w *work) {
 		p.more = p.more || progress && (w.all || w.room > 0 || w.log.End < w.bound && len(w.pieces) >= roundObjects/2)
 	case m.err != nil:
 	case w.err == nil && w.log.End >= m.window.Marks[points.MarkLast]:
-		m.done, w.synced = true, max(w.synced, p.session.began)
+		m.upload = uploadComplete
+		w.synced = max(w.synced, p.session.began)
 	case w.err == nil:
 		p.more = true
 	case m.retries < retriesMax && (uploader.Outdated(w.err) || errors.Is(w.err, fs.ErrNotExist) || progress):
-		m.retries, p.more = m.retries+1, true
+		m.retries++
+		p.more = true
 	default:
 		m.err = w.err
 	}

@@ -142,7 +142,8 @@ func (r *resolution) visit(i int, t Ended) {
 
 func (r *resolution) extend(i int, end int64) {
 	if end > r.ends[i] {
-		r.ends[i], r.changed = end, true
+		r.ends[i] = end
+		r.changed = true
 	}
 }
 

@@ -136,7 +136,8 @@ func (c *Catalog) Changed(change Change) (*Log, error) {
 		return nil, fmt.Errorf("%v keeps %d extents after %d of %d", tp, change.Keep, change.Skip, len(old))
 	}
 	l := change.Log
-	l.Partition, l.Extents = tp, slices.Concat(old[change.Skip:][:change.Keep], change.Extents)
+	l.Partition = tp
+	l.Extents = slices.Concat(old[change.Skip:][:change.Keep], change.Extents)
 	if err := l.check(); err != nil {
 		return nil, fmt.Errorf("%v: %w", tp, err)
 	}
@@ -154,7 +155,9 @@ func (c *Catalog) Next(header Header, logs []*Log, point *Point, snapshotEvery i
 			return d.Last.Point < header.Oldest.Point
 		})
 	}
-	e.Topics, e.Partitions, e.Bytes = 0, len(logs), 0
+	e.Topics = 0
+	e.Partitions = len(logs)
+	e.Bytes = 0
 	for _, l := range logs {
 		e.Bytes += l.Bytes()
 		if l.Partition.Partition == 0 {

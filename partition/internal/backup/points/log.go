@@ -80,7 +80,8 @@ func (l Log) Append(e tiering.Extent, s Summary, epochs format.Epochs) (*Log, []
 		case i < 0 && !hasRecords: // the marker ends nothing
 			continue
 		case i < 0:
-			i, l.Open = len(l.Open), append(l.Open, part.Open)
+			i = len(l.Open)
+			l.Open = append(l.Open, part.Open)
 		case hasRecords:
 			l.Open[i].Epoch, l.Open[i].Next = part.Epoch, part.Next
 		}
@@ -95,7 +96,9 @@ func (l Log) Append(e tiering.Extent, s Summary, epochs format.Epochs) (*Log, []
 		}
 	}
 	all := l.Head().Continue(l.End, epochs)
-	l.Extents, l.End, l.Last = append(slices.Clip(l.Extents), e), e.End, s.Last
+	l.Extents = append(slices.Clip(l.Extents), e)
+	l.End = e.End
+	l.Last = s.Last
 	if l.Last.Epoch == format.NoEpoch {
 		l.Last.Epoch = all.At(l.End - 1)
 	}

@@ -23,7 +23,8 @@ func (l Log) At(c Cut) *Log {
 			l.Extents = tiering.Abort(l.Extents, Ended{Open: t.Open, Marker: c.End + int64(i)}.aborted())
 		}
 	}
-	l.End, l.Open = c.End, nil
+	l.End = c.End
+	l.Open = nil
 	l.setEpochs(l.Head().LeaderEpochs())
 	return &l
 }
@@ -42,7 +43,9 @@ func (c *Catalog) Import(l *Log, restore string, as protocol.TopicID, name strin
 	cut := c.Cut(l)
 	m := Imported{Head: *l.At(cut).Head(), Markers: tiering.Chunk{Base: cut.End, End: cut.End}}
 	h := &m.Head
-	h.Partition.Topic, h.Topic, h.Extents = as, name, slices.Clone(h.Extents)
+	h.Partition.Topic = as
+	h.Topic = name
+	h.Extents = slices.Clone(h.Extents)
 	for i, e := range h.Extents {
 		h.Extents[i] = e.Borrow(restore, l.Partition.Topic)
 	}
@@ -50,7 +53,8 @@ func (c *Catalog) Import(l *Log, restore string, as protocol.TopicID, name strin
 		marker := record.EndTxnMarker(t.Producer, t.Epoch, t.Commit, 0, c.Latest.Time)
 		marker.SetBaseOffset(m.Markers.End)
 		marker.SetLeaderEpoch(max(h.Last.Epoch, 0))
-		m.Markers.Batches, m.Markers.End = append(m.Markers.Batches, marker...), m.Markers.End+1
+		m.Markers.Batches = append(m.Markers.Batches, marker...)
+		m.Markers.End++
 	}
 	h.Restored = tiering.Restored{ID: restore, End: m.Markers.End, Paused: max(0, l.Paused) + max(0, now-c.Latest.Time)}
 	return m
@@ -59,7 +63,8 @@ func (c *Catalog) Import(l *Log, restore string, as protocol.TopicID, name strin
 // With returns the head with the stored markers.
 func (m Imported) With(markers tiering.Extent) tiering.Head {
 	h := m.Head
-	h.Extents, h.End = append(slices.Clip(h.Extents), markers), markers.End
+	h.Extents = append(slices.Clip(h.Extents), markers)
+	h.End = markers.End
 	h.Last = (tiering.LastBatch{Epoch: max(h.Last.Epoch, 0)})
 	if len(h.Epochs) == 0 {
 		h.Epochs = []tiering.Epoch{{Epoch: h.Last.Epoch, Offset: markers.Base}}

@@ -68,20 +68,24 @@ func Summarize(c *tiering.Chunk, reads func(record.Batch) []Read) Summary {
 		}
 		i, ok := open[b.ProducerID()]
 		if !ok {
-			i, open[b.ProducerID()] = len(s.Transactions), len(s.Transactions)
+			i = len(s.Transactions)
+			open[b.ProducerID()] = len(s.Transactions)
 			begun := Open{Producer: b.ProducerID(), First: b.BaseOffset(), Next: b.BaseOffset()}
 			s.Transactions = append(s.Transactions, Ended{Open: begun, Marker: -1})
 		}
 		t := &s.Transactions[i]
 		if !isMarker {
-			t.Epoch, t.Next = b.ProducerEpoch(), next
+			t.Epoch = b.ProducerEpoch()
+			t.Next = next
 			if reads != nil {
 				t.Reads = append(t.Reads, reads(b)...)
 			}
 			continue
 		}
 		delete(open, t.Producer)
-		t.Marker, t.Commit, t.Decision = b.BaseOffset(), commit, Decision{b.ProducerEpoch(), b.MaxTimestamp()}
+		t.Marker = b.BaseOffset()
+		t.Commit = commit
+		t.Decision = Decision{b.ProducerEpoch(), b.MaxTimestamp()}
 		if !commit && t.First < t.Next {
 			c.Aborted = append(c.Aborted, t.aborted())
 		}

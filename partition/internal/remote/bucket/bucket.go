@@ -178,8 +178,10 @@ func Each(n, limit int, job func(i int, done func(error)), then func(error)) {
 		if starting {
 			return
 		}
-		for starting = true; first == nil && next < n && running < max(limit, 1); {
-			next, running = next+1, running+1
+		starting = true
+		for first == nil && next < n && running < max(limit, 1) {
+			next++
+			running++
 			job(next-1, func(err error) {
 				running--
 				if first == nil {

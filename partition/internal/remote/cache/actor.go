@@ -62,7 +62,8 @@ func (c *Cache) Spec(name string) actors.Spec {
 func (d *downloader) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case actors.Started:
-		d.ctx, d.store = ctx, bucket.NewClient(ctx, d.Bucket)
+		d.ctx = ctx
+		d.store = bucket.NewClient(ctx, d.Bucket)
 		d.store.Offload(func() error { return d.FS.RemoveAll(DirName) }, func(err error) {
 			d.emptied = true
 			if err != nil {
@@ -182,17 +183,22 @@ func (d *downloader) finish(en *entry, err error, fill func()) {
 	if kind == bucket.Missing {
 		missingIn = d.Catalog.Refresh(d.System)
 	}
-	d.downloads, d.finished = d.downloads-1, true
+	d.downloads -= 1
+	d.finished = true
 	d.lock()
 	if err == nil {
 		fill()
-		en.state, en.err, en.broken = ready, nil, false
+		en.state = ready
+		en.err = nil
+		en.broken = false
 	} else {
 		d.account(en, -1)
 		if !errors.Is(en.err, fs.ErrNotExist) {
 			en.missingIn = missingIn
 		}
-		en.state, en.err, en.failedAt = failed, err, d.ctx.Mono()
+		en.state = failed
+		en.err = err
+		en.failedAt = d.ctx.Mono()
 		en.broken = kind == bucket.Corrupt || kind == bucket.Missing && en.broken
 		if errors.As(err, &errLocal{}) { // the disk may be full
 			d.evictAll()

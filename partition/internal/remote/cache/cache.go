@@ -75,6 +75,7 @@ type key struct {
 
 func keyOf(e tiering.Extent) key { return key{e.Object, e.Position, e.End, e.From, e.Aborted} }
 
+// state is that of an entry: queued -> loading -> ready or failed. A failed entry can be queued again.
 type state uint8
 
 const (
@@ -139,7 +140,9 @@ func (c *Cache) request(h *tiering.Head, e tiering.Extent, window int) (*entry, 
 			return nil, ErrPending
 		}
 		en = &entry{partition: h.Partition, topic: h.Topic, extent: e, window: max(window, windowFirst)}
-		c.entries[keyOf(e)], c.queue, c.changed = en, append(c.queue, en), true
+		c.entries[keyOf(e)] = en
+		c.queue = append(c.queue, en)
+		c.changed = true
 		if window == 0 && !e.IsPage() {
 			c.Misses.Add(1)
 		}
@@ -148,9 +151,13 @@ func (c *Cache) request(h *tiering.Head, e tiering.Extent, window int) (*entry, 
 		c.changed = c.changed || en.state == queued
 	}
 	c.uses++
-	en.use, en.usedAt, en.demanded = c.uses, now, en.demanded || window == 0
+	en.use = c.uses
+	en.usedAt = now
+	en.demanded = en.demanded || window == 0
 	if en.state == failed && window == 0 && now-en.failedAt >= retryAfter {
-		en.state, c.queue, c.changed = queued, append(c.queue, en), true
+		en.state = queued
+		c.queue = append(c.queue, en)
+		c.changed = true
 	}
 	if en.state == ready {
 		return en, nil
@@ -173,7 +180,8 @@ func (c *Cache) failure(h *tiering.Head, en *entry) error {
 		case s.Read < en.missingIn || s.Catalog.Head(h.Partition) != h:
 			return ErrPending
 		}
-		c.changed, en.broken = c.changed || !en.broken, true
+		c.changed = c.changed || !en.broken
+		en.broken = true
 	}
 	return en.err
 }
@@ -217,7 +225,9 @@ func (c *Cache) noteRead(h *tiering.Head, en *entry, next, upTo int64) {
 		c.readAhead(h, en, upTo)
 	}
 	if finished && en.depth >= scanDepth {
-		en.depth, c.passed, c.passedBytes = 0, append(c.passed, en), c.passedBytes+cost(en)
+		en.depth = 0
+		c.passed = append(c.passed, en)
+		c.passedBytes += cost(en)
 	}
 }
 
@@ -235,7 +245,8 @@ func (c *Cache) readAhead(h *tiering.Head, en *entry, upTo int64) {
 		}
 		_, _ = c.request(h, e, window) // only queues it
 		if next := c.entries[keyOf(e)]; next != nil && next.window > 0 {
-			next.window, next.depth = max(next.window, window), en.depth+n
+			next.window = max(next.window, window)
+			next.depth = en.depth + n
 		}
 		offset = e.End
 	}

@@ -44,7 +44,9 @@ func (d *downloader) admit(now time.Duration) (begun []*entry) {
 				continue
 			}
 			if full = full || !room.make(en); !full || en.extent.IsPage() {
-				en.state, d.downloads, begun = loading, d.downloads+1, append(begun, en)
+				en.state = loading
+				d.downloads++
+				begun = append(begun, en)
 				d.account(en, 1)
 			}
 		}
@@ -69,7 +71,8 @@ func (d *downloader) admit(now time.Duration) (begun []*entry) {
 func (d *downloader) evictPassed() {
 	for d.passedBytes > passedBytesMax || len(d.passed) > chunksMax {
 		en := d.passed[0]
-		d.passed, d.passedBytes = d.passed[1:], d.passedBytes-cost(en)
+		d.passed = d.passed[1:]
+		d.passedBytes -= cost(en)
 		if d.entries[keyOf(en.extent)] == en && en.finished {
 			d.evict(en)
 		}

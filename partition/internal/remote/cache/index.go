@@ -38,7 +38,8 @@ func newIndex(c tiering.Chunk) *index {
 		x.batchesEnd = b.NextOffset()
 		if b.NumRecords() > 0 {
 			last := &x.runs[len(x.runs)-1]
-			last.maxTimestamp, x.recordsEnd = max(last.maxTimestamp, b.MaxTimestamp()), b.NextOffset()
+			last.maxTimestamp = max(last.maxTimestamp, b.MaxTimestamp())
+			x.recordsEnd = b.NextOffset()
 		}
 	}
 	return x
@@ -89,8 +90,10 @@ func (x *index) locate(f io.ReaderAt, q Query) (span storage.Span, err error) {
 			return true
 		}
 		if h.BaseOffset() < q.UpTo {
-			span.Pos, span.Len = int64(position), h.Length()
-			span.FirstOffset, span.NextOffset = h.BaseOffset(), h.NextOffset()
+			span.Pos = int64(position)
+			span.Len = h.Length()
+			span.FirstOffset = h.BaseOffset()
+			span.NextOffset = h.NextOffset()
 		}
 		return false
 	})
@@ -105,7 +108,8 @@ func (x *index) locate(f io.ReaderAt, q Query) (span storage.Span, err error) {
 	err = x.walk(f, from, func(position int, h record.Batch) bool {
 		fits := h.BaseOffset() < q.UpTo && position+h.Length() <= limit
 		if fits {
-			span.Len, span.NextOffset = position+h.Length()-begin, h.NextOffset()
+			span.Len = position + h.Length() - begin
+			span.NextOffset = h.NextOffset()
 		}
 		return fits
 	})

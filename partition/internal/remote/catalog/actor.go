@@ -39,23 +39,29 @@ type actor struct {
 	*bucket.Problems
 	ctx   *actors.Context
 	store bucket.Client
-	busy  bool
 
+	// Invariant: at most one read or write of the catalog is in flight, and none while activity is idle.
+	activity activity
+	access   access
 	reading
 	ownership
+
+	// Invariant: a request stays queued or in flight until its Done is called, which happens once.
 	commits   []*Commit
 	claims    []*Claim
-	conflicts int // in a row
+	conflicts int // races for an entry that were lost in a row
 
-	epochs  []protocol.UsedEpoch
-	replies map[uint64]func(error) // by request to the controller
+	epochs []protocol.UsedEpoch
+	// Invariant: replies has one callback for each request to the controller that is in flight.
+	replies map[uint64]func(error)
 
-	usable, checking bool
 	// writeFailed says that the last write has failed. Only another one ends that problem.
 	writeFailed bool
-	// These are monotonic.
-	checkAt, writeAt, beatAt time.Duration
-	noted                    protocol.RemoteStore // in the metadata, as of beatAt
+
+	checkAt time.Duration        // monotonic; the earliest next access check
+	writeAt time.Duration        // monotonic; the earliest next write
+	beatAt  time.Duration        // monotonic; the last heartbeat of any node
+	noted   protocol.RemoteStore // in the metadata, as of beatAt
 }
 
 // New returns the actor's Spec. Its name must be that of Handle.PID.
@@ -69,7 +75,8 @@ func New(name string, c Config) actors.Spec {
 func (a *actor) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case actors.Started:
-		a.ctx, a.store = ctx, bucket.NewClient(ctx, a.Bucket)
+		a.ctx = ctx
+		a.store = bucket.NewClient(ctx, a.Bucket)
 		ctx.After(startTick, tick{})
 	case tick:
 		if a.Metadata().Ready {
@@ -102,15 +109,16 @@ func (a *actor) EndTurn(ctx *actors.Context) {
 	if !meta.Ready || a.ctx == nil {
 		return
 	}
-	now, state := ctx.Mono(), a.publish(meta)
-	if !a.checking && now >= a.checkAt {
+	now := ctx.Mono()
+	state := a.publish(meta)
+	if a.access.needsCheck() && now >= a.checkAt {
 		a.check()
 	}
 	if len(a.epochs) > 0 {
 		a.note(&protocol.NoteRemoteStore{Epochs: a.epochs}, func(error) {}) // replicas ask again
 		a.epochs = nil
 	}
-	if a.busy {
+	if a.activity != idle {
 		a.awaitRead()
 		return
 	}
@@ -141,7 +149,9 @@ func (a *actor) EndTurn(ctx *actors.Context) {
 func (a *actor) publish(meta Metadata) *State {
 	s := State{Unused: meta.Store.ID == "" && a.catalog == nil, Attempted: a.attempted}
 	if c := a.catalog; c != nil && (meta.Store.ID == "" || meta.Store.ID == c.Store) {
-		s.Catalog, s.Read, s.Owned = c, a.lastRead, a.mismatch == nil && owns(meta, c)
+		s.Catalog = c
+		s.Read = a.lastRead
+		s.Owned = a.mismatch == nil && owns(meta, c)
 		s.Writable = a.mayWrite(meta) && meta.Store.ID == c.Store
 	}
 	a.reportOwner(meta)
@@ -153,13 +163,22 @@ func (a *actor) publish(meta Metadata) *State {
 }
 
 func (a *actor) check() {
-	a.checking = true
+	if a.access == accessNoDelete {
+		a.access = accessRechecking
+	} else {
+		a.access = accessChecking
+	}
 	a.store.Check(func(usable bool, err error) {
 		a.Report(a.ctx, taskCheck, err)
-		a.checking, a.usable = err == nil, usable // after a success it never runs again
 		a.checkAt = a.ctx.Mono() + min(a.Interval, retryMax)
-		if usable {
+		switch {
+		case err == nil:
+			a.access = accessComplete
+		case usable:
+			a.access = accessNoDelete
 			a.checkAt += 100 * a.Interval // each run leaves an object that cannot be deleted
+		default:
+			a.access = accessUnproven
 		}
 	})
 }

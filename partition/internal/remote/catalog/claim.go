@@ -15,7 +15,7 @@ func (a *actor) claim(meta Metadata) {
 	claims := a.claims
 	a.claims = nil
 	done := func(err error) {
-		a.busy = false
+		a.activity = idle
 		for _, c := range claims {
 			c.Done(err)
 		}
@@ -25,11 +25,11 @@ func (a *actor) claim(meta Metadata) {
 		return
 	}
 	a.read(nil, func(error) {
-		a.busy = true
+		a.activity = claiming
 		switch {
 		case a.failure != nil:
 			done(a.failure)
-		case !a.usable:
+		case !a.access.allowsWrites():
 			done(a.Handle.WhyReadOnly())
 		case a.mismatch != nil:
 			a.salvage(done)
@@ -97,7 +97,8 @@ func (a *actor) takeOver(base *tiering.Catalog, sequence int64, done func(error)
 			return
 		}
 		header, reopened := a.header(base, a.Metadata()), reopenAll(a.Metadata())
-		header.Sequence, header.Claim = sequence, base.Claim+1
+		header.Sequence = sequence
+		header.Claim = base.Claim + 1
 		if a.mismatch != nil {
 			header.Era = a.random()[:8]
 		}

@@ -21,8 +21,9 @@ const claimAdvice = "run 'troupe cluster tiering claim'"
 // ownership is the actor's state of deciding whether it may write.
 type ownership struct {
 	// alone says that no other copy of the cluster has shown itself since the start.
+	// Invariant: it never becomes false again.
 	alone        bool
-	foreignSince time.Duration // monotonic; 0: it is not
+	foreignSince time.Duration // monotonic; 0 unless the catalog has another owner
 }
 
 func owns(meta Metadata, c *tiering.Catalog) bool {
@@ -32,14 +33,14 @@ func owns(meta Metadata, c *tiering.Catalog) bool {
 
 // mayCreate reports whether the bucket is empty, and the cluster has used none.
 func (a *actor) mayCreate(meta Metadata) bool {
-	return a.usable && meta.Supported && meta.Store.ID == "" && a.lastRead > 0 && a.catalog == nil &&
-		a.failure == nil && a.mismatch == nil
+	return a.access.allowsWrites() && meta.Supported && meta.Store.ID == "" && a.lastRead > 0 &&
+		a.catalog == nil && a.failure == nil && a.mismatch == nil
 }
 
 func (a *actor) mayWrite(meta Metadata) bool {
 	c := a.catalog
-	if c == nil || !a.usable || a.failure != nil || a.mismatch != nil || !meta.Supported || !owns(meta, c) ||
-		meta.Store.ID != "" && meta.Store.ID != c.Store {
+	if c == nil || !a.access.allowsWrites() || a.failure != nil || a.mismatch != nil || !meta.Supported ||
+		!owns(meta, c) || meta.Store.ID != "" && meta.Store.ID != c.Store {
 		return false
 	}
 	// Writing needs no new read first: if the original has written meanwhile, the sequence is taken.
@@ -96,14 +97,21 @@ func (a *actor) reportOwner(meta Metadata) {
 		a.foreignSince = 0
 	} else {
 		a.foreignSince = cmp.Or(a.foreignSince, a.ctx.Mono())
-		if c.Cluster != meta.Cluster {
-			foreign = errForeign("cluster " + c.Cluster + " owns the store")
-		} else if !mayBeAhead(c.Metadata, meta.Position) || a.ctx.Mono()-a.foreignSince >= foreignPatience {
-			foreign = errForeign("the store was last written with cluster metadata that this broker does not have, " +
-				"so the cluster was restored from a backup or a copy of it is running")
-		}
+		foreign = whyForeign(c, meta, a.ctx.Mono()-a.foreignSince)
 	}
 	a.Report(a.ctx, taskOwner, cmp.Or(a.mismatch, foreign))
+}
+
+// whyForeign describes a catalog that the cluster does not own. It returns nil while the metadata may only be behind.
+func whyForeign(c *tiering.Catalog, meta Metadata, waited time.Duration) error {
+	switch {
+	case c.Cluster != meta.Cluster:
+		return errForeign("cluster " + c.Cluster + " owns the store")
+	case mayBeAhead(c.Metadata, meta.Position) && waited < foreignPatience:
+		return nil
+	}
+	return errForeign("the store was last written with cluster metadata that this broker does not have, " +
+		"so the cluster was restored from a backup or a copy of it is running")
 }
 
 // mayBeAhead reports whether this node's metadata can still reach a position that it lacks.

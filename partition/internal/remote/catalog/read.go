@@ -25,8 +25,10 @@ const (
 
 // reading is the actor's state of following the log.
 type reading struct {
-	catalog *tiering.Catalog // as last read; nil: none was found
+	// catalog is nil if none was found. Invariant: only a successful read changes it, never a write.
+	catalog *tiering.Catalog
 	// failure is that of the last read, and mismatch says why what it found is not the cluster's catalog.
+	// Invariant: no commit begins while either is set. Only a claim writes despite a mismatch.
 	failure, mismatch error
 	// incomplete says that the store lacks an entry since the last snapshot, so that no start could read the catalog.
 	incomplete bool
@@ -35,8 +37,14 @@ type reading struct {
 	// storeAtRead is the ID that the metadata had when the last read began.
 	storeAtRead string
 
-	wanted, lastRead, attempted, awaited int64         // numbers of reads
-	readAt, firstReadAt                  time.Duration // monotonic
+	// Reads are numbered from 1. Invariant: none of these numbers decreases.
+	wanted    int64 // the highest that was requested
+	awaited   int64 // the highest with a timer for readPatience. Invariant: awaited <= wanted.
+	attempted int64 // see State.Attempted
+	lastRead  int64 // the one that catalog is from. Invariant: lastRead <= attempted.
+
+	readAt      time.Duration // monotonic; when the next read is due
+	firstReadAt time.Duration // monotonic; 0 until a read has found a catalog
 }
 
 func (a *actor) readDue(meta Metadata) bool {
@@ -54,27 +62,35 @@ func (a *actor) awaitRead() {
 
 // read brings the catalog up to date. own is an entry that this node has just created.
 func (a *actor) read(own *tiering.Entry, then func(error)) {
-	number, recorded := a.Handle.begun.Add(1), a.Metadata().Store
-	a.busy, a.storeAtRead = true, recorded.ID
+	number := a.Handle.begun.Add(1)
+	recorded := a.Metadata().Store
+	a.activity = readingLog
+	a.storeAtRead = recorded.ID
 	a.awaitRead()
 	a.tail(own, func(found *tiering.Catalog, err error) {
-		a.busy, a.readAt = false, a.ctx.Mono()+a.Interval
+		a.activity = idle
+		a.readAt = a.ctx.Mono() + a.Interval
 		retries := a.retriesSoon(err)
 		if !retries {
 			a.attempted = max(a.attempted, number)
 		}
 		switch {
 		case isDamage(err):
-			a.failure, a.mismatch = nil, damaged(err)
+			a.failure = nil
+			a.mismatch = damaged(err)
 		case retries:
-			a.failure, a.readAt = err, a.ctx.Mono()+quickRetry
+			a.failure = err
+			a.readAt = a.ctx.Mono() + quickRetry
 			a.store.After(quickRetry, func() {}) // only causes a turn
 		case err != nil:
-			a.failure, a.readAt = err, a.ctx.Mono()+min(a.Interval, retryMax/5)
+			a.failure = err
+			a.readAt = a.ctx.Mono() + min(a.Interval, retryMax/5)
 		default:
-			a.failure, a.mismatch = nil, compare(found, a.catalog, recorded)
+			a.failure = nil
+			a.mismatch = compare(found, a.catalog, recorded)
 			if a.mismatch == nil {
-				a.catalog, a.lastRead = found, number
+				a.catalog = found
+				a.lastRead = number
 			}
 		}
 		if a.mismatch != nil {

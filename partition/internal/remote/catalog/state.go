@@ -47,6 +47,7 @@ type State struct {
 	// Unused says that the cluster has never uploaded anything.
 	Unused bool
 	// Owned says that the catalog is this cluster's, and Writable that commits can be expected to succeed.
+	// Invariant: Writable implies Owned, and Owned implies Catalog != nil.
 	Owned, Writable bool
 	// Read is the number of the read that Catalog is from. Attempted is that of the last one that has ended, or that
 	// takes too long to wait for.
@@ -64,7 +65,8 @@ type Seen struct {
 func (s *State) For(tp protocol.TopicPartition) Seen {
 	seen := Seen{Loaded: s.Catalog != nil, Attempted: s.Attempted > 0, Unused: s.Unused, Owned: s.Owned}
 	if seen.Loaded {
-		seen.Head, seen.Claim = s.Catalog.Head(tp), s.Catalog.Claim
+		seen.Head = s.Catalog.Head(tp)
+		seen.Claim = s.Catalog.Claim
 	}
 	return seen
 }

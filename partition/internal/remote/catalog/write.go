@@ -30,8 +30,11 @@ func (a *actor) finish(commits []*Commit, applied []bool, err error) {
 // header returns that of the entry after c.
 func (a *actor) header(c *tiering.Catalog, meta Metadata) tiering.Header {
 	h := c.Header
-	h.Sequence, h.ID, h.Time = c.Sequence+1, a.random(), a.ctx.Now().UnixMilli()
-	h.Cluster, h.Metadata = meta.Cluster, positionOf(meta.Position)
+	h.Sequence = c.Sequence + 1
+	h.ID = a.random()
+	h.Time = a.ctx.Now().UnixMilli()
+	h.Cluster = meta.Cluster
+	h.Metadata = positionOf(meta.Position)
 	return h
 }
 
@@ -50,9 +53,10 @@ func (a *actor) write(commits []*Commit, forced bool) {
 	}
 	var next tiering.Outcome
 	var data []byte
-	a.busy = true
+	a.activity = writingEntry
 	a.store.Offload(func() error {
-		if next = base.Next(header, edits, header.Sequence%a.SnapshotEvery == 0); next.Changes || forced {
+		next = base.Next(header, edits, header.Sequence%a.SnapshotEvery == 0)
+		if next.Changes || forced {
 			data = next.Entry.Encode()
 		}
 		return nil
@@ -67,12 +71,13 @@ func (a *actor) write(commits []*Commit, forced bool) {
 
 // put creates an entry and reads the catalog. The error is fs.ErrExist if the sequence was taken.
 func (a *actor) put(entry *tiering.Entry, data []byte, then func(error)) {
-	a.busy = true
+	a.activity = writingEntry
 	a.store.Create(tiering.EntryKey(entry.Sequence), data, func(err error) {
 		taken := errors.Is(err, fs.ErrExist)
 		a.writeFailed = err != nil && !taken
 		if a.writeFailed {
-			a.busy, a.writeAt = false, a.ctx.Mono()+Tick(a.Interval)
+			a.activity = idle
+			a.writeAt = a.ctx.Mono() + Tick(a.Interval)
 			a.Report(a.ctx, taskWrite, err)
 			then(err)
 			return
@@ -117,7 +122,8 @@ func (a *actor) create(meta Metadata) {
 // heartbeatDue reports whether this node should show that the cluster is alive. Others stand in for the housekeeper.
 func (a *actor) heartbeatDue(meta Metadata) bool {
 	if meta.Store != a.noted {
-		a.noted, a.beatAt = meta.Store, a.ctx.Mono()
+		a.noted = meta.Store
+		a.beatAt = a.ctx.Mono()
 	}
 	age := a.ctx.Mono() - a.beatAt
 	if a.writeFailed && a.ctx.Mono() >= a.writeAt+a.Interval {
@@ -131,10 +137,11 @@ func (a *actor) heartbeatDue(meta Metadata) bool {
 
 // heartbeat changes the metadata, and writes an entry with the new position.
 func (a *actor) heartbeat() {
-	a.busy, a.beatAt = true, a.ctx.Mono()
+	a.activity = notingStore
+	a.beatAt = a.ctx.Mono()
 	store := protocol.RemoteStore{ID: a.catalog.Store, Sequence: a.catalog.Sequence}
 	a.note(&protocol.NoteRemoteStore{Store: store}, func(err error) {
-		a.busy = false
+		a.activity = idle
 		if err != nil {
 			a.writeAt = a.ctx.Mono() + Tick(a.Interval)
 			return

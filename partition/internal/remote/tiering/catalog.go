@@ -140,20 +140,24 @@ func (c *Catalog) Next(header Header, commits []Commit, snapshot bool) Outcome {
 			if t.Number <= header.Tickets[t.Writer] {
 				continue
 			}
-			header.Tickets[t.Writer], out.Changes = t.Number, true
+			header.Tickets[t.Writer] = t.Number
+			out.Changes = true
 		}
 		out.Applied[i] = true
 		if commit.Swept != 0 {
-			header.Swept, out.Changes = commit.Swept, true
+			header.Swept = commit.Swept
+			out.Changes = true
 		}
 		for _, t := range commit.Fences {
 			if t.Number > header.Tickets[t.Writer] {
-				header.Tickets[t.Writer], out.Changes = t.Number, true
+				header.Tickets[t.Writer] = t.Number
+				out.Changes = true
 			}
 		}
 		for _, edit := range commit.Edits {
 			applied := c.edit(edited, edit, header)
-			out.Changes, out.Applied[i] = out.Changes || applied, out.Applied[i] && applied
+			out.Changes = out.Changes || applied
+			out.Applied[i] = out.Applied[i] && applied
 		}
 	}
 	out.Entry = c.entry(header, edited, snapshot)

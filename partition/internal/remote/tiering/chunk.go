@@ -72,7 +72,8 @@ func (c Chunk) Between(from, to int64) []byte {
 
 // Append adds the chunk that follows c.
 func (c *Chunk) Append(next Chunk) {
-	c.End, c.Batches = next.End, append(c.Batches, next.Batches...)
+	c.End = next.End
+	c.Batches = append(c.Batches, next.Batches...)
 	c.AddAborted(next.Aborted)
 }
 
@@ -108,7 +109,8 @@ func (c Chunk) Encode(tp protocol.TopicPartition, now int64) ([]byte, Extent) {
 
 // Of returns the extent with the size and the checksum of some data.
 func (e Extent) Of(data []byte) Extent {
-	e.Size, e.CRC = int32(len(data)), crc32.Checksum(data, castagnoli)
+	e.Size = int32(len(data))
+	e.CRC = crc32.Checksum(data, castagnoli)
 	return e
 }
 
@@ -154,7 +156,8 @@ func LastChunk(data []byte) (tp protocol.TopicPartition, c Chunk, size int, err 
 	}
 	be, footer := binary.BigEndian, data[len(data)-FooterSize:]
 	tp = protocol.TopicPartition{Topic: protocol.TopicID(footer), Partition: int32(be.Uint32(footer[16:]))}
-	c.Base, c.End = int64(be.Uint64(footer[20:])), int64(be.Uint64(footer[28:]))
+	c.Base = int64(be.Uint64(footer[20:]))
+	c.End = int64(be.Uint64(footer[28:]))
 	bytes, count := int64(be.Uint32(footer[36:])), int64(be.Uint32(footer[40:]))
 	total := bytes + count*format.AbortedSize + FooterSize
 	if total > int64(len(data)) {

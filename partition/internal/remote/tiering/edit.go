@@ -50,13 +50,15 @@ func (c Confirm) apply(h *Head, by Leadership, sequence int64) bool {
 		Expire{Start: c.LocalStart}.advance(h, sequence)
 	case c.LocalStart > h.End:
 		lost := Extent{Base: h.End, End: c.LocalStart, MaxTimestamp: -1, Uploaded: c.Now}
-		h.Extents, h.End = append(slices.Clip(h.Extents), lost), lost.End
+		h.Extents = append(slices.Clip(h.Extents), lost)
+		h.End = lost.End
 		h.Last = LastBatch{Epoch: format.NoEpoch}
 	}
 	if by.Claim != h.Claim && max(c.LocalStart, c.Deleted) < h.Start {
 		h.rewind(c.LocalStart, sequence)
 	}
-	h.Topic, h.Leadership = c.Topic, by
+	h.Topic = c.Topic
+	h.Leadership = by
 	return true
 }
 
@@ -73,7 +75,11 @@ func (h *Head) restart(start, sequence int64) {
 // all of the head that is not set aside.
 func (h *Head) rewind(start, sequence int64) {
 	h.releaseExtents(h.Extents, sequence)
-	h.Start, h.End, h.Extents, h.Epochs, h.Last = start, start, nil, nil, LastBatch{Epoch: format.NoEpoch}
+	h.Start = start
+	h.End = start
+	h.Extents = nil
+	h.Epochs = nil
+	h.Last = LastBatch{Epoch: format.NoEpoch}
 }
 
 // Reopen gives a tiered partition an empty head at offset 0 if a claim finds none. The next Confirm then records the
@@ -88,7 +94,8 @@ func (r Reopen) apply(h *Head, _ Leadership, sequence int64) bool {
 		return false
 	}
 	h.restart(0, sequence)
-	h.Topic, h.Leadership = r.Topic, Leadership{Generation: r.Generation, LeaderEpoch: -1}
+	h.Topic = r.Topic
+	h.Leadership = Leadership{Generation: r.Generation, LeaderEpoch: -1}
 	return true
 }
 
@@ -100,9 +107,11 @@ func (h *Head) setAside(from int64) {
 	}
 	h.Extents = Before(h.Extents, from)
 	if from <= h.Start {
-		h.Start, h.Extents = from, nil
+		h.Start = from
+		h.Extents = nil
 	}
-	h.End, h.Last = from, LastBatch{Epoch: format.NoEpoch}
+	h.End = from
+	h.Last = LastBatch{Epoch: format.NoEpoch}
 	h.setEpochs(epochs)
 }
 
@@ -133,7 +142,9 @@ func (a Append) apply(h *Head, by Leadership, sequence int64) bool {
 		return false
 	}
 	epochs := h.Continue(h.End, a.Epochs)
-	h.Extents, h.End, h.Last = slices.Concat(h.Extents, a.Extents), end, a.Last
+	h.Extents = slices.Concat(h.Extents, a.Extents)
+	h.End = end
+	h.Last = a.Last
 	h.setEpochs(epochs)
 	h.dropBelowStart(sequence)
 	return true
@@ -205,7 +216,11 @@ func (d Drop) apply(h *Head, _ Leadership, sequence int64) bool {
 	if h.Version == 0 || h.Deleted || h.Generation != d.Generation {
 		return false
 	}
-	h.Deleted, h.Start, h.Extents, h.SetAside, h.Epochs = true, h.End, nil, nil, nil
+	h.Deleted = true
+	h.Start = h.End
+	h.Extents = nil
+	h.SetAside = nil
+	h.Epochs = nil
 	h.release(0, math.MaxInt64, sequence)
 	return true
 }

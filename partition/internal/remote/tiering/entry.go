@@ -137,7 +137,8 @@ func (c *Catalog) apply(e *Entry) error {
 			return fmt.Errorf("%v keeps %d extents after %d of %d", tp, change.Keep, change.Skip, len(old))
 		}
 		h := change.Head
-		h.Partition, h.Extents = tp, slices.Concat(old[change.Skip:][:change.Keep], change.Extents)
+		h.Partition = tp
+		h.Extents = slices.Concat(old[change.Skip:][:change.Keep], change.Extents)
 		if err := h.Check(); err != nil {
 			return fmt.Errorf("%v: %w", tp, err)
 		}

@@ -46,8 +46,11 @@ func Find(extents []Extent, offset int64) int {
 func Summarize(extents []Extent) Extent {
 	page := Extent{Base: extents[0].Base, End: extents[len(extents)-1].End, MaxTimestamp: -1}
 	for _, e := range extents {
-		page.Level, page.Bytes, page.Dirty = max(page.Level, e.Level+1), page.Bytes+e.Bytes, page.Dirty+e.Dirty
-		page.MaxTimestamp, page.Uploaded = max(page.MaxTimestamp, e.MaxTimestamp), max(page.Uploaded, e.Uploaded)
+		page.Level = max(page.Level, e.Level+1)
+		page.Bytes += e.Bytes
+		page.Dirty += e.Dirty
+		page.MaxTimestamp = max(page.MaxTimestamp, e.MaxTimestamp)
+		page.Uploaded = max(page.Uploaded, e.Uploaded)
 		if e.Dirty > 0 && (page.DirtySince == 0 || e.DirtySince < page.DirtySince) {
 			page.DirtySince = e.DirtySince
 		}

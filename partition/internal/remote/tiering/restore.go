@@ -122,7 +122,8 @@ func (m Import) apply(h *Head, by Leadership, _ int64) bool {
 	}
 	tp := h.Partition
 	*h = m.Head
-	h.Partition, h.Leadership = tp, by
+	h.Partition = tp
+	h.Leadership = by
 	return true
 }
 

@@ -47,7 +47,9 @@ type listing struct {
 func (a *auditor) round() {
 	state := a.Catalog.State()
 	if !a.Metadata().Housekeeper {
-		a.queue, a.passAt, a.suspects = nil, 0, nil
+		a.queue = nil
+		a.passAt = 0
+		a.suspects = nil
 		a.Forget(func(p bucket.Problem) bool { return p.Kind != bucket.Stopped })
 		a.done(false, nil)
 		return
@@ -58,7 +60,9 @@ func (a *auditor) round() {
 	}
 	c := state.Catalog
 	if now := a.ctx.Mono(); c.Claim != a.claim || len(a.queue) == 0 && now >= a.passAt {
-		a.queue, a.passAt, a.claim = nil, now+orphanIntervals*a.Interval, c.Claim
+		a.queue = nil
+		a.passAt = now + orphanIntervals*a.Interval
+		a.claim = c.Claim
 		for _, h := range c.Heads() {
 			a.queue = append(a.queue, h.Partition)
 		}

@@ -27,6 +27,7 @@ type compactor struct {
 	last protocol.TopicPartition // of the last pass; partitions take turns
 
 	led
+	// Invariant: pass is nil exactly when led is zero, which is between passes.
 	pass    *compaction.Pass
 	reading tiering.Extent
 }
@@ -58,7 +59,8 @@ func (c *compactor) round() {
 			return
 		}
 		c.led = due[max(0, slices.IndexFunc(due, func(l led) bool { return c.last.Less(l.Partition) }))]
-		c.last, c.pass = c.Partition, compaction.NewPass(c.view.Config, now, settings.MapBytes, settings.MapFactor)
+		c.last = c.Partition
+		c.pass = compaction.NewPass(c.view.Config, now, settings.MapBytes, settings.MapFactor)
 		end, _ := c.head.CompactionEnd(c.view.Config, now)
 		start := c.head.Start
 		c.note(tiering.Before(c.head.Extents, end), func(_ bool, err error) {
@@ -74,7 +76,8 @@ func (c *compactor) round() {
 func (c *compactor) end(complete bool, err error) {
 	c.compacting.Store(nil)
 	c.reportFor(taskCompaction, c.led, c.reading, err)
-	c.led, c.pass = led{}, nil
+	c.led = led{}
+	c.pass = nil
 	c.done(complete, nil)
 }
 
@@ -184,10 +187,14 @@ func (c *compactor) filter(old []tiering.Extent, then func([]tiering.Extent, err
 				done(err)
 			case int64(len(open.Batches)+len(next.Batches)) <= c.Limits.ChunkBytes(c.view.Config):
 				open.Append(next.Chunk)
-				open.of, open.changed = append(open.of, old[i]), true
+				open.of = append(open.of, old[i])
+				open.changed = true
 				done(nil)
 			default:
-				flush(func(err error) { open = next; done(err) })
+				flush(func(err error) {
+					open = next
+					done(err)
+				})
 			}
 		})
 	}, func(err error) {
@@ -202,7 +209,9 @@ func (c *compactor) filter(old []tiering.Extent, then func([]tiering.Extent, err
 // storeGroup uploads a group, unless it is a chunk of which everything stays.
 func (c *compactor) storeGroup(g group, then func(tiering.Extent, error)) {
 	clean := func(e tiering.Extent, err error) {
-		e.Dirty, e.DirtySince, e.Uploaded = 0, 0, tiering.Summarize(g.of).Uploaded
+		e.Dirty = 0
+		e.DirtySince = 0
+		e.Uploaded = tiering.Summarize(g.of).Uploaded
 		then(e, err)
 	}
 	if !g.changed {

@@ -135,6 +135,7 @@ func confirmation(l led, now int64) (tiering.Confirm, error) {
 		Start: c.LocalStart, HighWatermark: v.HighWatermark, End: v.LogEndOffset,
 		Epochs: v.Log.Epochs(), Truncations: l.remote.Truncations, Own: l.remote.Own,
 	}
-	c.Version, c.Common = h.Version, local.Diverges(h, at)
+	c.Version = h.Version
+	c.Common = local.Diverges(h, at)
 	return c, nil
 }

@@ -31,7 +31,8 @@ type backlog struct {
 	// bound is the offset from which remote.copy.lag.* holds records back.
 	bound int64
 	// aged says that all of them are due, and not only those that fill chunks.
-	aged   bool
+	aged bool
+	// Invariant: the pieces continue the head without a gap, and have only committed and flushed records.
 	pieces []*piece
 	all    bool // the pieces have them all
 	err    error
@@ -67,9 +68,13 @@ func (u *uploader) plan(state *catalog.State, now time.Duration, wall int64) *pl
 		interval := max(u.Limits.Interval(l.view.Config), catalog.Tick(u.Interval))
 		b.aged = now/interval > was.caughtUp/interval
 		if b.aged && !was.nudged && l.view.FlushedOffset < l.view.LastStableOffset {
-			b.aged, was.nudged, p.flush = false, true, append(p.flush, l.PID)
+			b.aged = false
+			was.nudged = true
+			p.flush = append(p.flush, l.PID)
 		}
-		seen[l.Partition], pending, p.lag = was, pending+b.bytes, max(p.lag, now-was.caughtUp)
+		seen[l.Partition] = was
+		pending += b.bytes
+		p.lag = max(p.lag, now-was.caughtUp)
 		ready := state.Writable && b.head != nil && (b.aged || b.bytes >= u.Limits.ChunkBytes(l.view.Config))
 		if b.err != nil || ready && b.bytes > 0 {
 			p.backlogs = append(p.backlogs, b)
@@ -145,7 +150,8 @@ func (b *backlog) cut(size, room int64) (total int64) {
 			break
 		}
 		if bytes > 0 && (full || b.aged) {
-			b.pieces, total = append(b.pieces, &piece{base: from, end: end, bytes: bytes}), total+bytes
+			b.pieces = append(b.pieces, &piece{base: from, end: end, bytes: bytes})
+			total += bytes
 		}
 		from = end
 		if !full {

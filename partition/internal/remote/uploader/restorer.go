@@ -82,7 +82,9 @@ func (r *restorer) importHeads(m *Import, done func(error)) {
 		h := l.Head
 		if len(l.Markers.Batches) > 0 {
 			chunk, e := l.Markers.Encode(h.Partition, now)
-			e.Object, e.Shared, e.Position = object, true, int32(len(data))
+			e.Object = object
+			e.Shared = true
+			e.Position = int32(len(data))
 			h, data = l.With(e), append(data, chunk...)
 		}
 		by := tiering.Leadership{Claim: state.Catalog.Claim, LeaderEpoch: protocol.LeaderEpoch(h.Last.Epoch)}
@@ -122,7 +124,10 @@ func (r *restorer) plan(c *tiering.Catalog) []job {
 		extents := l.head.NextCopy(r.skipped[l.Partition], copyChunks)
 		if len(extents) > 0 {
 			skipped[l.Partition] = r.skipped[l.Partition]
-		} else if extents = l.head.NextCopy(0, 1); len(extents) == 0 {
+		} else {
+			extents = l.head.NextCopy(0, 1)
+		}
+		if len(extents) == 0 {
 			return
 		}
 		if j := (job{l, tiering.Work{Extents: extents}}); r.last.Less(l.Partition) {
@@ -207,7 +212,8 @@ func (r *restorer) copy(j job, then func(tiering.Replace, error)) {
 					return
 				}
 				e.Uploaded = tiering.Summarize(rest[:n]).Uploaded
-				change.Old, change.New = j.Extents[:len(change.Old)+n], append(change.New, e)
+				change.Old = j.Extents[:len(change.Old)+n]
+				change.New = append(change.New, e)
 				step()
 			})
 		})

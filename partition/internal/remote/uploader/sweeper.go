@@ -31,7 +31,9 @@ var errReadOnly = errors.New("the catalog is not writable")
 // sweeper deletes an object only if its ticket is settled in a catalog that does not reach it.
 type sweeper struct {
 	*worker
-	catalog *tiering.Catalog // of this round
+	// Invariant: catalog does not change during a round, and shared and pages are derived from it.
+	// All three are nil between rounds.
+	catalog *tiering.Catalog
 	shared  map[string]bool
 	pages   map[string][]tiering.Extent
 	live    []protocol.NodeID
@@ -51,10 +53,13 @@ func (s *sweeper) round() {
 	var commit tiering.Commit
 	var garbage []*tiering.Head
 	var unowned error
-	s.catalog, s.pages = state.Catalog, map[string][]tiering.Extent{}
-	s.live, s.fences = meta.Live, nil
+	s.catalog = state.Catalog
+	s.pages = map[string][]tiering.Extent{}
+	s.live = meta.Live
+	s.fences = nil
 	s.store.Offload(func() error {
-		s.shared, unowned = s.catalog.SharedInUse(), Unowned(s.catalog.Heads(), meta)
+		s.shared = s.catalog.SharedInUse()
+		unowned = Unowned(s.catalog.Heads(), meta)
 		for _, h := range s.catalog.Heads() {
 			if !h.Deleted && isDropped(h, meta.Topic(h.Partition.Topic)) {
 				drop := tiering.Drop{Generation: h.Generation}

@@ -22,6 +22,7 @@ const (
 
 type uploader struct {
 	*worker
+	// Invariant: the actor does not use these while plan runs outside it.
 	progress map[protocol.TopicPartition]progress
 	last     protocol.TopicPartition // the last large backlog that had its turn
 }
@@ -124,7 +125,8 @@ func (b *backlog) stored() tiering.Append {
 		if !p.stored {
 			break
 		}
-		change.Extents, change.Last = append(change.Extents, p.extent), p.last
+		change.Extents = append(change.Extents, p.extent)
+		change.Last = p.last
 	}
 	return change
 }
@@ -142,7 +144,8 @@ func (u *uploader) pack(backlogs []*backlog) (objects []*object) {
 				open = &object{shared: true}
 				objects = append(objects, open)
 			}
-			open.parts, open.bytes = append(open.parts, part{p, b}), open.bytes+p.bytes+tiering.FooterSize
+			open.parts = append(open.parts, part{p, b})
+			open.bytes = open.bytes + p.bytes + tiering.FooterSize
 		}
 	}
 	return objects
@@ -162,7 +165,8 @@ func (u *uploader) put(o *object, done func(error)) {
 				continue
 			}
 			encoded, extent := chunk.Encode(p.of.Partition, now)
-			extent.Shared, extent.Position = o.shared, int32(len(data))
+			extent.Shared = o.shared
+			extent.Position = int32(len(data))
 			p.extent = extent
 			if len(data) == 0 {
 				data = encoded
@@ -184,7 +188,8 @@ func (u *uploader) put(o *object, done func(error)) {
 		first.extent.Object = u.ticket.ChunkName(first.base, u.ctx.Rand())
 		u.upload(first.extent.Key(first.of.Partition), data, func(err error) {
 			for i, p := range o.parts {
-				p.extent.Object, p.stored = first.extent.Object, err == nil && failures[i] == nil
+				p.extent.Object = first.extent.Object
+				p.stored = err == nil && failures[i] == nil
 			}
 			if err == nil { // a failed request may still read the memory
 				memory.Release()

@@ -80,6 +80,20 @@ const backoffMax = 10 * time.Second
 
 type tick struct{}
 
+// roundState is where a worker is in its cycle. A tick, a Wake and an Import each request a round.
+//
+//	request:                        idle -> requested, running -> runningAndRequested
+//	end of a turn, from retryAt on: requested -> running
+//	done:                           running -> idle, runningAndRequested -> requested
+type roundState uint8
+
+const (
+	idle roundState = iota
+	requested
+	running
+	runningAndRequested
+)
+
 // worker is an actor that runs one round at a time. A round ends by calling done.
 type worker struct {
 	*Node
@@ -90,41 +104,59 @@ type worker struct {
 	every time.Duration
 	round func()
 
-	busy, due        bool
-	backoff, retryAt time.Duration
-	ticket           tiering.Ticket
-	imports          []*Import // of the restorer
+	state   roundState
+	backoff time.Duration // Invariant: backoff <= backoffMax, and 0 after a successful round.
+	retryAt time.Duration // monotonic
+	// ticket is in the names of the objects for the next commit. Invariant: its number never decreases.
+	ticket  tiering.Ticket
+	imports []*Import // of the restorer
 }
 
 // Receive implements actors.Actor.
 func (w *worker) Receive(ctx *actors.Context, msg any) {
 	switch m := msg.(type) {
 	case actors.Started:
-		w.ctx, w.store = ctx, bucket.NewClient(ctx, w.Bucket)
+		w.ctx = ctx
+		w.store = bucket.NewClient(ctx, w.Bucket)
 		ctx.After(w.every, tick{})
 	case tick:
-		w.due = true
+		w.requestRound()
 		ctx.After(w.every, tick{})
 	case Wake:
-		w.due = true
+		w.requestRound()
 	case *Import:
-		w.imports, w.due = append(w.imports, m), true
+		w.imports = append(w.imports, m)
+		w.requestRound()
 	case *bucket.Step:
 		m.Run()
 	}
 }
 
+func (w *worker) requestRound() {
+	switch w.state {
+	case idle:
+		w.state = requested
+	case running:
+		w.state = runningAndRequested
+	}
+}
+
 // EndTurn begins a round that is due.
 func (w *worker) EndTurn(ctx *actors.Context) {
-	if w.ctx != nil && w.due && !w.busy && ctx.Mono() >= w.retryAt {
-		w.due, w.busy = false, true
+	if w.ctx != nil && w.state == requested && ctx.Mono() >= w.retryAt {
+		w.state = running
 		w.round()
 	}
 }
 
 // done ends a round. With more, the next one follows at once.
 func (w *worker) done(more bool, err error) {
-	w.busy = false
+	switch w.state {
+	case running:
+		w.state = idle
+	case runningAndRequested:
+		w.state = requested
+	}
 	if err != nil {
 		w.backoff = min(max(2*w.backoff, catalog.Tick(w.Interval)), backoffMax, w.Interval)
 		w.retryAt = w.ctx.Mono() + w.backoff
