@@ -160,7 +160,7 @@ func (a *replicaActor) step(ctx *actors.Context, in any) {
 		if a.remote != nil {
 			a.wantedStart = max(a.wantedStart, start)
 		} else {
-			a.starts = append(a.starts, startMove{before: start})
+			a.queueStart(startMove{before: start})
 		}
 	}
 	out.Starts = out.Starts[:0]

@@ -266,7 +266,7 @@ func (a *replicaActor) copy(ctx *actors.Context, m *replication.Pulled) error {
 	a.moved = a.moved || a.matchedEpoch != m.LeaderEpoch && !a.handle.View().InSync // see Host.joinsUncompared
 	a.matchedEpoch, a.conflict = m.LeaderEpoch, false
 	if start := min(a.adoptable(m), a.machine.HighWatermark()); start > a.log.StartOffset() && len(a.starts) == 0 {
-		a.starts = append(a.starts, startMove{before: start})
+		a.queueStart(startMove{before: start})
 	}
 	a.moved = true
 	return nil

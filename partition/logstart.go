@@ -30,7 +30,7 @@ func (k *keeper) retain(ctx *actors.Context, hw int64) error {
 	start, some, err := k.expired(ctx, hw)
 	switch {
 	case err == nil && some:
-		k.starts = append(k.starts, startMove{before: max(start, k.log.StartOffset()), retention: true})
+		k.queueStart(startMove{before: max(start, k.log.StartOffset()), retention: true})
 	case err == nil, isRefusal(err): // with a full disk the active segment is rolled another time
 	case errors.Is(err, storage.ErrOffline):
 		return err

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/remote/cache"
@@ -204,7 +205,7 @@ func (a *replicaActor) moveRemoteStart(ctx *actors.Context) {
 	case r == nil || !a.machine.Leads():
 		a.wantedStart = 0
 		if r == nil && a.machine.Leads() {
-			a.starts = append(a.starts, startMove{before: want})
+			a.queueStart(startMove{before: want})
 		}
 	case want == 0 || a.expiring:
 	case r.Confirmed && want <= r.Head.Start:
@@ -218,7 +219,7 @@ func (a *replicaActor) moveRemoteStart(ctx *actors.Context) {
 	}
 	if r != nil && r.Confirmed && len(a.starts) == 0 {
 		if start := min(r.Head.Start, a.retainable()); start > a.log.StartOffset() {
-			a.starts = append(a.starts, startMove{before: start})
+			a.queueStart(startMove{before: start})
 		}
 	}
 }
@@ -281,6 +282,19 @@ func (k *keeper) uploadedEnd() int64 {
 		return max(r.Head.End, k.heard)
 	}
 	return k.heard
+}
+
+// queueStart begins a move of the local start offset. The proof is asserted here, because the leader can change before
+// the segments are deleted.
+func (k *keeper) queueStart(move startMove) {
+	if r := k.remote; r != nil {
+		proof := tiering.ProveUploaded(tiering.LocalDeletion{
+			Before: move.before, LocalStart: k.log.StartOffset(), LeaderStart: k.heard,
+			Leadership: r.Leadership, Head: r.Seen.Head, Owned: r.Seen.Owned,
+		})
+		invariant.Check(proof == nil, "%v: deleting local records below %d: %v", k.handle.Partition, move.before, proof)
+	}
+	k.starts = append(k.starts, move)
 }
 
 // localRetention is the smaller of the local and the total limits.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/partition/internal/backup/archiver"
@@ -130,11 +131,13 @@ func aborted(c tiering.Chunk, b record.Batch) bool {
 // removes them.
 func (r *Reader) Pin(series string, point int64, restore string, until time.Time, then func(error)) {
 	s, own := archiver.Open(r.root, series), points.Pin{Point: point, Restore: restore, Expires: until.UnixMilli()}
+	var renewed *points.Pin
 	Steps(then, func(done func(error)) {
 		if until.IsZero() {
 			done(nil)
 			return
 		}
+		renewed = &own
 		s.Store.Upload(own.Key(), []byte("A restore reads this backup\n"), done)
 	}, func(done func(error)) {
 		s.Pins(func(pins []points.Pin, err error) {
@@ -148,6 +151,8 @@ func (r *Reader) Pin(series string, point int64, restore string, until time.Time
 				done(err)
 				return
 			}
+			proof := points.ProveReleased(keys, restore, renewed)
+			invariant.Check(proof == nil, "deleting pins of restore %s: %v", restore, proof)
 			s.Store.Delete(keys, done)
 		})
 	})

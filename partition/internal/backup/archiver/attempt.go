@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/mutation"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
@@ -238,27 +239,42 @@ func (a *attempt) write(done func(error)) {
 		f.oldest.Point <= a.header.Latest.Point {
 		a.header.Oldest = f.oldest
 	}
-	var data []byte
-	var next *points.Catalog
+	var next *provenEntry
 	a.root.Offload(func() (err error) {
 		e := a.catalog.Next(a.header, a.logs, a.point, a.config.Limits.SnapshotEvery)
-		data = e.Encode()
-		next, err = points.Apply(a.catalog, e)
+		next, err = encodeEntry(a.catalog, e, a.logs)
 		return err
 	}, func(err error) {
 		if err != nil {
 			done(err)
 			return
 		}
-		a.commit(next, data, done)
+		a.commit(next, done)
 	})
 }
 
-func (a *attempt) commit(next *points.Catalog, entry []byte, done func(error)) {
-	a.series.Store.Create(tiering.EntryKey(next.Sequence), entry, func(err error) {
+// provenEntry is the stored form of an entry that may be committed, with the catalog after it.
+type provenEntry struct {
+	*points.Catalog
+	data []byte
+}
+
+// encodeEntry asserts that an entry with some logs may follow a catalog, which is nil in a new series.
+func encodeEntry(before *points.Catalog, e *points.Entry, logs []*points.Log) (*provenEntry, error) {
+	next, err := points.Apply(before, e)
+	if err != nil {
+		return nil, err
+	}
+	proof := points.ProveEntry(before, next, logs)
+	invariant.Check(proof == nil, "committing backup entry %d: %v", e.Sequence, proof)
+	return &provenEntry{next, e.Encode()}, nil
+}
+
+func (a *attempt) commit(next *provenEntry, done func(error)) {
+	a.series.Store.Create(tiering.EntryKey(next.Sequence), next.data, func(err error) {
 		switch {
 		case err == nil:
-			a.catalog = next
+			a.catalog = next.Catalog
 			a.entryAt = a.ctx.Mono()
 			done(nil)
 		case errors.Is(err, fs.ErrExist):

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/backup/points"
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
@@ -96,6 +97,7 @@ type sweep struct {
 	// latest is checked for missing objects. What first does not reach is garbage, if its ticket is below the floor.
 	// Invariant: first is nil, or no later than the oldest restore point and every pinned one.
 	latest, first *points.Catalog
+	listedPins    []points.Pin // also the expired ones
 	damage        error
 }
 
@@ -143,6 +145,7 @@ func (s *sweep) loadFirst(done func(error)) {
 			done(err)
 			return
 		}
+		s.listedPins = pins
 		first := s.latest.Oldest.Point
 		var expired []string
 		for _, pin := range pins {
@@ -155,7 +158,7 @@ func (s *sweep) loadFirst(done func(error)) {
 		}
 		s.Load(nil, first, func(c *points.Catalog, err error) {
 			s.first = c
-			s.Store.Delete(expired, func(failure error) { done(cmp.Or(failure, err)) })
+			s.remove(expired, nil, func(failure error) { done(cmp.Or(failure, err)) })
 		})
 	})
 }
@@ -181,7 +184,7 @@ func (s *sweep) sweepShared(done func(error)) {
 				sizes[o.Key] = o.Size
 			}
 		}
-		s.Store.Delete(garbage, next)
+		s.remove(garbage, nil, next)
 	}, func(err error) {
 		for _, l := range s.latest.Logs() {
 			for _, e := range l.Extents {
@@ -248,8 +251,10 @@ func (s *sweep) collect(p Listed, done func(error)) {
 		return
 	}
 	l, reached := cmp.Or(s.first.Log(p.Partition), &points.Log{}), map[string]bool{}
+	walked := walks{}
 	s.Walk(l, func(e tiering.Extent, failure error, next func(error)) {
 		reached[e.Key(p.Partition)] = true
+		walked[p.Partition] = append(walked[p.Partition], e)
 		next(failure)
 	}, func(err error) {
 		switch {
@@ -258,12 +263,19 @@ func (s *sweep) collect(p Listed, done func(error)) {
 		case err != nil:
 			done(err)
 		default:
-			s.remove(slices.DeleteFunc(garbage, func(key string) bool { return reached[key] }), done)
+			s.remove(slices.DeleteFunc(garbage, func(key string) bool { return reached[key] }), walked, done)
 		}
 	})
 }
 
-func (s *sweep) remove(keys []string, done func(error)) {
+// walks is points.Evidence.Walked.
+type walks = map[protocol.TopicPartition][]tiering.Extent
+
+// remove deletes objects. walked is needed for those that belong to one partition.
+func (s *sweep) remove(keys []string, walked walks, done func(error)) {
+	evidence := points.Evidence{First: s.first, Oldest: s.latest.Oldest, Pins: s.listedPins, Now: s.now, Walked: walked}
+	proof := points.ProveGarbage(evidence, keys)
+	invariant.Check(proof == nil, "deleting objects of the series %s: %v", s.Name, proof)
 	bucket.Each((len(keys)+keysListed-1)/keysListed, 1, func(i int, next func(error)) {
 		s.Store.Delete(keys[i*keysListed:min(len(keys), (i+1)*keysListed)], next)
 	}, done)
@@ -277,7 +289,7 @@ func (s *sweep) sweepMetadata(done func(error)) {
 				garbage = append(garbage, o.Key)
 			}
 		}
-		s.Store.Delete(garbage, next)
+		s.remove(garbage, nil, next)
 	}, func(err error) {
 		if err != nil {
 			done(err)
@@ -321,6 +333,6 @@ func (s *sweep) sweepEntries(done func(error)) {
 				keys = append(keys, tiering.EntryKey(sequence))
 			}
 		}
-		s.remove(keys, func(failure error) { done(cmp.Or(err, failure)) })
+		s.remove(keys, nil, func(failure error) { done(cmp.Or(err, failure)) })
 	})
 }

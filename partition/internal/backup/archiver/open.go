@@ -127,7 +127,7 @@ func (a *attempt) create(name string, done func(error)) {
 		ID: fmt.Sprintf("%016x", a.ctx.Rand()), Time: a.ctx.Now().UnixMilli(),
 		Cluster: a.meta.Cluster, Metadata: tiering.Position(a.meta.Position),
 	}}
-	empty, err := points.Apply(nil, e)
+	empty, err := encodeEntry(nil, e, nil)
 	if err != nil {
 		done(err)
 		return
@@ -135,7 +135,7 @@ func (a *attempt) create(name string, done func(error)) {
 	a.series = Open(a.root, name)
 	a.catalog = nil
 	a.foreignSince = 0
-	a.commit(empty, e.Encode(), func(err error) {
+	a.commit(empty, func(err error) {
 		if err == nil {
 			a.ctx.Logger().Info("began a backup series", "series", name, "url", a.config.URL)
 		}

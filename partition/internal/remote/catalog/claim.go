@@ -102,14 +102,14 @@ func (a *actor) takeOver(base *tiering.Catalog, sequence int64, done func(error)
 		if a.mismatch != nil {
 			header.Era = a.random()[:8]
 		}
-		var entry *tiering.Entry
-		var data []byte
+		var proven *provenEntry
 		a.store.Offload(func() error {
-			entry = base.Next(header, []tiering.Commit{reopened}, sequence%a.SnapshotEvery == 0).Entry
-			data = entry.Encode()
+			commits := []tiering.Commit{reopened}
+			entry := base.Next(header, commits, sequence%a.SnapshotEvery == 0).Entry
+			proven = encode(base, entry, commits)
 			return nil
 		}, func(error) {
-			a.put(entry, data, func(err error) {
+			a.put(proven, func(err error) {
 				if errors.Is(err, fs.ErrExist) && !owns(a.Metadata(), a.catalog) {
 					err = errors.New("another cluster has just written to the store: stop it first")
 				} else if errors.Is(err, fs.ErrExist) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/remote/tiering"
 )
@@ -52,27 +53,41 @@ func (a *actor) write(commits []*Commit, forced bool) {
 		edits[i] = c.Commit
 	}
 	var next tiering.Outcome
-	var data []byte
+	var proven *provenEntry
 	a.activity = writingEntry
 	a.store.Offload(func() error {
 		next = base.Next(header, edits, header.Sequence%a.SnapshotEvery == 0)
 		if next.Changes || forced {
-			data = next.Entry.Encode()
+			proven = encode(base, next.Entry, edits)
 		}
 		return nil
 	}, func(error) {
-		if data == nil { // the edits may have been planned for a catalog that another node has changed since
+		if proven == nil { // the edits may have been planned for a catalog that another node has changed since
 			a.read(nil, func(err error) { a.finish(commits, nil, err) })
 			return
 		}
-		a.put(next.Entry, data, func(err error) { a.written(commits, next, err) })
+		a.put(proven, func(err error) { a.written(commits, next, err) })
 	})
 }
 
+// provenEntry is an entry that may be committed, with its stored form.
+type provenEntry struct {
+	entry *tiering.Entry
+	data  []byte
+}
+
+// encode asserts that an entry may follow a catalog. Its cost grows with the entry, so large ones are offloaded.
+func encode(base *tiering.Catalog, e *tiering.Entry, commits []tiering.Commit) *provenEntry {
+	proof := tiering.ProveEntry(base, e, commits)
+	invariant.Check(proof == nil, "committing catalog entry %d: %v", e.Sequence, proof)
+	return &provenEntry{e, e.Encode()}
+}
+
 // put creates an entry and reads the catalog. The error is fs.ErrExist if the sequence was taken.
-func (a *actor) put(entry *tiering.Entry, data []byte, then func(error)) {
+func (a *actor) put(proven *provenEntry, then func(error)) {
+	entry := proven.entry
 	a.activity = writingEntry
-	a.store.Create(tiering.EntryKey(entry.Sequence), data, func(err error) {
+	a.store.Create(tiering.EntryKey(entry.Sequence), proven.data, func(err error) {
 		taken := errors.Is(err, fs.ErrExist)
 		a.writeFailed = err != nil && !taken
 		if a.writeFailed {
@@ -116,7 +131,7 @@ func (a *actor) written(commits []*Commit, next tiering.Outcome, err error) {
 func (a *actor) create(meta Metadata) {
 	empty := tiering.NewCatalog(a.random() + a.random())
 	entry := empty.Next(a.header(empty, meta), nil, true).Entry
-	a.put(entry, entry.Encode(), func(error) {})
+	a.put(encode(empty, entry, nil), func(error) {})
 }
 
 // heartbeatDue reports whether this node should show that the cluster is alive. Others stand in for the housekeeper.

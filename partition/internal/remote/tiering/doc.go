@@ -19,4 +19,7 @@
 //   - Only heads refer to the objects of a backup (Extent.IsBorrowed), so the catalog shows when a restore is complete.
 //   - An object's name has the ticket of the one commit that can introduce it. Once the catalog has passed that ticket,
 //     an object that no head reaches is garbage for ever (Catalog.Settled).
+//
+// The Prove functions check a commit or a deletion again, from its result, and their callers assert that they succeed.
+// They get only what the deciding code has seen, so a failure is a bug and never a fault of the store.
 package tiering

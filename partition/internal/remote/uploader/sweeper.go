@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/partition/internal/remote/bucket"
 	"github.com/troupe-broker/troupe/partition/internal/remote/catalog"
@@ -37,6 +38,8 @@ type sweeper struct {
 	shared  map[string]bool
 	pages   map[string][]tiering.Extent
 	live    []protocol.NodeID
+	// visited has the pages that the current listing has led to, for the proof of its deletion.
+	visited tiering.Pages
 	// fences are the abandoned tickets that this round has found, and unsettled counts the objects that have one.
 	fences    []tiering.Ticket
 	unsettled int
@@ -188,6 +191,9 @@ func (s *sweeper) remove(keys []string, done func(error)) {
 		done(errReadOnly)
 		return
 	}
+	proof := tiering.ProveGarbage(s.catalog, keys, s.visited, s.Limits.SnapshotEvery)
+	invariant.Check(proof == nil, "deleting objects after catalog entry %d: %v", s.catalog.Sequence, proof)
+	s.visited = nil
 	s.store.Delete(keys, done)
 }
 
@@ -200,6 +206,7 @@ func (s *sweeper) sweep(prefix, after, before string, done func(error)) {
 		}
 		objects = slices.DeleteFunc(objects, func(o env.Object) bool { return before != "" && o.Key >= before })
 		var keys []string
+		s.visited = tiering.Pages{}
 		bucket.Each(len(objects), 1, func(i int, next func(error)) {
 			s.fenceIfAbandoned(objects[i])
 			s.isGarbage(objects[i].Key, func(garbage bool, err error) {
@@ -275,6 +282,7 @@ func (s *sweeper) reaches(extents []tiering.Extent, object tiering.Stored, then 
 	}
 	name := fmt.Sprint(e.Object, e.End) // a page may count to different ends
 	if page, ok := s.pages[name]; ok {
+		s.visited[e] = page
 		s.reaches(page, object, then)
 		return
 	}
@@ -287,6 +295,7 @@ func (s *sweeper) reaches(extents []tiering.Extent, object tiering.Stored, then 
 			clear(s.pages)
 		}
 		s.pages[name] = page
+		s.visited[e] = page
 		s.reaches(page, object, then)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
 // Name identifies a table.
@@ -168,7 +169,7 @@ func (s *Store) write(ctx context.Context, name Name, number int, m *format.Meta
 	case numbers == nil || slices.Max(numbers) != number:
 		return v, ErrConflict
 	case number > 1 && !slices.Contains(numbers, number-1):
-		return v, errors.Join(ErrConflict, s.Files.Delete(ctx, directory, []string{versionName(number)}))
+		return v, errors.Join(ErrConflict, s.deleteVersions(ctx, directory, numbers, []string{versionName(number)}))
 	}
 	if err := s.announce(ctx, name, number); err != nil {
 		return v, err
@@ -179,6 +180,31 @@ func (s *Store) write(ctx context.Context, name Name, number int, m *format.Meta
 			old = append(old, versionName(n))
 		}
 	}
-	_ = s.Files.Delete(ctx, directory, old) // or the next commit does
+	_ = s.deleteVersions(ctx, directory, numbers, old) // or the next commit does
 	return v, nil
+}
+
+// deleteVersions removes metadata files. listed is the result of versions.
+func (s *Store) deleteVersions(ctx context.Context, directory string, listed []int, files []string) error {
+	proof := proveUnneeded(listed, files)
+	invariant.Check(proof == nil, "deleting metadata files in %s: %v", directory, proof)
+	return s.Files.Delete(ctx, directory, files)
+}
+
+// proveUnneeded fails unless each file is a version that has left the metadata log of the last one, or is a last one
+// that continues no other.
+func proveUnneeded(listed []int, files []string) error {
+	for _, file := range files {
+		n := numberOf(file)
+		i, found := slices.BinarySearch(listed, n)
+		if !found {
+			return fmt.Errorf("%s is not a listed version", file)
+		}
+		last := listed[len(listed)-1]
+		detached := n == last && n > 1 && (i == 0 || listed[i-1] < n-1)
+		if !detached && last-n <= format.MetadataLogMax {
+			return fmt.Errorf("version %d needs %s", last, file)
+		}
+	}
+	return nil
 }

@@ -83,3 +83,19 @@ func TestTablesThatCannotBeWrittenAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestProveUnneeded(t *testing.T) {
+	const last = format.MetadataLogMax + 2
+	for _, c := range []struct {
+		listed   []int
+		version  int
+		unneeded bool
+	}{
+		{[]int{1, 2, last}, 1, true}, {[]int{1, 2, last}, 2, false}, {[]int{1, 3}, 3, true}, {[]int{3}, 3, true},
+		{[]int{2, 3}, 3, false}, {[]int{1}, 1, false}, {[]int{last}, 1, false},
+	} {
+		if err := proveUnneeded(c.listed, []string{versionName(c.version)}); (err == nil) != c.unneeded {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}

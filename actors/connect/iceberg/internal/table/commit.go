@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
+	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
 const (
@@ -55,6 +56,8 @@ func (t *Table) retry(ctx context.Context, attempt func() error) (err error) {
 }
 
 func (t *Table) apply(ctx context.Context, change format.Change) error {
+	proof := rules.ProveChange(t.Metadata, t.Checkpoint, change)
+	invariant.Check(proof == nil, "committing to the table %s: %v", t.config.Name, proof)
 	v, err := t.config.Catalog.Commit(ctx, t.config.Name, t.Version, change)
 	if err != nil {
 		return err

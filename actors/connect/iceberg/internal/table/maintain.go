@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/rules"
+	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
 // Compact rewrites small files, and files with many deleted rows, in one bounded commit. idle says that the table gets
@@ -115,21 +116,15 @@ func (t *Table) Expire(ctx context.Context) error {
 	})
 }
 
-// Floor is a promise of the table with a UUID: see rules.BelowFloor.
-type Floor struct {
-	UUID     string
-	Sequence int64
-}
-
 // Floor returns the table's own.
-func (t *Table) Floor() Floor { return Floor{t.UUID, t.Checkpoint.Floor} }
+func (t *Table) Floor() rules.Floor { return rules.Floor{UUID: t.UUID, Sequence: t.Checkpoint.Floor} }
 
 // sweepsPerRetention bounds how often the table's directories are listed.
 const sweepsPerRetention = 4
 
 // Sweep deletes the files below the table's floor that no snapshot refers to. It does the same for another floor, if
 // the table had all the files that it will ever get under that before the last Refresh.
-func (t *Table) Sweep(ctx context.Context, other Floor) error {
+func (t *Table) Sweep(ctx context.Context, other rules.Floor) error {
 	now, floors := time.Now().UnixMilli(), t.Checkpoint.Floor+other.Sequence
 	if floors == t.sweptAt || now-t.sweptTime < t.config.Retention.Age/sweepsPerRetention ||
 		!rules.MayDelete(t.Metadata) {
@@ -148,6 +143,8 @@ func (t *Table) Sweep(ctx context.Context, other Floor) error {
 			return referenced[path.Base(name)] || !rules.BelowFloor(name, t.UUID, t.Checkpoint.Floor) &&
 				(other.UUID == "" || !rules.BelowFloor(name, other.UUID, other.Sequence))
 		})
+		proof := rules.ProveOrphans(t.Metadata, t.entries, other, orphans)
+		invariant.Check(proof == nil, "deleting files of the table %s: %v", t.config.Name, proof)
 		if err := t.config.Files.Delete(ctx, directory, orphans); err != nil {
 			return err
 		}
@@ -159,18 +156,24 @@ func (t *Table) Sweep(ctx context.Context, other Floor) error {
 // referenced returns the names, without their directories, of the files of all snapshots.
 func (t *Table) referenced(ctx context.Context) (map[string]bool, error) {
 	names := map[string]bool{}
+	read := map[string]bool{} // manifests, by path
+	samePath := func(a, b format.Manifest) bool { return a.Path == b.Path }
 	for _, s := range t.Snapshots {
 		manifests, err := t.readList(ctx, s.ManifestList)
 		if err != nil {
 			return nil, err
 		}
-		manifests = slices.DeleteFunc(manifests, func(m format.Manifest) bool { return names[path.Base(m.Path)] })
+		if s.ManifestList == t.list && !slices.EqualFunc(manifests, t.manifests, samePath) {
+			return nil, fmt.Errorf("the manifest list %s was overwritten", t.list)
+		}
+		manifests = slices.DeleteFunc(manifests, func(m format.Manifest) bool { return read[m.Path] })
 		entries, err := t.readFiles(ctx, t.Metadata, manifests)
 		if err != nil {
 			return nil, err
 		}
 		names[path.Base(s.ManifestList)] = true
 		for manifest, files := range entries {
+			read[manifest] = true
 			names[path.Base(manifest)] = true
 			for _, f := range files {
 				names[path.Base(f.Path)] = true
