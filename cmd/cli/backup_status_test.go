@@ -140,8 +140,8 @@ func TestTopicRestoreNamesAMissingObject(t *testing.T) {
 		}
 		return err
 	})
-	expect("topic restore t", shell.ExitFailed, "the restore point is damaged", removed, "--allow-damage")
-	expect("topic restore t --allow-damage --dry-run", 0, "damaged: offsets 0 to 0")
+	expect("topic restore t", shell.ExitFailed, "the restore point is corrupt or incomplete", removed, "--allow-damage")
+	expect("topic restore t --allow-damage --dry-run", 0, "unreadable: offsets 0 to 0")
 	// The problem must last for --timeout, so the command as a whole takes longer than that.
 	expect("topic restore t --allow-damage --wait 1m --timeout 2s", shell.ExitFailed, "is held up", removed)
 	awaitOutput(t, addr, "backup status", shell.ExitUnhealthy, "independent no", removed)

@@ -133,7 +133,7 @@ func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
 				}
 			}
 			execute(t, restoreAddr, c.trigger)
-			s.waitFor(t, "restore points are damaged")
+			s.waitFor(t, "restore points are corrupt or incomplete")
 			execute(t, restoreAddr, "topic delete copy --yes")
 			expect("backup status --wait 1m", 0)
 			expect("backup verify file://"+store+restoreKey, 0, "orders 1 1 1")

@@ -54,7 +54,7 @@ func (p *Point) load(sequence int64, done func(error)) {
 	p.Point = sequence
 	p.series.Load(nil, sequence, func(c *points.Catalog, err error) {
 		if err == nil && c.Point == nil {
-			err = fmt.Errorf("%w: entry %d is no restore point; the one before it is %d", ErrNoPoint, sequence,
+			err = fmt.Errorf("%w: entry %d is not a restore point; the one before it is %d", ErrNoPoint, sequence,
 				c.Latest.Point)
 		}
 		if err != nil {

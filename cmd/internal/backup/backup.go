@@ -88,7 +88,7 @@ func explain(err error, url string) error {
 	case errors.Is(err, backup.ErrLaterFormat):
 		p.Next = "use the release that wrote the backup, or a later one"
 	case errors.Is(err, restore.ErrDamaged), backup.IsDamage(err):
-		p.What, p.Kind = "the backup in "+url+" is damaged", problem.Unhealthy
+		p.What, p.Kind = "the backup in "+url+" is corrupt or incomplete", problem.Unhealthy
 		p.Next = "put the objects back, or choose another restore point with --at or --point"
 		if errors.Is(err, restore.ErrDamaged) {
 			p.Next += "; a restore with --allow-damage brings back the rest"

@@ -29,7 +29,7 @@ func (rows pointRows) Table() [][]string {
 	out := [][]string{{"SERIES", "POINT", "TIME", "TOPICS", "PARTITIONS", "SIZE"}}
 	for _, r := range rows {
 		if r.Error != "" {
-			out = append(out, []string{r.Series, display.Decimal(r.Point), "damaged"})
+			out = append(out, []string{r.Series, display.Decimal(r.Point), "unreadable"})
 			continue
 		}
 		out = append(out, []string{r.Series, display.Decimal(r.Point), backup.FormatTime(r.Time),
@@ -43,7 +43,7 @@ func list(a *shell.App, read ReadSettings) *cobra.Command {
 		Use: "list [URL]", Short: "List the restore points in an object store",
 		Args: shell.ArgCount(0, 1, "the URL of the store"),
 		Long: "List the restore points of each backup series in a store, newest first. A series is the backup of\n" +
-			"one cluster. The exit code is 4 if a listed point's entry is damaged.\n\n" + storeHelp,
+			"one cluster. The exit code is 4 if a listed point's entry is unreadable.\n\n" + storeHelp,
 		Example: "  troupe backup list file:///mnt/backup\n  troupe backup list --config server.properties --limit 0",
 	}
 	store := addStoreFlags(cmd, read)

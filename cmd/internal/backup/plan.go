@@ -40,7 +40,7 @@ func PlanTable(p *backup.Plan) [][]string {
 		out = append(out, nil)
 	}
 	for _, d := range p.Damage {
-		out = append(out, []string{"damaged: " + d.String()})
+		out = append(out, []string{"unreadable: " + d.String()})
 	}
 	for _, w := range p.Warnings {
 		out = append(out, []string{"warning: " + w})

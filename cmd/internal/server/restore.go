@@ -150,7 +150,7 @@ func (r *restoring) prepare(ctx context.Context, a *shell.App, settings *config.
 	p, err := backupcmd.Plan(ctx, settings, req)
 	if p != nil {
 		for _, d := range p.Damage {
-			a.Say("damaged: %v", d)
+			a.Say("unreadable: %v", d)
 		}
 	}
 	if err != nil {
@@ -284,7 +284,7 @@ func (r *restoring) started(ctx context.Context, n *node.Node, b *broker) error 
 		log.Info("the password of admin is reset", slog.String("file", filepath.Join(safe.Dir, AdminSecretFile)))
 		return nil
 	}
-	log.Warn("the restored users have their old passwords, so "+AdminSecretFile+" does not log in",
+	log.Warn("the restored users have their old passwords, so the one in "+AdminSecretFile+" is not valid",
 		slog.String("next", "use the original's password, or run this command again with --reset-admin"))
 	return nil
 }

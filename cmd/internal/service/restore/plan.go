@@ -22,7 +22,7 @@ const planPin = 15 * time.Minute
 var errNotSecret = errors.New("the backup would not encrypt the copy of this secret topic")
 
 // ErrDamaged is in the error for a restore point that lacks objects. The plan lists them.
-var ErrDamaged = errors.New("the restore point is damaged")
+var ErrDamaged = errors.New("the restore point is corrupt or incomplete")
 
 // Request asks for the plan of a restore.
 type Request struct {
@@ -297,7 +297,7 @@ func (p *planner) verify(done func(error)) {
 				err = fmt.Errorf("%w, and %d more", err, len(damage)-1)
 			}
 		} else if len(damage) > 0 {
-			p.warn("the damaged offsets hold up the restore, and all new restore points, until the objects are back " +
+			p.warn("unreadable offsets hold up the restore, and all new restore points, until the objects are back " +
 				"or 'troupe topic trim' has passed them")
 		}
 		done(err)

@@ -136,7 +136,7 @@ func (a *agent) serve(m *protocol.BackupStep) {
 		a.due = true
 		a.respond(m, &response{}, nil)
 	case !meta.Ready || !meta.InTouch:
-		a.respond(m, nil, errors.New("it is starting, or does not hear the controller"))
+		a.respond(m, nil, errors.New("it is starting, or cannot reach the controller"))
 	case len(a.keys.Using(a.key)) == 0:
 		a.respond(m, nil, storeError{errors.New("its backup.encryption.key lacks the key that the coordinator uses")})
 	case r.Mark == points.MarkFirst:

@@ -58,7 +58,7 @@ func (a *attempt) check(done func(error)) {
 	case !a.meta.Supported:
 		done(storeError{errors.New("backups need feature level 4: run 'troupe cluster upgrade'")})
 	case !a.meta.InTouch:
-		done(errors.New("the node does not hear the controller"))
+		done(errors.New("the node cannot reach the controller"))
 	case a.checked:
 		done(nil)
 	default:

@@ -134,7 +134,8 @@ func (s *sweep) run(retention time.Duration, scrub func(func(error)), then func(
 }
 
 func (s *sweep) noteDamage(err error) {
-	s.damage = cmp.Or(s.damage, fmt.Errorf("restore points are damaged, and the next will be complete again: %w", err))
+	s.damage = cmp.Or(s.damage,
+		fmt.Errorf("restore points are corrupt or incomplete; the next one will be intact: %w", err))
 }
 
 // loadFirst loads the oldest catalog that must stay. A restore creates its pin and then checks that its point has not

@@ -58,7 +58,7 @@ func (a *agent) finish(j job, with []tiering.Extent, err error) error {
 	case err == nil:
 		j.set(j.log.Replace(j.Extents, with), a.ticket())
 	case IsDamage(err):
-		a.ctx.Logger().Warn("an object of the backup is damaged: uploading its partition again",
+		a.ctx.Logger().Warn("an object of the backup is missing or corrupt: uploading its partition again",
 			"topic", j.log.Topic, "partition", j.log.Partition.Partition, "error", err)
 		d := a.drafts[j.log.Partition]
 		d.next = nil

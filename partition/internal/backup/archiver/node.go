@@ -50,7 +50,7 @@ type Config struct {
 type Metadata struct {
 	// Ready says that the node serves clients. The rest is empty until then.
 	Ready bool
-	// Supported says that the feature level allows backups, and InTouch that the node hears the controller.
+	// Supported says that the feature level allows backups, and InTouch that the node reaches the controller.
 	Supported, InTouch bool
 	Cluster            string
 	Offset             int64

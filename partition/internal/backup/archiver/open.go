@@ -83,7 +83,8 @@ type candidate struct {
 
 func (a *attempt) unlessDamage(s Series, err error) error {
 	if IsDamage(err) {
-		a.ctx.Logger().Error("a backup series is damaged and cannot be continued", "series", s.Name, "error", err)
+		a.ctx.Logger().Error("a backup series is corrupt or incomplete and cannot be continued",
+			"series", s.Name, "error", err)
 		return nil
 	}
 	return err

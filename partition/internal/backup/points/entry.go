@@ -126,7 +126,7 @@ func (c *Catalog) Cut(l *Log) Cut {
 func (c *Catalog) Changed(change Change) (*Log, error) {
 	tp, ok := protocol.ParseTopicPartition(change.Partition)
 	if !ok {
-		return nil, fmt.Errorf("%q is no partition", change.Partition)
+		return nil, fmt.Errorf("invalid partition %q", change.Partition)
 	}
 	var old []tiering.Extent
 	if was := c.logs[tp]; was != nil {

@@ -86,7 +86,7 @@ func compare(found, known *tiering.Catalog, recorded protocol.RemoteStore) error
 
 func damaged(err error) error {
 	return &bucket.Error{Kind: bucket.Mismatch, Reason: fmt.Sprintf(
-		"the catalog is damaged (%v): restore its objects, or give up the records that only they name, "+
+		"the catalog is corrupt or incomplete (%v): restore its objects, or give up the records that only they name, "+
 			"which can be all uploaded ones, and %s", err, claimAdvice)}
 }
 

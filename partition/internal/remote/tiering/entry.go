@@ -124,7 +124,7 @@ func (c *Catalog) apply(e *Entry) error {
 	for _, change := range e.Heads {
 		tp, ok := protocol.ParseTopicPartition(change.Partition)
 		if !ok {
-			return fmt.Errorf("%q is no partition", change.Partition)
+			return fmt.Errorf("invalid partition %q", change.Partition)
 		}
 		var old []Extent
 		if was := before[tp]; was != nil && was.Version == change.Version {

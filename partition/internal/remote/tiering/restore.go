@@ -52,7 +52,7 @@ func Abort(extents []Extent, t format.AbortedTxn) []Extent {
 func (e Extent) parseAborted() (all []format.AbortedTxn, err error) {
 	data, err := hex.DecodeString(e.Aborted)
 	if err != nil || len(data)%format.AbortedSize != 0 {
-		return nil, fmt.Errorf("%d digits are no list of aborted transactions", len(e.Aborted))
+		return nil, fmt.Errorf("invalid list of aborted transactions (%d digits)", len(e.Aborted))
 	}
 	for entry := range slices.Chunk(data, format.AbortedSize) {
 		t, err := format.ParseAborted(entry)
