@@ -95,6 +95,23 @@ func (*T) Pointer(U) {}
 	}
 }
 
+func TestInternalTypesMayMove(t *testing.T) {
+	t.Parallel()
+	const declared = "package v; type U struct{}; type Other struct{}"
+	files := map[string]string{
+		"a/a.go":              `package a; import "m/a/internal/v"; type T struct{ Field []v.U }`,
+		"a/internal/v/v.go":   declared,
+		"a/internal/w/v/v.go": declared,
+	}
+	old := writeModule(t, files, "", "")
+	if got := apiChanges(t, old, writeModule(t, files, "internal/v", "internal/w/v")); len(got) != 0 {
+		t.Errorf("a moved type: got %q", got)
+	}
+	if got := apiChanges(t, old, writeModule(t, files, "v.U", "v.Other")); len(got) != 1 {
+		t.Errorf("another type: got %q", got)
+	}
+}
+
 // writeModule returns the directory of a module m with these files, after one replacement in each.
 func writeModule(t *testing.T, files map[string]string, from, to string) string {
 	dir := t.TempDir()

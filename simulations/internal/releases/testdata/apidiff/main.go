@@ -84,6 +84,68 @@ func followAliases(old, now *apidiff.Module) {
 			}
 		}
 	}
+	seen := map[types.Type]bool{}
+	for _, p := range old.Packages {
+		for _, name := range p.Scope().Names() {
+			if scope := current[p.Path()]; scope != nil && scope.Lookup(name) != nil {
+				followInternal(p.Scope().Lookup(name).Type(), scope.Lookup(name).Type(), seen)
+			}
+		}
+	}
+}
+
+// followInternal walks two versions of a type. An internal type without an alias, which no program can name, may move
+// to another package if it keeps its name.
+func followInternal(old, now types.Type, seen map[types.Type]bool) {
+	old, now = types.Unalias(old), types.Unalias(now)
+	if seen[old] {
+		return
+	}
+	seen[old] = true
+	was, _ := old.(*types.Named)
+	is, _ := now.(*types.Named)
+	if was != nil && is != nil && was.Obj().Pkg() != nil && isInternal(was.Obj().Pkg()) {
+		if was.Obj().Name() == is.Obj().Name() {
+			rename(is.Obj(), was.Obj())
+		}
+		return
+	}
+	current := parts(now)
+	for name, part := range parts(old) {
+		if current[name] != nil {
+			followInternal(part, current[name], seen)
+		}
+	}
+}
+
+// parts returns the types that a program can reach from a type in one step, by their roles.
+func parts(t types.Type) map[string]types.Type {
+	out := map[string]types.Type{}
+	add := func(member types.Object) {
+		if member.Exported() {
+			out[member.Name()] = member.Type()
+		}
+	}
+	switch t := t.(type) {
+	case *types.Named:
+		out["underlying"] = t.Underlying()
+		for method := range t.Methods() {
+			add(method)
+		}
+	case *types.Struct:
+		for field := range t.Fields() {
+			add(field)
+		}
+	case *types.Signature:
+		out["parameters"], out["results"] = t.Params(), t.Results()
+	case *types.Tuple:
+		for i := range t.Len() {
+			out[fmt.Sprint(i)] = t.At(i).Type()
+		}
+	case interface{ Elem() types.Type }:
+		out["element"] = t.Elem()
+	}
+	return out
 }
 
 // declaration returns that of the module's defined type for which obj is an exported name, or nil.
