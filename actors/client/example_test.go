@@ -83,7 +83,8 @@ func start() (context.Context, *node.Node, func()) {
 	dir, err := os.MkdirTemp("", "example")
 	must(err)
 	settings, err := config.NewBroker(config.Values{Static: config.Sort([]protocol.ConfigEntry{
-		{Key: "log.dirs", Value: dir}, {Key: "listeners", Value: "PLAINTEXT://127.0.0.1:20663"}, {Key: "http.listener", Value: ""},
+		{Key: "log.dirs", Value: dir}, {Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
+		{Key: "http.listener", Value: ""},
 		{Key: "offsets.topic.num.partitions", Value: "1"}, {Key: "transaction.state.log.num.partitions", Value: "1"},
 	})})
 	must(err)

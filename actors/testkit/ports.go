@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"strconv"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -17,7 +19,8 @@ type Pool struct {
 }
 
 // pools are ordered by block size. They lie below the ports that the system assigns to outgoing connections, which
-// could take the port of a stopped server, and below those of simulations/troupetest.
+// could take the port of a stopped server, and below those of simulations/troupetest. The console's browser tests
+// (e2e/process.ts) claim blocks of the second pool in the same way.
 var pools = []Pool{
 	{From: 10000, To: 14000, BlockSize: 4},
 	{From: 14000, To: 21680, BlockSize: 32},
@@ -100,6 +103,32 @@ func Address(t testing.TB) string {
 	t.Helper()
 	return Loopback(Port(t))
 }
+
+// PortText is Port for command lines and settings.
+func PortText(t testing.TB) string {
+	t.Helper()
+	return strconv.Itoa(Port(t))
+}
+
+// held has the release functions of ProcessPorts by first port. The garbage collector would close their listeners.
+var held sync.Map
+
+// ProcessPorts reserves n consecutive ports until the process ends, for servers that the tests of a package share or
+// start in turn. It panics if none are free.
+func ProcessPorts(n int) int {
+	first, release, err := Claim(n)
+	if err != nil {
+		panic(err)
+	}
+	held.Store(first, release)
+	return first
+}
+
+// ProcessAddress returns the loopback address of one port from ProcessPorts.
+func ProcessAddress() string { return Loopback(ProcessPorts(1)) }
+
+// PortOf returns the port of a result of Address or Loopback.
+func PortOf(address string) int { return int(netip.MustParseAddrPort(address).Port()) }
 
 // Loopback returns the address of a port on 127.0.0.1.
 func Loopback(port int) string {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -14,8 +15,8 @@ import (
 
 // kafka-acls makes such a rule of --topic 'orders-*'.
 func TestALiteralNameWithAStarIsRemoved(t *testing.T) {
-	const addr = "127.0.0.1:25764"
-	clitest.FakeCluster(t, 25764, "fake")
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "fake")
 	req := kmsg.NewPtrCreateACLsRequest()
 	req.Creations = []kmsg.CreateACLsRequestCreation{{
 		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "orders-*", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
@@ -36,14 +37,17 @@ func TestALiteralNameWithAStarIsRemoved(t *testing.T) {
 }
 
 func TestARuleThatStaysIsNotGone(t *testing.T) {
-	clitest.FakeCluster(t, 25763, "fake").ControlKey(int16(kmsg.DeleteACLs), func(req kmsg.Request) (kmsg.Response, error, bool) {
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "fake").ControlKey(int16(kmsg.DeleteACLs), func(req kmsg.Request) (kmsg.Response,
+		error, bool) {
 		resp := req.ResponseKind().(*kmsg.DeleteACLsResponse)
 		resp.Results = []kmsg.DeleteACLsResponseResult{{MatchingACLs: []kmsg.DeleteACLsResponseResultMatchingACL{
 			{Principal: "User:eve", Host: "10.0.0.1"}, {Principal: "User:eve", Host: "10.0.0.2", ErrorCode: kerr.UnknownServerError.Code},
 		}}}
 		return resp, nil, true
 	})
-	if out, errs, code := execute(t, "127.0.0.1:25763", "acl remove eve read topic:t"); code != shell.ExitFailed || !strings.Contains(out, "10.0.0.1") || strings.Contains(out, "10.0.0.2") {
+	if out, errs, code := execute(t, addr, "acl remove eve read topic:t"); code != shell.ExitFailed ||
+		!strings.Contains(out, "10.0.0.1") || strings.Contains(out, "10.0.0.2") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }

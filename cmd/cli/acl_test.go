@@ -5,13 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // The broker reads a Boolean in any case, and describes it as it was written.
 func TestACheckReadsSettingsAsTheBrokerDoes(t *testing.T) {
-	const addr = "127.0.0.1:20731"
+	addr := testkit.Address(t)
 	s, stop := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",
 		"--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=True ")
 	defer stop()
@@ -23,7 +24,7 @@ func TestACheckReadsSettingsAsTheBrokerDoes(t *testing.T) {
 
 // The rules that were made count, whatever became of the others.
 func TestRulesThatWereAddedAreShownBesideOneThatWasNot(t *testing.T) {
-	const addr = "127.0.0.1:25620"
+	addr := testkit.Address(t)
 	s, _ := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",
 		"--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=true")
 	s.waitFor(t, `"msg":"ready"`)

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -151,11 +152,12 @@ func TestApplyReadsDirectories(t *testing.T) {
 }
 
 func TestApplyConnectors(t *testing.T) {
-	const worker = "127.0.0.1:30311"
-	dev := []string{"dev", "-v", "--data", t.TempDir(), "--port", "30310", "--http-port", "30312"}
+	port := testkit.PortText(t)
+	worker := testkit.Address(t)
+	dev := []string{"dev", "-v", "--data", t.TempDir(), "--port", port, "--http-port", testkit.PortText(t)}
 	log, _ := startServer(t, append(dev, withWorker("http://"+worker)...)...)
 	log.waitFor(t, `"rest":"http://`+worker)
-	u := schemaUser{T: t, env: home{"TROUPE_BROKERS": "127.0.0.1:30310", "TROUPE_CONNECT": worker, "KEY": "hunter2"}}
+	u := schemaUser{T: t, env: home{"TROUPE_BROKERS": "127.0.0.1:" + port, "TROUPE_CONNECT": worker, "KEY": "hunter2"}}
 	const input = `
 - {kind: Topic, name: t}
 - kind: Connector

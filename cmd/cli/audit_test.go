@@ -70,7 +70,7 @@ func TestAuditVerify(t *testing.T) {
 
 // Every node copies its trail to the topic, whoever leads that and whatever the ACLs say; what somebody else writes there is found out.
 func TestTheTrailsOfAllNodesAreInATopic(t *testing.T) {
-	addrs, _ := threeNodes(t, 24900, func() []string {
+	addrs, _ := threeNodes(t, func() []string {
 		return []string{"--set", "audit.dir=" + t.TempDir(), "--set", "audit.topic=audit", "--set", "super.users=User:ANONYMOUS", "--set", "authorizer.class.name=" + config.StandardAuthorizer}
 	})
 	for _, node := range []string{"1", "2", "3"} {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
@@ -73,7 +74,7 @@ func pageOf(t *testing.T, url string) string {
 }
 
 func TestATopicIsRestoredInARunningCluster(t *testing.T) {
-	const addr, web = "127.0.0.1:30520", "127.0.0.1:30521"
+	addr, web := testkit.Address(t), testkit.Address(t)
 	expect := startAlone(t, addr, append(backupFlags(t.TempDir()), "--set", "http.listener="+web)...)
 	expect("topic create t -p 1", 0)
 	produceLines(t, addr, "t", "a\nb\n")
@@ -126,7 +127,7 @@ func TestATopicIsRestoredInARunningCluster(t *testing.T) {
 }
 
 func TestTopicRestoreNamesAMissingObject(t *testing.T) {
-	const addr = "127.0.0.1:30522"
+	addr := testkit.Address(t)
 	store := t.TempDir()
 	expect := startAlone(t, addr, backupFlags(store)...)
 	expect("topic create t -p 1", 0)
@@ -151,7 +152,7 @@ func TestTopicRestoreNamesAMissingObject(t *testing.T) {
 }
 
 func TestBackupCommandsHonourACLs(t *testing.T) {
-	const addr = "127.0.0.1:30523"
+	addr := testkit.Address(t)
 	store, trail := t.TempDir(), t.TempDir()
 	expect := startAlone(t, addr, append(backupFlags(store), "--set", "allow.everyone.if.no.acl.found=true",
 		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -187,7 +188,7 @@ func TestBackupCommandsHonourACLs(t *testing.T) {
 
 func TestBackupStatusAndRestoreSurviveTheLossOfANode(t *testing.T) {
 	store := t.TempDir()
-	addrs, stops := threeNodes(t, 30530, func() []string { return backupFlags(store) })
+	addrs, stops := threeNodes(t, func() []string { return backupFlags(store) })
 	expect := expectOnce(t, addrs[2])
 	expect("topic create t -p 3 --replication 3", 0)
 	produceLines(t, addrs[2], "t", "a\n")
@@ -201,11 +202,11 @@ func TestBackupStatusAndRestoreSurviveTheLossOfANode(t *testing.T) {
 }
 
 func TestBackupCommandsExplainAClusterWithoutBackups(t *testing.T) {
-	expect := startAlone(t, "127.0.0.1:30524")
+	expect := startAlone(t, testkit.Address(t))
 	expect("backup status --wait 1h", shell.ExitUnhealthy, "backups are off", "backup.enable=true")
 	expect("topic restore t", shell.ExitFailed, "has no backup", "backup.enable=true")
 
-	kafka, err := kfake.NewCluster(kfake.Ports(30525))
+	kafka, err := kfake.NewCluster(kfake.Ports(testkit.Port(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

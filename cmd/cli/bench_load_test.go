@@ -7,11 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
 func TestABenchThatIsNotServedEnds(t *testing.T) {
-	cluster := clitest.FakeCluster(t, 25778, "fake")
+	addr := testkit.Address(t)
+	cluster := clitest.FakeCluster(t, addr, "fake")
 	cluster.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.ProduceResponse)
@@ -24,7 +26,8 @@ func TestABenchThatIsNotServedEnds(t *testing.T) {
 		}
 		return resp, nil, true
 	})
-	if out, errs, code := within(t, 20*time.Second, "", "bench produce t --size 1 --duration 1s --timeout 2s -b 127.0.0.1:25778"); code == 0 {
+	if out, errs, code := within(t, 20*time.Second, "", "bench produce t --size 1 --duration 1s --timeout 2s -b "+
+		addr); code == 0 {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }

@@ -11,12 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/bench"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
-func TestBenchesMeasureAndTidyUp(t *testing.T) { eachBroker(t, 23060, benches) }
+func TestBenchesMeasureAndTidyUp(t *testing.T) { eachBroker(t, benches) }
 
 func benches(t *testing.T, addr string) {
 	for line, records := range map[string]int64{
@@ -61,7 +62,7 @@ func benches(t *testing.T, addr string) {
 }
 
 func TestAnInterruptedBenchDeletesItsTopic(t *testing.T) {
-	addr := troupeAt(t, 23062)
+	addr := troupeAt(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	seen := newScreen()
 	done := make(chan int)
@@ -82,7 +83,8 @@ func TestAnInterruptedBenchDeletesItsTopic(t *testing.T) {
 // TestABrokerThatStallsDoesNotHide guards against coordinated omission: records that were due while the broker stood still are as late as
 // they are.
 func TestABrokerThatStallsDoesNotHide(t *testing.T) {
-	c := clitest.FakeCluster(t, 23064, "stall", kfake.SeedTopics(1, "b"))
+	addr := testkit.Address(t)
+	c := clitest.FakeCluster(t, addr, "stall", kfake.SeedTopics(1, "b"))
 	var produced atomic.Int64
 	c.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -94,7 +96,7 @@ func TestABrokerThatStallsDoesNotHide(t *testing.T) {
 	for _, measure := range []string{"produce", "e2e"} {
 		produced.Store(0)
 		var r bench.BenchResult
-		errs, code := runJSON(t, "127.0.0.1:23064", "bench "+measure+" b --rate 200 --duration 1s --warmup 0s", &r)
+		errs, code := runJSON(t, addr, "bench "+measure+" b --rate 200 --duration 1s --warmup 0s", &r)
 		if code != 0 || r.Records != 200 || r.Latency.P90 < 200 || r.Latency.Max < 400 {
 			t.Errorf("%s: exit %d: %+v %+v %s", measure, code, r, r.Latency, errs)
 		}

@@ -12,7 +12,7 @@ import (
 
 // TestPropertiesOfAnotherClusterOpenIt, whatever the flags of the command say about its own.
 func TestPropertiesOfAnotherClusterOpenIt(t *testing.T) {
-	l, _ := newLiveNode(t, 24_000)
+	l, _ := newLiveNode(t)
 	a := &shell.App{Terminal: shell.Terminal{Getenv: func(string) string { return "" }}}
 	a.SASL.User, a.TLS.On = "bob", true
 	const module = `org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="`

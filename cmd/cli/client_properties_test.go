@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
 // -o takes both, and a format says nothing of where to begin.
 func TestAFormatLeavesTheResetInForce(t *testing.T) {
-	const addr = "127.0.0.1:25767"
-	clitest.FakeCluster(t, 25767, "fake")
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "fake")
 	fill(t, addr, 1, 0)
 	for flags, want := range map[string]int{"": 0, "-o json": 0, "-o json -o start": 1} {
 		if out, errs, code := execute(t, addr, "consume t -e -X auto.offset.reset=latest "+flags); code != 0 || strings.Count(out, "\n") != want {
@@ -22,7 +23,7 @@ func TestAFormatLeavesTheResetInForce(t *testing.T) {
 }
 
 func TestAPasswordFileWinsOverProperties(t *testing.T) {
-	n, _ := newLiveNode(t, 25765)
+	n, _ := newLiveNode(t)
 	file := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(file, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 )
 
 func TestADryRunOfUndoOpensNoNode(t *testing.T) {
-	addr := troupeAt(t, 25615)
+	addr := troupeAt(t)
 	if _, errs, code := execute(t, addr, "config alter broker/1 --set "+admin.CordonSetting+"=*"); code != 0 {
 		t.Fatal(errs)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestLoadActorsAndMaintenance(t *testing.T) {
-	addrs, stops := threeNodes(t, 22460, func() []string { return []string{"--set", "auto.balance.interval.ms=200"} })
+	addrs, stops := threeNodes(t, func() []string { return []string{"--set", "auto.balance.interval.ms=200"} })
 	says := func(line string, exit int, want string) {
 		t.Helper()
 		if out, errs, code := execute(t, addrs[0], line); code != exit || !strings.Contains(out+errs, want) {

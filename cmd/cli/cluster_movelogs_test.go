@@ -11,12 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // A move waits for its throttle, where it can be seen and taken back; without one it ends with all records in the other directory and nothing in the first.
 func TestLogsMoveBetweenDirectories(t *testing.T) {
-	const addr, rate = "127.0.0.1:24930", "replica.alter.log.dirs.io.max.bytes.per.second"
+	const rate = "replica.alter.log.dirs.io.max.bytes.per.second"
+	addr := testkit.Address(t)
 	one, two := t.TempDir(), t.TempDir()
 	s, _ := startServer(t, "start", "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=", "--set", "log.dirs="+one+","+two)
 	s.waitFor(t, "ready")

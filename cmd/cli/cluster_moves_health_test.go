@@ -14,7 +14,7 @@ import (
 
 func TestHealthNamesWhatHoldsUpReplicas(t *testing.T) {
 	racks := "aab"
-	addrs, stops := threeNodes(t, 21900, func() []string {
+	addrs, stops := threeNodes(t, func() []string {
 		rack := racks[:1]
 		racks = racks[1:]
 		return []string{"--set", "broker.rack=" + rack}

@@ -7,20 +7,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
-// threeNodes are nodes that founded a cluster by the flags of start; node i listens for clients at port+i, and stops[i-1] ends it.
-func threeNodes(t *testing.T, port int, more ...func() []string) (addrs []string, stops []func() int) {
+// threeNodes are nodes that founded a cluster by the flags of start; stops[i-1] ends node i.
+func threeNodes(t *testing.T, more ...func() []string) (addrs []string, stops []func() int) {
 	t.Helper()
 	var join []string
-	for i := range 3 {
-		join = append(join, fmt.Sprintf("127.0.0.1:%d", port+10+i))
+	for range 3 {
+		join = append(join, testkit.Address(t))
 	}
 	var servers []*screen
 	for i := range 3 {
-		addrs = append(addrs, fmt.Sprintf("127.0.0.1:%d", port+i))
+		addrs = append(addrs, testkit.Address(t))
 		args := []string{"start", "--set", fmt.Sprintf("node.id=%d", i+1), "--set", "listeners=PLAINTEXT://" + addrs[i], "--set", "peer.listeners=" + join[i],
 			"--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=", "--join", strings.Join(join, ","), "--bootstrap-expect", "3"}
 		for _, own := range more {
@@ -37,7 +38,7 @@ func threeNodes(t *testing.T, port int, more ...func() []string) (addrs []string
 
 // Every node tells the same of the cluster; one that stops is fenced, leads nobody and can be forgotten, and one that runs cannot.
 func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
-	addrs, stops := threeNodes(t, 22220)
+	addrs, stops := threeNodes(t)
 	if _, errs, code := execute(t, addrs[0], "topic create t -p 6"); code != 0 {
 		t.Fatal(errs)
 	}

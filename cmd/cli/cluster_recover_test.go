@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -72,7 +73,8 @@ func (r *metadataRunbook) hasRecords() {
 }
 
 func TestMetadataRunbook(t *testing.T) {
-	r := &metadataRunbook{T: t, addr: "127.0.0.1:27901", stops: map[string]func() int{}}
+	port := testkit.Ports(t, 15)
+	r := &metadataRunbook{T: t, addr: testkit.Loopback(port + 1), stops: map[string]func() int{}}
 	page, err := os.ReadFile("../../docs/recovery-metadata.md")
 	scripts := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	if len(scripts) != 4 {
@@ -80,7 +82,7 @@ func TestMetadataRunbook(t *testing.T) {
 	}
 	t.Chdir(t.TempDir())
 	for id := 1; id <= 3; id++ {
-		r.configure(fmt.Sprint("n", id), id, 27900+id, "127.0.0.1:27911,127.0.0.1:27912")
+		r.configure(fmt.Sprint("n", id), id, port+id, testkit.Loopback(port+11)+","+testkit.Loopback(port+12))
 	}
 	r.expect("cluster recover -c n1.properties --yes", shell.ExitFailed, "no metadata to recover")
 	r.follow("troupe start -c n1.properties --bootstrap-expect 1\ntroupe start -c n2.properties\n" +
@@ -107,8 +109,8 @@ func TestMetadataRunbook(t *testing.T) {
 	r.follow(scripts[1][1]) // node 2 may have stopped after node 1, with later metadata
 	r.hasRecords()
 
-	r.configure("copy", 1, 27904, "")
-	r.addr = "127.0.0.1:27904"
+	r.configure("copy", 1, port+4, "")
+	r.addr = testkit.Loopback(port + 4)
 	r.follow(scripts[3][1])
 	r.hasRecords()
 

@@ -6,17 +6,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestANodeIsSaidToBeRemovedIfItIs(t *testing.T) {
-	const addr = "127.0.0.1:25616"
-	cluster := clitest.FakeCluster(t, 25616, "fake") // which unregisters nobody
+	addr := testkit.Address(t)
+	cluster := clitest.FakeCluster(t, addr, "fake") // which unregisters nobody
 	cluster.ControlKey(int16(kmsg.DescribeCluster), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeClusterResponse)
-		resp.Brokers = []kmsg.DescribeClusterResponseBroker{{Host: "127.0.0.1", Port: 25616}, {NodeID: 5, IsFenced: true}}
+		resp.Brokers = []kmsg.DescribeClusterResponseBroker{{Host: "127.0.0.1", Port: int32(testkit.PortOf(addr))},
+			{NodeID: 5, IsFenced: true}}
 		return resp, nil, true
 	})
 	if out, errs, code := execute(t, addr, "cluster remove-node 5 --yes"); code != shell.ExitFailed || out != "" {

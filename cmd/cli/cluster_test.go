@@ -8,13 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
-func TestSizesAreShownByDirectoryTopicAndPartition(t *testing.T) { eachBroker(t, 23010, sizes) }
+func TestSizesAreShownByDirectoryTopicAndPartition(t *testing.T) { eachBroker(t, sizes) }
 
 func sizes(t *testing.T, addr string) {
 	fill(t, addr, 100, 0)
@@ -54,7 +55,8 @@ func sizes(t *testing.T, addr string) {
 
 // What the metadata does not know is listed, and deleted only when somebody agrees to what exactly goes.
 func TestStraysAreListedAndDeleted(t *testing.T) {
-	const addr, id = "127.0.0.1:23014", "AAAAAAAAAAAAAAAAAAAABQ"
+	const id = "AAAAAAAAAAAAAAAAAAAABQ"
+	addr := testkit.Address(t)
 	dir := t.TempDir()
 	begin := func() (stop func() int) {
 		s, stop := startServer(t, "start", "--set", "listeners=PLAINTEXT://"+addr, "--set", "log.dirs="+dir, "--set", "http.listener=")

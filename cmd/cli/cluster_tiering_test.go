@@ -6,38 +6,40 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
-const tieredAddr = "localhost:30400"
-
-// tieredDev returns functions that start 'troupe dev' in a directory, and await the output of a command.
-func tieredDev(t *testing.T, dir string) (func(...string) func() int, func(string, int, ...string)) {
+// tieredDev returns an address, and functions that start 'troupe dev' there and await the output of a command.
+func tieredDev(t *testing.T, dir string) (string, func(...string) func() int, func(string, int, ...string)) {
+	port := testkit.PortText(t)
+	addr := "localhost:" + port
 	start := func(flags ...string) func() int {
 		s, stop := startServer(t, append([]string{
-			"dev", "--data", dir, "--port", "30400", "--http-port", "30401", "--native-port", "30402",
-			"--registry-port", "30403", "--console-port", "30404",
+			"dev", "--data", dir, "--port", port, "--http-port", testkit.PortText(t),
+			"--native-port", testkit.PortText(t),
+			"--registry-port", testkit.PortText(t), "--console-port", testkit.PortText(t),
 		}, flags...)...)
 		s.waitFor(t, "Stop:")
 		return stop
 	}
 	expect := func(line string, exit int, texts ...string) {
 		t.Helper()
-		awaitOutput(t, tieredAddr, line, exit, texts...)
+		awaitOutput(t, addr, line, exit, texts...)
 	}
-	return start, expect
+	return addr, start, expect
 }
 
 func TestALostPartitionDirectoryIsRestoredFromTheStore(t *testing.T) {
 	dir := t.TempDir()
-	start, expect := tieredDev(t, dir)
+	addr, start, expect := tieredDev(t, dir)
 	stop := start("--tiered")
 	expect("topic create t -p 1 -c remote.storage.enable=true", 0)
-	if _, errs, code := (&session{addr: tieredAddr}).run("alpha\nbeta\n", []string{"produce", "t"}); code != 0 {
+	if _, errs, code := (&session{addr: addr}).run("alpha\nbeta\n", []string{"produce", "t"}); code != 0 {
 		t.Fatalf("exit %d: %s", code, errs)
 	}
 	expect("topic describe t -o json", 0, `"last_tiered_offset": 1`)
-	described, _, _ := execute(t, tieredAddr, "topic describe t")
+	described, _, _ := execute(t, addr, "topic describe t")
 	id := regexp.MustCompile(`(?m)^id +(\S+)`).FindStringSubmatch(described)[1]
 	stop()
 
@@ -59,9 +61,8 @@ func TestALostPartitionDirectoryIsRestoredFromTheStore(t *testing.T) {
 }
 
 func TestTieringCommandsFollowTheLossOfTheStore(t *testing.T) {
-	const addr = tieredAddr
 	dir := filepath.Join(t.TempDir(), "my data #1")
-	start, expect := tieredDev(t, dir)
+	addr, start, expect := tieredDev(t, dir)
 	stop := start()
 	expect("cluster tiering", 0, "no store")
 	expect("cluster tiering claim --yes", shell.ExitNotFound, "no broker has an object store")

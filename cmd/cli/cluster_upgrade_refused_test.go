@@ -4,13 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func TestAnUpgradeThatIsRefusedHasNoResult(t *testing.T) {
-	const addr = "127.0.0.1:25617"
+	addr := testkit.Address(t)
 	dir := t.TempDir()
 	begin := func(more ...string) (stop func() int) {
 		s, stop := startServer(t, append([]string{"start", "--set", "listeners=PLAINTEXT://" + addr, "--set", "log.dirs=" + dir, "--set", "http.listener=",

@@ -4,12 +4,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func TestALevelIsFinalisedOnce(t *testing.T) {
-	const addr = "127.0.0.1:23019"
+	addr := testkit.Address(t)
 	dir := t.TempDir()
 	begin := func(unstable string) (*screen, func() int) {
 		return startServer(t, "start", "--set", "listeners=PLAINTEXT://"+addr, "--set", "log.dirs="+dir, "--set", "http.listener=", "--set", "unstable.feature.versions.enable="+unstable)

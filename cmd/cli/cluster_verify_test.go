@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
@@ -30,7 +31,7 @@ func awaitOutput(t *testing.T, addr, line string, exit int, texts ...string) {
 
 func TestCommandsFollowTheLossOfANode(t *testing.T) {
 	manual := func() []string { return []string{"--set", "auto.replica.rebalance.enable=false"} }
-	addrs, stops := threeNodes(t, 28500, manual)
+	addrs, stops := threeNodes(t, manual)
 	expect := func(line string, exit int, texts ...string) {
 		t.Helper()
 		awaitOutput(t, addrs[2]+","+addrs[0], line, exit, texts...)
@@ -71,20 +72,21 @@ func TestCommandsFollowTheLossOfANode(t *testing.T) {
 }
 
 func TestAFrozenBootstrapBrokerIsSkipped(t *testing.T) {
-	frozen, err := net.Listen("tcp", "127.0.0.1:28520")
+	frozenAddr, addr := testkit.Address(t), testkit.Address(t)
+	frozen, err := net.Listen("tcp", frozenAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = frozen.Close() }()
-	clitest.FakeCluster(t, 28521, "one")
-	if _, errs, code := execute(t, "127.0.0.1:28520,127.0.0.1:28521", "topic list"); code != 0 {
+	clitest.FakeCluster(t, addr, "one")
+	if _, errs, code := execute(t, frozenAddr+","+addr, "topic list"); code != 0 {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }
 
 func TestHealthWaitsForAPort(t *testing.T) {
 	began := time.Now()
-	_, errs, code := execute(t, "127.0.0.1:28522", "cluster health --wait 50ms")
+	_, errs, code := execute(t, testkit.Address(t), "cluster health --wait 50ms")
 	if code != shell.ExitFailed || time.Since(began) < 50*time.Millisecond {
 		t.Errorf("exit %d after %v: %s", code, time.Since(began), errs)
 	}

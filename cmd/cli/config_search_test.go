@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
@@ -56,10 +57,11 @@ func TestWhatWasFoundIsMarkedOnATerminal(t *testing.T) {
 }
 
 func TestValuesAreCompleted(t *testing.T) {
-	clitest.FakeCluster(t, 23070, "completion", kfake.SeedTopics(1, "orders", "payments"))
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "completion", kfake.SeedTopics(1, "orders", "payments"))
 	dir := t.TempDir()
-	h := home{"TROUPE_BROKERS": "127.0.0.1:23070", "XDG_CONFIG_HOME": dir}
-	h.must(t, "profile create prod -b 127.0.0.1:23070")
+	h := home{"TROUPE_BROKERS": addr, "XDG_CONFIG_HOME": dir}
+	h.must(t, "profile create prod -b "+addr)
 	h.must(t, "group seek billing --to 0 --topic orders")
 	for line, want := range map[string]string{
 		"topic describe ''":                          "orders payments t",
@@ -92,14 +94,16 @@ func TestValuesAreCompleted(t *testing.T) {
 
 // TestCompletionIsSilentAndShort guards that the tab key never waits for a broker that is not there, or says nothing.
 func TestCompletionIsSilentAndShort(t *testing.T) {
-	mute, err := net.Listen("tcp", "127.0.0.1:23072")
+	muteAddr := testkit.Address(t)
+	mute, err := net.Listen("tcp", muteAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer mute.Close()
 	dir := t.TempDir()
 	for _, env := range []home{
-		{"TROUPE_BROKERS": "127.0.0.1:23072"}, {"TROUPE_BROKERS": "127.0.0.1:23073"}, {"TROUPE_BROKERS": "bad://x"}, {"TROUPE_PROFILE": "nosuch", "HOME": dir},
+		{"TROUPE_BROKERS": muteAddr}, {"TROUPE_BROKERS": testkit.Address(t)}, {"TROUPE_BROKERS": "bad://x"},
+		{"TROUPE_PROFILE": "nosuch", "HOME": dir},
 	} {
 		for _, line := range []string{"topic describe ''", "group describe ''", "txn describe ''", "config describe ''", "consume -g ''", "topic describe --user alice ''"} {
 			began := time.Now()

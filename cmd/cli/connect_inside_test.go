@@ -3,10 +3,12 @@ package cli
 import (
 	"net"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
@@ -24,13 +26,14 @@ func withWorker(listener string) (out []string) {
 
 // TestABrokerHasAWorker that cannot listen at first, which is nothing to the broker. When they stop, the worker still writes that its task has ended.
 func TestABrokerHasAWorker(t *testing.T) {
-	const brokers, worker = "127.0.0.1:22160", "127.0.0.1:22161"
+	brokers, worker := testkit.Address(t), testkit.Address(t)
 	taken, err := net.Listen("tcp", worker)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	dev := []string{"dev", "-v", "--data", t.TempDir(), "--port", "22160", "--http-port", "22162"}
+	dev := []string{"dev", "-v", "--data", t.TempDir(), "--port", strconv.Itoa(testkit.PortOf(brokers)),
+		"--http-port", testkit.PortText(t)}
 	log, stop := startServer(t, append(dev, withWorker("http://"+worker)...)...)
 	log.waitFor(t, "--set connect.listeners=")
 	run := func(line, says string) {
@@ -55,11 +58,13 @@ func TestABrokerHasAWorker(t *testing.T) {
 
 // TestASecureBrokerHasAWorker with nothing else set, and lets nobody in by it.
 func TestASecureBrokerHasAWorker(t *testing.T) {
+	worker := testkit.Address(t)
 	data := filepath.Join(t.TempDir(), "data")
-	start := []string{"start", "--secure", "--set", "log.dirs=" + data, "--set", "listeners=SASL_SSL://127.0.0.1:22165", "--set", "http.listener="}
-	log, _ := startServer(t, append(start, withWorker("https://127.0.0.1:22166")...)...)
+	start := []string{"start", "--secure", "--set", "log.dirs=" + data,
+		"--set", "listeners=SASL_SSL://" + testkit.Address(t), "--set", "http.listener="}
+	log, _ := startServer(t, append(start, withWorker("https://"+worker)...)...)
 	log.waitFor(t, `"rest":"https://`)
-	at := " --worker https://127.0.0.1:22166 --tls-ca " + filepath.Join(data, "secure", server.AuthorityFile)
+	at := " --worker https://" + worker + " --tls-ca " + filepath.Join(data, "secure", server.AuthorityFile)
 	if _, said, code := command(t, "", "connect list"+at); code != shell.ExitAuth {
 		t.Errorf("exit %d, %s", code, said)
 	}

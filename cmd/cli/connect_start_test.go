@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
@@ -13,17 +14,19 @@ import (
 
 // TestAWorkerRunsAndIsTalkedTo: with the settings of a file, whose secrets are elsewhere, and a connector that needs nothing but a file.
 func TestAWorkerRunsAndIsTalkedTo(t *testing.T) {
-	brokers := troupeAt(t, 22_100)
+	worker := testkit.Address(t)
+	brokers := troupeAt(t)
 	dir := t.TempDir()
 	file := filepath.Join(dir, "worker.properties")
 	t.Setenv("CONNECT_BROKERS", brokers)
-	text := "bootstrap.servers=${env:CONNECT_BROKERS}\nconfig.providers=env\nlisteners=http://127.0.0.1:22110\noffset.storage.partitions=1\nstatus.storage.partitions=1\nproducer.linger.ms=5\n"
+	text := "bootstrap.servers=${env:CONNECT_BROKERS}\nconfig.providers=env\nlisteners=http://" + worker +
+		"\noffset.storage.partitions=1\nstatus.storage.partitions=1\nproducer.linger.ms=5\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	log, stop := startServer(t, "connect", file)
 	log.waitFor(t, `"msg":"ready"`)
-	at := " --worker 127.0.0.1:22110"
+	at := " --worker " + worker
 	for _, c := range []struct {
 		line, says string
 		code       int
@@ -38,7 +41,8 @@ func TestAWorkerRunsAndIsTalkedTo(t *testing.T) {
 			t.Errorf("%s: exit %d, %s%s", c.line, code, stdout, stderr)
 		}
 	}
-	if _, stderr, code := command(t, "", "connect "+file); code != shell.ExitFailed || !strings.Contains(stderr, "cannot listen on 127.0.0.1:22110: the address is in use") {
+	if _, stderr, code := command(t, "", "connect "+file); code != shell.ExitFailed ||
+		!strings.Contains(stderr, "cannot listen on "+worker+": the address is in use") {
 		t.Errorf("a second one: exit %d, %s", code, stderr)
 	}
 	if code := stop(); code != 0 {
@@ -72,16 +76,17 @@ func TestWorkersThatCannotStartSayWhy(t *testing.T) {
 // TestWorkersSpeakTLS, also to each other: one of the two has to ask the other who decides, as the user who asked. The brokers' listener has nothing to do with it. The second time all
 // certificates are others, of another authority.
 func TestWorkersSpeakTLS(t *testing.T) {
-	brokers, ca := troupeAt(t, 22_120), ssltest.Authority(t, "ca")
+	brokers, ca := troupeAt(t), ssltest.Authority(t, "ca")
+	ports := []string{testkit.PortText(t), testkit.PortText(t)}
 	own := ca.Sign(t, "worker").Keystore(t)
 	trust, users := ca.Truststore(t), ssltest.File(t, "alice: sesame")
-	for _, port := range []string{"22131", "22132"} {
+	for _, port := range ports {
 		log, stop := startServer(t, "connect", "-b", brokers, "--set", "listeners=https://127.0.0.1:"+port, "--set", "ssl.client.auth=required", "--set", "ssl.keystore.type=PEM", "--set", "ssl.keystore.location="+own,
 			"--set", "ssl.truststore.type=PEM", "--set", "ssl.truststore.location="+trust, "--set", "rest.basic.auth.file="+users)
 		defer stop()
 		log.waitFor(t, `"msg":"ready"`)
 	}
-	for _, port := range []string{"22131", "22132"} {
+	for _, port := range ports {
 		at, shown := " --worker https://127.0.0.1:"+port, " --tls-cert "+own+" --tls-ca "+trust
 		for _, c := range []struct {
 			line, says string
@@ -91,7 +96,7 @@ func TestWorkersSpeakTLS(t *testing.T) {
 			{"connect list" + at, "--tls-ca FILE", shell.ExitFailed},
 			{"connect list --tls-ca " + trust + at, "--tls-cert FILE", shell.ExitFailed},
 			{"connect list" + shown + at, "--user NAME", shell.ExitAuth},
-			{"connect list --worker https://alice:sesame@127.0.0.1:" + port + shown, "c22131", 0},
+			{"connect list --worker https://alice:sesame@127.0.0.1:" + port + shown, "c" + ports[0], 0},
 			{"connect list --worker https://alice:barley@127.0.0.1:" + port + shown, "alice:[hidden]@", shell.ExitAuth},
 		} {
 			if stdout, stderr, code := command(t, "", c.line); code != c.code || !strings.Contains(stdout+stderr, c.says) {
@@ -107,12 +112,15 @@ func TestWorkersSpeakTLS(t *testing.T) {
 
 // TestAWorkerLogsIn, and so do the clients of its connectors.
 func TestAWorkerLogsIn(t *testing.T) {
-	l, _ := newLiveNode(t, 22_140)
-	log, stop := startServer(t, "connect", "--set", "bootstrap.servers="+l.guarded, "--set", "listeners=http://127.0.0.1:22150", "--set", "security.protocol=SASL_PLAINTEXT", "--set", "sasl.mechanism=SCRAM-SHA-256",
+	worker := testkit.Address(t)
+	l, _ := newLiveNode(t)
+	log, stop := startServer(t, "connect", "--set", "bootstrap.servers="+l.guarded, "--set", "listeners=http://"+worker,
+		"--set", "security.protocol=SASL_PLAINTEXT", "--set", "sasl.mechanism=SCRAM-SHA-256",
 		"--set", `sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret";`)
 	defer stop()
 	log.waitFor(t, `"msg":"ready"`)
-	if stdout, stderr, code := command(t, "", "connect create c connector.class=generator topic=t value=x rate=1 --worker 127.0.0.1:22150"); code != 0 {
+	if stdout, stderr, code := command(t, "",
+		"connect create c connector.class=generator topic=t value=x rate=1 --worker "+worker); code != 0 {
 		t.Errorf("exit %d, %s%s", code, stdout, stderr)
 	}
 }

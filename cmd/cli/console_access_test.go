@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 )
 
@@ -70,7 +71,7 @@ func fillVault(b *securedBroker, admin registryUser, sink string) {
 	admin.expect(200, `POST /schemas/vault {"type":"AVRO","schema":"\"int\""}`)
 	admin.expect(200, `PUT /quotas {"entity":["user:vault"],"quota":"producer_byte_rate","value":1000}`)
 	login := scram.Auth{User: "admin", Pass: strings.TrimSpace(b.read(server.AdminSecretFile))}
-	producer, err := kgo.NewClient(kgo.SeedBrokers(securedKafka), kgo.DialTLSConfig(b.tls),
+	producer, err := kgo.NewClient(kgo.SeedBrokers(b.kafka), kgo.DialTLSConfig(b.tls),
 		kgo.SASL(login.AsSha256Mechanism()), kgo.TransactionalID("vault"), kgo.TransactionTimeout(10*time.Minute))
 	b.check(err)
 	defer producer.Close()
@@ -103,19 +104,20 @@ func vaultState(admin registryUser) (state string) {
 }
 
 func TestConsoleAuthorizesEveryRoute(t *testing.T) {
-	b := startSecuredRegistry(t, "console.listener=127.0.0.1:24283", "connect.enable=true", "log.durability=os",
-		"connect.listeners=https://127.0.0.1:24284", "group.initial.rebalance.delay.ms=0",
+	console, worker := testkit.Address(t), testkit.Address(t)
+	b := startSecuredRegistry(t, "console.listener="+console, "connect.enable=true", "log.durability=os",
+		"connect.listeners=https://"+worker, "group.initial.rebalance.delay.ms=0",
 		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
 	defer b.stop()
 	anonymous, admin := b.registryUser, b.admin
-	anonymous.url, admin.url = "https://127.0.0.1:24283/api/v1", "https://127.0.0.1:24283/api/v1"
+	anonymous.url, admin.url = "https://"+console+"/api/v1", "https://"+console+"/api/v1"
 	alice, viewer := anonymous.as("alice:password"), anonymous.as("viewer:password")
 	sink := fmt.Sprintf(`"connector.class":"FileStreamSink","topics":"open","file":%q`, t.TempDir()+"/f")
 	fillVault(b, admin, sink)
 	cases, before := readAccessCases(anonymous, sink), vaultState(admin)
-	saved := " -b " + securedKafka + " --config " + filepath.Join(b.dir, server.AdminFile)
-	readOnly := startConsole(t, "127.0.0.1:24285", "--read-only"+saved)
-	hiding := startConsole(t, "127.0.0.1:24286", "--hide-record-contents --connect https://127.0.0.1:24284"+saved)
+	saved := " -b " + b.kafka + " --config " + filepath.Join(b.dir, server.AdminFile)
+	readOnly := startConsole(t, testkit.Address(t), "--read-only"+saved)
+	hiding := startConsole(t, testkit.Address(t), "--hide-record-contents --connect https://"+worker+saved)
 	for _, c := range cases {
 		if !strings.Contains(c.request, " /session") && !strings.Contains(c.request, " /oidc") {
 			anonymous.expect(401, c.request)
@@ -152,8 +154,8 @@ func TestConsoleAuthorizesEveryRoute(t *testing.T) {
 
 // checkConsoleRevocation uses a proxy's header to make alice a remote user.
 func checkConsoleRevocation(b *securedBroker, alice registryUser) {
-	standalone := startConsole(b.T, "127.0.0.1:24287",
-		"-b "+securedKafka+" --tls-ca "+filepath.Join(b.dir, server.AuthorityFile))
+	standalone := startConsole(b.T, testkit.Address(b.T),
+		"-b "+b.kafka+" --tls-ca "+filepath.Join(b.dir, server.AuthorityFile))
 	standalone.expect(401, "GET /topics")
 	standalone.as("alice:password").expect(200, "GET /topics/open")
 	remote := alice

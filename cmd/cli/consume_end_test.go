@@ -7,12 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
 func TestConsumeReachesAnEndBehindTransactionMarkers(t *testing.T) {
-	const addr = "127.0.0.1:20190"
-	clitest.FakeCluster(t, 20190, "txn")
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "txn")
 	clitest.WithTransactions(t, addr)
 	for _, c := range []struct{ args, want string }{
 		{"consume t -e -p 0", "plain committed aborted"},

@@ -4,11 +4,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestACommandAnswersForEachRecordOfAQueue(t *testing.T) {
-	const addr = "127.0.0.1:20257"
+	addr := testkit.Address(t)
 	s, _ := startServer(t, "start", "--set", "listeners=PLAINTEXT://"+addr, "--set", "log.dirs="+t.TempDir(), "--set", "http.listener=",
 		"--set", "offsets.topic.num.partitions=1", "--set", "group.share.min.record.lock.duration.ms=1000")
 	s.waitFor(t, "ready")

@@ -3,7 +3,7 @@ package cli
 import "testing"
 
 func TestAGroupWhoseRecordsAreGoneIsAtTheEnd(t *testing.T) {
-	addr := troupeAt(t, 25768)
+	addr := troupeAt(t)
 	fill(t, addr, 5, 0)
 	for _, line := range []string{"consume t -g g -n 2", "topic trim t --to end --yes"} {
 		if _, errs, code := execute(t, addr, line); code != 0 {

@@ -12,13 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/records"
 )
 
 func TestAnAcknowledgementThatIsRefusedIsSaid(t *testing.T) {
-	s := &session{addr: "127.0.0.1:25731"}
-	cluster := clitest.FakeCluster(t, 25731, "fake")
+	addr := testkit.Address(t)
+	s := &session{addr: addr}
+	cluster := clitest.FakeCluster(t, addr, "fake")
 	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t"} {
 		if _, errs, code := s.run("job\n", splitWords(line)); code != 0 {
 			t.Fatalf("%s: exit %d: %s", line, code, errs)
@@ -50,8 +52,9 @@ func (s *slowPoll) OnFetchRecordBuffered(*kgo.Record) { s.acquired.Add(1) }
 func (*slowPoll) OnFetchRecordUnbuffered(*kgo.Record, bool) { time.Sleep(100 * time.Millisecond) }
 
 func TestAMemberAcquiresNothingWhileItHoldsARecord(t *testing.T) {
-	s := &session{addr: "127.0.0.1:25732"}
-	clitest.FakeCluster(t, 25732, "fake")
+	addr := testkit.Address(t)
+	s := &session{addr: addr}
+	clitest.FakeCluster(t, addr, "fake")
 	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t"} {
 		if _, errs, code := s.run("a\nb\nc\n", splitWords(line)); code != 0 {
 			t.Fatalf("%s: exit %d: %s", line, code, errs)

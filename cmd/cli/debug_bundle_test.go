@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/debug"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -25,7 +26,7 @@ import (
 
 // The system takes connections for a process that hangs.
 func TestABundleDoesNotWaitForEver(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:23156")
+	l, err := net.Listen("tcp", testkit.Address(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,9 +40,12 @@ func TestABundleDoesNotWaitForEver(t *testing.T) {
 
 // TestNoSecretIsInABundle plants secrets wherever a broker can be told one, and looks for them in all that it writes and that a bundle has (CVE-2026-33558).
 func TestNoSecretIsInABundle(t *testing.T) {
-	const addr, web = "127.0.0.1:22010", "127.0.0.1:22011"
+	guarded := testkit.Address(t)
+	addr, web := testkit.Address(t), testkit.Address(t)
 	planted := func(name string) string { return "planted-" + strings.ReplaceAll(name, ".", "-") }
-	args := []string{"start", "--set", "listeners=PLAINTEXT://" + addr + ",SASL_PLAINTEXT://127.0.0.1:22012", "--set", "http.listener=" + web, "--set", "log.dirs=" + t.TempDir(), "--set", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+	args := []string{"start", "--set", "listeners=PLAINTEXT://" + addr + ",SASL_PLAINTEXT://" + guarded,
+		"--set", "http.listener=" + web, "--set", "log.dirs=" + t.TempDir(),
+		"--set", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
 		"--set", "sasl.secrets.without.tls=true", "--log-level", "debug"}
 	audit, secrets := t.TempDir(), 0
 	args = append(args, "--set", "audit.dir="+audit)
@@ -75,8 +79,9 @@ func TestNoSecretIsInABundle(t *testing.T) {
 	s, _ := startServer(t, args...)
 	s.waitFor(t, "ready")
 	for _, line := range []string{
-		"user create bob", "topic create t", "topic list -b 127.0.0.1:22012 --user bob --password planted-wrong", "topic list -b 127.0.0.1:22012 --user bob --password planted-3",
-		"topic list -b 127.0.0.1:22012 --user alice --password planted-2 --sasl-mechanism PLAIN",
+		"user create bob", "topic create t", "topic list -b " + guarded + " --user bob --password planted-wrong",
+		"topic list -b " + guarded + " --user bob --password planted-3",
+		"topic list -b " + guarded + " --user alice --password planted-2 --sasl-mechanism PLAIN",
 	} {
 		if out, errs, code := (&session{addr: addr}).run("planted-3\n", splitWords(line)); (code != 0) != strings.Contains(line, "wrong") {
 			t.Errorf("%s: exit %d: %s%s", line, code, out, errs)
@@ -85,7 +90,7 @@ func TestNoSecretIsInABundle(t *testing.T) {
 	if _, errs, code := (&session{addr: addr}).run("planted-record\n", splitWords("produce t -q")); code != 0 {
 		t.Fatal(errs)
 	}
-	issued := tellSecrets(t, addr, "127.0.0.1:22012")
+	issued := tellSecrets(t, addr, guarded)
 	s.waitFor(t, "cannot send traces")
 	file := filepath.Join(t.TempDir(), "b.zip")
 	out, errs, code := execute(t, addr, "debug bundle "+file+" --seconds 1 --http "+web)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/debug"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -18,8 +19,10 @@ import (
 
 // Which topic a directory holds is told from the files alone: by the metadata log, and without it by partition.metadata.
 func TestDebugDirsSaysWhichTopicADirectoryHolds(t *testing.T) {
+	port := testkit.PortText(t)
 	dir := t.TempDir()
-	s, stop := startServer(t, "dev", "--data", dir, "--port", "20644", "--http-port", "20645", "--topics", "orders:2")
+	s, stop := startServer(t, "dev", "--data", dir, "--port", port, "--http-port", testkit.PortText(t),
+		"--topics", "orders:2")
 	s.waitFor(t, "Stop:")
 	command := func(stdin string, args ...string) string {
 		t.Helper()
@@ -29,7 +32,7 @@ func TestDebugDirsSaysWhichTopicADirectoryHolds(t *testing.T) {
 		}
 		return out.String()
 	}
-	command("one\ntwo\nthree\n", "produce", "orders", "-p", "1", "-b", "localhost:20644")
+	command("one\ntwo\nthree\n", "produce", "orders", "-p", "1", "-b", "localhost:"+port)
 	if code := stop(); code != 0 {
 		t.Fatal(code, s)
 	}

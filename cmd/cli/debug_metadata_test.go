@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/debug"
 )
@@ -15,7 +16,8 @@ import (
 // The metadata log that a broker wrote is shown by record and field, a snapshot of it too, and what is no metadata is a problem.
 func TestDumpShowsMetadata(t *testing.T) {
 	dir := t.TempDir()
-	s, stop := startServer(t, "dev", "--data", dir, "--port", "20640", "--http-port", "20641", "--topics", "orders:2")
+	s, stop := startServer(t, "dev", "--data", dir, "--port", testkit.PortText(t), "--http-port", testkit.PortText(t),
+		"--topics", "orders:2")
 	s.waitFor(t, "Stop:")
 	if code := stop(); code != 0 {
 		t.Fatal(code, s)

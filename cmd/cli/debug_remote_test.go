@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -19,9 +20,9 @@ type tieredBroker struct {
 	stop        func() int
 }
 
-func startTiered(t *testing.T, port int) *tieredBroker {
+func startTiered(t *testing.T) *tieredBroker {
 	dir := t.TempDir()
-	b := &tieredBroker{T: t, addr: fmt.Sprint("127.0.0.1:", port), store: filepath.Join(dir, "store")}
+	b := &tieredBroker{T: t, addr: testkit.Address(t), store: filepath.Join(dir, "store")}
 	b.start = func() {
 		args := []string{"start"}
 		for _, setting := range []string{
@@ -79,7 +80,7 @@ func (b *tieredBroker) read(flags string, exit int) (offsets []int) {
 }
 
 func TestTheStoreIsReadAndVerifiedWithAndWithoutABroker(t *testing.T) {
-	b := startTiered(t, 30410)
+	b := startTiered(t)
 	url := "file://" + b.store
 	b.expect("topic trim t --to 42 --yes", 0)
 	b.expect("cluster verify --remote", 0, "0 faults")
@@ -119,7 +120,7 @@ func TestTheStoreIsReadAndVerifiedWithAndWithoutABroker(t *testing.T) {
 }
 
 func TestLocalRecordsAreReadableAfterAStartWithoutTheStore(t *testing.T) {
-	b := startTiered(t, 30412)
+	b := startTiered(t)
 	b.stop()
 	if err := os.RemoveAll(b.store); err != nil {
 		t.Fatal(err)

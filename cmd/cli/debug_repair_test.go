@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
@@ -33,7 +34,7 @@ func TestLogRepairNamesTheLostOffsetsAndNeedsConfirmation(t *testing.T) {
 		{dir + " --yes", "lost offsets: 0-1", 0},
 		{dir + " --dry-run", "lost offsets: none", 0},
 	} {
-		out, errs, code := execute(t, "127.0.0.1:27499", "debug log repair "+step.args)
+		out, errs, code := execute(t, testkit.Address(t), "debug log repair "+step.args)
 		if code != step.code || !strings.Contains(out+errs, step.want) {
 			t.Fatalf("%s: exit code %d\n%s%s", step.args, code, out, errs)
 		}

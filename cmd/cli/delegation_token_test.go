@@ -8,12 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func TestAClientAuthenticatesWithADelegationToken(t *testing.T) {
-	const plain, guarded = "127.0.0.1:30316", "127.0.0.1:30317"
+	plain, guarded := testkit.Address(t), testkit.Address(t)
 	log, _ := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "http.listener=",
 		"--set", "delegation.token.secret.key=shared by all nodes",
 		"--set", "listeners=PLAINTEXT://"+plain+",SASL_PLAINTEXT://"+guarded)

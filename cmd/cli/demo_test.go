@@ -9,10 +9,13 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // demoRun is `troupe demo` in a process, with the last status that it reported.
@@ -34,13 +37,16 @@ type demoRun struct {
 
 // startDemo starts the demo with its first port in use and with variables that would stop a broker or a client.
 func startDemo(t *testing.T) *demoRun {
-	busy, err := net.Listen("tcp", "127.0.0.1:24801")
+	consolePort := testkit.PortText(t)
+	port := testkit.Ports(t, 2*17) // the demo skips its first block of 17 ports
+	busy, err := net.Listen("tcp", testkit.Loopback(port))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = busy.Close() }()
-	d, said := &demoRun{t: t, dir: t.TempDir(), url: "http://127.0.0.1:24800/api/v1/demo"}, newScreen()
-	d.cmd = exec.CommandContext(t.Context(), "/proc/self/exe", "demo", "--port", "24801", "--console-port", "24800")
+	d, said := &demoRun{t: t, dir: t.TempDir(), url: "http://127.0.0.1:" + consolePort + "/api/v1/demo"}, newScreen()
+	d.cmd = exec.CommandContext(t.Context(), "/proc/self/exe", "demo", "--port", strconv.Itoa(port),
+		"--console-port", consolePort)
 	d.cmd.Env = append(os.Environ(), asTroupe+"=1", "TMPDIR="+d.dir,
 		"KAFKA_NODE_ID=7", "TROUPE_NUM_PARTITIONS=x", "TROUPE_PROFILE=absent", "TROUPE_BROKERS="+busy.Addr().String())
 	d.cmd.Stderr = said

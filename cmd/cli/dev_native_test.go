@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,13 +11,16 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/transport/native"
 )
 
 // devNative starts dev and returns what its banner says after Native.
 func devNative(t *testing.T, flags string) string {
 	t.Helper()
-	args := append(strings.Fields("dev --port 22730 --http-port 22735 "+flags), "--data", t.TempDir())
+	port, httpPort := devPorts(t)
+	line := fmt.Sprintf("dev --port %d --http-port %d %s", port, httpPort, flags)
+	args := append(strings.Fields(line), "--data", t.TempDir())
 	s, _ := startServer(t, args...)
 	s.waitFor(t, "Stop:")
 	return regexp.MustCompile(`Native +(.*)`).FindStringSubmatch(s.String())[1]
@@ -45,6 +49,7 @@ func produceNatively(t *testing.T, address, secret string, connect time.Duration
 }
 
 func TestDevServesNativeClients(t *testing.T) {
+	nativePort := testkit.PortText(t)
 	const acls = "--topics orders:3 --set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	for name, c := range map[string]struct {
 		flags, secret string
@@ -68,11 +73,13 @@ func TestDevServesNativeClients(t *testing.T) {
 		}
 	})
 	t.Run("fixed port and wrong secret", func(t *testing.T) {
-		address := devNative(t, "--native-port 22739 --topics orders:3 --set peer.client.secret=s")
-		if err := produceNatively(t, address, "", 300*time.Millisecond); err == nil || address != "127.0.0.1:22739" {
+		address := devNative(t, "--native-port "+nativePort+" --topics orders:3 --set peer.client.secret=s")
+		if err := produceNatively(t, address, "", 300*time.Millisecond); err == nil ||
+			address != "127.0.0.1:"+nativePort {
 			t.Fatal(address, err)
 		}
-		second := strings.Fields("dev --port 22731 --http-port 22736 --native-port 22739 --data")
+		second := strings.Fields("dev --port " + testkit.PortText(t) + " --http-port " + testkit.PortText(t) +
+			" --native-port " + nativePort + " --data")
 		_, errs, code := (&session{}).run("", append(second, t.TempDir()))
 		if code == 0 || !strings.Contains(errs, "cannot serve native clients") {
 			t.Fatalf("exit %d: %s", code, errs)

@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -73,15 +75,23 @@ func startServer(t *testing.T, args ...string) (*screen, func() int) {
 	return s, stop
 }
 
+// devPorts reserves the ports of dev with up to three nodes, whose peer listeners are at port+20.
+func devPorts(t *testing.T) (port, httpPort int) {
+	t.Helper()
+	port = testkit.Ports(t, 23)
+	return port, port + 10
+}
+
 func TestDevServesProducersAndConsumersAcrossRestarts(t *testing.T) {
+	port, httpPort := testkit.PortText(t), testkit.PortText(t)
 	dir := t.TempDir()
-	args := []string{"dev", "--data", dir, "--port", "20620", "--http-port", "20621", "--topics", "orders:3,payments"}
+	args := []string{"dev", "--data", dir, "--port", port, "--http-port", httpPort, "--topics", "orders:3,payments"}
 	client := func(stdin, line string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
-		words := append(splitWords(line), "-b", "localhost:20620")
+		words := append(splitWords(line), "-b", "localhost:"+port)
 		if code := run(ctx, shell.Terminal{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: func(string) string { return "" }}, words); code != 0 {
 			t.Fatalf("%s: exit %d\n%s", line, code, &errs)
 		}
@@ -90,7 +100,8 @@ func TestDevServesProducersAndConsumersAcrossRestarts(t *testing.T) {
 
 	s, stop := startServer(t, args...)
 	s.waitFor(t, "Stop:")
-	for _, want := range []string{"localhost:20620", "http://localhost:20621/readyz", "kcat -b localhost:20620 -L", dir} {
+	for _, want := range []string{"localhost:" + port, "http://localhost:" + httpPort + "/readyz",
+		"kcat -b localhost:" + port + " -L", dir} {
 		if !strings.Contains(s.String(), want) {
 			t.Errorf("the banner lacks %q:\n%s", want, s)
 		}
@@ -102,7 +113,7 @@ func TestDevServesProducersAndConsumersAcrossRestarts(t *testing.T) {
 	if got := client("", "consume hello --exit-at-end"); got != "one\ntwo\n" {
 		t.Errorf("consumed %q", got)
 	}
-	ready(t, "http://localhost:20621/readyz", 200)
+	ready(t, "http://localhost:"+httpPort+"/readyz", 200)
 	client("", "doctor")
 	if code := stop(); code != 0 {
 		t.Fatalf("exit %d\n%s", code, s)
@@ -135,20 +146,30 @@ func ready(t *testing.T, url string, want int) {
 }
 
 func TestStartSaysWhatIsInItsWay(t *testing.T) {
+	port, free := testkit.PortText(t), testkit.PortText(t)
+	first, _ := devPorts(t)
+	listeners := "--set=listeners=PLAINTEXT://" + testkit.Address(t)
 	dir := t.TempDir()
-	s, stop := startServer(t, "start", "--set", "log.dirs="+dir, "--set", "listeners=PLAINTEXT://127.0.0.1:20622", "--set", "http.listener=")
+	s, stop := startServer(t, "start", "--set", "log.dirs="+dir, "--set", "listeners=PLAINTEXT://127.0.0.1:"+port,
+		"--set", "http.listener=")
 	s.waitFor(t, `"msg":"ready"`)
 	for _, c := range []struct {
 		args []string
 		want string
 		exit int
 	}{
-		{[]string{"dev", "--data", dir, "--port", "20623"}, "the data directory is in use", 1},
-		{[]string{"dev", "--data", t.TempDir(), "--port", "20622", "--http-port", "20624"}, "cannot listen on 127.0.0.1:20622: the address is in use\n  try: is another broker running? stop it, or choose another address with --port N", 1},
-		{[]string{"dev", "--data", t.TempDir(), "--nodes", "3", "--port", "24400", "--http-port", "24420"},
-			"--http-port 24420 overlaps the peer ports 24420 to 24422", shell.ExitUsage},
-		{[]string{"start", "--set", "log.dirs=/dev/null/x"}, "cannot", 1},
-		{[]string{"start", "--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=", "--set", "listeners=SSL://127.0.0.1:20624"}, "a TLS listener needs a certificate", 2},
+		{[]string{"dev", "--data", dir, "--port", testkit.PortText(t), "--http-port", free},
+			"the data directory is in use", 1},
+		{[]string{"dev", "--data", t.TempDir(), "--port", port, "--http-port", free},
+			"cannot listen on 127.0.0.1:" + port +
+				": the address is in use\n  try: is another broker running? stop it, or choose another " +
+				"address with --port N", 1},
+		{[]string{"dev", "--data", t.TempDir(), "--nodes", "3", "--port", fmt.Sprint(first),
+			"--http-port", fmt.Sprint(first + 20)},
+			fmt.Sprintf("--http-port %d overlaps the peer ports %[1]d to %d", first+20, first+22), shell.ExitUsage},
+		{[]string{"start", "--set", "log.dirs=/dev/null/x", listeners, "--set=http.listener="}, "cannot", 1},
+		{[]string{"start", "--set", "log.dirs=" + t.TempDir(), "--set", "http.listener=",
+			"--set", "listeners=SSL://127.0.0.1:" + free}, "a TLS listener needs a certificate", 2},
 	} {
 		var errs bytes.Buffer
 		code := run(context.Background(), shell.Terminal{In: strings.NewReader(""), Out: io.Discard, Err: &errs, Getenv: func(string) string { return "" }}, c.args)
@@ -160,7 +181,8 @@ func TestStartSaysWhatIsInItsWay(t *testing.T) {
 		t.Errorf("exit %d\n%s", code, s)
 	}
 	if code := run(context.Background(), shell.Terminal{In: strings.NewReader(""), Out: io.Discard, Err: s, Getenv: func(string) string { return "" }},
-		[]string{"start", "--set", "log.dirs=" + dir, "--set", "node.id=7"}); code != 1 || !strings.Contains(s.String(), "node.id is 1 there and 7") {
+		[]string{"start", "--set", "log.dirs=" + dir, "--set", "node.id=7", listeners,
+			"--set=http.listener="}); code != 1 || !strings.Contains(s.String(), "node.id is 1 there and 7") {
 		t.Errorf("exit %d\n%s", code, s)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
@@ -38,10 +39,12 @@ func unreachable(c *kfake.Cluster, addr string) {
 }
 
 func TestAnUnreachableAdvertisedAddressIsNamed(t *testing.T) {
-	unreachable(clitest.FakeCluster(t, 20192, "wall"), "127.0.0.1:20193")
+	addr, advertised := testkit.Address(t), testkit.Address(t)
+	unreachable(clitest.FakeCluster(t, addr, "wall"), advertised)
 	for _, line := range []string{"consume t -e", "topic describe t", "topic create x"} {
-		_, stderr, code := command(t, "", line+" -b 127.0.0.1:20192 --timeout 1s")
-		const want = "troupe: cannot reach 127.0.0.1:20193, which 127.0.0.1:20192 advertises: connection refused\n  try: start that broker"
+		_, stderr, code := command(t, "", line+" -b "+addr+" --timeout 1s")
+		want := "troupe: cannot reach " + advertised + ", which " + addr +
+			" advertises: connection refused\n  try: start that broker"
 		if code == 0 || !strings.HasPrefix(stderr, want) {
 			t.Errorf("%s: exit %d, want %q, got %q", line, code, want, stderr)
 		}
@@ -49,19 +52,22 @@ func TestAnUnreachableAdvertisedAddressIsNamed(t *testing.T) {
 }
 
 func TestAProduceThatStallsSaysSo(t *testing.T) {
-	unreachable(clitest.FakeCluster(t, 20194, "wall"), "127.0.0.1:20195")
-	_, stderr, code := command(t, "a\nb\n", "produce t -b 127.0.0.1:20194 --delivery-timeout 300ms")
-	if code == 0 || !strings.Contains(stderr, "acknowledged 0 of 2 records") || !strings.Contains(stderr, "127.0.0.1:20195") {
+	addr, advertised := testkit.Address(t), testkit.Address(t)
+	unreachable(clitest.FakeCluster(t, addr, "wall"), advertised)
+	_, stderr, code := command(t, "a\nb\n", "produce t -b "+addr+" --delivery-timeout 300ms")
+	if code == 0 || !strings.Contains(stderr, "acknowledged 0 of 2 records") || !strings.Contains(stderr, advertised) {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
 }
 
 func TestBootstrapFailuresAreToldApart(t *testing.T) {
+	addr := testkit.Address(t)
 	for _, c := range []struct {
 		brokers, want string
 		code          int
 	}{
-		{"127.0.0.1:20196", "cannot reach 127.0.0.1:20196: connection refused\n  try: is a broker running? start one with: troupe dev", 1},
+		{addr, "cannot reach " + addr + ": connection refused\n  try: is a broker running? start one with: troupe dev",
+			1},
 		{"nosuch.invalid:9092", "cannot resolve nosuch.invalid: DNS: ", 1},
 		{"http://x", `bad broker address "http://x"`, 2},
 		{"a:b:c", `bad broker address "a:b:c"`, 2},
@@ -74,8 +80,9 @@ func TestBootstrapFailuresAreToldApart(t *testing.T) {
 }
 
 func TestOneBootstrapAddressOfManyIsEnough(t *testing.T) {
-	clitest.FakeCluster(t, 20197, "one")
-	if _, stderr, code := command(t, "", "topic list -b 127.0.0.1:20196,127.0.0.1:20197"); code != 0 {
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "one")
+	if _, stderr, code := command(t, "", "topic list -b "+testkit.Address(t)+","+addr); code != 0 {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
 }

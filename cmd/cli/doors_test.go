@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -63,7 +64,9 @@ func speaking(t *testing.T) (lines []string) {
 // TestEveryCommandSaysWhatIsBehindThePort lets every command speak to what is no broker, or one that does not let it in. Each ends at once, says
 // why in one sentence and what to do in another, and nothing else: above all not that it did something.
 func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
-	l, _ := newLiveNode(t, 20_720)
+	web, silent, secure := testkit.Address(t), testkit.Address(t), testkit.Address(t)
+	closed := testkit.Address(t)
+	l, _ := newLiveNode(t)
 	listen := func(addr string) net.Listener {
 		ln, err := net.Listen("tcp", addr)
 		if err != nil {
@@ -79,18 +82,19 @@ func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
 		start(s)
 		t.Cleanup(s.Close)
 	}
-	serve("127.0.0.1:20724", (*httptest.Server).Start)
-	listen("127.0.0.1:20725") // and never answers
-	serve("127.0.0.1:20722", (*httptest.Server).StartTLS)
+	serve(web, (*httptest.Server).Start)
+	listen(silent) // and never answers
+	serve(secure, (*httptest.Server).StartTLS)
 	for _, door := range []struct {
 		name, flags string
 		exit        int
 		says        []string
 	}{
-		{"nobody listens", "-b 127.0.0.1:20723", shell.ExitFailed, []string{"127.0.0.1:20723", "connection refused", "troupe dev"}},
-		{"a port that says nothing", "-b 127.0.0.1:20725 --timeout 300ms", shell.ExitTimeout, []string{"127.0.0.1:20725", "timed out", "--timeout"}},
-		{"a web server", "-b 127.0.0.1:20724", shell.ExitFailed, []string{"127.0.0.1:20724", "it is an HTTP server", "9092"}},
-		{"a port that speaks TLS", "-b 127.0.0.1:20722", shell.ExitFailed, []string{"127.0.0.1:20722", "TLS", "--tls"}},
+		{"nobody listens", "-b " + closed, shell.ExitFailed, []string{closed, "connection refused", "troupe dev"}},
+		{"a port that says nothing", "-b " + silent + " --timeout 300ms", shell.ExitTimeout,
+			[]string{silent, "timed out", "--timeout"}},
+		{"a web server", "-b " + web, shell.ExitFailed, []string{web, "it is an HTTP server", "9092"}},
+		{"a port that speaks TLS", "-b " + secure, shell.ExitFailed, []string{secure, "TLS", "--tls"}},
 		{"a wrong password", "-b " + l.guarded + " --user alice", shell.ExitAuth, []string{`authentication of user "alice" with SCRAM-SHA-256`, "check the name, the password"}},
 		{"no login where one is wanted", "-b " + l.guarded, shell.ExitAuth, []string{l.guarded, "it requires authentication", "--user"}},
 		{"a login where none is wanted", "-b " + l.open + " --user alice", shell.ExitAuth, []string{l.open, "does not use authentication", "leave --user out"}},

@@ -4,11 +4,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestConfigDocsReportEnforced(t *testing.T) {
 	var docs []map[string]any
-	if errs, code := runJSON(t, "127.0.0.1:24118", "config docs", &docs); code != 0 || len(docs) == 0 {
+	if errs, code := runJSON(t, testkit.Address(t), "config docs", &docs); code != 0 || len(docs) == 0 {
 		t.Fatalf("exit %d: %s", code, errs)
 	}
 	for _, d := range docs {
@@ -19,7 +21,7 @@ func TestConfigDocsReportEnforced(t *testing.T) {
 }
 
 func TestDataWithoutALevelWaitsForTheUpgrade(t *testing.T) {
-	const addr = "127.0.0.1:24119"
+	addr := testkit.Address(t)
 	dir, second := t.TempDir(), t.TempDir()
 	unpack(t, filepath.Join("testdata", "earlier.tar.zst"), dir)
 	s, _ := startServer(t, "start", "--set", "node.id=7", "--set", "listeners=PLAINTEXT://"+addr,

@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/records"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
-	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // joinGroup makes a member of group g that has read and committed the one record of topic t. It leaves when the test ends.
@@ -38,18 +38,19 @@ func joinGroup(t *testing.T, addr string, opts ...kgo.Opt) *kgo.Client {
 }
 
 // eachBroker runs test against the fake cluster and against troupe itself, each with topic t of two partitions.
-func eachBroker(t *testing.T, port int, test func(t *testing.T, addr string)) {
+func eachBroker(t *testing.T, test func(t *testing.T, addr string)) {
 	t.Run("kfake", func(t *testing.T) {
-		clitest.FakeCluster(t, port, "fake")
-		test(t, "127.0.0.1:"+display.Decimal(port))
+		addr := testkit.Address(t)
+		clitest.FakeCluster(t, addr, "fake")
+		test(t, addr)
 	})
-	t.Run("troupe", func(t *testing.T) { test(t, troupeAt(t, port+1)) })
+	t.Run("troupe", func(t *testing.T) { test(t, troupeAt(t)) })
 }
 
 // troupeAt is the address of a broker of our own with topic t of two partitions, until the test ends.
-func troupeAt(t *testing.T, port int) string {
+func troupeAt(t *testing.T) string {
 	t.Helper()
-	addr := "127.0.0.1:" + display.Decimal(port)
+	addr := testkit.Address(t)
 	s, _ := startServer(t, "start", "--set", "listeners=PLAINTEXT://"+addr, "--set", "log.dirs="+t.TempDir(), "--set", "http.listener=",
 		"--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=2", "--set", "transaction.state.log.num.partitions=2")
 	s.waitFor(t, "ready")
@@ -96,13 +97,13 @@ func groupHasItsMember(t *testing.T, addr, kind, assignor string) {
 
 func TestGroupOfEitherGenerationIsDescribed(t *testing.T) {
 	t.Run("classic", func(t *testing.T) {
-		eachBroker(t, 20230, func(t *testing.T, addr string) {
+		eachBroker(t, func(t *testing.T, addr string) {
 			joinGroup(t, addr, kgo.Balancers(kgo.RangeBalancer()))
 			groupHasItsMember(t, addr, "classic", "range")
 		})
 	})
 	t.Run("consumer", func(t *testing.T) {
-		eachBroker(t, 20232, func(t *testing.T, addr string) {
+		eachBroker(t, func(t *testing.T, addr string) {
 			joinGroup(t, addr, kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
 			groupHasItsMember(t, addr, "consumer", "uniform")
 		})
@@ -110,7 +111,7 @@ func TestGroupOfEitherGenerationIsDescribed(t *testing.T) {
 }
 
 func TestGroupInUseIsNotMoved(t *testing.T) {
-	eachBroker(t, 20234, func(t *testing.T, addr string) {
+	eachBroker(t, func(t *testing.T, addr string) {
 		joinGroup(t, addr)
 		for _, line := range []string{"group seek g --to earliest", "group seek g --to earliest --dry-run", "group delete g --yes", "group delete g --topic t --yes"} {
 			out, errs, code := execute(t, addr, line)
@@ -127,9 +128,9 @@ func TestGroupInUseIsNotMoved(t *testing.T) {
 
 // TestInterruptedMemberCommitsAndLeaves stands for Ctrl-C: what was printed is committed, and the group is empty at once.
 func TestInterruptedMemberCommitsAndLeaves(t *testing.T) {
-	for i, protocol := range []string{records.ProtocolClassic, records.ProtocolConsumer} {
+	for _, protocol := range []string{records.ProtocolClassic, records.ProtocolConsumer} {
 		t.Run(protocol, func(t *testing.T) {
-			eachBroker(t, 20236+2*i, func(t *testing.T, addr string) { interruptMember(t, addr, protocol) })
+			eachBroker(t, func(t *testing.T, addr string) { interruptMember(t, addr, protocol) })
 		})
 	}
 }
@@ -165,8 +166,8 @@ type writerFunc func([]byte)
 func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
 
 func TestConsumeSaysThatABrokerKnowsNoConsumerProtocol(t *testing.T) {
-	const addr = "127.0.0.1:20165"
-	clitest.FakeCluster(t, 20165, "old", kfakeBefore4())
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "old", kfakeBefore4())
 	_, errs, code := execute(t, addr, "consume t -g g --protocol consumer")
 	if code != shell.ExitFailed || !strings.Contains(errs, "KIP-848") {
 		t.Errorf("exit %d: %s", code, errs)
@@ -174,8 +175,8 @@ func TestConsumeSaysThatABrokerKnowsNoConsumerProtocol(t *testing.T) {
 }
 
 func TestLagIsShownAgainUntilInterrupted(t *testing.T) {
-	const addr = "127.0.0.1:20166"
-	clitest.FakeCluster(t, 20166, "watch")
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "watch")
 	ctx, interrupt := context.WithTimeout(context.Background(), 20*time.Second)
 	defer interrupt()
 	shown := 0
@@ -191,7 +192,7 @@ func TestLagIsShownAgainUntilInterrupted(t *testing.T) {
 
 // TestGroupHasSettings changes them by one command and sees them in two.
 func TestGroupHasSettings(t *testing.T) {
-	eachBroker(t, 20246, func(t *testing.T, addr string) {
+	eachBroker(t, func(t *testing.T, addr string) {
 		joinGroup(t, addr, kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
 		for _, step := range []struct {
 			line, says string

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // asTroupe makes the test binary run as troupe: signals and terminals are those of a process.
@@ -40,13 +42,14 @@ type process struct {
 	done chan error
 }
 
-// startProcess runs a command with its data in a directory and its ports at port and port+1. Before is what a shell does first.
-func startProcess(t *testing.T, before string, tty bool, port int, args ...string) *process {
+// startProcess runs a command with its data in a directory. Before is what a shell does first.
+func startProcess(t *testing.T, before string, tty bool, args ...string) *process {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
+	port := testkit.Ports(t, 2)
 	p := &process{t: t, dir: t.TempDir(), http: fmt.Sprintf("http://127.0.0.1:%d", port+1), said: newScreen(), done: make(chan error, 1)}
 	data := []string{"--data", p.dir, "--port", fmt.Sprint(port), "--http-port", fmt.Sprint(port + 1)}
 	if args[0] == "start" {
@@ -144,14 +147,14 @@ func (p *process) setLevel(query string) string {
 }
 
 func TestDevStopsCleanlyWhenItsTerminalCloses(t *testing.T) {
-	p := startProcess(t, "", true, 23510, "dev")
+	p := startProcess(t, "", true, "dev")
 	p.said.waitFor(t, "Stop:")
 	p.near.Close()
 	p.endsCleanly()
 }
 
 func TestDevStopsCleanlyAtHangupsThatDoNotEnd(t *testing.T) {
-	p := startProcess(t, "", false, 23512, "dev")
+	p := startProcess(t, "", false, "dev")
 	p.said.waitFor(t, "Stop:")
 	for range 20 {
 		_ = p.cmd.Process.Signal(syscall.SIGHUP) // it may have ended
@@ -160,7 +163,7 @@ func TestDevStopsCleanlyAtHangupsThatDoNotEnd(t *testing.T) {
 }
 
 func TestDevUnderNohupGoesOn(t *testing.T) {
-	p := startProcess(t, "trap '' HUP;", false, 23514, "dev", "-v")
+	p := startProcess(t, "trap '' HUP;", false, "dev", "-v")
 	p.said.waitFor(t, "Stop:")
 	p.signal(syscall.SIGHUP)
 	p.setLevel("level=info") // answered: it lives
@@ -170,9 +173,9 @@ func TestDevUnderNohupGoesOn(t *testing.T) {
 
 // TestStartOutlivesWhatReadsItsLog closes the terminal, or the pipe, under a broker: it goes on, without a busy loop, and ends cleanly.
 func TestStartOutlivesWhatReadsItsLog(t *testing.T) {
-	for i, before := range []string{"", "trap '' HUP;"} {
-		for j, tty := range []bool{true, false} {
-			p := startProcess(t, before, tty, 23516+4*i+2*j, "start")
+	for _, before := range []string{"", "trap '' HUP;"} {
+		for _, tty := range []bool{true, false} {
+			p := startProcess(t, before, tty, "start")
 			p.said.waitFor(t, "ready")
 			p.near.Close()
 			if !tty {
@@ -199,7 +202,7 @@ func TestHangupReadsTheSettingsAgain(t *testing.T) {
 		}
 	}
 	write("logging.level=warn\nnum.partitions=2\n")
-	p := startProcess(t, "", false, 23526, "start", "--config", file)
+	p := startProcess(t, "", false, "start", "--config", file)
 	waitReady(t, p.http)
 	write("logging.level=debug\nnum.partitions=3\n")
 	p.signal(syscall.SIGHUP)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -41,9 +42,10 @@ func (o tableOperator) expect(line string, exit int, texts ...string) {
 
 // startWithTable starts a broker whose writer reports the stored status.
 func startWithTable(t *testing.T, status *atomic.Pointer[protocol.TableStatus]) (tableOperator, registryUser) {
-	o, web := tableOperator{t, "127.0.0.1:23710"}, registryUser{T: t, url: "http://127.0.0.1:23711"}
+	metrics := testkit.Address(t)
+	o, web := tableOperator{t, testkit.Address(t)}, registryUser{T: t, url: "http://" + metrics}
 	settings, err := server.BrokerSettings("", nil, []string{
-		"log.dirs=" + t.TempDir(), "listeners=PLAINTEXT://" + o.broker, "http.listener=127.0.0.1:23711",
+		"log.dirs=" + t.TempDir(), "listeners=PLAINTEXT://" + o.broker, "http.listener=" + metrics,
 		"iceberg.storage.url=file:///unused", "authorizer.class.name=" + config.StandardAuthorizer,
 		"allow.everyone.if.no.acl.found=true",
 	})
@@ -114,14 +116,15 @@ func TestAnIcebergTableIsStoppedWithoutAWriterAndUnknownWithoutALeader(t *testin
 }
 
 func TestDevServesTheIcebergCatalog(t *testing.T) {
-	s, _ := startServer(t, "dev", "--port", "23712", "--http-port", "23713", "--catalog-port", "23714",
-		"--registry-port", "23715", "--console-port", "23716", "--data", t.TempDir())
+	port, catalogPort := testkit.PortText(t), testkit.PortText(t)
+	s, _ := startServer(t, "dev", "--port", port, "--http-port", testkit.PortText(t), "--catalog-port", catalogPort,
+		"--registry-port", testkit.PortText(t), "--console-port", testkit.PortText(t), "--data", t.TempDir())
 	s.waitFor(t, "Stop:")
-	if !regexp.MustCompile(`Iceberg +http://127.0.0.1:23714`).MatchString(s.String()) {
+	if !regexp.MustCompile(`Iceberg +http://127.0.0.1:` + catalogPort).MatchString(s.String()) {
 		t.Fatalf("the banner lacks the catalog: %s", s)
 	}
-	registryUser{T: t, url: "http://127.0.0.1:23714"}.expect(200, "GET /v1/namespaces/kafka/tables")
-	o := tableOperator{t, "127.0.0.1:23712"}
+	registryUser{T: t, url: "http://127.0.0.1:" + catalogPort}.expect(200, "GET /v1/namespaces/kafka/tables")
+	o := tableOperator{t, "127.0.0.1:" + port}
 	o.expect("topic create t", 0)
 	o.expect("topic describe t", 0, "!iceberg")
 	o.expect("topic alter t --set iceberg.enable=true", 0)
@@ -129,8 +132,9 @@ func TestDevServesTheIcebergCatalog(t *testing.T) {
 }
 
 func TestASecuredIcebergCatalogNeedsCredentials(t *testing.T) {
-	b := startSecuredRegistry(t, "iceberg.catalog.listeners=https://127.0.0.1:23717")
-	b.url, b.admin.url = "https://127.0.0.1:23717", "https://127.0.0.1:23717"
+	catalog := testkit.Address(t)
+	b := startSecuredRegistry(t, "iceberg.catalog.listeners=https://"+catalog)
+	b.url, b.admin.url = "https://"+catalog, "https://"+catalog
 	if body := b.expect(401, "GET /v1/config"); !strings.Contains(body, "NotAuthorizedException") {
 		t.Error(body)
 	}

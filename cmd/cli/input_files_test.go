@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
 func TestSavedFiles(t *testing.T) {
-	const addr = "127.0.0.1:24937"
+	addr := testkit.Address(t)
 	dir := t.TempDir()
 	s, _ := startServer(t, "start", "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",
 		"--set", "log.dirs="+dir)

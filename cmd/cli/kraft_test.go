@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/debug"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
@@ -52,7 +53,7 @@ http.listener=
 // A file of Kafka's starts as it is. The controllers' port is closed, and every answer that names a broker names it as Kafka does: by the host of
 // its listener, or by the address that the client used.
 func TestAFileOfKafkasQuickStartServesClientsAlone(t *testing.T) {
-	const port, controllers = 20670, 20671
+	port, controllers := testkit.Port(t), testkit.Port(t)
 	for _, c := range []struct{ host, dial, want string }{
 		{"", "127.0.0.1", "127.0.0.1"}, {"localhost", "127.0.0.1", "localhost"}, {"0.0.0.0", "127.0.0.1", "127.0.0.1"}, {"[::1]", "::1", "::1"}, {"[::]", "::1", "::1"},
 	} {
@@ -68,7 +69,7 @@ func TestAFileOfKafkasQuickStartServesClientsAlone(t *testing.T) {
 			}
 			s, stop := startServer(t, "start", "--config", file)
 			s.waitFor(t, `"msg":"ready"`)
-			if !strings.Contains(s.String(), "CONTROLLER://:20671 is not opened") {
+			if !strings.Contains(s.String(), fmt.Sprintf("CONTROLLER://:%d is not opened", controllers)) {
 				t.Errorf("nobody says that a listener is left out:\n%s", s)
 			}
 			for _, host := range []string{"127.0.0.1", "::1"} {
@@ -95,7 +96,7 @@ func TestAFileOfKafkasQuickStartServesClientsAlone(t *testing.T) {
 }
 
 func haveIPv6() bool {
-	l, err := net.Listen("tcp", "[::1]:20672")
+	l, err := net.Listen("tcp", "[::1]:0")
 	if err == nil {
 		l.Close()
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -14,7 +15,7 @@ import (
 )
 
 func TestANodeWithHiddenTopicsIsNotEmpty(t *testing.T) {
-	const addr = "127.0.0.1:25760"
+	addr := testkit.Address(t)
 	s, _ := startServer(t, "start", "--set", "log.dirs="+t.TempDir(), "--set", "listeners=PLAINTEXT://"+addr, "--set", "http.listener=",
 		"--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=true")
 	s.waitFor(t, `"msg":"ready"`)
@@ -32,23 +33,26 @@ func TestANodeWithHiddenTopicsIsNotEmpty(t *testing.T) {
 }
 
 func TestHiddenTopicsAreSaidNotToBeCounted(t *testing.T) {
-	cluster := clitest.FakeCluster(t, 25761, "fake")
+	addr := testkit.Address(t)
+	cluster := clitest.FakeCluster(t, addr, "fake")
 	cluster.ControlKey(int16(kmsg.DescribeCluster), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeClusterResponse)
-		resp.Brokers = []kmsg.DescribeClusterResponseBroker{{Host: "127.0.0.1", Port: 25761}, {NodeID: 5, IsFenced: true}}
+		resp.Brokers = []kmsg.DescribeClusterResponseBroker{{Host: "127.0.0.1", Port: int32(testkit.PortOf(addr))},
+			{NodeID: 5, IsFenced: true}}
 		return resp, nil, true
 	})
 	cluster.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		resp := req.ResponseKind().(*kmsg.MetadataResponse)
-		resp.Brokers = []kmsg.MetadataResponseBroker{{Host: "127.0.0.1", Port: 25761}}
+		resp.Brokers = []kmsg.MetadataResponseBroker{{Host: "127.0.0.1", Port: int32(testkit.PortOf(addr))}}
 		for _, named := range req.(*kmsg.MetadataRequest).Topics {
 			resp.Topics = append(resp.Topics, kmsg.MetadataResponseTopic{Topic: named.Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code})
 		}
 		return resp, nil, true
 	})
-	if out, errs, code := execute(t, "127.0.0.1:25761", "cluster remove-node 5 --dry-run"); code != 0 || !strings.Contains(errs, "may not describe 1 topic") {
+	if out, errs, code := execute(t, addr, "cluster remove-node 5 --dry-run"); code != 0 ||
+		!strings.Contains(errs, "may not describe 1 topic") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }

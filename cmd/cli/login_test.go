@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/records"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
@@ -24,9 +24,9 @@ import (
 // liveNode is a node in this process, with a listener for everybody and one that wants a login, by which alice gets in with "secret".
 type liveNode struct{ open, guarded string }
 
-func newLiveNode(t *testing.T, port int) (liveNode, func(stop bool)) {
+func newLiveNode(t *testing.T) (liveNode, func(stop bool)) {
 	t.Helper()
-	l := liveNode{fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+1)}
+	l := liveNode{testkit.Address(t), testkit.Address(t)}
 	settings, err := server.BrokerSettings("", nil, []string{
 		"listeners=PLAINTEXT://" + l.open + ",SASL_PLAINTEXT://" + l.guarded, "log.dirs=" + t.TempDir(), "http.listener=", "group.initial.rebalance.delay.ms=0",
 	})
@@ -88,7 +88,7 @@ func within(t *testing.T, limit time.Duration, stdin, line string) (stdout, stde
 
 // What is wrong with a login is told apart.
 func TestALoginThatFailsSaysWhy(t *testing.T) {
-	l, _ := newLiveNode(t, 20_726)
+	l, _ := newLiveNode(t)
 	for args, want := range map[string]string{
 		"topic list -b " + l.guarded + " --user alice --password secret --sasl-mechanism PLAIN":      "the mechanism is not enabled",
 		"topic list -b " + l.guarded + " --tls":                                                      "no TLS at",
@@ -105,7 +105,7 @@ func TestALoginThatFailsSaysWhy(t *testing.T) {
 
 // A password that has got out is replaced so that it no longer lets anybody in.
 func TestAReplacedPasswordCountsByNoMechanism(t *testing.T) {
-	l, _ := newLiveNode(t, 20_726)
+	l, _ := newLiveNode(t)
 	for _, c := range []struct{ password, flag string }{{"old", "--mechanism SCRAM-SHA-512"}, {"new", "--replace"}} {
 		if _, stderr, code := within(t, 10*time.Second, c.password+"\n", "user create bob -b "+l.open+" "+c.flag); code != 0 {
 			t.Fatal(stderr)
@@ -120,7 +120,7 @@ func TestAReplacedPasswordCountsByNoMechanism(t *testing.T) {
 
 // Every range that has an end ends, whatever the log holds.
 func TestRangesWithAnEndEnd(t *testing.T) {
-	l, _ := newLiveNode(t, 20_726)
+	l, _ := newLiveNode(t)
 	b := " -b " + l.open
 	if _, stderr, code := within(t, 20*time.Second, "", "topic create t -p 1"+b); code != 0 {
 		t.Fatal(stderr)
@@ -145,7 +145,7 @@ func TestRangesWithAnEndEnd(t *testing.T) {
 
 // A member of a group goes on when the broker comes back.
 func TestAMemberOutlivesARestart(t *testing.T) {
-	l, restart := newLiveNode(t, 20_730)
+	l, restart := newLiveNode(t)
 	b := " -b " + l.open
 	if _, stderr, code := within(t, 20*time.Second, "", "topic create t -p 1"+b); code != 0 {
 		t.Fatal(stderr)
@@ -186,7 +186,8 @@ func TestAMemberOutlivesARestart(t *testing.T) {
 }
 
 func TestWhatJSONDoesNotSayIsNotGuessed(t *testing.T) {
-	clitest.FakeCluster(t, 20196, "json")
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "json")
 	for input, want := range map[string]string{
 		`{"key":"k","vaule":"x"}`:                 `record 1 of the input: line 1: unknown field "vaule" in a record; did you mean "value"?`,
 		`{"key":"k","Value":"x"}`:                 `unknown field "Value" in a record; did you mean "value"?`,
@@ -209,11 +210,12 @@ func TestWhatJSONDoesNotSayIsNotGuessed(t *testing.T) {
 		`{"value":"a"}` + "\n" + `{"value":"b",}`: "record 2",
 		`[{"value":"a"}]`:                         "record 1",
 	} {
-		if _, stderr, code := within(t, 10*time.Second, input, "produce t -J -b 127.0.0.1:20196"); code == 0 || !strings.Contains(stderr, want) {
+		if _, stderr, code := within(t, 10*time.Second, input, "produce t -J -b "+addr); code == 0 ||
+			!strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %q", input, code, stderr)
 		}
 	}
-	if _, stderr, code := within(t, 10*time.Second, `{"key":"k","value":null}`, "produce t -J -b 127.0.0.1:20196"); code != 0 {
+	if _, stderr, code := within(t, 10*time.Second, `{"key":"k","value":null}`, "produce t -J -b "+addr); code != 0 {
 		t.Errorf("a tombstone: %q", stderr)
 	}
 }

@@ -6,7 +6,7 @@ import (
 )
 
 func TestMigrateExitCodesAreTrue(t *testing.T) {
-	from, to, clusters, run := mirrored(t, 30_564)
+	from, to, clusters, run := mirrored(t)
 	run("topic create orders bills -b "+from.open, 0)
 	run("produce orders -b "+from.open, 0)
 	for _, bad := range []string{

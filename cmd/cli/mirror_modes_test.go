@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/cmd/node"
@@ -31,11 +32,12 @@ type mirrorPair struct {
 	stopSource func()
 }
 
-func inBothModes(t *testing.T, port int, test func(*mirrorPair)) {
-	for i, mode := range []string{"", "--keep-offsets"} {
+func inBothModes(t *testing.T, test func(*mirrorPair)) {
+	for _, mode := range []string{"", "--keep-offsets"} {
 		t.Run(cmp.Or(mode, "default"), func(t *testing.T) {
 			t.Parallel()
-			at := func(n int) string { return fmt.Sprint("127.0.0.1:", port+4*i+n) }
+			port := testkit.Ports(t, 4)
+			at := func(n int) string { return testkit.Loopback(port + n) }
 			file := filepath.Join(t.TempDir(), "client.properties")
 			m := &mirrorPair{t: t, keeps: mode != "", old: at(0), new: at(2), words: strings.NewReplacer(
 				"OLD", "-b "+at(0), "NEW", "-b "+at(2), "MODE", mode,
@@ -115,7 +117,7 @@ func (m *mirrorPair) start() (stop func() int) {
 }
 
 func TestAMirrorWithFlagsCopiesOrListsEverything(t *testing.T) {
-	inBothModes(t, 24_200, func(m *mirrorPair) {
+	inBothModes(t, func(m *mirrorPair) {
 		special := []string{"stock.replica", "__app", "device-heartbeats", "hr-pay"}
 		for _, topic := range special {
 			m.do("topic create -p 1 -c message.timestamp.type=LogAppendTime OLD "+topic, "produce OLD "+topic)
@@ -151,7 +153,7 @@ func TestAMirrorWithFlagsCopiesOrListsEverything(t *testing.T) {
 }
 
 func TestEachMirroredTopicFailsAndIsPromotedAlone(t *testing.T) {
-	inBothModes(t, 24_210, func(m *mirrorPair) {
+	inBothModes(t, func(m *mirrorPair) {
 		m.do("topic create a_b clash -p 1 NEW", "produce clash NEW")
 		for _, topic := range []string{"a.b", "clash", "secret", "keyless", "orders", "bills"} {
 			m.do("topic create -p 1 OLD "+topic, "produce OLD "+topic)
@@ -185,7 +187,7 @@ func TestEachMirroredTopicFailsAndIsPromotedAlone(t *testing.T) {
 }
 
 func TestPromoteRefusesAnOpenTransactionAndAMissedTombstone(t *testing.T) {
-	inBothModes(t, 24_220, func(m *mirrorPair) {
+	inBothModes(t, func(m *mirrorPair) {
 		m.do("topic create orders -p 1 OLD", "topic create users -p 1 -c cleanup.policy=compact -c segment.ms=50 "+
 			"-c min.cleanable.dirty.ratio=0 -c delete.retention.ms=1 OLD")
 		m.run("1", "produce users -k bob OLD", 0)
@@ -215,7 +217,7 @@ func TestPromoteRefusesAnOpenTransactionAndAMissedTombstone(t *testing.T) {
 }
 
 func TestAMirrorKeepsTheRegistryReadOnlyUntilItsPromotion(t *testing.T) {
-	inBothModes(t, 24_240, func(m *mirrorPair) {
+	inBothModes(t, func(m *mirrorPair) {
 		const closed = `schema\.registry\.read\.only +true|mirror\.source +source/`
 		m.do("topic create _schemas -p 1 -c cleanup.policy=compact OLD")
 		defer m.start()()

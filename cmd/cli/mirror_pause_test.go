@@ -10,8 +10,8 @@ import (
 
 // TestAPausedMirrorStaysSo: also when its process is started anew, with offsets of either kind.
 func TestAPausedMirrorStaysSo(t *testing.T) {
-	for i, kind := range []string{"", " --keep-offsets"} {
-		from, to, clusters, run := mirrored(t, 24_050+4*i)
+	for _, kind := range []string{"", " --keep-offsets"} {
+		from, to, clusters, run := mirrored(t)
 		clusters += kind
 		mirror := func(says string) func() int {
 			s, stop := startServer(t, append([]string{"mirror"}, strings.Fields(clusters)...)...)

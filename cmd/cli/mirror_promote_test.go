@@ -8,14 +8,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestAGroupThatDoesNotAnswerDoesNotHideWhyAnotherIsRefused(t *testing.T) {
-	const from = "127.0.0.1:25791"
-	source := clitest.FakeCluster(t, 25791, "fake")
-	to, _ := newLiveNode(t, 25792)
+	from := testkit.Address(t)
+	source := clitest.FakeCluster(t, from, "fake")
+	to, _ := newLiveNode(t)
 	for _, line := range []string{"produce t -p 0", "group seek away -t t --to earliest", "group seek shop -t t --to earliest"} {
 		if _, errs, code := within(t, 20*time.Second, "x\n", line+" -b "+from); code != 0 {
 			t.Fatal(errs)
@@ -43,9 +44,9 @@ func TestAGroupThatDoesNotAnswerDoesNotHideWhyAnotherIsRefused(t *testing.T) {
 }
 
 func TestAGroupThatDoesNotAnswerMayBeLacking(t *testing.T) {
-	const from = "127.0.0.1:25771"
-	source := clitest.FakeCluster(t, 25771, "fake")
-	to, _ := newLiveNode(t, 25772)
+	from := testkit.Address(t)
+	source := clitest.FakeCluster(t, from, "fake")
+	to, _ := newLiveNode(t)
 	if _, errs, code := execute(t, from, "group seek shop -t t --to earliest"); code != 0 {
 		t.Fatal(errs)
 	}

@@ -37,9 +37,9 @@ func TestMirrorsThatMakeNoSenseAreRefused(t *testing.T) {
 }
 
 // mirrored are two clusters, the flags that name them for a mirror, and how to run a command that ends so and says that.
-func mirrored(t *testing.T, port int) (from, to liveNode, clusters string, run func(line string, exit int, says ...string)) {
-	from, _ = newLiveNode(t, port)
-	to, _ = newLiveNode(t, port+2)
+func mirrored(t *testing.T) (from, to liveNode, clusters string, run func(line string, exit int, says ...string)) {
+	from, _ = newLiveNode(t)
+	to, _ = newLiveNode(t)
 	return from, to, fmt.Sprintf(" --from %s --to %s", from.open, to.open), func(line string, exit int, says ...string) {
 		t.Helper()
 		stdout, stderr, code := within(t, 20*time.Second, strings.Repeat("x\n", 50), line)
@@ -56,7 +56,7 @@ func mirrored(t *testing.T, port int) (from, to liveNode, clusters string, run f
 
 // TestAMirrorIsPromoted copies from one cluster to another, and then says what is missing: nothing, and later what was written meanwhile.
 func TestAMirrorIsPromoted(t *testing.T) {
-	from, to, clusters, run := mirrored(t, 24_010)
+	from, to, clusters, run := mirrored(t)
 	run("topic create orders -p 1 -b "+from.open, 0)
 	run("produce orders -b "+from.open, 0)
 	run("consume orders -g shop -e -b "+from.open, 0)
@@ -80,7 +80,7 @@ func TestAMirrorIsPromoted(t *testing.T) {
 
 // Promotion ends no process, so that the one which is to resume does not lead.
 func TestAMirrorIsResumedBesideItsLeader(t *testing.T) {
-	from, _, clusters, run := mirrored(t, 25_774)
+	from, _, clusters, run := mirrored(t)
 	run("topic create orders -p 1 -b "+from.open, 0)
 	first, stop := startServer(t, strings.Fields("mirror"+clusters)...)
 	defer stop()
@@ -94,7 +94,7 @@ func TestAMirrorIsResumedBesideItsLeader(t *testing.T) {
 
 // TestACopyWithTheSameOffsetsIsPromoted: nobody can write to it before, and everybody after.
 func TestACopyWithTheSameOffsetsIsPromoted(t *testing.T) {
-	from, to, clusters, run := mirrored(t, 24_020)
+	from, to, clusters, run := mirrored(t)
 	run("topic create orders -p 1 -b "+from.open, 0)
 	run("produce orders --transaction -b "+from.open, 0)
 	s, stop := startServer(t, append([]string{"mirror", "--keep-offsets"}, strings.Fields(clusters)...)...)

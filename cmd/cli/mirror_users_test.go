@@ -10,7 +10,7 @@ import (
 
 // TestAMirrorSaysWhichUsersAreLacking, and its commands make them. Both clusters have alice, with one mechanism.
 func TestAMirrorSaysWhichUsersAreLacking(t *testing.T) {
-	from, to, clusters, run := mirrored(t, 24_060)
+	from, to, clusters, run := mirrored(t)
 	run("user create alice --mechanism SCRAM-SHA-512 -b "+from.open, 0)
 	run("user create bob --iterations 8192 -b "+from.open, 0)
 	run("user create eve;reboot -b "+from.open, 0)

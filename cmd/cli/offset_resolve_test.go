@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -11,8 +12,8 @@ import (
 
 // -1 was committed, with which a group goes where its auto.offset.reset says: to the end, by default.
 func TestAGroupIsNotMovedToAStartThatIsNotKnown(t *testing.T) {
-	const addr = "127.0.0.1:25612"
-	clitest.RefuseOffsets(clitest.FakeCluster(t, 25612, "fake"), func(timestamp int64) bool { return timestamp == -2 })
+	addr := testkit.Address(t)
+	clitest.RefuseOffsets(clitest.FakeCluster(t, addr, "fake"), func(timestamp int64) bool { return timestamp == -2 })
 	if out, errs, code := execute(t, addr, "group seek g -t t --to earliest"); code != shell.ExitFailed || !strings.Contains(errs, "UNKNOWN_SERVER_ERROR") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
@@ -20,7 +21,7 @@ func TestAGroupIsNotMovedToAStartThatIsNotKnown(t *testing.T) {
 
 // Timestamps below zero are no times for a broker: -1 is the end of the log, and most are errors.
 func TestATimeBefore1970IsBeforeAllRecords(t *testing.T) {
-	addr := troupeAt(t, 25611)
+	addr := troupeAt(t)
 	fill(t, addr, 10, 0, 1)
 	for _, at := range []string{"-36500d", "1026-05-01", "1969-12-31T23:59:59.999Z"} {
 		var moved admin.OffsetChanges
@@ -36,8 +37,8 @@ func TestATimeBefore1970IsBeforeAllRecords(t *testing.T) {
 
 // An offset that a broker could not look up was taken for the end of the log: trim deleted all, and seek skipped all.
 func TestATimeThatCannotBeLookedUpIsNotTheEnd(t *testing.T) {
-	const addr = "127.0.0.1:25610"
-	cluster := clitest.FakeCluster(t, 25610, "fake")
+	addr := testkit.Address(t)
+	cluster := clitest.FakeCluster(t, addr, "fake")
 	fill(t, addr, 10, 0, 1)
 	clitest.RefuseOffsets(cluster, func(timestamp int64) bool { return timestamp >= 0 })
 	for _, line := range []string{"group seek g -t t --to @1", "share offsets s -t t --to @1 --dry-run", "consume t -o @1 --exit-at-end", "topic trim t --to @1 --yes"} {

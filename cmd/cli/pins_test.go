@@ -9,7 +9,7 @@ import (
 )
 
 func TestOnlyExplicitReassignmentsPin(t *testing.T) {
-	addrs, _ := threeNodes(t, 26710)
+	addrs, _ := threeNodes(t)
 	for _, step := range []struct{ command, prints, pinned string }{
 		{"topic create t -p 3 --replication 1", "", ""},
 		{"topic reassign t --nodes 1", "moved", "012"}, // one of them is in place already

@@ -8,11 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
 func TestProduceNamesTheRejectedRecordAndTheReason(t *testing.T) {
-	s, cluster := &session{addr: "127.0.0.1:25943"}, clitest.FakeCluster(t, 25943, "fake")
+	addr := testkit.Address(t)
+	s, cluster := &session{addr: addr}, clitest.FakeCluster(t, addr, "fake")
 	cluster.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		topic, row := r.(*kmsg.ProduceRequest).Topics[0], kmsg.NewProduceResponseTopicPartition()

@@ -46,7 +46,7 @@ func values(t *testing.T, addr, flags string) string {
 	return strings.Join(strings.Fields(out), " ")
 }
 
-func TestATransactionIsAllOrNothing(t *testing.T) { eachBroker(t, 23040, allOrNothing) }
+func TestATransactionIsAllOrNothing(t *testing.T) { eachBroker(t, allOrNothing) }
 
 func allOrNothing(t *testing.T, addr string) {
 	if out, errs, code := produceTo(addr, "a\nb\n", "t -p 0 --transaction -o json"); code != 0 || !strings.Contains(out, `"transaction": "committed"`) {
@@ -73,7 +73,7 @@ func allOrNothing(t *testing.T, addr string) {
 	}
 }
 
-func TestAnInterruptedTransactionIsAborted(t *testing.T) { eachBroker(t, 23042, interruptTransaction) }
+func TestAnInterruptedTransactionIsAborted(t *testing.T) { eachBroker(t, interruptTransaction) }
 
 func interruptTransaction(t *testing.T, addr string) {
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -96,7 +96,7 @@ func interruptTransaction(t *testing.T, addr string) {
 	}
 }
 
-func TestControlRecordsAreShownWhenAskedFor(t *testing.T) { eachBroker(t, 23044, showsControl) }
+func TestControlRecordsAreShownWhenAskedFor(t *testing.T) { eachBroker(t, showsControl) }
 
 func showsControl(t *testing.T, addr string) {
 	clitest.WithTransactions(t, addr)
@@ -131,7 +131,7 @@ func showsControl(t *testing.T, addr string) {
 }
 
 func TestTheTopicMayComeFromTheInput(t *testing.T) {
-	eachBroker(t, 23046, func(t *testing.T, addr string) {
+	eachBroker(t, func(t *testing.T, addr string) {
 		out, errs, code := produceTo(addr, "t 1 a\nt 0 b\n", `-f '%t %p %v\n' --echo`)
 		if code != 0 || !strings.Contains(out, "t partition 1 offset 0\n") || !strings.Contains(out, "t partition 0 offset 0\n") {
 			t.Errorf("exit %d: %s%s", code, out, errs)
@@ -152,7 +152,7 @@ func TestTheTopicMayComeFromTheInput(t *testing.T) {
 	})
 }
 
-func TestSeekToWhereAnotherGroupStands(t *testing.T) { eachBroker(t, 23048, seeksLike) }
+func TestSeekToWhereAnotherGroupStands(t *testing.T) { eachBroker(t, seeksLike) }
 
 func seeksLike(t *testing.T, addr string) {
 	fill(t, addr, 10, 0, 1)

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
-	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // home is a shell with variables of its own.
@@ -70,9 +70,9 @@ func TestAProfileMakesNoPathOfAnEmptyLocation(t *testing.T) {
 
 func TestWhatNamesTheBrokersHasOneOrder(t *testing.T) {
 	at := map[string]string{}
-	for i, name := range []string{"flag", "override", "file", "named", "env", "used"} {
-		clitest.FakeCluster(t, 23020+i, name, kfake.SeedTopics(1, name))
-		at[name] = "127.0.0.1:" + display.Decimal(23020+i)
+	for _, name := range []string{"flag", "override", "file", "named", "env", "used"} {
+		at[name] = testkit.Address(t)
+		clitest.FakeCluster(t, at[name], name, kfake.SeedTopics(1, name))
 	}
 	dir := t.TempDir()
 	h := home{"XDG_CONFIG_HOME": dir}
@@ -99,12 +99,13 @@ func TestWhatNamesTheBrokersHasOneOrder(t *testing.T) {
 
 // TestTheProfileInUseIsNotSentElsewhere guards that a login of one cluster is not tried at another.
 func TestTheProfileInUseIsNotSentElsewhere(t *testing.T) {
-	clitest.FakeCluster(t, 23030, "plain", kfake.SeedTopics(1, "here"))
+	addr, closed := testkit.Address(t), testkit.Address(t)
+	clitest.FakeCluster(t, addr, "plain", kfake.SeedTopics(1, "here"))
 	h := home{"HOME": t.TempDir(), "TROUPE_PASSWORD": "x"}
-	h.must(t, "profile create prod --use -b 127.0.0.1:23031 --user alice")
-	h.refuses(t, "topic list", "127.0.0.1:23031")
-	h.reaches(t, "topic list -b 127.0.0.1:23030", "here")
-	h.refuses(t, "topic list -b 127.0.0.1:23030 --profile prod", "authentication of")
+	h.must(t, "profile create prod --use -b "+closed+" --user alice")
+	h.refuses(t, "topic list", closed)
+	h.reaches(t, "topic list -b "+addr, "here")
+	h.refuses(t, "topic list -b "+addr+" --profile prod", "authentication of")
 	h.refuses(t, "topic list --profile prid", `did you mean "prod"?`)
 }
 
@@ -161,9 +162,10 @@ func TestProfilesKnowEverySecretOfAFile(t *testing.T) {
 }
 
 func TestPropertiesThatCannotBeHonoured(t *testing.T) {
-	clitest.FakeCluster(t, 23032, "properties", kfake.SeedTopics(1, "here"))
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "properties", kfake.SeedTopics(1, "here"))
 	h := home{}
-	const list = "topic list -b 127.0.0.1:23032 "
+	list := "topic list -b " + addr + " "
 	for property, why := range map[string]string{
 		"ssl.engine.factory.class=com.example.X":    "ssl.engine.factory.class (-X) is not supported",
 		"sasl.oauthbearer.token.endpoint.url=http:": "is not supported",
@@ -188,7 +190,9 @@ func TestPropertiesThatCannotBeHonoured(t *testing.T) {
 }
 
 func TestPropertiesOfAJavaClientLogIn(t *testing.T) {
-	clitest.FakeCluster(t, 23034, "sasl", kfake.SeedTopics(1, "here"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", `se"cret`), kfake.Superuser("SCRAM-SHA-512", "bob", "b"))
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "sasl", kfake.SeedTopics(1, "here"), kfake.EnableSASL(),
+		kfake.Superuser("PLAIN", "alice", `se"cret`), kfake.Superuser("SCRAM-SHA-512", "bob", "b"))
 	h, dir := home{}, t.TempDir()
 	for text, well := range map[string]bool{
 		"sasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\\n  username=\"alice\" password=\"se\\\\\"cret\";\n": true,
@@ -196,17 +200,18 @@ func TestPropertiesOfAJavaClientLogIn(t *testing.T) {
 		"sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=o.ScramLoginModule required username=bob password=b;":                                                           true,
 		"sasl.mechanisms=PLAIN\nsasl.username=alice\nsasl.password=wrong":                                                                                               false,
 	} {
-		clitest.Write(t, dir, "f", []byte("bootstrap.servers=127.0.0.1:23034\nsecurity.protocol=SASL_PLAINTEXT\n"+text))
+		clitest.Write(t, dir, "f", []byte("bootstrap.servers="+addr+"\nsecurity.protocol=SASL_PLAINTEXT\n"+text))
 		if out, errs, code := h.run("topic list --config " + filepath.Join(dir, "f")); (code == 0) != well {
 			t.Errorf("%s\nexit %d: %s%s", text, code, out, errs)
 		}
 	}
-	h.refuses(t, "topic list -b 127.0.0.1:23034 --user bob", `no password for user "bob"`)
+	h.refuses(t, "topic list -b "+addr+" --user bob", `no password for user "bob"`)
 }
 
 // TestPropertiesReachTheRequests looks at what a broker is asked.
 func TestPropertiesReachTheRequests(t *testing.T) {
-	c := clitest.FakeCluster(t, 23036, "requests", kfake.SeedTopics(1, "t"))
+	addr := testkit.Address(t)
+	c := clitest.FakeCluster(t, addr, "requests", kfake.SeedTopics(1, "t"))
 	seen := make(chan [2]int16, 100) // acks of produce, isolation of fetch
 	c.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -218,7 +223,7 @@ func TestPropertiesReachTheRequests(t *testing.T) {
 		seen <- [2]int16{-9, int16(req.(*kmsg.FetchRequest).IsolationLevel)}
 		return nil, nil, false
 	})
-	at := " -b 127.0.0.1:23036 "
+	at := " -b " + addr + " "
 	for _, one := range []struct {
 		line string
 		want [2]int16

@@ -8,11 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
 func TestProvidedValuesWorkAndAreNeverShown(t *testing.T) {
-	const open, guarded, web = "127.0.0.1:30560", "127.0.0.1:30561", "127.0.0.1:30562"
+	open, guarded, web := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	const plain = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 	dir := t.TempDir()
 	write := func(name, text string) { clitest.AsFile(t, filepath.Join(dir, name), []byte(text)) }

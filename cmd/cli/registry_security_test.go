@@ -20,15 +20,12 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
-const (
-	securedKafka    = "127.0.0.1:24281"
-	securedRegistry = "https://127.0.0.1:24282"
-	stringSchema    = ` {"schema":"\"string\""}`
-)
+const stringSchema = ` {"schema":"\"string\""}`
 
 // registryUser sends requests to a schema registry, each on a new connection.
 type registryUser struct {
@@ -81,20 +78,22 @@ func (u registryUser) send(request string) (int, string) {
 type securedBroker struct {
 	registryUser
 	admin registryUser
+	kafka string
 	dir   string
 	stop  func() int
 }
 
 func startSecuredRegistry(t *testing.T, settings ...string) *securedBroker {
+	kafka, registry := testkit.Address(t), "https://"+testkit.Address(t)
 	data, args := t.TempDir(), []string{"start", "--secure"}
-	for _, s := range append(settings, "log.dirs="+data, "listeners=SASL_SSL://"+securedKafka, "http.listener=",
-		"schema.registry.listeners="+securedRegistry, "connection.failed.authentication.delay.ms=0") {
+	for _, s := range append(settings, "log.dirs="+data, "listeners=SASL_SSL://"+kafka, "http.listener=",
+		"schema.registry.listeners="+registry, "connection.failed.authentication.delay.ms=0") {
 		args = append(args, "--set", s)
 	}
 	s, stop := startServer(t, args...)
 	s.waitFor(t, "secured: clients need")
-	b := &securedBroker{dir: filepath.Join(data, "secure"), stop: stop}
-	b.registryUser = registryUser{T: t, url: securedRegistry, tls: &tls.Config{RootCAs: x509.NewCertPool()}}
+	b := &securedBroker{kafka: kafka, dir: filepath.Join(data, "secure"), stop: stop}
+	b.registryUser = registryUser{T: t, url: registry, tls: &tls.Config{RootCAs: x509.NewCertPool()}}
 	b.tls.RootCAs.AppendCertsFromPEM([]byte(b.read(server.AuthorityFile)))
 	b.admin = b.as("admin:" + strings.TrimSpace(b.read(server.AdminSecretFile)))
 	return b
@@ -113,7 +112,7 @@ func (b *securedBroker) read(pattern string) (text string) {
 // command runs a command as the admin user and checks that it prints want.
 func (b *securedBroker) command(line, want string) {
 	b.Helper()
-	line += " -b " + securedKafka + " --config " + filepath.Join(b.dir, server.AdminFile)
+	line += " -b " + b.kafka + " --config " + filepath.Join(b.dir, server.AdminFile)
 	if out, said, code := within(b.T, 20*time.Second, "", line); code != 0 || !strings.Contains(out, want) {
 		b.Fatalf("%s: exit %d, want %q: %s%s", line, code, want, out, said)
 	}
@@ -229,7 +228,9 @@ func TestDevServesTheRegistryUnlessItsExplicitPortIsBusy(t *testing.T) {
 	if busy, err := net.Listen("tcp", "127.0.0.1:8081"); err == nil { // otherwise it is busy already
 		defer func() { _ = busy.Close() }()
 	}
-	s, _ := startServer(t, "dev", "--nodes", "2", "--port", "24283", "--http-port", "24285", "--data", t.TempDir())
+	port, httpPort := devPorts(t)
+	s, _ := startServer(t, "dev", "--nodes", "2", "--port", fmt.Sprint(port), "--http-port", fmt.Sprint(httpPort),
+		"--data", t.TempDir())
 	s.waitFor(t, "Stop:")
 	urls := regexp.MustCompile(`Schemas  (\S+:(\d+)),(\S+)`).FindStringSubmatch(s.String())
 	if urls == nil {
@@ -237,12 +238,12 @@ func TestDevServesTheRegistryUnlessItsExplicitPortIsBusy(t *testing.T) {
 	}
 	registryUser{T: t, url: urls[1]}.expect(200, "POST /subjects/s/versions"+stringSchema)
 	registryUser{T: t, url: urls[3]}.expect(200, "GET /subjects/s/versions/1")
-	metrics := registryUser{T: t, url: "http://127.0.0.1:24285"}.expect(200, "GET /metrics")
+	metrics := registryUser{T: t, url: "http://" + testkit.Loopback(httpPort)}.expect(200, "GET /metrics")
 	if !strings.Contains(metrics, `_count{code="200",listener="REGISTRY",method="post"} 1`) {
 		t.Error("the request is not in the metrics")
 	}
 	for _, flag := range []string{"--registry-port " + urls[2], "--set schema.registry.listeners=" + urls[1]} {
-		line := fmt.Sprintf("dev --port 24287 --http-port 24288 --data %s %s", t.TempDir(), flag)
+		line := fmt.Sprintf("dev --port %d --http-port %d --data %s %s", port+2, httpPort+2, t.TempDir(), flag)
 		if _, said, code := within(t, 10*time.Second, "", line); code == 0 || !strings.Contains(said, "is in use") {
 			t.Errorf("%s: exit %d, %s", line, code, said)
 		}

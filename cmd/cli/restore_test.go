@@ -13,17 +13,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
-const restoreAddr = "127.0.0.1:20786"
-
 var restoreKey = " --set backup.encryption.key=" + strings.Repeat("k", 32)
 
-func nodeFlags(protocol, dir string) string {
-	return " --set http.listener= --set listeners=" + protocol + "://" + restoreAddr + " --set log.dirs=" + dir
+func nodeFlags(protocol, addr, dir string) string {
+	return " --set http.listener= --set listeners=" + protocol + "://" + addr + " --set log.dirs=" + dir
 }
 
 // serveUntil runs a broker's command line, and returns when its log has a text.
@@ -35,15 +34,17 @@ func serveUntil(t *testing.T, line, text string) (stop func() int) {
 }
 
 func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
+	addr := testkit.Address(t)
 	store, original, restored := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "new")
-	url, expect := " file://"+store, expectOnce(t, restoreAddr)
-	stop := serveUntil(t, "start "+strings.Join(backupFlags(store), " ")+nodeFlags("PLAINTEXT", original), `"ready"`)
+	url, expect := " file://"+store, expectOnce(t, addr)
+	stop := serveUntil(t, "start "+strings.Join(backupFlags(store), " ")+nodeFlags("PLAINTEXT", addr, original),
+		`"ready"`)
 	expect("topic create orders", 0)
-	produceLines(t, restoreAddr, "orders", "first\nsecond\n")
+	produceLines(t, addr, "orders", "first\nsecond\n")
 	expect("backup status --wait 1m", 0)
 	stop()
 
-	command := "restore" + url + restoreKey + nodeFlags("PLAINTEXT", restored)
+	command := "restore" + url + restoreKey + nodeFlags("PLAINTEXT", addr, restored)
 	expect("backup list"+url, 0, "SERIES POINT")
 	expect("backup list file://"+t.TempDir(), shell.ExitNotFound, "no backup")
 	expect("backup verify"+url+restoreKey, 0, "orders 1 1 2", "can be restored")
@@ -52,20 +53,20 @@ func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
 	expect(command+" --at 2999-01-01", shell.ExitUsage, "in the future")
 	expect(command+" --at 2001-01-01", shell.ExitNotFound, "no restore point is as early")
 	expect(command+" --at=", shell.ExitUsage, "empty")
-	expect(command+" --set peer.listeners=127.0.0.1:20787", shell.ExitUsage, "remote.storage.url")
+	expect(command+" --set peer.listeners="+testkit.Address(t), shell.ExitUsage, "remote.storage.url")
 	expect(command+" --set log.dirs="+original, shell.ExitUsage, "has the data of a cluster")
 	expect(command+" --dry-run", 0, "orders 1 1 2")
 	if _, err := os.Stat(restored); err == nil {
 		t.Fatal("a dry run or a refused restore has created the data directory")
 	}
 
-	busy, err := net.Listen("tcp", restoreAddr)
+	busy, err := net.Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	expect(command, shell.ExitFailed, "the address is in use")
 	_ = busy.Close()
-	expect("start"+nodeFlags("PLAINTEXT", restored), shell.ExitUsage, "was interrupted", "troupe restore"+url)
+	expect("start"+nodeFlags("PLAINTEXT", addr, restored), shell.ExitUsage, "was interrupted", "troupe restore"+url)
 
 	serveUntil(t, command, "the cluster is restored")()
 	expect(command+" --point 1000000", shell.ExitUsage, "restored from another point")
@@ -85,17 +86,18 @@ func TestClusterIsRestoredFromTheStoreAlone(t *testing.T) {
 	}
 	expect("backup verify"+url+restoreKey, shell.ExitUnhealthy, "partition 0 of topic orders", "/shared/")
 	expect(command+" --set log.dirs="+t.TempDir(), shell.ExitUnhealthy, "/shared/", "--allow-damage")
-	serveUntil(t, "start"+nodeFlags("PLAINTEXT", restored), `"ready"`)
+	serveUntil(t, "start"+nodeFlags("PLAINTEXT", addr, restored), `"ready"`)
 	expect("consume orders -o :end", 0, "first second")
 }
 
 func TestSecureRestoreKeepsPasswordsUnlessAskedTo(t *testing.T) {
-	store, original, restored, expect := t.TempDir(), t.TempDir(), t.TempDir(), expectOnce(t, restoreAddr)
+	addr := testkit.Address(t)
+	store, original, restored, expect := t.TempDir(), t.TempDir(), t.TempDir(), expectOnce(t, addr)
 	admin := func(ca, password string) string {
 		return " --user admin --tls-ca " + filepath.Join(ca, "secure", server.AuthorityFile) +
 			" --password-file " + filepath.Join(password, "secure", server.AdminSecretFile)
 	}
-	stop := serveUntil(t, "start --secure "+strings.Join(backupFlags(store), " ")+nodeFlags("SASL_SSL", original),
+	stop := serveUntil(t, "start --secure "+strings.Join(backupFlags(store), " ")+nodeFlags("SASL_SSL", addr, original),
 		"secured: clients need")
 	expect("acl allow billing read topic:orders"+admin(original, original), 0)
 	expect("backup status --wait 1m"+admin(original, original), 0)
@@ -103,7 +105,7 @@ func TestSecureRestoreKeepsPasswordsUnlessAskedTo(t *testing.T) {
 
 	command := "restore file://" + store + restoreKey
 	expect(command+" --dry-run", 0, "1 user", "every client can do everything")
-	command += " --secure" + nodeFlags("SASL_SSL", restored)
+	command += " --secure" + nodeFlags("SASL_SSL", addr, restored)
 	stop = serveUntil(t, command, "--reset-admin")
 	expect("acl list"+admin(restored, original), 0, "billing")
 	expect("acl list"+admin(restored, restored), shell.ExitAuth)
@@ -113,17 +115,18 @@ func TestSecureRestoreKeepsPasswordsUnlessAskedTo(t *testing.T) {
 }
 
 func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
+	addr := testkit.Address(t)
 	for name, c := range map[string]struct{ flags, trigger string }{
 		"found by the periodic check": {flags: " --set backup.retention.ms=10000", trigger: "topic list"},
 		"found through a restore":     {trigger: "topic restore orders --as copy"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			store, expect := t.TempDir(), expectOnce(t, restoreAddr)
+			store, expect := t.TempDir(), expectOnce(t, addr)
 			s, _ := startServer(t, strings.Fields("start "+strings.Join(backupFlags(store), " ")+c.flags+
-				nodeFlags("PLAINTEXT", t.TempDir()))...)
+				nodeFlags("PLAINTEXT", addr, t.TempDir()))...)
 			s.waitFor(t, `"ready"`)
 			expect("topic create orders", 0)
-			produceLines(t, restoreAddr, "orders", "first\n")
+			produceLines(t, addr, "orders", "first\n")
 			expect("backup status --wait 1m", 0)
 			objects, _ := filepath.Glob(filepath.Join(store, "backups", "*", "*", "*.log"))
 			for _, name := range objects {
@@ -132,9 +135,9 @@ func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
 					clitest.AsFile(t, name, data)
 				}
 			}
-			execute(t, restoreAddr, c.trigger)
+			execute(t, addr, c.trigger)
 			s.waitFor(t, "restore points are corrupt or incomplete")
-			execute(t, restoreAddr, "topic delete copy --yes")
+			execute(t, addr, "topic delete copy --yes")
 			expect("backup status --wait 1m", 0)
 			expect("backup verify file://"+store+restoreKey, 0, "orders 1 1 1")
 		})
@@ -142,14 +145,15 @@ func TestBackupReplacesAnObjectThatIsCorrupt(t *testing.T) {
 }
 
 func TestTopicRestoreDoesNotGuessBetweenTopicsOfOneName(t *testing.T) {
-	expect := startAlone(t, restoreAddr, backupFlags(t.TempDir())...)
+	addr := testkit.Address(t)
+	expect := startAlone(t, addr, backupFlags(t.TempDir())...)
 	for _, lines := range []string{"wanted\n", "unwanted\n"} {
 		expect("topic create orders", 0)
-		produceLines(t, restoreAddr, "orders", lines)
+		produceLines(t, addr, "orders", lines)
 		expect("backup status --wait 1m", 0)
 		expect("topic delete orders --yes", 0)
 	}
-	_, said, code := execute(t, restoreAddr, "topic restore orders")
+	_, said, code := execute(t, addr, "topic restore orders")
 	first := regexp.MustCompile(`last points (\d+) `).FindStringSubmatch(said)
 	if code == 0 || first == nil {
 		t.Fatalf("exit %d: %s", code, said)
@@ -161,12 +165,13 @@ func TestTopicRestoreDoesNotGuessBetweenTopicsOfOneName(t *testing.T) {
 }
 
 func TestBackupKeepsSecretsAndReportsALostKey(t *testing.T) {
-	store, expect := t.TempDir(), expectOnce(t, restoreAddr)
+	addr := testkit.Address(t)
+	store, expect := t.TempDir(), expectOnce(t, addr)
 	start := "start --set backup.secret.topics=vault " + strings.Join(backupFlags(store), " ") +
-		nodeFlags("PLAINTEXT", t.TempDir())
+		nodeFlags("PLAINTEXT", addr, t.TempDir())
 	stop := serveUntil(t, start, `"ready"`)
 	expect("topic create vault", 0)
-	produceLines(t, restoreAddr, "vault", "the-password\n")
+	produceLines(t, addr, "vault", "the-password\n")
 	expect("backup status --wait 1m", 0)
 	expect("topic restore vault --as copy", shell.ExitUsage, "vault.restored")
 	expect("topic restore vault --as vault.restored-1 --wait 1m", 0)
@@ -185,18 +190,19 @@ func TestBackupKeepsSecretsAndReportsALostKey(t *testing.T) {
 
 	newKey := " --set backup.encryption.key=" + strings.Repeat("n", 32)
 	stop = serveUntil(t, start+newKey, `"ready"`)
-	awaitOutput(t, restoreAddr, "backup status", shell.ExitUnhealthy, "oldest restore points", "wrong encryption key")
+	awaitOutput(t, addr, "backup status", shell.ExitUnhealthy, "oldest restore points", "wrong encryption key")
 	stop()
 	serveUntil(t, start+newKey+","+strings.Repeat("k", 32), `"ready"`)
 	expect("backup status --wait 1m", 0)
 }
 
 func TestBackupReportsAStoreThatHasLostItsSeries(t *testing.T) {
-	disk, expect := filepath.Join(t.TempDir(), "disk"), expectOnce(t, restoreAddr)
+	addr := testkit.Address(t)
+	disk, expect := filepath.Join(t.TempDir(), "disk"), expectOnce(t, addr)
 	start := "start " + strings.Join(backupFlags(t.TempDir()), " ") + " --set backup.url=file://" + disk +
-		nodeFlags("PLAINTEXT", t.TempDir())
+		nodeFlags("PLAINTEXT", addr, t.TempDir())
 	stop := serveUntil(t, start, `"ready"`)
-	awaitOutput(t, restoreAddr, "config describe cluster", 0, "backup.series")
+	awaitOutput(t, addr, "config describe cluster", 0, "backup.series")
 	move := func(from, to string) {
 		stop()
 		if err := errors.Join(os.RemoveAll(to), os.Rename(from, to)); err != nil {
@@ -205,19 +211,20 @@ func TestBackupReportsAStoreThatHasLostItsSeries(t *testing.T) {
 		stop = serveUntil(t, start, `"ready"`)
 	}
 	move(disk, disk+".unmounted")
-	awaitOutput(t, restoreAddr, "backup status", shell.ExitUnhealthy, "has lost the series")
+	awaitOutput(t, addr, "backup status", shell.ExitUnhealthy, "has lost the series")
 	move(disk+".unmounted", disk)
 	expect("backup status --wait 1m", 0, "_1 latest point")
 	move(disk, disk+".lost")
-	awaitOutput(t, restoreAddr, "cluster health", shell.ExitUnhealthy, "has lost the series")
+	awaitOutput(t, addr, "cluster health", shell.ExitUnhealthy, "has lost the series")
 	expect("config alter cluster --unset backup.series", 0)
 	expect("backup status --wait 1m", 0, "_2 latest point")
 }
 
 func TestTopicsAreRestoredAtOnceWithAWordOnOpenTransactions(t *testing.T) {
-	expect := startAlone(t, restoreAddr, backupFlags(t.TempDir())...)
+	addr := testkit.Address(t)
+	expect := startAlone(t, addr, backupFlags(t.TempDir())...)
 	expect("topic create orders", 0)
-	client, err := kgo.NewClient(kgo.SeedBrokers(restoreAddr), kgo.TransactionalID("open"))
+	client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID("open"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +239,7 @@ func TestTopicsAreRestoredAtOnceWithAWordOnOpenTransactions(t *testing.T) {
 	var restores sync.WaitGroup
 	for i := range 12 {
 		restores.Go(func() {
-			out, said, code := execute(t, restoreAddr, "topic restore orders --as copy-"+strconv.Itoa(i))
+			out, said, code := execute(t, addr, "topic restore orders --as copy-"+strconv.Itoa(i))
 			if code != 0 || !strings.Contains(out, "transactions were open") {
 				t.Errorf("exit %d: %s%s", code, out, said)
 			}

@@ -4,11 +4,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
 func TestRolesAreManagedAndChecked(t *testing.T) {
-	const addr = "127.0.0.1:20669"
+	addr := testkit.Address(t)
 	defer serveUntil(t, "start --set http.listener= --set listeners=PLAINTEXT://"+addr+" --set log.dirs="+t.TempDir()+
 		" --set authorizer.class.name="+config.StandardAuthorizer+" --set super.users=User:ANONYMOUS", `"ready"`)()
 	s := &session{addr: addr}

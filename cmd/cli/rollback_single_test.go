@@ -4,12 +4,13 @@ import (
 	"os"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 func TestASingleNodeReportsARestoredMetadataLog(t *testing.T) {
 	for _, command := range []string{"", "troupe cluster recover -c n.properties --yes\n"} {
-		r := &metadataRunbook{T: t, addr: "127.0.0.1:27906", stops: map[string]func() int{}}
+		r := &metadataRunbook{T: t, addr: testkit.Address(t), stops: map[string]func() int{}}
 		t.Chdir(t.TempDir())
 		const start, log = "troupe start -c n.properties\n", "n/__cluster_metadata-0"
 		settings := "log.dirs=n\nhttp.listener=\nlisteners=PLAINTEXT://" + r.addr

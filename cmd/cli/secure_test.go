@@ -4,17 +4,19 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
 // TestSecureStart follows what --secure says to do, and does what it is there to prevent.
 func TestSecureStart(t *testing.T) {
-	const addr, certified = "127.0.0.1:20730", "127.0.0.1:20732"
+	addr, certified := testkit.Address(t), testkit.Address(t)
 	data := filepath.Join(t.TempDir(), "data")
 	start := func() func() int {
 		s, stop := startServer(t, "start", "--secure", "--set", "log.dirs="+data, "--set", "listeners=SASL_SSL://"+addr+",SSL://"+certified, "--set", "http.listener=",
@@ -51,7 +53,9 @@ func TestSecureStart(t *testing.T) {
 		}
 	}
 	stop()
-	for _, line := range []string{"start --set http.listener= --set log.dirs=" + data + " --set listeners=PLAINTEXT://" + addr, "dev --port 20730 --set http.listener= --data " + data} {
+	for _, line := range []string{"start --set http.listener= --set log.dirs=" + data +
+		" --set listeners=PLAINTEXT://" + addr, "dev --port " + strconv.Itoa(testkit.PortOf(addr)) +
+		" --set http.listener= --data " + data} {
 		if _, said, code := within(t, 10*time.Second, "", line); code != shell.ExitUsage || !strings.Contains(said, "with --secure before") {
 			t.Errorf("%s: exit %d, %q", line, code, said)
 		}
@@ -74,10 +78,11 @@ func TestSecureStart(t *testing.T) {
 }
 
 func TestSecureRefusesOpenDoors(t *testing.T) {
+	port := testkit.PortText(t)
 	for _, c := range []struct{ set, says string }{
-		{"listeners=PLAINTEXT://0.0.0.0:20731", "requires authentication on every listener"},
-		{"listeners=SSL://:20731", "requires authentication on every listener"},
-		{"peer.listeners=127.0.0.1:20731", "troupe cert init"},
+		{"listeners=PLAINTEXT://0.0.0.0:" + port, "requires authentication on every listener"},
+		{"listeners=SSL://:" + port, "requires authentication on every listener"},
+		{"peer.listeners=127.0.0.1:" + port, "troupe cert init"},
 	} {
 		_, said, code := within(t, 10*time.Second, "", "start --secure --set http.listener= --set log.dirs="+t.TempDir()+" --set "+c.set)
 		if code == 0 || !strings.Contains(said, c.says) {
@@ -102,7 +107,9 @@ func TestASecureStartThatIsRefusedLeavesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		_, said, code := within(t, 10*time.Second, "", "start --secure --set node.id=1 --set http.listener= --set listeners=SASL_SSL://127.0.0.1:20731 --set log.dirs="+data)
+		_, said, code := within(t, 10*time.Second, "",
+			"start --secure --set node.id=1 --set http.listener= --set listeners=SASL_SSL://"+testkit.Address(t)+
+				" --set log.dirs="+data)
 		if _, err := os.Stat(dir); code == 0 || !strings.Contains(said, "not troupe's") || (err == nil) != had {
 			t.Errorf("there was an authority: %v; there is one: %v; exit %d, %q", had, err == nil, code, said)
 		}

@@ -10,16 +10,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"software.sslmate.com/src/go-pkcs12"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
 // A cluster that wants certificates is reached by flags, and by the properties of Java's clients and of librdkafka.
 func TestCertificatesOfAClient(t *testing.T) {
+	addr, otherHost, expired := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	ca, foreign := ssltest.Authority(t, "ca"), ssltest.Authority(t, "foreign")
-	clitest.FakeCluster(t, 21020, "tls", kfake.SeedTopics(1, "here"), kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker").TLS()}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ssltest.Pool(ca)}))
-	clitest.FakeCluster(t, 21021, "elsewhere", kfake.SeedTopics(1, "here"), kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker", ssltest.For("elsewhere.example")).TLS()}}))
-	clitest.FakeCluster(t, 21022, "expired", kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker", ssltest.Expired).TLS()}}))
+	clitest.FakeCluster(t, addr, "tls", kfake.SeedTopics(1, "here"),
+		kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker").TLS()},
+			ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ssltest.Pool(ca)}))
+	clitest.FakeCluster(t, otherHost, "elsewhere", kfake.SeedTopics(1, "here"),
+		kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t,
+			"broker", ssltest.For("elsewhere.example")).TLS()}}))
+	clitest.FakeCluster(t, expired, "expired",
+		kfake.TLS(&tls.Config{Certificates: []tls.Certificate{ca.Sign(t, "broker", ssltest.Expired).TLS()}}))
 	alice := ca.Sign(t, "alice")
 	encode := func(der []byte, err error) string {
 		t.Helper()
@@ -38,18 +45,18 @@ func TestCertificatesOfAClient(t *testing.T) {
 		"java, in text": "ssl.truststore.type=PEM\nssl.truststore.certificates=" + inLine(ca.Chain()) + "\nssl.keystore.type=PEM\nssl.keystore.certificate.chain=" + inLine(alice.Chain()) + "\nssl.keystore.key=" + inLine(alice.Private(t)) + "\n",
 		"librdkafka":    "ssl.ca.location=" + trust + "\nssl.certificate.location=" + ssltest.File(t, alice.Chain()) + "\nssl.key.location=" + ssltest.File(t, alice.Private(t)) + "\n",
 	} {
-		clitest.Write(t, dir, "f", []byte("bootstrap.servers=127.0.0.1:21020\nsecurity.protocol=SSL\n"+text))
+		clitest.Write(t, dir, "f", []byte("bootstrap.servers="+addr+"\nsecurity.protocol=SSL\n"+text))
 		t.Log(name)
 		h.reaches(t, "topic list --config "+filepath.Join(dir, "f"), "here")
 	}
-	const here, elsewhere = "topic list -b 127.0.0.1:21020 ", "topic list -b 127.0.0.1:21021 --tls-ca "
+	here, elsewhere := "topic list -b "+addr+" ", "topic list -b "+otherHost+" --tls-ca "
 	h.reaches(t, here+"--tls-ca "+trust+" --tls-cert "+pem, "here")
 	h.reaches(t, here+"--tls-skip-verify --tls-cert "+pem, "here")
 	h.reaches(t, elsewhere+trust+" -X ssl.endpoint.identification.algorithm=", "here")
 	h.refuses(t, elsewhere+trust, "a certificate for another host name")
 	h.refuses(t, elsewhere+other+" -X ssl.endpoint.identification.algorithm=", "from an untrusted CA")
 	h.refuses(t, here+"--tls-ca "+other+" --tls-cert "+pem, "from an untrusted CA")
-	h.refuses(t, "topic list -b 127.0.0.1:21022 --tls-ca "+trust, "expired")
+	h.refuses(t, "topic list -b "+expired+" --tls-ca "+trust, "expired")
 	h.refuses(t, here+"--tls-ca "+trust, "rejected this client")
 	h.refuses(t, here+"--tls-ca "+trust+" --tls-cert "+foreign.Sign(t, "alice").Keystore(t), "--tls-cert FILE")
 	h.refuses(t, here+"--tls-ca "+trust+" --tls-cert "+keystore, "wrong password for "+keystore)

@@ -16,7 +16,7 @@ import (
 
 // TestAQueueWithDeadLetters goes the way of docs/queues.md.
 func TestAQueueWithDeadLetters(t *testing.T) {
-	addr := troupeAt(t, 20252)
+	addr := troupeAt(t)
 	for _, step := range []struct{ line, says string }{
 		{"topic create dlq.t -c errors.deadletterqueue.group.enable=true", "dlq.t"},
 		{"group alter g -c share.auto.offset.reset=earliest -c share.key.order.enable=true -c share.retry.backoff.ms=1000" +
@@ -35,7 +35,7 @@ func TestAQueueWithDeadLetters(t *testing.T) {
 }
 
 func TestWhyOfAShareGroup(t *testing.T) {
-	addr := troupeAt(t, 23154)
+	addr := troupeAt(t)
 	for _, line := range []string{"group alter g -c share.auto.offset.reset=earliest", "produce t", "consume t --share g -n 1"} {
 		if _, errs, code := (&session{addr: addr}).run("one\n", splitWords(line)); code != 0 {
 			t.Fatal(line, errs)
@@ -65,7 +65,7 @@ func TestWhyOfAShareGroup(t *testing.T) {
 
 // What cannot be compressed grows by it.
 func TestADeadLetterThatIsTooLargeOnceCompressedHasNoCopy(t *testing.T) {
-	addr, job := troupeAt(t, 20252), make([]byte, 600_000)
+	addr, job := troupeAt(t), make([]byte, 600_000)
 	rand.Read(job)
 	for _, line := range []string{
 		"topic create dlq.t -c errors.deadletterqueue.group.enable=true -c compression.type=snappy -c max.message.bytes=800330",
@@ -83,7 +83,7 @@ func TestADeadLetterThatIsTooLargeOnceCompressedHasNoCopy(t *testing.T) {
 }
 
 func TestAQueueKeepsWhatWasNotPrinted(t *testing.T) {
-	addr := troupeAt(t, 20252)
+	addr := troupeAt(t)
 	s := &session{addr: addr}
 	s.run("", splitWords("group alter g -c share.auto.offset.reset=earliest"))
 	s.run("job\n", splitWords("produce t"))
@@ -97,7 +97,7 @@ func TestAQueueKeepsWhatWasNotPrinted(t *testing.T) {
 }
 
 func TestWhatIsNoQueueIsSaid(t *testing.T) {
-	s := &session{addr: troupeAt(t, 20252)}
+	s := &session{addr: troupeAt(t)}
 	s.run("", splitWords("group seek readers --to start -t t"))
 	for line, says := range map[string]string{
 		"consume t --share readers -e": "is a classic group",

@@ -3,11 +3,13 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestChangedUserVariablesWarn(t *testing.T) {
 	start := []string{"start", "--set", "log.dirs=" + t.TempDir(), "--set", "http.listener="}
-	t.Setenv("KAFKA_CFG_LISTENERS", "SASL_PLAINTEXT://127.0.0.1:30316")
+	t.Setenv("KAFKA_CFG_LISTENERS", "SASL_PLAINTEXT://"+testkit.Address(t))
 	t.Setenv("TROUPE_SASL_SECRETS_WITHOUT_TLS", "true")
 	t.Setenv("KAFKA_CLIENT_USERS", "a,b")
 	for _, passwords := range []string{"one,two", "one,two", "one,new"} {

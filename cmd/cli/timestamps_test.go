@@ -11,10 +11,11 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/actors/record/recordtest"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestConsumePrintsOutOfRangeTimestampsExactly(t *testing.T) {
-	s := &session{addr: "127.0.0.1:24947"}
+	s := &session{addr: testkit.Address(t)}
 	server, _ := startServer(t, "start", "--set", "listeners=PLAINTEXT://"+s.addr, "--set", "http.listener=",
 		"--set", "log.dirs="+t.TempDir(), "--set", "group.initial.rebalance.delay.ms=0")
 	server.waitFor(t, "ready")

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
-func TestOffsetsAreListedByTimeWithoutAGroup(t *testing.T) { eachBroker(t, 23012, listsOffsets) }
+func TestOffsetsAreListedByTimeWithoutAGroup(t *testing.T) { eachBroker(t, listsOffsets) }
 
 func listsOffsets(t *testing.T, addr string) {
 	fill(t, addr, 10, 0) // timestamps 1000 to 1009 ms

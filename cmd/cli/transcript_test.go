@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/troupe-broker/troupe/actors/actortest"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -31,15 +32,16 @@ func TestTranscripts(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatal("no transcripts", err)
 	}
-	for i, name := range files {
+	for _, name := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(name), ".txt"), func(t *testing.T) {
 			t.Parallel()
-			checkTranscript(t, name, 20100+i)
+			checkTranscript(t, name)
 		})
 	}
 }
 
-func checkTranscript(t *testing.T, name string, port int) {
+func checkTranscript(t *testing.T, name string) {
+	port := testkit.Port(t)
 	want, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -57,7 +58,7 @@ func open(t *testing.T, addr, line string) (rows []admin.OpenTransaction, errs s
 }
 
 func TestTransactionThatItsCoordinatorKnowsIsLeftAlone(t *testing.T) {
-	eachBroker(t, 20240, leavesAlone)
+	eachBroker(t, leavesAlone)
 }
 
 func leavesAlone(t *testing.T, addr string) {
@@ -96,8 +97,8 @@ func markerIsWritten(t *testing.T, addr string) {
 }
 
 func TestHangingTransactionIsFoundAndAborted(t *testing.T) {
-	const addr = "127.0.0.1:20171"
-	cluster := clitest.FakeCluster(t, 20171, "hanging")
+	addr := testkit.Address(t)
+	cluster := clitest.FakeCluster(t, addr, "hanging")
 	openTransaction(t, addr)
 	forget(cluster)
 	if rows, _, code := open(t, addr, "txn hanging"); code != 0 || len(rows) != 0 {

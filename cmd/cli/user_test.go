@@ -8,7 +8,7 @@ import (
 )
 
 func TestANewPasswordChangesNothingElse(t *testing.T) {
-	s := &session{addr: troupeAt(t, 25762)}
+	s := &session{addr: troupeAt(t)}
 	for _, line := range []string{
 		"a --mechanism SCRAM-SHA-512 --iterations 8192", "a --replace", "a --replace --mechanism SCRAM-SHA-512", "b --replace",
 	} {

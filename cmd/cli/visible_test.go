@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
@@ -18,7 +19,7 @@ import (
 // A stranger may name a group, a member or a topic: on no command's output does the name do anything, and JSON has it exactly.
 func TestNamesOfOthersDoNothingToATerminal(t *testing.T) {
 	const evil = "evil\x1b]0;PWNED\x07\n\u009b2Jowned  Stable"
-	c := clitest.FakeCluster(t, 20193, "named")
+	c := clitest.FakeCluster(t, testkit.Address(t), "named")
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...))
 	if err != nil {
 		t.Fatal(err)

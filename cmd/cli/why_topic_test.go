@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 )
 
@@ -21,8 +22,8 @@ func placeTopic(c *kfake.Cluster, nodes []string, parts ...kmsg.MetadataResponse
 }
 
 func TestWhyDoesNotCountOnAReplicaThatIsBeingAdded(t *testing.T) {
-	const addr = "127.0.0.1:23152"
-	c := clitest.FakeCluster(t, 23152, "wall")
+	addr := testkit.Address(t)
+	c := clitest.FakeCluster(t, addr, "wall")
 	if _, errs, code := execute(t, addr, "topic alter t --set min.insync.replicas=2"); code != 0 {
 		t.Fatal(errs)
 	}
@@ -42,9 +43,9 @@ func TestWhyDoesNotCountOnAReplicaThatIsBeingAdded(t *testing.T) {
 
 // While most of the voters are away nobody is fenced, and the metadata says that all is well.
 func TestWhyTellsOfNodesThatDoNotAnswer(t *testing.T) {
-	const addr = "127.0.0.1:23150"
+	addr := testkit.Address(t)
 	both := []int32{0, 1}
-	placeTopic(clitest.FakeCluster(t, 23150, "wall"), []string{addr, "127.0.0.1:23151"},
+	placeTopic(clitest.FakeCluster(t, addr, "wall"), []string{addr, testkit.Address(t)},
 		kmsg.MetadataResponseTopicPartition{Partition: 0, Leader: 0, Replicas: both, ISR: both}, kmsg.MetadataResponseTopicPartition{Partition: 1, Leader: 1, Replicas: both, ISR: both})
 	out, errs, _ := execute(t, addr, "why t")
 	for _, want := range []string{"the leader does not respond in 1 partition: t:1", "acks=all waits for does not respond in 1 partition: t:0", "no response from node 1"} {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -98,7 +99,7 @@ func TestFlagsOfOtherToolsAreTranslated(t *testing.T) {
 // TestMessagesPointTheRightWay is about names and ports that are not there, and about what is said of a change: each once, and in a dry run
 // never that it was made.
 func TestMessagesPointTheRightWay(t *testing.T) {
-	addr := troupeAt(t, 22740)
+	addr := troupeAt(t)
 	for line, want := range map[string]string{
 		"config describe broker/7":                        "no broker 7\n  try: one of the brokers 1, or",
 		"config alter broker/7 --set log.retention.ms=1":  "no broker 7\n  try: one of the brokers 1, or",
@@ -169,7 +170,7 @@ func webAt(t *testing.T, addr string) *httptest.Server {
 }
 
 func TestOtherServersAreNamed(t *testing.T) {
-	web, secure := webAt(t, "127.0.0.1:22744"), webAt(t, "127.0.0.1:22745")
+	web, secure := webAt(t, testkit.Address(t)), webAt(t, testkit.Address(t))
 	web.Start()
 	defer web.Close()
 	secure.StartTLS()

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -10,11 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // What advertised.listeners is given while the node runs, clients are told from then on, and after a restart.
 func TestTheAdvertisedAddressChangesWhileRunning(t *testing.T) {
-	const address, name = "127.0.0.1:24763", "localhost"
+	const name = "localhost"
+	address := testkit.Address(t)
 	c := onPorts(t, t.TempDir(), address, "")
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -38,7 +41,7 @@ func TestTheAdvertisedAddressChangesWhileRunning(t *testing.T) {
 			if got := host(); got != "127.0.0.1" {
 				t.Errorf("%s before", got)
 			}
-			value := "PLAINTEXT://" + name + ":24763"
+			value := fmt.Sprintf("PLAINTEXT://%s:%d", name, testkit.PortOf(address))
 			altered, err := kadm.NewClient(cl).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "advertised.listeners", Value: &value}}, 1)
 			if err != nil || altered[0].Err != nil {
 				t.Fatal(altered, err)

@@ -12,13 +12,14 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
 // The trail has who did what and who could not, over restarts, and no secret.
 func TestTheAuditTrailOfANode(t *testing.T) {
-	const plain, guarded = "127.0.0.1:23570", "127.0.0.1:23571"
+	plain, guarded := testkit.Address(t), testkit.Address(t)
 	dir, data := t.TempDir(), t.TempDir()
 	start := func() *Node {
 		n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Logger: slog.New(slog.DiscardHandler), Settings: settings(t,

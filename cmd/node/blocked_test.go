@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // hungActor blocks its worker until the channel is closed.
@@ -18,7 +19,7 @@ type hungActor chan struct{}
 func (h hungActor) Receive(*actors.Context, any) { <-h }
 
 func TestANodeWithBlockedWorkersIsUnreadyAndRedirectsClients(t *testing.T) {
-	n, err := Start(t.Context(), osenv.New(), onPorts(t, t.TempDir(), "127.0.0.1:20638", ""))
+	n, err := Start(t.Context(), osenv.New(), onPorts(t, t.TempDir(), testkit.Address(t), ""))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,6 +24,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/transport/native"
 	"github.com/troupe-broker/troupe/transport/ssl"
@@ -33,7 +34,7 @@ import (
 // Clients that others wrote, over all four kinds of listeners: who is known by a certificate is held to the ACLs like who logs in, and records come
 // back as they were, in whatever pieces their files are read.
 func TestClientsComeByTLS(t *testing.T) {
-	const plain, secure, login = "127.0.0.1:21010", "127.0.0.1:21011", "127.0.0.1:21012"
+	plain, secure, login := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	ca := ssltest.Authority(t, "ca")
 	store := ca.Sign(t, "broker").Keystore(t)
 	trail := t.TempDir()
@@ -201,7 +202,8 @@ func writeAndRead(ctx context.Context, options ...kgo.Opt) error {
 func TestANodeWithoutACertificateDoesNotStart(t *testing.T) {
 	ca := ssltest.Authority(t, "ca")
 	dir := t.TempDir() + "/data"
-	_, err := Start(t.Context(), osenv.New(), Config{Settings: settings(t, pairs("log.dirs", dir, "http.listener", "", "listeners", "EXTERNAL://127.0.0.1:21013",
+	_, err := Start(t.Context(), osenv.New(), Config{Settings: settings(t, pairs("log.dirs", dir, "http.listener", "",
+		"listeners", "EXTERNAL://"+testkit.Address(t),
 		"listener.security.protocol.map", "EXTERNAL:SSL", "ssl.keystore.type", "PEM", "listener.name.external.ssl.keystore.location", ca.Sign(t, "broker", ssltest.Expired).Keystore(t))...)})
 	var invalid *ssl.Invalid
 	if !errors.As(err, &invalid) || invalid.Key != "listener.name.external.ssl.keystore.location" || !strings.Contains(err.Error(), "expired on") {
@@ -214,11 +216,16 @@ func TestANodeWithoutACertificateDoesNotStart(t *testing.T) {
 func TestNodesMeetByTLS(t *testing.T) {
 	ca, foreign := ssltest.Authority(t, "ca"), ssltest.Authority(t, "foreign")
 	trust := ca.Truststore(t)
-	const join = "127.0.0.1:21031,127.0.0.1:21032,127.0.0.1:21033"
+	const peer, kafka, metrics = 0, 10, 20
+	port := testkit.Ports(t, 30)
+	at := func(listener, id int) string { return testkit.Loopback(port + listener + id) }
+	join := at(peer, 1) + "," + at(peer, 2) + "," + at(peer, 3)
 	config := func(id int, log *heard, more ...string) Config {
 		return Config{Logger: slog.New(slog.NewTextHandler(log, nil)), Settings: settings(t, pairs(append([]string{
-			"node.id", fmt.Sprint(id), "log.dirs", t.TempDir(), "listeners", fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", 21040+id), "http.listener", fmt.Sprintf("127.0.0.1:%d", 21050+id),
-			"peer.listeners", fmt.Sprintf("127.0.0.1:%d", 21030+id), "peer.join", join, "default.replication.factor", "3", "min.insync.replicas", "3",
+			"node.id", fmt.Sprint(id), "log.dirs", t.TempDir(), "listeners", "PLAINTEXT://" + at(kafka, id),
+			"http.listener", at(metrics, id),
+			"peer.listeners", at(peer, id), "peer.join", join, "default.replication.factor", "3",
+			"min.insync.replicas", "3",
 		}, more...)...)...)}
 	}
 	secure := func(by *ssltest.Certificate, expect string) []string {
@@ -244,16 +251,16 @@ func TestNodesMeetByTLS(t *testing.T) {
 		}
 		defer stop(t, n)
 	}
-	if err := roundTrip(ctx, dialed(t, "127.0.0.1:21041")); err != nil {
+	if err := roundTrip(ctx, dialed(t, at(kafka, 1))); err != nil {
 		t.Error(err)
 	}
-	p := kafkaClient(t, kgo.SeedBrokers("127.0.0.1:21042"), kgo.DefaultProduceTopic("t"))
+	p := kafkaClient(t, kgo.SeedBrokers(at(kafka, 2)), kgo.DefaultProduceTopic("t"))
 	if err := p.ProduceSync(ctx, kgo.StringRecord("on all three")).FirstErr(); err != nil {
 		t.Error(err)
 	}
 
 	web := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: ssltest.Pool(ca)}}}
-	answer, err := web.Get("https://127.0.0.1:21051/metrics")
+	answer, err := web.Get("https://" + at(metrics, 1) + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +269,8 @@ func TestNodesMeetByTLS(t *testing.T) {
 		t.Errorf("%v: %s", err, text)
 	}
 
-	application, err := native.Connect(ctx, native.Config{Addresses: []string{"127.0.0.1:21031"}, TLS: &tls.Config{RootCAs: ssltest.Pool(ca), Certificates: []tls.Certificate{ca.Sign(t, "app").TLS()}}})
+	application, err := native.Connect(ctx, native.Config{Addresses: []string{at(peer, 1)},
+		TLS: &tls.Config{RootCAs: ssltest.Pool(ca), Certificates: []tls.Certificate{ca.Sign(t, "app").TLS()}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,11 +14,12 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // TestTheLogTellsWhatPeopleLookForLater does, over real sockets, what an operator wants to find in the log: one line each.
 func TestTheLogTellsWhatPeopleLookForLater(t *testing.T) {
-	const plain, guarded = "127.0.0.1:23560", "127.0.0.1:23561"
+	plain, guarded := testkit.Address(t), testkit.Address(t)
 	out := &journal{}
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Logger: slog.New(slog.NewJSONHandler(out, nil)), Settings: settings(t,
 		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()}, protocol.ConfigEntry{Key: "http.listener"},
@@ -87,7 +88,7 @@ func TestTheLogTellsWhatPeopleLookForLater(t *testing.T) {
 
 // TestTheLogTellsOfRebalances joins and leaves a group with a client that others wrote.
 func TestTheLogTellsOfRebalances(t *testing.T) {
-	const address = "127.0.0.1:23562"
+	address := testkit.Address(t)
 	out := &journal{}
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Logger: slog.New(slog.NewJSONHandler(out, nil)), Settings: settings(t,
 		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()}, protocol.ConfigEntry{Key: "http.listener"}, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + address},

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/membership"
 	"github.com/troupe-broker/troupe/simulations/sim"
 )
@@ -155,10 +156,12 @@ func TestHintsLeadToNodesThatNobodyElseTellsOf(t *testing.T) {
 // trio starts three real nodes, of which two are told the address of the first, and returns what each should say of itself.
 func trio(t *testing.T) (nodes []*Node, want []membership.Member) {
 	for i := range 3 {
-		address := fmt.Sprintf("127.0.0.1:%d", 23580+i)
+		address := testkit.Address(t)
 		entries := []protocol.ConfigEntry{
-			{Key: "node.id", Value: fmt.Sprint(i)}, {Key: "log.dirs", Value: t.TempDir()}, {Key: "listeners", Value: fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", 23583+i)},
-			{Key: "http.listener", Value: fmt.Sprintf("127.0.0.1:%d", 23586+i)}, {Key: "peer.listeners", Value: address}, {Key: "broker.rack", Value: fmt.Sprint("r", i)},
+			{Key: "node.id", Value: fmt.Sprint(i)}, {Key: "log.dirs", Value: t.TempDir()},
+			{Key: "listeners", Value: "PLAINTEXT://" + testkit.Address(t)},
+			{Key: "http.listener", Value: testkit.Address(t)}, {Key: "peer.listeners", Value: address},
+			{Key: "broker.rack", Value: fmt.Sprint("r", i)},
 		}
 		if i > 0 {
 			entries = append(entries, protocol.ConfigEntry{Key: "peer.join", Value: want[0].Address})
@@ -186,7 +189,7 @@ func TestRealNodesGossip(t *testing.T) {
 		})
 	}
 	eventually(t, "everything in the metrics", func() bool {
-		text := scrape(t, "http://127.0.0.1:23586/metrics")
+		text := scrape(t, fmt.Sprintf("http://%s/metrics", nodes[0].HTTPAddresses()[0]))
 		return !slices.ContainsFunc([]string{
 			"troupe_brokers 3", "troupe_brokers_fenced 0", "troupe_controller_active 1", "troupe_raft_term ", `troupe_link_up{lane="bulk",node="2"} 1`,
 			`troupe_link_round_trip_seconds{lane="control",node="1"} `, "troupe_gossip_members 3", "troupe_load_reports 3",

@@ -14,15 +14,18 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
 // TestAClientConsumesInAGroupAndCopiesExactlyOnce drives groups and transactions over a real socket, by a client that others wrote.
 func TestAClientConsumesInAGroupAndCopiesExactlyOnce(t *testing.T) {
-	const address, records = "127.0.0.1:24740", 300
+	web := testkit.Address(t)
+	const records = 300
+	address := testkit.Address(t)
 	b, err := config.NewBroker(config.Values{Static: config.Sort([]protocol.ConfigEntry{
 		{Key: "log.dirs", Value: t.TempDir()}, {Key: "listeners", Value: "PLAINTEXT://" + address}, {Key: "group.initial.rebalance.delay.ms", Value: "0"},
-		{Key: "num.partitions", Value: "4"}, {Key: "http.listener", Value: "127.0.0.1:24741"},
+		{Key: "num.partitions", Value: "4"}, {Key: "http.listener", Value: web},
 	})})
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +106,7 @@ func TestAClientConsumesInAGroupAndCopiesExactlyOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Close()
-	resp, err := http.Get("http://127.0.0.1:24741/metrics")
+	resp, err := http.Get("http://" + web + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}

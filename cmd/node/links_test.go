@@ -6,12 +6,14 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestAStoppedNodeGivesUpItsPortForOthers(t *testing.T) {
-	const address = "127.0.0.1:23590"
+	address := testkit.Address(t)
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Settings: settings(t,
-		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()}, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:23591"},
+		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()},
+		protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + testkit.Address(t)},
 		protocol.ConfigEntry{Key: "http.listener", Value: ""}, protocol.ConfigEntry{Key: "peer.listeners", Value: address},
 	)})
 	if err != nil {

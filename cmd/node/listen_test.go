@@ -4,24 +4,28 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestLocalhostIsEveryLoopback(t *testing.T) {
-	listeners, err := listen(t.Context(), "http.listener", "localhost", 20610)
+	port := testkit.Port(t)
+	listeners, err := listen(t.Context(), "http.listener", "localhost", port)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer closeAll(listeners)
 	hosts := []string{"127.0.0.1"}
-	if l, err := net.Listen("tcp", "[::1]:20611"); err == nil {
+	if l, err := net.Listen("tcp", "[::1]:0"); err == nil {
 		l.Close()
 		hosts = append(hosts, "::1")
 	}
 	for _, h := range hosts {
-		conn, err := net.Dial("tcp", net.JoinHostPort(h, "20610"))
+		conn, err := net.Dial("tcp", net.JoinHostPort(h, strconv.Itoa(port)))
 		if err != nil {
 			t.Error(err)
 			continue
@@ -31,7 +35,8 @@ func TestLocalhostIsEveryLoopback(t *testing.T) {
 }
 
 func TestAnAddressThatCannotBeIsSaid(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:20612")
+	port := testkit.Port(t)
+	taken, err := net.Listen("tcp", testkit.Loopback(port))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,13 +45,14 @@ func TestAnAddressThatCannotBeIsSaid(t *testing.T) {
 		host  string
 		cause error
 	}{{"127.0.0.1", syscall.EADDRINUSE}, {"localhost", syscall.EADDRINUSE}, {"192.0.2.1", syscall.EADDRNOTAVAIL}} {
-		_, err := listen(t.Context(), "listeners", c.host, 20612)
+		_, err := listen(t.Context(), "listeners", c.host, port)
 		var at *ListenError
-		if !errors.As(err, &at) || !errors.Is(err, c.cause) || at.Setting != "listeners" || !strings.HasSuffix(at.Address, ":20612") {
+		if !errors.As(err, &at) || !errors.Is(err, c.cause) || at.Setting != "listeners" ||
+			!strings.HasSuffix(at.Address, ":"+strconv.Itoa(port)) {
 			t.Errorf("%s: got %v", c.host, err)
 		}
 	}
-	if l, err := net.Listen("tcp", "[::1]:20612"); err == nil {
+	if l, err := net.Listen("tcp", "[::1]:"+strconv.Itoa(port)); err == nil {
 		l.Close()
 	} else if !errors.Is(err, syscall.EADDRNOTAVAIL) {
 		t.Errorf("a failed listen left something open: %v", err)
@@ -55,16 +61,17 @@ func TestAnAddressThatCannotBeIsSaid(t *testing.T) {
 
 // Whoever waits for the port of a broker, as a script or a probe of Kubernetes does, would go on at a port that is open for a moment.
 func TestAPortThatIsTriedLetsNobodyIn(t *testing.T) {
+	port := testkit.Port(t)
 	tried := make(chan error, 1)
 	go func() {
 		var err error
 		for i := 0; i < 20_000 && err == nil; i++ {
-			err = tryPort(t.Context(), "listeners", []string{"127.0.0.1", "localhost"}[i%2], 20613)
+			err = tryPort(t.Context(), "listeners", []string{"127.0.0.1", "localhost"}[i%2], port)
 		}
 		tried <- err
 	}()
 	for len(tried) == 0 {
-		conn, err := net.Dial("tcp", "127.0.0.1:20613")
+		conn, err := net.Dial("tcp", testkit.Loopback(port))
 		if err == nil {
 			conn.Close()
 		}
@@ -79,12 +86,13 @@ func TestAPortThatIsTriedLetsNobodyIn(t *testing.T) {
 }
 
 func TestTryingAPortFindsWhatListeningWould(t *testing.T) {
+	port := testkit.Port(t)
 	hosts := []string{"", "0.0.0.0", "::", "127.0.0.1", "127.0.0.2", "::1", "::ffff:127.0.0.1", "localhost", "192.0.2.1", "2001:db8::1"}
 	for _, other := range hosts {
-		taken, _ := listen(t.Context(), "listeners", other, 20614) // none, if this machine has no such address
+		taken, _ := listen(t.Context(), "listeners", other, port) // none, if this machine has no such address
 		for _, host := range hosts {
-			got := tryPort(t.Context(), "listeners", host, 20614)
-			open, want := listen(t.Context(), "listeners", host, 20614)
+			got := tryPort(t.Context(), "listeners", host, port)
+			open, want := listen(t.Context(), "listeners", host, port)
 			closeAll(open)
 			if fmt.Sprint(got) != fmt.Sprint(want) {
 				t.Errorf("%q beside %q: got %v, want %v", host, other, got, want)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/placement"
 )
 
@@ -20,7 +21,7 @@ func TestSingleNodeReportsSizesAndCountsItsDiskOnce(t *testing.T) {
 	}
 	n, err := Start(t.Context(), osenv.New(), Config{Settings: settings(t, []protocol.ConfigEntry{
 		{Key: "log.dirs", Value: t.TempDir() + "," + t.TempDir()}, {Key: "auto.balance.interval.ms", Value: "100"},
-		{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:23583"}, {Key: "http.listener"},
+		{Key: "listeners", Value: "PLAINTEXT://" + testkit.Address(t)}, {Key: "http.listener"},
 	}...)})
 	must(n, err)
 	defer stop(t, n)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
@@ -87,7 +88,7 @@ func TestEveryLoggerIsARoom(t *testing.T) {
 // TestLevelsOfARunningBroker sets them as kafka-configs --entity-type broker-loggers does, and by HTTP. Codes and messages are those of
 // RuntimeLoggerManager and ConfigHelper.
 func TestLevelsOfARunningBroker(t *testing.T) {
-	const address, web = "127.0.0.1:23550", "127.0.0.1:23551"
+	address, web := testkit.Address(t), testkit.Address(t)
 	out := &journal{}
 	loggers := NewLoggers("WARN")
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Loggers: loggers, Logger: slog.New(loggers.Handler(slog.NewJSONHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug}))),

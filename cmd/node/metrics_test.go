@@ -12,11 +12,12 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // TestMetricsTellOfATopic produces and consumes with a client that others wrote, and looks at what a scrape says.
 func TestMetricsTellOfATopic(t *testing.T) {
-	const address, web = "127.0.0.1:23570", "127.0.0.1:23571"
+	address, web := testkit.Address(t), testkit.Address(t)
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Settings: settings(t, protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()},
 		protocol.ConfigEntry{Key: "http.listener", Value: web}, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + address})})
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/transport/kafka/sasl"
 )
 
@@ -58,7 +59,7 @@ func wantMigrationRefused(t *testing.T, c *kgo.Client, want error) {
 }
 
 func TestImportedUserAuthenticatesAndNeedsACLsToMigrate(t *testing.T) {
-	const plain, guarded = "127.0.0.1:24750", "127.0.0.1:24751"
+	plain, guarded := testkit.Address(t), testkit.Address(t)
 	ctx := t.Context()
 	n, err := Start(ctx, osenv.New(), Config{Version: "test", Settings: settings(t, []protocol.ConfigEntry{
 		{Key: "log.dirs", Value: t.TempDir()}, {Key: "http.listener"}, {Key: "super.users", Value: "User:ANONYMOUS"},
@@ -99,7 +100,7 @@ func TestImportedUserAuthenticatesAndNeedsACLsToMigrate(t *testing.T) {
 }
 
 func TestMigrationIsUnsupportedOnOtherBrokers(t *testing.T) {
-	other, err := kfake.NewCluster(kfake.Ports(24750), kfake.SeedTopics(1, "t"))
+	other, err := kfake.NewCluster(kfake.Ports(testkit.Port(t)), kfake.SeedTopics(1, "t"))
 	wantError(t, err, nil)
 	defer other.Close()
 	wantMigrationRefused(t, migrationClient(t, other.ListenAddrs()[0]), link.ErrUnsupported)

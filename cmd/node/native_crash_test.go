@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // hoarder is an actor that acknowledges the first record of each Delivered and keeps the rest, until it is told to fail.
@@ -66,7 +67,7 @@ func TestAnActorThatFailsLosesNothing(t *testing.T) {
 	defer cancel()
 	const records, credit = 200, 7
 	l := newLedger(t)
-	c := nativeConfig(t, t.TempDir(), "127.0.0.1:20661")
+	c := nativeConfig(t, t.TempDir(), testkit.Address(t))
 	c.OnFailure = nil
 	n, err := Start(ctx, osenv.New(), c)
 	if err != nil {
@@ -94,7 +95,7 @@ func TestAnActorThatFailsLosesNothing(t *testing.T) {
 
 // TestNativeReadersOfTransactions: under read_committed the records of aborted transactions are not delivered, and committed past.
 func TestNativeReadersOfTransactions(t *testing.T) {
-	const address = "127.0.0.1:20662"
+	address := testkit.Address(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	l := newLedger(t)

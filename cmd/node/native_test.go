@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
@@ -181,7 +182,7 @@ func nativeConfig(t *testing.T, dir, address string) Config {
 
 // TestNativeAndKafkaMembersShareAGroup: members come, leave, die and come back after the node did, and every record is read once.
 func TestNativeAndKafkaMembersShareAGroup(t *testing.T) {
-	const address = "127.0.0.1:20660"
+	address := testkit.Address(t)
 	dir := t.TempDir()
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
@@ -41,8 +42,9 @@ func stop(t *testing.T, n *Node) {
 }
 
 func TestANodeStartsStopsAndLeavesNothingBehind(t *testing.T) {
+	addr, web := testkit.Address(t), testkit.Address(t)
 	before := runtime.NumGoroutine()
-	c := onPorts(t, t.TempDir(), "127.0.0.1:20630", "127.0.0.1:20631")
+	c := onPorts(t, t.TempDir(), addr, web)
 	cluster := ""
 	for life := range 3 {
 		n, err := Start(t.Context(), osenv.New(), c)
@@ -60,11 +62,11 @@ func TestANodeStartsStopsAndLeavesNothingBehind(t *testing.T) {
 		if n.Table().Len() != 3 {
 			t.Errorf("life %d: %d partitions", life, n.Table().Len())
 		}
-		conn, err := net.Dial("tcp", "127.0.0.1:20630")
+		conn, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
 		}
-		resp, err := http.Get("http://127.0.0.1:20631/readyz")
+		resp, err := http.Get("http://" + web + "/readyz")
 		if err != nil || resp.StatusCode != 200 {
 			t.Errorf("life %d: %v, %v", life, resp, err)
 		}
@@ -84,20 +86,23 @@ func TestANodeStartsStopsAndLeavesNothingBehind(t *testing.T) {
 }
 
 func TestAStartThatFailsGivesEverythingBack(t *testing.T) {
+	addr, web := testkit.Address(t), testkit.Address(t)
 	dir := t.TempDir()
-	taken, err := net.Listen("tcp", "127.0.0.1:20632")
+	taken, err := net.Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var at *ListenError
-	if _, err := Start(t.Context(), osenv.New(), onPorts(t, dir, "127.0.0.1:20632", "127.0.0.1:20633")); !errors.As(err, &at) || at.Setting != "listeners" {
+	if _, err := Start(t.Context(), osenv.New(), onPorts(t, dir, addr, web)); !errors.As(err, &at) ||
+		at.Setting != "listeners" {
 		t.Errorf("the Kafka port is taken: %v", err)
 	}
-	if _, err := Start(t.Context(), osenv.New(), onPorts(t, dir, "127.0.0.1:20634", "127.0.0.1:20632")); !errors.As(err, &at) || at.Setting != "http.listener" {
+	if _, err := Start(t.Context(), osenv.New(), onPorts(t, dir, testkit.Address(t), addr)); !errors.As(err, &at) ||
+		at.Setting != "http.listener" {
 		t.Errorf("the HTTP port is taken: %v", err)
 	}
 	taken.Close()
-	n, err := Start(t.Context(), osenv.New(), onPorts(t, dir, "127.0.0.1:20632", "127.0.0.1:20633"))
+	n, err := Start(t.Context(), osenv.New(), onPorts(t, dir, addr, web))
 	if err != nil {
 		t.Fatalf("nothing is in the way any more: %v", err)
 	}
@@ -108,7 +113,7 @@ func TestAStartThatIsInterruptedStops(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	dir := t.TempDir()
-	if _, err := Start(ctx, osenv.New(), onPorts(t, dir, "127.0.0.1:20635", "")); !errors.Is(err, context.Canceled) {
+	if _, err := Start(ctx, osenv.New(), onPorts(t, dir, testkit.Address(t), "")); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 	if _, err := opened(t, 1, dir); err != nil {
@@ -117,7 +122,7 @@ func TestAStartThatIsInterruptedStops(t *testing.T) {
 }
 
 func TestDynamicSettingsReachTheHandlers(t *testing.T) {
-	n, err := Start(t.Context(), osenv.New(), onPorts(t, t.TempDir(), "127.0.0.1:20636", ""))
+	n, err := Start(t.Context(), osenv.New(), onPorts(t, t.TempDir(), testkit.Address(t), ""))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,12 +16,13 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 func TestANodeIsReadyOnceItHasSigningKeys(t *testing.T) {
-	const web, plain = "127.0.0.1:30101", "127.0.0.1:20667"
+	web, plain := testkit.Address(t), testkit.Address(t)
 	key := jose.JSONWebKey{Key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)).Public()}
 	var up atomic.Bool
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -34,7 +35,7 @@ func TestANodeIsReadyOnceItHasSigningKeys(t *testing.T) {
 	var entries []protocol.ConfigEntry
 	for key, value := range map[string]string{
 		"log.dirs": t.TempDir(), "http.listener": web,
-		"listeners":             "SASL_PLAINTEXT://127.0.0.1:30100,PLAINTEXT://" + plain,
+		"listeners":             "SASL_PLAINTEXT://" + testkit.Address(t) + ",PLAINTEXT://" + plain,
 		"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:ANONYMOUS",
 		"sasl.secrets.without.tls": "true", "sasl.enabled.mechanisms": "OAUTHBEARER",
 		"sasl.oauthbearer.expected.audience": "kafka", "sasl.oauthbearer.expected.issuer": "id",

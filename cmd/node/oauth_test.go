@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
@@ -26,7 +27,7 @@ import (
 // TestClientsLogInWithTokens of a provider under a private CA: over real sockets, by a client that others wrote, which authenticates again before its
 // token runs out.
 func TestClientsLogInWithTokens(t *testing.T) {
-	const guarded = "127.0.0.1:20656"
+	guarded := testkit.Address(t)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // throttled hears for how long a client is told to wait.
@@ -29,7 +30,7 @@ func (c throttled) OnBrokerThrottle(_ kgo.BrokerMetadata, wait time.Duration, af
 
 // TestClientsHearOfTheirQuotas: over real sockets, by a client that others wrote. The node stops at once, whoever would have to wait.
 func TestClientsHearOfTheirQuotas(t *testing.T) {
-	const address = "127.0.0.1:20669"
+	address := testkit.Address(t)
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Settings: settings(t,
 		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()}, protocol.ConfigEntry{Key: "http.listener"}, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + address})})
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -84,13 +85,11 @@ func kafkaDir(more map[string]string) map[string]string {
 	return out
 }
 
-// refusalPort is the first of the ports of these tests.
-const refusalPort = 20_710
-
 func refusalConfig(t *testing.T, node int, dirs []string, more ...protocol.ConfigEntry) Config {
 	t.Helper()
 	b, err := config.NewBroker(config.Values{Static: config.Sort(append([]protocol.ConfigEntry{
-		{Key: "listeners", Value: fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", refusalPort)}, {Key: "http.listener", Value: fmt.Sprintf("127.0.0.1:%d", refusalPort+1)},
+		{Key: "listeners", Value: "PLAINTEXT://" + testkit.Address(t)},
+		{Key: "http.listener", Value: testkit.Address(t)},
 		{Key: "log.dirs", Value: strings.Join(dirs, ",")}, {Key: "node.id", Value: fmt.Sprint(node)},
 	}, more...))})
 	if err != nil {

@@ -10,11 +10,12 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
 func TestRefusedCertificatesAreInTheAuditTrail(t *testing.T) {
-	const address = "127.0.0.1:30102"
+	address := testkit.Address(t)
 	ca, dir := ssltest.Authority(t, "ca"), t.TempDir()
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Settings: settings(t, pairs(
 		"log.dirs", t.TempDir(), "http.listener", "", "audit.dir", dir, "listeners", "SSL://"+address,

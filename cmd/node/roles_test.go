@@ -25,6 +25,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
@@ -32,13 +33,12 @@ import (
 // with topics and consumer groups, and the group interns may not touch the topic secret.
 type rolesNode struct {
 	*testing.T
-	node  *Node
-	key   *ecdsa.PrivateKey
-	audit string
-	root  *kadm.Client
+	address string
+	node    *Node
+	key     *ecdsa.PrivateKey
+	audit   string
+	root    *kadm.Client
 }
-
-const rolesAddress = "127.0.0.1:20668"
 
 func check(t *testing.T, err error) {
 	t.Helper()
@@ -53,9 +53,10 @@ func startRolesNode(t *testing.T) *rolesNode {
 	r, keys := &rolesNode{T: t, key: key, audit: t.TempDir()}, filepath.Join(t.TempDir(), "jwks")
 	set, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public(), KeyID: "1"}}})
 	check(t, errors.Join(err, os.WriteFile(keys, set, 0o600)))
+	r.address = testkit.Address(t)
 	var entries []protocol.ConfigEntry
 	for k, v := range map[string]string{
-		"log.dirs": t.TempDir(), "http.listener": "", "listeners": "SASL_PLAINTEXT://" + rolesAddress,
+		"log.dirs": t.TempDir(), "http.listener": "", "listeners": "SASL_PLAINTEXT://" + r.address,
 		"sasl.secrets.without.tls": "true", "sasl.enabled.mechanisms": "OAUTHBEARER", "audit.dir": r.audit,
 		"sasl.oauthbearer.jwks.endpoint.url": "file://" + keys, "sasl.oauthbearer.groups.claim.name": "groups",
 		"sasl.oauthbearer.expected.audience": "kafka", "sasl.oauthbearer.expected.issuer": "id",
@@ -105,7 +106,7 @@ func (r *rolesNode) client(user, groups string, options ...kgo.Opt) *kgo.Client 
 		"groups": strings.Fields(groups),
 	}).Serialize()
 	check(r.T, err)
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(rolesAddress), kgo.RecordRetries(1),
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(r.address), kgo.RecordRetries(1),
 		kgo.MetadataMinAge(10*time.Millisecond), kgo.SASL(oauth.Auth{Token: token}.AsMechanism()))...)
 	check(r.T, err)
 	r.Cleanup(client.Close)

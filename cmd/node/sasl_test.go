@@ -19,11 +19,12 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // TestUsersMadeOverPlaintextLogInByTheSaslListener: over real sockets, by a client that others wrote, before and after a restart.
 func TestUsersMadeOverPlaintextLogInByTheSaslListener(t *testing.T) {
-	const plain, guarded = "127.0.0.1:24750", "127.0.0.1:24751"
+	plain, guarded := testkit.Address(t), testkit.Address(t)
 	c := Config{Version: "test", Settings: settings(t,
 		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()}, protocol.ConfigEntry{Key: "http.listener"},
 		protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + plain + ",SASL_PLAINTEXT://" + guarded},
@@ -90,7 +91,7 @@ func roundTrip(ctx context.Context, c *kadm.Client) error {
 
 // What a client may send before it said who it is has a bound of its own.
 func TestLargeRequestsComeAfterAuthentication(t *testing.T) {
-	const plain, guarded = "127.0.0.1:20652", "127.0.0.1:20653"
+	plain, guarded := testkit.Address(t), testkit.Address(t)
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Settings: settings(t,
 		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()}, protocol.ConfigEntry{Key: "http.listener"},
 		protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + plain + ",SASL_PLAINTEXT://" + guarded}, protocol.ConfigEntry{Key: "sasl.server.max.receive.size", Value: "2000"})})

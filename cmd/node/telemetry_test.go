@@ -13,11 +13,12 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // TestClientsTellTheirMetrics subscribes to what a client that others wrote measures, and looks for it in a scrape (KIP-714).
 func TestClientsTellTheirMetrics(t *testing.T) {
-	const address, web = "127.0.0.1:22020", "127.0.0.1:22021"
+	address, web := testkit.Address(t), testkit.Address(t)
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Settings: settings(t, protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()},
 		protocol.ConfigEntry{Key: "http.listener", Value: web}, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + address})})
 	if err != nil {

@@ -15,11 +15,12 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // TestWhoHasATokenActsForItsOwner: alice gives a job a token, which is her there until she takes it back; the job gets no other token by it.
 func TestWhoHasATokenActsForItsOwner(t *testing.T) {
-	const plain, guarded = "127.0.0.1:20652", "127.0.0.1:20653"
+	plain, guarded := testkit.Address(t), testkit.Address(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Settings: settings(t,

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -20,7 +21,7 @@ import (
 func startOnDisk(t *testing.T) (ctx context.Context, n *Node, dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	b := settings(t, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:28490"},
+	b := settings(t, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + testkit.Address(t)},
 		protocol.ConfigEntry{Key: "log.dirs", Value: dir})
 	b.HTTPListener, b.Listeners[0].Port = "", 0
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

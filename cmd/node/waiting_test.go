@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/transport/peer"
 )
 
@@ -43,15 +44,16 @@ func TestANodeThatWaitsSaysForWhat(t *testing.T) {
 // The second node of a machine cannot have the default port of http.listener. Nobody asked for it, so the node runs without and says so; a port that
 // somebody did ask for ends the start.
 func TestATakenDefaultPortDoesNotStopANodeOfACluster(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:22290")
+	taken, err := net.Listen("tcp", testkit.Address(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
 	of := func(more ...protocol.ConfigEntry) (*Node, string, error) {
 		var out strings.Builder
-		b := settings(t, append(more, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:24791"}, protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()},
-			protocol.ConfigEntry{Key: "peer.listeners", Value: "127.0.0.1:24792"})...)
+		b := settings(t, append(more, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" +
+			testkit.Address(t)}, protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()},
+			protocol.ConfigEntry{Key: "peer.listeners", Value: testkit.Address(t)})...)
 		b.HTTPListener = taken.Addr().String() // as if it were the default
 		n, err := Start(t.Context(), osenv.New(), Config{Settings: b, Logger: slog.New(slog.NewTextHandler(&out, nil))})
 		if err == nil {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 )
 
@@ -34,7 +35,8 @@ func started(t *testing.T, more ...string) *Node {
 
 // Requests of the client that somebody names while the node runs are traced, inside the trace of the application, and those of nobody else.
 func TestRequestsAreTracedWhenAsked(t *testing.T) {
-	const address, trace, parent = "127.0.0.1:24920", "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
+	const trace, parent = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
+	address := testkit.Address(t)
 	got := make(chan *traces.Span, 10_000)
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -97,8 +99,9 @@ func (frail) Receive(_ *actors.Context, msg any) {
 }
 
 func TestAFailureLeavesARecording(t *testing.T) {
+	addr := testkit.Address(t)
 	dir := t.TempDir()
-	n := started(t, "log.dirs", dir, "listeners", "PLAINTEXT://127.0.0.1:24921")
+	n := started(t, "log.dirs", dir, "listeners", "PLAINTEXT://"+addr)
 	for _, why := range []string{"the cause", "a consequence"} {
 		pid, err := n.system.Spawn(actors.Spec{Name: why, New: func() actors.Actor { return frail{} }})
 		if err != nil {
@@ -114,7 +117,7 @@ func TestAFailureLeavesARecording(t *testing.T) {
 			t.Errorf("%v, no %q in %s", err, want, text)
 		}
 	}
-	stop(t, started(t, "log.dirs", dir, "listeners", "PLAINTEXT://127.0.0.1:24921"))
+	stop(t, started(t, "log.dirs", dir, "listeners", "PLAINTEXT://"+addr))
 }
 
 func await(t *testing.T, what string, is func() bool) {
@@ -129,12 +132,14 @@ func await(t *testing.T, what string, is func() bool) {
 }
 
 func TestWhatCannotBeKeptIsRefused(t *testing.T) {
+	port := testkit.PortText(t)
 	for says, more := range map[string][]string{
-		"add peer.secret":   {"peer.listeners", ":24923", "peer.advertised.listeners", "one:24923"},
+		"add peer.secret":   {"peer.listeners", ":" + port, "peer.advertised.listeners", "one:" + port},
 		"audit.dir":         {"audit.topic", "audit"},
 		"Only coordinators": {"audit.topic", "__consumer_offsets", "audit.dir", t.TempDir()},
 	} {
-		more = append(more, "log.dirs", t.TempDir(), "listeners", "PLAINTEXT://127.0.0.1:24922", "http.listener", "")
+		more = append(more, "log.dirs", t.TempDir(), "listeners", "PLAINTEXT://"+testkit.Address(t),
+			"http.listener", "")
 		if _, err := Start(t.Context(), osenv.New(), Config{Settings: settings(t, pairs(more...)...)}); !errors.As(err, new(*config.Invalid)) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v: %v", more, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // lateWhenReady holds up what a node offloads as it becomes ready.
@@ -32,8 +33,9 @@ func TestNothingIsWrittenAfterAStop(t *testing.T) {
 	e := osenv.New()
 	late := &lateWhenReady{Offload: e.Offload, held: make(chan func(), 1)}
 	e.Offload = late
-	b := settings(t, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:24791"}, protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()})
-	b.HTTPListener = "127.0.0.1:24792"
+	b := settings(t, protocol.ConfigEntry{Key: "listeners", Value: "PLAINTEXT://" + testkit.Address(t)},
+		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()})
+	b.HTTPListener = testkit.Address(t)
 	n, err := Start(t.Context(), e, Config{Settings: b, Logger: slog.New(slog.DiscardHandler)})
 	if err == nil {
 		err = n.Stop(t.Context())

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -32,7 +33,7 @@ func TestApplicationsHearNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := process.StartCluster(binary, dir, 3, intEnv("APPLICATIONS_PORT", 21620), map[string]string{"min.insync.replicas": "2"})
+	c, err := process.StartCluster(binary, dir, 3, testkit.Ports(t, 9), map[string]string{"min.insync.replicas": "2"})
 	if err != nil {
 		t.Fatal(err)
 	}

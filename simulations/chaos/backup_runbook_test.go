@@ -14,12 +14,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-const (
-	backupRunbookAddr = "127.0.0.1:29240"
-	branchAddr        = "127.0.0.1:29241" // in place of the page's
+var (
+	backupRunbookAddr = testkit.ProcessAddress()
+	branchAddr        = testkit.ProcessAddress() // in place of the page's
 )
 
 // backupScenarios cause what each section of the runbook is about, follow it, and check the outcome. Each begins with a

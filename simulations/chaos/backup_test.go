@@ -16,13 +16,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 const (
-	backupPort = 29200
-	backupKey  = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
+	backupKey = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 	// backupAllowance is how long a restore point may take on a busy machine.
 	backupAllowance = 30 * time.Second
 )
@@ -37,7 +37,7 @@ func TestABankContinuesFromItsBackup(t *testing.T) {
 	t.Logf("BACKUP_SEED=%d: the disks are destroyed %v after a restore point", seed, delay)
 	store := startBackupStore(t, interval)
 
-	original := store.start(t, process.Members(store.binary, 3, backupPort+10))
+	original := store.start(t, process.Members(store.binary, 3, testkit.Ports(t, 9)))
 	original.createBank()
 	feed, stop := original.startBank()
 	original.awaitActivity()
@@ -55,7 +55,7 @@ func TestABankContinuesFromItsBackup(t *testing.T) {
 	}
 
 	t.Run("the latest point on three nodes", func(t *testing.T) {
-		c := store.start(t, restoring(process.Members(store.binary, 3, backupPort+20), store.url))
+		c := store.start(t, restoring(process.Members(store.binary, 3, testkit.Ports(t, 9)), store.url))
 		c.checkRestored(feed, latest)
 		c.continueBank()
 		t.Run("a deleted topic", func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestABankContinuesFromItsBackup(t *testing.T) {
 	})
 	t.Run("an earlier point on one node", func(t *testing.T) {
 		at := earlier.at.Format(time.RFC3339Nano)
-		nodes := []process.Subject{process.Troupe(store.binary, fmt.Sprint("127.0.0.1:", backupPort+30), "")}
+		nodes := []process.Subject{process.Troupe(store.binary, testkit.Address(t), "")}
 		c := store.start(t, restoring(nodes, store.url, "--series", series, "--at", at))
 		c.checkRestored(feed, earlier)
 		c.continueBank()
@@ -82,7 +82,7 @@ type backupStore struct {
 }
 
 func startBackupStore(t *testing.T, interval time.Duration) *backupStore {
-	server, err := process.StartMinIO(need.MinIO(t), t.TempDir(), backupPort)
+	server, err := process.StartMinIO(need.MinIO(t), t.TempDir(), testkit.Ports(t, 2))
 	if err != nil {
 		t.Fatal(err)
 	}

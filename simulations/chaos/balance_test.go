@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -26,9 +27,8 @@ func TestBalance(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const port = 22660
 	if !*balanceFull {
-		b := startBalanceTrial(t, process.Members(binary, 4, port), 3, map[string]string{
+		b := startBalanceTrial(t, process.Members(binary, 4, testkit.Ports(t, 12)), 3, map[string]string{
 			"auto.balance.interval.ms": "200", "auto.replica.repair.after.ms": "500",
 		})
 		b.underLoad(b.zipfWeights(), func() {
@@ -40,7 +40,7 @@ func TestBalance(t *testing.T) {
 		})
 		return
 	}
-	for i, trial := range []struct {
+	for _, trial := range []struct {
 		name string
 		run  func(*testing.T, []process.Subject)
 	}{
@@ -52,7 +52,7 @@ func TestBalance(t *testing.T) {
 	} {
 		t.Run(trial.name, func(t *testing.T) {
 			t.Parallel()
-			trial.run(t, process.Members(binary, 4, port+12*i))
+			trial.run(t, process.Members(binary, 4, testkit.Ports(t, 12)))
 		})
 	}
 }

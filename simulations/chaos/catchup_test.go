@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -37,7 +38,7 @@ func TestAFollowerCatchesUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := process.StartCluster(binary, dir, 3, intEnv("CATCHUP_PORT", 21610), map[string]string{"min.insync.replicas": "2"})
+	c, err := process.StartCluster(binary, dir, 3, testkit.Ports(t, 9), map[string]string{"min.insync.replicas": "2"})
 	if err != nil {
 		t.Fatal(err)
 	}

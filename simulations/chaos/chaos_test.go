@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -28,7 +29,8 @@ func TestKillNineLosesNothingAcknowledged(t *testing.T) {
 			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute+time.Duration(kills)*5*time.Second)
 			defer cancel()
 			got, err := Run(ctx, Config{
-				Subjects: []process.Subject{process.Troupe(binary, "127.0.0.1:21392", "127.0.0.1:21393")}, Replicas: 1, Dir: filepath.Join(dir, "data-"+durability),
+				Subjects: []process.Subject{process.Troupe(binary, testkit.Address(t), testkit.Address(t))},
+				Replicas: 1, Dir: filepath.Join(dir, "data-"+durability),
 				Settings: map[string]string{"log.durability": durability, "log.segment.bytes": strconv.Itoa(1 << 20)},
 				Kills:    kills, Partitions: 4, Producers: 2, Seed: 1, Progress: t.Logf,
 			})
@@ -64,7 +66,7 @@ func TestKillNineOfAnyNodeLosesNothing(t *testing.T) {
 			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute+time.Duration(kills)*20*time.Second)
 			defer cancel()
 			got, err := Run(ctx, Config{
-				Subjects: process.Members(binary, 3, 21540), Dir: filepath.Join(dir, durability),
+				Subjects: process.Members(binary, 3, testkit.Ports(t, 9)), Dir: filepath.Join(dir, durability),
 				Settings: map[string]string{"log.durability": durability, "log.segment.bytes": strconv.Itoa(16 << 20), "min.insync.replicas": "2"},
 				Kills:    kills, Partitions: 6, Replicas: 3, Producers: 2, Seed: 1, Progress: t.Logf,
 			})

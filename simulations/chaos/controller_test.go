@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -26,7 +27,7 @@ func TestTheControllerIsReplaced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := process.StartCluster(binary, dir, 3, 21500, nil)
+	c, err := process.StartCluster(binary, dir, 3, testkit.Ports(t, 9), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -36,14 +37,17 @@ func intEnv(name string, otherwise int) int {
 // TestKilledCopyIsExactlyOnce copies COPY_RECORDS records (default 20,000) in transactions while the broker is killed COPY_KILLS times
 // (default 4) and the copier COPY_COPIER_KILLS times (default 2).
 func TestKilledCopyIsExactlyOnce(t *testing.T) {
+	addr, web := testkit.Address(t), testkit.Address(t)
 	copyThroughKills(t, 1, func(binary string) []process.Subject {
-		return []process.Subject{process.Troupe(binary, "127.0.0.1:21394", "127.0.0.1:21395")}
+		return []process.Subject{process.Troupe(binary, addr, web)}
 	})
 }
 
 // TestACopyIsExactlyOnceWhicheverNodeIsKilled is the same on three nodes of which any may die.
 func TestACopyIsExactlyOnceWhicheverNodeIsKilled(t *testing.T) {
-	copyThroughKills(t, 3, func(binary string) []process.Subject { return process.Members(binary, 3, 21600) })
+	copyThroughKills(t, 3, func(binary string) []process.Subject {
+		return process.Members(binary, 3, testkit.Ports(t, 9))
+	})
 }
 
 func copyThroughKills(t *testing.T, replicas int16, brokers func(binary string) []process.Subject) {

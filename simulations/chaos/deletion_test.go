@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/partition/storage"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
@@ -39,7 +40,7 @@ func TestKillNineInADeletionStormLeavesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	subject, data := process.Troupe(binary, "127.0.0.1:21396", "127.0.0.1:21397"), filepath.Join(dir, "data")
+	subject, data := process.Troupe(binary, testkit.Address(t), testkit.Address(t)), filepath.Join(dir, "data")
 	b, err := process.Start(subject, data, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -25,8 +26,9 @@ func TestClientsGoOn(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute+time.Duration(times)*(rest+30*time.Second))
 			defer cancel()
 			got, err := FailOver(ctx, FailOverConfig{
-				Subjects: process.Members(binary, 3, intEnv("FAILOVER_PORT", 21560)), Dir: filepath.Join(dir, strike.Name), Settings: map[string]string{"min.insync.replicas": "2"},
-				Strike: strike, Times: times, Rest: rest, Seed: 1, Progress: t.Logf,
+				Subjects: process.Members(binary, 3, testkit.Ports(t, 9)), Dir: filepath.Join(dir, strike.Name),
+				Settings: map[string]string{"min.insync.replicas": "2"},
+				Strike:   strike, Times: times, Rest: rest, Seed: 1, Progress: t.Logf,
 			})
 			t.Logf("\n%s", Table(strike.Name, got))
 			if err != nil {

@@ -27,7 +27,7 @@ var fileFaults = []string{"missing", "empty", "stale", "corrupt"}
 // TestRecoveryFromAnyDamagedFile applies each fault to each kind of file that it finds in a data directory. The
 // broker must return to every ISR and serve every record, or refuse to start and name a fix that achieves this.
 func TestRecoveryFromAnyDamagedFile(t *testing.T) {
-	for i, part := range []struct {
+	for _, part := range []struct {
 		name string
 		run  func(*recoveryCluster)
 	}{
@@ -39,7 +39,7 @@ func TestRecoveryFromAnyDamagedFile(t *testing.T) {
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			t.Parallel()
-			part.run(startRecoveryCluster(t, 25100+10*i))
+			part.run(startRecoveryCluster(t))
 		})
 	}
 }

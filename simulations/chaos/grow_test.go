@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -25,7 +26,7 @@ func TestAClusterGrowsAndShrinksUnderLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	members := process.Members(binary, 5, intEnv("GROW_PORT", 21650))
+	members := process.Members(binary, 5, testkit.Ports(t, 15))
 	for i := range members {
 		members[i] = members[i].With(map[string]string{"min.insync.replicas": "2"})
 	}

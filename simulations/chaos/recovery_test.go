@@ -12,12 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 // recoveryCluster is three brokers with one topic, and the values committed to each of its partitions.
 type recoveryCluster struct {
 	*process.Cluster
+	port       int // the first, for process.Members
 	t          *testing.T
 	binary     string
 	topic      string
@@ -27,11 +29,11 @@ type recoveryCluster struct {
 	undo       func() error // restores the file that was damaged last
 }
 
-func startRecoveryCluster(t *testing.T, port int) *recoveryCluster {
-	return startRecoveryClusterWith(t, port, map[string]string{})
+func startRecoveryCluster(t *testing.T) *recoveryCluster {
+	return startRecoveryClusterWith(t, map[string]string{})
 }
 
-func startRecoveryClusterWith(t *testing.T, port int, settings map[string]string) *recoveryCluster {
+func startRecoveryClusterWith(t *testing.T, settings map[string]string) *recoveryCluster {
 	c, dir := &recoveryCluster{t: t}, t.TempDir()
 	var err error
 	c.binary, err = process.Build(dir)
@@ -41,7 +43,8 @@ func startRecoveryClusterWith(t *testing.T, port int, settings map[string]string
 		"metadata.log.max.record.bytes.between.snapshots": "2000", "broker.heartbeat.interval.ms": "50",
 		"controller.quorum.election.timeout.ms": "300",
 	})
-	c.Cluster, err = process.StartCluster(c.binary, dir, 3, port, settings)
+	c.port = testkit.Ports(t, 9)
+	c.Cluster, err = process.StartCluster(c.binary, dir, 3, c.port, settings)
 	c.must(err)
 	t.Cleanup(func() {
 		for i, b := range c.Brokers {

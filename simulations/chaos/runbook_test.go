@@ -16,10 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-const (
-	runbookPort = 25020
-	affected    = 2 // index of the broker that each event hits
-)
+const affected = 2 // index of the broker that each event hits
 
 // runbookEvents cause what each section of docs/recovery.md is about.
 var runbookEvents = map[string]func(c *recoveryCluster){
@@ -70,7 +67,7 @@ var runbookEvents = map[string]func(c *recoveryCluster){
 
 // TestRecoveryRunbooks runs the commands of docs/recovery.md in order, on one cluster.
 func TestRecoveryRunbooks(t *testing.T) {
-	c := startRecoveryCluster(t, runbookPort)
+	c := startRecoveryCluster(t)
 	c.create("orders", 3)
 	page, err := os.ReadFile("../../docs/recovery.md")
 	c.must(err)
@@ -103,7 +100,7 @@ func (c *recoveryCluster) secondDisk() string { return c.Dir(affected) + "b" }
 
 // configure gives the affected broker its original settings and one more, from its next start on.
 func (c *recoveryCluster) configure(key, value string) {
-	c.Replace(affected, process.Members(c.binary, 3, runbookPort)[affected].With(map[string]string{key: value}))
+	c.Replace(affected, process.Members(c.binary, 3, c.port)[affected].With(map[string]string{key: value}))
 }
 
 func (c *recoveryCluster) awaitFenced() {

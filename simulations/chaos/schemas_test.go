@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -30,9 +31,9 @@ func TestSchemasSurviveKills(t *testing.T) {
 	kills, dir, r := intEnv("SCHEMA_KILLS", 3), t.TempDir(), &registrations{t: t}
 	binary, err := process.Build(dir)
 	r.must(err)
-	members := process.Members(binary, 3, 22140)
+	members := process.Members(binary, 3, testkit.Ports(t, 9))
 	for i := range members {
-		url := fmt.Sprint("http://127.0.0.1:", 22150+i)
+		url := "http://" + testkit.Address(t)
 		members[i] = members[i].With(map[string]string{"schema.registry.listeners": url})
 		client, err := sr.NewClient(sr.URLs(url))
 		r.must(err)

@@ -9,8 +9,6 @@ import (
 	"testing"
 )
 
-const setAsidePort = 25040
-
 // expect runs a script that may fail, and requires its exit code and some texts in its output.
 func (c *recoveryCluster) expect(script string, code int, texts ...string) {
 	c.t.Helper()
@@ -23,7 +21,7 @@ func (c *recoveryCluster) expect(script string, code int, texts ...string) {
 }
 
 func (c *recoveryCluster) metrics(i int) string {
-	resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", setAsidePort+3*i+2))
+	resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", c.port+3*i+2))
 	c.must(err)
 	body, err := io.ReadAll(resp.Body)
 	c.must(err)
@@ -32,7 +30,7 @@ func (c *recoveryCluster) metrics(i int) string {
 }
 
 func TestSetAsideRecordsAreReportedUntilExportedOrDiscarded(t *testing.T) {
-	c := startRecoveryClusterWith(t, setAsidePort, map[string]string{
+	c := startRecoveryClusterWith(t, map[string]string{
 		"authorizer.class.name":          "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"allow.everyone.if.no.acl.found": "true", "log.set.aside.bytes": "1",
 	})
@@ -76,7 +74,7 @@ func TestSetAsideRecordsAreReportedUntilExportedOrDiscarded(t *testing.T) {
 }
 
 func TestUncleanElectionIsReportedAfterTheLastCopyIsGone(t *testing.T) {
-	c := startRecoveryClusterWith(t, setAsidePort, map[string]string{
+	c := startRecoveryClusterWith(t, map[string]string{
 		"authorizer.class.name":          "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"allow.everyone.if.no.acl.found": "true",
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -26,7 +27,9 @@ func TestAStallIsNoEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := process.StartCluster(binary, dir, 3, 21520, map[string]string{"log.retention.bytes": "100000000", "log.segment.bytes": "20000000", "log.retention.check.interval.ms": "1000"})
+	c, err := process.StartCluster(binary, dir, 3, testkit.Ports(t, 9),
+		map[string]string{"log.retention.bytes": "100000000", "log.segment.bytes": "20000000",
+			"log.retention.check.interval.ms": "1000"})
 	if err != nil {
 		t.Fatal(err)
 	}

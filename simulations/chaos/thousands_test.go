@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -37,7 +38,8 @@ func TestThousandsOfPartitionsGoOn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := process.StartCluster(binary, dir, 3, 21570, map[string]string{"min.insync.replicas": "2"})
+	port := testkit.Ports(t, 9)
+	c, err := process.StartCluster(binary, dir, 3, port, map[string]string{"min.insync.replicas": "2"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +56,7 @@ func TestThousandsOfPartitionsGoOn(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w := &thousands{t: t, ctx: ctx, c: c, cl: cl, topics: topics}
+	w := &thousands{port: port, t: t, ctx: ctx, c: c, cl: cl, topics: topics}
 	began := time.Now()
 	w.create(int32(ControllerOf(ctx, cl)) + 1)
 	t.Logf("%d partitions made in %v", topics*thousandsPartitions, time.Since(began).Round(time.Millisecond))
@@ -92,6 +94,7 @@ func TestThousandsOfPartitionsGoOn(t *testing.T) {
 
 // thousands are topics with few records and many partitions.
 type thousands struct {
+	port   int // the first, for process.Members
 	t      *testing.T
 	ctx    context.Context
 	c      *process.Cluster
@@ -221,7 +224,7 @@ func (w *thousands) idle(span time.Duration) {
 // sent is what a node has sent to the others, in bytes.
 func (w *thousands) sent(node int) (sum float64) {
 	w.t.Helper()
-	resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", 21570+3*node+2))
+	resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", w.port+3*node+2))
 	if err != nil {
 		w.t.Fatal(err)
 	}

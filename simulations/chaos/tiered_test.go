@@ -13,17 +13,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 func TestTieredStorageOnMinIO(t *testing.T) {
-	server, err := process.StartMinIO(need.MinIO(t), t.TempDir(), 28930)
+	server, err := process.StartMinIO(need.MinIO(t), t.TempDir(), testkit.Ports(t, 2))
 	testTieredStorage(t, server, err)
 }
 
 func TestTieredStorageOnSeaweedFS(t *testing.T) {
-	server, err := process.StartSeaweedFS(need.SeaweedFS(t), t.TempDir(), 28940)
+	server, err := process.StartSeaweedFS(need.SeaweedFS(t), t.TempDir(), testkit.Ports(t, 8))
 	testTieredStorage(t, server, err)
 }
 
@@ -83,7 +84,7 @@ func (r *tieredRun) start(url, endpoint string) {
 	r.ctx = ctx
 	r.binary, err = process.Build(r.TempDir())
 	r.must(err)
-	r.brokers, err = process.StartCluster(r.binary, r.TempDir(), 3, 28960, map[string]string{
+	r.brokers, err = process.StartCluster(r.binary, r.TempDir(), 3, testkit.Ports(r, 9), map[string]string{
 		"remote.storage.url": url, "remote.storage.endpoint": endpoint, "remote.storage.region": process.ObjectRegion,
 		"remote.storage.access.key.id":     process.ObjectAccessKey,
 		"remote.storage.secret.access.key": process.ObjectSecretKey,

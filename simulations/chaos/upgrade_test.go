@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -21,7 +22,7 @@ func rollingUpgradeFrom(t *testing.T, older string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	port := intEnv("UPGRADE_PORT", 21840)
+	port := testkit.Ports(t, 9)
 	c, err := process.StartCluster(older, dir, 3, port, map[string]string{"min.insync.replicas": "2"})
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +67,7 @@ func TestClientsDoNotNoticeAnUpgrade(t *testing.T) { need.EachRelease(t, upgrade
 
 func upgradeAndRollBack(t *testing.T, older string) {
 	starts := 0
-	dir, port := t.TempDir(), intEnv("UPGRADE_PORT", 21840)
+	dir, port := t.TempDir(), testkit.Ports(t, 9)
 	newer, err := process.Build(dir)
 	if err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ import (
 func TestAdoptFromAKafkaCluster(t *testing.T) { eachRelease(t, adoptCluster) }
 
 func adoptCluster(t *testing.T, r release) {
-	members := process.KafkaMembers(r.jars, 3, 23500, briefly...)
+	members := process.KafkaMembers(r.jars, 3, homePort, briefly...)
 	// The last node has no quorum to approve its shutdown.
 	members[0] = members[0].With(map[string]string{"controlled.shutdown.enable": "false"})
 	kafka, err := process.StartAll(members, t.TempDir(), fillable(map[string]string{

@@ -25,15 +25,21 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
+)
+
+// Kafka and then troupe listen at homeAddr. A cluster of three Kafka brokers uses all six ports.
+var (
+	homePort  = testkit.ProcessPorts(6)
+	homeAddr  = testkit.Loopback(homePort)
+	votesAddr = testkit.Loopback(homePort + 1)
 )
 
 // kafkaData is what Apache Kafka left of the data that fillKafka writes, and what clients had found out about it. KAFKA_JARS=DIR KAFKA_KEEP=1 writes them anew.
 const (
 	kafkaData  = "testdata/kafka.tar.gz"
 	kafkaFacts = "testdata/kafka.json"
-	homeAddr   = "127.0.0.1:23500"
-	votesAddr  = "127.0.0.1:23501"
 )
 
 // left is what a client must remember to go on where it was, and what everybody can see.
@@ -65,7 +71,7 @@ func TestAdoptedDataIsWhatKafkaHad(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, data := adoptData(t, old)
-	startOn(t, process.Troupe(binary, homeAddr, "127.0.0.1:23502"), data)
+	startOn(t, process.Troupe(binary, homeAddr, testkit.Address(t)), data)
 	same(t, want.Facts, func(line string) bool { return strings.Contains(line, "pending") })
 	idempotentGoesOn(t, &want)
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,10 +20,11 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/properties"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-const zooKeeperPort = "23505"
+var zooKeeperPort = strconv.Itoa(testkit.ProcessPorts(1))
 
 // TestAdoptFromAKafkaThatHadAZooKeeper follows a broker from ZooKeeper to KRaft (KIP-866), with records from the time of Kafka 0.9, 0.10 and 1.0. At each step the
 // adoption is refused with what to do, until all that is done.

@@ -16,17 +16,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
+
+var amplifyAddr, amplifyHTTP = testkit.ProcessAddress(), testkit.ProcessAddress()
 
 const (
 	// answerMax is to how many times its size a request may be answered, and workMax how much processor time a KB of it may take, unless such
 	// answers have a budget (api.Row.Large).
 	answerMax = 1000
 	workMax   = 50 * time.Millisecond
-
-	amplifyAddr, amplifyHTTP = "127.0.0.1:20650", "127.0.0.1:20651"
 )
 
 // amplified is what a request came to at its worst.

@@ -21,11 +21,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-const addr = "127.0.0.1:21492"
+var addr = testkit.ProcessAddress()
 
 var binary string
 
@@ -49,7 +50,8 @@ func TestMain(m *testing.M) {
 // start runs the binary on a fresh directory.
 func start(t *testing.T, settings map[string]string) *process.Broker {
 	t.Helper()
-	b, err := process.Start(process.Troupe(binary, addr, "127.0.0.1:21493"), filepath.Join(t.TempDir(), "data"), settings)
+	b, err := process.Start(process.Troupe(binary, addr, testkit.Address(t)), filepath.Join(t.TempDir(), "data"),
+		settings)
 	if err != nil {
 		t.Fatal(err)
 	}

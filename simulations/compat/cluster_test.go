@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -18,7 +19,7 @@ import (
 // knows one node at first, and not the same, and every third transaction is aborted and done again.
 func TestFranzGoCopiesExactlyOnceOverThreeNodes(t *testing.T) {
 	const copiers, partitions = 3, 6
-	c, err := process.StartCluster(binary, t.TempDir(), 3, 21470, map[string]string{
+	c, err := process.StartCluster(binary, t.TempDir(), 3, testkit.Ports(t, 9), map[string]string{
 		"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "6", "transaction.state.log.num.partitions": "6",
 	})
 	if err != nil {

@@ -19,14 +19,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-const (
-	fullAddr = "127.0.0.1:21694"
-	fullHTTP = "127.0.0.1:21695"
-	fullSize = 24 << 20 // bytes of the file system
+var (
+	fullAddr = testkit.ProcessAddress()
+	fullHTTP = testkit.ProcessAddress()
 )
+
+const fullSize = 24 << 20 // bytes of the file system
 
 // volume is a small file system of its own, in a mount namespace that a process of ours keeps. It is gone with that process.
 type volume struct {

@@ -25,14 +25,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
+var (
+	hostileAddr = testkit.ProcessAddress()
+	hostileHTTP = testkit.ProcessAddress()
+	hostileSASL = testkit.ProcessAddress() // where nobody logs in
+)
+
 const (
-	hostileAddr = "127.0.0.1:21692"
-	hostileHTTP = "127.0.0.1:21693"
-	hostileSASL = "127.0.0.1:21696" // where nobody logs in
-	victim      = "victim"
+	victim = "victim"
 
 	// growthMax is how much the broker may grow under everything here, in bytes. The declared lengths, counts and sizes come to
 	// hundreds of gigabytes.

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -31,8 +32,9 @@ var (
 
 // TestMemoryLimit has 1,000 producers send more at once than the broker has memory.
 func TestMemoryLimit(t *testing.T) {
-	const addr, limit, producers, partitions = "127.0.0.1:20660", 512 << 20, 1000, 8
-	b, err := process.Start(process.Troupe(binary, addr, "127.0.0.1:20661"), filepath.Join(t.TempDir(), "data"),
+	const limit, producers, partitions = 512 << 20, 1000, 8
+	addr := testkit.Address(t)
+	b, err := process.Start(process.Troupe(binary, addr, testkit.Address(t)), filepath.Join(t.TempDir(), "data"),
 		map[string]string{"memory.limit.bytes": fmt.Sprint(limit)})
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -39,7 +40,7 @@ status.storage.replication.factor=1
 config.storage.replication.factor=1
 `
 
-const newAddr = "127.0.0.1:23503"
+var newAddr = testkit.ProcessAddress()
 
 // TestConsumersMoveWhileKafkaRuns: MirrorMaker copies a topic from Apache Kafka, and the group that read it there until it was at the end reads
 // here what is written to Kafka from then on. It takes a JVM, Kafka's jars and those of MirrorMaker.
@@ -47,7 +48,8 @@ func TestConsumersMoveWhileKafkaRuns(t *testing.T) {
 	jars, mirrorJars := need.KafkaJars(t), need.MirrorMakerJars(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	for _, s := range []process.Subject{process.Kafka(jars, homeAddr, votesAddr, "-Xmx512m"), process.Troupe(binary, newAddr, "127.0.0.1:23504")} {
+	for _, s := range []process.Subject{process.Kafka(jars, homeAddr, votesAddr, "-Xmx512m"),
+		process.Troupe(binary, newAddr, testkit.Address(t))} {
 		b, err := process.Start(s, filepath.Join(t.TempDir(), s.Name), map[string]string{"group.initial.rebalance.delay.ms": "0"})
 		if err != nil {
 			t.Fatal(err)

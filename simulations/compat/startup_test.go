@@ -12,16 +12,19 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
-const (
-	startupAddr = "127.0.0.1:21696"
-	startupHTTP = "127.0.0.1:21697"
+var (
+	startupAddr = testkit.ProcessAddress()
+	startupHTTP = testkit.ProcessAddress()
 )
 
 // TestStartRefusesWithReasons: what keeps the built binary from starting ends it at once, with exit code 1 and, on standard error,
 // what happened, why, and what to do next. cmd/troupe has the cases that need no process of their own.
 func TestStartRefusesWithReasons(t *testing.T) {
+	free := testkit.Address(t)
 	taken, err := net.Listen("tcp", startupAddr)
 	if err != nil {
 		t.Fatal(err)
@@ -37,9 +40,9 @@ func TestStartRefusesWithReasons(t *testing.T) {
 		want                  []string
 	}{
 		{"port in use", t.TempDir(), startupAddr, startupHTTP, []string{startupAddr, "in use", "try:"}},
-		{"HTTP port in use", t.TempDir(), "127.0.0.1:21698", startupAddr, []string{startupAddr, "in use", "try:"}},
-		{"an unreadable directory", locked, "127.0.0.1:21698", startupHTTP, []string{locked, "permission denied", "try:"}},
-		{"a file for a directory", file, "127.0.0.1:21698", startupHTTP, []string{file, "not a directory", "try: make"}},
+		{"HTTP port in use", t.TempDir(), free, startupAddr, []string{startupAddr, "in use", "try:"}},
+		{"an unreadable directory", locked, free, startupHTTP, []string{locked, "permission denied", "try:"}},
+		{"a file for a directory", file, free, startupHTTP, []string{file, "not a directory", "try: make"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)

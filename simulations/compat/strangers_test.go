@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -54,7 +55,7 @@ func TestStrangersStopNobody(t *testing.T) {
 	if os.Getenv("STRANGERS") != "" {
 		scale, span = 10, 15*time.Second
 	}
-	const open, guarded, web = "127.0.0.1:24841", "127.0.0.1:24842", "127.0.0.1:24843"
+	open, guarded, web := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	b, err := process.Start(process.Troupe(binary, open, web), dir, map[string]string{
 		"listeners": "PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + guarded, "log.segment.bytes": strconv.Itoa(1 << 20),
@@ -290,7 +291,7 @@ func TestWhoDoesNotReadStopsNobody(t *testing.T) {
 	if os.Getenv("STRANGERS") != "" {
 		conns, topics, span = 2000, 80, 20*time.Second
 	}
-	const open, guarded, web = "127.0.0.1:24844", "127.0.0.1:24845", "127.0.0.1:24846"
+	open, guarded, web := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	b, err := process.Start(process.Troupe(binary, open, web), filepath.Join(t.TempDir(), "data"), map[string]string{
 		"listeners": "PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + guarded,
 	})
@@ -354,7 +355,7 @@ func TestBombsStopNobody(t *testing.T) {
 	if os.Getenv("STRANGERS") != "" {
 		conns, partitions, span = 8, 200, 20*time.Second
 	}
-	const open, guarded, web = "127.0.0.1:20647", "127.0.0.1:20648", "127.0.0.1:20649"
+	open, guarded, web := testkit.Address(t), testkit.Address(t), testkit.Address(t)
 	b, err := process.Start(process.Troupe(binary, open, web), filepath.Join(t.TempDir(), "data"), map[string]string{
 		"listeners": "PLAINTEXT://" + open + ",SASL_PLAINTEXT://" + guarded, "num.partitions": strconv.Itoa(partitions),
 	})

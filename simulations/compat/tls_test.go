@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
@@ -19,7 +20,7 @@ import (
 // TestOthersComeByTLS: librdkafka shows a certificate, and Apache Kafka's console tools log in, the latter if KAFKA_JARS names their directory; what one
 // wrote the other reads.
 func TestOthersComeByTLS(t *testing.T) {
-	const secure, login = "127.0.0.1:21494", "127.0.0.1:21495"
+	secure, login := testkit.Address(t), testkit.Address(t)
 	ca := ssltest.Authority(t, "ca")
 	trust, alice := ca.Truststore(t), ca.Sign(t, "alice")
 	start(t, map[string]string{

@@ -12,13 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 // TestTheWrongNodeSendsClientsOn: whoever asks a node that does not lead the partition, or does not coordinate the group or the transactional id, is
 // told so by the error that has clients look for the right one.
 func TestTheWrongNodeSendsClientsOn(t *testing.T) {
-	c, err := process.StartCluster(binary, t.TempDir(), 3, 21480, map[string]string{"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"})
+	c, err := process.StartCluster(binary, t.TempDir(), 3, testkit.Ports(t, 9),
+		map[string]string{"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -160,10 +160,10 @@ func (s *ObjectServer) Kill() {
 
 func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
 
-// ListenLoopback listens on a free port from 30000 to 32767, above the fixed ports of tests.
+// ListenLoopback listens on a free port from 32000 to 32767, above the ports that testkit and troupetest reserve.
 func ListenLoopback() (listener net.Listener, err error) {
 	for range 100 {
-		if listener, err = net.Listen("tcp", loopback(30000+rand.IntN(2768))); err == nil {
+		if listener, err = net.Listen("tcp", loopback(32000+rand.IntN(768))); err == nil {
 			break
 		}
 	}

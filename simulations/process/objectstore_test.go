@@ -14,12 +14,13 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
 	"github.com/troupe-broker/troupe/actors/env/objectstore/storetest"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 func TestObjectStoreOnMinIO(t *testing.T) {
-	server, err := process.StartMinIO(need.MinIO(t), t.TempDir(), 28900)
+	server, err := process.StartMinIO(need.MinIO(t), t.TempDir(), testkit.Ports(t, 2))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +28,7 @@ func TestObjectStoreOnMinIO(t *testing.T) {
 }
 
 func TestObjectStoreOnSeaweedFS(t *testing.T) {
-	server, err := process.StartSeaweedFS(need.SeaweedFS(t), t.TempDir(), 28910)
+	server, err := process.StartSeaweedFS(need.SeaweedFS(t), t.TempDir(), testkit.Ports(t, 8))
 	if err != nil {
 		t.Fatal(err)
 	}

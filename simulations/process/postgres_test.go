@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -11,7 +12,7 @@ import (
 func TestPostgresKeepsWhatWasCommittedThroughKillAndStop(t *testing.T) {
 	need.Postgres(t)
 	began := time.Now()
-	p, err := process.StartPostgres("127.0.0.1:23400", map[string]string{"max_connections": "20"})
+	p, err := process.StartPostgres(testkit.Address(t), map[string]string{"max_connections": "20"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/partition"
@@ -243,14 +244,15 @@ func TestDebugIsNotForPagesAndProxies(t *testing.T) {
 }
 
 func TestServerShowsTheNodeAndStops(t *testing.T) {
+	addr := testkit.Address(t)
 	s := New(Options{Node: func() any { return map[string]int{"partitions": 3} }})
-	l, err := net.Listen("tcp", "127.0.0.1:20601")
+	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
-	resp, err := http.Get("http://127.0.0.1:20601/debug/node")
+	resp, err := http.Get("http://" + addr + "/debug/node")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -260,7 +262,7 @@ func TestServerShowsTheNodeAndStops(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 	for _, path := range []string{"/", "/debug/pprof/", "/debug/pprof/goroutine?debug=1"} {
-		resp, err := http.Get("http://127.0.0.1:20601" + path)
+		resp, err := http.Get("http://" + addr + path)
 		if err != nil {
 			t.Fatal(err)
 		}

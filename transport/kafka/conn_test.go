@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
 
@@ -43,27 +44,17 @@ func (l *lines) String() string {
 	return l.b.String()
 }
 
-// ports are handed to listeners one after the other; none is in the range from which the kernel picks.
-var ports atomic.Int32
-
 // listen opens a listener on a free port of the loopback.
 func listen(t testing.TB, w *world, config ListenerConfig) *Listener {
 	t.Helper()
 	config.Name, config.Memory = "PLAINTEXT", w.memory
-	for range 100 {
-		config.Address = fmt.Sprintf("127.0.0.1:%d", 21_300+ports.Add(1))
-		l, err := Listen(w.server, config)
-		if errors.Is(err, syscall.EADDRINUSE) {
-			continue
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { shut(l) })
-		return l
+	config.Address = testkit.Address(t)
+	l, err := Listen(w.server, config)
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Fatal("no free port")
-	return nil
+	t.Cleanup(func() { shut(l) })
+	return l
 }
 
 // shut closes a listener without waiting for anybody.

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -26,18 +27,20 @@ type benchClient func(b *testing.B, c *Client, done func(error)) func(key, value
 // BenchmarkProduce compares the client's CPU time for one keyed 100-byte record per message, with six partitions,
 // acks=all, idempotence, no compression and a result for every record. The broker runs in another process.
 func BenchmarkProduce(b *testing.B) {
+	port, nativePort := testkit.PortText(b), testkit.PortText(b)
 	binary := must(process.Build(b.TempDir()))
 	dev := exec.Command(binary, "dev", "--data", b.TempDir(), "--topics", "bench:6",
-		"--port", "22750", "--http-port", "22751", "--native-port", "22752", "--set", "log.durability=os")
+		"--port", port, "--http-port", testkit.PortText(b), "--native-port", nativePort,
+		"--set", "log.durability=os")
 	if err := dev.Start(); err != nil {
 		b.Fatal(err)
 	}
 	defer func() { _, _ = dev.Process.Kill(), dev.Wait() }()
 	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
 	defer cancel()
-	c := must(Connect(ctx, silentSystem(), Config{Addresses: []string{"127.0.0.1:22752"}}))
+	c := must(Connect(ctx, silentSystem(), Config{Addresses: []string{"127.0.0.1:" + nativePort}}))
 	defer func() { _ = c.Close(b.Context()) }()
-	b.Run("franz-go", func(b *testing.B) { measure(b, c, benchFranz) })
+	b.Run("franz-go", func(b *testing.B) { measure(b, c, benchFranz("127.0.0.1:"+port)) })
 	b.Run("protoclient", func(b *testing.B) { measure(b, c, benchProtoclient) })
 	b.Run("actors-client", func(b *testing.B) { measure(b, c, benchActorsClient) })
 }
@@ -79,13 +82,15 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-func benchFranz(b *testing.B, _ *Client, done func(error)) func(key, value []byte) {
-	k := must(kgo.NewClient(kgo.SeedBrokers("127.0.0.1:22750"), kgo.MaxBufferedRecords(2*benchWindow),
-		kgo.ProducerBatchCompression(kgo.NoCompression())))
-	b.Cleanup(k.Close)
-	promise := func(_ *kgo.Record, err error) { done(err) }
-	return func(key, value []byte) {
-		k.Produce(context.Background(), &kgo.Record{Topic: "bench", Key: key, Value: value}, promise)
+func benchFranz(broker string) func(*testing.B, *Client, func(error)) func(key, value []byte) {
+	return func(b *testing.B, _ *Client, done func(error)) func(key, value []byte) {
+		k := must(kgo.NewClient(kgo.SeedBrokers(broker), kgo.MaxBufferedRecords(2*benchWindow),
+			kgo.ProducerBatchCompression(kgo.NoCompression())))
+		b.Cleanup(k.Close)
+		promise := func(_ *kgo.Record, err error) { done(err) }
+		return func(key, value []byte) {
+			k.Produce(context.Background(), &kgo.Record{Topic: "bench", Key: key, Value: value}, promise)
+		}
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	fake "github.com/troupe-broker/troupe/actors/connect/mysql/packets/packetstest"
 	"github.com/troupe-broker/troupe/actors/fuzztest"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // honest is what a server with one table answers, by a word of the statement; in the order in which a snapshot asks.
@@ -63,6 +64,7 @@ func snapshotOf(ctx context.Context, config connect.Config, db *connection) (_ [
 
 // TestAServerIsNotBelieved has one that is honest but for one answer.
 func TestAServerIsNotBelieved(t *testing.T) {
+	port := testkit.PortText(t)
 	full := strings.Repeat("\x00", fake.Full)
 	send := func(packets ...string) func(*fake.Answer) { return func(a *fake.Answer) { a.Send(packets...) } }
 	for name, c := range map[string]struct {
@@ -92,7 +94,7 @@ func TestAServerIsNotBelieved(t *testing.T) {
 		}, "before its rows"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			fake.Serve(t, "127.0.0.1:23595", func(command string, a *fake.Answer) {
+			fake.Serve(t, "127.0.0.1:"+port, func(command string, a *fake.Answer) {
 				if strings.Contains(command, c.word) {
 					c.answer(a)
 					return
@@ -106,7 +108,8 @@ func TestAServerIsNotBelieved(t *testing.T) {
 			})
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			config := logConfig(connect.Config{"database.hostname": "127.0.0.1", "database.port": "23595", "database.ssl.mode": "required"})
+			config := logConfig(connect.Config{"database.hostname": "127.0.0.1", "database.port": port,
+				"database.ssl.mode": "required"})
 			var records []connect.Record
 			db, err := dial(ctx, config)
 			if err == nil {

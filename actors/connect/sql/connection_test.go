@@ -7,10 +7,12 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	fake "github.com/troupe-broker/troupe/actors/connect/mysql/packets/packetstest"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // TestAServerOfMySQLIsNotBelieved has one that is honest but for one answer. It also notices a driver whose connection is no longer where checked looks for it.
 func TestAServerOfMySQLIsNotBelieved(t *testing.T) {
+	addr := testkit.Address(t)
 	const columns, more = "\xfe\x00\x00\x00\x00\x00\x01\x00\x00", "\x00\x00\x00\x0a\x00\x00\x00"
 	for name, c := range map[string]struct {
 		word    string
@@ -25,7 +27,7 @@ func TestAServerOfMySQLIsNotBelieved(t *testing.T) {
 	} {
 		for _, secure := range []string{"false", "skip-verify"} {
 			t.Run(name+" "+secure, func(t *testing.T) {
-				fake.Serve(t, "127.0.0.1:23596", func(command string, a *fake.Answer) {
+				fake.Serve(t, addr, func(command string, a *fake.Answer) {
 					switch {
 					case strings.Contains(command, c.word):
 						a.Send(c.packets...)
@@ -35,7 +37,8 @@ func TestAServerOfMySQLIsNotBelieved(t *testing.T) {
 						a.Send(fake.Table(3, "db", "t", "0")...)
 					}
 				})
-				if got := fmt.Sprint(list(t.Context(), connect.Config{"connection.url": "mysql://u@127.0.0.1:23596/db?tls=" + secure})); !strings.Contains(got, c.want) {
+				if got := fmt.Sprint(list(t.Context(), connect.Config{"connection.url": "mysql://u@" + addr +
+					"/db?tls=" + secure})); !strings.Contains(got, c.want) {
 					t.Errorf("%s, want %s", got, c.want)
 				}
 			})

@@ -22,6 +22,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/task"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // floor is where the tasks of a test run, in whichever worker, and where it is noticed if one runs twice.
@@ -139,7 +140,7 @@ type inmate struct {
 	in   []net.Conn
 }
 
-func (h *hall) start(more ...string) *inmate { return h.startAt("127.0.0.1:0", more...) }
+func (h *hall) start(more ...string) *inmate { return h.startAt(testkit.Address(h.t), more...) }
 
 func (h *hall) startAt(address string, more ...string) *inmate {
 	h.t.Helper()

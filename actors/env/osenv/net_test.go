@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // ear is a Receiver that says over channels what it hears.
@@ -112,7 +113,7 @@ func TestAResolvedAddressIsVerifiedByItsName(t *testing.T) {
 }
 
 func TestNobodyListens(t *testing.T) {
-	l, err := TCP{}.Listen("127.0.0.1:0", func(env.Conn) {})
+	l, err := TCP{}.Listen(testkit.Address(t), func(env.Conn) {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -116,8 +117,10 @@ func Write(t *testing.T, dir, name string, b []byte) {
 	}
 }
 
-func FakeCluster(t *testing.T, port int, id string, opts ...kfake.Opt) *kfake.Cluster {
+// FakeCluster starts a fake broker with the topic t at an address from testkit.
+func FakeCluster(t *testing.T, addr, id string, opts ...kfake.Opt) *kfake.Cluster {
 	t.Helper()
+	port := testkit.PortOf(addr)
 	c, err := kfake.NewCluster(append(opts, kfake.Ports(port), kfake.NumBrokers(1), kfake.ClusterID(id), kfake.SeedTopics(2, "t"))...)
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/diagnose"
@@ -34,9 +35,11 @@ func examine(t *testing.T, brokers ...string) []string {
 }
 
 func TestDoctorFindsAHealthyCluster(t *testing.T) {
-	clitest.FakeCluster(t, 20180, "healthy")
-	got := examine(t, "127.0.0.1:20180")
-	for _, want := range []string{"ok TCP: ", "ok Kafka: ", "ok metadata: 1 broker, 1 topic", "ok cluster: id healthy", "ok partitions: 2, all online and in sync", "ok node 0: advertises 127.0.0.1:20180"} {
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "healthy")
+	got := examine(t, addr)
+	for _, want := range []string{"ok TCP: ", "ok Kafka: ", "ok metadata: 1 broker, 1 topic", "ok cluster: id healthy",
+		"ok partitions: 2, all online and in sync", "ok node 0: advertises " + addr} {
 		if !slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, want) }) {
 			t.Errorf("missing %q in\n%s", want, strings.Join(got, "\n"))
 		}
@@ -44,22 +47,23 @@ func TestDoctorFindsAHealthyCluster(t *testing.T) {
 }
 
 func TestDoctorTellsTheLayersApart(t *testing.T) {
-	web, err := net.Listen("tcp", "127.0.0.1:20181")
+	webAddr, muteAddr := testkit.Address(t), testkit.Address(t)
+	web, err := net.Listen("tcp", webAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	server := &http.Server{Handler: http.NotFoundHandler()}
 	go server.Serve(web)
 	defer server.Close()
-	mute, err := net.Listen("tcp", "127.0.0.1:20182")
+	mute, err := net.Listen("tcp", muteAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer mute.Close()
 	cases := []struct{ addr, want string }{
-		{"127.0.0.1:20183", "fail TCP: connection refused"},
-		{"127.0.0.1:20181", "fail Kafka: it is an HTTP server"},
-		{"127.0.0.1:20182", "fail Kafka: 127.0.0.1:20182 accepts connections but does not respond"},
+		{testkit.Address(t), "fail TCP: connection refused"},
+		{webAddr, "fail Kafka: it is an HTTP server"},
+		{muteAddr, "fail Kafka: " + muteAddr + " accepts connections but does not respond"},
 		{"name.invalid:9092", "fail name: DNS: "},
 	}
 	for _, c := range cases {
@@ -79,10 +83,11 @@ func advertise(c *kfake.Cluster, nodes ...string) {
 }
 
 func TestDoctorFollowsAdvertisedAddresses(t *testing.T) {
-	c := clitest.FakeCluster(t, 20184, "wall")
-	clitest.FakeCluster(t, 20185, "another")
-	advertise(c, "127.0.0.1:20186", "127.0.0.1:20185")
-	got := examine(t, "127.0.0.1:20184")
+	addr, another := testkit.Address(t), testkit.Address(t)
+	c := clitest.FakeCluster(t, addr, "wall")
+	clitest.FakeCluster(t, another, "another")
+	advertise(c, testkit.Address(t), another)
+	got := examine(t, addr)
 	for _, want := range []string{"fail TCP: connection refused", "fail cluster: this is cluster another, not wall"} {
 		if !slices.Contains(got, want) {
 			t.Errorf("missing %q in\n%s", want, strings.Join(got, "\n"))
@@ -91,9 +96,11 @@ func TestDoctorFollowsAdvertisedAddresses(t *testing.T) {
 }
 
 func TestDoctorAuthenticates(t *testing.T) {
-	clitest.FakeCluster(t, 20187, "closed", kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-256", "ada", "secret"))
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "closed", kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-256", "ada", "secret"))
 	for _, c := range []struct{ password, want string }{{"secret", "ok SASL: SCRAM-SHA-256 as ada"}, {"wrong", "fail SASL: "}} {
-		a := &shell.App{Brokers: []string{"127.0.0.1:20187"}, Timeout: 2 * time.Second, SASL: shell.SaslFlags{Name: "SCRAM-SHA-256", User: "ada", Password: c.password}}
+		a := &shell.App{Brokers: []string{addr}, Timeout: 2 * time.Second, SASL: shell.SaslFlags{Name: "SCRAM-SHA-256",
+			User: "ada", Password: c.password}}
 		found, err := ExamineBrokers(a, context.Background())
 		if err != nil {
 			t.Fatal(err)

@@ -12,16 +12,17 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
-	"github.com/troupe-broker/troupe/transport/admin/display"
 )
 
 // stationAt is a target whose topic t has settings and states of a mirror.
-func stationAt(t *testing.T, port int) (*kfake.Cluster, *station) {
-	cluster := clitest.FakeCluster(t, port, "fake")
+func stationAt(t *testing.T) (*kfake.Cluster, *station) {
+	cluster := clitest.FakeCluster(t, testkit.Address(t), "fake")
 	a := clitest.AppFor("", nil)
 	s, err := stationCommand(a, a.Login, mirror.Flow{
-		Worker:     connect.Config{"bootstrap.servers": "127.0.0.1:" + display.Decimal(port), "group.id": "g", "config.storage.topic": "t", "status.storage.topic": "t"},
+		Worker: connect.Config{"bootstrap.servers": cluster.ListenAddrs()[0],
+			"group.id": "g", "config.storage.topic": "t", "status.storage.topic": "t"},
 		Connectors: []connect.Config{{"name": "c"}},
 	})
 	if err != nil {
@@ -32,7 +33,7 @@ func stationAt(t *testing.T, port int) (*kfake.Cluster, *station) {
 }
 
 func TestATopicOfAMirrorThatFailsIsNotEmpty(t *testing.T) {
-	cluster, s := stationAt(t, 25769)
+	cluster, s := stationAt(t)
 	clitest.RefuseOffsets(cluster, func(int64) bool { return true })
 	if state, err := s.wanted(t.Context()); err == nil {
 		t.Errorf("it is to be %q", state)
@@ -40,7 +41,7 @@ func TestATopicOfAMirrorThatFailsIsNotEmpty(t *testing.T) {
 }
 
 func TestAMirrorWhoseCoordinatorFailsHasNotStopped(t *testing.T) {
-	cluster, s := stationAt(t, 25770)
+	cluster, s := stationAt(t)
 	if err := s.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte("status-connector-c"), Value: []byte(`{"state":"RUNNING"}`)}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}

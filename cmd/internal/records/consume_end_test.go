@@ -5,14 +5,15 @@ import (
 	"io"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
 // TestProbeFinishesPartitionsWithNothingLeft asks for ends directly: the client itself never says that it passed a gap.
 func TestProbeFinishesPartitionsWithNothingLeft(t *testing.T) {
-	const addr = "127.0.0.1:20191"
-	clitest.FakeCluster(t, 20191, "probe")
+	addr := testkit.Address(t)
+	clitest.FakeCluster(t, addr, "probe")
 	clitest.WithTransactions(t, addr)
 	c, err := clitest.AppFor(addr, io.Discard).Connect(context.Background())
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -16,10 +17,11 @@ import (
 // TestWithApacheKafka has one application go by each protocol there, with copies, and then with another topology, which Kafka does not take into a streams group that it knows.
 func TestWithApacheKafka(t *testing.T) {
 	jars := need.KafkaJars(t)
-	const addr = "127.0.0.1:24861"
+	addr := testkit.Address(t)
 	settings := brisk(long)
 	settings["offsets.topic.num.partitions"], settings["transaction.state.log.num.partitions"], settings["group.initial.rebalance.delay.ms"] = "1", "1", "0"
-	kafka, err := process.Start(process.Kafka(jars, addr, "127.0.0.1:24862", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"), filepath.Join(t.TempDir(), "data"), settings)
+	kafka, err := process.Start(process.Kafka(jars, addr, testkit.Address(t), "-Xmx512m", "-XX:+UseSerialGC",
+		"-XX:TieredStopAtLevel=1"), filepath.Join(t.TempDir(), "data"), settings)
 	if err != nil {
 		t.Fatal(err)
 	}

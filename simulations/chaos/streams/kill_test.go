@@ -23,6 +23,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/streams/disk"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/check"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/simulations/workload"
@@ -119,8 +120,10 @@ func TestEachRecordCountsOnceWhoeverDies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, p := range protocols {
-		t.Run(string(p), func(t *testing.T) { smokeThroughKills(t, p, process.Members(binary, 3, 21700+10*i)) })
+	for _, p := range protocols {
+		t.Run(string(p), func(t *testing.T) {
+			smokeThroughKills(t, p, process.Members(binary, 3, testkit.Ports(t, 9)))
+		})
 	}
 }
 

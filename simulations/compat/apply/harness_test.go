@@ -10,14 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-const (
-	plainAddr, saslAddr, controllerAddr = "127.0.0.1:30300", "127.0.0.1:30301", "127.0.0.1:30302"
-	authorizer                          = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-)
+var plainAddr, saslAddr, controllerAddr = testkit.ProcessAddress(), testkit.ProcessAddress(), testkit.ProcessAddress()
+
+const authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 // cli runs commands. On the plaintext listener they are a super user's.
 type cli struct {

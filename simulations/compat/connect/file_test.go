@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
@@ -19,6 +20,7 @@ import (
 // TestLinesOfRotatedFilesCountOnce has a program write a log, and rotate it, while the worker that reads it is killed with signal 9 again and again. Each line must be in
 // the topic once, in its order, and in the file that a sink writes at least once, whole.
 func TestLinesOfRotatedFilesCountOnce(t *testing.T) {
+	rest := testkit.Address(t)
 	const lines, kills = 4000, 4
 	binary, err := built()
 	if err != nil {
@@ -30,7 +32,8 @@ func TestLinesOfRotatedFilesCountOnce(t *testing.T) {
 	log, out := filepath.Join(dir, "app.log"), filepath.Join(dir, "out.txt")
 	var worker *process.Broker
 	start := func() {
-		if worker, err = process.Start(process.TroupeConnect(binary, "127.0.0.1:22600"), filepath.Join(dir, "worker"), settings); err != nil {
+		if worker, err = process.Start(process.TroupeConnect(binary, rest), filepath.Join(dir, "worker"),
+			settings); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -25,7 +26,8 @@ func TestTheWorkersOfNodesAreOneGroup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes, workers := process.Members(binary, 3, 21_130), []string{"127.0.0.1:21140", "127.0.0.1:21141", "127.0.0.1:21142"}
+	nodes, workers := process.Members(binary, 3, testkit.Ports(t, 9)), []string{testkit.Address(t), testkit.Address(t),
+		testkit.Address(t)}
 	for i := range nodes {
 		nodes[i] = nodes[i].With(map[string]string{"connect.enable": "true", "connect.listeners": "http://" + workers[i]})
 	}

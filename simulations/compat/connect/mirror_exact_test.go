@@ -20,12 +20,13 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mirror"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-const (
-	sourceAddr = "127.0.0.1:23530"
-	targetAddr = "127.0.0.1:23532"
+var (
+	sourceAddr = testkit.ProcessAddress()
+	targetAddr = testkit.ProcessAddress()
 )
 
 // end is a cluster of a mirror.
@@ -129,13 +130,14 @@ func same(t *testing.T, a, b end, topic string, partition int32, from int64) {
 
 // clusters are the one that is copied, Apache Kafka's if KAFKA_JARS names its jars, and the one with the copies.
 func clusters(t *testing.T) (source, target process.Subject) {
+	second := testkit.Address(t)
 	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
-	source, target = process.Troupe(binary, sourceAddr, "127.0.0.1:23531"), process.Troupe(binary, targetAddr, "127.0.0.1:23533")
+	source, target = process.Troupe(binary, sourceAddr, second), process.Troupe(binary, targetAddr, testkit.Address(t))
 	if jars := os.Getenv("KAFKA_JARS"); jars != "" {
-		source = process.Kafka(jars, sourceAddr, "127.0.0.1:23531", "-Xmx512m")
+		source = process.Kafka(jars, sourceAddr, second, "-Xmx512m")
 	}
 	return source, target
 }

@@ -19,19 +19,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-const (
-	mirrorAnswers = "testdata/mirror.json"
-	eastAddr      = "127.0.0.1:24110"
-	westAddr      = "127.0.0.1:24120"
+const mirrorAnswers = "testdata/mirror.json"
+
+var (
+	eastAddr = testkit.ProcessAddress()
+	westAddr = testkit.ProcessAddress()
 )
 
 var askMirrorMaker = flag.Bool("ask-mirrormaker", false, "have MirrorMaker 2 copy again (needs java and mvn), and write "+mirrorAnswers)
 
 // mirrorFile is one of MirrorMaker's, with short intervals.
-const mirrorFile = `clusters = east, west
+var mirrorFile = `clusters = east, west
 east.bootstrap.servers = ` + eastAddr + `
 west.bootstrap.servers = ` + westAddr + `
 east.consumer.isolation.level = read_committed

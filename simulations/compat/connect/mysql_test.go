@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/connecttest"
 	"github.com/troupe-broker/troupe/actors/connect/mysql"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -28,7 +29,7 @@ type mysqlServer struct {
 
 // eachMySQL runs a test with MariaDB and with MySQL.
 func eachMySQL(t *testing.T, test func(*testing.T, mysqlServer)) {
-	const addr = "127.0.0.1:23580"
+	addr := testkit.Address(t)
 	settings := map[string]string{"binlog-row-metadata": "FULL", "character-set-server": "utf8mb4", "sql-mode": "", "max-allowed-packet": "256M", "innodb-flush-log-at-trx-commit": "2"}
 	run := func(flavor string, start func(*testing.T) (*process.MariaDB, error)) {
 		t.Run(flavor, func(t *testing.T) {

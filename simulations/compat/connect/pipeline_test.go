@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -35,9 +36,10 @@ type bank struct {
 // signal 9. moved has no key, so a row that comes twice is there twice. PIPELINE_KILLS is how often; 8 if it is not set. If it is set there are a thousand transactions
 // for each kill at least, and the moves also go through an application of package streams into the table totals, which is killed like the others.
 func TestPostgresToPostgresOnce(t *testing.T) {
+	pgPort := testkit.PortText(t)
 	kills, _ := strconv.Atoi(os.Getenv("PIPELINE_KILLS"))
 	need.Postgres(t)
-	pg, err := process.StartPostgres("127.0.0.1:23510", nil)
+	pg, err := process.StartPostgres("127.0.0.1:"+pgPort, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +53,8 @@ func TestPostgresToPostgresOnce(t *testing.T) {
 	}
 	defer db.Close()
 	bank{pg, db, map[string]string{
-		"connector.class": "postgres-cdc", "database.hostname": "127.0.0.1", "database.port": "23510", "database.user": "postgres", "database.password": "postgres", "database.dbname": "postgres",
+		"connector.class": "postgres-cdc", "database.hostname": "127.0.0.1", "database.port": pgPort,
+		"database.user": "postgres", "database.password": "postgres", "database.dbname": "postgres",
 		"topic.prefix": "bank", "table.include.list": "public.moves,public.accounts",
 	}, pg.URL("postgres"), "bank.public.", "ON CONFLICT (id) DO UPDATE SET balance = accounts.balance + EXCLUDED.balance"}.copiedOnce(t, cmp.Or(kills, 8), kills > 0)
 }
@@ -72,6 +75,7 @@ func TestMySQLToMySQLOnce(t *testing.T) {
 }
 
 func (b bank) copiedOnce(t *testing.T, kills int, streamed bool) {
+	broker, rest := testkit.Address(t), testkit.Address(t)
 	db, transactions := b.db, 0
 	if streamed {
 		transactions = 1000 * kills
@@ -81,35 +85,37 @@ func (b bank) copiedOnce(t *testing.T, kills int, streamed bool) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	worker := map[string]string{"bootstrap.servers": "127.0.0.1:23610"}
+	worker := map[string]string{"bootstrap.servers": broker}
 	parts := []*part{
-		{subject: process.Troupe(binary, "127.0.0.1:23610", "127.0.0.1:23611"), dir: filepath.Join(dir, "broker")},
-		{subject: process.TroupeConnect(binary, "127.0.0.1:23620"), dir: filepath.Join(dir, "one"), settings: worker},
-		{subject: process.TroupeConnect(binary, "127.0.0.1:23630"), dir: filepath.Join(dir, "two"), settings: worker},
+		{subject: process.Troupe(binary, broker, testkit.Address(t)), dir: filepath.Join(dir, "broker")},
+		{subject: process.TroupeConnect(binary, rest), dir: filepath.Join(dir, "one"), settings: worker},
+		{subject: process.TroupeConnect(binary, testkit.Address(t)), dir: filepath.Join(dir, "two"), settings: worker},
 	}
 	if streamed {
-		parts = append(parts, &part{subject: streamAt("127.0.0.1:23640", "127.0.0.1:23610"), dir: filepath.Join(dir, "stream")})
+		parts = append(parts, &part{subject: streamAt(testkit.Address(t), broker), dir: filepath.Join(dir, "stream")})
 	}
 	for _, p := range parts {
 		p.start(t)
 		defer func() { p.running.Kill() }()
 	}
-	configure(t, "127.0.0.1:23620", "from", b.source)
+	configure(t, rest, "from", b.source)
 	target := map[string]string{"connector.class": "sql-sink", "connection.url": b.url, "auto.create": "true"}
-	configure(t, "127.0.0.1:23620", "moves", target, map[string]string{"topics": b.topics + "moves", "table.name.format": "moved"})
-	configure(t, "127.0.0.1:23620", "accounts", target, map[string]string{"topics": b.topics + "accounts", "table.name.format": "accounts_copy", "insert.mode": "upsert", "pk.mode": "record_key",
+	configure(t, rest, "moves", target, map[string]string{"topics": b.topics + "moves", "table.name.format": "moved"})
+	configure(t, rest, "accounts", target, map[string]string{"topics": b.topics + "accounts",
+		"table.name.format": "accounts_copy", "insert.mode": "upsert", "pk.mode": "record_key",
 		"delete.enabled": "true"})
 	if streamed {
-		if _, err := endAt(t, "127.0.0.1:23610").CreateTopic(t.Context(), 2, 1, nil, "totals"); err != nil {
+		if _, err := endAt(t, broker).CreateTopic(t.Context(), 2, 1, nil, "totals"); err != nil {
 			t.Fatal(err)
 		}
-		configure(t, "127.0.0.1:23620", "totals", target, map[string]string{"topics": "totals", "table.name.format": "totals", "key.converter": "ByteArrayConverter"})
+		configure(t, rest, "totals", target, map[string]string{"topics": "totals", "table.name.format": "totals",
+			"key.converter": "ByteArrayConverter"})
 	}
 
 	// A snapshot that is interrupted begins anew, so that its rows come again: it has to be over.
 	for began, come := time.Now(), 0; come == 0; db.QueryRow("SELECT count(*) FROM moved").Scan(&come) {
 		if time.Since(began) > 60*time.Second {
-			t.Fatalf("no row has come:\n%s", states("127.0.0.1:23620"))
+			t.Fatalf("no row has come:\n%s", states(rest))
 		}
 		b.transfer()
 		time.Sleep(100 * time.Millisecond)
@@ -154,7 +160,7 @@ func (b bank) copiedOnce(t *testing.T, kills int, streamed bool) {
 	t.Logf("%d rows of %d transactions after these kills: %v", moves, moves/2, killed)
 	if err != nil || moves == 0 || moved != moves || distinct != moves || different != 0 {
 		t.Errorf("of %d rows %d have come, %d of them different ones, and %d accounts are different (%v)\nmissing are %s\n%s", moves, moved, distinct, different, err, missing(db),
-			states("127.0.0.1:23620"))
+			states(rest))
 	}
 	if streamed {
 		wrong, lacking := 0, moves
@@ -162,7 +168,8 @@ func (b bank) copiedOnce(t *testing.T, kills int, streamed bool) {
 			err = db.QueryRow(wrongTotals).Scan(&wrong, &lacking)
 		}
 		if err != nil || wrong+lacking > 0 {
-			t.Errorf("the stream has made %d wrong rows, and %d are missing (%v)\n%s", wrong, lacking, err, states("127.0.0.1:23620"))
+			t.Errorf("the stream has made %d wrong rows, and %d are missing (%v)\n%s", wrong, lacking, err,
+				states(rest))
 		}
 	}
 	if t.Failed() {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -139,7 +140,8 @@ func (l *ledger) mustPass(ctx context.Context, err error) {
 // killed.
 func TestEachChangeOfPostgresCountsOnce(t *testing.T) {
 	need.Postgres(t)
-	db, err := process.StartPostgres("127.0.0.1:23420", map[string]string{"wal_writer_delay": "5ms", "logical_decoding_work_mem": "64kB"})
+	db, err := process.StartPostgres(testkit.Address(t), map[string]string{"wal_writer_delay": "5ms",
+		"logical_decoding_work_mem": "64kB"})
 	if err != nil {
 		t.Fatal(err)
 	}

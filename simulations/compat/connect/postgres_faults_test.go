@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/connecttest"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -27,7 +28,8 @@ func changesOf(t *testing.T, db *process.Postgres, slot string) connect.Config {
 
 func TestPostgresFaults(t *testing.T) {
 	need.Postgres(t)
-	db, err := process.StartPostgres("127.0.0.1:23440", map[string]string{"wal_writer_delay": "5ms", "max_slot_wal_keep_size": "32MB", "min_wal_size": "32MB", "max_wal_size": "64MB"})
+	db, err := process.StartPostgres(testkit.Address(t), map[string]string{"wal_writer_delay": "5ms",
+		"max_slot_wal_keep_size": "32MB", "min_wal_size": "32MB", "max_wal_size": "64MB"})
 	if err != nil {
 		t.Fatal(err)
 	}

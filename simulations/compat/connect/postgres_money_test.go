@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/connecttest"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -34,7 +35,7 @@ func withLocales(t *testing.T, names ...string) {
 func TestMoneyHasTheDigitsOfItsDatabase(t *testing.T) {
 	need.Postgres(t)
 	withLocales(t, "ja_JP", "ar_KW")
-	db, err := process.StartPostgres("127.0.0.1:23447", map[string]string{"wal_writer_delay": "5ms"})
+	db, err := process.StartPostgres(testkit.Address(t), map[string]string{"wal_writer_delay": "5ms"})
 	if err != nil {
 		t.Fatal(err)
 	}

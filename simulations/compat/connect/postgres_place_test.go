@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -14,8 +15,9 @@ import (
 // TestPostgresKeepsItsPlaceIfTheFirstPollFails has the database killed between Start and Poll. The task then goes on at the offset that it was given, not where
 // the slot is, which has changes again that are in topics already.
 func TestPostgresKeepsItsPlaceIfTheFirstPollFails(t *testing.T) {
+	pgPort := testkit.PortText(t)
 	need.Postgres(t)
-	pg, err := process.StartPostgres("127.0.0.1:23510", nil)
+	pg, err := process.StartPostgres("127.0.0.1:"+pgPort, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +29,8 @@ func TestPostgresKeepsItsPlaceIfTheFirstPollFails(t *testing.T) {
 		}
 	}
 	exec("CREATE TABLE placed (id INT PRIMARY KEY)")
-	config := postgres.Plugin.Settings.Filled(connect.Config{"database.hostname": "127.0.0.1", "database.port": "23510", "database.user": "postgres", "database.password": "postgres",
+	config := postgres.Plugin.Settings.Filled(connect.Config{"database.hostname": "127.0.0.1", "database.port": pgPort,
+		"database.user": "postgres", "database.password": "postgres",
 		"database.dbname": "postgres", "topic.prefix": "p", "table.include.list": "public.placed"})
 	var kept connect.Position
 	start := func() connect.Source {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -16,7 +17,7 @@ func TestPostgresBesideDebezium(t *testing.T) {
 	if !*askDebezium {
 		t.Skip("Debezium is asked with -ask-debezium")
 	}
-	db, err := process.StartPostgres("127.0.0.1:23430", nil)
+	db, err := process.StartPostgres(testkit.Address(t), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -77,7 +78,8 @@ type reader interface {
 
 func TestEventsAreDebeziums(t *testing.T) {
 	need.Postgres(t)
-	db, err := process.StartPostgres("127.0.0.1:23410", map[string]string{"max_replication_slots": "50", "max_wal_senders": "50", "wal_writer_delay": "5ms"})
+	db, err := process.StartPostgres(testkit.Address(t), map[string]string{"max_replication_slots": "50",
+		"max_wal_senders": "50", "wal_writer_delay": "5ms"})
 	if err != nil {
 		t.Fatal(err)
 	}

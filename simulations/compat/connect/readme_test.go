@@ -4,25 +4,28 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 // TestTheManualPutsATableOnATopic gives a shell the commands as they stand there, but for ports.
 func TestTheManualPutsATableOnATopic(t *testing.T) {
-	const broker, worker = "127.0.0.1:23751", "127.0.0.1:23753"
+	pgPort := testkit.PortText(t)
+	broker, worker := testkit.Address(t), testkit.Address(t)
 	commands := manualCommands(t, "## A Postgres table on a topic")
 	if len(commands) != 3 {
 		t.Fatalf("these are not three commands: %q", commands)
 	}
 	need.Postgres(t)
-	pg, err := process.StartPostgres("127.0.0.1:23750", nil)
+	pg, err := process.StartPostgres("127.0.0.1:"+pgPort, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,12 +54,13 @@ func TestTheManualPutsATableOnATopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	shell := func(line string) *exec.Cmd {
-		cmd := exec.Command("sh", "-c", "exec env "+strings.ReplaceAll(line, "=5432", "=23750"))
+		cmd := exec.Command("sh", "-c", "exec env "+strings.ReplaceAll(line, "=5432", "="+pgPort))
 		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "TROUPE_BROKERS=" + broker, "TROUPE_CONNECT=" + worker}
 		return cmd
 	}
 
-	dev, _ := inTerminal(t, shell(commands[0]+" --port 23751 --http-port 23752 --set connect.listeners=http://"+worker))
+	dev, _ := inTerminal(t, shell(commands[0]+" --port "+strconv.Itoa(testkit.PortOf(broker))+" --http-port "+
+		testkit.PortText(t)+" --set connect.listeners=http://"+worker))
 	until(t, "the worker answers", time.Minute, func() bool { return states(worker) == "{}\n<nil>" })
 	if said, err := shell(commands[1]).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)

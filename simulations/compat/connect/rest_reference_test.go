@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
@@ -34,7 +35,7 @@ func startKafkaConnect(t *testing.T, brokers []string) (at string, stop func()) 
 	if out, err := exec.Command("javac", "-cp", jars+"/*", "-d", classes, "testdata/AppInfoParser.java").CombinedOutput(); err != nil {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}
-	const addr = "127.0.0.1:21150"
+	addr := testkit.Address(t)
 	java, err := process.Start(process.KafkaConnect(jars, addr, files, classes), t.TempDir(), map[string]string{
 		"bootstrap.servers": strings.Join(brokers, ","),
 		"config.providers":  "env", "config.providers.env.class": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect/rest"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -30,11 +31,12 @@ func sizeOf(t *testing.T, variable string) int {
 }
 
 // workersOn starts a broker, and so many workers beside it.
-func workersOn(t *testing.T, port, n int) (brokers string, workers []*process.Broker) {
+func workersOn(t *testing.T, n int) (brokers string, workers []*process.Broker) {
 	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
+	port := testkit.Ports(t, 1+n)
 	brokers, dir := fmt.Sprint("127.0.0.1:", port), t.TempDir()
 	all := []*part{{subject: process.Troupe(binary, brokers, ""), settings: map[string]string{"log.retention.check.interval.ms": "1000"}}}
 	for i := range n {
@@ -98,7 +100,7 @@ func (p *pulse) since(key string, moment time.Time) (first time.Time, gap time.D
 func TestOneTaskAmongManyMovesAlone(t *testing.T) {
 	const every, most = time.Second, 3 * time.Second
 	tasks := sizeOf(t, "CONNECT_TASKS")/3*3 + 3 // so that all have as many
-	brokers, workers := workersOn(t, 21_110, 3)
+	brokers, workers := workersOn(t, 3)
 	if _, err := endAt(t, brokers).CreateTopic(t.Context(), 8, 1, nil, "beats"); err != nil {
 		t.Fatal(err)
 	}
@@ -183,9 +185,10 @@ func TestOneTaskAmongManyMovesAlone(t *testing.T) {
 
 // TestASnapshotNeedsLittleMemory has a worker with every setting at its default write SNAPSHOT_ROWS rows to a topic, of which the broker keeps the end.
 func TestASnapshotNeedsLittleMemory(t *testing.T) {
+	pgPort := testkit.PortText(t)
 	const most = 200_000_000 // bytes
 	rows := int64(sizeOf(t, "SNAPSHOT_ROWS"))
-	pg, err := process.StartPostgres("127.0.0.1:21120", nil)
+	pg, err := process.StartPostgres("127.0.0.1:"+pgPort, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,14 +204,16 @@ func TestASnapshotNeedsLittleMemory(t *testing.T) {
 	if err := pg.Exec("ANALYZE orders"); err != nil {
 		t.Fatal(err)
 	}
-	brokers, workers := workersOn(t, 21_121, 1)
+	brokers, workers := workersOn(t, 1)
 	w, size := workers[0], "134217728"
 	if _, err := endAt(t, brokers).CreateTopic(t.Context(), 1, 1, map[string]*string{"retention.bytes": &size, "segment.bytes": &size, "file.delete.delay.ms": new("0")}, "shop.public.orders"); err != nil {
 		t.Fatal(err)
 	}
 	began := time.Now()
 	configure(t, w.Addr, "shop", map[string]string{
-		"connector.class": "postgres-cdc", "database.hostname": "127.0.0.1", "database.port": "21120", "database.user": "postgres", "database.password": "postgres", "database.dbname": "postgres", "topic.prefix": "shop",
+		"connector.class": "postgres-cdc", "database.hostname": "127.0.0.1", "database.port": pgPort,
+		"database.user": "postgres", "database.password": "postgres", "database.dbname": "postgres",
+		"topic.prefix": "shop",
 	})
 	var now rest.TaskProgress
 	var told rest.Snapshot

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	connectsql "github.com/troupe-broker/troupe/actors/connect/sql"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -98,7 +99,7 @@ func TestSQLSourceTypes(t *testing.T) {
 // TestSQLSourceRefusesTwoColumnsOfOneName: a join can have them.
 func TestSQLSourceRefusesTwoColumnsOfOneName(t *testing.T) {
 	need.Postgres(t)
-	db, err := process.StartPostgres("127.0.0.1:23448", nil)
+	db, err := process.StartPostgres(testkit.Address(t), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

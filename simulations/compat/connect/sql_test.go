@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	connectsql "github.com/troupe-broker/troupe/actors/connect/sql"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -30,16 +31,18 @@ type database interface {
 	Remove()
 }
 
+var postgresAddr, mariaDBAddr = testkit.ProcessAddress(), testkit.ProcessAddress()
+
 // servers are those that the SQL connectors are tested with; query opens one as a client of its own.
 var servers = map[string]struct {
 	name  string // of a database that is there
 	start func() (database, error)
 	query func(d database) (*sql.DB, error)
 }{
-	"PostgreSQL": {"postgres", func() (database, error) { return process.StartPostgres("127.0.0.1:23510", nil) },
+	"PostgreSQL": {"postgres", func() (database, error) { return process.StartPostgres(postgresAddr, nil) },
 		func(d database) (*sql.DB, error) { return sql.Open("pgx", d.URL("postgres")) }},
-	"MariaDB": {"test", func() (database, error) { return process.StartMariaDB("127.0.0.1:23520", nil) },
-		func(d database) (*sql.DB, error) { return sql.Open("mysql", "root@tcp(127.0.0.1:23520)/test") }},
+	"MariaDB": {"test", func() (database, error) { return process.StartMariaDB(mariaDBAddr, nil) },
+		func(d database) (*sql.DB, error) { return sql.Open("mysql", "root@tcp("+mariaDBAddr+")/test") }},
 }
 
 // eachServer runs a test with every server that is installed.

@@ -23,6 +23,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/convert"
 	"github.com/troupe-broker/troupe/actors/connect/task"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -122,14 +123,15 @@ func countingTask(lease, turn, broker string) error {
 // TestExactlyOnceThroughKillsOfProcesses kills the process of a task at any moment, or halts it and lets it go on when the next one runs already, and kills the
 // broker: who reads what is committed has every record once, and in order.
 func TestExactlyOnceThroughKillsOfProcesses(t *testing.T) {
+	second := testkit.Address(t)
 	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
-	const addr = "127.0.0.1:24700"
-	subject, dir := process.Troupe(binary, addr, "127.0.0.1:24701"), filepath.Join(t.TempDir(), "data")
+	addr := testkit.Address(t)
+	subject, dir := process.Troupe(binary, addr, second), filepath.Join(t.TempDir(), "data")
 	if jars := os.Getenv("KAFKA_JARS"); jars != "" { // the same with Apache Kafka
-		subject = process.Kafka(jars, addr, "127.0.0.1:24701", "-Xmx512m")
+		subject = process.Kafka(jars, addr, second, "-Xmx512m")
 	}
 	broker, err := process.Start(subject, dir, nil)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
@@ -19,6 +20,7 @@ import (
 // TestEventsOfAServerCountOnce reads pages of a server that gets more events all the time, and is out of order for every fifth question, while the worker is killed with
 // signal 9 again and again. Each event must be in the topic once, in its order, and come to another server at least once.
 func TestEventsOfAServerCountOnce(t *testing.T) {
+	rest := testkit.Address(t)
 	const events, kills = 3000, 4
 	binary, err := built()
 	if err != nil {
@@ -33,7 +35,8 @@ func TestEventsOfAServerCountOnce(t *testing.T) {
 	var worker *process.Broker
 	dir := t.TempDir()
 	start := func() {
-		if worker, err = process.Start(process.TroupeConnect(binary, "127.0.0.1:22610"), filepath.Join(dir, "worker"), settings); err != nil {
+		if worker, err = process.Start(process.TroupeConnect(binary, rest), filepath.Join(dir, "worker"),
+			settings); err != nil {
 			t.Fatal(err)
 		}
 	}

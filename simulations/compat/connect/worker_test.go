@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
@@ -24,8 +25,9 @@ func TestTasksOfAKilledWorkerRunWithinThreeSeconds(t *testing.T) {
 	settings := map[string]string{"bootstrap.servers": strings.Join(troupetest.Start(t).Bootstrap(), ",")}
 	dir := t.TempDir()
 	workers := make([]*process.Broker, 3)
+	port := testkit.Ports(t, len(workers))
 	start := func(i int) {
-		s := process.TroupeConnect(binary, fmt.Sprintf("127.0.0.1:%d", 21100+i))
+		s := process.TroupeConnect(binary, testkit.Loopback(port+i))
 		if workers[i], err = process.Start(s, filepath.Join(dir, fmt.Sprint(i)), settings); err != nil {
 			t.Fatal(err)
 		}

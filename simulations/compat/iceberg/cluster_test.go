@@ -12,12 +12,13 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
-func startStore(t *testing.T, port int, flags ...string) *process.ObjectServer {
-	store, err := process.StartSeaweedFS(need.SeaweedFS(t), t.TempDir(), port, flags...)
+func startStore(t *testing.T, flags ...string) *process.ObjectServer {
+	store, err := process.StartSeaweedFS(need.SeaweedFS(t), t.TempDir(), testkit.Ports(t, 8), flags...)
 	must(t, err)
 	t.Cleanup(store.Kill)
 	return store
@@ -44,10 +45,11 @@ var storeFaults = []struct {
 
 func TestTableEqualsTopicAfterKillsAndStoreFaults(t *testing.T) {
 	t.Parallel()
-	const warehouse, registry = "s3://" + process.ObjectBucket + "/cluster/iceberg", "http://127.0.0.1:26320"
-	store := startStore(t, 26300)
+	const warehouse = "s3://" + process.ObjectBucket + "/cluster/iceberg"
+	registry := "http://" + testkit.Address(t)
+	store := startStore(t)
 	r, proxy := startReader(t, store.Endpoint), startProxy(t, store)
-	members := process.Members(troupe(t), 3, 26310)
+	members := process.Members(troupe(t), 3, testkit.Ports(t, 9))
 	members[0] = members[0].With(settings{"schema.registry.listeners": registry})
 	brokers := start(t, settings{
 		"remote.storage.url": store.Config("cluster").URL, "remote.storage.endpoint": proxy.Endpoint,

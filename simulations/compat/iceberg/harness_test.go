@@ -64,8 +64,6 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
-func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
-
 func with(base, more settings) settings {
 	base = maps.Clone(base)
 	maps.Copy(base, more)

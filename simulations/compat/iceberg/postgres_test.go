@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -51,23 +52,24 @@ func insertAccounts(first, last int) string {
 
 func TestUpsertTableEqualsPostgres(t *testing.T) {
 	t.Parallel()
+	pgPort, worker := testkit.PortText(t), testkit.Address(t)
 	need.Postgres(t)
 	r, warehouse := startReader(t, unusedEndpoint), "file://"+t.TempDir()
-	db, err := process.StartPostgres(loopback(26350), settings{"wal_writer_delay": "5ms"})
+	db, err := process.StartPostgres("127.0.0.1:"+pgPort, settings{"wal_writer_delay": "5ms"})
 	must(t, err)
 	t.Cleanup(db.Remove)
 	must(t, db.Exec("CREATE TYPE mood AS ENUM ('calm', 'busy')",
 		"CREATE TABLE accounts ("+accountParts(func(c [4]string) string { return c[0] + " " + c[1] })+")",
 		"ALTER TABLE accounts ALTER writing SET STORAGE EXTERNAL", insertAccounts(1, 100)))
 	broker := start(t, settings{
-		"iceberg.storage.url": warehouse, "connect.enable": "true", "connect.listeners": "http://" + loopback(26353),
+		"iceberg.storage.url": warehouse, "connect.enable": "true", "connect.listeners": "http://" + worker,
 		"group.initial.rebalance.delay.ms": "0",
-	}, process.Troupe(troupe(t), loopback(26351), ""))
+	}, process.Troupe(troupe(t), testkit.Address(t), ""))
 	createTopic(t, broker.Addrs(), "", "bank.public.accounts",
 		settings{"iceberg.enable": "true", "iceberg.commit.interval.ms": "100"})
-	putConnector(t, loopback(26353), "bank", settings{
+	putConnector(t, worker, "bank", settings{
 		"connector.class": "postgres-cdc", "topic.prefix": "bank", "database.hostname": "127.0.0.1",
-		"database.port": "26350", "database.dbname": "postgres", "database.user": "postgres",
+		"database.port": pgPort, "database.dbname": "postgres", "database.user": "postgres",
 		"database.password": "postgres", "poll.interval.ms": "10",
 	})
 	accounts, added := tableIn(warehouse, "kafka", "bank_public_accounts"), ""

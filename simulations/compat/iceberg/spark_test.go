@@ -8,12 +8,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 // unusedEndpoint is for readers of tables in files.
-const unusedEndpoint = "http://127.0.0.1:26399"
+var unusedEndpoint = "http://" + testkit.ProcessAddress()
 
 // feed is a topic with the means to fill it and to check its table.
 type feed struct {
@@ -82,12 +83,12 @@ func createFeeds(t *testing.T, brokers []string, registry, warehouse string) []*
 func TestSparkReadsAndMaintainsTables(t *testing.T) {
 	t.Parallel()
 	need.Java(t)
-	const registry, catalog = "http://127.0.0.1:26361", "http://127.0.0.1:26362"
+	registry, catalog := "http://"+testkit.Address(t), "http://"+testkit.Address(t)
 	r, warehouse := startReader(t, unusedEndpoint), "file://"+t.TempDir()
 	must(t, r.call(new(any), "start_spark", warehouse))
 	broker := start(t, settings{
 		"iceberg.storage.url": warehouse, "schema.registry.listeners": registry, "iceberg.catalog.listeners": catalog,
-	}, process.Troupe(troupe(t), loopback(26360), ""))
+	}, process.Troupe(troupe(t), testkit.Address(t), ""))
 	feeds := createFeeds(t, broker.Addrs(), registry, warehouse)
 	for _, f := range feeds {
 		f.advance(r, 3)

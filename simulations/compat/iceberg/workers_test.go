@@ -17,26 +17,29 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 	"github.com/tidwall/gjson"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
 func TestSinkOnApacheKafkaSurvivesKilledAndFrozenWorkers(t *testing.T) {
 	t.Parallel()
-	const registry = "http://127.0.0.1:26344"
-	jars, store := need.KafkaJars(t), startStore(t, 26330, "-s3.port.iceberg=26338")
+	catalogPort := testkit.PortText(t)
+	registry := "http://" + testkit.Address(t)
+	jars, store := need.KafkaJars(t), startStore(t, "-s3.port.iceberg="+catalogPort)
 	createTableBucket(t, store, "lake")
-	catalog := serialize(t, loopback(26338))
+	catalog := serialize(t, "127.0.0.1:"+catalogPort)
 	r, proxy := startReader(t, store.Endpoint), startProxy(t, store)
 	kafka := start(t, settings{
 		"group.initial.rebalance.delay.ms": "0", "group.min.session.timeout.ms": "1000",
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
-	}, process.Kafka(jars, loopback(26340), loopback(26341), "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"))
-	start(t, settings{"schema.registry.listeners": registry}, process.Troupe(troupe(t), loopback(26342), ""))
+	}, process.Kafka(jars, testkit.Address(t), testkit.Address(t), "-Xmx512m", "-XX:+UseSerialGC",
+		"-XX:TieredStopAtLevel=1"))
+	start(t, settings{"schema.registry.listeners": registry}, process.Troupe(troupe(t), testkit.Address(t), ""))
 	tp := createTopic(t, kafka.Addrs(), registry, "orders", nil)
 	// A frozen worker loses its partitions, but keeps its task, so only the table can refuse its commit.
 	workers := start(t, settings{"bootstrap.servers": kafka.Addrs()[0], "session.timeout.ms": "120000"},
-		process.TroupeConnect(troupe(t), loopback(26345)), process.TroupeConnect(troupe(t), loopback(26346)))
+		process.TroupeConnect(troupe(t), testkit.Address(t)), process.TroupeConnect(troupe(t), testkit.Address(t)))
 	putConnector(t, workers.Addrs()[0], "lake", settings{
 		"connector.class": "iceberg-sink", "topics": tp.name, "tasks.max": "2", "iceberg.mode": "append",
 		"iceberg.commit.interval.ms": "500", "iceberg.schema.registry.url": registry, "iceberg.rest.url": catalog,

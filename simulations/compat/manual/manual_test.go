@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -53,10 +54,10 @@ type terminal struct {
 	port   int
 }
 
-func newTerminal(t *testing.T, port int) *terminal {
+func newTerminal(t *testing.T) *terminal {
 	binary, err := process.Build(t.TempDir())
 	check(t, err)
-	return &terminal{t, t.TempDir(), binary, port}
+	return &terminal{t, t.TempDir(), binary, testkit.Ports(t, 3)}
 }
 
 func (s *terminal) address(n int) string { return "127.0.0.1:" + strconv.Itoa(s.port+n) }
@@ -111,7 +112,7 @@ func (s *terminal) module(program string) {
 }
 
 func TestQuickStart(t *testing.T) {
-	s, steps := newTerminal(t, 19310), blocks(t, "quickstart.md", "sh text")
+	s, steps := newTerminal(t), blocks(t, "quickstart.md", "sh text")
 	s.serve(steps[0].code)
 	output, compared := "", 0
 	for _, step := range steps[1:] {
@@ -134,7 +135,7 @@ func TestQuickStart(t *testing.T) {
 }
 
 func TestAnotherModuleListsLag(t *testing.T) {
-	s := newTerminal(t, 19320)
+	s := newTerminal(t)
 	s.serve("troupe dev")
 	s.run("seq 10 | troupe produce orders; troupe group seek billing --topic orders --to 3")
 	s.module(blocks(t, "admin-api.md", "go")[0].code)
@@ -144,7 +145,7 @@ func TestAnotherModuleListsLag(t *testing.T) {
 }
 
 func TestAnotherModuleAddsAConnector(t *testing.T) {
-	s, steps := newTerminal(t, 19330), blocks(t, "writing-a-connector.md", "go sh")
+	s, steps := newTerminal(t), blocks(t, "writing-a-connector.md", "go sh")
 	s.module(steps[0].code)
 	build, start, _ := strings.Cut(strings.TrimPrefix(steps[1].code, "go mod tidy\n"), "\n")
 	s.run(build)

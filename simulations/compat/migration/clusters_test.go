@@ -17,15 +17,18 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe-broker/troupe/actors/scramusers"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 	"github.com/troupe-broker/troupe/transport/ssl/ssltest"
 )
 
-const (
-	kafkaPort, troupePort = 26100, 26110
-	// A broker's SASL_SSL listener is this far above its plaintext one.
-	securePorts = 20
-	connectAddr = "127.0.0.1:26140"
+// A broker's SASL_SSL listener is this far above its plaintext one.
+const securePorts = 20
+
+var (
+	kafkaPort   = testkit.ProcessPorts(securePorts + 6)
+	troupePort  = testkit.ProcessPorts(securePorts + 9)
+	connectAddr = testkit.ProcessAddress()
 )
 
 // briefly are options for a JVM that does not run long.

@@ -15,18 +15,19 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/connecttest"
 	"github.com/troupe-broker/troupe/actors/connect/s3"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 )
 
-const s3Address = "127.0.0.1:27726"
-
 func startS3(t *testing.T) (*minio.Client, connect.Config) {
+	port := testkit.Ports(t, 8)
+	s3Address := testkit.Loopback(port + 6)
 	cmd := exec.Command(need.Installed(t, "s3/bin/weed"), "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3",
 		"-dir="+t.TempDir(), "-master.volumeSizeLimitMB=16", "-volume.max=50", "-master.telemetry=false",
 		"-s3.port.iceberg=0")
 	for i, part := range []string{"master", "volume", "filer", "s3"} {
-		cmd.Args = append(cmd.Args, fmt.Sprintf("-%s.port=%d", part, 27720+2*i),
-			fmt.Sprintf("-%s.port.grpc=%d", part, 27721+2*i))
+		cmd.Args = append(cmd.Args, fmt.Sprintf("-%s.port=%d", part, port+2*i),
+			fmt.Sprintf("-%s.port.grpc=%d", part, port+2*i+1))
 	}
 	cmd.Dir, cmd.Env = t.TempDir(), []string{"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=secret"}
 	spawn(t, s3Address, cmd)

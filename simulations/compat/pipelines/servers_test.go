@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mysql"
 	"github.com/troupe-broker/troupe/actors/connect/postgres"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -54,7 +55,7 @@ func serverOf(t *testing.T, name string) *server {
 	if running[name] != nil {
 		return running[name]
 	}
-	port := fmt.Sprint(27710 + slices.Index(allServers, name))
+	port := fmt.Sprint(testkit.ProcessPorts(1))
 	s := &server{name: name, port: port, postgres: slices.Contains(postgresServers, name)}
 	addr := "127.0.0.1:" + port
 	pg := map[string]string{"wal_writer_delay": "5ms"}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -101,6 +102,7 @@ func TestDistinctNamesStayDistinct(t *testing.T) {
 }
 
 func TestThroughPgBouncer(t *testing.T) {
+	pooler := testkit.Address(t)
 	need.Programs(t, "pgbouncer")
 	s := serverOf(t, "postgres")
 	samples := samplesOf(t, s)
@@ -111,19 +113,19 @@ func TestThroughPgBouncer(t *testing.T) {
 * = host=127.0.0.1 port=%s user=postgres password=postgres
 [pgbouncer]
 listen_addr = 127.0.0.1
-listen_port = 27719
+listen_port = %d
 unix_socket_dir =
 auth_type = any
 pool_mode = transaction
 server_reset_query_always = 1
-`, s.port), 0o644))
+`, s.port, testkit.PortOf(pooler)), 0o644))
 	cmd := exec.Command("pgbouncer", settings)
 	if os.Getuid() == 0 {
 		cmd.Args = append(cmd.Args, "--user=nobody")
 	}
-	spawn(t, "127.0.0.1:27719", cmd)
+	spawn(t, pooler, cmd)
 	pooled := *s
-	pooled.databaseProcess = &process.Postgres{Addr: "127.0.0.1:27719"}
+	pooled.databaseProcess = &process.Postgres{Addr: pooler}
 	from.server, to.server = &pooled, &pooled
 	copySamples(t, captured, to, "Json", samples)
 	copySamples(t, pollSamples(from, samples), to, "Json", samples)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -49,12 +50,12 @@ func startBrokers(t *testing.T, long bool) (out [2]*broker) {
 	if !long {
 		java = append(java, "-XX:TieredStopAtLevel=1")
 	}
-	kafka := process.Kafka(jars, "127.0.0.1:21870", "127.0.0.1:21871", java...).With(map[string]string{
+	kafka := process.Kafka(jars, testkit.Address(t), testkit.Address(t), java...).With(map[string]string{
 		"share.coordinator.state.topic.num.partitions": "1", // see sequence.settle
 		"share.coordinator.append.linger.ms":           "0",
 		"group.coordinator.append.linger.ms":           "0",
 	})
-	for i, s := range []process.Subject{kafka, process.Troupe(binary, "127.0.0.1:21872", "127.0.0.1:21873")} {
+	for i, s := range []process.Subject{kafka, process.Troupe(binary, testkit.Address(t), testkit.Address(t))} {
 		running, err := process.Start(s, filepath.Join(dir, s.Name+"-data"), map[string]string{
 			"group.share.min.record.lock.duration.ms": "1000", "group.share.max.record.lock.duration.ms": "3600000",
 			"offsets.topic.num.partitions": "1",

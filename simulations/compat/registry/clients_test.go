@@ -16,11 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
-
-const brokerPort, registryPort = 27100, 27110
 
 type client interface {
 	// write registers the job's schemas and serializes its value. Python also produces the record, and returns nil.
@@ -55,8 +54,9 @@ func TestClients(t *testing.T) {
 
 func start(t *testing.T) *fixture {
 	installed := need.Installed(t, "clients")
+	registryPort := testkit.Ports(t, 4)
 	url := func(node int) string { return fmt.Sprint("http://127.0.0.1:", registryPort+node) }
-	members := process.Members(try(process.Build(t.TempDir()))(t), 3, brokerPort)
+	members := process.Members(try(process.Build(t.TempDir()))(t), 3, testkit.Ports(t, 9))
 	for i := range members {
 		members[i] = members[i].With(map[string]string{"schema.registry.listeners": url(i)})
 	}

@@ -13,10 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
-
-const proxyPort = 27120
 
 // proxyFormats are the embedded formats of the REST proxy's API v2, each with a schema and a value.
 var proxyFormats = []struct {
@@ -84,11 +83,12 @@ func TestKarapaceProxy(t *testing.T) {
 }
 
 func startKarapace(t *testing.T, program string, cluster *troupetest.Cluster) (base string) {
+	port := testkit.Port(t)
 	registry := try(url.Parse(cluster.SchemaRegistry()))(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	cmd := exec.CommandContext(ctx, program)
 	cmd.Env = append(os.Environ(), "KARAPACE_KARAPACE_REST=true", "KARAPACE_LOG_LEVEL=WARNING",
-		"KARAPACE_HOST=127.0.0.1", "KARAPACE_ADVERTISED_HOSTNAME=127.0.0.1", fmt.Sprint("KARAPACE_PORT=", proxyPort),
+		"KARAPACE_HOST=127.0.0.1", "KARAPACE_ADVERTISED_HOSTNAME=127.0.0.1", fmt.Sprint("KARAPACE_PORT=", port),
 		"KARAPACE_BOOTSTRAP_URI="+cluster.Bootstrap()[0],
 		"KARAPACE_REGISTRY_HOST="+registry.Hostname(), "KARAPACE_REGISTRY_PORT="+registry.Port())
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
@@ -97,7 +97,7 @@ func startKarapace(t *testing.T, program string, cluster *troupetest.Cluster) (b
 		cancel()
 		_ = cmd.Wait()
 	})
-	base = fmt.Sprint("http://127.0.0.1:", proxyPort)
+	base = fmt.Sprint("http://127.0.0.1:", port)
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		if response, err := http.Get(base + "/topics"); err == nil || time.Now().After(deadline) {
 			must(t, err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -20,13 +21,13 @@ type kerberosSite struct {
 	dir, troupe string
 }
 
-const (
-	kdcPort         = 20680 // of TEST; PARTNER has the next
-	otherClockPort  = 20682 // another KDC of TEST
-	kerberosBroker  = "localhost:20683"
-	kerberosAdmin   = "127.0.0.1:20684" // without authentication
-	kerberosConnect = "127.0.0.1:20685"
-	kerberosKafka   = 20686 // and the next two
+var (
+	kdcPort         = testkit.ProcessPorts(2) // of TEST; PARTNER has the next
+	otherClockPort  = testkit.ProcessPorts(1) // another KDC of TEST
+	kerberosBroker  = fmt.Sprint("localhost:", testkit.ProcessPorts(1))
+	kerberosAdmin   = testkit.ProcessAddress() // without authentication
+	kerberosConnect = testkit.ProcessAddress()
+	kerberosKafka   = testkit.ProcessPorts(3) // and the next two
 )
 
 func startKerberosSite(t *testing.T) *kerberosSite {

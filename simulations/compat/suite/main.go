@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -58,7 +59,7 @@ func parse(args []string) (*options, error) {
 	f.StringVar(&o.cache, "cache", "", "where suites are fetched and built (default: the user's cache directory)")
 	f.StringVar(&o.out, "out", "", "write score.md and score.json into this directory")
 	f.IntVar(&o.jobs, "jobs", 6, "tests of librdkafka that run at a time")
-	f.IntVar(&o.port, "port", 21592, "the broker and what is tested with it listen on this port and the next three, of 127.0.0.1")
+	f.IntVar(&o.port, "port", 0, "first of the four loopback ports of the broker and its clients (default: free ones)")
 	f.IntVar(&o.count, "count", 1, "how many times franz-go-chaos runs its tests")
 	f.IntVar(&o.nodes, "nodes", 1, "how many brokers of troupe are the cluster that is tested; several listen on ports after those four")
 	only := f.String("only", "", "only tests whose whole name matches this expression")
@@ -72,6 +73,9 @@ func parse(args []string) (*options, error) {
 	}
 	if o.jobs < 1 || o.count < 1 || o.nodes < 1 {
 		return nil, fmt.Errorf("-jobs %d, -count %d, -nodes %d: at least 1 each", o.jobs, o.count, o.nodes)
+	}
+	if o.port == 0 {
+		o.port = testkit.ProcessPorts(loopbackCluster + 6*o.nodes)
 	}
 	if o.quick {
 		o.suites = quickSuites

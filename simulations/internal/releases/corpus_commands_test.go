@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // step is a command line of a transcript, in the format of cmd/cli's TestTranscripts.
@@ -75,7 +77,7 @@ func parseTranscript(text string) (steps []step) {
 }
 
 func (v version) replay(t *testing.T, steps []step) {
-	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(nextPorts()), kfake.DefaultNumPartitions(1),
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(testkit.Port(t)), kfake.DefaultNumPartitions(1),
 		kfake.ClusterID("transcript"), kfake.AllowAutoTopicCreation())
 	check(t, err)
 	defer cluster.Close()

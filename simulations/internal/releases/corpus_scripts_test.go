@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // Each script runs with the release that its directory names, which proves that it was valid, and with today's code.
@@ -41,7 +43,11 @@ func TestCorpusScripts(t *testing.T) {
 }
 
 func (v version) setUpScript(env *testscript.Env) error {
-	first := nextPorts()
+	first, release, err := testkit.Claim(portsEach)
+	if err != nil {
+		return err
+	}
+	env.Defer(func() { _ = release() })
 	for i, name := range []string{"BROKER", "SECURE", "HTTP", "REGISTRY", "CONNECT"} {
 		env.Setenv(name, fmt.Sprint("127.0.0.1:", first+i))
 	}

@@ -11,13 +11,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -31,11 +31,6 @@ const (
 	registryPort = 14
 	portsEach    = 20
 )
-
-var portRanges atomic.Int32
-
-// nextPorts returns the first of portsEach ports that no other test of this run uses.
-func nextPorts() int { return 26000 + portsEach*int(portRanges.Add(1)%200) }
 
 // deployment is a cluster and the processes around it. Its directories and ports outlive a change of version.
 type deployment struct {
@@ -65,7 +60,7 @@ func deploy(t *testing.T, v version, nodes int, commit string) *deployment {
 func deployBrokers(t *testing.T, v version, nodes int, commit string) *deployment {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
-	d := &deployment{t: t, ctx: ctx, dir: t.TempDir(), nodes: nodes, port: nextPorts()}
+	d := &deployment{t: t, ctx: ctx, dir: t.TempDir(), nodes: nodes, port: testkit.Ports(t, portsEach)}
 	d.settings = map[string]string{
 		"log.cleaner.backoff.ms": "100", "group.initial.rebalance.delay.ms": "0",
 		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3",

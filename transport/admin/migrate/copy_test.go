@@ -98,11 +98,11 @@ func TestTargetFollowsRewindsAndDeletionsUnlessInUse(t *testing.T) {
 
 func TestCopiesSurviveASourceThatWasFormattedAgain(t *testing.T) {
 	t.Parallel()
-	j := journey{t: t, old: kafka(t, 24760), new: troupe(t, 1)}
+	j := journey{t: t, old: kafka(t), new: troupe(t, 1)}
 	j.old.create("orders")
 	j.old.write("orders", "a")
 	j.copy()
-	j.old = kafka(t, 24761) // with the same cluster ID
+	j.old = kafka(t) // with the same cluster ID
 	j.old.create("orders")
 	j.copy("deleted and recreated")
 	equal(t, j.new.read("orders"), "0a")

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
@@ -55,8 +56,8 @@ func troupe(t *testing.T, nodes int, settings ...string) side {
 }
 
 // kafka starts a broker without troupe's extensions.
-func kafka(t *testing.T, port int) side {
-	fake, err := kfake.NewCluster(kfake.Ports(port))
+func kafka(t *testing.T) side {
+	fake, err := kfake.NewCluster(kfake.Ports(testkit.Port(t)))
 	must(t, err)
 	t.Cleanup(fake.Close)
 	s := connect(t, fake.ListenAddrs())

@@ -248,7 +248,7 @@ func TestCutoverFinishesAPromotionThatTakesEffectLate(t *testing.T) {
 func TestInterruptedMovesLoseAndRepeatNothing(t *testing.T) {
 	t.Parallel()
 	for name, source := range map[string]func(*testing.T) side{
-		"kafka":  func(t *testing.T) side { return kafka(t, 24762) },
+		"kafka":  func(t *testing.T) side { return kafka(t) },
 		"troupe": func(t *testing.T) side { return troupe(t, 1) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -284,7 +284,7 @@ func TestInterruptedMovesLoseAndRepeatNothing(t *testing.T) {
 
 func TestRollbackRefusesLateWritesAndRestoresExpiredTombstones(t *testing.T) {
 	t.Parallel()
-	j := journey{t: t, old: kafka(t, 24772), new: troupe(t, 1, eagerCleaner)}
+	j := journey{t: t, old: kafka(t), new: troupe(t, 1, eagerCleaner)}
 	j.old.create("orders")
 	j.old.create("users", "cleanup.policy=compact")
 	j.old.write("users", "ann bob")

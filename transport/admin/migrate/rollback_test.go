@@ -30,7 +30,7 @@ func (s side) offsets() string { return fmt.Sprint(s.offset("g", "a"), s.offset(
 
 func TestAGroupMovesWithItsOffsetsInAllTopics(t *testing.T) {
 	t.Parallel()
-	j, a := twoTopics(t, kafka(t, 24764)), link.Move{Topics: []string{"a"}}
+	j, a := twoTopics(t, kafka(t)), link.Move{Topics: []string{"a"}}
 	j.old.commit("g", "b", 2)
 	equal(t, fmt.Sprint(j.move(j.open().Cutover, a).Mirrored), "[b]")
 	equal(t, j.new.offsets(), "1 2")
@@ -51,7 +51,7 @@ func TestAGroupMovesWithItsOffsetsInAllTopics(t *testing.T) {
 
 func TestRollbackReturnsAGroupThatMovedWithoutACutover(t *testing.T) {
 	t.Parallel()
-	j := twoTopics(t, kafka(t, 24765))
+	j := twoTopics(t, kafka(t))
 	j.old.commit("stayed", "a", 1)
 	j.copy()
 	j.new.commit("g", "a", 3)
@@ -61,7 +61,7 @@ func TestRollbackReturnsAGroupThatMovedWithoutACutover(t *testing.T) {
 
 func TestRollbackListsWhatWasDeletedOnTheTarget(t *testing.T) {
 	t.Parallel()
-	j := twoTopics(t, kafka(t, 24766))
+	j := twoTopics(t, kafka(t))
 	j.old.create("again")
 	j.move(j.open().Cutover, link.Move{})
 	_, purged := j.new.Admin.DeleteRecords(t.Context(), kadm.Offsets{"a": {0: {At: 3}}})
@@ -77,7 +77,7 @@ func TestRollbackListsWhatWasDeletedOnTheTarget(t *testing.T) {
 
 func TestRollbackLowersLimitsAfterTheRecords(t *testing.T) {
 	t.Parallel()
-	j, long := twoTopics(t, kafka(t, 24768)), "looooong"
+	j, long := twoTopics(t, kafka(t)), "looooong"
 	j.move(j.open().Cutover, link.Move{})
 	j.new.create("fresh")
 	for _, name := range []string{"a", "fresh"} {
@@ -91,7 +91,7 @@ func TestRollbackLowersLimitsAfterTheRecords(t *testing.T) {
 
 func TestRollbackChecksTheSourcesLimitsFirst(t *testing.T) {
 	t.Parallel()
-	j, now := twoTopics(t, kafka(t, 24771)), time.Now()
+	j, now := twoTopics(t, kafka(t)), time.Now()
 	j.move(j.open().Cutover, link.Move{})
 	j.old.set("a", "max.message.bytes", "200")
 	j.old.set("a", "message.timestamp.before.max.ms", "3600000")
@@ -121,7 +121,7 @@ func TestRollbackChecksTheSourcesLimitsFirst(t *testing.T) {
 
 func TestTopicsMoveOnlyWithTheirSchemas(t *testing.T) {
 	t.Parallel()
-	j, a := twoTopics(t, kafka(t, 24767)), link.Move{Topics: []string{"a", "b"}}
+	j, a := twoTopics(t, kafka(t)), link.Move{Topics: []string{"a", "b"}}
 	for _, s := range []side{j.old, j.new} {
 		s.create("_schemas", "cleanup.policy=compact")
 	}
@@ -142,7 +142,7 @@ func TestTopicsMoveOnlyWithTheirSchemas(t *testing.T) {
 
 func TestAGroupBeyondTheEndSkipsNoReturnedRecord(t *testing.T) {
 	t.Parallel()
-	j := twoTopics(t, kafka(t, 24769))
+	j := twoTopics(t, kafka(t))
 	j.old.commit("g", "a", 6)
 	contains(t, j.move(j.open().Cutover, link.Move{}).Items, "offset 6, beyond the end of the log; it resumes at 4")
 	j.new.write("a", "k l m")
@@ -163,7 +163,7 @@ func TestANewTopicReturnsWithItsEffectiveSettings(t *testing.T) {
 
 func TestCompactionReturnsAfterRecordsWithoutKeys(t *testing.T) {
 	t.Parallel()
-	j := twoTopics(t, kafka(t, 24770))
+	j := twoTopics(t, kafka(t))
 	j.move(j.open().Cutover, link.Move{})
 	must(t, j.new.client().ProduceSync(t.Context(), &kgo.Record{Topic: "a", Value: []byte("keyless")}).FirstErr())
 	j.new.set("a", "cleanup.policy", "compact")

@@ -10,10 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
-func fakeCluster(t *testing.T, port int) *cluster {
-	fake := kfake.MustCluster(kfake.Ports(port), kfake.SeedTopics(1, "a", "b"))
+func fakeCluster(t *testing.T) *cluster {
+	fake := kfake.MustCluster(kfake.Ports(testkit.Port(t)), kfake.SeedTopics(1, "a", "b"))
 	t.Cleanup(fake.Close)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.MetadataMinAge(10*time.Millisecond))
 	noError(t, err)
@@ -30,7 +32,7 @@ func noError(t *testing.T, err error) {
 
 func TestLeaseExcludesOthersAndOutlivesNoHolder(t *testing.T) {
 	t.Parallel()
-	c := fakeCluster(t, 24780)
+	c := fakeCluster(t)
 	var stores []*Store
 	for range 4 {
 		s, err := OpenStore(t.Context(), c.Client, "a", false)
@@ -67,7 +69,7 @@ func TestLeaseExcludesOthersAndOutlivesNoHolder(t *testing.T) {
 
 func TestKeysThatExceedTheTableAreComparedInShards(t *testing.T) {
 	t.Parallel()
-	c := fakeCluster(t, 24781)
+	c := fakeCluster(t)
 	var sides [2]keyRange
 	for i, name := range []string{"a", "b"} {
 		var records []*kgo.Record
@@ -88,7 +90,7 @@ func TestKeysThatExceedTheTableAreComparedInShards(t *testing.T) {
 
 func TestStoreFindsTheSuccessorOfABrokerThatLeft(t *testing.T) {
 	t.Parallel()
-	s, err := OpenStore(t.Context(), fakeCluster(t, 24782).Client, "a", false)
+	s, err := OpenStore(t.Context(), fakeCluster(t).Client, "a", false)
 	noError(t, err)
 	defer s.Close()
 	noError(t, s.Put(t.Context(), map[string]any{"key": 1}))
@@ -98,7 +100,7 @@ func TestStoreFindsTheSuccessorOfABrokerThatLeft(t *testing.T) {
 
 func TestACancelledWriteEndsBeforePutReturns(t *testing.T) {
 	t.Parallel()
-	fake := kfake.MustCluster(kfake.Ports(24789))
+	fake := kfake.MustCluster(kfake.Ports(testkit.Port(t)))
 	defer fake.Close()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.MetadataMinAge(10*time.Millisecond))
 	noError(t, err)

@@ -24,16 +24,19 @@ export async function eventually<T>(attempt: () => T | Promise<T>, limit = timeo
   }
 }
 
-/** Reserves 20 ports from the returned one on. Listening on the port before them keeps concurrent runs away. */
+/**
+ * Reserves 31 ports from the returned one on, in a pool of actors/testkit. Listening on the port before them keeps
+ * other tests away.
+ */
 export async function claimPorts(): Promise<number> {
-  for (let port = 17000; port < 18980; port += 21) {
+  for (let port = 14000; port < 21680; port += 32) {
     const claimed = await new Promise((resolve) => {
       const server = createServer().unref();
       server.once("error", () => resolve(false)).listen(port, "127.0.0.1", () => resolve(true));
     });
     if (claimed) return port + 1;
   }
-  throw new Error("no free ports from 17000 to 19000");
+  throw new Error("no free ports from 14000 to 21680");
 }
 
 export const running = new Set<Troupe>();
