@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // numbered is a message that tells its place in the order of its sender.
@@ -157,13 +159,7 @@ func TestShutdownLeavesNothingBehind(t *testing.T) {
 	if n := stopped.Load(); n != 51 {
 		t.Errorf("%d ended, want 51", n)
 	}
-	deadline := time.Now().Add(5 * time.Second)
-	for runtime.NumGoroutine() > before && time.Now().Before(deadline) {
-		runtime.Gosched()
-	}
-	if n := runtime.NumGoroutine(); n > before {
-		t.Errorf("%d goroutines, %d before", n, before)
-	}
+	testkit.Until(t, "the goroutines have ended", func() bool { return runtime.NumGoroutine() <= before })
 }
 
 func TestShutdownSaysWhoIsLeft(t *testing.T) {

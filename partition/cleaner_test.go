@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -103,7 +104,9 @@ func TestCompactionOfARunningNode(t *testing.T) {
 				}
 				w.start()
 				h = w.led(tp0, config)
-				until(t, "everything is committed again", func() bool { return h.View().HighWatermark == h.View().LogEndOffset })
+				testkit.Until(t, "everything is committed again", func() bool {
+					return h.View().HighWatermark == h.View().LogEndOffset
+				})
 				if got, _ := newest(t, h); fmt.Sprint(got) != fmt.Sprint(want) {
 					t.Fatalf("read %v after a start, not %v", got, want)
 				}
@@ -180,11 +183,7 @@ func (w *world) awaitCleaned(tp protocol.TopicPartition, offset int64) {
 		}
 		return false
 	}
-	for end := time.Now().Add(time.Minute); !clean(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			w.t.Fatalf("in vain: %v is clean up to %d", tp, offset)
-		}
-	}
+	testkit.Until(w.t, fmt.Sprintf("%v is clean up to %d", tp, offset), clean)
 }
 
 func (w *world) files(tp protocol.TopicPartition) (names []string) {

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/partition/internal/cleaner"
 	"github.com/troupe-broker/troupe/partition/internal/replication"
 	"github.com/troupe-broker/troupe/partition/storage"
@@ -269,7 +270,7 @@ func TestCheckpointBoundsTheScan(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer fsys.Close()
-	until(t, "the checkpoint", func() bool {
+	testkit.Until(t, "the checkpoint", func() bool {
 		positions, err := storage.ReadPositions(fsys)
 		return err == nil && len(positions) == 1 && positions[0].Position.Offset == 50
 	})
@@ -296,7 +297,7 @@ func TestRetentionMovesTheLogStart(t *testing.T) {
 	for i := range 100 {
 		w.appended(h, producing{value: "some bytes"}, int64(i))
 	}
-	until(t, "the log to shrink", func() bool { return h.View().Size() <= 3000 })
+	testkit.Until(t, "the log to shrink", func() bool { return h.View().Size() <= 3000 })
 	v := h.View()
 	if v.LogStartOffset == 0 || v.HighWatermark != 100 {
 		t.Errorf("view %+v", v)
@@ -379,7 +380,7 @@ func TestAStopDuringTheScanAfterACrashIsNotClean(t *testing.T) {
 		t.Fatal("the first stop is not going on")
 	}
 	close(held)
-	until(t, "the end of the stop", func() bool { return answers.len() == 2 })
+	testkit.Until(t, "the end of the stop", func() bool { return answers.len() == 2 })
 	fsys, err := w.env.OpenFS(w.path)
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/partition/producer"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
@@ -49,7 +50,7 @@ func TestMarkersMayComeAgain(t *testing.T) {
 	w.crash()
 	w.start()
 	h = w.led(tp0, diskConfig())
-	until(t, "recovery", func() bool { return h.View().HighWatermark == 4 })
+	testkit.Until(t, "recovery", func() bool { return h.View().HighWatermark == 4 })
 	check(1, 0)
 	if out := w.mark(h, 7, 5, false, 2, 2); out.Code != protocol.None {
 		t.Errorf("the marker again, by the next coordinator: %+v", out)

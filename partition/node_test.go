@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/partition/storage"
 )
 
@@ -102,7 +103,7 @@ func TestAcknowledgedRecordsSurviveACrash(t *testing.T) {
 			w.start()
 			h = w.led(tp0, config())
 			// The high watermark is found again by the flush of what recovery read.
-			until(t, "the high watermark after a crash", func() bool { return h.View().HighWatermark == 10 })
+			testkit.Until(t, "the high watermark after a crash", func() bool { return h.View().HighWatermark == 10 })
 			if got := read(t, h.View(), 0, false); len(got) != 10 || got[9] != "v9" {
 				t.Errorf("read %v", got)
 			}
@@ -206,9 +207,11 @@ func TestDuplicateWaitsForItsOriginal(t *testing.T) {
 		return m.Release.(*releases)
 	}
 	first := send(1)
-	until(t, "the flush of the original", func() bool { return w.faults.syncs.Load() > 0 && first.n.Load() == 1 })
+	testkit.Until(t, "the flush of the original", func() bool {
+		return w.faults.syncs.Load() > 0 && first.n.Load() == 1
+	})
 	second := send(2)
-	until(t, "the duplicate to be judged", func() bool { return second.n.Load() == 1 })
+	testkit.Until(t, "the duplicate to be judged", func() bool { return second.n.Load() == 1 })
 	if n := e.len(); n != 0 {
 		t.Fatalf("%d answers while nothing is on the disk: %+v", n, e.all()[0])
 	}
@@ -217,7 +220,7 @@ func TestDuplicateWaitsForItsOriginal(t *testing.T) {
 	}
 	w.faults.hold.Store(nil)
 	close(hold)
-	until(t, "both answers", func() bool { return e.len() == 2 })
+	testkit.Until(t, "both answers", func() bool { return e.len() == 2 })
 	for i, m := range e.all() {
 		if p := m.(*protocol.Produced); p.ID != uint64(i+1) || p.Code != protocol.None || p.BaseOffset != 1 {
 			t.Errorf("answer %d is %+v", i, p)
@@ -243,7 +246,7 @@ func TestAckPastItsDeadline(t *testing.T) {
 	w.faults.hold.Store(nil)
 	close(hold)
 	// The records may still commit, and do.
-	until(t, "the late commit", func() bool { return h.View().HighWatermark == 2 })
+	testkit.Until(t, "the late commit", func() bool { return h.View().HighWatermark == 2 })
 }
 
 func TestFullDiskIsAnAnswer(t *testing.T) {
@@ -270,7 +273,7 @@ func TestFullDiskIsAnAnswer(t *testing.T) {
 			w.crash()
 			w.start()
 			h = w.led(tp0, config())
-			until(t, "recovery", func() bool { return h.View().HighWatermark == 2 })
+			testkit.Until(t, "recovery", func() bool { return h.View().HighWatermark == 2 })
 		})
 	}
 }
@@ -294,7 +297,7 @@ func TestBrokenDiskTakesTheLogOffline(t *testing.T) {
 			if out := w.produce(h, producing{}); out.Code != protocol.KafkaStorageError || out.BaseOffset != -1 {
 				t.Errorf("with a broken disk: %+v", out)
 			}
-			until(t, "the reader to be told", func() bool { return e.len() == 1 })
+			testkit.Until(t, "the reader to be told", func() bool { return e.len() == 1 })
 			fault := <-offline
 			if fault.Code != protocol.KafkaStorageError || !strings.Contains(fault.Reason, "input/output error") {
 				t.Errorf("reported as %+v", fault)
@@ -302,7 +305,7 @@ func TestBrokenDiskTakesTheLogOffline(t *testing.T) {
 			if v := h.View(); v.Err != protocol.KafkaStorageError {
 				t.Errorf("old view %+v", v)
 			}
-			until(t, "the table to show it", func() bool { return w.table.Get(tp0) != h })
+			testkit.Until(t, "the table to show it", func() bool { return w.table.Get(tp0) != h })
 			if v := w.table.Get(tp0).View(); v.Err != protocol.KafkaStorageError {
 				t.Errorf("new view %+v", v)
 			}
@@ -317,7 +320,7 @@ func TestBrokenDiskTakesTheLogOffline(t *testing.T) {
 			}
 			w.start()
 			h = w.led(tp0, diskConfig())
-			until(t, "recovery", func() bool { return h.View().HighWatermark > 0 })
+			testkit.Until(t, "recovery", func() bool { return h.View().HighWatermark > 0 })
 			if got := read(t, h.View(), 0, false); got[0] != "v" {
 				t.Errorf("after the restart %v is read", got)
 			}
@@ -334,13 +337,13 @@ func TestPanickedPartitionComesBackThroughRecovery(t *testing.T) {
 	e := w.edge("reader")
 	w.system.Send(h.PID, &protocol.AwaitRecords{Head: protocol.Head{ReplyTo: e.pid, ID: 1}, Partition: tp0, Offset: 1, Deadline: w.env.Clock.Mono() + time.Hour})
 	w.system.Send(h.PID, (*lead)(nil)) // a bug
-	until(t, "the reader to be told", func() bool { return e.len() == 1 })
+	testkit.Until(t, "the reader to be told", func() bool { return e.len() == 1 })
 	if v := h.View(); v.Err != protocol.KafkaStorageError || !strings.Contains(v.Reason, "failed") {
 		t.Errorf("old view %+v", v)
 	}
-	until(t, "a new actor", func() bool { return w.table.Get(tp0) != h })
+	testkit.Until(t, "a new actor", func() bool { return w.table.Get(tp0) != h })
 	h = w.table.Get(tp0)
-	until(t, "its high watermark", func() bool { return h.View().HighWatermark == 1 })
+	testkit.Until(t, "its high watermark", func() bool { return h.View().HighWatermark == 1 })
 	if out := w.produce(h, producing{pid: 1}); out.Code != protocol.None || out.BaseOffset != 0 {
 		t.Errorf("a duplicate across the panic: %+v", out)
 	}
@@ -411,7 +414,7 @@ func TestCrashWhileManyAreDeleted(t *testing.T) {
 	defer release()
 	w.faults.holdRemoval.Store(&held)
 	w.system.Ask(w.host, drop, time.Hour, func(any, error) {})
-	until(t, "all are on their way out", func() bool {
+	testkit.Until(t, "all are on their way out", func() bool {
 		return !slices.ContainsFunc(w.names(), func(name string) bool { return !storage.IsDeletedDir(name) })
 	})
 	w.faults.fail(&w.faults.removeAll, gone)
@@ -483,7 +486,7 @@ func TestStrayDirectoryIsLeftAlone(t *testing.T) {
 	if got := w.names(); len(got) != 2 {
 		t.Errorf("on the disk: %v", got)
 	}
-	until(t, "the stray is listed", func() bool { return len(w.table.Strays()) == 1 })
+	testkit.Until(t, "the stray is listed", func() bool { return len(w.table.Strays()) == 1 })
 	if s := w.table.Strays()[0]; s.Partition != tp0 || s.TopicName != "t" || s.Dir != "data" || s.Bytes != int64(len(written)) {
 		t.Errorf("%+v", s)
 	}
@@ -570,7 +573,7 @@ func TestDeleteRecordsIsDurableBeforeItIsAnswered(t *testing.T) {
 	if _, code := v.Fetch(3, 100, false); code != protocol.OffsetOutOfRange {
 		t.Errorf("fetch below the start: %s", code.Name())
 	}
-	until(t, "recovery", func() bool { return h.View().HighWatermark == 10 })
+	testkit.Until(t, "recovery", func() bool { return h.View().HighWatermark == 10 })
 	if got := read(t, h.View(), 4, false); len(got) != 6 || got[0] != "v4" {
 		t.Errorf("read %v", got)
 	}
@@ -597,7 +600,7 @@ func TestEveryDroppedSegmentLeavesTheDisk(t *testing.T) {
 			t.Fatal(out.Fault)
 		}
 		w.appended(h, producing{value: "the last flush that anybody asks for"}, 100)
-		until(t, "the files to go", func() bool {
+		testkit.Until(t, "the files to go", func() bool {
 			files, err := filepath.Glob(w.path + "/" + tp0.String() + "/*.log*")
 			return err == nil && len(files) <= 2
 		})
@@ -634,11 +637,11 @@ func TestReaderIsWokenByTheCommit(t *testing.T) {
 	await(2, 0, time.Hour)
 	w.system.Send(h.PID, &protocol.ForgetAwait{ReplyTo: e.pid, ID: 2})
 	w.appended(h, producing{}, 0)
-	until(t, "the reader to be woken", func() bool { return e.len() == 1 })
+	testkit.Until(t, "the reader to be woken", func() bool { return e.len() == 1 })
 	await(3, 0, time.Hour) // there is something
-	until(t, "the answer at once", func() bool { return e.len() == 2 })
+	testkit.Until(t, "the answer at once", func() bool { return e.len() == 2 })
 	await(4, 1, 20*time.Millisecond)
-	until(t, "the deadline", func() bool { return e.len() == 3 })
+	testkit.Until(t, "the deadline", func() bool { return e.len() == 3 })
 	for i, id := range []uint64{1, 3, 4} {
 		if got := e.all()[i].(*protocol.RecordsReady).ID; got != id {
 			t.Errorf("answer %d is for %d, want %d", i, got, id)
@@ -742,7 +745,7 @@ func TestAbortedTransactionIsIndexedAndHoldsTheStableOffset(t *testing.T) {
 	w.crash()
 	w.start()
 	h = w.led(tp0, diskConfig())
-	until(t, "recovery", func() bool { return h.View().HighWatermark == 5 })
+	testkit.Until(t, "recovery", func() bool { return h.View().HighWatermark == 5 })
 	check(4, 1)
 	m = w.message(h, record.EndTxnMarker(7, 0, true, 0, 2000))
 	m.Internal = true

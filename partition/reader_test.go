@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/partition/storage/format"
 )
 
@@ -42,7 +43,7 @@ func TestAReaderAnswersWhenThereIsSomethingToSay(t *testing.T) {
 		t.Error("answered with nothing")
 	}
 	w.appended(h, producing{records: 2}, 0)
-	until(t, "the parked fetch is answered", func() bool { return parked.len() == 1 })
+	testkit.Until(t, "the parked fetch is answered", func() bool { return parked.len() == 1 })
 	m := parked.all()[0].(*protocol.RecordsFetched)
 	if m.ID != 7 || m.Failed() || m.Next != 2 || record.Batch(m.Batches).NumRecords() != 2 {
 		t.Errorf("%+v", m)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // TestARouterPassesOnWhatIsForHereAndRefusesTheRest: a refusal must say that nothing was done, and give back what the command borrowed.
@@ -22,7 +23,7 @@ func TestARouterPassesOnWhatIsForHereAndRefusesTheRest(t *testing.T) {
 		if got := ask[*protocol.Produced](w, router, m); got.Code != want {
 			t.Errorf("producing to %v: %s", tp, got.Code.Name())
 		}
-		until(t, "the buffer is given back", func() bool { return once.n.Load() == 1 })
+		testkit.Until(t, "the buffer is given back", func() bool { return once.n.Load() == 1 })
 		if got := ask[*protocol.ProducersDescribed](w, router, &protocol.DescribeProducers{Partition: tp}); got.Code != want {
 			t.Errorf("the producers of %v: %s", tp, got.Code.Name())
 		}

@@ -391,16 +391,6 @@ func read(t testing.TB, v *View, from int64, committed bool) (values []string) {
 	}
 }
 
-// until waits for a condition that other goroutines bring about.
-func until(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("in vain: %s", what)
-		}
-	}
-}
-
 // edge collects what is sent to it.
 type edge struct {
 	mu   sync.Mutex

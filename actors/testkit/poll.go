@@ -51,3 +51,11 @@ func Until(t testing.TB, what string, done func() bool) {
 		return pending
 	})
 }
+
+// Expect returns nil if ok, and otherwise an error with the message. It is the usual result of a check.
+func Expect(ok bool, format string, args ...any) error {
+	if ok {
+		return nil
+	}
+	return fmt.Errorf(format, args...)
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/audit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -74,15 +75,14 @@ func TestTheTrailsOfAllNodesAreInATopic(t *testing.T) {
 		return []string{"--set", "audit.dir=" + t.TempDir(), "--set", "audit.topic=audit", "--set", "super.users=User:ANONYMOUS", "--set", "authorizer.class.name=" + config.StandardAuthorizer}
 	})
 	for _, node := range []string{"1", "2", "3"} {
-		for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		testkit.Eventually(t, func() error {
 			out, errs, code := execute(t, addrs[0], "audit verify audit --node "+node)
-			if code == 0 && strings.Contains(out, "in the topic audit") {
-				break
+			if code == shell.ExitUnhealthy {
+				t.Fatalf("node %s: %s%s", node, out, errs)
 			}
-			if code == shell.ExitUnhealthy || time.Now().After(end) {
-				t.Fatalf("node %s: exit %d: %s%s", node, code, out, errs)
-			}
-		}
+			return testkit.Expect(code == 0 && strings.Contains(out, "in the topic audit"),
+				"node %s: exit %d: %s%s", node, code, out, errs)
+		})
 	}
 	if _, errs, code := execute(t, addrs[0], "audit verify audit --node 4"); code != shell.ExitNotFound {
 		t.Errorf("a node that is not there: exit %d: %s", code, errs)

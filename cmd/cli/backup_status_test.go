@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -9,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -171,19 +171,11 @@ func TestBackupCommandsHonourACLs(t *testing.T) {
 			t.Errorf("%s prints %q", line, out)
 		}
 	}
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		var entries string
-		files, _ := filepath.Glob(filepath.Join(trail, "*"))
-		for _, name := range files {
-			b, _ := os.ReadFile(name)
-			entries += string(b)
-		}
-		if strings.Contains(entries, "restore began") && strings.Contains(entries, "CLUSTER_AUTHORIZATION_FAILED") {
-			return
-		} else if time.Now().After(end) {
-			t.Fatalf("the audit trail lacks the restore or its denial: %s", entries)
-		}
-	}
+	testkit.Eventually(t, func() error {
+		entries := fmt.Sprint(testkit.ReadFiles(trail))
+		ok := strings.Contains(entries, "restore began") && strings.Contains(entries, "CLUSTER_AUTHORIZATION_FAILED")
+		return testkit.Expect(ok, "the audit trail lacks the restore or its denial: %s", entries)
+	})
 }
 
 func TestBackupStatusAndRestoreSurviveTheLossOfANode(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
@@ -20,15 +20,13 @@ func TestLoadActorsAndMaintenance(t *testing.T) {
 	}
 	await := func(what string, is func(admin.Nodes) bool) {
 		t.Helper()
-		for end := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
+		testkit.Eventually(t, func() error {
 			var nodes admin.Nodes
-			if errs, code := runJSON(t, addrs[0], "cluster nodes", &nodes); code != 0 || time.Now().After(end) {
-				t.Fatalf("waiting for %s: %s%+v", what, errs, nodes)
+			if errs, code := runJSON(t, addrs[0], "cluster nodes", &nodes); code != 0 {
+				t.Fatalf("exit %d: %s", code, errs)
 			}
-			if is(nodes) {
-				return
-			}
-		}
+			return testkit.Expect(is(nodes), "waiting for %s: %+v", what, nodes)
+		})
 	}
 	says("topic create t -p 3 --replication 3", 0, "created")
 	says("topic create single -p 3 --replication 1", 0, "created")

@@ -2,9 +2,7 @@ package cli
 
 import (
 	"cmp"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,15 +19,7 @@ func TestHealthNamesWhatHoldsUpReplicas(t *testing.T) {
 	})
 	expect := func(line string, exit int, text string) {
 		t.Helper()
-		for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-			out, errs, code := execute(t, addrs[0], line)
-			if code == exit && strings.Contains(strings.Join(strings.Fields(out+errs), " "), text) {
-				return
-			}
-			if time.Now().After(end) {
-				t.Fatalf("%s: exit %d, want %d and %q\n%s%s", line, code, exit, text, out, errs)
-			}
-		}
+		awaitOutput(t, addrs[0], line, exit, text)
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(addrs[0]), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -62,11 +61,12 @@ func TestANodeIsSeenFencedAndForgotten(t *testing.T) {
 	}
 	stops[2]()
 	var nodes admin.Nodes
-	for end := time.Now().Add(time.Minute); len(nodes) != 3 || nodes[2].State != admin.NodeFenced; time.Sleep(20 * time.Millisecond) {
-		if errs, code := runJSON(t, addrs[0], "cluster nodes", &nodes); code != 0 || time.Now().After(end) {
-			t.Fatalf("exit %d: %s%+v", code, errs, nodes)
+	testkit.Eventually(t, func() error {
+		if errs, code := runJSON(t, addrs[0], "cluster nodes", &nodes); code != 0 {
+			t.Fatalf("exit %d: %s", code, errs)
 		}
-	}
+		return testkit.Expect(len(nodes) == 3 && nodes[2].State == admin.NodeFenced, "%+v", nodes)
+	})
 	if nodes[0].State != admin.NodeReady || nodes[2].Leads != 0 || nodes[2].Replicas == 0 {
 		t.Errorf("%+v", nodes)
 	}

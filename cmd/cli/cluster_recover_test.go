@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -63,12 +62,7 @@ func (r *metadataRunbook) expect(line string, exit int, text string) {
 // hasRecords waits for the election of a leader, and reads the topic.
 func (r *metadataRunbook) hasRecords() {
 	r.Helper()
-	for range 200 {
-		if _, _, code := execute(r.T, r.addr, "consume t -e"); code == 0 {
-			break
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	awaitOutput(r.T, r.addr, "consume t -e", 0)
 	r.expect("consume t -e", 0, "a\nb\n")
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
@@ -74,11 +73,12 @@ func TestStraysAreListedAndDeleted(t *testing.T) {
 	}
 	begin()
 	var dirs admin.LogDirs
-	for end := time.Now().Add(time.Minute); len(dirs) == 0 || len(dirs[0].Strays) == 0; time.Sleep(10 * time.Millisecond) { // they are examined beside the start
-		if errs, code := runJSON(t, addr, "cluster logdirs", &dirs); code != 0 || time.Now().After(end) {
-			t.Fatalf("exit %d: %s%+v", code, errs, dirs)
+	testkit.Until(t, "the stray logs are found", func() bool {
+		if errs, code := runJSON(t, addr, "cluster logdirs", &dirs); code != 0 {
+			t.Fatalf("exit %d: %s", code, errs)
 		}
-	}
+		return len(dirs) > 0 && len(dirs[0].Strays) > 0
+	})
 	if s := dirs[0].Strays[0]; s.ID != id || s.Topic != "orders" || !slices.Equal(s.Parts, []int32{0, 3}) || s.Bytes < 2<<20 || s.Dir != dir || dirs[0].Partitions != 0 {
 		t.Errorf("%+v", dirs)
 	}

@@ -14,19 +14,14 @@ import (
 // awaitOutput repeats a command until it has the exit code and prints all the texts. Spacing is ignored.
 func awaitOutput(t *testing.T, addr, line string, exit int, texts ...string) {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	testkit.Eventually(t, func() error {
 		out, errs, code := execute(t, addr, line)
 		ok := code == exit
 		for _, text := range texts {
 			ok = ok && strings.Contains(strings.Join(strings.Fields(out+errs), " "), text)
 		}
-		if ok {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: exit %d, want %d and %q\n%s%s", line, code, exit, texts, out, errs)
-		}
-	}
+		return testkit.Expect(ok, "%s: exit %d, want %d and %q\n%s%s", line, code, exit, texts, out, errs)
+	})
 }
 
 func TestCommandsFollowTheLossOfANode(t *testing.T) {

@@ -85,13 +85,10 @@ func fillVault(b *securedBroker, admin registryUser, sink string) {
 
 func (u registryUser) await(request, part string) {
 	u.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		if _, body := u.send(request); strings.Contains(body, part) {
-			return
-		} else if time.Now().After(deadline) {
-			u.Fatalf("%s has no %s: %s", request, part, body)
-		}
-	}
+	testkit.Eventually(u, func() error {
+		_, body := u.send(request)
+		return testkit.Expect(strings.Contains(body, part), "%s has no %s: %s", request, part, body)
+	})
 }
 
 // vaultState also shows whether browsing has created a topic or a group, or committed an offset.

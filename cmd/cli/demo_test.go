@@ -13,7 +13,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 )
@@ -74,15 +73,12 @@ func (d *demoRun) request(method, path string, want int, header http.Header) {
 
 func (d *demoRun) await(what string, done func() bool) {
 	d.t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	testkit.Eventually(d.t, func() error {
 		if d.cmd.ProcessState == nil {
 			d.request("GET", "", http.StatusOK, nil)
 		}
-		if done() {
-			return
-		}
-	}
-	d.t.Fatalf("no %s: %+v %+v", what, d.Nodes, d.Verifier)
+		return testkit.Expect(done(), "no %s: %+v %+v", what, d.Nodes, d.Verifier)
+	})
 }
 
 func (d *demoRun) awaitVerified() {

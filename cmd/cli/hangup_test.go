@@ -223,15 +223,12 @@ func TestHangupReadsTheSettingsAgain(t *testing.T) {
 // waitReady returns when the broker is ready, or fails the test.
 func waitReady(t *testing.T, url string) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); <-tick.C {
-		if resp, err := http.Get(url + "/readyz"); err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == 200 {
-				return
-			}
+	testkit.Eventually(t, func() error {
+		resp, err := http.Get(url + "/readyz")
+		if err != nil {
+			return err
 		}
-	}
-	t.Fatal("not ready in time")
+		resp.Body.Close()
+		return testkit.Expect(resp.StatusCode == 200, "not ready: %s", resp.Status)
+	})
 }

@@ -96,13 +96,10 @@ func (m *mirrorPair) do(lines ...string) {
 
 func (m *mirrorPair) await(line, says string) {
 	m.t.Helper()
-	for end := time.Now().Add(40 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-		if out := m.run("", line, -1); regexp.MustCompile(says).MatchString(out) {
-			return
-		} else if time.Now().After(end) {
-			m.t.Fatalf("%s never says %q\n%.3000s", line, says, out)
-		}
-	}
+	testkit.Eventually(m.t, func() error {
+		out := m.run("", line, -1)
+		return testkit.Expect(regexp.MustCompile(says).MatchString(out), "%s never says %q\n%.3000s", line, says, out)
+	})
 }
 
 func (m *mirrorPair) has(topic string, records int) {
@@ -198,12 +195,10 @@ func TestPromoteRefusesAnOpenTransactionAndAMissedTombstone(t *testing.T) {
 		m.must(err)
 		defer cl.Close()
 		m.run("\n", "produce users -k bob --tombstones OLD", 0)
-		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		testkit.Until(m.t, "the tombstone is compacted away", func() bool {
 			m.do("produce users -k tick OLD")
-			if !strings.Contains(m.run("", "consume users -e -f %k OLD", 0), "bob") {
-				break
-			}
-		}
+			return !strings.Contains(m.run("", "consume users -e -f %k OLD", 0), "bob")
+		})
 		defer m.start()()
 		m.run("", "mirror promote --wait 40s BOTH", shell.ExitUnhealthy, "nothing was promoted", "tombstone")
 		m.must(cl.BeginTransaction())

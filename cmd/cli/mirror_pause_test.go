@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -20,13 +21,10 @@ func TestAPausedMirrorStaysSo(t *testing.T) {
 		}
 		await := func(line string, is func(stdout string) bool) {
 			t.Helper()
-			for end := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-				if out, _, _ := within(t, 20*time.Second, "", line); is(out) {
-					return
-				} else if time.Now().After(end) {
-					t.Fatalf("%s: %s", line, out)
-				}
-			}
+			testkit.Eventually(t, func() error {
+				out, _, _ := within(t, time.Second, "", line)
+				return testkit.Expect(is(out), "%s: %s", line, out)
+			})
 		}
 		copied := func(n int) {
 			t.Helper()

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -100,13 +101,10 @@ func TestACopyWithTheSameOffsetsIsPromoted(t *testing.T) {
 	s, stop := startServer(t, append([]string{"mirror", "--keep-offsets"}, strings.Fields(clusters)...)...)
 	defer stop()
 	s.waitFor(t, "ready")
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		if out, _, _ := within(t, 20*time.Second, "", "topic offsets orders -b "+to.open); strings.Contains(out, "51") { // with the marker of the transaction
-			break
-		} else if time.Now().After(end) {
-			t.Fatalf("the copy ends elsewhere: %s", out)
-		}
-	}
+	testkit.Eventually(t, func() error {
+		out, _, _ := within(t, time.Second, "", "topic offsets orders -b "+to.open)
+		return testkit.Expect(strings.Contains(out, "51"), "want 50 records and a transaction marker: %s", out)
+	})
 	run("produce orders -b "+to.open, shell.ExitFailed, "POLICY_VIOLATION", "read-only mirror")
 	run("mirror promote --keep-offsets"+clusters, 0, "lacks nothing")
 	run("produce orders -b "+to.open, 0)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -23,16 +23,15 @@ func produceTo(addr, in, line string) (stdout, stderr string, code int) {
 // transactionsEnd waits until every transaction has its markers: a coordinator answers before they are written.
 func transactionsEnd(t *testing.T, addr string) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); {
+	testkit.Until(t, "all transactions have ended", func() bool {
 		var rows admin.Transactions
 		if errs, code := runJSON(t, addr, "txn list", &rows); code != 0 {
-			t.Fatal(errs)
+			t.Fatalf("exit %d: %s", code, errs)
 		}
-		if !slices.ContainsFunc(rows, func(r admin.Transaction) bool { return r.State == "Ongoing" || strings.HasPrefix(r.State, "Prepare") }) {
-			return
-		}
-	}
-	t.Fatal("a transaction does not end")
+		return !slices.ContainsFunc(rows, func(r admin.Transaction) bool {
+			return r.State == "Ongoing" || strings.HasPrefix(r.State, "Prepare")
+		})
+	})
 }
 
 // values are what a reader of the line's isolation sees in topic t.

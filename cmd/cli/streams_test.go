@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 )
@@ -49,10 +49,10 @@ func (t teller) says(line string, exit int, texts ...string) {
 
 func (t teller) comesToSay(line string, texts ...string) {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); t.lacks(line, 0, texts...) != "" && time.Now().Before(end); {
-		time.Sleep(20 * time.Millisecond)
-	}
-	t.says(line, 0, texts...)
+	testkit.Eventually(t, func() error {
+		lacks := t.lacks(line, 0, texts...)
+		return testkit.Expect(lacks == "", "%s", lacks)
+	})
 }
 
 func TestApplicationsAreSeenAndBeginAnew(t *testing.T) {
@@ -122,9 +122,10 @@ func applicationOfAStreamsGroup(t teller) {
 			beat.ActiveTasks = resp.ActiveTasks
 		}
 	}
-	for end := time.Now().Add(30 * time.Second); len(beat.ActiveTasks) == 0 && time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	testkit.Until(t, "the member has tasks", func() bool {
 		send()
-	}
+		return len(beat.ActiveTasks) > 0
+	})
 	t.says("streams list g", 0, "g streams Stable 1 2")
 	t.says("streams describe g", 0, "0_0 active m p -\n0_1 active m p -\n1_0 active m p -\n1_1 active m p -\n", "g-n-changelog 2", "!g-other")
 	t.says("streams topology g", 0, " part 1\n", "4 read g-n-repartition -> 5\n 5 process (stores: n)\n", "2 process -> 3\n 3 write g-n-repartition\n", "!no topology")

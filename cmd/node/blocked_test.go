@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
@@ -33,11 +32,10 @@ func TestANodeWithBlockedWorkersIsUnreadyAndRedirectsClients(t *testing.T) {
 		}
 	}
 	awaitReady := func(want bool) {
-		for late := time.Now().Add(time.Minute); (n.CheckReady() == nil) != want; time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(late) {
-				t.Fatalf("want ready %v, got %v", want, n.CheckReady())
-			}
-		}
+		testkit.Eventually(t, func() error {
+			err := n.CheckReady()
+			return testkit.Expect((err == nil) == want, "want ready %v, got %v", want, err)
+		})
 	}
 	awaitReady(false)
 	if err := n.CheckReady(); !strings.Contains(err.Error(), "hung disk") {

@@ -180,7 +180,7 @@ func TestRealNodesGossip(t *testing.T) {
 	before := runtime.NumGoroutine()
 	nodes, want := trio(t)
 	for _, n := range nodes {
-		eventually(t, "every member known", func() bool {
+		testkit.Until(t, "every member known", func() bool {
 			return slices.EqualFunc(n.links.hints.Members(), want, func(got, want membership.Member) bool {
 				loaded := got.Free > 0 && n.LoadReports()[got.Node].Capacity > 0
 				got.Load = membership.Load{}
@@ -188,7 +188,7 @@ func TestRealNodesGossip(t *testing.T) {
 			})
 		})
 	}
-	eventually(t, "everything in the metrics", func() bool {
+	testkit.Until(t, "everything in the metrics", func() bool {
 		text := scrape(t, fmt.Sprintf("http://%s/metrics", nodes[0].HTTPAddresses()[0]))
 		return !slices.ContainsFunc([]string{
 			"troupe_brokers 3", "troupe_brokers_fenced 0", "troupe_controller_active 1", "troupe_raft_term ", `troupe_link_up{lane="bulk",node="2"} 1`,
@@ -199,7 +199,7 @@ func TestRealNodesGossip(t *testing.T) {
 		stop(t, n)
 	}
 	http.DefaultClient.CloseIdleConnections()
-	eventually(t, "every goroutine gone", func() bool { return runtime.NumGoroutine() <= before })
+	testkit.Until(t, "every goroutine gone", func() bool { return runtime.NumGoroutine() <= before })
 }
 
 func scrape(t *testing.T, url string) string {
@@ -214,18 +214,4 @@ func scrape(t *testing.T, url string) string {
 		t.Fatal(err)
 	}
 	return string(body)
-}
-
-// eventually looks again and again, for a minute at most, at something that real clocks decide.
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	again, end := time.NewTicker(10*time.Millisecond), time.After(time.Minute)
-	defer again.Stop()
-	for !is() {
-		select {
-		case <-again.C:
-		case <-end:
-			t.Fatalf("after a minute: not %s", what)
-		}
-	}
 }

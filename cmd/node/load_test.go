@@ -44,9 +44,9 @@ func TestSingleNodeReportsSizesAndCountsItsDiskOnce(t *testing.T) {
 				r.Largest[0].Key == placement.KeyOf(protocol.TopicPartition{Topic: topic.ID})
 		}
 	}
-	eventually(t, "both sizes reported", largest(2, "large"))
+	testkit.Until(t, "both sizes reported", largest(2, "large"))
 	must(admin.DeleteTopic(t.Context(), "large"))
-	eventually(t, "the deleted replica dropped", largest(1, "small"))
+	testkit.Until(t, "the deleted replica dropped", largest(1, "small"))
 	one := fileSystems(n.logDirs()[:1])[0].Capacity
 	if r := n.LoadReports()[n.id.node]; r.Capacity < r.Free || r.Free == 0 || r.Capacity > one*3/2 {
 		t.Errorf("%+v on a file system of %d bytes", r, one)

@@ -76,13 +76,11 @@ func TestANodeStartsStopsAndLeavesNothingBehind(t *testing.T) {
 		conn.Close()
 	}
 	// Goroutines end a moment after what they serve; this waits for them and bounds the wait.
-	for end := time.Now().Add(5 * time.Second); runtime.NumGoroutine() > before && time.Now().Before(end); {
-		runtime.Gosched()
-	}
-	if after := runtime.NumGoroutine(); after > before {
-		buf := make([]byte, 1<<16)
-		t.Errorf("%d goroutines before, %d after\n%s", before, after, buf[:runtime.Stack(buf, true)])
-	}
+	testkit.Eventually(t, func() error {
+		after, buf := runtime.NumGoroutine(), make([]byte, 1<<16)
+		stacks := buf[:runtime.Stack(buf, true)]
+		return testkit.Expect(after <= before, "%d goroutines before, %d after\n%s", before, after, stacks)
+	})
 }
 
 func TestAStartThatFailsGivesEverythingBack(t *testing.T) {

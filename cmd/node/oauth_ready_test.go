@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -52,20 +51,17 @@ func TestANodeIsReadyOnceItHasSigningKeys(t *testing.T) {
 	defer stop(t, n)
 	await := func(path string, status int, want string) {
 		t.Helper()
-		for late := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		testkit.Eventually(t, func() error {
 			response, err := http.Get("http://" + web + path)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check(t, err)
 			body, _ := io.ReadAll(response.Body)
 			_ = response.Body.Close()
-			if strings.Contains(string(body), "sesame") || time.Now().After(late) {
-				t.Fatalf("%s: want %d and %q, got %s: %s", path, status, want, response.Status, body)
+			if strings.Contains(string(body), "sesame") {
+				t.Fatalf("%s reveals the secret: %s", path, body)
 			}
-			if response.StatusCode == status && strings.Contains(string(body), want) {
-				return
-			}
-		}
+			return testkit.Expect(response.StatusCode == status && strings.Contains(string(body), want),
+				"%s: want %d and %q, got %s: %s", path, status, want, response.Status, body)
+		})
 	}
 	const keys = `troupe_oauth_signing_keys{listener="SASL_PLAINTEXT"} `
 	await("/readyz/in-sync", http.StatusServiceUnavailable,
@@ -97,11 +93,9 @@ func TestANodeIsReadyOnceItHasSigningKeys(t *testing.T) {
 		Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral))
 	check(t, err)
 	check(t, denied[0].Err)
-	for late := time.Now().Add(time.Minute); !strings.Contains(refusing(), "SASL_PLAINTEXT reads no groups"); {
-		if time.Now().After(late) {
-			t.Fatal("the health check does not find the DENY rule without effect")
-		}
-	}
+	testkit.Until(t, "the health check finds the DENY rule without effect", func() bool {
+		return strings.Contains(refusing(), "SASL_PLAINTEXT reads no groups")
+	})
 	up.Store(false)
 	await("/readyz", http.StatusOK, "[!]oauth-keys-refresh")
 	await("/metrics", http.StatusOK, keys+"1")

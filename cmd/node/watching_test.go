@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"encoding/hex"
 	"errors"
 	"io"
@@ -11,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -108,7 +106,7 @@ func TestAFailureLeavesARecording(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.system.Send(pid, why)
-		await(t, "the recording", func() bool { return strings.Contains(n.savedFlight(), "panic") })
+		testkit.Until(t, "the recording", func() bool { return strings.Contains(n.savedFlight(), "panic") })
 	}
 	stop(t, n)
 	text, err := os.ReadFile(filepath.Join(dir, flightName))
@@ -118,17 +116,6 @@ func TestAFailureLeavesARecording(t *testing.T) {
 		}
 	}
 	stop(t, started(t, "log.dirs", dir, "listeners", "PLAINTEXT://"+addr))
-}
-
-func await(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for ; !is(); time.Sleep(5 * time.Millisecond) {
-		if ctx.Err() != nil {
-			t.Fatal("in vain: ", what)
-		}
-	}
 }
 
 func TestWhatCannotBeKeptIsRefused(t *testing.T) {

@@ -150,17 +150,10 @@ func (c *backupCluster) must(err error) {
 	}
 }
 
-// await repeats try until it succeeds, and fails with its last error from before the deadline.
+// await repeats try until it succeeds, and fails with its last error.
 func (c *backupCluster) await(try func() error) {
 	c.Helper()
-	for err := try(); err != nil; {
-		time.Sleep(50 * time.Millisecond)
-		next := try()
-		if c.ctx.Err() != nil {
-			c.Fatal(err)
-		}
-		err = next
-	}
+	testkit.Eventually(c, try)
 }
 
 func (c *backupCluster) options(ctx context.Context, more ...kgo.Opt) []kgo.Opt {

@@ -90,13 +90,7 @@ func (c *recoveryCluster) withClient(f func(context.Context, *kgo.Client) error,
 
 func (c *recoveryCluster) await(f func(context.Context, *kgo.Client) error) {
 	c.t.Helper()
-	end := time.Now().Add(time.Minute)
-	for err := c.withClient(f); err != nil; err = c.withClient(f) {
-		if time.Now().After(end) {
-			c.t.Fatal(err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	testkit.Eventually(c.t, func() error { return c.withClient(f) })
 }
 
 // inSync returns nil if there are three current voters, every ISR is full and the preferred replicas lead.

@@ -114,10 +114,9 @@ func (r *registrations) verify(node int) (count int) {
 }
 
 func (r *registrations) await(what string, done func() bool) {
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(20 * time.Millisecond) {
-		if r.t.Failed() || time.Now().After(deadline) {
-			r.t.Fatal("gave up waiting for ", what)
-		}
+	testkit.Until(r.t, what, func() bool { return r.t.Failed() || done() })
+	if r.t.Failed() {
+		r.t.FailNow()
 	}
 }
 

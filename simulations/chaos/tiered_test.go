@@ -139,12 +139,7 @@ func (r *tieredRun) consume(options ...kgo.Opt) {
 
 func (r *tieredRun) await(try func() error) {
 	r.Helper()
-	for err := try(); err != nil; err = try() {
-		time.Sleep(200 * time.Millisecond)
-		if r.ctx.Err() != nil {
-			r.Fatal(err)
-		}
-	}
+	testkit.Eventually(r, try)
 }
 
 func (r *tieredRun) awaitRemoteOnly() {

@@ -11,13 +11,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -80,13 +80,7 @@ func killAll(c *process.Cluster) {
 
 func (f *filler) retry(try func() error) {
 	f.t.Helper()
-	for err := try(); err != nil; err = try() {
-		select {
-		case <-f.ctx.Done():
-			f.t.Fatal(err)
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
+	testkit.Eventually(f.t, try)
 }
 
 // fillCluster leaves node 3 stopped and stale, and a reassignment waiting for it.

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/cmd/node"
@@ -32,8 +33,6 @@ const (
 	voters = 3
 	// wait bounds everything that a test waits for here.
 	wait = time.Minute
-	// look is how often something is looked at again that nobody tells.
-	look = 2 * time.Millisecond
 )
 
 // Option changes what Start starts.
@@ -127,7 +126,7 @@ func (c *Cluster) ports() (first int, release func() error, err error) {
 
 // awaitVoters waits until the metadata outlives any one node. Until then it is the first node's.
 func (c *Cluster) awaitVoters() {
-	c.until("enough nodes vote on the metadata", func() bool {
+	testkit.Until(c.t, "enough nodes vote on the metadata", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), wait)
 		defer cancel()
 		q := c.nodes[0].Quorum(ctx)
@@ -269,7 +268,9 @@ func (c *Cluster) Restart(id int) {
 		c.t.Fatal(err)
 	}
 	c.rerouteRegistry()
-	c.until(fmt.Sprintf("the replicas of node %d are in sync", id), func() bool { return c.inSync(c.Node(id).Images().Load()) })
+	testkit.Until(c.t, fmt.Sprintf("the replicas of node %d are in sync", id), func() bool {
+		return c.inSync(c.Node(id).Images().Load())
+	})
 }
 
 // inSync reports whether every replica on a node that is up is in sync.
@@ -284,16 +285,6 @@ func (c *Cluster) inSync(img *image.Image) bool {
 		}
 	}
 	return true
-}
-
-// until waits for something that nobody tells.
-func (c *Cluster) until(what string, is func() bool) {
-	c.t.Helper()
-	for end := time.Now().Add(wait); !is(); time.Sleep(look) {
-		if time.Now().After(end) {
-			c.t.Fatalf("after %v it is still not so that %s", wait, what)
-		}
-	}
 }
 
 // any is a node that is up.
@@ -325,7 +316,7 @@ func (c *Cluster) CreateTopic(name string, partitions int) {
 // Leader is the node that leads a partition, once there is one that is up.
 func (c *Cluster) Leader(topic string, partition int) (id int) {
 	c.t.Helper()
-	c.until(fmt.Sprintf("somebody leads partition %d of %s", partition, topic), func() bool {
+	testkit.Until(c.t, fmt.Sprintf("somebody leads partition %d of %s", partition, topic), func() bool {
 		img := c.any().Images().Load()
 		if t, ok := img.Topic(topic); ok {
 			if p, ok := t.Partition(int32(partition)); ok {

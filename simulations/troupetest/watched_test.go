@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -31,16 +32,13 @@ func page(t *testing.T, cluster *troupetest.Cluster, node int, path string) (sta
 	return resp.StatusCode, string(b)
 }
 
-// soon fails the test if something is still amiss after half a minute.
+// soon fails the test if something is still amiss after testkit.Timeout.
 func soon(t *testing.T, amiss func() string) {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		if why := amiss(); why == "" {
-			return
-		} else if time.Now().After(end) {
-			t.Fatal(why)
-		}
-	}
+	testkit.Eventually(t, func() error {
+		why := amiss()
+		return testkit.Expect(why == "", "%s", why)
+	})
 }
 
 // A group is coordinated by one node, and its partitions are led by all, some of them without a replica on that one.

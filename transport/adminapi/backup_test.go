@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
@@ -18,13 +19,12 @@ func TestATopicIsRestoredFromThePointOfItsPlan(t *testing.T) {
 		troupetest.Set("backup.encryption.key", strings.Repeat("k", 32)))
 	await := func(done func(admin.BackupReport) bool) admin.BackupReport {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-			if r := fetch[admin.BackupReport](f.testAPI, "GET /cluster/backup", ""); done(r) {
-				return r
-			} else if time.Now().After(deadline) {
-				t.Fatalf("%+v", r)
-			}
-		}
+		var r admin.BackupReport
+		testkit.Eventually(t, func() error {
+			r = fetch[admin.BackupReport](f.testAPI, "GET /cluster/backup", "")
+			return testkit.Expect(done(r), "%+v", r)
+		})
+		return r
 	}
 	after := func(millis int64) int64 {
 		return await(func(r admin.BackupReport) bool { return r.Latest != nil && r.Latest.Time > millis }).Latest.Time

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect/task"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
@@ -34,14 +34,11 @@ func newTieredFixture(t *testing.T) (f recordsFixture, keys []string) {
 		r := kgo.KeyStringRecord(keys[i], strings.Repeat("x", 300<<10))
 		f.ok(nil, client.ProduceSync(t.Context(), r).FirstErr())
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	testkit.Eventually(t, func() error {
 		p := fetch[topicDetails](f.testAPI, "GET /topics/t", "").Parts[0]
-		if p.LocalStart != nil && *p.LocalStart >= 6 {
-			return f, keys
-		} else if time.Now().After(deadline) {
-			t.Fatalf("the local log was not trimmed: %+v", p)
-		}
-	}
+		return testkit.Expect(p.LocalStart != nil && *p.LocalStart >= 6, "the local log was not trimmed: %+v", p)
+	})
+	return f, keys
 }
 
 func TestRecordsBelowTheLocalStartAreBrowsed(t *testing.T) {

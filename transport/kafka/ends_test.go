@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
 )
@@ -65,12 +66,11 @@ func TestEveryEndHasItsReason(t *testing.T) {
 			l := listen(t, w, row.config)
 			m := &w.server.Metrics
 			row.do(t, l, dial(t, l))
-			for end := time.Now().Add(time.Minute); m.ConnectionsAccepted.Load() == 0 || m.Connections.Load() > 0 || m.Ends(row.want) == 0; {
-				if time.Now().After(end) {
-					t.Fatalf("%d accepted, %d open, %v", m.ConnectionsAccepted.Load(), m.Connections.Load(), endsOf(m))
-				}
-				time.Sleep(time.Millisecond)
-			}
+			testkit.Eventually(t, func() error {
+				accepted, open := m.ConnectionsAccepted.Load(), m.Connections.Load()
+				return testkit.Expect(accepted > 0 && open == 0 && m.Ends(row.want) > 0,
+					"%d accepted, %d open, %v", accepted, open, endsOf(m))
+			})
 			if got := endsOf(m); len(got) != 1 || got[row.want.String()] != m.ConnectionsAccepted.Load() {
 				t.Errorf("%v, with %d accepted", got, m.ConnectionsAccepted.Load())
 			}

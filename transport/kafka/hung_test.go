@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // hungWorld has a healthy topic, and one whose partition blocks in its first append until resume is called.
@@ -89,18 +90,12 @@ func TestProducersWaitForAPartitionThatPauses(t *testing.T) {
 			req := produceRequest(load.acks, "hung", batch(1, strings.Repeat("v", load.bytes)))
 			req.TimeoutMillis = 30_000
 			flood(t, l, req, load.connections, load.requests)
-			until := func(what string, done func() bool) {
-				for late := time.Now().Add(20 * time.Second); !done(); time.Sleep(time.Millisecond) {
-					if time.Now().After(late) {
-						t.Fatalf("timed out waiting for %s", what)
-					}
-				}
-			}
-			until("a full backlog", hung.handle.Backlog.Full)
+
+			testkit.Until(t, "a full backlog", hung.handle.Backlog.Full)
 			time.Sleep(50 * time.Millisecond) // for the connections to start waiting
 			resume()
 			want := int64(load.connections * load.requests)
-			until("all batches", func() bool { return hung.handle.View().LogEndOffset == want })
+			testkit.Until(t, "all batches", func() bool { return hung.handle.View().LogEndOffset == want })
 			if hung.handle.Backlog.Full() {
 				t.Error("the backlog is still full")
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // Clients that ask for much and do not read hold no more than there is room for, and go when others wait.
@@ -141,17 +142,12 @@ func TestLargeAnswersGiveBackWhatTheyHeld(t *testing.T) {
 		}
 		_ = nc.Close() // in the middle of an answer
 	}
-	for begun := time.Now(); ; time.Sleep(time.Millisecond) {
+	testkit.Eventually(t, func() error {
 		replies.mu.Lock()
+		defer replies.mu.Unlock()
 		bytes, holders := replies.memory.InUse(), len(replies.holders)
-		replies.mu.Unlock()
-		if bytes == 0 && holders == 0 {
-			return
-		}
-		if time.Since(begun) > 20*time.Second {
-			t.Fatalf("%d bytes are held by %d connections that are gone", bytes, holders)
-		}
-	}
+		return testkit.Expect(bytes == 0 && holders == 0, "%d bytes are held by %d closed connections", bytes, holders)
+	})
 }
 
 // The same resource many times is one answer.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestASenderThatRestsAnswersAgainAndEndsWithItsListener(t *testing.T) {
@@ -23,11 +25,7 @@ func TestASenderThatRestsAnswersAgainAndEndsWithItsListener(t *testing.T) {
 		for range requests {
 			exchange(t, nc, 0, kmsg.NewPtrApiVersionsRequest())
 		}
-		for began := time.Now(); !rests(); time.Sleep(10 * time.Millisecond) {
-			if time.Since(began) > time.Minute {
-				t.Fatal("a silent connection keeps its sender")
-			}
-		}
+		testkit.Until(t, "a silent connection releases its sender", rests)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -21,6 +21,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // world is two clusters with fake brokers, and a mirror from A to B.
@@ -201,10 +202,9 @@ func (w *world) copies(topic string, partition int32, n int) (out []*kgo.Record)
 
 func (w *world) until(what string, done func() bool) {
 	w.t.Helper()
-	for end := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			w.t.Fatalf("%s: never; the log begins: %.2000s", what, w.log)
-		}
+	err := testkit.Poll(testkit.Timeout, func() error { return testkit.Expect(done(), "still waiting: %s", what) })
+	if err != nil {
+		w.t.Fatalf("%v; the log begins: %.2000s", err, w.log)
 	}
 }
 

@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pglogrepl"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // offline is a source that reads a transaction with changes of the table orders, without a database.
@@ -93,11 +93,12 @@ func TestSignalsOfATopicCountOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.signals.client.Close()
-		for end := time.Now().Add(10 * time.Second); s.at.signals < next && time.Now().Before(end); time.Sleep(time.Millisecond) {
+		testkit.Until(t, "the signals are read", func() bool {
 			if err := s.readSignals(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-		}
+			return s.at.signals >= next
+		})
 		if s.at.signals != next {
 			t.Fatalf("read up to %d, not %d", s.at.signals, next)
 		}

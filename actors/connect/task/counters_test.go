@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // historian is a source whose records happened an hour ago, as long as it has some.
@@ -35,14 +36,14 @@ func TestASourceIsBehindByWhatItReportsUntilNothingIsLeft(t *testing.T) {
 	s.Plugin = connect.Plugin{Source: func() connect.Source { return h }}
 	h.busy.Store(true)
 	defer running(t, s)()
-	eventually(t, "it is an hour behind", func() bool {
+	testkit.Until(t, "it is an hour behind", func() bool {
 		return s.Counters.late.Load() >= time.Hour.Milliseconds() && s.Counters.Behind() >= time.Hour
 	})
 	if got := s.Counters.Snapshot.Load(); got == nil || got.TablesLeft != 2 {
 		t.Errorf("its snapshot: %v", got)
 	}
 	h.busy.Store(false)
-	eventually(t, "it has caught up", func() bool { return s.Counters.Behind() == 0 })
+	testkit.Until(t, "it has caught up", func() bool { return s.Counters.Behind() == 0 })
 }
 
 func TestASinkThatIsRefusedIsBehindAndSaysWhy(t *testing.T) {
@@ -60,7 +61,7 @@ func TestASinkThatIsRefusedIsBehindAndSaysWhy(t *testing.T) {
 	with(s.Config, "topics", "in", "errors.tolerance", "all")
 	s.Plugin, s.Hide = connect.Plugin{Sink: func() connect.Sink { return to }}, strings.NewReplacer("sesame", "${env:P}").Replace
 	defer running(t, s)()
-	eventually(t, "it tries again", func() bool { return s.Counters.Retries.Load() > 1 })
+	testkit.Until(t, "it tries again", func() bool { return s.Counters.Retries.Load() > 1 })
 	if got := s.Counters.Retrying.Load(); got == nil || !strings.Contains(got.What, "${env:P} is not") || s.Counters.Behind() < time.Hour {
 		t.Errorf("%v, %v behind", got, s.Counters.Behind())
 	}
@@ -68,5 +69,7 @@ func TestASinkThatIsRefusedIsBehindAndSaysWhy(t *testing.T) {
 		t.Errorf("skipped: %v", got)
 	}
 	open.Store(true)
-	eventually(t, "it has caught up", func() bool { return s.Counters.Behind() == 0 && s.Counters.Retrying.Load() == nil })
+	testkit.Until(t, "it has caught up", func() bool {
+		return s.Counters.Behind() == 0 && s.Counters.Retrying.Load() == nil
+	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/batches"
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func adminOf(t *testing.T, client []kgo.Opt) *kadm.Client {
@@ -47,7 +48,7 @@ func runUntil(t *testing.T, s Spec, done func() bool) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- Run(ctx, s) }()
-	eventually(t, "the records", func() bool { return done() || len(ended) > 0 })
+	testkit.Until(t, "the records", func() bool { return done() || len(ended) > 0 })
 	cancel()
 	if err := <-ended; err != nil {
 		t.Fatal(err)

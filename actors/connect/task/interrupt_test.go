@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // lingerer is a source whose Poll never ends by itself.
@@ -26,11 +27,11 @@ func TestASourceThatLingersPausesAtOnce(t *testing.T) {
 	s.Plugin, s.Pause, s.Turned = connect.Plugin{Source: func() connect.Source { return l }, Lingers: true}, &Pause{}, paused.Store
 	stop := running(t, s)
 	defer stop()
-	eventually(t, "it is polled", func() bool { return l.polls.Load() == 1 })
+	testkit.Until(t, "it is polled", func() bool { return l.polls.Load() == 1 })
 	s.Pause.Set(true)
-	eventually(t, "it pauses", paused.Load)
+	testkit.Until(t, "it pauses", paused.Load)
 	s.Pause.Set(false)
-	eventually(t, "it is polled again", func() bool { return l.polls.Load() == 2 })
+	testkit.Until(t, "it is polled again", func() bool { return l.polls.Load() == 2 })
 	if err := stop(); err != nil {
 		t.Error(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // spoiled is numbers, with a bad value in place of 5 in partition 1 for the first three times.
@@ -44,7 +45,7 @@ func TestARefusedRecordStopsOnlyItsPartitionAndNothingOvertakesIt(t *testing.T) 
 			from := &spoiled{numbers: numbers{end: 100, atATime: 50, parts: 3, topic: "out"}, bad: bad}
 			s.Plugin = connect.Plugin{Source: func() connect.Source { return from }, ExactlyOnce: true}
 			stop := running(t, s)
-			eventually(t, "all is committed", from.done)
+			testkit.Until(t, "all is committed", from.done)
 			if err := stop(); err != nil || from.refusals != 3 {
 				t.Fatalf("%d refusals: %v", from.refusals, err)
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // raw writes to the topic of offsets what somebody else may have.
@@ -148,7 +149,7 @@ func TestOffsetsOfSinks(t *testing.T) {
 		AlterOffsets: func(_ connect.Config, offsets []connect.SourceOffset) error { heard = offsets; return nil },
 	}
 	stop := running(t, s)
-	eventually(t, "all rows", func() bool { return to.count() == 30 })
+	testkit.Until(t, "all rows", func() bool { return to.count() == 30 })
 	partition := connect.Position{"kafka_topic": "in", "kafka_partition": json.Number("1")}
 	alter := []connect.SourceOffset{{Partition: partition, Offset: connect.Position{"kafka_offset": json.Number("4")}}}
 	if err := AlterOffsets(t.Context(), s, alter); err == nil || !strings.Contains(err.Error(), "still has members") {
@@ -332,7 +333,7 @@ func TestOffsetsAreInTheClusterThatAConnectorIsSentTo(t *testing.T) {
 		n := &numbers{end: end, atATime: 2, parts: 1, topic: "out"}
 		s.Plugin = connect.Plugin{Source: func() connect.Source { return n }, ExactlyOnce: true}
 		stop := running(t, s)
-		eventually(t, "all is committed", n.done)
+		testkit.Until(t, "all is committed", n.done)
 		if err := stop(); err != nil {
 			t.Fatal(err)
 		}
@@ -344,7 +345,7 @@ func TestOffsetsAreInTheClusterThatAConnectorIsSentTo(t *testing.T) {
 	to := newTable()
 	s.Config, s.Plugin = connect.Config{"topics": "out", "consumer.override.bootstrap.servers": address}, connect.Plugin{Sink: func() connect.Sink { return to }}
 	stop := running(t, s)
-	eventually(t, "all rows", func() bool { return to.count() >= 4 })
+	testkit.Until(t, "all rows", func() bool { return to.count() >= 4 })
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // forgetful loses its unflushed records at the third Put.
@@ -36,7 +37,7 @@ func TestRecordsThatASinkLostAreDeliveredAgain(t *testing.T) {
 	s := spec(t, client, "topics", "in", "consumer.override.max.poll.records", "10")
 	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return to }}
 	stop := running(t, s)
-	eventually(t, "all rows", func() bool { return to.seen() >= 90 })
+	testkit.Until(t, "all rows", func() bool { return to.seen() >= 90 })
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}

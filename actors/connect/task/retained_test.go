@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // hoarder is a source whose system keeps so many bytes.
@@ -30,14 +31,14 @@ func TestWhatIsKeptForASourceIsMeasuredAlsoWhileItPauses(t *testing.T) {
 	h.bytes.Store(7)
 	stop := running(t, s)
 	defer stop()
-	eventually(t, "it is measured", is(7))
+	testkit.Until(t, "it is measured", is(7))
 	if stop(); !is(-1)() {
 		t.Error("a task that has ended still tells")
 	}
 	defer s.measuring(t.Context(), h, time.Millisecond)()
 	for _, bytes := range []int64{8, -1, 0} {
 		h.bytes.Store(bytes)
-		eventually(t, "it is measured again", is(bytes))
+		testkit.Until(t, "it is measured again", is(bytes))
 	}
 }
 

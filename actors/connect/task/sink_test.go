@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // table is a sink that keeps its offsets beside what it has: what was put since the last Flush is gone when the task ends.
@@ -171,7 +172,7 @@ func TestSinkHasEachRecordOnceThroughFailures(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() { ended <- Run(ctx, s) }()
-		eventually(t, "all rows, or an end", func() bool { return to.count() == 900 || len(ended) > 0 })
+		testkit.Until(t, "all rows, or an end", func() bool { return to.count() == 900 || len(ended) > 0 })
 		cancel()
 		<-ended
 	}
@@ -181,7 +182,7 @@ func TestSinkHasEachRecordOnceThroughFailures(t *testing.T) {
 	}
 	fill(t, client, "in", 300, 310)
 	stop := running(t, s)
-	eventually(t, "the last rows", func() bool { return to.count() >= 930 })
+	testkit.Until(t, "the last rows", func() bool { return to.count() >= 930 })
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -203,12 +204,12 @@ func TestATaskTakesOverFromItsFormerSelf(t *testing.T) {
 	s.Client, s.Plugin = append(client[:len(client):len(client)], kgo.Dialer(wire.dial)), connect.Plugin{Sink: func() connect.Sink { return before }}
 	stop := running(t, s)
 	fill(t, client, "in", 0, 10)
-	eventually(t, "all rows so far", func() bool { return before.seen() == 30 })
+	testkit.Until(t, "all rows so far", func() bool { return before.seen() == 30 })
 	wire.cut(true)
 	s.Client, s.Plugin = client, connect.Plugin{Sink: func() connect.Sink { return after }}
 	fill(t, client, "in", 10, 20)
 	again := running(t, s)
-	eventually(t, "the rows behind", func() bool { return after.seen() >= 30 })
+	testkit.Until(t, "the rows behind", func() bool { return after.seen() >= 30 })
 	if err := again(); err != nil {
 		t.Error(err)
 	}
@@ -225,15 +226,19 @@ func TestSinksShareWithoutLoss(t *testing.T) {
 		with(s.Worker, "offset.flush.interval.ms", "3600000")
 		s.ID, s.Plugin = i, connect.Plugin{Sink: func() connect.Sink { return to[i] }}
 		stops[i] = running(t, s)
-		eventually(t, "the task has a share", func() bool { to[i].mu.Lock(); defer to[i].mu.Unlock(); return len(to[i].open) > 0 })
+		testkit.Until(t, "the task has a share", func() bool {
+			to[i].mu.Lock()
+			defer to[i].mu.Unlock()
+			return len(to[i].open) > 0
+		})
 		fill(t, client, "in", 100*i, 100*i+100)
-		eventually(t, "all rows so far", func() bool { return to[0].seen()+to[1].seen() >= 300*(i+1) })
+		testkit.Until(t, "all rows so far", func() bool { return to[0].seen()+to[1].seen() >= 300*(i+1) })
 	}
 	if err := stops[0](); err != nil {
 		t.Fatal(err)
 	}
 	fill(t, client, "in", 200, 300)
-	eventually(t, "all rows", func() bool { return to[0].seen()+to[1].seen() >= 900 })
+	testkit.Until(t, "all rows", func() bool { return to[0].seen()+to[1].seen() >= 900 })
 	if err := stops[1](); err != nil {
 		t.Fatal(err)
 	}
@@ -294,7 +299,7 @@ func TestWhatASinkCannotHaveGoesToTheDeadLetterQueue(t *testing.T) {
 			continue
 		}
 		stop := running(t, s)
-		eventually(t, "all rows", func() bool { return to.count() == 4 })
+		testkit.Until(t, "all rows", func() bool { return to.count() == 4 })
 		if err := stop(); err != nil {
 			t.Fatal(err)
 		}
@@ -353,9 +358,9 @@ func TestAPausedTaskStaysInItsGroup(t *testing.T) {
 	s.Turned = func(paused bool) { turns <- paused }
 	stop := running(t, s)
 	fill(t, client, "in", 0, 10)
-	eventually(t, "the rows before the pause", func() bool { return to.seen() == 30 })
+	testkit.Until(t, "the rows before the pause", func() bool { return to.seen() == 30 })
 	s.Pause.Set(true)
-	eventually(t, "it has turned", func() bool { return len(turns) == 2 })
+	testkit.Until(t, "it has turned", func() bool { return len(turns) == 2 })
 	if <-turns || !<-turns {
 		t.Fatal("the task did not say that it runs, and then that it pauses")
 	}
@@ -365,7 +370,7 @@ func TestAPausedTaskStaysInItsGroup(t *testing.T) {
 		t.Errorf("while it paused it came to %d rows, and has %d partitions", n, len(to.open))
 	}
 	s.Pause.Set(false)
-	eventually(t, "the rows after the pause", func() bool { return to.seen() == 60 })
+	testkit.Until(t, "the rows after the pause", func() bool { return to.seen() == 60 })
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -388,9 +393,13 @@ func TestRecordsOfPartitionsThatGoAreNotPutAgain(t *testing.T) {
 		return running(t, s)
 	}
 	stop := start(0, stuck)
-	eventually(t, "a first attempt", func() bool { stuck.mu.Lock(); defer stuck.mu.Unlock(); return stuck.calls > 0 })
+	testkit.Until(t, "a first attempt", func() bool {
+		stuck.mu.Lock()
+		defer stuck.mu.Unlock()
+		return stuck.calls > 0
+	})
 	stopOther := start(1, other)
-	eventually(t, "all rows", func() bool { return stuck.count()+other.count() >= 15 })
+	testkit.Until(t, "all rows", func() bool { return stuck.count()+other.count() >= 15 })
 	if err := errors.Join(stop(), stopOther()); err != nil {
 		t.Fatal(err)
 	}
@@ -421,13 +430,13 @@ func TestOffsetsDoNotPassRecordsOfAPartitionThatWentAndCameBack(t *testing.T) {
 		return running(t, s)
 	}
 	stop := start(0, to)
-	eventually(t, "a first attempt", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return to.calls > 0 })
+	testkit.Until(t, "a first attempt", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return to.calls > 0 })
 	stopOther := start(1, other)
-	eventually(t, "a loan", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return lent })
+	testkit.Until(t, "a loan", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return lent })
 	if err := stopOther(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the end", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return back > 1 })
+	testkit.Until(t, "the end", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return back > 1 })
 	if err := stop(); err == nil {
 		t.Error("the task ended without an error")
 	}
@@ -457,7 +466,7 @@ func TestATaskThatIsStoppedDoesNotCommitWhatItCouldNotPut(t *testing.T) {
 	s := spec(t, client, "topics", "in", "consumer.override.max.poll.records", "6")
 	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return to }}
 	stop := running(t, s)
-	eventually(t, "a second attempt", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return to.calls > 1 })
+	testkit.Until(t, "a second attempt", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return to.calls > 1 })
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -492,7 +501,7 @@ func TestNoOffsetIsCommittedThatASinkHasNotNamed(t *testing.T) {
 	s := spec(t, client, "topics", "in", "consumer.override.max.poll.records", "2")
 	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return ahead{to} }}
 	stop := running(t, s)
-	eventually(t, "a second attempt", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return to.calls > 1 })
+	testkit.Until(t, "a second attempt", func() bool { to.mu.Lock(); defer to.mu.Unlock(); return to.calls > 1 })
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -518,7 +527,7 @@ func TestASinkWaitsForItsTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	fill(t, client, "in", 0, 10)
-	eventually(t, "the rows", func() bool { return to.count() == 30 })
+	testkit.Until(t, "the rows", func() bool { return to.count() == 30 })
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -615,7 +624,7 @@ func TestSettingsOfTheProducerOfASinkAreForItsDeadLettersAlone(t *testing.T) {
 		"producer.override.bootstrap.servers", other.ListenAddrs()[0])
 	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return to }}
 	stop := running(t, s)
-	eventually(t, "the rows of the worker's cluster", func() bool { return to.count() == 2 })
+	testkit.Until(t, "the rows of the worker's cluster", func() bool { return to.count() == 2 })
 	if err := stop(); err != nil {
 		t.Error(err)
 	}
@@ -649,7 +658,7 @@ func TestASinkWaitsForRoomForDeadLetters(t *testing.T) {
 	})
 	stop := running(t, s)
 	const fit = 10
-	eventually(t, "one more than fit", func() bool { return s.Counters.Skipped.Load() > fit })
+	testkit.Until(t, "one more than fit", func() bool { return s.Counters.Skipped.Load() > fit })
 	if err := stop(); err != nil || s.Counters.Skipped.Load() != fit+1 {
 		t.Errorf("%d records were skipped, %v", s.Counters.Skipped.Load(), err)
 	}

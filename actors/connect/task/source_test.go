@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestSourceGoesOnWhereItsOffsetsAre(t *testing.T) {
@@ -27,7 +28,7 @@ func TestSourceGoesOnWhereItsOffsetsAre(t *testing.T) {
 		n := &numbers{end: end, atATime: 7, parts: 3, topic: "out"}
 		s.Plugin = connect.Plugin{Source: func() connect.Source { return n }}
 		stop := running(t, s)
-		eventually(t, "all is committed", n.done)
+		testkit.Until(t, "all is committed", n.done)
 		if err := stop(); err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +66,10 @@ func live(t *testing.T, s Spec, end int) {
 			continue
 		}
 		finished := false
-		eventually(t, "all is committed, or another one got in between", func() bool { finished = n.done(); return finished || len(ended) > 0 })
+		testkit.Until(t, "all is committed, or another one got in between", func() bool {
+			finished = n.done()
+			return finished || len(ended) > 0
+		})
 		cancel()
 		if err := <-ended; finished && err != nil {
 			t.Fatal(err)
@@ -226,7 +230,7 @@ func TestOffsetsDoNotPassARecordThatTheBrokersRefuse(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- Run(ctx, s) }()
 		var offsets []connect.SourceOffset
-		eventually(t, "an end", func() bool {
+		testkit.Until(t, "an end", func() bool {
 			offsets, _ = ReadOffsets(t.Context(), s)
 			return len(ended) > 0 || len(offsets) > 0 && fmt.Sprint(offsets[0].Offset["next"]) == "6"
 		})
@@ -302,7 +306,7 @@ func TestARefusedBatchIsNotOvertaken(t *testing.T) {
 		})
 	}}
 	stop := running(t, s)
-	eventually(t, "all records", func() bool { return s.Counters.Records.Load() == batch+2 })
+	testkit.Until(t, "all records", func() bool { return s.Counters.Records.Load() == batch+2 })
 	if err := stop(); err != nil {
 		t.Error(err)
 	}
@@ -333,13 +337,13 @@ func TestASourceWaitsForTheBrokers(t *testing.T) {
 		})
 	}}
 	stop := running(t, s)
-	eventually(t, "the memory is full", func() bool { return polls.Load() > 9 })
+	testkit.Until(t, "the memory is full", func() bool { return polls.Load() > 9 })
 	time.Sleep(50 * time.Millisecond)
 	if n := polls.Load(); n > 5+10 {
 		t.Errorf("%d records of 100 kB were read, and 1 MB may be in memory", n)
 	}
 	link.cut(false)
-	eventually(t, "the source goes on", func() bool { return polls.Load() > 30 })
+	testkit.Until(t, "the source goes on", func() bool { return polls.Load() > 30 })
 	if err := stop(); err != nil {
 		t.Error(err)
 	}

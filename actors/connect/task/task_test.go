@@ -218,16 +218,6 @@ func spec(t *testing.T, client []kgo.Opt, config ...string) Spec {
 	return s
 }
 
-// eventually waits for what other goroutines do.
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !is(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
-
 // running has a task run until stop is called, which answers what Run did.
 func running(t *testing.T, s Spec) (stop func() error) {
 	t.Helper()

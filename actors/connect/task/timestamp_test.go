@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/actors/record/recordtest"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestSourceFailsInsteadOfAlteringATimestamp(t *testing.T) {
@@ -45,7 +46,7 @@ func TestSinkAndDeadLettersKeepATimestampInNanoseconds(t *testing.T) {
 		return nil
 	}
 	stop := running(t, s)
-	eventually(t, "the row", func() bool { return to.count() == 1 })
+	testkit.Until(t, "the row", func() bool { return to.count() == 1 })
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}

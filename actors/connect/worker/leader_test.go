@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestAConnectorWhoseTasksAreTooLargeFails(t *testing.T) {
@@ -24,7 +25,7 @@ func TestAConnectorWhoseTasksAreTooLargeFails(t *testing.T) {
 	if _, err := w.Create(t.Context(), "a", connect.Config{"connector.class": "large"}, StateRunning); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it says why it has failed", func() bool {
+	testkit.Until(t, "it says why it has failed", func() bool {
 		e, _ := w.known("a")
 		return e.status.State == StateFailed && strings.Contains(e.status.Trace, kerr.MessageTooLarge.Message)
 	})
@@ -36,7 +37,10 @@ func TestTheTasksThatBeginAreCountedForTheNextFencing(t *testing.T) {
 	w := h.start("exactly.once.source.support", "enabled")
 	defer w.stop(t)
 	create(t, "a", 1, w)
-	eventually(t, "one runs", func() bool { e, _ := w.known("a"); return h.count(all) == 1 && e.status.State == StateRunning })
+	testkit.Until(t, "one runs", func() bool {
+		e, _ := w.known("a")
+		return h.count(all) == 1 && e.status.State == StateRunning
+	})
 	three := slices.Repeat([]connect.Config{{"v": "1"}}, 3)
 	if err := w.decide(t.Context(), func(*ledger) ([]record, error) { return taskRecords("a", three), nil }); err != nil {
 		t.Fatal(err)

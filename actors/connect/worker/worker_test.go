@@ -221,15 +221,6 @@ func (i *inmate) kill() {
 	i.notes.close()
 }
 
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for began := time.Now(); !is(); time.Sleep(5 * time.Millisecond) {
-		if time.Since(began) > 15*time.Second {
-			t.Fatalf("after 15 s still not: %s", what)
-		}
-	}
-}
-
 func all(string, string) bool { return true }
 
 // learn gives a worker without connectors one more class of them.
@@ -259,8 +250,10 @@ func TestTasksOfAWorkerThatIsKilledRunElsewhereAtOnce(t *testing.T) {
 	h := open(t)
 	first, second := h.start(), h.start()
 	create(t, "a", 20, first, second)
-	eventually(t, "20 tasks run", func() bool { return h.count(all) == 20 })
-	eventually(t, "both have ten", func() bool { return len(first.self().Running) == 10 && len(second.self().Running) == 10 })
+	testkit.Until(t, "20 tasks run", func() bool { return h.count(all) == 20 })
+	testkit.Until(t, "both have ten", func() bool {
+		return len(first.self().Running) == 10 && len(second.self().Running) == 10
+	})
 	h.mu.Lock()
 	before := maps.Clone(h.begun)
 	h.mu.Unlock()
@@ -268,7 +261,7 @@ func TestTasksOfAWorkerThatIsKilledRunElsewhereAtOnce(t *testing.T) {
 
 	killed := time.Now()
 	first.kill()
-	eventually(t, "20 tasks run again", func() bool { return h.count(all) == 20 })
+	testkit.Until(t, "20 tasks run again", func() bool { return h.count(all) == 20 })
 	if took := time.Since(killed); took > 3*time.Second {
 		t.Errorf("they ran again after %v", took)
 	}
@@ -286,7 +279,7 @@ func TestAWorkerTakesOverFromItsFormerSelf(t *testing.T) {
 	h := open(t)
 	first := h.start()
 	create(t, "a", 3, first)
-	eventually(t, "3 tasks run", func() bool { return h.count(all) == 3 })
+	testkit.Until(t, "3 tasks run", func() bool { return h.count(all) == 3 })
 	var meets, killed atomic.Bool
 	h.cluster.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 		meets.Store(true)
@@ -294,12 +287,12 @@ func TestAWorkerTakesOverFromItsFormerSelf(t *testing.T) {
 		return nil, errors.New("not now"), !killed.Load()
 	})
 	first.group.rejoin()
-	eventually(t, "the group meets", meets.Load)
+	testkit.Until(t, "the group meets", meets.Load)
 	first.kill()
 	killed.Store(true)
 	began := time.Now()
 	second := h.startAt(first.door.Addr().String())
-	eventually(t, "3 tasks run again", func() bool { return h.count(all) == 3 })
+	testkit.Until(t, "3 tasks run again", func() bool { return h.count(all) == 3 })
 	if took := time.Since(began); took > 5*time.Second {
 		t.Errorf("they ran again after %v", took)
 	}
@@ -313,7 +306,7 @@ func TestOnlyWhatWasConfiguredAnewBeginsAnew(t *testing.T) {
 	defer second.stop(t)
 	create(t, "a", 4, first, second)
 	create(t, "b", 4, first, second)
-	eventually(t, "all run", func() bool { return h.count(all) == 8 })
+	testkit.Until(t, "all run", func() bool { return h.count(all) == 8 })
 	leader, other := first, second
 	if _, _, err := leader.Configure(t.Context(), "a", connect.Config{"connector.class": "steps", "tasks.max": "6", "v": "2"}); err != nil {
 		leader, other = second, first
@@ -321,7 +314,7 @@ func TestOnlyWhatWasConfiguredAnewBeginsAnew(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "a has six tasks with the new setting", func() bool {
+	testkit.Until(t, "a has six tasks with the new setting", func() bool {
 		return h.count(func(id, v string) bool { return v == "2" }) == 6 && h.count(all) == 10
 	})
 	h.mu.Lock()
@@ -342,8 +335,8 @@ func TestOnlyWhatWasConfiguredAnewBeginsAnew(t *testing.T) {
 	changed := h.changed
 	h.mu.Unlock()
 	changed() // by whichever connector came last
-	eventually(t, "one has only one task", func() bool { return h.count(all) < 8 })
-	eventually(t, "everybody knows", func() bool {
+	testkit.Until(t, "one has only one task", func() bool { return h.count(all) < 8 })
+	testkit.Until(t, "everybody knows", func() bool {
 		a, _ := other.Info("a")
 		b, _ := other.Info("b")
 		return len(a.Tasks)+len(b.Tasks) == h.count(all)
@@ -354,7 +347,9 @@ func TestOnlyWhatWasConfiguredAnewBeginsAnew(t *testing.T) {
 	if err := leader.Delete(t.Context(), "b"); err != nil {
 		t.Error(err)
 	}
-	eventually(t, "nothing runs, and nothing is known of it", func() bool { return h.count(all) == 0 && len(other.Connectors()) == 0 })
+	testkit.Until(t, "nothing runs, and nothing is known of it", func() bool {
+		return h.count(all) == 0 && len(other.Connectors()) == 0
+	})
 }
 
 func TestFailedTasksAreStartedAgain(t *testing.T) {
@@ -369,14 +364,14 @@ func TestFailedTasksAreStartedAgain(t *testing.T) {
 			return err == nil && len(s.Tasks) == 2 && s.Tasks[0].State == is && s.Tasks[1].State == is
 		}
 	}
-	eventually(t, "both have failed", state(StateFailed))
-	eventually(t, "the connector runs, and the task shows its error and worker", func() bool {
+	testkit.Until(t, "both have failed", state(StateFailed))
+	testkit.Until(t, "the connector runs, and the task shows its error and worker", func() bool {
 		s, _ := w.Status("a")
 		return strings.Contains(s.Tasks[0].Trace, "the floor is ill") &&
 			s.Tasks[0].WorkerID == w.door.Addr().String() && s.Connector.State == StateRunning
 	})
 	h.ill.Store(false)
-	eventually(t, "both run", state(StateRunning))
+	testkit.Until(t, "both run", state(StateRunning))
 	for _, turn := range []struct {
 		to    State
 		tasks int
@@ -384,7 +379,7 @@ func TestFailedTasksAreStartedAgain(t *testing.T) {
 		if err := w.Turn(t.Context(), "a", turn.to); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, fmt.Sprint("all are ", turn.to), func() bool {
+		testkit.Until(t, fmt.Sprint("all are ", turn.to), func() bool {
 			s, _ := w.Status("a")
 			return s.Connector.State == turn.to && len(s.Tasks) == turn.tasks && h.count(all) == turn.tasks && (turn.tasks == 0 || state(turn.to)())
 		})
@@ -395,12 +390,20 @@ func TestFailedTasksAreStartedAgain(t *testing.T) {
 	if err := w.RestartTask(t.Context(), TaskID{"a", 1}); err != nil {
 		t.Error(err)
 	}
-	eventually(t, "task 1 has begun again", func() bool { h.mu.Lock(); defer h.mu.Unlock(); return h.begun["a-1"] == before+1 })
+	testkit.Until(t, "task 1 has begun again", func() bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.begun["a-1"] == before+1
+	})
 	if s, err := w.Restart(t.Context(), "a", true, false); err != nil || s.Tasks[1].State != StateRestarting {
 		t.Errorf("restart: %+v %v", s, err)
 	}
-	eventually(t, "all have begun again", func() bool { h.mu.Lock(); defer h.mu.Unlock(); return h.begun["a-1"] == before+2 })
-	eventually(t, "both run", state(StateRunning))
+	testkit.Until(t, "all have begun again", func() bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.begun["a-1"] == before+2
+	})
+	testkit.Until(t, "both run", state(StateRunning))
 }
 
 func TestATaskThatIsRefusedGetsTheSecretOfNow(t *testing.T) {
@@ -414,9 +417,9 @@ func TestATaskThatIsRefusedGetsTheSecretOfNow(t *testing.T) {
 	has := func(want string) func() bool {
 		return func() bool { return h.count(func(_, v string) bool { return v == want }) == 1 }
 	}
-	eventually(t, "it has the old one", has("stale"))
+	testkit.Until(t, "it has the old one", has("stale"))
 	t.Setenv("SECRET", "fresh")
-	eventually(t, "it has the new one", has("fresh"))
+	testkit.Until(t, "it has the new one", has("fresh"))
 }
 
 func TestAWorkerThatTheGroupGaveUpStopsAndComesBack(t *testing.T) {
@@ -424,13 +427,13 @@ func TestAWorkerThatTheGroupGaveUpStopsAndComesBack(t *testing.T) {
 	w := h.start()
 	defer w.stop(t)
 	create(t, "a", 3, w)
-	eventually(t, "three run", func() bool { return h.count(all) == 3 })
+	testkit.Until(t, "three run", func() bool { return h.count(all) == 3 })
 	id, _ := w.group.now()
 	began := time.Now()
 	if err := w.group.remove(t.Context(), id); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "they run again", func() bool {
+	testkit.Until(t, "they run again", func() bool {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		return len(h.running) == 3 && h.begun["a-0"] == 2 && h.begun["a-1"] == 2 && h.begun["a-2"] == 2
@@ -465,13 +468,13 @@ func TestATaskThatIsStoppingHasNoGraceWhenItsWorkerIsLost(t *testing.T) {
 	if _, err := w.Create(t.Context(), "a", connect.Config{"connector.class": "busy", "topics": "in"}, StateRunning); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it works", works.Load)
+	testkit.Until(t, "it works", works.Load)
 	if err := w.Turn(t.Context(), "a", StateStopped); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it is told to stop", func() bool { return len(w.self().Ending) == 1 })
+	testkit.Until(t, "it is told to stop", func() bool { return len(w.self().Ending) == 1 })
 	w.group.lose(errNoMember)
-	eventually(t, "it has stopped", func() bool { return !works.Load() })
+	testkit.Until(t, "it has stopped", func() bool { return !works.Load() })
 }
 
 // TestWhoIsNoMemberHasNothing asks at once, long before a heartbeat would tell.
@@ -480,7 +483,7 @@ func TestWhoIsNoMemberHasNothing(t *testing.T) {
 	w := h.start("heartbeat.interval.ms", "3000")
 	defer w.stop(t)
 	create(t, "a", 1, w)
-	eventually(t, "it runs", func() bool { return h.count(all) == 1 })
+	testkit.Until(t, "it runs", func() bool { return h.count(all) == 1 })
 	has, id := w.self().Running, ""
 	if err := w.mine(t.Context(), has[0]); err != nil {
 		t.Errorf("the task is this worker's: %v", err)
@@ -617,7 +620,7 @@ func TestTasksThatRunExactlyOnceBeginWhenAllFromBeforeAreShutOut(t *testing.T) {
 	defer first.stop(t)
 	defer second.stop(t)
 	create(t, "a", 4, first, second)
-	eventually(t, "four run", func() bool { return h.count(all) == 4 })
+	testkit.Until(t, "four run", func() bool { return h.count(all) == 4 })
 	for v := range 3 {
 		config := connect.Config{"connector.class": "steps", "tasks.max": fmt.Sprint(3 + v), "v": fmt.Sprint("new", v)}
 		if _, _, err := first.Configure(t.Context(), "a", config); err != nil {
@@ -625,7 +628,7 @@ func TestTasksThatRunExactlyOnceBeginWhenAllFromBeforeAreShutOut(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		eventually(t, "the new ones run", func() bool {
+		testkit.Until(t, "the new ones run", func() bool {
 			return h.count(func(_, is string) bool { return is == config["v"] }) == 3+v && h.count(all) == 3+v
 		})
 		if e, _ := first.known("a"); e.unfenced() || e.count != 3+v {
@@ -656,7 +659,7 @@ func TestConnectorsThatAreStoppedCanBeMoved(t *testing.T) {
 	if err := w.Turn(ctx, "a", StateRunning); err != nil {
 		t.Error(err)
 	}
-	eventually(t, "two run", func() bool { return h.count(all) == 2 })
+	testkit.Until(t, "two run", func() bool { return h.count(all) == 2 })
 	var r *Refusal
 	if _, err := w.ResetOffsets(ctx, "a"); !errors.As(err, &r) || r.Status != 400 {
 		t.Errorf("moving what runs: %v", err)
@@ -679,7 +682,7 @@ func TestAWorkerThatHearsNothingStopsBeforeOthersCouldBegin(t *testing.T) {
 	w := h.start("session.timeout.ms", fmt.Sprint(session.Milliseconds()))
 	defer w.stop(t)
 	create(t, "a", 3, w)
-	eventually(t, "three run", func() bool { return h.count(all) == 3 })
+	testkit.Until(t, "three run", func() bool { return h.count(all) == 3 })
 	var silent atomic.Bool
 	for _, key := range []kmsg.Key{kmsg.Heartbeat, kmsg.JoinGroup} {
 		h.cluster.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -689,12 +692,12 @@ func TestAWorkerThatHearsNothingStopsBeforeOthersCouldBegin(t *testing.T) {
 	}
 	silent.Store(true)
 	began := time.Now()
-	eventually(t, "all have stopped", func() bool { return h.count(all) == 0 })
+	testkit.Until(t, "all have stopped", func() bool { return h.count(all) == 0 })
 	if took := time.Since(began); took >= session || took < session/2 {
 		t.Errorf("they stopped after %v, and the session is %v", took, session)
 	}
 	silent.Store(false)
-	eventually(t, "they run again", func() bool { return h.count(all) == 3 })
+	testkit.Until(t, "they run again", func() bool { return h.count(all) == 3 })
 }
 
 func TestWhatWasWrittenIsWaitedForHoweverSlowTheBroker(t *testing.T) {
@@ -710,7 +713,7 @@ func TestWhatWasWrittenIsWaitedForHoweverSlowTheBroker(t *testing.T) {
 	w := h.start()
 	defer w.stop(t)
 	slow.Store(true)
-	eventually(t, "a fetch is held", func() bool { return !slow.Load() })
+	testkit.Until(t, "a fetch is held", func() bool { return !slow.Load() })
 	create(t, "a", 1, w)
 }
 
@@ -749,7 +752,7 @@ func TestAConnectorThatCouldNotBeDeletedKeepsItsStatus(t *testing.T) {
 		s, err := w.Status("a")
 		return err == nil && s.Connector.State == StateRunning && len(s.Tasks) == 1 && s.Tasks[0].State == StateRunning
 	}
-	eventually(t, "it runs", runs)
+	testkit.Until(t, "it runs", runs)
 	w.Worker.mu.Lock()
 	w.office.over.Store(true) // as after a write that failed
 	w.Worker.mu.Unlock()

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe-broker/troupe/actors/streams"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 var (
@@ -211,15 +212,10 @@ func TestTablesCanBeAsked(t *testing.T) {
 // eventually asks until the answer is right: while a worker joins, a task is nobody's for a moment.
 func eventually(t *testing.T, ask func() (right bool, answer any)) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	testkit.Eventually(t, func() error {
 		right, answer := ask()
-		if right {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("the answer is still %v", answer)
-		}
-	}
+		return testkit.Expect(right, "the answer is still %v", answer)
+	})
 }
 
 func TestRepartitionTopicsAreEmptied(t *testing.T) {
@@ -232,21 +228,15 @@ func TestRepartitionTopicsAreEmptied(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	testkit.Eventually(t, func() error {
 		starts, err := kadm.NewClient(cl).ListStartOffsets(t.Context(), "counting-n-repartition")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if sum := int64(0); true {
-			starts.Each(func(o kadm.ListedOffset) { sum += o.Offset })
-			if sum >= 6 {
-				return
-			}
-		}
-		if time.Now().After(end) {
-			t.Fatalf("the topic begins at %v", starts)
-		}
-	}
+		var sum int64
+		starts.Each(func(o kadm.ListedOffset) { sum += o.Offset })
+		return testkit.Expect(sum >= 6, "the topic begins at %v", starts)
+	})
 }
 
 func TestAResetBeginsAnew(t *testing.T) {
@@ -268,11 +258,9 @@ func TestAResetBeginsAnew(t *testing.T) {
 	}
 	written := i.Stats.Written.Load()
 	i = start(t, counting(), config)
-	for end := time.Now().Add(time.Minute); i.Stats.Written.Load() < written; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("it wrote %d records, and %d before", i.Stats.Written.Load(), written)
-		}
-	}
+	testkit.Until(t, "it has written as many records as before", func() bool {
+		return i.Stats.Written.Load() >= written
+	})
 }
 
 func TestARecordThatIsRefusedEndsItsTask(t *testing.T) {

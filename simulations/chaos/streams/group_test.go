@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/streams"
 	"github.com/troupe-broker/troupe/actors/streams/disk"
 	"github.com/troupe-broker/troupe/actors/streams/instance"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -113,11 +114,10 @@ func (s *shop) count(n int) {
 // await waits until something is so of an instance.
 func (s *shop) await(i *instance.Instance, what string, so func(instance.WorkerState) bool) {
 	s.Helper()
-	for end := time.Now().Add(time.Minute); !so(i.State().Workers[0]); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.Fatalf("it does not come to %s: %+v", what, i.State())
-		}
-	}
+	testkit.Eventually(s, func() error {
+		state := i.State()
+		return testkit.Expect(so(state.Workers[0]), "it does not come to %s: %+v", what, state)
+	})
 }
 
 // has waits until an instance has tasks in these states, and no others.

@@ -20,7 +20,7 @@ import (
 // TestTheWorkersOfNodesAreOneGroup has connect.enable on three nodes, and a task for each of six tables. CONNECT_NODE_KILLS times a node is killed, each in its turn, and with it a
 // worker, leaders of partitions and coordinators. Its tasks run on the others, any of which can be asked and told; it gets its share when it is back. Each row is in its topic once.
 func TestTheWorkersOfNodesAreOneGroup(t *testing.T) {
-	const tasks, patience = 6, time.Minute
+	const tasks = 6
 	kills, _ := strconv.Atoi(cmp.Or(os.Getenv("CONNECT_NODE_KILLS"), "1"))
 	binary, err := built()
 	if err != nil {
@@ -47,7 +47,7 @@ func TestTheWorkersOfNodesAreOneGroup(t *testing.T) {
 	shared := func(among ...string) {
 		t.Helper()
 		began := time.Now()
-		until(t, fmt.Sprint("the tasks run on ", among), patience, func() bool {
+		testkit.Until(t, fmt.Sprint("the tasks run on ", among), func() bool {
 			where, has := whereTasksRun(t, among[0]), map[string]int{}
 			for _, at := range where {
 				has[at]++
@@ -57,7 +57,7 @@ func TestTheWorkersOfNodesAreOneGroup(t *testing.T) {
 		t.Logf("the tasks ran on %v after %v", among, time.Since(began).Round(time.Millisecond))
 	}
 	listening := func(worker string) {
-		until(t, worker+" answers", patience, func() bool { return strings.HasPrefix(states(worker), "{") })
+		testkit.Until(t, worker+" answers", func() bool { return strings.HasPrefix(states(worker), "{") })
 	}
 
 	file := filepath.Join(t.TempDir(), "db")

@@ -263,7 +263,10 @@ func madeAnew(ctx context.Context, t *testing.T, login mirror.Login, config conn
 	if _, err := up.DeleteTopic(ctx, "emptied"); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "it is made anew", time.Minute, func() bool { _, err := up.CreateTopic(ctx, 1, 1, nil, "emptied"); return err == nil })
+	testkit.Until(t, "it is made anew", func() bool {
+		_, err := up.CreateTopic(ctx, 1, 1, nil, "emptied")
+		return err == nil
+	})
 	endAt(t, sourceAddr).write("emptied", 0, 20, func(int) string { return "other" })
 	plugin := login.Plugins()[0]
 	tasks, err := plugin.Tasks(ctx, config, 1)

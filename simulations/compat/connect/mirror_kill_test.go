@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // TestAMirrorCopiesEachRecordOnce has two processes share a mirror, and kills them and the brokers of both clusters in turn while records are written and read at the
@@ -58,7 +60,9 @@ func TestAMirrorCopiesEachRecordOnce(t *testing.T) {
 	began := time.Now()
 	east.commit("shop", map[string]int64{"orders": int64(written[0] / 2)})
 	for p := range int32(partitions) {
-		until(t, fmt.Sprintf("all %d records of partition %d are there", written[p], p), time.Minute, func() bool { return len(west.records("east.orders", p)) >= written[p] })
+		testkit.Until(t, fmt.Sprintf("all %d records of partition %d are there", written[p], p), func() bool {
+			return len(west.records("east.orders", p)) >= written[p]
+		})
 		for i, r := range west.records("east.orders", p) {
 			if string(r.Key) != fmt.Sprint(i) {
 				t.Fatalf("partition %d: record %d is %s", p, i, r.Key)
@@ -66,7 +70,7 @@ func TestAMirrorCopiesEachRecordOnce(t *testing.T) {
 		}
 	}
 	late := time.Since(began)
-	until(t, "the group is there", time.Minute, func() bool { return west.at("shop", "east.orders") != "" })
+	testkit.Until(t, "the group is there", func() bool { return west.at("shop", "east.orders") != "" })
 	var at int
 	if _, err := fmt.Sscan(west.at("shop", "east.orders"), &at); err != nil || at > written[0]/2 {
 		t.Errorf("a group that has read %d of %d records goes on at %d (%v)", written[0]/2, written[0], at, err)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // pour writes n records of 100 bytes that do not compress to the two partitions of a topic, at so many a second; 0: as fast as that goes, which it answers. They are in transactions
@@ -71,7 +73,7 @@ func TestAMirrorKeepsUpAndIsPromoted(t *testing.T) {
 	for range 10 {
 		up.write("table", 0, 20_000, func(i int) string { return fmt.Sprint(i % 100) })
 	}
-	until(t, "the table is compacted", time.Minute, func() bool {
+	testkit.Until(t, "the table is compacted", func() bool {
 		has := int32(0)
 		for _, b := range up.batches("table", 0, 0) {
 			has += b.NumRecords()
@@ -111,7 +113,7 @@ func TestAMirrorKeepsUpAndIsPromoted(t *testing.T) {
 	same(t, up, down, "orders", 0, 0)
 	same(t, up, down, "orders", 1, 0)
 	same(t, up, down, "table", 0, 0)
-	until(t, "the group is where it was", time.Minute, func() bool {
+	testkit.Until(t, "the group is where it was", func() bool {
 		has, _ := down.FetchOffsets(ctx, "shop")
 		at, _ := has.Lookup("orders", 0)
 		return at.At == 3

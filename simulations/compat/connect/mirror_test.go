@@ -335,20 +335,20 @@ func copied(t *testing.T, mirror ...string) *mirrored {
 		mirror = []string{binary, "mirror", writeMirrorFile(t, mirrorFile)}
 	}
 	command(t, mirror[0], mirror[1:]...)
-	until(t, "the group is at the end", time.Minute, func() bool { return west.at("shop", "east.orders") == "the end" })
+	testkit.Until(t, "the group is at the end", func() bool { return west.at("shop", "east.orders") == "the end" })
 	_, err := east.adm.UpdatePartitions(t.Context(), 2, "grow")
 	east.must(err)
-	until(t, "the new partition is there", time.Minute, func() bool {
+	testkit.Until(t, "the new partition is there", func() bool {
 		topics, err := west.adm.ListTopics(t.Context(), "east.grow")
 		return err == nil && len(topics["east.grow"].Partitions) == 2
 	})
 	east.PurgeTopicsFromProducing("grow") // the client knows one partition
 	east.write("grow", 1, 0, 2)
 	east.write("orders", 0, 230, 1) // makes the last offset syncs due
-	until(t, "and what is in it", time.Minute, func() bool {
+	testkit.Until(t, "and what is in it", func() bool {
 		return len(west.records("east.grow", 1)) == 2 && len(west.records("east.orders", 0)) == 231
 	})
-	until(t, "all groups are there", time.Minute, func() bool {
+	testkit.Until(t, "all groups are there", func() bool {
 		return west.at("late", "east.orders") != "" && west.at("begins", "east.orders") != "" && west.at("shop", "east.bills.2024") != ""
 	})
 	time.Sleep(3 * time.Second) // for what comes in intervals
@@ -361,15 +361,6 @@ func (s *site) at(group, topic string) string {
 		return s.keyAt(topic, 0, at.At)
 	}
 	return ""
-}
-
-func until(t *testing.T, what string, limit time.Duration, done func() bool) {
-	t.Helper()
-	for end := time.Now().Add(limit); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not after %v", what, limit)
-		}
-	}
 }
 
 // TestAMirrorLeavesWhatMirrorMakerLeaves runs MirrorMaker's file, and compares with what MirrorMaker 2 made of the same source.

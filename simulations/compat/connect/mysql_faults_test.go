@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mysql"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // cdcTask is one of mysql-cdc, whose offsets the test keeps.
@@ -206,7 +207,7 @@ func largeRowAndOtherPassword(t *testing.T, m mysqlServer) {
 	s.until(heartbeats)
 	run("ALTER USER changing IDENTIFIED BY 'wrong'; INSERT INTO a VALUES (1, REPEAT('x', 100 << 20))") // for which it connects again
 	var err error
-	until(t, "the connector is refused", 30*time.Second, func() bool { _, err = s.Poll(t.Context()); return err != nil })
+	testkit.Until(t, "the connector is refused", func() bool { _, err = s.Poll(t.Context()); return err != nil })
 	if saying(t, err, "the password of database.user"); !errors.Is(err, connect.ErrRetriable) {
 		t.Errorf("%v is not tried again", err)
 	}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -61,16 +60,18 @@ func TestTheManualPutsATableOnATopic(t *testing.T) {
 
 	dev, _ := inTerminal(t, shell(commands[0]+" --port "+strconv.Itoa(testkit.PortOf(broker))+" --http-port "+
 		testkit.PortText(t)+" --set connect.listeners=http://"+worker))
-	until(t, "the worker answers", time.Minute, func() bool { return states(worker) == "{}\n<nil>" })
+	testkit.Until(t, "the worker answers", func() bool { return states(worker) == "{}\n<nil>" })
 	if said, err := shell(commands[1]).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}
 	_, shown := inTerminal(t, shell(commands[2]))
-	until(t, "the row that was there", time.Minute, func() bool { return strings.Contains(shown(), `"after":{"id":1,"name":"alice"}`) })
+	testkit.Until(t, "the row that was there", func() bool {
+		return strings.Contains(shown(), `"after":{"id":1,"name":"alice"}`)
+	})
 	change("UPDATE customers SET name = 'bob'")
-	until(t, "its change", time.Minute, func() bool { return strings.Contains(shown(), `"after":{"id":1,"name":"bob"}`) })
+	testkit.Until(t, "its change", func() bool { return strings.Contains(shown(), `"after":{"id":1,"name":"bob"}`) })
 	dev.Kill()
-	until(t, "the slot is dropped", time.Minute, func() bool {
+	testkit.Until(t, "the slot is dropped", func() bool {
 		_, err := db.Exec(t.Context(), "SELECT pg_drop_replication_slot('debezium')")
 		return err == nil
 	})

@@ -112,7 +112,7 @@ func TestOneTaskAmongManyMovesAlone(t *testing.T) {
 	beats, statuses := pulseOf(t, brokers, "beats"), pulseOf(t, brokers, "connect-status")
 	// settled waits until so many tasks run, evenly on so many workers, and each has been read since.
 	settled := func(tasks, among int) (where map[string]string) {
-		until(t, "the tasks are shared evenly", 2*time.Minute, func() bool {
+		testkit.Until(t, "the tasks are shared evenly", func() bool {
 			time.Sleep(200 * time.Millisecond)
 			has := map[string]int{}
 			where = whereTasksRun(t, workers[1].Addr)
@@ -124,7 +124,10 @@ func TestOneTaskAmongManyMovesAlone(t *testing.T) {
 		})
 		now := time.Now()
 		for task := range where {
-			until(t, task+" is read", time.Minute, func() bool { first, _ := beats.since(task, now); return !first.IsZero() })
+			testkit.Until(t, task+" is read", func() bool {
+				first, _ := beats.since(task, now)
+				return !first.IsZero()
+			})
 		}
 		return where
 	}
@@ -217,7 +220,7 @@ func TestASnapshotNeedsLittleMemory(t *testing.T) {
 	})
 	var now rest.TaskProgress
 	var told rest.Snapshot
-	until(t, "all rows are written", time.Minute+time.Duration(rows)*200*time.Microsecond, func() bool {
+	written := func() bool {
 		answer, err := http.Get("http://" + w.Addr + "/connectors/shop/progress")
 		if err != nil {
 			t.Fatal(err)
@@ -229,7 +232,12 @@ func TestASnapshotNeedsLittleMemory(t *testing.T) {
 			told = *now.Snapshot
 		}
 		return now.Records >= rows && now.Snapshot == nil && now.LagSeconds == 0
-	})
+	}
+	limit := time.Minute + time.Duration(rows)*200*time.Microsecond
+	err = testkit.Poll(limit, func() error { return testkit.Expect(written(), "rows are missing") })
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Logf("%d rows in %v and %v of the worker's processor time, with %d MB at most", now.Records, time.Since(began).Round(time.Second), w.CPU(), w.PeakRSS()/1_000_000)
 	if now.Records != rows || w.PeakRSS() > most {
 		t.Errorf("there are %d rows, and %d MB for them", rows, most/1_000_000)

@@ -69,7 +69,7 @@ func TestTableEqualsTopicAfterKillsAndStoreFaults(t *testing.T) {
 	for version, fault := range storeFaults {
 		before := proxy.Count(fault.kind)
 		proxy.Fail(fault.kind, fault.status, fault.times)
-		eventually(t, func() error {
+		testkit.Eventually(t, func() error {
 			tp.produceMix(version)
 			if proxy.Count(fault.kind) <= before+fault.times {
 				return fmt.Errorf("the store has had too few requests for the fault %v", fault)
@@ -102,7 +102,7 @@ func (tp *topic) produceMix(version int) {
 }
 
 func (tp *topic) awaitRemoteOnly() {
-	eventually(tp.t, func() error {
+	testkit.Eventually(tp.t, func() error {
 		starts, err := tp.admin.ListLocalLogStartOffsets(tp.t.Context(), tp.name)
 		for p := range int32(partitions) {
 			if start, _ := starts.Lookup(tp.name, p); start.Offset <= 0 {
@@ -115,7 +115,7 @@ func (tp *topic) awaitRemoteOnly() {
 
 // leaderOfFirstPartition returns the index of the broker that writes the table.
 func (tp *topic) leaderOfFirstPartition() (index int) {
-	eventually(tp.t, func() error {
+	testkit.Eventually(tp.t, func() error {
 		topics, err := tp.admin.ListTopics(tp.t.Context(), tp.name)
 		if index = int(topics[tp.name].Partitions[0].Leader) - 1; index < 0 {
 			return fmt.Errorf("partition 0 has no leader: %w", err)
@@ -140,7 +140,7 @@ func (r *reader) awaitTidy(store *process.ObjectServer, tb table, rows []row) {
 	must(r.t, err)
 	const bucket = "s3://" + process.ObjectBucket + "/"
 	options := minio.ListObjectsOptions{Prefix: strings.TrimPrefix(tb.Location, bucket) + "/data/", Recursive: true}
-	eventually(r.t, func() error {
+	testkit.Eventually(r.t, func() error {
 		var referenced, stored []string
 		if err := r.call(&referenced, "referenced", tb); err != nil {
 			return err

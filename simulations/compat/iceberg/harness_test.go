@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -48,15 +49,6 @@ func must(t *testing.T, err error) {
 
 // patience only ends a test that would otherwise hang.
 const patience = 2 * time.Minute
-
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	err := try()
-	for deadline := time.Now().Add(patience); err != nil && time.Now().Before(deadline); err = try() {
-		time.Sleep(100 * time.Millisecond)
-	}
-	must(t, err)
-}
 
 func bounded(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -105,7 +97,7 @@ func dial(t *testing.T, brokers []string, options ...kgo.Opt) *kgo.Client {
 
 func putConnector(t *testing.T, worker, name string, config settings) {
 	t.Helper()
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		url := "http://" + worker + "/connectors/" + name + "/config"
 		request, err := http.NewRequest(http.MethodPut, url, strings.NewReader(toJSON(t, config)))
 		must(t, err)
@@ -147,7 +139,7 @@ type topic struct {
 func createTopic(t *testing.T, brokers []string, registry, name string, s settings) *topic {
 	client := dial(t, brokers)
 	tp := &topic{t, name, brokers, registry, client, kadm.NewClient(client), map[string]row{}, 0}
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		_, err := tp.admin.CreateTopic(t.Context(), partitions, int16(len(brokers)), nil, name)
 		return err
 	})
@@ -160,7 +152,7 @@ func (tp *topic) alter(s settings) {
 	for name, value := range s {
 		changes = append(changes, kadm.AlterConfig{Name: name, Value: &value})
 	}
-	eventually(tp.t, func() error {
+	testkit.Eventually(tp.t, func() error {
 		altered, err := tp.admin.AlterTopicConfigs(tp.t.Context(), changes, tp.name)
 		if err == nil && altered[0].Err != nil {
 			err = fmt.Errorf("%w: %s", altered[0].Err, altered[0].ErrMessage)
@@ -188,7 +180,7 @@ func (tp *topic) transact(records []*kgo.Record, end kgo.TransactionEndTry) {
 func (tp *topic) consume() (rows, deadLetters []row) {
 	tp.t.Helper()
 	var ends kadm.ListedOffsets
-	eventually(tp.t, func() (err error) {
+	testkit.Eventually(tp.t, func() (err error) {
 		if ends, err = tp.admin.ListEndOffsets(tp.t.Context(), tp.name); err != nil {
 			return err
 		}

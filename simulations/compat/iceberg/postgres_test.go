@@ -77,7 +77,7 @@ func TestUpsertTableEqualsPostgres(t *testing.T) {
 	awaitSource := func() []row {
 		t.Helper()
 		rows := sourceRows(t, db, accountParts(func(c [4]string) string { return c[3] + " AS " + c[0] })+added)
-		eventually(t, func() error { return r.difference("pyiceberg", accounts, everything, rows) })
+		testkit.Eventually(t, func() error { return r.difference("pyiceberg", accounts, everything, rows) })
 		return rows
 	}
 	awaitSource()

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -140,7 +141,7 @@ type description struct {
 // awaitRows waits until the table's checkpoint is past the records of the rows.
 func (r *reader) awaitRows(tb table, rows []row) {
 	r.t.Helper()
-	eventually(r.t, func() error {
+	testkit.Eventually(r.t, func() error {
 		var d description
 		var checkpoint struct {
 			Offsets map[int32]struct{ Next int64 }

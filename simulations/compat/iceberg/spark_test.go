@@ -117,7 +117,7 @@ func TestSparkReadsAndMaintainsTables(t *testing.T) {
 	broker.StopOne(0)
 	must(t, broker.Start(0))
 	latest.advance(r, 1)
-	eventually(t, func() error { // until the broker has compacted the files from which Spark deleted rows
+	testkit.Eventually(t, func() error { // until the broker has compacted the files from which Spark deleted rows
 		orders.advance(r, 1)
 		return r.hasPositionDeletes(orders.table, 0)
 	})

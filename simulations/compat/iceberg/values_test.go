@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // firstTime is the timestamp of a topic's first record. They are four seconds apart.
@@ -40,7 +42,7 @@ func (tp *topic) register(kind sr.SchemaType, schema string) []byte {
 	registry, err := sr.NewClient(sr.URLs(tp.registry))
 	must(tp.t, err)
 	var registered sr.SubjectSchema
-	eventually(tp.t, func() (err error) {
+	testkit.Eventually(tp.t, func() (err error) {
 		registered, err = registry.CreateSchema(tp.t.Context(), tp.name+"-value", sr.Schema{Schema: schema, Type: kind})
 		return err
 	})

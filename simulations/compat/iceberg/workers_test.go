@@ -65,7 +65,7 @@ func TestSinkOnApacheKafkaSurvivesKilledAndFrozenWorkers(t *testing.T) {
 	catchUp(original)
 	frozen := workers.Brokers[1]
 	proxy.Fail(process.ObjectPut, http.StatusForbidden, -1)
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		tp.produce(tp.generate(10, tp.orders(withNote)))
 		return logged(frozen, "AccessDenied")
 	})
@@ -73,7 +73,7 @@ func TestSinkOnApacheKafkaSurvivesKilledAndFrozenWorkers(t *testing.T) {
 	proxy.Fail(process.ObjectPut, 0, 0)
 	catchUp(withLongCount)
 	frozen.GoOn()
-	eventually(t, func() error { return logged(frozen, "the commit is stale") })
+	testkit.Eventually(t, func() error { return logged(frozen, "the commit is stale") })
 	tp.produceMix(withTitle)
 	workers.Kill(0)
 	rows, bad := catchUp(withZip)
@@ -123,7 +123,7 @@ func createTableBucket(t *testing.T, store *process.ObjectServer, name string) {
 
 func awaitTaskOnEach(t *testing.T, workers []string) {
 	t.Helper()
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		request, err := http.NewRequest(http.MethodGet, "http://"+workers[0]+"/connectors/lake/status", nil)
 		must(t, err)
 		status, err := send(request)

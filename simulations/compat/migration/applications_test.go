@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 )
 
@@ -82,9 +83,9 @@ func (a *applications) start(c *cluster) {
 		a.do("start", name, c.secureAddrs())
 	}
 	if before == 0 {
-		eventually(a.t, a.createSink)
+		testkit.Eventually(a.t, a.createSink)
 	}
-	eventually(a.t, func() error {
+	testkit.Eventually(a.t, func() error {
 		for name, results := range a.results(c) {
 			if n := count(results); n <= before+50 {
 				return fmt.Errorf("%s has %d results, and had up to %d before the start", name, n, before)
@@ -161,7 +162,7 @@ func (a *applications) check(c *cluster) {
 		orders[orderKey(n)] = append(orders[orderKey(n)], fmt.Sprint(n))
 		totals[digit] = append(totals[digit], fmt.Sprint(len(totals[digit])+1))
 	}
-	eventually(a.t, func() (err error) {
+	testkit.Eventually(a.t, func() (err error) {
 		for name, got := range a.results(c) {
 			want := orders
 			if name == "totals" {

@@ -41,17 +41,6 @@ func must(t testing.TB, errs ...error) {
 	}
 }
 
-func eventually(t testing.TB, try func() error) {
-	t.Helper()
-	deadline := time.Now().Add(3 * time.Minute)
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(500 * time.Millisecond)
-	}
-}
-
 // cluster is brokers with a super user's client on their plaintext listeners.
 type cluster struct {
 	*process.Cluster
@@ -68,7 +57,7 @@ func startCluster(t testing.TB, members []process.Subject, settings map[string]s
 	t.Cleanup(c.kill)
 	c.client = c.newClient()
 	c.admin = kadm.NewClient(c.client)
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		if brokers, err := c.admin.ListBrokers(t.Context()); len(brokers) < len(members) {
 			return errors.Join(err, errors.New("brokers are missing"))
 		}
@@ -186,7 +175,7 @@ func (s security) client(c *cluster, user string) *kgo.Client {
 func (s security) checkPermissions(c *cluster) {
 	s.t.Helper()
 	admin := kadm.NewClient(s.client(c, "app"))
-	eventually(s.t, func() error {
+	testkit.Eventually(s.t, func() error {
 		topics, err := admin.ListTopics(s.t.Context())
 		if err == nil && (topics.Has("secrets") || !topics.Has("orders")) {
 			err = fmt.Errorf("the user app sees the topics %v", topics.Names())

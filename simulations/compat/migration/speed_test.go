@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
@@ -141,7 +142,7 @@ func BenchmarkManyPartitions(b *testing.B) {
 				}
 				kafka.createTopics(partitions, some...)
 				group := fmt.Sprint("group-", i)
-				eventually(b, func() error { return kafka.admin.CommitAllOffsets(b.Context(), group, offsets) })
+				testkit.Eventually(b, func() error { return kafka.admin.CommitAllOffsets(b.Context(), group, offsets) })
 				for _, r := range records {
 					producer.Produce(b.Context(), r, nil)
 				}

@@ -33,7 +33,7 @@ func startS3(t *testing.T) (*minio.Client, connect.Config) {
 	spawn(t, s3Address, cmd)
 	client, err := minio.New(s3Address, &minio.Options{Creds: credentials.NewStaticV4("test", "secret", "")})
 	must(t, err)
-	eventually(t, func() error { return client.MakeBucket(t.Context(), "bucket", minio.MakeBucketOptions{}) })
+	testkit.Eventually(t, func() error { return client.MakeBucket(t.Context(), "bucket", minio.MakeBucketOptions{}) })
 	return client, connect.Config{
 		"store.url": "http://" + s3Address, "s3.bucket.name": "bucket", "s3.region": "us-east-1",
 		"aws.access.key.id": "test", "aws.secret.access.key": "secret",

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mysql"
@@ -111,7 +110,7 @@ func (s *server) create(t *testing.T, statements ...string) *database {
 	t.Cleanup(func() {
 		_ = d.db.Close()
 		drop := "DROP DATABASE " + d.id + s.pick(" WITH (FORCE)", "")
-		eventually(t, func() error { return s.Exec(drop) }) // the slot is active for another moment
+		testkit.Eventually(t, func() error { return s.Exec(drop) }) // the slot is active for another moment
 	})
 	d.run(statements...)
 	return d
@@ -195,21 +194,12 @@ func with(config, more connect.Config) connect.Config {
 	return config
 }
 
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	err := try()
-	for deadline := time.Now().Add(2 * time.Minute); err != nil && time.Now().Before(deadline); err = try() {
-		time.Sleep(20 * time.Millisecond)
-	}
-	must(t, err)
-}
-
 // spawn starts a server that ends with the test, and waits for its port.
 func spawn(t *testing.T, addr string, cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	must(t, cmd.Start())
 	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		conn, err := net.Dial("tcp", addr)
 		if err == nil {
 			err = conn.Close()

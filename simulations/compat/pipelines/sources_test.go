@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/sql"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/process"
 )
 
@@ -37,7 +38,7 @@ func TestARecreatedSlotIsNoticedAndAnIdleOneIsNot(t *testing.T) {
 		target := s.create(t, "CREATE TABLE other AS SELECT generate_series(1, 1000)")
 		advanced := fmt.Sprintf("SELECT confirmed_flush_lsn >= '%s' AS ok FROM pg_replication_slots",
 			source.rows("SELECT pg_current_wal_flush_lsn() AS n")[2:])
-		eventually(t, func() error {
+		testkit.Eventually(t, func() error {
 			must(t, source.poll(true))
 			if source.rows(advanced) != "ok=true" {
 				return fmt.Errorf("the idle slot does not advance")
@@ -47,7 +48,7 @@ func TestARecreatedSlotIsNoticedAndAnIdleOneIsNot(t *testing.T) {
 		source.crash()
 		must(t, source.drain())
 		source.crash()
-		eventually(t, func() error { return s.Exec("SELECT pg_drop_replication_slot('" + source.id + "')") })
+		testkit.Eventually(t, func() error { return s.Exec("SELECT pg_drop_replication_slot('" + source.id + "')") })
 		source.run("INSERT INTO a VALUES (5)", "SELECT pg_create_logical_replication_slot('"+source.id+"', 'pgoutput')")
 		says(t, source.drain(), "recreated", "when_needed")
 		source.config["snapshot.mode"] = "when_needed"

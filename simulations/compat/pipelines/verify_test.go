@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/task"
 	"github.com/troupe-broker/troupe/actors/connect/transform"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -34,7 +35,10 @@ func startPipeline(t *testing.T, from, to *database) *worker.Worker {
 	must(t, err)
 	t.Cleanup(func() { must(t, w.Stop(context.Background())) })
 	config["connector.class"] = plugin.Class
-	eventually(t, func() error { _, err := w.Create(t.Context(), "source", config, worker.StateRunning); return err })
+	testkit.Eventually(t, func() error {
+		_, err := w.Create(t.Context(), "source", config, worker.StateRunning)
+		return err
+	})
 	_, err = w.Create(t.Context(), "sink", sinkConfig(to.URL(to.id), connect.Config{
 		"connector.class": "sql-sink", "topics": "t." + from.pick("public", from.id) + ".a", "offsets.table": "offsets",
 		"transforms": "r", "transforms.r.type": "RegexRouter", "transforms.r.regex": `.*\.(\w+)`,
@@ -82,7 +86,7 @@ func TestVerifyFindsExactlyTheDifferencesUnderLoad(t *testing.T) {
 				"INSERT INTO a (k, id) VALUES ('z', 3)")
 			verify(`[{changed k="a" id=1} {missing k="a" id=2} {extra k="z" id=3}]`)
 			from.run("TRUNCATE a")
-			eventually(t, func() error {
+			testkit.Eventually(t, func() error {
 				if status, _ := w.Status("source"); !strings.Contains(fmt.Sprint(status.Tasks), "truncated") {
 					return fmt.Errorf("no warning in %+v", status)
 				}

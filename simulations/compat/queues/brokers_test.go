@@ -84,15 +84,13 @@ func startBrokers(t *testing.T, long bool) (out [2]*broker) {
 // retry repeats a step of the set-up until the broker is ready for it.
 func (b *broker) retry(t *testing.T, what string, try func() error) {
 	t.Helper()
-	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	testkit.Eventually(t, func() error {
 		err := try()
-		if b.admin.err != nil || err != nil && time.Now().After(end) {
+		if b.admin.err != nil {
 			t.Fatalf("%s: %s: %v", b.name, what, errors.Join(b.admin.err, err))
 		}
-		if err == nil {
-			return
-		}
-	}
+		return testkit.Expect(err == nil, "%s: %s: %v", b.name, what, err)
+	})
 }
 
 func (b *broker) createTopic(t *testing.T, shape int) {

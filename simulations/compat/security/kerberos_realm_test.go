@@ -158,11 +158,10 @@ func (s *kerberosSite) loginModule(keytab, name string) string {
 // await polls until a text contains another.
 func (s *kerberosSite) await(want string, text func() string) {
 	s.Helper()
-	for end := time.Now().Add(time.Minute); !strings.Contains(text(), want); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.Fatalf("%q is not in:\n%s", want, text())
-		}
-	}
+	testkit.Eventually(s, func() error {
+		got := text()
+		return testkit.Expect(strings.Contains(got, want), "%q is not in:\n%s", want, got)
+	})
 }
 
 func (s *kerberosSite) audited(want string) {

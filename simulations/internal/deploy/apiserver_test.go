@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/transport/ssl/authority"
 )
 
@@ -79,7 +80,7 @@ func startAPIServer(t *testing.T) *apiServer {
 	roots := x509.NewCertPool()
 	roots.AddCert(ca.Leaf)
 	a.client.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}
-	eventually(t, func() error { return a.call("GET", "/readyz", "", nil) })
+	testkit.Eventually(t, func() error { return a.call("GET", "/readyz", "", nil) })
 	return a
 }
 
@@ -170,7 +171,7 @@ func TestAPIServerAcceptsInstallAndUpgrades(t *testing.T) {
 
 	must(t, a.createPod("all"))
 	a.create("/api/v1/nodes", "metadata: {name: worker, labels: {topology.kubernetes.io/zone: east}}")
-	eventually(t, func() error { return a.call("GET", "/api/v1/nodes/worker?resourceVersion=0", "", nil) })
+	testkit.Eventually(t, func() error { return a.call("GET", "/api/v1/nodes/worker?resourceVersion=0", "", nil) })
 	refused(t, a.upgrade(chart, "security: {open: true}"), "cannot be turned on or off")
 	a.create(core+"pods/all/binding", "{metadata: {name: all}, target: {kind: Node, name: worker}}")
 	equal(t, "zone", a.get(core+"pods/all", "metadata", "labels", "topology.kubernetes.io/zone"), "east")

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestComposeFormsOneCluster(t *testing.T) {
@@ -43,7 +45,7 @@ func TestComposeFormsOneCluster(t *testing.T) {
 		c.start()
 	}
 	for _, c := range brokers {
-		eventually(t, func() error { return c.exec(file.Services[c.name].Healthcheck.Test[1:]...) })
+		testkit.Eventually(t, func() error { return c.exec(file.Services[c.name].Healthcheck.Test[1:]...) })
 	}
 	must(t, brokers[0].exec(entrypoint, "cluster", "health", "--wait=1m"))
 	fromHost := []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {

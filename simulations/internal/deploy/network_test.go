@@ -65,12 +65,3 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
-
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	err := check()
-	for end := time.Now().Add(time.Minute); err != nil && time.Now().Before(end); err = check() {
-		time.Sleep(20 * time.Millisecond)
-	}
-	must(t, err)
-}

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 const dataDir = "/var/lib/troupe/data"
@@ -80,8 +82,8 @@ func (r *release) stop(signal syscall.Signal, ordinals ...int) {
 func (r *release) await(ordinals ...int) {
 	r.t.Helper()
 	for _, i := range ordinals {
-		eventually(r.t, func() error { return r.pods[i].get(r.broker().StartupProbe.HTTPGet) })
-		eventually(r.t, func() error { return r.ready(i) })
+		testkit.Eventually(r.t, func() error { return r.pods[i].get(r.broker().StartupProbe.HTTPGet) })
+		testkit.Eventually(r.t, func() error { return r.ready(i) })
 		must(r.t, r.pods[i].get(r.broker().LivenessProbe.HTTPGet))
 		r.pods[i].publish(r.service())
 	}
@@ -218,7 +220,7 @@ func TestProbesWithABrokerDownAndABrokenPartition(t *testing.T) {
 	down := int(r.metadata(0).Controller)
 	r.stop(syscall.SIGKILL, down)
 	rounds := l.rounds.Load()
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		must(t, errors.Join(r.ready((down+1)%3), r.ready((down+2)%3)))
 		if l.rounds.Load() < rounds+10 {
 			return errors.New("writes have not resumed")
@@ -231,7 +233,7 @@ func TestProbesWithABrokerDownAndABrokenPartition(t *testing.T) {
 	must(t, err)
 	must(t, os.Chmod(logs[0], 0))
 	r.start(down)
-	eventually(t, func() error { return pod.get(endpoint{"/startupz", 9644}) })
+	testkit.Eventually(t, func() error { return pod.get(endpoint{"/startupz", 9644}) })
 	must(t, pod.get(r.broker().StartupProbe.HTTPGet))
 	l.verify("one replica broken")
 	refused(t, r.ready(down), "outside the ISR") // a rolling update stops here
@@ -254,7 +256,7 @@ func TestScalingUpBootstrapsNoSecondCluster(t *testing.T) {
 	refused(t, r.pods[1].process.Wait(), "exit status")
 	r.upgrade("replicas: 4")
 	r.start(1, 2, 3)
-	eventually(t, func() error { // the new pods have found each other, and wait
+	testkit.Eventually(t, func() error { // the new pods have found each other, and wait
 		if !strings.Contains(r.pods[1].output(), "waiting for 1 more of 4 nodes") {
 			return errors.New("pod 1 does not wait for pod 0")
 		}

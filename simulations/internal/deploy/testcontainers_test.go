@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/internal/need"
 	"github.com/troupe-broker/troupe/simulations/wire"
 )
@@ -147,7 +148,7 @@ func (m module) launch(t *testing.T, c *container) {
 // start returns when the module would, with the options of a client outside the container.
 func (m module) start(t *testing.T, c *container, secure *tls.Config) []kgo.Opt {
 	m.launch(t, c)
-	eventually(t, func() error {
+	testkit.Eventually(t, func() error {
 		if m.logLine == "" {
 			return c.exec(entrypoint, "healthcheck")
 		} else if !regexp.MustCompile(m.logLine).MatchString(c.output()) {

@@ -165,15 +165,11 @@ func (d *deployment) cli(line string) *exec.Cmd {
 // await polls until get returns a value that prints like want.
 func (d *deployment) await(what string, want any, get func() (any, error)) {
 	d.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	testkit.Eventually(d.t, func() error {
 		got, err := get()
-		if err == nil && fmt.Sprint(got) == fmt.Sprint(want) {
-			return
-		}
-		if time.Now().After(deadline) {
-			d.t.Fatalf("%s, with %s: got %v (error: %v), want %v", what, d.binary, got, err, want)
-		}
-	}
+		return testkit.Expect(err == nil && fmt.Sprint(got) == fmt.Sprint(want),
+			"%s, with %s: got %v (error: %v), want %v", what, d.binary, got, err, want)
+	})
 }
 
 // request sends an HTTP request and returns the response with its body.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
 	"github.com/troupe-broker/troupe/actors/record"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
@@ -30,7 +31,7 @@ func TestAnObjectThatIsGoneIsReportedBeforeAnyoneReadsIt(t *testing.T) {
 			w.produce(numbered(0, 6000)...)
 			w.awaitRemoteOnly()
 			var paths []string
-			w.until("a page exists", func() bool {
+			testkit.Until(w, "a page exists", func() bool {
 				paths = slices.Sorted(maps.Keys(w.objects()))
 				return slices.ContainsFunc(paths, func(p string) bool { return strings.HasSuffix(p, ".page.json.gz") })
 			})
@@ -45,7 +46,7 @@ func TestAnObjectThatIsGoneIsReportedBeforeAnyoneReadsIt(t *testing.T) {
 			w.Restart(1)
 			w.awaitProblem(c.kind)
 			w.must(os.WriteFile(victim, []byte(intact), 0o600))
-			w.until("the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
+			testkit.Until(w, "the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
 			w.expect(0, 6000)
 		})
 	}
@@ -74,7 +75,7 @@ func TestATruncatedMirrorSetsItsRemoteRecordsAside(t *testing.T) {
 	w.expect(0, 150)
 	w.awaitProblem("set_aside")
 	w.discard()
-	w.until("the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
+	testkit.Until(w, "the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
 	w.expect(0, 150)
 }
 
@@ -100,7 +101,7 @@ func TestARunningBrokerReplacesDeletedCatalogEntries(t *testing.T) {
 	w.produce(numbered(0, 100)...)
 	w.awaitRemoteOnly()
 	w.must(os.Remove(filepath.Join(w.bucket, "catalog", "00000000000000000000.json.gz")))
-	w.until("there is another snapshot", func() bool { return w.status(1).Sequence >= 64 })
+	testkit.Until(w, "there is another snapshot", func() bool { return w.status(1).Sequence >= 64 })
 	w.Stop(1)
 	w.Restart(1)
 	w.expect(0, 100)
@@ -111,10 +112,10 @@ func TestAPartitionThatARestoreHasLostIsReported(t *testing.T) {
 	_, err := original.admin.CreatePartitions(original.ctx, 1, topic)
 	original.must(err)
 	producer := original.dial(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	original.until("the new partition takes a record", func() bool {
+	testkit.Until(original, "the new partition takes a record", func() bool {
 		return producer.ProduceSync(original.ctx, &kgo.Record{Partition: 1, Value: []byte("added")}).FirstErr() == nil
 	})
-	original.until("it is uploaded", func() bool {
+	testkit.Until(original, "it is uploaded", func() bool {
 		starts, _ := original.admin.ListLocalLogStartOffsets(original.ctx, topic)
 		start, _ := starts.Lookup(topic, 1)
 		return start.Offset > 0
@@ -152,7 +153,7 @@ func TestAClaimReportsTheRecordsOfLostCatalogEntries(t *testing.T) {
 			w.awaitRemoteOnly()
 			w.deleteBefore(100)
 			w.expect(100, 150)
-			w.until("the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
+			testkit.Until(w, "the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
 		})
 	}
 }
@@ -166,13 +167,13 @@ func TestAnAuditThatCannotRunIsReported(t *testing.T) {
 	w.must(os.Rename(topics, topics+".moved"))
 	w.must(os.Symlink("topics", topics)) // a loop, which fails every request even for root
 	w.Restart(1)
-	w.until("the audit reports its failure", func() bool {
+	testkit.Until(w, "the audit reports its failure", func() bool {
 		return slices.ContainsFunc(w.status(1).Problems, func(p partition.RemoteProblem) bool {
 			return p.Task == "audit" && p.Kind == "unavailable"
 		})
 	})
 	w.must(os.Remove(topics))
 	w.must(os.Rename(topics+".moved", topics))
-	w.until("the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
+	testkit.Until(w, "the problem ends", func() bool { return len(w.status(1).Problems) == 0 })
 	w.expect(0, 200)
 }

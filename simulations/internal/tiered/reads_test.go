@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -24,7 +25,7 @@ func TestAReaderOfDeletedRecordsIsToldTheNewStart(t *testing.T) {
 	w.must(c.PollFetches(w.ctx).Err())
 	before := len(w.objects())
 	w.deleteBefore(1900)
-	w.until("the objects are deleted", func() bool { return len(w.objects()) < before/4 })
+	testkit.Until(w, "the objects are deleted", func() bool { return len(w.objects()) < before/4 })
 	var err error
 	for err == nil {
 		err = c.PollFetches(w.ctx).Err()
@@ -52,7 +53,7 @@ func TestAFetchOfManyPartitionsSharesASmallCache(t *testing.T) {
 	}
 	w.must(producer.Flush(w.ctx))
 	w.set("remote.storage.enable=true", "local.retention.ms=1")
-	w.until("the local logs are empty", func() bool {
+	testkit.Until(w, "the local logs are empty", func() bool {
 		starts, err := w.admin.ListLocalLogStartOffsets(w.ctx, topic)
 		empty := 0
 		starts.Each(func(o kadm.ListedOffset) { empty += int(o.Offset / each) })
@@ -86,7 +87,7 @@ func TestReadCommittedDownloadsEachChunkOnce(t *testing.T) {
 	last := kgo.StringRecord("last")
 	w.produce(last)
 	w.awaitRemoteOnly()
-	w.until("the small chunks are merged", func() bool { return !w.stores("/shared/") })
+	testkit.Until(w, "the small chunks are merged", func() bool { return !w.stores("/shared/") })
 	for range 3 {
 		if got := w.read(last.Offset); len(got) != 401 {
 			t.Fatalf("read %d records", len(got))
@@ -111,7 +112,7 @@ func TestANewReplicaCopiesOnlyTheTailAndServesTheRest(t *testing.T) {
 	target := kadm.AlterPartitionAssignmentsReq{topic: {0: {int32(3 - old)}}}
 	moved, err := w.admin.AlterPartitionAssignments(w.ctx, target)
 	w.must(errors.Join(err, moved.Error()))
-	w.until("the partition has moved", func() bool { return w.Leader(topic, 0) != old })
+	testkit.Until(w, "the partition has moved", func() bool { return w.Leader(topic, 0) != old })
 	if start := w.offset(earliestLocal); start != 1000 || w.status(3-old).CacheMisses != 0 {
 		t.Errorf("the new replica starts at offset %d, after %d downloads", start, w.status(3-old).CacheMisses)
 	}
@@ -155,7 +156,7 @@ func TestAShareGroupGetsRemoteRecordsOnceAndDeadLettersKeepThem(t *testing.T) {
 	}
 	w.must(c.FlushAcks(w.ctx))
 	letters := w.dial(kgo.ConsumeTopics("dlq.jobs"), kgo.MetadataMaxAge(100*time.Millisecond))
-	w.until("the dead letter arrives", func() bool {
+	testkit.Until(w, "the dead letter arrives", func() bool {
 		ctx, cancel := context.WithTimeout(w.ctx, time.Second)
 		defer cancel()
 		got := letters.PollFetches(ctx).Records()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -88,7 +89,7 @@ func TestAClaimKeepsTheRecordsThatTheOriginalHasCompacted(t *testing.T) {
 			r.Value = []byte("newer")
 			w.produce(r)
 		}
-		w.until("the old values are gone", func() bool { return !w.stores(string(numbered(7, 8)[0].Value)) })
+		testkit.Until(w, "the old values are gone", func() bool { return !w.stores(string(numbered(7, 8)[0].Value)) })
 	})
 	w.claim()
 	w.awaitProblem("set_aside")
@@ -101,11 +102,11 @@ func TestARestoredNodeFollowsTheStoreOverExpiredRecords(t *testing.T) {
 	w := restored(t, []string{tierOn, "retention.bytes=50000"}, func(w *world) {
 		w.produce(numbered(100, 1000)...)
 		w.awaitUploaded()
-		w.until("retention passes the backup", func() bool { return w.offset(earliest) > 100 })
+		testkit.Until(w, "retention passes the backup", func() bool { return w.offset(earliest) > 100 })
 	})
-	w.until("the log continues after the store", func() bool { return w.offset(latest) == 1000 })
+	testkit.Until(w, "the log continues after the store", func() bool { return w.offset(latest) == 1000 })
 	w.claim()
-	w.until("no problem remains", func() bool { return len(w.status(1).Problems) == 0 })
+	testkit.Until(w, "no problem remains", func() bool { return len(w.status(1).Problems) == 0 })
 }
 
 func TestAClaimReportsTheRecordsOfATopicThatWasDeletedAfterTheBackup(t *testing.T) {
@@ -119,7 +120,7 @@ func TestAClaimReportsTheRecordsOfATopicThatWasDeletedAfterTheBackup(t *testing.
 		t.Run(name, func(t *testing.T) {
 			w := restored(t, []string{tierOn, remoteOnly}, func(w *world) {
 				remove(w)
-				w.until("the objects are deleted", func() bool { return len(w.objects()) == 0 })
+				testkit.Until(w, "the objects are deleted", func() bool { return len(w.objects()) == 0 })
 			})
 			w.claim()
 			w.awaitProblem("lost")

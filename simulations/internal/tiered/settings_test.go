@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -48,13 +49,15 @@ func TestCopyLagHoldsYoungRecordsBack(t *testing.T) {
 	}
 	w.produce(old...)
 	w.produce(numbered(100, 1100)...)
-	w.until("the old records are uploaded", func() bool { return w.offset(latestTiered) >= 99 })
+	testkit.Until(w, "the old records are uploaded", func() bool { return w.offset(latestTiered) >= 99 })
 	w.awaitRounds()
 	if w.offset(latestTiered) != 99 || w.status(1).PendingBytes != 0 {
 		t.Errorf("uploaded up to offset %d, and %d bytes wait", w.offset(latestTiered), w.status(1).PendingBytes)
 	}
 	w.set("remote.copy.lag.bytes=55000") // about 500 records
-	w.until("the records that enough bytes follow are uploaded", func() bool { return w.offset(latestTiered) > 580 })
+	testkit.Until(w, "the records that enough bytes follow are uploaded", func() bool {
+		return w.offset(latestTiered) > 580
+	})
 	w.awaitRounds()
 	if w.offset(latestTiered) > 640 {
 		t.Errorf("uploaded up to offset %d", w.offset(latestTiered))
@@ -114,7 +117,7 @@ func TestARecreatedTopicHasNoneOfTheOldRecords(t *testing.T) {
 	w.produce(numbered(0, 50)...)
 	w.awaitRemoteOnly()
 	w.expect(0, 50)
-	w.until("the old objects are deleted", func() bool { return !w.stores("old topic") })
+	testkit.Until(w, "the old objects are deleted", func() bool { return !w.stores("old topic") })
 }
 
 func TestTheLocalSizeLimitAppliesWithLargeSegments(t *testing.T) {
@@ -126,7 +129,7 @@ func TestTheLocalSizeLimitAppliesWithLargeSegments(t *testing.T) {
 	for range 40 {
 		w.must(producer.ProduceSync(w.ctx, &kgo.Record{Value: make([]byte, 500_000)}).FirstErr())
 	}
-	w.until("a segment is deleted", func() bool { return w.offset(earliestLocal) > 0 })
+	testkit.Until(w, "a segment is deleted", func() bool { return w.offset(earliestLocal) > 0 })
 }
 
 func TestALowerLocalRetentionAppliesToAnIdlePartition(t *testing.T) {
@@ -136,7 +139,9 @@ func TestALowerLocalRetentionAppliesToAnIdlePartition(t *testing.T) {
 	w.set(tierOn)
 	w.produce(numbered(0, 10)...)
 	w.awaitUploaded()
-	w.until("the shared object is merged", func() bool { return w.stores("/topics/") && !w.stores("/shared/") })
+	testkit.Until(w, "the shared object is merged", func() bool {
+		return w.stores("/topics/") && !w.stores("/shared/")
+	})
 	w.awaitRounds()
 	w.set(remoteOnly)
 	w.awaitRemoteOnly()

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -29,7 +30,7 @@ func TestHistoryOutlivesLeadersAndGoesWithItsTopic(t *testing.T) {
 	w.expect(0, 6100)
 	_, err := w.admin.DeleteTopic(w.ctx, topic)
 	w.must(err)
-	w.until("the objects are deleted", func() bool { return len(w.objects()) == 0 })
+	testkit.Until(w, "the objects are deleted", func() bool { return len(w.objects()) == 0 })
 }
 
 func TestEnablingUploadsHistoryAndDisablingDeletesIt(t *testing.T) {
@@ -77,7 +78,7 @@ func TestDeleteRecordsAndRetentionApplyToTheStore(t *testing.T) {
 	w.Restart(1)
 	w.expect(123, 1000)
 	w.set("retention.bytes=22000") // about 200 records
-	w.until("retention has run", func() bool { return w.offset(earliest) > 700 })
+	testkit.Until(w, "retention has run", func() bool { return w.offset(earliest) > 700 })
 	first := w.offset(earliest)
 	if first > 820 {
 		t.Errorf("retention keeps only the records from %d on", first)
@@ -113,7 +114,7 @@ func TestCompactionRemovesValuesAndTombstonesFromTheStore(t *testing.T) {
 	w.awaitRemoteOnly()
 	w.produce(&kgo.Record{Key: []byte("gone")})
 	write("current")
-	w.until("the store has only the current values", func() bool {
+	testkit.Until(w, "the store has only the current values", func() bool {
 		last := kgo.KeyStringRecord("filler", "x") // each pass needs a dirty chunk
 		w.produce(last)
 		current := 0
@@ -148,7 +149,7 @@ func TestADamagedObjectIsAnErrorAndNoGap(t *testing.T) {
 			w.Restart(1)
 			w.produce(numbered(300, 310)...)
 			c := w.dial(kgo.ConsumeTopics(topic), kgo.KeepRetryableFetchErrors())
-			w.until("the consumer gets CORRUPT_MESSAGE", func() bool {
+			testkit.Until(w, "the consumer gets CORRUPT_MESSAGE", func() bool {
 				ctx, cancel := context.WithTimeout(w.ctx, time.Second)
 				defer cancel()
 				fetches := c.PollFetches(ctx)

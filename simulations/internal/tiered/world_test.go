@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,14 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/partition"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
-const (
-	topic    = "t"
-	patience = time.Minute
-)
+const topic = "t"
 
 // world is a cluster with one tiered partition.
 type world struct {
@@ -38,13 +34,10 @@ type world struct {
 func start(t *testing.T, bucket string, options ...troupetest.Option) *world {
 	w := &world{T: t, bucket: bucket}
 	var cancel func()
-	w.ctx, cancel = context.WithTimeout(t.Context(), 3*patience)
+	w.ctx, cancel = context.WithTimeout(t.Context(), 2*testkit.Timeout)
 	t.Cleanup(cancel)
 	w.Cluster = troupetest.Start(t, append([]troupetest.Option{
-		troupetest.Set("remote.storage.url", "file://"+bucket),
-		troupetest.Set("remote.storage.object.bytes", "4096"),
-		troupetest.Set("remote.storage.upload.interval.ms", "50"),
-		troupetest.Set("remote.log.manager.task.interval.ms", "100"),
+		troupetest.RemoteStorage(w.bucket),
 	}, options...)...)
 	w.client = w.dial()
 	w.admin = kadm.NewClient(w.client)
@@ -93,15 +86,6 @@ func (w *world) set(settings ...string) {
 	w.must(results[0].Err)
 }
 
-func (w *world) until(what string, holds func() bool) {
-	w.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 // numbered returns records whose values are the numbers in [from, to).
 func numbered(from, to int) (records []*kgo.Record) {
 	for i := from; i < to; i++ {
@@ -118,7 +102,7 @@ func (w *world) produce(records ...*kgo.Record) {
 // offset is the result of ListOffsets for a timestamp, once there is one.
 func (w *world) offset(timestamp int64) (offset int64) {
 	w.Helper()
-	w.until("ListOffsets succeeds", func() bool {
+	testkit.Until(w, "ListOffsets succeeds", func() bool {
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Timestamp = timestamp
 		req := kmsg.NewPtrListOffsetsRequest()
@@ -139,7 +123,7 @@ const latest, earliest, maxTimestamp, earliestLocal, latestTiered = -1, -2, -3, 
 
 func (w *world) awaitRemoteOnly() {
 	w.Helper()
-	w.until("the local log is empty", func() bool { return w.offset(earliestLocal) == w.offset(latest) })
+	testkit.Until(w, "the local log is empty", func() bool { return w.offset(earliestLocal) == w.offset(latest) })
 }
 
 // read returns the committed records from the start up to the one at an offset.
@@ -166,16 +150,7 @@ func (w *world) expect(from, to int) {
 
 // objects returns the content of the chunks and pages by path.
 func (w *world) objects() map[string]string {
-	all := map[string]string{}
-	for _, dir := range []string{"topics", "shared"} {
-		_ = filepath.WalkDir(filepath.Join(w.bucket, dir), func(path string, _ fs.DirEntry, _ error) error {
-			if data, err := os.ReadFile(path); err == nil { // not a directory, and not deleted meanwhile
-				all[path] = string(data)
-			}
-			return nil
-		})
-	}
-	return all
+	return testkit.ReadFiles(filepath.Join(w.bucket, "topics"), filepath.Join(w.bucket, "shared"))
 }
 
 // stores reports whether the path or the content of an object has a text.
@@ -183,7 +158,7 @@ func (w *world) stores(text string) bool { return strings.Contains(fmt.Sprint(w.
 
 func (w *world) awaitProblem(kind string) {
 	w.Helper()
-	w.until("a problem of kind "+kind+" is reported", func() bool {
+	testkit.Until(w, "a problem of kind "+kind+" is reported", func() bool {
 		for _, p := range w.status(1).Problems {
 			if string(p.Kind) == kind {
 				return true
@@ -195,7 +170,7 @@ func (w *world) awaitProblem(kind string) {
 
 func (w *world) claim() {
 	w.Helper()
-	w.until("the claim succeeds", func() bool {
+	testkit.Until(w, "the claim succeeds", func() bool {
 		done := make(chan error, 1)
 		w.Node(1).RemoteStorage().Claim(func(err error) { done <- err })
 		return <-done == nil
@@ -224,7 +199,7 @@ func (w *world) expectNoProblem() {
 
 func (w *world) awaitUploaded() {
 	w.Helper()
-	w.until("all records are uploaded", func() bool { return w.offset(latestTiered) == w.offset(latest)-1 })
+	testkit.Until(w, "all records are uploaded", func() bool { return w.offset(latestTiered) == w.offset(latest)-1 })
 }
 
 // awaitRounds waits for as long as the leader's periodic tasks need to run a few times, however slow the machine is.
@@ -232,7 +207,7 @@ func (w *world) awaitRounds() {
 	w.Helper()
 	leader := w.Leader(topic, 0)
 	want := w.status(leader).Sequence + 5
-	w.until("the catalog has five more entries", func() bool { return w.status(leader).Sequence >= want })
+	testkit.Until(w, "the catalog has five more entries", func() bool { return w.status(leader).Sequence >= want })
 }
 
 func (w *world) deleteBefore(offset int64) {

@@ -266,9 +266,5 @@ func equal[T comparable](t *testing.T, got, want T) {
 
 func eventually(t *testing.T, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the condition never held")
-		}
-	}
+	testkit.Until(t, "the condition holds", condition)
 }

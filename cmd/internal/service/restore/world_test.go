@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,15 +15,13 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/service/restore"
 	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
-const (
-	key      = "0123456789abcdef0123456789abcdef"
-	patience = time.Minute
-)
+const key = "0123456789abcdef0123456789abcdef"
 
 // world is a cluster with a store of its own.
 type world struct {
@@ -40,13 +36,10 @@ type world struct {
 func launch(t *testing.T, options ...troupetest.Option) *world {
 	w := &world{T: t, bucket: t.TempDir()}
 	var cancel func()
-	w.ctx, cancel = context.WithTimeout(t.Context(), 3*patience)
+	w.ctx, cancel = context.WithTimeout(t.Context(), 2*testkit.Timeout)
 	t.Cleanup(cancel)
 	w.Cluster = troupetest.Start(t, append([]troupetest.Option{
-		troupetest.Set("remote.storage.url", w.url()),
-		troupetest.Set("remote.storage.object.bytes", "4096"),
-		troupetest.Set("remote.storage.upload.interval.ms", "50"),
-		troupetest.Set("remote.log.manager.task.interval.ms", "100"),
+		troupetest.RemoteStorage(w.bucket),
 		troupetest.Set("backup.encryption.key", key),
 		troupetest.Set("backup.interval.ms", "100"),
 		troupetest.Set("log.cleaner.backoff.ms", "20"),
@@ -85,11 +78,10 @@ func (w *world) dial(options ...kgo.Opt) *kgo.Client {
 
 func (w *world) until(what string, holds func() bool) {
 	w.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			status, restores := w.Node(1).BackupStatus()
-			w.Fatalf("timed out waiting until %s: %+v %+v", what, status, restores)
-		}
+	err := testkit.Poll(testkit.Timeout, func() error { return testkit.Expect(holds(), "still waiting: %s", what) })
+	if err != nil {
+		status, restores := w.Node(1).BackupStatus()
+		w.Fatalf("%v: %+v %+v", err, status, restores)
 	}
 }
 
@@ -252,14 +244,7 @@ func (w *world) awaitIndependent() {
 
 // objects returns the content of the backup's objects by path.
 func (w *world) objects() map[string]string {
-	all := map[string]string{}
-	_ = filepath.WalkDir(filepath.Join(w.bucket, "backups"), func(path string, _ fs.DirEntry, _ error) error {
-		if data, err := os.ReadFile(path); err == nil { // not a directory, and not deleted meanwhile
-			all[path] = string(data)
-		}
-		return nil
-	})
-	return all
+	return testkit.ReadFiles(filepath.Join(w.bucket, "backups"))
 }
 
 // objectWith returns the path of an object whose path or content has a text, or nothing.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -77,14 +78,13 @@ func (f *fixture) produce(client *kgo.Client, partition int32, n int) {
 
 func (f *fixture) await(what string, is func(protocol.TableStatus) bool) (s protocol.TableStatus) {
 	f.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		if all := f.service.Statuses(); len(all) == 1 {
-			if s = all[0]; is(s) {
-				return s
-			}
+	testkit.Eventually(f, func() error {
+		all := f.service.Statuses()
+		if len(all) == 1 {
+			s = all[0]
 		}
-	}
-	f.Fatalf("waiting for %s: %+v", what, s)
+		return testkit.Expect(len(all) == 1 && is(s), "waiting for %s: %+v", what, s)
+	})
 	return s
 }
 
