@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // realEnv is a small real world: enough for benchmarks and the tests of the pool.
@@ -33,7 +34,7 @@ func spec(name string, f func(ctx *Context, msg any)) Spec {
 
 func shutdown(tb testing.TB, s *System) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	if err := s.Shutdown(ctx); err != nil {
 		tb.Fatal(err)

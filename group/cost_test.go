@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/group/offsets"
 	"github.com/troupe-broker/troupe/group/share"
@@ -219,10 +220,7 @@ func TestExpressionsAreNotKeptCompiled(t *testing.T) {
 // quickly fails the test if f keeps actors busy for seconds, as it does if it takes the product of two lengths and not their sum.
 func quickly(t *testing.T, what string, f func()) {
 	t.Helper()
-	began := time.Now()
-	if f(); time.Since(began) > 4*time.Second {
-		t.Errorf("%s took %v", what, time.Since(began))
-	}
+	testkit.LimitCPU(t, what, 4*time.Second, f)
 }
 
 // To list takes no right, and a shard does nothing else meanwhile.

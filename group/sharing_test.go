@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/actortest"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/group/delivery"
 )
 
@@ -32,14 +33,14 @@ func TestAMessageTakesNoPassOverAllSharePartitions(t *testing.T) {
 		tp := protocol.TopicPartition{Partition: n}
 		s.parts[tp] = &sharePart{tp: tp, under: true, machine: delivery.New(&s.config, 0, &protocol.ShareState{})}
 	}
-	h, began := actortest.New(t, s), time.Now()
-	for _, p := range s.parts {
-		s.ready(1)
-		s.changed(p)
-		if s.settle(h.Context()); time.Since(began) > 10*time.Second {
-			t.Fatal("it takes more than 10 s, where it should take milliseconds")
+	h := actortest.New(t, s)
+	testkit.LimitCPU(t, "a message for each partition", 10*time.Second, func() {
+		for _, p := range s.parts {
+			s.ready(1)
+			s.changed(p)
+			s.settle(h.Context())
 		}
-	}
+	})
 }
 
 // 2,000 sessions could each name all partitions, for five bytes each.

@@ -3,6 +3,7 @@ package testkit
 import (
 	"errors"
 	"net"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -59,4 +60,34 @@ func TestPollEndsWithSuccessOrTheLastError(t *testing.T) {
 			t.Errorf("got %v, want %v", err, cause)
 		}
 	})
+}
+
+func TestProcessPortsSurviveGarbageCollection(t *testing.T) {
+	first := ProcessPorts(1)
+	for range 5 {
+		runtime.GC()
+	}
+	if canBind(first - 1) {
+		t.Error("the block was released")
+	}
+}
+
+type errorCounter struct {
+	testing.TB
+	errors int
+}
+
+func (c *errorCounter) Errorf(string, ...any) { c.errors++ }
+
+func TestLimitCPUCountsWorkButNotWaiting(t *testing.T) {
+	const limit = 50 * time.Millisecond
+	LimitCPU(t, "sleeping", limit, func() { time.Sleep(2 * limit) })
+	counter := &errorCounter{TB: t}
+	LimitCPU(counter, "spinning", limit, func() {
+		for end := threadCPUTime(t) + limit; threadCPUTime(t) <= end; {
+		}
+	})
+	if counter.errors != 1 {
+		t.Errorf("%d errors for work above the limit", counter.errors)
+	}
 }

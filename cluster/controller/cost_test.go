@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func setting(op protocol.ConfigOp, key, value string) protocol.AlterOp {
@@ -28,10 +29,9 @@ func TestManySettingsAreRefusedQuickly(t *testing.T) {
 		lists = append(lists, protocol.AlterResource{Type: protocol.ResourceGroup, Name: fmt.Sprint(i), Ops: ops})
 	}
 	for what, resources := range map[string][]protocol.AlterResource{"keys": {keys}, "items": lists} {
-		began := time.Now()
-		if Decide(img, now, &protocol.AlterConfigs{Resources: resources}); time.Since(began) > 4*time.Second {
-			t.Errorf("many %s took %v", what, time.Since(began))
-		}
+		testkit.LimitCPU(t, "many "+what, 4*time.Second, func() {
+			Decide(img, now, &protocol.AlterConfigs{Resources: resources})
+		})
 	}
 }
 

@@ -3,7 +3,6 @@ package cli
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
@@ -17,7 +16,8 @@ func TestACheckReadsSettingsAsTheBrokerDoes(t *testing.T) {
 		"--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=True ")
 	defer stop()
 	s.waitFor(t, `"msg":"ready"`)
-	if out, said, code := within(t, 10*time.Second, "", "acl check eve read topic:t -b "+addr); code != 0 || !strings.Contains(out, " yes ") {
+	if out, said, code := runToEnd(t, "", "acl check eve read topic:t -b "+addr); code != 0 ||
+		!strings.Contains(out, " yes ") {
 		t.Errorf("exit %d, %q, %q", code, out, said)
 	}
 }

@@ -34,7 +34,7 @@ func TestAuditVerify(t *testing.T) {
 	if err := trail.Close(); err != nil {
 		t.Fatal(err)
 	}
-	out, _, code := within(t, time.Second, "", "audit verify "+dir)
+	out, _, code := runToEnd(t, "", "audit verify "+dir)
 	_, head, _ := strings.Cut(out, "head")
 	head = strings.Fields(head)[0]
 	if code != 0 || !strings.Contains(out, "1 to 2, in 1 file") || !strings.HasPrefix(head, "2:") {
@@ -63,7 +63,8 @@ func TestAuditVerify(t *testing.T) {
 		if err := os.WriteFile(file, c.content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if out, said, code := within(t, time.Second, "", "audit verify "+c.args); code != c.exit || !strings.Contains(out+said, c.says) {
+		if out, said, code := runToEnd(t, "", "audit verify "+c.args); code != c.exit ||
+			!strings.Contains(out+said, c.says) {
 			t.Errorf("%s: exit %d, %q, %q", c.args, code, out, said)
 		}
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,7 +25,7 @@ func TestABenchThatIsNotServedEnds(t *testing.T) {
 		}
 		return resp, nil, true
 	})
-	if out, errs, code := within(t, 20*time.Second, "", "bench produce t --size 1 --duration 1s --timeout 2s -b "+
+	if out, errs, code := runToEnd(t, "", "bench produce t --size 1 --duration 1s --timeout 2s -b "+
 		addr); code == 0 {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}

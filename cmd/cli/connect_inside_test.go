@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
@@ -38,7 +37,7 @@ func TestABrokerHasAWorker(t *testing.T) {
 	log.waitFor(t, "--set connect.listeners=")
 	run := func(line, says string) {
 		t.Helper()
-		if out, said, code := within(t, 20*time.Second, "", line); code != 0 || !strings.Contains(out, says) {
+		if out, said, code := runToEnd(t, "", line); code != 0 || !strings.Contains(out, says) {
 			t.Fatalf("%s: exit %d, %s%s\n%s", line, code, out, said, log)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/clitest"
@@ -22,7 +21,7 @@ func TestConsumeReachesAnEndBehindTransactionMarkers(t *testing.T) {
 		{"consume t -o 2:4 -p 0 --committed", ""},
 		{"consume t -o 2:4 -p 0", "aborted"},
 	} {
-		ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		var out bytes.Buffer
 		code := run(ctx, clitest.AppFor(addr, &out).Terminal, strings.Fields(c.args+" -b "+addr))
 		cancel()

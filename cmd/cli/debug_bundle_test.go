@@ -31,7 +31,7 @@ func TestABundleDoesNotWaitForEver(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	defer time.AfterFunc(20*time.Second, func() { l.Close() }).Stop() // or the test would
+	defer time.AfterFunc(testkit.Timeout, func() { l.Close() }).Stop() // or the test would
 	_, errs, code := execute(t, "127.0.0.1:1", "debug bundle "+filepath.Join(t.TempDir(), "b.zip")+" --seconds 1 --timeout 100ms --http "+l.Addr().String())
 	if code == 0 || !strings.Contains(errs, "timeout") {
 		t.Errorf("exit %d: %s", code, errs)

@@ -43,7 +43,7 @@ func (s *screen) String() string {
 // waitFor returns when the text appears, or fails the test.
 func (s *screen) waitFor(t *testing.T, text string) {
 	t.Helper()
-	timeout := time.After(20 * time.Second)
+	timeout := time.After(testkit.Timeout)
 	for !strings.Contains(s.String(), text) {
 		select {
 		case <-s.changed:
@@ -89,7 +89,7 @@ func TestDevServesProducersAndConsumersAcrossRestarts(t *testing.T) {
 	client := func(stdin, line string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		words := append(splitWords(line), "-b", "localhost:"+port)
 		if code := run(ctx, shell.Terminal{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: func(string) string { return "" }}, words); code != 0 {

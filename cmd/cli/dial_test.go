@@ -42,22 +42,26 @@ func TestAnUnreachableAdvertisedAddressIsNamed(t *testing.T) {
 	addr, advertised := testkit.Address(t), testkit.Address(t)
 	unreachable(clitest.FakeCluster(t, addr, "wall"), advertised)
 	for _, line := range []string{"consume t -e", "topic describe t", "topic create x"} {
-		_, stderr, code := command(t, "", line+" -b "+addr+" --timeout 1s")
 		want := "troupe: cannot reach " + advertised + ", which " + addr +
 			" advertises: connection refused\n  try: start that broker"
-		if code == 0 || !strings.HasPrefix(stderr, want) {
-			t.Errorf("%s: exit %d, want %q, got %q", line, code, want, stderr)
-		}
+			// The timeout can expire before the bootstrap broker has responded.
+		testkit.Eventually(t, func() error {
+			_, stderr, code := command(t, "", line+" -b "+addr+" --timeout 1s")
+			return testkit.Expect(code != 0 && strings.HasPrefix(stderr, want),
+				"%s: exit %d, want %q, got %q", line, code, want, stderr)
+		})
 	}
 }
 
 func TestAProduceThatStallsSaysSo(t *testing.T) {
 	addr, advertised := testkit.Address(t), testkit.Address(t)
 	unreachable(clitest.FakeCluster(t, addr, "wall"), advertised)
-	_, stderr, code := command(t, "a\nb\n", "produce t -b "+addr+" --delivery-timeout 300ms")
-	if code == 0 || !strings.Contains(stderr, "acknowledged 0 of 2 records") || !strings.Contains(stderr, advertised) {
-		t.Errorf("exit %d, %q", code, stderr)
-	}
+	// The timeout can expire before the bootstrap broker has responded.
+	testkit.Eventually(t, func() error {
+		_, stderr, code := command(t, "a\nb\n", "produce t -b "+addr+" --delivery-timeout 300ms")
+		explained := strings.Contains(stderr, "acknowledged 0 of 2 records") && strings.Contains(stderr, advertised)
+		return testkit.Expect(code != 0 && explained, "exit %d, %q", code, stderr)
+	})
 }
 
 func TestBootstrapFailuresAreToldApart(t *testing.T) {

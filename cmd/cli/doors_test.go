@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -101,7 +100,7 @@ func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
 	} {
 		t.Run(door.name, func(t *testing.T) {
 			for _, line := range speaking(t) {
-				stdout, stderr, code := within(t, 2*time.Second, "g,t,0,0\n", line+" "+door.flags)
+				stdout, stderr, code := runToEnd(t, "g,t,0,0\n", line+noTimeout+" "+door.flags)
 				if strings.HasPrefix(line, "doctor") { // what it found is its data
 					if code != shell.ExitUnhealthy || strings.Count(stderr, "\n") != 1 {
 						t.Errorf("%s: exit %d, %q", line, code, stderr)

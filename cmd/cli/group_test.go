@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -20,7 +19,7 @@ import (
 // joinGroup makes a member of group g that has read and committed the one record of topic t. It leaves when the test ends.
 func joinGroup(t *testing.T, addr string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(addr), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.DisableAutoCommit(), kgo.InstanceID("static-1"), kgo.ClientID("reader"))...)
@@ -139,7 +138,7 @@ func interruptMember(t *testing.T, addr, protocol string) {
 	if _, errs, code := (&session{addr: addr}).run("one\n", splitWords("produce t -p 0 -q")); code != 0 {
 		t.Fatal(errs)
 	}
-	ctx, interrupt := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, interrupt := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer interrupt()
 	term := shell.Terminal{In: strings.NewReader(""), Out: writerFunc(func(p []byte) { interrupt() }), Err: new(bytes.Buffer), Getenv: func(string) string { return "" }}
 	if code := run(ctx, term, splitWords("consume t -g g -b "+addr+" --protocol "+protocol)); code != shell.ExitInterrupted {
@@ -177,7 +176,7 @@ func TestConsumeSaysThatABrokerKnowsNoConsumerProtocol(t *testing.T) {
 func TestLagIsShownAgainUntilInterrupted(t *testing.T) {
 	addr := testkit.Address(t)
 	clitest.FakeCluster(t, addr, "watch")
-	ctx, interrupt := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, interrupt := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer interrupt()
 	shown := 0
 	term := shell.Terminal{In: strings.NewReader(""), Out: writerFunc(func(p []byte) {

@@ -117,7 +117,7 @@ func (p *process) endsCleanly() {
 		if err != nil {
 			p.t.Errorf("ended with %v\n%s", err, p.said)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(testkit.Timeout):
 		p.t.Fatalf("does not end\n%s", p.said)
 	}
 	if _, err := os.Stat(filepath.Join(p.dir, ".kafka_cleanshutdown")); err != nil {
@@ -128,7 +128,7 @@ func (p *process) endsCleanly() {
 // setLevel makes the broker do something and write a line about it.
 func (p *process) setLevel(query string) string {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, "PUT", p.http+"/debug/log-level?"+query, nil)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -28,7 +27,7 @@ type tableOperator struct {
 // expect checks the exit code, and that the output has each of the texts. It must lack those that begin with "!".
 func (o tableOperator) expect(line string, exit int, texts ...string) {
 	o.Helper()
-	out, said, code := within(o.T, 30*time.Second, "", line+" -b "+o.broker)
+	out, said, code := runToEnd(o.T, "", line+" -b "+o.broker)
 	out = strings.Join(strings.Fields(out+said), " ")
 	for _, text := range texts {
 		if text, absent := strings.CutPrefix(text, "!"); strings.Contains(out, text) == absent {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -85,7 +84,8 @@ func TestAFileOfKafkasQuickStartServesClientsAlone(t *testing.T) {
 					t.Errorf("%s names %s", answer, host)
 				}
 			}
-			a := &shell.App{Terminal: shell.Terminal{Getenv: func(string) string { return "" }, Err: io.Discard}, Brokers: []string{net.JoinHostPort(c.dial, fmt.Sprint(port))}, Timeout: 5 * time.Second}
+			a := &shell.App{Terminal: shell.Terminal{Getenv: func(string) string { return "" }, Err: io.Discard},
+				Brokers: []string{net.JoinHostPort(c.dial, fmt.Sprint(port))}, Timeout: testkit.Timeout}
 			found, err := debug.ExamineBrokers(a, t.Context())
 			if err != nil || found.Count(diagnose.StatusFail)+found.Count(diagnose.StatusWarn) > 0 {
 				t.Errorf("the doctor: %v, %+v", err, found)
@@ -110,7 +110,7 @@ func namedHosts(t *testing.T, address string) map[string]string {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	at := func(host string, port int32) string { return fmt.Sprintf("%s:%d", host, port) }
 	out := map[string]string{}

@@ -35,7 +35,7 @@ func newLiveNode(t *testing.T) (liveNode, func(stop bool)) {
 	}
 	var running *node.Node
 	start := func(stop bool) {
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 		defer cancel()
 		if running != nil {
 			if err := running.Stop(ctx); err != nil {
@@ -64,24 +64,19 @@ func newLiveNode(t *testing.T) (liveNode, func(stop bool)) {
 	return l, start
 }
 
-// within runs a command line that must end in time, which stands still while the machine has no time for this process. The password of --user is
-// a wrong one unless the line has another.
-func within(t *testing.T, limit time.Duration, stdin, line string) (stdout, stderr string, code int) {
+// noTimeout makes a command hang if it waits for its timeout instead of failing at once.
+const noTimeout = " --timeout 1h"
+
+// runToEnd runs a command line that must end by itself. The password of --user is wrong unless the line has another.
+func runToEnd(t *testing.T, stdin, line string) (stdout, stderr string, code int) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	go func() {
-		const step = 10 * time.Millisecond
-		for left := limit; left > 0 && ctx.Err() == nil; left -= step {
-			time.Sleep(step)
-		}
-		cancel()
-	}()
 	getenv := func(name string) string { return map[string]string{"TROUPE_PASSWORD": "wrong"}[name] }
 	var out, errs bytes.Buffer
 	code = run(ctx, shell.Terminal{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: getenv}, splitWords(line))
 	if ctx.Err() != nil {
-		t.Errorf("%s: still running after %v: %q", line, limit, errs.String())
+		t.Errorf("%s: still running after %v: %q", line, testkit.Timeout, errs.String())
 	}
 	return out.String(), errs.String(), code
 }
@@ -94,11 +89,12 @@ func TestALoginThatFailsSaysWhy(t *testing.T) {
 		"topic list -b " + l.guarded + " --tls":                                                      "no TLS at",
 		"produce t -b " + l.guarded + " --user bob --password secret --sasl-mechanism SCRAM-SHA-512": `user "bob" with SCRAM-SHA-512`,
 	} {
-		if _, stderr, code := within(t, 4*time.Second, "a\n", args); code == 0 || !strings.Contains(stderr, want) || strings.Count(stderr, "troupe: ") != 1 {
+		if _, stderr, code := runToEnd(t, "a\n", args+noTimeout); code == 0 || !strings.Contains(stderr, want) ||
+			strings.Count(stderr, "troupe: ") != 1 {
 			t.Errorf("%s: exit %d, %q", args, code, stderr)
 		}
 	}
-	if _, stderr, code := within(t, 10*time.Second, "", "topic list -b "+l.guarded+" --user alice --password secret"); code != 0 {
+	if _, stderr, code := runToEnd(t, "", "topic list -b "+l.guarded+" --user alice --password secret"); code != 0 {
 		t.Errorf("the right password: exit %d, %q", code, stderr)
 	}
 }
@@ -107,12 +103,13 @@ func TestALoginThatFailsSaysWhy(t *testing.T) {
 func TestAReplacedPasswordCountsByNoMechanism(t *testing.T) {
 	l, _ := newLiveNode(t)
 	for _, c := range []struct{ password, flag string }{{"old", "--mechanism SCRAM-SHA-512"}, {"new", "--replace"}} {
-		if _, stderr, code := within(t, 10*time.Second, c.password+"\n", "user create bob -b "+l.open+" "+c.flag); code != 0 {
+		if _, stderr, code := runToEnd(t, c.password+"\n", "user create bob -b "+l.open+" "+c.flag); code != 0 {
 			t.Fatal(stderr)
 		}
 	}
 	for password, want := range map[string]int{"old": shell.ExitAuth, "new": 0} {
-		if _, stderr, code := within(t, 10*time.Second, "", "topic list -b "+l.guarded+" --user bob --sasl-mechanism SCRAM-SHA-512 --password "+password); code != want {
+		if _, stderr, code := runToEnd(t, "", "topic list -b "+l.guarded+
+			" --user bob --sasl-mechanism SCRAM-SHA-512 --password "+password); code != want {
 			t.Errorf("the %s password: exit %d, %q", password, code, stderr)
 		}
 	}
@@ -122,10 +119,10 @@ func TestAReplacedPasswordCountsByNoMechanism(t *testing.T) {
 func TestRangesWithAnEndEnd(t *testing.T) {
 	l, _ := newLiveNode(t)
 	b := " -b " + l.open
-	if _, stderr, code := within(t, 20*time.Second, "", "topic create t -p 1"+b); code != 0 {
+	if _, stderr, code := runToEnd(t, "", "topic create t -p 1"+b); code != 0 {
 		t.Fatal(stderr)
 	}
-	if _, stderr, code := within(t, 20*time.Second, "a\nb\nc\nd\ne\n", "produce t"+b); code != 0 {
+	if _, stderr, code := runToEnd(t, "a\nb\nc\nd\ne\n", "produce t"+b); code != 0 {
 		t.Fatal(stderr)
 	}
 	for args, want := range map[string]string{
@@ -133,12 +130,13 @@ func TestRangesWithAnEndEnd(t *testing.T) {
 		"-o 4:2": "", "-o 2:2": "", "-o @-1h:end": "a b c d e", "-o @-1h:1d -e": "a b c d e", "-o @1:2": "", "-o 3: -e": "d e", "-o start:+100 -e": "a b c d e", "-n 2": "a b",
 		"-o s@-1h -o e@-1s -e": "", "-g g -e": "a b c d e", "-g h -e -o end": "", "-g i -e --protocol consumer": "a b c d e",
 	} {
-		stdout, stderr, code := within(t, 20*time.Second, "", "consume t "+args+b)
+		stdout, stderr, code := runToEnd(t, "", "consume t "+args+b)
 		if got := strings.Join(strings.Fields(stdout), " "); code != 0 || got != want && args != "-o s@-1h -o e@-1s -e" {
 			t.Errorf("%s: exit %d, %q, want %q; %s", args, code, got, want, stderr)
 		}
 	}
-	if stdout, stderr, code := within(t, 20*time.Second, "", "consume t -g g -e --protocol consumer"+b); code != 0 || stdout != "" { // read before
+	// read before
+	if stdout, stderr, code := runToEnd(t, "", "consume t -g g -e --protocol consumer"+b); code != 0 || stdout != "" {
 		t.Errorf("exit %d, %q; %s", code, stdout, stderr)
 	}
 }
@@ -147,7 +145,7 @@ func TestRangesWithAnEndEnd(t *testing.T) {
 func TestAMemberOutlivesARestart(t *testing.T) {
 	l, restart := newLiveNode(t)
 	b := " -b " + l.open
-	if _, stderr, code := within(t, 20*time.Second, "", "topic create t -p 1"+b); code != 0 {
+	if _, stderr, code := runToEnd(t, "", "topic create t -p 1"+b); code != 0 {
 		t.Fatal(stderr)
 	}
 	for _, protocol := range []string{records.ProtocolClassic, records.ProtocolConsumer} {
@@ -161,7 +159,7 @@ func TestAMemberOutlivesARestart(t *testing.T) {
 		}()
 		expect := func(text string) {
 			t.Helper()
-			if _, stderr, code := within(t, 20*time.Second, text+"\n", "produce t"+b); code != 0 {
+			if _, stderr, code := runToEnd(t, text+"\n", "produce t"+b); code != 0 {
 				t.Fatal(stderr)
 			}
 			for got := make([]byte, 100); ; {
@@ -210,12 +208,12 @@ func TestWhatJSONDoesNotSayIsNotGuessed(t *testing.T) {
 		`{"value":"a"}` + "\n" + `{"value":"b",}`: "record 2",
 		`[{"value":"a"}]`:                         "record 1",
 	} {
-		if _, stderr, code := within(t, 10*time.Second, input, "produce t -J -b "+addr); code == 0 ||
+		if _, stderr, code := runToEnd(t, input, "produce t -J -b "+addr); code == 0 ||
 			!strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %q", input, code, stderr)
 		}
 	}
-	if _, stderr, code := within(t, 10*time.Second, `{"key":"k","value":null}`, "produce t -J -b "+addr); code != 0 {
+	if _, stderr, code := runToEnd(t, `{"key":"k","value":null}`, "produce t -J -b "+addr); code != 0 {
 		t.Errorf("a tombstone: %q", stderr)
 	}
 }

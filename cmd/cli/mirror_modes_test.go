@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -78,7 +77,7 @@ func (m *mirrorPair) node(open, guarded string, more ...string) (stop func()) {
 // run expects an exit code, unless that is negative, and matches of regular expressions in the output.
 func (m *mirrorPair) run(input, line string, exit int, says ...string) string {
 	m.t.Helper()
-	out, errs, code := within(m.t, time.Minute, input, m.words.Replace(line))
+	out, errs, code := runToEnd(m.t, input, m.words.Replace(line))
 	lacks := func(e string) bool { return !regexp.MustCompile(e).MatchString(out + errs) }
 	if exit >= 0 && code != exit || slices.ContainsFunc(says, lacks) {
 		m.t.Fatalf("%s: exit %d, want %d and %q\n%s%s", line, code, exit, says, out, errs)

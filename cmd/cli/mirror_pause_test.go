@@ -3,7 +3,6 @@ package cli
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -22,7 +21,7 @@ func TestAPausedMirrorStaysSo(t *testing.T) {
 		await := func(line string, is func(stdout string) bool) {
 			t.Helper()
 			testkit.Eventually(t, func() error {
-				out, _, _ := within(t, time.Second, "", line)
+				out, _, _ := runToEnd(t, "", line)
 				return testkit.Expect(is(out), "%s: %s", line, out)
 			})
 		}

@@ -3,7 +3,6 @@ package cli
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,7 +17,7 @@ func TestAGroupThatDoesNotAnswerDoesNotHideWhyAnotherIsRefused(t *testing.T) {
 	source := clitest.FakeCluster(t, from, "fake")
 	to, _ := newLiveNode(t)
 	for _, line := range []string{"produce t -p 0", "group seek away -t t --to earliest", "group seek shop -t t --to earliest"} {
-		if _, errs, code := within(t, 20*time.Second, "x\n", line+" -b "+from); code != 0 {
+		if _, errs, code := runToEnd(t, "x\n", line+" -b "+from); code != 0 {
 			t.Fatal(errs)
 		}
 	}
@@ -37,7 +36,7 @@ func TestAGroupThatDoesNotAnswerDoesNotHideWhyAnotherIsRefused(t *testing.T) {
 		}
 		return resp, nil, true
 	})
-	out, errs, code := within(t, 20*time.Second, "", "mirror promote --force"+clusters)
+	out, errs, code := runToEnd(t, "", "mirror promote --force"+clusters)
 	if code != shell.ExitUnhealthy || !strings.Contains(out, "OFFSET_METADATA_TOO_LARGE") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
@@ -31,7 +30,7 @@ func TestMirrorsThatMakeNoSenseAreRefused(t *testing.T) {
 		"mirror promote " + file:                "--cluster b|c",
 		"mirror --from a:1 --to b:1 --topics (": "invalid or unsupported regular expression",
 	} {
-		if _, stderr, code := within(t, 10*time.Second, "", line); code != shell.ExitUsage || !strings.Contains(stderr, want) {
+		if _, stderr, code := runToEnd(t, "", line); code != shell.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, %q", line, code, stderr)
 		}
 	}
@@ -43,7 +42,7 @@ func mirrored(t *testing.T) (from, to liveNode, clusters string, run func(line s
 	to, _ = newLiveNode(t)
 	return from, to, fmt.Sprintf(" --from %s --to %s", from.open, to.open), func(line string, exit int, says ...string) {
 		t.Helper()
-		stdout, stderr, code := within(t, 20*time.Second, strings.Repeat("x\n", 50), line)
+		stdout, stderr, code := runToEnd(t, strings.Repeat("x\n", 50), line)
 		for _, one := range says {
 			if !strings.Contains(stdout+stderr, one) {
 				t.Errorf("%s does not say %q: %q %q", line, one, stdout, stderr)
@@ -102,7 +101,7 @@ func TestACopyWithTheSameOffsetsIsPromoted(t *testing.T) {
 	defer stop()
 	s.waitFor(t, "ready")
 	testkit.Eventually(t, func() error {
-		out, _, _ := within(t, time.Second, "", "topic offsets orders -b "+to.open)
+		out, _, _ := runToEnd(t, "", "topic offsets orders -b "+to.open)
 		return testkit.Expect(strings.Contains(out, "51"), "want 50 records and a transaction marker: %s", out)
 	})
 	run("produce orders -b "+to.open, shell.ExitFailed, "POLICY_VIOLATION", "read-only mirror")

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestAMirrorSaysWhichUsersAreLacking, and its commands make them. Both clusters have alice, with one mechanism.
@@ -23,7 +22,7 @@ func TestAMirrorSaysWhichUsersAreLacking(t *testing.T) {
 	lacks := func(want ...string) {
 		t.Helper()
 		for _, verb := range []string{"status", "promote"} {
-			out, stderr, code := within(t, 20*time.Second, "", "mirror "+verb+clusters)
+			out, stderr, code := runToEnd(t, "", "mirror "+verb+clusters)
 			if got := regexp.MustCompile(`troupe user create.*`).FindAllString(out, -1); code != 0 || !slices.Equal(got, want) || strings.Contains(out, "users") != (len(want) > 0) {
 				t.Errorf("%s: exit %d, %s%s", verb, code, out, stderr)
 			}

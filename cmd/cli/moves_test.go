@@ -37,7 +37,7 @@ func TestANodeIsDrainedAndRebalanced(t *testing.T) {
 	}
 	fill(t, addr, 200, 0, 1, 2, 3, 4, 5)
 	var well diagnose.Findings
-	if errs, code := runJSON(t, addr, "cluster health --wait 15s", &well); code != 0 || len(well) < 5 {
+	if errs, code := runJSON(t, addr, "cluster health --wait 1m", &well); code != 0 || len(well) < 5 {
 		t.Fatalf("exit %d: %s%+v", code, errs, well)
 	}
 

@@ -113,7 +113,7 @@ func (b *securedBroker) read(pattern string) (text string) {
 func (b *securedBroker) command(line, want string) {
 	b.Helper()
 	line += " -b " + b.kafka + " --config " + filepath.Join(b.dir, server.AdminFile)
-	if out, said, code := within(b.T, 20*time.Second, "", line); code != 0 || !strings.Contains(out, want) {
+	if out, said, code := runToEnd(b.T, "", line); code != 0 || !strings.Contains(out, want) {
 		b.Fatalf("%s: exit %d, want %q: %s%s", line, code, want, out, said)
 	}
 }
@@ -216,7 +216,7 @@ func TestRegistryAuthenticatesLikeTheBroker(t *testing.T) {
 	}
 
 	file := filepath.Join(t.TempDir(), "app.pem")
-	within(t, 10*time.Second, "", "cert issue app --dir "+b.dir+" --out "+file)
+	runToEnd(t, "", "cert issue app --dir "+b.dir+" --out "+file)
 	certificate, err := tls.LoadX509KeyPair(file, file)
 	check(err)
 	b.tls.Certificates = []tls.Certificate{certificate}
@@ -244,7 +244,7 @@ func TestDevServesTheRegistryUnlessItsExplicitPortIsBusy(t *testing.T) {
 	}
 	for _, flag := range []string{"--registry-port " + urls[2], "--set schema.registry.listeners=" + urls[1]} {
 		line := fmt.Sprintf("dev --port %d --http-port %d --data %s %s", port+2, httpPort+2, t.TempDir(), flag)
-		if _, said, code := within(t, 10*time.Second, "", line); code == 0 || !strings.Contains(said, "is in use") {
+		if _, said, code := runToEnd(t, "", line); code == 0 || !strings.Contains(said, "is in use") {
 			t.Errorf("%s: exit %d, %s", line, code, said)
 		}
 	}

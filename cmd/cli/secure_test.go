@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
@@ -48,7 +47,7 @@ func TestSecureStart(t *testing.T) {
 		{"acl allow CN=billing describe topic:orders" + admin, 0, ""},
 		{fmt.Sprintf("topic list -b %s --tls-ca %s --tls-cert %s --tls-key %[3]s", certified, file(server.AuthorityFile), billing), 0, "orders"},
 	} {
-		if out, said, code := within(t, 10*time.Second, "", c.line); code != c.exit || !strings.Contains(out+said, c.says) {
+		if out, said, code := runToEnd(t, "", c.line); code != c.exit || !strings.Contains(out+said, c.says) {
 			t.Errorf("%s: exit %d, %q, %q", c.line, code, out, said)
 		}
 	}
@@ -56,7 +55,8 @@ func TestSecureStart(t *testing.T) {
 	for _, line := range []string{"start --set http.listener= --set log.dirs=" + data +
 		" --set listeners=PLAINTEXT://" + addr, "dev --port " + strconv.Itoa(testkit.PortOf(addr)) +
 		" --set http.listener= --data " + data} {
-		if _, said, code := within(t, 10*time.Second, "", line); code != shell.ExitUsage || !strings.Contains(said, "with --secure before") {
+		if _, said, code := runToEnd(t, "", line); code != shell.ExitUsage ||
+			!strings.Contains(said, "with --secure before") {
 			t.Errorf("%s: exit %d, %q", line, code, said)
 		}
 	}
@@ -65,14 +65,14 @@ func TestSecureStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop = start()
-	if out, said, code := within(t, 10*time.Second, "", "topic list"+admin); code != 0 || !strings.Contains(out, "orders") {
+	if out, said, code := runToEnd(t, "", "topic list"+admin); code != 0 || !strings.Contains(out, "orders") {
 		t.Errorf("after another start: exit %d, %q, %q", code, out, said)
 	}
 	stop()
 	if after, err := os.ReadFile(file(server.AuthorityFile)); err != nil || string(after) != string(before) {
 		t.Errorf("another authority: %v", err)
 	}
-	if out, said, code := within(t, 10*time.Second, "", "audit verify "+file("audit")); code != 0 {
+	if out, said, code := runToEnd(t, "", "audit verify "+file("audit")); code != 0 {
 		t.Errorf("the audit trail: %q, %q", out, said)
 	}
 }
@@ -84,7 +84,8 @@ func TestSecureRefusesOpenDoors(t *testing.T) {
 		{"listeners=SSL://:" + port, "requires authentication on every listener"},
 		{"peer.listeners=127.0.0.1:" + port, "troupe cert init"},
 	} {
-		_, said, code := within(t, 10*time.Second, "", "start --secure --set http.listener= --set log.dirs="+t.TempDir()+" --set "+c.set)
+		_, said, code := runToEnd(t, "", "start --secure --set http.listener= --set log.dirs="+t.TempDir()+" --set "+
+			c.set)
 		if code == 0 || !strings.Contains(said, c.says) {
 			t.Errorf("%s: exit %d, %q", c.set, code, said)
 		}
@@ -107,7 +108,7 @@ func TestASecureStartThatIsRefusedLeavesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		_, said, code := within(t, 10*time.Second, "",
+		_, said, code := runToEnd(t, "",
 			"start --secure --set node.id=1 --set http.listener= --set listeners=SASL_SSL://"+testkit.Address(t)+
 				" --set log.dirs="+data)
 		if _, err := os.Stat(dir); code == 0 || !strings.Contains(said, "not troupe's") || (err == nil) != had {

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
@@ -68,7 +67,7 @@ func TestSecurityCheck(t *testing.T) {
 		{"--set console.listener=9680", shell.ExitUsage, []string{"console.listener"}},
 		{"--set listeners=NOWHERE://:1", shell.ExitUsage, []string{"NOWHERE"}},
 	} {
-		out, said, code := within(t, 5*time.Second, "", "security check "+c.set)
+		out, said, code := runToEnd(t, "", "security check "+c.set)
 		for _, want := range c.says {
 			if !strings.Contains(strings.Join(strings.Fields(out+said), " "), want) {
 				t.Errorf("%q does not say %q: %s%s", c.set, want, out, said)

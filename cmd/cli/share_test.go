@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -77,7 +76,8 @@ func TestADeadLetterThatIsTooLargeOnceCompressedHasNoCopy(t *testing.T) {
 			t.Fatalf("%s: exit %d\n%s", line, code, errs)
 		}
 	}
-	if out, errs, _ := within(t, 20*time.Second, "", "consume dlq.t -n 1 -o json -b "+addr); len(out) > 1000 || !strings.Contains(out, "rejected") {
+	if out, errs, _ := runToEnd(t, "", "consume dlq.t -n 1 -o json -b "+addr); len(out) > 1000 ||
+		!strings.Contains(out, "rejected") {
 		t.Errorf("the letter has %d bytes; %s", len(out), errs)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 )
 
@@ -40,7 +41,7 @@ func TestAnInterruptEndsAQuestion(t *testing.T) {
 			if code != shell.ExitInterrupted {
 				t.Errorf("%s: exit %d", c.line, code)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(testkit.Timeout):
 			t.Errorf("%s waits on", c.line)
 		}
 		interrupt()

@@ -99,7 +99,7 @@ func (s *session) run(stdin string, args []string) (stdout, stderr string, code 
 		}
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	code = run(ctx, shell.Terminal{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: env, Clock: noon}, args)
 	return out.String(), errs.String(), code

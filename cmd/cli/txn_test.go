@@ -23,7 +23,7 @@ func kfakeBefore4() kfake.Opt { return kfake.MaxVersions(kversion.V3_6_0()) }
 // openTransaction leaves a transaction open on partition 0 of topic t.
 func openTransaction(t *testing.T, addr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID("x"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionTimeout(30*time.Second))
 	if err != nil {

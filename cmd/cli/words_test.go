@@ -7,7 +7,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -183,7 +182,7 @@ func TestOtherServersAreNamed(t *testing.T) {
 		"topic list -b " + secure.Listener.Addr().String():       "TLS",
 		"topic list --tls -b " + secure.Listener.Addr().String(): "from an untrusted CA",
 	} {
-		_, stderr, code := within(t, 4*time.Second, "a\n", line)
+		_, stderr, code := runToEnd(t, "a\n", line+noTimeout)
 		if code == 0 || !strings.Contains(stderr, want) || strings.Count(stderr, "troupe: ") != 1 {
 			t.Errorf("%s: exit %d, %q, want %q", line, code, stderr, want)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,7 +18,7 @@ func TestTheAdvertisedAddressChangesWhileRunning(t *testing.T) {
 	const name = "localhost"
 	address := testkit.Address(t)
 	c := onPorts(t, t.TempDir(), address, "")
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	for life := range 2 {
 		n, err := Start(t.Context(), osenv.New(), c)

@@ -53,7 +53,7 @@ func TestClientsComeByTLS(t *testing.T) {
 			t.Errorf("%v, the audit trail does not have who showed a certificate", err)
 		}
 	}()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	admin := dialed(t, plain)
 	if _, err := admin.CreateTopics(ctx, 1, 1, nil, "orders"); err != nil {

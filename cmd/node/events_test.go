@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -29,7 +28,7 @@ func TestTheLogTellsWhatPeopleLookForLater(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop(t, n)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	value := func(s string) *string { return &s }
 	c := dialed(t, plain)
@@ -97,7 +96,7 @@ func TestTheLogTellsOfRebalances(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop(t, n)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	if _, err := dialed(t, address).CreateTopics(ctx, 3, 1, nil, "orders"); err != nil {
 		t.Fatal(err)

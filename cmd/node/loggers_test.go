@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -97,7 +96,7 @@ func TestLevelsOfARunningBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop(t, n)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(address))
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -24,7 +23,7 @@ func TestMetricsTellOfATopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop(t, n)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	admin := dialed(t, address)
 	if _, err := admin.CreateTopics(ctx, 2, 1, nil, "orders"); err != nil {

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -63,7 +62,7 @@ func (w *witness) Receive(ctx *actors.Context, msg any) {
 
 // TestAnActorThatFailsLosesNothing: it is given no more than its credit, and what it did not acknowledge goes to the next one.
 func TestAnActorThatFailsLosesNothing(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	const records, credit = 200, 7
 	l := newLedger(t)
@@ -96,7 +95,7 @@ func TestAnActorThatFailsLosesNothing(t *testing.T) {
 // TestNativeReadersOfTransactions: under read_committed the records of aborted transactions are not delivered, and committed past.
 func TestNativeReadersOfTransactions(t *testing.T) {
 	address := testkit.Address(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	l := newLedger(t)
 	n, err := Start(ctx, osenv.New(), nativeConfig(t, t.TempDir(), address))

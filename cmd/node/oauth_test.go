@@ -66,7 +66,7 @@ func TestClientsLogInWithTokens(t *testing.T) {
 		}
 		return oauth.Auth{Token: text}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	asked := 0
 	alice := dialed(t, guarded, oauth.Oauth(func(context.Context) (oauth.Auth, error) { asked++; return token("alice", 4*time.Second), nil }))

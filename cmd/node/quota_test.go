@@ -36,7 +36,7 @@ func TestClientsHearOfTheirQuotas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	admin := dialed(t, address)
 	create := func(topic string) error {

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/env/osenv"
 	"github.com/troupe-broker/troupe/actors/protocol"
@@ -102,7 +101,7 @@ func refusalConfig(t *testing.T, node int, dirs []string, more ...protocol.Confi
 func used(t *testing.T, others ...string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "used")
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	n, err := Start(ctx, osenv.New(), refusalConfig(t, 1, append([]string{dir}, others...)))
 	if err != nil {
@@ -274,7 +273,7 @@ func TestARefusedStartChangesNothing(t *testing.T) {
 	for _, c := range slices.Concat(foreignData(t), otherNodesData(t), damagedData(t), badListeners(t)) {
 		t.Run(c.what, func(t *testing.T) {
 			before := picture(t, !c.locked, c.dirs...)
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			n, err := Start(ctx, osenv.New(), refusalConfig(t, max(c.node, 1), c.dirs, c.more...))
 			if err == nil {
@@ -293,7 +292,7 @@ func TestARefusedStartChangesNothing(t *testing.T) {
 func TestRefusalsLeaveAWayOn(t *testing.T) {
 	second := filepath.Join(t.TempDir(), "second")
 	first := used(t, second)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	start := func(dirs ...string) error {
 		n, err := Start(ctx, osenv.New(), refusalConfig(t, 1, dirs))

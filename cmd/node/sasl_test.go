@@ -32,7 +32,7 @@ func TestUsersMadeOverPlaintextLogInByTheSaslListener(t *testing.T) {
 		protocol.ConfigEntry{Key: "sasl.enabled.mechanisms", Value: "SCRAM-SHA-256,SCRAM-SHA-512,PLAIN"}, protocol.ConfigEntry{Key: "sasl.secrets.without.tls", Value: "true"},
 		protocol.ConfigEntry{Key: "listener.name.sasl_plaintext.plain.sasl.jaas.config",
 			Value: `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="x" user_admin="top secret";`})}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	for life := range 2 {
 		n, err := Start(t.Context(), osenv.New(), c)

@@ -21,7 +21,7 @@ import (
 // TestWhoHasATokenActsForItsOwner: alice gives a job a token, which is her there until she takes it back; the job gets no other token by it.
 func TestWhoHasATokenActsForItsOwner(t *testing.T) {
 	plain, guarded := testkit.Address(t), testkit.Address(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	n, err := Start(t.Context(), osenv.New(), Config{Version: "test", Settings: settings(t,
 		protocol.ConfigEntry{Key: "log.dirs", Value: t.TempDir()}, protocol.ConfigEntry{Key: "http.listener"}, protocol.ConfigEntry{Key: "delegation.token.secret.key", Value: "of all nodes"},

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func topicID(n int) (id protocol.TopicID) {
@@ -258,13 +259,11 @@ func large(same bool) *Group {
 func TestLargeGroupsAreQuick(t *testing.T) {
 	for _, same := range []bool{true, false} {
 		g := large(same)
-		start := time.Now()
-		g = given(g, Uniform(g))
-		g.Members = g.Members[:500]
-		g = given(g, Uniform(g))
-		if took := time.Since(start); took > 5*time.Second {
-			t.Errorf("two targets took %v", took)
-		}
+		testkit.LimitCPU(t, "two targets", 5*time.Second, func() {
+			g = given(g, Uniform(g))
+			g.Members = g.Members[:500]
+			g = given(g, Uniform(g))
+		})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/group/step"
 )
 
@@ -64,11 +65,12 @@ func TestAThousandMembersOverTenThousandPartitions(t *testing.T) {
 		t.Fatal(w.g.State())
 	}
 	w.tick(w.mono + 2*time.Second)
-	start := time.Now()
-	w.beat(&protocol.HeartbeatConsumer{Member: beats[0].Member, MemberEpoch: leaveEpoch, RebalanceTimeout: -1})
-	w.tick(w.mono + 100*time.Millisecond)
-	if took := time.Since(start); took > 5*time.Second || w.g.targetEpoch != w.g.epoch {
-		t.Errorf("a member leaving took %v; %v", took, w.g.State())
+	testkit.LimitCPU(t, "a member leaving", 5*time.Second, func() {
+		w.beat(&protocol.HeartbeatConsumer{Member: beats[0].Member, MemberEpoch: leaveEpoch, RebalanceTimeout: -1})
+		w.tick(w.mono + 100*time.Millisecond)
+	})
+	if w.g.targetEpoch != w.g.epoch {
+		t.Errorf("no new target: %v", w.g.State())
 	}
 	held := 0
 	for _, m := range w.g.order {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/actors/streams/sticky"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func own(name string, partitions int32) []protocol.InternalTopic {
@@ -152,13 +153,11 @@ func TestTheWorstTopologyIsPlannedAtOnce(t *testing.T) {
 		chain.Subtopologies = append(chain.Subtopologies, protocol.Subtopology{ID: fmt.Sprint(i), Repartitions: own(fmt.Sprint("r", i), 0), Sinks: []string{fmt.Sprint("r", i+1)}})
 	}
 	chain.Subtopologies[n-1].Repartitions[0].Partitions = 7
-	begin := time.Now()
-	if p := newPlan(chain, newSim(t, 1).img); len(p.missing) != n || p.missing[0].Partitions != 7 {
-		t.Errorf("%d topics are missing: %v", len(p.missing), p.trouble)
-	}
-	if took := time.Since(begin); took > 5*time.Second {
-		t.Errorf("it took %v", took)
-	}
+	testkit.LimitCPU(t, "planning", 5*time.Second, func() {
+		if p := newPlan(chain, newSim(t, 1).img); len(p.missing) != n || p.missing[0].Partitions != 7 {
+			t.Errorf("%d topics are missing: %v", len(p.missing), p.trouble)
+		}
+	})
 	b := beat{g: New("g", Config{}), c: &protocol.HeartbeatStreams{Topology: &protocol.Topology{Subtopologies: make([]protocol.Subtopology, namedMax+1)}}}
 	if _, f := b.chooseTopology(); f.Code != protocol.StreamsInvalidTopology {
 		t.Errorf("one without bounds: %v", f)

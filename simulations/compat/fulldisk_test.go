@@ -250,7 +250,7 @@ func TestRetentionFreesAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	for began := time.Now(); v.free(t) < fullSize/2; time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
+		if time.Since(began) > testkit.Timeout {
 			t.Fatalf("%d bytes are free", v.free(t))
 		}
 	}
@@ -300,7 +300,7 @@ func TestDeletingATopicFreesAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	for began := time.Now(); v.free(t) < fullSize/2; time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
+		if time.Since(began) > testkit.Timeout {
 			t.Fatalf("%d bytes are free", v.free(t))
 		}
 	}

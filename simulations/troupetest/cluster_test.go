@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
@@ -37,7 +38,7 @@ func dial(t *testing.T, cluster *troupetest.Cluster, options ...kgo.Opt) *kgo.Cl
 
 func place(t *testing.T, c *kgo.Client, order string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	if err := c.ProduceSync(ctx, kgo.StringRecord(order)).FirstErr(); err != nil {
 		t.Fatal(err)
@@ -46,7 +47,7 @@ func place(t *testing.T, c *kgo.Client, order string) {
 
 func expect(t *testing.T, c *kgo.Client, orders ...string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	missing := map[string]bool{}
 	for _, o := range orders {

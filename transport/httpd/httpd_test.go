@@ -271,7 +271,7 @@ func TestServerShowsTheNodeAndStops(t *testing.T) {
 			t.Errorf("%s: %d", path, resp.StatusCode)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	if err := errors.Join(s.Close(ctx), <-served); err != nil {
 		t.Error(err)

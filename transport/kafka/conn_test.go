@@ -134,7 +134,7 @@ func TestFranzGoProducesAndConsumes(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer client.Close()
-			ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 			defer cancel()
 			const n = 2000
 			want := map[string]bool{}
@@ -487,7 +487,6 @@ func TestIdleConnectionEndsWhileItIsNotReadFrom(t *testing.T) {
 	req.SetVersion(11)
 	req.MaxWaitMillis = 1<<31 - 1
 	_, _ = nc.Write(bytes.Repeat(kmsg.NewRequestFormatter().AppendRequest(nil, req, 1), pipelineRequestsMax))
-	_ = nc.SetDeadline(time.Now().Add(10 * time.Second))
 	gone(t, nc)
 	if n := w.server.Metrics.Ends(api.EndedIdle); n != 1 {
 		t.Errorf("%d connections counted", n)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 	"github.com/troupe-broker/troupe/transport/kafka/sasl"
 	"github.com/troupe-broker/troupe/transport/kafka/wire"
@@ -84,8 +85,16 @@ func TestStrangersCannotUseUpConnections(t *testing.T) {
 func TestLoginHasADeadline(t *testing.T) {
 	w := newLiveWorld(t, quiet())
 	l := listen(t, w, ListenerConfig{Authentication: scramOnly(), LoginTime: 200 * time.Millisecond})
-	nc := dial(t, l)
-	exchange(t, nc, 0, kmsg.NewPtrApiVersionsRequest())
+	var nc net.Conn
+	testkit.Eventually(t, func() error { // the deadline can pass before the response
+		nc = dial(t, l)
+		_, _ = nc.Write(kmsg.NewRequestFormatter().AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), 1))
+		var size int32
+		if err := binary.Read(nc, binary.BigEndian, &size); err != nil {
+			return err
+		}
+		return binary.Read(nc, binary.BigEndian, make([]byte, size))
+	})
 	gone(t, nc)
 	gone(t, dial(t, l)) // one that says nothing at all
 }
@@ -99,8 +108,8 @@ func TestAFrameHasOneDeadline(t *testing.T) {
 	began := time.Now()
 	declare(t, nc, 1000, 1)
 	for time.Since(began) < 20*time.Second {
-		if _, err := nc.Write([]byte{0}); err != nil {
-			break
+		if _, err := nc.Write([]byte{0}); err != nil && !isTimeout(err) {
+			return
 		}
 		_ = nc.SetReadDeadline(time.Now().Add(20 * time.Millisecond))
 		if _, err := nc.Read(make([]byte, 1)); err != nil && !isTimeout(err) {

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/client"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 	"github.com/troupe-broker/troupe/transport/native"
@@ -140,7 +141,7 @@ func TestActorsOfAnotherProcessGoOnWhateverNodeDies(t *testing.T) {
 func TestACloseLeavesTheGroup(t *testing.T) {
 	cluster := troupetest.Start(t, troupetest.Set("group.consumer.session.timeout.ms", "60000"))
 	cluster.CreateTopic("t", 3)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	for i := range 3 {
 		c, r := connect(ctx, t, cluster), newReader()
@@ -197,7 +198,7 @@ func TestAConsumerReadsInItsRack(t *testing.T) {
 func TestActorsInANodeReachTheOthers(t *testing.T) {
 	cluster := troupetest.Start(t, troupetest.Nodes(3))
 	cluster.CreateTopic("t", 6)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	r, n := newReader(), cluster.Node(2)
 	produce(ctx, t, n.System(), spawn(t, n.System(), client.Produce(client.Production{Routes: n.Client()})), 0, 100)

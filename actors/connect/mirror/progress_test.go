@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -11,10 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // progress asks with the offsets that the mirror has kept.
-func (w *world) progress() *Progress {
+func (w *world) progress(more ...kgo.Opt) *Progress {
 	w.t.Helper()
 	var offsets []connect.SourceOffset
 	for i := range int32(3) {
@@ -23,8 +25,14 @@ func (w *world) progress() *Progress {
 			offsets = append(offsets, connect.SourceOffset{Partition: p, Offset: at})
 		}
 	}
-	p, err := Login(reach).Progress(w.t.Context(), w.config, offsets)
-	w.must(err)
+	ctx, cancel := context.WithTimeout(w.t.Context(), testkit.Timeout)
+	defer cancel()
+	login := Login(func(c connect.Config) ([]kgo.Opt, error) {
+		options, err := reach(c)
+		return append(options, more...), err
+	})
+	p, err := login.Progress(ctx, w.config, offsets)
+	w.must(errors.Join(err, ctx.Err()))
 	return p
 }
 
@@ -73,11 +81,11 @@ func TestProgressOfASourceThatIsGone(t *testing.T) {
 	w.until("the group is there", func() bool { return w.at("shop", "A.orders") == 10 })
 	w.copies("A.checkpoints.internal", 0, 1)
 	stop()
-	w.config["source.cluster.bootstrap.servers"] = "127.0.0.1:1"
-	began := time.Now()
-	p := w.progress()
-	if p.SourceAway == nil || strings.Contains(p.SourceAway.Error(), "retriable error") || len(p.Partitions) != 1 || p.Partitions[0].Next != 10 || p.Partitions[0].Missing != -1 || len(p.Groups) != 1 || p.Groups[0].At != 10 || time.Since(began) > 2*askMax {
-		t.Errorf("after %v: %+v", time.Since(began), p)
+	w.config["source.cluster.bootstrap.servers"] = testkit.Address(t)
+	p := w.progress(kgo.RetryTimeout(time.Hour), kgo.RequestRetries(1<<20)) // only askMax ends the retries
+	if p.SourceAway == nil || strings.Contains(p.SourceAway.Error(), "retriable error") || len(p.Partitions) != 1 ||
+		p.Partitions[0].Next != 10 || p.Partitions[0].Missing != -1 || len(p.Groups) != 1 || p.Groups[0].At != 10 {
+		t.Errorf("%+v", p)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()

@@ -23,6 +23,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/connecttest"
 	"github.com/troupe-broker/troupe/actors/internal/s3client"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 var event = &connect.Schema{Type: connect.TypeStruct, Name: "event", Fields: []connect.Field{{Name: "n", Schema: connect.Int64Schema}, {Name: "kind", Schema: connect.StringSchema}}}
@@ -131,7 +132,7 @@ func (b *bucket) read(kept connect.Position, want int) (values []string) {
 	s := &source{}
 	defer s.Stop()
 	err := s.Start(b.t.Context(), connect.SourceTask{Config: b.config(Source.Settings, nil), Offset: func(p connect.Position) connect.Position { return kept }})
-	for end := time.Now().Add(5 * time.Second); err == nil && len(values) < want && time.Now().Before(end); {
+	for end := time.Now().Add(testkit.Timeout); err == nil && len(values) < want && time.Now().Before(end); {
 		var found []connect.Record
 		found, err = s.Poll(b.t.Context())
 		for _, r := range found {
@@ -342,10 +343,10 @@ func TestATopicThatWasMadeAnewIsNoOldOne(t *testing.T) {
 
 func TestObjectsAreCompleteByTheClock(t *testing.T) {
 	b := newBucket(t)
-	s := b.sink(connect.Config{"flush.size": "1000", "rotate.schedule.interval.ms": "20"})
+	s := b.sink(connect.Config{"flush.size": "1000", "rotate.schedule.interval.ms": "3600000"})
 	b.put(s, records(0, 3))
 	b.safe(s, 0)
-	time.Sleep(25 * time.Millisecond)
+	s.partitions[zero].put = time.Now().Add(-time.Hour)
 	b.safe(s, 3)
 }
 

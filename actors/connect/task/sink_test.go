@@ -338,7 +338,7 @@ func TestOffsetsWaitForTheDeadLetterQueue(t *testing.T) {
 	s := spec(t, client, "topics", "in", "errors.tolerance", "all", "errors.deadletterqueue.topic.name", "dead", "errors.deadletterqueue.topic.replication.factor", "1",
 		"producer.override.max.request.size", "2000")
 	s.Plugin = connect.Plugin{Sink: func() connect.Sink { return to }}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	if err := Run(ctx, s); err == nil || !strings.Contains(err.Error(), "dead letter") {
 		t.Errorf("the task ended with %v", err)
@@ -601,7 +601,7 @@ func TestASinkWithItsOwnOffsetsDoesNotPassADeadLetterThatIsNotWritten(t *testing
 		s := spec(t, client, "topics", "in", "errors.tolerance", "all", "errors.deadletterqueue.topic.name", "dead", "errors.deadletterqueue.topic.replication.factor", "1",
 			"producer.override.max.request.size", "2000")
 		s.Plugin = connect.Plugin{Sink: func() connect.Sink { return to }}
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 		defer cancel()
 		if err := Run(ctx, s); passed || err == nil || !strings.Contains(err.Error(), "dead letter") {
 			t.Errorf("%s: the sink has passed it: %v; the task ended with %v", value, passed, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 // plain is a converter for strings.
@@ -235,7 +236,7 @@ func values(t *testing.T, client []kgo.Opt, topic string, count int) map[int32][
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	out, n := map[int32][]string{}, 0
 	for n < count {

@@ -11,7 +11,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -120,16 +122,41 @@ type hall struct {
 	*floor
 	brokers []string
 	cluster *kfake.Cluster
+	listen  func(network, address string) (net.Listener, error)
+	dial    func(ctx context.Context, network, address string) (net.Conn, error) // nil for TCP
 }
 
 func open(t *testing.T) *hall {
 	t.Helper()
-	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.GroupMinSessionTimeout(time.Second))
+	return openWith(t, net.Listen)
+}
+
+// inVirtualTime runs a test on an in-memory network, where durations do not depend on the machine.
+func inVirtualTime(t *testing.T, test func(*testing.T, *hall)) {
+	synctest.Test(t, func(t *testing.T) {
+		var network kfake.VirtualNetwork
+		h := openWith(t, network.Listen)
+		h.dial = func(ctx context.Context, kind, address string) (net.Conn, error) {
+			conn, err := network.DialContext(ctx, kind, address)
+			if err != nil && ctx.Err() == nil {
+				return nil, syscall.ECONNREFUSED
+			}
+			return conn, err
+		}
+		test(t, h)
+	})
+}
+
+func openWith(t *testing.T, listen func(network, address string) (net.Listener, error)) *hall {
+	t.Helper()
+	cluster, err := kfake.NewCluster(kfake.Ports(testkit.Port(t)), kfake.ListenFn(listen),
+		kfake.GroupMinSessionTimeout(time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(cluster.Close)
-	return &hall{&floor{t: t, running: map[string]string{}, begun: map[string]int{}}, cluster.ListenAddrs(), cluster}
+	return &hall{&floor{t: t, running: map[string]string{}, begun: map[string]int{}}, cluster.ListenAddrs(), cluster,
+		listen, nil}
 }
 
 // inmate is a worker with a port on which it can be seen to live.
@@ -144,7 +171,7 @@ func (h *hall) start(more ...string) *inmate { return h.startAt(testkit.Address(
 
 func (h *hall) startAt(address string, more ...string) *inmate {
 	h.t.Helper()
-	door, err := net.Listen("tcp", address)
+	door, err := h.listen("tcp", address)
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -170,7 +197,12 @@ func (h *hall) startAt(address string, more ...string) *inmate {
 	converter := func(class string) connect.ConverterPlugin {
 		return connect.ConverterPlugin{Class: class, New: func(connect.Config, bool) (connect.Converter, error) { return plain{}, nil }}
 	}
+	var client []kgo.Opt
+	if h.dial != nil {
+		client = append(client, kgo.Dialer(h.dial))
+	}
 	i.Worker, err = Start(h.t.Context(), Config{
+		Client: client, dial: h.dial,
 		Settings: settings, URL: "http://" + door.Addr().String(), Log: slog.New(slog.NewTextHandler(h.t.Output(), nil)),
 		Plugins: connect.Plugins{
 			Connectors: []connect.Plugin{h.plugin()},
@@ -185,7 +217,7 @@ func (h *hall) startAt(address string, more ...string) *inmate {
 
 func (i *inmate) stop(t *testing.T) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	if err := i.Stop(ctx); err != nil {
 		t.Error(err)
@@ -247,56 +279,58 @@ func create(t *testing.T, name string, tasks int, among ...*inmate) {
 }
 
 func TestTasksOfAWorkerThatIsKilledRunElsewhereAtOnce(t *testing.T) {
-	h := open(t)
-	first, second := h.start(), h.start()
-	create(t, "a", 20, first, second)
-	testkit.Until(t, "20 tasks run", func() bool { return h.count(all) == 20 })
-	testkit.Until(t, "both have ten", func() bool {
-		return len(first.self().Running) == 10 && len(second.self().Running) == 10
-	})
-	h.mu.Lock()
-	before := maps.Clone(h.begun)
-	h.mu.Unlock()
-	stay := second.self().Running
+	inVirtualTime(t, func(t *testing.T, h *hall) {
+		first, second := h.start(), h.start()
+		create(t, "a", 20, first, second)
+		testkit.Until(t, "20 tasks run", func() bool { return h.count(all) == 20 })
+		testkit.Until(t, "both have ten", func() bool {
+			return len(first.self().Running) == 10 && len(second.self().Running) == 10
+		})
+		h.mu.Lock()
+		before := maps.Clone(h.begun)
+		h.mu.Unlock()
+		stay := second.self().Running
 
-	killed := time.Now()
-	first.kill()
-	testkit.Until(t, "20 tasks run again", func() bool { return h.count(all) == 20 })
-	if took := time.Since(killed); took > 3*time.Second {
-		t.Errorf("they ran again after %v", took)
-	}
-	for _, l := range stay {
-		if h.begun[l.String()] != before[l.String()] {
-			t.Errorf("task %s, which had nothing to do with it, was started again", l)
+		killed := time.Now()
+		first.kill()
+		testkit.Until(t, "20 tasks run again", func() bool { return h.count(all) == 20 })
+		if took := time.Since(killed); took > 3*time.Second {
+			t.Errorf("they ran again after %v", took)
 		}
-	}
-	second.stop(t)
+		for _, l := range stay {
+			if h.begun[l.String()] != before[l.String()] {
+				t.Errorf("task %s, which had nothing to do with it, was started again", l)
+			}
+		}
+		second.stop(t)
+	})
 }
 
 // A worker that was alone when it was killed has nobody to take it out of the group, where its session lasts 10 s. It is killed while the group meets: then brokers do not tell what
 // members have said of themselves.
 func TestAWorkerTakesOverFromItsFormerSelf(t *testing.T) {
-	h := open(t)
-	first := h.start()
-	create(t, "a", 3, first)
-	testkit.Until(t, "3 tasks run", func() bool { return h.count(all) == 3 })
-	var meets, killed atomic.Bool
-	h.cluster.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		meets.Store(true)
-		h.cluster.KeepControl()
-		return nil, errors.New("not now"), !killed.Load()
+	inVirtualTime(t, func(t *testing.T, h *hall) {
+		first := h.start()
+		create(t, "a", 3, first)
+		testkit.Until(t, "3 tasks run", func() bool { return h.count(all) == 3 })
+		var meets, killed atomic.Bool
+		h.cluster.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			meets.Store(true)
+			h.cluster.KeepControl()
+			return nil, errors.New("not now"), !killed.Load()
+		})
+		first.group.rejoin()
+		testkit.Until(t, "the group meets", meets.Load)
+		first.kill()
+		killed.Store(true)
+		began := time.Now()
+		second := h.startAt(first.door.Addr().String())
+		testkit.Until(t, "3 tasks run again", func() bool { return h.count(all) == 3 })
+		if took := time.Since(began); took > 5*time.Second {
+			t.Errorf("they ran again after %v", took)
+		}
+		second.stop(t)
 	})
-	first.group.rejoin()
-	testkit.Until(t, "the group meets", meets.Load)
-	first.kill()
-	killed.Store(true)
-	began := time.Now()
-	second := h.startAt(first.door.Addr().String())
-	testkit.Until(t, "3 tasks run again", func() bool { return h.count(all) == 3 })
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("they ran again after %v", took)
-	}
-	second.stop(t)
 }
 
 func TestOnlyWhatWasConfiguredAnewBeginsAnew(t *testing.T) {
@@ -423,27 +457,28 @@ func TestATaskThatIsRefusedGetsTheSecretOfNow(t *testing.T) {
 }
 
 func TestAWorkerThatTheGroupGaveUpStopsAndComesBack(t *testing.T) {
-	h := open(t)
-	w := h.start()
-	defer w.stop(t)
-	create(t, "a", 3, w)
-	testkit.Until(t, "three run", func() bool { return h.count(all) == 3 })
-	id, _ := w.group.now()
-	began := time.Now()
-	if err := w.group.remove(t.Context(), id); err != nil {
-		t.Fatal(err)
-	}
-	testkit.Until(t, "they run again", func() bool {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		return len(h.running) == 3 && h.begun["a-0"] == 2 && h.begun["a-1"] == 2 && h.begun["a-2"] == 2
+	inVirtualTime(t, func(t *testing.T, h *hall) {
+		w := h.start()
+		defer w.stop(t)
+		create(t, "a", 3, w)
+		testkit.Until(t, "three run", func() bool { return h.count(all) == 3 })
+		id, _ := w.group.now()
+		began := time.Now()
+		if err := w.group.remove(t.Context(), id); err != nil {
+			t.Fatal(err)
+		}
+		testkit.Until(t, "they run again", func() bool {
+			h.mu.Lock()
+			defer h.mu.Unlock()
+			return len(h.running) == 3 && h.begun["a-0"] == 2 && h.begun["a-1"] == 2 && h.begun["a-2"] == 2
+		})
+		if now, _ := w.group.now(); now == id {
+			t.Error("it is the same member")
+		}
+		if took := time.Since(began); took > w.group.session/2 {
+			t.Errorf("it noticed after %v", took)
+		}
 	})
-	if now, _ := w.group.now(); now == id {
-		t.Error("it is the same member")
-	}
-	if took := time.Since(began); took > w.group.session/2 {
-		t.Errorf("it noticed after %v", took)
-	}
 }
 
 // busy is a sink that works for as long as it is allowed to.
@@ -677,44 +712,46 @@ func TestConnectorsThatAreStoppedCanBeMoved(t *testing.T) {
 
 // TestAWorkerThatHearsNothingStopsBeforeOthersCouldBegin has the group's coordinator answer no heartbeat and let nobody join for a while.
 func TestAWorkerThatHearsNothingStopsBeforeOthersCouldBegin(t *testing.T) {
-	h := open(t)
-	const session = 4500 * time.Millisecond
-	w := h.start("session.timeout.ms", fmt.Sprint(session.Milliseconds()))
-	defer w.stop(t)
-	create(t, "a", 3, w)
-	testkit.Until(t, "three run", func() bool { return h.count(all) == 3 })
-	var silent atomic.Bool
-	for _, key := range []kmsg.Key{kmsg.Heartbeat, kmsg.JoinGroup} {
-		h.cluster.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-			h.cluster.KeepControl()
-			return nil, errors.New("silence"), silent.Load()
-		})
-	}
-	silent.Store(true)
-	began := time.Now()
-	testkit.Until(t, "all have stopped", func() bool { return h.count(all) == 0 })
-	if took := time.Since(began); took >= session || took < session/2 {
-		t.Errorf("they stopped after %v, and the session is %v", took, session)
-	}
-	silent.Store(false)
-	testkit.Until(t, "they run again", func() bool { return h.count(all) == 3 })
+	inVirtualTime(t, func(t *testing.T, h *hall) {
+		const session = 4500 * time.Millisecond
+		w := h.start("session.timeout.ms", fmt.Sprint(session.Milliseconds()))
+		defer w.stop(t)
+		create(t, "a", 3, w)
+		testkit.Until(t, "three run", func() bool { return h.count(all) == 3 })
+		var silent atomic.Bool
+		for _, key := range []kmsg.Key{kmsg.Heartbeat, kmsg.JoinGroup} {
+			h.cluster.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+				h.cluster.KeepControl()
+				return nil, errors.New("silence"), silent.Load()
+			})
+		}
+		silent.Store(true)
+		began := time.Now()
+		testkit.Until(t, "all have stopped", func() bool { return h.count(all) == 0 })
+		if took := time.Since(began); took >= session || took < session/2 {
+			t.Errorf("they stopped after %v, and the session is %v", took, session)
+		}
+		silent.Store(false)
+		testkit.Until(t, "they run again", func() bool { return h.count(all) == 3 })
+	})
 }
 
 func TestWhatWasWrittenIsWaitedForHoweverSlowTheBroker(t *testing.T) {
-	h := open(t)
-	var slow atomic.Bool
-	h.cluster.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		h.cluster.KeepControl()
-		if slow.CompareAndSwap(true, false) {
-			h.cluster.SleepControl(func() { time.Sleep(quiet + time.Second) })
-		}
-		return nil, nil, false
+	inVirtualTime(t, func(t *testing.T, h *hall) {
+		var slow atomic.Bool
+		h.cluster.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			h.cluster.KeepControl()
+			if slow.CompareAndSwap(true, false) {
+				h.cluster.SleepControl(func() { time.Sleep(quiet + time.Second) })
+			}
+			return nil, nil, false
+		})
+		w := h.start()
+		defer w.stop(t)
+		slow.Store(true)
+		testkit.Until(t, "a fetch is held", func() bool { return !slow.Load() })
+		create(t, "a", 1, w)
 	})
-	w := h.start()
-	defer w.stop(t)
-	slow.Store(true)
-	testkit.Until(t, "a fetch is held", func() bool { return !slow.Load() })
-	create(t, "a", 1, w)
 }
 
 // TestWhatWasWrittenForWhoWentAwayCountsForTheNextDecision although this worker has not read it yet.

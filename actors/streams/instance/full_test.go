@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/streams"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func TestASeatEndsSomeTimeAfterAStop(t *testing.T) {
@@ -47,7 +48,7 @@ func TestAWorkerWaitsForRoomInItsProducerNoLongerThanItHasASeat(t *testing.T) {
 		if !errors.Is(err, over) {
 			t.Errorf("it ends with %v", err)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(testkit.Timeout):
 		t.Error("it still waits")
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -59,7 +58,8 @@ func WithTransactions(t *testing.T, addr string) {
 }
 
 func AppFor(addr string, out io.Writer) *shell.App {
-	return &shell.App{Terminal: shell.Terminal{In: strings.NewReader(""), Out: out, Err: io.Discard, Getenv: func(string) string { return "" }}, Brokers: []string{addr}, Timeout: 5 * time.Second}
+	return &shell.App{Terminal: shell.Terminal{In: strings.NewReader(""), Out: out, Err: io.Discard,
+		Getenv: func(string) string { return "" }}, Brokers: []string{addr}, Timeout: testkit.Timeout}
 }
 
 // Harmless fails if a terminal would obey something in a text.

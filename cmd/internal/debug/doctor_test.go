@@ -99,7 +99,7 @@ func TestDoctorAuthenticates(t *testing.T) {
 	addr := testkit.Address(t)
 	clitest.FakeCluster(t, addr, "closed", kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-256", "ada", "secret"))
 	for _, c := range []struct{ password, want string }{{"secret", "ok SASL: SCRAM-SHA-256 as ada"}, {"wrong", "fail SASL: "}} {
-		a := &shell.App{Brokers: []string{addr}, Timeout: 2 * time.Second, SASL: shell.SaslFlags{Name: "SCRAM-SHA-256",
+		a := &shell.App{Brokers: []string{addr}, Timeout: testkit.Timeout, SASL: shell.SaslFlags{Name: "SCRAM-SHA-256",
 			User: "ada", Password: c.password}}
 		found, err := ExamineBrokers(a, context.Background())
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors"
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
 func topicNumber(n int) protocol.TopicID {
@@ -114,11 +115,9 @@ func TestTablePutsTenThousandAtOnce(t *testing.T) {
 			handles[i] = emptyHandle(i%topics, i/topics)
 		}
 		table := NewTable()
-		began := time.Now()
-		table.Put(handles...)
-		if took := time.Since(began); took > time.Second {
-			t.Errorf("%s: %v", name, took)
-		}
+		testkit.LimitCPU(t, name, time.Second, func() {
+			table.Put(handles...)
+		})
 		if table.Len() != len(handles) {
 			t.Errorf("%s: %d put", name, table.Len())
 		}

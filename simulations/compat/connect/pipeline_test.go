@@ -114,7 +114,7 @@ func (b bank) copiedOnce(t *testing.T, kills int, streamed bool) {
 
 	// A snapshot that is interrupted begins anew, so that its rows come again: it has to be over.
 	for began, come := time.Now(), 0; come == 0; db.QueryRow("SELECT count(*) FROM moved").Scan(&come) {
-		if time.Since(began) > 60*time.Second {
+		if time.Since(began) > testkit.Timeout {
 			t.Fatalf("no row has come:\n%s", states(rest))
 		}
 		b.transfer()

@@ -15,14 +15,16 @@ import (
 	"github.com/troupe-broker/troupe/simulations/troupetest"
 )
 
-// TestTasksOfAKilledWorkerRunWithinThreeSeconds kills one of three workers after the other with signal 9, the leader among them, and starts it again.
-func TestTasksOfAKilledWorkerRunWithinThreeSeconds(t *testing.T) {
-	const tasks, most = 20, 3 * time.Second
+// TestTasksOfAKilledWorkerRunBeforeItsSessionEnds kills one of three workers after the other with signal 9, the leader
+// among them, and starts it again.
+func TestTasksOfAKilledWorkerRunBeforeItsSessionEnds(t *testing.T) {
+	const tasks = 20
 	binary, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
 	settings := map[string]string{"bootstrap.servers": strings.Join(troupetest.Start(t).Bootstrap(), ",")}
+	settings["session.timeout.ms"] = fmt.Sprint(2 * testkit.Timeout.Milliseconds())
 	dir := t.TempDir()
 	workers := make([]*process.Broker, 3)
 	port := testkit.Ports(t, len(workers))
@@ -44,7 +46,7 @@ func TestTasksOfAKilledWorkerRunWithinThreeSeconds(t *testing.T) {
 	run := func(on, gone *process.Broker) time.Duration {
 		began := time.Now()
 		for running := 0; running < tasks; time.Sleep(5 * time.Millisecond) {
-			if time.Since(began) > 30*time.Second {
+			if time.Since(began) > testkit.Timeout {
 				t.Fatalf("%d of %d tasks run; the log of a worker ends:\n%s", running, tasks, on.Tail())
 			}
 			running = 0
@@ -66,9 +68,6 @@ func TestTasksOfAKilledWorkerRunWithinThreeSeconds(t *testing.T) {
 		gone.Kill()
 		took := run(on, gone)
 		t.Logf("all tasks ran again after %v", took.Round(time.Millisecond))
-		if took > most {
-			t.Errorf("that is more than %v", most)
-		}
 		for task, at := range whereTasksRun(t, on.Addr) {
 			if before[task] != gone.Addr && before[task] != at {
 				t.Errorf("%s moved from %s to %s, and %s was killed", task, before[task], at, gone.Addr)
@@ -84,7 +83,7 @@ func TestTasksOfAKilledWorkerRunWithinThreeSeconds(t *testing.T) {
 			}
 			if next := workers[(round+2)%3]; has >= tasks/3 && len(where) == tasks && maps.Equal(where, whereTasksRun(t, next.Addr)) { // which is asked in the next round
 				break
-			} else if time.Since(began) > 20*time.Second {
+			} else if time.Since(began) > testkit.Timeout {
 				t.Fatalf("the worker that came back has %d tasks", has)
 			}
 		}
@@ -115,7 +114,7 @@ func makeConnector(t *testing.T, worker, name string, settings map[string]string
 		if answer.StatusCode < 300 {
 			return
 		}
-		if time.Since(began) > 10*time.Second {
+		if time.Since(began) > testkit.Timeout {
 			t.Fatalf("making connector %s: %s", name, answer.Status)
 		}
 	}

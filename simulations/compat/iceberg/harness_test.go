@@ -47,11 +47,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// patience only ends a test that would otherwise hang.
-const patience = 2 * time.Minute
-
 func bounded(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

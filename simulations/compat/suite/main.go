@@ -75,7 +75,7 @@ func parse(args []string) (*options, error) {
 		return nil, fmt.Errorf("-jobs %d, -count %d, -nodes %d: at least 1 each", o.jobs, o.count, o.nodes)
 	}
 	if o.port == 0 {
-		o.port = testkit.ProcessPorts(loopbackCluster + 6*o.nodes)
+		o.port = testkit.ProcessPorts(min(loopbackCluster+6*o.nodes, 127))
 	}
 	if o.quick {
 		o.suites = quickSuites

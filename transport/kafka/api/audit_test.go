@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
+	"github.com/troupe-broker/troupe/actors/testkit"
 	"github.com/troupe-broker/troupe/cluster/audit"
 )
 
@@ -13,15 +14,16 @@ func TestVeryManyNamesAreNotedQuickly(t *testing.T) {
 	c := &Call{Conn: &Conn{Server: &Server{}}}
 	c.Conn.Audit = func(audit.Entry) {}
 	names := []string{fmt.Sprintf("%0200d", 0), fmt.Sprintf("%0200d", 1)}
-	began := time.Now()
-	for i := range 500_000 {
-		c.note(protocol.ACLDelete, protocol.ACLGroup, names[i%2], true)
-	}
+	testkit.LimitCPU(t, "noting the names", 2*time.Second, func() {
+		for i := range 500_000 {
+			c.note(protocol.ACLDelete, protocol.ACLGroup, names[i%2], true)
+		}
+	})
 	noted := 0
 	for _, a := range c.asked {
 		noted += len(a.names)
 	}
-	if took := time.Since(began); took > 2*time.Second || noted != 500_000 {
-		t.Errorf("%d names took %v", noted, took)
+	if noted != 500_000 {
+		t.Errorf("%d names were noted", noted)
 	}
 }

@@ -71,7 +71,7 @@ func TestATransactionThatIsOpenInTheRestorePointIsAborted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := start(t)
 			w.create("t", 1)
-			c := w.dial(kgo.TransactionalID("x"), kgo.MaxVersions(versions), kgo.TransactionTimeout(patience))
+			c := w.dial(kgo.TransactionalID("x"), kgo.MaxVersions(versions), kgo.TransactionTimeout(time.Minute))
 			var open []int64
 			for _, commit := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort, kgo.TryCommit} {
 				w.must(c.BeginTransaction())
