@@ -84,6 +84,7 @@ func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
 	serve(web, (*httptest.Server).Start)
 	listen(silent) // and never answers
 	serve(secure, (*httptest.Server).StartTLS)
+	lines := speaking(t)
 	for _, door := range []struct {
 		name, flags string
 		exit        int
@@ -98,8 +99,9 @@ func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
 		{"no login where one is wanted", "-b " + l.guarded, shell.ExitAuth, []string{l.guarded, "it requires authentication", "--user"}},
 		{"a login where none is wanted", "-b " + l.open + " --user alice", shell.ExitAuth, []string{l.open, "does not use authentication", "leave --user out"}},
 	} {
-		t.Run(door.name, func(t *testing.T) {
-			for _, line := range speaking(t) {
+		for _, line := range lines {
+			t.Run(door.name+"/"+line, func(t *testing.T) {
+				t.Parallel()
 				stdout, stderr, code := runToEnd(t, "g,t,0,0\n", line+noTimeout+" "+door.flags)
 				if strings.HasPrefix(line, "doctor") { // what it found is its data
 					if code != shell.ExitUnhealthy || strings.Count(stderr, "\n") != 1 {
@@ -112,7 +114,7 @@ func TestEveryCommandSaysWhatIsBehindThePort(t *testing.T) {
 				if missing := slices.DeleteFunc(slices.Clone(door.says), func(s string) bool { return strings.Contains(stderr, s) }); len(missing) > 0 {
 					t.Errorf("%s: %q does not say %q", line, stderr, missing)
 				}
-			}
-		})
+			})
+		}
 	}
 }

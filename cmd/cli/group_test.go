@@ -39,11 +39,15 @@ func joinGroup(t *testing.T, addr string, opts ...kgo.Opt) *kgo.Client {
 // eachBroker runs test against the fake cluster and against troupe itself, each with topic t of two partitions.
 func eachBroker(t *testing.T, test func(t *testing.T, addr string)) {
 	t.Run("kfake", func(t *testing.T) {
+		t.Parallel()
 		addr := testkit.Address(t)
 		clitest.FakeCluster(t, addr, "fake")
 		test(t, addr)
 	})
-	t.Run("troupe", func(t *testing.T) { test(t, troupeAt(t)) })
+	t.Run("troupe", func(t *testing.T) {
+		t.Parallel()
+		test(t, troupeAt(t))
+	})
 }
 
 // troupeAt is the address of a broker of our own with topic t of two partitions, until the test ends.
