@@ -19,7 +19,7 @@ import (
 )
 
 // mirror is a file of MirrorMaker 2 by which it copies from Kafka to troupe.
-const mirror = `clusters=kafka,troupe
+var mirror = `clusters=kafka,troupe
 kafka.bootstrap.servers=` + homeAddr + `
 troupe.bootstrap.servers=` + newAddr + `
 kafka->troupe.enabled=true

@@ -456,7 +456,8 @@ func newSwarm(t *testing.T, seed uint64) *swarm {
 		cluster.KeepControl()
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return nil, errors.New("not now"), time.Now().Before(s.stalled) && r.(*kmsg.ProduceRequest).Topics[0].TopicID == id
+		topics := r.(*kmsg.ProduceRequest).Topics // none, if the client has failed its batches meanwhile
+		return nil, errors.New("not now"), time.Now().Before(s.stalled) && len(topics) > 0 && topics[0].TopicID == id
 	})
 	return s
 }

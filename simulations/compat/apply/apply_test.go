@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-const (
+var (
 	shop  = " -f ../../../cmd/internal/apply/testdata/shop/"
 	files = shop + "kafka.yaml" + shop + "strimzi.yaml"
 	asOps = " -b " + saslAddr + " --sasl-mechanism SCRAM-SHA-512 --user ops"
@@ -86,7 +86,7 @@ func (c cli) hidesSecretSettings() {
 }
 
 func (c cli) grantsByRole() {
-	const (
+	var (
 		role = "{kind: Role, name: r, members: [alice, 'Group:g'], rules: {allow: describe, topic: '010'}}"
 		hers = "diff -f - -b " + saslAddr + " --sasl-mechanism SCRAM-SHA-512 --user alice"
 	)
