@@ -142,8 +142,12 @@ func TestRoomsImportTheirTableOnly(t *testing.T) {
 	}
 }
 
-// sharedHelper allows the text decoder, the timestamp checks and the user list in the packages that need them.
+// sharedHelper allows the text decoder, the timestamp checks, the user list, the HTTP client and the retry sleep in
+// the packages that need them.
 func sharedHelper(pkg, imported string) bool {
+	if imported == "actors/env/httpclient" || imported == "actors/env/sleep" {
+		return true // TestSimulatedPackagesNeitherSleepNorUseHTTP limits them
+	}
 	if imported == "actors/clienttime" {
 		return within(pkg, "actors/connect") || pkg == "actors/streams/instance"
 	}

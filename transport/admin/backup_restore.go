@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/partition/status"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -139,10 +140,8 @@ func (c *Client) askRestore(ctx context.Context, q status.RestoreRequest) (*stat
 		if !errors.Is(err, kerr.ThrottlingQuotaExceeded) || time.Since(began) > restorePlanWait {
 			return plan, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, restorePoll) {
 			return nil, ctx.Err()
-		case <-time.After(restorePoll):
 		}
 	}
 }
@@ -256,10 +255,8 @@ func (c *Client) AwaitRestore(ctx context.Context, id string, independent bool, 
 		} else if time.Since(well) >= c.config.Timeout {
 			return last, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, restorePoll) {
 			return last, ctx.Err()
-		case <-time.After(restorePoll):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/cluster/config"
 	"github.com/troupe-broker/troupe/cluster/image"
 	"github.com/troupe-broker/troupe/transport/admin/display"
@@ -77,7 +78,7 @@ func (c *Client) ApplyMaintenance(ctx context.Context, m Maintenance) (Maintenan
 		if m.Leaders < fewest {
 			fewest, progressed = m.Leaders, time.Now()
 		}
-		sleepContext(ctx, moveLook)
+		sleep.For(ctx, moveLook)
 	}
 	return m, &problem.Error{
 		What: fmt.Sprintf("%s of node %d was changed, but has not taken full effect", config.Maintenance, m.Node),

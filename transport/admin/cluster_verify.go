@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/record"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/internal/verify"
@@ -263,6 +264,6 @@ func (v *replicaVerifier) read(ctx context.Context, at TopicPartition, node int3
 			chunk.Batches = got.RecordBatches
 			return chunk, err
 		}
-		sleepContext(ctx, verifyBackoff)
+		sleep.For(ctx, verifyBackoff)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/clienttime"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -72,7 +73,7 @@ func (c *Client) fetch(ctx context.Context, f partitionFetch, wait time.Duration
 	}
 	got := resp.(*kmsg.FetchResponse)
 	if len(got.Topics) == 0 && got.ThrottleMillis > 0 { // a quota withheld the records
-		sleepContext(ctx, time.Duration(got.ThrottleMillis)*time.Millisecond)
+		sleep.For(ctx, time.Duration(got.ThrottleMillis)*time.Millisecond)
 		return c.fetch(ctx, f, wait)
 	}
 	if len(got.Topics) != 1 || len(got.Topics[0].Partitions) != 1 {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -112,7 +113,7 @@ func (r *replicaReader) fetch(ctx context.Context, at TopicPartition, node int32
 		if got.ThrottleMillis <= 0 {
 			return none, errNoPartitionRow
 		}
-		sleepContext(ctx, time.Duration(got.ThrottleMillis)*time.Millisecond) // a quota withheld the records
+		sleep.For(ctx, time.Duration(got.ThrottleMillis)*time.Millisecond) // a quota withheld the records
 	}
 }
 
@@ -122,12 +123,4 @@ func replicaError(code int16) error {
 		return &problem.Error{What: "the log is not open, or this broker version reads only from leaders", Cause: err}
 	}
 	return err
-}
-
-// sleepContext returns after d, or when ctx ends.
-func sleepContext(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

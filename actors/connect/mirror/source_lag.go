@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 // lagInterval is the time between two measurements of a task's lag.
@@ -67,12 +68,7 @@ func (m *lagMeter) start(s *session) {
 	running.Go(func() {
 		var reported map[string]map[int32]int64
 		var reportTime time.Time
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(lagInterval):
-			}
+		for sleep.For(ctx, lagInterval) {
 			if s.link.Store().SourceID() == "" { // a report must not be what creates the state topic
 				continue
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 const (
@@ -141,10 +142,8 @@ func (c *Client) Do(ctx context.Context, op Operation, request func(context.Cont
 			return failure
 		}
 		backoff := backoffFirst << (attempt - 1)
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, backoff/2+rand.N(backoff/2)) {
 			return failure
-		case <-time.After(backoff/2 + rand.N(backoff/2)):
 		}
 	}
 }

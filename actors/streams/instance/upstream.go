@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 const (
@@ -87,10 +89,8 @@ func (m *member) awaitConsumed(ctx context.Context, cl *kgo.Client, partitions [
 		case time.Since(moved) > upstreamPatience:
 			return errors.New("the tasks that read it make no progress")
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, upstreamRest) {
 			return ctx.Err()
-		case <-time.After(upstreamRest):
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/live"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
@@ -121,7 +122,7 @@ func (t workerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 			return response, err
 		}
 		_ = response.Body.Close()
-		if !live.Pause(r.Context(), 250*time.Millisecond) {
+		if !sleep.For(r.Context(), 250*time.Millisecond) {
 			return nil, r.Context().Err()
 		}
 		if r = r.Clone(r.Context()); r.GetBody != nil {

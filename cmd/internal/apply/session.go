@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/live"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/plan"
@@ -214,7 +215,7 @@ func (s *session) await(ctx context.Context, changes []plan.Change) {
 			s.lateWarning("they cannot be read back: " + redact(err.Error(), &want))
 			return
 		}
-		if fewest > 0 && !live.Pause(ctx, delay) {
+		if fewest > 0 && !sleep.For(ctx, delay) {
 			return
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/partition/backup"
 	"github.com/troupe-broker/troupe/transport/admin"
@@ -60,10 +61,8 @@ func statusCommand(a *shell.App) *cobra.Command {
 				}
 				return r, err
 			}
-			select {
-			case <-ctx.Done():
+			if !sleep.For(ctx, statusPoll) {
 				return admin.BackupReport{}, ctx.Err()
-			case <-time.After(statusPoll):
 			}
 		}
 	})

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 const (
@@ -37,7 +39,7 @@ func runCheckout(ctx context.Context, c *cluster) error {
 		return err
 	}
 	options = append(options, kgo.TransactionalID(checkoutAccount.name))
-	for next := 0; ctx.Err() == nil; sleep(ctx, time.Second) {
+	for next := 0; ctx.Err() == nil; sleep.For(ctx, time.Second) {
 		client, err := newClient(ctx, c.ports, checkoutAccount.name, options...)
 		if err != nil {
 			return err

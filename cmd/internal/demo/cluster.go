@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -77,13 +78,13 @@ func (c *cluster) runOnce(ctx context.Context, id int32) error {
 	c.mu.Lock()
 	n.State = down
 	c.mu.Unlock()
-	sleep(cycle, downtime)
+	sleep.For(cycle, downtime)
 	return nil
 }
 
 // watch polls one node's metadata. The others could still list a restarted node in the ISRs of its previous process.
 func (c *cluster) watch(ctx context.Context, id int32) {
-	for interval := 50 * time.Millisecond; sleep(ctx, interval); {
+	for interval := 50 * time.Millisecond; sleep.For(ctx, interval); {
 		metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.client.SeedBrokers()[id-1])
 		if err != nil {
 			continue
@@ -148,7 +149,7 @@ func (c *cluster) restart(id int32, dryRun bool) (node, error) {
 
 // awaitRunning returns when all nodes run or ctx ends.
 func (c *cluster) awaitRunning(ctx context.Context) error {
-	for sleep(ctx, 20*time.Millisecond) {
+	for sleep.For(ctx, 20*time.Millisecond) {
 		if nodes, _ := c.status(); !slices.ContainsFunc(nodes, unavailable) {
 			return nil
 		}
@@ -157,12 +158,3 @@ func (c *cluster) awaitRunning(ctx context.Context) error {
 }
 
 func unavailable(n node) bool { return n.State != running }
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}

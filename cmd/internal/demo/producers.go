@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/schema/codec"
 )
 
@@ -88,7 +89,7 @@ func newClient(ctx context.Context, p ports, id string, opts ...kgo.Opt) (*kgo.C
 
 // awaitTick wakes all clients together, so that their batches share flushes and replica fetches.
 func awaitTick(ctx context.Context) bool {
-	return sleep(ctx, time.Until(time.Now().Truncate(tick).Add(tick)))
+	return sleep.For(ctx, time.Until(time.Now().Truncate(tick).Add(tick)))
 }
 
 func (f feed) run(ctx context.Context, c *cluster, opts ...kgo.Opt) (err error) {
@@ -161,7 +162,7 @@ func registerSchema(ctx context.Context, p ports, topic string, schema sr.Schema
 // retry repeats a setup step for up to startTimeout, because the user may already have killed a node.
 func retry[T any](ctx context.Context, step func() (T, error)) (T, error) {
 	for began := time.Now(); ; {
-		if result, err := step(); err == nil || time.Since(began) > startTimeout || !sleep(ctx, tick) {
+		if result, err := step(); err == nil || time.Since(began) > startTimeout || !sleep.For(ctx, tick) {
 			return result, err
 		}
 	}

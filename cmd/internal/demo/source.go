@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/migrate"
 )
@@ -30,7 +31,7 @@ var sourceFeeds = []feed{
 func (c *cluster) superviseSource(ctx context.Context) error {
 	path := filepath.Join(c.dir, "source")
 	settings := fmt.Appendf([]byte(commonSettings), "listeners=PLAINTEXT://%s\n", c.ports.source())
-	for ; ctx.Err() == nil; sleep(ctx, downtime) {
+	for ; ctx.Err() == nil; sleep.For(ctx, downtime) {
 		cmd, err := startNode(ctx, path, settings)
 		if err != nil {
 			return fmt.Errorf("starting the source cluster: %w", err)
@@ -63,7 +64,7 @@ func createSourceTopics(ctx context.Context, p ports) error {
 
 // runMigration is `troupe migrate start` for one topic. It resumes after errors, which the user may cause.
 func runMigration(ctx context.Context, p ports, log *slog.Logger) {
-	for ; ctx.Err() == nil; sleep(ctx, 2*time.Second) {
+	for ; ctx.Err() == nil; sleep.For(ctx, 2*time.Second) {
 		if err := migrateInvoices(ctx, p); err != nil && ctx.Err() == nil {
 			log.Warn("the migration stopped, and will resume", "error", err)
 		}

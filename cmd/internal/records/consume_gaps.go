@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/batches"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -146,10 +147,8 @@ func (o *offline) watch(ctx context.Context, c *admin.Client) <-chan []admin.Par
 	go func() {
 		defer close(found)
 		for len(o.parts) > 0 && !o.overdue() {
-			select {
-			case <-ctx.Done():
+			if !sleep.For(ctx, 500*time.Millisecond) {
 				return
-			case <-time.After(500 * time.Millisecond):
 			}
 			parts, err := o.retry(ctx, c)
 			select {

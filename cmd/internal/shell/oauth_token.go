@@ -16,6 +16,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/textfile"
 )
 
@@ -101,9 +102,7 @@ func (c *tokenCache) request(ctx context.Context) (*oauth2.Token, error) {
 		if !transient || attempt == tokenAttempts {
 			return token, err
 		}
-		select {
-		case <-time.After(tokenBackoff << (attempt - 1)):
-		case <-ctx.Done():
+		if !sleep.For(ctx, tokenBackoff<<(attempt-1)) {
 			return nil, err
 		}
 	}

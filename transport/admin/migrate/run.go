@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -131,13 +132,13 @@ func (r *runner) copy(ctx context.Context) {
 			case r.wake <- struct{}{}:
 			default:
 			}
-			sleep(ctx, time.Second)
+			sleep.For(ctx, time.Second)
 		}
 	}
 }
 
 func (r *runner) beat(ctx context.Context) {
-	for ok := true; ok; ok = sleep(ctx, syncInterval) {
+	for ok := true; ok; ok = sleep.For(ctx, syncInterval) {
 		r.mu.Lock()
 		h := r.heartbeat
 		r.mu.Unlock()

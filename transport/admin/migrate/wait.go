@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 // Wait is like Status, but waits until the target has all that the source had at the call. report may be nil.
@@ -29,7 +30,7 @@ const startWait = 10 * time.Second
 
 // awaitStart waits for the first Run, and adopts its options.
 func (m *Migration) awaitStart(ctx context.Context) error {
-	for began := time.Now(); m.started() != nil && time.Since(began) < startWait && sleep(ctx, pollInterval); {
+	for began := time.Now(); m.started() != nil && time.Since(began) < startWait && sleep.For(ctx, pollInterval); {
 		again, err := Open(ctx, m.config)
 		if err != nil {
 			return err
@@ -61,7 +62,7 @@ func (m *Migration) await(ctx context.Context, proceed func(comparison, time.Dur
 		} else if time.Since(succeeded) > heartbeatAge {
 			return c, err
 		}
-		if !sleep(ctx, max(pollInterval, time.Since(round))) {
+		if !sleep.For(ctx, max(pollInterval, time.Since(round))) {
 			return c, ctx.Err()
 		}
 	}
@@ -82,12 +83,4 @@ func (c comparison) tolerateCommits(caughtUp map[string]bool) {
 	for name, is := range behind {
 		caughtUp[name] = caughtUp[name] || !is
 	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/google/pprof/profile"
+
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 const (
@@ -95,7 +97,7 @@ func capture(w http.ResponseWriter, r *http.Request, d time.Duration, start func
 		fail(w, http.StatusInternalServerError, err.Error())
 		return
 	}
-	wait(r, d)
+	sleep.For(r.Context(), d)
 	stop()
 }
 
@@ -106,7 +108,7 @@ func delta(w http.ResponseWriter, r *http.Request, p *pprof.Profile) {
 		return
 	}
 	extendDeadline(w, r, d)
-	change, err := changeDuring(p, func() { wait(r, d) })
+	change, err := changeDuring(p, func() { sleep.For(r.Context(), d) })
 	if err != nil {
 		fail(w, http.StatusInternalServerError, err.Error())
 		return
@@ -148,13 +150,6 @@ func duration(r *http.Request) time.Duration {
 func extendDeadline(w http.ResponseWriter, r *http.Request, d time.Duration) {
 	if s, ok := r.Context().Value(http.ServerContextKey).(*http.Server); ok && s.WriteTimeout > 0 {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(d).Add(s.WriteTimeout))
-	}
-}
-
-func wait(r *http.Request, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-r.Context().Done():
 	}
 }
 

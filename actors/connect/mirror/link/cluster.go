@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 const (
@@ -201,19 +203,10 @@ func brokerLeft(err error) bool {
 func retry(ctx context.Context, request func() error) error {
 	deadline := time.Now().Add(requestTimeout)
 	for backoff := 10 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
-		if err := request(); err == nil || !transient(err) || time.Now().After(deadline) || !sleep(ctx, backoff) {
+		if err := request(); err == nil || !transient(err) || time.Now().After(deadline) || !sleep.For(ctx, backoff) {
 			return err
 		}
 	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }
 
 // parallel maps inputs to results, a few at a time.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -101,7 +102,7 @@ func (c *Copier) round(ctx context.Context, d time.Duration, follow bool) (out I
 	r := &round{Copier: c, follow: follow, deadline: time.Now().Add(max(d, min(10*time.Since(began), leaderWait)))}
 	r.run(ctx, streams)
 	if follow {
-		sleep(ctx, fetchWait-time.Since(began)) // the next round may end as quickly
+		sleep.For(ctx, fetchWait-time.Since(began)) // the next round may end as quickly
 	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -232,5 +233,5 @@ func (c *Copier) pace(ctx context.Context, bytes int) {
 	c.due = c.due.Add(time.Duration(float64(bytes) / float64(c.BytesPerSecond) * float64(time.Second)))
 	wait := time.Until(c.due)
 	c.mu.Unlock()
-	sleep(ctx, wait)
+	sleep.For(ctx, wait)
 }

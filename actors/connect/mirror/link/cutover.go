@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 // Move describes a cutover or a rollback. Without Topics and Applications, it moves everything.
@@ -76,7 +78,7 @@ func (m Move) until(ctx context.Context, out *Outcome, attempt func() error) err
 		if err == nil && m.Waiting != nil {
 			m.Waiting(out.Items.In(Pending))
 		}
-		if !sleep(ctx, leasePoll) {
+		if !sleep.For(ctx, leasePoll) {
 			return context.Cause(ctx)
 		}
 	}
@@ -219,7 +221,7 @@ func (c *cutover) attempt(ctx context.Context) error {
 	after, err := c.observe(ctx)
 	if err == nil && len(c.out.Items.Differences()) == 0 && time.Since(before.time) < c.Still &&
 		len(after.since(before, c.source.name).Accepting(c.Accept).Differences()) == 0 {
-		sleep(ctx, c.Still-time.Since(before.time))
+		sleep.For(ctx, c.Still-time.Since(before.time))
 		after, err = c.observe(ctx)
 	}
 	for _, name := range c.out.Topics {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -248,10 +249,8 @@ func extRun(ctx context.Context, c *kgo.Client, what string, try func() error) e
 		if !extRetriable(err) || time.Since(began) > extPatience {
 			return fmt.Errorf("%s: %w", what, err)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, backoff) {
 			return fmt.Errorf("%s: %w: %w", what, ctx.Err(), err)
-		case <-time.After(backoff):
 		}
 	}
 }

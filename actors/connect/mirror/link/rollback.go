@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 // rollback is one call of Rollback.
@@ -124,7 +126,7 @@ func (r *rollback) check(ctx context.Context) error {
 	}
 	checked := append(exposed, r.checked(ctx, r.out)...)
 	if len(before.busy.Accepting(r.Accept).Differences()) == 0 {
-		sleep(ctx, r.Still-time.Since(before.time))
+		sleep.For(ctx, r.Still-time.Since(before.time))
 	}
 	err = r.observe(ctx)
 	r.out.report(r.Move, r.notes, topics, groups, checked, r.running(r.state.since(before, r.target.name)))
@@ -210,7 +212,7 @@ func (r *rollback) freeze(ctx context.Context) error {
 	if err := r.target.setMarks(ctx, marks); err != nil {
 		return err
 	}
-	sleep(ctx, leasePoll) // for writes that a leader has just accepted; finish detects any that take longer
+	sleep.For(ctx, leasePoll) // for writes that a leader has just accepted; finish detects any that take longer
 	if err := r.observe(ctx); err != nil {
 		return err
 	}

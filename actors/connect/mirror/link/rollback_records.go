@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 // replayOf returns the stored progress of a partition's rollback, or that of one that begins now.
@@ -141,7 +143,7 @@ func (r *rollback) copyBack(ctx context.Context, pairs []*pair, states map[Parti
 		return reversed, nil
 	}
 	var lanes []*lane
-	for progressed := time.Now(); ; sleep(ctx, leasePoll) {
+	for progressed := time.Now(); ; sleep.For(ctx, leasePoll) {
 		before := c.Bytes()
 		if out, err = c.CatchUp(ctx, time.Minute); err != nil {
 			return nil, nil, err

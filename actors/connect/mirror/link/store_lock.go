@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strconv"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 )
 
 const (
@@ -52,7 +54,7 @@ func (s *Store) Lock(ctx context.Context) (_ context.Context, unlock func(), _ e
 		s.release(ctx)
 	}
 	for s.Volatile() == nil && s.queued(ticket) {
-		sleep(held, leasePoll)
+		sleep.For(held, leasePoll)
 		if err := s.Refresh(held); err != nil {
 			unlock()
 			return nil, nil, err
@@ -75,7 +77,7 @@ func (s *Store) claim(ctx context.Context, ticket int64) error {
 func (s *Store) renew(ctx context.Context, cancel context.CancelCauseFunc, ticket int64, sent time.Time) {
 	expiry := time.AfterFunc(leaseTime-leaseMargin-time.Since(sent), func() { cancel(errLeaseLost) })
 	defer expiry.Stop()
-	for sleep(ctx, leaseRenewal) {
+	for sleep.For(ctx, leaseRenewal) {
 		sent = time.Now()
 		if s.claim(ctx, ticket) == nil {
 			expiry.Reset(leaseTime - leaseMargin - time.Since(sent))

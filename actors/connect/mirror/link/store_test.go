@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/testkit"
 )
 
@@ -55,7 +56,7 @@ func TestLeaseExcludesOthersAndOutlivesNoHolder(t *testing.T) {
 		}
 		var n int
 		s.Get("n", &n)
-		sleep(ctx, 2*leasePoll)
+		sleep.For(ctx, 2*leasePoll)
 		return s.Put(ctx, map[string]any{"n": n + 1})
 	}) {
 		noError(t, err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -131,7 +132,7 @@ func (l *Link) takeOver(ctx context.Context, pairs []*pair, changes map[string]m
 	if err := l.target.setMarks(ctx, marks); err != nil {
 		return err
 	}
-	sleep(ctx, leasePoll) // for writes that a leader has just accepted; a later one makes the logs diverge
+	sleep.For(ctx, leasePoll) // for writes that a leader has just accepted; a later one makes the logs diverge
 	ends := l.target.bounds(ctx, targets(pairs))
 	empty, stale := map[string]map[string]*string{}, map[string]any{}
 	for _, p := range pairs {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/plan"
 )
@@ -61,7 +62,7 @@ func (c *Cluster) sendPatiently(ctx context.Context, batch []plan.Change) []erro
 				again, places = append(again, batch[i]), append(places, i)
 			}
 		}
-		if len(again) == 0 || !Pause(ctx, time.Second) {
+		if len(again) == 0 || !sleep.For(ctx, time.Second) {
 			break
 		}
 		c.Kafka.Config().Info("waiting for the controller mutation quota")
@@ -70,16 +71,6 @@ func (c *Cluster) sendPatiently(ctx context.Context, batch []plan.Change) []erro
 		}
 	}
 	return errs
-}
-
-// Pause waits, and returns false if ctx ends first.
-func Pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 // nextBatch returns the first changes that fit in one request.
