@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/transport/admin"
 )
 
@@ -58,18 +59,20 @@ func (c *caller) connect() (string, *http.Client, error) {
 	return c.upstream(c.server.config.Connect, "Connect worker", "connect.enable=true", "--connect")
 }
 
+// upstreamResponseMax is in bytes. One response can have all schemas of a registry.
+const upstreamResponseMax = 1 << 30
+
 func (c *caller) upstream(u Upstream, name, setting, flag string) (string, *http.Client, error) {
 	url := u.url()
 	if url == "" {
 		return "", nil, refuse(http.StatusNotFound, "no "+name+" is configured",
 			"set "+setting+" on the broker, or run 'troupe console "+flag+" URL'")
 	}
-	transport := authorizing{cmp.Or(u.Transport, http.DefaultTransport), c.credentials, u.Trusted}
+	transport := authorizing{cmp.Or(u.Transport, httpclient.Shared()), c.credentials, u.Trusted}
 	if !c.signedIn() {
 		transport.user, transport.trusted = credentials{u.User, u.Password, u.Token}, true
 	}
-	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return url, &http.Client{Transport: transport, CheckRedirect: stay}, nil
+	return url, httpclient.New(httpclient.Options{Transport: transport, ResponseMax: upstreamResponseMax}), nil
 }
 
 func (u Upstream) url() string {

@@ -1,13 +1,13 @@
 package adminapi
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/transport/admin/connectors"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
@@ -56,11 +56,8 @@ func (u Upstream) servesAnonymous(ctx context.Context, path string) (bool, error
 	if err != nil {
 		return false, err
 	}
-	if user := request.URL.User; user != nil { // these belong to the console
-		password, _ := user.Password()
-		request.SetBasicAuth(user.Username(), password)
-	}
-	response, err := cmp.Or(u.Transport, http.DefaultTransport).RoundTrip(request)
+	// The client sends any credentials in the URL, which belong to the console.
+	response, err := httpclient.New(httpclient.Options{Transport: u.Transport}).Do(request)
 	if err != nil {
 		return false, &problem.Error{What: "cannot reach " + request.URL.Host, Why: problem.Innermost(err), Cause: err}
 	}

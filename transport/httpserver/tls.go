@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/env/hostname"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/transport/ssl"
 )
 
@@ -38,7 +38,10 @@ func TLS(settings ssl.Settings, log *slog.Logger) (*tls.Config, *http.Client, er
 		host, _, _ := net.SplitHostPort(address) // the dialer reports it
 		return (&tls.Dialer{Config: hostname.Bind(stores.Client(), host)}).DialContext(ctx, network, address)
 	}
-	client := &http.Client{Transport: &http.Transport{IdleConnTimeout: time.Minute, DialTLSContext: dial}}
+	peers := httpclient.NewTransport(httpclient.Network{DialTLS: dial, Proxy: httpclient.Direct})
+	client := httpclient.New(httpclient.Options{
+		Transport: peers, ResponseMax: httpclient.Unlimited, FollowRedirects: true,
+	})
 	session := stores.Server()
 	current := session.GetConfigForClient
 	session.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {

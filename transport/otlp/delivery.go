@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 )
 
 const (
@@ -56,10 +58,16 @@ func (e *Exporter) post(ctx context.Context, body []byte) (retry bool, after tim
 	maps.Copy(req.Header, *e.headers)
 	req.Header.Set("Content-Type", "application/x-protobuf")
 	resp, err := e.web.Do(req)
+	if redirect, ok := errors.AsType[*httpclient.RedirectError](err); ok {
+		if redirect.Location != nil {
+			redirect.Location.Path = "" // it may repeat the secret path of the endpoint
+		}
+		return false, 0, redirect
+	}
 	if err != nil {
 		return true, 0, errors.Unwrap(err) // without the URL, which is a secret
 	}
-	response, _ := io.ReadAll(io.LimitReader(resp.Body, responseMax)) // the status alone decides
+	response, _ := io.ReadAll(resp.Body) // the status alone decides
 	_ = resp.Body.Close()
 	if resp.StatusCode/100 == 2 {
 		e.reportPartialSuccess(response)

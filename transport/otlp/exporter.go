@@ -21,6 +21,7 @@ import (
 	traces "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/transport/kafka/api"
 )
 
@@ -66,11 +67,12 @@ func Start(c Config) *Exporter {
 	ctx, abort := context.WithCancel(context.Background())
 	e := &Exporter{
 		config: c, waiting: make(chan *api.Trace, waitingMax), closing: make(chan struct{}), closed: make(chan struct{}), abort: abort,
-		web: &http.Client{Timeout: sendTimeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment}},
 	}
-	if e.headers = new(c.headers()); len(*e.headers) > 0 { // a redirect would take them to another host
-		e.web.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	}
+	e.headers = new(c.headers())
+	e.web = httpclient.New(httpclient.Options{
+		Transport: httpclient.NewTransport(httpclient.Network{}), Timeout: sendTimeout, ResponseMax: responseMax,
+		FollowRedirects: len(*e.headers) == 0, // a redirect would take them to another host
+	})
 	go e.run(ctx)
 	return e
 }

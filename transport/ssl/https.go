@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/env/bounded"
-	"github.com/troupe-broker/troupe/actors/env/hostname"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 )
 
 var httpsOptions = strings.Fields(`ssl.truststore.location ssl.truststore.password ssl.truststore.type
@@ -29,7 +29,7 @@ func JaasTransport(options map[string]string) (http.RoundTripper, error) {
 	names := slices.Sorted(maps.Keys(options))
 	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, "ssl.") })
 	if len(names) == 0 {
-		return http.DefaultTransport, nil
+		return httpclient.Shared(), nil
 	}
 	for _, name := range names {
 		if !slices.Contains(httpsOptions, name) {
@@ -61,8 +61,6 @@ func TransportWarnings(t http.RoundTripper) []string {
 
 func (t httpsTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	_, _ = t.stores.Renew(false) // an unusable file leaves the previous stores in effect
-	once := http.Transport{Proxy: http.ProxyFromEnvironment}
-	once.TLSClientConfig = hostname.Bind(t.stores.Client(), r.URL.Hostname())
-	once.DisableKeepAlives = true
+	once := httpclient.ForHost(r.URL.Hostname(), httpclient.Network{TLS: t.stores.Client(), SingleUse: true})
 	return once.RoundTrip(r)
 }

@@ -26,7 +26,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/catalog"
-	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/env/objectstore"
 	"github.com/troupe-broker/troupe/actors/internal/s3client"
 	"github.com/troupe-broker/troupe/actors/schema/codec"
@@ -113,7 +113,9 @@ func (l *Lake) Metadata(ctx context.Context, namespace, name string) (string, []
 }
 
 func httpClient(transport http.RoundTripper) *http.Client {
-	return &http.Client{Timeout: requestTimeout, Transport: bounded.Answers(transport, responseMax)}
+	return httpclient.New(httpclient.Options{
+		Transport: transport, Timeout: requestTimeout, ResponseMax: responseMax, FollowRedirects: true,
+	})
 }
 
 func registryOf(s connect.Config, own http.RoundTripper) (*sr.Client, error) {
@@ -124,7 +126,7 @@ func registryOf(s connect.Config, own http.RoundTripper) (*sr.Client, error) {
 		return sr.NewClient(sr.HTTPClient(httpClient(own)))
 	}
 	options := []sr.ClientOpt{
-		sr.URLs(urls...), sr.UserAgent("troupe"), sr.HTTPClient(httpClient(http.DefaultTransport)),
+		sr.URLs(urls...), sr.UserAgent("troupe"), sr.HTTPClient(httpClient(httpclient.Shared())),
 	}
 	if user, password, ok := strings.Cut(s.Text("iceberg.schema.registry.basic.auth.user.info"), ":"); ok {
 		options = append(options, sr.BasicAuth(user, password))
@@ -135,7 +137,7 @@ func registryOf(s connect.Config, own http.RoundTripper) (*sr.Client, error) {
 // restClient returns a client that authenticates to the REST catalog.
 func (l *Lake) restClient(s connect.Config, store objectstore.Config) (_ *http.Client, err error) {
 	token, credential := s.Text("iceberg.rest.token"), s.Text("iceberg.rest.credential")
-	service, transport := s.Text("iceberg.rest.sigv4.service"), http.DefaultTransport
+	service, transport := s.Text("iceberg.rest.sigv4.service"), httpclient.Shared()
 	switch {
 	case token != "" && credential+service != "" || credential != "" && service != "":
 		return nil, errors.New("set only one of iceberg.rest.token, .credential and .sigv4.service")
@@ -156,10 +158,9 @@ func (l *Lake) restClient(s connect.Config, store objectstore.Config) (_ *http.C
 		}})
 		transport = signing{l.signing, region, service}
 	}
-	client := httpClient(transport)
-	// The transports would send the credentials to any other host.
-	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return client, err
+	// It follows no redirect, because the transports would send the credentials to any other host.
+	options := httpclient.Options{Transport: transport, Timeout: requestTimeout, ResponseMax: responseMax}
+	return httpclient.New(options), err
 }
 
 // renewing fetches a new token when the last has expired or was refused, as it is after a restart of some catalogs.
@@ -171,7 +172,7 @@ type renewing struct {
 func (t *renewing) RoundTrip(r *http.Request) (_ *http.Response, err error) {
 	token := t.token.Load()
 	if !token.Valid() {
-		ctx := context.WithValue(r.Context(), oauth2.HTTPClient, httpClient(http.DefaultTransport))
+		ctx := context.WithValue(r.Context(), oauth2.HTTPClient, httpClient(httpclient.Shared()))
 		if token, err = t.config.Token(ctx); err != nil {
 			return nil, err
 		}
@@ -179,7 +180,7 @@ func (t *renewing) RoundTrip(r *http.Request) (_ *http.Response, err error) {
 	}
 	r = r.Clone(r.Context())
 	token.SetAuthHeader(r)
-	response, err := http.DefaultTransport.RoundTrip(r)
+	response, err := httpclient.Shared().RoundTrip(r)
 	const authenticationTimeout = 419
 	refusals := []int{http.StatusUnauthorized, http.StatusForbidden, authenticationTimeout}
 	if err == nil && slices.Contains(refusals, response.StatusCode) {
@@ -214,5 +215,5 @@ func (t signing) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	r = signer.SignV4WithServiceType(*r, keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken, t.region, t.service)
 	r.URL.Path, r.URL.RawPath = sent.Path, sent.RawPath
-	return http.DefaultTransport.RoundTrip(r)
+	return httpclient.Shared().RoundTrip(r)
 }

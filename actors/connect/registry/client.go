@@ -1,14 +1,13 @@
 package registry
 
 import (
-	"net/http"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/connect"
-	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/schema/codec"
 	"github.com/troupe-broker/troupe/actors/schema/frame"
 )
@@ -44,7 +43,7 @@ var login = connect.Settings{
 }
 
 // asks gives up on one URL in time to try the next.
-var asks = &http.Client{Timeout: 5 * time.Second, Transport: bounded.Answers(http.DefaultTransport, answerMax)}
+var asks = httpclient.New(httpclient.Options{Timeout: 5 * time.Second, ResponseMax: answerMax, FollowRedirects: true})
 
 // client is a converter's access to the registry. It belongs to one goroutine.
 type client struct {

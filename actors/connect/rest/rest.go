@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/actors/connect/worker"
 	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/textfile"
 )
 
@@ -64,9 +65,7 @@ type answer struct {
 // New serves the interface.
 func New(o Options) http.Handler {
 	s := &server{Options: o, mux: http.NewServeMux(), began: time.Now()}
-	if s.Client == nil {
-		s.Client = http.DefaultClient
-	}
+	s.Client = httpclient.Adopt(s.Client)
 	for pattern, do := range s.routes() {
 		s.mux.Handle(pattern, s.serve(do))
 	}

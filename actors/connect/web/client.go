@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 )
 
 // answerMax is the largest answer that is read, in bytes.
@@ -44,7 +45,7 @@ func validURL(text string) error {
 
 // client belongs to one goroutine.
 type client struct {
-	http    http.Client
+	http    *http.Client
 	headers http.Header
 	home    string // who else is asked, since an answer says so, does not get headers: they may be secrets; "": nobody else is
 	// busy is until when the server does not want to be asked.
@@ -53,11 +54,11 @@ type client struct {
 
 func newClient(config connect.Config) *client {
 	c := &client{headers: http.Header{"User-Agent": {"troupe"}}}
-	if shared, ok := http.DefaultTransport.(*http.Transport); ok {
-		c.http.Transport = shared.Clone() // close must not end the application's connections
-	}
-	c.http.Timeout = time.Duration(config.Int("http.timeout")) * time.Second
-	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	c.http = httpclient.New(httpclient.Options{
+		Transport:   httpclient.CloneShared(),
+		Timeout:     time.Duration(config.Int("http.timeout")) * time.Second,
+		ResponseMax: httpclient.Unlimited, // do has the limit, whose error is not retriable
+	})
 	for _, header := range config.List("http.headers.additional") {
 		name, value, _ := strings.Cut(header, ":")
 		c.headers.Add(strings.TrimSpace(name), strings.TrimSpace(value))
@@ -72,9 +73,7 @@ func newClient(config connect.Config) *client {
 func origin(u *url.URL) string { return u.Scheme + "://" + u.Host }
 
 func (c *client) close() {
-	if c.http.Transport != nil {
-		c.http.CloseIdleConnections()
-	}
+	c.http.CloseIdleConnections()
 }
 
 // refusal is what a server says that does not want a request as it is.
@@ -107,6 +106,9 @@ func (c *client) do(ctx context.Context, method, target string, header http.Head
 		request.Header[name] = values
 	}
 	response, err := c.http.Do(request)
+	if redirect, ok := errors.AsType[*httpclient.RedirectError](err); ok {
+		return nil, nil, &refusal{redirect.Status, fmt.Sprintf("%s: %v", target, redirect)}
+	}
 	if err != nil {
 		return nil, nil, connect.Retriable(err)
 	}
@@ -127,9 +129,6 @@ func (c *client) judge(method, target string, response *http.Response, answer []
 		return nil
 	}
 	text := fmt.Sprintf("%s %s: %s", method, target, response.Status)
-	if location := response.Header.Get("Location"); location != "" {
-		text += ", redirects to " + location
-	}
 	if said := strings.TrimSpace(string(answer[:min(len(answer), 300)])); said != "" {
 		text += ": " + said
 	}

@@ -131,7 +131,10 @@ type transport func(*http.Request) *http.Response
 func (f transport) RoundTrip(r *http.Request) (*http.Response, error) { return f(r), nil }
 
 func TestWhatOnlyAnotherConfigurationHelpsEndsTheTask(t *testing.T) {
-	for _, status := range []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusMovedPermanently} {
+	for _, status := range []int{
+		http.StatusUnauthorized, http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusMovedPermanently,
+		http.StatusFound, http.StatusSeeOther, http.StatusNotModified, http.StatusTemporaryRedirect,
+	} {
 		s := serve(t, func(w http.ResponseWriter, r *http.Request, _ string) {
 			w.Header().Set("Location", "/elsewhere")
 			w.WriteHeader(status)

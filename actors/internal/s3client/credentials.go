@@ -13,7 +13,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 )
 
 // Credentials selects the keys that sign requests. Without AccessKeyID they come from the first of: the environment,
@@ -114,8 +114,8 @@ func (s *credentialSource) chain(ctx context.Context) (keys credentials.Value, f
 func (s *credentialSource) retrieve(ctx context.Context, name string, p credentials.Provider) (
 	credentials.Value, *Error,
 ) {
-	last := &statusRecorder{next: bounded.Answers(s.pool, 1<<20)}
-	client := &http.Client{Transport: last}
+	last := &statusRecorder{next: s.pool}
+	client := httpclient.New(httpclient.Options{Transport: last, ResponseMax: 1 << 20, FollowRedirects: true})
 	keys, err := p.RetrieveWithCredContext(&credentials.CredContext{Client: client, Context: ctx})
 	if err == nil && keys.AccessKeyID != "" && keys.SecretAccessKey != "" {
 		return keys, nil

@@ -5,8 +5,11 @@ import (
 	"net/http"
 	"net/url"
 	"sync"
+	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 )
 
 const idleConnectionsMax = 64 // per host
@@ -29,18 +32,21 @@ func newPool(proxy func(*http.Request) (*url.URL, error), replacement http.Round
 		if replacement != nil {
 			return replacement, nil
 		}
-		transport, err := minio.DefaultTransport(true)
+		defaults, err := minio.DefaultTransport(true) // its TLS settings read SSL_CERT_FILE on every system
 		if err != nil {
 			return nil, err
 		}
-		transport.MaxIdleConnsPerHost = idleConnectionsMax
-		transport.Proxy = func(r *http.Request) (*url.URL, error) {
+		network := httpclient.Network{
+			TLS: defaults.TLSClientConfig, HeaderTimeout: time.Minute, IdlePerHost: idleConnectionsMax,
+			KeepEncoding: true,
+		}
+		network.Proxy = func(r *http.Request) (*url.URL, error) {
 			if r.Context().Value(directKey{}) != nil {
-				return nil, nil
+				return httpclient.Direct(r)
 			}
 			return proxy(r)
 		}
-		return transport, nil
+		return httpclient.NewTransport(network), nil
 	})}
 }
 
@@ -55,6 +61,6 @@ func (p *pool) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (p *pool) closeIdle() {
 	if transport, err := p.transport(); err == nil {
-		(&http.Client{Transport: transport}).CloseIdleConnections()
+		httpclient.CloseIdle(transport)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/streams/state"
 )
 
@@ -156,8 +157,7 @@ func (i *Instance) post(ctx context.Context, endpoint, path string, request, res
 	if err != nil {
 		return err
 	}
-	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	resp, err := (&http.Client{Transport: i.transport, CheckRedirect: stay}).Do(req)
+	resp, err := httpclient.New(httpclient.Options{Transport: i.transport, ResponseMax: 2 * answerMost}).Do(req)
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (i *Instance) post(ctx context.Context, endpoint, path string, request, res
 		why, _ := io.ReadAll(io.LimitReader(resp.Body, 256))
 		return fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(why)))
 	}
-	return json.NewDecoder(io.LimitReader(resp.Body, 2*answerMost)).Decode(response)
+	return json.NewDecoder(resp.Body).Decode(response)
 }
 
 // serveRows answers another instance. It asks no third one.

@@ -3,12 +3,8 @@ package apply
 import (
 	"cmp"
 	"context"
-	"net/http"
-	"net/url"
 	"strings"
-	"time"
 
-	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/cluster/acl"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/live"
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/manifest"
@@ -87,49 +83,13 @@ func (f *flags) connectWorker(a *shell.App) (w connectors.Worker, _ error) {
 	address := f.workerAddress(a)
 	if address == "" {
 		return w, problem.Usage(next, "connectors need a Connect worker")
-	} else if !strings.Contains(address, "://") {
-		address = "http://" + address
 	}
-	u, err := url.Parse(strings.TrimSuffix(address, "/"))
-	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return w, problem.Usage(next, "invalid worker address") // it may hold a password
+	at, ok := connectors.ParseAddress(address)
+	if !ok {
+		return w, problem.Usage(next, "invalid worker address")
 	}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment}
-	if u.Scheme == "https" {
-		secure, err := a.TLS.Config()
-		if err != nil {
-			return w, err
-		}
-		transport.TLSClientConfig = secure()
-	}
-	return connectors.Worker{URL: u.String(), HTTP: &http.Client{
-		Timeout: 2 * a.Timeout, Transport: workerTransport{transport, a.Timeout},
-		// A redirect would turn a write into a GET that succeeds.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}, nil
-}
-
-// workerTransport repeats a request while the workers rebalance, as they do after each change of a connector.
-type workerTransport struct {
-	next     http.RoundTripper
-	patience time.Duration
-}
-
-func (t workerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	for deadline := time.Now().Add(t.patience); ; {
-		response, err := t.next.RoundTrip(r)
-		if err != nil || response.StatusCode != http.StatusConflict || time.Now().After(deadline) {
-			return response, err
-		}
-		_ = response.Body.Close()
-		if !sleep.For(r.Context(), 250*time.Millisecond) {
-			return nil, r.Context().Err()
-		}
-		if r = r.Clone(r.Context()); r.GetBody != nil {
-			r.Body, err = r.GetBody()
-			if err != nil {
-				return nil, err
-			}
-		}
-	}
+	// It follows no redirect, which could take the secrets of connectors to another host.
+	return connectors.NewWorker(at, connectors.WorkerOptions{
+		TLS: a.TLS.Current, Timeout: 2 * a.Timeout, RebalanceWait: a.Timeout,
+	})
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/env/hostname"
 	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin/connectors"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -52,22 +53,17 @@ func (w *WorkerClient) base() string {
 
 // Ask sends a request whose body is sent as JSON, unless it is nil, and takes its answer into got, unless that is nil. Parts of the path are escaped.
 func (w *WorkerClient) Ask(ctx context.Context, method string, path []string, query string, sent, got any) error {
-	if err := w.App.AskPassword(); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, w.App.Timeout)
-	defer cancel()
-	response, err := w.send(ctx, method, path, query, sent)
+	worker, request, err := w.prepare(method, path, query)
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(response.Body, server.WorkerAnswerMax))
+	request.Body = sent
+	ctx, cancel := context.WithTimeout(ctx, w.App.Timeout)
+	defer cancel()
+	answer, err := worker.Read(ctx, request)
 	switch {
 	case err != nil:
-		return w.unreachable(err)
-	case response.StatusCode >= http.StatusBadRequest:
-		return w.refusal(response.StatusCode, answer)
+		return w.explain(err)
 	case got == nil:
 		return nil
 	case Unmarshal(answer, got) != nil:
@@ -76,54 +72,41 @@ func (w *WorkerClient) Ask(ctx context.Context, method string, path []string, qu
 	return nil
 }
 
-// send returns the response to a request, whatever its status.
-func (w *WorkerClient) send(
-	ctx context.Context, method string, path []string, query string, sent any,
-) (*http.Response, error) {
-	at := w.base()
+// prepare returns the worker and a request, with the address, credentials and TLS settings of the flags.
+func (w *WorkerClient) prepare(method string, path []string, query string,
+) (worker connectors.Worker, request connectors.Request, _ error) {
+	if err := w.App.AskPassword(); err != nil {
+		return worker, request, err
+	}
+	at, err := url.Parse(w.base())
+	if err != nil {
+		err = problem.Usage("--worker HOST:PORT", "invalid worker address: %s", problem.Innermost(err))
+		return worker, request, err
+	}
+	request = connectors.Request{Method: method, User: w.App.SASL.User}
 	for _, part := range path {
-		at += "/" + url.PathEscape(part)
+		request.Path += "/" + url.PathEscape(part)
 	}
-	var body io.Reader
-	if sent != nil {
-		text, err := json.Marshal(sent)
+	request.Path += query
+	if request.User != "" {
+		request.Password, err = w.App.SASL.Secret(w.App.Getenv)
 		if err != nil {
-			return nil, err
+			return worker, request, err
 		}
-		body = bytes.NewReader(text)
 	}
-	request, err := http.NewRequestWithContext(ctx, method, at+query, body)
-	if err != nil {
-		return nil, problem.Usage("--worker HOST:PORT", "invalid worker address: %s", problem.Innermost(err))
-	}
-	request.Header.Set("Content-Type", "application/json")
-	if err := w.logIn(request); err != nil {
-		return nil, err
-	}
-	client := http.DefaultClient
-	if request.URL.Scheme == "https" {
-		secure, err := w.App.TLS.Config()
-		if err != nil {
-			return nil, err
-		}
-		session := hostname.Bind(secure(), request.URL.Hostname())
-		client = &http.Client{Transport: &http.Transport{TLSClientConfig: session, DisableKeepAlives: true}}
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return nil, w.unreachable(err)
-	}
-	return response, nil
+	worker, err = connectors.NewWorker(at, connectors.WorkerOptions{TLS: w.App.TLS.Current, FollowRedirects: true})
+	return worker, request, err
 }
 
-// logIn says who asks, unless the address does.
-func (w *WorkerClient) logIn(request *http.Request) error {
-	if w.App.SASL.User == "" {
-		return nil
+// explain adds the flags that may help to the error of a request.
+func (w *WorkerClient) explain(err error) error {
+	if refused, ok := errors.AsType[*connectors.StatusError](err); ok {
+		return w.refusal(refused.Status, refused.Message)
 	}
-	password, err := w.App.SASL.Secret(w.App.Getenv)
-	request.SetBasicAuth(w.App.SASL.User, password)
-	return err
+	if errors.As(err, new(*problem.Error)) {
+		return err
+	}
+	return w.unreachable(err)
 }
 
 // Named reports whether somebody has said where a worker is.
@@ -169,16 +152,15 @@ func (w *WorkerClient) noWorker() error {
 }
 
 // refusal is why a worker did not do something.
-func (w *WorkerClient) refusal(status int, answer []byte) error {
+func (w *WorkerClient) refusal(status int, message string) error {
 	if status == http.StatusUnauthorized { // Kafka Connect says so without JSON
 		return &problem.Error{What: "the worker at " + w.shown() + " requires a valid user and password", Kind: problem.Auth,
 			Next: "--user NAME with --password-file FILE or $TROUPE_PASSWORD; or both in $TROUPE_CONNECT, https://NAME:PASSWORD@HOST:PORT"}
 	}
-	var e rest.Error
-	if json.Unmarshal(answer, &e) != nil || e.Message == "" {
+	if message == "" {
 		return w.noWorker()
 	}
-	p := &problem.Error{What: e.Message}
+	p := &problem.Error{What: message}
 	switch status {
 	case http.StatusNotFound:
 		p.Kind, p.Next = problem.NotFound, "troupe connect list"

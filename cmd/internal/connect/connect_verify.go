@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -16,7 +15,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/rest"
-	"github.com/troupe-broker/troupe/cmd/internal/server"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -89,19 +87,16 @@ func connectVerify(a *shell.App) *cobra.Command {
 
 // verify reads the worker's response and shows its progress.
 func (w *WorkerClient) verify(ctx context.Context, path []string, query string) (reports tableReports, err error) {
-	if err := w.App.AskPassword(); err != nil {
-		return nil, err
-	}
-	response, err := w.send(ctx, http.MethodPost, path, query, nil)
+	worker, request, err := w.prepare(http.MethodPost, path, query)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode >= http.StatusBadRequest {
-		body, _ := io.ReadAll(io.LimitReader(response.Body, server.WorkerAnswerMax))
-		return nil, w.refusal(response.StatusCode, body)
+	body, err := worker.Send(ctx, request)
+	if err != nil {
+		return nil, w.explain(err)
 	}
-	for in, shown := json.NewDecoder(response.Body), time.Now(); ; {
+	defer func() { _ = body.Close() }()
+	for in, shown := json.NewDecoder(body), time.Now(); ; {
 		var line rest.VerifyLine
 		switch err := in.Decode(&line); {
 		case line.Complete:

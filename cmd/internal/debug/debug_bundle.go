@@ -14,6 +14,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
 	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
@@ -65,8 +66,12 @@ func debugBundle(a *shell.App) *cobra.Command {
 		if err != nil {
 			return bundle{}, err
 		}
-		wait := a.Timeout + time.Duration(max(*seconds, 1))*time.Second                                 // a profile is answered when it is over
-		web := &http.Client{Transport: &http.Transport{DialContext: open, ResponseHeaderTimeout: wait}} // which speaks TLS where it is to
+		wait := a.Timeout + time.Duration(max(*seconds, 1))*time.Second // a profile is answered when it is over
+		// open adds TLS below HTTP, which a proxy could not relay.
+		network := httpclient.Network{Dial: open, Proxy: httpclient.Direct, HeaderTimeout: wait}
+		web := httpclient.New(httpclient.Options{
+			Transport: httpclient.NewTransport(network), ResponseMax: httpclient.Unlimited, FollowRedirects: true,
+		})
 		defer web.CloseIdleConnections()
 		out := bundle{File: "troupe-" + a.Now().UTC().Format("20060102T150405Z") + ".zip"}
 		if len(args) > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/connect"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/transport/admin/connectors"
 )
 
@@ -62,7 +63,7 @@ func createConnectors(ctx context.Context, c *cluster) error {
 	}
 	for name, config := range connectorConfigs(c.ports) {
 		if err := retryStep(ctx, func() error {
-			worker := connectors.Worker{URL: c.workerURL(), HTTP: &http.Client{Timeout: downtime}}
+			worker := connectors.Worker{URL: c.workerURL(), HTTP: httpclient.New(httpclient.Options{Timeout: downtime})}
 			return worker.Do(ctx, http.MethodPut, config, nil, "/connectors/%s/config", name)
 		}); err != nil {
 			return fmt.Errorf("creating the connector %s: %w", name, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/schema/codec"
 )
@@ -142,7 +143,8 @@ func register(ctx context.Context, p ports, topic string, versions ...string) (e
 }
 
 func registerSchema(ctx context.Context, p ports, topic string, schema sr.Schema) (encoder, error) {
-	registry, err := sr.NewClient(sr.URLs(p.registries()...))
+	web := httpclient.New(httpclient.Options{Timeout: 5 * time.Second})
+	registry, err := sr.NewClient(sr.URLs(p.registries()...), sr.HTTPClient(web))
 	if err != nil {
 		return nil, err
 	}

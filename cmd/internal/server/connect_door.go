@@ -153,8 +153,6 @@ func (d *door) advertised(config connect.Config, at *url.URL, listens net.Addr, 
 
 const (
 	DefaultWorker = "127.0.0.1:8083"
-	// WorkerAnswerMax bounds what is read of an answer, in bytes.
-	WorkerAnswerMax = 64 << 20
 )
 
 // LastPart is a class without its package.

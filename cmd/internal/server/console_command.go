@@ -8,16 +8,15 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/troupe-broker/troupe/actors/env/hostname"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/cmd/internal/shell"
+	"github.com/troupe-broker/troupe/transport/admin/connectors"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 	"github.com/troupe-broker/troupe/transport/adminapi"
 	"github.com/troupe-broker/troupe/transport/httpserver"
@@ -117,11 +116,8 @@ func workerUpstream(a *shell.App, address string) (u adminapi.Upstream, _ error)
 	if address == "" {
 		return u, nil
 	}
-	if !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	at, err := url.Parse(address)
-	if err != nil || at.Hostname() == "" || at.Scheme != "http" && at.Scheme != "https" {
+	at, ok := connectors.ParseAddress(address)
+	if !ok {
 		return u, problem.Usage("--connect http://HOST:PORT", "invalid Connect worker URL")
 	}
 	secure, err := a.TLS.Config()
@@ -135,8 +131,7 @@ func workerUpstream(a *shell.App, address string) (u adminapi.Upstream, _ error)
 		u.User, u.Password = a.SASL.User, a.SASL.Password
 	}
 	at.User = nil // errors show the URL
-	session := hostname.Bind(secure(), at.Hostname())
-	u.URL, u.Transport = at.String, &http.Transport{TLSClientConfig: session, IdleConnTimeout: time.Minute}
+	u.URL, u.Transport = at.String, httpclient.ForHost(at.Hostname(), httpclient.Network{TLS: secure()})
 	return u, nil
 }
 

@@ -10,9 +10,9 @@ import (
 	"net/url"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/textfile"
 	"github.com/troupe-broker/troupe/transport/adminapi"
 	"github.com/troupe-broker/troupe/transport/ssl"
@@ -80,7 +80,7 @@ func ownUpstream(listener string, settings ssl.Settings) adminapi.Upstream {
 		}
 		return err
 	}}
-	transport := &http.Transport{TLSClientConfig: pinned, IdleConnTimeout: time.Minute}
+	transport := httpclient.NewTransport(httpclient.Network{TLS: pinned, Proxy: httpclient.Direct})
 	return adminapi.Upstream{URL: at.String, Transport: transport, Trusted: true}
 }
 
@@ -106,8 +106,6 @@ func (f caFile) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport := http.Transport{
-		TLSClientConfig: &tls.Config{RootCAs: roots}, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
-	}
+	transport := httpclient.NewTransport(httpclient.Network{TLS: &tls.Config{RootCAs: roots}, SingleUse: true})
 	return transport.RoundTrip(r)
 }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/troupe-broker/troupe/actors/env/bounded"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
 	"github.com/troupe-broker/troupe/actors/textfile"
 )
@@ -60,10 +61,8 @@ type tokenCache struct {
 }
 
 func newTokenCache(config *clientcredentials.Config, transport http.RoundTripper) *tokenCache {
-	return &tokenCache{config: config, lock: make(chan struct{}, 1), client: &http.Client{
-		Transport: transport, Timeout: tokenTimeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	client := httpclient.New(httpclient.Options{Transport: transport, Timeout: tokenTimeout})
+	return &tokenCache{config: config, lock: make(chan struct{}, 1), client: client}
 }
 
 // get returns the token, and replaces it after 80% of its lifetime, as Kafka's clients do.
@@ -92,6 +91,9 @@ func (c *tokenCache) request(ctx context.Context) (*oauth2.Token, error) {
 	defer cancel()
 	for attempt := 1; ; attempt++ {
 		token, err := c.config.Token(ctx)
+		if redirect, ok := errors.AsType[*httpclient.RedirectError](err); ok {
+			return nil, fmt.Errorf("the token endpoint: %w", redirect)
+		}
 		_, transient := errors.AsType[net.Error](err)
 		if rejected, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 			status := rejected.Response.StatusCode

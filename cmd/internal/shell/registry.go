@@ -14,8 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/troupe-broker/troupe/actors/env/bounded"
-	"github.com/troupe-broker/troupe/actors/env/hostname"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -226,7 +225,7 @@ func parseRegistryURLs(list string) (urls []*url.URL, _ error) {
 }
 
 // hostTransports are by host name, because each verifies certificates for its own.
-type hostTransports map[string]*http.Transport
+type hostTransports map[string]http.RoundTripper
 
 func (h hostTransports) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t := h[r.URL.Hostname()]; t != nil {
@@ -253,16 +252,12 @@ func (a *App) registryClient(urls []*url.URL, settings map[string]string, secure
 	for _, u := range urls {
 		u.User = nil // errors show the URL
 		addresses = append(addresses, u.String())
-		transport[u.Hostname()] = &http.Transport{
-			Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 8,
-			TLSClientConfig: hostname.Bind(session, u.Hostname()),
-		}
+		transport[u.Hostname()] = httpclient.ForHost(u.Hostname(), httpclient.Network{TLS: session, IdlePerHost: 8})
 	}
-	return sr.NewClient(append(opts, sr.URLs(addresses...), sr.UserAgent("troupe"), sr.HTTPClient(&http.Client{
-		Timeout: a.Timeout, Transport: bounded.Answers(transport, registryResponseSize),
-		// A redirect would take credentials to another port, and turn a write into a GET that succeeds.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}))...)
+	web := httpclient.New(httpclient.Options{
+		Transport: transport, Timeout: a.Timeout, ResponseMax: registryResponseSize,
+	})
+	return sr.NewClient(append(opts, sr.URLs(addresses...), sr.UserAgent("troupe"), sr.HTTPClient(web))...)
 }
 
 func registryCredentials(inURL *url.Userinfo, settings map[string]string) ([]sr.ClientOpt, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/actors/env/hostname"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -32,6 +33,8 @@ func RegistryProblem(err error) error {
 	}
 	if request.Timeout() {
 		p.Kind, p.Next = problem.Timeout, "a longer --timeout"
+	} else if redirect, ok := errors.AsType[*httpclient.RedirectError](err); ok {
+		p.Why, p.Next = redirect.Reason(), redirect.Remedy()
 	} else if common, ok := errors.AsType[*hostname.CommonNameError](err); ok {
 		p.Why, p.Next = common.Reason(), strings.Replace(common.Remedy(), "ssl.", "-X "+registryTLSPrefix, 1)
 	} else if errors.As(err, new(*tls.CertificateVerificationError)) {

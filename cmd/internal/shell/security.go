@@ -123,6 +123,15 @@ func (t *tlsFlags) Config() (func() *tls.Config, error) {
 	}, nil
 }
 
+// Current is Config for a client that does not reload its certificates.
+func (t *tlsFlags) Current() (*tls.Config, error) {
+	current, err := t.Config()
+	if err != nil {
+		return nil, err
+	}
+	return current(), nil
+}
+
 // given are the flags as the settings of Kafka's clients that they stand for, over those. Stores need no type here: what a file is shows.
 func (t *tlsFlags) given() (ssl.Settings, error) {
 	const check = "ssl.endpoint.identification.algorithm"

@@ -2,12 +2,10 @@ package connectors
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 
@@ -15,8 +13,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/connect/secret"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
-
-const responseSizeMax = 64 << 20
 
 // Worker is a client of Kafka Connect's REST API.
 type Worker struct {
@@ -33,30 +29,18 @@ func (w Worker) Do(ctx context.Context, method string, in, out any, path string,
 		}
 		segments = append(segments, url.PathEscape(name))
 	}
-	var body bytes.Buffer
-	if in != nil {
-		if err := json.NewEncoder(&body).Encode(in); err != nil {
-			return err
-		}
-	}
-	request, err := http.NewRequestWithContext(ctx, method, w.URL+fmt.Sprintf(path, segments...), &body)
-	if err != nil {
+	body, err := w.Read(ctx, Request{Method: method, Path: fmt.Sprintf(path, segments...), Body: in})
+	var refused *StatusError
+	switch {
+	case errors.As(err, &refused):
+		return workerProblem(refused.Status, refused.Error())
+	case errors.As(err, new(*problem.Error)):
 		return err
-	}
-	request.Header.Set("Content-Type", "application/json")
-	response, err := w.HTTP.Do(request)
-	if err != nil {
+	case err != nil:
 		return &problem.Error{What: "cannot reach the Connect worker", Why: problem.Innermost(err), Cause: err}
 	}
-	defer func() { _ = response.Body.Close() }()
-	decoder := json.NewDecoder(io.LimitReader(response.Body, responseSizeMax))
-	if response.StatusCode >= http.StatusMultipleChoices {
-		var e rest.Error
-		_ = decoder.Decode(&e) // a proxy may respond without JSON
-		return workerProblem(response.StatusCode, cmp.Or(e.Message, "the Connect worker responded "+response.Status))
-	}
 	if out != nil {
-		if err := decoder.Decode(out); err != nil {
+		if err := json.NewDecoder(bytes.NewReader(body)).Decode(out); err != nil {
 			return &problem.Error{What: "invalid response from the Connect worker", Why: err.Error(), Cause: err}
 		}
 	}

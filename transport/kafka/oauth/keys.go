@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 	"github.com/troupe-broker/troupe/actors/textfile"
 )
 
@@ -67,10 +68,8 @@ func OpenKeys(s Source) (*Keys, error) {
 		s.Refresh = min(s.Refresh, fileInterval)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	k := &Keys{source: s, address: address, missing: make(chan struct{}, 1), stop: stop, ended: make(chan struct{}), client: &http.Client{
-		Timeout: fetchTimeout, CheckRedirect: refuseRedirect,
-		Transport: s.Transport,
-	}}
+	k := &Keys{source: s, address: address, missing: make(chan struct{}, 1), stop: stop, ended: make(chan struct{})}
+	k.client = httpclient.New(httpclient.Options{Transport: s.Transport, Timeout: fetchTimeout})
 	err = k.fetch(ctx)
 	first := &pendingFetch{make(chan struct{}), make(chan struct{})}
 	close(first.previous)
@@ -81,10 +80,6 @@ func OpenKeys(s Source) (*Keys, error) {
 	}
 	go k.run(ctx, err)
 	return k, nil
-}
-
-func refuseRedirect(*http.Request, []*http.Request) error {
-	return errors.New("redirects are not followed: configure the URL that the provider redirects to")
 }
 
 func (k *Keys) inFile() bool { return k.address != nil && k.address.Scheme == "file" }

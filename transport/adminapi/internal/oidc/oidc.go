@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -18,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/oauth2"
+
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 )
 
 const (
@@ -69,8 +70,9 @@ func ParseAttempt(text string) (Attempt, bool) {
 }
 
 func (p *Provider) client() *http.Client {
-	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &http.Client{Transport: p.Transport, Timeout: requestTimeout, CheckRedirect: stay}
+	return httpclient.New(httpclient.Options{
+		Transport: p.Transport, Timeout: requestTimeout, ResponseMax: documentSizeMax,
+	})
 }
 
 func (p *Provider) oauth(ctx context.Context, redirectURL string) (*oauth2.Config, error) {
@@ -108,7 +110,7 @@ func (p *Provider) discover(ctx context.Context) (none oauth2.Endpoint, _ error)
 		Authorization string `json:"authorization_endpoint"`
 		Token         string `json:"token_endpoint"`
 	}
-	switch err := json.NewDecoder(io.LimitReader(response.Body, documentSizeMax)).Decode(&metadata); {
+	switch err := json.NewDecoder(response.Body).Decode(&metadata); {
 	case response.StatusCode != http.StatusOK || err != nil:
 		return none, fmt.Errorf("%s responded %s without provider metadata", address, response.Status)
 	case !p.IsIssuer(metadata.Issuer):

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect"
 	"github.com/troupe-broker/troupe/actors/connect/iceberg/internal/format"
+	"github.com/troupe-broker/troupe/actors/env/httpclient"
 )
 
 // REST is a client of an Iceberg REST catalog. It is safe for concurrent use.
@@ -61,6 +62,9 @@ func (c *REST) send(ctx context.Context, method, address string, request, respon
 	}
 	r.Header.Set("Content-Type", "application/json")
 	got, err := c.Client.Do(r)
+	if redirect, ok := errors.AsType[*httpclient.RedirectError](err); ok {
+		return &statusError{redirect.Status, fmt.Sprintf("REST catalog: %s: %v", r.URL.Path, redirect)}
+	}
 	if err != nil {
 		return connect.Retriable(fmt.Errorf("REST catalog: %w", err))
 	}
