@@ -79,3 +79,19 @@ func TestSimulatedPackagesNeitherSleepNorUseHTTP(t *testing.T) {
 		}
 	}
 }
+
+func TestThereIsOneParserOfTypedTimes(t *testing.T) {
+	// These read the times in records and databases, whose formats others define.
+	data := []string{"actors/connect", "actors/schema", "transport/admin/decoders", "simulations"}
+	tr := load(t)
+	for _, f := range tr.files {
+		if f.test || listed(f.pkg, data) || f.path == "transport/admin/time.go" {
+			continue
+		}
+		for n := range ast.Preorder(f.file) {
+			if selects(f, n, "time", "Parse", "ParseInLocation") {
+				t.Errorf("%s: use admin.ParseTime, so that every command accepts the same times", tr.at(n.Pos()))
+			}
+		}
+	}
+}

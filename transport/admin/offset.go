@@ -153,21 +153,11 @@ func isLength(s string) bool {
 
 // parseTime reads a point in time. A duration, with or without its minus, is that long before now.
 func parseTime(s string, now time.Time) (Bound, error) {
-	if d, err := parseDuration(s); err == nil {
-		return Bound{Kind: BoundTime, At: now.Add(-d.Abs())}, nil
+	at, err := ParseTime(s, now)
+	if err != nil {
+		return Bound{}, err
 	}
-	if n, err := strconv.ParseInt(s, 10, 64); err == nil && n > 0 {
-		if len(s) >= 12 {
-			return Bound{Kind: BoundTime, At: time.UnixMilli(n)}, nil
-		}
-		return Bound{Kind: BoundTime, At: time.Unix(n, 0)}, nil
-	}
-	for _, layout := range []string{time.DateOnly, time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateTime} {
-		if t, err := time.Parse(layout, s); err == nil {
-			return Bound{Kind: BoundTime, At: t}, nil
-		}
-	}
-	return Bound{}, fmt.Errorf("%q is not a valid time", s)
+	return Bound{Kind: BoundTime, At: at}, nil
 }
 
 // parseDuration is time.ParseDuration that also knows days. A number without unit is none.

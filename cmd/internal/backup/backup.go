@@ -31,15 +31,15 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 		return time.Time{}, nil
 	}
 	const forms = "--at 2026-03-01T14:05:00Z, or an age such as --at 90m; a time without a zone is UTC"
-	r, err := admin.ParseRange([]string{"s@" + text}, now)
+	at, err := admin.ParseTime(text, now)
 	if err != nil {
 		return time.Time{}, problem.Usage(forms, "%v", err)
 	}
 	// Otherwise a local time east of UTC would choose the latest point, which has the mistake to be undone.
-	if r.From.At.After(now.Add(time.Minute)) {
-		return time.Time{}, problem.Usage(forms, "%s is in the future", backup.FormatTime(r.From.At.UnixMilli()))
+	if at.After(now.Add(time.Minute)) {
+		return time.Time{}, problem.Usage(forms, "%s is in the future", backup.FormatTime(at.UnixMilli()))
 	}
-	return r.From.At, nil
+	return at, nil
 }
 
 // Choice has the flags that choose a restore point.

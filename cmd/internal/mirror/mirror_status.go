@@ -64,7 +64,7 @@ func (all mirrorViews) Table() (out [][]string) {
 			if t.Promoted {
 				synced = "promoted"
 			} else if t.Synced != nil {
-				synced = t.Synced.Local().Format(time.DateTime)
+				synced = t.Synced.Local().Format(time.DateTime + "Z07:00")
 			}
 			out = append(out, []string{t.Topic, t.Remote, display.Decimal(t.Partitions), shell.Maybe(t.Missing), display.Decimal(t.Lost), synced})
 		}
