@@ -77,20 +77,13 @@ func aclError(code int16, message *string) error {
 
 // CreateACLs creates ACLs, and returns those that were created.
 func (c *Client) CreateACLs(ctx context.Context, rules []protocol.ACL) (ACLs, error) {
-	req := kmsg.NewPtrCreateACLsRequest()
-	for _, r := range rules {
-		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
-			ResourceType: kmsg.ACLResourceType(r.Resource), ResourceName: r.Name, ResourcePatternType: kmsg.ACLResourcePatternType(r.Pattern),
-			Principal: r.Principal, Host: r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionType(r.Permission),
-		})
-	}
-	resp, err := req.RequestWith(ctx, c)
+	results, err := c.CreateEachACL(ctx, rules)
 	if err != nil {
 		return nil, err
 	}
 	var added []protocol.ACL
-	for i, r := range resp.Results {
-		if failed := aclError(r.ErrorCode, r.ErrorMessage); failed != nil {
+	for i, failed := range results {
+		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("%v: %w", rules[i], failed))
 		} else {
 			added = append(added, rules[i])
@@ -147,10 +140,9 @@ func findACLs(ctx context.Context, c *Client, rules []protocol.ACL) ([]protocol.
 func deleteACLs(ctx context.Context, c *Client, rules []protocol.ACL) ([]protocol.ACL, error) {
 	req := kmsg.NewPtrDeleteACLsRequest()
 	for _, r := range rules {
-		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
-			ResourceType: kmsg.ACLResourceType(r.Resource), ResourceName: &r.Name, ResourcePatternType: kmsg.ACLResourcePatternType(r.Pattern),
-			Principal: &r.Principal, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionTypeAny,
-		})
+		filter := exactFilter(r)
+		filter.Host, filter.PermissionType = nil, kmsg.ACLPermissionTypeAny
+		req.Filters = append(req.Filters, filter)
 	}
 	resp, err := req.RequestWith(ctx, c)
 	if err != nil {

@@ -64,12 +64,9 @@ func inMillis(key, value string) string {
 func (c *Client) SettingRisks(
 	ctx context.Context, kind kmsg.ConfigResourceType, name string, changes map[string]*string,
 ) (risks []string) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.IncludeSynonyms = true
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}
 	var described kmsg.DescribeConfigsResponseResource
-	if resp, err := req.RequestWith(ctx, c); err == nil && len(resp.Resources) == 1 {
-		described = resp.Resources[0]
+	if resources, err := c.DescribeResources(ctx, kind, name); err == nil {
+		described = resources[0]
 	}
 	own := kmsg.ConfigSourceDynamicTopicConfig
 	if kind == kmsg.ConfigResourceTypeBroker {

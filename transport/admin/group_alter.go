@@ -27,46 +27,22 @@ func (c *Client) AlterGroups(ctx context.Context, groups []string, configs []kad
 
 // alterGroupConfigs is kadm's AlterTopicConfigs for groups, or its ValidateAlterTopicConfigs. Any broker knows the settings of all groups.
 func alterGroupConfigs(ctx context.Context, c *Client, configs []kadm.AlterConfig, dry bool, groups ...string) (kadm.AlterConfigsResponses, error) {
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.ValidateOnly = dry
+	var changes []ResourceChange
 	for _, name := range groups {
-		r := kmsg.NewIncrementalAlterConfigsRequestResource()
-		r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeGroupConfig, name
-		for _, change := range configs {
-			op := kmsg.IncrementalAlterConfigOpSet
-			if change.Op == kadm.DeleteConfig {
-				op = kmsg.IncrementalAlterConfigOpDelete
-			}
-			r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: change.Name, Op: op, Value: change.Value})
-		}
-		req.Resources = append(req.Resources, r)
+		changes = append(changes, ResourceChange{kmsg.ConfigResourceTypeGroupConfig, name, configs})
 	}
-	resp, err := req.RequestWith(ctx, c.Client)
-	if err != nil {
-		return nil, err
-	}
-	var out kadm.AlterConfigsResponses
-	for _, r := range resp.Resources {
-		out = append(out, kadm.AlterConfigsResponse{Name: r.ResourceName, Err: kerr.ErrorForCode(r.ErrorCode), ErrMessage: display.OrEmpty(r.ErrorMessage)})
-	}
-	return out, nil
+	return c.AlterResources(ctx, changes, dry)
 }
 
 // describeGroupConfigs is kadm's DescribeTopicConfigs for groups. A broker before 4.0, whose groups have no settings, answers
 // INVALID_REQUEST for each.
 func describeGroupConfigs(ctx context.Context, c *Client, groups ...string) (kadm.ResourceConfigs, error) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	for _, name := range groups {
-		r := kmsg.NewDescribeConfigsRequestResource()
-		r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeGroupConfig, name
-		req.Resources = append(req.Resources, r)
-	}
-	resp, err := req.RequestWith(ctx, c.Client)
+	resources, err := c.DescribeResources(ctx, kmsg.ConfigResourceTypeGroupConfig, groups...)
 	if err != nil {
 		return nil, err
 	}
 	var out kadm.ResourceConfigs
-	for _, r := range resp.Resources {
+	for _, r := range resources {
 		described := kadm.ResourceConfig{Name: r.ResourceName, Err: kerr.ErrorForCode(r.ErrorCode), ErrMessage: display.OrEmpty(r.ErrorMessage)}
 		for _, k := range r.Configs {
 			described.Configs = append(described.Configs, kadm.Config{Key: k.Name, Value: k.Value, Sensitive: k.IsSensitive, Source: k.Source})

@@ -103,13 +103,8 @@ func hiddenTopics(ctx context.Context, c *Client) (n int, _ error) {
 
 // everyTopic names topics by requests that want rights on the cluster alone. Who may not list them all (KIP-1142) learns of those on nodes that answer.
 func everyTopic(ctx context.Context, c *Client) (names []string) {
-	ask := kmsg.NewPtrListConfigResourcesRequest()
-	ask.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeTopic)}
-	if got, err := ask.RequestWith(ctx, c); err == nil && got.ErrorCode == 0 && got.Version >= 1 {
-		for _, r := range got.ConfigResources {
-			names = append(names, r.Name)
-		}
-		return names
+	if listed, err := c.ListResources(ctx, kmsg.ConfigResourceTypeTopic); err == nil {
+		return listed
 	}
 	for at := range sizesOf(ctx, c, nil) {
 		names = append(names, at.Topic)

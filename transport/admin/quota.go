@@ -45,14 +45,27 @@ func (c *Client) ListQuotas(ctx context.Context, whom kadm.ClientQuotaEntity, st
 
 // AlterQuotas sets or removes quotas of one entity.
 func (c *Client) AlterQuotas(ctx context.Context, whom kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp) error {
-	altered, err := c.Admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{Entity: whom, Ops: ops}})
+	altered, err := c.AlterEachQuota(ctx, []kadm.AlterClientQuotaEntry{{Entity: whom, Ops: ops}}, false)
 	for _, r := range altered {
-		if r.Err != nil && r.ErrMessage != "" {
-			r.Err = &problem.BrokerError{Code: r.Err, Message: r.ErrMessage}
-		}
 		err = errors.Join(err, r.Err)
 	}
 	return err
+}
+
+// AlterEachQuota changes the quotas of several entities, each of which can fail alone. dry only validates.
+func (c *Client) AlterEachQuota(ctx context.Context, entries []kadm.AlterClientQuotaEntry, dry bool,
+) (kadm.AlteredClientQuotas, error) {
+	alter := c.Admin.AlterClientQuotas
+	if dry {
+		alter = c.Admin.ValidateAlterClientQuotas
+	}
+	altered, err := alter(ctx, entries)
+	for i, r := range altered {
+		if r.Err != nil && r.ErrMessage != "" {
+			altered[i].Err = &problem.BrokerError{Code: r.Err, Message: r.ErrMessage}
+		}
+	}
+	return altered, err
 }
 
 // RemoveQuotas removes the named quotas, or all, of exactly this entity, and returns them.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -42,29 +43,19 @@ var configKinds = map[manifest.Kind]struct {
 
 // describe returns the settings of resources of one kind, in their order.
 func (c *Cluster) describe(ctx context.Context, ids []manifest.ID) ([]kmsg.DescribeConfigsResponseResource, error) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.IncludeSynonyms = true
+	var kind kmsg.ConfigResourceType
+	var names []string
 	for _, id := range ids {
-		req.Resources = append(req.Resources,
-			kmsg.DescribeConfigsRequestResource{ResourceType: configKinds[id.Kind].resource, ResourceName: id.Name})
+		kind = configKinds[id.Kind].resource
+		names = append(names, id.Name)
 	}
-	resp, err := request[*kmsg.DescribeConfigsResponse](ctx, c, req)
+	ctx, cancel := c.Kafka.WithTimeout(ctx)
+	defer cancel()
+	described, err := c.Kafka.DescribeResources(ctx, kind, names...)
 	if err != nil {
-		return nil, err
+		return nil, c.Kafka.Explain(err)
 	}
-	byName := map[string]kmsg.DescribeConfigsResponseResource{}
-	for _, r := range resp.Resources {
-		byName[r.ResourceName] = r
-	}
-	out := make([]kmsg.DescribeConfigsResponseResource, len(ids))
-	for i, id := range ids {
-		var ok bool
-		out[i], ok = byName[id.Name]
-		if !ok {
-			return nil, fmt.Errorf("%v: %w", id, errNoResult)
-		}
-	}
-	return out, nil
+	return described, nil
 }
 
 // ownSettings returns the settings that are set on the resource itself.
@@ -154,49 +145,45 @@ func (c *Cluster) brokerValues(ctx context.Context, without ...kmsg.ConfigSource
 
 // configuredGroups returns the undeclared groups in scope that may have settings.
 func (c *Cluster) configuredGroups(ctx context.Context, q Query) (ids []manifest.ID, _ error) {
-	req := kmsg.NewPtrListConfigResourcesRequest()
-	req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}
-	resp, err := request[*kmsg.ListConfigResourcesResponse](ctx, c, req)
-	if err != nil && problem.IsUnsupported(err) || err == nil && resp.Version == 0 {
+	ctx, cancel := c.Kafka.WithTimeout(ctx)
+	defer cancel()
+	names, err := c.Kafka.ListResources(ctx, kmsg.ConfigResourceTypeGroupConfig)
+	if errors.Is(err, errors.ErrUnsupported) {
 		c.Warn("the brokers cannot list the groups that have settings; that needs Kafka 4.1")
 		return nil, nil
 	} else if err != nil {
-		return nil, err
+		return nil, c.Kafka.Explain(err)
 	}
-	for _, r := range resp.ConfigResources {
-		if id := (manifest.ID{Kind: manifest.KindGroup, Name: r.Name}); q.InScope(r.Name) && !q.Want.Declares(id) {
+	for _, name := range names {
+		if id := (manifest.ID{Kind: manifest.KindGroup, Name: name}); q.InScope(name) && !q.Want.Declares(id) {
 			ids = append(ids, id)
 		}
 	}
-	return ids, kerr.ErrorForCode(resp.ErrorCode)
+	return ids, nil
 }
 
 func (c *Cluster) alterConfigs(ctx context.Context, changes []plan.Change, dry bool) []error {
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.ValidateOnly = dry
+	var resources []admin.ResourceChange
 	for _, change := range changes {
 		op := change.Op.(plan.AlterConfig)
-		r := kmsg.IncrementalAlterConfigsRequestResource{
-			ResourceType: configKinds[change.Kind].resource, ResourceName: change.Name,
-		}
+		r := admin.ResourceChange{Kind: configKinds[change.Kind].resource, Name: change.Name}
 		for _, key := range slices.Sorted(maps.Keys(op.Set)) {
-			r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{
-				Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(op.Set[key].Text),
-			})
+			r.Configs = append(r.Configs, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: new(op.Set[key].Text)})
 		}
 		for _, key := range op.Unset {
-			r.Configs = append(r.Configs,
-				kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
+			r.Configs = append(r.Configs, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
 		}
-		req.Resources = append(req.Resources, r)
+		resources = append(resources, r)
 	}
-	resp, err := request[*kmsg.IncrementalAlterConfigsResponse](ctx, c, req)
+	ctx, cancel := c.Kafka.WithTimeout(ctx)
+	defer cancel()
+	altered, err := c.Kafka.AlterResources(ctx, resources, dry)
 	if err != nil {
-		return all(changes, err)
+		return all(changes, c.Kafka.Explain(err))
 	}
 	results := map[string]error{}
-	for _, r := range resp.Resources {
-		results[r.ResourceName] = brokerError(r.ErrorCode, r.ErrorMessage)
+	for _, r := range altered {
+		results[r.Name] = withMessage(r.Err, r.ErrMessage)
 	}
 	errs := byName(changes, results)
 	for i, change := range changes {

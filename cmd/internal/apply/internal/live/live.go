@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-broker/troupe/cmd/internal/apply/internal/plan"
 	"github.com/troupe-broker/troupe/transport/admin"
 	"github.com/troupe-broker/troupe/transport/admin/connectors"
+	"github.com/troupe-broker/troupe/transport/admin/display"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -131,9 +132,12 @@ func request[R kmsg.Response](ctx context.Context, c *Cluster, req kmsg.Request)
 }
 
 func brokerError(code int16, message *string) error {
-	err := kerr.ErrorForCode(code)
-	if err != nil && message != nil && *message != "" {
-		return &problem.BrokerError{Code: err, Message: *message}
+	return withMessage(kerr.ErrorForCode(code), display.OrEmpty(message))
+}
+
+func withMessage(err error, message string) error {
+	if err != nil && message != "" {
+		return &problem.BrokerError{Code: err, Message: message}
 	}
 	return err
 }

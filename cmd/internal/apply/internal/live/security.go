@@ -8,8 +8,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/protocol"
 	"github.com/troupe-broker/troupe/cluster/quota"
@@ -30,55 +30,30 @@ func (c *Cluster) readACLs(ctx context.Context, q Query, s *plan.State) (err err
 }
 
 func (c *Cluster) createACLs(ctx context.Context, changes []plan.Change, dry bool) []error {
-	if dry {
-		return all(changes, c.mayAlterCluster())
-	}
-	req := kmsg.NewPtrCreateACLsRequest()
-	for _, change := range changes {
-		a := change.Op.(plan.CreateACL)
-		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
-			ResourceType: kmsg.ACLResourceType(a.Resource), ResourceName: a.Name, Principal: a.Principal, Host: a.Host,
-			ResourcePatternType: kmsg.ACLResourcePatternType(a.Pattern), Operation: kmsg.ACLOperation(a.Operation),
-			PermissionType: kmsg.ACLPermissionType(a.Permission),
-		})
-	}
-	resp, err := request[*kmsg.CreateACLsResponse](ctx, c, req)
-	if err != nil {
-		return all(changes, err)
-	}
-	errs := all(changes, errNoResult)
-	for i, r := range resp.Results[:min(len(resp.Results), len(errs))] {
-		errs[i] = brokerError(r.ErrorCode, r.ErrorMessage)
-	}
-	return errs
+	return changeACLs[plan.CreateACL](ctx, c, changes, dry, c.Kafka.CreateEachACL)
 }
 
-// deleteACLs uses exact filters. Those of admin.RemoveACLs also match other hosts and the opposite permission.
 func (c *Cluster) deleteACLs(ctx context.Context, changes []plan.Change, dry bool) []error {
+	return changeACLs[plan.DeleteACL](ctx, c, changes, dry, c.Kafka.DeleteEachACL)
+}
+
+func changeACLs[Op plan.CreateACL | plan.DeleteACL](ctx context.Context, c *Cluster, changes []plan.Change, dry bool,
+	send func(context.Context, []protocol.ACL) ([]error, error),
+) []error {
 	if dry {
 		return all(changes, c.mayAlterCluster())
 	}
-	req := kmsg.NewPtrDeleteACLsRequest()
+	var rules []protocol.ACL
 	for _, change := range changes {
-		a := protocol.ACL(change.Op.(plan.DeleteACL))
-		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
-			ResourceType: kmsg.ACLResourceType(a.Resource), ResourceName: &a.Name, Principal: &a.Principal,
-			Host: &a.Host, ResourcePatternType: kmsg.ACLResourcePatternType(a.Pattern),
-			Operation: kmsg.ACLOperation(a.Operation), PermissionType: kmsg.ACLPermissionType(a.Permission),
-		})
+		rules = append(rules, protocol.ACL(change.Op.(Op)))
 	}
-	resp, err := request[*kmsg.DeleteACLsResponse](ctx, c, req)
+	ctx, cancel := c.Kafka.WithTimeout(ctx)
+	defer cancel()
+	results, err := send(ctx, rules)
 	if err != nil {
-		return all(changes, err)
+		return all(changes, c.Kafka.Explain(err))
 	}
-	errs := all(changes, errNoResult)
-	for i, r := range resp.Results[:min(len(resp.Results), len(errs))] {
-		errs[i] = brokerError(r.ErrorCode, r.ErrorMessage)
-		for _, m := range r.MatchingACLs {
-			errs[i] = errors.Join(errs[i], brokerError(m.ErrorCode, m.ErrorMessage))
-		}
-	}
-	return errs
+	return results
 }
 
 // setPart sets a part of an entity. It returns false for one that a manifest cannot name.
@@ -98,12 +73,14 @@ func setPart(e *manifest.Entity, kind string, name *string) bool {
 }
 
 func (c *Cluster) readQuotas(ctx context.Context, q Query, s *plan.State) error {
-	resp, err := request[*kmsg.DescribeClientQuotasResponse](ctx, c, kmsg.NewPtrDescribeClientQuotasRequest())
+	ctx, cancel := c.Kafka.WithTimeout(ctx)
+	defer cancel()
+	described, err := c.Kafka.Admin.DescribeClientQuotas(ctx, false, nil)
 	if err != nil {
-		return err
+		return c.Kafka.Explain(err)
 	}
 	s.Quotas, c.spelling = map[manifest.Entity]map[string]float64{}, map[manifest.Entity]string{}
-	for _, entry := range resp.Entries {
+	for _, entry := range described {
 		e, named := manifest.Entity{}, true
 		for _, part := range entry.Entity {
 			named = named && setPart(&e, part.Type, part.Name)
@@ -121,18 +98,17 @@ func (c *Cluster) readQuotas(ctx context.Context, q Query, s *plan.State) error 
 			}
 		}
 	}
-	return brokerError(resp.ErrorCode, resp.ErrorMessage)
+	return nil
 }
 
 func (c *Cluster) alterQuotas(ctx context.Context, changes []plan.Change, dry bool) []error {
-	req := kmsg.NewPtrAlterClientQuotasRequest()
-	req.ValidateOnly = dry
+	var entries []kadm.AlterClientQuotaEntry
 	for _, change := range changes {
 		op := change.Op.(plan.AlterQuota)
-		var entry kmsg.AlterClientQuotasRequestEntry
+		var entry kadm.AlterClientQuotaEntry
 		for i, name := range []string{op.Entity.User, op.Entity.Client, cmp.Or(c.spelling[op.Entity], op.Entity.IP)} {
 			kind := []string{quota.User, quota.ClientID, quota.Address}[i]
-			part := kmsg.AlterClientQuotasRequestEntryEntity{Type: kind}
+			part := kadm.ClientQuotaEntityComponent{Type: kind}
 			if name != manifest.DefaultEntity {
 				part.Name = &name
 			}
@@ -141,24 +117,26 @@ func (c *Cluster) alterQuotas(ctx context.Context, changes []plan.Change, dry bo
 			}
 		}
 		for _, key := range slices.Sorted(maps.Keys(op.Set)) {
-			entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: op.Set[key]})
+			entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Value: op.Set[key]})
 		}
 		for _, key := range op.Unset {
-			entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Remove: true})
+			entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
 		}
-		req.Entries = append(req.Entries, entry)
+		entries = append(entries, entry)
 	}
-	resp, err := request[*kmsg.AlterClientQuotasResponse](ctx, c, req)
+	ctx, cancel := c.Kafka.WithTimeout(ctx)
+	defer cancel()
+	altered, err := c.Kafka.AlterEachQuota(ctx, entries, dry)
 	if err != nil {
-		return all(changes, err)
+		return all(changes, c.Kafka.Explain(err))
 	}
 	results := map[string]error{}
-	for _, entry := range resp.Entries {
+	for _, entry := range altered {
 		var e manifest.Entity
 		for _, part := range entry.Entity {
 			setPart(&e, part.Type, part.Name)
 		}
-		results[e.String()] = brokerError(entry.ErrorCode, entry.ErrorMessage)
+		results[e.String()] = entry.Err
 	}
 	return byName(changes, results)
 }
