@@ -44,9 +44,10 @@ type Migration struct {
 	config   Config
 	clusters Clusters
 	options  Options
-	stored   bool // the target has options
-	accept   func(link.Item) bool
-	link     *link.Link
+	// stored means that the target has options. Invariant: no status is stored and nothing moves before that.
+	stored bool
+	accept func(link.Item) bool
+	link   *link.Link
 }
 
 // Clusters are the cluster IDs of a migration.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
 	"github.com/troupe-broker/troupe/actors/env/sleep"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -102,9 +103,10 @@ func (m *Migration) begin(ctx context.Context) error {
 type runner struct {
 	*Migration
 	RunOptions
-	copier  *link.Copier
-	goal    goal
-	wake    chan struct{} // the copier has caught up
+	copier *link.Copier
+	goal   goal
+	wake   chan struct{} // the copier has caught up
+	// Invariant: they are in the order of their times, and only synchronize uses them.
 	samples []sample
 	checked atomic.Bool // a round has ended, so diverged logs are known
 
@@ -250,6 +252,7 @@ func (r *runner) measure(progress []link.PartitionProgress, items, problems link
 
 // publish stores the topics with the most lag and the worst items for List. A failure leaves an older status.
 func (m *Migration) publish(ctx context.Context, status *Status) {
+	invariant.Check(m.stored, "storing the status of a migration that has not started")
 	s := *status
 	s.Topics = slices.SortedStableFunc(slices.Values(s.Topics), func(a, b TopicStatus) int {
 		return cmp.Compare(b.Lag, a.Lag)

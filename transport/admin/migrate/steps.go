@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/connect/mirror/link"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/transport/admin/problem"
 )
 
@@ -85,6 +86,7 @@ func (m *Migration) move(ctx context.Context, name string, move link.Move,
 	}
 	move.Accept, move.Copy = m.accept, link.CopyOptions{BytesPerSecond: m.options.Throttle}
 	out, err := run(ctx, move)
+	invariant.Check(!move.DryRun || !out.Moved, "a dry run of a %s has moved topics", name)
 	switch {
 	case err != nil && !out.Moved:
 		return nil, explain(err)

@@ -43,22 +43,37 @@ func (m *Migration) awaitStart(ctx context.Context) error {
 
 const pollInterval = 250 * time.Millisecond
 
+// waitStage says how thorough the next comparison is. Only a confirming one can end a wait as settled.
+type waitStage uint8
+
+const (
+	confirming waitStage = iota // it also reads the last batches, to find diverged logs
+	catchingUp                  // it reads no records
+)
+
 // await compares until the differences are settled or proceed returns false. It tolerates errors for heartbeatAge.
 func (m *Migration) await(ctx context.Context, proceed func(comparison, time.Duration) bool) (comparison, error) {
 	began, succeeded, g := time.Now(), time.Now(), goal{}
 	caughtUp := map[string]bool{}
-	for deep := true; ; {
+	for stage := confirming; ; {
 		round := time.Now()
-		c, err := m.compare(ctx, g, deep)
+		c, err := m.compare(ctx, g, stage == confirming)
 		if err == nil {
 			c.tolerateCommits(caughtUp)
 			// A failure may be about to be resolved, such as a user whom the running copy imports.
 			done := settled(c.all) &&
 				(len(c.all.In(link.Failed)) == 0 || !c.Running || time.Since(began) > 2*syncInterval)
-			if done && deep || !done && !proceed(c, time.Since(began)) {
+			switch {
+			case done && stage == confirming:
+				return c, nil
+			case done:
+				stage = confirming
+			case proceed(c, time.Since(began)):
+				stage = catchingUp
+			default:
 				return c, nil
 			}
-			succeeded, deep = time.Now(), done
+			succeeded = time.Now()
 		} else if time.Since(succeeded) > heartbeatAge {
 			return c, err
 		}

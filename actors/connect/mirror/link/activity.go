@@ -65,7 +65,7 @@ func (c *cluster) activity(ctx context.Context, topics []*topic, named []string,
 }
 
 func (g *group) members(side string) Item {
-	if g.membersErr != nil {
+	if g.membership == membersUnknown {
 		return item(KindMembers, g.name).with(Pending, "the group may have members on the %s: %v", side, g.membersErr)
 	}
 	return item(KindMembers, g.name).with(Pending, "the group has members on the %s; "+

@@ -75,7 +75,8 @@ type topic struct {
 	settings   settings // nil until they are described
 	err        error
 
-	vacant   bool   // it is no copy, but can become one
+	// vacant means that it is no copy, but can become one. Invariant: occupied is then empty.
+	vacant   bool
 	occupied string // why not, if that was examined
 }
 

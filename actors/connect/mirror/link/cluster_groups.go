@@ -24,14 +24,15 @@ type positions map[int32]position
 
 // group is a group of any type on one cluster.
 type group struct {
-	name   string
-	kind   string // classic, consumer, streams or share; "" if the cluster does not list it
-	active bool   // it has members
-	topics map[string]positions
-	done   map[Partition]finished // of a share group
-	err    error
+	name       string
+	kind       string // classic, consumer, streams or share; "" if the cluster does not list it
+	membership membership
+	topics     map[string]positions
+	done       map[Partition]finished // of a share group
+	err        error
 
-	membersErr error // why it is unknown whether it has members
+	// Invariant: it is set exactly while the membership is membersUnknown.
+	membersErr error
 }
 
 func (g *group) share() bool { return g.kind == shareType }

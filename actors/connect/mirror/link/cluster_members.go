@@ -14,34 +14,56 @@ import (
 
 var errNotDescribed = errors.New("the cluster lists the group, but does not describe it")
 
+// membership says whether a group has members.
+type membership uint8
+
+const (
+	membersAbsent membership = iota
+	membersPresent
+	membersUnknown // the cluster lists the group without its state, and has not described it
+)
+
+func (g *group) setMembers(present bool) {
+	g.membership, g.membersErr = membersAbsent, nil
+	if present {
+		g.membership = membersPresent
+	}
+}
+
+// active reports whether the group is known to have members.
+func (g *group) active() bool { return g.membership == membersPresent }
+
 // listedGroup converts a row of ListGroups, which has the state from version 4 and the type from version 5.
 func listedGroup(row kmsg.ListGroupsResponseGroup) *group {
-	g := &group{name: row.Group, kind: strings.ToLower(row.GroupType), active: hasMembers(row.GroupState)}
+	g := &group{name: row.Group, kind: strings.ToLower(row.GroupType)}
+	g.setMembers(hasMembers(row.GroupState))
 	if g.kind == "" && (row.ProtocolType == shareType || row.ProtocolType == "streams") {
 		g.kind = row.ProtocolType
 	}
 	g.kind = cmp.Or(g.kind, "classic")
 	if row.GroupState == "" {
-		g.membersErr = errNotDescribed
+		g.membership, g.membersErr = membersUnknown, errNotDescribed
 	}
 	return g
 }
 
 func hasMembers(state string) bool { return state != "" && state != "Empty" && state != "Dead" }
 
-func (g *group) mayBeActive() bool { return g.active || g.membersErr != nil }
+func (g *group) mayBeActive() bool { return g.membership != membersAbsent }
 
 // describeMembers finds out which of the groups that were listed without a state have members.
 func (c *cluster) describeMembers(ctx context.Context, groups map[string]*group) {
 	unknown := func() []string {
-		return slices.DeleteFunc(sortedKeys(groups), func(name string) bool { return groups[name].membersErr == nil })
+		return slices.DeleteFunc(sortedKeys(groups), func(name string) bool {
+			return groups[name].membership != membersUnknown
+		})
 	}
 	for chunk := range slices.Chunk(unknown(), resourcesPerRequest) {
 		described, err := c.admin.DescribeGroups(ctx, chunk...)
 		for _, name := range chunk {
 			g, d := groups[name], described[name]
 			if d.Err == nil && (len(d.Members) > 0 || d.State != "" && d.State != "Dead") {
-				g.active, g.membersErr = len(d.Members) > 0 || hasMembers(d.State), nil
+				g.setMembers(len(d.Members) > 0 || hasMembers(d.State))
 			} else {
 				g.membersErr = cmp.Or(d.Err, err, errNotDescribed)
 			}
@@ -51,7 +73,8 @@ func (c *cluster) describeMembers(ctx context.Context, groups map[string]*group)
 		described, _ := c.admin.DescribeConsumerGroups(ctx, chunk...) // otherwise the first error stands
 		for name, d := range described {
 			if g := groups[name]; g != nil && d.Err == nil {
-				g.kind, g.active, g.membersErr = "consumer", len(d.Members) > 0, nil
+				g.kind = "consumer"
+				g.setMembers(len(d.Members) > 0)
 			}
 		}
 	}

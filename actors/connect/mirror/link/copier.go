@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/actors/env/sleep"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -203,6 +204,8 @@ func (c *Copier) trim(ctx context.Context, streams []*stream) {
 	err, starts := c.target.describe(ctx, topics, record.MirrorSource), kadm.Offsets{}
 	for _, s := range streams {
 		if topics[s.to.topic.name].settings.value(record.MirrorSource) != "" { // not promoted meanwhile
+			invariant.Check(s.pair.relation == following && s.source.err == nil && s.target.err == nil,
+				"deleting records of %v, which is no copy or has unknown offsets", s.to.key())
 			starts.AddOffset(s.to.topic.name, s.to.partition, min(s.source.start, s.target.end), -1)
 		}
 	}

@@ -34,7 +34,8 @@ var errOvertaken = errors.New("the log has changed")
 // stream is a partition during a round. The round's mutex guards err, and the writer owns target.end.
 type stream struct {
 	*lane
-	next int64 // where the copy ends with everything that was read
+	// next is where the copy ends with everything that was read. Invariant: the copy does not end after it.
+	next int64
 }
 
 func (s *stream) offset() int64 { return max(s.next, s.source.start) }

@@ -90,7 +90,8 @@ type cutover struct {
 	Move
 	scope  Scope
 	copier *Copier
-	pairs  []*pair  // to promote
+	// pairs are to be promoted. Invariant: each has a target topic, and none is in or after a rollback.
+	pairs  []*pair
 	needed []string // topics that do not move, but must be complete
 	out    Outcome
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/env/sleep"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -124,12 +125,21 @@ func TruncateMirror(ctx context.Context, c *kgo.Client, topic string, ends map[i
 	return extRun(ctx, c, "truncating topic "+topic, func() error { return t.round(ctx) })
 }
 
+// truncationStage keeps one invalid offset from leaving a topic partly truncated.
+type truncationStage uint8
+
+const (
+	validating truncationStage = iota // requests name no leader epoch, so brokers change nothing
+	truncating
+)
+
 type extTruncation struct {
-	client    *kgo.Client
-	topic     string
-	ends      map[int32]int64 // of the partitions that are not done
-	epochs    map[int32]*int32
-	validated bool
+	client *kgo.Client
+	topic  string
+	ends   map[int32]int64 // of the partitions that are not done
+	// Invariant: while truncating, it has the leader epoch under which each of ends was validated.
+	epochs map[int32]*int32
+	stage  truncationStage
 }
 
 // round sends one request to each leader. The first complete round only validates.
@@ -143,7 +153,7 @@ func (t *extTruncation) round(ctx context.Context) error {
 			return err
 		}
 	}
-	t.validated = true
+	t.stage = truncating
 	if len(t.ends) > 0 {
 		return fmt.Errorf("%d partitions: %w", len(t.ends), errExtPending)
 	}
@@ -175,7 +185,8 @@ func (t *extTruncation) byLeader(ctx context.Context) (map[int32][]record.Trunca
 			return nil, fmt.Errorf("partition %d: %w", p, kerr.LeaderNotAvailable)
 		}
 		one := record.TruncationRequest{Partition: p, End: t.ends[p]}
-		if t.validated {
+		if t.stage == truncating {
+			invariant.Check(t.epochs[p] != nil, "truncating %s-%d, which was not validated", t.topic, p)
 			one.LeaderEpoch = t.epochs[p]
 		}
 		requests[leader] = append(requests[leader], one)
@@ -198,7 +209,7 @@ func (t *extTruncation) send(ctx context.Context, leader int32, partitions []rec
 			return fmt.Errorf("partition %d: %w", p, extError(row.ErrorCode, &row.ErrorMessage))
 		case row.Done:
 			delete(t.ends, p)
-		case !t.validated:
+		case t.stage == validating:
 			t.epochs[p] = &row.LeaderEpoch
 		}
 	}

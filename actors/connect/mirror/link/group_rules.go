@@ -96,7 +96,8 @@ func (f positionFacts) advanced() (partition int32, ok bool) {
 type positionDecision struct {
 	state  State
 	reason string
-	follow bool // the target takes want
+	// follow means that the target takes want. Invariant: the link owns the positions, and they have not moved.
+	follow bool
 	want   positions
 }
 

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
 // groupTopic is one group in one topic, and what to do about it.
@@ -108,13 +110,13 @@ func (l *Link) groupTopics(v *view, source, target *group, recorded []string) (o
 		case p != nil && p.source != nil && p.target != nil && (p.relation == following || p.serves()):
 			g := &groupTopic{group: source, pair: p, positionFacts: positionFacts{
 				source: source.topics[name], target: target.topics[p.remote], record: l.positionRecord(p, source.name),
-				active: target.active, moved: p.relation == transferred || l.store.has(keyMoved+source.name),
+				active: target.active(), moved: p.relation == transferred || l.store.has(keyMoved+source.name),
 			}}
 			g.record.Share = source.share() || source.kind == "" && g.record.Share
 			out = append(out, g)
 		case !present:
 		case p != nil && p.relation == missing &&
-			(target.active || target.kind != "" && target.share() != source.share()):
+			(target.active() || target.kind != "" && target.share() != source.share()):
 			items = append(items, i.with(Failed, "the target has its own group of this name"))
 		case p != nil && p.relation == missing:
 			items = append(items, i.with(Pending, notOnTarget))
@@ -174,6 +176,7 @@ func (l *Link) writePositions(ctx context.Context, work []*groupTopic, recommit 
 	var writes []*groupTopic
 	for _, g := range work {
 		if g.follow {
+			invariant.Check(g.owned() && !g.moved, "replacing the target's own offsets of group %s", g.group.name)
 			g.record.Source, g.record.Written, g.record.InUse = g.source, []positions{g.target}, false
 			if !maps.Equal(g.want, g.target) || recommit && !g.record.Share && len(g.want) > 0 {
 				g.record.Written, writes = append(g.record.Written, g.want), append(writes, g)
@@ -185,7 +188,7 @@ func (l *Link) writePositions(ctx context.Context, work []*groupTopic, recommit 
 			records[g.key()] = nil
 		}
 	}
-	if err := l.store.Put(ctx, records); err != nil {
+	if err := l.store.commit(ctx, records); err != nil {
 		return err
 	}
 	for i, err := range parallel(writes, func(g *groupTopic) error {
@@ -198,18 +201,20 @@ func (l *Link) writePositions(ctx context.Context, work []*groupTopic, recommit 
 			records[g.key()] = g.record
 		}
 	}
-	return l.store.Put(ctx, records)
+	return l.store.commit(ctx, records)
 }
 
 // deleteGroups deletes the groups that the source no longer has, once the link has removed all their positions.
 func (l *Link) deleteGroups(ctx context.Context, work []*groupTopic, target map[string]*group) {
 	emptied := map[string]int{}
 	for _, g := range work {
-		if g.group.kind != "" || !g.follow || g.state != Copied || len(g.target) == 0 {
+		if g.group.kind != "" || !g.follow || g.state != Copied || len(g.target) == 0 || len(g.want) > 0 {
 			continue
 		}
 		emptied[g.group.name]++
 		if emptied[g.group.name] == len(target[g.group.name].topics) {
+			l.store.requireLease(ctx, "deleting a group")
+			invariant.Check(!g.active && !g.moved, "deleting group %s, which is in use", g.group.name)
 			_, _ = l.target.admin.DeleteGroup(ctx, g.group.name) // an empty group expires anyway
 		}
 	}
@@ -230,6 +235,6 @@ func (l *Link) readerOnTarget(ctx context.Context, p *pair) (string, error) {
 
 // usedOnTarget reports whether a group of the target has positions in a copy that no longer follow the source.
 func (l *Link) usedOnTarget(p *pair, g *group) bool {
-	f := positionFacts{target: g.topics[p.remote], record: l.positionRecord(p, g.name), active: g.active}
+	f := positionFacts{target: g.topics[p.remote], record: l.positionRecord(p, g.name), active: g.active()}
 	return len(f.target) > 0 && (!f.owned() || l.store.has(keyMoved+g.name))
 }

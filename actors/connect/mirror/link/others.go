@@ -51,7 +51,7 @@ func (l *Link) recordNeeds(ctx context.Context, kind Kind, source map[string]str
 			records[neededPrefix(kind)+name] = source[name]
 		}
 	}
-	return l.store.Put(ctx, records)
+	return l.store.commit(ctx, records)
 }
 
 const neededByAnother = "another source of the target still has it"

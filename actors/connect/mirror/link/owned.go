@@ -3,6 +3,8 @@ package link
 import (
 	"context"
 	"slices"
+
+	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
 // action is what to do about one ACL, quota, user or group setting.
@@ -85,13 +87,15 @@ func (l *Link) syncTable(ctx context.Context, t table, apply bool) (out Items, _
 		case !apply:
 			out = append(out, i.with(Pending, "%s", difference(source, target)))
 		default:
+			invariant.Check(target == "" || slices.Contains(written, target),
+				"replacing the target's own %s %s", t.kind, name)
 			names, records[prefix+name] = append(names, name), []string{target, source, unconfirmed}
 		}
 	}
 	if !apply {
 		return out, nil
 	}
-	if err := l.store.Put(ctx, records); err != nil || len(names) == 0 {
+	if err := l.store.commit(ctx, records); err != nil || len(names) == 0 {
 		return out, err
 	}
 	failures := t.write(names)
@@ -104,7 +108,7 @@ func (l *Link) syncTable(ctx context.Context, t table, apply bool) (out Items, _
 			records[prefix+name] = []string{t.target[name], source}
 		}
 	}
-	return out, l.store.Put(ctx, records)
+	return out, l.store.commit(ctx, records)
 }
 
 func difference(source, target string) string {

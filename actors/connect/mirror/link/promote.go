@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -31,7 +32,10 @@ func (l *Link) promote(ctx context.Context, pairs []*pair, applications []string
 	}
 	records, marks := map[string]any{}, map[string]string{}
 	for _, p := range pairs {
-		p.transfer.Phase, p.transfer.Returned, marks[p.remote] = CutOver, false, ""
+		invariant.Check(p.transfer.Phase != "" && p.transfer.Phase != RolledBack,
+			"opening topic %s to producers in phase %q", p.remote, p.transfer.Phase)
+		p.transfer.Phase, p.transfer.Returned = CutOver, false
+		marks[p.remote] = ""
 		records[keyTopic+p.name] = p.transfer
 	}
 	if err := l.target.setMarks(ctx, marks); err != nil {
@@ -46,7 +50,7 @@ func (l *Link) promote(ctx context.Context, pairs []*pair, applications []string
 			records[keyMoved+name] = moved
 		}
 	}
-	return append(out, aborted...), l.store.Put(ctx, records)
+	return append(out, aborted...), l.store.commit(ctx, records)
 }
 
 // recordPromotion stores the state of copies before producers can change it.
@@ -84,7 +88,7 @@ func (l *Link) recordPromotion(ctx context.Context, fresh []*pair, failover bool
 		}
 		records[keyTopic+p.name] = p.transfer
 	}
-	return l.store.Put(ctx, records)
+	return l.store.commit(ctx, records)
 }
 
 // Failover promotes topics as they are, without contacting the source. It aborts the source's open transactions, and
@@ -147,7 +151,7 @@ func (l *Link) lastPositions(ctx context.Context, v *view, out *Outcome) error {
 			continue
 		}
 		g := &groupTopic{group: target, pair: p}
-		g.record, g.target, g.active = l.positionRecord(p, name), target.topics[p.remote], target.active
+		g.record, g.target, g.active = l.positionRecord(p, name), target.topics[p.remote], target.active()
 		for i := range int32(len(p.target.leaders)) {
 			b := ends[Partition{p.remote, i}]
 			g.lanes = append(g.lanes, &lane{to: log{l.target, p.target, i}, source: b, target: b, err: b.err})
@@ -199,5 +203,5 @@ func (l *Link) CopyAgain(ctx context.Context) error {
 			records[keyMoved+name] = nil
 		}
 	}
-	return l.store.Put(ctx, records)
+	return l.store.commit(ctx, records)
 }

@@ -12,12 +12,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/env/sleep"
+	"github.com/troupe-broker/troupe/actors/invariant"
+)
+
+// rollbackStage is what one call of Rollback has established. A repeated call starts over.
+type rollbackStage uint8
+
+const (
+	stageChecking     rollbackStage = iota // the source is unchanged
+	stageChecked                           // no difference prevents the rollback
+	stageFrozen                            // the target takes no writes, and has no open transaction
+	stageSourceClosed                      // only if exact: the source takes no writes either
+	stageReturned                          // the source has all records, settings and group offsets
 )
 
 // rollback is one call of Rollback.
 type rollback struct {
 	*Link
 	Move
+	// Invariant: it only advances, and a dry run stays at stageChecking.
+	stage  rollbackStage
 	exact  bool     // the source is a troupe cluster, and takes the target's batches with their offsets
 	topics []string // that return
 	groups []string // that return in all topics
@@ -68,9 +82,11 @@ func (l *Link) rollbackOnce(ctx context.Context, m Move) (_ Outcome, err error) 
 	if err != nil || m.DryRun || len(r.out.Items.Differences()) > 0 {
 		return r.out, err
 	}
+	r.stage = stageChecked
 	if err = r.freeze(ctx); err != nil {
 		return r.out, err
 	}
+	r.stage = stageFrozen
 	for _, step := range []func(context.Context) (Items, error){r.returnRecords, r.returnLimits, r.returnPositions} {
 		items, err := step(ctx)
 		// No difference in records is accepted here, because the target would then drop or overwrite them.
@@ -79,9 +95,19 @@ func (l *Link) rollbackOnce(ctx context.Context, m Move) (_ Outcome, err error) 
 			return r.out, cmp.Or(context.Cause(ctx), err)
 		}
 	}
+	r.stage = stageReturned
 	err = r.finish(ctx)
 	r.out.Moved = err == nil
 	return r.out, err
+}
+
+// require asserts that the rollback may take a step that changes a cluster.
+func (r *rollback) require(ctx context.Context, stage rollbackStage, step string) {
+	r.store.requireLease(ctx, step)
+	invariant.Check(r.stage >= stage && !r.DryRun, "%s in rollback stage %d, before %d (dry run: %v)",
+		step, r.stage, stage, r.DryRun)
+	differences := r.out.Items.Differences()
+	invariant.Check(len(differences) == 0, "%s despite %v", step, differences)
 }
 
 // observe reads the topics again, and the target's activity.
@@ -192,6 +218,7 @@ func (r *rollback) onlyInSourceLog(n *lane, state replay) Items {
 
 // freeze makes the topics read-only on the target, and prepares them on the source.
 func (r *rollback) freeze(ctx context.Context) error {
+	r.require(ctx, stageChecked, "freezing the target")
 	records, marks := map[string]any{}, map[string]string{}
 	for _, p := range r.pairs {
 		if p.source == nil {
@@ -200,7 +227,7 @@ func (r *rollback) freeze(ctx context.Context) error {
 		p.transfer.Phase = RollingBack
 		records[keyTopic+p.name] = p.transfer
 	}
-	if err := r.store.Put(ctx, records); err != nil {
+	if err := r.store.commit(ctx, records); err != nil {
 		return err
 	}
 	for _, p := range r.pairs {
@@ -240,6 +267,7 @@ func (r *rollback) thaw(ctx context.Context) error {
 
 // finish hands the topics to the source. A copy that is identical to its source follows it again.
 func (r *rollback) finish(ctx context.Context) error {
+	r.require(ctx, stageReturned, "handing topics to the source")
 	records, marks := r.positions, map[string]string{}
 	ends := r.target.bounds(ctx, targets(r.pairs))
 	for p, b := range ends {
@@ -252,7 +280,7 @@ func (r *rollback) finish(ctx context.Context) error {
 		p.transfer.Returned = true
 		records[keyTopic+p.name], marks[p.name] = p.transfer, ""
 	}
-	err := r.store.Put(ctx, records)
+	err := r.store.commit(ctx, records)
 	if err == nil && r.exact {
 		err = r.source.setMarks(ctx, marks)
 	}
@@ -275,5 +303,5 @@ func (r *rollback) finish(ctx context.Context) error {
 	for _, name := range r.groups {
 		records[keyMoved+name] = nil
 	}
-	return r.store.Put(ctx, records)
+	return r.store.commit(ctx, records)
 }

@@ -54,9 +54,9 @@ func (r *rollback) obstacles(ctx context.Context, g *groupTopic, old *group) Ite
 	switch i := g.group.item(); {
 	case old.err != nil:
 		return Items{i.orFailed(old.err)}
-	case old.membersErr != nil:
+	case old.membership == membersUnknown:
 		return Items{old.members(r.source.name)}
-	case old.active:
+	case old.active():
 		return Items{i.with(Pending, "its offsets cannot be set while it has members on the source")}
 	// An interrupted rollback may have set them, and a failover took them as they were last seen.
 	case !g.moved || g.pair.source == nil || g.pair.phase() == RollingBack || g.pair.transfer.Failover ||
@@ -99,6 +99,7 @@ func (r *rollback) onlyOnSource(source map[string]*group) (out []*groupTopic, de
 
 // returnPositions commits the target's positions on the source, and makes them the link's again.
 func (r *rollback) returnPositions(ctx context.Context) (out Items, _ error) {
+	r.require(ctx, stageFrozen, "replacing group offsets on the source")
 	work, _, err := r.returning(ctx)
 	if err != nil {
 		return nil, err

@@ -30,6 +30,7 @@ func (r *rollback) replayOf(ctx context.Context, n *lane) (state replay, err err
 
 // returnRecords copies the records that were written since the cutover to the source.
 func (r *rollback) returnRecords(ctx context.Context) (Items, error) {
+	r.require(ctx, stageFrozen, "returning records")
 	pairs := slices.DeleteFunc(slices.Clone(r.pairs), func(p *pair) bool { return p.transfer.Returned })
 	if r.exact {
 		return r.failBack(ctx, pairs)
@@ -67,6 +68,7 @@ func (r *rollback) failBack(ctx context.Context, pairs []*pair) (out Items, _ er
 	if err := r.source.setMarks(ctx, marks); err != nil {
 		return nil, err
 	}
+	r.stage = stageSourceClosed
 	states := map[Partition]*replay{}
 	for _, n := range r.lanes(ctx, pairs) {
 		state, err := r.replayOf(ctx, n)
@@ -95,6 +97,7 @@ func (r *rollback) failBack(ctx context.Context, pairs []*pair) (out Items, _ er
 
 // truncate truncates each partition of the source once, so that a repeated rollback keeps what it has copied.
 func (r *rollback) truncate(ctx context.Context, states map[Partition]*replay) error {
+	r.require(ctx, stageSourceClosed, "truncating the source")
 	records, ends := map[string]any{}, map[string]map[int32]int64{}
 	for p, state := range states {
 		records[partitionKey(keyRollback, p)] = state
@@ -105,7 +108,7 @@ func (r *rollback) truncate(ctx context.Context, states map[Partition]*replay) e
 			ends[p.Topic][p.Partition] = state.From
 		}
 	}
-	if err := r.store.Put(ctx, records); err != nil {
+	if err := r.store.commit(ctx, records); err != nil {
 		return err
 	}
 	for _, err := range parallel(sortedKeys(ends), func(name string) error {
@@ -118,7 +121,7 @@ func (r *rollback) truncate(ctx context.Context, states map[Partition]*replay) e
 	for _, state := range states {
 		state.Truncated = true
 	}
-	return r.store.Put(ctx, records)
+	return r.store.commit(ctx, records)
 }
 
 // copyBack copies and verifies the difference. It returns the partitions whose logs cannot be made equal by appending.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -33,6 +34,7 @@ type replay struct {
 	Epoch    int16 `json:"epoch"`
 	// The last batch has Count records, from the target's offsets From to To (exclusive). It was sent when the source
 	// ended at Offset, after Sent other records.
+	// Invariant: Count is 0 unless that batch is in doubt.
 	From   int64 `json:"from"`
 	To     int64 `json:"to"`
 	Count  int64 `json:"count"`
@@ -73,7 +75,8 @@ type replayer struct {
 
 	batchMax int // the size of the largest batch that the source accepts
 	builder  record.Builder
-	offsets  []int64 // on the target, of the records in builder
+	// offsets are those on the target. Invariant: there is one for each record of the next batch, in order.
+	offsets []int64
 }
 
 var errForeignWrites = errors.New("other producers write to the source during the rollback, and groups may skip " +
@@ -111,7 +114,7 @@ func (p *replayer) run(ctx context.Context) error {
 }
 
 func (p *replayer) save(ctx context.Context) error {
-	return p.store.Put(ctx, map[string]any{partitionKey(keyRollback, p.from.key()): p.replay})
+	return p.store.commit(ctx, map[string]any{partitionKey(keyRollback, p.from.key()): p.replay})
 }
 
 // resume looks for the batch in doubt on the source.
@@ -224,6 +227,7 @@ func (p *replayer) send(ctx context.Context, b record.Batch, to int64) error {
 			return err
 		}
 	}
+	invariant.Check(int64(b.NumRecords()) == p.Count, "recording %d records for a batch of %d", p.Count, b.NumRecords())
 	stamped, err := withProducer(b, p.Producer, p.Epoch, p.sequence())
 	if err == nil {
 		err = p.save(ctx)
@@ -271,6 +275,8 @@ func withProducer(b record.Batch, id int64, epoch int16, sequence int32) (record
 
 // deleteStaleKeys writes tombstones for keys that were deleted on the target, whose tombstones have expired there.
 func (p *replayer) deleteStaleKeys(ctx context.Context, limit int) error {
+	invariant.Check(p.From == p.target.end && p.Count == 0,
+		"deleting keys when offsets from %d to %d have not returned", p.From, p.target.end)
 	p.keys.Lock()
 	defer p.keys.Unlock()
 	var stale []int64

@@ -83,6 +83,7 @@ func (r *rollback) requireKeys(ctx context.Context, p *pair) error {
 
 // returnLimits applies the settings that had to wait for the records.
 func (r *rollback) returnLimits(ctx context.Context) (out Items, _ error) {
+	r.require(ctx, stageFrozen, "changing settings on the source")
 	changes := map[string]map[string]*string{}
 	for _, p := range r.pairs {
 		if p.source == nil {

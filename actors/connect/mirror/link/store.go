@@ -65,15 +65,17 @@ type Store struct {
 	turn     chan struct{} // held with the lease
 	opened   int64         // the end offset when the store was opened
 
-	io       sync.Mutex // serializes requests, and guards the next three fields
-	log      *log       // nil until the topic is known to exist
+	io  sync.Mutex // serializes requests, and guards the next three fields
+	log *log       // nil until the topic is known to exist
+	// Invariant: entries has the effect of every record before this offset.
 	next     int64
 	readTime time.Time
 
 	mu      sync.Mutex
 	entries map[string]entry
 	now     int64 // the broker's time of the last record, in milliseconds
-	denied  error
+	// denied is why the state is only in memory. Invariant: only an optional store has it, and never loses it.
+	denied error
 }
 
 type entry struct {
@@ -257,6 +259,12 @@ func (s *Store) Put(ctx context.Context, values map[string]any) error {
 		return nil
 	}
 	return s.write(ctx, changes)
+}
+
+// commit is Put for the state that only the holder of the lease may change.
+func (s *Store) commit(ctx context.Context, values map[string]any) error {
+	s.requireLease(ctx, "committing state")
+	return s.Put(ctx, values)
 }
 
 func (s *Store) write(ctx context.Context, changes map[string]entry) (err error) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/env/sleep"
+	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
 const (
@@ -61,6 +62,11 @@ func (s *Store) Lock(ctx context.Context) (_ context.Context, unlock func(), _ e
 		}
 	}
 	return held, unlock, nil
+}
+
+// requireLease asserts that ctx comes from Lock. A lost lease is no violation: it cancels ctx.
+func (s *Store) requireLease(ctx context.Context, step string) {
+	invariant.Check(ctx.Value(leaseKey{s}) != nil, "%s without the lease in topic %s", step, s.topic)
 }
 
 func (s *Store) release(ctx context.Context) {

@@ -82,7 +82,8 @@ type pair struct {
 	name, remote   string
 	source, target *topic
 	transfer       Transfer
-	relation       relation
+	// Invariant: a following or orphaned pair has a target, and a transferred one has a phase.
+	relation relation
 }
 
 // mark is the value of mirror.source: ALIAS/TOPIC, and /ID if the source has topic IDs.

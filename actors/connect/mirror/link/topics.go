@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -168,6 +169,8 @@ func (l *Link) removeOrphan(ctx context.Context, v *view, p *pair, apply bool) I
 	case !apply || !l.confirmDeletion(ctx, v, p):
 		return Items{p.item().with(Pending, "%s, but not yet on the target", what)}
 	}
+	l.store.requireLease(ctx, "deleting a copy")
+	invariant.Check(p.relation == orphaned && p.marked(l.Alias), "deleting %s, which is no orphaned copy", p.remote)
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
 	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: p.target.id}}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/env/sleep"
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/record"
 )
 
@@ -127,6 +128,7 @@ func (p *pair) replacedSettings(plan settingsPlan) (out Items) {
 func (l *Link) takeOver(ctx context.Context, pairs []*pair, changes map[string]map[string]*string) error {
 	marks := map[string]string{}
 	for _, p := range pairs {
+		invariant.Check(p.target.vacant, "adopting topic %s, which is not vacant", p.remote)
 		marks[p.remote] = l.adoptionMark()
 	}
 	if err := l.target.setMarks(ctx, marks); err != nil {
@@ -148,7 +150,7 @@ func (l *Link) takeOver(ctx context.Context, pairs []*pair, changes map[string]m
 			p.transfer = Transfer{}
 		}
 	}
-	if err := l.store.Put(ctx, stale); err != nil {
+	if err := l.store.commit(ctx, stale); err != nil {
 		return err
 	}
 	for _, err := range l.target.alterConfigs(ctx, kmsg.ConfigResourceTypeTopic, empty, false) {

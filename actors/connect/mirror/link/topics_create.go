@@ -83,7 +83,7 @@ func (l *Link) createTopics(ctx context.Context, v *view, apply bool) (out Items
 		}
 	}
 	if apply {
-		if err := l.store.Put(ctx, stale); err != nil {
+		if err := l.store.commit(ctx, stale); err != nil {
 			return nil, err
 		}
 	}

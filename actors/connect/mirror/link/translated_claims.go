@@ -273,7 +273,7 @@ func (t *Translated) storeClaims(ctx context.Context, v *claimView) error {
 			records[keyClaim+p.remote] = c
 		}
 	}
-	if err := t.Link.store.Put(ctx, records); err != nil || len(fresh) == 0 {
+	if err := t.Link.store.commit(ctx, records); err != nil || len(fresh) == 0 {
 		return err
 	}
 	source, err := t.Link.source.metadata(ctx, nil)
@@ -290,7 +290,7 @@ func (t *Translated) storeClaims(ctx context.Context, v *claimView) error {
 			records[keyClaim+p.remote] = withdrawn[p.remote]
 		}
 	}
-	return t.Link.store.Put(ctx, records)
+	return t.Link.store.commit(ctx, records)
 }
 
 // Chained reports whether the source is the target of a link, so that a loop can form.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"maps"
 	"strings"
+
+	"github.com/troupe-broker/troupe/actors/invariant"
 )
 
 type groupPartition struct {
@@ -141,11 +143,12 @@ func (t *Translated) writePositions(ctx context.Context, work []*groupTopic) err
 	l, records := t.Link, map[string]any{}
 	for _, g := range work {
 		if g.follow && !maps.Equal(g.want, g.target) {
+			invariant.Check(!g.active && !g.moved, "replacing the offsets of group %s, which is in use", g.group.name)
 			g.record.Written, g.record.InUse = []positions{g.target, g.want}, false
 			records[g.translatedKey()] = g.record
 		}
 	}
-	if err := l.store.Put(ctx, records); err != nil {
+	if err := l.store.commit(ctx, records); err != nil {
 		return err
 	}
 	for i, err := range parallel(work, func(g *groupTopic) error {
@@ -166,5 +169,5 @@ func (t *Translated) writePositions(ctx context.Context, work []*groupTopic) err
 			records[g.translatedKey()] = nil
 		}
 	}
-	return l.store.Put(ctx, records)
+	return l.store.commit(ctx, records)
 }

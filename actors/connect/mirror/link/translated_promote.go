@@ -97,7 +97,7 @@ func (t *Translated) Promote(ctx context.Context, topics []string) (out Items, _
 			return nil, err
 		}
 	}
-	return out, l.store.Put(ctx, records)
+	return out, l.store.commit(ctx, records)
 }
 
 // Resume undoes all promotions.

@@ -204,7 +204,7 @@ func (t *Translated) syncSettings(ctx context.Context, v *view, apply bool) (Ite
 		}
 	}
 	if apply && err == nil {
-		err = l.store.Put(ctx, records)
+		err = l.store.commit(ctx, records)
 	}
 	failures := l.target.alterConfigs(ctx, kmsg.ConfigResourceTypeTopic, changes, false)
 	for name, plan := range plans {

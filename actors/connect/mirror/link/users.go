@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/invariant"
 	"github.com/troupe-broker/troupe/actors/scramusers"
 )
 
@@ -55,7 +56,7 @@ func (l *Link) syncUsers(ctx context.Context, _ *view, apply bool) (out Items, _
 		switch {
 		case !onSource && !onTarget:
 			if apply {
-				err = errors.Join(err, l.store.Put(ctx, map[string]any{prefix + name: nil}))
+				err = errors.Join(err, l.store.commit(ctx, map[string]any{prefix + name: nil}))
 			}
 			continue
 		case onTarget && !owned:
@@ -78,6 +79,8 @@ func (l *Link) syncUsers(ctx context.Context, _ *view, apply bool) (out Items, _
 		case onSource:
 			i = i.orFailed(l.importUser(ctx, prefix+name, digest, c))
 		default:
+			l.store.requireLease(ctx, "deleting a user")
+			invariant.Check(owned && !onSource, "deleting user %s, whom the link does not own or still copies", name)
 			i = i.with(LeftOut, "deleted on the source").orFailed(l.deleteUser(ctx, target[name]))
 		}
 		out = append(out, i)
@@ -107,13 +110,13 @@ func (l *Link) sharedUsers(ctx context.Context, source, target map[string]scramu
 }
 
 func (l *Link) importUser(ctx context.Context, key, digest string, c Credential) error {
-	if err := l.store.Put(ctx, map[string]any{key: unconfirmed}); err != nil {
+	if err := l.store.commit(ctx, map[string]any{key: unconfirmed}); err != nil {
 		return err
 	}
 	if err := ImportCredential(ctx, l.Target, c); err != nil {
 		return err
 	}
-	return l.store.Put(ctx, map[string]any{key: digest})
+	return l.store.commit(ctx, map[string]any{key: digest})
 }
 
 func (l *Link) deleteUser(ctx context.Context, u scramusers.Credential) error {
