@@ -70,8 +70,19 @@ type aclRules struct {
 	closed bool  // the target is known to deny access to topics without ACLs
 }
 
-// translate returns the ACLs for the target, and an item for each source ACL that is not copied as it is.
-func (r aclRules) translate(source []acl) (out []acl, notes Items) {
+// aclNote says why a source ACL is changed or left out.
+type aclNote struct {
+	name   string
+	state  State
+	reason string
+}
+
+func noteOn(a acl, state State, format string, args ...any) aclNote {
+	return aclNote{a.String(), state, fmt.Sprintf(format, args...)}
+}
+
+// translate returns the ACLs for the target, and a note for each source ACL that is not copied as it is.
+func (r aclRules) translate(source []acl) (out []acl, notes []aclNote) {
 	// A DENY that is new after a cutover usually fences the old cluster. It is held back, and so are new ALLOW rules,
 	// to which it could be an exception.
 	held := map[kmsg.ACLResourceType]bool{}
@@ -79,20 +90,20 @@ func (r aclRules) translate(source []acl) (out []acl, notes Items) {
 		held[a.resource] = held[a.resource] || r.service && !a.allows() && !r.known(a)
 	}
 	for _, a := range source {
-		i, why := item(KindACL, a.String()), r.narrowing(a)
+		why := r.narrowing(a)
 		switch {
 		case r.readOnly && (!a.onTopic() || a.allows() && a.operation == kmsg.ACLOperationWrite):
-			notes = append(notes, i.with(LeftOut, "a mirror copies only topic ACLs, without write permissions"))
+			notes = append(notes, noteOn(a, LeftOut, "a mirror copies only topic ACLs, without write permissions"))
 		case !a.onTopic() && held[a.resource] && !r.known(a):
-			notes = append(notes, i.with(LeftOut, "the source has a DENY rule that was added after a cutover"))
+			notes = append(notes, noteOn(a, LeftOut, "the source has a DENY rule that was added after a cutover"))
 		case len(r.foreign) > 0 && a.resource == kmsg.ACLResourceTypeCluster && a.allows() && !r.known(a) &&
 			!r.unchanged && a.operation != kmsg.ACLOperationIdempotentWrite && a.operation != kmsg.ACLOperationDescribe:
-			notes = append(notes, i.with(LeftOut, "it would also cover the target's own topics, such as %s",
+			notes = append(notes, noteOn(a, LeftOut, "it would also cover the target's own topics, such as %s",
 				r.foreign[0]))
 		case !a.onTopic() || why == "":
 			out = append(out, a)
 			if own := a.matching(r.foreign); a.onTopic() && len(own) > 0 {
-				notes = append(notes, i.with(Changed, "it also applies to the target's own topic %s", own[0]))
+				notes = append(notes, noteOn(a, Changed, "it also applies to the target's own topic %s", own[0]))
 			}
 		case r.readOnly && a.deniesPattern() && len(r.literals(a)) > 0:
 			copies, note := r.mirroredDeny(a)
@@ -103,12 +114,12 @@ func (r aclRules) translate(source []acl) (out []acl, notes Items) {
 			why += lacks
 			out = append(out, literals...)
 			if len(literals) == 0 {
-				notes = append(notes, i.with(LeftOut, "%s", why))
+				notes = append(notes, noteOn(a, LeftOut, "%s", why))
 			} else if !slices.Equal(literals, []acl{a}) {
-				notes = append(notes, i.with(Changed, "%s; it becomes a literal %s ACL on each copy", why,
+				notes = append(notes, noteOn(a, Changed, "%s; it becomes a literal %s ACL on each copy", why,
 					literals[0].operation))
 			} else if lacks != "" {
-				notes = append(notes, i.with(Changed, "%s", why))
+				notes = append(notes, noteOn(a, Changed, "%s", why))
 			}
 		}
 	}
@@ -116,8 +127,8 @@ func (r aclRules) translate(source []acl) (out []acl, notes Items) {
 }
 
 // mirroredDeny returns a DENY for each copy, and for the names that later topics would have.
-func (r aclRules) mirroredDeny(a acl) ([]acl, Items) {
-	whole, i := a, item(KindACL, a.String())
+func (r aclRules) mirroredDeny(a acl) ([]acl, []aclNote) {
+	whole := a
 	if a.pattern == kmsg.ACLResourcePatternTypePrefixed {
 		whole.name = r.remote("") + a.name
 	} else if prefix := r.remote(""); prefix != "" {
@@ -133,11 +144,12 @@ func (r aclRules) mirroredDeny(a acl) ([]acl, Items) {
 	}
 	lacks := r.notCopiedWith(a)
 	if why != "" {
-		return r.literals(a), Items{i.with(Changed, "%s, so the mirror denies only on each copy%s; to cover topics "+
-			"that are created on the target, add %s there", why, lacks, whole)}
+		note := noteOn(a, Changed, "%s, so the mirror denies only on each copy%s; to cover topics "+
+			"that are created on the target, add %s there", why, lacks, whole)
+		return r.literals(a), []aclNote{note}
 	}
 	if lacks != "" {
-		return append(r.literals(a), whole), Items{i.with(Changed, "a mirror copies only topic ACLs%s", lacks)}
+		return append(r.literals(a), whole), []aclNote{noteOn(a, Changed, "a mirror copies only topic ACLs%s", lacks)}
 	}
 	return append(r.literals(a), whole), nil
 }

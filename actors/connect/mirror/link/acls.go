@@ -145,7 +145,11 @@ func (l *Link) aclTable(ctx context.Context, rules aclRules, both aclLists) (tab
 	}
 	rules.remote, rules.readOnly = l.Remote, l.ReadACLs
 	rules.known = func(a acl) bool { return t.target[a.String()] != "" || l.ownsACL(a) }
-	wanted, out := rules.translate(both.source)
+	wanted, notes := rules.translate(both.source)
+	var out Items
+	for _, note := range notes {
+		out = append(out, item(KindACL, note.name).with(note.state, "%s", note.reason))
+	}
 	for _, a := range wanted {
 		t.source[a.String()], byName[a.String()] = a.permission.String(), a
 	}

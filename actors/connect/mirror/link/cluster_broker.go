@@ -40,7 +40,7 @@ func (c *cluster) brokerSettings(ctx context.Context, m *metadata) (settings, er
 	if time.Since(c.cache.time) < brokerSettingsAge {
 		return c.cache.settings, nil
 	}
-	if troupe, err := Supported(ctx, c.Client); err != nil {
+	if troupe, err := extSupported(ctx, c.Client); err != nil {
 		return nil, c.wrap("describing the cluster", err)
 	} else if !troupe {
 		c.cache.time = time.Now()

@@ -95,33 +95,37 @@ func (c *Copier) CatchUp(ctx context.Context, d time.Duration) (Items, error) {
 
 func (c *Copier) round(ctx context.Context, d time.Duration, follow bool) (out Items, _ error) {
 	began := time.Now()
-	streams, err := c.open(ctx)
+	lanes, err := c.open(ctx)
 	if err != nil {
 		return nil, err
 	}
 	// With many partitions, a longer round keeps the share of the preparation small.
-	r := &round{Copier: c, follow: follow, deadline: time.Now().Add(max(d, min(10*time.Since(began), leaderWait)))}
-	r.run(ctx, streams)
+	r := &round{
+		deadline: time.Now().Add(max(d, min(10*time.Since(began), leaderWait))),
+		source:   c.source, target: c.target, follow: follow,
+		bytesPerSecond: c.BytesPerSecond, pace: c.pace, copied: &c.copied,
+	}
+	r.run(ctx, logsOf(lanes))
 	if follow {
 		sleep.For(ctx, fetchWait-time.Since(began)) // the next round may end as quickly
 	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	c.trim(ctx, streams)
+	c.trim(ctx, lanes)
 	c.matched, c.matchedTime = map[Partition]leader{}, time.Now()
-	for _, s := range streams {
-		if s.err == nil {
-			c.matched[s.from.key()] = s.from.leader()
-		} else if !errors.Is(s.err, errOvertaken) {
-			out = append(out, s.problem(s.err))
+	for _, n := range lanes {
+		if n.err == nil {
+			c.matched[n.from.key()] = n.from.leader()
+		} else if !errors.Is(n.err, errOvertaken) {
+			out = append(out, n.problem(n.err))
 		}
 	}
 	return out, nil
 }
 
 // open finds where each partition resumes.
-func (c *Copier) open(ctx context.Context) (out []*stream, _ error) {
+func (c *Copier) open(ctx context.Context) ([]*lane, error) {
 	if time.Since(c.matchedTime) > 2*time.Second {
 		c.matched = nil
 	}
@@ -148,9 +152,8 @@ func (c *Copier) open(ctx context.Context) (out []*stream, _ error) {
 				return nil, err
 			}
 		}
-		out = append(out, &stream{lane: n, next: n.target.end})
 	}
-	return out, nil
+	return lanes, nil
 }
 
 func (c *Copier) selects(t *topic) bool {
@@ -167,7 +170,7 @@ var ErrDiverged = errors.New("data loss in an unclean leader election, or a diff
 	"delete the mirror topic to start over, or promote it")
 
 // divergence compares the copy's last batch with the source. Leader epochs cannot tell, because a copy has its own.
-func (n *lane) divergence(ctx context.Context) error {
+func (n *logPair) divergence(ctx context.Context) error {
 	if n.source.end < n.target.end {
 		return fmt.Errorf("the source ends at offset %d, but the mirror topic at %d: %w",
 			n.source.end, n.target.end, ErrDiverged)
@@ -193,33 +196,33 @@ func (n *lane) divergence(ctx context.Context) error {
 }
 
 // trim deletes the records that the source has deleted.
-func (c *Copier) trim(ctx context.Context, streams []*stream) {
+func (c *Copier) trim(ctx context.Context, lanes []*lane) {
 	topics := map[string]*topic{}
-	streams = slices.DeleteFunc(slices.Clone(streams), func(s *stream) bool {
-		return s.err != nil || min(s.source.start, s.target.end) <= s.target.start || !s.to.topic.deletes()
+	lanes = slices.DeleteFunc(slices.Clone(lanes), func(n *lane) bool {
+		return n.err != nil || min(n.source.start, n.target.end) <= n.target.start || !n.to.topic.deletes()
 	})
-	for _, s := range streams {
-		topics[s.to.topic.name] = &topic{}
+	for _, n := range lanes {
+		topics[n.to.topic.name] = &topic{}
 	}
 	err, starts := c.target.describe(ctx, topics, record.MirrorSource), kadm.Offsets{}
-	for _, s := range streams {
-		if topics[s.to.topic.name].settings.value(record.MirrorSource) != "" { // not promoted meanwhile
-			invariant.Check(s.pair.relation == following && s.source.err == nil && s.target.err == nil,
-				"deleting records of %v, which is no copy or has unknown offsets", s.to.key())
-			starts.AddOffset(s.to.topic.name, s.to.partition, min(s.source.start, s.target.end), -1)
+	for _, n := range lanes {
+		if topics[n.to.topic.name].settings.value(record.MirrorSource) != "" { // not promoted meanwhile
+			invariant.Check(n.pair.relation == following && n.source.err == nil && n.target.err == nil,
+				"deleting records of %v, which is no copy or has unknown offsets", n.to.key())
+			starts.AddOffset(n.to.topic.name, n.to.partition, min(n.source.start, n.target.end), -1)
 		}
 	}
 	var results kadm.DeleteRecordsResponses
 	if len(starts) > 0 {
 		results, err = c.target.admin.DeleteRecords(ctx, starts)
 	}
-	for _, s := range streams {
-		r, ok := results.Lookup(s.to.topic.name, s.to.partition)
+	for _, n := range lanes {
+		r, ok := results.Lookup(n.to.topic.name, n.to.partition)
 		if !ok {
 			r.Err = err
 		}
 		if !errors.Is(r.Err, kerr.PolicyViolation) {
-			s.err = c.target.wrap("deleting records that the source deleted (DELETE)", r.Err)
+			n.err = c.target.wrap("deleting records that the source deleted (DELETE)", r.Err)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,7 +34,7 @@ var errOvertaken = errors.New("the log has changed")
 
 // stream is a partition during a round. The round's mutex guards err, and the writer owns target.end.
 type stream struct {
-	*lane
+	*logPair
 	// next is where the copy ends with everything that was read. Invariant: the copy does not end after it.
 	next int64
 }
@@ -90,18 +91,26 @@ func emptyBatch(last int64) record.Batch {
 
 // round copies with the leaders that were found at its start.
 type round struct {
-	*Copier
-	follow     bool
+	source, target *cluster
+	follow         bool // also copy what arrives during the round
+	// bytesPerSecond, if positive, keeps fetches small enough for the rate limit.
+	bytesPerSecond int64
+	// pace waits until the rate limit allows so many more bytes.
+	pace   func(ctx context.Context, bytes int)
+	copied *atomic.Int64 // bytes written
+
 	fetchBytes int32
 
 	state    sync.Mutex
 	deadline time.Time
 }
 
-func (r *round) run(ctx context.Context, streams []*stream) {
+// run copies until the deadline at most. It updates the error and the target's end offset of each partition.
+func (r *round) run(ctx context.Context, partitions []*logPair) {
 	brokers := map[int32][]*stream{}
 	var fillers []chunk
-	for _, s := range streams {
+	for _, logs := range partitions {
+		s := &stream{logPair: logs, next: logs.target.end}
 		if s.err != nil {
 			r.fail(s, s.err)
 			continue
@@ -116,8 +125,8 @@ func (r *round) run(ctx context.Context, streams []*stream) {
 		return
 	}
 	size := int64(min(brokerBytes, roundBytes/len(brokers)))
-	if r.BytesPerSecond > 0 {
-		size = max(1, min(size, r.BytesPerSecond/int64(2*len(brokers))))
+	if r.bytesPerSecond > 0 {
+		size = max(1, min(size, r.bytesPerSecond/int64(2*len(brokers))))
 	}
 	r.fetchBytes = int32(size)
 	var wg sync.WaitGroup

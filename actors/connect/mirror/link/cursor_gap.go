@@ -46,6 +46,6 @@ func (l *log) canLoseLastBatch(ctx context.Context) bool {
 	if err != nil || t.err != nil || !t.compacts() || t.settings.tiered() {
 		return false
 	}
-	troupe, err := Supported(ctx, l.cluster.Client)
+	troupe, err := extSupported(ctx, l.cluster.Client)
 	return err == nil && !troupe
 }

@@ -11,8 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
-
-	"github.com/troupe-broker/troupe/actors/record"
 )
 
 // threeRecords starts a broker whose topic t has the offsets 0 to 2.
@@ -54,7 +52,7 @@ func TestACursorOutlastsEmptyFetches(t *testing.T) {
 		fetches++
 		return fetches <= 12
 	})
-	n, err := CountRecords(t.Context(), l.cluster.Client, l.key(), record.OffsetRange{Last: 2})
+	n, err := l.readCommitted(0, 3).count(t.Context())
 	if n != 3 || err != nil {
 		t.Fatal(n, err)
 	}

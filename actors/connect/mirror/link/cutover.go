@@ -63,6 +63,9 @@ func (o *Outcome) report(m Move, lists ...Items) {
 // ErrNotFound means that a Move names something that does not exist.
 var ErrNotFound = errors.New("not found")
 
+// pollInterval is the pause before the clusters are observed again.
+const pollInterval = 100 * time.Millisecond
+
 // until repeats an attempt while it leaves pending items, up to the move's deadline. It tries at least twice, because
 // the first attempt may only create topics.
 func (m Move) until(ctx context.Context, out *Outcome, attempt func() error) error {
@@ -78,7 +81,7 @@ func (m Move) until(ctx context.Context, out *Outcome, attempt func() error) err
 		if err == nil && m.Waiting != nil {
 			m.Waiting(out.Items.In(Pending))
 		}
-		if !sleep.For(ctx, leasePoll) {
+		if !sleep.For(ctx, pollInterval) {
 			return context.Cause(ctx)
 		}
 	}

@@ -39,6 +39,11 @@ const (
 // Supported reports whether the cluster has ReserveProducerIDs, ImportCredential and TruncateMirror. It changes
 // nothing and needs no ACL.
 func Supported(ctx context.Context, c *kgo.Client) (bool, error) {
+	return extSupported(ctx, c)
+}
+
+// extSupported implements link.Supported.
+func extSupported(ctx context.Context, c *kgo.Client) (bool, error) {
 	err := extRequire(ctx, c)
 	if errors.Is(err, ErrUnsupported) {
 		return false, nil
@@ -68,6 +73,11 @@ func extRequire(ctx context.Context, c *kgo.Client) error {
 // ReserveProducerIDs makes every broker of the target issue only producer IDs far above sourceID, the highest one seen
 // on the source, or 0. record.MirroredProducer in it is ignored. It needs CLUSTER_ACTION, and can be repeated.
 func ReserveProducerIDs(ctx context.Context, target *kgo.Client, sourceID int64) error {
+	return extReserve(ctx, target, sourceID)
+}
+
+// extReserve implements link.ReserveProducerIDs.
+func extReserve(ctx context.Context, target *kgo.Client, sourceID int64) error {
 	request := record.MigrationRequest{ReserveAbove: new(max(0, sourceID) &^ record.MirroredProducer)}
 	return extRun(ctx, target, "reserving producer IDs", func() error {
 		reserved, live, err := extRequest(ctx, target, request)
@@ -97,13 +107,18 @@ type Credential struct {
 // ImportCredential stores a credential, so that its password works on the target. It replaces the user's credential of
 // that mechanism. It needs ALTER on the cluster, and can be repeated.
 func ImportCredential(ctx context.Context, target *kgo.Client, c Credential) error {
+	return extImport(ctx, target, record.StoredCredential(c))
+}
+
+// extImport implements link.ImportCredential.
+func extImport(ctx context.Context, target *kgo.Client, c record.StoredCredential) error {
 	return extRun(ctx, target, fmt.Sprintf("importing the %s credential of %q", c.Mechanism, c.User), func() error {
 		size, known := map[string]int{"SCRAM-SHA-256": sha256.Size, "SCRAM-SHA-512": sha512.Size}[c.Mechanism]
 		if known && (len(c.StoredKey) != size || len(c.ServerKey) != size || len(c.Salt) == 0) {
 			return fmt.Errorf("it needs a salt and two keys of %d bytes: %w", size, kerr.UnacceptableCredential)
 		}
 		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-		value, _ := json.Marshal(record.StoredCredential(c)) // this type cannot fail
+		value, _ := json.Marshal(c) // this type cannot fail
 		req.UnknownTags.Set(record.CredentialTag, value)
 		resp, err := req.RequestWith(ctx, target)
 		if err != nil {
@@ -121,6 +136,11 @@ func ImportCredential(ctx context.Context, target *kgo.Client, c Credential) err
 // effect. In a compaction gap, the log gets an empty batch before the offset. Compaction is not undone: records that
 // the removed ones had replaced stay lost. It needs CLUSTER_ACTION and DELETE on the topic, and can be repeated.
 func TruncateMirror(ctx context.Context, c *kgo.Client, topic string, ends map[int32]int64) error {
+	return extTruncate(ctx, c, topic, ends)
+}
+
+// extTruncate implements link.TruncateMirror.
+func extTruncate(ctx context.Context, c *kgo.Client, topic string, ends map[int32]int64) error {
 	t := extTruncation{client: c, topic: topic, ends: maps.Clone(ends), epochs: map[int32]*int32{}}
 	return extRun(ctx, c, "truncating topic "+topic, func() error { return t.round(ctx) })
 }

@@ -19,9 +19,9 @@ type positionRecord struct {
 type positionFacts struct {
 	source, target positions
 	record         positionRecord
-	lanes          []*lane // by partition
-	active         bool    // the group has members on the target
-	moved          bool    // the group or the topic was cut over
+	lanes          []*logPair // by partition
+	active         bool       // the group has members on the target
+	moved          bool       // the group or the topic was cut over
 }
 
 // owned reports whether the link wrote the target's positions. Without a record, it adopts those that are not ahead

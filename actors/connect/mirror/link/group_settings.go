@@ -91,7 +91,8 @@ func (l *Link) syncGroupSettings(ctx context.Context, _ *view, apply bool) (out 
 	recorded, transfers := l.recordedTopics(), l.store.Transfers()
 	t.inUse = func(name string) bool {
 		group, _ := splitGroupSetting(name)
-		return target[group] == nil || target[group].active() || failures[group] != nil || l.store.has(keyMoved+group) ||
+		return target[group] == nil || target[group].active() || failures[group] != nil ||
+			l.store.has(keyMoved+group) ||
 			slices.ContainsFunc(recorded[group], func(topic string) bool { return transfers[topic].Phase == CutOver })
 	}
 	for name, value := range t.source {

@@ -141,7 +141,7 @@ func (l *Link) decidePositions(ctx context.Context, work []*groupTopic, apply bo
 		lanes[n.pair.name] = append(lanes[n.pair.name], n)
 	}
 	for _, g := range work {
-		g.lanes = lanes[g.pair.name]
+		g.lanes = logsOf(lanes[g.pair.name])
 		g.positionDecision = g.decide()
 		l.limitRewind(g, apply)
 		if apply || !g.follow || g.state == Failed {

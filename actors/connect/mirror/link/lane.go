@@ -5,12 +5,25 @@ import (
 	"fmt"
 )
 
-// lane is a partition on both clusters, with its offsets at one time.
-type lane struct {
-	pair           *pair
-	from, to       log
+// logPair is a partition on both clusters, with its offsets at one time.
+type logPair struct {
+	from, to log
+	// Invariant: the target's were read first, so a concurrent copy never makes it seem ahead.
 	source, target bounds
 	err            error // why the offsets are unknown
+}
+
+// lane is one partition of a pair of topics.
+type lane struct {
+	pair *pair
+	logPair
+}
+
+func logsOf(lanes []*lane) (out []*logPair) {
+	for _, n := range lanes {
+		out = append(out, &n.logPair)
+	}
+	return out
 }
 
 func (n *lane) item(state State, format string, args ...any) Item {
@@ -37,7 +50,8 @@ func (r route) lanes(ctx context.Context, pairs []*pair) (out []*lane) {
 	sourceBounds := r.source.bounds(ctx, sources(pairs))
 	for _, p := range pairs {
 		for i := range int32(len(p.source.leaders)) {
-			n := &lane{pair: p, from: log{r.source, p.source, i}}
+			n := &lane{pair: p}
+			n.from = log{r.source, p.source, i}
 			n.source = sourceBounds[n.from.key()]
 			if p.target != nil && int(i) < len(p.target.leaders) {
 				n.to = log{r.target, p.target, i}

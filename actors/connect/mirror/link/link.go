@@ -166,7 +166,7 @@ func (l *Link) metadata(ctx context.Context) (source, target *metadata, err erro
 func (l *Link) checkBinding(source *metadata) error {
 	if bound := l.store.SourceID(); bound != "" && bound != source.id {
 		return fmt.Errorf("%w: the source is cluster %s, but topic %s on the target belongs to cluster %s",
-			ErrWrongCluster, source.id, l.store.topic, bound)
+			ErrWrongCluster, source.id, StateTopic(l.Alias), bound)
 	}
 	return nil
 }

@@ -154,7 +154,8 @@ func (l *Link) lastPositions(ctx context.Context, v *view, out *Outcome) error {
 		g.record, g.target, g.active = l.positionRecord(p, name), target.topics[p.remote], target.active()
 		for i := range int32(len(p.target.leaders)) {
 			b := ends[Partition{p.remote, i}]
-			g.lanes = append(g.lanes, &lane{to: log{l.target, p.target, i}, source: b, target: b, err: b.err})
+			copied := log{l.target, p.target, i}
+			g.lanes = append(g.lanes, &logPair{to: copied, source: b, target: b, err: b.err})
 		}
 		g.source = g.record.Source
 		if target.err != nil {

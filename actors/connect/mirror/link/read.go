@@ -48,7 +48,12 @@ func CountRecords(ctx context.Context, cl *kgo.Client, p Partition, in record.Of
 	if err != nil {
 		return 0, err
 	}
-	err = l.readCommitted(in.First, in.Last+1).each(ctx, func(record.Record) error {
+	return l.readCommitted(in.First, in.Last+1).count(ctx)
+}
+
+// count counts the remaining records.
+func (c *cursor) count(ctx context.Context) (count int64, _ error) {
+	err := c.each(ctx, func(record.Record) error {
 		count++
 		return nil
 	})

@@ -239,7 +239,7 @@ func (r *rollback) freeze(ctx context.Context) error {
 	if err := r.target.setMarks(ctx, marks); err != nil {
 		return err
 	}
-	sleep.For(ctx, leasePoll) // for writes that a leader has just accepted; finish detects any that take longer
+	sleep.For(ctx, pollInterval) // for writes that a leader has just accepted; finish detects any that take longer
 	if err := r.observe(ctx); err != nil {
 		return err
 	}

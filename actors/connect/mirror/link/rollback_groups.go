@@ -65,7 +65,7 @@ func (r *rollback) obstacles(ctx context.Context, g *groupTopic, old *group) Ite
 	}
 	facts := g.positionFacts
 	if facts.record.Share {
-		facts.lanes = r.lanes(ctx, []*pair{g.pair})
+		facts.lanes = logsOf(r.lanes(ctx, []*pair{g.pair}))
 	}
 	if p, advanced := facts.advanced(); advanced {
 		return Items{g.group.item().with(Failed, "it has committed to topic %s on both clusters, and would lose the "+

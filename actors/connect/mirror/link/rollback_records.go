@@ -41,10 +41,14 @@ func (r *rollback) returnRecords(ctx context.Context) (Items, error) {
 		if items := r.checkLane(ctx, n).Accepting(r.Accept); len(items.Differences()) > 0 {
 			return items
 		}
-		p := &replayer{lane: n, store: r.store, keys: &keys, accept: r.Accept}
+		p := &replayer{logPair: &n.logPair, keys: &keys}
+		p.acceptsForeign = func() bool { return r.Accept != nil && r.Accept(n.item(Failed, "")) }
+		p.save = func(ctx context.Context) error {
+			return r.store.commit(ctx, map[string]any{partitionKey(keyRollback, n.from.key()): p.replay})
+		}
 		for _, g := range r.state.groups {
 			if at, ok := g.topics[n.pair.name][n.from.partition]; ok {
-				p.positions = append(p.positions, at.Offset)
+				p.groupOffsets = append(p.groupOffsets, at.Offset)
 			}
 		}
 		var err error
@@ -55,8 +59,27 @@ func (r *rollback) returnRecords(ctx context.Context) (Items, error) {
 		if err != nil {
 			return Items{n.item(Failed, "%v", err)}
 		}
-		return p.notes()
+		return n.replayNotes(p.replay)
 	})...), nil
+}
+
+// replayNotes are the differences that remain.
+func (n *lane) replayNotes(p replay) (out Items) {
+	i := item(KindRecords, n.pair.name)
+	if p.Offset != n.target.end || p.Base != p.Common {
+		out = append(out, i.with(Changed, "the returned records have other offsets on the source; groups are "+
+			"translated, but discard offsets stored elsewhere, such as the local state of Kafka Streams"))
+	}
+	if p.Common < n.target.start {
+		out = append(out, n.item(Changed, "the target had deleted offsets %d to %d", p.Common, n.target.start-1))
+	}
+	if p.Sent > 0 && n.from.topic.settings.value("message.timestamp.type") == "LogAppendTime" {
+		out = append(out, i.with(Changed, "LogAppendTime gives the returned records new timestamps"))
+	}
+	if p.Foreign {
+		out = append(out, n.item(Changed, "accepted: other producers wrote to the source during the rollback"))
+	}
+	return out
 }
 
 // failBack makes the source's topics mirrors of the target's, from the point where their logs diverge.
@@ -146,7 +169,7 @@ func (r *rollback) copyBack(ctx context.Context, pairs []*pair, states map[Parti
 		return reversed, nil
 	}
 	var lanes []*lane
-	for progressed := time.Now(); ; sleep.For(ctx, leasePoll) {
+	for progressed := time.Now(); ; sleep.For(ctx, pollInterval) {
 		before := c.Bytes()
 		if out, err = c.CatchUp(ctx, time.Minute); err != nil {
 			return nil, nil, err
@@ -162,7 +185,7 @@ func (r *rollback) copyBack(ctx context.Context, pairs []*pair, states map[Parti
 	v := &verifier{report: r.Verifying}
 	var checks []check
 	for _, n := range lanes {
-		checks = append(checks, v.plan(n, states[n.to.key()].From-1))
+		checks = append(checks, v.plan(&n.logPair, states[n.to.key()].From-1, noCutover))
 	}
 	for i, err := range parallel(checks, func(c check) error { return v.compare(ctx, c) }) {
 		switch n := lanes[i]; {

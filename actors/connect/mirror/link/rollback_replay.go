@@ -66,12 +66,12 @@ func (s replay) translate(ctx context.Context, target log, offset int64) (int64,
 
 // replayer appends the committed records of a target partition to a source that is any Kafka.
 type replayer struct {
-	*lane
+	*logPair
 	replay
-	store     *Store
-	keys      *sync.Mutex // see verifier.keys
-	accept    func(Item) bool
-	positions []int64 // of the groups on the target
+	save           func(context.Context) error // stores the progress
+	keys           *sync.Mutex                 // one table of keys is in memory at a time
+	acceptsForeign func() bool                 // whether other producers may have written to the source
+	groupOffsets   []int64                     // of the groups on the target
 
 	batchMax int // the size of the largest batch that the source accepts
 	builder  record.Builder
@@ -113,10 +113,6 @@ func (p *replayer) run(ctx context.Context) error {
 	return p.save(ctx)
 }
 
-func (p *replayer) save(ctx context.Context) error {
-	return p.store.commit(ctx, map[string]any{partitionKey(keyRollback, p.from.key()): p.replay})
-}
-
 // resume looks for the batch in doubt on the source.
 func (p *replayer) resume(ctx context.Context) error {
 	if p.source.end < p.Offset {
@@ -144,7 +140,7 @@ func (p *replayer) resume(ctx context.Context) error {
 	}
 	p.To, p.Count = p.From, 0
 	p.shift(p.source.end)
-	if p.Foreign && (p.accept == nil || !p.accept(p.item(Failed, ""))) {
+	if p.Foreign && !p.acceptsForeign() {
 		return errForeignWrites
 	}
 	return nil
@@ -212,7 +208,7 @@ func (p *replayer) flush(ctx context.Context, to int64) error {
 }
 
 func (p *replayer) send(ctx context.Context, b record.Batch, to int64) error {
-	for _, at := range p.positions {
+	for _, at := range p.groupOffsets {
 		if before, _ := slices.BinarySearch(p.offsets, at); p.From < at && at <= to {
 			p.Positions[at] = p.Offset + int64(before)
 		}
@@ -301,23 +297,4 @@ func (p *replayer) deleteStaleKeys(ctx context.Context, limit int) error {
 		return err
 	}
 	return p.flush(ctx, p.To)
-}
-
-// notes are the differences that remain.
-func (p *replayer) notes() (out Items) {
-	i := item(KindRecords, p.pair.name)
-	if p.Offset != p.target.end || p.Base != p.Common {
-		out = append(out, i.with(Changed, "the returned records have other offsets on the source; groups are "+
-			"translated, but discard offsets stored elsewhere, such as the local state of Kafka Streams"))
-	}
-	if p.Common < p.target.start {
-		out = append(out, p.item(Changed, "the target had deleted offsets %d to %d", p.Common, p.target.start-1))
-	}
-	if p.Sent > 0 && p.from.topic.settings.value("message.timestamp.type") == "LogAppendTime" {
-		out = append(out, i.with(Changed, "LogAppendTime gives the returned records new timestamps"))
-	}
-	if p.Foreign {
-		out = append(out, p.item(Changed, "accepted: other producers wrote to the source during the rollback"))
-	}
-	return out
 }

@@ -20,15 +20,17 @@ const (
 	firstClaim   = -1
 )
 
+const keyLock = "lock/" // PROCESS: its ticket
+
 var errLeaseLost = errors.New("could not renew the lease in the target's state topic in time; repeat the command")
 
-type leaseKey struct{ store *Store }
+type leaseKey struct{ store *topicMap }
 
 // Lock waits for the link's lease. The returned context ends if the lease is lost, and Lock returns at once for it.
 //
 // A process writes a claim, whose offset is its ticket, and waits until no live claim has a lower one. Claims expire
 // by the broker's append times, so the clocks of the processes do not matter.
-func (s *Store) Lock(ctx context.Context) (_ context.Context, unlock func(), _ error) {
+func (s *topicMap) Lock(ctx context.Context) (_ context.Context, unlock func(), _ error) {
 	if ctx.Value(leaseKey{s}) != nil {
 		return ctx, func() {}, nil
 	}
@@ -65,22 +67,22 @@ func (s *Store) Lock(ctx context.Context) (_ context.Context, unlock func(), _ e
 }
 
 // requireLease asserts that ctx comes from Lock. A lost lease is no violation: it cancels ctx.
-func (s *Store) requireLease(ctx context.Context, step string) {
+func (s *topicMap) requireLease(ctx context.Context, step string) {
 	invariant.Check(ctx.Value(leaseKey{s}) != nil, "%s without the lease in topic %s", step, s.topic)
 }
 
-func (s *Store) release(ctx context.Context) {
+func (s *topicMap) release(ctx context.Context) {
 	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), leaseMargin)
 	defer stop()
 	_ = s.write(ctx, map[string]entry{keyLock + s.process: {}}) // the claim expires anyway
 	<-s.turn
 }
 
-func (s *Store) claim(ctx context.Context, ticket int64) error {
+func (s *topicMap) claim(ctx context.Context, ticket int64) error {
 	return s.write(ctx, map[string]entry{keyLock + s.process: {value: strconv.AppendInt(nil, ticket, 10)}})
 }
 
-func (s *Store) renew(ctx context.Context, cancel context.CancelCauseFunc, ticket int64, sent time.Time) {
+func (s *topicMap) renew(ctx context.Context, cancel context.CancelCauseFunc, ticket int64, sent time.Time) {
 	expiry := time.AfterFunc(leaseTime-leaseMargin-time.Since(sent), func() { cancel(errLeaseLost) })
 	defer expiry.Stop()
 	for sleep.For(ctx, leaseRenewal) {
@@ -92,7 +94,7 @@ func (s *Store) renew(ctx context.Context, cancel context.CancelCauseFunc, ticke
 }
 
 // queued reports whether a live claim has a lower ticket.
-func (s *Store) queued(ticket int64) bool {
+func (s *topicMap) queued(ticket int64) bool {
 	for _, process := range s.Names(keyLock) {
 		s.mu.Lock()
 		e, now := s.entries[keyLock+process], s.now

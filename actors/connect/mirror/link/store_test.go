@@ -34,9 +34,9 @@ func noError(t *testing.T, err error) {
 func TestLeaseExcludesOthersAndOutlivesNoHolder(t *testing.T) {
 	t.Parallel()
 	c := fakeCluster(t)
-	var stores []*Store
+	var stores []*topicMap
 	for range 4 {
-		s, err := OpenStore(t.Context(), c.Client, "a", false)
+		s, err := openMap(t.Context(), c.Client, "state", false)
 		noError(t, err)
 		defer s.Close()
 		stores = append(stores, s)
@@ -45,7 +45,7 @@ func TestLeaseExcludesOthersAndOutlivesNoHolder(t *testing.T) {
 	noError(t, err)
 	defer unlock()
 	stores[0].Close()
-	for _, err := range parallel(stores[1:], func(s *Store) error {
+	for _, err := range parallel(stores[1:], func(s *topicMap) error {
 		ctx, unlock, err := s.Lock(t.Context())
 		if err != nil {
 			return err
@@ -91,7 +91,7 @@ func TestKeysThatExceedTheTableAreComparedInShards(t *testing.T) {
 
 func TestStoreFindsTheSuccessorOfABrokerThatLeft(t *testing.T) {
 	t.Parallel()
-	s, err := OpenStore(t.Context(), fakeCluster(t).Client, "a", false)
+	s, err := openMap(t.Context(), fakeCluster(t).Client, "state", false)
 	noError(t, err)
 	defer s.Close()
 	noError(t, s.Put(t.Context(), map[string]any{"key": 1}))
@@ -106,7 +106,7 @@ func TestACancelledWriteEndsBeforePutReturns(t *testing.T) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.MetadataMinAge(10*time.Millisecond))
 	noError(t, err)
 	defer cl.Close()
-	s, err := OpenStore(t.Context(), cl, "a", false)
+	s, err := openMap(t.Context(), cl, "state", false)
 	noError(t, err)
 	defer s.Close()
 	noError(t, s.Put(t.Context(), map[string]any{"first": 1}))

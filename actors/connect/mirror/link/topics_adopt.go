@@ -134,7 +134,7 @@ func (l *Link) takeOver(ctx context.Context, pairs []*pair, changes map[string]m
 	if err := l.target.setMarks(ctx, marks); err != nil {
 		return err
 	}
-	sleep.For(ctx, leasePoll) // for writes that a leader has just accepted; a later one makes the logs diverge
+	sleep.For(ctx, pollInterval) // for writes that a leader has just accepted; a later one makes the logs diverge
 	ends := l.target.bounds(ctx, targets(pairs))
 	empty, stale := map[string]map[string]*string{}, map[string]any{}
 	for _, p := range pairs {

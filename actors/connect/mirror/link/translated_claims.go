@@ -235,7 +235,7 @@ func (t *Translated) lineage(ctx context.Context, source *metadata) (map[string]
 
 func (t *Translated) upstreamStore(ctx context.Context, alias string, state *topic) (*Store, error) {
 	if s := t.upstream[alias]; s != nil {
-		if s.log == nil || s.log.topic.id == state.id {
+		if !s.values.replacedBy(state.id) {
 			return s, s.Refresh(ctx)
 		}
 		s.Close()

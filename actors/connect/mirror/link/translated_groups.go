@@ -100,7 +100,8 @@ func (t *Translated) decidePositions(ctx context.Context, work []*groupTopic, ap
 		if t.Link.store.Get(g.translatedKey(), &stored) && stored.TopicID == g.record.TopicID {
 			g.record = stored
 		}
-		g.lanes, g.record.Share = lanes[g.pair], g.group.share() || g.group.kind == "" && stored.Share
+		g.lanes = logsOf(lanes[g.pair])
+		g.record.Share = g.group.share() || g.group.kind == "" && stored.Share
 		if g.moved {
 			g.positionDecision = positionDecision{state: Copied, want: g.target}
 			if len(g.source) > 0 && !maps.Equal(g.source, g.record.Source) && !g.record.InUse {

@@ -69,7 +69,7 @@ func (f translatedFacts) ours() bool {
 	onTarget := f.positionFacts
 	onTarget.source, onTarget.lanes = f.translated, nil
 	for _, n := range f.lanes {
-		onTarget.lanes = append(onTarget.lanes, &lane{source: n.target, target: n.target})
+		onTarget.lanes = append(onTarget.lanes, &logPair{source: n.target, target: n.target})
 	}
 	return onTarget.owned()
 }

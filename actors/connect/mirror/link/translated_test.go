@@ -67,7 +67,7 @@ func TestTranslatedGroupsChangeOnlyWhereTheyAreTheMirrors(t *testing.T) {
 		"used, advanced, with a file": {60, 45, 41, false, true, 45},
 	} {
 		f := translatedFacts{positionFacts{
-			source: at(c.source), target: at(c.target), active: c.active, lanes: []*lane{{target: bounds{start: 2}}},
+			source: at(c.source), target: at(c.target), active: c.active, lanes: []*logPair{{target: bounds{start: 2}}},
 			record: positionRecord{Source: at(50), Written: []positions{at(40)}},
 		}, at(c.translated), c.mirrorMaker}
 		if got := f.decide(); !maps.Equal(got.want, at(c.want)) {

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -54,16 +56,19 @@ func (l *Link) Verify(ctx context.Context, opts VerifyOptions) (out Items, _ err
 	}
 	ends := func(n *lane) map[int32]int64 { return records[keyVerified+n.pair.name].(verified).Ends }
 	run := &verifier{report: opts.Progress}
-	var checks []check
-	for _, n := range l.lanes(ctx, pairs) {
-		if n.to.topic != nil {
-			checks = append(checks, run.plan(n, ends(n)[n.from.partition]))
+	lanes := slices.DeleteFunc(l.lanes(ctx, pairs), func(n *lane) bool { return n.to.topic == nil })
+	checks := map[*lane]check{}
+	for _, n := range lanes {
+		cutover := noCutover
+		if n.pair.relation == transferred {
+			cutover = n.pair.transfer.end(n.from.partition)
 		}
+		checks[n] = run.plan(&n.logPair, ends(n)[n.from.partition], cutover)
 	}
-	for i, items := range parallel(checks, func(c check) Items { return run.verify(ctx, c) }) {
+	for i, items := range parallel(lanes, func(n *lane) Items { return n.verify(ctx, run, checks[n]) }) {
 		out = append(out, items...)
-		if len(items.Differences()) == 0 {
-			ends(checks[i].lane)[checks[i].from.partition] = checks[i].stable
+		if n := lanes[i]; len(items.Differences()) == 0 {
+			ends(n)[n.from.partition] = checks[n].stable
 		}
 	}
 	if ctx.Err() != nil {
@@ -85,11 +90,13 @@ func (t *topic) deletes() bool { return strings.Contains(t.settings.value("clean
 
 // check is a range of a partition to compare.
 type check struct {
-	*lane
+	*logPair
+	follows            bool // the copy was not cut over
 	first, stable, end int64
 	keys               bool // compare the live keys even if the batches are equal
 }
 
+// verifier compares logs concurrently, and reports its progress in offsets.
 type verifier struct {
 	report func(done, total int64)
 	keys   sync.Mutex // one table of keys is in memory at a time
@@ -98,11 +105,14 @@ type verifier struct {
 	done, total int64
 }
 
-func (v *verifier) plan(n *lane, from int64) check {
-	c := check{lane: n, first: max(from, n.source.start, n.target.start), end: min(n.source.end, n.target.end)}
-	if n.pair.relation == transferred {
-		c.end = min(c.end, n.pair.transfer.end(n.from.partition))
-	}
+// noCutover is the cutover offset of a copy that still follows its source.
+const noCutover int64 = math.MaxInt64
+
+// plan selects the offsets that both logs have, from an offset up to the cutover. Plan all checks before the first.
+func (v *verifier) plan(n *logPair, from, cutover int64) check {
+	c := check{logPair: n, follows: cutover == noCutover}
+	c.first = max(from, n.source.start, n.target.start)
+	c.end = min(cutover, n.source.end, n.target.end)
 	c.stable = min(c.end, n.source.stable, n.target.stable)
 	c.keys = !n.to.topic.deletes() && n.target.start < n.source.start && from < n.source.start
 	v.total += max(0, c.end-c.first)
@@ -118,18 +128,6 @@ func (v *verifier) advance(offsets int64) {
 	}
 }
 
-func (v *verifier) verify(ctx context.Context, c check) (out Items) {
-	if c.err == nil && c.pair.relation != transferred && c.source.start < c.target.start {
-		out = c.head(ctx)
-	}
-	if err := v.compare(ctx, c); errors.As(err, new(mismatch)) && c.pair.relation != transferred {
-		out = append(out, c.item(Failed, "%v; %s", err, copyAgain))
-	} else if err != nil {
-		out = append(out, c.problem(err))
-	}
-	return out
-}
-
 // mismatch is a difference between two logs, as opposed to a failure to read them.
 type mismatch string
 
@@ -138,14 +136,13 @@ func (m mismatch) Error() string { return string(m) }
 func mismatchf(format string, args ...any) error { return mismatch(fmt.Sprintf(format, args...)) }
 
 func (v *verifier) compare(ctx context.Context, c check) error {
-	follows := c.pair.relation != transferred
 	if c.err != nil {
 		return c.err
-	} else if follows && c.source.end < c.target.end {
+	} else if c.follows && c.source.end < c.target.end {
 		return c.divergence(ctx)
 	}
 	compacted, err := v.batches(ctx, c)
-	if err != nil || !follows || !c.compacts() || !compacted && !c.keys {
+	if err != nil || !c.follows || !c.compacts() || !compacted && !c.keys {
 		return err
 	}
 	v.keys.Lock()
@@ -153,7 +150,19 @@ func (v *verifier) compare(ctx context.Context, c check) error {
 	return c.liveKeys(ctx)
 }
 
-func (n *lane) compacts() bool { return n.from.topic.compacts() || n.to.topic.compacts() }
+func (n *logPair) compacts() bool { return n.from.topic.compacts() || n.to.topic.compacts() }
+
+func (n *lane) verify(ctx context.Context, v *verifier, c check) (out Items) {
+	if n.err == nil && n.pair.relation != transferred && n.source.start < n.target.start {
+		out = n.head(ctx)
+	}
+	if err := v.compare(ctx, c); errors.As(err, new(mismatch)) && n.pair.relation != transferred {
+		out = append(out, n.item(Failed, "%v; %s", err, copyAgain))
+	} else if err != nil {
+		out = append(out, n.problem(err))
+	}
+	return out
+}
 
 const copyAgain = "delete the topic on the target to copy it again"
 

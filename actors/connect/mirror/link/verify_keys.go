@@ -67,7 +67,7 @@ func (t *keyTable) fill(ctx context.Context, sides [2]keyRange) error {
 		err := side.readCommitted(side.first, side.end).each(ctx, func(r record.Record) error {
 			if key := t.hash(r.Key); r.Key != nil && key[0]%t.shards == t.shard {
 				versions := t.keys[key]
-				versions[i] = (keyVersion{offset: r.Offset})
+				versions[i] = keyVersion{offset: r.Offset}
 				if r.Value != nil {
 					versions[i].value = maphash.Bytes(t.seeds[0], r.Value) | 1
 				}
